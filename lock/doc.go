@@ -107,7 +107,6 @@
 // A store that is away, or slow:
 //
 //	persist.go roundtrip.go contact.go      trying again, and what its answers and silence say
-//	deadline.go                             for how long
 //	pendingwrite.go flush.go                one write that waits, and the sending of some
 //	pendingwrites.go flushloop.go left.go   all of them, until they are made or left
 //	savedwrite.go journal.go                keeping them for the next process

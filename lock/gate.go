@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/singleflight"
+
+	"oncegate/internal/deadline"
 )
 
 // Options says how a Gate works.
@@ -47,7 +49,7 @@ type Gate struct {
 	runs        groups[run]
 	slowForPage atomic.Pointer[time.Time] // when the store last was
 
-	lastDeadline atomic.Pointer[deadline]
+	deadlines deadline.Shared
 
 	// shutdown is over when attempts are to be cut: at the drain deadline.
 	shutdown context.Context
@@ -150,6 +152,9 @@ func (g *Gate) waiting() bool {
 	defer g.mu.Unlock()
 	return len(g.flights) > 0
 }
+
+// deadline returns a context that ends after the store's timeout.
+func (g *Gate) deadline() context.Context { return g.deadlines.After(context.Background(), g.timeout) }
 
 func (g *Gate) isClosing() bool { return isClosed(g.closing) }
 

@@ -28,9 +28,16 @@ type reply struct {
 	doubtful bool // the status leaves the outcome unknown
 	header   http.Header
 	body     []byte
-	rest     io.Reader // what the body goes on with, where it is too large to keep
+	rest     io.ReadCloser // what the body goes on with, where it is too large to keep
 
 	settled lock.SettleResult // of its attempt, if it had one
+}
+
+// close ends an exchange whose answer was not read to its end.
+func (r *reply) close() {
+	if r.rest != nil {
+		_ = r.rest.Close() // which cuts the connection, and can't fail
+	}
 }
 
 func (r *reply) succeeded() bool {
@@ -47,11 +54,7 @@ func (f *forwarding) attempt(ctx context.Context, a *lock.Attempt, ask *lock.Req
 		a.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonWaiting})
 		return noSlot
 	}
-	exchange, end := f.route.detached(ctx, a.Context())
-	if a.Lost().Done() != nil {
-		cancel, stop := end, context.AfterFunc(a.Lost(), end)
-		end = func() { stop(); cancel() }
-	}
+	exchange, end := untilLost(f.route.detached(ctx, a.Context()), a)
 	rep := f.perform(exchange, a)
 	if rep.err == nil && (rep.settled != lock.SettleFenced || rep.succeeded()) {
 		result := outcome.Failed
@@ -60,6 +63,7 @@ func (f *forwarding) attempt(ctx context.Context, a *lock.Attempt, ask *lock.Req
 		}
 		return &relay{rep, result, end}
 	}
+	rep.close()
 	end()
 	if rep.err != nil && !rep.sent && a.Lost().Err() != nil {
 		rep.err = fmt.Errorf("%w: the lease was over before the first byte: %w", problem.ErrStore, rep.err)
@@ -73,8 +77,19 @@ func (f *forwarding) attempt(ctx context.Context, a *lock.Attempt, ask *lock.Req
 // detached returns the context of an exchange with the app that the sender's
 // leaving doesn't end. What ends it is the route's upstream_timeout, and the end
 // of life.
-func (r *route) detached(ctx, lifetime context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(telemetry.WithSpanOf(lifetime, ctx), r.UpstreamTimeout)
+func (r *route) detached(ctx, lifetime context.Context) context.Context {
+	return telemetry.WithSpanOf(r.deadlines.After(lifetime, r.UpstreamTimeout), ctx)
+}
+
+// untilLost has an exchange end with its attempt's lease too, where the app ends with its
+// connection. End is called when the exchange is over.
+func untilLost(ctx context.Context, a *lock.Attempt) (_ context.Context, end func()) {
+	if a.Lost().Done() == nil {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(a.Lost(), cancel)
+	return ctx, func() { stop(); cancel() }
 }
 
 // perform forwards the delivery once, and settles the attempt.
@@ -177,7 +192,7 @@ func (r *route) answerRoom(s *inflight.Slot, length int64) int64 {
 }
 
 // upTo reads a body to its end, or to the limit; then rest goes on with it.
-func upTo(answer *forward.Answer, limit int64) (read []byte, rest io.Reader, err error) {
+func upTo(answer *forward.Answer, limit int64) (read []byte, rest io.ReadCloser, err error) {
 	body := answer.Body
 	read, err = forward.ReadAll(io.LimitReader(body, limit+1), min(answer.Length, limit+1))
 	if err == nil && int64(len(read)) > limit {
@@ -222,13 +237,11 @@ func whyUnknown(err error, cut bool) string {
 // unclaimed forwards a delivery that was read whole, once and without a claim.
 // It goes on when the sender leaves, as an attempt does.
 func (f *forwarding) unclaimed(ctx context.Context, result outcome.Result) response {
-	ctx, end := f.route.detached(ctx, f.h.shutdown)
-	rep := f.send(ctx, f.delivery, forward.EndToEnd(f.delivery.Header), 0, nil)
+	rep := f.send(f.route.detached(ctx, f.h.shutdown), f.delivery, forward.EndToEnd(f.delivery.Header), 0, nil)
 	if rep.err != nil {
-		end()
 		refused := refuse(rep.err)
 		refused.final = true
 		return refused
 	}
-	return &relay{rep, result, end}
+	return &relay{reply: rep, result: result}
 }

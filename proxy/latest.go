@@ -88,11 +88,10 @@ func (r *route) notification(v *order.Values, series string) *lock.Notification 
 // notify sends a notification. It returns what its own sender is answered, and an ending with
 // the answer for those that it stands for.
 func (f *forwarding) notify(ctx context.Context, start func() error) (response, lock.Ending) {
-	ctx, end := f.route.detached(ctx, f.h.shutdown)
+	ctx = f.route.detached(ctx, f.h.shutdown)
 	rep := f.send(ctx, f.delivery, forward.EndToEnd(f.delivery.Header), 0, func() error { return problem.GateError(start()) })
 	ending := f.route.ending(&rep, f.h.shutdown.Err() != nil)
 	if rep.err != nil {
-		end()
 		row := problem.Of(rep.err)
 		ending.Answer = &lock.Answer{Status: row.StatusOn(f.route.Route), Stub: true}
 		return refuse(rep.err), ending
@@ -102,9 +101,9 @@ func (f *forwarding) notify(ctx context.Context, start func() error) (response, 
 		ending.Answer = keep(rep.status, rep.header, nil, true, f.route.ReplayHeaders)
 	}
 	if rep.succeeded() {
-		return &relay{rep, outcome.Fresh, end}, ending
+		return &relay{reply: rep, result: outcome.Fresh}, ending
 	}
-	return &relay{rep, outcome.Failed, end}, ending
+	return &relay{reply: rep, result: outcome.Failed}, ending
 }
 
 // announceNotification returns an event key of its own for a notification that is to be stored:

@@ -168,7 +168,7 @@ func (*replay) close() {}
 type relay struct {
 	reply
 	result outcome.Result
-	end    func() // of the exchange with the app
+	end    func() // of the exchange's context; nil: it needs none
 }
 
 func (p *relay) note(out *outcome.Outcome, _ *route) { out.Result, out.Status = p.result, p.status }
@@ -196,7 +196,11 @@ func (p *relay) write(w http.ResponseWriter, method string, _ *route) error {
 	return drain(w, p.rest)
 }
 
-func (p *relay) close() { p.end() }
+func (p *relay) close() {
+	if p.reply.close(); p.end != nil {
+		p.end()
+	}
+}
 
 // drain copies what is left of the app's answer to its end, also when nobody
 // reads it any more: an app whose answer is not taken may stop in the middle of

@@ -6,6 +6,7 @@ import (
 
 	"oncegate/internal/clientip"
 	"oncegate/internal/config"
+	"oncegate/internal/deadline"
 	"oncegate/internal/inbox"
 	"oncegate/internal/inflight"
 	"oncegate/internal/phpvars"
@@ -33,6 +34,7 @@ type route struct {
 	policy       *lock.Policy
 	workerPolicy *lock.Policy
 	proxies      clientip.Proxies
+	deadlines    deadline.Shared // of exchanges with the app
 }
 
 // prepare makes a route ready for a table, and has what is stored in its scope delivered.

@@ -35,6 +35,7 @@ func BenchmarkFresh(b *testing.B) {
 				r := evidence.NewRecorder(options)
 				for end := min(n+4000, b.N); n < end; n++ {
 					o.Key, o.At = "evt_1MqqbKLt4dXK03v5"+strconv.Itoa(n), time.Now()
+					o.Tags = []string{"type=invoice.paid", "object=in_" + strconv.Itoa(n)}
 					r.Record(&o)
 				}
 				if r.Close(b.Context()); r.Dropped() > 0 {
