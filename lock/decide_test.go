@@ -2,8 +2,11 @@ package lock
 
 import (
 	"bytes"
+	"reflect"
 	"slices"
+	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -112,12 +115,13 @@ func TestMemory(t *testing.T) {
 	record := func(id string, body int) *Record {
 		return &Record{Key: KeyOf("n", "s", id), Text: id, State: StateDone, AnswerBody: make([]byte, body)}
 	}
+	held := func(m *memory) int64 { return int64(len(m.young.encoded) + len(m.old.encoded)) }
 	t.Run("bounded in bytes, the oldest goes first", func(t *testing.T) {
 		m := newMemory(10 << 10)
 		for i := range 100 {
 			m.put(record(string(rune('A'+i)), 1000), time.Now())
-			if m.bytes > m.limit || len(m.known) > len(m.order) {
-				t.Fatalf("%d bytes, %d known, %d in order", m.bytes, len(m.known), len(m.order))
+			if n := held(m); n > m.limit {
+				t.Fatalf("%d bytes", n)
 			}
 		}
 		if _, ok := m.get(KeyOf("n", "s", "A")); ok {
@@ -134,8 +138,8 @@ func TestMemory(t *testing.T) {
 		r := record("c", 0)
 		r.State = StateReleased
 		m.put(r, time.Now())
-		if len(m.known) != 0 || m.bytes != 0 {
-			t.Errorf("%d known, %d bytes", len(m.known), m.bytes)
+		if n := held(m); n != 0 {
+			t.Errorf("%d bytes", n)
 		}
 	})
 	t.Run("the same claim again makes no room for itself twice", func(t *testing.T) {
@@ -144,15 +148,37 @@ func TestMemory(t *testing.T) {
 		for range 100 {
 			m.put(record("a", 100), at)
 		}
-		if len(m.order) != 1 {
-			t.Errorf("%d in order", len(m.order))
+		if n := held(m); n != int64(len(record("a", 100).Encode(nil))) {
+			t.Errorf("%d bytes", n)
 		}
 	})
 	t.Run("no memory at all", func(t *testing.T) {
 		m := newMemory(0)
 		m.put(record("a", 0), time.Now())
-		if len(m.known) != 0 {
+		if held(m) != 0 {
 			t.Error("kept all the same")
+		}
+	})
+}
+
+func TestMemoryGivesBackWhatItGot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMemory(1 << 20)
+		var put []*Record
+		for i := range 40 { // through several generations
+			r := &Record{
+				Key: KeyOf("n", "s", strconv.Itoa(i)), State: StateDone, Version: NewVersion(), Tags: []string{"a=b"},
+				AnswerStatus: 200, AnswerBody: Seal([]byte{byte(i)}), FirstSeen: 3, LastSeen: 2, Written: 1,
+			}
+			m.put(r, time.Now())
+			put = append(put, r)
+			for j, want := range put {
+				got, ok := m.get(want.Key)
+				if ok != (i-j < 8) || ok && !reflect.DeepEqual(got, want) {
+					t.Fatalf("after %d eighths of its time: %v, %+v", i-j, ok, got)
+				}
+			}
+			time.Sleep(MemoryTTL / 8)
 		}
 	})
 }

@@ -1,6 +1,8 @@
 package lock
 
 import (
+	"bytes"
+	"hash/maphash"
 	"sync"
 	"time"
 )
@@ -9,26 +11,33 @@ import (
 // only after that, so that no process replays what was reopened.
 const MemoryTTL = 2 * time.Second
 
-// memory remembers done claims for a moment, so that a storm of duplicates
-// costs the store nothing. It is bounded in bytes; all entries live equally
-// long, so the one put in first goes first.
+// memory remembers done claims for a moment, so that a storm of duplicates costs the store
+// nothing. It is bounded in bytes, and forgets the older half of what it has at a time.
 type memory struct {
 	limit int64
+	seed  maphash.Seed
 
-	mu    sync.Mutex // guards what follows
-	known map[Key]memoryEntry
-	order []memoryEntry
-	bytes int64
+	mu         sync.Mutex // guards what follows
+	young, old generation
+}
+
+// A generation is what was put in during some time. Hardly any of that is asked for again, so
+// it lies there encoded and without pointers: as records it was most of the collector's work.
+type generation struct {
+	since   time.Time
+	entries map[uint64]memoryEntry // by the hash of the key
+	encoded []byte
+	decoded map[uint64]*Record // those that were asked for
+	bytes   int64
 }
 
 type memoryEntry struct {
-	rec *Record
-	at  time.Time
+	from, to                     int           // in encoded
+	at                           time.Duration // after since
+	firstSeen, lastSeen, written time.Duration // which are not encoded
 }
 
-func newMemory(limit int64) *memory {
-	return &memory{limit: limit, known: make(map[Key]memoryEntry)}
-}
+func newMemory(limit int64) *memory { return &memory{limit: limit, seed: maphash.MakeSeed()} }
 
 func weight(r *Record) int64 {
 	return int64(256 + len(r.Text) + len(r.AnswerHeader) + len(r.AnswerBody))
@@ -38,39 +47,54 @@ func weight(r *Record) int64 {
 // is when that was sent. One that would outlive its retention here is left to the store.
 func (m *memory) put(r *Record, at time.Time) {
 	w := weight(r)
-	if r.State != StateDone || w > m.limit || time.Since(at) >= MemoryTTL || r.Expires() && r.Retain < MemoryTTL {
+	if r.State != StateDone || w > m.limit/2 || time.Since(at) >= MemoryTTL || r.Expires() && r.Retain < MemoryTTL {
 		return
 	}
-	kept := *r
+	kept, hash := *r, maphash.Comparable(m.seed, r.Key)
 	kept.Request = nil
-	e := memoryEntry{rec: &kept, at: at}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if known, ok := m.known[r.Key]; ok && !known.at.Before(at) {
+	if g, e := m.find(hash); g != nil && !g.since.Add(e.at).Before(at) {
 		return
 	}
-	m.bytes += w
-	m.order = append(m.order, e)
-	m.known[r.Key] = e
-	for len(m.order) > 0 && (m.bytes > m.limit || time.Since(m.order[0].at) >= MemoryTTL) {
-		old := m.order[0]
-		m.order = m.order[1:]
-		m.bytes -= weight(old.rec)
-		if m.known[old.rec.Key] == old {
-			delete(m.known, old.rec.Key)
-		}
+	g := &m.young
+	if g.entries == nil || g.bytes+w > m.limit/2 || time.Since(g.since) >= MemoryTTL {
+		m.old, *g = *g, generation{since: time.Now(), entries: map[uint64]memoryEntry{}, decoded: map[uint64]*Record{}}
 	}
+	from := len(g.encoded)
+	g.encoded, g.bytes = kept.Encode(g.encoded), g.bytes+w
+	g.entries[hash] = memoryEntry{from, len(g.encoded), at.Sub(g.since), r.FirstSeen, r.LastSeen, r.Written}
+	delete(g.decoded, hash)
 }
 
-// get returns a done record that is still believed.
+// find returns the last entry under a hash, and where it is; nil: nowhere. It holds mu.
+func (m *memory) find(hash uint64) (*generation, memoryEntry) {
+	for _, g := range [...]*generation{&m.young, &m.old} {
+		if e, ok := g.entries[hash]; ok {
+			return g, e
+		}
+	}
+	return nil, memoryEntry{}
+}
+
+// get returns a done record that is still believed. It is not to be changed.
 func (m *memory) get(k Key) (*Record, bool) {
+	hash := maphash.Comparable(m.seed, k)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	e, ok := m.known[k]
-	if !ok || time.Since(e.at) >= MemoryTTL {
+	g, e := m.find(hash)
+	if g == nil || time.Since(g.since)-e.at >= MemoryTTL {
 		return nil, false
 	}
-	return e.rec, true
+	r := g.decoded[hash]
+	if r == nil {
+		r = &Record{FirstSeen: e.firstSeen, LastSeen: e.lastSeen, Written: e.written}
+		if r.Decode(bytes.Clone(g.encoded[e.from:e.to])) != nil {
+			return nil, false // the store has it
+		}
+		g.decoded[hash], g.bytes = r, g.bytes+weight(r)
+	}
+	return r, r.Key == k
 }
 
 // remembered answers a delivery from memory, if all its events are there.
