@@ -58,10 +58,10 @@ type Builder struct {
 
 // Reset begins arrays of exactly so many rows, in the memory of those before.
 func (b *Builder) Reset(columns []Column, rows int) {
-	if len(b.arrays) != len(columns) {
+	if cap(b.arrays) < len(columns) {
 		b.arrays, b.row = make([][]byte, len(columns)), make([][]byte, len(columns))
 	}
-	b.next = 0
+	b.arrays, b.row, b.next = b.arrays[:len(columns)], b.row[:len(columns)], 0
 	for i, c := range columns {
 		b.arrays[i] = b.arrays[i][:0]
 		// One dimension, maybe with NULLs, whose elements are numbered from 1.

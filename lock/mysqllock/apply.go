@@ -119,7 +119,9 @@ func (a *batchWrite) insertAll(ctx context.Context) (refused []int, err error) {
 }
 
 func (a *batchWrite) newStatement() *statement {
-	return &statement{text: make([]byte, 0, 1536+768*len(a.open))}
+	q := new(statement)
+	q.Grow(1536 + 768*len(a.open))
+	return q
 }
 
 // change makes those changes whose expectation holds, in one transaction, and returns the

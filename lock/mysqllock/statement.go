@@ -4,45 +4,17 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"strconv"
 
+	"oncegate/internal/mysqltext"
 	"oncegate/lock"
 	"oncegate/lock/internal/columns"
 	"oncegate/lock/internal/moments"
 )
 
-// A statement is SQL with its values written out, which saves the round trip that
-// prepares. It is a columns.Writer, which puts a comma behind each value.
+// A statement is SQL with its values written out, and a columns.Writer.
 type statement struct {
-	text    []byte
+	mysqltext.Builder
 	encoder columns.Encoder
-}
-
-func (q *statement) add(text string) { q.text = append(q.text, text...) }
-
-// endList puts text in the place of the last comma.
-func (q *statement) endList(text string) { q.text = append(q.text[:len(q.text)-1], text...) }
-
-func (q *statement) Int(n int64) { q.text = append(strconv.AppendInt(q.text, n, 10), ',') }
-
-func (q *statement) Text(s string) { q.text = appendLiteral(q.text, s) }
-
-func (q *statement) Blob(b []byte) {
-	if len(b) == 0 {
-		q.add("NULL,")
-		return
-	}
-	q.text = appendLiteral(q.text, b)
-}
-
-// appendLiteral writes bytes in hex, which no character set or mode can read as SQL.
-func appendLiteral[V string | []byte](b []byte, value V) []byte {
-	const digits = "0123456789abcdef"
-	b = append(b, "x'"...)
-	for i := range len(value) {
-		b = append(b, digits[value[i]>>4], digits[value[i]&15])
-	}
-	return append(b, "',"...)
 }
 
 // byKey is the table, of which only the rows under some keys are looked at: by
@@ -53,32 +25,33 @@ const byKey = `oncegate_claims FORCE INDEX (PRIMARY)`
 // whereKeys returns a condition that the rows under these keys meet, one at least. It is no
 // list of rows, for which the servers don't all use the primary key.
 func whereKeys(keys []lock.Key) string {
-	q := statement{text: make([]byte, 0, 128+72*len(keys))}
+	var q mysqltext.Builder
+	q.Grow(128 + 72*len(keys))
 	for i := range keys {
 		k := &keys[i]
 		if i == 0 || k.Namespace != keys[i-1].Namespace || k.Scope != keys[i-1].Scope {
 			if i > 0 {
-				q.endList(") OR ")
+				q.EndList(") OR ")
 			}
-			q.add("namespace = ")
+			q.Add("namespace = ")
 			q.Text(k.Namespace)
-			q.endList(" AND scope = ")
+			q.EndList(" AND scope = ")
 			q.Text(k.Scope)
-			q.endList(" AND digest IN (")
+			q.EndList(" AND digest IN (")
 		}
 		q.Blob(k.Digest[:])
 	}
-	q.endList(")")
-	return string(q.text)
+	q.EndList(")")
+	return q.String()
 }
 
 // row adds, to an INSERT or a REPLACE, the row that c makes over one with the old moments.
 // At is the server's time as it has said it in this transaction; 0: it has not.
 func (q *statement) row(verb string, c *lock.Change, old moments.Moments, at int64) moments.Moments {
-	if len(q.text) == 0 {
-		q.add(verb + " INTO oncegate_claims (" + columns.Plain + ", written_at, lease_until, runs_until, due_at, expires_at, first_seen, last_seen) VALUES (")
+	if q.Len() == 0 {
+		q.Add(verb + " INTO oncegate_claims (" + columns.Plain + ", written_at, lease_until, runs_until, due_at, expires_at, first_seen, last_seen) VALUES (")
 	} else {
-		q.add(",(")
+		q.Add(",(")
 	}
 	r, m := &c.Next, moments.Of(c, old, at)
 	columns.WriteKey(q, &r.Key)
@@ -87,7 +60,7 @@ func (q *statement) row(verb string, c *lock.Change, old moments.Moments, at int
 	base := ""
 	if at == 0 {
 		base = "written_at+" // a value may name a column that was set before it
-		q.add(now + ",")
+		q.Add(now + ",")
 	} else {
 		q.Int(at)
 	}
@@ -101,15 +74,15 @@ func (q *statement) row(verb string, c *lock.Change, old moments.Moments, at int
 	} {
 		switch {
 		case t.null:
-			q.add("NULL,")
+			q.Null()
 		case t.kept:
 			q.Int(0)
 		default:
-			q.add(base)
+			q.Add(base)
 			q.Int(t.moment)
 		}
 	}
-	q.endList(")")
+	q.EndList(")")
 	return m
 }
 
@@ -119,17 +92,17 @@ type execer interface {
 
 // exec sends a statement, unless it is empty.
 func (s *Store) exec(ctx context.Context, by execer, q *statement) error {
-	if err := s.fits(q); err != nil || len(q.text) == 0 {
+	if err := s.fits(q); err != nil || q.Len() == 0 {
 		return err
 	}
-	_, err := by.ExecContext(ctx, string(q.text))
+	_, err := by.ExecContext(ctx, q.String())
 	return err
 }
 
 // fits is an ErrTooLarge where a statement is more than a packet: the server would end the
 // connection, which looks like an outage.
 func (s *Store) fits(q *statement) error {
-	if size, packet := int64(len(q.text)+64), s.learned.packet.Load(); packet > 0 && size > packet {
+	if size, packet := int64(q.Len()+64), s.learned.packet.Load(); packet > 0 && size > packet {
 		return fmt.Errorf("%d bytes, and max_allowed_packet is %d: %w", size, packet, lock.ErrTooLarge)
 	}
 	return nil

@@ -40,13 +40,13 @@ func (a *batchWrite) upsertAll(ctx context.Context) (refused []int, err error) {
 	for _, i := range a.open {
 		q.row("INSERT", &a.batch[i], moments.Moments{}, 0)
 	}
-	q.add(beforeVersions)
+	q.Add(beforeVersions)
 	for _, i := range a.open {
 		if c := &a.batch[i]; c.Expect != lock.None && c.Expect != c.Next.Version {
 			q.Text(string(c.Expect[:]) + string(c.Next.Version[:]))
 		}
 	}
-	q.add(afterVersions)
+	q.Add(afterVersions)
 	if err := a.s.fits(q); err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (a *batchWrite) upsertAll(ctx context.Context) (refused []int, err error) {
 
 // upsert reads the rows, which come before the commit, to their end, which comes after it.
 func (a *batchWrite) upsert(ctx context.Context, q *statement) error {
-	rows, err := a.s.db.QueryContext(ctx, string(q.text))
+	rows, err := a.s.db.QueryContext(ctx, q.String())
 	if err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ type Store struct {
 	making  chan struct{}
 
 	writer   *sqliteWriter // nil of other databases
-	builders sync.Pool     // of *pgarray.Builder
+	builders sync.Pool     // of *pgarray.Builder or *mysqltext.Builder
 }
 
 func newStore(db *sql.DB, d dialect, o Options) *Store {

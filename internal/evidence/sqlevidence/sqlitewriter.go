@@ -33,7 +33,7 @@ func (s *Store) insertSQLite(ctx context.Context, rows []row) (err error) {
 	if w.conn == nil {
 		// OR FAIL spares each row a journal of its own.
 		err = w.open(s.file, s.dialect.text(strings.Replace(insertInto, "INTO", "OR FAIL INTO", 1)+"VALUES "+oneRow+onConflict),
-			s.dialect.text(strings.Replace(insertPosting, "INTO", "OR IGNORE INTO", 1)+"(?, ?, ?, ?)"))
+			s.dialect.text(strings.Replace(insertPosting, "INTO", "OR IGNORE INTO", 1)+"VALUES (?, ?, ?, ?)"))
 	}
 	if err == nil {
 		err = w.transact(ctx, rows)
@@ -68,10 +68,7 @@ func (w *sqliteWriter) transact(ctx context.Context, rows []row) error {
 		}
 	}
 	for _, p := range postingsOf(rows) {
-		w.post.Text(p.namespace)
-		w.post.Int(p.hour)
-		w.post.Int(p.hash)
-		w.post.Int(p.prefix)
+		p.write(w.post)
 		if _, err := w.post.Exec(); err != nil {
 			return err
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"fmt"
 	"hash/crc32"
 	"math"
 	"slices"
@@ -26,7 +25,7 @@ type posting struct {
 }
 
 const (
-	insertPosting = "INSERT INTO # (namespace, hour, hash, digest_prefix) VALUES "
+	insertPosting = "INSERT INTO # (namespace, hour, hash, digest_prefix) "
 	// What one statement takes at most.
 	hoursAtOnce, postingsAtOnce = 48, 2048
 )
@@ -38,7 +37,8 @@ func hashOf(value string) int64 {
 }
 
 // postingsOf returns them in the key's order, in which two writers can't deadlock.
-func postingsOf(rows []row) (all []posting) {
+func postingsOf(rows []row) []posting {
+	all := make([]posting, 0, len(rows))
 	for _, r := range rows {
 		for _, tag := range r.Tags {
 			switch name, value, _ := strings.Cut(tag, "="); name {
@@ -54,18 +54,11 @@ func postingsOf(rows []row) (all []posting) {
 	return all
 }
 
-// insertPostings writes those of rows to a server; orNothing lets it pass over what is there.
-func (s *Store) insertPostings(ctx context.Context, rows []row, orNothing string) error {
-	for some := range slices.Chunk(postingsOf(rows), postingsAtOnce) {
-		values, args := []byte{}, make([]any, len(some))
-		for i, p := range some {
-			values, args[i] = fmt.Appendf(values, ",(?,%d,%d,%d)", p.hour, p.hash, p.prefix), p.namespace
-		}
-		if _, err := s.db.ExecContext(ctx, s.dialect.text(insertPosting+string(values[1:])+orNothing), args...); err != nil {
-			return err
-		}
-	}
-	return nil
+func (p posting) write(w valueWriter) {
+	w.Text(p.namespace)
+	w.Int(p.hour)
+	w.Int(p.hash)
+	w.Int(p.prefix)
 }
 
 // tagged returns the prefixes that a query's TagValue leads to, from the last hours back.

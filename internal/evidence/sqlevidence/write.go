@@ -3,12 +3,13 @@ package sqlevidence
 import (
 	"context"
 	"encoding/binary"
-	"strings"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"oncegate/internal/evidence"
+	"oncegate/internal/mysqltext"
 	"oncegate/internal/pgarray"
 	"oncegate/lock"
 )
@@ -109,16 +110,32 @@ var postgresColumns = []pgarray.Column{
 	{Name: "digest_prefix", Type: pgarray.Int}, {Name: "lookup", Type: pgarray.Int},
 }
 
+var postgresPostingColumns = []pgarray.Column{
+	{Name: "namespace", Type: pgarray.Text}, {Name: "hour", Type: pgarray.Int}, {Name: "hash", Type: pgarray.Int},
+	{Name: "digest_prefix", Type: pgarray.Int},
+}
+
+// A writable is a row of either table.
+type writable interface{ write(valueWriter) }
+
 func (s *Store) insertPostgres(ctx context.Context, rows []row) error {
-	if err := s.insertPostings(ctx, rows, " ON CONFLICT DO NOTHING"); err != nil {
+	err := insertArrays(ctx, s, insertPosting, postgresPostingColumns, postingsOf(rows), " ON CONFLICT DO NOTHING")
+	if err != nil {
 		return err
+	}
+	return insertArrays(ctx, s, insertInto, postgresColumns, rows, onConflict)
+}
+
+func insertArrays[R writable](ctx context.Context, s *Store, into string, columns []pgarray.Column, rows []R, orElse string) error {
+	if len(rows) == 0 {
+		return nil
 	}
 	b, ok := s.builders.Get().(*pgarray.Builder)
 	if !ok {
 		b = new(pgarray.Builder)
 	}
 	defer s.builders.Put(b)
-	b.Reset(postgresColumns, len(rows))
+	b.Reset(columns, len(rows))
 	for _, r := range rows {
 		r.write(b)
 	}
@@ -127,30 +144,36 @@ func (s *Store) insertPostgres(ctx context.Context, rows []row) error {
 		return err
 	}
 	defer conn.Close()
-	text := s.dialect.text(insertInto + pgarray.SelectArrays(postgresColumns) + onConflict)
+	text := s.dialect.text(into + pgarray.SelectArrays(columns) + orElse)
 	return conn.Raw(func(c any) error {
 		_, err := c.(*stdlib.Conn).Conn().PgConn().ExecParams(ctx, text, b.Arrays(), nil, []int16{pgx.BinaryFormatCode}, nil).Close()
 		return err
 	})
 }
 
-// arguments are a valueWriter for database/sql.
-type arguments []any
-
-func (a *arguments) Text(s string) { *a = append(*a, s) }
-func (a *arguments) Blob(b []byte) { *a = append(*a, b) }
-func (a *arguments) Int(n int64)   { *a = append(*a, n) }
-func (a *arguments) Null()         { *a = append(*a, nil) }
-
 func (s *Store) insertMySQL(ctx context.Context, rows []row) error {
-	if err := s.insertPostings(ctx, rows, " ON DUPLICATE KEY UPDATE hash = hash"); err != nil {
-		return err
+	for some := range slices.Chunk(postingsOf(rows), postingsAtOnce) {
+		if err := insertLiterals(ctx, s, insertPosting, some, "hash = hash"); err != nil {
+			return err
+		}
 	}
-	args := make(arguments, 0, len(rows)*strings.Count(oneRow, "?"))
+	return insertLiterals(ctx, s, insertInto, rows, "last_at = VALUES(last_at), number = VALUES(number), facts = VALUES(facts)")
+}
+
+func insertLiterals[R writable](ctx context.Context, s *Store, into string, rows []R, update string) error {
+	q, ok := s.builders.Get().(*mysqltext.Builder)
+	if !ok {
+		q = new(mysqltext.Builder)
+	}
+	defer s.builders.Put(q)
+	q.Reset()
+	q.Add(s.dialect.text(into) + "VALUES ")
 	for _, r := range rows {
-		r.write(&args)
+		q.Add("(")
+		r.write(q)
+		q.EndList("),")
 	}
-	_, err := s.db.ExecContext(ctx, s.dialect.text(insertInto)+"VALUES "+oneRow+strings.Repeat(","+oneRow, len(rows)-1)+
-		" ON DUPLICATE KEY UPDATE last_at = VALUES(last_at), number = VALUES(number), facts = VALUES(facts)", args...)
+	q.EndList(" ON DUPLICATE KEY UPDATE " + update)
+	_, err := s.db.ExecContext(ctx, q.String())
 	return err
 }
