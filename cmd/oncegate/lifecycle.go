@@ -58,8 +58,8 @@ func (p *program) serve(ctx context.Context, o config.Options, role role) error 
 	s.log, s.logLost = newLogger(out, &s.level), out.Lost
 	redis.SetLogger(redisLog{s.log})
 	s.ownLimit = limitMemory(p.env, s.log)
-	if runtime.GOMAXPROCS(0) == 1 && !isSet(p.env, "GOMAXPROCS") {
-		runtime.GOMAXPROCS(2) // or all stands still while SQLite waits for the disk
+	if least := leastThreads(c); runtime.GOMAXPROCS(0) < least && !isSet(p.env, "GOMAXPROCS") {
+		runtime.GOMAXPROCS(least)
 	}
 	if err := s.start(ctx, c); err != nil {
 		return err
@@ -72,6 +72,16 @@ func (p *program) serve(ctx context.Context, o config.Options, role role) error 
 		s.log.Warn("could not print how it was started", "error", err)
 	}
 	return s.untilStopped(ctx, stop)
+}
+
+// leastThreads is the lowest GOMAXPROCS. With one thread all stands still while SQLite, which
+// holds evidence beside Redis too, waits for the disk. With two, the writer of claims loses its
+// thread in each sync and queues for it afterwards, while every delivery waits for that writer.
+func leastThreads(c *config.Config) int {
+	if c.Store.Kind == "sqlite" {
+		return 3
+	}
+	return 2
 }
 
 // announce tells a person how it was started.
