@@ -99,6 +99,7 @@ local function change(key, expect, value, ttl)
 	else
 		return refuse(stands == '' and '' or call('GET', key))
 	end
+	-- A full server refuses no script that has begun with a removal: so its inbox still drains.
 	if old and byte(head, 45) % 2 == 1 then
 		inbox(key, old)
 	end

@@ -64,6 +64,28 @@ func TestFull(t *testing.T) {
 	locktest.MustApply(t, s, locktest.Settle(first))
 }
 
+// Only delivering makes room in a server that its inbox has filled.
+func TestFullInboxIsWorkedOff(t *testing.T) {
+	server := testenv.Redis(t)
+	s := opened(t, redislock.Options{URL: server.URL})
+	accept := locktest.Begin("stored")
+	accept.Next.State, accept.Next.Mark, accept.Next.Due = lock.StateAccepted, lock.MarkAcknowledged, lock.DueNow
+	locktest.MustApply(t, s, accept)
+	do(t, raw(t, server.Addr), "CONFIG", "SET", "maxmemory", "1")
+	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("new")}); err == nil {
+		t.Fatal("it is not full")
+	}
+	if due, err := s.Due(t.Context(), accept.Next.Namespace, accept.Next.Scope, 1); err != nil || len(due) != 1 {
+		t.Fatalf("%d are due: %v", len(due), err)
+	}
+	begin := lock.Change{Expect: accept.Next.Version, Next: accept.Next}
+	begin.Next.State, begin.Next.Version = lock.StateRunning, lock.NewVersion()
+	locktest.MustApply(t, s, begin)
+	settle := locktest.Settle(begin)
+	settle.Next.Normalize()
+	locktest.MustApply(t, s, settle)
+}
+
 // B63: a claim is made on a primary whose replica hears nothing of it. The primary
 // dies, and the replica takes its place: it knows of nothing, so another begins the
 // event. That is said in docs/stores.md. What the first holder writes then is
