@@ -102,7 +102,7 @@ func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitG
 	limits, failures := source.Limits(), 0
 	for c.window.reserve(ctx, limits.Batch, limits.Window) {
 		var messages []*Message
-		n, err := c.breaker.wanted(ctx, limits.Batch)
+		n, err := c.breaker.wanted(ctx, c.batchOf(limits))
 		if err == nil {
 			messages, err = source.Receive(ctx, n)
 		}
@@ -128,6 +128,13 @@ func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitG
 		}
 	}
 	return nil
+}
+
+func (c *consumer) batchOf(limits Limits) int {
+	if limits.SlowBatch == 0 || c.limiter.appIsQuick() {
+		return limits.Batch
+	}
+	return limits.SlowBatch
 }
 
 // runTasks stays for further tasks until the session ends: to grow a new goroutine's stack

@@ -15,6 +15,8 @@ const (
 	maxStoreTime = 20 * time.Millisecond
 	// maxSlotWait is how long a claim is held for an app that has become slow.
 	maxSlotWait = time.Second
+	// quick is the time of an app beside which a call to the broker for each message would be felt.
+	quick = 20 * time.Millisecond
 )
 
 // A limiter bounds the requests at the app, and the tries that run.
@@ -38,6 +40,12 @@ func newLimiter(concurrency int) *limiter {
 		l.tries <- struct{}{}
 	}
 	return l
+}
+
+func (l *limiter) appIsQuick() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.app > 0 && l.app < quick
 }
 
 // A permit lets one try run, and is its [Slot].

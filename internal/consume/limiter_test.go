@@ -32,6 +32,22 @@ func TestClaimsAreAsManyAsKeepTheAppBusy(t *testing.T) {
 	}
 }
 
+func TestLittleIsReceivedAheadOfASlowApp(t *testing.T) {
+	for more, want := range map[time.Duration]int64{0: 10, time.Second: 2} {
+		inRig(t, func(r *rig) {
+			r.limits.Batch, r.limits.SlowBatch = 10, 2
+			r.answer = func(string, int) Verdict { time.Sleep(more); return Done }
+			if r.runFor(time.Second); r.asked.Load() != 2 {
+				t.Errorf("%d are asked for before the app's pace is known", r.asked.Load())
+			}
+			r.fill(0)
+			if r.runFor(10 * time.Second); r.asked.Load() != want {
+				t.Errorf("the app takes %v: %d are asked for, want %d", tryTime+more, r.asked.Load(), want)
+			}
+		})
+	}
+}
+
 func TestNoClaimWaitsForAnAppThatHangs(t *testing.T) {
 	inRig(t, func(r *rig) {
 		start := time.Now()

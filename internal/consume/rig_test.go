@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,6 +23,8 @@ type rig struct {
 	t *testing.T
 	Consumers
 	queue   config.Queue
+	limits  Limits
+	asked   atomic.Int64 // for how many messages, last
 	backlog chan *Message
 	breaks  chan error
 	// answer says how the nth try of a message ends, from 1.
@@ -42,6 +45,7 @@ func inRig(t *testing.T, test func(*rig)) {
 			Route:    &config.Route{Name: "enrol", Provider: "rig"},
 			Consumer: config.Consumer{Kafka: &config.Kafka{Tombstones: "skip"}, Concurrency: 2, Tries: 3, Backoff: time.Second, ParkAfter: 10 * time.Minute},
 		}}
+		r.limits = Limits{Window: rigWindow, Batch: 1, Receivers: 1}
 		r.Handler, r.Log = r, slog.New(slog.DiscardHandler)
 		r.Drivers = map[string]Driver{"rig": {
 			Check: func(context.Context, *config.Consumer) ([]string, error) { return nil, nil },
@@ -103,11 +107,12 @@ func (r *rig) want(text, events string) {
 
 const rigWindow = 20
 
-func (r *rig) Limits() Limits                     { return Limits{Window: rigWindow, Batch: 1, Receivers: 1} }
+func (r *rig) Limits() Limits                     { return r.limits }
 func (r *rig) Lag(context.Context) (int64, error) { return int64(len(r.backlog)), nil }
 func (r *rig) Close(context.Context) error        { r.note("close"); return nil }
 
-func (r *rig) Receive(ctx context.Context, _ int) ([]*Message, error) {
+func (r *rig) Receive(ctx context.Context, n int) ([]*Message, error) {
+	r.asked.Store(int64(n))
 	select {
 	case m := <-r.backlog:
 		return []*Message{m}, nil

@@ -39,6 +39,9 @@ type Limits struct {
 	Window    int // messages in flight: those that run, and those that wait to
 	Batch     int // messages in one Receive
 	Receivers int // calls of Receive at a time
+	// SlowBatch, if not 0, takes the place of Batch unless the app is known to be quick: what is
+	// received ahead no other replica can have.
+	SlowBatch int
 }
 
 // BrokerTimeout bounds a call to a broker that waits for no message.

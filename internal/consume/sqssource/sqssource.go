@@ -117,12 +117,12 @@ func (s *source) fifo() bool { return strings.HasSuffix(s.SQS.URL, ".fifo") }
 // Limits takes a FIFO queue's messages singly. Then SQS hands out no other of the group, and
 // none has to be given back, at the cost of a try, because the one before it failed.
 func (s *source) Limits() consume.Limits {
-	batch := min(maxBatch, s.Concurrency)
+	batch := maxBatch
 	if s.fifo() {
 		batch = 1
 	}
 	receivers := min(16, (s.Concurrency+batch-1)/batch)
-	return consume.Limits{Window: consume.Stages*s.Concurrency + receivers*batch, Batch: batch, Receivers: receivers}
+	return consume.Limits{Window: consume.Stages*s.Concurrency + receivers*batch, Batch: batch, SlowBatch: min(batch, s.Concurrency), Receivers: receivers}
 }
 
 func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Message, err error) {
