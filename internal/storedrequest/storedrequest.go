@@ -48,12 +48,7 @@ func Marshal(d *delivery.Delivery) []byte {
 
 // write returns what readKept reads.
 func (k envelope) write(body []byte) []byte {
-	valid := true
-	k.each(func(s string) string {
-		valid = valid && utf8.ValidString(s)
-		return s
-	})
-	if k.Bytes = !valid; k.Bytes {
+	if k.Bytes = !k.isUTF8(); k.Bytes {
 		k = k.each(func(s string) string {
 			var b strings.Builder
 			for i := range len(s) {
@@ -65,6 +60,17 @@ func (k envelope) write(body []byte) []byte {
 	// Strings and lists of them always marshal.
 	head, _ := json.Marshal(k)
 	return append(append(head, '\n'), body...)
+}
+
+// isUTF8 reports whether each text that a sender chose is.
+func (k envelope) isUTF8() bool {
+	valid := utf8.ValidString(k.Target) && utf8.ValidString(k.Host)
+	for _, values := range k.Header {
+		for _, v := range values {
+			valid = valid && utf8.ValidString(v)
+		}
+	}
+	return valid
 }
 
 // readKept takes a kept request apart.
