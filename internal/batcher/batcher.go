@@ -12,7 +12,8 @@ import (
 // New returns a store that gathers: while one round trip is under way, what
 // others ask in the meantime waits and goes together in the next one, so
 // that many settles share one commit. An idle store is called at once, by the
-// caller itself. Reads and writes have a queue each, and among writes those that
+// caller itself, and so is one that is mostly idle, by up to three writers at a time.
+// Reads and writes have a queue each, and among writes those that
 // change a record go before those that make one: so neither who waits nor who
 // begins holds up those who renew and settle. What is too much for one round trip, such
 // as the claims of a large batch, makes several, one after the other.

@@ -10,8 +10,8 @@ import (
 	"oncegate/lock"
 )
 
-// A batchQueue carries calls of one kind, one round trip at a time. It has no goroutine:
-// each round trip is made by one of its callers, the leader.
+// A batchQueue carries calls of one kind, one round trip at a time (but see mayOvertake). It
+// has no goroutine: each round trip is made by one of its callers, the leader.
 type batchQueue[Q, A any] struct {
 	roundTrip func(context.Context, []Q) ([]A, error)
 	key       func(*Q) *lock.Key // where a key may not occur twice in a round trip
@@ -28,6 +28,9 @@ type batchQueue[Q, A any] struct {
 	free    []*call[Q, A] // to be used again
 	timer   *time.Timer   // ends the calls whose time is over
 	alarm   time.Time     // when it does so next; zero: never
+
+	idleShare  float64 // of the last calls, those that found no leader
+	overtaking int     // round trips beside the leader's
 }
 
 // A call is one caller's part of a round trip.
@@ -81,6 +84,9 @@ func (l *batchQueue[Q, A]) join(ctx context.Context, requested []Q, bytes int) r
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.mayOvertake() {
+		return l.overtake(requested, until)
+	}
 	c := l.newCall()
 	c.requested, c.bytes, c.urgent, c.until = requested, bytes, l.urgent(&requested[0]), until
 	l.waiting = append(l.waiting, c)
