@@ -10,6 +10,7 @@
 # make inbox-outage Laravel is stopped for ten minutes under 200 events a second, and then gets them: OUTAGE_FOR=1m for less
 # make floods       twenty worlds of histories per store and policy, with strangers who flood: half an hour
 # make flood        strangers attack a gate in a container's memory, beside honest traffic: three minutes, FLOOD_FOR=10m for longer
+# make mysql        MariaDB's tests and histories on MySQL, which Debian lacks: MYSQLD=/path/to/mysqld; some minutes
 # make story        from webhook to queued job and consumer while everything is killed at random: some minutes
 # make rollouts     pods come and go with a real pod's times, ten times: some minutes
 # make apiserver    deploy/k8s against a Kubernetes API server, which it builds first: a quarter of an hour, then seconds
@@ -185,6 +186,14 @@ flood: test-servers
 	@cd e2e && $(GO) test -count=1 -timeout 0 ./flood -run '^TestFlood$$' \
 		-for $(FLOOD_FOR) -rate 200 -calm 1 -store $(FLOOD_STORE) -report $(CURDIR)/bin/flood.md
 	@cat bin/flood.md
+
+# Without those whose own SQL is MariaDB's: its counters, sequences and clusters.
+.PHONY: mysql
+mysql: export TESTENV_MYSQLD = $(or $(MYSQLD),$(error say where MySQL's server is: make mysql MYSQLD=/path/to/mysqld))
+mysql: test-servers
+	$(TEST) -count=1 ./lock/mysqllock ./internal/evidence/sqlevidence ./witness \
+		-skip '^Test(Galera.*|OneStatement|WaitingIsIndexed|Background|StepBackInTimeReadsNoMoreThanItReturns)$$'
+	cd e2e && $(TEST) -count=1 ./faults -run '^Test(Inbox)?Histories$$' -store mariadb
 
 # The times that docs/kubernetes.md speaks of, and requests of 3 s. One kind of
 # sidecar after the other.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"os"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -28,12 +30,30 @@ func MariaDB(t testing.TB, options ...string) *MariaDBServer {
 	return forTest(t, func(dir string) (*MariaDBServer, error) { return newMariaDB(dir, options) })
 }
 
-func newMariaDB(dir string, options []string) (*MariaDBServer, error) {
-	path, err := program("mariadbd", "mariadb-server")
-	if err != nil {
-		return nil, err
+const logSize = "--innodb-log-file-size=32M"
+
+// initMariaDB makes the folder of a server's data, and returns its program and the options that
+// only that has. TESTENV_MYSQLD names MySQL's server, which then takes MariaDB's place.
+func initMariaDB(dir string, options []string) (path string, own []string, err error) {
+	if path = os.Getenv("TESTENV_MYSQLD"); path != "" {
+		args := []string{"--no-defaults", "--initialize-insecure", "--datadir=./data", logSize}
+		if folding := "--lower-case-table-names=1"; slices.Contains(options, folding) { // which can't be changed later
+			args = append(args, folding)
+		}
+		return path, []string{"--mysqlx=OFF"}, initData(dir, path, args...)
+	}
+	if path, err = program("mariadbd", "mariadb-server"); err != nil {
+		return "", nil, err
 	}
 	install, err := program("mariadb-install-db", "mariadb-server")
+	if err != nil {
+		return "", nil, err
+	}
+	return path, nil, initData(dir, install, "--no-defaults", "--datadir=./data", logSize, "--auth-root-authentication-method=normal", "--skip-test-db")
+}
+
+func newMariaDB(dir string, options []string) (*MariaDBServer, error) {
+	path, own, err := initMariaDB(dir, options)
 	if err != nil {
 		return nil, err
 	}
@@ -41,23 +61,17 @@ func newMariaDB(dir string, options []string) (*MariaDBServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	data := dir + "/data"
-	const logSize = "--innodb-log-file-size=32M"
-	err = initData(dir, install, "--no-defaults", "--datadir=./data", logSize, "--auth-root-authentication-method=normal", "--skip-test-db")
-	if err != nil {
-		return nil, err
-	}
 	m := &MariaDBServer{
 		Addr: "127.0.0.1:" + strconv.Itoa(port), Socket: dir + "/my.sock",
 		User: "once", Password: "once", Dir: dir,
 	}
-	args := append([]string{
-		"--no-defaults", "--datadir=" + data,
+	args := slices.Concat([]string{
+		"--no-defaults", "--datadir=" + dir + "/data",
 		"--tmpdir=" + dir, // a server that starts removes what others have in one that they share
 		"--socket=" + m.Socket, "--pid-file=" + dir + "/my.pid",
 		"--bind-address=127.0.0.1", "--port=" + strconv.Itoa(port), "--skip-name-resolve",
 		"--innodb-buffer-pool-size=64M", logSize,
-	}, options...)
+	}, own, options)
 	m.Process = NewProcess(Command{
 		Name: "mariadbd", Path: path, Args: args, Dir: dir, Unprivileged: true,
 		Ready: m.makeUser,
@@ -78,7 +92,9 @@ func (m *MariaDBServer) makeUser() error {
 	defer db.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	_, err = db.ExecContext(ctx, fmt.Sprintf("GRANT ALL ON *.* TO '%s'@'%%' IDENTIFIED BY '%s' WITH GRANT OPTION", m.User, m.Password))
+	if _, err = db.ExecContext(ctx, fmt.Sprintf("CREATE USER IF NOT EXISTS '%s'@'%%' IDENTIFIED BY '%s'", m.User, m.Password)); err == nil {
+		_, err = db.ExecContext(ctx, fmt.Sprintf("GRANT ALL ON *.* TO '%s'@'%%' WITH GRANT OPTION", m.User))
+	}
 	return err
 }
 

@@ -49,7 +49,8 @@ func TestMigrate(t *testing.T) {
 			t.Fatal(err)
 		}
 		exec(t, raw(t, server.DSN(database)),
-			fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %[1]s.* TO '%[1]s'@'%%' IDENTIFIED BY 'one'", database))
+			fmt.Sprintf("CREATE USER '%s'@'%%' IDENTIFIED BY 'one'", database),
+			fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %[1]s.* TO '%[1]s'@'%%'", database))
 		s := opened(t, mysqllock.Options{URL: strings.Replace(server.URL(database), "once:once@", database+":one@", 1)})
 		e := locktest.Begin("e")
 		locktest.MustApply(t, s, e)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -109,12 +108,26 @@ func TestConflict(t *testing.T) {
 	}
 }
 
+// kill ends a user's connections.
+func kill(t *testing.T, admin *sql.DB, user string) {
+	t.Helper()
+	var ids string
+	if err := admin.QueryRow("SELECT group_concat(id) FROM information_schema.processlist WHERE user = ?", user).Scan(&ids); err != nil {
+		t.Fatal(err)
+	}
+	for id := range strings.SplitSeq(ids, ",") {
+		if _, err := admin.Exec("KILL " + id); err != nil {
+			t.Log("it has ended by itself: ", err)
+		}
+	}
+}
+
 // lockWait waits until a transaction waits for another's lock. The server looks
 // anew only where nobody has asked for 100 ms.
 func lockWait(t *testing.T, db *sql.DB) {
 	t.Helper()
 	for start, n := time.Now(), 0; n == 0; time.Sleep(150 * time.Millisecond) {
-		if err := db.QueryRow("SELECT count(*) FROM information_schema.innodb_lock_waits").Scan(&n); err != nil {
+		if err := db.QueryRow("SELECT count(*) FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'").Scan(&n); err != nil {
 			t.Fatal(err)
 		}
 		if time.Since(start) > 20*time.Second {
@@ -143,7 +156,7 @@ func TestFailover(t *testing.T) {
 	database := server.Database(t)
 	admin := raw(t, server.DSN(database))
 	user := database
-	exec(t, admin, fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, INDEX ON %s.* TO '%s'@'%%' IDENTIFIED BY 'one'", database, user))
+	exec(t, admin, "CREATE USER "+user+" IDENTIFIED BY 'one'", "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, INDEX ON "+database+".* TO "+user)
 	s := opened(t, mysqllock.Options{URL: strings.Replace(server.URL(database), "once:once@", user+":one@", 1)})
 	locktest.MustApply(t, s, locktest.Begin("a"))
 
@@ -156,7 +169,7 @@ func TestFailover(t *testing.T) {
 		locktest.MustApply(t, s, locktest.Begin("b"))
 	})
 	t.Run("B56 1927 connections ended by the server", func(t *testing.T) {
-		exec(t, admin, "KILL USER '"+user+"'@'%'")
+		kill(t, admin, user)
 		locktest.MustApply(t, s, locktest.Begin("c"))
 		if _, err := s.Read(t.Context(), []lock.Key{{}}); err != nil {
 			t.Error(err)
@@ -168,15 +181,15 @@ func TestPassword(t *testing.T) {
 	server := testenv.MariaDB(t)
 	database := server.Database(t)
 	admin := raw(t, server.DSN(database))
-	exec(t, admin, "GRANT ALL ON "+database+".* TO 'shop'@'%' IDENTIFIED BY 'p@ss/1'")
+	exec(t, admin, "CREATE USER 'shop'@'%' IDENTIFIED BY 'p@ss/1'", "GRANT ALL ON "+database+".* TO 'shop'@'%'")
 	password := "p@ss/1"
 	s := opened(t, mysqllock.Options{
 		URL:      strings.Replace(server.URL(database), "once:once@", "shop:n%40ne@", 1),
 		Password: func(context.Context) (string, error) { return password, nil },
 	})
 	locktest.MustApply(t, s, locktest.Begin("a"))
-	exec(t, admin, "SET PASSWORD FOR 'shop'@'%' = PASSWORD('zwei')")
-	exec(t, admin, "KILL USER 'shop'@'%'")
+	exec(t, admin, "ALTER USER 'shop'@'%' IDENTIFIED BY 'zwei'")
+	kill(t, admin, "shop")
 	_, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("b")})
 	if !errors.Is(err, lock.ErrUnavailable) || strings.Contains(err.Error(), "p@ss") {
 		t.Fatalf("with the old password: %v", err)

@@ -21,7 +21,7 @@ func TestDefaults(t *testing.T) {
 	database := server.Database(t)
 	admin := raw(t, server.DSN(database))
 	// init_connect is for those who may not do everything.
-	exec(t, admin, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, INDEX ON "+database+".* TO 'shop'@'%' IDENTIFIED BY 'one'")
+	exec(t, admin, "CREATE USER 'shop'@'%' IDENTIFIED BY 'one'", "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, INDEX ON "+database+".* TO 'shop'@'%'")
 	url := "mysql://shop:one@" + server.Addr + "/" + database
 	s := opened(t, mysqllock.Options{URL: url, Pool: 2})
 	var events, done []lock.Change
