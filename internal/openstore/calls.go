@@ -23,7 +23,7 @@ func through[T any](s *Store, doing string, call func() (T, error)) (T, error) {
 // Apply implements lock.Store. What a delivery asks for is refused while the
 // backend is unfit; what was begun may go on.
 func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
-	if s.doubtful.Load() && s.ready() && slices.ContainsFunc(batch, func(c lock.Change) bool { return c.Seen }) {
+	if s.doubtful() && s.ready() && slices.ContainsFunc(batch, func(c lock.Change) bool { return c.Seen }) {
 		if err := s.prove(ctx); err != nil {
 			return nil, fmt.Errorf("begin: %w", err)
 		}

@@ -94,9 +94,9 @@ type Store struct {
 	// refusing says why nothing new is claimed; nil: it is.
 	refusing atomic.Pointer[error]
 	unknown  atomic.Int64
-	// doubtful says that a call has failed since the last examination: another server
-	// may answer when one does.
-	doubtful atomic.Bool
+	// failures counts the calls that failed, after each of which another server may answer.
+	// Of these, examined were before an examination that has come to a result.
+	failures, examined atomic.Uint64
 	// complained says that a call's own word for unfit was logged since the store was
 	// last found fit.
 	complained atomic.Bool
@@ -246,7 +246,7 @@ func (s *Store) notify() {
 
 // look examines the backend, and does what follows for new claims.
 func (s *Store) look(shutdown context.Context) error {
-	doubtful := s.doubtful.Swap(false) // what fails from now on counts again
+	failures := s.failures.Load()
 	err := s.examine(shutdown, max(s.o.Timeout, laterTimeout))
 	switch {
 	case err == nil:
@@ -259,11 +259,15 @@ func (s *Store) look(shutdown context.Context) error {
 			s.o.Log.Error("the store has become unfit: nothing new is claimed until it is put right", "error", err)
 			s.notify() // it is looked at again soon
 		}
-	case doubtful: // and still out of reach, which its calls say themselves
-		s.doubtful.Store(true)
+	default: // it is still out of reach, which its calls say themselves
+		return err
 	}
+	s.examined.Store(failures) // not sooner: others would claim meanwhile
 	return err
 }
+
+// doubtful reports whether a call has failed since the backend was examined.
+func (s *Store) doubtful() bool { return s.failures.Load() != s.examined.Load() }
 
 // prove waits until the backend was examined, where that must be before anything new
 // is claimed in it. Its error is an ErrUnavailable; whether it is fit, refusing says.
@@ -364,7 +368,7 @@ func (s *Store) note(err error) {
 	case back:
 		s.notify()
 	case errors.Is(err, lock.ErrUnavailable):
-		s.doubtful.Store(true)
+		s.failures.Add(1)
 	}
 }
 

@@ -418,6 +418,24 @@ func TestReturnsUnfit(t *testing.T) {
 			}
 		})
 	})
+	t.Run("C11 nor by those who come during the examination", func(t *testing.T) {
+		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
+			b.err = fmt.Errorf("dial: %w", lock.ErrUnavailable)
+			_, _ = s.Read(t.Context(), nil)
+			b.err, b.wrote = nil, nil
+			b.become(hangs)
+			for range 2 { // the first has begun it, and gone
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				if _, err := s.Apply(ctx, []lock.Change{begin}); !errors.Is(err, lock.ErrUnavailable) || len(b.wrote) != 0 {
+					t.Errorf("%v, %d written", err, len(b.wrote))
+				}
+				cancel()
+			}
+		})
+	})
+}
+
+func TestReturnsUnfitToAReader(t *testing.T) {
 	t.Run("C11 a read that is answered again is enough of a reason", func(t *testing.T) {
 		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
 			b.err = fmt.Errorf("dial: %w", lock.ErrUnavailable)
