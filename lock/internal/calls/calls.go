@@ -1,5 +1,5 @@
 // Package calls is what each call of a store on a server goes through: Close waits for
-// it, its tables are there, reads leave room for writes, and a connection that turns
+// it, its tables are there, reads and writes leave each other room, and a connection that turns
 // out to be lost costs it no more than a second try.
 package calls
 
@@ -56,19 +56,35 @@ type Wrapper struct {
 	Prepare func(ctx context.Context) error
 	Gone    func(error) bool
 
-	ready *ready.Setup
-	reads chan struct{} // as many as reads may go on at a time
+	ready         *ready.Setup
+	reads, writes chan struct{} // as many as may go on at a time
 }
 
 // Pool says how many connections there are: a quarter of them, and at least one,
-// are not for reads. To be called before all others.
+// are not for reads, and one is not for writes. To be called before all others.
 func (w *Wrapper) Pool(connections int) {
-	w.reads, w.ready = make(chan struct{}, connections-max(1, connections/4)), ready.New()
+	w.reads, w.writes = make(chan struct{}, connections-max(1, connections/4)), make(chan struct{}, connections-1)
+	w.ready = ready.New()
 }
 
 // Write makes a call. Where f says that its connection was lost it is called once
 // more, so it must be safe to repeat.
 func (w *Wrapper) Write(ctx context.Context, doing string, f func() (lost bool, err error)) error {
+	return w.call(ctx, w.writes, doing, f)
+}
+
+// Read is Write on a connection that is not reserved for writing.
+func (w *Wrapper) Read(ctx context.Context, doing string, f func() (lost bool, err error)) error {
+	return w.call(ctx, w.reads, doing, f)
+}
+
+func (w *Wrapper) call(ctx context.Context, room chan struct{}, doing string, f func() (lost bool, err error)) error {
+	select {
+	case room <- struct{}{}:
+		defer func() { <-room }()
+	case <-ctx.Done():
+		return w.Failed(doing, ctx.Err())
+	}
 	done, err := w.Begin()
 	if err != nil {
 		return err
@@ -84,17 +100,6 @@ func (w *Wrapper) Write(ctx context.Context, doing string, f func() (lost bool, 
 		w.ready.Forget()
 	}
 	return err
-}
-
-// Read is Write on a connection that is not reserved for writing.
-func (w *Wrapper) Read(ctx context.Context, doing string, f func() (lost bool, err error)) error {
-	select {
-	case w.reads <- struct{}{}:
-		defer func() { <-w.reads }()
-	case <-ctx.Done():
-		return w.Failed(doing, ctx.Err())
-	}
-	return w.Write(ctx, doing, f)
 }
 
 // Twice is Write without what goes before it.
