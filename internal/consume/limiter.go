@@ -17,6 +17,8 @@ const (
 	maxSlotWait = time.Second
 	// quick is the time of an app beside which a call to the broker for each message would be felt.
 	quick = 20 * time.Millisecond
+	// averageMemory is about how many tries a moving average is of.
+	averageMemory = 16
 )
 
 // A limiter bounds the requests at the app, and the tries that run.
@@ -32,6 +34,7 @@ type limiter struct {
 	mu         sync.Mutex // guards what follows
 	withheld   int
 	store, app time.Duration // moving averages, of tries that succeeded
+	succeeded  int           // how many they are of, up to their memory
 }
 
 func newLimiter(concurrency int) *limiter {
@@ -45,7 +48,7 @@ func newLimiter(concurrency int) *limiter {
 func (l *limiter) appIsQuick() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.app > 0 && l.app < quick
+	return l.succeeded == averageMemory && l.app < quick
 }
 
 // A permit lets one try run, and is its [Slot].
@@ -102,8 +105,9 @@ func (p *permit) end(v Verdict) {
 	defer l.mu.Unlock()
 	switch v {
 	case Done:
-		l.store += (min(p.store+p.lap(), maxStoreTime) - l.store) / 16
-		l.app += (p.app - l.app) / 16
+		l.store += (min(p.store+p.lap(), maxStoreTime) - l.store) / averageMemory
+		l.app += (p.app - l.app) / averageMemory
+		l.succeeded = min(l.succeeded+1, averageMemory)
 	case Unsent, Deferred, InDoubt:
 		l.store = 0
 	}

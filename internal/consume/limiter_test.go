@@ -37,8 +37,11 @@ func TestLittleIsReceivedAheadOfASlowApp(t *testing.T) {
 		inRig(t, func(r *rig) {
 			r.limits.Batch, r.limits.SlowBatch = 10, 2
 			r.answer = func(string, int) Verdict { time.Sleep(more); return Done }
-			if r.runFor(time.Second); r.asked.Load() != 2 {
-				t.Errorf("%d are asked for before the app's pace is known", r.asked.Load())
+			for _, name := range []string{"first", "second"} {
+				r.publish(name)
+				if r.runFor(2 * time.Second); r.asked.Load() != 2 {
+					t.Errorf("%d are asked for before the app's pace is known", r.asked.Load())
+				}
 			}
 			r.fill(0)
 			if r.runFor(10 * time.Second); r.asked.Load() != want {
