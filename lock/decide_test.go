@@ -2,6 +2,7 @@ package lock
 
 import (
 	"bytes"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -115,11 +116,18 @@ func TestMemory(t *testing.T) {
 	record := func(id string, body int) *Record {
 		return &Record{Key: KeyOf("n", "s", id), Text: id, State: StateDone, AnswerBody: make([]byte, body)}
 	}
-	held := func(m *memory) int64 { return int64(len(m.young.encoded) + len(m.old.encoded)) }
+	held := func(m *memory) int64 {
+		n := len(m.young.encoded) + len(m.old.encoded)
+		for _, r := range slices.Concat(slices.Collect(maps.Values(m.young.decoded)), slices.Collect(maps.Values(m.old.decoded))) {
+			n += len(r.AnswerBody)
+		}
+		return int64(n)
+	}
 	t.Run("bounded in bytes, the oldest goes first", func(t *testing.T) {
 		m := newMemory(10 << 10)
 		for i := range 100 {
 			m.put(record(string(rune('A'+i)), 1000), time.Now())
+			m.get(KeyOf("n", "s", string(rune('A'+i-3))))
 			if n := held(m); n > m.limit {
 				t.Fatalf("%d bytes", n)
 			}

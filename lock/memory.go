@@ -27,7 +27,7 @@ type generation struct {
 	since   time.Time
 	entries map[uint64]memoryEntry // by the hash of the key
 	encoded []byte
-	decoded map[uint64]*Record // those that were asked for
+	decoded map[uint64]*Record // those that were asked for, as far as there is room
 	bytes   int64
 }
 
@@ -92,7 +92,9 @@ func (m *memory) get(k Key) (*Record, bool) {
 		if r.Decode(bytes.Clone(g.encoded[e.from:e.to])) != nil {
 			return nil, false // the store has it
 		}
-		g.decoded[hash], g.bytes = r, g.bytes+weight(r)
+		if w := weight(r); g.bytes+w <= m.limit/2 {
+			g.decoded[hash], g.bytes = r, g.bytes+w
+		}
 	}
 	return r, r.Key == k
 }
