@@ -49,7 +49,7 @@ type Gate struct {
 	runs        groups[run]
 	slowForPage atomic.Pointer[time.Time] // when the store last was
 
-	deadlines deadline.Shared
+	deadlines *deadline.Shared
 
 	// shutdown is over when attempts are to be cut: at the drain deadline.
 	shutdown context.Context
@@ -84,7 +84,7 @@ func NewGate(store Store, o Options) *Gate {
 		flights: make(map[Digest]*flight),
 		waiters: make(map[Digest][]*flight),
 	}
-	g.contact = newContact()
+	g.contact, g.deadlines = newContact(), deadline.New(context.Background(), g.timeout)
 	g.turnQueues.queues = make(map[Key]*turnQueue)
 	g.store = store
 	if r, ok := store.(Reporter); ok {
@@ -108,6 +108,9 @@ func NewGate(store Store, o Options) *Gate {
 // Store returns the Gate's way to its store. By what is asked through it, too, the Gate
 // learns when the store is away.
 func (g *Gate) Store() Store { return g.store }
+
+// Context is that of all attempts; see [Attempt.Context].
+func (g *Gate) Context() context.Context { return g.shutdown }
 
 // InFlight returns how many attempts have begun and not settled.
 func (g *Gate) InFlight() int { return int(g.inFlight.Load()) }
@@ -154,7 +157,7 @@ func (g *Gate) waiting() bool {
 }
 
 // deadline returns a context that ends after the store's timeout.
-func (g *Gate) deadline() context.Context { return g.deadlines.After(context.Background(), g.timeout) }
+func (g *Gate) deadline() context.Context { return g.deadlines.Context() }
 
 func (g *Gate) isClosing() bool { return isClosed(g.closing) }
 

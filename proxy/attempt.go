@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"oncegate/internal/clientip"
+	"oncegate/internal/deadline"
 	"oncegate/internal/delivery"
 	"oncegate/internal/forward"
 	"oncegate/internal/inflight"
@@ -54,7 +55,7 @@ func (f *forwarding) attempt(ctx context.Context, a *lock.Attempt, ask *lock.Req
 		a.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonWaiting})
 		return noSlot
 	}
-	exchange, end := untilLost(f.route.detached(ctx, a.Context()), a)
+	exchange, end := untilLost(detached(ctx, f.route.claimed), a)
 	rep := f.perform(exchange, a)
 	if rep.err == nil && (rep.settled != lock.SettleFenced || rep.succeeded()) {
 		result := outcome.Failed
@@ -74,11 +75,9 @@ func (f *forwarding) attempt(ctx context.Context, a *lock.Attempt, ask *lock.Req
 	return refuse(rep.err)
 }
 
-// detached returns the context of an exchange with the app that the sender's
-// leaving doesn't end. What ends it is the route's upstream_timeout, and the end
-// of life.
-func (r *route) detached(ctx, lifetime context.Context) context.Context {
-	return telemetry.WithSpanOf(r.deadlines.After(lifetime, r.UpstreamTimeout), ctx)
+// detached returns the context of an exchange with the app that the sender's leaving doesn't end.
+func detached(sender context.Context, until *deadline.Shared) context.Context {
+	return telemetry.WithSpanOf(until.Context(), sender)
 }
 
 // untilLost has an exchange end with its attempt's lease too, where the app ends with its
@@ -237,7 +236,7 @@ func whyUnknown(err error, cut bool) string {
 // unclaimed forwards a delivery that was read whole, once and without a claim.
 // It goes on when the sender leaves, as an attempt does.
 func (f *forwarding) unclaimed(ctx context.Context, result outcome.Result) response {
-	rep := f.send(f.route.detached(ctx, f.h.shutdown), f.delivery, forward.EndToEnd(f.delivery.Header), 0, nil)
+	rep := f.send(detached(ctx, f.route.unclaimed), f.delivery, forward.EndToEnd(f.delivery.Header), 0, nil)
 	if rep.err != nil {
 		refused := refuse(rep.err)
 		refused.final = true

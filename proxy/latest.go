@@ -88,7 +88,7 @@ func (r *route) notification(v *order.Values, series string) *lock.Notification 
 // notify sends a notification. It returns what its own sender is answered, and an ending with
 // the answer for those that it stands for.
 func (f *forwarding) notify(ctx context.Context, start func() error) (response, lock.Ending) {
-	ctx = f.route.detached(ctx, f.h.shutdown)
+	ctx = detached(ctx, f.route.unclaimed)
 	rep := f.send(ctx, f.delivery, forward.EndToEnd(f.delivery.Header), 0, func() error { return problem.GateError(start()) })
 	ending := f.route.ending(&rep, f.h.shutdown.Err() != nil)
 	if rep.err != nil {

@@ -34,7 +34,8 @@ type route struct {
 	policy       *lock.Policy
 	workerPolicy *lock.Policy
 	proxies      clientip.Proxies
-	deadlines    deadline.Shared // of exchanges with the app
+	// What ends exchanges with the app, with a claim and without: upstream_timeout, and the end of life.
+	claimed, unclaimed *deadline.Shared
 }
 
 // prepare makes a route ready for a table, and has what is stored in its scope delivered.
@@ -48,6 +49,7 @@ func (h *Handler) prepare(t *table, r *config.Route) (*route, error) {
 		return nil, err
 	}
 	ready := &route{Route: r, upstream: *up, namespace: t.config.Namespace, policy: policyOf(r, w), proxies: t.config.Proxies()}
+	ready.claimed, ready.unclaimed = deadline.New(h.gate.Context(), r.UpstreamTimeout), deadline.New(h.shutdown, r.UpstreamTimeout)
 	h.addScope(t, ready)
 	return ready, nil
 }

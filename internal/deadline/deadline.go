@@ -7,24 +7,32 @@ import (
 	"time"
 )
 
-// A Shared hands one context to all who ask for the same within a moment. The zero value is
-// ready; it is safe for concurrent use.
-type Shared struct{ last atomic.Pointer[issue] }
-
-type issue struct {
-	parent, ctx context.Context
-	timeout     time.Duration
-	made        time.Time
+// A Shared hands one context to all who ask within a moment. It is safe for concurrent use.
+type Shared struct {
+	parent  context.Context
+	timeout time.Duration
+	last    atomic.Pointer[issue]
 }
 
-// After returns a context that ends with parent, or after timeout or a thousandth sooner.
-// Nobody can end it before that, so about a thousand exist at most.
-func (s *Shared) After(parent context.Context, timeout time.Duration) context.Context {
+type issue struct {
+	ctx  context.Context
+	made time.Time
+}
+
+// New returns a Shared whose contexts end with parent, or after timeout.
+func New(parent context.Context, timeout time.Duration) *Shared {
+	return &Shared{parent: parent, timeout: timeout}
+}
+
+// Context returns one that ends after the timeout, or a thousandth of it sooner. Nobody can end
+// it before that, so about a thousand exist at most.
+func (s *Shared) Context() context.Context {
 	last := s.last.Load()
-	if last == nil || last.parent != parent || last.timeout != timeout || time.Since(last.made) > timeout/1000 {
-		last = &issue{parent: parent, timeout: timeout, made: time.Now()}
-		ctx, cancel := context.WithTimeout(parent, timeout)
-		last.ctx, _ = ctx, cancel // it is everybody's, and ends by itself
+	if last == nil || time.Since(last.made) > s.timeout/1000 {
+		made := time.Now()
+		ctx, cancel := context.WithTimeout(s.parent, s.timeout)
+		_ = cancel // it is everybody's, and ends by itself
+		last = &issue{ctx, made}
 		s.last.Store(last)
 	}
 	return last.ctx

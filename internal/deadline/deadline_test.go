@@ -9,23 +9,21 @@ import (
 
 func TestShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var s Shared
-		first := s.After(t.Context(), time.Second)
+		parent, end := context.WithCancel(t.Context())
+		s := New(parent, time.Second)
+		first := s.Context()
 		time.Sleep(time.Millisecond)
-		if s.After(t.Context(), time.Second) != first {
+		if s.Context() != first {
 			t.Error("within a thousandth of the timeout there is another context")
 		}
 		time.Sleep(time.Nanosecond)
-		for _, timeout := range []time.Duration{time.Second, time.Minute} {
-			start := time.Now()
-			if <-s.After(t.Context(), timeout).Done(); time.Since(start) != timeout {
-				t.Errorf("%v was over after %v", timeout, time.Since(start))
-			}
+		start := time.Now()
+		if <-s.Context().Done(); time.Since(start) != time.Second {
+			t.Errorf("a second was over after %v", time.Since(start))
 		}
-		ended, end := context.WithCancel(t.Context())
-		end()
-		if s.After(ended, time.Hour).Err() == nil || s.After(t.Context(), time.Hour).Err() != nil {
-			t.Error("a context does not follow the parent that it was asked for")
+		last := s.Context()
+		if end(); last.Err() == nil {
+			t.Error("a context outlives its parent")
 		}
 	})
 }
