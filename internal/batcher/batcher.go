@@ -13,10 +13,10 @@ import (
 // others ask in the meantime waits and goes together in the next one, so
 // that many settles share one commit. An idle store is called at once, by the
 // caller itself, and so is one that is mostly idle, by up to three writers at a time.
-// Reads and writes have a queue each, and among writes those that
-// change a record go before those that make one: so neither who waits nor who
-// begins holds up those who renew and settle. What is too much for one round trip, such
-// as the claims of a large batch, makes several, one after the other.
+// Reads and writes have a queue each, and among writes those that change a record go before
+// those that make one: so neither who waits nor who begins holds up those who renew and settle.
+// What is too much for one round trip, such as the claims of a large batch, makes several, one
+// after the other.
 //
 // A call ends with context.DeadlineExceeded after timeout, or at its context's deadline if
 // that is sooner, whether or not the context is ever done: callers need no timers.
@@ -28,10 +28,20 @@ import (
 //
 // It is a lock.Reporter, and a lock.Watcher where the store is one.
 func New(store lock.Store, timeout time.Duration) lock.Store {
+	return newBatcher(store, timeout, maxOvertaking)
+}
+
+// NewSerial is New for a store with one writer, where a write that overtook would wait all the
+// same, and share no commit.
+func NewSerial(store lock.Store, timeout time.Duration) lock.Store {
+	return newBatcher(store, timeout, 0)
+}
+
+func newBatcher(store lock.Store, timeout time.Duration, overtakers int) lock.Store {
 	g := &batcher{store: store, report: func(lock.RoundTrip) {}}
 	report := func(t lock.RoundTrip) { g.report(t) }
 	g.writes = batchQueue[lock.Change, lock.Result]{
-		timeout: timeout, report: report, writes: true,
+		timeout: timeout, report: report, writes: true, overtakers: overtakers,
 		roundTrip: store.Apply,
 		key:       func(c *lock.Change) *lock.Key { return &c.Next.Key },
 		urgent:    func(c *lock.Change) bool { return c.Expect != lock.None },

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// maxOvertaking is how many round trips may be under way beside the leader's.
+// maxOvertaking is how many round trips of writes may be under way beside the leader's.
 const maxOvertaking = 2
 
 // mayOvertake notes that a call has come, and reports whether it is to make a round trip of its
@@ -18,14 +18,14 @@ func (l *batchQueue[Q, A]) mayOvertake() bool {
 		l.idleShare += 1.0 / memory
 		return false
 	}
-	return l.writes && l.idleShare > 0.5 && len(l.waiting) == 0 && l.overtaking < maxOvertaking
+	return l.overtakers > 0 && l.idleShare > 0.5 && len(l.waiting) == 0
 }
 
 // overtake makes that round trip, for which it lets go of mu.
 func (l *batchQueue[Q, A]) overtake(requested []Q, until time.Time) (r reply[A]) {
-	l.overtaking++
+	l.overtakers--
 	l.mu.Unlock()
-	defer func() { l.mu.Lock(); l.overtaking-- }()
+	defer func() { l.mu.Lock(); l.overtakers++ }()
 	ctx, cancel := context.WithDeadline(context.Background(), until)
 	defer cancel()
 	r.answers, r.err = l.send(ctx, requested)

@@ -48,6 +48,15 @@ func TestOvertaking(t *testing.T) {
 			t.Errorf("after a rush five make the round trips %q, want two", s.roundTrips[before:])
 		}
 	})
+	bubble(t, "none does before a store with one writer", func(t *testing.T, r *rig) {
+		g := batcher.NewSerial(&slowStore{Store: r.store, takes: time.Second}, time.Minute)
+		for range 100 {
+			burst(t, g, 1)
+		}
+		if took, want := burst(t, g, 3), []int{1, 2, 2}; !slices.Equal(took, want) {
+			t.Errorf("they took %v round trips, want %v", took, want)
+		}
+	})
 	bubble(t, "who overtakes is bound by the timeout", func(t *testing.T, r *rig) {
 		s := &slowStore{Store: r.store}
 		g := batcher.New(s, 2*time.Second)

@@ -30,7 +30,7 @@ type batchQueue[Q, A any] struct {
 	alarm   time.Time     // when it does so next; zero: never
 
 	idleShare  float64 // of the last calls, those that found no leader
-	overtaking int     // round trips beside the leader's
+	overtakers int     // how many more round trips may be under way beside the leader's
 }
 
 // A call is one caller's part of a round trip.
