@@ -68,9 +68,9 @@ func TestAllocations(t *testing.T) {
 		load     func() load
 		recorded float64
 	}{
-		{"pass-through", func() load { return passing(addr, kib) }, 33},
+		{"pass-through", func() load { return passing(addr, kib) }, 32},
 		{"replay", func() load { return replayed(t, addr, "evt_replayed", kib) }, 54},
-		{"fresh", func() load { return fresh(addr, kib) }, 125},
+		{"fresh", func() load { return fresh(addr, kib) }, 108},
 	} {
 		l, buffer := c.load(), make([]byte, 0, 4*kib)
 		client, err := l.dial()

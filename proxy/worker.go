@@ -136,6 +136,9 @@ func (r *route) schedule(e *lock.Ending, rep *reply) {
 // retryAfterOf returns the pause that an answer asks for, if any.
 func retryAfterOf(h http.Header) time.Duration {
 	after := h.Get("Retry-After") // RFC 9110, 10.2.3
+	if after == "" {
+		return 0 // as below, without an error made for each of four formats
+	}
 	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {
 		return time.Duration(seconds) * time.Second
 	}

@@ -39,13 +39,13 @@ func TestLittleIsReceivedAheadOfASlowApp(t *testing.T) {
 			r.answer = func(string, int) Verdict { time.Sleep(more); return Done }
 			for _, name := range []string{"first", "second"} {
 				r.publish(name)
-				if r.runFor(2 * time.Second); r.asked.Load() != 2 {
-					t.Errorf("%d are asked for before the app's pace is known", r.asked.Load())
+				if r.runFor(2 * time.Second); r.requested.Load() != 2 {
+					t.Errorf("%d are asked for before the app's pace is known", r.requested.Load())
 				}
 			}
 			r.fill(0)
-			if r.runFor(10 * time.Second); r.asked.Load() != want {
-				t.Errorf("the app takes %v: %d are asked for, want %d", tryTime+more, r.asked.Load(), want)
+			if r.runFor(10 * time.Second); r.requested.Load() != want {
+				t.Errorf("the app takes %v: %d are asked for, want %d", tryTime+more, r.requested.Load(), want)
 			}
 		})
 	}

@@ -22,11 +22,11 @@ import (
 type rig struct {
 	t *testing.T
 	Consumers
-	queue   config.Queue
-	limits  Limits
-	asked   atomic.Int64 // for how many messages, last
-	backlog chan *Message
-	breaks  chan error
+	queue     config.Queue
+	limits    Limits
+	requested atomic.Int64 // for how many messages, last
+	backlog   chan *Message
+	breaks    chan error
 	// answer says how the nth try of a message ends, from 1.
 	answer                 func(name string, n int) Verdict
 	parkErr, deadLetterErr error
@@ -112,7 +112,7 @@ func (r *rig) Lag(context.Context) (int64, error) { return int64(len(r.backlog))
 func (r *rig) Close(context.Context) error        { r.note("close"); return nil }
 
 func (r *rig) Receive(ctx context.Context, n int) ([]*Message, error) {
-	r.asked.Store(int64(n))
+	r.requested.Store(int64(n))
 	select {
 	case m := <-r.backlog:
 		return []*Message{m}, nil

@@ -123,7 +123,7 @@ func frame(resp *http.Response, method string, in *bufio.Reader) error {
 	case length == 0:
 		resp.Body = http.NoBody
 	case length > 0:
-		resp.Body = io.NopCloser(&lengthBody{in: in, left: length})
+		resp.Body = &lengthBody{in: in, left: length}
 	default:
 		resp.Body, resp.Close = io.NopCloser(in), true
 	}
@@ -198,6 +198,8 @@ func (b *lengthBody) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
+
+func (*lengthBody) Close() error { return nil }
 
 // announce puts the trailers' names where http.Response has them.
 func announce(resp *http.Response) {
