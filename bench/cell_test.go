@@ -25,7 +25,7 @@ type cell struct {
 	rounds    []sample
 	cpu       [4]time.Duration // of proxy, store, app and client
 	mallocs   int
-	disturbed int // rounds in which others had more than a tenth of a core
+	disturbed int // rounds in which others had more than a tenth of a core, here or on the host
 }
 
 // measure adds a round. What is left for later, such as evidence, is waited for and counts
@@ -38,7 +38,7 @@ func (c *cell) measure(t *testing.T, d time.Duration, app *testenv.Process) {
 		return c.gate.metric(t, "go_memstats_mallocs_total")
 	}
 	c.mallocs -= mallocs()
-	before, start := processes(t), time.Now()
+	before, stolenBefore, start := processes(t), stolen(t), time.Now()
 	s := c.workload(t, d)
 	if c.store != nil || c.gate != nil {
 		time.Sleep(d / 4)
@@ -54,7 +54,8 @@ func (c *cell) measure(t *testing.T, d time.Duration, app *testenv.Process) {
 	}
 	self := os.Getpid()
 	c.cpu[3] += after[self].cpu - before[self].cpu
-	if others := after.family(1) - before.family(1) - after.family(self) + before.family(self); others > time.Since(start)/10 {
+	others := after.family(1) - before.family(1) - after.family(self) + before.family(self)
+	if others+stolen(t)-stolenBefore > time.Since(start)/10 {
 		c.disturbed++
 	}
 }
@@ -118,6 +119,20 @@ func processes(t *testing.T) processTable {
 		all[pid] = process{field(4), time.Duration(field(14)+field(15)+field(16)+field(17)) * 10 * time.Millisecond}
 	}
 	return all
+}
+
+// stolen is for how long the host of a virtual machine has kept its processors waiting, all
+// together; see proc_stat(5).
+func stolen(t *testing.T) time.Duration {
+	var other, steal time.Duration
+	stat, err := os.ReadFile("/proc/stat")
+	if err == nil {
+		_, err = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d %d", &other, &other, &other, &other, &other, &other, &other, &steal)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return steal * 10 * time.Millisecond
 }
 
 // family is the processor time of a process and all its descendants.
