@@ -124,7 +124,7 @@ func processes(t *testing.T) processTable {
 // stolen is for how long the host of a virtual machine has kept its processors waiting, all
 // together; see proc_stat(5).
 func stolen(t *testing.T) time.Duration {
-	var other, steal time.Duration
+	var other, steal int64 // in hundredths of a second
 	stat, err := os.ReadFile("/proc/stat")
 	if err == nil {
 		_, err = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d %d", &other, &other, &other, &other, &other, &other, &other, &steal)
@@ -132,7 +132,7 @@ func stolen(t *testing.T) time.Duration {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return steal * 10 * time.Millisecond
+	return time.Duration(steal) * 10 * time.Millisecond
 }
 
 // family is the processor time of a process and all its descendants.
