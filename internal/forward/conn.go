@@ -68,6 +68,10 @@ func (c *conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// quiet reports whether a kept connection is open and silent. A close by the app, or bytes that
+// nobody asked for (half an answer to somebody else, say), make it unusable.
+func (c *conn) quiet() bool { return c.raw != nil && c.in.Buffered() == 0 && rawconn.Silent(c.raw) }
+
 // cut closes the socket under the stream: at once, without TLS's goodbye, and
 // from any goroutine. Whoever reads or writes gets an error.
 func (c *conn) cut() { c.wire.Conn.Close() }

@@ -8,12 +8,13 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"unsafe"
 )
 
-// maxRaw is the largest buffer, in bytes, that goes past the scheduler. What is larger takes
-// long to copy and to work on, and it is the monitor that preempts.
+// maxRaw is the most bytes that go past the scheduler at a time. More take long to copy and to
+// work on, and it is the monitor that preempts.
 const maxRaw = 32 << 10
 
 // Wrap returns a connection that has the methods, the behaviour and the errors of c, which it
@@ -36,6 +37,7 @@ type conn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
 	in, out transfer
+	bulk    atomic.Bool // the last read got maxRaw or more
 }
 
 // A transfer is a read or a write under way.
@@ -48,11 +50,13 @@ type transfer struct {
 	errno syscall.Errno
 }
 
-func (c *conn) Read(b []byte) (int, error) {
-	if len(b) == 0 || len(b) > maxRaw {
+// Read goes by what comes, and not by the size of b: drivers read short replies into large buffers.
+func (c *conn) Read(b []byte) (n int, err error) {
+	defer func() { c.bulk.Store(n >= maxRaw) }()
+	if len(b) == 0 || c.bulk.Load() {
 		return c.TCPConn.Read(b)
 	}
-	n, err := c.run(&c.in, "read", b, syscall.RawConn.Read)
+	n, err = c.run(&c.in, "read", b[:min(len(b), maxRaw)], syscall.RawConn.Read)
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
@@ -64,6 +68,19 @@ func (c *conn) Write(b []byte) (int, error) {
 		return c.TCPConn.Write(b)
 	}
 	return c.run(&c.out, "write", b, syscall.RawConn.Write)
+}
+
+// SyscallConn implements syscall.Conn. Drivers take it to see, by an announced call of their own,
+// whether a pooled connection has ended. Its Read spares them that where there is nothing to read.
+func (c *conn) SyscallConn() (syscall.RawConn, error) { return unlessSilent{c.raw}, nil }
+
+type unlessSilent struct{ syscall.RawConn }
+
+func (c unlessSilent) Read(f func(fd uintptr) (done bool)) error {
+	if Silent(c.RawConn) {
+		return nil
+	}
+	return c.RawConn.Read(f)
 }
 
 // run has await try a transfer each time that the socket is ready for it.

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"oncegate/internal/testenv"
 )
 
 // pair returns the two ends of a connection.
@@ -92,5 +94,39 @@ func TestErrorsAreNets(t *testing.T) {
 		go c.meanwhile(near, far)
 		want("read", conn.Read, c.read)
 		want("write", conn.Write, c.write)
+	}
+}
+
+func TestLargeReadsAmongShortOnes(t *testing.T) {
+	near, far := pair(t)
+	c, buffer := Wrap(near), make([]byte, 256<<10)
+	for _, size := range []int{5, 200 << 10, 5, 32 << 10, 1, 33 << 10} {
+		sent := make([]byte, size)
+		rand.Read(sent)
+		go far.Write(sent)
+		if n, err := io.ReadAtLeast(c, buffer, size); err != nil || !bytes.Equal(buffer[:n], sent) {
+			t.Fatalf("%d of %d bytes: %v", n, size, err)
+		}
+	}
+}
+
+// A driver must find that its server has closed a pooled connection, or has said something.
+func TestDriversGetTheirLookUnlessItIsSilent(t *testing.T) {
+	for name, happen := range map[string]func(far *net.TCPConn){
+		"closed": func(far *net.TCPConn) { far.Close() },
+		"reset":  func(far *net.TCPConn) { far.SetLinger(0); far.Close() },
+		"spoken": func(far *net.TCPConn) { far.Write([]byte("x")) },
+	} {
+		near, far := pair(t)
+		raw, err := Wrap(near).(syscall.Conn).SyscallConn()
+		if err != nil || !Silent(raw) {
+			t.Fatalf("a new connection is not silent: %v", err)
+		}
+		happen(far)
+		testenv.Eventually(t, name+" is not silent", func() bool { return !Silent(raw) })
+		looked := false
+		if err := raw.Read(func(uintptr) bool { looked = true; return true }); err != nil || !looked {
+			t.Errorf("%s: looked %v, %v", name, looked, err)
+		}
 	}
 }

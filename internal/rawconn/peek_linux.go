@@ -1,4 +1,4 @@
-package forward
+package rawconn
 
 import (
 	"unsafe"
@@ -6,7 +6,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// peek is not announced to the scheduler: see package rawconn.
 func peek(fd uintptr) error {
 	var b byte
 	if _, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, fd, uintptr(unsafe.Pointer(&b)), 1, unix.MSG_PEEK|unix.MSG_DONTWAIT, 0, 0); errno != 0 {

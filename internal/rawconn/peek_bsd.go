@@ -1,6 +1,6 @@
 //go:build unix && !linux
 
-package forward
+package rawconn
 
 import "syscall"
 
