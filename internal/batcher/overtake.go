@@ -18,8 +18,10 @@ func (l *batchQueue[Q, A]) mayOvertake() bool {
 		l.idleShare += 1.0 / memory
 		return false
 	}
-	return l.overtakers > 0 && l.idleShare > 0.5 && len(l.waiting) == 0
+	return l.overtakers > 0 && l.mostlyIdle() && len(l.waiting) == 0
 }
+
+func (l *batchQueue[Q, A]) mostlyIdle() bool { return l.idleShare > 0.5 }
 
 // overtake makes that round trip, for which it lets go of mu.
 func (l *batchQueue[Q, A]) overtake(requested []Q, until time.Time) (r reply[A]) {

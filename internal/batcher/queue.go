@@ -3,6 +3,7 @@ package batcher
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -172,7 +173,7 @@ func (l *batchQueue[Q, A]) expire() {
 // flush makes the leader's round trip, for which it lets go of mu, and starts the next.
 func (l *batchQueue[Q, A]) flush(leader *call[Q, A]) {
 	// Who came while the leader woke goes along, if that costs little of their time.
-	l.fill(leader.until.Add(l.timeout / 16))
+	l.gather(leader.until.Add(l.timeout / 16))
 	l.mu.Unlock()
 	l.exchange(&l.batch, leader.until)
 	l.mu.Lock()
@@ -182,6 +183,30 @@ func (l *batchQueue[Q, A]) flush(leader *call[Q, A]) {
 	<-leader.wake
 	l.batch.reset()
 	l.startNext()
+	if len(l.batch.calls) >= enoughCalls {
+		l.yield() // else the store would idle until this leader's caller waits for something
+	}
+}
+
+// enoughCalls is from how many on a round trip's own cost, sync and all, is no more than theirs.
+const enoughCalls = 8
+
+// gather fills the batch. On a busy queue a small one lets other goroutines run first, as long as
+// that brings calls: those that the last round trip has woken are about to make their next.
+func (l *batchQueue[Q, A]) gather(until time.Time) {
+	l.fill(until)
+	for had := 0; !l.mostlyIdle() && had < len(l.batch.calls) && len(l.batch.calls) < enoughCalls; {
+		had = len(l.batch.calls)
+		l.yield()
+		l.fill(until)
+	}
+}
+
+// yield lets go of mu while other goroutines run.
+func (l *batchQueue[Q, A]) yield() {
+	l.mu.Unlock()
+	defer l.mu.Lock()
+	runtime.Gosched()
 }
 
 // exchange gets a reply for each call of a batch.

@@ -122,7 +122,7 @@ var Mends = []Mend{
 	{"./internal/openstore", "/C11", Mutation{"C11 claims are made during the examination", []Edit{{"internal/openstore/openstore.go",
 		"	failures := s.failures.Load()\n", "	failures := s.failures.Load()\n	s.examined.Store(failures)\n"}}}},
 	{"./internal/batcher", "TestOvertaking", Mutation{"writes overtake under load", []Edit{{"internal/batcher/overtake.go",
-		`l.idleShare > 0.5 && `, ``}}}},
+		`l.mostlyIdle() && `, ``}}}},
 	{"./internal/batcher", "TestBatcher", Mutation{"a key goes twice in a round trip", []Edit{{"internal/batcher/batch.go",
 		`if full || key != nil && b.clash(c.requested, key) {`, `if full {`}}}},
 	{"./internal/batcher", "TestBatcher", Mutation{"a short-lived caller ends the round trip of all", []Edit{{"internal/batcher/queue.go",
