@@ -55,7 +55,7 @@ func (h *Handler) Consume(ctx context.Context, m *consume.Request) consume.Resul
 	// A message that waits asks again and again, which is no news and no duplicate.
 	if f.out.Result != m.Recorded || f.out.Settle > 0 {
 		m.Recorded = f.out.Result
-		h.tel.Record(context.WithoutCancel(ctx), *f.out)
+		h.tel.Record(context.WithoutCancel(ctx), f.out)
 	}
 	return resultOfMessage(f.out, res, f.route.policy.OnUnknown)
 }
@@ -184,7 +184,7 @@ func (h *Handler) Park(ctx context.Context, m *consume.Request, refused bool) (s
 		return false, problem.DecisionError(&d, ask)
 	case d.Stored > 0:
 		f.out.Result, f.out.Key, f.out.Tags, f.out.Payload, f.out.Detail = outcome.Accepted, values.Keys[0], values.Tags, ask.Payload, "parked"
-		h.tel.Record(context.WithoutCancel(ctx), *f.out)
+		h.tel.Record(context.WithoutCancel(ctx), f.out)
 	}
 	return d.Stored > 0, nil
 }

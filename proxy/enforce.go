@@ -29,6 +29,8 @@ type exchange struct {
 	// stranger: until it is answered it is counted among those who come without a
 	// signature.
 	stranger bool
+	slot     inflight.Slot
+	out      outcome.Outcome
 }
 
 // serveRoute serves a request on a route. It returns when all is done, also when the
@@ -52,9 +54,10 @@ func (h *Handler) deliver(x *exchange) (lingers bool, err error) {
 	h.deliveries.Add(1)
 	defer h.deliveries.Done()
 	ctx, span := h.tel.StartServer(x.req.Context(), x.req, x.route.Name)
-	out := x.outcome()
+	out, s := &x.out, &x.slot
+	x.noteArrival()
 	defer func() {
-		conclude(&out, x.route)
+		conclude(out, x.route)
 		if ctx.Err() != nil {
 			// Nobody was left to answer.
 			out.Status, out.Error = 0, cmp.Or(out.Error, outcome.ErrorCanceled)
@@ -64,15 +67,14 @@ func (h *Handler) deliver(x *exchange) (lingers bool, err error) {
 	}()
 	defer x.w.Renew()
 	if x.route.Mode == config.ModeObserve {
-		h.observe(ctx, x, &out)
+		h.observe(ctx, x, out)
 		return false, nil
 	}
 	defer h.leaveStrangers(x)
-	s := new(inflight.Slot)
 	defer s.Leave()
-	d, res := h.enforce(ctx, x, s, &out)
+	d, res := h.enforce(ctx, x, s, out)
 	defer res.close()
-	res.note(&out, x.route)
+	res.note(out, x.route)
 	if refused, ok := res.(*refusal); ok {
 		// Who takes its time over the answer holds nothing meanwhile.
 		s.Leave()

@@ -26,12 +26,11 @@ var retryHeaders = []string{
 // maxRetryValue bounds what is kept of one of them.
 const maxRetryValue = 64
 
-// outcome returns what is known of a delivery when it comes.
-func (x *exchange) outcome() outcome.Outcome {
-	return outcome.Outcome{
-		Route: x.route.Name, Provider: x.route.Provider, Scope: x.route.Scope, At: x.arrived,
-		Remote: x.remote, Retry: retries(x.req.Header),
-	}
+// noteArrival notes what is known of a delivery when it comes.
+func (x *exchange) noteArrival() {
+	out, r := &x.out, x.route
+	out.Route, out.Provider, out.Scope = r.Name, r.Provider, r.Scope
+	out.At, out.Remote, out.Retry = x.arrived, x.remote, retries(x.req.Header)
 }
 
 // conclude notes what is known once a delivery is answered.

@@ -45,7 +45,7 @@ func (h *Handler) Rerun(ctx context.Context, scope string, kept []byte) (outcome
 	out := outcome.Outcome{Route: r.Name, Provider: r.Provider, Scope: r.Scope, At: d.Arrived, Detail: "rerun by an operator"}
 	f := &forwarding{h: h, route: r, delivery: d, judgement: j, slot: s, out: &out}
 	discard(f.claim(ctx), r, d, &out)
-	h.tel.Record(context.WithoutCancel(ctx), out)
+	h.tel.Record(context.WithoutCancel(ctx), &out)
 	return out, nil
 }
 

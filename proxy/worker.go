@@ -84,7 +84,7 @@ func (w *worker) deliver(ctx context.Context, e *lock.DueEvent) inbox.Result {
 	result := resultOf(&out, res)
 	if out.Settle > 0 { // else no attempt has begun, and there is nothing to tell
 		out.Duplicate, out.Differs, out.Mismatch, out.Age = false, false, false, 0
-		w.h.tel.Record(context.WithoutCancel(ctx), out)
+		w.h.tel.Record(context.WithoutCancel(ctx), &out)
 	}
 	return result
 }

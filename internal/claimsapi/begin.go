@@ -141,5 +141,5 @@ func (s *Server) replyOf(c *call, d *lock.Decision) claims.Reply {
 
 func (s *Server) record(out *outcome.Outcome, result outcome.Result) {
 	out.Route, out.Result, out.Total = out.Scope, result, time.Since(out.At)
-	s.o.Record(context.Background(), *out)
+	s.o.Record(context.Background(), out)
 }

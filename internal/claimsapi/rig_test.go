@@ -96,7 +96,7 @@ func (r *rig) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
 	var err error
 	p.Server, err = New(Options{
 		Config: r.config, Gate: gate, StoreUp: func() bool { return !r.away.Load() }, Log: slog.New(slog.DiscardHandler),
-		Record: func(_ context.Context, o outcome.Outcome) {
+		Record: func(_ context.Context, o *outcome.Outcome) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.results = append(r.results, o.Result)

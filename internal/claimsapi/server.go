@@ -28,7 +28,7 @@ type Options struct {
 	// StoreUp reports, from memory, whether the store takes claims.
 	StoreUp func() bool
 	// Record is the sink of outcomes; a scope stands in them as a route does.
-	Record func(context.Context, outcome.Outcome)
+	Record func(context.Context, *outcome.Outcome)
 	Log    *slog.Logger
 }
 

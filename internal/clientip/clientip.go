@@ -36,8 +36,11 @@ type Proxies struct {
 // or nobody is said to be one, p.HTTPS does.
 func (p Proxies) AsSent(peerAddr string, h http.Header) (addr string, https bool) {
 	https = p.HTTPS
+	if len(p.Trusted) == 0 {
+		return peerAddr, https
+	}
 	peer, err := netip.ParseAddrPort(peerAddr)
-	if err != nil || len(p.Trusted) == 0 {
+	if err != nil {
 		return peerAddr, https
 	}
 	at := peer.Addr().Unmap().WithZone("")

@@ -6,7 +6,7 @@
 // the log line, the metrics and the span's attributes from it. So the three
 // agree, and what may be said about a delivery is decided in one place:
 //
-//	tel.Record(ctx, outcome.Outcome{
+//	tel.Record(ctx, &outcome.Outcome{
 //		Route: "stripe", Key: "evt_1", Result: outcome.Fresh,
 //		Status: 200, Attempt: 1, Upstream: took,
 //	})

@@ -78,7 +78,7 @@ func deliver(tel *Telemetry, r *http.Request, o outcome.Outcome) {
 	cctx, client := tel.StartClient(ctx, o.Route, r.Method, o.Attempt)
 	client.Inject(http.Header{})
 	client.End(cctx, o.Status, outcome.ErrorNone)
-	tel.Record(ctx, o)
+	tel.Record(ctx, &o)
 	server.End(ctx, o.Status, outcome.ErrorNone)
 }
 
@@ -130,7 +130,7 @@ func TestDeltaTemporality(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE", "delta")
 	t.Setenv("OTEL_SERVICE_NAME", "webhooks")
 	tel, _ := start(t)
-	tel.Record(context.Background(), outcome.Outcome{Route: "stripe", Result: outcome.Fresh})
+	tel.Record(context.Background(), &outcome.Outcome{Route: "stripe", Result: outcome.Fresh})
 	has(t, scrape(t, tel), `oncegate_deliveries_total{result="fresh",route="stripe"} 1`)
 	if err := tel.Shutdown(context.Background()); err != nil {
 		t.Fatal(err)
@@ -250,7 +250,7 @@ func TestCanaries(t *testing.T) {
 			client.Inject(r.Header)
 			client.End(cctx, 0, outcome.ErrorClass(canary))
 			if route == "stripe" {
-				tel.Record(ctx, outcome.Outcome{Route: route, Key: "evt_1", Result: outcome.Unknown, Status: 502, Attempt: 1, Error: outcome.ErrorBroken})
+				tel.Record(ctx, &outcome.Outcome{Route: route, Key: "evt_1", Result: outcome.Unknown, Status: 502, Attempt: 1, Error: outcome.ErrorBroken})
 			}
 			server.End(ctx, 502, outcome.ErrorNone)
 		}

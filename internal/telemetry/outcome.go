@@ -16,16 +16,16 @@ import (
 const stateUnknown = "unknown"
 
 // Record is the one sink: from o it makes the attributes of the span in ctx, the
-// metrics, the log line and the evidence. It does not block on any exporter.
-func (t *Telemetry) Record(ctx context.Context, o outcome.Outcome) {
-	t.count(ctx, &o)
+// metrics, the log line and the evidence. It keeps nothing of o, and waits for no exporter.
+func (t *Telemetry) Record(ctx context.Context, o *outcome.Outcome) {
+	t.count(ctx, o)
 	span := trace.SpanFromContext(ctx)
 	if span.IsRecording() {
-		span.SetAttributes(attributes(&o)...)
+		span.SetAttributes(attributes(o)...)
 	}
-	t.print(ctx, &o, span.SpanContext())
+	t.print(ctx, o, span.SpanContext())
 	if t.evidence != nil {
-		t.evidence(&o)
+		t.evidence(o)
 	}
 }
 

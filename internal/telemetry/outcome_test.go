@@ -55,7 +55,7 @@ func TestLogLine(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tel, log := start(t)
-			tel.Record(context.Background(), c.o)
+			tel.Record(context.Background(), &c.o)
 			if n := strings.Count(log.String(), "\n"); n != 1 {
 				t.Fatalf("%d lines: %s", n, log.String())
 			}
@@ -73,7 +73,7 @@ func TestLogLine(t *testing.T) {
 
 func TestNoLineCanBeForged(t *testing.T) {
 	tel, log := start(t)
-	tel.Record(context.Background(), outcome.Outcome{Route: "stripe", Result: outcome.Malformed, Key: "a\n{\"msg\":\"delivery\"}", Detail: "\x00\xff\r\n"})
+	tel.Record(context.Background(), &outcome.Outcome{Route: "stripe", Result: outcome.Malformed, Key: "a\n{\"msg\":\"delivery\"}", Detail: "\x00\xff\r\n"})
 	if n := strings.Count(log.String(), "\n"); n != 1 {
 		t.Errorf("%d lines: %q", n, log.String())
 	}
@@ -123,7 +123,7 @@ func BenchmarkRecord(b *testing.B) {
 			tel.SetRoutes(Upstream{"http", "127.0.0.1:8000"}, shop)
 			b.ReportAllocs()
 			for b.Loop() {
-				tel.Record(context.Background(), c.o)
+				tel.Record(context.Background(), &c.o)
 			}
 		})
 	}

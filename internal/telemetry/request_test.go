@@ -55,7 +55,7 @@ func TestSpans(t *testing.T) {
 	toApp := r.Header.Clone()
 	client.Inject(toApp)
 	client.End(cctx, 500, outcome.ErrorNone)
-	tel.Record(ctx, outcome.Outcome{Route: "stripe", Provider: "stripe", Key: "evt_1", Result: outcome.Failed, Status: 500, Attempt: 2, SecondRun: true})
+	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Provider: "stripe", Key: "evt_1", Result: outcome.Failed, Status: 500, Attempt: 2, SecondRun: true})
 	server.End(ctx, 500, outcome.ErrorNone)
 
 	ended := spans.Ended()
@@ -152,7 +152,7 @@ func TestTracingOffAddsNothing(t *testing.T) {
 	}
 	client.End(cctx, 200, outcome.ErrorNone)
 	server.End(ctx, 200, outcome.ErrorNone)
-	tel.Record(ctx, outcome.Outcome{Route: "stripe", Result: outcome.Fresh})
+	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Fresh})
 	if strings.Contains(log.String(), "trace_id") {
 		t.Error("a trace is named that does not exist")
 	}
