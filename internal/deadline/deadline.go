@@ -24,11 +24,12 @@ func New(parent context.Context, timeout time.Duration) *Shared {
 	return &Shared{parent: parent, timeout: timeout}
 }
 
-// Context returns one that ends after the timeout, or a thousandth of it sooner. Nobody can end
-// it before that, so about a thousand exist at most.
+// Context returns one that ends after the timeout, or a moment sooner: 20 ms, but a thousandth of
+// the timeout at least and a hundredth at most. Nobody can end it before that, and its end wakes
+// a thread.
 func (s *Shared) Context() context.Context {
 	last := s.last.Load()
-	if last == nil || time.Since(last.made) > s.timeout/1000 {
+	if last == nil || time.Since(last.made) > min(max(20*time.Millisecond, s.timeout/1000), s.timeout/100) {
 		made := time.Now()
 		ctx, cancel := context.WithTimeout(s.parent, s.timeout)
 		_ = cancel // it is everybody's, and ends by itself

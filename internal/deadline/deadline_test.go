@@ -12,9 +12,9 @@ func TestShared(t *testing.T) {
 		parent, end := context.WithCancel(t.Context())
 		s := New(parent, time.Second)
 		first := s.Context()
-		time.Sleep(time.Millisecond)
+		time.Sleep(10 * time.Millisecond)
 		if s.Context() != first {
-			t.Error("within a thousandth of the timeout there is another context")
+			t.Error("within a hundredth of the timeout there is another context")
 		}
 		time.Sleep(time.Nanosecond)
 		start := time.Now()
