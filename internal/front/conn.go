@@ -43,6 +43,7 @@ type conn struct {
 	*buffers
 	unread   []byte // what has come and belongs to no request yet
 	response response
+	armed    time.Time // the socket's write deadline
 
 	mu    sync.Mutex // guards what follows, and the read deadline during a request
 	phase phase

@@ -39,9 +39,24 @@ func parseRequestLine(req *http.Request, line string) bool {
 	if version != "HTTP/1.1" || !strings.HasPrefix(target, "/") {
 		return false
 	}
-	parsed, err := url.ParseRequestURI(target)
-	req.Method, req.RequestURI, req.URL = method, target, parsed
+	req.Method, req.RequestURI = method, target
+	if isBarePath(target) {
+		req.URL = &url.URL{Path: target}
+		return true
+	}
+	var err error
+	req.URL, err = url.ParseRequestURI(target)
 	return err == nil
+}
+
+// isBarePath reports whether a target has nothing to be decoded or cut off.
+func isBarePath(target string) bool {
+	for _, c := range []byte(target) {
+		if !('a' <= c|0x20 && c|0x20 <= 'z' || '-' <= c && c <= '9' || c == '_') {
+			return false
+		}
+	}
+	return true
 }
 
 // parseLines takes lines of a token, a colon and a value without control characters, which

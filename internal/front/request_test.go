@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ const post = "POST /a?b=c;d HTTP/1.1\r\nHost: h\r\n"
 
 var plainHeads = []string{
 	"GET / HTTP/1.1\r\nhOsT:\t[::1]:80 \r\n",
+	"GET //a-Z_9/../b. HTTP/1.1\r\nHost: h\r\n", "GET /a[b]@{ HTTP/1.1\r\nHost: h\r\n", "GET /a? HTTP/1.1\r\nHost: h\r\n",
 	"HEAD //é/../%2F#x HTTP/1.1\r\nHost: h\r\nConnection: Close\r\n",
 	post + "content-length: 003\r\nx_y.z: \xff\r\nA: 1\r\nB:\r\na: 2\r\n",
 	post + "Pragma: no-cache\r\nCache-Control: no-store\r\n",
@@ -47,14 +49,15 @@ func TestWhatIsPlain(t *testing.T) {
 
 // A reading is all that a handler learns of a request.
 type reading struct {
-	Method, Target, URL, Host, Body string
-	Header                          http.Header
-	Length                          int64
-	Close                           bool
+	Method, Target, Host, Body string
+	URL                        url.URL
+	Header                     http.Header
+	Length                     int64
+	Close                      bool
 }
 
 func readingOf(r *http.Request, body []byte) reading {
-	return reading{r.Method, r.RequestURI, r.URL.String(), r.Host, string(body), r.Header, r.ContentLength, r.Close}
+	return reading{r.Method, r.RequestURI, r.Host, string(body), *r.URL, r.Header, r.ContentLength, r.Close}
 }
 
 // A scriptedConn sends some bytes, and throws its answers away.
@@ -102,7 +105,7 @@ func FuzzPlain(f *testing.F) {
 		want, b := []reading{readingOf(&req, body)}, slices.Clip(b[:size+len(body)])
 		if !req.Close && int64(len(body)) == req.ContentLength {
 			b = append(b, "GET /next HTTP/1.1\r\nHost: h\r\n\r\n"...)
-			want = append(want, reading{Method: "GET", Target: "/next", URL: "/next", Host: "h", Header: http.Header{}})
+			want = append(want, reading{Method: "GET", Target: "/next", URL: url.URL{Path: "/next"}, Host: "h", Header: http.Header{}})
 		}
 		if got := readByNetHTTP(b); !reflect.DeepEqual(got, want) {
 			t.Errorf("%q:\nnet/http reads %+v\nand the front  %+v", b, got, want)

@@ -232,11 +232,21 @@ func (w *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 type socketWriter struct{ *conn }
 
 func (w socketWriter) Write(p []byte) (n int, err error) {
-	if err = w.socket.SetWriteDeadline(w.response.deadline); err == nil {
+	if err = w.arm(w.response.deadline); err == nil {
 		n, err = w.socket.Write(p)
 	}
 	if err != nil {
 		w.cancel()
 	}
 	return n, err
+}
+
+// arm sets the socket's write deadline, unless the one that it has is hardly sooner: moving a
+// timer may wake a thread.
+func (w socketWriter) arm(deadline time.Time) error {
+	if later := deadline.Sub(w.armed); later == 0 || 0 < later && later < time.Until(deadline)/32 {
+		return nil
+	}
+	w.armed = deadline
+	return w.socket.SetWriteDeadline(deadline)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/internal/testenv"
 )
@@ -85,5 +86,23 @@ func TestAnswersAlike(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestWriteDeadlineIsOfEachAnswer(t *testing.T) {
+	r := newRig(t, func(w http.ResponseWriter, req *http.Request) {
+		if in, err := time.ParseDuration(req.URL.RawQuery); err == nil {
+			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(in))
+		}
+		io.WriteString(w, "whole")
+	})
+	c := testenv.Dial(t, r.addr)
+	for _, in := range []string{"1h", "1h", "never", "2h"} {
+		fmt.Fprintf(c, "GET /?%s HTTP/1.1\r\nHost: h\r\n\r\n", in)
+		wantAnswers(t, c, "whole")
+	}
+	fmt.Fprint(c, "GET /?-1s HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+	if late, _ := io.ReadAll(c); len(late) > 0 {
+		t.Errorf("after its deadline came %q", late)
 	}
 }
