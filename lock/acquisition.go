@@ -51,8 +51,8 @@ type acquisition struct {
 	closing bool
 }
 
-func newAcquisition(g *Gate, items []Item) *acquisition {
-	q := &acquisition{g: g, claims: make([]*claim, len(items))}
+func newAcquisition(g *Gate, items []Item) acquisition {
+	q := acquisition{g: g, claims: make([]*claim, len(items))}
 	for i, it := range items {
 		q.claims[i] = &claim{g: g, item: it}
 	}

@@ -36,7 +36,7 @@ type flight struct {
 
 	// What follows is touched by the flight's goroutine alone.
 
-	acquisition *acquisition
+	acquisition acquisition
 	// parting is what a member is told that leaves now; nothing before the
 	// store was asked.
 	parting *Decision

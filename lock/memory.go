@@ -59,12 +59,20 @@ func (m *memory) put(r *Record, at time.Time) {
 	}
 	g := &m.young
 	if g.entries == nil || g.bytes+w > m.limit/2 || time.Since(g.since) >= MemoryTTL {
-		m.old, *g = *g, generation{since: time.Now(), entries: map[uint64]memoryEntry{}, decoded: map[uint64]*Record{}}
+		m.old, *g = *g, g.successor()
 	}
 	from := len(g.encoded)
 	g.encoded, g.bytes = kept.Encode(g.encoded), g.bytes+w
 	g.entries[hash] = memoryEntry{from, len(g.encoded), at.Sub(g.since), r.FirstSeen, r.LastSeen, r.Written}
 	delete(g.decoded, hash)
+}
+
+// successor returns an empty generation with room for as much as g has got.
+func (g *generation) successor() generation {
+	return generation{
+		since: time.Now(), encoded: make([]byte, 0, len(g.encoded)),
+		entries: make(map[uint64]memoryEntry, len(g.entries)), decoded: map[uint64]*Record{},
+	}
 }
 
 // find returns the last entry under a hash, and where it is; nil: nowhere. It holds mu.
