@@ -65,6 +65,12 @@ func (g *group) window() time.Duration {
 	return window
 }
 
+// recurs reports whether another delivery may be alike: an attempt is fresh once, and an event
+// is stored once.
+func (g *group) recurs() bool {
+	return g.result != outcome.Fresh && (g.result != outcome.Accepted || g.duplicate)
+}
+
 // A bufferedEntry is an entry in memory.
 type bufferedEntry struct {
 	Entry
@@ -209,7 +215,7 @@ func (r *Recorder) begin(g group, o *outcome.Outcome) *bufferedEntry {
 	if old := r.groups[g]; old != nil && !old.dirty {
 		r.drop(old) // one that is dirty is held until it is written
 	}
-	if g.result != outcome.Fresh { // of which an attempt has one
+	if g.recurs() {
 		r.groups[g] = e
 	}
 	r.hold(e)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"oncegate/lock"
@@ -84,8 +85,11 @@ func (r *Recorder) write(ctx context.Context) (written int, err error) {
 	r.mu.Lock()
 	gathered := len(r.dirty)
 	r.mu.Unlock()
+	room := entryLists.Get().(*[]Entry)
+	defer entryLists.Put(room)
 	for written < gathered {
-		taken, entries := r.take(min(gathered-written, 2*batch))
+		taken, entries := r.take(min(gathered-written, 2*batch), *room)
+		*room = entries
 		if len(entries) == 0 {
 			return written, nil
 		}
@@ -99,13 +103,16 @@ func (r *Recorder) write(ctx context.Context) (written int, err error) {
 	return written, nil
 }
 
-// take takes up to most of what has to be written, as it stands.
-func (r *Recorder) take(most int) (taken []*bufferedEntry, entries []Entry) {
+// entryLists are megabytes each in a rush, and are let go after it.
+var entryLists = sync.Pool{New: func() any { return new([]Entry) }}
+
+// take takes up to most of what has to be written, and copies it into room as it stands.
+func (r *Recorder) take(most int, room []Entry) (taken []*bufferedEntry, entries []Entry) {
 	r.mu.Lock()
 	n := min(len(r.dirty), most)
 	taken = append(taken, r.dirty[:n]...)
 	r.dirty = slices.Delete(r.dirty, 0, n)
-	entries = make([]Entry, 0, n)
+	entries = slices.Grow(room[:0], n)
 	for _, e := range taken {
 		e.dirty = false
 		entries = append(entries, e.Entry)

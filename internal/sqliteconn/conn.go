@@ -77,7 +77,8 @@ func (c *Conn) Prepare(text string) (*Stmt, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Stmt{conn: c, handle: handle, arena: sqlite3.Xsqlite3_malloc(c.tls, arenaSize)}
+	room := max(arenaSize, arenaShare*sqlite3.Xsqlite3_bind_parameter_count(c.tls, handle))
+	s := &Stmt{conn: c, handle: handle, arena: sqlite3.Xsqlite3_malloc(c.tls, room), room: int(room)}
 	c.statements = append(c.statements, s)
 	if s.arena == 0 {
 		return nil, c.check(sqlite3.SQLITE_NOMEM)
@@ -101,6 +102,9 @@ func (c *Conn) Begin(ctx context.Context, limit time.Duration) (err error) {
 	}
 	return errors.Join(err, ctx.Err())
 }
+
+// LastRowID returns the rowid of the row that the connection has inserted last.
+func (c *Conn) LastRowID() int64 { return sqlite3.Xsqlite3_last_insert_rowid(c.tls, c.db) }
 
 // Close closes the connection and its statements. A transaction under way is rolled back.
 func (c *Conn) Close() {

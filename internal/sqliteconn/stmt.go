@@ -19,12 +19,13 @@ type Stmt struct {
 
 	// The library can't point into Go's memory, so values are copied into the arena, and
 	// those that don't fit there into memory of their own.
-	arena uintptr
-	used  int
-	large []uintptr
+	arena      uintptr
+	used, room int
+	large      []uintptr
 }
 
-const arenaSize = 4 << 10
+// An arena has arenaSize bytes, or so many for each parameter where that is more.
+const arenaSize, arenaShare = 4 << 10, 64
 
 // Int binds the next parameter.
 func (s *Stmt) Int(n int64) {
@@ -56,7 +57,7 @@ func (s *Stmt) note(code int32) { s.bound, s.fault = s.bound+1, cmp.Or(s.fault, 
 
 // alloc returns memory that lasts until Reset, or 0. The library gives less than 2 GiB.
 func (s *Stmt) alloc(n int) uintptr {
-	if s.used+n <= arenaSize {
+	if s.used+n <= s.room {
 		s.used += n
 		return s.arena + uintptr(s.used-n)
 	}

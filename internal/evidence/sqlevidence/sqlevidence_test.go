@@ -190,6 +190,19 @@ func testManyAtOnce(t *testing.T, now time.Time, write func(s *sqlevidence.Store
 	if got := find(evidence.Query{Limit: 2000}); len(got) != 1000 {
 		t.Errorf("%d of them", len(got))
 	}
+	for i := range 100 { // every other one has been written before
+		if many[i].Count = 2; i%2 == 0 {
+			many[i].ID[0] = 'n'
+		}
+	}
+	write(s, many[:100]...)
+	sum := 0
+	for _, e := range find(evidence.Query{Limit: 2000}) {
+		sum += e.Count
+	}
+	if want := 1000 + 50*2 + 50; sum != want {
+		t.Errorf("with new ones and replaced ones %d deliveries, want %d", sum, want)
+	}
 }
 
 func testManyThatAreLarge(t *testing.T, now time.Time, write func(s *sqlevidence.Store, entries ...evidence.Entry), s *sqlevidence.Store, find func(q evidence.Query) []evidence.Entry) {

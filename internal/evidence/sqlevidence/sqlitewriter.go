@@ -3,6 +3,7 @@ package sqlevidence
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,12 +16,21 @@ const lockTime = 5 * time.Second
 // A sqliteWriter is the connection that inserts. It is opened by the first write, and anew
 // after one that failed.
 type sqliteWriter struct {
-	pragmas      []string
-	turn         chan struct{} // holds one while somebody uses what follows
-	conn         *sqliteconn.Conn
-	insert, post *sqliteconn.Stmt
-	closed       bool
+	pragmas    []string
+	turn       chan struct{} // holds one while somebody uses what follows
+	conn       *sqliteconn.Conn
+	statements map[sqliteInsert]*sqliteconn.Stmt
+	closed     bool
 }
+
+// A sqliteInsert is a statement that inserts so many rows.
+type sqliteInsert struct {
+	into, row, orElse string
+	rows              int
+}
+
+// rowsAtOnce go in one statement, which keeps its place in the indexes that grow at their end.
+const rowsAtOnce = 32
 
 func (s *Store) insertSQLite(ctx context.Context, rows []row) (err error) {
 	w := s.writer
@@ -30,50 +40,70 @@ func (s *Store) insertSQLite(ctx context.Context, rows []row) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	if w.closed {
+		return errors.New("the store is closed")
+	}
 	if w.conn == nil {
-		// OR FAIL spares each row a journal of its own.
-		err = w.open(s.file, s.dialect.text(strings.Replace(insertInto, "INTO", "OR FAIL INTO", 1)+"VALUES "+oneRow+onConflict),
-			s.dialect.text(strings.Replace(insertPosting, "INTO", "OR IGNORE INTO", 1)+"VALUES (?, ?, ?, ?)"))
+		if w.conn, err = sqliteconn.Open(s.file, w.pragmas); err != nil {
+			return err
+		}
+		w.statements = map[sqliteInsert]*sqliteconn.Stmt{}
 	}
-	if err == nil {
-		err = w.transact(ctx, rows)
-	}
-	if err != nil {
+	if err = s.transactSQLite(ctx, rows); err != nil {
 		w.disconnect() // which rolls back
 	}
 	return err
 }
 
-func (w *sqliteWriter) open(path, insert, post string) (err error) {
-	if w.closed {
-		return errors.New("the store is closed")
-	}
-	if w.conn, err = sqliteconn.Open(path, w.pragmas); err == nil {
-		w.insert, err = w.conn.Prepare(insert)
-	}
-	if err == nil {
-		w.post, err = w.conn.Prepare(post)
-	}
-	return err
-}
-
-func (w *sqliteWriter) transact(ctx context.Context, rows []row) error {
-	if err := w.conn.Begin(ctx, lockTime); err != nil {
+func (s *Store) transactSQLite(ctx context.Context, rows []row) error {
+	if err := s.writer.conn.Begin(ctx, lockTime); err != nil {
 		return err
 	}
+	if err := insertBound(s, entriesInto, oneRow, rows, onConflict); err != nil {
+		return err
+	}
+	if err := insertBound(s, postingsInto, "(?, ?, ?, ?)", postingsOf(rows), " ON CONFLICT DO NOTHING"); err != nil {
+		return err
+	}
+	return s.writer.conn.Exec("COMMIT")
+}
+
+// insertBound takes rows for new ones, many at a time, and goes through those one by one of which
+// some were not. With OR IGNORE and OR FAIL a statement needs no journal of its own, but for one
+// of many rows that may update.
+func insertBound[R writable](s *Store, into, row string, rows []R, orElse string) error {
+	many := sqliteInsert{"INSERT OR IGNORE " + into, row, "", rowsAtOnce}
+	one := sqliteInsert{"INSERT OR FAIL " + into, row, orElse, 1}
+	for some := range slices.Chunk(rows, rowsAtOnce) {
+		if len(some) == rowsAtOnce {
+			if inserted, err := execBound(s, many, some); err != nil {
+				return err
+			} else if inserted == len(some) {
+				continue
+			}
+		}
+		for i := range some {
+			if _, err := execBound(s, one, some[i:i+1]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func execBound[R writable](s *Store, insert sqliteInsert, rows []R) (changed int, err error) {
+	statement := s.writer.statements[insert]
+	if statement == nil {
+		text := insert.into + "VALUES " + strings.Repeat(insert.row+", ", insert.rows-1) + insert.row + insert.orElse
+		if statement, err = s.writer.conn.Prepare(s.dialect.text(text)); err != nil {
+			return 0, err
+		}
+		s.writer.statements[insert] = statement
+	}
 	for _, r := range rows {
-		r.write(w.insert)
-		if _, err := w.insert.Exec(); err != nil {
-			return err
-		}
+		r.write(statement)
 	}
-	for _, p := range postingsOf(rows) {
-		p.write(w.post)
-		if _, err := w.post.Exec(); err != nil {
-			return err
-		}
-	}
-	return w.conn.Exec("COMMIT")
+	return statement.Exec()
 }
 
 func (w *sqliteWriter) disconnect() {

@@ -25,7 +25,7 @@ type posting struct {
 }
 
 const (
-	insertPosting = "INSERT INTO # (namespace, hour, hash, digest_prefix) "
+	postingsInto = "INTO # (namespace, hour, hash, digest_prefix) "
 	// What one statement takes at most.
 	hoursAtOnce, postingsAtOnce = 48, 2048
 )

@@ -14,8 +14,8 @@ import (
 	"oncegate/lock"
 )
 
-// insertInto is followed by the values of row.write.
-const insertInto = "INSERT INTO @ (" + columns + ", digest_prefix, lookup) "
+// entriesInto is followed by the values of row.write.
+const entriesInto = "INTO @ (" + columns + ", digest_prefix, lookup) "
 
 // oneRow is their placeholders.
 const oneRow = "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
@@ -119,11 +119,11 @@ var postgresPostingColumns = []pgarray.Column{
 type writable interface{ write(valueWriter) }
 
 func (s *Store) insertPostgres(ctx context.Context, rows []row) error {
-	err := insertArrays(ctx, s, insertPosting, postgresPostingColumns, postingsOf(rows), " ON CONFLICT DO NOTHING")
+	err := insertArrays(ctx, s, postingsInto, postgresPostingColumns, postingsOf(rows), " ON CONFLICT DO NOTHING")
 	if err != nil {
 		return err
 	}
-	return insertArrays(ctx, s, insertInto, postgresColumns, rows, onConflict)
+	return insertArrays(ctx, s, entriesInto, postgresColumns, rows, onConflict)
 }
 
 func insertArrays[R writable](ctx context.Context, s *Store, into string, columns []pgarray.Column, rows []R, orElse string) error {
@@ -144,7 +144,7 @@ func insertArrays[R writable](ctx context.Context, s *Store, into string, column
 		return err
 	}
 	defer conn.Close()
-	text := s.dialect.text(into + pgarray.SelectArrays(columns) + orElse)
+	text := s.dialect.text("INSERT " + into + pgarray.SelectArrays(columns) + orElse)
 	return conn.Raw(func(c any) error {
 		_, err := c.(*stdlib.Conn).Conn().PgConn().ExecParams(ctx, text, b.Arrays(), nil, []int16{pgx.BinaryFormatCode}, nil).Close()
 		return err
@@ -153,11 +153,11 @@ func insertArrays[R writable](ctx context.Context, s *Store, into string, column
 
 func (s *Store) insertMySQL(ctx context.Context, rows []row) error {
 	for some := range slices.Chunk(postingsOf(rows), postingsAtOnce) {
-		if err := insertLiterals(ctx, s, insertPosting, some, "hash = hash"); err != nil {
+		if err := insertLiterals(ctx, s, postingsInto, some, "hash = hash"); err != nil {
 			return err
 		}
 	}
-	return insertLiterals(ctx, s, insertInto, rows, "last_at = VALUES(last_at), number = VALUES(number), facts = VALUES(facts)")
+	return insertLiterals(ctx, s, entriesInto, rows, "last_at = VALUES(last_at), number = VALUES(number), facts = VALUES(facts)")
 }
 
 func insertLiterals[R writable](ctx context.Context, s *Store, into string, rows []R, update string) error {
@@ -167,7 +167,7 @@ func insertLiterals[R writable](ctx context.Context, s *Store, into string, rows
 	}
 	defer s.builders.Put(q)
 	q.Reset()
-	q.Add(s.dialect.text(into) + "VALUES ")
+	q.Add(s.dialect.text("INSERT "+into) + "VALUES ")
 	for _, r := range rows {
 		q.Add("(")
 		r.write(q)
