@@ -17,7 +17,6 @@ const (
 	written      = `version, ` + columns.Content + `, ` + columns.Times
 	values       = `?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?`
 	insertRecord = `INSERT OR FAIL INTO claims (` + columns.Key + `, ` + written + `) VALUES (?, ?, ?, ` + values + `) ON CONFLICT DO NOTHING`
-	updateRecord = `UPDATE OR FAIL claims SET (` + written + `) = (` + values + `) WHERE rowid = ?`
 
 	byKey = ` FROM claims WHERE namespace = ? AND scope = ? AND digest = ?`
 	// Parameters: now, the key.
@@ -31,7 +30,11 @@ var (
 	over   = `(expires_at <= ? AND ` + columns.Known("") + `)`
 
 	// Parameters: the key, the version, now.
-	selectExpected = `SELECT rowid, first_seen, last_seen` + byKey + ` AND version = ? AND ` + within
+	expected       = `namespace = ? AND scope = ? AND digest = ? AND version = ? AND ` + within
+	selectExpected = `SELECT rowid, first_seen, last_seen FROM claims WHERE ` + expected
+	// Parameters: what is written, what selectExpected returns, and what that takes.
+	updateRecord = `UPDATE OR FAIL claims NOT INDEXED SET (` + written + `) = (` + values + `)
+		WHERE rowid = ? AND first_seen = ? AND last_seen = ? AND ` + expected
 )
 
 // Apply implements lock.Store.
@@ -109,29 +112,55 @@ func (w *writer) insert(c *lock.Change, now int64) (at moments.Moments, changed 
 	at = moments.Of(c, at, now)
 	columns.WriteKey(w.insertRecord, &c.Next.Key)
 	w.bind(w.insertRecord, &c.Next, at)
-	changed, err = w.insertRecord.Exec()
+	if changed, err = w.insertRecord.Exec(); changed > 0 {
+		w.recent[c.Next.Version[0]] = place{c.Next.Version, w.conn.LastRowID(), at}
+	}
 	return at, changed, err
 }
 
+// A place is where a version of a record was put. It spares the settle a search by the key, and
+// is only a hint, which the update checks: the row may have been changed since, or rolled back.
+type place struct {
+	version lock.Version
+	rowid   int64
+	at      moments.Moments
+}
+
 func (w *writer) update(c *lock.Change, now int64) (at moments.Moments, changed int, err error) {
+	if hint := &w.recent[c.Expect[0]]; hint.version == c.Expect {
+		if at, changed, err = w.updateAt(hint, c, now); changed > 0 || err != nil {
+			return at, changed, err
+		}
+	}
 	find := w.selectExpected
-	columns.WriteKey(find, &c.Next.Key)
-	find.Blob(c.Expect[:])
-	find.Int(now)
-	var rowid int64
+	bindExpected(find, c, now)
+	var p place
 	found, err := find.Step()
 	if found {
-		err = find.Scan(&rowid, &at.First, &at.Last)
+		err = find.Scan(&p.rowid, &p.at.First, &p.at.Last)
 	}
 	find.Reset()
 	if !found || err != nil {
 		return at, 0, err
 	}
-	at = moments.Of(c, at, now)
+	return w.updateAt(&p, c, now)
+}
+
+func (w *writer) updateAt(p *place, c *lock.Change, now int64) (at moments.Moments, changed int, err error) {
+	at = moments.Of(c, p.at, now)
 	w.bind(w.updateRecord, &c.Next, at)
-	w.updateRecord.Int(rowid)
+	w.updateRecord.Int(p.rowid)
+	w.updateRecord.Int(p.at.First)
+	w.updateRecord.Int(p.at.Last)
+	bindExpected(w.updateRecord, c, now)
 	changed, err = w.updateRecord.Exec()
 	return at, changed, err
+}
+
+func bindExpected(s *sqliteconn.Stmt, c *lock.Change, now int64) {
+	columns.WriteKey(s, &c.Next.Key)
+	s.Blob(c.Expect[:])
+	s.Int(now)
 }
 
 // bind binds the columns that are written.

@@ -24,6 +24,7 @@ type writer struct {
 	log     *checkpointer
 	files   files
 	encoder columns.Encoder
+	recent  [256]place // of records that were inserted, by their version's first byte
 
 	commit, rollback                                *sqliteconn.Stmt
 	selectExpected, selectRecord                    *sqliteconn.Stmt
