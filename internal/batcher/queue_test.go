@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -58,4 +59,28 @@ func TestCallersGetTheirOwn(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+// Those that one round trip has woken share the next, although one of them is the first to ask.
+func TestWhoIsAboutToAskIsWaitedFor(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		const callers, writes = 6, 40
+		s := &slowStore{Store: memlock.New(), takes: time.Second}
+		g := batcher.NewSerial(s, time.Minute)
+		var all sync.WaitGroup
+		for caller := range callers {
+			all.Go(func() {
+				for i := range writes {
+					if _, err := g.Apply(context.Background(), []lock.Change{beginOf(fmt.Sprint(caller, "-", i))}); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		all.Wait()
+		if n := len(s.roundTrips); n > writes*3/2 {
+			t.Errorf("%d callers' %d writes each took %d round trips", callers, writes, n)
+		}
+	})
 }
