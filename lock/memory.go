@@ -67,7 +67,8 @@ func (m *memory) put(r *Record, at time.Time) {
 	delete(g.decoded, hash)
 }
 
-// successor returns an empty generation with room for as much as g has got.
+// successor returns an empty generation with room for as much as g has got. That room is not
+// counted, and is half the limit at most.
 func (g *generation) successor() generation {
 	return generation{
 		since: time.Now(), encoded: make([]byte, 0, len(g.encoded)),

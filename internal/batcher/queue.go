@@ -188,17 +188,26 @@ func (l *batchQueue[Q, A]) flush(leader *call[Q, A]) {
 	}
 }
 
-// enoughCalls is from how many on a round trip's own cost, sync and all, is no more than theirs.
-const enoughCalls = 8
+const (
+	// enoughCalls is from how many on a round trip's own cost, sync and all, is no more than theirs.
+	enoughCalls = 8
+	// mostGathering is after how long nobody is waited for: the processor is others'.
+	mostGathering = time.Millisecond
+)
 
 // gather fills the batch. On a busy queue a small one lets other goroutines run first, as long as
 // that brings calls: those that the last round trip has woken are about to make their next.
 func (l *batchQueue[Q, A]) gather(until time.Time) {
 	l.fill(until)
-	for had := 0; !l.mostlyIdle() && had < len(l.batch.calls) && len(l.batch.calls) < enoughCalls; {
-		had = len(l.batch.calls)
+	if l.mostlyIdle() {
+		return
+	}
+	for start := time.Now(); len(l.batch.calls) < enoughCalls && len(l.waiting) == 0; { // else it is full
+		had := len(l.batch.calls)
 		l.yield()
-		l.fill(until)
+		if l.fill(until); len(l.batch.calls) == had || time.Since(start) > mostGathering {
+			return
+		}
 	}
 }
 

@@ -85,8 +85,11 @@ func (r *Recorder) write(ctx context.Context) (written int, err error) {
 	r.mu.Lock()
 	gathered := len(r.dirty)
 	r.mu.Unlock()
-	room := entryLists.Get().(*[]Entry)
-	defer entryLists.Put(room)
+	room := new([]Entry)
+	if gathered >= batch {
+		room = entryLists.Get().(*[]Entry)
+		defer func() { clear((*room)[:cap(*room)]); entryLists.Put(room) }()
+	}
 	for written < gathered {
 		taken, entries := r.take(min(gathered-written, 2*batch), *room)
 		*room = entries
@@ -103,7 +106,7 @@ func (r *Recorder) write(ctx context.Context) (written int, err error) {
 	return written, nil
 }
 
-// entryLists are megabytes each in a rush, and are let go after it.
+// entryLists are megabytes each. Only a rush uses them, so that they are let go after it.
 var entryLists = sync.Pool{New: func() any { return new([]Entry) }}
 
 // take takes up to most of what has to be written, and copies it into room as it stands.

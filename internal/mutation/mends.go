@@ -124,7 +124,7 @@ var Mends = []Mend{
 	{"./internal/batcher", "TestOvertaking", Mutation{"writes overtake under load", []Edit{{"internal/batcher/overtake.go",
 		`l.mostlyIdle() && `, ``}}}},
 	{"./internal/batcher", "TestWhoIsAboutToAskIsWaitedFor", Mutation{"the first who asks goes alone", []Edit{{"internal/batcher/queue.go",
-		`had := 0; !l.mostlyIdle() && `, `had := 0; false && `}}}},
+		`if l.mostlyIdle() {`, `if true {`}}}},
 	{"./internal/evidence/sqlevidence", "TestStores/sqlite", Mutation{"among many entries none is replaced", []Edit{{"internal/evidence/sqlevidence/sqlitewriter.go",
 		`inserted == len(some)`, `inserted >= 0`}}}},
 	{"./lock/sqlitelock", "TestStore", Mutation{"SQLite believes where it has put a version", []Edit{{"lock/sqlitelock/apply.go",

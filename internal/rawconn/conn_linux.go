@@ -18,7 +18,8 @@ import (
 const maxRaw = 32 << 10
 
 // Wrap returns a connection that has the methods, the behaviour and the errors of c, which it
-// takes over. What is no *net.TCPConn is returned as it is.
+// takes over; but its SyscallConn can't be used to wait for something to read. What is no
+// *net.TCPConn is returned as it is.
 func Wrap(c net.Conn) net.Conn {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {

@@ -16,7 +16,8 @@ import (
 const stateUnknown = "unknown"
 
 // Record is the one sink: from o it makes the attributes of the span in ctx, the
-// metrics, the log line and the evidence. It keeps nothing of o, and waits for no exporter.
+// metrics, the log line and the evidence. It waits for no exporter. Evidence keeps o's
+// tags and the app's answer, which are not to be changed afterwards.
 func (t *Telemetry) Record(ctx context.Context, o *outcome.Outcome) {
 	t.count(ctx, o)
 	span := trace.SpanFromContext(ctx)
