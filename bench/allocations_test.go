@@ -69,8 +69,8 @@ func TestAllocations(t *testing.T) {
 		recorded float64
 	}{
 		{"pass-through", func() load { return passing(addr, kib) }, 32},
-		{"replay", func() load { return replayed(t, addr, "evt_replayed", kib) }, 54},
-		{"fresh", func() load { return fresh(addr, kib) }, 108},
+		{"replay", func() load { return replayed(t, addr, "evt_replayed", kib) }, 52},
+		{"fresh", func() load { return fresh(addr, kib) }, 105},
 	} {
 		l, buffer := c.load(), make([]byte, 0, 4*kib)
 		client, err := l.dial()
