@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -65,7 +66,7 @@ func (p *program) serve(ctx context.Context, o config.Options, role role) error 
 		return err
 	}
 	if !isSet(p.env, "GOGC") {
-		keepHeadroom(s.shutdown)
+		keepHeadroom(s.shutdown, debug.SetMemoryLimit(-1))
 	}
 	s.watch(o, reload)
 	if err := p.announce(s, c); err != nil {

@@ -131,6 +131,8 @@ var Mends = []Mend{
 		"last_seen = ? AND ` + expected", "last_seen = ? AND (true OR ` + expected + `)`"}}}},
 	{"./internal/front", "TestWriteDeadlineIsOfEachAnswer", Mutation{"a connection keeps its first write deadline", []Edit{{"internal/front/response.go",
 		`later == 0 || 0 < later && later < time.Until(deadline)/32`, `later == 0 || !w.armed.IsZero()`}}}},
+	{"./cmd/oncegate", "TestHeadroom", Mutation{"a heap that has grown keeps the small one's percentage", []Edit{{"cmd/oncegate/memory.go",
+		`return smallHeapLimit + overhead`, `return limit`}}}},
 	{"./internal/batcher", "TestBatcher", Mutation{"a key goes twice in a round trip", []Edit{{"internal/batcher/batch.go",
 		`if full || key != nil && b.clash(c.requested, key) {`, `if full {`}}}},
 	{"./internal/batcher", "TestBatcher", Mutation{"a short-lived caller ends the round trip of all", []Edit{{"internal/batcher/queue.go",
