@@ -124,6 +124,7 @@ func anOutcome(key string, result outcome.Result) outcome.Outcome {
 
 func TestRecorder(t *testing.T) {
 	bubble(t, "a storm is one row that counts", testStormIsOneRowThatCounts)
+	bubble(t, "so is one on an inbox", testStormOnAnInbox)
 	bubble(t, "another result, sender or minute is another row", testAnotherResult)
 	bubble(t, "an outage and lost replies cost nothing and count nothing twice", testOutageAndLostRepliesCostNothingAndCountNothingTwice)
 	bubble(t, "what does not fit is dropped and counted", testWhatDoesNotFitIsDroppedAndCounted)
@@ -204,6 +205,18 @@ func testStormIsOneRowThatCounts(t *testing.T, r *evidence.Recorder, s *table) {
 		if e.Key != lock.KeyOf("shop", "stripe", "evt_1") || e.Route != "stripe" || e.Remote != "192.0.2.1" {
 			t.Errorf("%+v", e)
 		}
+	}
+}
+
+func testStormOnAnInbox(t *testing.T, r *evidence.Recorder, s *table) {
+	for i := range 100 {
+		o := anOutcome("evt_1", outcome.Accepted)
+		o.Duplicate = i > 0
+		r.Record(&o)
+	}
+	time.Sleep(2 * time.Second)
+	if len(s.all()) != 2 || s.deliveries() != 100 {
+		t.Errorf("%d rows for %d deliveries", len(s.all()), s.deliveries())
 	}
 }
 

@@ -68,9 +68,9 @@ func (s *Store) transactSQLite(ctx context.Context, rows []row) error {
 	return s.writer.conn.Exec("COMMIT")
 }
 
-// insertBound takes rows for new ones, many at a time, and goes through those one by one of which
-// some were not. With OR IGNORE and OR FAIL a statement needs no journal of its own, but for one
-// of many rows that may update.
+// insertBound inserts rowsAtOnce rows at a time. Where one of them was there already it writes
+// these again one by one, with orElse: a statement of many rows that may update would need a
+// journal of its own, which costs more than it saves.
 func insertBound[R writable](s *Store, into, row string, rows []R, orElse string) error {
 	many := sqliteInsert{"INSERT OR IGNORE " + into, row, "", rowsAtOnce}
 	one := sqliteInsert{"INSERT OR FAIL " + into, row, orElse, 1}
