@@ -101,25 +101,27 @@ test/%:
 # Of the binary as it is released. PARTS='sqlite|redis' measures these alone, OTHERS=PATH another build too.
 BENCH_RESULT := bench/results/$(shell date -u +%Y-%m-%dT%H%M).md
 ROUNDS := 3
+# AWAKE= lets idle processors sleep.
+AWAKE := $(CURDIR)/scripts/awake
 bench: test-servers
 	@mkdir -p bin bench/results
 	@GO=$(GO) scripts/build bin/oncegate-bench
-	@$(GO) test -vet=off -count=1 -timeout 15m -run '^TestCompare$$' ./bench -bench.binary=$(CURDIR)/bin/oncegate-bench \
+	@$(AWAKE) $(GO) test -vet=off -count=1 -timeout 15m -run '^TestCompare$$' ./bench -bench.binary=$(CURDIR)/bin/oncegate-bench \
 		-bench.only='$(PARTS)' -bench.others='$(OTHERS)' -bench.rounds=$(ROUNDS) -bench.each=2s -bench.out=$(CURDIR)/$(BENCH_RESULT)
 	@$(if $(PARTS),true,$(MAKE) --no-print-directory bench-consume >>$(BENCH_RESULT))
 	@cat $(BENCH_RESULT)
 
 # SOURCES='kafka|redis' measures these alone.
 bench-consume:
-	@cd e2e/queue && $(GO) test -vet=off -run '^TestThroughput$$/$(if $(SOURCES),($(SOURCES)),.)' -messages 3000 -repeats $(ROUNDS) | grep -Ev '^(PASS|ok)'
+	@cd e2e/queue && $(AWAKE) $(GO) test -vet=off -run '^TestThroughput$$/$(if $(SOURCES),($(SOURCES)),.)' -messages 3000 -repeats $(ROUNDS) | grep -Ev '^(PASS|ok)'
 
 SCALE := 10000000
 STORE := postgres,mariadb,redis,sqlite
 bench-scale: test-servers
 	@mkdir -p bin
-	@$(GO) test -count=1 -timeout 24h -run '^TestScale$$' ./bench -bench.scale=$(SCALE) -bench.scale.stores=$(STORE) -bench.scale.sample=10000 -bench.scale.limit=30s -bench.scale.out=$(CURDIR)/bin/scale.md
+	@$(AWAKE) $(GO) test -count=1 -timeout 24h -run '^TestScale$$' ./bench -bench.scale=$(SCALE) -bench.scale.stores=$(STORE) -bench.scale.sample=10000 -bench.scale.limit=30s -bench.scale.out=$(CURDIR)/bin/scale.md
 	@cat bin/scale.md
-	@$(GO) test -count=1 -timeout 1h -v -run '^Test(FirstScreen|Backlog)$$' ./bench -bench.scale=1000000 -bench.scale.sample=3000 -bench.scale.stores=$(STORE)
+	@$(AWAKE) $(GO) test -count=1 -timeout 1h -v -run '^Test(FirstScreen|Backlog)$$' ./bench -bench.scale=1000000 -bench.scale.sample=3000 -bench.scale.stores=$(STORE)
 	@cd e2e/queue && $(GO) test -count=1 -timeout 2h -v -run '^TestBacklog$$' -backlog 1000000
 
 # The short form, of 200 000, is among the other tests.

@@ -162,7 +162,11 @@ func machine(t *testing.T) string {
 		t.Fatal(err)
 	}
 	synced := closedLoop(1, func() (worker, error) { return appender{f}, nil })(t, *each/4)
-	return fmt.Sprintf("%d CPUs (%s), %s, fsync of a growing file %.0f µs", runtime.NumCPU(), model, runtime.Version(), synced.p(0.5))
+	idle := "that sleep when idle"
+	if latency, _ := os.ReadFile("/dev/cpu_dma_latency"); string(latency) == "\x00\x00\x00\x00" {
+		idle = "kept awake" // see scripts/awake
+	}
+	return fmt.Sprintf("%d CPUs (%s) %s, %s, fsync of a growing file %.0f µs", runtime.NumCPU(), model, idle, runtime.Version(), synced.p(0.5))
 }
 
 type appender struct{ *os.File }
