@@ -13,7 +13,7 @@ import (
 // others ask in the meantime waits and goes together in the next one, so
 // that many settles share one commit. An idle store is called at once, by the
 // caller itself, and so is one that is mostly idle, by up to three writers at a time.
-// Before a busy store a small batch first lets others run, who may be about to ask.
+// Where batches are mostly large, a small one first lets others run, who may be about to ask.
 // Reads and writes have a queue each, and among writes those that change a record go before
 // those that make one: so neither who waits nor who begins holds up those who renew and settle.
 // What is too much for one round trip, such as the claims of a large batch, makes several, one

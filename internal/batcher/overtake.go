@@ -13,15 +13,12 @@ const maxOvertaking = 2
 // would only add the rest of another's time to its own. Under more load than that, further round
 // trips cost the store more than they save. The caller holds mu.
 func (l *batchQueue[Q, A]) mayOvertake() bool {
-	const memory = 32 // calls
 	if l.idleShare -= l.idleShare / memory; l.leader == nil {
 		l.idleShare += 1.0 / memory
 		return false
 	}
-	return l.overtakers > 0 && l.mostlyIdle() && len(l.waiting) == 0
+	return l.overtakers > 0 && l.idleShare > 0.5 && len(l.waiting) == 0
 }
-
-func (l *batchQueue[Q, A]) mostlyIdle() bool { return l.idleShare > 0.5 }
 
 // overtake makes that round trip, for which it lets go of mu.
 func (l *batchQueue[Q, A]) overtake(requested []Q, until time.Time) (r reply[A]) {

@@ -31,6 +31,7 @@ type batchQueue[Q, A any] struct {
 	alarm   time.Time     // when it does so next; zero: never
 
 	idleShare  float64 // of the last calls, those that found no leader
+	meanCalls  float64 // of the last round trips
 	overtakers int     // how many more round trips may be under way beside the leader's
 }
 
@@ -181,9 +182,10 @@ func (l *batchQueue[Q, A]) flush(leader *call[Q, A]) {
 		c.end(l.batch.replies[i])
 	}
 	<-leader.wake
+	l.meanCalls += (float64(len(l.batch.calls)) - l.meanCalls) / memory
 	l.batch.reset()
 	l.startNext()
-	if len(l.batch.calls) >= enoughCalls {
+	if l.leader != nil && !l.wantsCompany() {
 		l.yield() // else the store would idle until this leader's caller waits for something
 	}
 }
@@ -193,16 +195,21 @@ const (
 	enoughCalls = 8
 	// mostGathering is after how long nobody is waited for: the processor is others'.
 	mostGathering = time.Millisecond
+	// memory is of about how many calls, or round trips, a queue's averages are.
+	memory = 32
 )
 
-// gather fills the batch. On a busy queue a small one lets other goroutines run first, as long as
+// wantsCompany reports whether the batch is a small one among large ones. Where most are small,
+// the processor has time for their round trips, and waiting would only add to each call's.
+func (l *batchQueue[Q, A]) wantsCompany() bool {
+	return len(l.batch.calls) < enoughCalls && l.meanCalls >= enoughCalls
+}
+
+// gather fills the batch. One that wants company lets other goroutines run first, as long as
 // that brings calls: those that the last round trip has woken are about to make their next.
 func (l *batchQueue[Q, A]) gather(until time.Time) {
 	l.fill(until)
-	if l.mostlyIdle() {
-		return
-	}
-	for start := time.Now(); len(l.batch.calls) < enoughCalls && len(l.waiting) == 0; { // else it is full
+	for start := time.Now(); l.wantsCompany() && len(l.waiting) == 0; { // else it is full
 		had := len(l.batch.calls)
 		l.yield()
 		if l.fill(until); len(l.batch.calls) == had || time.Since(start) > mostGathering {

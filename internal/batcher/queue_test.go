@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -61,26 +62,29 @@ func TestCallersGetTheirOwn(t *testing.T) {
 	all.Wait()
 }
 
-// Those that one round trip has woken share the next, although one of them is the first to ask.
+// Where many ask at a time, the first waits for the others. Of few the first goes at once.
 func TestWhoIsAboutToAskIsWaitedFor(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, func(t *testing.T) {
-		const callers, writes = 6, 40
-		s := &slowStore{Store: memlock.New(), takes: time.Second}
-		g := batcher.NewSerial(s, time.Minute)
-		var all sync.WaitGroup
-		for caller := range callers {
-			all.Go(func() {
-				for i := range writes {
-					if _, err := g.Apply(context.Background(), []lock.Change{beginOf(fmt.Sprint(caller, "-", i))}); err != nil {
-						t.Error(err)
-					}
+	const times = 200
+	for callers, waits := range map[int]bool{6: false, 24: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &slowStore{Store: memlock.New(), takes: time.Second}
+			g := batcher.NewSerial(s, time.Minute)
+			for i := range times {
+				var all sync.WaitGroup
+				for caller := range callers {
+					all.Go(func() {
+						if _, err := g.Apply(context.Background(), []lock.Change{beginOf(fmt.Sprint(caller, "-", i))}); err != nil {
+							t.Error(err)
+						}
+					})
 				}
-			})
-		}
-		all.Wait()
-		if n := len(s.roundTrips); n > writes*3/2 {
-			t.Errorf("%d callers' %d writes each took %d round trips", callers, writes, n)
-		}
-	})
+				all.Wait()
+			}
+			alone := len(slices.DeleteFunc(s.roundTrips, func(trip []string) bool { return len(trip) > 1 }))
+			if waited := alone < times/2; waited != waits {
+				t.Errorf("%d callers asked %d times, and %d times one went alone", callers, times, alone)
+			}
+		})
+	}
 }
