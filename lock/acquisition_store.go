@@ -70,7 +70,8 @@ func (q *acquisition) changes(req *Request) (batch []Change, of []*claim) {
 			free = false
 			continue
 		}
-		batch = append(batch, Change{Expect: c.rec.Version, Next: next, Seen: next.State == StateRunning})
+		same := len(next.Request) > 0 && c.rec.Acknowledged() && bytes.Equal(next.Request, c.rec.Request)
+		batch = append(batch, Change{Expect: c.rec.Version, Next: next, Seen: next.State == StateRunning, SameRequest: same})
 		of = append(of, c)
 	}
 	return batch, of

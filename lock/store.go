@@ -75,6 +75,9 @@ type Change struct {
 	Seen bool
 	// Scrub asks that what Next replaces leave the store's log too, where a driver can see to that.
 	Scrub bool
+	// SameRequest says that the record which is expected has Next.Request already, so that a
+	// driver need not send it.
+	SameRequest bool
 }
 
 // Size is about how many bytes of a round trip the change takes.

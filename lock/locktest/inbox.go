@@ -94,6 +94,16 @@ var inboxCases = []testCase{
 			p.Errorf("done: got %+v", all)
 		}
 	}},
+	{"a request that is said to be the same stays, beside one that is replaced and one that goes", func(p *rig) {
+		same, other := normal(takeover(p.applied(accept("same", lock.DueNow)))), normal(takeover(p.applied(accept("other", lock.DueNow))))
+		same.SameRequest, other.Next.Request = true, []byte("another")
+		batch := []lock.Change{same, other, normal(done(p.applied(accept("gone", lock.DueNow)), "x"))}
+		for i, result := range p.sendAll(batch...) {
+			if got := p.read(batch[i].Next.Key); !result.Applied(batch[i]) || !bytes.Equal(got.Request, batch[i].Next.Request) {
+				p.Errorf("got %s with %d bytes of request", brief(got), len(got.Request))
+			}
+		}
+	}},
 	{"accepted and dead outlive every retention, whole", func(p *rig) {
 		c := accept("accepted", time.Hour)
 		c.Next.Retain, c.Next.Group, c.Next.Tries, c.Next.ReadyAt, c.Next.FailedAt = retain, "order:\x00\xff", 3, 4, 5

@@ -56,7 +56,12 @@ func (q *statement) row(verb string, c *lock.Change, old moments.Moments, at int
 	r, m := &c.Next, moments.Of(c, old, at)
 	columns.WriteKey(q, &r.Key)
 	q.Blob(r.Version[:])
-	q.encoder.WriteContent(q, r)
+	kept := at == 0 && c.Expect != lock.None // see upsertAll
+	if q.encoder.WriteButRequest(q, r); kept && c.SameRequest {
+		q.Text("")
+	} else {
+		q.Blob(r.Request)
+	}
 	base := ""
 	if at == 0 {
 		base = "written_at+" // a value may name a column that was set before it
@@ -64,7 +69,6 @@ func (q *statement) row(verb string, c *lock.Change, old moments.Moments, at int
 	} else {
 		q.Int(at)
 	}
-	kept := at == 0 && c.Expect != lock.None // see upsertAll
 	for _, t := range [...]struct {
 		moment     int64
 		null, kept bool

@@ -13,13 +13,15 @@ import (
 )
 
 // The clauses that follow an upsert's rows. A row that expects a version has 0 for the moments
-// that are to be kept. Assignments see those before them, so the version, which is NULL and
-// thereby an error unless it is admitted, comes first. Where a row that expects a version was
-// inserted, the sum at the end overflows. Either error undoes the whole statement.
+// that are to be kept, and an empty request if that is. Assignments see those before them, so the
+// version, which is NULL and thereby an error unless it is admitted, comes first. Where a row that
+// expects a version was inserted, the sum at the end overflows. Either error undoes the whole
+// statement.
 var (
 	beforeVersions = ` ON DUPLICATE KEY UPDATE version = IF(IF(expires_at <= VALUES(written_at) AND ` + columns.Known("") + `,
 		VALUES(first_seen) <> 0 AND version <> VALUES(version), concat(version, VALUES(version)) IN (`
-	afterVersions = `x'')), VALUES(version), NULL), ` + assignments(columns.Content+", lease_until, runs_until, due_at, expires_at, written_at") + `
+	afterVersions = `x'')), VALUES(version), NULL), ` + assignments(columns.ButRequest+", lease_until, runs_until, due_at, expires_at, written_at") + `
+		request = IF(length(VALUES(request)) = 0, request, VALUES(request)),
 		first_seen = IF(VALUES(first_seen), written_at, first_seen), last_seen = IF(VALUES(last_seen), written_at, last_seen)
 		RETURNING version, first_seen, last_seen, written_at, ~0 + (first_seen = 0)`
 )

@@ -19,9 +19,12 @@ import (
 // and Content.
 const (
 	Key     = `namespace, scope, digest`
-	Content = small + `, answer_body, request`
+	Content = ButRequest + `, request`
 	Plain   = Key + `, version, ` + Content
 	Times   = `lease_until, runs_until, due_at, expires_at, first_seen, last_seen, written_at`
+
+	// ButRequest is Content without its last column.
+	ButRequest = small + `, answer_body`
 
 	// Listed takes the place of Plain in a listing. Of a request it says whether there is
 	// one.
@@ -58,6 +61,12 @@ type Encoder struct{ blob []byte }
 
 // WriteContent writes the columns of Content.
 func (e *Encoder) WriteContent(w Writer, r *lock.Record) {
+	e.WriteButRequest(w, r)
+	w.Blob(r.Request)
+}
+
+// WriteButRequest writes the columns of ButRequest.
+func (e *Encoder) WriteButRequest(w Writer, r *lock.Record) {
 	w.Int(int64(r.Role))
 	w.Int(int64(r.State))
 	w.Int(int64(r.Mark))
@@ -74,7 +83,6 @@ func (e *Encoder) WriteContent(w Writer, r *lock.Record) {
 	w.Blob(e.blob)
 
 	w.Blob(r.AnswerBody)
-	w.Blob(r.Request)
 }
 
 // A Row is a record as it lies in a table. The zero Row is none.
