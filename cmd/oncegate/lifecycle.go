@@ -78,9 +78,10 @@ func (p *program) serve(ctx context.Context, o config.Options, role role) error 
 // leastThreads is the lowest GOMAXPROCS. With one thread all stands still while SQLite, which
 // holds evidence beside Redis too, waits for the disk. With two, the writer of claims loses its
 // thread in each sync and queues for it afterwards, while every delivery waits for that writer.
+// Checkpoints and evidence hold another in their syncs.
 func leastThreads(c *config.Config) int {
 	if c.Store.Kind == "sqlite" {
-		return 3
+		return 4
 	}
 	return 2
 }
