@@ -149,6 +149,16 @@ func TestPacket(t *testing.T) {
 			t.Error(err)
 		}
 	})
+	t.Run("C10 a request counts although it is not sent: the next write sends it", func(t *testing.T) {
+		e := locktest.Begin("kept")
+		e.Next.Request = make([]byte, 400<<10)
+		locktest.MustApply(t, s, e)
+		large := locktest.Settle(e)
+		large.Next.AnswerBody, large.Next.Request, large.SameRequest = make([]byte, 400<<10), e.Next.Request, true
+		if _, err := s.Apply(t.Context(), []lock.Change{large}); !errors.Is(err, lock.ErrTooLarge) {
+			t.Errorf("got %v", err)
+		}
+	})
 	t.Run("C10 a batch that is too large is cut", func(t *testing.T) {
 		var events, endings []lock.Change
 		for i := range 20 {

@@ -15,6 +15,7 @@ import (
 type statement struct {
 	mysqltext.Builder
 	encoder columns.Encoder
+	omitted int // bytes of text that requests which are kept would have taken
 }
 
 // byKey is the table, of which only the rows under some keys are looked at: by
@@ -59,6 +60,7 @@ func (q *statement) row(verb string, c *lock.Change, old moments.Moments, at int
 	kept := at == 0 && c.Expect != lock.None // see upsertAll
 	if q.encoder.WriteButRequest(q, r); kept && c.SameRequest {
 		q.Text("")
+		q.omitted += 2 * len(r.Request)
 	} else {
 		q.Blob(r.Request)
 	}
@@ -104,9 +106,10 @@ func (s *Store) exec(ctx context.Context, by execer, q *statement) error {
 }
 
 // fits is an ErrTooLarge where a statement is more than a packet: the server would end the
-// connection, which looks like an outage.
+// connection, which looks like an outage. What is omitted counts, or an attempt could begin whose
+// renewals and settle don't fit.
 func (s *Store) fits(q *statement) error {
-	if size, packet := int64(q.Len()+64), s.learned.packet.Load(); packet > 0 && size > packet {
+	if size, packet := int64(q.Len()+q.omitted+64), s.learned.packet.Load(); packet > 0 && size > packet {
 		return fmt.Errorf("%d bytes, and max_allowed_packet is %d: %w", size, packet, lock.ErrTooLarge)
 	}
 	return nil
