@@ -81,7 +81,7 @@ func TestWhoIsAboutToAskIsWaitedFor(t *testing.T) {
 				}
 				all.Wait()
 			}
-			alone := len(slices.DeleteFunc(s.roundTrips, func(trip []string) bool { return len(trip) > 1 }))
+			alone := len(slices.DeleteFunc(s.roundTrips, func(keys []string) bool { return len(keys) > 1 }))
 			if waited := alone < times/2; waited != waits {
 				t.Errorf("%d callers asked %d times, and %d times one went alone", callers, times, alone)
 			}
