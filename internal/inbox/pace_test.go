@@ -11,6 +11,7 @@ import (
 	"oncegate/internal/decision"
 	"oncegate/internal/inbox"
 	"oncegate/lock"
+	"oncegate/lock/locktest"
 )
 
 func numbered(prefix string, n int) (ids []string) {
@@ -18,6 +19,28 @@ func numbered(prefix string, n int) (ids []string) {
 		ids = append(ids, fmt.Sprintf("%s%04d", prefix, i))
 	}
 	return ids
+}
+
+func TestOnlyABeginSaysThatItsRequestStays(t *testing.T) {
+	bubble(t, func(r *rig) {
+		var same []lock.State
+		r.replica(func(call locktest.Call) locktest.Fault {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			for _, c := range call.Batch {
+				if c.SameRequest {
+					same = append(same, c.Next.State)
+				}
+			}
+			return locktest.NoFault
+		}).accept("e")
+		r.sees(time.Second, "e")
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if !slices.Equal(same, []lock.State{lock.StateRunning}) {
+			r.Errorf("it was said of %v", same)
+		}
+	})
 }
 
 func TestScheduleEndsInDead(t *testing.T) {
