@@ -75,6 +75,9 @@ func insertBound[R writable](s *Store, into, row string, rows []R, orElse string
 	many := sqliteInsert{"INSERT OR IGNORE " + into, row, "", rowsAtOnce}
 	one := sqliteInsert{"INSERT OR FAIL " + into, row, orElse, 1}
 	for some := range slices.Chunk(rows, rowsAtOnce) {
+		if len(rows) <= few {
+			yield()
+		}
 		if len(some) == rowsAtOnce {
 			if inserted, err := execBound(s, many, some); err != nil {
 				return err

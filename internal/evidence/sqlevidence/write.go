@@ -1,11 +1,14 @@
 package sqlevidence
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"oncegate/internal/evidence"
@@ -26,6 +29,17 @@ const onConflict = ` ON CONFLICT (id) DO UPDATE SET last_at = excluded.last_at, 
 // NULL, and they stay out of its index where a database lets them.
 const decisionLookup int64 = -1
 
+// A thread that the kernel wakes behind a busy one may wait for its next tick, 4 ms, beside an
+// idle processor. A second's evidence in one go, 5 to 12 ms of this process's or of the server's,
+// would so make a quarter of the slowest deliveries. Up to few entries are therefore written in
+// short steps. More are a rush, in which the processors are busy anyway.
+const (
+	few      = 1024
+	stepRows = 32
+	// stepTime is after how long the rest goes at once: the server is far away, or slow.
+	stepTime = 100 * time.Millisecond
+)
+
 // Write implements evidence.Store.
 func (s *Store) Write(ctx context.Context, entries []evidence.Entry) error {
 	if err := s.makeReady(ctx); err != nil {
@@ -35,14 +49,19 @@ func (s *Store) Write(ctx context.Context, entries []evidence.Entry) error {
 		return err
 	}
 	const besideFacts = 200 // bytes of a row, roughly
-	rows, size := make([]row, 0, len(entries)), 0
+	rows, size, start := make([]row, 0, len(entries)), 0, time.Now()
 	for i := range entries {
 		facts, err := s.seal(&entries[i])
 		if err != nil {
 			return err
 		}
 		rows, size = append(rows, row{&entries[i], facts}), size+besideFacts+len(facts)
-		if size < s.dialect.bytesAtOnce && i < len(entries)-1 {
+		stepped := len(entries) <= few && len(rows)%stepRows == 0 && time.Since(start) < stepTime
+		if stepped {
+			yield()
+		}
+		// SQLite makes its steps in one transaction: each commit would write the same pages.
+		if commits := stepped && s.writer == nil; !commits && size < s.dialect.bytesAtOnce && i < len(entries)-1 {
 			continue
 		}
 		if err := s.insertOverOldest(ctx, rows[0].Key.Namespace, func() error { return s.dialect.insert(s, ctx, rows) }); err != nil {
@@ -118,17 +137,24 @@ var postgresPostingColumns = []pgarray.Column{
 // A writable is a row of either table.
 type writable interface{ write(valueWriter) }
 
+// insertPostgres takes one round trip, and one commit.
 func (s *Store) insertPostgres(ctx context.Context, rows []row) error {
-	err := insertArrays(ctx, s, postingsInto, postgresPostingColumns, postingsOf(rows), " ON CONFLICT DO NOTHING")
+	conn, err := s.db.Conn(ctx)
 	if err != nil {
 		return err
 	}
-	return insertArrays(ctx, s, entriesInto, postgresColumns, rows, onConflict)
+	defer conn.Close()
+	return conn.Raw(func(c any) error {
+		p := c.(*stdlib.Conn).Conn().PgConn().StartPipeline(ctx)
+		sendArrays(p, s, postingsInto, postgresPostingColumns, postingsOf(rows), " ON CONFLICT DO NOTHING")
+		sendArrays(p, s, entriesInto, postgresColumns, rows, onConflict)
+		return cmp.Or(p.Sync(), p.Close())
+	})
 }
 
-func insertArrays[R writable](ctx context.Context, s *Store, into string, columns []pgarray.Column, rows []R, orElse string) error {
+func sendArrays[R writable](p *pgconn.Pipeline, s *Store, into string, columns []pgarray.Column, rows []R, orElse string) {
 	if len(rows) == 0 {
-		return nil
+		return
 	}
 	b, ok := s.builders.Get().(*pgarray.Builder)
 	if !ok {
@@ -139,16 +165,8 @@ func insertArrays[R writable](ctx context.Context, s *Store, into string, column
 	for _, r := range rows {
 		r.write(b)
 	}
-	conn, err := s.db.Conn(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
 	text := s.dialect.text("INSERT " + into + pgarray.SelectArrays(columns) + orElse)
-	return conn.Raw(func(c any) error {
-		_, err := c.(*stdlib.Conn).Conn().PgConn().ExecParams(ctx, text, b.Arrays(), nil, []int16{pgx.BinaryFormatCode}, nil).Close()
-		return err
-	})
+	p.SendQueryParams(text, b.Arrays(), nil, []int16{pgx.BinaryFormatCode}, nil)
 }
 
 func (s *Store) insertMySQL(ctx context.Context, rows []row) error {
