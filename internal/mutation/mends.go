@@ -137,6 +137,8 @@ var Mends = []Mend{
 		`inserted == len(some)`, `inserted >= 0`}}}},
 	{"./internal/evidence/sqlevidence", "TestFewAreWrittenInSteps", Mutation{"evidence makes steps however long they take", []Edit{{"internal/evidence/sqlevidence/write.go",
 		`time.Since(start) < stepTime`, `time.Since(start) >= 0`}}}},
+	{"./lock/pglock", "TestPurgePauses", Mutation{"a purge reads what it has left again and again", []Edit{{"lock/pglock/purge.go",
+		`next.kept += limit - removed`, ``}}}},
 	{"./lock/sqlitelock", "TestStore", Mutation{"SQLite believes where it has put a version", []Edit{{"lock/sqlitelock/apply.go",
 		"last_seen = ? AND ` + expected", "last_seen = ? AND (true OR ` + expected + `)`"}}}},
 	{"./internal/front", "TestWriteDeadlineIsOfEachAnswer", Mutation{"a connection keeps its first write deadline", []Edit{{"internal/front/response.go",

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/lock"
 	"oncegate/lock/locktest"
@@ -103,6 +104,7 @@ func TestPurgePauses(t *testing.T) {
 	if err := c.QueryRow(t.Context(), "SELECT count(*) FROM oncegate_claims WHERE expires_at < now()").Scan(&expired); err != nil {
 		t.Fatal(err)
 	}
+	start := time.Now()
 	for more := true; more; {
 		p, err := s.Purge(t.Context(), "shop", 1000)
 		if err != nil {
@@ -112,6 +114,9 @@ func TestPurgePauses(t *testing.T) {
 	}
 	if removed != expired {
 		t.Errorf("%d of %d were removed", removed, expired)
+	}
+	if pause := s.NextPurge("shop").Sub(start); pause < 15*time.Second {
+		t.Errorf("about 3000 were left, and the next pass comes after %v", pause)
 	}
 	p.Exec(t, database, "UPDATE oncegate_claims SET expires_at = now() - interval '1 s'")
 	if p, err := s.Purge(t.Context(), "shop", 1000); err != nil || p != (lock.PurgeResult{}) {

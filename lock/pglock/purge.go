@@ -17,18 +17,29 @@ type purge struct {
 	at     time.Time
 	past   bool
 	took   time.Duration // what this pass has taken up to now
+	kept   int           // about how many records it has looked at and left
 	rested time.Time     // when the next pass may begin, by our own clock
 }
 
-// rest is how much longer a pass over a namespace is waited for than one takes.
-const rest = 20
+const (
+	// rest is how much longer a pass over a namespace is waited for than one takes.
+	rest = 20
+	// Or it is waited for by the records that it left, up to mostRest: a pass is in the way of
+	// commits, and in most tables it finds little.
+	restPerKept, mostRest = 10 * time.Millisecond, 5 * time.Minute
+)
+
+// pause is how long after this pass the next may begin.
+func (p *purge) pause() time.Duration {
+	return max(rest*p.took, min(time.Duration(p.kept)*restPerKept, mostRest))
+}
 
 // Purge implements lock.Catalog. No index knows what is past retention, for it
 // would cost every settle; so a purge walks the records in the order in which they
 // were opened, which is about the order in which they lie there. A step is a short
 // transaction that waits for nobody's locks. After a pass over the whole table the
-// next one waits for twenty times as long as this one took, so that a large table is
-// not read all the time.
+// next one waits for twenty times as long as this one took, or a second for each hundred
+// records that were left, up to five minutes: so a large table is not read all the time.
 func (s *Store) Purge(ctx context.Context, namespace string, limit int) (lock.PurgeResult, error) {
 	start := time.Now()
 	s.mu.Lock()
@@ -50,7 +61,9 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (lock.Pu
 	}
 	next.took += time.Since(start)
 	if end {
-		next = purge{rested: time.Now().Add(rest * next.took)}
+		next = purge{rested: time.Now().Add(next.pause())}
+	} else {
+		next.kept += limit - removed
 	}
 	s.mu.Lock()
 	s.purges[namespace] = next
