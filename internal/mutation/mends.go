@@ -136,7 +136,7 @@ var Mends = []Mend{
 	{"./internal/evidence/sqlevidence", "TestStores/sqlite", Mutation{"among many entries none is replaced", []Edit{{"internal/evidence/sqlevidence/sqlitewriter.go",
 		`inserted == len(some)`, `inserted >= 0`}}}},
 	{"./internal/evidence/sqlevidence", "TestFewAreWrittenInSteps", Mutation{"evidence makes steps however long they take", []Edit{{"internal/evidence/sqlevidence/write.go",
-		`time.Since(start) < stepTime`, `time.Since(start) >= 0`}}}},
+		`time.Now().Add(stepTime)`, `time.Now().Add(time.Hour)`}}}},
 	{"./lock/pglock", "TestPurgePauses", Mutation{"a purge reads what it has left again and again", []Edit{{"lock/pglock/purge.go",
 		`next.kept += limit - removed`, ``}}}},
 	{"./lock/sqlitelock", "TestStore", Mutation{"SQLite believes where it has put a version", []Edit{{"lock/sqlitelock/apply.go",

@@ -59,10 +59,11 @@ func (s *Store) transactSQLite(ctx context.Context, rows []row) error {
 	if err := s.writer.conn.Begin(ctx, lockTime); err != nil {
 		return err
 	}
-	if err := insertBound(s, entriesInto, oneRow, rows, onConflict); err != nil {
+	stepsEnd := endOfSteps(len(rows))
+	if err := insertBound(s, entriesInto, oneRow, rows, onConflict, stepsEnd); err != nil {
 		return err
 	}
-	if err := insertBound(s, postingsInto, "(?, ?, ?, ?)", postingsOf(rows), " ON CONFLICT DO NOTHING"); err != nil {
+	if err := insertBound(s, postingsInto, "(?, ?, ?, ?)", postingsOf(rows), " ON CONFLICT DO NOTHING", stepsEnd); err != nil {
 		return err
 	}
 	return s.writer.conn.Exec("COMMIT")
@@ -71,11 +72,11 @@ func (s *Store) transactSQLite(ctx context.Context, rows []row) error {
 // insertBound inserts rowsAtOnce rows at a time. Where one of them was there already it writes
 // these again one by one, with orElse: a statement of many rows that may update would need a
 // journal of its own, which costs more than it saves.
-func insertBound[R writable](s *Store, into, row string, rows []R, orElse string) error {
+func insertBound[R writable](s *Store, into, row string, rows []R, orElse string, stepsEnd time.Time) error {
 	many := sqliteInsert{"INSERT OR IGNORE " + into, row, "", rowsAtOnce}
 	one := sqliteInsert{"INSERT OR FAIL " + into, row, orElse, 1}
 	for some := range slices.Chunk(rows, rowsAtOnce) {
-		if len(rows) <= few {
+		if time.Now().Before(stepsEnd) {
 			yield()
 		}
 		if len(some) == rowsAtOnce {

@@ -36,9 +36,17 @@ const decisionLookup int64 = -1
 const (
 	few      = 1024
 	stepRows = 32
-	// stepTime is after how long the rest goes at once: the server is far away, or slow.
+	// stepTime is after how long the rest goes at once: the server is far away, or processors are busy.
 	stepTime = 100 * time.Millisecond
 )
+
+// endOfSteps is until when a write of n entries that begins now goes in steps.
+func endOfSteps(n int) time.Time {
+	if n > few {
+		return time.Time{}
+	}
+	return time.Now().Add(stepTime)
+}
 
 // Write implements evidence.Store.
 func (s *Store) Write(ctx context.Context, entries []evidence.Entry) error {
@@ -49,14 +57,14 @@ func (s *Store) Write(ctx context.Context, entries []evidence.Entry) error {
 		return err
 	}
 	const besideFacts = 200 // bytes of a row, roughly
-	rows, size, start := make([]row, 0, len(entries)), 0, time.Now()
+	rows, size, stepsEnd := make([]row, 0, len(entries)), 0, endOfSteps(len(entries))
 	for i := range entries {
 		facts, err := s.seal(&entries[i])
 		if err != nil {
 			return err
 		}
 		rows, size = append(rows, row{&entries[i], facts}), size+besideFacts+len(facts)
-		stepped := len(entries) <= few && len(rows)%stepRows == 0 && time.Since(start) < stepTime
+		stepped := len(rows)%stepRows == 0 && time.Now().Before(stepsEnd)
 		if stepped {
 			yield()
 		}
@@ -137,7 +145,8 @@ var postgresPostingColumns = []pgarray.Column{
 // A writable is a row of either table.
 type writable interface{ write(valueWriter) }
 
-// insertPostgres takes one round trip, and one commit.
+// insertPostgres takes one round trip, and one commit. It locks the tables in the order of
+// their names and of their making, as does an app's tool that drops all of a database's.
 func (s *Store) insertPostgres(ctx context.Context, rows []row) error {
 	conn, err := s.db.Conn(ctx)
 	if err != nil {
@@ -146,8 +155,8 @@ func (s *Store) insertPostgres(ctx context.Context, rows []row) error {
 	defer conn.Close()
 	return conn.Raw(func(c any) error {
 		p := c.(*stdlib.Conn).Conn().PgConn().StartPipeline(ctx)
-		sendArrays(p, s, postingsInto, postgresPostingColumns, postingsOf(rows), " ON CONFLICT DO NOTHING")
 		sendArrays(p, s, entriesInto, postgresColumns, rows, onConflict)
+		sendArrays(p, s, postingsInto, postgresPostingColumns, postingsOf(rows), " ON CONFLICT DO NOTHING")
 		return cmp.Or(p.Sync(), p.Close())
 	})
 }
