@@ -75,7 +75,7 @@ func (p *program) withDesk(ctx context.Context, f *deskFlags, do func(context.Co
 		return fmt.Errorf("%w; %w", err, errAskRunning)
 	}
 	return withStore(ctx, c, func(ctx context.Context, store backend) error {
-		kept, err := evidenceFor(c)
+		kept, err := evidenceFor(ctx, c)
 		if err != nil {
 			return err
 		}

@@ -1,17 +1,13 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
+	"context"
 	"path/filepath"
 	"strings"
 
 	"oncegate/internal/config"
 	"oncegate/internal/evidence"
 	"oncegate/internal/evidence/sqlevidence"
-	"oncegate/lock"
 	"oncegate/lock/mysqllock"
 )
 
@@ -57,19 +53,20 @@ func evidenceOf(c *config.Config) (*sqlevidence.Store, error) {
 	return sqlevidence.SQLite(evidencePath(c), o)
 }
 
-// evidenceFor is evidenceOf for a command that only looks, and makes nothing. Nil
-// too where nothing was ever kept in SQLite.
-func evidenceFor(c *config.Config) (*sqlevidence.Store, error) {
+// evidenceFor is evidenceOf for a command that only looks, and makes nothing. Nil too
+// where nothing was ever kept: a replica makes the tables a second after its first start.
+func evidenceFor(ctx context.Context, c *config.Config) (*sqlevidence.Store, error) {
 	looking := *c
 	looking.Store.Migrate = "never"
-	if path := evidencePath(c); path != "" {
-		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-			return nil, nil
-		} else if err != nil {
-			return nil, fmt.Errorf("evidence: %w: %w", lock.ErrUnavailable, err)
-		}
+	store, err := evidenceOf(&looking)
+	if store == nil || err != nil {
+		return nil, err
 	}
-	return evidenceOf(&looking)
+	// In a database where no replica will make them, the operator is to hear that they lack.
+	if awaited := c.Store.Migrate != "never" || evidencePath(c) != ""; awaited && store.Unmade(ctx) {
+		return nil, store.Close()
+	}
+	return store, nil
 }
 
 // evidencePath is the file of evidence; empty where it lies in a database.

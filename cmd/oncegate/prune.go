@@ -51,7 +51,7 @@ func prune(ctx context.Context, c *config.Config) (claims, entries int, err erro
 	if err != nil {
 		return claims, 0, err
 	}
-	kept, err := evidenceFor(c)
+	kept, err := evidenceFor(ctx, c)
 	if kept == nil || err != nil {
 		return claims, 0, err
 	}

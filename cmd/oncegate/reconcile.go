@@ -135,7 +135,7 @@ func compareWithClaims(ctx context.Context, r *reconcile.Reconciler, events []re
 	ctx, cancel := context.WithTimeout(ctx, apiTime)
 	defer cancel()
 	err = withStore(ctx, r.Config, func(ctx context.Context, store backend) error {
-		kept, err := evidenceFor(r.Config)
+		kept, err := evidenceFor(ctx, r.Config)
 		switch {
 		case err != nil:
 		case kept == nil:

@@ -19,15 +19,13 @@
 package sqlevidence
 
 import (
-	"cmp"
-	"context"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -104,22 +102,6 @@ func SQLite(path string, o Options) (*Store, error) {
 	return s, nil
 }
 
-// makeFile makes SQLite's file, where there is none.
-func (s *Store) makeFile(allowed bool) error {
-	if !allowed {
-		_, err := os.Stat(s.file)
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(s.file), 0o700); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(s.file, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	return f.Close()
-}
-
 // Postgres keeps evidence beside the claims.
 func Postgres(text, schema string, o Options) (*Store, error) {
 	pool, err := pgxpool.ParseConfig(text) // which takes the pool's parameters out
@@ -152,77 +134,6 @@ func (s *Store) Close() error {
 	return s.db.Close()
 }
 
-// Migrate makes the table where it is missing, whatever Options say.
-func (s *Store) Migrate(ctx context.Context) error { return s.prepare(ctx, true) }
-
-func (s *Store) makeReady(ctx context.Context) error { return s.prepare(ctx, !s.options.NoMigrate) }
-
-// prepare sees to it that the table is there. Any number of processes may do so
-// at once.
-func (s *Store) prepare(ctx context.Context, allowed bool) error {
-	if s.ready.Load() {
-		return nil
-	}
-	select {
-	case s.making <- struct{}{}:
-		defer func() { <-s.making }()
-	case <-ctx.Done():
-		return failed("open", ctx.Err())
-	}
-	if s.ready.Load() {
-		return nil
-	}
-	if s.file != "" {
-		if err := s.makeFile(allowed); err != nil {
-			return failed("open", err)
-		}
-	}
-	// Looked for first: who may not make tables may still use this one.
-	if err := cmp.Or(s.probe(ctx, "digest_prefix FROM @"), s.probe(ctx, "hash FROM #")); err != nil {
-		if s.probe(ctx, "id FROM @") == nil && s.probe(ctx, "digest_prefix FROM @") != nil { // not one that was made just now
-			return failed("open", errOlderTable)
-		}
-		if !allowed {
-			return failed("look for the table; `oncegate migrate` makes it", err)
-		}
-		if err := s.makeTable(ctx); err != nil {
-			return failed("make the table", err)
-		}
-	}
-	s.ready.Store(true)
-	return nil
-}
-
-var errOlderTable = errors.New("the table oncegate_evidence was made by a build from before the first release: " +
-	"drop it (SQLite: remove the file), and it is made anew")
-
-// probe fails unless a table is there, with a column.
-func (s *Store) probe(ctx context.Context, column string) error {
-	_, err := s.db.ExecContext(ctx, s.dialect.text("SELECT "+column+" WHERE namespace = ''"))
-	return err
-}
-
-// makeTable begins anew where it fails: in PostgreSQL what is made IF NOT EXISTS
-// fails all the same where another process makes it at the same moment. Each
-// statement can, once; afterwards it exists.
-func (s *Store) makeTable(ctx context.Context) (err error) {
-	for range 1 + len(s.dialect.tables) {
-		if err = s.tryTable(ctx); err == nil {
-			break
-		}
-	}
-	return err
-}
-
-func (s *Store) tryTable(ctx context.Context) error {
-	for _, statement := range s.dialect.tables {
-		if _, err := s.db.ExecContext(ctx, s.dialect.text(statement)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // failed says what could not be done. The difference that callers need is only
 // that it could not.
 func failed(doing string, err error) error {
@@ -239,8 +150,11 @@ func (s *Store) failed(doing string, err error) error {
 	return failed(doing, err)
 }
 
-// gone reports whether a server says that there is no such table.
+// gone reports whether the database says that there is no such table.
 func gone(err error) bool {
+	if lite, ok := errors.AsType[*sqlite.Error](err); ok {
+		return strings.Contains(lite.Error(), "no such table") // which has no code of its own
+	}
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return pg.Code == "42P01" || pg.Code == "3F000" // undefined_table, invalid_schema_name
 	}

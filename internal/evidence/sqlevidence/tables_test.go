@@ -1,0 +1,64 @@
+package sqlevidence_test
+
+import (
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"oncegate/internal/evidence"
+	"oncegate/internal/evidence/sqlevidence"
+)
+
+func TestUnmade(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		maker := open(sqlevidence.Options{})
+		write := func() error { return maker.Write(t.Context(), []evidence.Entry{entry(1, "evt_1", time.Now())}) }
+		run := func(statement string) func() error { return func() error { return maker.Exec(t.Context(), statement) } }
+		for _, step := range []struct {
+			state  string
+			reach  func() error
+			unmade bool
+		}{
+			{"nothing", func() error { return nil }, true},
+			{"both tables", func() error { return maker.Migrate(t.Context()) }, false},
+			{"an entry", write, false},
+			{"an entry, and no table of tags", run("DROP TABLE #"), false},
+			{"the first table alone", run("DELETE FROM @"), true},
+			{"no table", run("DROP TABLE @"), true},
+			{"no table after a look", func() error { return nil }, true},
+		} {
+			if err := step.reach(); err != nil {
+				t.Fatalf("%s: %v", step.state, err)
+			}
+			if got := open(sqlevidence.Options{}).Unmade(t.Context()); got != step.unmade {
+				t.Errorf("with %s: %t", step.state, got)
+			}
+		}
+	})
+}
+
+// Whenever a command comes while replicas make the file, it finds nothing kept, or can read.
+func TestLookWhileTheFileIsMade(t *testing.T) {
+	for range 30 {
+		open := kinds["sqlite"](t)
+		var wg sync.WaitGroup
+		for range 3 {
+			maker, looker := open(sqlevidence.Options{}), open(sqlevidence.Options{NoMigrate: true})
+			wg.Go(func() {
+				if err := maker.Migrate(t.Context()); err != nil {
+					t.Error(err)
+				}
+			})
+			wg.Go(func() {
+				for looker.Unmade(t.Context()) && !t.Failed() {
+					runtime.Gosched()
+				}
+				if _, err := looker.Find(t.Context(), evidence.Query{Namespace: "shop", Limit: 1}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		wg.Wait()
+	}
+}
