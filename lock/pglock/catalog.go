@@ -24,8 +24,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 func (s *Store) listAll(ctx context.Context, q *columns.Query) ([]lock.Record, error) {
 	var records []lock.Record
 	err := s.read(ctx, "list", func(c *pgx.Conn) (err error) {
-		// Not prepared: a plan that was made for a small table would be kept.
-		rows, err := c.Query(ctx, q.Text(), append([]any{pgx.QueryExecModeExec}, q.Args...)...)
+		rows, err := plannedAnew(ctx, c, q)
 		if err != nil {
 			return err
 		}
@@ -39,6 +38,11 @@ func (s *Store) listAll(ctx context.Context, q *columns.Query) ([]lock.Record, e
 		return nil, err
 	}
 	return records, nil
+}
+
+// plannedAnew runs a query without preparing it: a plan that was made for a small table would be kept.
+func plannedAnew(ctx context.Context, c *pgx.Conn, q *columns.Query) (pgx.Rows, error) {
+	return c.Query(ctx, q.Text(), append([]any{pgx.QueryExecModeExec}, q.Args...)...)
 }
 
 var dialect = columns.Dialect{
@@ -71,8 +75,8 @@ func parameter(n int, value any) string {
 
 // listQuery lists what f selects, of these places only where there are some.
 func (s *Store) listQuery(f *lock.Filter, after lock.Cursor, of []place, limit int) *columns.Query {
-	q := &columns.Query{Number: parameter}
-	q.Add(s.sql.list+` WHERE namespace = ? AND `+within, f.Namespace)
+	q := s.selectOf(s.sql.list, f.Namespace, of)
+	q.Add(` AND ` + within)
 	if f.State.Waiting() {
 		q.Add(` AND waiting`)
 	}
@@ -82,11 +86,21 @@ func (s *Store) listQuery(f *lock.Filter, after lock.Cursor, of []place, limit i
 	if f.State == lock.StateRunning && f.Recent {
 		q.Add(` AND opened_at >= now() - ` + recently)
 	}
-	if of != nil {
-		scopes, digests := columnsOf(of)
-		q.Add(` AND (scope, digest) IN (SELECT * FROM unnest(?::text[], ?::bytea[]))`, scopes, digests)
-	}
 	dialect.Select(q, f, after)
 	q.Order(f, limit)
+	return q
+}
+
+// selectOf begins a query of a namespace's records, of these places only where there are some.
+// OFFSET 0 has them looked up one by one; see unindexedNamespace.
+func (s *Store) selectOf(selection, namespace string, of []place) *columns.Query {
+	q := &columns.Query{Number: parameter}
+	if of == nil {
+		q.Add(selection+` FROM `+s.sql.claims+` WHERE namespace = ?`, namespace)
+		return q
+	}
+	scopes, digests := columnsOf(of)
+	q.Add(selection+` FROM unnest(?::text[], ?::bytea[]) given (s, d),
+		LATERAL (SELECT * FROM `+s.sql.claims+` WHERE namespace = ? AND scope = s AND digest = d OFFSET 0) c WHERE true`, scopes, digests, namespace)
 	return q
 }

@@ -8,15 +8,16 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"oncegate/lock"
+	"oncegate/lock/internal/columns"
 	"oncegate/lock/internal/order"
 )
 
 const (
 	// openChunk is how many places one statement asks about.
 	openChunk = 500
-	// openMargin is how long a transaction may take before what it opened
-	// could be missed: its moment is when it began.
-	openMargin = time.Minute
+	// A transaction's moment is when it began. What it opened is found by the next look
+	// if it took less than promptCommit, and else when that moment is slowCommit ago.
+	promptCommit, slowCommit = 5 * time.Second, time.Minute
 	// openAnew is how often all are looked for again, whatever was missed.
 	openAnew = time.Hour
 	// mostOpen bounds what is remembered. Beyond it, nothing is.
@@ -34,7 +35,7 @@ const (
 // a new moment.
 type openSet struct {
 	places []place
-	since  time.Time // zero: nothing is known
+	looked time.Time // by the server's clock; zero: nothing is known
 	anew   time.Time // when to forget all this, by our own clock
 }
 
@@ -44,7 +45,7 @@ func (s *Store) listOpen(ctx context.Context, f *lock.Filter, after lock.Cursor,
 	o := s.opens[f.Namespace]
 	s.mu.Unlock()
 	// The later pages of a listing go by what its first page found.
-	if after == (lock.Cursor{}) || o.since.IsZero() {
+	if after == (lock.Cursor{}) || o.looked.IsZero() {
 		if o, err = s.lookForOpen(ctx, f.Namespace, o); err != nil {
 			return nil, err
 		}
@@ -88,21 +89,14 @@ func (s *Store) lookForOpen(ctx context.Context, namespace string, known openSet
 	next := openSet{anew: known.anew}
 	err := s.read(ctx, "list", func(c *pgx.Conn) error {
 		next.places = nil
-		var now time.Time
-		if err := c.QueryRow(ctx, "SELECT now()").Scan(&now); err != nil {
+		if err := c.QueryRow(ctx, "SELECT now()").Scan(&next.looked); err != nil {
 			return err
 		}
-		next.since = now.Add(-openMargin)
-		text, args := s.sql.opened, []any{namespace}
-		if !known.since.IsZero() {
-			text, args = text+` AND opened_at >= $2`, append(args, known.since)
-		}
-		if err := addPlaces(ctx, c, &next.places, text, args...); err != nil {
+		if err := addRunning(ctx, c, &next.places, s.openedBetween(namespace, known.looked, next.looked)); err != nil {
 			return err
 		}
 		for chunk := range slices.Chunk(known.places, openChunk) {
-			scopes, digests := columnsOf(chunk)
-			if err := addPlaces(ctx, c, &next.places, s.sql.stillOpen, namespace, scopes, digests); err != nil {
+			if err := addRunning(ctx, c, &next.places, s.selectOf(selectPlaces, namespace, chunk)); err != nil {
 				return err
 			}
 		}
@@ -116,9 +110,24 @@ func (s *Store) lookForOpen(ctx context.Context, namespace string, known openSet
 	return next, nil
 }
 
-// addPlaces adds the places that a query returns.
-func addPlaces(ctx context.Context, c *pgx.Conn, to *[]place, text string, args ...any) error {
-	rows, err := c.Query(ctx, text, args...)
+const selectPlaces = `SELECT scope, digest`
+
+// openedBetween selects what may have been opened between two looks; before the first, all.
+func (s *Store) openedBetween(namespace string, last, now time.Time) *columns.Query {
+	if last.IsZero() {
+		return s.selectOf(selectPlaces, namespace, nil)
+	}
+	q := &columns.Query{Number: parameter}
+	q.Add(selectPlaces+` FROM `+s.sql.claims+` WHERE `+unindexedNamespace+` = ?
+		AND (opened_at BETWEEN ? AND 'infinity' OR opened_at BETWEEN ? AND ?)`,
+		namespace, last.Add(-promptCommit), last.Add(-slowCommit), now.Add(-slowCommit))
+	return q
+}
+
+// addRunning adds the places that q selects, of what is running.
+func addRunning(ctx context.Context, c *pgx.Conn, to *[]place, q *columns.Query) error {
+	q.Add(` AND state = 1`)
+	rows, err := plannedAnew(ctx, c, q)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/locktest"
 	"oncegate/lock/pglock"
@@ -141,4 +142,14 @@ func TestRecentListsWhatIsRenewed(t *testing.T) {
 	if err != nil || len(found) != 1 || found[0].Text != "long" {
 		t.Errorf("%+v, %v", found, err)
 	}
+}
+
+func TestSlowCommitIsListed(t *testing.T) {
+	p := servers.Postgres(t)
+	database := p.Database(t)
+	s := opened(t, pglock.Options{URL: p.URL(database)})
+	runningKeys(t, s, 9)
+	locktest.MustApply(t, s, locktest.Begin("slow"))
+	p.Exec(t, database, "UPDATE oncegate_claims SET opened_at = opened_at - interval '59.5 s'")
+	testenv.Eventually(t, "it is listed", func() bool { return runningKeys(t, s, 9) == "slow" })
 }

@@ -1,10 +1,11 @@
 package pglock_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
-	"time"
 
+	"oncegate/internal/testenv"
 	"oncegate/lock/locktest"
 	"oncegate/lock/pglock"
 )
@@ -27,25 +28,80 @@ func TestPlansDoNotTurn(t *testing.T) {
 			}
 			locktest.FillCrowd(t, s)
 			locktest.ListWaiting(t, s)
-			s.Close() // its sessions report what they counted when they end
-
-			c := session(t, p.URL(database))
-			for sessions := 2; sessions > 1; time.Sleep(10 * time.Millisecond) {
-				if err := c.QueryRow(t.Context(), "SELECT count(*) FROM pg_stat_activity WHERE datname = $1", database).Scan(&sessions); err != nil {
-					t.Fatal(err)
-				}
-			}
-			var updates, hot, read int
-			for start := time.Now(); updates < early+locktest.Crowd+2 && time.Since(start) < time.Minute; time.Sleep(10 * time.Millisecond) {
-				if err := c.QueryRow(t.Context(), `SELECT n_tup_upd, n_tup_hot_upd, seq_tup_read + idx_tup_fetch
-					FROM pg_stat_user_tables WHERE relname = 'oncegate_claims'`).Scan(&updates, &hot, &read); err != nil {
-					t.Fatal(err)
-				}
-			}
+			updates, hot, read := counted(t, s, p.URL(database), early+locktest.Crowd+2)
 			t.Logf("%d updates, %d of them HOT; %d rows read", updates, hot, read)
 			if read > updates+100 || hot < locktest.Crowd*85/100 {
 				t.Error("too many rows were read, or too few updates were HOT")
 			}
 		})
 	}
+}
+
+// grown is how many done claims growing adds.
+const grown = 20_000
+
+// growing does something on a tiny table, and again when that has grown by claims that were opened
+// some seconds ago. No more than so many rows, or entries of an index, may be read.
+func growing(t *testing.T, most int, do func(*testing.T, *pglock.Store)) {
+	p := servers.Postgres(t)
+	for name, statement := range map[string]string{"never analysed": "", "analysed while tiny": "ANALYZE oncegate_claims"} {
+		t.Run(name, func(t *testing.T) {
+			database := p.Database(t)
+			s := opened(t, pglock.Options{URL: p.URL(database)})
+			locktest.MustApply(t, s, locktest.Begin("first"))
+			p.Exec(t, database, "ALTER TABLE oncegate_claims SET (autovacuum_enabled = false); "+statement)
+			for range 8 {
+				do(t, s)
+			}
+			p.Exec(t, database, fmt.Sprintf(`INSERT INTO oncegate_claims
+				SELECT first_seen, last_seen, written_at, opened_at - interval '6 s' - i * interval '1 microsecond', lease_until, runs_until,
+					now() + interval '1 d', due_at, role, 2, mark, waiting, namespace, scope, sha256(i::text::bytea), version, reason, key_text
+				FROM oncegate_claims, generate_series(1, %d) i`, grown))
+			do(t, s)
+			if _, _, read := counted(t, s, p.URL(database), 0); read > most {
+				t.Errorf("%d were read", read)
+			}
+		})
+	}
+}
+
+// The sweep asks what is running every few seconds, and not about the whole last minute each time.
+func TestLookingForOpenReadsLittle(t *testing.T) {
+	growing(t, grown/10, func(t *testing.T, s *pglock.Store) {
+		if got := runningKeys(t, s, 9); got != "first" {
+			t.Errorf("listed %q", got)
+		}
+	})
+}
+
+func TestPurgeReadsTheTableOnce(t *testing.T) {
+	growing(t, 4*grown, func(t *testing.T, s *pglock.Store) { // a step finds its end, and then what has expired
+		s.PurgeNow()
+		for more := true; more; {
+			p, err := s.Purge(t.Context(), "shop", 500)
+			if more = p.More; err != nil || p.Removed != 0 {
+				t.Fatalf("%+v, %v", p, err)
+			}
+		}
+	})
+}
+
+// counted closes the store, and returns what the server has counted of its table, once that is
+// so many updates.
+func counted(t *testing.T, s *pglock.Store, url string, awaited int) (updates, hot, read int) {
+	s.Close() // its sessions report what they counted when they end
+	c := session(t, url)
+	testenv.Eventually(t, "the sessions have ended and reported", func() bool {
+		var sessions int
+		err := errors.Join(
+			c.QueryRow(t.Context(), "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database()").Scan(&sessions),
+			c.QueryRow(t.Context(), `SELECT n_tup_upd, n_tup_hot_upd,
+					seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relid = t.relid)::int8
+				FROM pg_stat_user_tables t WHERE relname = 'oncegate_claims'`).Scan(&updates, &hot, &read))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return sessions == 1 && updates >= awaited && read > 0
+	})
+	return updates, hot, read
 }

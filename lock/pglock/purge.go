@@ -79,24 +79,26 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 	if p.past {
 		from = "opened_at > $1"
 	}
+	// Neither statement is prepared; see plannedAnew. Told the offset, a planner that takes the table
+	// for smaller than it is would sort all of it.
 	var until time.Time
-	err = c.QueryRow(ctx, `SELECT opened_at FROM `+s.sql.claims+` WHERE `+from+` ORDER BY opened_at OFFSET $2::int8 LIMIT 1`,
-		p.at, int64(limit-1)).Scan(&until)
+	err = c.QueryRow(ctx, `SELECT opened_at FROM `+s.sql.claims+` WHERE `+from+` ORDER BY opened_at OFFSET (SELECT $2::int8) LIMIT 1`,
+		pgx.QueryExecModeExec, p.at, int64(limit-1)).Scan(&until)
 	end = errors.Is(err, pgx.ErrNoRows)
 	if err != nil && !end {
 		return 0, false, err
 	}
-	args := []any{p.at, namespace, int64(limit)}
+	args := []any{pgx.QueryExecModeExec, p.at, namespace, int64(limit)}
 	if !end {
 		from, args = from+" AND opened_at <= $4", append(args, until)
 	}
 	// Not a subquery: that may be run again for each row, and find others.
 	rows, err := c.Query(ctx, `WITH gone AS MATERIALIZED (
-			SELECT scope, digest FROM `+s.sql.claims+`
-			WHERE `+from+` AND namespace = $2 AND `+over+`
+			SELECT namespace, scope, digest FROM `+s.sql.claims+`
+			WHERE `+from+` AND `+unindexedNamespace+` = $2 AND `+over+`
 			ORDER BY opened_at LIMIT $3::int8 FOR UPDATE SKIP LOCKED)
 		DELETE FROM `+s.sql.claims+` c USING gone
-		WHERE c.namespace = $2 AND c.scope = gone.scope AND c.digest = gone.digest
+		WHERE c.namespace = gone.namespace AND c.scope = gone.scope AND c.digest = gone.digest
 		RETURNING c.opened_at`, args...)
 	if err != nil {
 		return 0, false, err

@@ -23,3 +23,6 @@ func TestPauseAfterAPass(t *testing.T) {
 
 // NextPurge is when a namespace's next pass may begin.
 func (s *Store) NextPurge(namespace string) time.Time { return s.purges[namespace].rested }
+
+// PurgeNow ends the pause after a pass.
+func (s *Store) PurgeNow() { clear(s.purges) }

@@ -16,8 +16,9 @@ type statements struct {
 	claims string // quoted
 	marks  string // quoted: the table of migrations
 
-	begin, change, changeAll                            string // of parameters
-	confirm, remove, read, list, due, opened, stillOpen string
+	begin, change, changeAll   string // of parameters
+	confirm, remove, read, due string
+	list                       string // without its FROM
 }
 
 // within is what rows are that are not past their retention, and over what they are
@@ -27,13 +28,18 @@ var (
 	within = `(expires_at IS NULL OR expires_at > now() OR NOT ` + columns.Known("") + `)`
 )
 
+// unindexedNamespace is the namespace, for a statement that is to go by another index. The planner
+// takes one that has grown since the table was last analysed for a few rows, and would read its
+// whole part of the primary key.
+const unindexedNamespace = `namespace || ''`
+
 func statementsFor(schema string) statements {
 	s := statements{claims: table(schema, "oncegate_claims"), marks: table(schema, "oncegate_migrations")}
 	if schema != "" {
 		s.schema = pgx.Identifier{schema}.Sanitize()
 	}
 	row, arrays := insert(s.claims, pgarray.SelectRow(parameters)), insert(s.claims, pgarray.SelectArrays(parameters))
-	s.begin = row + `DO NOTHING RETURNING ` + columns.Key
+	s.begin = row + `DO NOTHING`
 	s.change, s.changeAll = row+orUpdate(), arrays+orUpdate()
 
 	// Parameters: the key, and of the first two the version that stands.
@@ -43,11 +49,7 @@ func statementsFor(schema string) statements {
 	times := each(columns.Times+", now()", "coalesce((extract(epoch FROM %s) * 1000000)::int8, 0)")
 	s.read = `SELECT ` + columns.Plain + `, ` + times + ` FROM ` + s.claims + byKey
 	s.due = `SELECT ` + columns.Due + `, ` + times + ` FROM ` + s.claims
-	s.list = `SELECT ` + columns.Listed + `, ` + times + ` FROM ` + s.claims
-
-	// What is running: of what was opened since a moment, and of the keys given.
-	s.opened = `SELECT scope, digest FROM ` + s.claims + ` WHERE namespace = $1 AND state = 1`
-	s.stillOpen = s.opened + ` AND (scope, digest) IN (SELECT * FROM unnest($2::text[], $3::bytea[]))`
+	s.list = `SELECT ` + columns.Listed + `, ` + times
 	return s
 }
 

@@ -48,7 +48,10 @@ func (a *batchWrite) transact(ctx context.Context, c *pgx.Conn) error {
 	for err == nil && rows.NextRow() {
 		err = a.applied(rows.Values())
 	}
-	_, committed := rows.Close()
+	tag, committed := rows.Close()
+	if committed == nil && text == a.s.sql.begin && tag.RowsAffected() == 1 { // returning its row would cost the server 6 % more
+		a.results[a.open[0]].Standing = moments.Moments{}.Applied(&a.batch[a.open[0]])
+	}
 	return cmp.Or(committed, err)
 }
 
@@ -64,10 +67,11 @@ func (s *Store) execute(ctx context.Context, c *pgx.Conn, text string, values []
 	return c.PgConn().ExecStatement(ctx, prepared, values, allBinary, allBinary), nil
 }
 
-// applied takes a row that was returned: a change's key, and where that may be no begin,
-// when its record was first seen, last seen and written.
+// applied takes a row that was returned: a change's key, and when its record was first seen,
+// last seen and written.
 func (a *batchWrite) applied(row [][]byte) error {
-	if len(row) < 3 {
+	var at [3]int64 // microseconds
+	if len(row) < 3+len(at) {
 		return errAnswer
 	}
 	namespace, scope := string(row[0]), string(row[1])
@@ -78,8 +82,7 @@ func (a *batchWrite) applied(row [][]byte) error {
 	if !found {
 		return errAnswer
 	}
-	var at [3]int64 // microseconds
-	for i, value := range row[3:min(len(row), 3+len(at))] {
+	for i, value := range row[3 : 3+len(at)] {
 		if len(value) != 8 {
 			return errAnswer
 		}
