@@ -89,9 +89,11 @@ func (s *Store) lookForOpen(ctx context.Context, namespace string, known openSet
 	next := openSet{anew: known.anew}
 	err := s.read(ctx, "list", func(c *pgx.Conn) error {
 		next.places = nil
-		if err := c.QueryRow(ctx, "SELECT now()").Scan(&next.looked); err != nil {
+		var now int64
+		if err := c.QueryRow(ctx, `SELECT `+micros("now()")).Scan(&now); err != nil {
 			return err
 		}
+		next.looked = time.UnixMicro(now)
 		if err := addRunning(ctx, c, &next.places, s.openedBetween(namespace, known.looked, next.looked)); err != nil {
 			return err
 		}

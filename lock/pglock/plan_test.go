@@ -78,7 +78,7 @@ func TestPurgeReadsTheTableOnce(t *testing.T) {
 	growing(t, 4*grown, func(t *testing.T, s *pglock.Store) { // a step finds its end, and then what has expired
 		s.PurgeNow()
 		for more := true; more; {
-			p, err := s.Purge(t.Context(), "shop", 500)
+			p, err := s.Purge(t.Context(), "shop", 100)
 			if more = p.More; err != nil || p.Removed != 0 {
 				t.Fatalf("%+v, %v", p, err)
 			}

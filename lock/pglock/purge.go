@@ -79,10 +79,9 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 	if p.past {
 		from = "opened_at > $1"
 	}
-	// Neither statement is prepared; see plannedAnew. Told the offset, a planner that takes the table
-	// for smaller than it is would sort all of it.
-	var until time.Time
-	err = c.QueryRow(ctx, `SELECT opened_at FROM `+s.sql.claims+` WHERE `+from+` ORDER BY opened_at OFFSET (SELECT $2::int8) LIMIT 1`,
+	// Neither statement is prepared; see plannedAnew.
+	var until int64
+	err = c.QueryRow(ctx, `SELECT `+micros("opened_at")+` FROM `+s.sql.claims+` WHERE `+from+` ORDER BY opened_at OFFSET $2::int8 LIMIT 1`,
 		pgx.QueryExecModeExec, p.at, int64(limit-1)).Scan(&until)
 	end = errors.Is(err, pgx.ErrNoRows)
 	if err != nil && !end {
@@ -90,7 +89,7 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 	}
 	args := []any{pgx.QueryExecModeExec, p.at, namespace, int64(limit)}
 	if !end {
-		from, args = from+" AND opened_at <= $4", append(args, until)
+		from, args = from+" AND opened_at <= $4", append(args, time.UnixMicro(until))
 	}
 	// Not a subquery: that may be run again for each row, and find others.
 	rows, err := c.Query(ctx, `WITH gone AS MATERIALIZED (
@@ -99,23 +98,21 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 			ORDER BY opened_at LIMIT $3::int8 FOR UPDATE SKIP LOCKED)
 		DELETE FROM `+s.sql.claims+` c USING gone
 		WHERE c.namespace = gone.namespace AND c.scope = gone.scope AND c.digest = gone.digest
-		RETURNING c.opened_at`, args...)
+		RETURNING `+micros("c.opened_at"), args...)
 	if err != nil {
 		return 0, false, err
 	}
-	var opened, last time.Time
+	var opened, last int64
 	if _, err := pgx.ForEachRow(rows, []any{&opened}, func() error {
-		if removed++; opened.After(last) {
-			last = opened
-		}
+		removed, last = removed+1, max(last, opened)
 		return nil
 	}); err != nil {
 		return 0, false, err
 	}
 	if removed == limit {
-		p.at, p.past = last, false
+		p.at, p.past = time.UnixMicro(last), false
 		return removed, false, nil
 	}
-	p.at, p.past = until, true
+	p.at, p.past = time.UnixMicro(until), true
 	return removed, end, nil
 }

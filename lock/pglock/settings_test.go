@@ -197,3 +197,30 @@ func TestSearchPath(t *testing.T) {
 		}
 	})
 }
+
+func TestAnotherDateStyle(t *testing.T) {
+	p := servers.Postgres(t)
+	for _, mode := range []pglock.Mode{pglock.ModePrepare, pglock.ModeExec} {
+		database := p.Database(t)
+		p.Exec(t, database, "ALTER DATABASE "+database+" SET datestyle = 'German, DMY'")
+		s := opened(t, pglock.Options{URL: p.URL(database), Mode: mode})
+		for _, key := range []string{"a", "b", "c"} {
+			locktest.MustApply(t, s, locktest.Begin(key))
+		}
+		for range 2 {
+			if got := runningKeys(t, s, 9); got != "a b c" {
+				t.Errorf("listed %q", got)
+			}
+		}
+		if now, err := s.Now(t.Context()); err != nil || time.Since(now).Abs() > time.Minute {
+			t.Errorf("it is %v; %v", now, err)
+		}
+		p.Exec(t, database, "UPDATE oncegate_claims SET state = 2, expires_at = now()")
+		if err := lock.PurgeAll(t.Context(), s, "shop", 2, func(int, error) {}); err != nil {
+			t.Error(err)
+		}
+		if n := stored(t, p.URL(database), "oncegate_claims"); n != 0 {
+			t.Errorf("%d are left", n)
+		}
+	}
+}

@@ -46,7 +46,7 @@ func statementsFor(schema string) statements {
 	const byKey = ` WHERE namespace = $1 AND scope = $2 AND digest = $3`
 	s.confirm = `UPDATE ` + s.claims + ` SET written_at = written_at` + byKey + ` AND version = $4`
 	s.remove = `DELETE FROM ` + s.claims + byKey + ` AND version = $4 AND ` + over
-	times := each(columns.Times+", now()", "coalesce((extract(epoch FROM %s) * 1000000)::int8, 0)")
+	times := each(columns.Times+", now()", "coalesce("+micros("%s")+", 0)")
 	s.read = `SELECT ` + columns.Plain + `, ` + times + ` FROM ` + s.claims + byKey
 	s.due = `SELECT ` + columns.Due + `, ` + times + ` FROM ` + s.claims
 	s.list = `SELECT ` + columns.Listed + `, ` + times
@@ -81,6 +81,10 @@ func orUpdate() string {
 	RETURNING ` + columns.Key + `, first_seen, last_seen, written_at,
 		(CASE WHEN length(version) > 16 THEN 'oncegate: the record to be changed is gone' END)::int4`
 }
+
+// micros is a moment in Unix microseconds. As text, which is how a statement answers that was not
+// prepared, a moment would be in the server's DateStyle.
+func micros(moment string) string { return `(extract(epoch FROM ` + moment + `) * 1000000)::int8` }
 
 // each formats each name of a list.
 func each(list, format string) string {
