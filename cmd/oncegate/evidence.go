@@ -54,7 +54,7 @@ func evidenceOf(c *config.Config) (*sqlevidence.Store, error) {
 }
 
 // evidenceFor is evidenceOf for a command that only looks, and makes nothing. Nil too
-// where nothing was ever kept: a replica makes the tables a second after its first start.
+// where nothing was ever kept in SQLite, whose file a replica makes when it first writes.
 func evidenceFor(ctx context.Context, c *config.Config) (*sqlevidence.Store, error) {
 	looking := *c
 	looking.Store.Migrate = "never"
@@ -62,8 +62,7 @@ func evidenceFor(ctx context.Context, c *config.Config) (*sqlevidence.Store, err
 	if store == nil || err != nil {
 		return nil, err
 	}
-	// In a database where no replica will make them, the operator is to hear that they lack.
-	if awaited := c.Store.Migrate != "never" || evidencePath(c) != ""; awaited && store.Unmade(ctx) {
+	if store.Unmade(ctx) {
 		return nil, store.Close()
 	}
 	return store, nil

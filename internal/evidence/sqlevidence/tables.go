@@ -18,11 +18,17 @@ import (
 // Migrate makes the table where it is missing, whatever Options say.
 func (s *Store) Migrate(ctx context.Context) error { return s.prepare(ctx, true) }
 
-// Unmade reports whether nothing was ever kept, since nobody has made the tables, or has
-// finished to. It makes nothing. Where it can't tell it says no, and the next call says why.
+// Unmade reports whether nothing was ever kept in SQLite, since nobody has made the file and its
+// tables, or has finished to. It makes nothing. Where it can't tell it says no, and the next call
+// says why; so it does of a server, whose tables an app may have dropped with all they knew.
 func (s *Store) Unmade(ctx context.Context) bool {
+	if s.file == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, lockTime)
+	defer cancel()
 	if err := s.prepare(ctx, false); !gone(err) {
-		return errors.Is(err, fs.ErrNotExist) && s.file != ""
+		return errors.Is(err, fs.ErrNotExist)
 	}
 	err := s.db.QueryRowContext(ctx, s.dialect.text("SELECT 1 FROM @ LIMIT 1")).Scan(new(int))
 	return gone(err) || errors.Is(err, sql.ErrNoRows)
@@ -109,18 +115,14 @@ func (s *Store) tryTable(ctx context.Context) error {
 // makeFile makes SQLite's file, where there is none. One that is there is not opened:
 // closing it would drop the locks that this process holds on it.
 func (s *Store) makeFile(allowed bool) error {
-	if !allowed {
-		_, err := os.Stat(s.file)
+	if _, err := os.Stat(s.file); !allowed || !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(s.file), 0o700); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(s.file, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
-	switch {
-	case errors.Is(err, fs.ErrExist):
-		return nil
-	case err != nil:
+	f, err := os.OpenFile(s.file, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
 		return err
 	}
 	return f.Close()

@@ -1,6 +1,9 @@
 package sqlevidence_test
 
 import (
+	"os"
+	"path"
+	"path/filepath"
 	"runtime"
 	"sync"
 	"testing"
@@ -8,6 +11,7 @@ import (
 
 	"oncegate/internal/evidence"
 	"oncegate/internal/evidence/sqlevidence"
+	"oncegate/internal/sqliteconn"
 )
 
 func TestUnmade(t *testing.T) {
@@ -31,7 +35,7 @@ func TestUnmade(t *testing.T) {
 			if err := step.reach(); err != nil {
 				t.Fatalf("%s: %v", step.state, err)
 			}
-			if got := open(sqlevidence.Options{}).Unmade(t.Context()); got != step.unmade {
+			if got := open(sqlevidence.Options{}).Unmade(t.Context()); got != (step.unmade && path.Base(t.Name()) == "sqlite") {
 				t.Errorf("with %s: %t", step.state, got)
 			}
 		}
@@ -60,5 +64,26 @@ func TestLookWhileTheFileIsMade(t *testing.T) {
 			})
 		}
 		wg.Wait()
+	}
+}
+
+// Another process has begun to write to the new file, which has no log yet.
+func TestNewFileIsBusy(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "evidence.db")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	other, err := sqliteconn.Open(file, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := other.Exec("BEGIN IMMEDIATE"); err != nil {
+		t.Fatal(err)
+	}
+	var ends sync.WaitGroup
+	defer ends.Wait()
+	ends.Go(func() { time.Sleep(200 * time.Millisecond); other.Close() })
+	if err := must(t)(sqlevidence.SQLite(file, sqlevidence.Options{})).Migrate(t.Context()); err != nil {
+		t.Error(err)
 	}
 }
