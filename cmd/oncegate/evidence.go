@@ -54,7 +54,7 @@ func evidenceOf(c *config.Config) (*sqlevidence.Store, error) {
 }
 
 // evidenceFor is evidenceOf for a command that only looks, and makes nothing. Nil too
-// where nothing was ever kept in SQLite, whose file a replica makes when it first writes.
+// where nothing was ever kept in SQLite, whose file is made a second after the first start.
 func evidenceFor(ctx context.Context, c *config.Config) (*sqlevidence.Store, error) {
 	looking := *c
 	looking.Store.Migrate = "never"

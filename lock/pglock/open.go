@@ -16,7 +16,7 @@ const (
 	// openChunk is how many places one statement asks about.
 	openChunk = 500
 	// A transaction's moment is when it began. What it opened is found by the next look
-	// if it took less than promptCommit, and else when that moment is slowCommit ago.
+	// if it took less than promptCommit, and if less than slowCommit when it is that old.
 	promptCommit, slowCommit = 5 * time.Second, time.Minute
 	// openAnew is how often all are looked for again, whatever was missed.
 	openAnew = time.Hour

@@ -27,7 +27,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -39,6 +38,7 @@ import (
 
 	"oncegate/internal/atrest"
 	"oncegate/internal/evidence"
+	"oncegate/internal/ready"
 	"oncegate/lock"
 )
 
@@ -61,9 +61,8 @@ type Store struct {
 	options Options
 	db      *sql.DB
 	dialect dialect
-	file    string      // SQLite's; else empty
-	ready   atomic.Bool // the table is there
-	making  chan struct{}
+	file    string // SQLite's; else empty
+	tables  *ready.Setup
 
 	writer   *sqliteWriter // nil of other databases
 	builders sync.Pool     // of *pgarray.Builder or *mysqltext.Builder
@@ -73,7 +72,7 @@ func newStore(db *sql.DB, d dialect, o Options) *Store {
 	db.SetMaxOpenConns(2)
 	db.SetMaxIdleConns(1)
 	db.SetConnMaxIdleTime(5 * time.Minute)
-	return &Store{options: o, db: db, dialect: d, making: make(chan struct{}, 1)}
+	return &Store{options: o, db: db, dialect: d, tables: ready.New()}
 }
 
 // pageSize is that of SQLite's files, in bytes, unless one says otherwise.
@@ -144,7 +143,7 @@ func failed(doing string, err error) error {
 // app's own in a shared database, the next call makes it again.
 func (s *Store) failed(doing string, err error) error {
 	if gone(err) {
-		s.ready.Store(false)
+		s.tables.Forget()
 		err = fmt.Errorf("the table is gone, and all evidence with it: %w", err)
 	}
 	return failed(doing, err)

@@ -39,18 +39,10 @@ func (s *Store) makeReady(ctx context.Context) error { return s.prepare(ctx, !s.
 // prepare sees to it that the table is there. Any number of processes may do so
 // at once.
 func (s *Store) prepare(ctx context.Context, allowed bool) error {
-	if s.ready.Load() {
-		return nil
-	}
-	select {
-	case s.making <- struct{}{}:
-		defer func() { <-s.making }()
-	case <-ctx.Done():
-		return failed("open", ctx.Err())
-	}
-	if s.ready.Load() {
-		return nil
-	}
+	return s.tables.Do(ctx, func() error { return s.findOrMake(ctx, allowed) })
+}
+
+func (s *Store) findOrMake(ctx context.Context, allowed bool) error {
 	if s.file != "" {
 		if err := s.makeFile(allowed); err != nil {
 			return failed("open", err)
@@ -68,7 +60,6 @@ func (s *Store) prepare(ctx context.Context, allowed bool) error {
 			return failed("make the table", err)
 		}
 	}
-	s.ready.Store(true)
 	return nil
 }
 

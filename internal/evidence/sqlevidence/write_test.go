@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/internal/evidence"
+	"oncegate/internal/ready"
 )
 
 func TestFewAreWrittenInSteps(t *testing.T) {
@@ -27,8 +28,10 @@ func TestFewAreWrittenInSteps(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var got []int
-				s := &Store{writer: c.writer, dialect: postgresDialect}
-				s.ready.Store(true)
+				s := &Store{writer: c.writer, dialect: postgresDialect, tables: ready.New()}
+				if err := s.tables.Do(t.Context(), func() error { return nil }); err != nil {
+					t.Fatal(err)
+				}
 				s.dialect.insert = func(_ *Store, _ context.Context, rows []row) error {
 					got = append(got, len(rows))
 					time.Sleep(c.commit)

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"sync"
 
+	"oncegate/internal/ready"
 	"oncegate/lock"
-	"oncegate/lock/internal/ready"
 )
 
 // ErrClosed is what a call after Close returns. It is an ErrUnavailable.
