@@ -2,13 +2,9 @@ package forward
 
 import (
 	"bufio"
-	"errors"
 	"io"
-	"maps"
 	"math"
-	"net"
 	"net/http"
-	"net/http/httputil"
 	"net/textproto"
 	"strconv"
 	"strings"
@@ -119,7 +115,7 @@ func frame(resp *http.Response, method string, in *bufio.Reader) error {
 	case chunked:
 		delete(resp.Header, "Content-Length")
 		resp.ContentLength = -1
-		resp.Body = io.NopCloser(&chunkedBody{in: in, chunks: httputil.NewChunkedReader(in), resp: resp})
+		resp.Body = io.NopCloser(&chunkedBody{in: in, resp: resp})
 	case length == 0:
 		resp.Body = http.NoBody
 	case length > 0:
@@ -216,56 +212,4 @@ func announce(resp *http.Response) {
 		}
 	}
 	delete(resp.Header, "Trailer")
-}
-
-// A chunkedBody is a body in chunks. At its end the answer has its trailers.
-type chunkedBody struct {
-	in     *bufio.Reader
-	chunks io.Reader
-	resp   *http.Response
-	err    error
-}
-
-func (b *chunkedBody) Read(p []byte) (int, error) {
-	if b.err != nil {
-		return 0, b.err
-	}
-	n, err := b.chunks.Read(p)
-	if errors.Is(err, io.EOF) {
-		err = b.trailers()
-	}
-	if err != nil {
-		b.err = unquoted(err)
-	}
-	return n, b.err
-}
-
-// maxTrailers bounds the trailers of an answer, in bytes.
-const maxTrailers = 64 << 10
-
-// trailers reads them. It returns io.EOF where they are whole.
-func (b *chunkedBody) trailers() error {
-	text, err := readBlock(b.in, maxTrailers)
-	if err != nil {
-		return err
-	}
-	h, err := parseLines(text, func(string) error { return nil })
-	if err != nil {
-		return err
-	}
-	if b.resp.Trailer == nil {
-		b.resp.Trailer = h
-	} else {
-		maps.Copy(b.resp.Trailer, h)
-	}
-	return io.EOF
-}
-
-// unquoted returns an error in reading chunks without what the app wrote.
-func unquoted(err error) error {
-	var socket net.Error
-	if errors.As(err, &socket) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errHeadTooLarge) || errors.Is(err, errAmbiguous) {
-		return err
-	}
-	return errNotHTTP
 }

@@ -24,6 +24,8 @@ type oddAnswer struct {
 	header       string // a line that arrives; with '-' before it, one that doesn't
 }
 
+const chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
+
 // Heads that are odd, and what becomes of them; nginx 1.22 is asked too.
 var oddHTTP = []oddAnswer{
 	{"a line without a colon", "HTTP/1.1 200 OK\r\ncharset=utf-8\r\nX-A: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "X-A: 1"},
@@ -64,6 +66,14 @@ var oddHTTP = []oddAnswer{
 	{"chunks of HTTP/1.0", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", "200 ok", "", "-Transfer-Encoding"},
 	{"chunks of HTTP/1.0 that break off", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n", "", "", ""},
 	{"chunks of HTTP/1.0 that are none", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nhello", "", "", ""},
+	{"chunks whose lines end in LF alone", chunked + "2\nok\n0\n\n", "200 ok", "", ""},
+	{"chunks with both ends of a line", chunked + "1\r\no\n1\nk\r\n0\n\r\n", "200 ok", "", ""},
+	{"a blank before a chunk's extension", chunked + "2 ;a=b\r\nok\r\n0\t;c\r\n\r\n", "200 ok", "", ""},
+	{"words after a chunk's size", chunked + "2 bytes\r\nok\r\n0\r\n\r\n", "200 ok", "", ""},
+	{"a chunk's size of twenty digits", chunked + "00000000000000000002\r\nok\r\n0\r\n\r\n", "200 ok", "", ""},
+	{"a chunk's size with a sign", chunked + "+2\r\nok\r\n0\r\n\r\n", "", "", ""},
+	{"a chunk's size beyond numbers", chunked + "10000000000000002\r\nok\r\n0\r\n\r\n", "", "", ""},
+	{"a chunk that is longer than its size", chunked + "1\r\nok\r\n0\r\n\r\n", "", "", ""},
 	{"an odd trailer", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nodd\r\nX-Café: 1\r\n\r\n", "200 ok", "", ""},
 	{"a trailer that is announced and may not be", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: Content-Length\r\n\r\n2\r\nok\r\n0\r\n\r\n", "200 ok", "", ""},
 	{"a coding that is the body itself", "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "-Transfer-Encoding"},
