@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"os"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -70,7 +71,23 @@ func (c *conn) Read(p []byte) (int, error) {
 
 // quiet reports whether a kept connection is open and silent. A close by the app, or bytes that
 // nobody asked for (half an answer to somebody else, say), make it unusable.
-func (c *conn) quiet() bool { return c.raw != nil && c.in.Buffered() == 0 && rawconn.Silent(c.raw) }
+func (c *conn) quiet() bool {
+	return c.raw != nil && c.in.Buffered() == 0 && rawconn.Silent(c.raw) && !c.readAhead()
+}
+
+// readAhead reports whether TLS holds bytes that it has taken from the socket. A read that is
+// over before it begins finds just those, and does the stream no harm.
+func (c *conn) readAhead() bool {
+	stream, ok := c.stream.(*tls.Conn)
+	if !ok {
+		return false
+	}
+	if stream.SetReadDeadline(time.Unix(1, 0)) != nil {
+		return true
+	}
+	_, err := stream.Read(make([]byte, 1))
+	return !errors.Is(err, os.ErrDeadlineExceeded) || stream.SetReadDeadline(time.Time{}) != nil
+}
 
 // cut closes the socket under the stream: at once, without TLS's goodbye, and
 // from any goroutine. Whoever reads or writes gets an error.

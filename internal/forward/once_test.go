@@ -2,9 +2,12 @@ package forward_test
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -55,6 +58,7 @@ func TestIdleClose(t *testing.T) {
 	t.Run("B37 the app closes while the lease is being renewed", testAppClosesWhileLeaseIsBeingRenewed)
 	t.Run("this side closes first", testThisSideClosesFirst)
 	t.Run("bytes that nobody asked for end a connection", testUnsolicitedBytes)
+	t.Run("and so do those that TLS has read ahead", testUnsolicitedBytesInTLS)
 }
 
 func testAppThatClosesIdleConnectionsCostsNothing(t *testing.T) {
@@ -141,6 +145,29 @@ func testUnsolicitedBytes(t *testing.T) {
 			t.Fatalf("got %q", body)
 		}
 		<-stated
+	}
+}
+
+func testUnsolicitedBytesInTLS(t *testing.T) {
+	certified := httptest.NewTLSServer(nil)
+	defer certified.Close()
+	roots := x509.NewCertPool()
+	roots.AddCert(certified.Certificate())
+	server := &tls.Config{Certificates: certified.TLS.Certificates, DynamicRecordSizingDisabled: true}
+	page := strings.Repeat("a", 12000) // one record, and most of it is read past our own buffer
+	app := startRawOn(t, tls.NewListener(testenv.Listen(t, "127.0.0.1:0"), server), always(
+		"HTTP/1.1 200 OK\r\nContent-Length: 12000\r\n\r\n"+page+"HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nforged"))
+	cl := clientOf(t, forward.Upstream{Scheme: "https", Address: app.Addr().String(), Host: "example.com", IdleTimeout: time.Minute},
+		forward.Options{TLS: &tls.Config{RootCAs: roots}})
+	for range 2 {
+		a, err := cl.Forward(t.Context(), post(""))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if body, err := forward.ReadAll(a.Body, a.Length); string(body) != page {
+			t.Errorf("got %.20q (%v)", body, err)
+		}
+		a.Body.Close()
 	}
 }
 
