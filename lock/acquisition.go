@@ -9,8 +9,8 @@ import (
 )
 
 // ErrProven says that the store can't be asked about an event that has had its
-// effect: the 2xx is still to be written. It must not run again for that.
-var ErrProven = errors.New("the event is done, and the store has not taken that yet")
+// effect, as this process knows. It must not run again for that.
+var ErrProven = errors.New("the event is done, and the store does not confirm that")
 
 const (
 	// A request is decided in this many writes or not at all: each round but
@@ -79,10 +79,7 @@ func (q *acquisition) acquire(req *Request) Decision {
 		// A pending write waits for the store; the sender waits with it only if the
 		// store answers.
 		if _, err := q.g.read(ctx, q.keys()); err != nil {
-			if q.proven() {
-				err = fmt.Errorf("%w: %w", ErrProven, err)
-			}
-			return unavailable(err)
+			return q.unread(err)
 		}
 		return Decision{Verdict: Settling, RetryAfter: pendingRetry}
 	}
@@ -96,7 +93,7 @@ func (q *acquisition) acquire(req *Request) Decision {
 	}
 	if err != nil {
 		q.drop(ctx, 0)
-		return unavailable(err)
+		return q.unread(err)
 	}
 	for range maxRounds {
 		if req.Due != nil && !q.stillDue(req.Due) {
@@ -124,6 +121,14 @@ func closing() Decision { return Decision{Verdict: Closing, RetryAfter: time.Sec
 
 func unavailable(err error) Decision {
 	return Decision{Verdict: Unavailable, Err: err, RetryAfter: pendingRetry}
+}
+
+// unread is what a delivery is told whose claims could not be read.
+func (q *acquisition) unread(err error) Decision {
+	if q.proven() {
+		err = fmt.Errorf("%w: %w", ErrProven, err)
+	}
+	return unavailable(err)
 }
 
 // hasPending reports whether this process still has a pending write on one of the

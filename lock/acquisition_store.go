@@ -31,7 +31,7 @@ func (q *acquisition) refresh(ctx context.Context, readOnly bool) error {
 	var keys []Key
 	var of []*claim
 	for _, c := range q.claims {
-		if !c.mine && !c.known && (c.requested || readOnly) {
+		if !c.mine && (c.stale() || !c.known && (c.requested || readOnly)) {
 			keys, of = append(keys, c.item.Key), append(of, c)
 		}
 	}

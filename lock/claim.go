@@ -17,6 +17,12 @@ type claim struct {
 	lastWitness witnessAnswer // what a witness said last
 }
 
+// stale reports whether the claim was found done so long ago that an operator's verb may have
+// returned since.
+func (c *claim) stale() bool {
+	return c.known && c.rec.State == StateDone && time.Since(c.at) >= MemoryTTL
+}
+
 // means says what the claim means for a delivery: what its record does, and
 // where that is for a witness to say, what the witness said.
 func (c *claim) means(p *Policy) (meaning, time.Duration) {

@@ -2,11 +2,14 @@ package lock_test
 
 import (
 	"context"
+	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"oncegate/internal/decision"
 	"oncegate/lock"
+	"oncegate/lock/locktest"
 )
 
 // say lets an operator decide about an event as it stands.
@@ -23,6 +26,8 @@ func (r *rig) say(id string, verb decision.Verb, changes ...func(*decision.Decis
 func TestVerbs(t *testing.T) {
 	bubble(t, "B72 what was forgotten is fresh, in every process, when the verb returns", testWhatWasForgottenIsFresh)
 	bubble(t, "B72 no process remembers longer than the verb takes, however slow its read was", testNoProcessRemembersLongerThanVerbTakes)
+	bubble(t, "B72 nor does a batch that is still running", testRunningBatchForgetsWhatWasDone)
+	bubble(t, "what it has forgotten so does not run again for the store's being away", testForgottenByBatchStaysProven)
 	bubble(t, "what ran and is opened again is announced as a second run", testReopenAnnouncesSecondRun)
 	bubble(t, "done as an operator says it is replayed", testDoneAsOperatorSaysItIsReplayed)
 	bubble(t, "a cut attempt's holder is fenced, and the app keeps its time", testCutAttemptsHolderIsFenced)
@@ -133,6 +138,33 @@ func testWhatWasForgottenIsFresh(t *testing.T, r *rig) {
 	next.Settle(done("fixed"))
 	time.Sleep(time.Second)
 	r.replays(a, "evt_1", "fixed")
+}
+
+func testRunningBatchForgetsWhatWasDone(t *testing.T, r *rig) {
+	g := r.gate()
+	r.run(g, ask("a")).Settle(done("bug"))
+	first := r.run(g, ask("a", "b"))
+	r.say("a", decision.Reopen)
+	time.AfterFunc(time.Second, func() { first.Settle(done("b")) })
+	r.run(g, ask("a", "b")).Settle(done("fixed"))
+	r.replays(g, "a", "fixed")
+	r.replays(g, "b", "b")
+}
+
+func testForgottenByBatchStaysProven(t *testing.T, r *rig) {
+	var away atomic.Bool
+	g := r.gate(locktest.NewFlaky(r.store, func(c locktest.Call) locktest.Fault {
+		if away.Load() && c.Batch == nil {
+			return locktest.Before
+		}
+		return locktest.NoFault
+	}))
+	r.run(g, ask("a")).Settle(done("a"))
+	first := r.run(g, ask("a", "b"))
+	time.AfterFunc(2*lock.MemoryTTL, func() { away.Store(true); first.Settle(done("b")) })
+	if d := r.begin(g, ask("a", "b"), lock.Unavailable); !errors.Is(d.Err, lock.ErrProven) {
+		t.Errorf("got %v, on which a route may forward without a claim", d.Err)
+	}
 }
 
 func testNoProcessRemembersLongerThanVerbTakes(t *testing.T, r *rig) {

@@ -56,6 +56,7 @@ func (a *Attempt) Settle(e Ending) SettleResult {
 	a.g.pending.add(left...)
 	if a.outcome == SettleStands && e.State == StateDone {
 		for _, c := range a.claims {
+			c.at = sent
 			a.g.memory.put(&c.rec, sent)
 		}
 	}

@@ -94,7 +94,7 @@ func Of(err error) Row {
 		// The event is done: to forward it would run it again.
 		return Row{outcome.Unavailable, 503, true, store, "The stored answer can't be read.", nil}
 	case errors.Is(err, lock.ErrProven):
-		return Row{outcome.Unavailable, 503, true, store, "The event is done; its answer can't be stored yet.", nil}
+		return Row{outcome.Unavailable, 503, true, store, "The event is done; the store does not confirm that yet.", nil}
 	case errors.Is(err, ErrStore), errors.Is(err, lock.ErrUnavailable), errors.Is(err, lock.ErrUnfit):
 		return Row{outcome.Unavailable, 503, true, store, "The store of claims did not answer in time.", onStoreOutage}
 	case errors.Is(err, lock.ErrFenced):
