@@ -71,6 +71,21 @@ func TestInboxSignsAnewAndFindsARenamedRoute(t *testing.T) {
 	r.hits(1)
 }
 
+func TestRenamedRouteKeepsTheOrder(t *testing.T) {
+	t.Parallel()
+	const route = "store_timeout: 20s\nroutes:\n  %s: {path: /stripe/webhook, provider: stripe, mode: inbox, order: arrival, turn: {key: {json: /of}}, secrets: %s}\n"
+	r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", secret))
+	r.expect(r.stripe(`{"id":"evt_1","of":"x"}`), 200, "accepted")
+	if err := r.handler.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", secret+", scope: stripe"))); err != nil {
+		t.Fatal(err)
+	}
+	r.expect(r.stripe(`{"id":"evt_2","of":"x"}`), 200, "accepted")
+	records, err := r.store.Read(t.Context(), []lock.Key{lock.KeyOf("shop", "stripe", "evt_2")})
+	if err != nil || !records[0].Queued() {
+		t.Errorf("it does not wait for the event before it (%v)", err)
+	}
+}
+
 func TestWhatCameBeforeTheInboxIsADuplicate(t *testing.T) {
 	r := newInboxRig(t, "")
 	before := newRig(t, r.app, r.store, "store_timeout: 20s"+acmeRoute("key: {json: /id}"))

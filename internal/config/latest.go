@@ -35,12 +35,12 @@ func (l *loader) compileLatest(c *Config, field string, spec routeSpec, tags map
 	}
 	preset := value(r.Preset)
 	if len(spec.Turn) == 0 && preset.Object != nil {
-		kind := order.Kind{Name: r.Name, Wait: r.Wait, Refuse: !r.NeverRetries}
+		kind := order.Kind{Name: r.ownKind(), Wait: r.Wait, Refuse: !r.NeverRetries}
 		if r.Inbox.On {
 			kind.Wait, kind.Refuse = defaultTurnWait, true
 		}
 		c.kind(kind)
-		rules.Turn, rules.Kinds = l.compileTurn(c, field+".turn", []turnSpec{{Key: preset.Object}}, r.Name, nil)
+		rules.Turn, rules.Kinds = l.compileTurn(c, field+".turn", []turnSpec{{Key: preset.Object}}, kind.Name, nil)
 		rules.State = preset.State && r.Verifier != nil // it is the state of that object, and of no other
 	}
 	rules.State = or(spec.State, rules.State)

@@ -51,7 +51,7 @@ func (c *Config) kind(k order.Kind) *order.Kind {
 // compileOrder compiles what a route says about order. Tags are the route's.
 func (l *loader) compileOrder(c *Config, field string, spec routeSpec, tags map[string]keyextract.Part, r *Route) {
 	rules := &order.Rules{}
-	rules.Turn, rules.Kinds = l.compileTurn(c, field+".turn", spec.Turn, r.Name, r.Rules)
+	rules.Turn, rules.Kinds = l.compileTurn(c, field+".turn", spec.Turn, r.ownKind(), r.Rules)
 	rules.Delay, rules.Delays = l.compileDelay(field+".delay", spec.Delay, r.Rules)
 	l.compileNewest(field+".newest_by", spec.NewestBy, tags, rules)
 	l.compileLatest(c, field, spec, tags, r, rules)
@@ -61,6 +61,15 @@ func (l *loader) compileOrder(c *Config, field string, spec routeSpec, tags map[
 	if value(rules.Newest).Older == order.Hold && r.Record == "none" {
 		r.Record = "unsettled"
 	}
+}
+
+// ownKind names the objects of a route that says no name for them. It follows the scope, so
+// that a route that is renamed finds its turns, queues and newest events as it finds its claims.
+func (r *Route) ownKind() string {
+	if routeName.MatchString(r.Scope) {
+		return r.Scope
+	}
+	return r.Name
 }
 
 // compileTurn compiles rules that name objects: of the kind own, where they name none.

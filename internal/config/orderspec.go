@@ -18,7 +18,7 @@ type objectSpec struct {
 type turnSpec struct {
 	// The rule is for requests of which this holds; in a batch, for such items. Without it, for all.
 	When *keyextract.Condition `yaml:"when"`
-	// The kind of object: a name, whose settings may stand under `objects`. Without it, the route's name.
+	// The kind of object: a name, whose settings may stand under `objects`. Without it, the route's scope, or its name where the scope has other characters than a name may.
 	Of *string `yaml:"of"`
 	// Which one it is. A number is the same as its text, and {const: all} makes one object of all. Where a part is missing, the next rule is tried. Required.
 	Key []keyextract.Part `yaml:"key"`
