@@ -128,7 +128,7 @@ func (g *Gate) advance(ctx context.Context, q *queue, stuckFor time.Duration) (*
 			if err != nil {
 				return nil, err
 			}
-			if !applied || struck == maxStruck {
+			if !applied || front == nil && len(q.waiting)+len(q.overtaken) > 0 {
 				continue
 			}
 		}
@@ -140,9 +140,14 @@ func (g *Gate) advance(ctx context.Context, q *queue, stuckFor time.Duration) (*
 }
 
 // trim changes q until its first two events are acknowledged, and the first is not stuck,
-// and returns these.
+// and returns these. It returns none where it stops early, so that what it has struck is
+// written before ctx is over.
 func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (front []Record, struck int, err error) {
+	start := time.Now()
 	for ; struck < maxStruck; struck++ {
+		if end, bounded := ctx.Deadline(); bounded && struck > 0 && time.Until(end) < time.Since(start) {
+			break
+		}
 		n, last := min(2, len(q.waiting)), max(0, len(q.overtaken)-1)
 		keys := slices.Concat(q.waiting[:n], q.overtaken[last:])
 		if len(keys) == 0 {

@@ -109,6 +109,24 @@ func TestListedEventThatComesLateIsBarred(t *testing.T) {
 	})
 }
 
+func TestManyListedEventsAreStruckOnASlowStore(t *testing.T) {
+	bubble(t, func(r *rig) {
+		failing := r.idle(func(c locktest.Call) locktest.Fault {
+			if c.Batch != nil && c.Batch[0].Next.Scope != lock.QueueScope {
+				return locktest.Before
+			}
+			return locktest.NoFault
+		})
+		for _, id := range numbered("a/", 40) {
+			failing.offer(id, 0)
+		}
+		r.idle().accept("a/last")
+		r.latency = 100 * time.Millisecond
+		r.replica()
+		r.sees(10*time.Minute, "a/last")
+	})
+}
+
 func TestOneObjectIsBounded(t *testing.T) {
 	bubble(t, func(r *rig) {
 		p := r.idle()

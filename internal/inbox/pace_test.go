@@ -270,3 +270,14 @@ func TestHeldEventStaysHeldUnderRetry(t *testing.T) {
 		r.sees(time.Second, "e")
 	})
 }
+
+func TestSlowStoreIsDeliveredFrom(t *testing.T) {
+	for _, latency := range []time.Duration{600 * time.Millisecond, 1100 * time.Millisecond, 1900 * time.Millisecond} {
+		bubble(t, func(r *rig) {
+			r.idle().accept("e")
+			r.latency, r.policy.Lease = latency, time.Minute
+			r.replica()
+			r.sees(time.Minute, "e")
+		})
+	}
+}

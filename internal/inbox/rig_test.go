@@ -25,6 +25,7 @@ type rig struct {
 	store    *memlock.Store
 	settings config.Inbox
 	policy   lock.Policy
+	latency  time.Duration // of each round trip of the replicas that are made from now on
 	start    time.Time
 
 	mu   sync.Mutex // guards what follows
@@ -77,6 +78,27 @@ func (r *rig) fails(prefix string, e lock.Ending) {
 	})
 }
 
+// A distantStore answers a request's, a worker's and a dispatcher's calls after a time.
+type distantStore struct {
+	*memlock.Store
+	latency time.Duration
+}
+
+func (s distantStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	time.Sleep(s.latency)
+	return s.Store.Apply(ctx, batch)
+}
+
+func (s distantStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	time.Sleep(s.latency)
+	return s.Store.Read(ctx, keys)
+}
+
+func (s distantStore) Due(ctx context.Context, namespace, scope string, limit int) ([]lock.Record, error) {
+	time.Sleep(s.latency)
+	return s.Store.Due(ctx, namespace, scope, limit)
+}
+
 type replica struct {
 	*inbox.Inbox
 	rig  *rig
@@ -92,12 +114,13 @@ func (r *rig) replica(plan ...func(locktest.Call) locktest.Fault) *replica {
 
 // idle is a replica that has not started its workers.
 func (r *rig) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
-	var store lock.Store = r.store.Sibling()
+	distant := distantStore{r.store.Sibling(), r.latency}
+	var store lock.Store = distant
 	if plan != nil {
 		store = locktest.NewFlaky(store, plan[0])
 	}
 	p := &replica{rig: r, gate: lock.NewGate(store, lock.Options{})}
-	p.Inbox = inbox.New(inbox.Options{Gate: p.gate, Store: r.store, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
+	p.Inbox = inbox.New(inbox.Options{Gate: p.gate, Store: distant, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
 	s := &inbox.Scope{Inbox: r.settings, Policy: new(r.policy)}
 	s.Policy.Schedule = &s.Schedule
 	s.Deliver = func(ctx context.Context, e *lock.DueEvent) inbox.Result { return p.deliver(ctx, e, s.Policy) }

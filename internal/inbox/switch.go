@@ -58,6 +58,7 @@ func (d *dispatcher) readSwitches() error {
 	}
 	ctx, cancel := context.WithTimeout(d.in.ctx, switchesTimeout)
 	defer cancel()
+	start := time.Now()
 	on, err := Switches(ctx, fleet.Registry{Store: d.in.o.Gate.Store(), Namespace: d.in.o.Namespace}, d.name)
 	if err != nil {
 		return err
@@ -65,9 +66,10 @@ func (d *dispatcher) readSwitches() error {
 	d.switchesRead = time.Now()
 	d.paused.Store(on[Pause] != nil)
 	d.draining.Store(on[Drain] != nil)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.polled = d.polled.Add(time.Since(start)) // else a slow store's candidates would always be too old to begin
 	if on[TryNow] != nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
 		d.breaker.until = time.Time{}
 	}
 	return nil
