@@ -47,7 +47,7 @@ func (s *service) startWorkers(ctx context.Context, c *config.Config) error {
 func (s *service) strandsNothing(c *config.Config) error {
 	for scope, status := range s.inbox.Status() {
 		kept := slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool { return r.Scope == scope })
-		if status.Routed && status.Events > status.Dead+status.Unknown && !kept {
+		if status.Routed && status.Events > status.Dead && !kept {
 			return fmt.Errorf("the inbox holds acknowledged events of scope %s, which no route would have; "+
 				"keep the route until it is drained (one that is renamed says scope: %[1]s)", scope)
 		}

@@ -110,7 +110,7 @@ func (v Verb) Fits(r *lock.Record, now bool) error {
 // states are those in which the verb can be said of r.
 func (v Verb) states(r *lock.Record) []lock.State {
 	switch acknowledged := r.Acknowledged(); {
-	case v == Due && r.Scheduled():
+	case v == Due && r.Scheduled(), v == Drop && acknowledged:
 		return []lock.State{lock.StateUnknown, lock.StateAccepted}
 	case acknowledged && (v == Done || v == Discard):
 		return []lock.State{lock.StateUnknown, lock.StateAccepted, lock.StateDead}

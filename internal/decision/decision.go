@@ -42,7 +42,7 @@ const (
 	// Due has a worker come at once to an event that waits for its next try. It stays behind
 	// those of its object, and the app is given its time.
 	Due
-	// Drop gives an event up: accepted → dead.
+	// Drop gives an acknowledged event up: accepted, unknown → dead. A doubt stays.
 	Drop
 	// Erase removes the request and the answer's body, and keeps the claim as it is. What is
 	// acknowledged must be discarded first: its request is the event.

@@ -181,6 +181,30 @@ func TestUnrouted(t *testing.T) {
 	})
 }
 
+func TestUnroutedBetweenTwoTries(t *testing.T) {
+	bubble(t, func(r *rig) {
+		r.answers(timedOut)
+		before := r.replica()
+		before.accept("stored")
+		r.sees(time.Second, "stored")
+		before.Stop()
+		before.gate.Begin(r.Context(), r.request("its sender's")).Attempt.Settle(fiveOO)
+
+		p := r.idle()
+		p.SetScopes(nil)
+		if scopes, err := p.Unrouted(r.Context()); err != nil || len(scopes) != 1 {
+			r.Fatalf("%v, %v", scopes, err)
+		}
+		if n, err := p.Drop(r.Context(), "stripe", "serve"); n != 1 || err != nil {
+			r.Fatalf("%d dropped, %v", n, err)
+		}
+		r.is("its sender's", lock.StateUnknown)
+		if got := r.record("stored"); got.State != lock.StateDead || got.Mark&lock.MarkDoubt == 0 || got.RunsUntil == 0 {
+			r.Errorf("%s, mark %b, the app may run for %s", got.State, got.Mark, got.RunsUntil)
+		}
+	})
+}
+
 func TestVeryLateFailureRunsNothingAgain(t *testing.T) {
 	bubble(t, func(r *rig) {
 		var away outage

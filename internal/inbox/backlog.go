@@ -117,14 +117,14 @@ func (in *Inbox) Workers() map[string]fleet.Workers {
 	return all
 }
 
-// Unrouted counts, and returns the scopes that hold accepted events and have no route, sorted.
-// It is called before Start.
+// Unrouted counts, and returns the scopes that hold events which are not dead and have no
+// route, sorted. It is called before Start.
 func (in *Inbox) Unrouted(ctx context.Context) (scopes []string, err error) {
 	if err := in.count(ctx); err != nil {
 		return nil, err
 	}
 	for scope, s := range in.Status() {
-		if !s.Routed && s.Accepted > 0 {
+		if !s.Routed && s.Events > s.Dead {
 			scopes = append(scopes, scope)
 		}
 	}
@@ -132,18 +132,29 @@ func (in *Inbox) Unrouted(ctx context.Context) (scopes []string, err error) {
 	return scopes, nil
 }
 
-// Drop makes the accepted events of a scope dead, and returns how many.
-func (in *Inbox) Drop(ctx context.Context, scope, who string) (dropped int, err error) {
-	filter := lock.Filter{Namespace: in.o.Namespace, Scope: scope, State: lock.StateAccepted}
+// Drop makes the accepted and unknown events of a scope's inbox dead, and returns how many.
+func (in *Inbox) Drop(ctx context.Context, scope, who string) (int, error) {
+	accepted, err := in.drop(ctx, scope, lock.StateAccepted, who)
+	if err != nil {
+		return accepted, err
+	}
+	unknown, err := in.drop(ctx, scope, lock.StateUnknown, who)
+	return accepted + unknown, err
+}
+
+func (in *Inbox) drop(ctx context.Context, scope string, state lock.State, who string) (dropped int, err error) {
+	filter := lock.Filter{Namespace: in.o.Namespace, Scope: scope, State: state}
 	for after := (lock.Cursor{}); ; {
 		records, err := in.o.Store.List(ctx, filter, after, 16*pollSize)
 		if err != nil || len(records) == 0 {
 			return dropped, err
 		}
-		decisions := make([]decision.Decision, len(records))
+		var decisions []decision.Decision
 		for i := range records {
 			r := &records[i]
-			decisions[i] = decision.Decision{Verb: decision.Drop, Key: r.Key, Version: r.Version, Who: who, Why: "no route has its scope"}
+			if r.Acknowledged() {
+				decisions = append(decisions, decision.Decision{Verb: decision.Drop, Key: r.Key, Version: r.Version, Who: who, Why: "no route has its scope"})
+			}
 			after = lock.Cursor{Scope: r.Scope, Digest: r.Digest}
 		}
 		for _, result := range decision.Decide(ctx, in.o.Store, decisions) {

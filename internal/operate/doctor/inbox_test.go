@@ -32,7 +32,8 @@ func TestInbox(t *testing.T) {
 	}{
 		{operate.Inbox{Routes: routed, Events: 2, Full: 79, Overdue: 60}, OK, "2 events are stored and not done"},
 		{operate.Inbox{Routes: routed, Full: 80}, Fault, "80 % full"},
-		{operate.Inbox{Accepted: 1}, Fault, "no route"},
+		{operate.Inbox{Events: 1, Accepted: 1}, Fault, "no route"},
+		{operate.Inbox{Events: 2, Unknown: 1, Dead: 1}, Fault, "1 event for which there is no route"},
 		{operate.Inbox{Routes: routed, Events: 1, Dead: 1}, Warning, "1 event is dead"},
 		{operate.Inbox{Routes: routed, Paused: note}, Warning, "paused by alice"},
 		{operate.Inbox{Routes: routed, Paused: note, Overdue: 3600}, Fault, "paused by alice"},

@@ -89,8 +89,8 @@ func InboxTroubles(in *operate.Inbox) (all []Trouble) {
 	}
 	behind := operate.Seconds(in.Overdue)
 	switch {
-	case in.Routes == nil && in.Accepted > 0:
-		add(true, "holds "+Count(int(in.Accepted), "event", "events")+" for which there is no route", "Give a route this scope again, or discard them")
+	case in.Routes == nil && in.Events > in.Dead:
+		add(true, "holds "+Count(int(in.Events-in.Dead), "event", "events")+" for which there is no route", "Give a route this scope again, or discard them")
 	case in.Paused != nil:
 		add(behind > farBehind, "is paused "+by(in.Paused), "Nothing in it is delivered until somebody resumes it")
 	case in.BreakerOpen != nil && in.Events > in.Dead:
