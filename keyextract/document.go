@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"oncegate/internal/delivery"
+	"oncegate/internal/formparts"
 	"oncegate/internal/phpvars"
 )
 
@@ -167,30 +168,14 @@ func formType(lines []string) (boundary string, isForm bool, err *Error) {
 	if len(lines) == 1 && kind == urlEncoded {
 		return "", true, nil
 	}
-	parsed, params, parseErr := mime.ParseMediaType(lines[0])
+	parsed, _, parseErr := mime.ParseMediaType(lines[0])
 	if len(lines) > 1 || parseErr != nil || parsed != kind {
 		return "", false, malformed("a form whose Content-Type is broken or stands twice")
 	}
-	boundary = params["boundary"]
-	if boundary == "" || boundary != phpBoundary(lines[0]) || strings.Count(strings.ToLower(lines[0]), "boundary") != 1 {
+	if boundary = formparts.Boundary(lines[0]); boundary == "" {
 		return "", false, malformed("a multipart form without one certain boundary")
 	}
 	return boundary, true, nil
-}
-
-// phpBoundary returns what PHP takes for the boundary: what follows the first "="
-// after the first "boundary", wherever that stands, with blanks and all.
-func phpBoundary(contentType string) string {
-	at := max(0, strings.Index(strings.ToLower(contentType), "boundary"))
-	_, text, _ := strings.Cut(contentType[at:], "=")
-	if quoted, ok := strings.CutPrefix(text, `"`); ok {
-		text, _, _ = strings.Cut(quoted, `"`)
-		return text
-	}
-	if end := strings.IndexAny(text, ",;"); end >= 0 {
-		text = text[:end]
-	}
-	return text
 }
 
 const (

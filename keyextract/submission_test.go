@@ -61,6 +61,8 @@ func TestSubmission(t *testing.T) {
 		"another tenant":         {all, form("a=1"), edited(func(d *delivery.Delivery) { d.Host = "b.shop.example" }), false},
 		"another method":         {all, form("a=1"), edited(func(d *delivery.Delivery) { d.Method = "PUT" }), false},
 		"another boundary":       {all, uploaded("AA", "1", "a", "x"), uploaded("BB", "1", "a", "x"), true},
+		"Chrome's and Safari's":  {all, uploaded("----WebKitFormBoundaryAA", "1", "a", "x"), uploaded("----WebKitFormBoundaryBB", "1", "a", "x"), true},
+		"Firefox's":              {all, uploaded("----geckoformboundary0a", "1", "a", "x"), uploaded("----geckoformboundary0b", "1", "a", "x"), true},
 		"another file":           {all, uploaded("AA", "1", "a", "x"), uploaded("AA", "1", "a", "y"), false},
 		"another file name":      {all, uploaded("AA", "1", "a", "x"), uploaded("AA", "1", "b", "x"), false},
 		"a token left out":       {except, form("t=1&a=1"), form("a=1&t%5Bx%5D=2"), true},

@@ -3,7 +3,6 @@ package verify
 import (
 	"bytes"
 	"errors"
-	"mime"
 	"net/url"
 	"strings"
 
@@ -90,9 +89,8 @@ func (r *request) parseForm() ([]field, error) {
 		}
 		return splitForm(string(r.Body), "form")
 	}
-	kind, params, err := mime.ParseMediaType(text)
-	if err == nil && kind == "multipart/form-data" && params["boundary"] != "" {
-		return r.splitMultipart(params["boundary"])
+	if boundary := formparts.Boundary(text); boundary != "" && phpvars.MediaType(text) == "multipart/form-data" {
+		return r.splitMultipart(boundary)
 	}
 	return nil, &Error{Kind: Malformed, Place: "body", Detail: "Content-Type is no form's"}
 }

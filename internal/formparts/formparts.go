@@ -74,6 +74,13 @@ func With(body []byte, boundary string, is func(name string) bool, value []byte)
 	return bytes.Join(sections, delimiter)
 }
 
+// Name returns the name that a part's header lines give it, if they are such as Split takes.
+func Name(head []byte) (name string, plain bool) {
+	var p Part
+	err := p.readHead(head)
+	return string(p.Name), err == nil
+}
+
 func (p *Part) readHead(head []byte) error {
 	if len(head) > maxHead {
 		return fmt.Errorf("a part of the multipart body has a head of more than %d bytes", maxHead)
@@ -81,7 +88,7 @@ func (p *Part) readHead(head []byte) error {
 	var disposition []byte
 	for line := range bytes.SplitSeq(head, []byte("\r\n")) {
 		key, value, ok := bytes.Cut(line, []byte(":"))
-		if !ok || bytes.ContainsAny(line, "\r\n\x00") || bytes.ContainsAny(key, " \t") {
+		if !ok || bytes.ContainsAny(line, "\r\n\x00") || bytes.ContainsAny(key, " \t\v\f") {
 			return errors.New("a part of the multipart body has a broken header")
 		}
 		if !bytes.EqualFold(key, []byte("Content-Disposition")) {
@@ -106,5 +113,5 @@ func (p *Part) readHead(head []byte) error {
 // formData is how a name is commonly written. PHP reads some other spellings
 // that RFC 7578 allows as other names, or none: 'x' in single quotes, "\"
 // inside a name, blanks before "=".
-var formData = regexp.MustCompile(`^ ?(?i:form-data); ?(?i:name)=(?:"([^"'\\]*)"|([\w.\[\]-]+))` +
+var formData = regexp.MustCompile(`^ ?(?i:form-data); ?(?i:name)=(?:"([^"\\]*)"|([\w.\[\]-]+))` +
 	`(; ?(?i:filename)="(?:[^"\\]|\\.)*"(?:; ?(?i:filename)\*=[^"';]*''[^"';]*)?)?$`)

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"mime"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 
+	"oncegate/internal/formparts"
 	"oncegate/internal/phpvars"
 )
 
@@ -37,14 +37,22 @@ func (t *Table[R]) Guard(r Request, body io.ReadCloser, on func(R) bool) (io.Rea
 	if len(g.watched) == 0 {
 		return body, nil
 	}
+	types := phpvars.HeaderLines(r.Header, "Content-Type")
+	if slices.ContainsFunc(types, func(other string) bool { return other != types[0] }) {
+		return nil, ErrForm // which of them the app goes by is its server's choice
+	}
+	g.scan = g.urlencoded
+	if phpvars.MediaType(strings.TrimLeft(types[0], " \t")) == "multipart/form-data" {
+		boundary, found := formparts.PHPBoundary(types[0])
+		if !found {
+			return body, nil
+		}
+		g.scan, g.delimiter = g.multipart, []byte("--"+boundary)
+	}
 	for _, name := range t.synth {
 		for _, p := range readings(g.q.path) {
 			g.q.sayings(name, p)
 		}
-	}
-	g.scan = g.urlencoded
-	if boundary, ok := multipartBoundary(r.Header); ok {
-		g.scan, g.boundary = g.multipart, boundary
 	}
 	return g, g.prime()
 }
@@ -60,44 +68,25 @@ func (e *entry[R]) isAt(r Request) bool {
 	return ok
 }
 
-func multipartBoundary(h http.Header) (boundary string, ok bool) {
-	for name, values := range h {
-		if !phpvars.SameHeader(name, "Content-Type") {
-			continue
-		}
-		for _, value := range values {
-			if phpvars.MediaType(strings.TrimLeft(value, " \t")) == "multipart/form-data" {
-				_, params, err := mime.ParseMediaType(value)
-				if err != nil {
-					return "", true
-				}
-				return params["boundary"], true
-			}
-		}
-	}
-	return "", false
-}
-
-// maxField bounds what is held back of a form: a field's name, a part's head, or
-// the value of a field that chooses handlers.
+// maxField bounds what is held back of a form: a field's name, or the value of a field
+// that chooses handlers.
 const maxField = 8 << 10
 
 // A guardedBody is a form's body on its way to the app.
 type guardedBody struct {
 	io.ReadCloser
-	q        lookup
-	watched  [][]Condition
-	boundary string
+	q         lookup
+	watched   [][]Condition
+	delimiter []byte // of a multipart body
 
-	scan   func(end bool) error // moves what may go out from held to ready
-	in     []byte
-	held   []byte // the end of in
-	ready  []byte // to go out
-	sent   int    // of it
-	err    error
-	chunk  [4 << 10]byte
-	pass   bool   // the field that is being read is no business of ours
-	naming string // multipart: the field whose value is being read
+	scan  func(end bool) error // moves what may go out from held to ready
+	in    []byte
+	held  []byte // the end of in
+	ready []byte // to go out
+	sent  int    // of it
+	err   error
+	chunk [4 << 10]byte
+	pass  bool // the urlencoded field that is being read is no business of ours
 }
 
 func (g *guardedBody) Read(p []byte) (int, error) {
@@ -246,120 +235,4 @@ func (g *guardedBody) chooses(name, value string, escaped bool) bool {
 		return true
 	}
 	return slices.ContainsFunc(g.watched, func(all []Condition) bool { return g.q.fit(all) > unfit })
-}
-
-// multipart looks at the lines of a multipart body: a part's head names its field,
-// and what follows the empty line is its value.
-func (g *guardedBody) multipart(end bool) error {
-	for len(g.held) > 0 {
-		i := bytes.IndexByte(g.held, '\n')
-		if g.naming != "" {
-			n, err := g.value(end)
-			if err != nil || n == 0 {
-				return err
-			}
-			g.release(n)
-			continue
-		}
-		if g.pass || !couldBeDisposition(g.held) {
-			n := len(g.held)
-			if i >= 0 {
-				n = i + 1
-			}
-			g.pass = i < 0
-			g.release(n)
-			continue
-		}
-		head, whole := unfolded(g.held, end)
-		if !whole {
-			if len(g.held) > maxField {
-				return ErrForm
-			}
-			return nil
-		}
-		if g.naming = g.named(string(head)); g.naming != "" {
-			continue // held back with its value
-		}
-		g.release(len(head))
-	}
-	return nil
-}
-
-// couldBeDisposition reports whether a line is, or may become, a part's
-// Content-Disposition.
-func couldBeDisposition(line []byte) bool {
-	const name = "content-disposition"
-	n := min(len(line), len(name))
-	return strings.EqualFold(string(line[:n]), name[:n])
-}
-
-// unfolded returns a header line with the lines that go on with it.
-func unfolded(b []byte, end bool) (line []byte, whole bool) {
-	for at := 0; ; {
-		i := bytes.IndexByte(b[at:], '\n')
-		if i < 0 {
-			return b, end
-		}
-		at += i + 1
-		if at == len(b) {
-			return b, end
-		}
-		if b[at] != ' ' && b[at] != '\t' {
-			return b[:at], true
-		}
-	}
-}
-
-var dispositionName = regexp.MustCompile(`(?i)\bname\s*=\s*(?:"([^"]*)"|'([^']*)'|([^;\s"']*))`)
-
-// named returns the field that a part's head names, if it is one of those that are
-// watched. A head that can be read in two ways names all it could.
-func (g *guardedBody) named(head string) string {
-	odd := strings.ContainsAny(head, "\\") || strings.Count(strings.ToLower(head), "name") > 2
-	for _, m := range dispositionName.FindAllStringSubmatch(head, -1) {
-		name := m[1] + m[2] + m[3]
-		if !g.strange(name, true) {
-			return name
-		}
-	}
-	for _, all := range g.watched {
-		for _, c := range all {
-			if c.Query != "" && odd && strings.Contains(strings.ReplaceAll(head, `\`, ""), c.Query) {
-				return c.Query
-			}
-		}
-	}
-	return ""
-}
-
-// value returns how much is held of a part whose field is watched, with its value:
-// 0 while that is not whole.
-func (g *guardedBody) value(end bool) (int, error) {
-	blank := bytes.Index(g.held, []byte("\n\r\n"))
-	from := blank + 3
-	if plain := bytes.Index(g.held, []byte("\n\n")); plain >= 0 && (blank < 0 || plain < blank) {
-		blank, from = plain, plain+2
-	}
-	to := -1
-	if blank >= 0 {
-		to = bytes.Index(g.held[from-1:], []byte("\n--"+g.boundary))
-	}
-	switch {
-	case to >= 0:
-		to += from - 1
-	case len(g.held) > maxField:
-		return 0, ErrForm
-	case !end:
-		return 0, nil
-	case blank < 0:
-		from, to = len(g.held), len(g.held)
-	default:
-		to = len(g.held)
-	}
-	value := strings.TrimSuffix(string(g.held[min(from, to):to]), "\r")
-	if g.chooses(g.naming, value, false) {
-		return 0, ErrForm
-	}
-	g.naming = ""
-	return to, nil
 }

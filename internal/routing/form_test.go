@@ -3,13 +3,17 @@ package routing
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"mime/multipart"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"oncegate/internal/testenv"
 )
 
 var shopPatterns = []Pattern{
@@ -89,6 +93,67 @@ func TestFormsThatChoose(t *testing.T) {
 	}
 }
 
+// TestFormsThatPHPReadsSo: of each of these the real PHP makes the field that chooses.
+func TestFormsThatPHPReadsSo(t *testing.T) {
+	const mixed, disposition, rest = "multipart/form-data; boundary=xyz", "Content-Disposition: form-data; ", "\r\n\r\n/acme/v1/hook\r\n--xyz--\r\n"
+	const head, line = "--xyz\r\n" + disposition, 5120 // PHP cuts longer lines
+	php := phpForms(t)
+	for name, c := range map[string]struct{ contentType, body string }{
+		"another boundary first":      {"multipart/form-data; xboundary=xyz; boundary=other", head + `name="rest_route"` + rest},
+		"a boundary in lower case":    {`multipart/form-data; Boundary=other; x="boundary=xyz;"`, head + `name="rest_route"` + rest},
+		"a name on a line of its own": {mixed, head + "\r\n" + `name="rest_route"` + rest},
+		"a name on two lines":         {mixed, head + "name=\"rest_\r\nroute\"" + rest},
+		"a name that is folded":       {mixed, head + "name=\"rest\r\n route\"" + rest},
+		"a name after a form feed":    {mixed, head + "name=\"a\"\r\n\f;name=rest_route;:" + rest},
+		"a name with NUL":             {mixed, head + "name=\"rest_\x00x\r\nroute\"" + rest},
+		"a quote that does not end":   {mixed, head + `name="rest_route` + rest},
+		"a name that hides another":   {mixed, head + `x="name='"; name="rest.route"; y="'"` + rest},
+		"NUL for an empty line":       {mixed, head + "name=\"rest_route\"\r\n\x00" + rest[2:]},
+		"in a line that is cut":       {mixed, "--xyz\r\nX: " + strings.Repeat("a", line-3) + disposition + `name="rest_route"` + rest},
+		"after a line that is cut":    {mixed, strings.Repeat("a", line) + head + "\r\nname=rest_route" + rest},
+		"after the end":               {mixed, "--xyz--\r\n" + head + "\r\nname=rest_route" + rest},
+		"half a boundary at the end":  {mixed, head + "name=rest_route\r\n\r\n/acme/v1/hook\r\n--xy"},
+	} {
+		if got := php(c.contentType, c.body); got != "/acme/v1/hook" {
+			t.Errorf("%s: PHP reads %q", name, got)
+		}
+		for way, read := range chunked {
+			if _, err := guard("/", c.contentType, c.body, read); !errors.Is(err, ErrForm) {
+				t.Errorf("N01 %s, %s: passes its route by (%v)", name, way, err)
+			}
+		}
+	}
+}
+
+// phpForms returns what tells the field rest_route of a form, as PHP reads it.
+func phpForms(t *testing.T) func(contentType, body string) string {
+	dir, addr := testenv.Dir(t), fmt.Sprint("127.0.0.1:", testenv.Port(t))
+	if err := os.WriteFile(dir+"/index.php", []byte(`<?= $_POST['rest_route'] ?? '';`), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	testenv.Run(t, testenv.Command{Name: "php", Path: "php", Args: []string{"-S", addr}, Dir: dir})
+	return func(contentType, body string) string {
+		var field []byte
+		testenv.Eventually(t, "PHP answers", func() bool {
+			resp, err := http.Post("http://"+addr, contentType, strings.NewReader(body))
+			if err == nil {
+				defer resp.Body.Close()
+				field, err = io.ReadAll(resp.Body)
+			}
+			return err == nil
+		})
+		return string(field)
+	}
+}
+
+func TestFormOfTwoTypes(t *testing.T) {
+	h := http.Header{"Content-Type": {"application/x-www-form-urlencoded", "multipart/form-data; boundary=xyz"}}
+	body := io.NopCloser(strings.NewReader("wc-api=WC_Gateway_Paypal"))
+	if _, err := tableOf(shopPatterns...).Guard(Request{Method: "POST", Target: "/", Header: h}, body, func(string) bool { return true }); !errors.Is(err, ErrForm) {
+		t.Errorf("N01 it passes its route by (%v)", err)
+	}
+}
+
 // TestFormsThatDont: forms go out as they came.
 func TestFormsThatDont(t *testing.T) {
 	const form, mixed = "application/x-www-form-urlencoded", "multipart/form-data; boundary=xyz"
@@ -100,6 +165,9 @@ func TestFormsThatDont(t *testing.T) {
 		{"/", "application/json", `{"wc-api":"WC_Gateway_Paypal"}`}, {"/", "text/plain", "wc-api=WC_Gateway_Paypal"},
 		{"/", mixed, part("a", "wc-api")}, {"/", mixed, part("wc-api", "other")}, {"/", mixed, part("content", "name=\"wc-api\"\r\n\r\nWC_Gateway_Paypal")}, {"/", mixed, strings.Repeat("\r\n", 9000)}, {"/", mixed, strings.Repeat("z", 90_000)},
 		{"/", mixed, "--xyz\r\nContent-Disposition: form-data; name=\"wc-api\""},
+		{"/", "multipart/form-data", part("wc-api", "WC_Gateway_Paypal")},
+		{"/", "multipart/form-data; boundary=--=_Part/1", strings.ReplaceAll(part("wc-api", "other"), "xyz", "--=_Part/1")},
+		{"/pay", mixed, "--xyz\r\nContent-Disposition: form-data; name=doc; filename=todo.txt\r\n\r\nipn\r\n--xyz--\r\n"},
 	} {
 		for name, way := range chunked {
 			if got, err := guard(c.target, c.contentType, c.body, way); err != nil || got != c.body {
