@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"io"
 	"mime/multipart"
 	"net/http"
@@ -38,6 +39,7 @@ func newCustomer(t *testing.T, site string) *customer {
 func (c *customer) click(ctx context.Context) <-chan string {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
+	form.SetBoundary("----WebKitFormBoundary" + rand.Text())
 	form.WriteField("_token", c.token)
 	form.WriteField("course", "go-in-a-week")
 	form.Close()

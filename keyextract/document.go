@@ -126,7 +126,7 @@ func (doc *Document) formField(name []string) (Value, *Error) {
 	if err != nil {
 		return Value{}, err
 	}
-	v, err := readField(fields, name)
+	v, err := readField(fields, name, true)
 	if err == nil && v.Kind != 0 && doc.looksJSON() {
 		switch _, notJSON := doc.jsonBody(); {
 		case notJSON == nil:

@@ -54,8 +54,9 @@ func (doc *Document) parseURLEncoded(s string) ([]field, *Error) {
 	return fields, nil
 }
 
-// readField returns the value of the one field with this name.
-func readField(fields []field, name []string) (Value, *Error) {
+// readField returns the value of the one field with this name. If it repeats, it may stand again
+// with the same value, as in a form that has @csrf twice.
+func readField(fields []field, name []string, repeats bool) (Value, *Error) {
 	var value Value
 	setters, inside := 0, 0 // fields that set the variable, or a part of it
 	for _, f := range fields {
@@ -63,6 +64,7 @@ func readField(fields []field, name []string) (Value, *Error) {
 		case !phpvars.Overlap(f.name, name):
 		case len(f.name) > len(name):
 			inside++
+		case repeats && setters > 0 && slices.Equal(f.name, name) && textValue(f.value) == value:
 		default:
 			setters++
 			if slices.Equal(f.name, name) {

@@ -115,7 +115,7 @@ func (p *part) find(doc *Document, from item) (Value, *Error) {
 		if err != nil {
 			return Value{}, err
 		}
-		return readField(fields, p.field)
+		return readField(fields, p.field, false)
 	case inForm:
 		return doc.formField(p.field)
 	case inXML:

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"slices"
@@ -34,77 +35,97 @@ func submits(r *config.Route, h head) bool {
 // request when it sends the second, so the second needs all of the first one's answer:
 // its cookies too, which are never stored, and a failure, which is never replayed.
 type submission struct {
-	ended chan struct{}
-	// What follows is valid once ended is closed.
-	answer  *lock.Answer // nil: the app gave none that can be handed on
-	attempt int
+	cookies lock.Digest // see cookiesOf
+	ended   chan struct{}
+	// What follows is valid once ended is closed. An answer is nil where the app gave none that
+	// can be handed on.
+	answer   *lock.Answer // for who has the same cookies
+	toOthers *lock.Answer
+	attempt  int
 }
 
-// A submissionKey says who may wait for a submission.
-type submissionKey struct {
-	claim lock.Key
-	// cookies is a digest of all cookies, where the caller is none: who knows no more
-	// than a visitor's CSRF token must not be handed their session.
-	cookies lock.Digest
+// cookiesOf returns a digest of all cookies, where the caller is none: who knows no more than a
+// visitor's CSRF token must not be handed their session.
+func cookiesOf(f *forwarding) (sum lock.Digest) {
+	if f.route.DoubleSubmit.ByCookie {
+		return sum
+	}
+	return sha256.Sum256([]byte(strings.Join(f.delivery.Header["Cookie"], ";")))
 }
 
-// submissions are those in flight, which bounds them.
+// submissions are those in flight, by their claims; that bounds them.
 type submissions struct{ running sync.Map }
 
-// join returns the submission under a key. Who is first must end it.
-func (all *submissions) join(key submissionKey) (s *submission, first bool) {
-	found, loaded := all.running.LoadOrStore(key, &submission{ended: make(chan struct{})})
-	return found.(*submission), !loaded
-}
-
-func (all *submissions) end(key submissionKey, s *submission) {
-	all.running.Delete(key)
-	close(s.ended)
-}
-
-// submit claims a form, or waits for the same one that came before it.
-func (all *submissions) submit(ctx context.Context, f *forwarding) response {
-	r, values := f.route, f.judgement.values
-	key := submissionKey{claim: lock.KeyOf(r.namespace, r.Scope, values.Keys[0])}
-	if !r.DoubleSubmit.ByCookie {
-		key.cookies = sha256.Sum256([]byte(strings.Join(f.delivery.Header["Cookie"], ";")))
+// submit claims a form, or waits for the same one that came before it. An error says why it can't
+// be claimed, if it can't.
+func (all *submissions) submit(ctx context.Context, f *forwarding, noRoom error) response {
+	key := lock.KeyOf(f.route.namespace, f.route.Scope, f.judgement.values.Keys[0])
+	if noRoom != nil {
+		found, running := all.running.Load(key)
+		if !running {
+			return f.refuseOrForward(ctx, refuse(noRoom))
+		}
+		f.delivery.Body = nil // to wait takes no room
+		f.slot.Leave()
+		return cmp.Or(found.(*submission).await(ctx, f), response(refuse(noRoom)))
 	}
-	waiting, stop := context.WithDeadline(ctx, f.delivery.Arrived.Add(r.Wait))
+	for mine := (&submission{cookies: cookiesOf(f), ended: make(chan struct{})}); ; {
+		found, running := all.running.LoadOrStore(key, mine)
+		if !running {
+			defer close(mine.ended)
+			defer all.running.Delete(key)
+			return mine.lead(ctx, f)
+		}
+		if res := found.(*submission).await(ctx, f); res != nil {
+			return res
+		}
+	}
+}
+
+// await returns what a later click is answered; nil: the submission has left nothing for it.
+func (s *submission) await(ctx context.Context, f *forwarding) response {
+	waiting, stop := context.WithDeadline(ctx, f.delivery.Arrived.Add(f.route.Wait))
 	defer stop()
-	for start := time.Now(); ; {
-		s, first := all.join(key)
-		if first {
-			return all.lead(ctx, f, key, s)
-		}
-		f.out.Key, f.out.Tags, f.out.Duplicate = values.Keys[0], values.Tags, true
-		select {
-		case <-waiting.Done():
-			f.out.Waited = time.Since(start)
-			return refuse(problem.ErrBusy)
-		case <-s.ended:
-		}
-		if s.answer != nil {
-			f.out.Waited, f.out.Attempt = time.Since(start), s.attempt
-			return &replay{outcome.Waited, s.answer}
-		}
+	defer func(start time.Time) { f.out.Waited += time.Since(start) }(time.Now())
+	f.out.Key, f.out.Tags, f.out.Duplicate = f.judgement.values.Keys[0], f.judgement.values.Tags, true
+	select {
+	case <-waiting.Done():
+		return refuse(problem.ErrBusy)
+	case <-s.ended:
 	}
+	answer := s.toOthers
+	if cookiesOf(f) == s.cookies {
+		answer = s.answer
+	}
+	if answer == nil {
+		return nil
+	}
+	f.out.Attempt = s.attempt
+	return &replay{outcome.Waited, answer}
 }
 
 // lead claims a form, and leaves the app's answer to those who wait for it. They
 // get it also where the store is out and the form went unclaimed.
-func (all *submissions) lead(ctx context.Context, f *forwarding, key submissionKey, s *submission) response {
-	defer all.end(key, s)
+func (s *submission) lead(ctx context.Context, f *forwarding) response {
 	res := f.claim(ctx)
 	if refused, ok := res.(*refusal); ok {
 		res = f.refuseOrForward(ctx, refused)
 	}
-	if own, ok := res.(*relay); ok {
-		body, stub := own.body, own.rest != nil
-		if stub {
-			body = nil
-		}
-		s.answer = keep(own.status, own.header, body, stub, append([]string{"Set-Cookie"}, f.route.ReplayHeaders...))
-		s.attempt = f.out.Attempt
+	own, ok := res.(*relay)
+	if !ok {
+		return res
+	}
+	body, stub := own.body, own.rest != nil
+	if stub {
+		body = nil
+	}
+	s.answer = keep(own.status, own.header, body, stub, append([]string{"Set-Cookie"}, f.route.ReplayHeaders...))
+	s.attempt = f.out.Attempt
+	switch {
+	case f.route.Succeeds(own.status):
+		s.toOthers = keep(own.status, own.header, body, stub, f.route.ReplayHeaders)
+	case own.status >= 500: // the order may be saved; a debugging page shows the request's cookies
+		s.toOthers = keep(own.status, nil, nil, true, nil)
 	}
 	return res
 }

@@ -36,10 +36,12 @@ func takeOrders(t *testing.T, a *app, status int) chan<- struct{} {
 // secondClick sends a form, and returns when it waits for the first. Nothing but its
 // goroutine tells that, so tests that call it don't run in parallel.
 func (r *rig) secondClick(req *http.Request) <-chan clientAnswer {
-	answer, stacks := r.later(req), make([]byte, 4<<20)
-	eventually(r.t, func() bool {
-		return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "[select]:\noncegate/proxy.(*submissions).submit(")
-	})
+	stacks := make([]byte, 4<<20)
+	waiting := func() int {
+		return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "[select]:\noncegate/proxy.(*submission).await(")
+	}
+	before, answer := waiting(), r.later(req)
+	eventually(r.t, func() bool { return waiting() > before })
 	return answer
 }
 
@@ -97,8 +99,7 @@ func TestDoubleSubmitGivesNoSessionForAToken(t *testing.T) {
 	open := takeOrders(t, r.app, 302)
 	first := r.later(r.click("sid=ann", "_token=anns"))
 	eventually(t, func() bool { return r.app.count() == 1 })
-	thief := r.later(r.click("sid=bob", "_token=anns"))
-	r.inFlight(2)
+	thief := r.secondClick(r.click("sid=bob", "_token=anns"))
 	second := r.secondClick(r.click("sid=ann", "_token=anns"))
 	close(open)
 	wantOrder(t, "the first click", <-first, 302, "/orders/1", true)
@@ -106,6 +107,43 @@ func TestDoubleSubmitGivesNoSessionForAToken(t *testing.T) {
 	wantOrder(t, "who knows the token alone", <-thief, 302, "/orders/1", false)
 	r.expect(r.click("sid=ann", "a=1"), 302, "unclaimed")
 	r.expect(r.click("sid=ann", "_token=a&_token=b"), 302, "unclaimed")
+	r.expect(r.click("sid=ann", "_token=a&_token=a"), 302, "fresh")
+}
+
+// Scripts that count visitors write a cookie anew between two clicks.
+func TestDoubleSubmitWithOtherCookies(t *testing.T) {
+	for status, runs := range map[int]int{500: 1, 419: 2} {
+		r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {form: _token}"))
+		open := make(chan struct{})
+		r.app.answer(func(w http.ResponseWriter, req *http.Request) {
+			<-open
+			w.WriteHeader(status)
+			fmt.Fprint(w, "a page that shows ", req.Header.Get("Cookie"))
+		})
+		first := r.later(r.click("sid=ann; _ga=1", "_token=anns"))
+		eventually(t, func() bool { return r.app.count() == 1 })
+		second := r.secondClick(r.click("sid=ann; _ga=2", "_token=anns"))
+		close(open)
+		<-first
+		if got := <-second; got.status != status || strings.Contains(got.body, "_ga=1") {
+			t.Errorf("the second click got %d %q", got.status, got.body)
+		}
+		r.hits(runs)
+	}
+}
+
+func TestDoubleSubmitOfWhichOneHasRoom(t *testing.T) {
+	const webhook = "  stripe: {path: /stripe/webhook, provider: stripe, secrets: " + secret + "}\n"
+	r, photo := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}")+webhook), "a="+strings.Repeat("x", 4400<<10)
+	open := takeOrders(t, r.app, 302)
+	first := r.later(r.click("sid=ann", photo))
+	eventually(t, func() bool { return r.app.count() == 1 })
+	r.expect(r.click("sid=bob", photo), 503, "overload")
+	second := r.secondClick(r.click("sid=ann", photo))
+	r.inFlight(1)
+	close(open)
+	wantOrder(t, "the first click", <-first, 302, "/orders/1", true)
+	wantOrder(t, "the second", <-second, 302, "/orders/1", true)
 }
 
 func TestDoubleSubmitLeavesNoPageInEvidence(t *testing.T) {

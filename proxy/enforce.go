@@ -118,7 +118,10 @@ func (h *Handler) enforce(ctx context.Context, x *exchange, s *inflight.Slot, ou
 	}
 	*j.doc = *keyextract.Parse(d) // what was parsed for a stranger is forgotten, with its room
 	s.Shrink(read)
-	j.err = x.seat(s, j.voucher)
+	noRoom := x.seat(s, j.voucher)
+	if r.DoubleSubmit == nil { // whose second click needs none
+		j.err = noRoom
+	}
 	j = identify(ctx, r.Route, d, r.Verifier, j)
 	out.Verified = j.voucher == bySignature
 	f := &forwarding{h: h, route: r, delivery: d, judgement: j, slot: s, out: out, toInbox: r.Inbox.On}
@@ -131,15 +134,15 @@ func (h *Handler) enforce(ctx context.Context, x *exchange, s *inflight.Slot, ou
 		return d, refuse(problem.ErrTarget)
 	case j.voucher == byMode && !h.enterStrangers(ctx, x):
 		return d, refuse(inflight.ErrOverload)
-	case j.err != nil:
-		return d, f.refuseOrForward(ctx, refuse(j.err))
+	case j.err != nil, noRoom != nil && j.handshake != "":
+		return d, f.refuseOrForward(ctx, refuse(cmp.Or(noRoom, j.err)))
 	case j.handshake != "":
 		if j.voucher == byShape && !h.enterStrangers(ctx, x) {
 			return d, refuse(inflight.ErrOverload)
 		}
 		return d, f.unclaimed(ctx, outcome.Handshake)
 	case r.DoubleSubmit != nil:
-		return d, h.submissions.submit(ctx, f)
+		return d, h.submissions.submit(ctx, f, noRoom)
 	}
 	res := f.claim(ctx)
 	if refused, ok := res.(*refusal); ok {
