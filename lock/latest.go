@@ -32,10 +32,13 @@ func (g *Gate) RunLatest(n *Notification, perform SendFunc) (*Answer, error) {
 	defer g.wg.Done()
 	g.inFlight.Add(1)
 	defer g.inFlight.Add(-1)
-	came := time.Now()
+	due := time.Now().Add(max(n.Delay, 0))
 	me, err := g.arrive(n.Series, n.retention(), Digest{})
 	if err != nil {
 		return nil, err
+	}
+	if left := time.Until(due); left > 0 && !sleep(g.shutdown, left) {
+		return nil, ErrClosing
 	}
 	for {
 		group, first := g.runs.join(n.Series, func(r *run) {
@@ -45,7 +48,7 @@ func (g *Gate) RunLatest(n *Notification, perform SendFunc) (*Answer, error) {
 		})
 		r := &group.value
 		if first {
-			g.prepareRun(n, r, came)
+			g.prepareRun(n, r, due)
 			close(group.ready)
 		}
 		<-group.ready

@@ -85,6 +85,21 @@ func TestRunLatest(t *testing.T) {
 			}
 		}
 	})
+	bubble(t, "one that is delayed is not the later for that", func(t *testing.T, r *rig) {
+		app, g := &notifiedApp{status: 200}, r.gate()
+		for i, delay := range []time.Duration{3 * time.Second, 0} {
+			n := &lock.Notification{Series: orderSeries, Scope: "mollie", Turns: turnsOn("7"), Policy: policy, Delay: delay}
+			app.wg.Go(func() {
+				if _, err := g.RunLatest(n, func(start func() error) lock.Ending { return app.run(t, i, start) }); err != nil {
+					t.Error(err)
+				}
+			})
+			time.Sleep(time.Second)
+		}
+		if app.wg.Wait(); !slices.Equal(app.runs, []int{1}) {
+			t.Errorf("runs: %v", app.runs)
+		}
+	})
 	bubble(t, "each has a wait of its own", func(t *testing.T, r *rig) {
 		app := &notifiedApp{takes: 4500 * time.Millisecond, status: 200}
 		if app.notify(t, 3, time.Second, r.gate()); app.servedBy[1] != -1 || app.servedBy[2] != 2 {

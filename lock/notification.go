@@ -12,6 +12,8 @@ type Notification struct {
 	Scope  string // its route's
 	Turns  []Turn // at least one; the same for all of a series
 	Policy *Policy
+	// Delay is how long after it came it may run, if its sender waits. It keeps its place meanwhile.
+	Delay time.Duration
 }
 
 // A position is a notification's place in its series.

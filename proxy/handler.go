@@ -207,9 +207,8 @@ func (h *Handler) passThrough(w http.ResponseWriter, req *http.Request, t *table
 		return
 	}
 	defer h.strangers.Leave()
-	if answer.EndTurn = h.pageTurns.Await(req, t.config); answer.EndTurn != nil {
-		defer answer.EndTurn()
-	}
+	answer.Turn = h.pageTurns.Await(req, t.config)
+	defer answer.EndTurn()
 	if h.tel.Tracing() {
 		req = req.WithContext(ctx)
 	}

@@ -39,16 +39,19 @@ func (f *forwarding) runLatest(ctx context.Context) response {
 	countObjects(f.h.tel, f.route, f.judgement.order)
 	v := f.judgement.order
 	f.out.Tags = f.judgement.values.Tags
-	select {
-	case <-time.After(v.Delay - time.Since(f.delivery.Arrived)):
-	case <-f.h.shutdown.Done():
-		return refuse(problem.ErrStopping)
-	}
+	delay := v.Delay - time.Since(f.delivery.Arrived)
 	if len(v.Objects) == 0 {
-		return f.unclaimed(ctx, outcome.Unclaimed)
+		select {
+		case <-time.After(delay):
+			return f.unclaimed(ctx, outcome.Unclaimed)
+		case <-f.h.shutdown.Done():
+			return refuse(problem.ErrStopping)
+		}
 	}
+	n := f.route.notification(v, f.route.series(f.delivery, v))
+	n.Delay = delay
 	var own response
-	answer, err := f.h.gate.RunLatest(f.route.notification(v, f.route.series(f.delivery, v)), func(start func() error) (ending lock.Ending) {
+	answer, err := f.h.gate.RunLatest(n, func(start func() error) (ending lock.Ending) {
 		own, ending = f.notify(ctx, start)
 		return ending
 	})

@@ -68,7 +68,7 @@ func (f *forwarding) outdated(a *lock.Attempt) (*lock.Ending, error) {
 		return nil, err
 	}
 	switch policy := f.route.Ordering.Newest.Older; {
-	case policy == order.Forward, a.Reopened():
+	case policy == order.Forward, policy == order.Hold && a.Reopened():
 		f.h.tel.Ordered(f.route.Name, telemetry.OrderOlderForwarded)
 		f.judgement.older, f.out.Detail = true, problem.ErrOlder.Error()
 		return nil, nil

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/internal/decision"
 	"oncegate/lock"
@@ -197,6 +198,21 @@ func TestOlderIsDiscarded(t *testing.T) {
 	r.expect(r.shopifyOrder("orders/updated", "10:00:04Z"), 202, "replay")
 	r.hits(1)
 	r.exceptions("older_discarded", 1)
+}
+
+func TestOlderIsDiscardedThoughReopened(t *testing.T) {
+	r := newRig(t, newApp(t), newMem(), shopifyOrders("discard"))
+	r.app.say(500, "")
+	r.expect(r.shopifyOrder("orders/updated", "10:00:04Z"), 500, "failed")
+	failed := r.because(lock.ReasonAnswered)[0]
+	r.app.say(200, "")
+	r.expect(r.shopifyOrder("orders/updated", "10:00:05Z"), 200, "fresh")
+	reopen := decision.Decision{Verb: decision.Reopen, Key: failed.Key, Version: failed.Version, Who: "root", Why: "bug mended", Retention: time.Hour}
+	if err := decision.Decide(t.Context(), r.store, []decision.Decision{reopen})[0].Err; err != nil {
+		t.Fatal(err)
+	}
+	r.expect(r.shopifyOrder("orders/updated", "10:00:04Z"), 200, "superseded")
+	r.hits(2)
 }
 
 // because returns the claims that are in their state for a reason.

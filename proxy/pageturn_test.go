@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"net/http"
@@ -42,6 +43,21 @@ func TestStreamEndsItsTurnWithItsHead(t *testing.T) {
 	if r.sum(skippedPages) != 0 {
 		t.Error("the stream has kept its turn")
 	}
+}
+
+// PHP goes on when its client has left.
+func TestPageKeepsItsTurnWhenItsVisitorLeaves(t *testing.T) {
+	r := newRig(t, newApp(t), newMem(), stripeCheckout)
+	arrived, release := r.app.hold(t)
+	defer release()
+	ctx, leave := context.WithCancel(t.Context())
+	r.later(r.visit("/checkout/success?session_id=cs_1").WithContext(ctx))
+	<-arrived
+	leave()
+	eventually(t, func() bool { return r.sum("http_server_request_duration_seconds_count") == 1 })
+	r.later(r.checkout("evt_1", "expired", "cs_1"))
+	r.polls()
+	r.hits(1)
 }
 
 const skippedPages = `oncegate_turns_total{holder="page",object="checkout",result="skipped"`

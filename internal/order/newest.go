@@ -70,8 +70,21 @@ func parseInstant(text string, zone *time.Location) (time.Time, bool) {
 			continue
 		}
 		if t, err := time.ParseInLocation(layout, text, zone); err == nil {
-			return t, true
+			return t, !comesTwice(t)
 		}
 	}
 	return time.Time{}, false
+}
+
+// comesTwice reports whether its zone's clocks show the same at another instant, for they are set
+// back. A later event may then have the earlier time.
+func comesTwice(t time.Time) bool {
+	_, offset := t.Zone()
+	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
+		_, other := t.Add(near).Zone()
+		if _, there := t.Add(time.Duration(offset-other) * time.Second).Zone(); other != offset && there == other {
+			return true
+		}
+	}
+	return false
 }

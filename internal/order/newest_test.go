@@ -23,6 +23,18 @@ func TestParseStamp(t *testing.T) {
 	}
 }
 
+func TestHourThatComesTwice(t *testing.T) {
+	zone, err := time.LoadLocation("Europe/Amsterdam")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for clock, read := range map[string]bool{"01:59:59": true, "02:00:00": false, "02:59:59": false, "03:00:00": true} {
+		if got := parseStamp("2026-10-25 "+clock, zone); (got != nil) != read {
+			t.Errorf("%s: %v", clock, got)
+		}
+	}
+}
+
 // A stamp that is written as a number is read as itself.
 func FuzzParseStamp(f *testing.F) {
 	f.Add("2026-01-01T12:00:00.25Z")

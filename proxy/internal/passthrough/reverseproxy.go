@@ -255,6 +255,10 @@ func (p *ReverseProxy) fail(w http.ResponseWriter, r *http.Request, paced *clien
 		// when a read of its connection fails.
 		err = &forward.Error{Kind: forward.Broken, Err: clientconn.ErrSlow}
 	}
+	failed, _ := errors.AsType[*forward.Error](err)
+	if page, ok := w.(*StatusWriter); ok && failed != nil && failed.Sent() && r.Context().Err() != nil {
+		page.Turn = nil // PHP goes on when its client has left, so the turn lasts as long as it may
+	}
 	p.tell(r, err)
 	Refuse(w, err)
 }

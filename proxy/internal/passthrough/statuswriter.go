@@ -18,8 +18,15 @@ type StatusWriter struct {
 	// Final says that 1xx answers are left out. HTTP/1.0 has none: its clients
 	// take the first for the answer, and the answer for its body.
 	Final bool
-	// EndTurn ends a page's turn; nil: it has none.
-	EndTurn func()
+	// Turn ends a page's turn; nil: it has none.
+	Turn func()
+}
+
+// EndTurn ends the page's turn, if it has one.
+func (w *StatusWriter) EndTurn() {
+	if w.Turn != nil {
+		w.Turn()
+	}
 }
 
 // Unwrap is for http.ResponseController.
@@ -41,7 +48,7 @@ func (w *StatusWriter) WriteHeader(status int) {
 		return
 	}
 	w.Status = status
-	if w.EndTurn != nil && streams(w.Header()) {
+	if w.Turn != nil && streams(w.Header()) {
 		w.EndTurn()
 	}
 	if w.Result != "" {
