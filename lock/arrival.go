@@ -61,12 +61,14 @@ func (r *Record) Queued() bool { return r.Mark&markQueued != 0 }
 // isNext reports whether no earlier event of its object is in a due event's way. If one is,
 // the event is due later.
 func (g *Gate) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
-	ctx, r := g.deadline(), &e.Record
-	unlock, err := g.queues.lock(ctx, r.Group)
+	r := &e.Record
+	unlock, err := g.queues.lock(g.deadline(), r.Group)
 	if err != nil {
 		return false, err
 	}
 	defer unlock()
+	ctx, cancel := g.unhurried(g.shutdown)
+	defer cancel()
 	q := &queue{namespace: r.Namespace, object: r.Group}
 	head, err := g.advance(ctx, q, stuckFor)
 	if err != nil {
@@ -88,15 +90,17 @@ func (g *Gate) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 // Advance is called after an attempt at an event. It returns the next one of its object, if
 // that is due now.
 func (g *Gate) Advance(e *DueEvent, p *Policy) (next Key, ok bool, err error) {
-	ctx, r := g.deadline(), &e.Record
+	r := &e.Record
 	if r.Group == "" {
 		return Key{}, false, nil
 	}
-	unlock, err := g.queues.lock(ctx, r.Group)
+	unlock, err := g.queues.lock(g.deadline(), r.Group)
 	if err != nil {
 		return Key{}, false, err
 	}
 	defer unlock()
+	ctx, cancel := g.unhurried(g.shutdown)
+	defer cancel()
 	head, err := g.advance(ctx, &queue{namespace: r.Namespace, object: r.Group}, p.Schedule.StuckFor)
 	if head == nil || head.Key == r.Key {
 		return Key{}, false, err

@@ -68,7 +68,7 @@ func (a *Attempt) own(c *claim, sent time.Time) {
 		a.leaseFrom = sent
 	}
 	if a.timer == nil {
-		a.timer = time.AfterFunc(a.req.Policy.Lease/3, a.tick)
+		a.timer = time.AfterFunc(a.untilRenewal(), a.tick)
 	}
 	if left := a.req.Policy.Lease - time.Since(a.leaseFrom); a.spent != nil {
 		a.spent.Reset(left)

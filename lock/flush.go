@@ -148,16 +148,15 @@ func (g *Gate) renewPending(ctx context.Context, writes []*pendingWrite) error {
 	if err != nil {
 		return err
 	}
+	var again []*pendingWrite
 	for i, r := range results {
-		d := of[i]
-		if !r.Applied(batch[i]) && !heldBy(&r.Standing, d.token) {
-			continue // the next flush finds out
-		}
-		d.change.Expect = r.Standing.Version
-		if r.Applied(batch[i]) {
-			d.renewed = sent
+		switch d := of[i]; {
+		case r.Applied(batch[i]):
+			d.change.Expect, d.renewed = r.Standing.Version, sent
 			g.observe(Event{Kind: EventRenewed, Scope: d.key.Scope})
+		case heldBy(&r.Standing, d.token) && r.Standing.Version != d.change.Next.Version: // else the next flush finds out
+			d.change.Expect, again = r.Standing.Version, append(again, d)
 		}
 	}
-	return nil
+	return g.renewPending(ctx, again)
 }

@@ -23,7 +23,7 @@ func (o *pendingWrites) flush() {
 		case <-timer.C:
 		case <-o.g.contact.back: // somebody else in this process had an answer
 			o.proofsFirst()
-		case <-o.quit:
+		case <-o.ctx.Done():
 			timer.Stop()
 			return
 		}
@@ -50,7 +50,7 @@ func (o *pendingWrites) flush() {
 func (o *pendingWrites) round() (flushed int) {
 	tried := make(map[*pendingWrite]bool)
 	for batch := o.untried(tried); len(batch) > 0; batch = o.untried(tried) {
-		ctx, cancel := context.WithTimeout(context.Background(), o.g.timeout)
+		ctx, cancel := o.g.unhurried(o.ctx)
 		left, err := o.g.flush(ctx, batch)
 		cancel()
 		o.reportFenced(batch)
@@ -64,7 +64,9 @@ func (o *pendingWrites) round() (flushed int) {
 			o.renew()
 			return flushed
 		}
-		o.most = min(o.most*2, mostFlushed)
+		if o.most = min(o.most*2, mostFlushed); o.most < mostFlushed {
+			o.renew() // after an outage the rest would wait for round trips to grow, beyond their grace
+		}
 		select {
 		case <-o.g.contact.back:
 			o.proofsFirst()
@@ -139,7 +141,7 @@ func (o *pendingWrites) batches(most int) (batches [][]*pendingWrite) {
 // renew renews the claims whose end is pending, as far as the store lets it.
 func (o *pendingWrites) renew() {
 	for _, batch := range o.batches(mostFlushed) {
-		ctx, cancel := context.WithTimeout(context.Background(), o.g.timeout)
+		ctx, cancel := o.g.unhurried(o.ctx)
 		err := o.g.renewPending(ctx, batch)
 		cancel()
 		if err != nil {

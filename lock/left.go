@@ -62,7 +62,7 @@ func (o *pendingWrites) close(ctx context.Context) error {
 	select {
 	case <-idle:
 	case <-ctx.Done():
-		o.stop.Do(func() { close(o.quit) })
+		o.stop()
 		<-idle
 	}
 	o.mu.Lock()

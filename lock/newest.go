@@ -25,11 +25,12 @@ func (s Stamp) compare(other Stamp) int {
 func (a *Attempt) Older(k Key, stamp Stamp, wait time.Duration) (older bool, err error) {
 	event := a.req.Items[0].Key
 	for until := time.Now().Add(wait); ; {
-		ctx := a.g.deadline()
+		ctx, cancel := a.seriesContext()
 		err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, func(s *series) (write bool, err error) {
 			older, err = a.g.compare(ctx, s, event, stamp)
 			return !older, err
 		})
+		cancel()
 		if !errors.Is(err, ErrNoTurn) || !time.Now().Before(until) {
 			return older, err
 		}

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"context"
 	"errors"
 	"sync"
 )
@@ -24,8 +25,8 @@ type pendingWrites struct {
 	proven   map[Key]int // and how many of those say that it is done
 	flushing bool
 	closed   bool
-	quit     chan struct{} // closed when flushing must end
-	stop     sync.Once
+	ctx      context.Context // over when flushing must end
+	stop     context.CancelFunc
 	done     sync.WaitGroup
 
 	most  int // writes in a round trip; touched by the flushing goroutine alone
@@ -33,9 +34,10 @@ type pendingWrites struct {
 }
 
 func newPendingWrites(g *Gate, o Options) *pendingWrites {
+	ctx, stop := context.WithCancel(context.Background())
 	return &pendingWrites{
 		g: g, journal: o.Journal, seal: o.Seal,
-		keys: make(map[Key]int), proven: make(map[Key]int), quit: make(chan struct{}),
+		keys: make(map[Key]int), proven: make(map[Key]int), ctx: ctx, stop: stop,
 		most: mostFlushed, limit: mostPending,
 	}
 }

@@ -13,19 +13,20 @@ func (a *Attempt) tick() {
 	if a.over || a.fenced {
 		return
 	}
-	ctx, cancel := context.WithTimeout(a.renewing, a.g.timeout)
+	ctx, cancel := a.g.unhurried(a.renewing)
 	defer cancel()
-	next := a.req.Policy.Lease / 3
 	switch err := a.renew(ctx); {
 	case errors.Is(err, ErrFenced):
-		return
 	case err != nil:
-		next /= 3
+		a.timer.Reset(a.req.Policy.Lease / 9)
 	default:
 		a.g.observe(Event{Kind: EventRenewed, Scope: a.req.Items[0].Key.Scope})
+		a.timer.Reset(a.untilRenewal())
 	}
-	a.timer.Reset(next)
 }
+
+// untilRenewal counts as the lease does: from when a write was sent, not from its reply. It holds mu.
+func (a *Attempt) untilRenewal() time.Duration { return a.req.Policy.Lease/3 - time.Since(a.leaseFrom) }
 
 // renew writes every claim as running under a fresh lease. It holds mu.
 func (a *Attempt) renew(ctx context.Context) error {

@@ -88,6 +88,14 @@ func (g *Gate) updateSeries(ctx context.Context, k Key, retain time.Duration, ch
 	return err
 }
 
+// seriesContext is the time that an attempt has for looking at its series.
+func (a *Attempt) seriesContext() (context.Context, context.CancelFunc) {
+	if a.req.Due != nil {
+		return a.g.unhurried(a.g.shutdown)
+	}
+	return a.g.deadline(), func() {}
+}
+
 // claimsOf reads the claims of candidates, which have the scope of the event given.
 func (g *Gate) claimsOf(ctx context.Context, event Key, candidates []candidate) ([]Record, error) {
 	keys := make([]Key, len(candidates))

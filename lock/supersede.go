@@ -21,7 +21,9 @@ func (g *Gate) Announce(n *Notification, event Key) error {
 // announced and never accepted does not count. It is called between Await and Start, and its
 // error is the store's.
 func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
-	ctx, event := a.g.deadline(), a.req.Items[0].Key
+	ctx, cancel := a.seriesContext()
+	defer cancel()
+	event := a.req.Items[0].Key
 	err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, func(s *series) (bool, error) {
 		i := s.index(event.Digest) // what is no longer listed came before all that is
 		if len(s.Candidates) > 0 && s.Answered > s.Candidates[max(i, 0)].Stamp.Whole && s.record.AnswerStatus/100 == 2 {

@@ -121,7 +121,7 @@ func TestManyListedEventsAreStruckOnASlowStore(t *testing.T) {
 			failing.offer(id, 0)
 		}
 		r.idle().accept("a/last")
-		r.latency = 100 * time.Millisecond
+		r.latency = 350 * time.Millisecond
 		r.replica()
 		r.sees(10*time.Minute, "a/last")
 	})

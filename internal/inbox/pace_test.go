@@ -274,10 +274,10 @@ func TestHeldEventStaysHeldUnderRetry(t *testing.T) {
 func TestSlowStoreIsDeliveredFrom(t *testing.T) {
 	for _, latency := range []time.Duration{600 * time.Millisecond, 1100 * time.Millisecond, 1900 * time.Millisecond} {
 		bubble(t, func(r *rig) {
-			r.idle().accept("e")
+			r.idle().accept("a/1", "a/2")
 			r.latency, r.policy.Lease = latency, time.Minute
 			r.replica()
-			r.sees(time.Minute, "e")
+			r.sees(5*time.Minute, "a/1", "a/2")
 		})
 	}
 }

@@ -107,11 +107,11 @@ var Sabotages = []Mutation{
 	}
 `},
 		{"lock/flushloop.go", `			o.proofsFirst()
-		case <-o.quit:`, `			if sabotaged("no-grace") {
+		case <-o.ctx.Done():`, `			if sabotaged("no-grace") {
 				continue
 			}
 			o.proofsFirst()
-		case <-o.quit:`},
+		case <-o.ctx.Done():`},
 		{"lock/flushloop.go", `			pause = min(pause*2, mostFlushPause)
 `, `			pause = min(pause*2, mostFlushPause)
 			if sabotaged("no-grace") {
