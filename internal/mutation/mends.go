@@ -5,6 +5,10 @@ package mutation
 var Mends = []Mend{
 	{"./proxy", "TestOtherPayload/C01", Mutation{"C01 another payload under a key by hand is replayed", []Edit{{"internal/config/mismatch.go",
 		`does = "refuse"`, `does = "replay"`}}}},
+	{"./lock/redislock", "TestInboxInAMovingSlot", Mutation{"redis: a record that has not moved yet counts as evicted", []Edit{{"lock/redislock/due.go",
+		`s.backlogKey(at), s.absentKey(at),`, `s.backlogKey(at), s.backlogKey(at),`}}}},
+	{"./lock/redislock", "TestInboxInAMovingSlot", Mutation{"redis: a change is made by half in a moving slot", []Edit{{"lock/redislock/apply.go",
+		`if at.slot != anySlot {`, `if false {`}}}},
 	{"./proxy", "TestOtherPayload/C01", Mutation{"C01 the Gate is not told to refuse it", []Edit{{"proxy/claim.go",
 		`RefuseMismatch: r.OnMismatch == "refuse", `, ``}}}},
 	{"./proxy", "TestOtherPayload", Mutation{"C01 nobody is told of it", []Edit{{"proxy/outcome.go",

@@ -61,13 +61,18 @@ func byShard(batch []lock.Change, slotted bool) map[shard][]int {
 
 // changes is the run of apply.lua for some places of a batch.
 func (s *Store) changes(at shard, batch []lock.Change, places []int) (run, error) {
-	r := newRun(2+len(places), 4+3*len(places))
+	var absent []any
+	if at.slot != anySlot {
+		absent = []any{s.absentKey(at)}
+	}
+	r := newRun(2+len(places)+len(absent), 4+3*len(places))
 	r.add(s.runningKey(at), s.waitingKey(at))
 	size := 0
 	for _, i := range places {
 		r.add(s.key(&batch[i].Next.Key))
 		size += batch[i].Size()
 	}
+	r.add(absent...)
 	r.add(s.options.Replicas > 0, int(lock.LastRole), int(lock.LastState), int(lock.KnownMarks))
 	values := make([]byte, 0, size/2) // Size is generous
 	for _, i := range places {

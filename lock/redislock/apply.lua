@@ -1,6 +1,7 @@
 -- Makes each change whose expectation holds. value.go says how a value is laid out.
 --
--- KEYS: the set of what is running, the sorted set of what is waiting, the records.
+-- KEYS: the set of what is running, the sorted set of what is waiting, the records, and in a
+-- cluster absentKey.
 -- ARGV: '1' if replicas are waited for; the highest role, state and mark that this
 -- release knows; then for each record
 --   the version that is expected, and a byte more if a delivery caused the change;
@@ -115,7 +116,7 @@ local function change(key, expect, value, ttl)
 	return 'C' .. stamp
 end
 
-for i = 1, #KEYS - 2 do
+for i = 1, (#ARGV - 4) / 3 do
 	reply[i + 1] = change(KEYS[i + 2], ARGV[3 * i + 2], ARGV[3 * i + 3], ARGV[3 * i + 4])
 end
 for field, n in pairs(counts) do

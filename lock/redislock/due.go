@@ -57,8 +57,8 @@ func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) ([]
 	}
 	runs, found := make([]run, len(shards)), make([][]lock.Record, len(shards))
 	for i, at := range shards {
-		runs[i] = newRun(2, 3)
-		runs[i].add(s.dueKey(at, scope), s.backlogKey(at), escaped(scope), each, longest)
+		runs[i] = newRun(3, 3)
+		runs[i].add(s.dueKey(at, scope), s.backlogKey(at), s.absentKey(at), escaped(scope), each, longest)
 		runs[i].replied = func(reply string) (err error) {
 			found[i], err = s.due(reply)
 			return err

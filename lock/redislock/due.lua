@@ -1,6 +1,6 @@
 -- Finds what is due in one scope and shard.
 --
--- KEYS: the sorted set of what is acknowledged, the hash that counts it.
+-- KEYS: the sorted set of what is acknowledged, the hash that counts it, absentKey.
 -- ARGV: the scope, how many are wanted, the length of the longest value that is returned.
 --
 -- Returns one string: now, and for each its due time, its key and its value ('' for a longer

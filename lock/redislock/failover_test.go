@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/locktest"
@@ -125,63 +123,6 @@ func TestClusterFailover(t *testing.T) {
 			replicas[0].Start(t)
 		})
 	})
-}
-
-// B63: a slot is on its way from one node to another. What is asked of it is sent on
-// (ASK), or refused for the moment (TRYAGAIN), and never answered wrongly.
-func TestSlotMigration(t *testing.T) {
-	nodes, _ := cluster(t)
-	url := "redis+cluster://" + nodes[0].Addr
-	s := opened(t, redislock.Options{URL: url})
-	old, e := locktest.Begin("old"), locktest.Begin("new")
-	for n := 0; e.Next.Digest[0] != old.Next.Digest[0]; n++ { // of one slot
-		e = locktest.Begin(strconv.Itoa(n))
-	}
-	locktest.MustApply(t, s, old)
-	tag := fmt.Sprintf("oncegate:{%02x}:shop", old.Next.Digest[0])
-	slot, err := raw(t, nodes[0].Addr).ClusterKeySlot(t.Context(), tag).Result()
-	if err != nil {
-		t.Fatal(err)
-	}
-	from := int(slot) * 3 / 16384
-	source, target := raw(t, nodes[from].Addr), raw(t, nodes[(from+1)%3].Addr)
-	id := func(c *redis.Client) string {
-		name, err := c.ClusterMyID(t.Context()).Result()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return name
-	}
-	do(t, target, "CLUSTER", "SETSLOT", slot, "IMPORTING", id(source))
-	do(t, source, "CLUSTER", "SETSLOT", slot, "MIGRATING", id(target))
-	host, port, _ := strings.Cut(target.Options().Addr, ":")
-	migrate := func() bool {
-		keys, err := source.ClusterGetKeysInSlot(t.Context(), int(slot), 1).Result()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(keys) > 0 {
-			do(t, source, "MIGRATE", host, port, keys[0], 0, 5000)
-		}
-		return len(keys) > 0
-	}
-	for moved, more := 0, true; more; moved++ {
-		// With some of its keys here and some there.
-		results, err := s.Apply(t.Context(), []lock.Change{e})
-		if err != nil && !errors.Is(err, lock.ErrUnavailable) || err == nil && !results[0].Applied(e) {
-			t.Errorf("with %d keys moved: %+v, %v", moved, results, err)
-		}
-		got, err := s.Read(t.Context(), []lock.Key{old.Next.Key})
-		if err != nil && !errors.Is(err, lock.ErrUnavailable) || err == nil && got[0].Version != old.Next.Version {
-			t.Errorf("with %d keys moved, read %+v, %v", moved, got, err)
-		}
-		more = migrate()
-	}
-	for _, c := range []*redis.Client{target, source} {
-		do(t, c, "CLUSTER", "SETSLOT", slot, "NODE", id(target))
-	}
-	insist(t, s, e)
-	insist(t, s, locktest.Settle(old))
 }
 
 // A server that can't save what it keeps lets nothing be written, and is written to

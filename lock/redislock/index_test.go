@@ -58,9 +58,7 @@ func TestClusterBehindOneAddress(t *testing.T) {
 func TestAcknowledgedThatIsGoneLeavesTheInbox(t *testing.T) {
 	server := testenv.Redis(t)
 	s, admin := opened(t, redislock.Options{URL: server.URL}), raw(t, server.Addr)
-	c := locktest.Begin("e")
-	c.Next.State, c.Next.Mark, c.Next.Due = lock.StateAccepted, lock.MarkAcknowledged, -time.Minute
-	locktest.MustApply(t, s, c)
+	locktest.MustApply(t, s, accepted(locktest.Begin("e")))
 	do(t, admin, "DEL", admin.Keys(t.Context(), "*:stripe:*").Val()[0])
 	if due, err := s.Due(t.Context(), "shop", "stripe", 10); len(due) != 0 || err != nil || admin.DBSize(t.Context()).Val() != 0 {
 		t.Errorf("%d are due, %v; there are the keys %v", len(due), err, admin.Keys(t.Context(), "*").Val())

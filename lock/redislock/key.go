@@ -50,6 +50,13 @@ func (s *Store) waitingKey(at shard) string {
 	return string(s.appendShard(make([]byte, 0, 128), at)) + ":waiting"
 }
 
+// absentKey is never written. A cluster runs no script that names it beside other keys while
+// their slot moves. One that touches keys which it has not named must: they may be on the other
+// node, and it would take them for missing, or fail half way.
+func (s *Store) absentKey(at shard) string {
+	return string(s.appendShard(make([]byte, 0, 128), at)) + ":absent"
+}
+
 // parseKey is the inverse of key; it fails for what is none.
 func (s *Store) parseKey(text string) (k lock.Key, ok bool) {
 	text, ok = strings.CutPrefix(text, s.options.Prefix)

@@ -1,0 +1,159 @@
+package redislock_test
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock"
+	"oncegate/lock/locktest"
+	"oncegate/lock/redislock"
+)
+
+// A move is a slot on its way from one node to another.
+type move struct {
+	t              *testing.T
+	slot           int
+	source, target *redis.Client
+}
+
+// beginMove sets the slot of c's record on its way. No key has moved yet.
+func beginMove(t *testing.T, nodes []*testenv.RedisServer, c lock.Change) move {
+	t.Helper()
+	slot, err := raw(t, nodes[0].Addr).ClusterKeySlot(t.Context(), fmt.Sprintf("{%02x}", c.Next.Digest[0])).Result()
+	if err != nil {
+		t.Fatal(err)
+	}
+	from := int(slot) * 3 / 16384
+	m := move{t, int(slot), raw(t, nodes[from].Addr), raw(t, nodes[(from+1)%3].Addr)}
+	do(t, m.target, "CLUSTER", "SETSLOT", slot, "IMPORTING", m.id(m.source))
+	do(t, m.source, "CLUSTER", "SETSLOT", slot, "MIGRATING", m.id(m.target))
+	return m
+}
+
+func (m move) id(c *redis.Client) string {
+	name, err := c.ClusterMyID(m.t.Context()).Result()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return name
+}
+
+// left returns the keys that have not moved.
+func (m move) left() []string {
+	keys, err := m.source.ClusterGetKeysInSlot(m.t.Context(), m.slot, 100).Result()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return keys
+}
+
+func (m move) migrate(key string) {
+	host, port, _ := strings.Cut(m.target.Options().Addr, ":")
+	do(m.t, m.source, "MIGRATE", host, port, key, 0, 5000, "REPLACE")
+}
+
+// end moves what is left, and hands the slot over.
+func (m move) end() {
+	for _, key := range m.left() {
+		m.migrate(key)
+	}
+	for _, c := range []*redis.Client{m.target, m.source} {
+		do(m.t, c, "CLUSTER", "SETSLOT", m.slot, "NODE", m.id(m.target))
+	}
+}
+
+// beginIn is the begin of an event whose digest has that first byte.
+func beginIn(slot byte, name string) lock.Change {
+	for n := 0; ; n++ {
+		if c := locktest.Begin(name + strconv.Itoa(n)); c.Next.Digest[0] == slot {
+			return c
+		}
+	}
+}
+
+// accepted makes c the accept of an event that is due.
+func accepted(c lock.Change) lock.Change {
+	c.Next.State, c.Next.Mark, c.Next.Due = lock.StateAccepted, lock.MarkAcknowledged, -time.Minute
+	return c
+}
+
+// B63: a slot is on its way from one node to another. What is asked of it is sent on
+// (ASK), or refused for the moment (TRYAGAIN), and never answered wrongly.
+func TestSlotMigration(t *testing.T) {
+	nodes, _ := cluster(t)
+	s := opened(t, redislock.Options{URL: "redis+cluster://" + nodes[0].Addr})
+	old, e := beginIn(0, "old"), beginIn(0, "new")
+	locktest.MustApply(t, s, old)
+	m := beginMove(t, nodes, old)
+	for moved := 0; ; moved++ {
+		// With some of its keys here and some there.
+		results, err := s.Apply(t.Context(), []lock.Change{e})
+		if err != nil && !errors.Is(err, lock.ErrUnavailable) || err == nil && !results[0].Applied(e) {
+			t.Errorf("with %d keys moved: %+v, %v", moved, results, err)
+		}
+		got, err := s.Read(t.Context(), []lock.Key{old.Next.Key})
+		if err != nil && !errors.Is(err, lock.ErrUnavailable) || err == nil && got[0].Version != old.Next.Version {
+			t.Errorf("with %d keys moved, read %+v, %v", moved, got, err)
+		}
+		left := m.left()
+		if len(left) == 0 {
+			break
+		}
+		m.migrate(left[0])
+	}
+	m.end()
+	insist(t, s, e)
+	insist(t, s, locktest.Settle(old))
+}
+
+// Whichever keys of a slot move first, what is acknowledged stays in the inbox.
+func TestInboxInAMovingSlot(t *testing.T) {
+	nodes, _ := cluster(t)
+	for i, c := range []struct {
+		name  string
+		first func(key string) bool
+	}{
+		{"no key", func(string) bool { return false }},
+		{"the indexes", func(key string) bool { return strings.Contains(key, ":waiting/") }},
+		{"all but the indexes", func(key string) bool { return !strings.Contains(key, ":waiting/") }},
+		{"the counts", func(key string) bool { return strings.HasSuffix(key, "/backlog") }},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := opened(t, redislock.Options{URL: "redis+cluster://" + nodes[0].Addr, Prefix: fmt.Sprint("case", i, ":")})
+			// With the other two, each key that a change names is there.
+			e, running, unknown := accepted(beginIn(byte(i), "e")), beginIn(byte(i), "running"), beginIn(byte(i), "unknown")
+			unknown.Next.State = lock.StateUnknown
+			locktest.MustApply(t, s, e, running, unknown)
+			m := beginMove(t, nodes, e)
+			for _, key := range m.left() {
+				if c.first(key) {
+					m.migrate(key)
+				}
+			}
+			if _, err := s.Due(t.Context(), "shop", "stripe", 10); err != nil && !errors.Is(err, lock.ErrUnavailable) {
+				t.Error(err)
+			}
+			begin := e
+			begin.Expect, begin.Next.Version, begin.Next.State = e.Next.Version, lock.NewVersion(), lock.StateRunning
+			begin.Next.Lease = begin.Next.Due
+			if _, err := s.Apply(t.Context(), []lock.Change{begin}); err != nil && !errors.Is(err, lock.ErrUnavailable) {
+				t.Error(err)
+			}
+			m.end()
+			if due, err := s.Due(t.Context(), "shop", "stripe", 10); len(due) != 1 || err != nil {
+				t.Errorf("%d are due, %v", len(due), err)
+			}
+			insist(t, s, begin)
+			if all, err := s.Backlogs(t.Context(), "shop"); all["stripe"].Events != 1 || all["stripe"].Accepted != 0 || err != nil {
+				t.Errorf("the backlog is %+v, %v", all, err)
+			}
+		})
+	}
+}
