@@ -5,6 +5,8 @@ package mutation
 var Mends = []Mend{
 	{"./proxy", "TestOtherPayload/C01", Mutation{"C01 another payload under a key by hand is replayed", []Edit{{"internal/config/mismatch.go",
 		`does = "refuse"`, `does = "replay"`}}}},
+	{"./lock/redislock", "TestClusterBehindOneAddress", Mutation{"redis: who has not written sees an empty inbox", []Edit{{"lock/redislock/due.go",
+		`s.slotted.Load() || s.probed.Load()`, `true`}}}},
 	{"./lock/redislock", "TestInboxInAMovingSlot", Mutation{"redis: a record that has not moved yet counts as evicted", []Edit{{"lock/redislock/due.go",
 		`s.backlogKey(at), s.absentKey(at),`, `s.backlogKey(at), s.backlogKey(at),`}}}},
 	{"./lock/redislock", "TestInboxInAMovingSlot", Mutation{"redis: a change is made by half in a moving slot", []Edit{{"lock/redislock/apply.go",

@@ -24,23 +24,48 @@ func (s *Store) dueKey(at shard, scope string) string {
 func (s *Store) backlogKey(at shard) string { return s.waitingKey(at) + "/backlog" }
 
 // shards are those whose indexes are written on this kind of server.
-func (s *Store) shards(namespace string) []shard {
+func (s *Store) shards(ctx context.Context, namespace string) ([]shard, error) {
+	if err := s.probe(ctx, namespace); err != nil {
+		return nil, err
+	}
 	if !s.slotted.Load() {
-		return []shard{{namespace, anySlot}}
+		return []shard{{namespace, anySlot}}, nil
 	}
 	all := make([]shard, anySlot)
 	for slot := range all {
 		all[slot] = shard{namespace, slot}
 	}
-	return all
+	return all, nil
+}
+
+// probe finds a cluster behind one address, as Apply does, for a process that has not written.
+// It asks by a script, since some such hosts let a plain command span slots.
+func (s *Store) probe(ctx context.Context, namespace string) error {
+	if s.slotted.Load() || s.probed.Load() {
+		return nil
+	}
+	r := newRun(2, 0)
+	r.add(s.absentKey(shard{namespace, anySlot}), s.absentKey(shard{namespace, 0}))
+	r.replied = func(string) error { return nil }
+	err := s.read(ctx, "probe", s.readScript, []run{r})
+	if redis.HasErrorPrefix(err, codeCrossSlot) {
+		s.slotted.Store(true)
+		return nil
+	}
+	s.probed.Store(err == nil)
+	return err
 }
 
 // inShards sends a command for each shard, in one pipeline, and returns them answered.
 func inShards[C any](ctx context.Context, s *Store, doing, namespace string, send func(redis.Pipeliner, shard) C) (commands []C, err error) {
+	shards, err := s.shards(ctx, namespace)
+	if err != nil {
+		return nil, err
+	}
 	err = s.reading(ctx, doing, func() error {
 		p := s.client.Pipeline()
 		commands = nil
-		for _, at := range s.shards(namespace) {
+		for _, at := range shards {
 			commands = append(commands, send(p, at))
 		}
 		_, err := p.Exec(ctx)
@@ -51,7 +76,11 @@ func inShards[C any](ctx context.Context, s *Store, doing, namespace string, sen
 
 // Due implements lock.Catalog.
 func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) ([]lock.Record, error) {
-	shards, each, longest := s.shards(namespace), limit, lock.MaxDueRequest
+	shards, err := s.shards(ctx, namespace)
+	if err != nil {
+		return nil, err
+	}
+	each, longest := limit, lock.MaxDueRequest
 	if len(shards) > 1 { // digests spread evenly, so no slot has many of the first
 		each, longest = min(limit, 8), 0
 	}

@@ -53,6 +53,15 @@ func TestClusterBehindOneAddress(t *testing.T) {
 	s := opened(t, redislock.Options{URL: node.URL})
 	locktest.FillCrowd(t, s)
 	locktest.ListWaiting(t, s)
+
+	locktest.MustApply(t, s, accepted(locktest.Begin("e")))
+	reader := func() *redislock.Store { return opened(t, redislock.Options{URL: node.URL}) }
+	if due, err := reader().Due(t.Context(), "shop", "stripe", 10); len(due) != 1 || err != nil {
+		t.Errorf("for one that has not written, %d are due, %v", len(due), err)
+	}
+	if all, err := reader().Backlogs(t.Context(), "shop"); all["stripe"].Accepted != 1 || err != nil {
+		t.Errorf("for one that has not written, the backlog is %+v, %v", all, err)
+	}
 }
 
 func TestAcknowledgedThatIsGoneLeavesTheInbox(t *testing.T) {

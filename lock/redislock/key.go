@@ -20,7 +20,8 @@ type shard struct {
 }
 
 // anySlot is that of all records where there is no cluster. Listings read the indexes of
-// every slot and of this one, so records may move from one kind of server to the other.
+// every slot and of this one, so records may move from one kind of server to the other; but
+// not those of an inbox, whose indexes are read only as this kind of server writes them.
 const anySlot = 256
 
 func (s *Store) appendShard(b []byte, at shard) []byte {

@@ -81,6 +81,7 @@ type Store struct {
 	waitAOF atomic.Int32 // what is known of the server's WAITAOF
 	bulk    atomic.Int64 // the largest value that the server takes; 0: that is not known
 	slotted atomic.Bool  // a script may touch the keys of one slot only
+	probed  atomic.Bool  // the server has shown that it may touch others
 
 	applyScript, readScript, dueScript script
 }
