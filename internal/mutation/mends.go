@@ -5,6 +5,8 @@ package mutation
 var Mends = []Mend{
 	{"./proxy", "TestOtherPayload/C01", Mutation{"C01 another payload under a key by hand is replayed", []Edit{{"internal/config/mismatch.go",
 		`does = "refuse"`, `does = "replay"`}}}},
+	{"./lock/mysqllock", "TestTableIsHalfMadeAgain", Mutation{"mysql: an old mark stands for a missing index", []Edit{{"lock/mysqllock/migrate.go",
+		` FORCE INDEX (claims_due)`, ``}}}},
 	{"./lock/redislock", "TestClusterBehindOneAddress", Mutation{"redis: who has not written sees an empty inbox", []Edit{{"lock/redislock/due.go",
 		`s.slotted.Load() || s.probed.Load()`, `true`}}}},
 	{"./lock/redislock", "TestInboxInAMovingSlot", Mutation{"redis: a record that has not moved yet counts as evicted", []Edit{{"lock/redislock/due.go",

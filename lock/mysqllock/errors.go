@@ -27,6 +27,7 @@ const (
 	indexExists     = 1061
 	syntaxError     = 1064
 	noTable         = 1146
+	noIndex         = 1176
 	unknownVariable = 1193
 	outOfRange      = 1690
 )

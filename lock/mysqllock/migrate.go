@@ -51,12 +51,14 @@ func (t tables) Version(ctx context.Context) (version int, err error) {
 		return 0, err
 	}
 	var one int
-	err = t.db.QueryRowContext(ctx, "SELECT 1 FROM oncegate_claims LIMIT 1").Scan(&one)
+	err = t.db.QueryRowContext(ctx, "SELECT 1 FROM oncegate_claims FORCE INDEX (claims_due) LIMIT 1").Scan(&one)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		err = nil
 	case gone(err):
 		version, err = 0, nil // somebody has dropped it
+	case numberOf(err) == noIndex: // whatever the marks say: they may be those of a table that was dropped
+		version, err = min(version, schema.First), nil
 	}
 	return version, err
 }
