@@ -48,13 +48,27 @@ func (r Registry) key(name string) lock.Key { return lock.KeyOf(r.Namespace, loc
 type document[T any] struct {
 	value     T
 	exists    bool
+	sealed    bool          // a flag that could not be read
 	age, left time.Duration // since its last write and until its removal, by the store's clock
 }
 
-// decode takes what can't be read, since its encryption key is gone, for not being there.
+// A flag is a document that says something by being there.
+type flag interface {
+	// raise makes it what is known of one that can't be read.
+	raise()
+}
+
+// decode takes what can't be read, for lack of its encryption key, for not being there, unless
+// it is a flag.
 func decode[T any](record *lock.Record) document[T] {
 	d := document[T]{exists: true, age: record.Written, left: record.Retain}
-	if text, err := lock.Unseal(record.AnswerBody); err != nil || json.Unmarshal(text, &d.value) != nil {
+	text, err := lock.Unseal(record.AnswerBody)
+	if f, is := any(&d.value).(flag); is && err != nil {
+		f.raise()
+		d.sealed = true
+		return d
+	}
+	if err != nil || json.Unmarshal(text, &d.value) != nil {
 		return document[T]{}
 	}
 	return d
@@ -98,8 +112,11 @@ func update[T any](ctx context.Context, r Registry, name string, retain time.Dur
 		}
 		write := lock.Change{Expect: standing.Version, Next: lock.Record{
 			Key: key, Text: name, Role: lock.RoleLeader, State: lock.StateDone, Version: lock.NewVersion(),
-			Retain: retain, AnswerBody: lock.Seal(text),
+			Retain: retain,
 		}}
+		if string(text) != "null" { // that nothing is there must be plain without a key
+			write.Next.AnswerBody = lock.Seal(text)
+		}
 		results, err := r.Store.Apply(ctx, []lock.Change{write})
 		if err != nil {
 			return err

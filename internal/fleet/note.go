@@ -13,6 +13,8 @@ type Note struct {
 	Until  time.Time `json:"until"`            // when it ends
 }
 
+func (n *Note) raise() { n.Who, n.Reason = "an operator", "sealed: its encryption key is missing here" }
+
 // A NoteKind says what a Note means.
 type NoteKind string
 
@@ -25,7 +27,7 @@ const (
 // SetNote says something about a subject, for a time. A time of 0 takes it back.
 func (r Registry) SetNote(ctx context.Context, kind NoteKind, subject, who, reason string, lasts time.Duration) error {
 	if lasts <= 0 {
-		return put(ctx, r, string(kind)+subject, time.Second, Note{})
+		return put[*Note](ctx, r, string(kind)+subject, time.Second, nil)
 	}
 	return put(ctx, r, string(kind)+subject, lasts, Note{Who: who, Reason: reason})
 }
@@ -36,6 +38,9 @@ func (r Registry) Notes(ctx context.Context, kind NoteKind, subjects []string) (
 	documents, err := read[Note](ctx, r, string(kind), subjects...)
 	notes, now := map[string]*Note{}, time.Now()
 	for i, d := range documents {
+		if d.sealed && kind == Off { // what can't be read lets nothing unverified through
+			continue
+		}
 		if d.value.Who != "" {
 			d.value.Since, d.value.Until = now.Add(-d.age), now.Add(d.left)
 			notes[subjects[i]] = &d.value
@@ -46,10 +51,14 @@ func (r Registry) Notes(ctx context.Context, kind NoteKind, subjects []string) (
 
 const revokedKind = "revoked/"
 
+type revocation bool
+
+func (r *revocation) raise() { *r = true }
+
 // Revoke makes an ID void on all replicas for a time, and reports whether it was already.
 func (r Registry) Revoke(ctx context.Context, id string, lasts time.Duration) (before bool, err error) {
-	err = update(ctx, r, revokedKind+id, lasts, func(revoked *bool) bool {
-		before, *revoked = *revoked, true
+	err = update(ctx, r, revokedKind+id, lasts, func(revoked *revocation) bool {
+		before, *revoked = bool(*revoked), true
 		return !before
 	})
 	return before, err
@@ -57,6 +66,6 @@ func (r Registry) Revoke(ctx context.Context, id string, lasts time.Duration) (b
 
 // Revoked reports whether an ID is void.
 func (r Registry) Revoked(ctx context.Context, id string) (bool, error) {
-	documents, err := read[bool](ctx, r, revokedKind, id)
-	return err == nil && documents[0].value, err
+	documents, err := read[revocation](ctx, r, revokedKind, id)
+	return err == nil && bool(documents[0].value), err
 }
