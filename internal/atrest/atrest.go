@@ -21,7 +21,8 @@
 //
 // # What is not encrypted
 //
-// Event keys and tags of claims, which one searches by; of evidence the columns
+// Event keys and tags of claims, which one searches by; their reasons, with an
+// operator's name and words; the keys and stamps of objects; of evidence the columns
 // that one selects and counts by; and what was stored before there was a key,
 // which stays readable. A blob whose key is missing stays as it is, and
 // lock.Unseal says lock.ErrSealed.
