@@ -9,8 +9,10 @@ import (
 	"oncegate/internal/config"
 	"oncegate/internal/consume"
 	"oncegate/internal/delivery"
+	"oncegate/internal/formparts"
 	"oncegate/internal/inflight"
 	"oncegate/internal/outcome"
+	"oncegate/internal/phpvars"
 	"oncegate/internal/storedrequest"
 	"oncegate/keyextract"
 	"oncegate/lock"
@@ -151,23 +153,47 @@ func (r *route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 	return ask
 }
 
-// payload is the digest by which a differing payload is told: of the raw bytes,
-// and of method and target where the route's kind of key covers these too.
+// payload is the digest by which a differing payload is told: of the raw bytes, but for
+// the boundary of a form, which clients make anew for each try; and of method and target where the
+// route's kind of key covers these too.
 func (r *route) payload(d *delivery.Delivery) (sum lock.Digest) {
 	if r.DoubleSubmit != nil && !r.KeyHandmade {
 		return sum // the key says it all, and a plain digest would let a password be guessed
 	}
-	if !r.MismatchCoversTarget {
+	parts := partsOf(d)
+	if !r.MismatchCoversTarget && parts == nil {
 		return sha256.Sum256(d.Body)
 	}
 	h := sha256.New()
-	var size [8]byte
-	for _, part := range []string{d.Method, d.Target} {
-		binary.BigEndian.PutUint64(size[:], uint64(len(part)))
-		h.Write(size[:])
-		h.Write([]byte(part))
+	framed := func(texts ...[]byte) {
+		for _, text := range texts {
+			h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(text))))
+			h.Write(text)
+		}
 	}
-	h.Write(d.Body)
+	if r.MismatchCoversTarget {
+		framed([]byte(d.Method), []byte(d.Target))
+	}
+	for _, part := range parts {
+		framed(part.Head, part.Value)
+	}
+	if parts == nil {
+		h.Write(d.Body)
+	}
 	h.Sum(sum[:0])
 	return sum
+}
+
+// partsOf returns those of a multipart form that can be read in one way only; else nil.
+func partsOf(d *delivery.Delivery) []formparts.Part {
+	types := d.Header["Content-Type"]
+	if len(types) != 1 || phpvars.MediaType(types[0]) != "multipart/form-data" {
+		return nil
+	}
+	boundary := formparts.Boundary(types[0])
+	if boundary == "" {
+		return nil
+	}
+	parts, _ := formparts.Split(d.Body, boundary) // beside an error there are none
+	return parts
 }

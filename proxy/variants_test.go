@@ -6,6 +6,7 @@ import (
 	"crypto/sha1"
 	"encoding/base64"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 )
@@ -87,4 +88,26 @@ func TestPresetOptions(t *testing.T) {
 		r.expect(r.post("/hook", "{}", "Authorization", "Bearer a"), 400, "unkeyed")
 		r.hits(0)
 	})
+}
+
+// Clients make a new boundary each time they send a form.
+func TestUploadThatIsRetried(t *testing.T) {
+	t.Parallel()
+	r := hookRig(t, "idempotency-key", "caller: {header: Authorization}")
+	upload := func(boundary, content string) *http.Request {
+		body := fmt.Sprintf("--%s\r\nContent-Disposition: form-data; name=\"cv\"; filename=\"a\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, content)
+		return r.post("/hook", body, "Content-Type", "multipart/form-data; boundary="+boundary, "Authorization", "Bearer a", "Idempotency-Key", "k")
+	}
+	r.expect(upload("AA", "x"), 200, "fresh")
+	r.expect(upload("BB", "x"), 200, "replay")
+	r.expect(upload("BB", "y"), 422, "mismatch")
+}
+
+func TestTwilioKeypad(t *testing.T) {
+	t.Parallel()
+	r, account := hookRig(t, "twilio", "secrets: "+secret), "AC"+strings.Repeat("0", 32)
+	signed := hmac.New(sha1.New, []byte(secret))
+	fmt.Fprint(signed, "https://shop.example/hookAccountSid", account, "Digits1msgGather End")
+	r.expect(r.post("/hook", "AccountSid="+account+"&Digits=1&msg=Gather+End", "Content-Type", urlEncodedForm,
+		"X-Twilio-Signature", base64.StdEncoding.EncodeToString(signed.Sum(nil))), 200, "unclaimed")
 }

@@ -74,9 +74,13 @@ func peel(trusted []netip.Prefix, peer netip.Addr, lines []string) netip.Addr {
 	addr := peer
 	hops := strings.Split(strings.Join(lines, ","), ",")
 	for i := len(hops) - 1; i >= 0 && contain(trusted, addr); i-- {
-		next, err := netip.ParseAddr(strings.TrimSpace(hops[i]))
+		hop := strings.TrimSpace(hops[i])
+		next, err := netip.ParseAddr(hop)
 		if err != nil {
-			break
+			withPort, err := netip.ParseAddrPort(hop) // as Azure's Application Gateway writes it
+			if next = withPort.Addr(); err != nil {
+				break
+			}
 		}
 		addr = next.Unmap()
 	}

@@ -24,6 +24,8 @@ func TestRemote(t *testing.T) {
 		{"10.0.0.1:5", []string{"10.2.2.2, 10.1.1.1"}, "10.2.2.2"},
 		{"10.0.0.1:5", []string{"9.9.9.9, unknown"}, "10.0.0.1"}, // what stands before it is hearsay
 		{"10.0.0.1:5", []string{"9.9.9.9, , 10.1.1.1"}, "10.1.1.1"},
+		{"10.0.0.1:5", []string{"8.8.8.8, 9.9.9.9:51234"}, "9.9.9.9"},
+		{"10.0.0.1:5", []string{"[2001:db8::1]:443, 10.1.1.1:80"}, "2001:db8::1"},
 		{"@", []string{"9.9.9.9"}, "invalid IP"},
 	} {
 		req := &http.Request{RemoteAddr: tt.peer, Header: http.Header{"X-Forwarded-For": tt.lines}}

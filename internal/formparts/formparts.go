@@ -114,4 +114,4 @@ func (p *Part) readHead(head []byte) error {
 // that RFC 7578 allows as other names, or none: 'x' in single quotes, "\"
 // inside a name, blanks before "=".
 var formData = regexp.MustCompile(`^ ?(?i:form-data); ?(?i:name)=(?:"([^"\\]*)"|([\w.\[\]-]+))` +
-	`(; ?(?i:filename)="(?:[^"\\]|\\.)*"(?:; ?(?i:filename)\*=[^"';]*''[^"';]*)?)?$`)
+	`(; ?(?i:filename)=(?:"(?:[^"\\]|\\.)*"|[\w.!#$%&+^|~-]+)(?:; ?(?i:filename)\*=[^"';]*''[^"';]*)?)?$`)

@@ -15,9 +15,10 @@ verify:
       header: X-Twilio-Signature
       format: "{base64}"
       signed: "{url}{fields}"
-      fields: {order: sorted, names: "[A-Z][A-Za-z0-9_.-]*"}
+      fields: {order: sorted, names: "[A-Z][A-Za-z0-9_.-]*|msg"}
       # Nothing stands between names and values in the signed text.
-      shapes: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[A-Za-z0-9]{34}", "form:MessageStatus": "[a-z_-]+", "form:ErrorCode": "[0-9]+"}
+      shapes: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[A-Za-z0-9]{34}", "form:MessageStatus": "[a-z_-]+", "form:ErrorCode": "[0-9]+",
+               "form:msg": "Gather End"}
       port: either
     - hmac: sha1                  # JSON: the URL, which holds the body's hash
       header: X-Twilio-Signature
