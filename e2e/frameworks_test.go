@@ -38,9 +38,11 @@ var frameworks = []framework{
 	{name: "plain PHP, a script", app: "plain", pattern: routing.Pattern{Path: "/callback/stripe.php"}, says: "`path`"},
 	{name: "plain PHP, extensions dropped (`try_files $uri $uri.php`)", app: "plain", pattern: routing.Pattern{Path: "/callback/stripe.php"}, says: "`path`", lines: "$uri.php"},
 	{name: "WordPress 6, a REST route", app: "wordpress", pattern: routing.Pattern{Path: "/wp-json/acme/v1/hook"}, says: "`path: /wp-json/...`", more: []string{
-		"/?rest_route=/acme/v1/hook", "/x/y?rest.route=/acme/v1/hook", "/?rest[route=/acme/v1/HOOK/", "/WP-JSON/acme/v1/hook", "/wp-json/Acme/V1/Hook", "/index.php/wp-json/acme/v1/hook%0a", "/wp-json/acme/v1/hook/", "/?rest_route=//acme/v1/hook"}},
+		"/?rest_route=/acme/v1/hook", "/x/y?rest.route=/acme/v1/hook", "/?rest[route=/acme/v1/HOOK/", "/WP-JSON/acme/v1/hook", "/wp-json/Acme/V1/Hook", "/index.php/wp-json/acme/v1/hook%0a", "/wp-json/acme/v1/hook/", "/?rest_route=//acme/v1/hook",
+		"/index#php/wp-json/acme/v1/hook", "/%77p-json/acme/v1/hook%0a/../x", "/%77p-/aindex.phpjson/acme/v1/hook%0a/../../../../../index.php/aindex.php"}},
 	{name: "WordPress 6, WooCommerce's `wc-api`", app: "wordpress", pattern: routing.Pattern{Path: "/", Match: []routing.Condition{{Query: "wc-api", In: []string{"WC_Gateway_Paypal"}}}}, says: "`path: /`, `match: {query: wc-api, ...}`", more: []string{
-		"/?wc-api=wc_gateway_paypal", "/x/?wc-api=WC_Gateway_Paypal", "/?wc-api=x&wc-api=WC_Gateway_Paypal!", "/hello-world/wc-api/WC_Gateway_Paypal/", "/wc-api/WC_Gateway_%3Cb%3EPaypal", "/category/x/wc-api/wc_gateway_paypal", "/?wc-api[]=WC_Gateway_Paypal", "/index.php/wc-api/wc_gateway_paypal"}},
+		"/?wc-api=wc_gateway_paypal", "/x/?wc-api=WC_Gateway_Paypal", "/?wc-api=x&wc-api=WC_Gateway_Paypal!", "/hello-world/wc-api/WC_Gateway_Paypal/", "/wc-api/WC_Gateway_%3Cb%3EPaypal", "/category/x/wc-api/wc_gateway_paypal", "/?wc-api[]=WC_Gateway_Paypal", "/index.php/wc-api/wc_gateway_paypal",
+		"/#/wc-api/wc_gateway_paypal", "/index.php/aindex.php#/wc-/aindex.phpapi/wc_gateway_paypal"}},
 }
 
 // site is nginx's usual configuration for a front controller.

@@ -4,21 +4,17 @@ import "testing"
 
 // TestBypasses: unsigned requests that some app takes for those of an enforced route.
 func TestBypasses(t *testing.T) {
-	const signed = `verify: {hmac: sha256, header: X-Sig}, secrets: ` + secret + `, key: {header: X-Id}`
 	r := newRig(t, newApp(t), newMem(), `
 routes:
-  tenants: {path_prefix: /hooks/, `+signed+`}
-  card: {path: /3ds/hook, `+signed+`}
-  rest: {path: /wp-json/acme/v1/hook, `+signed+`}
-  plugin: {path_prefix: /wp-json/pay/v1/, `+signed+`}
+  tenants: {path_prefix: /hooks/, `+signedRoute+`}
+  card: {path: /3ds/hook, `+signedRoute+`}
+  rest: {path: /wp-json/acme/v1/hook, `+signedRoute+`}
+  plugin: {path_prefix: /wp-json/pay/v1/, `+signedRoute+`}
   open: {path: /open, verify: none, key: {header: X-Id}}
-  lenient: {path: /lenient, mode: when-verified, `+signed+`}
-  watched: {path: /watched, mode: observe, `+signed+`}
+  lenient: {path: /lenient, mode: when-verified, `+signedRoute+`}
+  watched: {path: /watched, mode: observe, `+signedRoute+`}
 `)
-	for _, c := range []struct {
-		name, request, form string
-		status              int
-	}{
+	r.bypasses(t, []bypass{
 		{"dots are an argument to a router", "POST /hooks/..", "", 401},
 		{"encoded dots", "POST /hooks/%2e%2e%2f%2e%2e/x", "", 401},
 		{"dots behind a front controller", "POST /index.php/hooks/../../x", "", 401},
@@ -35,7 +31,56 @@ routes:
 		{"dots elsewhere pass", "POST /pages/../x", "", 200},
 		{"another plugin passes", "POST /?rest_route=/pay/v10/x", "", 200},
 		{"the laxer route's own pass", "POST /watched?a=b", "c=d", 200},
-	} {
+	})
+}
+
+// TestBypassesOfWordPress: it reads the raw path, may stand in a folder, and has many handlers at one.
+func TestBypassesOfWordPress(t *testing.T) {
+	r := newRig(t, newApp(t), newMem(), `
+routes:
+  watched: {path: /other/watched, mode: observe, `+signedRoute+`}
+  stripe: {path: /, match: {query: wc-api, equals: wc_stripe}, mode: observe, `+signedRoute+`}
+  paypal: {path: /, match: {query: wc-api, equals: WC_Gateway_Paypal}, `+signedRoute+`}
+  tenants: {path_prefix: /hooks/, `+signedRoute+`}
+  exception: {path: /wp-json/pay/v1/open, mode: observe, `+signedRoute+`}
+  plugin: {path_prefix: /wp-json/pay/v1/, `+signedRoute+`}
+  rest: {path: /wp-json/acme/v1/hook, match: {method: POST}, `+signedRoute+`}
+  folder: {path: /shop/wp-json/shop/v1/hook, `+signedRoute+`}
+  meta: {path: /meta, provider: meta, methods: [GET, POST], secrets: `+secret+`}
+`)
+	r.bypasses(t, []bypass{
+		{"behind a fragment", "POST /index#php/wp-json/acme/v1/hook", "", 400},
+		{"a newline before dots", "POST /%77p-json/acme/v1/hook%0a/../x", "", 400},
+		{"a laxer route in the query", "POST /hooks/a?x=/other/watched", "", 400},
+		{"the same of a path that says a query", "POST /wc-api/wc_gateway_paypal?x=/other/watched", "", 400},
+		{"a laxer route with the other in the query", "POST /other/watched?r=other/watched&q=/wp-json/acme/v1/hook", "", 400},
+		{"a value that may be either's", "POST /?wc-api=wc_gateway_paypal%0a", "", 400},
+		{"two values", "POST /?wc-api=wc_stripe&wc-api=wc_gateway_paypal", "", 400},
+		{"two handlers", "POST /wp-json/acme/v1/HOOK?wc-api=wc_stripe", "", 400},
+		{"two values, of which one is an exception", "POST /?rest_route=/pay/v1/open&rest_route=/pay/v1/x", "", 400},
+		{"a route with a condition", "POST /?rest_route=/acme/v1/HOOK", "", 401},
+		{"in a folder", "POST /shop/?rest_route=/shop/v1/hook", "", 401},
+		{"a folder that is cut off", "POST /shopwp-json/shop/v1/hook", "", 401},
+		{"a handshake that is a POST", "GET /meta?hub.mode=subscribe&hub.challenge=1&_method=POST", "", 401},
+		{"a handshake with a body", "GET /meta?hub.mode=subscribe&hub.challenge=1", "a=b", 401},
+		{"a handshake passes", "GET /meta?hub.mode=subscribe&hub.challenge=1", "", 200},
+		{"the laxer route's own pass", "POST /?wc-api=wc_stripe&order=1", "", 200},
+		{"an exception's own pass", "POST /wp-json/pay/v1/open?a=b", "", 200},
+		{"and by its query", "POST /?rest_route=/pay/v1/open", "", 200},
+		{"a page passes", "POST /tag/c%23/%3Cb%3E", "", 200},
+	})
+}
+
+const signedRoute = `verify: {hmac: sha256, header: X-Sig}, secrets: ` + secret + `, key: {header: X-Id}`
+
+// A bypass is an unsigned request, which reaches the app only if its status is 200.
+type bypass struct {
+	name, request, form string
+	status              int
+}
+
+func (r *rig) bypasses(t *testing.T, all []bypass) {
+	for _, c := range all {
 		t.Run("S03 "+c.name, func(t *testing.T) {
 			before := r.app.count()
 			s := r.raw(c.form, c.request+" HTTP/1.1", "Host: h", "X-Id: 1", "Content-Type: application/x-www-form-urlencoded")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"oncegate/internal/config"
@@ -11,6 +12,7 @@ import (
 	"oncegate/internal/forward"
 	"oncegate/internal/inflight"
 	"oncegate/internal/order"
+	"oncegate/internal/routing"
 	"oncegate/keyextract"
 	"oncegate/proxy/internal/problem"
 )
@@ -101,7 +103,7 @@ func identify(ctx context.Context, r *config.Route, d *delivery.Delivery, v veri
 // empty: none. Unsigned leaves but those that may come without a signature, in exactly
 // their shape, and small. An error says that there is no room to find out.
 func handshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, unsigned bool) (name string, err error) {
-	if unsigned && len(d.Body) > maxHandshake {
+	if unsigned && (len(d.Body) > maxHandshake || len(r.Handshakes) == 0 || poses(d)) {
 		return "", nil
 	}
 	for _, hs := range r.Handshakes {
@@ -123,6 +125,11 @@ func handshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, 
 		}
 	}
 	return "", nil
+}
+
+// poses reports whether the app may take a delivery for one of another method.
+func poses(d *delivery.Delivery) bool {
+	return d.Method == http.MethodGet && len(d.Body) > 0 || overrides(d.Header) || routing.QueryOverridesMethod(d.Target)
 }
 
 // sameBare refuses a delivery that would not be the same one without the headers that

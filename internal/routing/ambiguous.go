@@ -27,6 +27,61 @@ func (t *Table[R]) Ambiguous(r Request) bool {
 	return other(e) && slices.ContainsFunc(e.Match, func(c Condition) bool { return slices.Contains(pathSays, c.Query) })
 }
 
+// Rival reports whether a request that is on a route may run the handler of another, of those
+// that on reports. It is asked where the route lets strangers through, and finds more than
+// Ambiguous: for a sender's own request to be refused is the lesser harm there.
+func (t *Table[R]) Rival(r Request, on func(R) bool) bool {
+	q := lookup{Request: r}
+	q.path, q.query = cutTarget(r.Target)
+	if q.query == "" && len(t.synth) == 0 {
+		return false
+	}
+	first, byPath := q, q
+	byPath.byPath = true
+	found, all := t.find(&first), readings(q.path)
+	rival := func(e *entry[R]) bool { return found != nil && e != nil && e.number != found.number && on(e.route) }
+	if rival(t.find(&byPath)) || q.query != "" && t.lookInQuery(&q, all[0], rival) != nil {
+		return true
+	}
+	q.noteSayings(t.synth, all)
+	return slices.ContainsFunc(t.prefix, func(e *entry[R]) bool {
+		return e.site() && rival(e) && q.fit(e.Match) > unfit && !t.excepts(&q, found.number, e)
+	})
+}
+
+// excepts reports whether a route is an exception to a wider entry that fits too: the request
+// says one thing only, and that entry takes what the route asks for.
+func (t *Table[R]) excepts(q *lookup, route int, wider *entry[R]) bool {
+	takes := func(c *Condition) bool {
+		return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
+			return e.number == route && slices.ContainsFunc(e.Match, func(own Condition) bool {
+				return own.Query == c.Query && slices.ContainsFunc(own.In, func(v string) bool { return c.fitValue(v) > unfit })
+			})
+		})
+	}
+	return !slices.ContainsFunc(wider.Match, func(c Condition) bool { return c.Query != "" && !(takes(&c) && q.saysOneThing(c.Query)) })
+}
+
+// saysOneThing reports whether all that path and query say of a field is the same, and certain.
+func (q *lookup) saysOneThing(name string) bool {
+	var values []string
+	for _, field := range q.stated {
+		if field[0] == name {
+			values = append(values, field[1])
+		}
+	}
+	for field := range fieldsOf(q.query) {
+		if given, value, _ := strings.Cut(field, "="); phpvars.Overlap(phpvars.Name(decodeField(given)), phpvars.Name(name)) {
+			values = append(values, decodeField(value))
+		}
+	}
+	return !slices.ContainsFunc(values, func(value string) bool {
+		first, _ := skeleton(values[0])
+		bones, sure := skeleton(value)
+		return !sure || bones != first
+	})
+}
+
 // QueryOverridesMethod reports whether a target's query asks for another method, which
 // WordPress's REST API believes of a GET too.
 func QueryOverridesMethod(target string) bool {

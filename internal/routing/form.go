@@ -49,11 +49,7 @@ func (t *Table[R]) Guard(r Request, body io.ReadCloser, on func(R) bool) (io.Rea
 		}
 		g.scan, g.delimiter = g.multipart, []byte("--"+boundary)
 	}
-	for _, name := range t.synth {
-		for _, p := range readings(g.q.path) {
-			g.q.sayings(name, p)
-		}
-	}
+	g.q.noteSayings(t.synth, readings(g.q.path))
 	return g, g.prime()
 }
 

@@ -167,6 +167,7 @@ func TestFormsThatDont(t *testing.T) {
 		{"/", mixed, "--xyz\r\nContent-Disposition: form-data; name=\"wc-api\""},
 		{"/", "multipart/form-data", part("wc-api", "WC_Gateway_Paypal")},
 		{"/", "multipart/form-data; boundary=--=_Part/1", strings.ReplaceAll(part("wc-api", "other"), "xyz", "--=_Part/1")},
+		{"/", "multipart/form-data; boundary=module-1", strings.ReplaceAll(part("a", "b"), "xyz", "module-1")},
 		{"/pay", mixed, "--xyz\r\nContent-Disposition: form-data; name=doc; filename=todo.txt; size=3\r\n\r\nipn\r\n--xyz--\r\n"},
 	} {
 		for name, way := range chunked {

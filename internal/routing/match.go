@@ -33,6 +33,7 @@ type lookup struct {
 	Request
 	path, query string
 	stated      [][2]string // fields that the path says, by name
+	byPath      bool        // paths that stand in the query don't count
 }
 
 // fit returns how well all conditions fit: as well as the worst of them.

@@ -45,7 +45,7 @@ func (g *guardedBody) part(end bool) (int, error) {
 	}
 	lines, framed := bytes.CutPrefix(head[len(g.delimiter):], []byte("\r\n"))
 	name, plain := formparts.Name(bytes.TrimSuffix(lines, []byte("\r\n\r\n")))
-	if plain = plain && framed; !plain && g.mentioned(unfolded(string(head))) {
+	if plain = plain && framed; !plain && g.mentioned(unfolded(string(head[len(g.delimiter):]))) {
 		return 0, ErrForm
 	}
 	if !plain || !g.watches(name) {

@@ -13,7 +13,7 @@ var queryPaths = []string{"", "q", "s", "r", "p", "route", "url", "_url", "uri",
 // lookInQuery finds the route of a path that stands in the query, as
 // CodeIgniter (/?/stripe/webhook), Yii (?r=), ThinkPHP (?s=), Drupal (?q=) and
 // OpenCart (?route=) read it.
-func (t *Table[R]) lookInQuery(q *lookup, p string) *entry[R] {
+func (t *Table[R]) lookInQuery(q *lookup, p string, wanted func(*entry[R]) bool) *entry[R] {
 	front := p == "/" || t.single && isFront(p)
 	if !(t.single && front) && !saysPath(q.query) {
 		return nil
@@ -28,10 +28,10 @@ func (t *Table[R]) lookInQuery(q *lookup, p string) *entry[R] {
 			if c == "/" || strings.Count(c, "/") < 2 && !(front && (i == 1 || slices.Contains(queryPaths, name))) {
 				continue
 			}
-			if e := t.look(q, c); e != nil {
+			if e := t.look(q, c); e != nil && wanted(e) {
 				return e
 			}
-			if e := t.beginning(q, c); e != nil && !e.site() {
+			if e := t.beginning(q, c); e != nil && !e.site() && wanted(e) {
 				return e
 			}
 		}

@@ -140,17 +140,14 @@ func (t *Table[R]) find(q *lookup) *entry[R] {
 	for i := 0; e == nil && i < len(all); i++ {
 		e = t.look(q, all[i])
 	}
-	if e == nil && q.query != "" {
-		e = t.lookInQuery(q, one)
+	if e == nil && q.query != "" && !q.byPath {
+		e = t.lookInQuery(q, one, func(*entry[R]) bool { return true })
 	}
 	if len(t.prefix) == 0 || e != nil {
 		return e
 	}
-	for _, name := range t.synth {
-		q.sayings(name, one)
-		for _, p := range all {
-			q.sayings(name, p)
-		}
+	if len(t.synth) > 0 {
+		q.noteSayings(t.synth, append([]string{one}, all...))
 	}
 	e = t.beginning(q, one)
 	for i := 0; e == nil && i < len(all); i++ {

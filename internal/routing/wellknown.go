@@ -5,12 +5,38 @@ import "strings"
 // pathSays are the fields of a query that a path can say too.
 var pathSays = []string{"wc-api", "rest_route", "action", "fc", "module", "controller"}
 
+// noteSayings notes what the readings of a path say in place of fields with these names.
+func (q *lookup) noteSayings(names, readings []string) {
+	for _, name := range names {
+		for _, p := range readings {
+			q.sayings(name, p)
+		}
+		if (name == "wc-api" || name == "rest_route") && q.saysAnything() {
+			q.stated = append(q.stated, [2]string{name, anyValue})
+		}
+	}
+}
+
+// anyValue is one that may be every other; see skeleton.
+const anyValue = "%"
+
+// saysAnything reports whether WordPress may find a handler in a path that no reading shows. It
+// routes by the raw one, fragment and dots and all, cuts PATH_INFO out of that wherever it stands,
+// and ends a name at a newline or a tag. No browser sends such.
+func (q *lookup) saysAnything() bool {
+	if raw, _, _ := strings.Cut(q.Target, "?"); strings.Contains(raw, "#") {
+		return true
+	}
+	p := unescapeAll(q.path)
+	return strings.Contains(p, "..") && strings.ContainsFunc(p, func(r rune) bool { return r < ' ' || r == '<' })
+}
+
 // sayings notes what a path says in place of a field: WordPress's endpoints hang
-// on any page's path (/shop/wc-api/X), PrestaShop and Craft put a language in
-// front.
+// on any page's path (/shop/wc-api/X) or its own folder (/shopwc-api/X), PrestaShop and Craft put
+// a language in front.
 func (q *lookup) sayings(name, p string) {
 	marker := map[string]string{
-		"wc-api": "/wc-api/", "rest_route": "/wp-json/", "action": "/actions/", "fc": "/module/", "module": "/module/", "controller": "/module/",
+		"wc-api": "wc-api/", "rest_route": "wp-json/", "action": "/actions/", "fc": "/module/", "module": "/module/", "controller": "/module/",
 	}[name]
 	for at := strings.Index(p, marker); at >= 0; {
 		value := p[at+len(marker):]
@@ -35,23 +61,20 @@ func (q *lookup) sayings(name, p string) {
 // twins are the patterns that an app takes for a route's own: the query that stands
 // for a pretty path. The pretty path that stands for a query is found by sayings.
 func twins(p Pattern) []Pattern {
-	if len(p.Match) > 0 {
-		return nil
-	}
 	is := func(name, value string) Condition {
 		return Condition{Query: name, In: []string{value}, prefix: p.Prefix}
 	}
-	site := func(match ...Condition) []Pattern { return []Pattern{{Path: "/", Match: match}} }
-	if rest, ok := strings.CutPrefix(p.Path, "/wc-api/"); ok {
+	site := func(match ...Condition) []Pattern { return []Pattern{{Path: "/", Match: append(match, p.Match...)}} }
+	if _, rest, ok := strings.Cut(p.Path, "/wc-api/"); ok {
 		return site(is("wc-api", rest))
 	}
-	if rest, ok := strings.CutPrefix(p.Path, "/wp-json/"); ok {
+	if _, rest, ok := strings.Cut(p.Path, "/wp-json/"); ok {
 		return site(is("rest_route", "/"+rest))
 	}
 	if rest, ok := strings.CutPrefix(p.Path, "/actions/"); ok && rest != "" {
 		return site(is("action", rest))
 	}
-	if rest, ok := strings.CutPrefix(p.Path, "/module/"); ok {
+	if _, rest, ok := strings.Cut(p.Path, "/module/"); ok {
 		module, controller, _ := strings.Cut(rest, "/")
 		if controller != "" || p.Prefix && module != "" {
 			return site(is("fc", "module"), Condition{Query: "module", In: []string{module}}, is("controller", controller))
