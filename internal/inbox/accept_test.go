@@ -191,14 +191,19 @@ func TestUnroutedBetweenTwoTries(t *testing.T) {
 		before.gate.Begin(r.Context(), r.request("its sender's")).Attempt.Settle(fiveOO)
 
 		p := r.idle()
+		p.accept("running")
+		req := r.request("running")
+		req.Due, req.Policy.Schedule = &lock.DueEvent{Record: r.record("running")}, &r.settings.Schedule
+		defer p.gate.Begin(r.Context(), req).Attempt.Settle(timedOut)
 		p.SetScopes(nil)
 		if scopes, err := p.Unrouted(r.Context()); err != nil || len(scopes) != 1 {
 			r.Fatalf("%v, %v", scopes, err)
 		}
-		if n, err := p.Drop(r.Context(), "stripe", "serve"); n != 1 || err != nil {
+		if n, err := p.Drop(r.Context(), "stripe", "serve"); n != 2 || err != nil {
 			r.Fatalf("%d dropped, %v", n, err)
 		}
 		r.is("its sender's", lock.StateUnknown)
+		r.is("running", lock.StateDead)
 		if got := r.record("stored"); got.State != lock.StateDead || got.Mark&lock.MarkDoubt == 0 || got.RunsUntil == 0 {
 			r.Errorf("%s, mark %b, the app may run for %s", got.State, got.Mark, got.RunsUntil)
 		}

@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -132,36 +133,36 @@ func (in *Inbox) Unrouted(ctx context.Context) (scopes []string, err error) {
 	return scopes, nil
 }
 
-// Drop makes the accepted and unknown events of a scope's inbox dead, and returns how many.
+// Drop makes the events of a scope's inbox dead, and returns how many. An attempt that runs, or
+// was left so, is cut first.
 func (in *Inbox) Drop(ctx context.Context, scope, who string) (int, error) {
-	accepted, err := in.drop(ctx, scope, lock.StateAccepted, who)
-	if err != nil {
-		return accepted, err
-	}
-	unknown, err := in.drop(ctx, scope, lock.StateUnknown, who)
-	return accepted + unknown, err
+	_, cutErr := in.decideAll(ctx, decision.Release, scope, lock.StateRunning, who)
+	accepted, acceptedErr := in.decideAll(ctx, decision.Drop, scope, lock.StateAccepted, who)
+	unknown, unknownErr := in.decideAll(ctx, decision.Drop, scope, lock.StateUnknown, who)
+	return accepted + unknown, cmp.Or(cutErr, acceptedErr, unknownErr)
 }
 
-func (in *Inbox) drop(ctx context.Context, scope string, state lock.State, who string) (dropped int, err error) {
+// decideAll says a verb of the inbox's events that are in one state, and returns of how many.
+func (in *Inbox) decideAll(ctx context.Context, verb decision.Verb, scope string, state lock.State, who string) (decided int, err error) {
 	filter := lock.Filter{Namespace: in.o.Namespace, Scope: scope, State: state}
 	for after := (lock.Cursor{}); ; {
 		records, err := in.o.Store.List(ctx, filter, after, 16*pollSize)
 		if err != nil || len(records) == 0 {
-			return dropped, err
+			return decided, err
 		}
 		var decisions []decision.Decision
 		for i := range records {
 			r := &records[i]
 			if r.Acknowledged() {
-				decisions = append(decisions, decision.Decision{Verb: decision.Drop, Key: r.Key, Version: r.Version, Who: who, Why: "no route has its scope"})
+				decisions = append(decisions, decision.Decision{Verb: verb, Key: r.Key, Version: r.Version, Who: who, Why: "no route has its scope"})
 			}
 			after = lock.Cursor{Scope: r.Scope, Digest: r.Digest}
 		}
 		for _, result := range decision.Decide(ctx, in.o.Store, decisions) {
 			if result.Err == nil {
-				dropped++
+				decided++
 			} else if !errors.Is(result.Err, decision.ErrStale) {
-				return dropped, result.Err
+				return decided, result.Err
 			}
 		}
 	}
