@@ -208,7 +208,7 @@ func (h *Handler) passThrough(w http.ResponseWriter, req *http.Request, t *table
 	}
 	defer h.strangers.Leave()
 	answer.Turn = h.pageTurns.Await(req, t.config)
-	defer answer.EndTurn()
+	defer answer.Turn.End()
 	if h.tel.Tracing() {
 		req = req.WithContext(ctx)
 	}

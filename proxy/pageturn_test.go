@@ -57,7 +57,11 @@ func TestPageKeepsItsTurnWhenItsVisitorLeaves(t *testing.T) {
 	eventually(t, func() bool { return r.sum("http_server_request_duration_seconds_count") == 1 })
 	r.later(r.checkout("evt_1", "expired", "cs_1"))
 	r.polls()
-	r.hits(1)
+	r.later(r.visit("/checkout/success?session_id=cs_1"))
+	r.polls()
+	if r.hits(1); r.sum(skippedPages) != 0 {
+		t.Error("the visitor's next page is taken for a second one")
+	}
 }
 
 const skippedPages = `oncegate_turns_total{holder="page",object="checkout",result="skipped"`

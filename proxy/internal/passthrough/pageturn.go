@@ -26,8 +26,8 @@ type PageTurns struct {
 }
 
 // Await holds a request for a configured page back until it has its turn, or has waited
-// long enough, and returns what ends the turn; nil where it asked for none.
-func (p *PageTurns) Await(req *http.Request, c *config.Config) (end func()) {
+// long enough, and returns its turn; nil where it asked for none.
+func (p *PageTurns) Await(req *http.Request, c *config.Config) *PageTurn {
 	page := pageOf(c, req)
 	if page == nil || prefetch(req.Header) || req.Header.Get("Upgrade") == "websocket" {
 		return nil
@@ -43,10 +43,28 @@ func (p *PageTurns) Await(req *http.Request, c *config.Config) (end func()) {
 		p.Telemetry.Claim(lock.Event{Kind: lock.EventPageTurn, Scope: visit.kind, TurnResult: lock.TurnSkipped})
 		return nil
 	}
-	endTurns := p.Gate.AwaitPage(req.Context(), c.Namespace, page.Name, turns)
-	leave := sync.OnceFunc(func() { endTurns(); p.visits.leave(visit) })
-	limit := time.AfterFunc(lock.MaxPageTurn, leave)
-	return func() { limit.Stop(); leave() }
+	t := &PageTurn{end: p.Gate.AwaitPage(req.Context(), c.Namespace, page.Name, turns), leave: sync.OnceFunc(func() { p.visits.leave(visit) })}
+	t.limit = time.AfterFunc(lock.MaxPageTurn, t.leave)
+	return t
+}
+
+// A PageTurn is a request's, for lock.MaxPageTurn at most. It is not safe for concurrent use.
+type PageTurn struct {
+	end, leave func() // the turn, and its visit
+	limit      *time.Timer
+	// outlasts: the app goes on though the request has ended, and so does the turn.
+	outlasts bool
+}
+
+// End ends the visit, and the turn unless the app goes on. Of a nil PageTurn it does nothing.
+func (t *PageTurn) End() {
+	if t == nil {
+		return
+	}
+	if t.limit.Stop(); !t.outlasts {
+		t.end()
+	}
+	t.leave()
 }
 
 func pageOf(c *config.Config, req *http.Request) *config.Page {

@@ -256,8 +256,8 @@ func (p *ReverseProxy) fail(w http.ResponseWriter, r *http.Request, paced *clien
 		err = &forward.Error{Kind: forward.Broken, Err: clientconn.ErrSlow}
 	}
 	failed, _ := errors.AsType[*forward.Error](err)
-	if page, ok := w.(*StatusWriter); ok && failed != nil && failed.Sent() && r.Context().Err() != nil {
-		page.Turn = nil // PHP goes on when its client has left, so the turn lasts as long as it may
+	if page, ok := w.(*StatusWriter); ok && page.Turn != nil && failed != nil {
+		page.Turn.outlasts = failed.Sent() && r.Context().Err() != nil // PHP does not notice that its client has left
 	}
 	p.tell(r, err)
 	Refuse(w, err)

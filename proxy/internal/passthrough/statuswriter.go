@@ -18,15 +18,8 @@ type StatusWriter struct {
 	// Final says that 1xx answers are left out. HTTP/1.0 has none: its clients
 	// take the first for the answer, and the answer for its body.
 	Final bool
-	// Turn ends a page's turn; nil: it has none.
-	Turn func()
-}
-
-// EndTurn ends the page's turn, if it has one.
-func (w *StatusWriter) EndTurn() {
-	if w.Turn != nil {
-		w.Turn()
-	}
+	// Turn is a page's; nil: it has none.
+	Turn *PageTurn
 }
 
 // Unwrap is for http.ResponseController.
@@ -49,7 +42,7 @@ func (w *StatusWriter) WriteHeader(status int) {
 	}
 	w.Status = status
 	if w.Turn != nil && streams(w.Header()) {
-		w.EndTurn()
+		w.Turn.End()
 	}
 	if w.Result != "" {
 		w.Header().Set(problem.ResultHeader, string(w.Result))
