@@ -99,8 +99,10 @@ func (g *Gate) Advance(e *DueEvent, p *Policy) (next Key, ok bool, err error) {
 		return Key{}, false, err
 	}
 	defer unlock()
-	ctx, cancel := g.unhurried(g.shutdown)
+	ctx, cancel := g.unhurried(context.Background())
 	defer cancel()
+	// The Gate closes as soon as the last attempt has ended, which is just before this.
+	defer context.AfterFunc(g.shutdown, func() { time.AfterFunc(g.timeout, cancel) })()
 	head, err := g.advance(ctx, &queue{namespace: r.Namespace, object: r.Group}, p.Schedule.StuckFor)
 	if head == nil || head.Key == r.Key {
 		return Key{}, false, err

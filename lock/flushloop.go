@@ -48,7 +48,7 @@ func (o *pendingWrites) flush() {
 // with other writes, so that one that the store will not take keeps none from
 // being written.
 func (o *pendingWrites) round() (flushed int) {
-	tried := make(map[*pendingWrite]bool)
+	tried, renews := make(map[*pendingWrite]bool), true
 	for batch := o.untried(tried); len(batch) > 0; batch = o.untried(tried) {
 		ctx, cancel := o.g.unhurried(o.ctx)
 		left, err := o.g.flush(ctx, batch)
@@ -64,8 +64,10 @@ func (o *pendingWrites) round() (flushed int) {
 			o.renew()
 			return flushed
 		}
-		if o.most = min(o.most*2, mostFlushed); o.most < mostFlushed {
-			o.renew() // after an outage the rest would wait for round trips to grow, beyond their grace
+		if o.most = min(o.most*2, mostFlushed); o.most < mostFlushed && renews {
+			// After an outage the rest would wait for round trips to grow, beyond their grace. But a
+			// renewal has its request with it, and one that is too much must not be in their way again.
+			renews = o.renew()
 		}
 		select {
 		case <-o.g.contact.back:
@@ -138,16 +140,17 @@ func (o *pendingWrites) batches(most int) (batches [][]*pendingWrite) {
 	return append(batches, batch)
 }
 
-// renew renews the claims whose end is pending, as far as the store lets it.
-func (o *pendingWrites) renew() {
+// renew renews the claims whose end is pending, and reports whether the store let it.
+func (o *pendingWrites) renew() bool {
 	for _, batch := range o.batches(mostFlushed) {
 		ctx, cancel := o.g.unhurried(o.ctx)
 		err := o.g.renewPending(ctx, batch)
 		cancel()
 		if err != nil {
-			return // which was reported
+			return false // which was reported
 		}
 	}
+	return true
 }
 
 // postpone puts writes that failed behind the others.

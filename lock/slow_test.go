@@ -52,6 +52,7 @@ func TestSlowStore(t *testing.T) {
 	bubble(t, "a short lease is kept", testSlowShortLease)
 	bubble(t, "a renewal that was not heard of is caught up with", testSlowRenewalUnheard)
 	bubble(t, "C03 who has the 2xx comes first after an outage", testSlowAfterOutage)
+	bubble(t, "C03 also where its renewals are too much for the store", testNoRenewalsAfterOutage)
 	bubble(t, "a worker finds out whether its event is older", testSlowSeries)
 }
 
@@ -91,6 +92,23 @@ func testSlowRenewalUnheard(t *testing.T, r *rig) {
 }
 
 func testSlowAfterOutage(t *testing.T, r *rig) {
+	r.comesFirst(func(s *slowStore) { s.latency.Store(int64(700 * time.Millisecond)) })
+}
+
+func testNoRenewalsAfterOutage(t *testing.T, r *rig) {
+	r.comesFirst(func(s *slowStore) {
+		s.refuse(func(batch []lock.Change) error {
+			if batch[0].Next.State == lock.StateRunning {
+				return errCut
+			}
+			return nil
+		})
+	})
+}
+
+// comesFirst wants a holder to write what it knows in its grace, after an outage from which its
+// store is left as it is made.
+func (r *rig) comesFirst(leave func(*slowStore)) {
 	const events = 300
 	holder, s := r.slow(0)
 	other, f := r.slow(0)
@@ -105,13 +123,13 @@ func testSlowAfterOutage(t *testing.T, r *rig) {
 	}
 	time.Sleep(time.Minute)
 	f.back()
-	time.AfterFunc(2*time.Second, func() { s.back(); s.latency.Store(int64(700 * time.Millisecond)) })
+	time.AfterFunc(2*time.Second, func() { s.back(); leave(s) })
 	var again atomic.Int64
 	for i := range events {
 		go func() { again.Add(int64(hammer(other, fmt.Sprint("evt_", i), time.Minute))) }()
 	}
 	if time.Sleep(2 * time.Minute); again.Load() > 0 {
-		t.Errorf("%d more runs", again.Load())
+		r.t.Errorf("%d more runs", again.Load())
 	}
 }
 
