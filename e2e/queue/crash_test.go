@@ -62,6 +62,20 @@ func TestUnknownExceptionIsNotTriedAgain(t *testing.T) {
 	r.want(ledger, "a a:failed")
 }
 
+func TestUnknownExceptionCountsThoughMiddlewareCatchesIt(t *testing.T) {
+	for class, want := range map[string]string{
+		"LogicException": "a a:failed b b:failed",
+		"TypeError":      "a a a a:failed b b b b:failed",
+	} {
+		t.Run(class, func(t *testing.T) {
+			r := servedLaravelRig(t, "database", "scopes: {jobs: {app_limit: 5m, on_unknown: hold, unknown_exceptions: "+class+"}}")
+			r.run(`dispatch(new Throttled('a')); dispatch(new Wraps('b'));`)
+			r.ends(r.worker("--tries=3"), 0)
+			r.want(ledger, want)
+		})
+	}
+}
+
 func TestChangedChainOutlivesItsWorker(t *testing.T) {
 	r := servedLaravelRig(t, "database", jobs)
 	r.run(`Bus::chain([new Prepends('a'), new Job('b'), new Job('c')])->dispatch();`)

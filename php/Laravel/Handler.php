@@ -54,17 +54,19 @@ final class Handler extends CallQueuedHandler
     private function run(Job $job, object $command, array $claim): void
     {
         $chain = Chain::of($command);
+        $this->dispatcher = $bus = new Bus($this->dispatcher);
         try {
             $this->container['queue.worker']->checkDeferredAttempts($job, $claim['attempt'] - 1);
             parent::dispatchThroughMiddleware($job, $command);
         } catch (Throwable $e) {
-            $doubts = array_filter($this->gate()->scope($this->subject->scope)['unknown_exceptions'] ?? [], fn ($class) => $e instanceof $class);
-            $this->gate()->settle($claim, $doubts ? 'unknown' : 'released', detail: get_debug_type($e));
+            $this->settleUndone($claim, [...$bus->thrown, $e], get_debug_type($e));
 
             throw $e;
+        } finally {
+            $this->dispatcher = $bus->dispatcher;
         }
         if ($job->isReleased() || $job->hasFailed()) {
-            $this->gate()->settle($claim, 'released', detail: $job->hasFailed() ? 'the job failed itself' : 'the job released itself');
+            $this->settleUndone($claim, $bus->thrown, $job->hasFailed() ? 'the job failed itself' : 'the job released itself');
 
             return;
         }
@@ -73,6 +75,14 @@ final class Handler extends CallQueuedHandler
         } finally {
             $this->gate()->settle($claim, 'done', $answer ?? '');
         }
+    }
+
+    /** Releases the claim, unless something was thrown after which the job may have taken effect. */
+    private function settleUndone(array $claim, array $thrown, string $detail): void
+    {
+        $classes = $this->gate()->scope($this->subject->scope)['unknown_exceptions'] ?? [];
+        $doubt = current(array_filter($thrown, fn ($e) => array_filter($classes, fn ($class) => $e instanceof $class)));
+        $this->gate()->settle($claim, $doubt ? 'unknown' : 'released', detail: $doubt ? get_debug_type($doubt) : $detail);
     }
 
     protected function ensureNextJobInChainIsDispatched($command)

@@ -14,6 +14,7 @@ use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Mail\Mailable;
 use Illuminate\Notifications\Notification;
 use Illuminate\Queue\InteractsWithQueue;
+use Illuminate\Queue\Middleware\ThrottlesExceptions;
 use Illuminate\Queue\SerializesModels;
 use Illuminate\Support\Facades\DB;
 
@@ -91,6 +92,22 @@ class Throws extends Job
     protected function then()
     {
         throw new \DomainException('the card 4242 was declined');
+    }
+}
+
+class Throttled extends Throws
+{
+    public function middleware()
+    {
+        return [new ThrottlesExceptions];
+    }
+}
+
+class Wraps extends Throws
+{
+    public function middleware()
+    {
+        return [fn ($job, $next) => rescue(fn () => $next($job), fn () => throw new \RuntimeException('wrapped'), false)];
     }
 }
 
