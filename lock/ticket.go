@@ -149,6 +149,8 @@ func (g *Gate) Peek(key Key, p *Policy) Decision {
 		return Decision{Verdict: Busy, Record: r, RetryAfter: until}
 	case m == meansHeld:
 		return Decision{Verdict: Held, Record: r, RetryAfter: heldRetry}
+	case m == meansAccepted:
+		return Decision{Verdict: Accepted, Record: r}
 	}
 	return Decision{Verdict: Settling, Record: r, RetryAfter: max(until, pendingRetry)}
 }

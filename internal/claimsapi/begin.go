@@ -97,7 +97,12 @@ var verdicts = [...]struct {
 	lock.Mismatch:    {claims.Mismatch, outcome.Mismatch},
 	lock.Unavailable: {claims.Unavailable, outcome.Unavailable},
 	lock.Closing:     {claims.Unavailable, outcome.Unavailable},
+	// The scope was a queue's or an inbox's, and no worker comes for what that has left.
+	lock.Accepted: {claims.Held, outcome.Held},
 }
+
+// acceptedRetry is what a client is told whose key is a stored event's; the Gate names no time.
+const acceptedRetry = 5 * time.Minute
 
 // decline records and answers a begin that does not run.
 func (s *Server) decline(c *call, out *outcome.Outcome, d *lock.Decision) claims.Reply {
@@ -121,6 +126,9 @@ func (s *Server) replyOf(c *call, d *lock.Decision) claims.Reply {
 	}
 	if reply.Result == claims.Unavailable {
 		return unavailable()
+	}
+	if d.Verdict == lock.Accepted {
+		reply.RetryAfter = claims.SecondsOf(acceptedRetry)
 	}
 	switch a := d.Answer; {
 	case a == nil:

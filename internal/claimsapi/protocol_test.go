@@ -38,6 +38,33 @@ func TestOnce(t *testing.T) {
 	})
 }
 
+// A scope that was a queue's may have messages that are parked, or dead.
+func TestEventOfTheInboxIsHeld(t *testing.T) {
+	for name, o := range map[string]lock.AcceptOptions{"parked": {}, "dead": {Dead: lock.ReasonUnreadable}} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, r *rig) {
+				p := r.replica()
+				stored := p.o.Gate.Accept(t.Context(), &lock.Request{
+					Items:  []lock.Item{{Key: lock.KeyOf(r.config.Namespace, "jobs", "k"), Text: "k"}},
+					Policy: &lock.Policy{Retention: time.Hour}, Request: func() []byte { return []byte("message") },
+				}, o)
+				if stored.Stored != 1 {
+					t.Fatalf("%+v", stored)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second) // a call without a reply is repeated
+				defer cancel()
+				c := p.client()
+				if got, err := c.Peek(ctx, claims.PeekRequest{Scope: "jobs", Key: "k"}); got.Result != claims.Held || got.RetryAfter == 0 {
+					t.Errorf("peek: %+v, %v", got, err)
+				}
+				if got, err := c.Begin(ctx, job("jobs", claims.ByClient)); got.Result != claims.Held || got.RetryAfter == 0 {
+					t.Errorf("begin: %+v, %v", got, err)
+				}
+			})
+		})
+	}
+}
+
 func TestSameTokenGetsTheSameRun(t *testing.T) {
 	eachRenewal(t, func(t *testing.T, r *rig, by claims.Renewal) {
 		b, p := job("pay", by), r.replica()
