@@ -72,7 +72,7 @@ func (h *Handler) admitMessage(m *consume.Request) (*forwarding, error) {
 	if !h.workers.Admit(f.slot, min(int64(len(d.Body)), r.MaxBody)) {
 		return nil, inflight.ErrOverload
 	}
-	d.Arrived, d.Grow = time.Now(), f.slot.Grow
+	d.Arrived, d.Grow = time.Now(), t.growOf(f.slot)
 	f.out = &outcome.Outcome{Route: r.Name, Provider: r.Provider, Scope: r.Scope, At: d.Arrived}
 	f.judgement.voucher = byRoute
 	switch j := &f.judgement; {

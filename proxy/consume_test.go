@@ -110,6 +110,61 @@ func TestMessageThatIsParkedIsFoundAmongMany(t *testing.T) {
 	}
 }
 
+// newTightRig has so many bytes of room for the queue enrol, and for acmeRoute as an inbox of batches.
+func newTightRig(t *testing.T, s store, room, maxBody string) *rig {
+	return newRig(t, newApp(t), s, "store_timeout: 20s\nmax_answer: 1KiB\nmax_in_flight_bytes: "+room+"\nmax_body: "+maxBody+
+		acmeRoute("mode: inbox\neach: 'xml:/m/id'\nkey: {xml: /n}")+
+		"\nqueues:\n  enrol: {sqs: {url: 'http://sqs/1/enrol'}, path: /enrol, scope: enrol, key: {xml: /m/id/n}}")
+}
+
+// costlyXML takes some 700 bytes to read for each of its elements, which have 13.
+func costlyXML(id string, elements int) string {
+	return "<m><id><n>" + id + "</n></id>" + strings.Repeat(`<a b="1"></a>`, elements) + "</m>"
+}
+
+func TestMessageThatNeverFitsIsRefused(t *testing.T) {
+	t.Parallel()
+	r := newTightRig(t, newMem(), "1MiB", "64KiB")
+	arrived, release := r.app.hold(t)
+	defer release()
+	first := make(chan consume.Result, 1)
+	go func() { first <- r.handler.Consume(t.Context(), messageOf(costlyXML("a", 1000))) }()
+	select {
+	case <-arrived:
+	case got := <-first:
+		t.Fatalf("%+v", got)
+	}
+	r.consumes(costlyXML("b", 1000), consume.Unsent) // it fits later
+	release()
+	<-first
+	r.consumes(costlyXML("b", 1000), consume.Done)
+	if got := r.handler.Consume(t.Context(), messageOf(costlyXML("c", 2000))); got.Verdict != consume.Refused || !strings.Contains(got.Reason, "max_in_flight_bytes") {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestReopenedMessageThatNeverFitsIsDeadAgain(t *testing.T) {
+	t.Parallel()
+	r := newTightRig(t, newMem(), "1MiB", "64KiB")
+	r.becomes("enrol", r.reopenRefused(costlyXML("a", 2000))[0], lock.StateDead)
+	r.hits(0)
+}
+
+func TestStoredEventThatNeverFitsSpendsTries(t *testing.T) {
+	for name, room := range map[string]string{"its reading": "1MiB", "its body": "16KiB"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newMem()
+			roomy := newTightRig(t, s, "64MiB", "64KiB")
+			roomy.expect(roomy.acme(costlyXML("a", 2000)), 200, "accepted")
+			r := newTightRig(t, s, room, "8KiB")
+			r.inbox.Start()
+			testenv.Eventually(t, "a try is spent", func() bool { return r.claim("").Tries > 0 })
+			r.hits(0)
+		})
+	}
+}
+
 func TestMessageThatMayHaveRunSpendsATry(t *testing.T) {
 	r := newQueueRig(t, newMem(), "20s", jsonID)
 	r.app.say(502, "")

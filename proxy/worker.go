@@ -28,6 +28,24 @@ const outOfOrderLine = "Oncegate-Out-Of-Order"
 // maxRetryAfter bounds the pause that the app can ask for.
 const maxRetryAfter = time.Hour
 
+// errNeverFits: nothing that others give back would make room, so waiting is of no use.
+var errNeverFits = fmt.Errorf("%w: to read it takes more than max_in_flight_bytes", forward.ErrTooLarge)
+
+// growOf returns the Grow of a message or a stored request, which has no sender to give up on it.
+func (t *table) growOf(s *inflight.Slot) func(int64) error {
+	return func(n int64) error {
+		if s.Held()+n > t.config.MaxInFlightBytes {
+			return errNeverFits
+		}
+		return s.Grow(n)
+	}
+}
+
+// fitsLater reports whether an error is for want of room that others hold.
+func fitsLater(err error) bool {
+	return errors.Is(err, keyextract.ErrNoRoom) && !errors.Is(err, errNeverFits)
+}
+
 // addScope has the inbox's workers deliver what is stored in a route's scope. Of routes that
 // share one the first says how.
 func (h *Handler) addScope(t *table, r *route) {
@@ -58,18 +76,21 @@ func (w *worker) deliver(ctx context.Context, e *lock.DueEvent) inbox.Result {
 	if err != nil {
 		return inbox.Result{Kind: inbox.Undeliverable, Err: err}
 	}
+	if int64(len(d.Body)) > w.table.config.MaxInFlightBytes {
+		return inbox.Result{Kind: inbox.Undeliverable, Err: errNeverFits}
+	}
 	s := new(inflight.Slot)
 	if !w.h.workers.Admit(s, int64(len(d.Body))) {
 		return inbox.Result{Kind: inbox.Blocked}
 	}
 	defer s.Leave()
-	d.Grow = s.Grow
+	d.Grow = w.table.growOf(s)
 	r := w.table.routeOfStored(d, w.first)
 	j, err := r.judgeStored(d, &e.Record)
 	if err == nil {
 		err = storedrequest.SignAnew(r.Verifier, d) // last, for a rule may read the time of signing
 	}
-	if errors.Is(err, keyextract.ErrNoRoom) {
+	if fitsLater(err) {
 		return inbox.Result{Kind: inbox.Blocked}
 	} else if err != nil {
 		return inbox.Result{Kind: inbox.Undeliverable, Err: err}
@@ -184,7 +205,7 @@ func (w *worker) rekey(ctx context.Context, r *route, m *delivery.Delivery, j *j
 	}
 	values, err := r.Rules.Extract(j.doc)
 	switch {
-	case errors.Is(err, keyextract.ErrNoRoom):
+	case fitsLater(err):
 		return inbox.Result{Kind: inbox.Blocked}, true
 	case err == nil && values.Keys[0] == key: // its publisher has called it so
 		return inbox.Result{}, false
