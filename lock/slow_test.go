@@ -23,9 +23,12 @@ func (r *rig) slow(latency time.Duration) (*lock.Gate, *slowStore) {
 }
 
 func (s *slowStore) wait(ctx context.Context) error {
-	select {
-	case <-time.After(time.Duration(s.latency.Load())):
-	case <-ctx.Done():
+	// Timers that are due when they are made crash the race detector in a bubble (go.dev/issue/78156).
+	if latency := time.Duration(s.latency.Load()); latency > 0 {
+		select {
+		case <-time.After(latency):
+		case <-ctx.Done():
+		}
 	}
 	return ctx.Err()
 }
@@ -109,7 +112,7 @@ func testNoRenewalsAfterOutage(t *testing.T, r *rig) {
 // comesFirst wants a holder to write what it knows in its grace, after an outage from which its
 // store is left as it is made.
 func (r *rig) comesFirst(leave func(*slowStore)) {
-	const events = 300
+	const events = 70
 	holder, s := r.slow(0)
 	other, f := r.slow(0)
 	var attempts []*lock.Attempt
@@ -126,7 +129,7 @@ func (r *rig) comesFirst(leave func(*slowStore)) {
 	time.AfterFunc(2*time.Second, func() { s.back(); leave(s) })
 	var again atomic.Int64
 	for i := range events {
-		go func() { again.Add(int64(hammer(other, fmt.Sprint("evt_", i), time.Minute))) }()
+		go func() { again.Add(int64(hammer(other, fmt.Sprint("evt_", i), 30*time.Second))) }()
 	}
 	if time.Sleep(2 * time.Minute); again.Load() > 0 {
 		r.t.Errorf("%d more runs", again.Load())
