@@ -38,6 +38,28 @@ func TestBodyOfTwoReaders(t *testing.T) {
 	}
 }
 
+// TestUnsignedBesideSigned: what is added to a body of which only values are signed must not make
+// the app read other values, or run another handler.
+func TestUnsignedBesideSigned(t *testing.T) {
+	for name, c := range map[string]struct{ preset, contentType, added string }{
+		"JSON that is a form too": {"adyen", "application/x-www-form-urlencoded", `"x":"&notificationItems[0][a]=b&",`},
+		"a method in JSON":        {"adyen", "application/json", `"\u005fmethod":"OPTIONS",`},
+		"a method in a form":      {"braintree", "application/x-www-form-urlencoded", "&.method=OPTIONS"},
+	} {
+		b := get(t, c.preset)
+		d := b.sign(t, b.sample(""), now)
+		if rest, isJSON := bytes.CutPrefix(bytes.TrimSpace(d.Body), []byte("{")); isJSON {
+			d.Body = append([]byte("{"+c.added), rest...)
+		} else {
+			d.Body = append(d.Body, c.added...)
+		}
+		d.Header.Set("Content-Type", c.contentType)
+		if b.verifier.Verify(t.Context(), d) == nil {
+			t.Errorf("B08 %s: verified", name)
+		}
+	}
+}
+
 // deflated returns a form, compressed, that is itself one odd field of a form.
 func deflated(t *testing.T) []byte {
 	t.Helper()

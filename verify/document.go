@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"oncegate/internal/delivery"
+	"oncegate/internal/phpvars"
 )
 
 // Bounds on what is read out of a delivery that nobody vouches for yet.
@@ -102,8 +103,32 @@ func (r *request) parseJSON(within string) (document, error) {
 	if !jsontext.Value(text).IsValid() {
 		return document{}, &Error{Kind: Malformed, Place: at, Detail: "no JSON, or a name stands twice in one object"}
 	}
-	return document{raw: text}, nil
+	doc := document{raw: text}
+	if within == "" {
+		return doc, r.onlyJSON(doc)
+	}
+	return doc, nil
 }
+
+// onlyJSON refuses a body of which values are verified, if what is beside them makes the app read
+// others, or run another handler.
+func (r *request) onlyJSON(doc document) error {
+	for _, line := range phpvars.HeaderLines(r.Header, "Content-Type") {
+		kind := phpvars.MediaType(line)
+		if kind == "multipart/form-data" || kind == "application/x-www-form-urlencoded" && bytes.ContainsRune(doc.raw, '&') {
+			return &Error{Kind: Malformed, Place: "body", Detail: "JSON that is a form, too"}
+		}
+	}
+	if _, found := doc.find("/" + methodField); found {
+		return errPosedMethod
+	}
+	return nil
+}
+
+// methodField asks a framework for another method. To an OPTIONS it answers 200 by itself.
+const methodField = "_method"
+
+var errPosedMethod = &Error{Kind: Malformed, Place: "body", Detail: "has " + methodField + ", by which the app would run another handler"}
 
 // errAbsent says that a place holds nothing: absent or null.
 var errAbsent error = failure("absent")

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"path"
 	"regexp"
 	"strings"
 	"sync"
@@ -139,14 +140,14 @@ func (p *pins) allow(text string) (string, error) {
 	switch {
 	case u.Scheme != "https", u.User != nil, u.Fragment != "", u.Opaque != "", u.RawQuery != "", u.Port() != "" && u.Port() != "443":
 		return "", failure("is no plain https URL")
-	case strings.Contains(u.Path, "..") || strings.Contains(u.Path, "\\"):
+	case strings.Contains(u.Path, "..") || strings.ContainsAny(u.Path, "\\;") || u.Path != "" && path.Clean(u.Path) != u.Path:
 		return "", failure("has an odd path")
 	case !strings.HasPrefix(u.Path, p.prefix) || !strings.HasSuffix(u.Path, p.suffix):
 		return "", failure("has a path that keys may not come from")
 	}
 	for _, host := range p.hosts {
 		if host.MatchString(strings.ToLower(u.Hostname())) {
-			return "https://" + strings.ToLower(u.Hostname()) + u.EscapedPath(), nil
+			return "https://" + strings.ToLower(u.Hostname()) + (&url.URL{Path: u.Path}).EscapedPath(), nil
 		}
 	}
 	return "", failure("is on a host that keys may not come from")

@@ -257,3 +257,17 @@ func testOverReload(t *testing.T) {
 		t.Error("two routes share a budget")
 	}
 }
+
+// Each spelling would be fetched, and kept in the place of the key that is good.
+func TestKeyHasOneURL(t *testing.T) {
+	p, err := compilePins(&Keys{Hosts: []string{"api.example.com"}, Prefix: "/certs/"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "https://api.example.com/certs/CERT-1"
+	for _, path := range []string{"%43ERT-1", "CERT%2d1", "/CERT-1", "./CERT-1", "CERT-1;a", "CERT-1/"} {
+		if got, err := p.allow("https://api.example.com/certs/" + path); err == nil && got != want {
+			t.Errorf("%s is fetched as %s", path, got)
+		}
+	}
+}

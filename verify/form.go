@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net/url"
+	"slices"
 	"strings"
 
 	"oncegate/internal/formparts"
@@ -68,6 +69,9 @@ func single(fields []field, name, kind string) (string, error) {
 func (r *request) formFields() ([]field, error) {
 	if r.form == nil {
 		fields, err := r.parseForm()
+		if slices.ContainsFunc(fields, func(f field) bool { return phpvars.Overlap(f.variable, []string{methodField}) }) {
+			fields, err = nil, errPosedMethod
+		}
 		r.form = &formFields{fields, err}
 	}
 	return r.form.fields, r.form.err

@@ -5,9 +5,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"time"
+
+	"oncegate/internal/phpvars"
 )
 
 // fetchTimeout bounds one question to others: for a key, or whether a delivery is
@@ -59,6 +62,9 @@ func (f *forwardScheme) verify(ctx context.Context, r *request) error {
 	for _, name := range []string{"Connection", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Expect", "Content-Length"} {
 		req.Header.Del(name)
 	}
+	// To what it takes for an OPTIONS a framework answers 200 by itself. The header outweighs a body's field.
+	maps.DeleteFunc(req.Header, func(name string, _ []string) bool { return phpvars.OverridesMethod(name) })
+	req.Header.Set("X-Http-Method-Override", http.MethodPost)
 	req.Header.Set("Oncegate-Method", r.Method)
 	req.Header.Set("Oncegate-Target", r.Target)
 	req.Header.Set("Oncegate-Host", r.Host)

@@ -6,9 +6,11 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
+	"oncegate/internal/phpvars"
 	"oncegate/internal/signing"
 	"oncegate/verify"
 )
@@ -77,6 +79,20 @@ func TestForward(t *testing.T) {
 	server.Close()
 	if got := outcome(t, v.Verify(context.Background(), post("{}", "X-Sig", "abc"))); got != "unavailable" {
 		t.Errorf("down: %s", got)
+	}
+}
+
+// A verifier that is a Laravel route answers 200 to what it takes for an OPTIONS.
+func TestForwardStaysAPOST(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if posed := phpvars.HeaderLines(r.Header, "X-Http-Method-Override"); slices.Equal(posed, []string{"POST"}) {
+			w.WriteHeader(http.StatusUnauthorized) // else the body's field counts, or the sender's header
+		}
+	}))
+	defer server.Close()
+	v := mustCompile(t, verify.Spec{HTTP: server.URL}, verify.Options{})
+	if got := outcome(t, v.Verify(t.Context(), post(`{"_method":"OPTIONS"}`, "X_http_method_override", "OPTIONS"))); got != "mismatch" {
+		t.Error(got)
 	}
 }
 
