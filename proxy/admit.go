@@ -3,6 +3,7 @@ package proxy
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"oncegate/internal/config"
 	"oncegate/internal/delivery"
@@ -35,7 +36,12 @@ func admit(r *config.Route, h head) error {
 		return problem.ErrMethod
 	case h.length > r.MaxBody:
 		return problem.ErrTooLarge
-	case r.Verifier == nil, r.WhenVerified:
+	case r.Verifier == nil:
+		return nil
+	case slices.ContainsFunc(posedMethods(h), func(m string) bool { return !slices.Contains(r.Methods, strings.ToUpper(m)) }):
+		// Nobody signs that, and the 200 that a framework gives an OPTIONS would make the event done.
+		return problem.ErrMethod
+	case r.WhenVerified:
 		return nil
 	}
 	err := r.Verifier.Plausible(h.header)

@@ -1,6 +1,9 @@
 package proxy_test
 
-import "testing"
+import (
+	"net/http"
+	"testing"
+)
 
 // TestBypasses: unsigned requests that some app takes for those of an enforced route.
 func TestBypasses(t *testing.T) {
@@ -69,6 +72,43 @@ routes:
 		{"and by its query", "POST /?rest_route=/pay/v1/open", "", 200},
 		{"a page passes", "POST /tag/c%23/%3Cb%3E", "", 200},
 	})
+}
+
+// TestBypassesByLaxerRoutes: a signed route too lets some of a stranger's requests through.
+func TestBypassesByLaxerRoutes(t *testing.T) {
+	r := newRig(t, newApp(t), newMem(), `
+routes:
+  mollie: {path: /wp-json/mollie/v1/webhook, mode: observe, `+signedRoute+`}
+  rest: {path: /wp-json/acme/v1/hook, `+signedRoute+`}
+  paypal: {path: /, match: {query: wc-api, equals: WC_Gateway_Paypal}, `+signedRoute+`}
+  called: {path_prefix: /called/, methods: GET, `+signedRoute+`}
+  woo: {path: /woo/hook, provider: woocommerce, secrets: `+secret+`}
+  a: {path: /pay, match: {query: gateway, equals: a}, mode: observe, `+signedRoute+`}
+  b: {path: /pay, match: {query: gateway, equals: b}, `+signedRoute+`}
+  de: {path: /de/wc-api/wc_stripe, `+signedRoute+`}
+  fr: {path: /fr/wc-api/wc_stripe, mode: observe, `+signedRoute+`}
+`)
+	r.bypasses(t, []bypass{
+		{"another route's handshake", "POST /wc-api/wc_gateway_paypal?x=/woo/hook", "webhook_id=1&txn_id=1", 400},
+		{"a GET that is no delivery of another route", "GET /called/a?x=/woo/hook", "", 400},
+		{"a value that may be either's, at one path", "POST /pay?gateway=b%0a", "", 400},
+		{"the laxer one's own pass", "POST /pay?gateway=a", "", 200},
+		{"a handshake passes", "POST /woo/hook", "webhook_id=1", 200},
+		{"a page with other letters passes", "GET /wp-json/wc/store/v1/products/caf%C3%A9", "", 200},
+		{"each folder has its own", "POST /fr/?wc-api=wc_stripe", "", 200},
+		{"which dots don't change", "POST /fr/../de/?wc-api=wc_stripe", "", 401},
+	})
+}
+
+// Laravel answers an OPTIONS with 200 itself, and the event would be done without its handler.
+func TestSignedDeliveryPosesAsAnotherMethod(t *testing.T) {
+	r := newRig(t, newApp(t), newMem(), "routes:\n  hook: {path: /hook, methods: [POST, PUT], "+signedRoute+"}")
+	send := func(target string, header ...string) *http.Request {
+		return r.post(target, "{}", append(header, "X-Id", "1", "X-Sig", mac(secret, "{}"))...)
+	}
+	r.expect(send("/hook?_method=options"), 405, "malformed")
+	r.expect(send("/hook", "X_HTTP_Method_Override", "OPTIONS"), 405, "malformed")
+	r.expect(send("/hook?_method=put"), 200, "fresh")
 }
 
 const signedRoute = `verify: {hmac: sha256, header: X-Sig}, secrets: ` + secret + `, key: {header: X-Id}`

@@ -153,15 +153,14 @@ func (r *route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 	return ask
 }
 
-// payload is the digest by which a differing payload is told: of the raw bytes, but for
-// the boundary of a form, which clients make anew for each try; and of method and target where the
-// route's kind of key covers these too.
+// payload is the digest by which a differing payload is told: of the raw bytes. Where the
+// route's kind of key covers a client's whole request, it is of method and target too, and not of
+// a form's boundary, which is made anew for each try.
 func (r *route) payload(d *delivery.Delivery) (sum lock.Digest) {
 	if r.DoubleSubmit != nil && !r.KeyHandmade {
 		return sum // the key says it all, and a plain digest would let a password be guessed
 	}
-	parts := partsOf(d)
-	if !r.MismatchCoversTarget && parts == nil {
+	if !r.MismatchCoversTarget {
 		return sha256.Sum256(d.Body)
 	}
 	h := sha256.New()
@@ -171,9 +170,8 @@ func (r *route) payload(d *delivery.Delivery) (sum lock.Digest) {
 			h.Write(text)
 		}
 	}
-	if r.MismatchCoversTarget {
-		framed([]byte(d.Method), []byte(d.Target))
-	}
+	framed([]byte(d.Method), []byte(d.Target))
+	parts := partsOf(d)
 	for _, part := range parts {
 		framed(part.Head, part.Value)
 	}

@@ -124,7 +124,7 @@ func (s *submission) lead(ctx context.Context, f *forwarding) response {
 	switch {
 	case f.route.Succeeds(own.status):
 		s.toOthers = keep(own.status, own.header, body, stub, f.route.ReplayHeaders)
-	case own.status >= 500: // the order may be saved; a debugging page shows the request's cookies
+	case problem.ServerError(own.status): // the order may be saved; a debugging page shows the request's cookies
 		s.toOthers = keep(own.status, nil, nil, true, nil)
 	}
 	return res

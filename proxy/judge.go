@@ -12,7 +12,6 @@ import (
 	"oncegate/internal/forward"
 	"oncegate/internal/inflight"
 	"oncegate/internal/order"
-	"oncegate/internal/routing"
 	"oncegate/keyextract"
 	"oncegate/proxy/internal/problem"
 )
@@ -129,7 +128,7 @@ func handshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, 
 
 // poses reports whether the app may take a delivery for one of another method.
 func poses(d *delivery.Delivery) bool {
-	return d.Method == http.MethodGet && len(d.Body) > 0 || overrides(d.Header) || routing.QueryOverridesMethod(d.Target)
+	return d.Method == http.MethodGet && len(d.Body) > 0 || len(posedMethods(headOfWhole(d))) > 0
 }
 
 // sameBare refuses a delivery that would not be the same one without the headers that

@@ -15,7 +15,7 @@ import (
 // routes are named, of which only the app knows which one it will run.
 func (t *table) routeOf(req *http.Request) (r *route, ok bool, err error) {
 	r, ok = t.routes.Find(lookedUp(req, req.RequestURI))
-	if ok && t.uncertain(r, lookedUp(req, req.RequestURI)) {
+	if ok && t.uncertain(r, req, req.RequestURI) {
 		return nil, false, problem.ErrTarget
 	}
 	for name, values := range req.Header {
@@ -27,7 +27,7 @@ func (t *table) routeOf(req *http.Request) (r *route, ok bool, err error) {
 			if !found {
 				continue
 			}
-			if ok && other != r || t.uncertain(other, lookedUp(req, target)) {
+			if ok && other != r || t.uncertain(other, req, target) {
 				return nil, false, problem.ErrTarget
 			}
 			r, ok = other, true
@@ -36,13 +36,14 @@ func (t *table) routeOf(req *http.Request) (r *route, ok bool, err error) {
 	return r, ok, nil
 }
 
-// uncertain reports whether a request on a route may run another's handler.
-func (t *table) uncertain(r *route, req routing.Request) bool {
-	return t.routes.Ambiguous(req) || !signedOnly(r) && t.routes.Rival(req, signedOnly)
+// uncertain reports whether a request whose target is on a route may run another's handler.
+func (t *table) uncertain(r *route, req *http.Request, target string) bool {
+	verifies := func(r *route) bool {
+		return enforced(r) && r.Verifier != nil && !r.WhenVerified && delivers(r.Route, headOf(req))
+	}
+	open := !verifies(r) || mayBeUnsigned(r.Route, req.Method)
+	return t.routes.Ambiguous(lookedUp(req, target)) || open && t.routes.Rival(lookedUp(req, target), verifies)
 }
-
-// signedOnly reports whether a route lets no stranger's event through.
-func signedOnly(r *route) bool { return enforced(r) && r.Verifier != nil && !r.WhenVerified }
 
 // choosesAnother reports whether a form that came on one route makes the app run the handler
 // of another, enforced one.

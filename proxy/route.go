@@ -72,23 +72,15 @@ func delivers(r *config.Route, h head) bool {
 	default:
 		return true
 	}
-	return slices.Contains(r.Methods, h.method) || h.length != 0 || overrides(h.header) || routing.QueryOverridesMethod(h.target)
+	return slices.Contains(r.Methods, h.method) || h.length != 0 || len(posedMethods(h)) > 0
 }
 
-// overrides reports whether a header asks for another method, in any spelling
-// that PHP can't tell from it.
-func overrides(h http.Header) bool {
-	for name := range h {
-		if name[0] != 'X' {
-			continue
-		}
-		for _, method := range []string{"X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override"} {
-			if phpvars.SameHeader(name, method) {
-				return true
-			}
-		}
-	}
-	return false
+// overrides reports whether a header asks for another method.
+func overrides(h http.Header) bool { return len(phpvars.MethodsInHeader(h)) > 0 }
+
+// posedMethods returns those that a request asks for in the place of its own.
+func posedMethods(h head) []string {
+	return append(phpvars.MethodsInHeader(h.header), routing.MethodsInQuery(h.target)...)
 }
 
 // needsOf returns which shares of what may be in flight a configuration's routes can use.

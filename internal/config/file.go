@@ -226,7 +226,7 @@ type routeSpec struct {
 	Payments *bool `yaml:"payments"`
 	// The key lies within what is signed. Without it the preset's, or what the scheme shows; say it where that shows nothing, as a verifier of one's own.
 	KeySigned *bool `yaml:"key_signed"`
-	// Another method or target under a known key is a mismatch, as another body is. Without it the preset's.
+	// Another method or target under a known key is a mismatch, as another body is; a multipart form with another boundary is none. Without it the preset's.
 	DigestTarget *bool `yaml:"digest_target"`
 	// Refusals have no body. Without it the preset's.
 	Bare *bool `yaml:"bare"`

@@ -108,3 +108,19 @@ func cgiByte(c byte) byte {
 	}
 	return '_'
 }
+
+// OverridesMethod reports whether a header is one by which apps are asked for another method, in
+// any spelling that PHP can't tell from it.
+func OverridesMethod(name string) bool {
+	return SameHeader(name, "X-HTTP-Method-Override") || SameHeader(name, "X-HTTP-Method") || SameHeader(name, "X-Method-Override")
+}
+
+// MethodsInHeader returns the lines of such headers.
+func MethodsInHeader(h map[string][]string) (methods []string) {
+	for name, lines := range h {
+		if OverridesMethod(name) {
+			methods = append(methods, lines...)
+		}
+	}
+	return methods
+}

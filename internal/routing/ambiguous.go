@@ -44,8 +44,8 @@ func (t *Table[R]) Rival(r Request, on func(R) bool) bool {
 		return true
 	}
 	q.noteSayings(t.synth, all)
-	return slices.ContainsFunc(t.prefix, func(e *entry[R]) bool {
-		return e.site() && rival(e) && q.fit(e.Match) > unfit && !t.excepts(&q, found.number, e)
+	return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
+		return rival(e) && q.fit(e.Match) > unfit && !t.excepts(&q, found.number, e) && e.isAt(r)
 	})
 }
 
@@ -82,15 +82,15 @@ func (q *lookup) saysOneThing(name string) bool {
 	})
 }
 
-// QueryOverridesMethod reports whether a target's query asks for another method, which
-// WordPress's REST API believes of a GET too.
-func QueryOverridesMethod(target string) bool {
+// MethodsInQuery returns the methods that a target's query asks for in the place of the request's
+// own, which WordPress's REST API believes of a GET too.
+func MethodsInQuery(target string) (methods []string) {
 	_, query := cutTarget(target)
 	for field := range fieldsOf(query) {
-		name, _, _ := strings.Cut(field, "=")
+		name, value, _ := strings.Cut(field, "=")
 		if vars := phpvars.Name(decodeField(name)); len(vars) > 0 && strings.EqualFold(vars[0], "_method") {
-			return true
+			methods = append(methods, decodeField(value))
 		}
 	}
-	return false
+	return methods
 }

@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -62,25 +63,15 @@ func saysPath(query string) bool {
 }
 
 // fieldsOf cuts a query into its fields. Some cut at semicolons too.
-func fieldsOf(query string) func(yield func(string) bool) {
+func fieldsOf(query string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for len(query) > 0 {
-			field, rest := query, ""
-			if i := strings.IndexByte(query, '&'); i >= 0 {
-				field, rest = query[:i], query[i+1:]
-			}
-			query = rest
-			if !yield(field) {
+		for query != "" {
+			var field, piece string
+			if field, query, _ = strings.Cut(query, "&"); !yield(field) {
 				return
 			}
-			for more := field; ; {
-				i := strings.IndexByte(more, ';')
-				if i < 0 {
-					break
-				}
-				first := more[:i]
-				more = more[i+1:]
-				if len(first) > 0 && !yield(first) || !yield(more) {
+			for more := strings.Contains(field, ";"); more; {
+				if piece, field, more = strings.Cut(field, ";"); piece != "" && !yield(piece) {
 					return
 				}
 			}

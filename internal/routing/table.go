@@ -17,6 +17,8 @@ type Pattern struct {
 	IgnoreCase bool
 	// Match are the conditions that must hold besides; all of them.
 	Match []Condition
+
+	folder string // of a twin: what stands before the part of its route's path that the query says
 }
 
 // site reports whether a pattern is not about the path: an app that reads from the
@@ -321,11 +323,19 @@ func (t *Table[R]) beginning(q *lookup, p string) (best *entry[R]) {
 		if !e.site() && !begins(p, is) {
 			continue
 		}
-		if fit := q.fit(e.Match); fit > most {
+		if fit := q.fit(e.Match); fit > most || best != nil && fit == most && e.depthIn(q) > best.depthIn(q) {
 			best, most = e, fit
 		}
 	}
 	return best
+}
+
+// depthIn ranks the twins of apps that share a host: the request's own folder is the deepest.
+func (p *Pattern) depthIn(q *lookup) int {
+	if p.folder != "" && !strings.HasPrefix(Canonical(q.Target)+"/", p.folder+"/") {
+		return -1
+	}
+	return len(p.folder)
 }
 
 // begins reports whether a path begins with a prefix, or is the folder that it

@@ -64,20 +64,22 @@ func twins(p Pattern) []Pattern {
 	is := func(name, value string) Condition {
 		return Condition{Query: name, In: []string{value}, prefix: p.Prefix}
 	}
-	site := func(match ...Condition) []Pattern { return []Pattern{{Path: "/", Match: append(match, p.Match...)}} }
-	if _, rest, ok := strings.Cut(p.Path, "/wc-api/"); ok {
-		return site(is("wc-api", rest))
+	site := func(folder string, match ...Condition) []Pattern {
+		return []Pattern{{Path: "/", Match: append(match, p.Match...), folder: folder}}
 	}
-	if _, rest, ok := strings.Cut(p.Path, "/wp-json/"); ok {
-		return site(is("rest_route", "/"+rest))
+	if folder, rest, ok := strings.Cut(p.Path, "/wc-api/"); ok {
+		return site(folder, is("wc-api", rest))
+	}
+	if folder, rest, ok := strings.Cut(p.Path, "/wp-json/"); ok {
+		return site(folder, is("rest_route", "/"+rest))
 	}
 	if rest, ok := strings.CutPrefix(p.Path, "/actions/"); ok && rest != "" {
-		return site(is("action", rest))
+		return site("", is("action", rest))
 	}
-	if _, rest, ok := strings.Cut(p.Path, "/module/"); ok {
+	if folder, rest, ok := strings.Cut(p.Path, "/module/"); ok {
 		module, controller, _ := strings.Cut(rest, "/")
 		if controller != "" || p.Prefix && module != "" {
-			return site(is("fc", "module"), Condition{Query: "module", In: []string{module}}, is("controller", controller))
+			return site(folder, is("fc", "module"), Condition{Query: "module", In: []string{module}}, is("controller", controller))
 		}
 	}
 	return nil

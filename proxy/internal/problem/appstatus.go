@@ -10,6 +10,9 @@ import (
 // app, which says so while the app goes on.
 func FromGateway(status int) bool { return status == 502 || status == 504 }
 
+// ServerError reports whether an answer says that the app has failed, which may be half way.
+func ServerError(status int) bool { return status >= 500 }
+
 // BlamesApp reports whether an answer is about the app, and not about the event.
 func BlamesApp(status int) bool { return FromGateway(status) || status == 503 || status == 429 }
 
