@@ -112,7 +112,7 @@ func testNoRenewalsAfterOutage(t *testing.T, r *rig) {
 // comesFirst wants a holder to write what it knows in its grace, after an outage from which its
 // store is left as it is made.
 func (r *rig) comesFirst(leave func(*slowStore)) {
-	const events = 70
+	const events = 300 // more than a round trip takes
 	holder, s := r.slow(0)
 	other, f := r.slow(0)
 	var attempts []*lock.Attempt
