@@ -38,8 +38,7 @@ func admit(r *config.Route, h head) error {
 		return problem.ErrTooLarge
 	case r.Verifier == nil:
 		return nil
-	case slices.ContainsFunc(posedMethods(h), func(m string) bool { return !slices.Contains(r.Methods, strings.ToUpper(m)) }):
-		// Nobody signs that, and the 200 that a framework gives an OPTIONS would make the event done.
+	case foreign(r, posedMethods(h)):
 		return problem.ErrMethod
 	case r.WhenVerified:
 		return nil
@@ -49,6 +48,13 @@ func admit(r *config.Route, h head) error {
 		return nil
 	}
 	return err
+}
+
+// foreign reports whether one of the methods that a delivery poses as is not its route's. A
+// signature does not vouch for that, and the 200 that a framework gives an OPTIONS by itself
+// would make the event done.
+func foreign(r *config.Route, posed []string) bool {
+	return slices.ContainsFunc(posed, func(m string) bool { return !slices.Contains(r.Methods, strings.ToUpper(m)) })
 }
 
 // maxHandshake bounds the body of a handshake that comes unsigned: it is a word or

@@ -86,6 +86,7 @@ routes:
   a: {path: /pay, match: {query: gateway, equals: a}, mode: observe, `+signedRoute+`}
   b: {path: /pay, match: {query: gateway, equals: b}, `+signedRoute+`}
   de: {path: /de/wc-api/wc_stripe, `+signedRoute+`}
+  main: {path: /wc-api/wc_stripe, `+signedRoute+`}
   fr: {path: /fr/wc-api/wc_stripe, mode: observe, `+signedRoute+`}
 `)
 	r.bypasses(t, []bypass{
@@ -96,6 +97,7 @@ routes:
 		{"a handshake passes", "POST /woo/hook", "webhook_id=1", 200},
 		{"a page with other letters passes", "GET /wp-json/wc/store/v1/products/caf%C3%A9", "", 200},
 		{"each folder has its own", "POST /fr/?wc-api=wc_stripe", "", 200},
+		{"and the root", "POST /?wc-api=wc_stripe", "", 401},
 		{"which dots don't change", "POST /fr/../de/?wc-api=wc_stripe", "", 401},
 	})
 }
@@ -108,6 +110,8 @@ func TestSignedDeliveryPosesAsAnotherMethod(t *testing.T) {
 	}
 	r.expect(send("/hook?_method=options"), 405, "malformed")
 	r.expect(send("/hook", "X_HTTP_Method_Override", "OPTIONS"), 405, "malformed")
+	const chosen = `{"name":"&_method=OPTIONS&"}` // by a customer
+	r.expect(r.post("/hook", chosen, "X-Id", "1", "X-Sig", mac(secret, chosen), "Content-Type", urlEncodedForm), 405, "malformed")
 	r.expect(send("/hook?_method=put"), 200, "fresh")
 }
 

@@ -12,6 +12,8 @@ import (
 	"oncegate/internal/forward"
 	"oncegate/internal/inflight"
 	"oncegate/internal/order"
+	"oncegate/internal/phpvars"
+	"oncegate/internal/routing"
 	"oncegate/keyextract"
 	"oncegate/proxy/internal/problem"
 )
@@ -70,7 +72,10 @@ func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v 
 	case r.Verifier == nil:
 		j.voucher = byRoute
 	default:
-		if j.err = v.Verify(ctx, d); j.err == nil {
+		if j.err = v.Verify(ctx, d); j.err == nil && foreign(r, methodsInBody(d)) {
+			j.err = problem.ErrMethod
+		}
+		if j.err == nil {
 			j.voucher = bySignature
 		}
 	}
@@ -124,6 +129,17 @@ func handshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, 
 		}
 	}
 	return "", nil
+}
+
+// methodsInBody returns those that a body asks for where it is said to be a form. Signed JSON may
+// be said so, with a customer's text in it.
+func methodsInBody(d *delivery.Delivery) []string {
+	for _, line := range phpvars.HeaderLines(d.Header, "Content-Type") {
+		if phpvars.MediaType(line) == "application/x-www-form-urlencoded" {
+			return routing.MethodsInForm(string(d.Body))
+		}
+	}
+	return nil
 }
 
 // poses reports whether the app may take a delivery for one of another method.

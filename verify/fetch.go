@@ -140,17 +140,32 @@ func (p *pins) allow(text string) (string, error) {
 	switch {
 	case u.Scheme != "https", u.User != nil, u.Fragment != "", u.Opaque != "", u.RawQuery != "", u.Port() != "" && u.Port() != "443":
 		return "", failure("is no plain https URL")
-	case strings.Contains(u.Path, "..") || strings.ContainsAny(u.Path, "\\;") || u.Path != "" && path.Clean(u.Path) != u.Path:
+	case strings.Contains(u.Path, "..") || strings.Contains(u.Path, "\\"):
 		return "", failure("has an odd path")
 	case !strings.HasPrefix(u.Path, p.prefix) || !strings.HasSuffix(u.Path, p.suffix):
 		return "", failure("has a path that keys may not come from")
 	}
 	for _, host := range p.hosts {
 		if host.MatchString(strings.ToLower(u.Hostname())) {
-			return "https://" + strings.ToLower(u.Hostname()) + (&url.URL{Path: u.Path}).EscapedPath(), nil
+			return "https://" + strings.ToLower(u.Hostname()) + u.EscapedPath(), nil
 		}
 	}
 	return "", failure("is on a host that keys may not come from")
+}
+
+// allowNamed is allow for a URL that a delivery names. Its path has one spelling too: each other
+// would be fetched, and kept in the place of a key that is good.
+func (p *pins) allowNamed(text string) (string, error) {
+	allowed, err := p.allow(text)
+	if err != nil {
+		return "", err
+	}
+	u, err := url.Parse(allowed)
+	if err != nil || path.Clean(u.Path) != u.Path || strings.Contains(u.Path, ";") {
+		return "", failure("has an odd path")
+	}
+	u.RawPath = ""
+	return u.String(), nil
 }
 
 // A fetchRequest is a GET of a URL that pins allowed, or a POST of JSON to it.

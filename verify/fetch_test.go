@@ -266,8 +266,11 @@ func TestKeyHasOneURL(t *testing.T) {
 	}
 	const want = "https://api.example.com/certs/CERT-1"
 	for _, path := range []string{"%43ERT-1", "CERT%2d1", "/CERT-1", "./CERT-1", "CERT-1;a", "CERT-1/"} {
-		if got, err := p.allow("https://api.example.com/certs/" + path); err == nil && got != want {
+		if got, err := p.allowNamed("https://api.example.com/certs/" + path); err == nil && got != want {
 			t.Errorf("%s is fetched as %s", path, got)
 		}
+	}
+	if got, err := p.allow(want + "/"); got != want+"/" {
+		t.Errorf("a configured URL is fetched as %q (%v)", got, err)
 	}
 }

@@ -63,7 +63,7 @@ func (k *keySource) named(ctx context.Context, s *scope) (keys []crypto.PublicKe
 	if err != nil {
 		return nil, nil, err
 	}
-	url, err := k.pins.allow(text)
+	url, err := k.pins.allowNamed(text)
 	if err != nil {
 		return nil, nil, &Error{Kind: Malformed, Place: k.cert.String(), Err: err}
 	}

@@ -311,4 +311,6 @@ var Mends = []Mend{
 		`return !slices.Contains(r.Methods, strings.ToUpper(m))`, `return strings.ToUpper(m) == "X"`}}}},
 	{"./provider", "TestUnsignedBesideSigned", Mutation{"B08 JSON that is verified may be a form", []Edit{{"verify/document.go",
 		`return doc, r.onlyJSON(doc)`, `return doc, nil`}}}},
+	{"./internal/routing", "TestFindIsLinear", Mutation{"a query is read anew for each of its fields", []Edit{{"internal/routing/query.go",
+		`len(q.Target) > shortTarget`, `false`}}}},
 }

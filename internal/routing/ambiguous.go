@@ -84,9 +84,14 @@ func (q *lookup) saysOneThing(name string) bool {
 
 // MethodsInQuery returns the methods that a target's query asks for in the place of the request's
 // own, which WordPress's REST API believes of a GET too.
-func MethodsInQuery(target string) (methods []string) {
+func MethodsInQuery(target string) []string {
 	_, query := cutTarget(target)
-	for field := range fieldsOf(query) {
+	return MethodsInForm(query)
+}
+
+// MethodsInForm returns those that urlencoded fields ask for.
+func MethodsInForm(fields string) (methods []string) {
+	for field := range fieldsOf(fields) {
 		name, value, _ := strings.Cut(field, "=")
 		if vars := phpvars.Name(decodeField(name)); len(vars) > 0 && strings.EqualFold(vars[0], "_method") {
 			methods = append(methods, decodeField(value))

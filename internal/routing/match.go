@@ -34,6 +34,10 @@ type lookup struct {
 	path, query string
 	stated      [][2]string // fields that the path says, by name
 	byPath      bool        // paths that stand in the query don't count
+
+	// What is asked anew for each path in the query is found out once.
+	known     map[*Condition]int // by inRequest; nil: nothing is remembered
+	canonical string             // of the target; empty: not yet
 }
 
 // fit returns how well all conditions fit: as well as the worst of them.
@@ -46,9 +50,19 @@ func (q *lookup) fit(all []Condition) int {
 }
 
 func (q *lookup) one(c *Condition) int {
+	fit, known := q.known[c]
+	if !known {
+		if fit = q.inRequest(c); q.known != nil {
+			q.known[c] = fit
+		}
+	}
+	return max(fit, c.inStated(q.stated))
+}
+
+func (q *lookup) inRequest(c *Condition) int {
 	switch {
 	case c.Query != "":
-		return max(c.inQuery(q.query), c.inPath(q.path), c.inStated(q.stated))
+		return max(c.inQuery(q.query), c.inPath(q.path))
 	case c.Header != "":
 		return c.inHeader(q.Header)
 	}

@@ -11,6 +11,9 @@ import (
 // given a path; a path of one segment is taken from these alone.
 var queryPaths = []string{"", "q", "s", "r", "p", "route", "url", "_url", "uri", "path", "kohana_uri", "rest_route", "request", "_route_"}
 
+// shortTarget is up to how many bytes one is read again for each of its fields.
+const shortTarget = 128
+
 // lookInQuery finds the route of a path that stands in the query, as
 // CodeIgniter (/?/stripe/webhook), Yii (?r=), ThinkPHP (?s=), Drupal (?q=) and
 // OpenCart (?route=) read it.
@@ -18,6 +21,9 @@ func (t *Table[R]) lookInQuery(q *lookup, p string, wanted func(*entry[R]) bool)
 	front := p == "/" || t.single && isFront(p)
 	if !(t.single && front) && !saysPath(q.query) {
 		return nil
+	}
+	if len(q.Target) > shortTarget {
+		q.known = map[*Condition]int{}
 	}
 	for field := range fieldsOf(q.query) {
 		name, value, _ := strings.Cut(field, "=")

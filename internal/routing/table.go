@@ -206,9 +206,7 @@ func (t *Table[R]) at(q *lookup, p string) *entry[R] {
 func fitting[R any](q *lookup, entries []*entry[R]) (best *entry[R]) {
 	most := 0
 	for _, e := range entries {
-		if fit := q.fit(e.Match); fit > most {
-			best, most = e, fit
-		}
+		best, most = better(q, best, most, e)
 	}
 	return best
 }
@@ -323,16 +321,28 @@ func (t *Table[R]) beginning(q *lookup, p string) (best *entry[R]) {
 		if !e.site() && !begins(p, is) {
 			continue
 		}
-		if fit := q.fit(e.Match); fit > most || best != nil && fit == most && e.depthIn(q) > best.depthIn(q) {
-			best, most = e, fit
-		}
+		best, most = better(q, best, most, e)
 	}
 	return best
 }
 
+// better returns which fits better, the best so far or another entry, and how well.
+func better[R any](q *lookup, best *entry[R], most int, e *entry[R]) (*entry[R], int) {
+	if fit := q.fit(e.Match); fit > most || best != nil && fit == most && e.depthIn(q) > best.depthIn(q) {
+		return e, fit
+	}
+	return best, most
+}
+
 // depthIn ranks the twins of apps that share a host: the request's own folder is the deepest.
 func (p *Pattern) depthIn(q *lookup) int {
-	if p.folder != "" && !strings.HasPrefix(Canonical(q.Target)+"/", p.folder+"/") {
+	if p.folder == "" {
+		return 0
+	}
+	if q.canonical == "" {
+		q.canonical = Canonical(q.Target) + "/"
+	}
+	if !strings.HasPrefix(q.canonical, p.folder+"/") {
 		return -1
 	}
 	return len(p.folder)

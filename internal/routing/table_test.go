@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -217,6 +218,25 @@ func TestSpellingsUponSpellings(t *testing.T) {
 		}
 		if table.on(target) != hook {
 			t.Fatalf("%s passes the route by", target)
+		}
+	}
+}
+
+// A stranger's target may have 64 KiB.
+func TestFindIsLinear(t *testing.T) {
+	table := tableOf(shopPatterns...)
+	for _, c := range []struct{ start, again string }{{"/x?%41", "&a/b"}, {"/?%41", "&index.php"}, {"/?", "+/;"}, {"/", "wc-api/"}} {
+		cost := func(n int) float64 {
+			r := Request{Method: "POST", Target: c.start + strings.Repeat(c.again, n)}
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			table.Find(r)
+			table.Rival(r, func(string) bool { return true })
+			runtime.ReadMemStats(&after)
+			return float64(after.TotalAlloc - before.TotalAlloc)
+		}
+		if few, many := cost(200), cost(2000); many > 30*few {
+			t.Errorf("%s: ten times as many take %.0f times the memory", c.again, many/few)
 		}
 	}
 }

@@ -17,6 +17,9 @@ func (q *lookup) noteSayings(names, readings []string) {
 	}
 }
 
+// maxSayings is how often a path may say a field before it is taken to say anything.
+const maxSayings = 4
+
 // anyValue is one that may be every other; see skeleton.
 const anyValue = "%"
 
@@ -38,7 +41,11 @@ func (q *lookup) sayings(name, p string) {
 	marker := map[string]string{
 		"wc-api": "wc-api/", "rest_route": "wp-json/", "action": "/actions/", "fc": "/module/", "module": "/module/", "controller": "/module/",
 	}[name]
-	for at := strings.Index(p, marker); at >= 0; {
+	for at, n := strings.Index(p, marker), 0; at >= 0; n++ {
+		if n == maxSayings {
+			q.stated = append(q.stated, [2]string{name, anyValue})
+			break
+		}
 		value := p[at+len(marker):]
 		switch name {
 		case "fc":
