@@ -48,55 +48,25 @@ func hammer(g *lock.Gate, id string, d time.Duration) (attempts int) {
 
 func TestGrace(t *testing.T) {
 	t.Parallel()
+	slow := func([]lock.Change) error { time.Sleep(700 * time.Millisecond); return nil }
+	noRenewals := func(batch []lock.Change) error {
+		if batch[0].Next.State == lock.StateRunning {
+			return errCut
+		}
+		return nil
+	}
 	for _, c := range []struct {
-		name string
-		// moments are how long the store is there in between.
+		name    string
 		moments []time.Duration
+		refuses func([]lock.Change) error
 	}{
-		{"an outage", nil},
-		{"an outage with a moment in between", []time.Duration{300 * time.Millisecond}},
-		{"an outage with two", []time.Duration{time.Second, 50 * time.Millisecond}},
+		{"an outage", nil, nil},
+		{"an outage with a moment in between", []time.Duration{300 * time.Millisecond}, nil},
+		{"an outage with two", []time.Duration{time.Second, 50 * time.Millisecond}, nil},
+		{"an outage that leaves the store slow", nil, slow},
+		{"an outage that leaves renewals too much for the store", nil, noRenewals},
 	} {
-		bubble(t, "C03 who has the 2xx comes first after "+c.name, func(t *testing.T, r *rig) {
-			fa, fb := &faultyStore{Store: r.store.Sibling()}, &faultyStore{Store: r.store.Sibling()}
-			a, b := r.gate(fa), r.gate(fb)
-			const events = 300 // more than a round trip takes
-			var attempts []*lock.Attempt
-			for i := range events {
-				attempts = append(attempts, r.run(a, limited(fmt.Sprint("evt_", i), lock.RetryUnknown)))
-			}
-			fa.away()
-			fb.away()
-			for _, at := range attempts {
-				go at.Settle(done("A"))
-			}
-			time.Sleep(time.Minute)
-			if a.Pending() != events {
-				t.Fatalf("%d pending", a.Pending())
-			}
-			for _, moment := range c.moments {
-				fb.back()
-				hammer(b, "evt_0", moment) // it is found lapsed, and the grace runs in the dark
-				fb.away()
-				time.Sleep(time.Minute)
-			}
-			fb.back()
-			time.AfterFunc(2*time.Second, fa.back) // its network comes a little later
-			for i := range events {
-				go func() {
-					if n := hammer(b, fmt.Sprint("evt_", i), 20*time.Second); n > 0 {
-						t.Errorf("evt_%d ran %d times more", i, n)
-					}
-				}()
-			}
-			time.Sleep(25 * time.Second)
-			for i := range events {
-				r.replays(b, fmt.Sprint("evt_", i), "A")
-			}
-			if r.count(lock.EventGrace) == 0 {
-				t.Error("no grace was counted")
-			}
-		})
+		bubble(t, "C03 who has the 2xx comes first after "+c.name, func(t *testing.T, r *rig) { testHolderComesFirst(t, r, c.moments, c.refuses) })
 	}
 
 	bubble(t, "C03 who is cut off for longer is not waited for", testCutOffPastGrace)
@@ -105,6 +75,48 @@ func TestGrace(t *testing.T) {
 	bubble(t, "C03 an operator who cuts it leaves the time too", testOperatorWhoCutsItLeavesTimeToo)
 	bubble(t, "C03 a pending write goes out with the first answer to anybody", testPendingWriteGoesOutWithFirstAnswerToAnybody)
 	bubble(t, "C03 what says done is written before what undoes begins", testWhatSaysDoneIsWrittenBeforeWhatUndoesBegins)
+}
+
+// Moments are how long the store is there in between; refuses is how it treats the holder's writes afterwards.
+func testHolderComesFirst(t *testing.T, r *rig, moments []time.Duration, refuses func([]lock.Change) error) {
+	fa, fb := &faultyStore{Store: r.store.Sibling()}, &faultyStore{Store: r.store.Sibling()}
+	a, b := r.gate(fa), r.gate(fb)
+	const events = 300 // more than a round trip takes
+	var attempts []*lock.Attempt
+	for i := range events {
+		attempts = append(attempts, r.run(a, limited(fmt.Sprint("evt_", i), lock.RetryUnknown)))
+	}
+	fa.away()
+	fb.away()
+	for _, at := range attempts {
+		go at.Settle(done("A"))
+	}
+	time.Sleep(time.Minute)
+	if a.Pending() != events {
+		t.Fatalf("%d pending", a.Pending())
+	}
+	for _, moment := range moments {
+		fb.back()
+		hammer(b, "evt_0", moment) // it is found lapsed, and the grace runs in the dark
+		fb.away()
+		time.Sleep(time.Minute)
+	}
+	fb.back()
+	time.AfterFunc(2*time.Second, func() { fa.back(); fa.refuse(refuses) }) // its network comes a little later
+	for i := range events {
+		go func() {
+			if n := hammer(b, fmt.Sprint("evt_", i), time.Minute); n > 0 {
+				t.Errorf("evt_%d ran %d times more", i, n)
+			}
+		}()
+	}
+	time.Sleep(time.Minute + 5*time.Second)
+	for i := range events {
+		r.replays(b, fmt.Sprint("evt_", i), "A")
+	}
+	if r.count(lock.EventGrace) == 0 {
+		t.Error("no grace was counted")
+	}
 }
 
 func testCutOffPastGrace(t *testing.T, r *rig) {

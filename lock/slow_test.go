@@ -54,8 +54,6 @@ func TestSlowStore(t *testing.T) {
 	bubble(t, "a begin that was given up is undone", testSlowUndo)
 	bubble(t, "a short lease is kept", testSlowShortLease)
 	bubble(t, "a renewal that was not heard of is caught up with", testSlowRenewalUnheard)
-	bubble(t, "C03 who has the 2xx comes first after an outage", testSlowAfterOutage)
-	bubble(t, "C03 also where its renewals are too much for the store", testNoRenewalsAfterOutage)
 	bubble(t, "a worker finds out whether its event is older", testSlowSeries)
 }
 
@@ -91,48 +89,6 @@ func testSlowRenewalUnheard(t *testing.T, r *rig) {
 		if time.Sleep(13 * time.Second); r.count(lock.EventRenewed) == before || a.Lost().Err() != nil {
 			t.Fatal("the lease was not renewed in its time")
 		}
-	}
-}
-
-func testSlowAfterOutage(t *testing.T, r *rig) {
-	r.comesFirst(func(s *slowStore) { s.latency.Store(int64(700 * time.Millisecond)) })
-}
-
-func testNoRenewalsAfterOutage(t *testing.T, r *rig) {
-	r.comesFirst(func(s *slowStore) {
-		s.refuse(func(batch []lock.Change) error {
-			if batch[0].Next.State == lock.StateRunning {
-				return errCut
-			}
-			return nil
-		})
-	})
-}
-
-// comesFirst wants a holder to write what it knows in its grace, after an outage from which its
-// store is left as it is made.
-func (r *rig) comesFirst(leave func(*slowStore)) {
-	const events = 300 // more than a round trip takes
-	holder, s := r.slow(0)
-	other, f := r.slow(0)
-	var attempts []*lock.Attempt
-	for i := range events {
-		attempts = append(attempts, r.run(holder, limited(fmt.Sprint("evt_", i), lock.RetryUnknown)))
-	}
-	s.away()
-	f.away()
-	for _, a := range attempts {
-		go a.Settle(done("A"))
-	}
-	time.Sleep(time.Minute)
-	f.back()
-	time.AfterFunc(2*time.Second, func() { s.back(); leave(s) })
-	var again atomic.Int64
-	for i := range events {
-		go func() { again.Add(int64(hammer(other, fmt.Sprint("evt_", i), 30*time.Second))) }()
-	}
-	if time.Sleep(2 * time.Minute); again.Load() > 0 {
-		r.t.Errorf("%d more runs", again.Load())
 	}
 }
 
