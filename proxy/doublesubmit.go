@@ -56,8 +56,8 @@ func cookiesOf(f *forwarding) (sum lock.Digest) {
 // submissions are those in flight, by their claims; that bounds them.
 type submissions struct{ running sync.Map }
 
-// submit claims a form, or waits for the same one that came before it. An error says why it can't
-// be claimed, if it can't.
+// submit claims a form, or waits for the same one that came before it. With noRoom, which says
+// why it has no seat, it can only wait.
 func (all *submissions) submit(ctx context.Context, f *forwarding, noRoom error) response {
 	key := lock.KeyOf(f.route.namespace, f.route.Scope, f.judgement.values.Keys[0])
 	if noRoom != nil {

@@ -29,7 +29,7 @@ type Spec struct {
 	Token bool `yaml:"token"`
 	// HTTP Basic authentication; the secret is "user:password". Nothing is signed.
 	Basic bool `yaml:"basic"`
-	// The URL of a verifier of one's own. It is sent the delivery's headers and body in a POST, with Oncegate-Method, Oncegate-Target and Oncegate-Host; 2xx means genuine, 4xx forged, anything else that it can't be told now.
+	// The URL of a verifier of one's own. It is sent the delivery's headers and body in a POST, with Oncegate-Method, Oncegate-Target and Oncegate-Host, and with X-Http-Method-Override: POST in the place of any that came; 2xx means genuine, 4xx forged, anything else that it can't be told now.
 	HTTP string `yaml:"http"`
 	// Has the provider confirm a form by posting it back, as PayPal's IPN wants it.
 	Postback *Postback `yaml:"postback"`
