@@ -72,9 +72,6 @@ func (q *acquisition) acquire(req *Request) Decision {
 	if q.closing = q.g.isClosing(); q.closing {
 		q.drop(ctx, 0)
 	}
-	if q.g.shutdown.Err() != nil {
-		return closing()
-	}
 	if q.hasPending() {
 		// A pending write waits for the store; the sender waits with it only if the
 		// store answers.
@@ -116,9 +113,6 @@ func (q *acquisition) acquire(req *Request) Decision {
 	return Decision{Verdict: Busy, RetryAfter: time.Second}
 }
 
-// closing is what a delivery is told that could go on only if something began here.
-func closing() Decision { return Decision{Verdict: Closing, RetryAfter: time.Second} }
-
 func unavailable(err error) Decision {
 	return Decision{Verdict: Unavailable, Err: err, RetryAfter: pendingRetry}
 }
@@ -159,7 +153,7 @@ func (q *acquisition) keys() []Key {
 
 // conclude says what the claims, which now need no write, mean together.
 func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
-	waits, held, mine := -1, -1, false
+	waits, held, mine, unbegun := -1, -1, false, false
 	var d Decision
 	for i, c := range q.claims {
 		if c.mine {
@@ -174,8 +168,9 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 		case meansHeld:
 			held = i
 		default:
-			if q.closing && m != meansWait {
-				return closing()
+			if q.closing && m == meansBegin {
+				unbegun = true
+				continue
 			}
 			if waits >= 0 {
 				continue
@@ -203,6 +198,8 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 		}
 		q.awaited = q.claims[waits]
 		return d
+	case unbegun:
+		return Decision{Verdict: Closing, RetryAfter: time.Second}
 	case mine:
 		a := q.hold
 		q.hold, q.awaited = nil, nil

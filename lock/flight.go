@@ -72,6 +72,10 @@ func (f *flight) run() {
 			}
 			continue
 		}
+		if f.g.shutdown.Err() != nil { // nobody waits any longer
+			f.answerAll(Decision{Verdict: Busy, RetryAfter: time.Second})
+			continue
+		}
 		f.act(lead, f.acquisition.acquire(lead.req))
 	}
 }

@@ -160,6 +160,7 @@ func TestGate(t *testing.T) {
 	bubble(t, "C01 a batch's items that came with another payload", testBatchMismatch)
 	bubble(t, "B67 who waits for an attempt gets its answer, though the Gate is closing", testWhoWaitsForAttemptGetsItsAnswer)
 	bubble(t, "B67 a closing Gate makes no attempt of who waits", testClosingGateMakesNoAttemptOfWhoWaits)
+	bubble(t, "B67 what is done or in doubt is known for that to the end", testClosedGateKnowsWhatHasRun)
 	bubble(t, "Close answers who waits and cuts who runs", testCloseAnswersWhoWaitsAndCutsWhoRuns)
 }
 
@@ -447,6 +448,36 @@ func testClosingGateMakesNoAttemptOfWhoWaits(t *testing.T, r *rig) {
 	}
 }
 
+// A route may forward what is told Closing, so nothing may be that could not have begun.
+func testClosedGateKnowsWhatHasRun(t *testing.T, r *rig) {
+	here, there := r.gate(), r.gate()
+	w := &teller{says: []lock.WitnessResult{lock.WitnessYes}}
+	r.run(there, ask("done")).Settle(done("X"))
+	r.run(there, ask("runs"))
+	r.run(there, witnessed(w)).Settle(broken)
+	r.run(there, limited("held", lock.HoldUnknown)).Settle(fiveOO)
+	r.run(there, limited("may run", lock.RetryUnknown)).Settle(broken)
+	last := r.run(here, ask("last"))
+	knows := func() {
+		r.begin(here, ask("new"), lock.Closing)
+		r.begin(here, ask("runs"), lock.Busy)
+		r.begin(here, ask("new", "runs", "newer"), lock.Busy)
+		r.begin(here, witnessed(w), lock.Settling)
+		r.begin(here, limited("held", lock.HoldUnknown), lock.Held)
+		r.begin(here, limited("may run", lock.RetryUnknown), lock.Settling)
+	}
+	closed := make(chan error, 1)
+	go func() { closed <- here.Close(t.Context()) }()
+	synctest.Wait()
+	knows()
+	last.Settle(done(""))
+	if err := <-closed; err != nil {
+		t.Error(err)
+	}
+	knows()
+	r.replays(here, "done", "X")
+}
+
 func testCloseAnswersWhoWaitsAndCutsWhoRuns(t *testing.T, r *rig) {
 	g := r.gate()
 	attempt := r.run(g, ask("evt_1"))
@@ -462,7 +493,7 @@ func testCloseAnswersWhoWaitsAndCutsWhoRuns(t *testing.T, r *rig) {
 	if err := g.Close(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if d := <-waiter; d.Verdict != lock.Closing && d.Verdict != lock.Busy {
+	if d := <-waiter; d.Verdict != lock.Busy {
 		t.Errorf("the waiter got %d", d.Verdict)
 	}
 	if rec := r.record("evt_1"); rec.State != lock.StateUnknown || rec.Reason != lock.ReasonShutdown {

@@ -84,7 +84,7 @@ const (
 	Mismatch
 	// Unavailable: the store did not answer in time.
 	Unavailable
-	// Closing: the Gate begins no more attempts, and none that runs is waited for.
+	// Closing: nothing stands in the way of an attempt, but the Gate begins no more.
 	Closing
 	// Accepted: from Accept, all events are stored or done. From Begin, one of them is the
 	// inbox's, and not for this caller to run now: a sender's delivery goes to Accept.
