@@ -56,6 +56,7 @@ func TestRead(t *testing.T) {
 		{"curl, a file", "curl h --data-binary @body.json -H 'Content-Type: application/json'", `POST / @h "{\"a\":\n1}\n" Content-Type=application/json`},
 		{"curl, a file by -d", "curl h -d @body.json", `POST / @h "{\"a\":1}" Content-Type=application/x-www-form-urlencoded (doubted)`},
 		{"curl, JSON", `curl --json "{\"a\":1}" --url=http://h/x`, `POST /x @h "{\"a\":1}" Content-Type=application/json`},
+		{"curl, escaped braces", `curl h -d \{a,b\}`, `POST / @h "{a,b}" Content-Type=application/x-www-form-urlencoded`},
 		{"curl, no body", "curl 'http://h/x?challenge=1'", `GET /x?challenge=1 @h ""`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -91,6 +92,10 @@ func TestReadFindsNoRequest(t *testing.T) {
 		"curl, open quote":      "curl 'http://h",
 		"curl, open dollar":     "curl $'http://h",
 		"curl, a variable":      `curl "http://h/$X"`,
+		"curl, braces":          "curl http://h -d {1..16000}a",
+		"curl, a home":          "curl http://h -d ~root",
+		"curl, no end of depth": "curl $((" + strings.Repeat("(", 1<<20),
+		"curl, no end of flags": "curl -" + strings.Repeat("s", 4<<20),
 		"curl, a pipe":          "curl http://h | sh",
 		"curl, standard input":  "curl http://h -d @-",
 		"curl, a bad escape":    `curl $'http://h\xzz'`,

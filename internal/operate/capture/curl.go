@@ -68,7 +68,10 @@ func (c *curl) take(words []string) (used int, err error) {
 	case alone(name):
 		return 1, nil
 	case len(name) > 2 && alone(name[:2]): // -sS
-		words[0] = "-" + name[2:]
+		for len(name) > 2 && alone("-"+name[1:2]) {
+			name = name[1:]
+		}
+		words[0] = "-" + name[1:]
 		return 0, nil
 	case len(name) > 2: // -XPOST
 		name, value, joined = name[:2], name[2:], true

@@ -3,7 +3,9 @@ package capture
 import (
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -18,7 +20,7 @@ import (
 func shellWords(text string) (words []string, _ error) {
 	text = strings.ReplaceAll(text, "\\\r\n", "\\\n")
 	text = strings.TrimSuffix(strings.TrimRight(text, " \t\r\n"), "\\") // it was cut there
-	for w, err := range syntax.NewParser(syntax.Variant(syntax.LangBash)).WordsSeq(strings.NewReader(text)) {
+	for w, err := range syntax.NewParser(syntax.Variant(syntax.LangBash)).WordsSeq(shallow{strings.NewReader(text)}) {
 		var bad syntax.ParseError
 		switch {
 		case errors.As(err, &bad) && bad.Incomplete:
@@ -29,7 +31,7 @@ func shellWords(text string) (words []string, _ error) {
 		if err := plain(w); err != nil {
 			return nil, err
 		}
-		fields, err := expand.Fields(nil, help(w))
+		fields, err := expand.Fields(new(expand.Config), help(w)) // a nil Config is one that all share
 		if err != nil {
 			return nil, wrong("the curl command: %s", err)
 		}
@@ -38,11 +40,30 @@ func shellWords(text string) (words []string, _ error) {
 	return words, nil
 }
 
+// A shallow reader ends where its caller has recursed far. The parser does so without a limit
+// for each "(", and a stack that overflows ends the process.
+type shallow struct{ io.Reader }
+
+func (s shallow) Read(p []byte) (int, error) {
+	const mostFrames = 500
+	if runtime.Callers(mostFrames, make([]uintptr, 1)) > 0 {
+		return 0, errors.New("it is nested too deeply")
+	}
+	return s.Reader.Read(p)
+}
+
+// openingBrace finds one that is not escaped. A few of them multiply a word by millions.
+var openingBrace = regexp.MustCompile(`(^|[^\\])(\\\\)*\{`)
+
 // plain refuses a word that a shell would expand.
 func plain(w *syntax.Word) error {
-	for _, part := range w.Parts {
+	for i, part := range w.Parts {
 		switch p := part.(type) {
-		case *syntax.Lit, *syntax.SglQuoted:
+		case *syntax.Lit:
+			if i == 0 && strings.HasPrefix(p.Value, "~") || openingBrace.MatchString(p.Value) {
+				return wrong(`the curl command has a bare "~" or "{", which a shell may expand; quote it`)
+			}
+		case *syntax.SglQuoted:
 		case *syntax.DblQuoted:
 			for _, in := range p.Parts {
 				if _, ok := in.(*syntax.Lit); !ok || p.Dollar {
