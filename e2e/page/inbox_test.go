@@ -171,20 +171,21 @@ func (r *inboxRig) turn() {
 	store := sqlitelock.Open(r.StateDir+"/oncegate.db", sqlitelock.Options{})
 	defer store.Close()
 	turn := lock.Record{Key: lock.KeyOf("shop", lock.TurnScope+"order", "4500"), Text: "4500", Role: lock.RoleTurn, Retain: time.Hour}
-	take := func(holder string) {
+	take := func(holder lock.Token) {
 		before := turn.Version
-		turn.Reason, turn.Version = "delivery: "+holder, lock.NewVersion()
+		turn.Reason, turn.Token, turn.Version = "delivery: evt_one", holder, lock.NewVersion()
 		if _, err := store.Apply(r.t.Context(), []lock.Change{{Expect: before, Next: turn}}); err != nil {
 			r.t.Fatal(err)
 		}
 	}
-	take("evt_one")
+	take(lock.NewToken())
+	retry := lock.NewToken()
 	for _, want := range []string{"Nothing was changed", "0 turns are taken"} {
 		r.b.follow("Objects")
 		r.b.tap("Free 4500")
 		r.b.fill("Reason", "php-fpm was restarted")
 		r.b.picture("turn")
-		take("evt_other")
+		take(retry)
 		r.b.follow("End the turn")
 		r.b.shows(want)
 	}

@@ -19,6 +19,7 @@ type Turn struct {
 	Since   time.Time    `json:"since"`   // when it was taken
 	Until   time.Time    `json:"until"`   // when it ends by itself, unless it is renewed
 	Version lock.Version `json:"version"` // what freeing it must name
+	Token   lock.Token   `json:"-"`       // the same from renewal to renewal, and another for each holder
 }
 
 // Turns are those that are taken.
@@ -42,7 +43,7 @@ func (d *Desk) Turns(ctx context.Context, key string) (Turns, error) {
 		all.More = all.More || len(records) == MostListed
 		for _, r := range records {
 			if holder := r.TurnHolder(); holder != "" {
-				all.Turns = append(all.Turns, Turn{kind.Name, r.Text, holder, now.Add(-r.FirstSeen), now.Add(r.Retain), r.Version})
+				all.Turns = append(all.Turns, Turn{kind.Name, r.Text, holder, now.Add(-r.FirstSeen), now.Add(r.Retain), r.Version, r.Token})
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"oncegate/internal/money"
 	"oncegate/internal/operate"
@@ -79,6 +80,9 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 	p = &proposal{Form: form, Kinds: map[string]int{}, Answers: map[string]int{}}
 	if form.Has("matching") {
 		err = p.find(ctx, h.Desk, form.Get("matching"))
+		if shown, err := time.Parse(time.RFC3339, form.Get("shown")); err == nil {
+			p.leaveOutSince(shown)
+		}
 	} else {
 		err = p.read(ctx, h.Desk, form["claim"])
 	}
@@ -125,6 +129,22 @@ func (p *proposal) find(ctx context.Context, desk *operate.Desk, listURL string)
 	page, err := desk.Find(ctx, q)
 	p.Claims, p.More = page.Claims, page.More
 	return err
+}
+
+// leaveOutSince keeps of the claims those that a list of that moment showed as they are. A
+// claim's times come from ages, and are late by up to a round trip to the store.
+func (p *proposal) leaveOutSince(shown time.Time) {
+	p.Claims = slices.DeleteFunc(p.Claims, func(c operate.Claim) bool {
+		since := c.Changed
+		if c.State == lock.StateRunning.String() || c.State == lock.StateAccepted.String() { // see refOf
+			since = c.FirstSeen
+		}
+		if since.Sub(shown) <= time.Second {
+			return false
+		}
+		p.Changed = append(p.Changed, c)
+		return true
+	})
 }
 
 func (p *proposal) read(ctx context.Context, desk *operate.Desk, shown []string) error {

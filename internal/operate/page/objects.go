@@ -2,6 +2,7 @@ package page
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -35,11 +36,12 @@ func (h *handler) turns(ctx context.Context, kind, key string) ([]operate.Turn, 
 	return slices.DeleteFunc(found.Turns, func(t operate.Turn) bool { return kind != "" && t.Of != kind }), err
 }
 
-// freeTurn goes by the holder that was shown: the version changes with each renewal.
+// freeTurn goes by the token of the holder that was shown: the version changes with each
+// renewal, and an event's next attempt has the same name.
 func (h *handler) freeTurn(ctx context.Context, v *visit) (*view, error) {
 	form, outcome := v.PostForm, operate.TurnOutcome{}
 	turns, err := h.turns(ctx, form.Get("of"), form.Get("key"))
-	if err == nil && len(turns) == 1 && turns[0].Holder == form.Get("holder") {
+	if err == nil && len(turns) == 1 && fmt.Sprintf("%.8x", turns[0].Token) == form.Get("holder") {
 		t := &turns[0]
 		outcome, err = h.Desk.FreeTurn(ctx, operate.TurnDecision{Of: t.Of, Key: t.Key, Version: t.Version, Who: v.who(), Reason: form.Get("reason")})
 	}

@@ -139,6 +139,24 @@ func TestLogin(t *testing.T) {
 	}
 }
 
+func TestAllThatWereShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, s := newRig(t), session.New(operator, "", time.Hour)
+		r.put("looked into", lock.Record{State: lock.StateUnknown})
+		list := r.send(s.Cookie(), "/waiting", nil).Body.String()
+		shown := regexp.MustCompile(`name="shown" value="(.*?)"`).FindStringSubmatch(list)
+		if shown == nil {
+			t.Fatal(list)
+		}
+		time.Sleep(time.Minute)
+		r.put("came since", lock.Record{State: lock.StateUnknown})
+		w := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "matching": {"/waiting"}, "shown": shown[1:]})
+		if !strings.Contains(w.Body.String(), "Decide on 1 event") {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+	})
+}
+
 func TestDecisionsThatNeedAnotherWord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, s := newRig(t), session.New(operator, "", time.Hour)
