@@ -143,7 +143,7 @@ func testRerunThatDiesLeavesRequest(t *testing.T, r *rig) {
 		t.Errorf("request %q", rec.Request)
 	}
 	reported := decision.Decide(t.Context(), r.store, []decision.Decision{{Verb: decision.Rerun, Key: rec.Key, Version: rec.Version, Who: "alice", Why: "again", Now: true}})
-	if reported[0].Err != nil || string(reported[0].Request) != "the one copy" {
-		t.Errorf("%q, %v", reported[0].Request, reported[0].Err)
+	if reported[0].Err != nil || string(unsealed(t, reported[0].Record.Request)) != "the one copy" {
+		t.Errorf("%q, %v", unsealed(t, reported[0].Record.Request), reported[0].Err)
 	}
 }

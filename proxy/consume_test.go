@@ -215,7 +215,7 @@ func TestMessageIsRunAgainByAnOperator(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept, _ := lock.Unseal(records[0].Request)
-	if err := r.handler.CanRerun(claim.Key, kept); err != nil {
+	if _, err := r.handler.CanRerun(claim.Key, kept); err != nil {
 		t.Fatal(err)
 	}
 	r.app.say(200, "")

@@ -216,7 +216,7 @@ func TestRerun(t *testing.T) {
 				t.Errorf("%q was sent", bad)
 			}
 		}
-		if err := r.handler.CanRerun(lock.KeyOf("shop", "other", "evt_1"), request); err == nil {
+		if _, err := r.handler.CanRerun(lock.KeyOf("shop", "other", "evt_1"), request); err == nil {
 			t.Error("under another scope")
 		}
 	})
@@ -228,7 +228,7 @@ func testRerunIsSignedAnew(t *testing.T, keep func(record string) (*rig, []byte)
 	if text := string(request); strings.Contains(text, "CANARY") || !strings.Contains(text, `"4242"`) || !strings.Contains(text, "seen") {
 		t.Errorf("kept when done: %s", text)
 	}
-	if err := r.handler.CanRerun(lock.KeyOf("shop", "stripe", "evt_1"), request); err != nil {
+	if _, err := r.handler.CanRerun(lock.KeyOf("shop", "stripe", "evt_1"), request); err != nil {
 		t.Error(err)
 	}
 	out, err := r.handler.Rerun(t.Context(), "stripe", request)
@@ -245,7 +245,7 @@ func testRerunIsSignedAnew(t *testing.T, keep func(record string) (*rig, []byte)
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	out, err = r.handler.Rerun(t.Context(), "stripe", reported[0].Request)
+	out, err = r.handler.Rerun(t.Context(), "stripe", unsealed(t, reported[0].Record.Request))
 	if err != nil || out.Result != outcome.Fresh || out.Attempt != 2 || out.Status != 200 || !out.SecondRun {
 		t.Errorf("%+v, %v", out, err)
 	}
@@ -269,7 +269,7 @@ func reopened(t *testing.T, settings string) (*rig, *faultyStore, []byte) {
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	return r, s, reported[0].Request
+	return r, s, unsealed(t, reported[0].Record.Request)
 }
 
 func testIsNeverForwardedWithoutClaim(t *testing.T) {
@@ -334,20 +334,20 @@ func testWhatWouldNotBeThisEventAnyMoreIsRefused(t *testing.T) {
 		}
 		return done.Key, request
 	}
-	if err := r.handler.CanRerun(of("orders")); err == nil {
+	if _, err := r.handler.CanRerun(of("orders")); err == nil {
 		t.Error("the caller is not known any more, and so the key")
 	}
 	const hooks = "\nrecord: full"
 	r = newRig(t, newApp(t), newMem(), acmeRoute(jsonID+hooks))
 	r.expect(r.acme(`{"id":"evt_1","number":1}`), 200, "fresh")
 	key, request := of("acme")
-	if err := r.handler.CanRerun(key, request); err != nil {
+	if _, err := r.handler.CanRerun(key, request); err != nil {
 		t.Error(err)
 	}
 	if err := r.handler.Reload(r.load("namespace: shop\n" + acmeRoute("key: [{json: /id}, {json: /number}]"+hooks))); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.handler.CanRerun(key, request); err == nil {
+	if _, err := r.handler.CanRerun(key, request); err == nil {
 		t.Error("it has another key now")
 	}
 }

@@ -233,7 +233,7 @@ func TestOlderIsHeldUntilRerun(t *testing.T) {
 	r.hits(1)
 	held := r.because(lock.ReasonOlder)[0]
 	decided := decision.Decide(t.Context(), r.store, []decision.Decision{{Verb: decision.Rerun, Key: held.Key, Version: held.Version, Who: "root", Why: "wanted"}})[0]
-	out, err := r.handler.Rerun(t.Context(), "shopify", decided.Request)
+	out, err := r.handler.Rerun(t.Context(), "shopify", unsealed(t, decided.Record.Request))
 	if decided.Err != nil || err != nil || out.Result != "fresh" || r.app.last(t).header.Get("Oncegate-Older") != "true" {
 		t.Errorf("rerun: %v, %v, %s", decided.Err, err, out.Result)
 	}

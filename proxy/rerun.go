@@ -49,39 +49,45 @@ func (h *Handler) Rerun(ctx context.Context, scope string, kept []byte) (outcome
 	return out, nil
 }
 
-// CanRerun says why a kept request could not be sent as the event with this key,
-// if it can't.
-func (h *Handler) CanRerun(key lock.Key, kept []byte) error {
+// CanRerun returns the events that a kept request carries, or says why it could not be
+// sent as the one with this key.
+func (h *Handler) CanRerun(key lock.Key, kept []byte) ([]lock.Key, error) {
 	d, r, err := h.table.Load().kept(key.Scope, kept)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	return r.canRerun(key, d)
 }
 
 // canRerun looks for what was taken away of the request when its claim was done,
 // and for what the route has come to read otherwise since.
-func (r *route) canRerun(key lock.Key, d *delivery.Delivery) error {
+func (r *route) canRerun(key lock.Key, d *delivery.Delivery) ([]lock.Key, error) {
 	if err := storedrequest.SignAnew(r.Verifier, d); err != nil {
-		return err
+		return nil, err
 	}
 	if r.Verifier != nil {
 		if err := r.Verifier.Plausible(d.Header); err != nil {
-			return fmt.Errorf("%w: %w; what is a credential, or named by redact, is not kept of a done event's", storedrequest.ErrUnsendable, err)
+			return nil, fmt.Errorf("%w: %w; what is a credential, or named by redact, is not kept of a done event's", storedrequest.ErrUnsendable, err)
 		}
 		if !r.Verifier.Bears(d) {
-			return fmt.Errorf("%w: the token that it is verified by is not kept of a done event's", storedrequest.ErrUnsendable)
+			return nil, fmt.Errorf("%w: the token that it is verified by is not kept of a done event's", storedrequest.ErrUnsendable)
 		}
 	}
 	values, err := r.Rules.Extract(keyextract.Parse(d))
 	if err != nil {
-		return fmt.Errorf("%w: %w; what is a credential, or named by redact, is not kept of a done event's", storedrequest.ErrUnsendable, err)
+		return nil, fmt.Errorf("%w: %w; what is a credential, or named by redact, is not kept of a done event's", storedrequest.ErrUnsendable, err)
 	}
-	is := func(text string) bool { return lock.KeyOf(r.namespace, r.Scope, text) == key }
-	if values.Guard == "" && !slices.ContainsFunc(values.Keys, is) {
-		return fmt.Errorf("%w: by the route's key rule, as it is now, it is another event", storedrequest.ErrUnsendable)
+	if values.Guard != "" { // which may have made it another event's
+		return []lock.Key{key}, nil
 	}
-	return nil
+	var events []lock.Key
+	for _, text := range values.Keys {
+		events = append(events, lock.KeyOf(r.namespace, r.Scope, text))
+	}
+	if !slices.Contains(events, key) {
+		return nil, fmt.Errorf("%w: by the route's key rule, as it is now, it is another event", storedrequest.ErrUnsendable)
+	}
+	return events, nil
 }
 
 // kept finds a kept request's route, as routes stand now.

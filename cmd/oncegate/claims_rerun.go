@@ -14,7 +14,9 @@ func (p *program) claimsRerunCommand() *cobra.Command {
 		Long: `rerun forwards the kept request of an event now, signed anew, and says what the app
 answered. It is refused where the request was not kept (see the setting record).
 A running oncegate does it: the one at --admin, else the one that the
-configuration describes. Several run one after the other, until three have failed.` + decideHelp,
+configuration describes. Several run one after the other, until three have failed.
+Events of one batch go in one request: name them together, with filters. Unless the
+route says batch: split, the app gets the whole batch, also what was not named.` + decideHelp,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.decide(cmd.Context(), decision.Rerun, &flags, args)

@@ -78,9 +78,6 @@ type Decision struct {
 type Result struct {
 	// Record is what stands; zero where that is not known.
 	Record lock.Record
-	// Request is the kept request, for Rerun. It is the caller's. Nil where the inbox's
-	// workers deliver it.
-	Request []byte
 	// Err is nil where the decision stands and no process answers by its memory
 	// of what stood before; else it wraps one of this package's errors,
 	// lock.ErrSealed where a kept request can't be read, or the store's.
@@ -166,7 +163,7 @@ func decideSome(ctx context.Context, store lock.Store, decisions []Decision, res
 		if d.Verb == Rerun && !next.Acknowledged() {
 			was := &records[i]
 			r.unremembered = was.State != lock.StateDone && (was.Mark&lock.MarkOperator == 0 || was.Written > lock.MemoryTTL)
-			if r.Request, r.Err = lock.Unseal(records[i].Request); r.Err != nil {
+			if _, r.Err = lock.Unseal(records[i].Request); r.Err != nil {
 				continue
 			}
 		}

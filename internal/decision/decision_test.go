@@ -151,8 +151,8 @@ func TestDecide(t *testing.T) {
 			if after.Attempt != before.Attempt {
 				t.Error("the attempt's number is lost")
 			}
-			if c.verb == decision.Rerun && string(reported.Request) != "kept" {
-				t.Errorf("request %q", reported.Request)
+			if kept, err := lock.Unseal(after.Request); c.verb == decision.Rerun && string(kept) != "kept" {
+				t.Errorf("request %q, %v", kept, err)
 			}
 			if c.verb == decision.Forget && (after.Text != "" || after.AnswerBody != nil || after.Tags != nil) {
 				t.Error("a tombstone remembers")

@@ -77,7 +77,9 @@ func (d *Desk) Decide(ctx context.Context, req Decision) ([]Outcome, error) {
 	outcomes := make([]Outcome, len(words))
 	for i, result := range decision.Decide(ctx, d.Store, words) {
 		o := &outcomes[i]
-		*o = d.outcome(ctx, verb, &req, &words[i], &result)
+		if *o = outcomeOf(&words[i], &result); o.Stands() {
+			d.followUp(ctx, &req, &words[i], o)
+		}
 		if text := texts[words[i].Key]; text != "" && o.Stands() {
 			if err := d.forgetGuards(context.WithoutCancel(ctx), words[i].Key, text); err != nil {
 				o.Error = strings.TrimPrefix(o.Error+"; forgotten, but its guard could not be removed: "+err.Error(), "; ")
@@ -85,25 +87,6 @@ func (d *Desk) Decide(ctx context.Context, req Decision) ([]Outcome, error) {
 		}
 	}
 	return outcomes, nil
-}
-
-// forwardable sees, before anything is changed, whether the kept request can be
-// forwarded. Whether there is one, and all else, is for the decision to find.
-func (d *Desk) forwardable(ctx context.Context, w *decision.Decision) Outcome {
-	o := Outcome{Scope: w.Key.Scope, Digest: w.Key.Digest}
-	records, err := d.Store.Read(ctx, []lock.Key{w.Key})
-	if err == nil && records[0].Request != nil && !records[0].Acknowledged() {
-		var request []byte
-		if request, err = lock.Unseal(records[0].Request); err == nil {
-			if err = d.Forwardable(w.Key, request); err != nil {
-				err = fmt.Errorf("rerun: %w: %w", decision.ErrRefused, err)
-			}
-		}
-	}
-	if err != nil {
-		o.Code, o.Error = codeOf(err), err.Error()
-	}
-	return o
 }
 
 // check completes a decision, and finds what is wrong with it.
@@ -158,50 +141,36 @@ func (d *Desk) retention(scope string) time.Duration {
 	return 35 * 24 * time.Hour
 }
 
-// outcome says what came of one word, and does what follows where it stands.
-func (d *Desk) outcome(ctx context.Context, verb decision.Verb, req *Decision, w *decision.Decision, t *decision.Result) Outcome {
-	o := Outcome{Scope: w.Key.Scope, Digest: w.Key.Digest, Key: t.Record.Text, Verb: req.Verb}
+// outcomeOf says what came of one decision.
+func outcomeOf(w *decision.Decision, t *decision.Result) Outcome {
+	o := Outcome{Scope: w.Key.Scope, Digest: w.Key.Digest, Key: t.Record.Text, Verb: w.Verb.String()}
 	if t.Record.Exists() {
 		o.State = stateOf(&t.Record)
 	}
 	// What is forgotten already is as it should be. But another replica may have
 	// evidence of its own.
-	again := verb == decision.Forget && t.Record.State == lock.StateTombstone && errors.Is(t.Err, decision.ErrRefused)
+	again := w.Verb == decision.Forget && t.Record.State == lock.StateTombstone && errors.Is(t.Err, decision.ErrRefused)
 	if t.Err != nil && !again {
 		o.Code, o.Error = codeOf(t.Err), t.Err.Error()
-	}
-	if !o.Stands() {
-		return o
-	}
-	// What was decided stands, whether or not the operator still waits.
-	ctx = context.WithoutCancel(ctx)
-	if verb == decision.Rerun && !t.Record.Acknowledged() { // else a worker delivers it
-		d.rerun(ctx, t.Request, &o)
-	}
-	ctx, cancel := context.WithTimeout(ctx, afterwards)
-	defer cancel()
-	if verb == decision.Erase {
-		if err := d.eraseEvidence(ctx, w.Key); err != nil {
-			o.Code, o.Error = codeOf(err), "the claim's bodies are erased, but not the app's answers in evidence; say it again: "+err.Error()
-		}
-	}
-	if err := d.keep(ctx, verb, req, w.Key, &o); err != nil {
-		o.Error = strings.TrimPrefix(o.Error+"; decided, but its evidence could not be written: "+err.Error(), "; ")
-	}
-	if d.Decided != nil {
-		d.Decided(verb, *req, o)
 	}
 	return o
 }
 
-// rerun forwards the kept request. Its time is the route's upstream_timeout.
-func (d *Desk) rerun(ctx context.Context, request []byte, o *Outcome) {
-	run, err := d.Rerun(ctx, o.Scope, request)
-	if err != nil {
-		o.Code, o.Error = "failed", "the claim is open, and the next delivery runs; the kept request was not forwarded: "+err.Error()
-		return
+// followUp does what is owed where a decision stands, whether or not the operator still waits.
+func (d *Desk) followUp(ctx context.Context, req *Decision, w *decision.Decision, o *Outcome) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterwards)
+	defer cancel()
+	if w.Verb == decision.Erase {
+		if err := d.eraseEvidence(ctx, w.Key); err != nil {
+			o.Code, o.Error = codeOf(err), "the claim's bodies are erased, but not the app's answers in evidence; say it again: "+err.Error()
+		}
 	}
-	o.Run = &run
+	if err := d.keep(ctx, w.Verb, req, w.Key, o); err != nil {
+		o.Error = strings.TrimPrefix(o.Error+"; decided, but its evidence could not be written: "+err.Error(), "; ")
+	}
+	if d.Decided != nil {
+		d.Decided(w.Verb, *req, *o)
+	}
 }
 
 // keep writes the decision's evidence. What is forgotten leaves no more than

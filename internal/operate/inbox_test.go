@@ -55,6 +55,7 @@ func TestWhatOfTheInboxWaitsForAPerson(t *testing.T) {
 
 func TestVerbsOfTheInbox(t *testing.T) {
 	d, _, put := newDesk(t)
+	d.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, errors.New("nothing to workers") }
 	d.Rerun = func(context.Context, string, []byte) (operate.Run, error) {
 		return operate.Run{}, errors.New("that is for workers")
 	}

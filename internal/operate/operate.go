@@ -53,9 +53,9 @@ type Desk struct {
 	// Rerun forwards a kept request as the scope's next attempt. Nil where nobody
 	// here can; then VerbRerun is refused.
 	Rerun func(ctx context.Context, scope string, request []byte) (Run, error)
-	// Forwardable says why Rerun could not forward a request as the event with this
-	// key, if it can't.
-	Forwardable func(key lock.Key, request []byte) error
+	// Forwardable returns the events that a request carries, or says why Rerun could
+	// not forward it as the one with this key.
+	Forwardable func(key lock.Key, request []byte) ([]lock.Key, error)
 	// Decided, if not nil, is told of each decision that was written.
 	Decided func(decision.Verb, Decision, Outcome)
 	// Controlled, if not nil, is told of each Control that was written.

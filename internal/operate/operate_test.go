@@ -217,11 +217,11 @@ func TestDecide(t *testing.T) {
 		t.Errorf("where nobody forwards: %v", err)
 	}
 	var forwarded []string
-	d.Forwardable = func(_ lock.Key, request []byte) error {
+	d.Forwardable = func(_ lock.Key, request []byte) ([]lock.Key, error) {
 		if string(request) == "partial" {
-			return errors.New("its body was not kept")
+			return nil, errors.New("its body was not kept")
 		}
-		return nil
+		return nil, nil
 	}
 	d.Rerun = func(_ context.Context, _ string, request []byte) (operate.Run, error) {
 		forwarded = append(forwarded, string(request))

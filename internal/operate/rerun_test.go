@@ -37,7 +37,7 @@ func TestSlowRerun(t *testing.T) {
 		}
 		d := &operate.Desk{
 			Store: store, Catalog: store, Evidence: kept, Namespace: "shop", Scopes: func() []operate.Scope { return nil },
-			Forwardable: func(lock.Key, []byte) error { return nil },
+			Forwardable: func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil },
 			Rerun: func(ctx context.Context, _ string, _ []byte) (operate.Run, error) {
 				time.Sleep(time.Minute)
 				return operate.Run{Result: "fresh", Attempt: 2, Status: 200}, ctx.Err()

@@ -104,7 +104,7 @@ func TestNobodyElseWill(t *testing.T) {
 func TestRerunKeepsItsRateAndStopsAtThreeFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, _, put := newDesk(t)
-		d.Evidence, d.Forwardable = nil, func(lock.Key, []byte) error { return nil }
+		d.Evidence, d.Forwardable = nil, func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
 		runs := 0
 		d.Rerun = func(context.Context, string, []byte) (operate.Run, error) {
 			runs++

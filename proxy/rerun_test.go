@@ -1,0 +1,66 @@
+package proxy_test
+
+import (
+	"context"
+	"testing"
+
+	"oncegate/internal/operate"
+	"oncegate/lock"
+)
+
+func TestRerunOfABatch(t *testing.T) {
+	onStores(t, func(t *testing.T, open func(*testing.T) store) {
+		for name, c := range map[string]struct {
+			status int
+			result string
+		}{"done": {200, "fresh"}, "held": {500, "failed"}} {
+			t.Run("one request for all that are "+name, func(t *testing.T) {
+				r := newRig(t, newApp(t), open(t), acmeRoute("key: [{json: /id}]\neach: /events\nrecord: full\non_unknown: hold"))
+				r.app.say(c.status, "")
+				r.expect(r.acme(eventsOf("a", "b", "c", "d", "e")), c.status, c.result)
+				r.app.say(200, "")
+				for _, o := range r.rerunAll(5) {
+					if !o.Succeeded() || o.Run == nil {
+						t.Errorf("%+v, %+v", o, o.Run)
+					}
+				}
+				r.hits(2)
+				r.expect(r.acme(eventsOf("e", "a")), 200, "replay")
+			})
+		}
+	})
+}
+
+// rerunAll has an operator rerun every claim, of which there must be n.
+func (r *rig) rerunAll(n int) []operate.Outcome {
+	r.t.Helper()
+	desk := &operate.Desk{
+		Store: r.store, Namespace: "shop", Scopes: func() []operate.Scope { return nil }, Forwardable: r.handler.CanRerun,
+		Rerun: func(ctx context.Context, scope string, request []byte) (operate.Run, error) {
+			out, err := r.handler.Rerun(ctx, scope, request)
+			return operate.Run{Result: string(out.Result)}, err
+		},
+	}
+	records, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Scope: "acme"}, lock.Cursor{}, n+1)
+	if err != nil || len(records) != n {
+		r.t.Fatalf("%d claims, %v", len(records), err)
+	}
+	all := operate.Decision{Verb: "rerun", Who: "alice", Reason: "the app was in maintenance"}
+	for _, c := range records {
+		all.Claims = append(all.Claims, operate.Ref{Scope: c.Scope, Digest: c.Digest, Version: c.Version})
+	}
+	outcomes, err := desk.Decide(r.t.Context(), all)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return outcomes
+}
+
+func unsealed(t *testing.T, blob []byte) []byte {
+	t.Helper()
+	text, err := lock.Unseal(blob)
+	if err != nil {
+		t.Error(err)
+	}
+	return text
+}
