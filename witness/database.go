@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -169,21 +170,20 @@ func (q *query) row(rows *sql.Rows) (Answer, error) {
 	if err := rows.Scan(into...); err != nil {
 		return Unknown, failed("query", err)
 	}
-	switch first := into[0].(*any); v := (*first).(type) {
-	case nil:
+	if saysNothing(*into[0].(*any)) {
 		return Unknown, ErrEmptyRow
-	case bool:
-		if !v {
-			return Unknown, ErrEmptyRow
-		}
-	case []byte:
-		if string(v) == "0" {
-			return Unknown, ErrEmptyRow
-		}
-	default:
-		if fmt.Sprint(v) == "0" {
-			return Unknown, ErrEmptyRow
-		}
 	}
 	return Yes, nil
+}
+
+// saysNothing reports whether a value is 0, false or NULL. Drivers give decimals, money and
+// JSON as text, and MySQL's bits as bytes.
+func saysNothing(v any) bool {
+	text := fmt.Sprint(v)
+	if b, ok := v.([]byte); ok {
+		text = string(b)
+	}
+	zero := strings.Contains(text, "0") && strings.Trim(text, "0-.,$€£ ") == ""
+	noBit := text != "" && strings.Trim(text, "\x00") == ""
+	return v == nil || zero || noBit || text == "false" || text == "null"
 }

@@ -97,6 +97,8 @@ var table = []string{
 type rig struct {
 	name, url string
 	sleep     string // a query that takes 30 s
+	// sums select c.n, a count of payments, in the database's own types.
+	sums []string
 }
 
 func places(t *testing.T) []rig {
@@ -110,11 +112,14 @@ func places(t *testing.T) []rig {
 	path := filepath.Join(t.TempDir(), "app.sqlite")
 	exec(t, "sqlite", path, table...)
 	bouncer := testenv.PgBouncer(t, pg, "pool_mode=transaction")
+	pgSums := []string{"n::numeric(10,2) FROM c", "n::numeric::money FROM c", "-(n::float8) FROM c", "n::bit(8) FROM c", "n > 0 FROM c", "to_jsonb(n > 0) FROM c"}
+	exec(t, "mysql", maria.DSN(name), "CREATE TABLE bits (n INT, one BIT(1), many BIT(16))", "INSERT INTO bits VALUES (0, 0, 0), (1, 1, 256)")
+	mariaSums := []string{"n * 0.01 FROM c", "one FROM c JOIN bits USING (n)", "many FROM c JOIN bits USING (n)"}
 	return []rig{
-		{"postgres", pgURL, "SELECT 1 FROM pg_sleep(30) WHERE :id = 'in_1'"},
-		{"postgres behind a pooler", bouncer.URL(pgName), "SELECT 1 FROM pg_sleep(30) WHERE :id = 'in_1'"},
-		{"mariadb", maria.URL(name), "SELECT 1 FROM (SELECT SLEEP(30) AS s) AS t WHERE :id = 'in_1'"},
-		{"sqlite", "sqlite://" + path, "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000000) SELECT 1 FROM n WHERE i = 1000000000 AND :id = 'in_1'"},
+		{"postgres", pgURL, "SELECT 1 FROM pg_sleep(30) WHERE :id = 'in_1'", pgSums},
+		{"postgres behind a pooler", bouncer.URL(pgName), "SELECT 1 FROM pg_sleep(30) WHERE :id = 'in_1'", pgSums},
+		{"mariadb", maria.URL(name), "SELECT 1 FROM (SELECT SLEEP(30) AS s) AS t WHERE :id = 'in_1'", mariaSums},
+		{"sqlite", "sqlite://" + path, "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000000) SELECT 1 FROM n WHERE i = 1000000000 AND :id = 'in_1'", []string{"n * 0.01 FROM c", "printf('%.2f', n) FROM c"}},
 	}
 }
 
@@ -139,6 +144,13 @@ func TestSQL(t *testing.T) {
 			says(t, twice, `{"id":"never"}`, witness.No, nil)
 			says(t, count, `{"id":"in_1"}`, witness.Yes, nil)
 			says(t, count, `{"id":"in_2"}`, witness.Unknown, witness.ErrEmptyRow)
+			for _, sum := range p.sums {
+				t.Run(sum, func(t *testing.T) {
+					r := asks(t, db, witness.Spec{SQL: "WITH c AS (SELECT CAST(count(*) AS INTEGER) AS n FROM payments WHERE invoice = :id) SELECT " + sum}, 30*time.Second)
+					says(t, r, `{"id":"in_1"}`, witness.Yes, nil)
+					says(t, r, `{"id":"in_2"}`, witness.Unknown, witness.ErrEmptyRow)
+				})
+			}
 
 			start := time.Now()
 			slow := asks(t, db, witness.Spec{SQL: p.sleep}, 300*time.Millisecond)
