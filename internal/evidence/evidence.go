@@ -17,7 +17,8 @@
 // Deliveries of one event that are alike (same result, status, attempt and
 // sender) share an entry, which counts them: a storm of a million duplicates is
 // one row that is written anew once a second. Entries in memory are bounded in
-// number and bytes. What does not fit is not written; Dropped counts it.
+// number and bytes. What does not fit is not written, nor what the store refuses for
+// what it holds; Dropped counts both.
 //
 // # What is not evidence
 //
@@ -40,6 +41,7 @@ package evidence
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -155,13 +157,17 @@ func (a *Answer) size() int {
 // then, what remembers events for minutes has forgotten them.
 const LateAfter = 5 * time.Minute
 
+// ErrBadEntry says that a store will never take one of the entries, for what it holds.
+var ErrBadEntry = errors.New("the store refuses what an entry holds")
+
 // A Store keeps entries. Its clock is that of those who write.
 //
 // An error means "not known whether written"; the same call may be repeated. It
 // is a lock.ErrUnavailable where the store is out of reach. All methods may be
 // called concurrently; slices stay their owner's.
 type Store interface {
-	// Write adds entries, or replaces those whose ID is there.
+	// Write adds entries, or replaces those whose ID is there. Where one of them is at
+	// fault, its error is ErrBadEntry.
 	Write(ctx context.Context, entries []Entry) error
 	// Find returns up to q.Limit entries, the newest of them, in the order in
 	// which they began.

@@ -89,6 +89,8 @@ type Recorder struct {
 	full    chan struct{} // holds one: a batch has gathered
 	stop    context.CancelFunc
 	done    sync.WaitGroup
+	// badEntry says that the store has refused one.
+	badEntry sync.Once
 
 	mu     sync.Mutex // guards what follows
 	groups map[group]*bufferedEntry

@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -90,17 +91,26 @@ func (r *Recorder) write(ctx context.Context) (written int, err error) {
 		room = entryLists.Get().(*[]Entry)
 		defer func() { clear((*room)[:cap(*room)]); entryLists.Put(room) }()
 	}
-	for written < gathered {
-		taken, entries := r.take(min(gathered-written, 2*batch), *room)
+	for left, most := gathered, 2*batch; left > 0; {
+		taken, entries := r.take(min(left, most), *room)
 		*room = entries
 		if len(entries) == 0 {
 			return written, nil
 		}
-		if err := r.o.Store.Write(ctx, entries); err != nil {
+		switch err := r.o.Store.Write(ctx, entries); {
+		case err == nil:
+			written, most = written+len(entries), min(2*most, 2*batch)
+		case !errors.Is(err, ErrBadEntry):
 			r.giveBack(taken)
 			return written, err
+		case len(taken) > 1: // halved until the one at fault is alone
+			r.giveBack(taken)
+			most = len(taken) / 2
+			continue
+		default:
+			r.giveUp(taken[0], err)
 		}
-		written += len(entries)
+		left -= len(entries)
 		r.tidy(taken)
 	}
 	return written, nil
@@ -141,6 +151,21 @@ func (r *Recorder) giveBack(taken []*bufferedEntry) {
 		}
 	}
 	r.dirty = append(again, r.dirty...)
+}
+
+// giveUp counts an entry that the store will never take as dropped.
+func (r *Recorder) giveUp(e *bufferedEntry, err error) {
+	r.badEntry.Do(func() {
+		r.o.Log.Warn("evidence that the store refuses is dropped; this is said once", "scope", e.Key.Scope, "error", err)
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.groups[e.group] == e {
+		delete(r.groups, e.group)
+	}
+	if !e.dirty { // else it came again meanwhile, and is counted when it is refused again
+		r.dropped.Add(int64(e.Count))
+	}
 }
 
 // tidy lets go of what was written and has been replaced meanwhile.

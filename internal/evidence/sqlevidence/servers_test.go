@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"oncegate/internal/evidence"
 	"oncegate/internal/evidence/sqlevidence"
@@ -165,6 +167,43 @@ func TestServerRestarts(t *testing.T) {
 			r.Close(context.Background())
 			if r.Dropped() != 0 {
 				t.Errorf("%d were dropped", r.Dropped())
+			}
+		})
+	}
+}
+
+// A scope of the claims API stands as a route, and may be twice as long as one.
+func TestLongNames(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		s, e := open(sqlevidence.Options{}), entry(1, "evt_1", time.Now())
+		e.Key = lock.KeyOf(strings.Repeat("n", 64), strings.Repeat("s", 128), "evt_1")
+		e.Route, e.Provider = e.Key.Scope, strings.Repeat("€", 30)
+		if err := s.Write(t.Context(), []evidence.Entry{e}); err != nil {
+			t.Fatal(err)
+		}
+		found, err := s.Find(t.Context(), evidence.Query{Namespace: e.Key.Namespace, Scope: e.Key.Scope, Digest: e.Key.Digest, Limit: 1})
+		if err != nil || len(found) != 1 || found[0].Key != e.Key || found[0].Route[:64] != e.Route[:64] || !utf8.ValidString(found[0].Provider) {
+			t.Errorf("found %+v, %v", found, err)
+		}
+	})
+}
+
+func TestRefusedEntriesCostThemselvesAlone(t *testing.T) {
+	for kind, scope := range map[string]string{"postgres": "\x00", "mariadb": strings.Repeat("s", 129)} {
+		t.Run(kind, func(t *testing.T) {
+			s := kinds[kind](t)(sqlevidence.Options{})
+			r := evidence.NewRecorder(evidence.Options{Namespace: "shop", Store: s, Retention: time.Hour, Log: slog.New(slog.DiscardHandler)})
+			for i := range 100 {
+				o := outcome.Outcome{Route: "stripe", Scope: "stripe", Key: fmt.Sprint("evt_", i), Result: outcome.Replay, At: time.Now()}
+				if i%40 < 2 {
+					o.Scope = scope
+				}
+				r.Record(&o)
+			}
+			r.Close(t.Context())
+			figures, err := s.Figures(t.Context(), "shop", time.UnixMicro(0))
+			if err != nil || len(figures) != 1 || figures[0].Deliveries != 94 || r.Dropped() != 6 {
+				t.Errorf("%+v, %v; %d dropped", figures, err, r.Dropped())
 			}
 		})
 	}

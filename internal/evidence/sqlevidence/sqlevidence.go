@@ -161,4 +161,16 @@ func gone(err error) bool {
 	return ok && my.Number == 1146 // ER_NO_SUCH_TABLE
 }
 
+// badData reports whether a server refuses a statement for its values: by SQLSTATE a data
+// exception, a violated constraint, or a limit exceeded.
+func badData(err error) bool {
+	var state string
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
+		state = pg.Code
+	} else if my, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		state = string(my.SQLState[:])
+	}
+	return strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23") || strings.HasPrefix(state, "54")
+}
+
 var _ evidence.Store = (*Store)(nil)

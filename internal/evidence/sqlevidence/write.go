@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -73,6 +75,9 @@ func (s *Store) Write(ctx context.Context, entries []evidence.Entry) error {
 			continue
 		}
 		if err := s.insertOverOldest(ctx, rows[0].Key.Namespace, func() error { return s.dialect.insert(s, ctx, rows) }); err != nil {
+			if badData(err) {
+				return fmt.Errorf("evidence: write: %w: %w", evidence.ErrBadEntry, err)
+			}
 			return s.failed("write", err)
 		}
 		rows, size = rows[:0], 0
@@ -178,7 +183,23 @@ func sendArrays[R writable](p *pgconn.Pipeline, s *Store, into string, columns [
 	p.SendQueryParams(text, b.Arrays(), nil, []int16{pgx.BinaryFormatCode}, nil)
 }
 
+// fitMySQL cuts the names that entries are only counted by to their columns. Namespace and
+// scope, which they are found by, are as wide as a lock.Key's.
+func (r *row) fitMySQL() {
+	const name, result = 64, 32
+	if len(r.Route) > name || len(r.Provider) > name || len(r.Result) > result {
+		e := *r.Entry // which is the caller's
+		e.Route, e.Provider, e.Result = cut(e.Route, name), cut(e.Provider, name), cut(e.Result, result)
+		r.Entry = &e
+	}
+}
+
+func cut(s string, most int) string { return strings.ToValidUTF8(s[:min(len(s), most)], "") }
+
 func (s *Store) insertMySQL(ctx context.Context, rows []row) error {
+	for i := range rows {
+		rows[i].fitMySQL()
+	}
 	for some := range slices.Chunk(postingsOf(rows), postingsAtOnce) {
 		if err := insertLiterals(ctx, s, postingsInto, some, "hash = hash"); err != nil {
 			return err
