@@ -76,10 +76,11 @@ func (a *Answer) Put(r *Record) {
 	}
 }
 
-// stubbed returns an encoded header list that says that the body is not there.
+// stubbed returns an encoded header list that says that the body is not there. One that
+// comes encrypted from the journal can't be changed, and loses its lines.
 func stubbed(header []byte) []byte {
-	if len(header) < 3 {
-		return header
+	if plain, _ := Unseal(header); len(plain) == 0 {
+		return Seal([]byte{stubFlag})
 	}
 	header = slices.Clone(header)
 	header[2] |= stubFlag
