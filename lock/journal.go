@@ -21,8 +21,8 @@ type Journal interface {
 	Adopt() ([]SavedWrite, error)
 }
 
-// A SavedWrite is a pending write as a Journal keeps it. The text holds answers of the
-// app's and may hold requests; see Options.Seal.
+// A SavedWrite is a pending write as a Journal keeps it. The text is a JSON object on one
+// line. It holds answers of the app's and may hold requests; see Options.Seal.
 type SavedWrite struct {
 	Number uint64
 	Text   []byte

@@ -26,6 +26,9 @@ func (s *service) openJournal(c *config.Config) {
 	if found.Damaged > 0 {
 		s.log.Error("records of the settle journal could not be read; the claims they settle will be found lapsed", "records", found.Damaged)
 	}
+	if found.Skipped != nil {
+		s.log.Error("a settle journal could not be taken over, and is left as it is; until it is, the claims it settles will be found lapsed", "error", found.Skipped)
+	}
 	if found.Torn > 0 {
 		s.log.Warn("a write to the settle journal had been broken off", "bytes", found.Torn)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,30 +30,30 @@ func (j *Journal) Number() uint64 {
 
 // Write implements lock.Journal.
 func (j *Journal) Write(writes []lock.SavedWrite) error {
-	var errs []error
+	var first error
 	j.mu.Lock()
 	for _, w := range writes {
 		flushed := j.writing[w.Number]
 		delete(j.writing, w.Number)
 		if !flushed {
-			errs = append(errs, j.append(w))
+			first = cmp.Or(first, j.append(w))
 		}
 	}
 	mine := j.written
 	j.mu.Unlock()
-	return errors.Join(append(errs, j.sync(mine))...)
+	return errors.Join(first, j.sync(mine))
 }
 
 // append writes one write behind the others. The caller holds mu.
 func (j *Journal) append(w lock.SavedWrite) error {
 	b := frame(nil, append(binary.AppendUvarint([]byte{payloadWrite}, w.Number), w.Text...))
 	n := int64(len(b))
+	if int64(len(magic))+j.bytes+n > j.most {
+		return ErrFull
+	}
 	if j.size+n > j.most {
 		if err := j.rewrite(); err != nil {
 			return err
-		}
-		if j.size+n > j.most {
-			return ErrFull
 		}
 	}
 	if err := j.put(b); err != nil {
@@ -89,13 +88,19 @@ func (j *Journal) sync(n int64) error {
 	j.mu.Lock()
 	upTo, file := j.written, j.file
 	j.mu.Unlock()
-	if err := file.Sync(); err != nil {
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		if j.file == file {
-			return fmt.Errorf("settle journal: %w", err)
+	err := file.Sync()
+	j.mu.Lock()
+	now := j.file
+	j.mu.Unlock()
+	// Where the file was rewritten in the meantime, so were all pending writes.
+	if err != nil && now == file {
+		return fmt.Errorf("settle journal: %w", err)
+	}
+	if now != j.named {
+		if err := syncDir(filepath.Dir(j.path)); err != nil {
+			return err
 		}
-		// The file was rewritten in the meantime, and with it all pending writes.
+		j.named = now
 	}
 	j.synced = upTo
 	return nil
@@ -151,9 +156,9 @@ func (j *Journal) rewrite() error {
 
 // copyLive writes what is pending to a new file, which it puts in the place of the
 // old one.
-func (j *Journal) copyLive() (next *os.File, live map[uint64]span, size int64, err error) {
+func (j *Journal) copyLive() (_ *os.File, live map[uint64]span, size int64, err error) {
 	path := j.path + ".new"
-	next, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	next, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return nil, nil, 0, err
 	}
@@ -196,85 +201,11 @@ func (j *Journal) copyLive() (next *os.File, live map[uint64]span, size int64, e
 	}
 	// Dead before the rename: the old file has all of it, and the new one is written over
 	// by the next rewrite. Dead after it: the new one has all that is pending, and is
-	// synced; the name is durable once the folder is.
+	// synced; its name is made durable by sync, before a write counts on it.
 	if err := os.Rename(path, j.path); err != nil {
 		return nil, nil, 0, err
 	}
-	return next, live, size, syncDir(filepath.Dir(j.path))
-}
-
-// scan reads a file's records. Size is then up to where it is sound.
-func (j *Journal) scan(data []byte) error {
-	if len(data) < len(magic) {
-		j.Found.Torn = int64(len(data))
-		return nil
-	}
-	if string(data[:len(magic)]) != magic {
-		return errors.New("is no settle journal of this version; move it away")
-	}
-	writes := map[uint64]lock.SavedWrite{}
-	bad, at := 0, len(magic)
-	j.size = int64(at)
-	for {
-		payload, n := unframe(data[at:])
-		if n == 0 {
-			break
-		}
-		at += n
-		if payload == nil || !j.record(payload, span{int64(at - n), int64(n)}, writes) {
-			bad++
-			continue
-		}
-		// What is sound behind it shows that the bad was no torn end.
-		j.Found.Damaged += bad
-		bad, j.size = 0, int64(at)
-	}
-	j.Found.Torn = int64(len(data)) - j.size
-	j.Found.Pending = len(writes)
-	for n := range j.live {
-		j.found = append(j.found, writes[n])
-		j.bytes += j.live[n].size
-	}
-	slices.SortFunc(j.found, func(a, b lock.SavedWrite) int { return cmp.Compare(a.Number, b.Number) })
-	return nil
-}
-
-// record takes one payload in, and reports whether it could be read.
-func (j *Journal) record(payload []byte, s span, writes map[uint64]lock.SavedWrite) bool {
-	number, size := binary.Uvarint(payload[1:])
-	if size <= 0 || number == 0 {
-		return false
-	}
-	text := payload[1+size:]
-	switch {
-	case payload[0] == payloadStrike && len(text) == 0:
-		delete(writes, number)
-		delete(j.live, number)
-	case payload[0] == payloadWrite && lock.CanRead(text):
-		writes[number], j.live[number] = lock.SavedWrite{Number: number, Text: text}, s
-	default:
-		return false
-	}
-	j.last = max(j.last, number)
-	return true
-}
-
-// unframe returns the first payload and its size with the head: nil and a size
-// where the checksum is wrong; nil and zero where there is no whole record.
-func unframe(b []byte) (payload []byte, size int) {
-	if len(b) < headSize {
-		return nil, 0
-	}
-	n := binary.LittleEndian.Uint32(b)
-	if n == 0 || uint64(n) > uint64(len(b)-headSize) {
-		return nil, 0
-	}
-	size = headSize + int(n)
-	payload = b[headSize:size]
-	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(b[4:]) {
-		return nil, size
-	}
-	return payload, size
+	return next, live, size, nil
 }
 
 // syncDir makes the names in a folder durable.

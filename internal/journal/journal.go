@@ -6,6 +6,7 @@
 package journal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -66,51 +67,53 @@ type Journal struct {
 
 	syncing sync.Mutex // held through an fsync; taken before mu
 	synced  int64      // writes that are on disk; guarded by syncing
+	named   *os.File   // the file whose name is on disk; guarded by syncing
 }
 
 // A Recovery says what was found in the files of a journal.
 type Recovery struct {
 	Pending int   // pending writes
 	Torn    int64 // bytes cut off at the end of a file: a write that a crash broke off
-	Damaged int   // records in the middle that could not be read, and are lost
+	Damaged int   // records that could not be read, and are lost; neighbours may count as one
+	Skipped error // why files were left as they are, with what they hold
 }
 
 // A span is where a record lies in the file, head included.
 type span struct{ at, size int64 }
 
 // Open opens a journal in a folder, and takes over what other journals
-// there still hold whose process has ended. Most bounds its file, in bytes; zero means
-// [DefaultSize]. Where the file system can't lock files, one process has the folder for
-// itself.
+// there still hold whose process has ended; one that it can't is left, and named in
+// Found. Most bounds its file, in bytes; zero means [DefaultSize]. Where the file system
+// can't lock files, one process has the folder for itself.
 func Open(dir string, most int64) (*Journal, error) {
 	if most == 0 {
 		most = DefaultSize
 	}
 	var j *Journal
+	var skipped error
 	for i := range mostJournals {
 		path := filepath.Join(dir, fmt.Sprintf("settles-%d.journal", i))
-		if _, err := os.Stat(path); j != nil && errors.Is(err, os.ErrNotExist) {
+		_, missing := os.Stat(path)
+		if j != nil && errors.Is(missing, os.ErrNotExist) {
 			continue
 		}
 		next, err := open(path, most)
 		switch {
 		case errors.Is(err, ErrBusy):
 			continue
-		case err != nil && j != nil:
-			return nil, errors.Join(err, j.Close())
-		case err != nil:
-			return nil, err
-		case j == nil:
+		case err != nil && j == nil && missing != nil: // the folder is at fault, not a file
+			return nil, errors.Join(skipped, err)
+		case err == nil && j == nil:
 			j = next
-			continue
+		case err == nil:
+			err = j.adopt(next)
 		}
-		if err := j.adopt(next); err != nil {
-			return nil, errors.Join(err, j.Close(), next.Close())
-		}
+		skipped = errors.Join(skipped, err)
 	}
 	if j == nil {
-		return nil, fmt.Errorf("open a settle journal in %s: %w", dir, ErrBusy)
+		return nil, fmt.Errorf("open a settle journal in %s: %w", dir, cmp.Or(skipped, ErrBusy))
 	}
+	j.Found.Skipped = skipped
 	return j, nil
 }
 
@@ -120,29 +123,25 @@ func (j *Journal) Adopt() ([]lock.SavedWrite, error) {
 	if !filesLock {
 		return nil, nil
 	}
+	var errs []error
 	for i := range mostJournals {
 		path := filepath.Join(filepath.Dir(j.path), fmt.Sprintf("settles-%d.journal", i))
 		if _, err := os.Stat(path); path == j.path || errors.Is(err, os.ErrNotExist) {
 			continue
 		}
 		next, err := open(path, j.most)
-		switch {
-		case errors.Is(err, ErrBusy):
+		if errors.Is(err, ErrBusy) {
 			continue
-		case err == nil:
-			damaged := next.Found.Damaged
-			switch err = j.adopt(next); {
-			case err != nil:
-				err = errors.Join(err, next.Close())
-			case damaged > 0:
-				err = fmt.Errorf("%d records of %s could not be read; the claims they settle will be found lapsed", damaged, path)
-			default:
-				continue
-			}
 		}
-		return j.Take(), err
+		if err == nil {
+			err = j.adopt(next)
+		}
+		if err == nil && next.Found.Damaged > 0 {
+			err = fmt.Errorf("%d records of %s could not be read; the claims they settle will be found lapsed", next.Found.Damaged, path)
+		}
+		errs = append(errs, err)
 	}
-	return j.Take(), nil
+	return j.Take(), errors.Join(errs...)
 }
 
 // openLocked opens and locks the file at path. Whoever had the lock before may have
@@ -215,14 +214,19 @@ func (j *Journal) begin() error {
 	return syncDir(filepath.Dir(j.path))
 }
 
-// adopt takes over another journal's pending writes, and removes its file.
-func (j *Journal) adopt(o *Journal) error {
+// adopt takes over another journal's pending writes, all or none, removes its file, and
+// closes it.
+func (j *Journal) adopt(o *Journal) (err error) {
+	defer func() { err = errors.Join(err, o.Close()) }()
+	numbers := make([]uint64, len(o.found))
 	for i := range o.found {
-		o.found[i].Number = j.Number()
+		numbers[i] = j.Number()
+		o.found[i].Number = numbers[i]
 	}
 	if len(o.found) > 0 {
 		if err := j.Write(o.found); err != nil {
-			return err
+			j.Strike(numbers) // nobody would send these copies, nor take them off
+			return fmt.Errorf("take over %s: %w", o.path, err)
 		}
 	}
 	// Dead before the other file is removed: both have its writes, and both are sent;
@@ -234,7 +238,7 @@ func (j *Journal) adopt(o *Journal) error {
 	if err := os.Remove(o.path); err != nil {
 		return fmt.Errorf("settle journal: %w", err)
 	}
-	return o.Close()
+	return nil
 }
 
 // Close releases the file. Pending writes stay in it.

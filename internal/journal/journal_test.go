@@ -3,8 +3,11 @@ package journal_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -45,6 +48,9 @@ func TestFile(t *testing.T) {
 	t.Run("a torn end is cut off, wherever it is", testTornEndIsCutOff)
 	t.Run("a damaged record in the middle costs itself alone", testDamagedRecordInMiddleCostsItselfAlone)
 	t.Run("a file of another kind is left alone", testFileOfAnotherKindIsLeftAlone)
+	t.Run("one that can't be read keeps no other from being sent", testUnreadableBesideSound)
+	t.Run("one that does not fit is taken over when it does", testAdoptedWhenItFits)
+	t.Run("one that is full is not copied in vain", testFullIsNotCopied)
 	t.Run("no folder", func(t *testing.T) {
 		if _, err := journal.Open(filepath.Join(t.TempDir(), "none"), 0); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%v", err)
@@ -135,35 +141,117 @@ func testTornEndIsCutOff(t *testing.T) {
 
 func testDamagedRecordInMiddleCostsItselfAlone(t *testing.T) {
 	whole := journalOf(t, 3)
-	// Inside a text, so that it is the checksum alone that knows.
-	whole[bytes.Index(whole, []byte(`"Next":"`))+300] = 'z' // in the answer's body
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "settles-0.journal"), whole, 0o600); err != nil {
+	first := bytes.IndexByte(whole, '\n') + 1
+	second := first + 8 + int(binary.LittleEndian.Uint32(whole[first:]))
+	third := second + 8 + int(binary.LittleEndian.Uint32(whole[second:]))
+	for name, damage := range map[string]func(b []byte){
+		// Inside a text, so that it is the checksum alone that knows.
+		"an answer's body":     func(b []byte) { b[bytes.Index(b, []byte(`"Next":"`))+300] = 'z' },
+		"a length, by little":  func(b []byte) { b[first] ^= 1 },
+		"a length, by much":    func(b []byte) { b[second+3] ^= 0x40 },
+		"a length, to another": func(b []byte) { binary.LittleEndian.PutUint32(b[first:], uint32(third-first-8)) },
+		"a block of zeros":     func(b []byte) { clear(b[second:third]) },
+		"the last, which is whole and of no use": func(b []byte) {
+			b[third+bytes.Index(b[third:], []byte("Change"))] = 'X'
+			binary.LittleEndian.PutUint32(b[third+4:], crc32.Checksum(b[third+8:], crc32.MakeTable(crc32.Castagnoli)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, data := t.TempDir(), bytes.Clone(whole)
+			damage(data)
+			leave(t, dir, 0, data)
+			j := opened(t, dir, 0)
+			if j.Found.Pending != 2 || j.Found.Damaged != 1 || j.Found.Torn != 0 {
+				t.Errorf("found %+v", j.Found)
+			}
+			j.Take()
+			leave(t, dir, 1, data)
+			if found, err := j.Adopt(); len(found) != 2 || err == nil {
+				t.Errorf("adopted %d, %v", len(found), err)
+			}
+		})
+	}
+}
+
+// leave puts a file in a folder as the journal of a process that has ended.
+func leave(t *testing.T, dir string, n int, data []byte) (path string) {
+	t.Helper()
+	path = filepath.Join(dir, fmt.Sprintf("settles-%d.journal", n))
+	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	j, err := journal.Open(dir, 0)
+	return path
+}
+
+func opened(t *testing.T, dir string, most int) *journal.Journal {
+	t.Helper()
+	j, err := journal.Open(dir, int64(most))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer j.Close()
-	if j.Found.Pending != 2 || j.Found.Damaged != 1 || j.Found.Torn != 0 {
-		t.Errorf("found %+v", j.Found)
-	}
+	t.Cleanup(func() { _ = j.Close() })
+	return j
 }
 
 func testFileOfAnotherKindIsLeftAlone(t *testing.T) {
 	dir := t.TempDir()
 	text := strings.Repeat("something else\n", 10)
-	path := filepath.Join(dir, "settles-0.journal")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+	path := leave(t, dir, 0, []byte(text))
+	j := opened(t, dir, 0)
+	if err := j.Found.Skipped; err == nil || !strings.Contains(err.Error(), path) {
+		t.Errorf("said: %v", err)
 	}
-	if _, err := journal.Open(dir, 0); err == nil {
-		t.Fatal("opened")
-	}
+	keepPending(t, j, 1)
 	if got, err := os.ReadFile(path); err != nil || string(got) != text {
 		t.Errorf("changed: %v", err)
 	}
+}
+
+func testUnreadableBesideSound(t *testing.T) {
+	dir := t.TempDir()
+	leave(t, dir, 0, journalOf(t, 1))
+	leave(t, dir, 1, []byte("oncegate journal 2\n"))
+	leave(t, dir, 2, journalOf(t, 2))
+	j := opened(t, dir, 0)
+	if len(j.Take()) != 3 || j.Found.Skipped == nil {
+		t.Errorf("found %+v", j.Found)
+	}
+	leave(t, dir, 2, journalOf(t, 4))
+	if found, err := j.Adopt(); len(found) != 4 || err == nil {
+		t.Errorf("adopted %d, %v", len(found), err)
+	}
+}
+
+func testAdoptedWhenItFits(t *testing.T) {
+	dir, three := t.TempDir(), journalOf(t, 3)
+	j := opened(t, dir, len(three))
+	own := keepPending(t, j, 1)
+	leave(t, dir, 1, three)
+	if found, err := j.Adopt(); len(found) != 0 || !errors.Is(err, journal.ErrFull) {
+		t.Errorf("adopted %d, %v", len(found), err)
+	}
+	j.Strike(own)
+	if found, err := j.Adopt(); len(found) != 3 || err != nil {
+		t.Errorf("with room, adopted %d, %v", len(found), err)
+	}
+}
+
+func testFullIsNotCopied(t *testing.T) {
+	dir, three := t.TempDir(), journalOf(t, 3)
+	path := leave(t, dir, 0, three)
+	j := opened(t, dir, len(three))
+	before, err := os.Stat(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := write(j, 1); !errors.Is(err, journal.ErrFull) {
+		t.Errorf("a fourth: %v", err)
+	}
+	if after, err := os.Stat(path); err != nil || !os.SameFile(before, after) {
+		t.Errorf("it is another file: %v", err)
+	}
+	j.Strike([]uint64{j.Take()[0].Number})
+	keepPending(t, j, 1)
 }
 
 func testItDoesNotGrowByWhatIsFlushed(t *testing.T) {

@@ -205,7 +205,7 @@ var Mends = []Mend{
 		`for _, urgent := range [2]bool{true, false} {`, `for _, urgent := range [2]bool{false, true} {`}}}},
 	{"./internal/batcher", "TestBatcher", Mutation{"one bad change fails its round trip", []Edit{{"internal/batcher/queue.go",
 		`alone := err != nil && len(b.calls) > 1 && `, `alone := false && `}}}},
-	{"./internal/journal", "TestFile", Mutation{"the journal believes a wrong checksum", []Edit{{"internal/journal/file.go",
+	{"./internal/journal", "TestFile", Mutation{"the journal believes a wrong checksum", []Edit{{"internal/journal/scan.go",
 		`if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(b[4:]) {`, `if crc32.Checksum(payload, castagnoli) == 0 {`}}}},
 	{"./internal/inbox", "TestScheduleEndsInDead", Mutation{"inbox: what is acknowledged is released", []Edit{{"lock/acknowledged.go",
 		`} else if r.State = StateAccepted; !r.Scheduled() {`, `} else if !r.Scheduled() {`}}}},
