@@ -91,7 +91,7 @@ func Compile(s Spec) (*Rules, error) {
 
 // readsItem reports whether the part's value can differ between a batch's items.
 func (p *part) readsItem() bool {
-	return p.inItem || slices.ContainsFunc(p.first, (*part).readsItem)
+	return p.inItem || slices.ContainsFunc(p.first, (*part).readsItem) || p.when != nil && p.when.readsItem()
 }
 
 type compiler struct {
@@ -186,9 +186,6 @@ func (c *compiler) part(field string, s Part, mayBeOptional bool) *part {
 		c.jws(dotted(field, "jws"), s.JWS, p)
 	}
 	if s.When != nil {
-		if c.batch {
-			c.fault(dotted(field, "when"), "not in the key of a batch")
-		}
 		p.when = c.condition(dotted(field, "when"), *s.When, 0)
 	}
 	return p

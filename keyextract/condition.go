@@ -70,14 +70,12 @@ func dotted(field, name string) string {
 // Malformed: a place that can't be read in one certain way. Members of All after
 // the first that does not hold are not read.
 func (m *Match) Holds(doc *Document) (bool, error) {
-	ok, err := m.holds(doc)
+	ok, err := m.holdsIn(doc, item{})
 	if err != nil {
 		return false, err
 	}
 	return ok, nil
 }
-
-func (m *Match) holds(doc *Document) (bool, *Error) { return m.holdsIn(doc, item{}) }
 
 func (m *Match) holdsIn(doc *Document, from item) (bool, *Error) {
 	for _, each := range m.all {
@@ -99,6 +97,10 @@ func (m *Match) holdsIn(doc *Document, from item) (bool, *Error) {
 		return false, nil
 	}
 	return len(m.in) == 0 || v.readable() && slices.Contains(m.in, v.Text), nil
+}
+
+func (m *Match) readsItem() bool {
+	return m.part != nil && m.part.readsItem() || slices.ContainsFunc(m.all, (*Match).readsItem)
 }
 
 // ReadsJSON reports whether the condition, or one of those within, is asked of

@@ -59,7 +59,7 @@ type item struct {
 // blank.
 func (p *part) read(doc *Document, from item) (Value, *Error) {
 	if p.when != nil {
-		if ok, err := p.when.holds(doc); !ok {
+		if ok, err := p.when.holdsIn(doc, from); !ok {
 			return Value{}, err
 		}
 	}

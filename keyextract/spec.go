@@ -48,7 +48,7 @@ type Part struct {
 	// on: {jws: /token, json: /token/id}.
 	JWS string `yaml:"jws"`
 	// When makes the part count as absent unless this holds: for a value that tells
-	// only some kinds of event apart. Not in the key of a batch.
+	// only some kinds of event apart. In the key of a batch it is asked of the item.
 	When *Condition `yaml:"when"`
 	// Optional lets a key do without the part, where the value is absent, null
 	// or blank. A boolean or a container in its place is still no key. Only for
