@@ -89,6 +89,7 @@ func handshakes() map[string]*delivery.Delivery {
 		"notion/verification":                     {Body: []byte(`{"verification_token":"secret_x"}`)},
 		"okta/verification":                       {Method: "GET", Header: http.Header{"X-Okta-Verification-Challenge": {"x"}}},
 		"pagerduty/ping":                          {Body: []byte(`{"event":{"id":"1","event_type":"pagey.ping"}}`)},
+		"paystack/repeatable":                     {Body: []byte(`{"event":"subscription.not_renew","data":{"id":317617,"status":"non-renewing"}}`)},
 		"slack/interaction-without-id":            {Header: http.Header{"Content-Type": {formType}}, Body: []byte(form("payload", `{"type":"view_closed"}`))},
 		"slack/ssl_check":                         {Header: http.Header{"Content-Type": {formType}}, Body: []byte("ssl_check=1&token=x")},
 		"slack/url_verification":                  {Body: []byte(`{"token":"x","challenge":"c1","type":"url_verification"}`)},

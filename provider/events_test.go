@@ -46,6 +46,17 @@ var siblings = [][3]string{
 	{"brevo", "two campaigns", `{"event":"opened","email":"a@example.com","ts":7,"camp_id":$}`},
 	{"pandadoc", "two signers", `[{"event":"recipient_completed","data":{"id":"D","date_modified":"7","action_by":{"id":"$"}}}]`},
 	{"pipedrive", "two changes in version 1", `{"meta":{"action":"updated","object":"deal","id":7,"timestamp":7,"timestamp_micro":$}}`},
+	{"midtrans", "two confirmations of a refund", `{"transaction_status":"refund","status_code":"200","transaction_id":"T","refunds":[{"bank_confirmed_at":"$"}]}`},
+	{"midtrans", "two confirmations of a later refund", `{"transaction_status":"refund","status_code":"200","transaction_id":"T","refunds":[{"bank_confirmed_at":"7"},{},{"bank_confirmed_at":"$"}]}`},
+	{"adyen", "two payments by one stored card", `{"notificationItems":[{"NotificationRequestItem":{"merchantAccountCode":"M","eventCode":"RECURRING_CONTRACT","success":"true","pspReference":"C","originalReference":"P$"}}]}`},
+	{"adyen-platform", "two account holders", `{"type":"balancePlatform.accountHolder.created","timestamp":"7","data":{"accountHolder":{"id":"AH$"}}}`},
+	{"adyen-platform", "two changes of a sweep", `{"type":"balancePlatform.balanceAccountSweep.updated","timestamp":"7","data":{"sweep":{"id":"S","status":"$"}}}`},
+	{"adyen-platform", "two changes of a token", `{"type":"balancePlatform.networkToken.updated","timestamp":"7","data":{"id":"N","status":"$"}}`},
+	{"wise", "two payments to a balance", `{"subscription_id":"S","event_type":"account-details-payment#state-change","data":{"resource":{"id":7},"transfer":{"id":"T$"},"current_status":"COMPLETED","occurred_at":"7"}}`},
+	{"wise", "two states of a payment", `{"subscription_id":"S","event_type":"account-details-payment#state-change","data":{"resource":{"id":7},"transfer":{"id":"T"},"current_status":"$","occurred_at":"7"}}`},
+	{"wise", "two states of a dispute", `{"subscription_id":"S","event_type":"transaction-disputes#update","data":{"resource":{"id":"D"},"status":"ACTIVE","sub_status":"$","occurred_at":"7"}}`},
+	{"mercado-pago", "two updates of a merchant order", `{"type":"topic_merchant_order_wh","action":"update","id":"7","data":{"status":"closed"},"version":$}`},
+	{"postmark", "two reactivations", `{"RecordType":"SubscriptionChange","MessageID":null,"Recipient":"a@example.com","ChangedAt":"$"}`},
 }
 
 func TestSiblings(t *testing.T) {
@@ -58,6 +69,23 @@ func TestSiblings(t *testing.T) {
 				t.Errorf("%v (%v) and %v (%v)", one, err, other, otherErr)
 			}
 		})
+	}
+}
+
+// TestKeptKeys: claims outlive an upgrade, so a part that tells some kinds of event
+// apart leaves the keys of their neighbours as they are.
+func TestKeptKeys(t *testing.T) {
+	for _, c := range [][3]string{
+		{"midtrans", "refund/200/%-/5/T", `{"transaction_status":"refund","status_code":"200","refund_amount":"5","transaction_id":"T","refunds":[{"refund_key":"R"}]}`},
+		{"adyen", "M/REFUND/true/R", `{"notificationItems":[{"NotificationRequestItem":{"merchantAccountCode":"M","eventCode":"REFUND","success":"true","pspReference":"R","originalReference":"P"}}]}`},
+		{"adyen-platform", "balancePlatform.transaction.created/T/7", `{"type":"balancePlatform.transaction.created","timestamp":"7","data":{"id":"T"}}`},
+		{"wise", "S/transfers#refund/%-/7/#7", `{"subscription_id":"S","event_type":"transfers#refund","data":{"resource":{"id":7},"occurred_at":"7"}}`},
+		{"mercado-pago", "create/7/7", `{"type":"topic_merchant_order_wh","action":"create","id":"7","version":0}`},
+		{"mercado-pago", "card.updated/N/N", `{"type":"automatic-payments","action":"card.updated","id":"N","version":1}`},
+	} {
+		if b := get(t, c[0]); b.key(b.of(c[2])) != c[1] {
+			t.Errorf("%s: the key is %q, want %q", c[0], b.key(b.of(c[2])), c[1])
+		}
 	}
 }
 

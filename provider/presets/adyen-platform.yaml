@@ -4,12 +4,15 @@ docs: https://docs.adyen.com/platforms/set-up-webhooks
 payments: true
 confidence: medium
 oracle: "npm @adyen/api-library"
-sources: [github.com/Adyen/adyen-java-api-library, https://docs.adyen.com/platforms/set-up-webhooks]
+sources:
+  - github.com/Adyen/adyen-java-api-library
+  - https://docs.adyen.com/platforms/set-up-webhooks
+  - github.com/Adyen/adyen-openapi json/BalancePlatform*Notification (transfers alone have a sequenceNumber)
 checked:
   date: "2026-11"
   read: [signature, retries, timeout, statuses]
 unconfirmed:
-  - sequenceNumber outside transfers
+  - whether timestamp and the rest of the body stay the same when a webhook is tried again (asked for outside transfers)
 
 verify:
   hmac: sha256
@@ -23,6 +26,19 @@ setup:
   - Create a webhook of the balance platform with a URL of its own, and generate its HMAC key.
 
 key:
+  - first:                        # timestamp is in whole seconds
+      - {digest: body, when: {json: /data/id, present: false}}   # account holders, balance accounts, sweeps, cards
+      - digest: body              # what has no sequenceNumber, and may change twice in one
+        when:
+          json: /type
+          in:
+            - balancePlatform.balanceAccount.balance.updated
+            - balancePlatform.cardorder.updated
+            - balancePlatform.networkToken.updated
+            - balancePlatform.payment.updated
+            - balancePlatform.incomingTransfer.updated
+            - balancePlatform.outgoingTransfer.updated
+    optional: true
   - {json: /type}
   - {json: /data/id, optional: true}
   - first: [{json: /data/sequenceNumber}, {json: /timestamp}]

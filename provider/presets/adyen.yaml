@@ -4,10 +4,15 @@ docs: https://docs.adyen.com/development-resources/webhooks/
 payments: true
 confidence: high
 oracle: "npm @adyen/api-library"
-sources: [github.com/Adyen/adyen-go-api-library src/hmacvalidator, https://docs.adyen.com/development-resources/webhooks/handle-webhook-events]
+sources:
+  - github.com/Adyen/adyen-go-api-library src/hmacvalidator
+  - https://docs.adyen.com/development-resources/webhooks/handle-webhook-events
+  - github.com/Adyen/adyen-openapi json/Webhooks-v1.json
 checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses]
+unconfirmed:
+  - whether each payment that stores a known card sends a RECURRING_CONTRACT
 
 verify:
   hmac: sha256
@@ -33,6 +38,9 @@ setup:
 
 each: /notificationItems
 key:
+  - json: /NotificationRequestItem/originalReference   # the payment, where pspReference is a stored card's token
+    when: {json: /NotificationRequestItem/eventCode, equals: RECURRING_CONTRACT}
+    optional: true
   - {json: /NotificationRequestItem/merchantAccountCode}
   - {json: /NotificationRequestItem/eventCode}
   - {json: /NotificationRequestItem/success}

@@ -10,6 +10,7 @@ checked:
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
   - whether a batch keeps its composition when it is tried again
+  - whether two changes of associations, which name no objectId, can share eventId and occurredAt; they would count as one
 
 verify:
   any:

@@ -7,6 +7,8 @@ sources: [https://docs.lemonsqueezy.com/help/webhooks/signing-requests, https://
 checked:
   date: "2026-11"
   read: [signature, key, retries, statuses]
+unconfirmed:
+  - whether two subscription_updated can have one updated_at, which is in whole seconds; they would count as one
 oracle: "npm @hookflo/tern (independent)"
 
 verify:

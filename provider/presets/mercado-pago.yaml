@@ -11,6 +11,7 @@ sources:
   - github.com/mercadopago/sdk-php pull 621 and sdk-java issue 420, read 2026-12-01 (data.id as received since 2026-06, in lower case before)
   - https://www.mercadopago.com/developers/en/docs/your-integrations/notifications/webhooks (a simulation has the IDs 123456)
   - https://www.mercadopago.com.ar/developers/en/guides/notifications/webhooks/
+  - public receivers, which agree on the members of topic_merchant_order_wh
 checked:
   date: "2026-12-24"
   read: [signature, key, retries, timeout, statuses]
@@ -18,6 +19,7 @@ unconfirmed:
   - which of the two cases of data.id is signed for orders
   - whether x-request-id stays the same when a notification is tried again
   - whether the notification's ID stays the same
+  - whether each update of a merchant order has a version of its own, and keeps it when it is tried again
   - whether the retry rule, which is an older page's, still holds
 
 verify:
@@ -41,11 +43,14 @@ setup:
   - Set URL and topics under the application's Webhooks; IPN notifications are not signed.
 
 key:
+  - json: /version                # a merchant order has no data.id, and id is the order's
+    when: {all: [{json: /type, equals: topic_merchant_order_wh}, {json: /action, equals: update}]}
+    optional: true
   - {json: /action, optional: true}
   - {first: [{json: /data/id}, {json: /id}]}
   - {first: [{json: /id}, {json: /data/version}]}   # notifications of orders have no ID
 guard:                          # what is signed: one request can't come again under another ID
-  - {query: data.id, as: lower, optional: true}
+  - {query: data.id, as: lower, optional: true, when: {header: x-request-id, present: true}}   # alone, all changes share it
   - {header: x-request-id, optional: true}
 key_signed: false
 stable_retries: unknown

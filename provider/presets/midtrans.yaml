@@ -4,12 +4,15 @@ docs: https://docs.midtrans.com/reference/handle-notifications
 payments: true
 confidence: high
 oracle: "published vector"
-sources: [https://docs.midtrans.com/docs/https-notification-webhooks]
+sources:
+  - https://docs.midtrans.com/docs/https-notification-webhooks
+  - https://docs.midtrans.com/reference/refund-transaction (two notifications of a refund)
 checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
   - the members that tell refunds apart
+  - whether the body stays the same, byte by byte, when a notification is tried again (asked for where it lists several refunds)
 
 verify:
   hash: sha512
@@ -22,6 +25,10 @@ setup:
   - Set the payment notification URL in the settings; sandbox and production have their own.
 
 key:
+  - first:                    # a refund is told twice: when it is made, and when the bank has confirmed it
+      - {digest: body, when: {json: /refunds/1, present: true}}
+      - {json: /refunds/0/bank_confirmed_at}
+    optional: true
   - {json: /transaction_status}
   - {json: /status_code}
   - {json: /fraud_status, optional: true}
@@ -49,6 +56,7 @@ answer: ignored
 notes:
   - order_id repeats through pending, settlement and refund; it is no key, whatever the documentation says.
   - transaction_status and fraud_status are not signed.
+  - A refund reaches the app twice, without and with bank_confirmed_at; Midtrans says to act on the second.
 
 sample:
   method: POST

@@ -10,6 +10,7 @@ checked:
 unconfirmed:
   - whether refunds other than pending ones always have a refund_reference (no page of Paystack's that could be read on 2026-12-01 shows a refund's webhook; its members are from public integrations)
   - whether the body stays the same, byte by byte, when a delivery is tried again (asked for where neither data.id nor a refund_reference is there)
+  - whether each charge.dispute.remind has an updated_at of its own; if not, the reminders of a dispute count as one
 oracle: "npm @alexasomba/paystack-node (independent)"
 
 verify:
@@ -38,6 +39,9 @@ tags:
   event: {json: /event}
   reference: {json: /data/reference}
 
+handshakes:
+  - name: repeatable
+    when: {json: /event, in: [subscription.not_renew, customeridentification.failed, dedicatedaccount.assign.failed]}
 sender_timeout: 30s
 retries:
   for: 72h
@@ -48,6 +52,7 @@ success: ["200"]
 answer: ignored
 notes:
   - Refunds have no data.id. Those that are only pending may have no reference either; two equal ones of one payment are then the same bytes, and count as one.
+  - subscription.not_renew, customeridentification.failed and dedicatedaccount.assign.failed can happen twice in the same bytes; they are verified, and forwarded each time.
   - Changing the API key changes this secret at once; give both for a while.
 
 sample:

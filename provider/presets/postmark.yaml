@@ -3,7 +3,10 @@ title: Postmark
 docs: https://postmarkapp.com/developer/webhooks/webhooks-overview
 payments: false
 confidence: medium
-sources: [https://postmarkapp.com/developer/webhooks/webhooks-overview, https://postmarkapp.com/support/article/understanding-inbound-webhook-retries-in-postmark]
+sources:
+  - https://postmarkapp.com/developer/webhooks/webhooks-overview
+  - https://postmarkapp.com/support/article/understanding-inbound-webhook-retries-in-postmark
+  - https://postmarkapp.com/developer/webhooks/subscription-change-webhook
 checked:
   date: "2026-11"
   read: [signature, key, retries, statuses]
@@ -24,7 +27,7 @@ key:
   - {first: [{json: /Recipient}, {json: /Email}, {json: /From}]}
   - {first: [{json: /DeliveredAt}, {json: /BouncedAt}, {json: /ReceivedAt}, {json: /ChangedAt}, {json: /Date}]}
   - {json: /OriginalLink, optional: true}
-  - {json: /MessageID}
+  - {json: /MessageID, optional: true}   # null where an address is suppressed by hand, or reactivated
 key_signed: false
 stable_retries: "yes"
 stable_resend: "yes"

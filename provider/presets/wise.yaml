@@ -4,13 +4,17 @@ docs: https://docs.wise.com/guides/developer/webhooks/event-handling
 payments: true
 confidence: high
 oracle: "published vector"
-sources: [github.com/transferwise/api-docs, github.com/transferwise/digital-signatures-examples]
+sources:
+  - github.com/transferwise/api-docs
+  - github.com/transferwise/digital-signatures-examples
+  - https://docs.wise.com/guides/developer/webhooks/event-types
 checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
   - whether X-Delivery-Id stays the same when a notification is tried again
   - whether sent_at changes
+  - whether two balances of one account can change in one second with the same step_id or, without one, to the same amount; they would count as one
 
 verify:
   rsa: sha256
@@ -23,12 +27,17 @@ setup:
   - Create a subscription in the account's settings or by the API.
 
 key:
+  - json: /data/transfer/id       # the payment, where the resource is the balance that it goes to
+    when: {json: /event_type, equals: "account-details-payment#state-change"}
+    optional: true
   - {json: /subscription_id}
   - {json: /event_type}
   - first:                        # a transfer's state; a balance may change twice in one second
       - {json: /data/current_state}
       - {json: /data/step_id}
       - {json: /data/post_transaction_balance_amount}
+      - {json: /data/current_status}   # a payment's
+      - {json: /data/sub_status}       # a dispute's
     optional: true
   - {json: /data/occurred_at}
   - {json: /data/resource/id}
