@@ -31,13 +31,16 @@ func (p *program) onceCommand() *cobra.Command {
   oncegate once --scope cron --key invoices-2026-11-30 --app-limit 10m -- php artisan invoices:send
 
 It ends with the command's exit status. 0 makes the claim done, with the last 4 KiB
-of output as its answer; any other releases it, but for those of --unknown-exit.
+of output as its answer; any other releases it, but for those of --unknown-exit,
+and any after its output could not be passed on, as into a pipe that was closed.
 Where it is done or running elsewhere, once says so and ends with 0; where an earlier
 run may have taken effect, with 1; where oncegate does not answer, with 4.
 
 SIGTERM, SIGINT, SIGHUP and SIGQUIT are passed on. The command and its process group
-are killed at the app limit, when the claim is taken away, and when once ends. It
-reads no terminal. A token for the claims API is taken from ONCEGATE_CLAIMS_TOKEN.`,
+are killed at the app limit, when the claim is taken away, and when once ends. What
+the command starts in another group escapes: a daemon, or timeout within a script
+(say exec timeout, or timeout --foreground). The command reads no terminal. A token
+for the claims API is taken from ONCEGATE_CLAIMS_TOKEN.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return p.once(cmd.Context(), &flags, args) },
 	}

@@ -73,6 +73,42 @@ func TestOnceLosesNoOutputToASlowReader(t *testing.T) {
 	h.ends(h.start("sh", "-c", dump, binary.Path(t)), 0, "130000")
 }
 
+func TestOnceOutlivesItsReader(t *testing.T) {
+	h := cronHost(t)
+	unread := func(key, script string) *testenv.Process {
+		const pipeline = `("$0" once --scope cron --key $1 sh -c "until [ -e $1 ]; do sleep 0.1; done; $2"; echo status $? >&2) | (exec <&-; touch $1)`
+		return h.start("sh", "-c", pipeline, binary.Path(t), key, script)
+	}
+	h.ends(unread("short", "echo sent"), 0, "status 0")
+	h.ends(h.once("short", "exit 9", "--wait=1m"), 0, "skipped, it is done")
+	h.ends(unread("long", "exec yes"), 0, "status 141", "could not be passed on")
+	h.ends(h.once("long", "exit 9", "--wait=1m"), 1, "its claim is held")
+}
+
+// timeout and setsid move into a process group of their own.
+func TestOnceFollowsACommandIntoItsOwnGroup(t *testing.T) {
+	h := cronHost(t)
+	for key, wrapper := range map[string]string{"a": "timeout 600", "b": "setsid"} {
+		for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+			p := h.once(key+s.String(), "exec "+wrapper+" sh -c 'sleep 600 & echo $! started; wait'")
+			awaitOutput(t, p, "started")
+			p.Signal(t, s)
+			awaitGrandchildGone(t, p)
+		}
+		h.ends(h.once(key, "exec "+wrapper+" sleep 600", "--app-limit=1s"), 137, "killed: ")
+	}
+}
+
+// awaitGrandchildGone waits for the end of the process whose ID was printed first.
+func awaitGrandchildGone(t *testing.T, p *testenv.Process) {
+	t.Helper()
+	grandchild := strings.Fields(string(p.Output().Bytes()))[0]
+	eventually(t, "what the command has started is gone", func() bool {
+		status, err := os.ReadFile("/proc/" + grandchild + "/status")
+		return err != nil || strings.Contains(string(status), "zombie")
+	})
+}
+
 func TestOnceLeavesNothingRunning(t *testing.T) {
 	t.Parallel()
 	h := newHost(t).serve(cronScope) // a renewal hears of the cut
@@ -87,12 +123,8 @@ func TestOnceLeavesNothingRunning(t *testing.T) {
 	} {
 		p := h.once(key, "sleep 600 & echo $! started; wait")
 		awaitOutput(t, p, "started")
-		grandchild := strings.Fields(string(p.Output().Bytes()))[0]
 		end(p)
-		eventually(t, "what the command has started is gone", func() bool {
-			status, err := os.ReadFile("/proc/" + grandchild + "/status")
-			return err != nil || strings.Contains(string(status), "zombie")
-		})
+		awaitGrandchildGone(t, p)
 		h.ends(h.once(key, "exit 9", "--wait=1m"), 1, "its claim is held")
 	}
 	h.ends(h.once("slow", "sleep 600", "--app-limit=1s"), 137, "killed: ")

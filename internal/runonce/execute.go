@@ -35,10 +35,9 @@ func execute(ctx context.Context, cmd *exec.Cmd) (status int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer g.close()
 	exited := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // its state says how it ended
+		g.wait()
 		close(exited)
 	}()
 	for over := ctx.Done(); ; {
@@ -49,6 +48,7 @@ func execute(ctx context.Context, cmd *exec.Cmd) (status int, err error) {
 			g.signal(syscall.SIGKILL)
 			over = nil
 		case <-exited:
+			g.close()
 			if wait := cmd.ProcessState.Sys().(syscall.WaitStatus); wait.Signaled() {
 				return 128 + int(wait.Signal()), nil
 			}

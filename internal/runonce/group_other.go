@@ -3,19 +3,19 @@
 package runonce
 
 import (
-	"os"
 	"os/exec"
 	"syscall"
 )
 
 // A group is, here, the command alone, and outlives this process where that is killed.
-type group struct{ process *os.Process }
+type group struct{ cmd *exec.Cmd }
 
 func startGroup(cmd *exec.Cmd) (*group, error) {
-	err := cmd.Start()
-	return &group{cmd.Process}, err
+	return &group{cmd}, cmd.Start()
 }
 
-func (g *group) signal(s syscall.Signal) { _ = g.process.Signal(s) } // it may have ended
+func (g *group) signal(s syscall.Signal) { _ = g.cmd.Process.Signal(s) } // it may have ended
+
+func (g *group) wait() { _ = g.cmd.Wait() } // its state says how it ended
 
 func (g *group) close() {}

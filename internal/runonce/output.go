@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -33,6 +34,20 @@ func relay(w io.Writer) (pipe *os.File, drain func(), err error) {
 		_ = r.SetReadDeadline(time.Now()) // it may be closed
 		copying.Wait()
 	}, nil
+}
+
+// A watched writer notes that it has failed.
+type watched struct {
+	io.Writer
+	failed *atomic.Bool
+}
+
+func (w watched) Write(b []byte) (int, error) {
+	n, err := w.Writer.Write(b)
+	if err != nil {
+		w.failed.Store(true)
+	}
+	return n, err
 }
 
 // tailSize is how much of a command's output is stored, in bytes.

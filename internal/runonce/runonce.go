@@ -9,8 +9,11 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
 	"strconv"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"oncegate/claims"
@@ -40,6 +43,11 @@ func (j *Job) Run(ctx context.Context) (status int, err error) {
 	if j.Command.Err != nil {
 		return 0, j.Command.Err
 	}
+	// A reader that has gone must not end this process before it has settled. The signal is
+	// caught: ignored, it would be so for the command too.
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	defer signal.Stop(brokenPipe)
 	host, err := os.Hostname()
 	if err != nil {
 		return 0, err
@@ -72,8 +80,9 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 		j.note("an earlier run may have taken effect")
 	}
 	var output tail
+	var unread atomic.Bool
 	cmd := j.Command
-	cmd.Stdout, cmd.Stderr = io.MultiWriter(&output, cmd.Stdout), io.MultiWriter(&output, cmd.Stderr)
+	cmd.Stdout, cmd.Stderr = io.MultiWriter(&output, watched{cmd.Stdout, &unread}), io.MultiWriter(&output, watched{cmd.Stderr, &unread})
 	cmd.Env = append(cmd.Environ(), "ONCEGATE_EVENT="+j.Claim.Scope+":"+j.Claim.Key, "ONCEGATE_ATTEMPT="+strconv.Itoa(claim.Attempt))
 
 	limited, cancel := context.WithTimeoutCause(ctx, claim.MayRunFor.Duration(), errors.New("its app limit is over"))
@@ -93,6 +102,9 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 		end.Ending, end.Answer = claims.EndDone, end.Detail+"\n"+output.String()
 	case killed != nil:
 		end.Ending, end.Detail = claims.EndUnknown, "killed: "+killed.Error()
+		j.note("%s", end.Detail)
+	case unread.Load(): // which stops a command wherever it writes next
+		end.Ending, end.Detail = claims.EndUnknown, end.Detail+", after its output could not be passed on"
 		j.note("%s", end.Detail)
 	case slices.Contains(j.UnknownExits, status):
 		end.Ending = claims.EndUnknown
