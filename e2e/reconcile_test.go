@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -177,6 +179,29 @@ func TestReconcileOthers(t *testing.T) {
 	if n := len(app.Requests()); n != 4 {
 		t.Errorf("the app got %d requests, want 4", n)
 	}
+}
+
+// GitHub does not sign its key, so other bytes under that of an unknown claim are refused.
+func TestReconcileUnknownOfGitHub(t *testing.T) {
+	t.Parallel()
+	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) (reply harness.Reply) {
+		if r.Header.Get("Oncegate-Attempt") == "1" {
+			reply.Status = http.StatusInternalServerError
+		}
+		return reply
+	})
+	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: publicShop, Routes: "\n  github: {path: /github, provider: github, secrets: " + harness.Secret + "}"})
+	sender, body, mac := harness.NewSender(), []byte(`{"ref": "main"}`), hmac.New(sha256.New, []byte(harness.Secret))
+	defer sender.Close()
+	mac.Write(body)
+	if a := sender.Send(t.Context(), gate.URL+"/github", harness.Delivery{Body: body, Header: http.Header{
+		"X-Github-Delivery": {"guid-1"}, "X-Github-Hook-Id": {"7"}, "X-Hub-Signature-256": {fmt.Sprintf("sha256=%x", mac.Sum(nil))},
+	}}); a.Result() != "failed" {
+		t.Fatal(a)
+	}
+	dir, reconcile := filepath.Dir(gate.File), "oncegate reconcile github <<< rk_live_... --key-file - --apply --endpoint repos/octo/shop/hooks/7 --api "+otherAPIs(t)
+	wantLines(t, typed(t, dir, reconcile), "differs +7/guid-1 .*claims reopen")
+	wantLines(t, typed(t, dir, "oncegate claims reopen 7/guid-1 --reason looked; "+reconcile), "delivered +7/guid-1")
 }
 
 func TestReconcileStaysOnItsRoute(t *testing.T) {

@@ -50,6 +50,8 @@ func (r *Reconciler) Deliver(ctx context.Context, at *url.URL, items []Item) err
 		switch {
 		case result == "" || result == outcome.Unclaimed || result == outcome.Observed:
 			return fmt.Errorf("stopped: event %.80q was answered %s, without a claim", item.Key, item.Detail)
+		case result == outcome.Mismatch:
+			item.Status, item.Detail = Differs, "an attempt with other bytes may have taken effect: look in the app, then `oncegate claims done`, or `claims reopen` and --apply again"
 		case status/100 == 2:
 			item.Status, failures = Delivered, 0
 		case status >= 500 && result != outcome.Held && result != outcome.Settling && result != outcome.Busy:
