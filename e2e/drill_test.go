@@ -2,13 +2,16 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"oncegate/e2e/harness"
+	"oncegate/internal/testenv"
 )
 
 // drillFolder makes a folder with the configuration of a staging shop, and the two
@@ -68,10 +71,29 @@ func TestDrill(t *testing.T) {
 		"inbox, hold, in order":    {inbox + "on_unknown: hold\n    order: arrival\n    turn: {key: {json: /type}}\n    delay: {for: 1m}", []string{"ok +cut answer .*held for a person: the app ran once", "exit 0"}},
 		"inbox, a witness":         {inbox + witness("event = :event"), []string{"ok +lost request .*ran once", "ok +cut answer .*ran once", "exit 0"}},
 		"inbox, given up":          {inbox + "gives_up_after: {tries: 1}", []string{"fault +lost request .*not taken", "exit 1"}},
+		"a route that is off":      {"mode: \"off\"", []string{"fault +drill .*the route is off", "exit 1"}},
 		"an app that is not there": {"upstream: http://127.0.0.1:1", []string{"fault +one event .*not reached", "1 fault"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			wantLines(t, typed(t, drillFolder(t, shop, "staging: true", test.route), page[0].script), test.lines...)
+		})
+	}
+}
+
+// To hold an event is right after a fault of the drill's making. It does not excuse the app's own.
+func TestDrillOfAnAppThatTakesOneEvent(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"enforce", "inbox"} {
+		t.Run(mode, func(t *testing.T) {
+			var runs atomic.Int64
+			app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) (reply harness.Reply) {
+				if runs.Add(1) > 1 {
+					reply.Status = http.StatusInternalServerError
+				}
+				return reply
+			})
+			out := typed(t, t.TempDir(), fmt.Sprintf("cat > oncegate.yaml <<'END'\nversion: 1\nstate_dir: .\nstaging: true\nupstream: %s\nstore_timeout: 25s\non_unknown: hold\nroutes:%s    mode: %s\nEND\noncegate drill", app.URL, harness.StripeRoute, mode))
+			wantLines(t, out, "fault +duplicates .*not taken", "fault +slow answer .*not taken", "ok +lost request .*held", "fault +cut answer .*not taken", "exit 1")
 		})
 	}
 }

@@ -42,7 +42,8 @@ and the witness hold. It runs only where the configuration says staging: true.
 
 It brings a gate of its own, with the route's settings, so no oncegate need run and
 no claim is left. The app keeps what it did. It ends with 1 where an event took
-effect twice or was lost, or a route could not be drilled.`,
+effect twice or was lost, or a route could not be drilled. One that is not fit for
+it (off, a form, no key, run: latest) is skipped, if another is drilled.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.drill(cmd.Context(), &f) },
 	}
@@ -70,10 +71,14 @@ func (p *program) drill(ctx context.Context, f *drillFlags) error {
 	case len(routes) > 1 && f.bodies != nil:
 		return &usageError{fmt.Errorf("--body needs --route, one of: %s", routeNames(c))}
 	}
+	unfit := doctor.Fault // else nothing would be drilled, and all look well
+	if slices.ContainsFunc(routes, func(r *config.Route) bool { return drill.Unfit(r) == "" }) {
+		unfit = doctor.Skipped
+	}
 	var report doctor.Report
 	for _, route := range routes {
 		if why := drill.Unfit(route); why != "" {
-			report = append(report, doctor.Finding{What: "drill", Where: route.Name, Verdict: doctor.Skipped, Found: why})
+			report = append(report, doctor.Finding{What: "drill", Where: route.Name, Verdict: unfit, Found: why})
 			continue
 		}
 		found, err := p.drillRoute(ctx, f, c, route)

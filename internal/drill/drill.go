@@ -117,7 +117,8 @@ func (d *drill) take(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	result.runs, result.effects = d.relay.takeRuns(), after-before
+	runs, faulty := d.relay.takeRuns()
+	result.runs, result.effects, result.appFailed = runs, after-before, faulty && !s.hurtsApp
 	d.add(s.name, s.judge(result))
 	return nil
 }

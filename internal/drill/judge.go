@@ -67,7 +67,7 @@ func (d *drill) judgeOnce(r result) verdict {
 		return verdict{doctor.Fault, "TWICE: " + seen, remedy}
 	case !counted && r.runs > 1:
 		return verdict{doctor.Fault, "TWICE: " + seen, remedy + "; if the second run is harmless, --count-effects shows that"}
-	case r.word == outcome.Held:
+	case r.held():
 		return verdict{doctor.OK, "held for a person: " + seen, ""}
 	case r.word == outcome.Settling && d.Route.Witness != nil:
 		return verdict{doctor.Fault, "the witness gives no answer: " + seen, "see that it can be reached, and that the event has the values of its question"}
@@ -83,7 +83,7 @@ func (d *drill) judgeOnce(r result) verdict {
 
 func (d *drill) judgeOrder(r result) verdict {
 	switch rules := d.Route.Ordering; {
-	case rules != nil && rules.Newest != nil && r.runs < r.events && (r.taken() || r.word == outcome.Held):
+	case rules != nil && rules.Newest != nil && r.runs < r.events && (r.taken() || r.held()):
 		return verdict{doctor.OK, fmt.Sprintf("of %d events, the last first, newest_by let %d reach the app", r.events, r.runs), ""}
 	case !r.taken():
 		return verdict{doctor.Warning, fmt.Sprintf("the handler answers %d to an event that comes out of order", r.status), "providers keep no order: answer 503, so that it comes again, or fetch what is missing"}

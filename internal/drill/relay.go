@@ -26,9 +26,10 @@ type relay struct {
 	next   atomic.Pointer[fault] // for the next request alone
 	failed atomic.Int64          // see failure
 
-	mu    sync.Mutex      // guards what follows
-	runs  int             // since they were last taken
-	times []time.Duration // of all runs that were answered 2xx
+	mu     sync.Mutex      // guards what follows
+	runs   int             // since they were last taken
+	faulty bool            // one of these had no 2xx of the app
+	times  []time.Duration // of all runs that were answered 2xx
 }
 
 // maxBody bounds a request and an answer, in bytes.
@@ -101,6 +102,8 @@ func (r *relay) run(req *http.Request) (*forward.Answer, []byte, error) {
 	}
 	if err == nil && answer.Status/100 == 2 {
 		r.times = append(r.times, time.Since(began))
+	} else {
+		r.faulty = true
 	}
 	return answer, body, err
 }
@@ -108,12 +111,12 @@ func (r *relay) run(req *http.Request) (*forward.Answer, []byte, error) {
 // failure is the status of the last request that failed since the runs were taken; 0: none has.
 func (r *relay) failure() int { return int(r.failed.Load()) }
 
-func (r *relay) takeRuns() (n int) {
+func (r *relay) takeRuns() (n int, faulty bool) {
 	r.failed.Store(0)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n, r.runs = r.runs, 0
-	return n
+	n, faulty, r.runs, r.faulty = r.runs, r.faulty, 0, false
+	return n, faulty
 }
 
 // took returns the app's times: zero until it has answered 2xx.

@@ -21,6 +21,8 @@ type step struct {
 	do    func(context.Context, []Event) (result, error)
 	judge func(result) verdict
 	lacks string // what it would need, where it can't be taken
+	// hurtsApp: the app is meant to fail.
+	hurtsApp bool
 }
 
 // A result is what came of a step.
@@ -31,16 +33,20 @@ type result struct {
 	// runs is how often the app got a request, and effects how many it had.
 	runs, effects int
 	missed        bool // the fault came too late
+	appFailed     bool // by itself
 }
 
 func (r result) taken() bool { return r.status/100 == 2 }
+
+// held reports whether the event waits for a person, and the app is not to blame.
+func (r result) held() bool { return r.word == outcome.Held && !r.appFailed }
 
 func (d *drill) steps() []step {
 	alone := step{name: "handler alone", do: d.withoutGate, judge: d.judgeHandler}
 	if d.Effects == nil {
 		alone.lacks = "--count-effects tells whether the handler takes a duplicate well by itself"
 	}
-	killed := step{name: "killed worker", do: d.killedWorker, judge: d.judgeOnce}
+	killed := step{name: "killed worker", do: d.killedWorker, judge: d.judgeOnce, hurtsApp: true}
 	if d.KillWorker == nil {
 		killed.lacks = "--kill-worker names a command that kills the staging app's workers"
 	}
