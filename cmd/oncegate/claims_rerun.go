@@ -15,6 +15,7 @@ func (p *program) claimsRerunCommand() *cobra.Command {
 answered. It is refused where the request was not kept (see the setting record).
 A running oncegate does it: the one at --admin, else the one that the
 configuration describes. Several run one after the other, until three have failed.
+Each is told as it ends. It ends with 1 unless the app has taken all.
 Events of one batch go in one request: name them together, with filters. Unless the
 route says batch: split, the app gets the whole batch, also what was not named.` + decideHelp,
 		Args: cobra.MaximumNArgs(1),

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -57,8 +58,8 @@ nothing; --yes decides. A claim that changes in between is left alone, and told.
 Claims that stand there for different reasons, such as an answer of 500 and a
 timeout, are not decided on together, unless --mixed says so: --why picks one.`
 
-// errNotAll says that a decision does not stand for every claim.
-var errNotAll = errors.New("not everything was decided")
+// errNotAll says that a decision does not stand for every claim, or that a rerun has failed.
+var errNotAll = errors.New("not everything succeeded")
 
 func (p *program) decide(ctx context.Context, verb decision.Verb, flags *decideFlags, args []string) error {
 	if len(args) == 1 {
@@ -86,16 +87,16 @@ func (p *program) decide(ctx context.Context, verb decision.Verb, flags *decideF
 	if flags.all {
 		q.Sort = "" // the one order that deciding does not change
 	}
-	run := &decisionRun{program: p, verb: verb, flags: flags, request: request, query: q, byKey: len(args) == 1, kinds: map[string]int{}}
+	run := &decisionRun{program: p, verb: verb, flags: flags, request: request, query: q, began: time.Now(), byKey: len(args) == 1, kinds: map[string]int{}}
 	for more := true; more; more = run.query.After != "" { // each page has a command's time
 		if err := p.withDesk(ctx, &flags.deskFlags, run.next); err != nil {
 			return err
 		}
 	}
-	if run.failed > 0 {
-		return fmt.Errorf("%w: %d of %d", errNotAll, run.failed, run.tried)
+	if err := run.rerunEach(ctx); err != nil {
+		return err
 	}
-	return nil
+	return run.end()
 }
 
 // A decisionRun is one command's decision, page by page.
@@ -105,14 +106,28 @@ type decisionRun struct {
 	flags         *decideFlags
 	request       operate.Decision
 	query         operate.Query
+	began         time.Time // when the query's ages were true
 	byKey         bool
 	kinds         map[string]int // of all pages so far
+	reruns        reruns
 	tried, failed int
+	left          string // what is to be said of claims beyond the last page
+}
+
+// find asks for a page. The query's ages grow, so that they stand for the same moments on each.
+func (r *decisionRun) find(ctx context.Context, d desk) (operate.Page, error) {
+	q := r.query
+	for _, age := range []*time.Duration{&q.SeenWithin, &q.NotSeenFor} {
+		if *age > 0 {
+			*age += time.Since(r.began)
+		}
+	}
+	return d.Find(ctx, q)
 }
 
 // next decides on a page, and leaves in the query where the next one begins, if one follows.
 func (r *decisionRun) next(ctx context.Context, d desk) error {
-	page, err := d.Find(ctx, r.query)
+	page, err := r.find(ctx, d)
 	r.query.After = ""
 	switch mix := r.mix(page.Claims); {
 	case err != nil:
@@ -192,7 +207,7 @@ func (p *program) dryRun(verb decision.Verb, page operate.Page, mix []string, fl
 	}
 	also := ""
 	if page.More {
-		fmt.Fprintln(p.stderr, "there are more, which --all takes in too")
+		fmt.Fprintln(p.stderr, map[bool]string{true: "there are more, which --all takes in too", false: noNextPage}[page.Next != ""])
 	}
 	if len(mix) > 1 && !flags.mixed {
 		also = ", if --mixed stands beside it; --why and --state pick one kind"
@@ -201,33 +216,66 @@ func (p *program) dryRun(verb decision.Verb, page operate.Page, mix []string, fl
 	return err
 }
 
+const noNextPage = "there are more, and --result has no next page: narrow the filters, as by --since and --until"
+
 func (r *decisionRun) decideOn(ctx context.Context, d desk, page operate.Page) error {
+	switch r.tried += len(page.Claims); {
+	case !page.More:
+	case page.Next == "":
+		r.left = noNextPage
+	case r.flags.all:
+		r.query.After = page.Next
+	default:
+		r.left = "there are more; --all goes on past these, but decides again on those that the filters still select"
+	}
+	if r.verb == decision.Rerun {
+		return r.reruns.add(ctx, d, page.Claims)
+	}
+	_, err := r.send(ctx, d, page.Claims)
+	return err
+}
+
+// send decides on claims in one call, and says what came of each.
+func (r *decisionRun) send(ctx context.Context, d desk, claims []operate.Claim) ([]operate.Outcome, error) {
 	request := r.request
-	for i := range page.Claims {
-		request.Claims = append(request.Claims, page.Claims[i].Ref())
+	for i := range claims {
+		request.Claims = append(request.Claims, claims[i].Ref())
 	}
 	outcomes, err := d.Decide(ctx, request)
 	if err != nil {
-		return ofDesk(err)
+		return nil, ofDesk(err)
 	}
 	for i := range outcomes {
-		if r.tried++; outcomes[i].Code != "" {
+		if !outcomes[i].Succeeded() {
 			r.failed++
 		}
-		if err := r.printOutcome(&outcomes[i], &page.Claims[i]); err != nil {
-			return err
+		if err := r.say(wording.Outcome(&outcomes[i]), claims[i]); err != nil {
+			return nil, err
 		}
 	}
-	switch stopped := r.verb == decision.Rerun && r.failed > 0; {
-	case r.flags.all && page.Next != "" && !stopped:
-		r.query.After = page.Next
-	case page.More:
-		fmt.Fprintf(r.stderr, "there are more than %d; say it again for the others, or with --all\n", r.tried)
+	return outcomes, nil
+}
+
+// say prints a line for each claim.
+func (r *decisionRun) say(text string, claims ...operate.Claim) error {
+	for i := range claims {
+		if _, err := fmt.Fprintf(r.stdout, "%s of %s: %s\n", cmp.Or(printable(claims[i].Key), "-"), claims[i].Scope, printable(text)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-func (p *program) printOutcome(o *operate.Outcome, c *operate.Claim) error {
-	_, err := fmt.Fprintf(p.stdout, "%s of %s: %s\n", cmp.Or(printable(c.Key), "-"), c.Scope, printable(wording.Outcome(o)))
-	return err
+// end says what is left to do.
+func (r *decisionRun) end() error {
+	if r.left != "" {
+		fmt.Fprintln(r.stderr, r.left)
+	}
+	switch {
+	case r.failed > 0:
+		return fmt.Errorf("%w: %d of %d did not", errNotAll, r.failed, r.tried)
+	case r.left != "" && r.flags.all:
+		return fmt.Errorf("%w: --all ended after %d", errNotAll, r.tried)
+	}
+	return nil
 }

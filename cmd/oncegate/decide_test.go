@@ -1,14 +1,25 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"oncegate/internal/config"
 	"oncegate/internal/decision"
+	"oncegate/internal/delivery"
 	"oncegate/internal/operate"
+	"oncegate/internal/operate/admin"
+	"oncegate/internal/storedrequest"
 	"oncegate/lock"
 	"oncegate/lock/memlock"
 )
@@ -48,5 +59,125 @@ func TestDeadEventsAreDeliveredAgainKnowingly(t *testing.T) {
 		if left, _ := store.Backlogs(t.Context(), "shop"); !strings.Contains(fmt.Sprint(err), c.want) || left["stripe"].Dead != c.dead {
 			t.Errorf("%+v: %v, %+v", c.q, err, left)
 		}
+	}
+}
+
+// releasedClaims is a desk with n released claims, each of which keeps a request with its body.
+func releasedClaims(t *testing.T, n int, body func(i int) string) *operate.Desk {
+	store := memlock.New()
+	for i := range n {
+		kept := storedrequest.Marshal(&delivery.Delivery{Method: http.MethodPost, Target: "/", Body: []byte(body(i))})
+		r := lock.Record{Text: fmt.Sprint("evt_", i), State: lock.StateReleased, Version: lock.NewVersion(), Retain: time.Hour, Request: lock.Seal(kept)}
+		r.Key = lock.KeyOf("shop", "stripe", r.Text)
+		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
+	d := newDesk(store, store, nil, func() *config.Config { return c })
+	d.Forwardable = func(lock.Key, []byte) error { return nil }
+	return d
+}
+
+// rerunAll has a command rerun all that is released, by the API of a desk.
+func rerunAll(ctx context.Context, d *operate.Desk, flags ...string) (code int, output string) {
+	tokens := []admin.Token{{Name: "admin", Secret: "the-token-of-this-test"}}
+	api := httptest.NewServer(admin.New(admin.Options{Desk: d, Tokens: func() []admin.Token { return tokens }, Log: slog.New(slog.DiscardHandler)}))
+	defer api.Close()
+	var out strings.Builder
+	args := append([]string{"claims", "rerun", "--state=released", "--reason=r", "--yes", "--all", "--admin", api.URL}, flags...)
+	code = run(ctx, args, []string{"ONCEGATE_ADMIN_TOKEN=" + tokens[0].Secret}, nil, &out, &out)
+	return code, out.String()
+}
+
+func TestRerunSaysWhatRan(t *testing.T) {
+	for _, c := range []struct {
+		app        string // its answers in turn: fresh, unknown, or none before the command's time is over
+		code, runs int
+		want       string
+	}{
+		{"fffff", exitDone, 5, `^(.*now done.*\n){5}$`},
+		{"fffuf", exitFailed, 5, `1 of 5`},
+		{"ufuuf", exitFailed, 4, `three before it failed\n.*4 of 5`},
+		{"ff-ff", exitUnavailable, 3, `^(.*now done.*\n){2}evt_. of stripe: not known whether it ran.*\n(.*left as it was.*\n){2}oncegate: `},
+	} {
+		ctx, timeIsOver := context.WithCancel(t.Context())
+		d := releasedClaims(t, len(c.app), func(i int) string { return fmt.Sprint(i) })
+		var runs atomic.Int64
+		d.Rerun = func(context.Context, string, []byte) (operate.Run, error) {
+			switch c.app[runs.Add(1)-1] {
+			case 'u':
+				return operate.Run{Result: "unknown", Status: 500}, nil
+			case '-':
+				timeIsOver()
+			}
+			return operate.Run{Result: "fresh", Status: 200}, nil
+		}
+		began := time.Now()
+		code, output := rerunAll(ctx, d, "--rate=50")
+		if code != c.code || int(runs.Load()) != c.runs || !regexp.MustCompile(c.want).MatchString(output) {
+			t.Errorf("%s: exit code %d after %d runs:\n%s", c.app, code, runs.Load(), output)
+		}
+		if took := time.Since(began); took < time.Duration(c.runs-1)*time.Second/50 {
+			t.Errorf("%s: it took %s, in spite of --rate", c.app, took)
+		}
+		timeIsOver()
+	}
+}
+
+// Each decision forwards a batch again, so its events go into one, from whichever page.
+func TestRerunKeepsABatchTogether(t *testing.T) {
+	const batches, events = 11, 100
+	d := releasedClaims(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
+	d.Rerun = func(context.Context, string, []byte) (operate.Run, error) { return operate.Run{Result: "fresh"}, nil }
+	var together atomic.Int64
+	d.Decided = func(_ decision.Verb, of operate.Decision, _ operate.Outcome) {
+		if len(of.Claims) == events {
+			together.Add(1)
+		}
+	}
+	if code, _ := rerunAll(t.Context(), d); code != exitDone || together.Load() != batches*events {
+		t.Errorf("exit code %d; %d events were decided on with their batch", code, together.Load())
+	}
+}
+
+func TestPagesOfADecision(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		q       operate.Query
+		all     bool
+		decided int
+		want    string
+	}{
+		{"--since stays", operate.Query{SeenWithin: 61 * time.Second}, true, 5, "^<nil>$"},
+		{"--until stays", operate.Query{NotSeenFor: 61 * time.Second}, true, 0, "no claim is selected"},
+		{"without --all", operate.Query{}, false, 2, "--all goes on past these"},
+		{"no next page", operate.Query{Quick: true}, true, 2, "no next page.*\n.*not everything"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d := releasedClaims(t, 5, func(int) string { return "" })
+				time.Sleep(time.Minute)
+				var notes strings.Builder
+				c.q.Limit = 2
+				run := &decisionRun{
+					program: &program{stdout: io.Discard, stderr: &notes}, verb: decision.Erase, flags: &decideFlags{yes: true, all: c.all}, query: c.q,
+					request: operate.Decision{Verb: "erase", Who: "alice", Reason: "r"}, began: time.Now(),
+				}
+				if c.q.NotSeenFor > 0 {
+					time.Sleep(time.Minute)
+				}
+				err := run.next(t.Context(), d)
+				for run.query.After != "" {
+					err = run.next(t.Context(), d)
+				}
+				if err == nil {
+					err = run.end()
+				}
+				if fmt.Fprint(&notes, err); run.tried != c.decided || !regexp.MustCompile(c.want).MatchString(notes.String()) {
+					t.Errorf("%d were decided on: %s", run.tried, &notes)
+				}
+			})
+		})
 	}
 }

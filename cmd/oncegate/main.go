@@ -5,9 +5,9 @@
 // flags, its help and what it does. Files whose names go on where a command's ends
 // are that command's alone (explain_print.go). What several commands share stands in
 // files that are named for it: configflags.go, filterflags.go and deskflags.go, which
-// say where to look and for what; decide.go, behind the commands by which operators
-// decide; sample.go and deliver.go, which make deliveries and send them; store.go
-// and evidence.go, which open what the configuration names; text.go.
+// say where to look and for what; decide.go and reruns.go, behind the commands by which
+// operators decide; sample.go and deliver.go, which make deliveries and send them;
+// store.go and evidence.go, which open what the configuration names; text.go.
 //
 // The service is what serve runs, and demo too: service.go starts it and stop.go
 // ends it, and the files that it takes are named for its parts, such as journal.go.
