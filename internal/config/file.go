@@ -32,7 +32,7 @@ type topLevel struct {
 	JournalDir *string `yaml:"journal_dir" env:"JOURNAL_DIR"`
 	// Where the app is: http://host:port, https://host:port, http+unix:/path/to.sock, fcgi://host:port?root=/app/public or fcgi+unix:/path/to.sock?root=/app/public. Required, unless every route has its own.
 	Upstream *string `yaml:"upstream" env:"UPSTREAM"`
-	// How long an unused connection to the app is kept. It must be shorter than the app's own limit; 0 keeps none. The default is 4s, and 0 for fcgi, where each one that is kept is a worker of PHP-FPM that nobody else can have.
+	// How long an unused connection to the app is kept. It must be shorter than the app's own limit; 0 keeps none. The default is 4s. Over fcgi none is ever kept.
 	UpstreamIdleTimeout *time.Duration `yaml:"upstream_idle_timeout" env:"UPSTREAM_IDLE_TIMEOUT"`
 	// Where claims are kept: sqlite, or a URL, or a mapping (see below).
 	Store yaml.Node `yaml:"store"`

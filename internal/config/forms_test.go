@@ -49,7 +49,7 @@ func TestUpstream(t *testing.T) {
 		}
 		for _, idle := range []time.Duration{0, time.Minute} {
 			l := &loader{top: topLevel{UpstreamIdleTimeout: &idle}}
-			if got := l.upstream("upstream", text); got.IdleTimeout != idle {
+			if got := l.upstream("upstream", text); want.Scheme == "fcgi" && got != want || want.Scheme != "fcgi" && got.IdleTimeout != idle {
 				t.Errorf("%q with %s: got %s", text, idle, got.IdleTimeout)
 			}
 		}

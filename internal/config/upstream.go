@@ -30,25 +30,21 @@ func (l *loader) upstream(field, text string) Upstream {
 	if !ok {
 		l.fault(field, upstreamForms)
 	}
-	up.IdleTimeout = or(l.top.UpstreamIdleTimeout, up.defaultIdle())
+	if up.Scheme != "fcgi" {
+		up.IdleTimeout = or(l.top.UpstreamIdleTimeout, defaultIdle)
+	}
 	if own := l.ownListener(&up); own != "" {
 		l.fault(field, "is oncegate's own %s: every request would come back to it; say where the app listens", own)
 	}
 	return up
 }
 
-// defaultIdle returns how long unused connections to the app are kept. For HTTP
-// it is below the keep-alive times of the servers that apps are likely to stand
-// behind (Apache and Node.js 5 s, nginx 75 s), so that it is this side that
-// closes one. The other way round, a request can meet the app's close on the
-// wire, and then nobody knows whether it ran. PHP-FPM has no such time: a kept
-// connection is a worker that nobody else can have.
-func (up *Upstream) defaultIdle() time.Duration {
-	if up.Scheme == "fcgi" {
-		return 0
-	}
-	return 4 * time.Second
-}
+// defaultIdle is how long unused connections to the app are kept. It is below the
+// keep-alive times of the servers that apps are likely to stand behind (Apache and
+// Node.js 5 s, nginx 75 s), so that it is this side that closes one. The other way
+// round, a request can meet the app's close on the wire, and then nobody knows
+// whether it ran.
+const defaultIdle = 4 * time.Second
 
 // ownListener returns the field of the listener of this process that the upstream
 // leads to; empty where it is none, as far as names tell.

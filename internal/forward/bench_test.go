@@ -82,27 +82,23 @@ func benchmarkSend(b *testing.B, name string, send func() error) {
 	})
 }
 
-// BenchmarkFastCGI shows what it costs to keep no connection to PHP-FPM (N33).
+// BenchmarkFastCGI shows what a request to PHP-FPM costs, with its new connection (N33).
 func BenchmarkFastCGI(b *testing.B) {
 	root := testenv.Dir(b)
 	if err := os.WriteFile(root+"/index.php", []byte("<?php echo 'ok';"), 0o644); err != nil {
 		b.Fatal(err)
 	}
 	fpm := testenv.PHPFPM(b, testenv.Pool{Children: 1})
-	for _, idle := range []time.Duration{0, time.Minute} {
-		b.Run("kept for "+idle.String(), func(b *testing.B) {
-			app, err := forward.New(forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root, IdleTimeout: idle}, forward.Options{})
-			if err != nil {
-				b.Fatal(err)
-			}
-			defer app.Close()
-			for b.Loop() {
-				answer, err := app.Forward(b.Context(), post("{}"))
-				if err != nil {
-					b.Fatal(err)
-				}
-				io.Copy(io.Discard, answer.Body)
-			}
-		})
+	app, err := forward.New(forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root}, forward.Options{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer app.Close()
+	for b.Loop() {
+		answer, err := app.Forward(b.Context(), post("{}"))
+		if err != nil {
+			b.Fatal(err)
+		}
+		io.Copy(io.Discard, answer.Body)
 	}
 }

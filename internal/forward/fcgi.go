@@ -14,14 +14,12 @@ import (
 // fastCGI speaks FastCGI 1.0 to PHP-FPM, as nginx does: one request at a time on
 // a connection, always for the front controller.
 //
-// Connections are kept only where Upstream.IdleTimeout says so. A worker of
-// PHP-FPM serves the connection it has accepted until that is closed; one that
-// is kept idle is a worker that nobody else can have, and a request that waits
-// in the backlog is overtaken by all that come on kept connections. A new
-// connection over a unix socket costs some 100 µs (BenchmarkFastCGI).
+// No connection is kept. What PHP says after fastcgi_finish_request would stand
+// before the next answer on it, whose request would wait for that work to end; and
+// an idle one is a worker that nobody else can have. A new connection over a unix
+// socket costs some 100 µs (BenchmarkFastCGI).
 type fastCGI struct {
 	root string
-	keep bool
 	log  *slog.Logger
 }
 
@@ -30,9 +28,9 @@ func newFastCGI(u Upstream, o Options) (*client, error) {
 		return nil, fmt.Errorf("fcgi upstream: root %q is no absolute path; want the folder that holds index.php", u.Root)
 	}
 	cl := &client{
-		protocol: &fastCGI{root: path.Clean(u.Root), keep: u.IdleTimeout > 0, log: o.Log},
+		protocol: &fastCGI{root: path.Clean(u.Root), log: o.Log},
 		dialer:   dialer{network: "tcp", address: u.Address, timeout: o.DialTimeout, buffer: o.SocketBuffer, looking: make(chan struct{}, 1)},
-		pool:     newPool(o.MaxIdle, u.IdleTimeout),
+		pool:     newPool(0, 0),
 		maxHead:  o.MaxHead,
 		spool:    o.MaxSpool,
 		room:     o.Room,
@@ -45,7 +43,7 @@ func newFastCGI(u Upstream, o Options) (*client, error) {
 }
 
 func (f *fastCGI) appendRequest(b []byte, o *outgoingRequest) ([]byte, error) {
-	b = appendBegin(b, f.keep)
+	b = appendBegin(b)
 	b, err := f.appendParams(b, o)
 	if err != nil {
 		return b, err
@@ -85,7 +83,7 @@ func (f *fastCGI) readAnswer(x *exchange, o *outgoingRequest) (*http.Response, e
 		}
 		return nil, err
 	}
-	x.in, resp.Close = out, !f.keep
+	x.in, resp.Close = out, true
 	x.conn.limit = -1
 	body := &cgiBody{out: out, left: resp.ContentLength}
 	if o.method == http.MethodHead || resp.StatusCode == http.StatusNoContent || resp.StatusCode == http.StatusNotModified {

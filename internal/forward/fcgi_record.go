@@ -23,7 +23,6 @@ const (
 	typeStderr = 7
 
 	roleResponder = 1
-	flagKeep      = 1
 	requestID     = 1 // one request at a time
 )
 
@@ -31,12 +30,8 @@ func appendRecordHead(b []byte, kind byte, n int) []byte {
 	return append(b, fcgiVersion, kind, 0, requestID, byte(n>>8), byte(n), 0, 0)
 }
 
-func appendBegin(b []byte, keep bool) []byte {
-	var flags byte
-	if keep {
-		flags = flagKeep
-	}
-	return append(appendRecordHead(b, typeBegin, 8), 0, roleResponder, flags, 0, 0, 0, 0, 0)
+func appendBegin(b []byte) []byte {
+	return append(appendRecordHead(b, typeBegin, 8), 0, roleResponder, 0, 0, 0, 0, 0, 0)
 }
 
 var (

@@ -30,6 +30,7 @@ case 'redirect': header('Location: /x'); exit;
 case 'cookies': setcookie('a', '1'); setcookie('b', '2'); exit('ok');
 case 'length': header('Content-Length: ' . $_GET['n']); exit(str_repeat('x', 40));
 case 'exit': echo 'ok'; exit(7);
+case 'after': echo 'ok'; fastcgi_finish_request(); usleep(300000); echo 'x'; flush(); exit;
 case 'unread': exit('unread');
 case 'complain': for ($i = 0; $i < 400; $i++) error_log(str_repeat('x', 1000), 4); exit('ok');
 case 'die': echo str_repeat('x', 100); ob_flush(); flush(); exec('kill -9 ' . getmypid()); sleep(5);
@@ -64,9 +65,9 @@ func writeFile(t *testing.T, name, content string) {
 	}
 }
 
-func php(t *testing.T, socket, root string, idle time.Duration, o forward.Options) forward.App {
+func php(t *testing.T, socket, root string, o forward.Options) forward.App {
 	t.Helper()
-	return clientOf(t, forward.Upstream{Scheme: "fcgi", Address: socket, Root: root, IdleTimeout: idle}, o)
+	return clientOf(t, forward.Upstream{Scheme: "fcgi", Address: socket, Root: root}, o)
 }
 
 func do(what, body string) *forward.Request {
@@ -85,7 +86,7 @@ func TestFastCGILooksLikeNginx(t *testing.T) {
 			location ~ \.php$ { include /etc/nginx/fastcgi_params; fastcgi_param SCRIPT_FILENAME $realpath_root$fastcgi_script_name; fastcgi_param HTTP_HOST $http_host; fastcgi_pass unix:%s; }
 		}`, listen, root, fpm.Socket)
 	})
-	cl := php(t, fpm.Socket, root, 0, forward.Options{})
+	cl := php(t, fpm.Socket, root, forward.Options{})
 	differ := []string{
 		"SERVER_SOFTWARE", "SERVER_NAME", "SERVER_PORT", "REMOTE_PORT", "REQUEST_TIME", "REQUEST_TIME_FLOAT",
 		"REMOTE_USER",       // nginx sends it empty where nobody logged in to nginx
@@ -169,7 +170,7 @@ func parseSaw(t *testing.T, answer string) phpRequest {
 
 func TestFastCGINames(t *testing.T) {
 	root, fpm := startPHP(t, 1)
-	cl := php(t, fpm.Socket, root, 0, forward.Options{})
+	cl := php(t, fpm.Socket, root, forward.Options{})
 	r := post("{}")
 	r.Target = "/../../etc/passwd%00.php/index.php/x.php?y"
 	r.Header = http.Header{
@@ -229,41 +230,50 @@ func TestFastCGIAnswers(t *testing.T) {
 		{"complain", "", 200, "ok", false}, // more than a head may have
 		{"unread", strings.Repeat("c", 3<<20), 200, "unread", false},
 	}
-	for mode, idle := range map[string]time.Duration{"a connection each": 0, "kept connections": time.Minute} {
-		cl := php(t, fpm.Socket, root, idle, forward.Options{})
-		for _, tt := range tests {
-			t.Run(fmt.Sprintf("%s/%s, %d bytes", mode, tt.what, len(tt.body)), func(t *testing.T) {
-				for range 3 {
-					a, body, err := read(t, cl, do(tt.what, tt.body))
-					if tt.broken {
-						wantError(t, err, forward.Broken, true)
-					} else if err != nil {
-						t.Fatal(err)
-					}
-					if tt.status != 0 && (a == nil || a.Status != tt.status || body != tt.want) {
-						t.Fatalf("got %v, %d bytes; want %d, %d bytes", a, len(body), tt.status, len(tt.want))
-					}
-					if tt.what == "cookies" && len(a.Header["Set-Cookie"]) != 2 {
-						t.Fatalf("got %v", a.Header)
-					}
-				}
-			})
-		}
-		t.Run(mode+"/HEAD", func(t *testing.T) {
+	cl := php(t, fpm.Socket, root, forward.Options{})
+	for _, tt := range tests {
+		t.Run(fmt.Sprintf("%s, %d bytes", tt.what, len(tt.body)), func(t *testing.T) {
 			for range 3 {
-				r := do("length&n=40", "")
-				r.Method = "HEAD"
-				if a, body := mustRead(t, cl, r); body != "" || a.Header.Get("Content-Length") != "40" {
-					t.Fatalf("got %q, %v", body, a.Header)
+				a, body, err := read(t, cl, do(tt.what, tt.body))
+				if tt.broken {
+					wantError(t, err, forward.Broken, true)
+				} else if err != nil {
+					t.Fatal(err)
+				}
+				if tt.status != 0 && (a == nil || a.Status != tt.status || body != tt.want) {
+					t.Fatalf("got %v, %d bytes; want %d, %d bytes", a, len(body), tt.status, len(tt.want))
+				}
+				if tt.what == "cookies" && len(a.Header["Set-Cookie"]) != 2 {
+					t.Fatalf("got %v", a.Header)
 				}
 			}
 		})
+	}
+	t.Run("HEAD", func(t *testing.T) {
+		for range 3 {
+			r := do("length&n=40", "")
+			r.Method = "HEAD"
+			if a, body := mustRead(t, cl, r); body != "" || a.Header.Get("Content-Length") != "40" {
+				t.Fatalf("got %q, %v", body, a.Header)
+			}
+		}
+	})
+}
+
+// What PHP says after fastcgi_finish_request would stand before the next answer on a kept
+// connection, and make a header of its Status.
+func TestFastCGILateOutput(t *testing.T) {
+	root, fpm := startPHP(t, 1)
+	cl := clientOf(t, forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root, IdleTimeout: time.Minute}, forward.Options{})
+	mustRead(t, cl, do("after", ""))
+	if a, body := mustRead(t, cl, do("status&s=500", "")); a.Status != 500 || body != "body" {
+		t.Errorf("got %d %q, %v", a.Status, body, a.Header)
 	}
 }
 
 func TestFastCGIStreams(t *testing.T) {
 	root, fpm := startPHP(t, 1)
-	cl := php(t, fpm.Socket, root, 0, forward.Options{})
+	cl := php(t, fpm.Socket, root, forward.Options{})
 	a, err := cl.Forward(t.Context(), do("stream", ""))
 	if err != nil {
 		t.Fatal(err)
@@ -301,7 +311,7 @@ func TestFastCGIRoot(t *testing.T) {
 			}
 			writeFile(t, dir+"/"+release+"/index.php", frontController)
 		}
-		cl := php(t, fpm.Socket, dir+"/current", 0, forward.Options{})
+		cl := php(t, fpm.Socket, dir+"/current", forward.Options{})
 		for _, release := range []string{"1", "2"} {
 			os.Remove(dir + "/current")
 			if err := os.Symlink(release, dir+"/current"); err != nil {
@@ -315,7 +325,7 @@ func TestFastCGIRoot(t *testing.T) {
 	})
 	t.Run("no app there: PHP-FPM's word is in the log", func(t *testing.T) {
 		var log bytes.Buffer
-		cl := php(t, fpm.Socket, root+"/none", 0, forward.Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
+		cl := php(t, fpm.Socket, root+"/none", forward.Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
 		a, _ := mustRead(t, cl, post(""))
 		if a.Status != 404 || !strings.Contains(log.String(), "Primary script unknown") {
 			t.Fatalf("got %d, log %q", a.Status, log.String())
@@ -331,7 +341,7 @@ func TestFastCGIRoot(t *testing.T) {
 func TestFastCGIPassThrough(t *testing.T) {
 	root, fpm := startPHP(t, 1)
 	disk, _ := newDisk(t, 4<<20, 0)
-	cl := php(t, fpm.Socket, root, 0, forward.Options{Disk: disk})
+	cl := php(t, fpm.Socket, root, forward.Options{Disk: disk})
 	send := func(body io.Reader, length int64, header ...string) (*http.Response, string, error) {
 		req, err := http.NewRequestWithContext(t.Context(), "POST", "http://shop.example/x?do=echo", body)
 		if err != nil {
@@ -385,34 +395,25 @@ func TestFastCGISentOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const answer = "\x01\x06\x00\x01\x00\x06\x02\x00A: b\n\n\x00\x00" + "\x01\x06\x00\x01\x00\x02\x00\x00ok" + "\x01\x03\x00\x01\x00\x08\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 	requests := make(chan bool, 10)
 	app := startRawOn(t, l, func(c *rawConn) {
-		for first := true; readFastCGI(c.in); first = false {
+		if readFastCGI(c.in) {
 			requests <- true
-			if !first {
-				return
-			}
-			c.say(answer)
 		}
 	})
 	for _, body := range []string{"", "{}", strings.Repeat("x", 300<<10)} {
 		t.Run(fmt.Sprintf("B37 %d bytes", len(body)), func(t *testing.T) {
-			cl := php(t, app.Addr().String(), "/srv", time.Minute, forward.Options{})
-			if a, got := mustRead(t, cl, post("warm")); got != "ok" || a.Header.Get("A") != "b" {
-				t.Fatalf("got %q, %v", got, a.Header)
-			}
+			cl := php(t, app.Addr().String(), "/srv", forward.Options{})
 			_, _, err := read(t, cl, post(body, "Idempotency-Key", "k"))
 			wantError(t, err, forward.Broken, true)
-			if n := len(requests); n != 2 {
-				t.Fatalf("the app read %d requests, want 2", n)
+			if n := len(requests); n != 1 {
+				t.Fatalf("the app read %d requests, want 1", n)
 			}
-			<-requests
 			<-requests
 		})
 	}
 	t.Run("no app", func(t *testing.T) {
-		_, _, err := read(t, php(t, "/nonexistent.sock", "/srv", 0, forward.Options{}), post(""))
+		_, _, err := read(t, php(t, "/nonexistent.sock", "/srv", forward.Options{}), post(""))
 		wantError(t, err, forward.Unreached, false)
 	})
 }

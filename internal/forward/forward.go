@@ -137,7 +137,8 @@ type Upstream struct {
 	Host string
 	// Root is the document root of an fcgi upstream.
 	Root string
-	// IdleTimeout bounds how long an unused connection is kept. Zero: none is.
+	// IdleTimeout bounds how long an unused connection is kept. Zero: none is;
+	// nor is any to an fcgi upstream.
 	IdleTimeout time.Duration
 }
 

@@ -49,7 +49,7 @@ func FuzzAnswer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, cgi bool, stated []byte) {
 		cl := &client{protocol: http1{}, maxHead: 4 << 10, pool: newPool(1, time.Minute)}
 		if cgi {
-			cl.protocol = &fastCGI{root: "/srv", keep: true, log: slog.New(slog.DiscardHandler)}
+			cl.protocol = &fastCGI{root: "/srv", log: slog.New(slog.DiscardHandler)}
 		}
 		w := &wire{Conn: cannedConn{stated: bytes.NewReader(stated)}}
 		c := newConn(w.Conn, w, w)

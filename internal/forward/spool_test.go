@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"oncegate/internal/forward"
 	"oncegate/internal/testenv"
@@ -19,7 +18,7 @@ func TestFastCGISpool(t *testing.T) {
 	root, fpm := startPHP(t, 2)
 	gone := errors.New("the client is gone")
 	t.Run("B53 of half a body PHP sees nothing, since it would take that for all", func(t *testing.T) {
-		cl := php(t, fpm.Socket, root, 0, forward.Options{})
+		cl := php(t, fpm.Socket, root, forward.Options{})
 		for _, length := range []int64{1000, -1} {
 			req := httptest.NewRequest("POST", "/hook?do=echo", io.MultiReader(strings.NewReader(`{"id":1}`), failingReader{gone}))
 			req.ContentLength = length
@@ -57,7 +56,7 @@ func TestFastCGISpool(t *testing.T) {
 			if c.dir != "" {
 				disk.Limit(c.dir, c.most, c.free)
 			}
-			cl := php(t, fpm.Socket, root, 0, forward.Options{Room: &room{left: c.room}, Disk: disk})
+			cl := php(t, fpm.Socket, root, forward.Options{Room: &room{left: c.room}, Disk: disk})
 			for _, length := range []int64{int64(c.size), -1} {
 				req := httptest.NewRequest("POST", "/hook?do=echo", strings.NewReader(strings.Repeat("b", c.size)))
 				req.ContentLength = length
@@ -76,7 +75,7 @@ func TestFastCGISpool(t *testing.T) {
 
 func testTruncatedSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root string, gone error) {
 	disk, _ := newDisk(t, 4<<20, 0)
-	cl := php(t, fpm.Socket, root, 0, forward.Options{Disk: disk})
+	cl := php(t, fpm.Socket, root, forward.Options{Disk: disk})
 	for _, length := range []int64{3 << 20, -1} {
 		req := httptest.NewRequest("POST", "/hook?do=echo", io.MultiReader(strings.NewReader(strings.Repeat("b", 2<<20)), failingReader{gone}))
 		req.ContentLength = length
@@ -91,7 +90,7 @@ func testTruncatedSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root stri
 func testSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root string, size int, chunked bool) {
 	room := &room{left: 20 << 10}
 	disk, dir := newDisk(t, 4<<20, 0)
-	cl := php(t, fpm.Socket, root, time.Minute, forward.Options{Room: room, Disk: disk})
+	cl := php(t, fpm.Socket, root, forward.Options{Room: room, Disk: disk})
 	for range 3 {
 		body := strings.Repeat("0123456789abcde\n", size/16)
 		req := httptest.NewRequest("POST", "/hook?do=echo", &watchedReader{Reader: strings.NewReader(body), at: func() {
@@ -119,7 +118,7 @@ func testSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root string, size 
 
 func testAnswerThatComesBeforeBodyWasTaken(t *testing.T, fpm *testenv.PHPFPMServer, root string) {
 	disk, _ := newDisk(t, 4<<20, 0)
-	cl := php(t, fpm.Socket, root, 0, forward.Options{Disk: disk})
+	cl := php(t, fpm.Socket, root, forward.Options{Disk: disk})
 	req := httptest.NewRequest("POST", "/hook?do=unread", strings.NewReader(strings.Repeat("b", 3<<20)))
 	resp, err := stream(cl, req)
 	if err != nil {
