@@ -98,6 +98,11 @@ func peel(trusted []netip.Prefix, peer netip.Addr, lines []string) netip.Addr {
 //
 // Over FastCGI there is no hop: PHP sees the peer in REMOTE_ADDR.
 func Report(h http.Header, trusted []netip.Prefix, peerAddr, host string, hop bool) {
+	for name := range h {
+		if isLookalike(name) {
+			delete(h, name)
+		}
+	}
 	peer, err := netip.ParseAddrPort(peerAddr)
 	if err != nil {
 		return // a unix socket has none
@@ -128,6 +133,17 @@ func disbelieve(h http.Header, host string, peer netip.Addr) {
 			delete(h, name)
 		}
 	}
+}
+
+// isLookalike reports whether a name is one of a proxy's only to a server that folds names, as
+// X_Forwarded_For is. A proxy hands that on as its client sent it, so nobody is believed.
+func isLookalike(name string) bool {
+	odd := false
+	for i := 0; i < len(name) && !odd; i++ {
+		c := name[i]
+		odd = !('a' <= c|0x20 && c|0x20 <= 'z' || c == '-' || '0' <= c && c <= '9')
+	}
+	return odd && (isHearsay(name) || phpvars.SameHeader(name, "X-Real-IP"))
 }
 
 func isHearsay(name string) bool {

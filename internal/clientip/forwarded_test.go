@@ -1,6 +1,7 @@
 package clientip_test
 
 import (
+	"maps"
 	"net/http"
 	"net/netip"
 	"reflect"
@@ -17,9 +18,10 @@ func TestWhoSentIt(t *testing.T) {
 		}
 		return p
 	}
-	stated := http.Header{"X-Forwarded-For": {"1.2.3.4"}, "X-Forwarded-Proto": {"https"}, "X-Forwarded-Host": {"evil.example"}, "X-Real-Ip": {"1.2.3.4"}, "Forwarded": {"for=1.2.3.4"}, "X_Forwarded_For": {"6.6.6.6"}, "X-Forwarded-Port": {"443"}, "Cf-Connecting-Ip": {"1.2.3.4"}, "Accept": {"*/*"}}
+	stated := http.Header{"X-Forwarded-For": {"1.2.3.4"}, "X-Forwarded-Proto": {"https"}, "X-Forwarded-Host": {"evil.example"}, "X-Real-Ip": {"1.2.3.4"}, "Forwarded": {"for=1.2.3.4"}, "X_Forwarded_For": {"6.6.6.6"}, "X-Real.ip": {"6.6.6.6"}, "Cf_connecting_ip": {"6.6.6.6"}, "X-Forwarded-Port": {"443"}, "Cf-Connecting-Ip": {"1.2.3.4"}, "Accept": {"*/*"}}
 	believed := func(more ...string) http.Header {
 		h := stated.Clone()
+		maps.DeleteFunc(h, func(_ string, values []string) bool { return values[0] == "6.6.6.6" }) // no proxy's spelling
 		for i := 0; i < len(more); i += 2 {
 			h[more[i]] = []string{more[i+1]}
 		}
@@ -41,6 +43,7 @@ func TestWhoSentIt(t *testing.T) {
 		"a stranger's word does not":                    {prefixes("10.0.0.0/8"), "203.0.113.9:1", stated, true, http.Header{"X-Forwarded-For": {"203.0.113.9"}, "X-Forwarded-Proto": {"http"}, "X-Forwarded-Host": {"shop.example"}, "X-Real-Ip": {"203.0.113.9"}, "Accept": {"*/*"}}},
 		"FastCGI has no hop":                            {nil, "203.0.113.9:1", stated, false, believed()},
 		"over FastCGI a stranger's word does not stand": {prefixes("10.0.0.0/8"), "203.0.113.9:1", http.Header{"X-Forwarded-For": {"1.2.3.4"}}, false, http.Header{}},
+		"other names may have any spelling":             {nil, "@", http.Header{"X_Api_Key": {"1"}}, true, http.Header{"X_Api_Key": {"1"}}},
 		"a unix socket":                                 {nil, "@", stated, true, believed()},
 	} {
 		t.Run("S10 "+name, func(t *testing.T) {
