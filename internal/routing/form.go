@@ -41,13 +41,13 @@ func (t *Table[R]) Guard(r Request, body io.ReadCloser, on func(R) bool) (io.Rea
 	if slices.ContainsFunc(types, func(other string) bool { return other != types[0] }) {
 		return nil, ErrForm // which of them the app goes by is its server's choice
 	}
-	g.scan = g.urlencoded
+	g.scan, g.safe = g.urlencoded, urlencodedBlock
 	if phpvars.MediaType(strings.TrimLeft(types[0], " \t")) == "multipart/form-data" {
 		boundary, found := formparts.PHPBoundary(types[0])
 		if !found {
 			return body, nil
 		}
-		g.scan, g.delimiter = g.multipart, []byte("--"+boundary)
+		g.scan, g.safe, g.delimiter = g.multipart, multipartBlock, []byte("--"+boundary)
 	}
 	g.q.noteSayings(t.synth, readings(g.q.path))
 	return g, g.prime()
@@ -68,6 +68,14 @@ func (e *entry[R]) isAt(r Request) bool {
 // that chooses handlers.
 const maxField = 8 << 10
 
+// PHP reads a form in blocks, and runs a request whose body breaks off with what it has. A sender
+// who leaves can so cut a field anywhere but in the first block: beyond that, a field is judged
+// by its beginnings too.
+const (
+	urlencodedBlock = 16 << 10
+	multipartBlock  = 5 << 10
+)
+
 // A guardedBody is a form's body on its way to the app.
 type guardedBody struct {
 	io.ReadCloser
@@ -80,6 +88,7 @@ type guardedBody struct {
 	held  []byte // the end of in
 	ready []byte // to go out
 	sent  int    // of it
+	safe  int    // how much of the first block is yet to be released
 	err   error
 	chunk [4 << 10]byte
 	pass  bool // the urlencoded field that is being read is no business of ours
@@ -137,6 +146,7 @@ func (g *guardedBody) fill() {
 func (g *guardedBody) release(n int) {
 	g.ready = append(g.ready, g.held[:n]...)
 	g.held = g.held[n:]
+	g.safe = max(g.safe-n, 0)
 }
 
 // urlencoded looks at fields as they end.
@@ -157,7 +167,7 @@ func (g *guardedBody) urlencoded(end bool) error {
 			return nil
 		default:
 			name, value, _ := strings.Cut(field, "=")
-			if !whole || g.chooses(decodeField(name), value, true) {
+			if !whole || g.chooses(decodeField(name), value, true, len(field) > g.safe) {
 				return ErrForm
 			}
 		}
@@ -173,6 +183,7 @@ func (g *guardedBody) urlencoded(end bool) error {
 // certain to have none of the names.
 func (g *guardedBody) strange(field string, whole bool) bool {
 	name, _, named := strings.Cut(field, "=")
+	cut := len(name) > g.safe
 	name = strings.TrimLeft(decodeField(name), " ")
 	for _, all := range g.watched {
 		for _, c := range all {
@@ -180,7 +191,7 @@ func (g *guardedBody) strange(field string, whole bool) bool {
 				continue
 			}
 			if named || whole {
-				if names(name, c.Query) {
+				if names(name, c.Query) || cut && c.fitsCutName(name) {
 					return false
 				}
 				continue
@@ -215,14 +226,41 @@ func alike(a, b string) bool {
 	return true
 }
 
-// chooses notes a field, and reports whether the request is a route's with it.
-func (g *guardedBody) chooses(name, value string, escaped bool) bool {
+// fitsCutName reports whether a beginning of a name fits, which is a field without a value.
+func (c *Condition) fitsCutName(name string) bool {
+	return len(c.In) == 0 && len(name) >= len(c.Query) && alike(name[:len(c.Query)], c.Query)
+}
+
+// cutValue returns that of a condition's values which a beginning of a value may be taken for,
+// or else the value.
+func (c *Condition) cutValue(value string, escapes bool) string {
+	bones, sure := skeleton(value)
+	for _, in := range c.In {
+		want, known := skeleton(in)
+		if escapes {
+			want = strings.TrimRight(want, "234567") // apps leave a 4 of half a %41
+		}
+		if sure && known && strings.HasPrefix(bones, want) {
+			return in
+		}
+	}
+	return value
+}
+
+// chooses notes a field, and reports whether the request is a route's with it or, if it can be
+// cut, with a beginning of it.
+func (g *guardedBody) chooses(name, value string, escaped, cut bool) bool {
+	name, escapes := strings.TrimLeft(name, " "), escaped && strings.Contains(value, "%")
 	if escaped {
 		value = decodeField(value)
 	}
 	for _, all := range g.watched {
 		for _, c := range all {
-			if c.Query != "" && names(strings.TrimLeft(name, " "), c.Query) {
+			switch {
+			case c.Query == "":
+			case cut && (names(name, c.Query) || c.fitsCutName(name)):
+				g.q.stated = append(g.q.stated, [2]string{c.Query, c.cutValue(value, escapes)})
+			case names(name, c.Query):
 				g.q.stated = append(g.q.stated, [2]string{c.Query, value})
 			}
 		}

@@ -21,6 +21,8 @@ var shopPatterns = []Pattern{
 	{Path: "/wp-json/acme/v1/hook"},
 	{Path: "/", Match: []Condition{{Query: "fc", In: []string{"module"}}, {Query: "module", In: []string{"paypal"}}, {Query: "controller", In: []string{"webhook"}}}},
 	{Path: "/pay", Match: []Condition{{Query: "do", In: []string{"ipn"}}}},
+	{Path: "/p24", Match: []Condition{{Query: "via", In: []string{"p24"}}}},
+	{Path: "/any", Match: []Condition{{Query: "listener"}}},
 }
 
 func guard(target, contentType, body string, way func(io.Reader) io.Reader) (string, error) {
@@ -120,6 +122,41 @@ func TestFormsThatPHPReadsSo(t *testing.T) {
 		for way, read := range chunked {
 			if _, err := guard("/", c.contentType, c.body, read); !errors.Is(err, ErrForm) {
 				t.Errorf("N01 %s, %s: passes its route by (%v)", name, way, err)
+			}
+		}
+	}
+}
+
+// TestFormsThatAreCut: PHP runs a request whose body breaks off, which its sender can bring
+// about by leaving, with the blocks that it has read.
+func TestFormsThatAreCut(t *testing.T) {
+	const form, mixed = "application/x-www-form-urlencoded", "multipart/form-data; boundary=xyz"
+	const head = "\r\n--xyz\r\nContent-Disposition: form-data; name="
+	for _, c := range []struct {
+		target, contentType, kept, lost string
+		chooses                         bool
+	}{
+		{"/", form, "&wc-api=WC_Gateway_Paypal", "_Express", true},
+		{"/", form, "&rest_route=%2Facme%2Fv1%2Fhook", "%2Fsettings", true},
+		{"/", form, "&fc=module&module=paypal&controller=webhook", "s&a=b", true},
+		{"/p24", form, "&via=p2%4", "1", true},
+		{"/any", form, "&listener", "s=1", true},
+		{"/", mixed, head + "\"wc-api\"\r\n\r\nWC_Gateway_Paypal", "_Express\r\n--xyz--", true},
+		{"/any", mixed, head + "\"listener\r\n", "s\"\r\n\r\n1\r\n--xyz--", true},
+		{"/", form, "&wc-api=WC_Gateway_Pay", "fast", false},
+		{"/", form, "&rest_route=%2Facme%2", "Fv1%2Fother", false},
+		{"/", form, "&wc-api", "s=WC_Gateway_Paypal", false},
+		{"/any", form, "&listen", "ing=1", false},
+		{"/any", mixed, head + "\"listener", "s\"\r\n\r\n1\r\n--xyz--", false}, // PHP drops half a line
+	} {
+		block := map[string]int{form: 16384, mixed: 5120}[c.contentType]
+		for size, refused := range map[int]bool{block - len(c.lost): false, block: c.chooses, 13 * block: c.chooses} {
+			body := strings.Repeat("x", size-len(c.kept)) + c.kept + c.lost
+			for name, way := range chunked {
+				got, err := guard(c.target, c.contentType, body, way)
+				if errors.Is(err, ErrForm) != refused || refused && len(got) >= size || !refused && got != body {
+					t.Errorf("N01 %q|%q at %d, %s: %v, and %d bytes went out", c.kept, c.lost, size, name, err, len(got))
+				}
 			}
 		}
 	}

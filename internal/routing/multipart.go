@@ -45,7 +45,7 @@ func (g *guardedBody) part(end bool) (int, error) {
 	}
 	lines, framed := bytes.CutPrefix(head[len(g.delimiter):], []byte("\r\n"))
 	name, plain := formparts.Name(bytes.TrimSuffix(lines, []byte("\r\n\r\n")))
-	if plain = plain && framed; !plain && g.mentioned(unfolded(string(head[len(g.delimiter):]))) {
+	if plain = plain && framed; !plain && g.mentioned(unfolded(string(head[len(g.delimiter):])), size > g.safe) {
 		return 0, ErrForm
 	}
 	if !plain || !g.watches(name) {
@@ -60,7 +60,7 @@ func (g *guardedBody) part(end bool) (int, error) {
 		return 0, nil
 	case delimited && !ended, !delimited && len(value) > 0: // PHP reads more than this, or less
 		return 0, ErrForm
-	case g.chooses(name, strings.TrimSuffix(string(text), "\r"), false):
+	case g.chooses(name, strings.TrimSuffix(string(text), "\r"), false, size+len(value) > g.safe):
 		return 0, ErrForm
 	}
 	return size + len(value), nil
@@ -89,16 +89,18 @@ func unfolded(head string) string {
 }
 
 func (g *guardedBody) watches(name string) bool {
-	return g.anyWatched(func(field string) bool { return names(strings.TrimLeft(name, " "), field) })
+	return g.anyWatched(func(c Condition) bool { return names(strings.TrimLeft(name, " "), c.Query) })
 }
 
 // mentioned reports whether the name of a watched field stands as a word in a head that is not
-// plain. Which name PHP makes of such a head is not asked.
-func (g *guardedBody) mentioned(head string) bool {
+// plain. Which name PHP makes of such a head is not asked. Where the head can be cut between
+// its lines, it is enough that a word begins with a name that needs no value.
+func (g *guardedBody) mentioned(head string, cut bool) bool {
 	head = " " + strings.ReplaceAll(head, `\`, "") + " "
-	return g.anyWatched(func(field string) bool {
+	return g.anyWatched(func(c Condition) bool {
+		field, open := c.Query, cut && len(c.In) == 0
 		for i := 1; i+len(field) < len(head); i++ {
-			if !isAlnum(head[i-1]) && !isAlnum(head[i+len(field)]) && alike(head[i:i+len(field)], field) {
+			if !isAlnum(head[i-1]) && (open || !isAlnum(head[i+len(field)])) && alike(head[i:i+len(field)], field) {
 				return true
 			}
 		}
@@ -106,10 +108,10 @@ func (g *guardedBody) mentioned(head string) bool {
 	})
 }
 
-func (g *guardedBody) anyWatched(is func(field string) bool) bool {
+func (g *guardedBody) anyWatched(is func(Condition) bool) bool {
 	for _, all := range g.watched {
 		for _, c := range all {
-			if c.Query != "" && is(c.Query) {
+			if c.Query != "" && is(c) {
 				return true
 			}
 		}
