@@ -3,6 +3,7 @@ package fpmconf
 
 import (
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ type Pool struct {
 	Name, Listen, User string
 	// Limit is request_terminate_timeout; 0: none.
 	Limit time.Duration
+	// DisplaysErrors: the pool itself turns display_errors on, whatever php.ini says.
+	DisplaysErrors bool
 	// End is the offset at which the line of its last setting ends.
 	End int
 }
@@ -20,6 +23,7 @@ type Pool struct {
 // Parse reads sections, and name = value. What PHP-FPM would not start with is passed over.
 func Parse(data []byte) (pools []Pool) {
 	end, inPool := 0, false
+	admin := false // the pool has said display_errors in the way that overrules the other
 	for raw := range strings.Lines(string(data)) {
 		end += len(raw)
 		line, _, _ := strings.Cut(strings.TrimSpace(raw), ";")
@@ -27,6 +31,7 @@ func Parse(data []byte) (pools []Pool) {
 			name, _, _ = strings.Cut(name, "]")
 			if inPool = name != "global"; inPool {
 				pools = append(pools, Pool{Name: name})
+				admin = false
 			}
 			continue
 		}
@@ -44,9 +49,19 @@ func Parse(data []byte) (pools []Pool) {
 			p.User = value
 		case "request_terminate_timeout":
 			p.Limit = duration(value)
+		case "php_admin_flag[display_errors]", "php_admin_value[display_errors]":
+			p.DisplaysErrors, admin = displays(value), true
+		case "php_flag[display_errors]", "php_value[display_errors]":
+			if !admin {
+				p.DisplaysErrors = displays(value)
+			}
 		}
 	}
 	return pools
+}
+
+func displays(value string) bool {
+	return slices.Contains([]string{"1", "on", "yes", "true", "stdout", "stderr"}, strings.ToLower(value))
 }
 
 // duration reads a time as PHP-FPM does: a number with s, m, h or d, seconds without.

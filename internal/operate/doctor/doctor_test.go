@@ -349,6 +349,29 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+func TestDisplayErrors(t *testing.T) {
+	for lines, warned := range map[string]bool{
+		"php_flag[display_errors] = on":                                       true,
+		"php_admin_value[display_errors] = stderr":                            true,
+		"php_admin_flag[display_errors] = on\nphp_flag[display_errors] = off": true,
+		"php_admin_flag[display_errors] = Off\nphp_flag[display_errors] = on": false,
+		"php_value[display_errors] = 0":                                       false,
+		";php_flag[display_errors] = on":                                      false,
+	} {
+		name := filepath.Join(t.TempDir(), "www.conf")
+		if err := os.WriteFile(name, []byte("[www]\n"+lines), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		found := false
+		for _, f := range Examine(t.Context(), Options{Config: load(t, "", ""), FPM: []string{name}}) {
+			found = found || f.What == "php" && f.Verdict == Warning
+		}
+		if found != warned {
+			t.Errorf("%q: warned: %v", lines, found)
+		}
+	}
+}
+
 func TestNginxPast(t *testing.T) {
 	for text, warned := range map[string]bool{
 		"upstream o {\n server 127.0.0.1:8080 max_fails=0;\n server 127.0.0.1:8081 backup;\n}": true,

@@ -83,6 +83,10 @@ func (r *Report) poolLimits(a app, pools []fpmconf.Pool) {
 	}
 	for _, p := range serving {
 		where := "pool " + p.Name
+		if p.DisplaysErrors {
+			r.add("php", where, Warning, "display_errors is on: PHP answers a fatal error with 200, and the event counts as done",
+				"set php_admin_flag[display_errors] = off in the pool")
+		}
 		grave := Fault
 		if len(serving) > 1 {
 			grave = Warning // it may be another app's
