@@ -132,6 +132,18 @@ func (l *loader) checkPaths(routes []*Route) {
 	}
 }
 
+// checkScript refuses a path that names a script which FastCGI does not run: index.php would
+// answer in its place, with a 200 for all that is known.
+func (l *loader) checkScript(field string, r *Route) {
+	p, _, _ := strings.Cut(r.Path, "?") // a queue's may have a query
+	if r.Pattern.Prefix {
+		field += "_prefix"
+	}
+	if r.Upstream.Scheme == "fcgi" && strings.Contains(strings.TrimPrefix(strings.ToLower(p)+"/", "/index.php/"), ".php/") {
+		l.fault(field, "names a script, but over fcgi root's index.php alone runs: events would be done without their handler; make the app's web server the upstream or, if index.php serves this path, write it without .php, which a route takes all the same")
+	}
+}
+
 // checkBypasses warns of what can be left out of a request to pass its route by.
 func (l *loader) checkBypasses(r *Route) {
 	if r.Mode != ModeEnforce {

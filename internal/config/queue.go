@@ -200,6 +200,7 @@ func (l *loader) queueRequest(c *Config, field string, spec queueSpec, q *Queue)
 		l.fault(field+".path", "must be the handler's path, in visible ASCII, as in path: /internal/enrol")
 	}
 	q.Upstream = l.ownUpstream(c, field, spec.Upstream)
+	l.checkScript(field+".path", q.Route)
 	switch {
 	case spec.Host != nil:
 		if q.Host = *spec.Host; !hostText.MatchString(q.Host) {

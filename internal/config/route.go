@@ -64,6 +64,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 		}
 	}
 	r.Upstream = l.ownUpstream(c, field, spec.Upstream)
+	l.checkScript(field+".path", r)
 	r.Methods = l.methods(field, spec, preset)
 	r.Statuses = l.statuses(field, spec, preset)
 	setTraits(spec, preset, r)

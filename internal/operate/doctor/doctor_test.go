@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"oncegate/internal/config"
@@ -415,7 +416,16 @@ func TestUpstream(t *testing.T) {
 		probe.Pong(w)
 	}))
 	defer gate.Close()
-	root := t.TempDir()
+	root := func(scripts ...string) string {
+		dir, files := t.TempDir(), fstest.MapFS{}
+		for _, name := range scripts {
+			files[name] = &fstest.MapFile{}
+		}
+		if err := os.CopyFS(dir, files); err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
 	port := strings.TrimPrefix(app.URL, "http://")
 	for name, c := range map[string]struct {
 		top     string
@@ -425,7 +435,10 @@ func TestUpstream(t *testing.T) {
 		"there":        {"upstream: " + app.URL + "\n", OK, "accepts connections"},
 		"not there":    {"upstream: http://127.0.0.1:1\n", Fault, "connection refused"},
 		"no socket":    {"upstream: http+unix:/nowhere.sock\n", Fault, "no such file"},
-		"no front":     {"upstream: fcgi://" + port + "?root=" + root + "\n", Warning, "index.php can't be looked at"},
+		"no front":     {"upstream: fcgi://" + port + "?root=" + root() + "\n", Warning, "index.php can't be looked at"},
+		"a front":      {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/other.php") + "\n", OK, "index.php is there"},
+		"a script":     {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/webhook.php") + "\n", Warning, "stripe/webhook.php never runs"},
+		"a folder":     {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/webhook/index.php") + "\n", Warning, "webhook/index.php never runs"},
 		"leads back":   {"public_url: https://shop.example\nupstream: " + gate.URL + "\n", Fault, "leads back to oncegate"},
 		"no TLS there": {"upstream: https://" + port + "\n", Fault, "can't be reached"},
 	} {

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"oncegate/internal/config"
 	"oncegate/internal/probe"
@@ -53,6 +54,7 @@ func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) {
 			return
 		}
 		r.add("upstream", where, OK, "accepts connections, and index.php is there", "")
+		r.scripts(o.Config, up)
 		return
 	}
 	if leadsBack(ctx, o, up) {
@@ -60,6 +62,23 @@ func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) {
 		return
 	}
 	r.add("upstream", where, OK, "accepts connections", "")
+}
+
+// scripts warns of those that a web server would run for a route's path, and FastCGI does not.
+func (r *Report) scripts(c *config.Config, up config.Upstream) {
+	for _, route := range c.RoutesAndQueues() {
+		p, _, _ := strings.Cut(route.Path, "?")
+		if route.Upstream != up || p == "/" {
+			continue
+		}
+		at := filepath.Join(up.Root, p)
+		for _, pattern := range []string{at + ".php", at + "/*.php"} {
+			if found, _ := filepath.Glob(pattern); len(found) > 0 { // a bad pattern finds none
+				r.add("upstream", "route "+route.Name, Warning, found[0]+" never runs: over fcgi root's index.php answers in its place, and its 200 makes an event done",
+					"if that is the handler, make the app's web server the upstream")
+			}
+		}
+	}
 }
 
 func dialUpstream(ctx context.Context, up config.Upstream) (net.Conn, error) {
