@@ -11,7 +11,7 @@ import (
 // ran, the others' handlers never see. It warns of those that would do different
 // things with what they share.
 func (l *loader) checkScopes(routes []*Route) {
-	first := map[string]*Route{} // by scope
+	first := map[string]*Route{} // by scope; the first that is enforced, once there is one
 	for _, r := range routes {
 		if r.Mode == ModeOff {
 			continue
@@ -30,6 +30,9 @@ func (l *loader) checkScopes(routes []*Route) {
 			}
 		} else if r.Mode != other.Mode {
 			l.warn(field+"scope", "is that of route %s too; once both are enforced, an event that one of them ran never reaches the other's handler", other.Name)
+			if r.Mode == ModeEnforce {
+				first[r.Scope] = r
+			}
 			continue
 		}
 		l.checkSharedInbox(r, other)

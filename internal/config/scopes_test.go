@@ -48,6 +48,7 @@ func TestStarvingScopes(t *testing.T) {
 		{"C02 the name of another route", "  a: {path: /a" + scheme + key + "  b: {path: /b, scope: a" + scheme + key, "routes.a.scope: is that of another", ""},
 		{"C02 one path, told apart by the query", "  a: {path: /, match: {query: x, equals: a}, scope: s" + scheme + key + "  b: {path: /, match: {query: x, equals: b}, scope: s" + scheme + key, "routes.b.scope: is that of another", ""},
 		{"C02 three", a + key + b + key + "  c: {path: /c, scope: s, scope_shared: true" + scheme + key, "routes.b.scope: is that of another", ""},
+		{"C02 behind one that is observed", "  o: {path: /o, scope: s, mode: observe" + scheme + key + a + key + b + key, "routes.b.scope: is that of another route too (a, b)", ""},
 		{"C02 handlers below one prefix", "  a: {path_prefix: /hooks" + scheme + key, "", "routes.a.path_prefix: takes all that is below it"},
 		{"C02 the path in the key", "  a: {path_prefix: /hooks" + scheme + `, key: [{path: "^/hooks/([^/]+)"}, {json: /id}]}` + "\n", "", ""},
 		{"C02 one handler below a prefix", "  a: {path_prefix: /hooks, scope_shared: true" + scheme + key, "", ""},
