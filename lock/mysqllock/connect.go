@@ -1,6 +1,7 @@
 package mysqllock
 
 import (
+	"cmp"
 	"context"
 	"database/sql/driver"
 	"errors"
@@ -81,17 +82,12 @@ func parse(text string) (*mysql.Config, error) {
 		return nil, errURL
 	}
 	// The library reads its own form, which has no escapes but for the
-	// database's name; the parts that need some are set afterwards.
-	config, err := mysql.ParseDSN("/?" + u.RawQuery)
+	// database's name; the parts that need some are set afterwards. Not the
+	// address: from that it takes the name that a certificate must have.
+	config, err := mysql.ParseDSN("tcp(" + net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "3306")) + ")/?" + u.RawQuery)
 	if err != nil {
 		return nil, err
 	}
-	port := u.Port()
-	if port == "" {
-		port = "3306"
-	}
-	config.Net = "tcp"
-	config.Addr = strings.TrimSuffix(u.Host, ":"+u.Port()) + ":" + port
 	config.DBName = strings.Trim(u.Path, "/")
 	config.User = u.User.Username()
 	config.Passwd, _ = u.User.Password()

@@ -1,0 +1,62 @@
+package mysqllock_test
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock/mysqllock"
+)
+
+// The certificate is held to the URL's host. tls=test is tls=true with other roots.
+func TestTLS(t *testing.T) {
+	file, roots := certificate(t, "localhost")
+	if err := mysql.RegisterTLSConfig("test", &tls.Config{RootCAs: roots}); err != nil {
+		t.Fatal(err)
+	}
+	server := testenv.MariaDB(t, "--ssl-cert="+file, "--ssl-key="+file)
+	url := server.URL(server.Database(t)) + "?tls=test"
+	if _, err := opened(t, mysqllock.Options{URL: strings.Replace(url, "127.0.0.1", "localhost", 1)}).Now(t.Context()); err != nil {
+		t.Errorf("by the certificate's name: %v", err)
+	}
+	if _, err := opened(t, mysqllock.Options{URL: url}).Now(t.Context()); !errors.As(err, new(x509.HostnameError)) {
+		t.Errorf("by another name: %v", err)
+	}
+}
+
+// certificate writes a file with a key and its certificate, which signs itself.
+func certificate(t *testing.T, name string) (file string, roots *x509.CertPool) {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &x509.Certificate{Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, NotAfter: time.Now().Add(time.Hour)}
+	public, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: public}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
+	file, roots = testenv.Dir(t)+"/server.pem", x509.NewCertPool()
+	roots.AppendCertsFromPEM(text)
+	if err := errors.Join(os.WriteFile(file, text, 0o600), testenv.Own(file)); err != nil {
+		t.Fatal(err)
+	}
+	return file, roots
+}
