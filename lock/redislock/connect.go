@@ -50,6 +50,11 @@ func NewClient(o *Options) (redis.UniversalClient, error) {
 		if err != nil || c.MasterName == "" {
 			return nil, errURL
 		}
+		// The library tells the URL's user to the sentinels alone. A server that wants
+		// no password takes any.
+		if c.Password == "" {
+			c.Username, c.Password = cmp.Or(c.Username, c.SentinelUsername), c.SentinelPassword
+		}
 		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
 			&c.ReadTimeout, &c.WriteTimeout, &c.CredentialsProviderContext, &c.TLSConfig, &c.OnConnect}, c.Username)
 		return redis.NewFailoverClient(c), nil

@@ -49,8 +49,9 @@ type Options struct {
 	// URL is redis:// or rediss:// for one server, and redis+cluster:// or
 	// rediss+cluster:// for a cluster, with further nodes as ?addr=host:port.
 	// A Sentinel set is redis+sentinel://sentinel:26379/0?master_name=name,
-	// with further sentinels as &addr=host:port. Its other parameters are
-	// go-redis's.
+	// with further sentinels as &addr=host:port. User and password are for
+	// sentinels and primary alike, unless &username= or &password= say the
+	// primary's. Its other parameters are go-redis's.
 	URL string
 	// Password, if not nil, is asked for the password before each new
 	// connection, so that it may change. It must not block for long.

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"oncegate/internal/testenv"
@@ -37,9 +38,36 @@ func TestSentinel(t *testing.T) {
 	})
 }
 
+func TestSentinelLogin(t *testing.T) {
+	const password, user = "requirepass one", "user app on >one ~* &* +@all"
+	for _, c := range []struct{ name, primary, sentinel, login, query string }{
+		{"the primary has a password", password, "", ":one", ""},
+		{"the sentinels have one", "", password, ":one", ""},
+		{"both have it", password, password, ":one", ""},
+		{"both have the user", user + "\nrequirepass two", user, "app:one", ""},
+		{"each has its own password", "requirepass two", password, ":one", "&password=two"},
+		{"the sentinels have a user, the primary a password", "requirepass two", user, "app:one", "&password=two"},
+		{"the primary alone has a user", user + "\nrequirepass two", "", ":one", "&username=app"},
+		{"the sentinels alone have one", "", user, "app:one", "&username=default"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			host, port, err := net.SplitHostPort(testenv.Redis(t, c.primary).Addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+			sentinel(t, at, host, port, c.sentinel)
+			s := opened(t, redislock.Options{URL: "redis+sentinel://" + c.login + "@" + at + "/0?master_name=main" + c.query})
+			if _, err := s.Now(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
 // sentinel starts a Sentinel that watches one primary, under the name "main",
 // and decides alone.
-func sentinel(t *testing.T, at, host, port string) {
+func sentinel(t *testing.T, at, host, port string, directives ...string) {
 	t.Helper()
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
@@ -52,7 +80,7 @@ func sentinel(t *testing.T, at, host, port string) {
 	dir := testenv.Dir(t)
 	file := dir + "/sentinel.conf"
 	conf := "port " + own + "\nbind 127.0.0.1\ndir " + dir + "\nsentinel monitor main " + host + " " + port + " 1\n" +
-		"sentinel down-after-milliseconds main 1000\nsentinel failover-timeout main 5000\n"
+		"sentinel down-after-milliseconds main 1000\nsentinel failover-timeout main 5000\n" + strings.Join(directives, "\n") + "\n"
 	if err := os.WriteFile(file, []byte(conf), 0o600); err != nil {
 		t.Fatal(err)
 	}
