@@ -186,6 +186,8 @@ func (l *loader) brokerURL(field, text string, t *TLS, scheme string, variants .
 	case l.faulty(field + ".url"):
 	case err != nil || u.Host == "" || !slices.ContainsFunc(variants, fits):
 		l.fault(field+".url", "must be a URL as %s://user:password@host:port is, or %[1]ss:// for TLS", scheme)
+	case spilled(u):
+		l.fault(field+".url", spilledPassword)
 	case t != nil && !strings.HasPrefix(u.Scheme, scheme+"s"):
 		l.fault(field+".tls", "has no meaning unless the URL begins with %ss", scheme)
 	}

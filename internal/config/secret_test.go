@@ -92,6 +92,28 @@ routes: {shop: {path: /hook, provider: stripe, secrets: "${SECRET}"}}
 	}
 }
 
+// A / ? or # that is not escaped ends the host early, and the password is read as what follows.
+func TestPasswordBehindTheHost(t *testing.T) {
+	const head = "upstream: http://127.0.0.1:8000\nnamespace: shop\n"
+	const route = "routes: {shop: {path: /hook, provider: stripe, secrets: s3cret-of-tests"
+	for field, form := range map[string]string{
+		"store.url":      route + "}}\nstore: 'postgres://%s'",
+		"witness_db.url": route + ", on_unknown: witness, witness_db: {url: 'postgres://%s'}, witness: {with: {id: {json: /id}}, sql: 'SELECT 1 FROM t WHERE id = :id'}}}",
+		"rabbitmq.url":   "queues: {q: {path: /q, key: {json: /id}, rabbitmq: {queue: q, url: 'amqp://%s'}}}",
+		"redis.url":      "queues: {q: {path: /q, redis: {stream: s, group: g, url: 'redis://%s'}}}",
+	} {
+		for rest, refused := range map[string]bool{
+			"app:/Xy9=@db/shop": true, "app:123/Xy9@db/shop": true, "app:?Xy9@db": true, "app:1?Xy9=a@db/shop": true, "app:#Xy9@db/shop": true, "app:p@ss/Xy9@db/shop": true,
+			"app:%2FXy9@db/shop": false, "app:p@Xy9@db/shop": false, "db/sh%40p": false, "db:5432/shop?user=app@server": false,
+		} {
+			_, err := Load(writeConfig(t, head+fmt.Sprintf(form, rest)))
+			if got := fmt.Sprint(err); (err != nil) != refused || refused && !strings.Contains(got, field+": has an @") || strings.Contains(got, "Xy9") {
+				t.Errorf("%s %s: %v", field, rest, err)
+			}
+		}
+	}
+}
+
 // FuzzConfig: whatever the file, there is no panic, any error is Faults of one
 // line each, and nothing that stands in a variable is part of it.
 func FuzzConfig(f *testing.F) {

@@ -88,6 +88,8 @@ func (l *loader) serverStore(store *Store, text string) {
 	case !ok:
 		l.fault("store.url", storeForms)
 		return
+	case spilled(u):
+		l.fault("store.url", spilledPassword)
 	case u.Hostname() == "":
 		l.fault("store.url", "names no host")
 	case u.Port() != "" && !validPort(u.Port()):
@@ -112,6 +114,19 @@ func (l *loader) serverStore(store *Store, text string) {
 		u.User = url.UserPassword(user, password)
 	}
 	store.URL = u.String()
+}
+
+const spilledPassword = "has an @ behind its host, as when a password holds a / ? or # that is not escaped; write these as %%2F, %%3F and %%23, and an @ as %%40"
+
+// spilled reports whether a URL's host seems to end within its password, whose rest would
+// be shown as a database's name. A parameter may hold an @, as in user=app@server.
+func spilled(u *url.URL) bool {
+	for parameter := range strings.SplitSeq(u.RawQuery, "&") {
+		if before, after, found := strings.Cut(parameter, "@"); found && (!strings.Contains(before, "=") || strings.Contains(after, "/")) {
+			return true
+		}
+	}
+	return u.Host != "" && strings.Contains(u.EscapedPath()+u.Fragment, "@")
 }
 
 // checkStore refuses what the kind of store does not have.

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"net/url"
 	"strings"
 
 	"oncegate/witness"
@@ -79,6 +80,10 @@ func (l *loader) witnessDatabase(field string, spec *witnessDBSpec, w *RouteWitn
 	}
 	if w.DB.URL == "" {
 		l.fault(field+".url", "is missing: say where SQL is asked, as in mysql://127.0.0.1:3306/shop")
+		return nil
+	}
+	if u, err := url.Parse(w.DB.URL); err == nil && spilled(u) {
+		l.fault(field+".url", spilledPassword)
 		return nil
 	}
 	db, err := witness.OpenDatabase(*w.DB)
