@@ -54,6 +54,19 @@ func (l *loader) applyEnvironment() {
 	}
 }
 
+// checkEnvFile warns of what is meant to set a field from the --env-file, which may be
+// the app's to write, and so sets none. ONCEGATE_CLAIMS* are there for the app's client.
+func (l *loader) checkEnvFile() {
+	v := l.vars
+	for _, name := range slices.Sorted(maps.Keys(v.file)) {
+		text := v.file[name].text
+		if strings.HasPrefix(name, envPrefix) && !strings.HasPrefix(name, envPrefix+"CLAIMS") && text != "" && text != v.env[name] && !slices.Contains(v.requested, name) {
+			l.warnings = append(l.warnings, v.fileName+": "+name+" does nothing here: this file only says what a ${NAME} stands for; "+
+				"write ${"+name+"} as the field's value in the configuration, or set it in the process's environment")
+		}
+	}
+}
+
 // clientVariables are read by clients of the claims API, or set by `oncegate once`.
 var clientVariables = []string{envPrefix + "CLAIMS_TOKEN", envPrefix + "EVENT", envPrefix + "ATTEMPT"}
 

@@ -1,6 +1,13 @@
 package config
 
-import "testing"
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
 
 // A password is taken as it is, but for the newline that a Secret made by echo ends in.
 func TestPasswordFromEnvironment(t *testing.T) {
@@ -22,5 +29,23 @@ func TestPasswordFromEnvironment(t *testing.T) {
 		if c.Store.URL != want {
 			t.Errorf("%q: %s", password, c.Store.URL)
 		}
+	}
+}
+
+func TestFieldsInTheEnvFile(t *testing.T) {
+	o := writeConfig(t, fmt.Sprintf(routeWith, "stripe", `"${ONCEGATE_SIGNING}"`))
+	o.EnvFile, o.Env = filepath.Join(t.TempDir(), "env"), append(o.Env, "ONCEGATE_LEASE=40s")
+	const text = "ONCEGATE_STORE=postgres://app:s3cret@db/shop\nONCEGATE_ON_UNKNOWN=hold\n" +
+		"ONCEGATE_SIGNING=whsec_of_these_tests_only\nONCEGATE_CLAIMS=unix:/run/c\nONCEGATE_CLAIMS_TOKEN=t\nONCEGATE_LEASE=40s\nONCEGATE_MODE=\nAPP_ENV=local\n"
+	if err := os.WriteFile(o.EnvFile, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := Load(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := fmt.Sprint(c.Warnings)
+	if names := regexp.MustCompile(`(\w+) does nothing`).FindAllString(got, -1); fmt.Sprint(names) != "[ONCEGATE_ON_UNKNOWN does nothing ONCEGATE_STORE does nothing]" || strings.Contains(got, "s3cret") {
+		t.Errorf("warned %s", got)
 	}
 }

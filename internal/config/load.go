@@ -127,6 +127,7 @@ func (l *loader) load() *Config {
 	stated := l.top.MaxInFlightBytes != nil
 	l.applyDefaults()
 	c := l.compile()
+	l.checkEnvFile()
 	if c != nil && !stated && l.options.Memory > 0 {
 		c.fitInto(l.options.Memory)
 	}

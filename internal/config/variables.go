@@ -8,12 +8,13 @@ import (
 // variables are what ${NAME} may stand for: the process's environment, and
 // behind it what --env-file holds.
 type variables struct {
-	env      map[string]string
-	file     map[string]dotenvValue
-	fileName string   // empty where there is no file
-	unread   bool     // the file could not be read; that is a fault of its own
-	unclosed int      // the file's line with a quote that is never closed; 0: none
-	used     []string // values that were given out
+	env       map[string]string
+	file      map[string]dotenvValue
+	fileName  string   // empty where there is no file
+	unread    bool     // the file could not be read; that is a fault of its own
+	unclosed  int      // the file's line with a quote that is never closed; 0: none
+	used      []string // values that were given out
+	requested []string // names
 }
 
 // environment makes a map of "NAME=value" strings. The last of a name wins, as
@@ -31,6 +32,7 @@ func environment(list []string) map[string]string {
 // get returns the value of a variable that is set and not empty. The error names
 // the variable and where it was looked for, and nothing else.
 func (v *variables) get(name string) (string, error) {
+	v.requested = append(v.requested, name)
 	if value, ok := v.env[name]; ok {
 		if strings.TrimSpace(value) == "" {
 			return "", fmt.Errorf("variable %s is empty in the environment; give it a value", name)
