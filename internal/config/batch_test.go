@@ -1,8 +1,12 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"oncegate/keyextract"
+	"oncegate/provider"
 )
 
 func TestBatch(t *testing.T) {
@@ -73,4 +77,33 @@ func TestOneItem(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A route's own key is read from the whole delivery, also where the preset knows batches.
+func TestOwnKeyOfBatches(t *testing.T) {
+	const route = "upstream: http://127.0.0.1:8000\nstate_dir: /srv\nroutes:\n  shop: {path: /hook, mode: observe, verify: none, provider: %s}\n"
+	for more, want := range map[string]string{
+		`hubspot, key: {json: /eventId}`:             `say each: "#"`,
+		`xero, key: {first: [{json: /resourceId}]}`:  `say each: "/events"`,
+		`salesforce, key: {xml: /Id}`:                `say each: "xml:/Envelope/Body/notifications/Notification"`,
+		`hubspot, key: {json: /eventId}, each: "#"`:  "",
+		`xero, key: {json: /entropy}, each: ""`:      "",
+		`hubspot, key: [{const: a}, {digest: body}]`: "",
+		`hubspot`: "",
+	} {
+		c, err := Load(writeConfig(t, fmt.Sprintf(route, more)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(c.Warnings); strings.Contains(got, "say each") != (want != "") || !strings.Contains(got, want) {
+			t.Errorf("%s: warned %s, want %q", more, got, want)
+		}
+	}
+	t.Run("with the preset's each, one object is a batch as the preset says", func(t *testing.T) {
+		preset := &provider.Preset{Each: "#", Single: true}
+		spec := routeSpec{Key: []keyextract.Part{{JSON: "/id"}}, Each: new("#")}
+		if rules := new(loader).compileRules("routes.shop", spec, preset, policy{}, &Route{}); !rules.Single {
+			t.Error("single is dropped")
+		}
+	})
 }

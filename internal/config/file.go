@@ -174,7 +174,7 @@ type routeSpec struct {
 	Params map[string]string `yaml:"params"`
 	// The signature scheme, or a list of schemes that must all hold; none only where it is written out. Required without a preset.
 	Verify yaml.Node `yaml:"verify"`
-	// The event key's parts. Required without a preset.
+	// The event key's parts. Required without a preset. It takes the place of the preset's each too: for the events of a batch, say that again.
 	Key []keyextract.Part `yaml:"key"`
 	// The body is a batch: a JSON pointer to the array of its events (/events; # is a body that is the array), xml: and the path of its elements, or form: and the form's field whose JSON text is the array (form:mandrill_events; form:payload:/events where the text is an object that holds it).
 	Each *string `yaml:"each"`

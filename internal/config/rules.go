@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,8 +19,10 @@ func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Pre
 	if preset != nil {
 		if spec.Key == nil {
 			rules.Key, rules.Each = preset.Key, or(spec.Each, preset.Each)
-			rules.Single = preset.Single && rules.Each == preset.Each
+		} else if spec.Each == nil && preset.Each != "" && slices.ContainsFunc(spec.Key, pointsIntoBody) {
+			l.warn(field+".key", `is read from the whole delivery, but %s sends batches: where it stands in each event, it is never found and nothing is claimed; say each: %q, or each: "" if a delivery is to be one event`, r.Provider, preset.Each)
 		}
+		rules.Single = preset.Single && rules.Each == preset.Each
 		if spec.Guard == nil {
 			rules.Guard = preset.Guard
 		}
@@ -60,6 +63,10 @@ func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Pre
 	r.Redact = digestedHeaders(rules.Key)
 	l.compileHandshakes(field, spec, preset, r)
 	return stated
+}
+
+func pointsIntoBody(p keyextract.Part) bool {
+	return p.JSON != "" || p.XML != "" || slices.ContainsFunc(p.First, pointsIntoBody)
 }
 
 // digested makes a part, and those it chooses from, yield a digest: it may be a
