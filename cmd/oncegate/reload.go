@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"oncegate/internal/config"
@@ -45,6 +46,10 @@ func (s *service) takeOver(c *config.Config) error {
 	if err := s.strandsNothing(c); err != nil {
 		return err
 	}
+	rekeyed, err := keepsClaims(s.current.Load(), c, s.inbox.Status())
+	if err != nil {
+		return err
+	}
 	level, err := telemetry.ParseLevel(c.LogLevel)
 	if err != nil {
 		return err
@@ -63,5 +68,29 @@ func (s *service) takeOver(c *config.Config) error {
 	s.level.Set(level)
 	s.background.Close()
 	s.startBackground(c)
+	for _, name := range rekeyed {
+		s.log.Warn("configuration", "warning", "route "+name+" makes its event keys in another way now: an event that is done or held under its old key runs again if it comes again")
+	}
 	return nil
+}
+
+// keepsClaims refuses a reload after which a route would look for its claims under another
+// scope, and names the routes that will look for them under other keys.
+func keepsClaims(before, next *config.Config, inbox map[string]telemetry.Inbox) (rekeyed []string, err error) {
+	for _, r := range next.Routes {
+		// Events that no route has are rescued by a reload, since a start is refused.
+		status := inbox[r.Scope]
+		rescues := !status.Routed && status.Events > status.Dead
+		for _, old := range before.Routes {
+			switch {
+			case !r.Follows(old):
+			case r.Scope != old.Scope && !rescues:
+				return nil, fmt.Errorf("events that are done or held under scope %s would run again under scope %s; "+
+					"say scope: %[1]s on route %[3]s, or restart if that is meant", old.Scope, r.Scope, r.Name)
+			case !r.KeysLike(old):
+				rekeyed = append(rekeyed, r.Name)
+			}
+		}
+	}
+	return slices.Compact(rekeyed), nil
 }

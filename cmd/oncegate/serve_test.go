@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"oncegate/internal/config"
+	"oncegate/internal/telemetry"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
@@ -438,6 +439,49 @@ func TestReload(t *testing.T) {
 	s.signal(t, syscall.SIGTERM)
 	if code := s.code(t); code != exitDone {
 		t.Errorf("exit code %d", code)
+	}
+}
+
+func TestReloadKeepsClaims(t *testing.T) {
+	t.Parallel()
+	app := newSlowApp(t)
+	close(app.answer)
+	s := serveProcess(t, app.URL, "")
+	for _, step := range []struct{ route, logged, result string }{
+		{"stripe: {path: /stripe/webhook", "", "fresh"},
+		{"stripe-eu: {path: /stripe/webhook", "say scope: stripe on route stripe-eu", "replay"},
+		{"stripe: {scope: eu, path: /moved", "say scope: stripe on route stripe,", "replay"},
+		{"stripe-eu: {scope: stripe, path: /stripe/webhook", "the configuration was reloaded", "replay"},
+		{"eu: {scope: stripe, on_mismatch: run, path: /stripe/webhook", "route eu makes its event keys in another way", "fresh"},
+	} {
+		if step.logged != "" {
+			writeFile(t, s.file, strings.Replace(s.text(app.URL, ""), "stripe: {path: /stripe/webhook", step.route, 1))
+			s.logs(t, step.logged)
+		}
+		if a := <-s.delivers(t, "evt_1"); a.result != step.result {
+			t.Fatalf("%s: %+v", step.route, a)
+		}
+	}
+}
+
+func TestScopesThatMayChange(t *testing.T) {
+	with := func(scope string, mode config.Mode) *config.Config {
+		return &config.Config{Routes: []*config.Route{{Name: "shop", Scope: scope, Mode: mode}}}
+	}
+	waiting := lock.Backlog{Events: 1}
+	for _, c := range []struct {
+		name    string
+		was     config.Mode
+		inbox   telemetry.Inbox // of the new scope
+		refused bool
+	}{
+		{"nothing was claimed", config.ModeObserve, telemetry.Inbox{}, false},
+		{"events wait for a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting}, false},
+		{"events wait, and have one", config.ModeEnforce, telemetry.Inbox{Backlog: waiting, Routed: true}, true},
+	} {
+		if _, err := keepsClaims(with("a", c.was), with("b", config.ModeEnforce), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.refused {
+			t.Errorf("%s: %v", c.name, err)
+		}
 	}
 }
 

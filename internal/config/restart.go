@@ -1,6 +1,9 @@
 package config
 
-import "slices"
+import (
+	"reflect"
+	"slices"
+)
 
 // NeedsRestart returns the fields in which next differs from c and which a
 // running process can't change: its listeners, its folder, its store and how that
@@ -32,3 +35,12 @@ func (s Store) equal(other Store) bool {
 	return weak && s.Kind == other.Kind && s.URL == other.URL && s.Path == other.Path && s.Pool == other.Pool && s.Schema == other.Schema &&
 		s.ExecMode == other.ExecMode && s.Migrate == other.Migrate && s.Replicas == other.Replicas
 }
+
+// Follows reports whether r gets the events that a route of an earlier configuration
+// has claimed: both are enforced, and have one pattern or one name.
+func (r *Route) Follows(old *Route) bool {
+	return r.Mode == ModeEnforce && old.Mode == ModeEnforce && (r.Name == old.Name || reflect.DeepEqual(r.Pattern, old.Pattern))
+}
+
+// KeysLike reports whether two routes make their event keys by one rule.
+func (r *Route) KeysLike(other *Route) bool { return reflect.DeepEqual(r.keyedBy, other.keyedBy) }

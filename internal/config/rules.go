@@ -49,6 +49,7 @@ func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Pre
 	if latest {
 		rules = withoutKey(rules)
 	}
+	r.keyedBy = keyextract.Spec{Key: rules.Key, Each: rules.Each}
 	switch {
 	case l.faulty(field + ".provider"):
 	case len(stated.Key) == 0 && !latest && r.Mode == ModeEnforce:

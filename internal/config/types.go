@@ -188,6 +188,8 @@ type Route struct {
 	Sample               provider.Sample  // may be Empty
 	Probe                provider.Probe
 	DoubleSubmit         *DoubleSubmit // nil unless its deliveries are the app's own forms
+
+	keyedBy keyextract.Spec // what its event keys are made of
 }
 
 // RetryWindow is how long after its first delivery an event may still come again by
