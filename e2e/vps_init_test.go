@@ -71,13 +71,17 @@ stat -c 'run by %U' /tmp/ran-*`)
 	}
 }
 
+// wrongPool is a file that PHP-FPM would exit on, after a reload that has succeeded.
+const wrongPool = "$(echo /etc/php/*/fpm/pool.d)/wrong.conf"
+
 func (s *vpsRig) initFails(t *testing.T, untouched func(*testing.T, int)) {
 	for _, wrong := range []struct{ file, text string }{
 		{"/etc/nginx/conf.d/wrong.conf", "nonsense on;"},
+		{wrongPool, `[www]\nslowlog = /tmp/slow\nrequest_slowlog_timeout = 90s\n`},
 		{"/run/systemd/system/oncegate.service.d/wrong.conf", `[Service]\nRestart=no\nExecStartPre=/bin/false`},
 	} {
 		s.Run(t, "printf '"+wrong.text+"' | install -D /dev/fd/0 "+wrong.file)
-		refuses(t, s.Machine, "oncegate init --laravel /home/forge/shop --apply", "everything was put back")
+		refuses(t, s.Machine, "oncegate init --laravel /home/forge/shop --app-limit 60s --apply", "everything was put back")
 		s.Run(t, "rm "+wrong.file+"; test ! -e /etc/oncegate/init.json; test ! -L /etc/oncegate/env")
 		untouched(t, 0)
 	}
@@ -124,5 +128,7 @@ func (s *vpsRig) undoRefuses(t *testing.T) {
 	s.Run(t, "sed -i 's/size 25m/size 77m/; s/60s ; set/77s ; set/'"+files)
 	refuses(t, s.Machine, "oncegate undo", "+    client_max_body_size 77m;", "+request_terminate_timeout = 77s", "--force")
 	s.Run(t, "sed -i 's/size 77m/size 25m/; s/77s ; set/60s ; set/'"+files)
+	refuses(t, s.Machine, "echo nonsense = on > "+wrongPool+"; oncegate undo", "php-fpm", "everything was put back")
+	s.Run(t, "rm "+wrongPool)
 	refuses(t, s.Machine, "dpkg --purge oncegate", "First: oncegate undo")
 }

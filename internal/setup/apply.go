@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"oncegate/internal/config"
@@ -19,18 +20,20 @@ func (p *Plan) Apply(ctx context.Context) error {
 	if err := run(ctx, "systemctl", "list-unit-files", "--no-legend", "oncegate.service"); err != nil {
 		return fmt.Errorf("nothing was changed: --apply needs systemd and oncegate's Debian package (docs/install.md): %w", err)
 	}
-	text, err := json.MarshalIndent(p.record, "", "  ")
+	all, err := p.withRecord()
 	if err != nil {
 		return err
 	}
-	// The record first: if the process dies among the files, Undo knows them all.
-	all := append(changes{{p.host.recordFile(), p.recorded, content{Text: string(text) + "\n", Mode: 0o600}}}, p.changes...)
 	made := all.missingFolders()
 	if err := all.apply(); err != nil {
 		return errors.Join(err, removeIfEmpty(made...))
 	}
 	revert := func() error { return errors.Join(all.reversed().apply(), removeIfEmpty(made...)) }
-	if err := p.testNginx(ctx); err != nil {
+	err = p.testNginx(ctx)
+	if err == nil && p.changes.touch(p.pool.file) {
+		err = p.testFPM(ctx)
+	}
+	if err != nil {
 		return putBack(err, revert())
 	}
 	if err := p.activate(ctx); err != nil {
@@ -43,6 +46,12 @@ func (p *Plan) Apply(ctx context.Context) error {
 	return nil
 }
 
+// withRecord puts the record first: if the process dies among the files, Undo knows them all.
+func (p *Plan) withRecord() (changes, error) {
+	text, err := json.MarshalIndent(p.record, "", "  ")
+	return append(changes{{p.host.recordFile(), p.recorded, content{Text: string(text) + "\n", Mode: 0o600}}}, p.changes...), err
+}
+
 func putBack(cause error, steps ...error) error {
 	if err := errors.Join(steps...); err != nil {
 		return fmt.Errorf("%w\nand in putting things back: %w", cause, err)
@@ -52,6 +61,13 @@ func putBack(cause error, steps ...error) error {
 
 func (r record) testNginx(ctx context.Context) error {
 	return run(ctx, "nginx", "-t", "-q", "-c", r.Nginx)
+}
+
+// testFPM comes before a reload, which succeeds whatever the files say: on a wrong one
+// PHP-FPM exits afterwards, with every site that it serves.
+func (r record) testFPM(ctx context.Context) error {
+	version := strings.TrimSuffix(strings.TrimPrefix(r.FPM, "php"), "-fpm.service")
+	return run(ctx, "php-fpm"+version, "-t")
 }
 
 func (p *Plan) activate(ctx context.Context) error {

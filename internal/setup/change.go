@@ -145,7 +145,7 @@ func (cs changes) reversed() (back changes) {
 }
 
 func (cs changes) touch(path string) bool {
-	return slices.ContainsFunc(cs, func(c change) bool { return c.path == path && !c.from.same(c.to) })
+	return slices.ContainsFunc(cs, func(c change) bool { return sameFile(c.path, path) && !c.from.same(c.to) })
 }
 
 // diff returns a unified diff, without the values of settings that are named like secrets.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -29,7 +30,13 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	if err := undo.apply(); err != nil {
 		return "", err
 	}
-	if err := r.testNginx(ctx); err != nil {
+	err = r.testNginx(ctx)
+	if err == nil && r.FPM != "" {
+		if err = r.testFPM(ctx); errors.Is(err, exec.ErrNotFound) {
+			err = nil // that version of PHP is gone
+		}
+	}
+	if err != nil {
 		return "", putBack(err, undo.reversed().apply())
 	}
 	if err := h.deactivate(ctx, r); err != nil {
