@@ -56,6 +56,11 @@ func snippet(c *config.Config) string {
 	b.WriteString("# Written by oncegate init: sends the webhooks to oncegate, in every spelling of their paths.\n")
 	b.WriteString("set $oncegate_target $uri?$args;\n")
 	b.WriteString("if ($uri = " + probe.PingPath + ") { rewrite ^ /.oncegate last; }\n")
+	// nginx decodes no query, and $uri lacks a fragment and what dots lead out of.
+	b.WriteString(`# No browser encodes a letter or sends these, and they may hide a webhook's path.
+if ($oncegate_target ~* "%(25)*(2[de]|3[0-9]|[46][1-9a-f]|5[0-9af]|7[0-9a])") { rewrite ^ /.oncegate last; }
+if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
+`)
 	for _, route := range c.Routes {
 		fmt.Fprintf(&b, "if ($oncegate_target ~* \"%s\") { rewrite ^ /.oncegate last; }\n", targetPattern(route.Path, route.Pattern.Match))
 	}
@@ -93,21 +98,26 @@ func snippet(c *config.Config) string {
 // targetPattern matches a route's words, in the path or in the query. It takes more
 // than the route does, which oncegate passes on as it came.
 func targetPattern(path string, match []routing.Condition) string {
+	if strings.Contains(path, "/wc-api/") {
+		return "wc-api" // WooCommerce drops tags and signs from the handler's name
+	}
 	path = strings.TrimPrefix(path, "/wp-json/")
 	path = strings.TrimSuffix(strings.TrimSuffix(path, "/index.php"), ".php")
 	words := strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
+	quote := func(word string) string { return strings.ReplaceAll(regexp.QuoteMeta(word), `"`, `\"`) }
+	for i, w := range words {
+		words[i] = quote(w)
+	}
 	for _, c := range match {
 		if len(words) == 0 && c.Query != "" {
-			words = []string{c.Query}
+			// PHP drops blanks before a name, and reads several signs as "_".
+			words = []string{`(\+|%20)*` + strings.ReplaceAll(quote(c.Query), "_", `([_.+[]|%20|%5b)`)}
 		}
 	}
 	if len(words) == 0 {
 		return "^"
 	}
-	for i, w := range words {
-		words[i] = strings.ReplaceAll(regexp.QuoteMeta(w), `"`, `\"`)
-	}
-	return `([/?&=]|%2f|\.php)` + strings.Join(words, `([/=]|%2f)+`) + `([^a-z0-9_-]|$)`
+	return `([/?&=]|%(25)*2f|\.php)` + strings.Join(words, `([/=]|%(25)*2f)+`) + `([^a-z0-9_-]|$)`
 }
 
 func longestAttempt(c *config.Config) (longest time.Duration) {

@@ -24,7 +24,7 @@ func (p *Plan) webhooks(ctx context.Context) (hooks []phpapp.Webhook, err error)
 		found, err = phpapp.Laravel{Dir: p.Dir, PHP: p.php}.Webhooks(ctx, presets)
 	case WordPress:
 		found = phpapp.WordPress(p.site.root)
-		p.note(doctor.Skipped, "nginx", p.site.main.Where(), "WordPress also takes wc-api and rest_route from a form's body, which nginx does not see: no provider sends that, and a stranger meets the plugin's own check", "")
+		p.note(doctor.Skipped, "nginx", p.site.main.Where(), "WordPress also takes wc-api and rest_route from a form's body, and routes from a batch's, which nginx does not see: no provider sends that, and such a request meets the plugin's own check alone", "")
 	case PHP:
 		found, err = phpapp.Scripts(p.site.root, presets)
 	}
