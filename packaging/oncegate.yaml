@@ -3,7 +3,7 @@
 version: 1
 state_dir: /var/lib/oncegate
 upstream: http://127.0.0.1:8081     # where the app answers; never the address that sends webhooks here
-app_limit: 120s                     # PHP-FPM's request_terminate_timeout
+app_limit: 120s                     # 4/3 of PHP-FPM's request_terminate_timeout
 mode: observe                       # the first day; then enforce
 routes:
   stripe:

@@ -144,7 +144,7 @@ type policy struct {
 	Retention *time.Duration `yaml:"retention" env:"RETENTION"`
 	// How long a running claim may go without renewal before it counts as lost: 1s to 10m.
 	Lease *time.Duration `yaml:"lease" env:"LEASE"`
-	// The longest the app can work on one request, its queue included: php-fpm's request_terminate_timeout. 0: the app ends with its connection.
+	// The longest the app can work on one request, its queue included: php-fpm's request_terminate_timeout and a third, by which that may be late. 0: the app ends with its connection.
 	AppLimit *time.Duration `yaml:"app_limit" env:"APP_LIMIT"`
 	// The longest an attempt waits for the app's answer. The default is `app_limit`, and 120s where that is 0.
 	UpstreamTimeout *time.Duration `yaml:"upstream_timeout" env:"UPSTREAM_TIMEOUT"`

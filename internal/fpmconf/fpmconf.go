@@ -75,6 +75,18 @@ func duration(s string) time.Duration {
 	return time.Duration(min(seconds, 1<<31)) * time.Second
 }
 
+// EndsWithin returns how long a request may work under a limit, in whole seconds: PHP-FPM
+// looks at its workers only every third of that.
+func EndsWithin(limit time.Duration) time.Duration {
+	return (limit + limit/3 + time.Second - 1).Truncate(time.Second)
+}
+
+// LimitFor returns the longest limit that ends a request within a time, or else the
+// shortest that there is.
+func LimitFor(within time.Duration) time.Duration {
+	return max(time.Second, (within.Truncate(time.Second) / 4 * 3).Truncate(time.Second))
+}
+
 // ListensAt reports whether host:port, or the path of a socket, leads to the pool:
 // Debian's /run/php/php-fpm.sock is a link to that of the version in use.
 func (p Pool) ListensAt(address string) bool {

@@ -152,7 +152,7 @@ func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
 		text += setting("probe_urls: "+list(further), "the site's other names")
 	}
 	return text + setting("state_dir: "+stateDir, "the claims; no deploy touches it") +
-		setting("app_limit: "+seconds(p.appLimit()), "the longest that PHP works on one request") +
+		setting("app_limit: "+seconds(p.appLimit()), "the longest that PHP works on one request: PHP-FPM's limit and a third") +
 		setting("drain_timeout: "+seconds(min(p.appLimit(), assumedLimit)), "how long a stop waits for the app") +
 		"routes:\n"
 }

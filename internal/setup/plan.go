@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"oncegate/internal/config"
+	"oncegate/internal/fpmconf"
 	"oncegate/internal/nginxconf"
 	"oncegate/internal/operate/doctor"
 )
@@ -46,8 +47,8 @@ func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 		func() error { return p.recall(o) },
 		p.planEnv,
 		p.findServers,
-		p.planPool,
 		func() error { return p.planConfig(ctx, o) },
+		p.planPool,
 		p.planDropIn,
 		p.planNginx,
 	} {
@@ -154,24 +155,40 @@ func (p *Plan) planEnv() error {
 // assumedLimit is app_limit where nothing bounds a request.
 const assumedLimit = 120 * time.Second
 
-func (p *Plan) appLimit() time.Duration { return cmp.Or(p.AppLimit, p.pool.Limit, assumedLimit) }
+// poolLimit is request_terminate_timeout as it will be.
+func (p *Plan) poolLimit() time.Duration { return cmp.Or(p.AppLimit, p.pool.Limit) }
 
-// planPool bounds requests only where that is asked for: it holds for every page too.
+func (p *Plan) appLimit() time.Duration {
+	return cmp.Or(fpmconf.EndsWithin(p.poolLimit()), assumedLimit)
+}
+
+// planPool bounds requests only where that is asked for: it holds for every page too. It
+// judges the app_limit that oncegate would run by, which somebody may have edited.
 func (p *Plan) planPool() error {
-	limit := seconds(p.appLimit())
+	believed := p.appLimit()
+	for _, route := range p.Config.Routes {
+		if route.Upstream.Address == p.Inner {
+			believed = min(believed, route.AppLimit)
+		}
+	}
+	limit, ends := seconds(believed), seconds(p.appLimit())
 	switch {
 	case p.pool.file == "":
 		p.note(doctor.Warning, "app_limit", p.site.main.Where(), "no pool of PHP-FPM was found for the site; a request is taken to end within "+limit, "--php-fpm names the pool's file, --app-limit another time")
-	case p.AppLimit == 0 && p.pool.Limit == 0:
-		p.note(doctor.Warning, "app_limit", p.pool.file, "no request_terminate_timeout: a request may work for longer than "+limit+", and be run again beside itself", "--app-limit "+limit+" sets it, for every page of this pool, and reloads PHP-FPM")
-	case p.appLimit() == p.pool.Limit:
-		p.note(doctor.OK, "app_limit", p.pool.file, "a request ends after "+limit, "")
+		return nil
+	case p.poolLimit() == 0:
+		p.note(doctor.Warning, "app_limit", p.pool.file, "no request_terminate_timeout: a request may work for longer than "+limit+", and be run again beside itself", "--app-limit "+seconds(fpmconf.LimitFor(cmp.Or(believed, assumedLimit)))+" sets it, for every page of this pool, and reloads PHP-FPM")
+	case believed < p.appLimit():
+		p.note(doctor.Fault, "app_limit", p.pool.file, "a request may work for "+ends+", longer than app_limit ("+limit+"), and be run again beside itself", "set app_limit: "+ends+" in "+p.host.configFile())
 	default:
-		const mark = "; set by oncegate init"
-		p.FPM = p.pool.unit()
-		return p.insert(p.pool.file, p.pool.End, "\nrequest_terminate_timeout = "+limit+" "+mark, mark)
+		p.note(doctor.OK, "app_limit", p.pool.file, "a request ends after "+seconds(p.poolLimit())+", at the latest after "+ends, "")
 	}
-	return nil
+	if p.poolLimit() == p.pool.Limit {
+		return nil
+	}
+	const mark = "; set by oncegate init"
+	p.FPM = p.pool.unit()
+	return p.insert(p.pool.file, p.pool.End, "\nrequest_terminate_timeout = "+seconds(p.AppLimit)+" "+mark, mark)
 }
 
 func (p *Plan) planDropIn() error {

@@ -320,8 +320,9 @@ func TestLimits(t *testing.T) {
 		verdict         Verdict
 		text            string
 	}{
-		"the same":          {"", www + "request_terminate_timeout = 120s", "", OK, "ends a request after 2m0s"},
-		"in minutes":        {"", www + "request_terminate_timeout=2m ; two", "", OK, "2m0s"},
+		"three quarters":    {"", www + "request_terminate_timeout = 90s", "", OK, "ends a request after 1m30s"},
+		"a second more":     {"", www + "request_terminate_timeout = 91s", "", Fault, "may work for 2m2s"},
+		"the same":          {"", www + "request_terminate_timeout=2m ; two", "", Fault, "may work for 2m40s"},
 		"without a unit":    {"", www + "request_terminate_timeout = 60", "", OK, "1m0s"},
 		"none":              {"", www, "", Warning, "no request_terminate_timeout"},
 		"commented out":     {"", www + ";request_terminate_timeout = 30", "", Warning, "no request_terminate_timeout"},

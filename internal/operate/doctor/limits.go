@@ -91,15 +91,15 @@ func (r *Report) poolLimits(a app, pools []fpmconf.Pool) {
 		if len(serving) > 1 {
 			grave = Warning // it may be another app's
 		}
-		switch {
+		switch ends := fpmconf.EndsWithin(p.Limit); {
 		case a.limit == 0:
-			r.add("app_limit", where, grave, "app_limit is 0, but PHP-FPM goes on when the connection is gone", "set app_limit to the pool's request_terminate_timeout")
+			r.add("app_limit", where, grave, "app_limit is 0, but PHP-FPM goes on when the connection is gone", "set app_limit to the pool's request_terminate_timeout and a third")
 		case p.Limit == 0:
 			r.add("app_limit", where, Warning, fmt.Sprintf("the pool has no request_terminate_timeout: a request may work for longer than app_limit (%s), and be run again beside itself", text(a.limit)),
-				fmt.Sprintf("set request_terminate_timeout = %d in the pool", int(a.limit.Seconds())))
-		case p.Limit > a.limit:
-			r.add("app_limit", where, grave, fmt.Sprintf("request_terminate_timeout is %s, longer than app_limit (%s): an event could be run again while it runs", text(p.Limit), text(a.limit)),
-				"set app_limit: "+text(p.Limit))
+				fmt.Sprintf("set request_terminate_timeout = %d in the pool", int(fpmconf.LimitFor(a.limit).Seconds())))
+		case ends > a.limit:
+			r.add("app_limit", where, grave, fmt.Sprintf("request_terminate_timeout is %s, so a request may work for %s, longer than app_limit (%s): an event could be run again while it runs", text(p.Limit), text(ends), text(a.limit)),
+				"set app_limit: "+text(ends)+"; PHP-FPM ends a request up to a third late")
 		default:
 			r.add("app_limit", where, OK, fmt.Sprintf("%s; the pool ends a request after %s", text(a.limit), text(p.Limit)), "")
 		}
