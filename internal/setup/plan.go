@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"time"
 
 	"oncegate/internal/config"
@@ -109,18 +108,23 @@ func (p *Plan) findServers() (err error) {
 	if p.site, err = p.host.findSite(p.Dir, host); err != nil {
 		return err
 	}
-	// Behind oncegate the main block's rules hold, so through it another's could be escaped.
-	rules := accessRules(p.site.main.Block).Format("")
-	p.site.servers = slices.DeleteFunc(p.site.servers, func(server nginxconf.Directive) bool {
-		differs := accessRules(server.Block).Format("") != rules
-		if differs {
-			p.note(doctor.Fault, "nginx", server.Where(), "serves the app too, but lets in by other rules than "+p.site.main.Where()+", and is left alone: it is a way round oncegate",
-				"let it redirect, give it the same rules, or deny the webhooks' paths there; it must not include oncegate's snippet")
-		} else {
+	// Behind oncegate the main block's rules hold: through it another's could be escaped,
+	// and its webhooks would run against the main block's database.
+	var alike nginxconf.Block
+	for _, server := range p.site.servers {
+		differs := "serves the app too, but lets in or runs it by other rules than " + p.site.main.Where()
+		switch {
+		case rules(server.Block).Format("") == rules(p.site.main.Block).Format(""):
+			alike = append(alike, server)
 			p.note(doctor.OK, "nginx", server.Where(), "serves the app", "")
+		case p.host.includes(server, p.host.snippet()):
+			return fmt.Errorf("%s: take the include of oncegate's snippet out of this block, or give it the same rules: it %s, which its webhooks now follow", server.Where(), differs)
+		default:
+			p.note(doctor.Fault, "nginx", server.Where(), differs+", and is left alone: it is a way round oncegate",
+				"let it redirect, give it the same rules (access, fastcgi_*, proxy_*, set), or deny the webhooks' paths there; it must not include oncegate's snippet")
 		}
-		return differs
-	})
+	}
+	p.site.servers = alike
 	p.pool, err = p.host.poolAt(p.site.fastCGI())
 	return err
 }

@@ -56,19 +56,22 @@ func rank(server nginxconf.Directive, host string) (n int) {
 	return n
 }
 
-// accessRules returns what in a block may keep somebody out, with the blocks around it.
-func accessRules(b nginxconf.Block) (rules nginxconf.Block) {
+// rules returns what in a block may keep somebody out, or says which app answers and with
+// what settings, with the blocks around it.
+func rules(b nginxconf.Block) (found nginxconf.Block) {
 	for _, d := range b {
 		family, _, _ := strings.Cut(d.Name, "_")
-		switch d.Block = accessRules(d.Block); {
+		switch d.Block = rules(d.Block); {
 		case aboutConnection(d), d.Name == "location" && d.Arg(1) == "/.oncegate":
+		case slices.Contains([]string{"$oncegate_target", "HTTPS", "SERVER_PORT", "REQUEST_SCHEME", "X-Forwarded-Proto", "X-Forwarded-Port"}, d.Arg(0)):
 		case d.Name == "include":
-			rules = append(rules, d.Block...)
-		case d.Block != nil, slices.Contains([]string{"allow", "deny", "auth", "satisfy", "return", "internal"}, family):
-			rules = append(rules, d)
+			found = append(found, d.Block...)
+		case d.Block != nil, slices.Contains([]string{"allow", "deny", "auth", "satisfy", "return", "internal"}, family),
+			slices.Contains([]string{"fastcgi_pass", "fastcgi_param", "proxy_pass", "proxy_set_header", "set"}, d.Name):
+			found = append(found, d)
 		}
 	}
-	return rules
+	return found
 }
 
 // rootIn returns a server's document root, if that is the app's.
