@@ -44,6 +44,7 @@ func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 	p := &Plan{host: h}
 	for _, step := range []func() error{
 		func() error { return p.recall(o) },
+		p.followLink,
 		p.planEnv,
 		p.findServers,
 		func() error { return p.planConfig(ctx, o) },
@@ -91,6 +92,31 @@ func (p *Plan) recall(o Options) (err error) {
 	}
 	if _, err := os.Stat(p.Dir); err != nil {
 		return fmt.Errorf("the app's folder can't be read (%w): run init on the app's server, with the path of your own app", err)
+	}
+	return nil
+}
+
+// followLink spells the app's folder as nginx does, where that is by a link: under sudo
+// "." is the release behind it, which a later deploy removes.
+func (p *Plan) followLink() error {
+	s, err := p.host.findSite(p.Dir, "")
+	if err != nil {
+		return nil //nolint:nilerr // findServers says it, once the right to read is clear
+	}
+	roots := []string{filepath.Clean(s.root)}
+	if target, err := os.Readlink(roots[0]); err == nil {
+		if !filepath.IsAbs(target) {
+			target = filepath.Join(filepath.Dir(roots[0]), target)
+		}
+		roots = append(roots, filepath.Clean(target))
+	}
+	for _, root := range roots {
+		for _, dir := range []string{root, filepath.Dir(root)} {
+			if behind, err := filepath.EvalSymlinks(dir); err == nil && behind != dir && filepath.IsAbs(dir) && sameFile(dir, p.Dir) {
+				p.Dir = dir
+				return nil
+			}
+		}
 	}
 	return nil
 }
@@ -147,6 +173,10 @@ func (p *Plan) planEnv() error {
 		p.changes = append(p.changes, change{ours, now, content{Link: apps}})
 	case now.Link == apps:
 		p.envFile = apps
+	case err == nil && now.Link != "" && now.same(p.Files[ours].Written):
+		p.envFile = apps
+		p.Files[ours] = writtenFile{Before: p.Files[ours].Before, Written: content{Link: apps}}
+		p.changes = append(p.changes, change{ours, now, content{Link: apps}})
 	case now.exists():
 		p.envFile = ours
 	default:

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -72,6 +73,31 @@ func rules(b nginxconf.Block) (found nginxconf.Block) {
 		}
 	}
 	return found
+}
+
+// byConnection returns a block's conditions that the copy would judge by oncegate's
+// connection in the place of the sender's, be it by way of map, geo or set.
+func (s site) byConnection(server nginxconf.Directive) nginxconf.Block {
+	all := server.Block.All()
+	names := `scheme|https|server_(addr|port)|(ssl|realip|proxy_protocol)_\w+`
+	var variables *regexp.Regexp
+	uses := func(d nginxconf.Directive) bool { return variables.MatchString(strings.Join(d.Args, " ")) }
+	for before := ""; before != names; {
+		before, variables = names, regexp.MustCompile(`(?i)\$\{?(`+names+`)\b`)
+		for _, d := range slices.Concat(s.http.Block.Named("map"), s.http.Block.Named("geo"), all.Named("set")) {
+			name := d.Arg(0)
+			if d.Name != "set" {
+				name = d.Arg(max(0, len(d.Args)-1))
+			}
+			name = "|" + regexp.QuoteMeta(strings.ToValidUTF8(strings.TrimPrefix(name, "$"), ""))
+			if !strings.Contains(names+"|", name+"|") && (uses(d) || slices.ContainsFunc(d.Block.All(), uses)) {
+				names += name
+			}
+		}
+	}
+	return slices.DeleteFunc(all, func(d nginxconf.Directive) bool {
+		return d.Name != "if" && d.Name != "auth_basic" || aboutConnection(d) || !uses(d)
+	})
 }
 
 // rootIn returns a server's document root, if that is the app's.

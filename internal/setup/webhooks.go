@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -32,6 +33,10 @@ func (p *Plan) webhooks(ctx context.Context) (hooks []phpapp.Webhook, err error)
 		p.note(doctor.Warning, "routes", p.Dir, err.Error(), "run it as the app's owner to see why, or name webhooks with --route")
 	}
 	for i, h := range found {
+		if h.Optional != "" { // no prefix: one secret for all would refuse the others' deliveries
+			p.note(doctor.Warning, "webhook", h.Path+h.Optional, "the paths below "+h.Path+" are NOT protected unless they are named: each may have a secret of its own",
+				"name each that a sender was told, as in --route "+cmp.Or(h.Provider, "PROVIDER")+"="+h.Path+"/connect")
+		}
 		if h.Provider == "mollie" && phpapp.SecretVariables(h.Provider, p.env) == nil {
 			found[i].Provider = "mollie-classic" // which is not signed
 		}

@@ -56,7 +56,7 @@ func (l Laravel) Webhooks(ctx context.Context, presets []*provider.Preset) (hook
 	if err := l.run(ctx, &routes, "", "artisan", "route:list", "--json"); err != nil {
 		for _, p := range packs {
 			if p.path != "" {
-				hooks = append(hooks, Webhook{p.path, p.provider, "the default of " + p.name})
+				hooks = append(hooks, Webhook{Path: p.path, Provider: p.provider, Source: "the default of " + p.name})
 			}
 		}
 		return hooks, fmt.Errorf("php artisan route:list --json: %w", err)
@@ -68,7 +68,8 @@ func (l Laravel) Webhooks(ctx context.Context, presets []*provider.Preset) (hook
 		if !posts || login.Match(r.Middleware) || !namesWebhook(r.URI+" "+r.Name+" "+r.Action) {
 			continue
 		}
-		h := Webhook{Path: optional.ReplaceAllString("/"+strings.TrimPrefix(r.URI, "/"), ""), Source: r.Action}
+		path := "/" + strings.TrimPrefix(r.URI, "/")
+		h := Webhook{Path: optional.ReplaceAllString(path, ""), Optional: optional.FindString(path), Source: r.Action}
 		for _, p := range packs {
 			if strings.HasPrefix(r.Action, p.namespace) {
 				h.Provider, h.Source = p.provider, p.name

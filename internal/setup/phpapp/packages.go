@@ -60,7 +60,7 @@ func installed(dir string) (packs []pack, err error) {
 // WordPress returns the webhooks of the WooCommerce gateways that lie in a document
 // root, in WordPress's own layout or in Bedrock's.
 func WordPress(root string) (hooks []Webhook) {
-	for _, h := range []Webhook{
+	for _, h := range []struct{ path, provider, plugin string }{
 		{"/wc-api/wc_stripe", "stripe", "woocommerce-gateway-stripe"},
 		{"/wp-json/paypal/v1/incoming", "paypal", "woocommerce-paypal-payments"},
 		{"/wp-json/mollie/v1/webhook", "mollie-classic", "mollie-payments-for-woocommerce"},
@@ -68,8 +68,8 @@ func WordPress(root string) (hooks []Webhook) {
 		{"/wc-api/wc_gateway_payfast", "payfast", "woocommerce-payfast-gateway"},
 	} {
 		for content := range strings.FieldsSeq("wp-content app content") {
-			if _, err := os.Stat(filepath.Join(root, content, "plugins", h.Source)); err == nil {
-				hooks = append(hooks, Webhook{h.Path, h.Provider, "the plugin " + h.Source})
+			if _, err := os.Stat(filepath.Join(root, content, "plugins", h.plugin)); err == nil {
+				hooks = append(hooks, Webhook{Path: h.path, Provider: h.provider, Source: "the plugin " + h.plugin})
 				break
 			}
 		}

@@ -17,6 +17,7 @@ import (
 // A Webhook is a path at which an app seems to take deliveries.
 type Webhook struct {
 	Path     string
+	Optional string // segments that may follow Path, as the app writes them: /{configKey?}
 	Provider string // a preset's name; empty where that is not known
 	Source   string // how it was found, for a person
 }

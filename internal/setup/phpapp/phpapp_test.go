@@ -29,7 +29,7 @@ func wantHooks(t *testing.T, hooks []Webhook, want ...string) {
 	t.Helper()
 	var got []string
 	for _, h := range hooks {
-		got = append(got, h.Provider+"="+h.Path)
+		got = append(got, h.Provider+"="+h.Path+h.Optional)
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
@@ -70,7 +70,7 @@ func TestWebhooks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantHooks(t, hooks, "stripe=/billing/in", "github=/in", "paypal=/pay", "twilio-voice=/hooks/twilio/voice", "=/paypal/ipn", "=/hooks/stripe-to-slack")
+	wantHooks(t, hooks, "stripe=/billing/in", "github=/in", "paypal=/pay/{key?}", "twilio-voice=/hooks/twilio/voice", "=/paypal/ipn", "=/hooks/stripe-to-slack")
 
 	failure = errors.New("exit status 255")
 	if hooks, err = app.Webhooks(t.Context(), presets); !errors.Is(err, failure) {

@@ -52,7 +52,7 @@ func Scripts(root string, presets []*provider.Preset) (hooks []Webhook, err erro
 			return
 		}
 		if signer := signerIn(text, presets); signer != "" || namesWebhook(name) {
-			hooks = append(hooks, Webhook{"/" + name, cmp.Or(signer, providerIn(name, presets)), "the script"})
+			hooks = append(hooks, Webhook{Path: "/" + name, Provider: cmp.Or(signer, providerIn(name, presets)), Source: "the script"})
 		}
 	})
 	return hooks, err
