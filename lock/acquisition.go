@@ -89,8 +89,12 @@ func (q *acquisition) acquire(req *Request) Decision {
 		err = q.refresh(ctx, req.Follow || q.closing)
 	}
 	if err != nil {
+		d := q.unread(err)
+		if len(q.claims) == 1 && q.awaited != nil {
+			d.Record = q.awaited.rec
+		}
 		q.drop(ctx, 0)
-		return q.unread(err)
+		return d
 	}
 	for range maxRounds {
 		if req.Due != nil && !q.stillDue(req.Due) {
@@ -153,8 +157,9 @@ func (q *acquisition) keys() []Key {
 
 // conclude says what the claims, which now need no write, mean together.
 func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
-	waits, held, mine, unbegun := -1, -1, false, false
+	waits, held, mine := -1, -1, false
 	var d Decision
+	var closing *Decision
 	for i, c := range q.claims {
 		if c.mine {
 			mine = true
@@ -169,7 +174,7 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 			held = i
 		default:
 			if q.closing && m == meansBegin {
-				unbegun = true
+				closing = c.unbegun(closing)
 				continue
 			}
 			if waits >= 0 {
@@ -198,8 +203,8 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 		}
 		q.awaited = q.claims[waits]
 		return d
-	case unbegun:
-		return Decision{Verdict: Closing, RetryAfter: time.Second}
+	case closing != nil:
+		return *closing
 	case mine:
 		a := q.hold
 		q.hold, q.awaited = nil, nil
@@ -212,6 +217,17 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 	}
 	q.drop(ctx, 0)
 	return q.replay(req)
+}
+
+// unbegun adds to a closing Gate's decision, which may be nil yet, a claim that could have begun.
+func (c *claim) unbegun(d *Decision) *Decision {
+	if d == nil {
+		d = &Decision{Verdict: Closing, RetryAfter: time.Second}
+	}
+	if r := &c.rec; r.State == StateUnknown || r.Mark&MarkDoubt != 0 || r.Reason == ReasonOlder {
+		d.Record = *r
+	}
+	return d
 }
 
 // replay returns the answer of the delivery's first item.

@@ -37,7 +37,11 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 		// Nothing begins any more, but what is done, or runs, is not to run again
 		// where a route would rather forward than refuse.
 		q := newAcquisition(g, req.inOrder())
-		return q.decisionFor(m, q.acquire(req))
+		d := q.acquire(req)
+		if d.Verdict == Unavailable && g.knows(req) {
+			d = Decision{Verdict: Busy, RetryAfter: d.RetryAfter}
+		}
+		return q.decisionFor(m, d)
 	}
 	if first {
 		if d := f.acquireAlone(m); d != nil {

@@ -95,6 +95,9 @@ func (f *flight) act(lead *member, d Decision) {
 		}
 	case Mismatch:
 		f.answer(lead, d)
+	case Closing: // on which a route may forward: not each of them
+		f.answer(lead, d)
+		f.answerAll(Decision{Verdict: Busy, RetryAfter: d.RetryAfter})
 	default:
 		f.answerAll(d)
 	}

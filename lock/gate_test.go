@@ -13,6 +13,7 @@ import (
 
 	"oncegate/internal/batcher"
 	"oncegate/lock"
+	"oncegate/lock/locktest"
 	"oncegate/lock/memlock"
 )
 
@@ -161,6 +162,7 @@ func TestGate(t *testing.T) {
 	bubble(t, "B67 who waits for an attempt gets its answer, though the Gate is closing", testWhoWaitsForAttemptGetsItsAnswer)
 	bubble(t, "B67 a closing Gate makes no attempt of who waits", testClosingGateMakesNoAttemptOfWhoWaits)
 	bubble(t, "B67 what is done or in doubt is known for that to the end", testClosedGateKnowsWhatHasRun)
+	bubble(t, "B35 what was seen running is known for that when the store fails", testRunningIsKnownWithoutTheStore)
 	bubble(t, "Close answers who waits and cuts who runs", testCloseAnswersWhoWaitsAndCutsWhoRuns)
 }
 
@@ -434,14 +436,20 @@ func testClosingGateMakesNoAttemptOfWhoWaits(t *testing.T, r *rig) {
 	here, there := r.gate(), r.gate()
 	attempt := r.run(there, ask("evt_1"))
 	verdict := make(chan lock.Decision)
-	go func() { verdict <- here.Begin(context.Background(), ask("evt_1")) }()
+	for range 3 {
+		go func() { verdict <- here.Begin(context.Background(), ask("evt_1")) }()
+	}
 	synctest.Wait()
 	closed := make(chan error)
 	go func() { closed <- here.Close(t.Context()) }()
 	synctest.Wait()
 	attempt.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonAnswered})
-	if d := <-verdict; d.Verdict != lock.Closing {
-		t.Errorf("who waited got %d", d.Verdict)
+	got := map[lock.Verdict]int{}
+	for range 3 {
+		got[(<-verdict).Verdict]++
+	}
+	if got[lock.Closing] != 1 || got[lock.Busy] != 2 { // a route may forward that one
+		t.Errorf("who waited got %v", got)
 	}
 	if err := <-closed; err != nil {
 		t.Error(err)
@@ -476,6 +484,29 @@ func testClosedGateKnowsWhatHasRun(t *testing.T, r *rig) {
 	}
 	knows()
 	r.replays(here, "done", "X")
+}
+
+func testRunningIsKnownWithoutTheStore(t *testing.T, r *rig) {
+	here, away := r.switched(locktest.Before)
+	away.Store(false)
+	r.run(r.gate(), ask("there"))
+	own := r.run(here, ask("here"))
+	waiter := make(chan lock.Decision)
+	go func() { waiter <- here.Begin(context.Background(), ask("there")) }()
+	synctest.Wait()
+	away.Store(true)
+	if d := <-waiter; d.Verdict != lock.Unavailable || d.Record.State != lock.StateRunning {
+		t.Errorf("who waited got %d, and a claim that is %s", d.Verdict, d.Record.State)
+	}
+	closed := make(chan error)
+	go func() { closed <- here.Close(t.Context()) }()
+	synctest.Wait()
+	r.begin(here, ask("here"), lock.Busy)
+	away.Store(false)
+	own.Settle(done(""))
+	if err := <-closed; err != nil {
+		t.Error(err)
+	}
 }
 
 func testCloseAnswersWhoWaitsAndCutsWhoRuns(t *testing.T, r *rig) {

@@ -96,7 +96,8 @@ type Decision struct {
 	Verdict Verdict
 	Attempt *Attempt // where the verdict is Run
 	// Record is what stands for the delivery's first event; zero where that is
-	// not known.
+	// not known. With Closing and Unavailable it is set only for an event that may have had
+	// its effect, or is held back: one that must not reach the app without a claim.
 	Record Record
 	Answer *Answer // where the verdict is Replay
 	// Waited says that the delivery waited for another's attempt.

@@ -68,7 +68,7 @@ func (f *forwarding) claim(ctx context.Context) response {
 	case lock.Accepted:
 		return &acknowledgement{d.Answer, d.Stored == 0 || len(ask.Items) == 1 && d.Record.Deliveries > 1}
 	}
-	return &refusal{err: problem.DecisionError(&d, ask), retryAfter: d.RetryAfter}
+	return &refusal{err: problem.DecisionError(&d, ask), retryAfter: d.RetryAfter, final: d.Record.Exists()}
 }
 
 // replayOf answers from the stored answer, if there is room for it.

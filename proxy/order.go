@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"oncegate/internal/config"
@@ -43,7 +44,9 @@ func (f *forwarding) awaitOrder(ctx context.Context, a *lock.Attempt, ask *lock.
 		return &replay{result: outcome.Superseded, answer: ending.Answer}
 	}
 	f.out.State = a.State().String()
-	return refuse(problem.GateError(err))
+	refused := refuse(problem.GateError(err))
+	refused.final = errors.Is(err, lock.ErrClosing) // it would be cut at the app, and its claim would not say so
+	return refused
 }
 
 // outdated waits for the attempt's turns. It returns an ending where another event has taken

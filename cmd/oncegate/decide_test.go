@@ -75,7 +75,7 @@ func releasedClaims(t *testing.T, n int, body func(i int) string) *operate.Desk 
 	}
 	c := &config.Config{Namespace: "shop", Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
 	d := newDesk(store, store, nil, func() *config.Config { return c })
-	d.Forwardable = func(lock.Key, []byte) error { return nil }
+	d.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
 	return d
 }
 
