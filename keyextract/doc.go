@@ -82,5 +82,6 @@
 //
 // Put the form first: under another Content-Type it is absent, whereas a form's
 // body is malformed as JSON.
-// A field that is found in a body which is JSON too is malformed.
+// A field that is found in a body which begins as JSON does, or whose
+// Content-Type holds /json or +json, is malformed.
 package keyextract

@@ -1,7 +1,6 @@
 package keyextract
 
 import (
-	"bytes"
 	"mime"
 	"strings"
 
@@ -118,8 +117,8 @@ func (doc *Document) formFields() ([]field, *Error) {
 	})
 }
 
-// formField returns the one field with this name. One that is found in a JSON text
-// is malformed: the Content-Type, which hardly anybody signs, would say which of
+// formField returns the one field with this name. One that is found in what may be
+// JSON is malformed: the Content-Type, which hardly anybody signs, would say which of
 // two events it is, and an app need not listen to it.
 func (doc *Document) formField(name []string) (Value, *Error) {
 	fields, err := doc.formFields()
@@ -127,22 +126,10 @@ func (doc *Document) formField(name []string) (Value, *Error) {
 		return Value{}, err
 	}
 	v, err := readField(fields, name, true)
-	if err == nil && v.Kind != 0 && doc.looksJSON() {
-		switch _, notJSON := doc.jsonBody(); {
-		case notJSON == nil:
-			return Value{}, malformed("a form that is JSON, too")
-		case notJSON.Kind == NoRoom:
-			return Value{}, notJSON
-		}
+	if err == nil && v.Kind != 0 && phpvars.MayBeJSON(doc.delivery.Header, doc.plain.value) {
+		return Value{}, malformed("a form that is JSON, too")
 	}
 	return v, err
-}
-
-// looksJSON reports whether the body begins as a JSON object, array or text does.
-func (doc *Document) looksJSON() bool {
-	body, err := doc.body()
-	body = bytes.TrimLeft(body, " \t\r\n")
-	return err == nil && len(body) > 0 && strings.IndexByte(`{["`, body[0]) >= 0
 }
 
 // IsForm reports whether PHP reads fields from the body, or may.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"testing"
 
+	"oncegate/internal/delivery"
 	"oncegate/keyextract"
 )
 
@@ -42,9 +43,13 @@ func TestBodyOfTwoReaders(t *testing.T) {
 // the app read other values, or run another handler.
 func TestUnsignedBesideSigned(t *testing.T) {
 	for name, c := range map[string]struct{ preset, contentType, added string }{
-		"JSON that is a form too": {"adyen", "application/x-www-form-urlencoded", `"x":"&notificationItems[0][a]=b&",`},
-		"a method in JSON":        {"adyen", "application/json", `"\u005fmethod":"OPTIONS",`},
-		"a method in a form":      {"braintree", "application/x-www-form-urlencoded", "&.method=OPTIONS"},
+		"JSON that is a form too":      {"adyen", "application/x-www-form-urlencoded", `"x":"&notificationItems[0][a]=b&",`},
+		"a method in JSON":             {"adyen", "application/json", `"\u005fmethod":"OPTIONS",`},
+		"a method in a form":           {"braintree", "application/x-www-form-urlencoded", "&.method=OPTIONS"},
+		"a form, JSON to Laravel":      {"payu-india", "application/x-www-form-urlencoded; a=/json", ""},
+		"the same, all signed":         {"twilio", "application/x-www-form-urlencoded; a=+json", ""},
+		"a blank behind the signature": {"ozow", "application/x-www-form-urlencoded", "+"},
+		"a tab behind the signature":   {"peach-checkout", "application/x-www-form-urlencoded", "%09"},
 	} {
 		b := get(t, c.preset)
 		d := b.sign(t, b.sample(""), now)
@@ -56,6 +61,37 @@ func TestUnsignedBesideSigned(t *testing.T) {
 		d.Header.Set("Content-Type", c.contentType)
 		if b.verifier.Verify(t.Context(), d) == nil {
 			t.Errorf("B08 %s: verified", name)
+		}
+	}
+}
+
+// TestFormInDisguise: a genuine form is wrapped in what the app reads in its place.
+func TestFormInDisguise(t *testing.T) {
+	inJSON := func(_ *testing.T, d *delivery.Delivery) {
+		d.Body = fmt.Appendf(nil, `{"status":"success","z":TRUE,"x":"&%s&"}`, d.Body) // TRUE is JSON to PHP alone
+	}
+	withFile := func(name string) func(*testing.T, *delivery.Delivery) {
+		return func(t *testing.T, d *delivery.Delivery) {
+			*d = *asMultipart(t, d)
+			boundary, _, _ := bytes.Cut(d.Body, []byte("\r\n"))
+			d.Body = fmt.Appendf(nil, "%s\r\nContent-Disposition: form-data; name=%q; filename=\"a\"\r\n\r\n1\r\n%s", boundary, name, d.Body)
+		}
+	}
+	for name, c := range map[string]struct {
+		preset  string
+		change  func(*testing.T, *delivery.Delivery)
+		genuine bool
+	}{
+		"in JSON":                      {"payu-india", inJSON, false},
+		"a file among signed fields":   {"twilio", withFile("ErrorCode"), false},
+		"a file among serialized ones": {"paddle-classic", withFile("alert_id[]"), false},
+		"a file for a signed field":    {"payu-india", withFile("udf2"), false},
+		"an attachment":                {"payu-india", withFile("receipt"), true},
+	} {
+		b := get(t, c.preset)
+		d := b.sign(t, b.sample(""), now)
+		if c.change(t, d); b.genuine(d) != c.genuine {
+			t.Errorf("B08 %s: genuine: %t", name, !c.genuine)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 type field struct {
 	name, value string
 	variable    []string
+	file        bool // it has no value here, but frameworks merge files with fields
 }
 
 // formFields are a form's fields in the order in which they were sent.
@@ -30,8 +31,14 @@ func (r *request) formValue(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return single(fields, name, "form field ")
+	value, err := single(fields, name, "form field ")
+	if err == nil && phpvars.MayBeJSON(r.Header, r.Body) {
+		return "", errFormIsJSON
+	}
+	return value, err
 }
+
+var errFormIsJSON = &Error{Kind: Malformed, Place: "body", Detail: "a form that is JSON, too"}
 
 // queryValue returns the one value of a parameter of the target's query.
 func (r *request) queryValue(name string) (string, error) {
@@ -49,7 +56,7 @@ func single(fields []field, name, kind string) (string, error) {
 	value, found := "", false
 	variable := phpvars.Name(name)
 	for _, f := range fields {
-		same := f.name == name
+		same := f.name == name && !f.file
 		if !same && !phpvars.Overlap(f.variable, variable) {
 			continue
 		}
@@ -65,7 +72,7 @@ func single(fields []field, name, kind string) (string, error) {
 }
 
 // formFields returns the body's fields, urlencoded or multipart as its content
-// type says. Files are no fields.
+// type says.
 func (r *request) formFields() ([]field, error) {
 	if r.form == nil {
 		fields, err := r.parseForm()
@@ -127,7 +134,7 @@ func splitForm(text, at string) ([]field, error) {
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, &Error{Kind: Malformed, Place: at, Detail: "not urlencoded"}
 		}
-		f := field{n, v, phpvars.Name(n)}
+		f := field{name: n, value: v, variable: phpvars.Name(n)}
 		if phpvars.TooDeep(f.variable) {
 			return nil, &Error{Kind: Malformed, Place: at, Detail: "a field's name has more than 64 indexes"}
 		}
@@ -145,23 +152,25 @@ func (r *request) splitMultipart(boundary string) ([]field, error) {
 		return malformed(err.Error())
 	}
 	size := 0
-	for _, part := range parts {
-		if !part.File {
-			size += fieldCost + len(part.Value) + len(part.Name) + min(bytes.Count(part.Name, []byte("[")), phpvars.MaxNesting)*indexCost
+	for i := range parts {
+		part := &parts[i]
+		if part.File {
+			part.Value = nil
 		}
+		size += fieldCost + len(part.Value) + len(part.Name) + min(bytes.Count(part.Name, []byte("[")), phpvars.MaxNesting)*indexCost
 	}
 	if err := r.room("form", size); err != nil {
 		return nil, err
 	}
 	var fields []field
 	for _, part := range parts {
-		if part.File || len(part.Name) == 0 {
+		if len(part.Name) == 0 {
 			continue
 		}
 		if len(fields) == maxFields {
 			return malformed("more than 1000 fields")
 		}
-		f := field{name: string(part.Name), value: string(part.Value)}
+		f := field{name: string(part.Name), value: string(part.Value), file: part.File}
 		if f.variable = phpvars.Name(f.name); phpvars.TooDeep(f.variable) {
 			return malformed("a field's name has more than 64 indexes")
 		}

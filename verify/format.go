@@ -119,8 +119,10 @@ func (f *format) read(lines []string) (presentation, error) {
 				item, line, more = strings.Cut(line, f.list)
 			}
 			// Senders put a blank, or a comma where the list has blanks, behind
-			// an item.
-			item = strings.Trim(item, " \t")
+			// an item. A signature that stands alone has one text: it may be a guard.
+			if f.list != "" {
+				item = strings.Trim(item, " \t")
+			}
 			if f.list == " " {
 				item = strings.TrimSuffix(item, ",")
 			}

@@ -87,7 +87,7 @@ func tamperProof(address string) bool {
 // plausible wants the body to be to the app what it will be to the provider.
 func (p *postback) plausible(h http.Header) error {
 	types := phpvars.HeaderLines(h, "Content-Type")
-	if len(types) != 1 || phpvars.MediaType(types[0]) != formMediaType || len(headerOnly(h).Codings()) > 0 {
+	if len(types) != 1 || phpvars.MediaType(types[0]) != formMediaType || phpvars.MayBeJSON(h, nil) || len(headerOnly(h).Codings()) > 0 {
 		return &Error{Kind: Malformed, Place: "postback", Detail: "the body is no plain urlencoded form"}
 	}
 	return nil

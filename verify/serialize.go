@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"oncegate/internal/phpvars"
 )
 
 // Bounds on JSON that is written anew. Sorting moves a byte once for each object
@@ -67,7 +69,7 @@ func (f *Fields) writePHP(w io.Writer, fields []field) error {
 // read returns what counts as fields: the form's, or the members of a JSON object.
 func (f *Fields) read(r *request) ([]field, error) {
 	if f.JSON == "" {
-		return r.formFields()
+		return f.readForm(r)
 	}
 	doc, err := r.json("")
 	if err != nil {
@@ -85,6 +87,20 @@ func (f *Fields) read(r *request) ([]field, error) {
 		return nil, &Error{Kind: Malformed, Place: "json " + f.JSON, Detail: "no object of at most 1000 plain values"}
 	}
 	return fields, nil
+}
+
+// readForm returns the fields of a form in which the app finds these and nothing else.
+func (f *Fields) readForm(r *request) ([]field, error) {
+	fields, err := r.formFields()
+	if err == nil && phpvars.MayBeJSON(r.Header, r.Body) {
+		return nil, errFormIsJSON
+	}
+	for _, fd := range fields {
+		if fd.file && !slices.Contains(f.Except, fd.name) {
+			return nil, &Error{Kind: Malformed, Place: "form", Detail: "holds a file, which is not signed; if its sender attaches it, name it under fields.except"}
+		}
+	}
+	return fields, err
 }
 
 // plainMembers returns the members of an object, but for some. None of the others may be

@@ -4,7 +4,11 @@
 // to the app.
 package phpvars
 
-import "strings"
+import (
+	"bytes"
+	"net/http"
+	"strings"
+)
 
 // AnyItem is the index of a[], which PHP chooses.
 const AnyItem = "[]"
@@ -70,6 +74,15 @@ func MediaType(contentType string) string {
 		contentType = contentType[:end]
 	}
 	return strings.ToLower(contentType)
+}
+
+// MayBeJSON reports whether an app may read a form as JSON, and so miss its fields: it
+// begins as JSON does, be it none to another parser, or Laravel takes its type for
+// JSON's, and then reads the query in its place.
+func MayBeJSON(h http.Header, body []byte) bool {
+	kind := strings.Join(HeaderLines(h, "Content-Type"), ",")
+	body = bytes.TrimLeft(body, "\ufeff \t\r\n")
+	return strings.Contains(kind, "/json") || strings.Contains(kind, "+json") || len(body) > 0 && strings.IndexByte(`{["`, body[0]) >= 0
 }
 
 func isDigits(s string) bool { return strings.Trim(s, "0123456789") == "" }
