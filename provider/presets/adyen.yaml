@@ -40,11 +40,12 @@ each: /notificationItems
 key:
   - json: /NotificationRequestItem/originalReference   # the payment, where pspReference is a stored card's token
     when: {json: /NotificationRequestItem/eventCode, equals: RECURRING_CONTRACT}
+    as: text                                           # the signature does not tell 1 from "1"
     optional: true
-  - {json: /NotificationRequestItem/merchantAccountCode}
-  - {json: /NotificationRequestItem/eventCode}
-  - {json: /NotificationRequestItem/success}
-  - {json: /NotificationRequestItem/pspReference}
+  - {json: /NotificationRequestItem/merchantAccountCode, as: text}
+  - {json: /NotificationRequestItem/eventCode, as: text}
+  - {json: /NotificationRequestItem/success, as: text}
+  - {json: /NotificationRequestItem/pspReference, as: text}
 key_signed: true
 stable_retries: "yes"
 stable_resend: "yes"

@@ -25,7 +25,7 @@ setup:
 key:
   - {form: json, json: /event/event_metadata/reported_for_account_id, optional: true}
   - {form: json, json: /event/event_type}
-  - {form: json, json: /event/event_time}
+  - {form: json, json: /event/event_time, as: text}
   - {form: json, json: /event/event_metadata/related_signature_id, optional: true}
   - first:
       - {form: json, json: /signature_request/signature_request_id}

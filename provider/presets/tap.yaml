@@ -40,8 +40,8 @@ setup:
 
 key:
   - {json: /updated, as: text, optional: true, when: {json: /object, equals: invoice}}
-  - {json: /status}
-  - {json: /id}
+  - {json: /status, as: text}
+  - {json: /id, as: text}
 key_signed: true
 stable_retries: "yes"
 stable_resend: unknown
