@@ -128,11 +128,13 @@ func TestCompileConditionReportsAllFaults(t *testing.T) {
 		cond cond
 		want string
 	}{
-		{"nothing", cond{}, "in: say what is asked of the value: in, equals or present\n" +
+		{"nothing", cond{}, "in: say what is asked of the value: in, equals, matches or present\n" +
 			"say where the value stands: one of json, header, cookie, query, form, xml, path, method, const, digest, first"},
 		{"contradiction", cond{JSON: "/a", Present: &no, Equals: &x}, "present: what is not present can't equal anything"},
 		{"all beside a place", cond{JSON: "/a", All: []cond{{JSON: "/a", Equals: &x}}}, "all: stands alone, without a place"},
 		{"inside all", cond{All: []cond{{JSON: "a", Equals: &x}}}, `all[0].json: a JSON pointer begins with "/", as in /data/id ("#" is the whole document)`},
+		{"no pattern", cond{JSON: "/a", Matches: "[z-a]"}, "matches: error parsing regexp: invalid character class range: `z-a`"},
+		{"alone in no form", cond{JSON: "/a", Equals: &x, Alone: true}, "alone: is for a field of a form"},
 		{"too deep", deep, strings.Repeat("all[0].", 8) + "all: nested too deep"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

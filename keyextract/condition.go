@@ -2,6 +2,7 @@ package keyextract
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 )
 
@@ -13,6 +14,8 @@ type Match struct {
 	in      []string
 	equals  *string
 	present *bool
+	matches *regexp.Regexp
+	alone   bool
 }
 
 // CompileCondition checks a Condition and makes it ready. Its error is of type
@@ -32,7 +35,7 @@ const maxConditionDepth = 8
 func (c *compiler) condition(field string, s Condition, depth int) *Match {
 	p := s.part()
 	if len(s.All) > 0 {
-		if len(p.places()) > 0 || s.In != nil || s.Equals != nil || s.Present != nil {
+		if len(p.places()) > 0 || s.In != nil || s.Equals != nil || s.Present != nil || s.Matches != "" || s.Alone {
 			c.fault(dotted(field, "all"), "stands alone, without a place")
 		}
 		if depth == maxConditionDepth {
@@ -45,13 +48,23 @@ func (c *compiler) condition(field string, s Condition, depth int) *Match {
 		}
 		return m
 	}
-	if len(s.In) == 0 && s.Equals == nil && s.Present == nil {
-		c.fault(dotted(field, "in"), "say what is asked of the value: in, equals or present")
+	if len(s.In) == 0 && s.Equals == nil && s.Present == nil && s.Matches == "" {
+		c.fault(dotted(field, "in"), "say what is asked of the value: in, equals, matches or present")
 	}
 	if s.Present != nil && !*s.Present && (len(s.In) > 0 || s.Equals != nil) {
 		c.fault(dotted(field, "present"), "what is not present can't equal anything")
 	}
-	return &Match{part: c.part(field, p, false), in: s.In, equals: s.Equals, present: s.Present}
+	if s.Alone && s.Form == "" {
+		c.fault(dotted(field, "alone"), "is for a field of a form")
+	}
+	m := &Match{part: c.part(field, p, false), in: s.In, equals: s.Equals, present: s.Present, alone: s.Alone}
+	if s.Matches != "" {
+		var err error
+		if m.matches, err = regexp.Compile(`^(?:` + s.Matches + `)$`); err != nil {
+			c.fault(dotted(field, "matches"), "%v", err)
+		}
+	}
+	return m
 }
 
 func (s *Condition) part() Part {
@@ -95,6 +108,14 @@ func (m *Match) holdsIn(doc *Document, from item) (bool, *Error) {
 	}
 	if m.equals != nil && !(v.readable() && v.Text == *m.equals) {
 		return false, nil
+	}
+	if m.matches != nil && !(v.readable() && m.matches.MatchString(v.Text)) {
+		return false, nil
+	}
+	if m.alone {
+		if fields, err := doc.formFields(); len(fields) != 1 {
+			return false, err
+		}
 	}
 	return len(m.in) == 0 || v.readable() && slices.Contains(m.in, v.Text), nil
 }

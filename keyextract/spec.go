@@ -74,7 +74,7 @@ type Part struct {
 }
 
 // A Condition asks something of one place of a delivery, or of several. The
-// place is written as in a Part. In, Equals and Present may stand together; all
+// place is written as in a Part. What is asked of it may stand together; all
 // must hold. Text and number are compared by their text, a boolean as "true" or
 // "false".
 type Condition struct {
@@ -94,6 +94,10 @@ type Condition struct {
 	// Present holds where there is a value (true), or none, null or blanks
 	// (false). An object or array is a value here.
 	Present *bool `yaml:"present"`
+	// Matches holds where the whole value fits this regular expression.
+	Matches string `yaml:"matches"`
+	// Alone holds where the form has no other field.
+	Alone bool `yaml:"alone"`
 	// All holds where each of these holds. It stands alone.
 	All []Condition `yaml:"all"`
 }

@@ -164,6 +164,26 @@ func TestMovedLines(t *testing.T) {
 			t.Error("an account that holds half of the reference was taken")
 		}
 	})
+	t.Run("S05 midtrans", func(t *testing.T) {
+		b := get(t, "midtrans")
+		for _, change := range []*strings.Replacer{
+			strings.NewReplacer(`8851"`, `885"`, `"200"`, `"1200"`),
+			strings.NewReplacer(`8851"`, `885"`, `"200"`, `"120"`, `"10000.00"`, `"010000.00"`),
+		} {
+			d := b.sign(t, b.sample(""), now)
+			if d.Body = []byte(change.Replace(string(d.Body))); b.genuine(d) {
+				t.Errorf("another order was taken: %s", d.Body)
+			}
+		}
+	})
+	t.Run("S05 mercado-pago", func(t *testing.T) {
+		b := get(t, "mercado-pago")
+		d := b.sign(t, b.sample(""), now)
+		d.Target = "/mercado-pago?data.id=20359978%3Brequest-id:" + d.Header.Get("X-Request-Id")
+		if d.Header.Del("X-Request-Id"); b.genuine(d) {
+			t.Error("an ID that holds the request's was taken, and has no guard")
+		}
+	})
 }
 
 func must(t *testing.T, name string) *Preset {

@@ -2,10 +2,14 @@ package provider
 
 import (
 	"encoding/json"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"oncegate/internal/signing"
 	"oncegate/keyextract"
+	"oncegate/verify"
 )
 
 // TestForgedKey changes each part of each preset's key in a signed sample: where the
@@ -50,4 +54,37 @@ func TestForgedKey(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRetypedKey: a signature over members does not tell 1 from "1", so the key must
+// not either.
+func TestRetypedKey(t *testing.T) {
+	for _, p := range all(t) {
+		if len(p.Key) == 0 || p.Verify == nil || p.Name == "paymob" { // whose keys hold numbers, and what is not signed
+			continue
+		}
+		b := newRig(t, p)
+		if b.verifier == nil || !signsMembers(p.Verify) {
+			continue
+		}
+		for _, l := range slices.Concat(b.leaves(t)...) {
+			if l.JSON == "" {
+				continue
+			}
+			d, err := signing.Complete(b.verifier, b.alter(t, b.sample(""), l, json.RawMessage(`"200"`)), now)
+			if err != nil || !b.genuine(d) || b.genuine(b.alter(t, d, l, json.RawMessage(`"201"`))) {
+				continue // it can't be a number, or is not signed
+			}
+			other := b.alter(t, d, l, json.RawMessage(`200`))
+			if b.genuine(other) && b.key(other) != b.key(d) && len(p.Guard) == 0 {
+				t.Errorf("S05 %s: %s runs again as %s", p.Name, b.key(d), b.key(other))
+			}
+		}
+	}
+}
+
+func signsMembers(specs []verify.Spec) bool {
+	return slices.ContainsFunc(specs, func(s verify.Spec) bool {
+		return strings.Contains(s.Signed, "{json:") || s.Fields != nil && s.Fields.JSON != "" || signsMembers(s.Any)
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"oncegate/internal/delivery"
 	"oncegate/keyextract"
+	"oncegate/verify"
 )
 
 // by is a delivery of a body and headers of one's own, beside none of the sample's.
@@ -246,5 +247,21 @@ func TestMailgunForms(t *testing.T) {
 				t.Errorf("genuine %t, key %q; %v", b.genuine(d), b.key(d), b.verifier.Verify(context.Background(), d))
 			}
 		})
+	}
+}
+
+// TestWiseSubscription: Wise signs for all its customers with one key.
+func TestWiseSubscription(t *testing.T) {
+	const own, other = "01234567-89ab-cdef-0123-456789abcdef", "90aa8e14-4ef1-4a56-861c-f3c9cde097ea"
+	b := get(t, "wise")
+	d := b.sign(t, b.sample(""), now)
+	for ids, want := range map[string]bool{b.Params["subscription_id"].Default: true, other + " " + own: true, other: false} {
+		v, err := verify.Compile(b.Verify, verify.Options{Secrets: secrets(b.secret), Params: map[string]string{"subscription_id": ids}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := v.Verify(t.Context(), d); (err == nil) != want {
+			t.Errorf("B11 for %q: %v", ids, err)
+		}
 	}
 }

@@ -203,7 +203,7 @@ type Handshake struct {
 	Name string `yaml:"name"`
 	// The methods it comes with. Without them the route's own.
 	Methods []string `yaml:"methods"`
-	// It carries no signature, and is let through for exactly this shape.
+	// It carries no signature, and is let through wherever when holds: that has to rule out what the app would take for an event, in body and query.
 	Unsigned bool `yaml:"unsigned"`
 	// What it looks like.
 	When keyextract.Condition `yaml:"when"`

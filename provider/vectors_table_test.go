@@ -55,6 +55,7 @@ var vectors = []vector{
 	},
 	{
 		preset: "wise", from: "Wise's signature examples, the sandbox's key",
+		params: map[string]string{"subscription_id": "90aa8e14-4ef1-4a56-861c-f3c9cde097ea"},
 		secret: `MIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEAwpb91cEYuyJNQepZAVfP
 ZIlPZfNUefH+n6w9SW3fykqKu938cR7WadQv87oF2VuT+fDt7kqeRziTmPSUhqPU
 ys/V2Q1rlfJuXbE+Gga37t7zwd0egQ+KyOEHQOpcTwKmtZ81ieGHynAQzsn1We3j

@@ -99,8 +99,30 @@ func handshakeCases() map[string]handshakeCase {
 	}
 }
 
+// strangersCases are handshakes that anybody may send, and of which nobody must make an event.
+func strangersCases() map[string]handshakeCase {
+	to := func(target string) func(*handshakeCase) { return func(c *handshakeCase) { c.target = target } }
+	signed := func(method, target, body string) func(*handshakeCase) {
+		return func(c *handshakeCase) { *c = handshakeCase{method: method, target: target, body: body, signed: true} }
+	}
+	return map[string]handshakeCase{
+		"x-twitter": {"GET", "/hook?crc_token=MDQ3ZTk2%2B_-%3D&nonce=MTU0", "", nil, false, "handshake", []nearMiss{
+			{"an event to be signed", to("/hook?crc_token=%7B%22for_user_id%22:%221%22%7D"), 401, "unverified"},
+			{"the same behind a token", to("/hook?crc_token=a&crc.token=%7B%7D"), 401, "unverified"},
+			{"a token as a body, the event in the query", signed("POST", "/hook?for_user_id=1", "1"), 401, "unverified"},
+			{"a token beside a captured event", signed("GET", "/hook?crc_token=%7B%7D", "{}"), 401, "unverified"},
+		}},
+		"woocommerce": {"POST", "/hook?shop=1", "webhook_id=7", map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, false, "handshake", []nearMiss{
+			{"with an event", func(c *handshakeCase) { c.body += "&id=123&status=completed" }, 401, "unverified"},
+			{"with an event in the query", to("/hook?id=123&status=completed"), 401, "unverified"},
+		}},
+	}
+}
+
 func TestHandshakesOfProviders(t *testing.T) {
-	for name, c := range handshakeCases() {
+	cases := handshakeCases()
+	maps.Copy(cases, strangersCases())
+	for name, c := range cases {
 		t.Run("B75 "+name, func(t *testing.T) {
 			r := newPresetRig(t, newMem(), name, "wait: 1s")
 			sign := r.signer(name)

@@ -28,6 +28,9 @@ func compileEquals(equals, params map[string]string) (pinList, error) {
 			return nil, fmt.Errorf("equals: %w", err)
 		}
 		text := expandParams(equals[name], params)
+		if text == "*" && equals[name] != text {
+			continue
+		}
 		values := strings.Fields(text)
 		if len(values) == 0 || strings.Contains(text, "{param:") {
 			return nil, fmt.Errorf("equals: %s: a parameter is not set", name)

@@ -14,7 +14,7 @@ type place struct {
 	all  []string
 }
 
-func (p place) String() string { return p.kind + " " + p.arg }
+func (p place) String() string { return strings.TrimSpace(p.kind + " " + p.arg) }
 
 // onePlace makes a place of the one field that is set; none gives the zero
 // place.
@@ -60,14 +60,14 @@ func parsePlace(text string) (place, error) {
 	return place{}, fmt.Errorf("%q is neither header:NAME nor json:POINTER", text)
 }
 
-// parseValuePlace reads "form:X" too.
+// parseValuePlace reads "form:X", "query:X" and "body" too.
 func parseValuePlace(text string) (place, error) {
-	if field, ok := strings.CutPrefix(text, "form:"); ok && field != "" {
-		return place{kind: "form", arg: field}, nil
+	if kind, name, _ := strings.Cut(text, ":"); text == "body" || name != "" && (kind == "form" || kind == "query") {
+		return place{kind: kind, arg: name}, nil
 	}
 	at, err := parsePlace(text)
 	if err != nil {
-		return at, fmt.Errorf("%w, nor form:NAME", err)
+		return at, fmt.Errorf("%w, nor form:NAME, query:NAME or body", err)
 	}
 	return at, nil
 }

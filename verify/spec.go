@@ -68,9 +68,9 @@ type Spec struct {
 	BodyHash *BodyHash `yaml:"body_hash"`
 	// The time of signing, where the scheme carries one.
 	Time *Time `yaml:"time"`
-	// What must stand at a place, such as "json:/TopicArn": "{param:topic_arn}"; of several values, separated by blanks, one.
+	// What must stand at a place, such as "json:/TopicArn": "{param:topic_arn}"; of several values, separated by blanks, one. A parameter that is * lets anything stand there.
 	Equals map[string]string `yaml:"equals"`
-	// What a value must look like, by its place, such as "form:MessageSid": a regular expression for the whole of it. An absent value fits, unless {fields} holds its name and what fits. For schemes that join values by what may occur in them: else a signature also holds where their borders are moved, and the key is another.
+	// What a value must look like, by its place, such as "form:MessageSid", "query:id" or "body": a regular expression for the whole of it. An absent value fits, unless {fields} holds its name and what fits. For schemes that join values by what may occur in them: else a signature also holds where their borders are moved, and the key is another.
 	Shapes map[string]string `yaml:"shapes"`
 	// Either: the signed URL bears its port now and now not.
 	Port string `yaml:"port"`
@@ -113,7 +113,7 @@ type Fields struct {
 	Pair string `yaml:"pair"`
 	// What stands between two fields.
 	Join string `yaml:"join"`
-	// Names that are left out.
+	// Names that are left out. A form with a file of another name is refused.
 	Except []string `yaml:"except"`
 	// The name at which reading stops; nothing may follow it.
 	Until string `yaml:"until"`

@@ -194,6 +194,11 @@ func (s *scope) value(seg segment) (string, error) {
 	switch seg.kind {
 	case "", "const":
 		return seg.arg, nil
+	case "body":
+		if err := s.r.room("body", len(s.r.Body)); err != nil {
+			return "", err
+		}
+		return string(s.r.Body), nil
 	case "method":
 		return s.r.Method, nil
 	case "target":

@@ -212,7 +212,7 @@ const unknownRetryWindow = 3 * day
 type Handshake struct {
 	Name     string
 	Methods  []string
-	Unsigned bool // accepted without a signature, for this exact shape only
+	Unsigned bool // accepted without a signature, wherever When holds
 	When     *keyextract.Match
 }
 

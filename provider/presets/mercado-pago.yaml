@@ -30,12 +30,14 @@ verify:
       format: "ts={time},v1={hex}"
       signed: "[id:{query:data.id};][request-id:{header:x-request-id};]ts:{time};"
       time: {unit: auto, tolerance: 0s}
+      shapes: &id {"query:data.id": "[^;]*"}   # or it could hold the request's ID, and shed the guard
     - hmac: sha256              # data.id in lower case
       header: x-signature
       list: ","
       format: "ts={time},v1={hex}"
       signed: "[id:{query_lower:data.id};][request-id:{header:x-request-id};]ts:{time};"
       time: {unit: auto, tolerance: 0s}
+      shapes: *id
 secret:
   what: the application's secret signature, no access token
   where: Your integrations > the application > Webhooks
@@ -74,6 +76,7 @@ answer: ignored
 notes:
   - data.id is the payment, and the same for each of its changes.
   - The signature covers data.id, x-request-id and a time; the body is not signed. Notifications of QR codes bear no signature.
+  - "A captured request can reach the app again with a body that has no ID or, if it came without x-request-id, with any: fetch data.id from the API, and act on that."
 
 sample:
   method: POST

@@ -18,6 +18,9 @@ verify:
   hash: sha512
   json: /signature_key
   signed: "{json:/order_id}{json:/status_code}{json:/gross_amount}{secret}"
+  shapes:                     # nothing stands between the values, so their borders could be moved
+    "json:/status_code": "[0-9]{3}"
+    "json:/gross_amount": '(0|[1-9][0-9]*)(\.[0-9]+)?'
 secret:
   what: the server key
   where: Dashboard > Settings > Access Keys
@@ -30,7 +33,7 @@ key:
       - {json: /refunds/0/bank_confirmed_at}
     optional: true
   - {json: /transaction_status}
-  - {json: /status_code}
+  - {json: /status_code, as: text}
   - {json: /fraud_status, optional: true}
   - {json: /refund_amount, optional: true}
   - {json: /transaction_id}
@@ -56,6 +59,7 @@ answer: ignored
 notes:
   - order_id repeats through pending, settlement and refund; it is no key, whatever the documentation says.
   - transaction_status and fraud_status are not signed.
+  - "The holder of a notification can move digits between order_id, status_code and gross_amount: require the status_code 200 and the order's own amount, or ask the status API."
   - A refund reaches the app twice, without and with bank_confirmed_at; Midtrans says to act on the second.
 
 sample:

@@ -16,15 +16,25 @@ unconfirmed:
   - whether sent_at changes
   - whether two balances of one account can change in one second with the same step_id or, without one, to the same amount; they would count as one
 
+params:
+  subscription_id:
+    about: "the ID of your subscription, or several separated by blanks; with *, the default, any Wise customer's events count"
+    type: text
+    pattern: '\*|[0-9a-f-]{36}( [0-9a-f-]{36})*'
+    default: "*"
+    example: "*"
+
 verify:
   rsa: sha256
   header: X-Signature-SHA256
   format: "{base64}"              # the secret is Wise's public key for live or sandbox
+  equals: {"json:/subscription_id": "{param:subscription_id}"}
 secret:
   what: Wise's public key for live or for the sandbox, in PEM (file:/path reads it)
   where: Wise's documentation, on the page about handling webhook events
 setup:
   - Create a subscription in the account's settings or by the API.
+  - Once its test has passed, give its ID as the parameter subscription_id.
 
 key:
   - json: /data/transfer/id       # the payment, where the resource is the balance that it goes to
@@ -67,6 +77,7 @@ differs:
   - body member sent_at (not confirmed)
 answer: ignored
 notes:
+  - "Wise signs for all its customers with the same key: without subscription_id, the app has to know the event's profile as its own."
   - The app has to answer 200. After a 400 of its own 3 tries are left of 25.
 
 sample:

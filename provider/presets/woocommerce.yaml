@@ -39,7 +39,14 @@ tags:
 handshakes:
   - name: ping
     unsigned: true                # at creation; has to get 200
-    when: {all: [{form: webhook_id, present: true}, {header: X-WC-Webhook-Topic, present: false}, {header: X-WC-Webhook-Signature, present: false}]}
+    when:
+      all:
+        - {form: webhook_id, matches: "[0-9]+", alone: true}
+        - {header: X-WC-Webhook-Topic, present: false}
+        - {header: X-WC-Webhook-Signature, present: false}
+        - {query: id, present: false}
+        - {query: status, present: false}
+        - {query: arg, present: false}
 sender_timeout: 60s
 retries:
   never: true

@@ -9,10 +9,14 @@ checked:
   date: "2026-12"
   read: [signature, timeout, statuses, secret]
 
+# The app answers a challenge with the signature of its token, whoever asks. So GET
+# is looked at, too: no token may be a body, and no body a token.
+methods: [POST, GET]
 verify:
   hmac: sha256
   header: x-twitter-webhooks-signature
   format: "sha256={base64}"
+  shapes: {body: '(?s)\s*\{.*', "query:crc_token": ""}
 secret:
   what: the app's consumer secret (API key secret)
   where: Developer Console > the app > Keys and tokens
@@ -31,7 +35,7 @@ handshakes:
   - name: challenge
     methods: [GET]
     unsigned: true
-    when: {query: crc_token, present: true}
+    when: {query: crc_token, matches: "[^{]+"}
 sender_timeout: 10s
 retries:
   schedule: not known; a replay can be asked for
@@ -40,6 +44,7 @@ success: ["200"]
 answer: ignored
 notes:
   - The challenge comes again every day, and a wrong answer ends the deliveries.
+  - Whoever gets a challenge to the app can have it sign any event, so the app must answer challenges on this route alone.
 
 sample:
   method: POST
