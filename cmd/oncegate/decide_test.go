@@ -141,6 +141,19 @@ func TestRerunKeepsABatchTogether(t *testing.T) {
 	}
 }
 
+func TestFailedBatchIsOneFailure(t *testing.T) {
+	const batches, events = 5, 4
+	d := releasedClaims(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
+	tried := map[string]bool{}
+	d.Rerun = func(_ context.Context, _ string, request []byte) (operate.Run, error) {
+		tried[string(request)] = true
+		return operate.Run{Result: "failed"}, nil
+	}
+	if code, _ := rerunAll(t.Context(), d); code == exitDone || len(tried) != operate.MostFailures {
+		t.Errorf("exit code %d, after %d requests", code, len(tried))
+	}
+}
+
 func TestPagesOfADecision(t *testing.T) {
 	for _, c := range []struct {
 		name    string

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"oncegate/internal/operate"
@@ -62,10 +63,8 @@ func (r *decisionRun) rerunEach(ctx context.Context) (err error) {
 		}
 		err = r.withDesk(ctx, &r.flags.deskFlags, func(ctx context.Context, d desk) error {
 			outcomes, err := r.send(ctx, d, claims)
-			for _, o := range outcomes {
-				if o.Code == "failed" || o.Run != nil && !o.Succeeded() {
-					failures++
-				}
+			if slices.ContainsFunc(outcomes, func(o operate.Outcome) bool { return o.Failed() }) {
+				failures++
 			}
 			return err
 		})

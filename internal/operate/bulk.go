@@ -51,7 +51,7 @@ func (d *Desk) rerunEach(ctx context.Context, req *Decision, decisions []decisio
 			next = time.Now().Add(Seconds(1 / req.Rate))
 		}
 		d.rerun(ctx, req, request, together, theirs)
-		if slices.ContainsFunc(theirs, func(o *Outcome) bool { return o.Code == "failed" || o.Run != nil && !o.Succeeded() }) {
+		if slices.ContainsFunc(theirs, (*Outcome).Failed) {
 			failures++
 		}
 	}
@@ -121,6 +121,10 @@ func (o *Outcome) Succeeded() bool {
 	done := []outcome.Result{outcome.Fresh, outcome.Replay, outcome.Waited, outcome.Superseded}
 	return o.Stands() && (o.Run == nil || slices.Contains(done, outcome.Result(o.Run.Result)))
 }
+
+// Failed reports whether a rerun was tried, and counts towards MostFailures: once for all the
+// events of a request.
+func (o *Outcome) Failed() bool { return o.Code == "failed" || o.Run != nil && !o.Succeeded() }
 
 // Claims returns claims as they are now, in the order of refs, for a last look before a
 // decision. Its error is ErrQuery or the store's.
