@@ -109,11 +109,15 @@ func strangersCases() map[string]handshakeCase {
 		"x-twitter": {"GET", "/hook?crc_token=MDQ3ZTk2%2B_-%3D&nonce=MTU0", "", nil, false, "handshake", []nearMiss{
 			{"an event to be signed", to("/hook?crc_token=%7B%22for_user_id%22:%221%22%7D"), 401, "unverified"},
 			{"the same behind a token", to("/hook?crc_token=a&crc.token=%7B%7D"), 401, "unverified"},
+			{"the same in brackets", to("/hook?crc_token=a&%5Bcrc_token%5D=%7B%7D"), 401, "unverified"},
+			{"the same behind a semicolon", to("/hook?crc_token=a&x=;crc_token=%7B%7D"), 401, "unverified"},
+			{"a captured event, for the challenge's handler", signed("GET", "/hook", `{"for_user_id":"1"}`), 405, "malformed"},
 			{"a token as a body, the event in the query", signed("POST", "/hook?for_user_id=1", "1"), 401, "unverified"},
 			{"a token beside a captured event", signed("GET", "/hook?crc_token=%7B%7D", "{}"), 401, "unverified"},
 		}},
 		"woocommerce": {"POST", "/hook?shop=1", "webhook_id=7", map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, false, "handshake", []nearMiss{
 			{"with an event", func(c *handshakeCase) { c.body += "&id=123&status=completed" }, 401, "unverified"},
+			{"with an event in brackets", func(c *handshakeCase) { c.body += "&[id]=123&[status]=completed" }, 401, "unverified"},
 			{"with an event in the query", to("/hook?id=123&status=completed"), 401, "unverified"},
 		}},
 	}

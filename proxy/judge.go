@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 
 	"oncegate/internal/config"
@@ -72,7 +73,7 @@ func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v 
 	case r.Verifier == nil:
 		j.voucher = byRoute
 	default:
-		if j.err = v.Verify(ctx, d); j.err == nil && foreign(r, methodsInBody(d)) {
+		if j.err = v.Verify(ctx, d); j.err == nil && (foreign(r, methodsInBody(d)) || posesAsChallenge(r, d)) {
 			j.err = problem.ErrMethod
 		}
 		if j.err == nil {
@@ -107,7 +108,7 @@ func identify(ctx context.Context, r *config.Route, d *delivery.Delivery, v veri
 // empty: none. Unsigned leaves but those that may come without a signature, in exactly
 // their shape, and small. An error says that there is no room to find out.
 func handshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, unsigned bool) (name string, err error) {
-	if unsigned && (len(d.Body) > maxHandshake || len(r.Handshakes) == 0 || poses(d)) {
+	if unsigned && (len(d.Body) > maxHandshake || !mayBeUnsigned(r, d.Method) || poses(d) || hidden.MatchString(d.RawQuery())) {
 		return "", nil
 	}
 	for _, hs := range r.Handshakes {
@@ -124,11 +125,21 @@ func handshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, 
 		if errors.Is(err, keyextract.ErrNoRoom) {
 			return "", err
 		}
-		if err == nil && holds {
+		if err == nil && holds && !(unsigned && doc.IsForm() && hidden.Match(d.Body)) {
 			return hs.Name, nil
 		}
 	}
 	return "", nil
+}
+
+// hidden finds in a query or form what is no field to PHP, and one to other parsers: a name
+// that begins with a bracket (qs, Rack), or what follows a semicolon (Rack 2).
+var hidden = regexp.MustCompile(`;|(^|&)([][]|%5[bdBD])`)
+
+// posesAsChallenge reports whether the app may take an event for a handshake that comes by GET.
+// The 200 for that would make the event done.
+func posesAsChallenge(r *config.Route, d *delivery.Delivery) bool {
+	return mayBeUnsigned(r, http.MethodGet) && (poses(d) || len(methodsInBody(d)) > 0)
 }
 
 // methodsInBody returns those that a body asks for where it is said to be a form. Signed JSON may

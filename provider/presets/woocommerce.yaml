@@ -57,6 +57,7 @@ answer: ignored
 notes:
   - Nothing is sent again, and more than 5 failures in a row switch the webhook off.
   - Of deliveries of one topic and object that come while another runs, the app gets the last; say state false on the route where it must see every status.
+  - "The ping is unsigned, and refused where the delivery URL has id, status or arg in its query: these could make an event of it."
 
 sample:
   method: POST
