@@ -456,7 +456,7 @@ func testClosingGateMakesNoAttemptOfWhoWaits(t *testing.T, r *rig) {
 	}
 }
 
-// A route may forward what is told Closing, so nothing may be that could not have begun.
+// A route may forward what is told Closing without a record.
 func testClosedGateKnowsWhatHasRun(t *testing.T, r *rig) {
 	here, there := r.gate(), r.gate()
 	w := &teller{says: []lock.WitnessResult{lock.WitnessYes}}
@@ -465,9 +465,17 @@ func testClosedGateKnowsWhatHasRun(t *testing.T, r *rig) {
 	r.run(there, witnessed(w)).Settle(broken)
 	r.run(there, limited("held", lock.HoldUnknown)).Settle(fiveOO)
 	r.run(there, limited("may run", lock.RetryUnknown)).Settle(broken)
+	r.run(there, ask("declined")).Settle(released)
+	r.run(there, ask("failed, then declined")).Settle(fiveOO)
+	r.run(there, ask("failed, then declined")).Settle(released)
+	r.begin(there, ask("older"), lock.Run).Attempt.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonOlder})
 	last := r.run(here, ask("last"))
 	knows := func() {
-		r.begin(here, ask("new"), lock.Closing)
+		for id, heldBack := range map[string]bool{"new": false, "declined": false, "failed, then declined": true, "older": true} {
+			if d := r.begin(here, ask(id), lock.Closing); d.Record.Exists() != heldBack {
+				t.Errorf("%s: held back: %t", id, !heldBack)
+			}
+		}
 		r.begin(here, ask("runs"), lock.Busy)
 		r.begin(here, ask("new", "runs", "newer"), lock.Busy)
 		r.begin(here, witnessed(w), lock.Settling)
