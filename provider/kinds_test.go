@@ -35,41 +35,55 @@ func hmacHex(secret, text string) string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
+var kinds = []struct {
+	name, preset string
+	one, other   string // bodies of two different events
+	header       map[string]string
+	want         string // the first one's key; "" is none
+}{
+	{"P01 an order", "mercado-pago",
+		`{"action":"order.processed","api_version":"v1","application_id":"1","date_created":"2026-06-01T10:00:00Z","data":{"id":"ORD01JQ4S4KY8HWQ6NA5PXB65B3D3","status":"processed","version":3},"live_mode":true,"type":"order","user_id":"1"}`,
+		`{"action":"order.processed","api_version":"v1","application_id":"1","date_created":"2026-06-01T10:00:00Z","data":{"id":"ORD01JQ4S4KY8HWQ6NA5PXB65B3D3","status":"processed","version":4},"live_mode":true,"type":"order","user_id":"1"}`,
+		nil, "order.processed/ORD01JQ4S4KY8HWQ6NA5PXB65B3D3/#3"},
+	{"P01 an order in another action", "mercado-pago", `{"action":"order.processed","data":{"id":"ORD1","version":3}}`, `{"action":"order.refunded","data":{"id":"ORD1","version":3}}`, nil, "order.processed/ORD1/#3"},
+	{"P01 a card, with an ID and no data.id", "mercado-pago", `{"action":"card.updated","data":{"new_card_id":50000102202},"id":"a47fc06844bf4e418a03aeab1479c496","version":1}`, `{"action":"card.updated","data":{"new_card_id":50000102202},"id":"b47fc06844bf4e418a03aeab1479c496","version":1}`, nil, "card.updated/a47fc06844bf4e418a03aeab1479c496/a47fc06844bf4e418a03aeab1479c496"},
+	{"P01 neither ID nor version", "mercado-pago", `{"action":"payment.updated","data":{"id":"1"}}`, "", nil, ""},
+	{"P03 a refund", "paystack",
+		`{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"132013318360","amount":"10000","currency":"NGN"}}`,
+		`{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"132013318361","amount":"10000","currency":"NGN"}}`,
+		nil, "tx_1/refund.processed/processed/%-/132013318360"},
+	{"P03 a refund of another payment", "paystack", `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"1"}}`, `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_2","refund_reference":"1"}}`, nil, "tx_1/refund.processed/processed/%-/1"},
+	{"P03 a refund that failed", "paystack", `{"event":"refund.failed","data":{"status":"failed","transaction_reference":"tx_1","refund_reference":"1"}}`, `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"1"}}`, nil, "tx_1/refund.failed/failed/%-/1"},
+	{"P03 a pending refund of another amount", "paystack", `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"10000"}}`, `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"20000"}}`, nil, "tx_1/refund.pending/pending/%-/sha256-9d2fb5eb4c13ee1f97fd5fbfbb7b5cf6"},
+	{"P03 no event", "paystack", `{"data":{"id":1}}`, "", nil, ""},
+	{"P04 an invoice", "xendit", `{"id":"62f00ac4","status":"PAID","created":"2022-08-07T18:56:04.761Z","updated":"2022-08-07T18:58:35.843Z"}`, `{"id":"62f00ac4","status":"EXPIRED","created":"2022-08-07T18:56:04.761Z","updated":"2022-08-07T18:58:35.843Z"}`, nil, "PAID/2022-08-07T18:58:35.843Z/62f00ac4"},
+	{"P04 a payment's capture and another", "xendit", `{"event":"payment.capture","created":"2021-12-02T14:52:21.566Z","data":{"payment_id":"py-1","status":"SUCCEEDED","updated":"2021-12-02T14:52:21.566Z"}}`, `{"event":"payment.capture","created":"2021-12-02T14:52:22.566Z","data":{"payment_id":"py-1","status":"SUCCEEDED","updated":"2021-12-02T14:52:22.566Z"}}`, nil, "payment.capture/SUCCEEDED/2021-12-02T14:52:21.566Z/py-1"},
+	{"P04 two refunds of one payment", "xendit", `{"event":"refund.succeeded","data":{"id":"rfd-1","payment_id":"py-1","status":"SUCCEEDED"}}`, `{"event":"refund.succeeded","data":{"id":"rfd-2","payment_id":"py-1","status":"SUCCEEDED"}}`, nil, "refund.succeeded/SUCCEEDED/%-/rfd-1"},
+	{"P04 a bill payment", "xendit", `{"event":"bill_payment.succeeded","created":"a","data":{"data":{"payment_id":"3dd4","status":"SUCCEEDDED","updated_at":"b"}}}`, `{"event":"bill_payment.succeeded","created":"a","data":{"data":{"payment_id":"3dd5","status":"SUCCEEDDED","updated_at":"b"}}}`, nil, "bill_payment.succeeded/SUCCEEDDED/b/3dd4"},
+	{"P04 nothing but the header", "xendit", `{"event":"x"}`, "", map[string]string{"webhook-id": "u-1"}, "x/%-/%-/u-1"},
+	{"P04 nothing", "xendit", `{"event":"x"}`, "", nil, ""},
+	{"P04 tried at another time", "xendit", `{"event":"x","created":"later","data":{"id":"1","updated":"u"}}`, "", nil, "x/%-/u/1"},
+	{"P04 no time but the delivery's", "xendit", `{"event":"x","created":"a","data":{"id":"1","created":"c"}}`, `{"event":"x","created":"b","data":{"id":"1","created":"c"}}`, nil, "x/%-/a/1"},
+	{"P06 a custom action", "hubspot", `{"callbackId":"ap-1-2-3","origin":{"portalId":1},"object":{"objectId":4}}`, `{"callbackId":"ap-1-2-4","origin":{"portalId":1},"object":{"objectId":4}}`, nil, "ap-1-2-3/%-/ap-1-2-3"},
+	{"P06 a workflow's contact", "hubspot", `{"vid":1,"portal-id":2,"properties":{}}`, "", nil, ""},
+	{"P07 before 17.4", "gitlab", `{"object_kind":"push"}`, "", map[string]string{"X-Gitlab-Event": "Push Hook", "X-Gitlab-Event-UUID": "u"}, ""},
+	{"one CloudEvent, in no array", "azure-event-grid", `{"specversion":"1.0","source":"s","id":"1"}`, `{"specversion":"1.0","source":"s","id":"2"}`, nil, "s/1"},
+	{"a template", "docusign", `{"event":"template-created","generatedDateTime":"t","data":{"templateId":"1"}}`, `{"event":"template-created","generatedDateTime":"t","data":{"templateId":"2"}}`, nil, "template-created/%-/t/1"},
+	{"seats that change within a second", "lemonsqueezy",
+		`{"meta":{"event_name":"subscription_updated"},"data":{"type":"subscriptions","id":"1","attributes":{"updated_at":"t","status":"active","variant_id":7,"first_subscription_item":{"quantity":1}}}}`,
+		`{"meta":{"event_name":"subscription_updated"},"data":{"type":"subscriptions","id":"1","attributes":{"updated_at":"t","status":"active","variant_id":7,"first_subscription_item":{"quantity":5}}}}`,
+		nil, "active/#7/#1/subscription_updated/subscriptions/t/1"},
+	{"an address suppressed in two streams", "postmark",
+		`{"RecordType":"SubscriptionChange","MessageID":null,"Recipient":"a@x","ChangedAt":"t","MessageStream":"outbound"}`,
+		`{"RecordType":"SubscriptionChange","MessageID":null,"Recipient":"a@x","ChangedAt":"t","MessageStream":"broadcast"}`, nil, "sha256-"},
+	{"an unsubscribe without an ID", "sendgrid", `[{"event":"group_unsubscribe","email":"a@x"}]`, `[{"event":"group_unsubscribe","email":"b@x"}]`, nil, "item-8d52405f4362ec56e9460e63b190e6a36b89926a9b1aa1bd6538b3ed78a75ed2"},
+	{"a receipt in a conversation, which all its kinds would share", "twilio", "EventType=onDeliveryUpdated&Status=read&MessageSid=IM" + strings.Repeat("b", 32), "", map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, ""},
+}
+
 // TestKinds: what a provider sends beside its best known event has its own key, or
 // none; and what differs is not taken for one.
 func TestKinds(t *testing.T) {
-	type kind struct {
-		name, preset string
-		one, other   string // bodies of two different events
-		header       map[string]string
-		want         string // the first one's key; "" is none
-	}
-	for _, k := range []kind{
-		{"P01 an order", "mercado-pago",
-			`{"action":"order.processed","api_version":"v1","application_id":"1","date_created":"2026-06-01T10:00:00Z","data":{"id":"ORD01JQ4S4KY8HWQ6NA5PXB65B3D3","status":"processed","version":3},"live_mode":true,"type":"order","user_id":"1"}`,
-			`{"action":"order.processed","api_version":"v1","application_id":"1","date_created":"2026-06-01T10:00:00Z","data":{"id":"ORD01JQ4S4KY8HWQ6NA5PXB65B3D3","status":"processed","version":4},"live_mode":true,"type":"order","user_id":"1"}`,
-			nil, "order.processed/ORD01JQ4S4KY8HWQ6NA5PXB65B3D3/#3"},
-		{"P01 an order in another action", "mercado-pago", `{"action":"order.processed","data":{"id":"ORD1","version":3}}`, `{"action":"order.refunded","data":{"id":"ORD1","version":3}}`, nil, "order.processed/ORD1/#3"},
-		{"P01 a card, with an ID and no data.id", "mercado-pago", `{"action":"card.updated","data":{"new_card_id":50000102202},"id":"a47fc06844bf4e418a03aeab1479c496","version":1}`, `{"action":"card.updated","data":{"new_card_id":50000102202},"id":"b47fc06844bf4e418a03aeab1479c496","version":1}`, nil, "card.updated/a47fc06844bf4e418a03aeab1479c496/a47fc06844bf4e418a03aeab1479c496"},
-		{"P01 neither ID nor version", "mercado-pago", `{"action":"payment.updated","data":{"id":"1"}}`, "", nil, ""},
-		{"P03 a refund", "paystack",
-			`{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"132013318360","amount":"10000","currency":"NGN"}}`,
-			`{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"132013318361","amount":"10000","currency":"NGN"}}`,
-			nil, "tx_1/refund.processed/processed/%-/132013318360"},
-		{"P03 a refund of another payment", "paystack", `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"1"}}`, `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_2","refund_reference":"1"}}`, nil, "tx_1/refund.processed/processed/%-/1"},
-		{"P03 a refund that failed", "paystack", `{"event":"refund.failed","data":{"status":"failed","transaction_reference":"tx_1","refund_reference":"1"}}`, `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"1"}}`, nil, "tx_1/refund.failed/failed/%-/1"},
-		{"P03 a pending refund of another amount", "paystack", `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"10000"}}`, `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"20000"}}`, nil, "tx_1/refund.pending/pending/%-/sha256-9d2fb5eb4c13ee1f97fd5fbfbb7b5cf6"},
-		{"P03 no event", "paystack", `{"data":{"id":1}}`, "", nil, ""},
-		{"P04 an invoice", "xendit", `{"id":"62f00ac4","status":"PAID","created":"2022-08-07T18:56:04.761Z","updated":"2022-08-07T18:58:35.843Z"}`, `{"id":"62f00ac4","status":"EXPIRED","created":"2022-08-07T18:56:04.761Z","updated":"2022-08-07T18:58:35.843Z"}`, nil, "PAID/2022-08-07T18:56:04.761Z/2022-08-07T18:58:35.843Z/62f00ac4"},
-		{"P04 a payment's capture and another", "xendit", `{"event":"payment.capture","created":"2021-12-02T14:52:21.566Z","data":{"payment_id":"py-1","status":"SUCCEEDED","updated":"2021-12-02T14:52:21.566Z"}}`, `{"event":"payment.capture","created":"2021-12-02T14:52:22.566Z","data":{"payment_id":"py-1","status":"SUCCEEDED","updated":"2021-12-02T14:52:22.566Z"}}`, nil, "payment.capture/SUCCEEDED/2021-12-02T14:52:21.566Z/2021-12-02T14:52:21.566Z/py-1"},
-		{"P04 two refunds of one payment", "xendit", `{"event":"refund.succeeded","data":{"id":"rfd-1","payment_id":"py-1","status":"SUCCEEDED"}}`, `{"event":"refund.succeeded","data":{"id":"rfd-2","payment_id":"py-1","status":"SUCCEEDED"}}`, nil, "refund.succeeded/SUCCEEDED/%-/%-/rfd-1"},
-		{"P04 a bill payment", "xendit", `{"event":"bill_payment.succeeded","created":"a","data":{"data":{"payment_id":"3dd4","status":"SUCCEEDDED","updated_at":"b"}}}`, `{"event":"bill_payment.succeeded","created":"a","data":{"data":{"payment_id":"3dd5","status":"SUCCEEDDED","updated_at":"b"}}}`, nil, "bill_payment.succeeded/SUCCEEDDED/a/b/3dd4"},
-		{"P04 nothing but the header", "xendit", `{"event":"x"}`, "", map[string]string{"webhook-id": "u-1"}, "x/%-/%-/%-/u-1"},
-		{"P04 nothing", "xendit", `{"event":"x"}`, "", nil, ""},
-		{"P06 a custom action", "hubspot", `{"callbackId":"ap-1-2-3","origin":{"portalId":1},"object":{"objectId":4}}`, `{"callbackId":"ap-1-2-4","origin":{"portalId":1},"object":{"objectId":4}}`, nil, "ap-1-2-3/%-/ap-1-2-3"},
-		{"P06 a workflow's contact", "hubspot", `{"vid":1,"portal-id":2,"properties":{}}`, "", nil, ""},
-		{"P07 before 17.4", "gitlab", `{"object_kind":"push"}`, "", map[string]string{"X-Gitlab-Event": "Push Hook", "X-Gitlab-Event-UUID": "u"}, ""},
-	} {
+	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
 			b := get(t, k.preset)
 			key := b.key(b.by(k.one, k.header))
@@ -96,7 +110,7 @@ func TestKinds(t *testing.T) {
 }
 
 func testWithoutIDIsForwarded(t *testing.T) {
-	for _, name := range []string{"gitlab", "mercado-pago", "xendit", "paystack", "hubspot"} {
+	for _, name := range []string{"gitlab", "mercado-pago", "xendit", "paystack", "hubspot", "docusign", "telnyx", "twilio"} {
 		if p, err := Get(name); err != nil || p.OnMissingKey != "forward" {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -104,6 +118,9 @@ func testWithoutIDIsForwarded(t *testing.T) {
 	b := get(t, "gitlab")
 	if !b.genuine(b.by(`{"object_kind":"push"}`, map[string]string{"X-Gitlab-Token": b.secret})) || b.genuine(b.by(`{}`, map[string]string{"X-Gitlab-Token": "other"})) {
 		t.Error("is not verified")
+	}
+	if !b.genuine(b.by(`{}`, map[string]string{"X-Gitlab-Token": b.secret, "webhook-id": "u", "webhook-timestamp": "1"})) {
+		t.Error("a secret token is refused beside the ID that GitLab 19 gives every delivery")
 	}
 }
 

@@ -18,6 +18,7 @@ setup:
   - Create an event subscription of the type Web Hook with ?token=SECRET behind the URL. The app has to answer the validation event.
 
 each: "#"
+single: true                      # a CloudEvent comes in no array, unless batching is on
 key:
   - first: [{json: /topic}, {json: /source}]
   - {json: /id}

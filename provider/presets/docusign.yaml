@@ -26,10 +26,11 @@ key:
   - {json: /event}
   - {json: /data/recipientId, as: text, optional: true}
   - {json: /generatedDateTime}
-  - {json: /data/envelopeId}
+  - {first: [{json: /data/envelopeId}, {json: /data/templateId}]}
 key_signed: true
 stable_retries: "yes"
 stable_resend: unknown
+on_missing_key: forward           # what is about neither an envelope nor a template, such as a clickwrap
 tags:
   envelope: {json: /data/envelopeId}
   event: {json: /event}

@@ -25,7 +25,6 @@ verify:
       encoding: whsec
     - token: true                 # a secret token: nothing is signed
       header: X-Gitlab-Token
-      absent: [webhook-id]
 secret:
   what: the signing token, whsec_..., or a secret token of your choice
   where: Settings > Webhooks > the webhook, of the project or group

@@ -8,7 +8,7 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, statuses]
 unconfirmed:
-  - whether two subscription_updated can have one updated_at, which is in whole seconds; they would count as one
+  - whether two subscription_updated of one second can agree in status, variant and quantity; they would count as one
 oracle: "npm @hookflo/tern (independent)"
 
 verify:
@@ -21,6 +21,10 @@ setup:
   - Add the webhook with a signing secret; test mode has webhooks of its own.
 
 key:
+  # updated_at is in whole seconds, and a change of seats need not move it.
+  - {json: /data/attributes/status, optional: true, when: &updated {json: /meta/event_name, equals: subscription_updated}}
+  - {json: /data/attributes/variant_id, optional: true, when: *updated}
+  - {json: /data/attributes/first_subscription_item/quantity, optional: true, when: *updated}
   - {json: /meta/event_name}
   - {json: /data/type}
   - {json: /data/attributes/updated_at}

@@ -23,7 +23,7 @@ secret:
   what: a JWS secret token of your choice
   where: Project configuration > Notifications > Deploy notifications
 setup:
-  - Add an outgoing webhook for each event, with a JWS secret token.
+  - Add an outgoing webhook for each event, with a JWS secret token, and give each a route and a scope of its own.
 
 key:
   - {json: /state}
@@ -42,6 +42,7 @@ success: [2xx]
 answer: ignored
 notes:
   - 'Each notification has a token of its own, or none; once all have one, say "mode: enforce".'
+  - Nothing signed names the event. On one route "deploy succeeded" and "previously failed deploy succeeded" would count as one.
   - Notifications of forms have no key, and are forwarded unclaimed.
 
 sample:

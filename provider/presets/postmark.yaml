@@ -22,6 +22,8 @@ setup:
   - Add the webhook with basic authentication; for inbound mail put user and password into the URL.
 
 key:
+  # One address may be suppressed in two streams, or be reactivated, within a second.
+  - {digest: body, optional: true, when: {json: /RecordType, equals: SubscriptionChange}}
   # One message has many events: MessageID alone would merge them.
   - {json: /RecordType, optional: true}
   - {first: [{json: /Recipient}, {json: /Email}, {json: /From}]}

@@ -10,6 +10,7 @@ checked:
   read: [signature, key]
 unconfirmed:
   - how long SendGrid waits
+  - one report of duplicates that had a new sg_event_id each (github.com/sendgrid/sendgrid-nodejs/issues/1435)
 
 verify:
   ecdsa: sha256
@@ -26,7 +27,9 @@ setup:
 
 each: "#"
 key:
-  - {json: /sg_event_id}
+  - first:
+      - {json: /sg_event_id}
+      - {digest: item, when: {json: /event, matches: ".*subscribe"}}   # these have come without an ID
 key_signed: true
 stable_retries: "yes"
 stable_resend: none

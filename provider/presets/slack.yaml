@@ -54,6 +54,7 @@ answer: read for slash commands, buttons and dialogs; ignored for events
 answer_read: true
 notes:
   - After 3 s Slack sends again while the first request still runs, so duplicates that come while one is running are the rule.
+  - The check of a slash command's certificate (ssl_check) has been seen unsigned. It is refused then, as a command could pose as one.
 
 sample:
   method: POST

@@ -29,6 +29,7 @@ key:
 key_signed: true
 stable_retries: "yes"
 stable_resend: unknown
+on_missing_key: forward           # a link's click and a campaign's status have no ID
 tags:
   type: {json: /data/event_type}
 

@@ -26,8 +26,8 @@ setup:
 key:
   - {json: /event, optional: true}                                   # invoices and other older products have none
   - {first: [{json: /data/status}, {json: /data/data/status}, {json: /status}], optional: true}
-  - {json: /created, optional: true}
-  - {first: [{json: /data/updated}, {json: /data/data/updated_at}, {json: /updated}, {json: /data/created}], optional: true}
+  # /created is documented as the time of the attempt, so it counts only where nothing else tells two changes apart.
+  - {first: [{json: /data/updated}, {json: /data/data/updated_at}, {json: /updated}, {json: /created}, {json: /data/created}], optional: true}
   - first:
       - {json: /data/id}
       - {json: /data/refund_id}
@@ -64,7 +64,7 @@ sample:
   method: POST
   header: {Content-Type: application/json, webhook-id: 5f1e2d3c-4b5a-6978-8796-a5b4c3d2e1f0}
   body: '{"event":"payment.succeeded","business_id":"5f27a14a9bf05c73dd040bc8","data":{"payment_id":"py-1402feb0-bb79-47ae-9d1e-e69394d3949c","status":"SUCCEEDED","reference_id":"order-1001","payment_request_id":"pr-1102feb0-bb79-47ae-9d1e-e69394d3949c","customer_id":"cust-b98d6f63-d240-44ec-9bd5-aa42954c4f48","country":"ID","currency":"IDR","request_amount":250000,"capture_method":"AUTOMATIC","channel_code":"DANA","captures":[{"capture_id":"cap-1502feb0-bb79-47ae-9d1e-e69394d3949c","capture_amount":250000,"capture_timestamp":"2024-01-01T10:00:00Z"}],"metadata":{"order_id":"1001"}}}'
-  key: "payment.succeeded/SUCCEEDED/%-/%-/py-1402feb0-bb79-47ae-9d1e-e69394d3949c"
+  key: "payment.succeeded/SUCCEEDED/%-/py-1402feb0-bb79-47ae-9d1e-e69394d3949c"
 
 probe:
   ignored: 'an event of the type oncegate.test, which Xendit does not have'
