@@ -236,6 +236,16 @@ func TestItemsAreAnsweredApart(t *testing.T) {
 	})
 }
 
+func TestStatusSaysHowLongAValueIsKept(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		r.config = load(t, scopes+"  jobs/Enrol: {value: id, for: 1m}"+tokens)
+		status, err := r.replica().client().Status(t.Context())
+		if err != nil || status.Scopes["jobs/Enrol"].For != 60 || status.Scopes["jobs"].For != 0 {
+			t.Errorf("%+v, %v", status, err)
+		}
+	})
+}
+
 func TestOverloadAndPauseKeepNobodyFromSettling(t *testing.T) {
 	for setting, want := range map[string]claims.Result{"max_in_flight: 1": claims.Overload, "claims_paused: true": claims.Unavailable} {
 		bubble(t, func(t *testing.T, r *rig) {

@@ -53,7 +53,7 @@ func (s *Server) status(w http.ResponseWriter, c *call) {
 		if c.grant.Allows(name) {
 			status.Scopes[name] = claims.Scope{
 				AppLimit: claims.SecondsOf(scope.Policy.AppLimit), Wait: claims.SecondsOf(scope.Wait),
-				Value: scope.Value, UnknownExceptions: scope.UnknownExceptions,
+				Value: scope.Value, For: claims.SecondsOf(scope.For), UnknownExceptions: scope.UnknownExceptions,
 			}
 		}
 	}

@@ -28,11 +28,11 @@ type scopeSpec struct {
 	Witness []witness.Spec `yaml:"witness"`
 	// Where the rules' SQL is asked.
 	WitnessDB *witnessDBSpec `yaml:"witness_db"`
-	// Laravel: classes of exceptions after which a job may have taken effect. Any other releases its claim.
+	// Laravel: classes of exceptions after which a job may have taken effect. Any other from handle() releases its claim.
 	UnknownExceptions []string `yaml:"unknown_exceptions"`
 	// Laravel, in jobs/CLASS: the path of the property that is the key in place of the job's UUID, as in payment.id.
 	Value *string `yaml:"value"`
-	// For how long a further job with the same value is left out, wanted or not. Required with value, in place of retention.
+	// For how long a further job with the same value is left out, wanted or not. Required with value, in place of retention. After it the job itself runs again if it comes again.
 	For *time.Duration `yaml:"for"`
 }
 
@@ -45,8 +45,9 @@ type Scope struct {
 	OnUnknown string // retry, hold, witness
 	Witness   *RouteWitness
 	Wait      time.Duration
-	// Value and UnknownExceptions are handed to Laravel's worker.
+	// Value, For and UnknownExceptions are handed to Laravel's worker.
 	Value             string
+	For               time.Duration
 	UnknownExceptions []string
 }
 
@@ -116,7 +117,7 @@ func (l *loader) checkScope(name string, spec scopeSpec, routes []*Route) {
 func (l *loader) compileScope(name string, spec scopeSpec, c *Config) Scope {
 	field := "scopes." + name
 	s := Scope{
-		Name: name, Wait: or(spec.Wait, scopeWait), Value: value(spec.Value), UnknownExceptions: spec.UnknownExceptions,
+		Name: name, Wait: or(spec.Wait, scopeWait), Value: value(spec.Value), For: value(spec.For), UnknownExceptions: spec.UnknownExceptions,
 		Policy: lock.Policy{
 			Lease: value(spec.Lease), AppLimit: value(spec.AppLimit), Attempts: value(spec.Attempts),
 			Retention: or(spec.For, value(spec.Retention)), RefuseMismatch: true, RefuseUndone: true,

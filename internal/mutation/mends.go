@@ -29,6 +29,8 @@ var Mends = []Mend{
 		`if !l.top.Routes[one.Name].ScopeShared {`, `if false {`}}}},
 	{"./internal/untrusted", "TestOutput", Mutation{"an app's code is run as root", []Edit{{"internal/untrusted/owner_unix.go",
 		`if owner.Uid == 0 {`, `if false {`}}}},
+	{"./internal/claimsapi", "TestStatusSaysHowLongAValueIsKept", Mutation{"nobody is told that a value is forgotten too soon", []Edit{{"internal/claimsapi/table.go",
+		`For: claims.SecondsOf(scope.For), `, ``}}}},
 	{"./internal/claimsapi", "TestEventOfTheInbox", Mutation{"a begin on a parked message panics", []Edit{{"internal/claimsapi/begin.go",
 		`lock.Accepted: {claims.Held, outcome.Held},`, ``}}}},
 	{"./internal/claimsapi", "TestEventOfTheInbox", Mutation{"a parked message is said to be settling", []Edit{{"lock/ticket.go",
