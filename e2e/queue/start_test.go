@@ -68,17 +68,30 @@ func TestHorizon(t *testing.T) {
 	r.want(ledger, "a a:failed a:failed a:failed")
 }
 
+func (r *laravelRig) doctor() *testenv.Process {
+	check(r.t, os.RemoveAll(r.dir+"/share"))
+	check(r.t, os.CopyFS(r.dir+"/share", os.DirFS(phpFile(r.t, "")))) // where the app's user can read it
+	r.write(".env", "QUEUE_CONNECTION=database\n")
+	r.write("oncegate.yaml", "version: 1\nstate_dir: "+r.gate.StateDir+"\n"+jobs)
+	return r.start(binary.Path(r.t), "doctor", "--laravel", r.dir, "--artisan", r.dir+"/share/artisan")
+}
+
 func TestDoctor(t *testing.T) {
 	r := servedLaravelRig(t, "database", jobs)
-	check(t, os.CopyFS(r.dir+"/share", os.DirFS(phpFile(t, "")))) // where the app's user can read it
-	r.write(".env", "QUEUE_CONNECTION=database\n")
-	r.write("app/Slow.php", "<?php class Slow {\npublic $timeout = 900;\npublic $tries = 5;\n}")
-	r.write("oncegate.yaml", "version: 1\nstate_dir: "+r.gate.StateDir+"\n"+jobs)
-	doctor := func() *testenv.Process {
-		return r.start(binary.Path(t), "doctor", "--laravel", r.dir, "--artisan", r.dir+"/share/artisan")
-	}
+	r.write("app/Slow.php", "<?php class Slow {\npublic $timeout = 60 * 15;\npublic $tries = 5;\n}")
+	r.write("app/Odd.php", "<?php class Endless { public $timeout = 0; }\nclass Sum { public $timeout = 60 + self::MORE; }")
 	check(t, os.Chmod(r.dir+"/claims.sock", 0))
-	r.ends(doctor(), 1, "Permission denied")
+	r.ends(r.doctor(), 1, "Permission denied")
 	check(t, os.Chmod(r.dir+"/claims.sock", 0o666))
-	r.ends(doctor(), 0, "retry_after is 1s, the longest timeout 900s", "app_limit 300s", "tries is 5", "dispatch_sync runs a job without a claim")
+	r.ends(r.doctor(), 0, "retry_after is 1s, the longest timeout 900s", "app_limit 300s", "tries is 5", "dispatch_sync runs a job without a claim",
+		"timeout is 0: the job is stopped", "timeout is no plain number")
+}
+
+func TestDoctorWantsAValueKeptUntilItsJobComesAgain(t *testing.T) {
+	r := servedLaravelRig(t, "database", `
+scopes:
+  jobs: {app_limit: 5m}
+  jobs/App\Jobs\Enrol: {value: name, for: 1s}`)
+	check(t, os.Chmod(r.dir+"/claims.sock", 0o666))
+	r.ends(r.doctor(), 1, "for is 1s, and retry_after 1s")
 }

@@ -8,7 +8,8 @@ import (
 const (
 	jobs = "scopes: {jobs: {app_limit: 5m, wait: 0s}}"
 	held = "scopes: {jobs: {app_limit: 1s, wait: 0s, on_unknown: hold}}"
-	// noTimeout leaves the app limit to the scope: a short one fails no job on a slow machine.
+	// noTimeout leaves the app limit to the scope, and the app ignores its alarm: a short one
+	// fails no job on a slow machine.
 	noTimeout = "--timeout=0"
 
 	// twice puts each job into the queue once more, as a broker may.
@@ -103,7 +104,7 @@ scopes:
 		Event::listen(Paid::class, Listener::class);
 		[$one, $two] = [\App\Models\Payment::create(), \App\Models\Payment::create()];
 		foreach ([$one, $one, $two] as $payment) event(new Paid($payment));`)
-	r.ends(r.worker(), 0, "at misspelt, and is claimed by its UUID")
+	r.ends(r.worker(), 0, "at misspelt, and is claimed by its UUID", `Encrypted.for is 1s, and retry_after 1s`)
 	r.run(`dispatch(new Encrypted('again'))->delay(4);`)
 	r.ends(r.worker(), 0)
 	r.want(ledger, "again again job job listener listener é 1 é 2")
@@ -122,4 +123,40 @@ func TestTimeoutIsTheAppLimit(t *testing.T) {
 	r.ends(r.worker("--tries=2"), 0) // long before the scope's limit, or the first worker's
 	r.want(ledger, "a a:failed long:failed long:failed")
 	r.wantCount("jobs", "unknown", 1)
+}
+
+func TestJobWithoutATimeoutIsStoppedAtTheAppLimit(t *testing.T) {
+	t.Parallel()
+	for _, flag := range []string{"--timeout=1", "--once"} {
+		t.Run(flag, func(t *testing.T) {
+			r := servedLaravelRig(t, "database", held)
+			r.run(`dispatch(tap(new Job('a', 60_000), fn ($job) => $job->timeout = 0));`)
+			r.ends(r.worker(flag, "--tries=2"), -1, "is stopped after 1s")
+			r.want(ledger, "")
+		})
+	}
+}
+
+func TestWorkerThatCanStopNoJobSaysSo(t *testing.T) {
+	r := servedLaravelRig(t, "database", jobs)
+	r.run(`dispatch(new Job('a'));`)
+	r.ends(r.start("php", "-d", "disable_functions=pcntl_alarm", r.artisan, "queue:work", "--once"), 0, "install pcntl")
+	r.want(ledger, "a")
+}
+
+func TestWaitingForAnotherJobIsNoTry(t *testing.T) {
+	r := servedLaravelRig(t, "database", `
+scopes:
+  jobs: {app_limit: 5m, wait: 0s}
+  jobs/App\Jobs\Releases: {value: name, for: 1h}`)
+	r.run(`dispatch(new Releases('a'))->onQueue('other'); dispatch(new Releases('a'));`)
+	other, resume := r.pauseAt("a written", "--once", "--queue=other")
+	r.ends(r.worker("--once"), 0, "is busy")
+	resume()
+	r.ends(other, 0)
+	r.ends(r.worker("--tries=1"), 0)
+	r.want(ledger, "a a a:failed")
+	r.retryFailed() // its one try again, and none for the old wait
+	r.ends(r.worker("--tries=1"), 0)
+	r.want(ledger, "a a a a:failed a:failed")
 }

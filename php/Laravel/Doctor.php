@@ -22,7 +22,8 @@ final class Doctor
 
     public function findings(): array
     {
-        $limit = $this->socket();
+        $scopes = $this->socket();
+        $limit = $scopes[Gate::JOBS]['app_limit'] ?? null;
         $timeout = max(self::DEFAULT_TIMEOUT, $this->sources());
         $name = (string) config('queue.default');
         $queue = config("queue.connections.$name");
@@ -34,6 +35,14 @@ final class Doctor
             $queue['retry_after'] > $timeout ? $this->add($name, 'ok', $found)
                 : $this->add($name, 'warning', "$found: a job is handed out again while it runs", 'make retry_after longer');
         }
+        foreach ($scopes as $scope => $settings) {
+            if ($found = Subject::tooShort($settings, $name)) {
+                $this->add((string) $scope, 'fault', $found, 'make for much longer');
+            }
+        }
+        if (! function_exists('pcntl_alarm')) {
+            $this->add('php', 'warning', 'nothing stops a job at its app limit, after which it may run beside itself', 'install pcntl');
+        }
         if ($limit !== null && $timeout > $limit) {
             $this->add('jobs', 'warning', "the longest timeout is {$timeout}s, and app_limit {$limit}s", 'raise it, unless that class has a scope of its own');
         }
@@ -41,20 +50,20 @@ final class Doctor
         return $this->findings;
     }
 
-    /** Returns the app limit of the jobs' scope, where it can be had. */
-    private function socket(): ?float
+    /** Returns the scopes, where they can be had. */
+    private function socket(): array
     {
         try {
             $scopes = (new Client(timeout: 2))->status()['scopes'];
         } catch (\RuntimeException $e) {
             $this->add('claims API', 'fault', $e->getMessage(), "start oncegate; add the app's user to the socket's group, and to claims_users");
 
-            return null;
+            return [];
         }
         isset($scopes[Gate::JOBS], $scopes[Gate::BATCHES]) ? $this->add('claims API', 'ok', "answers the app's user")
             : $this->add('claims API', 'fault', "the app's user may not use jobs/*", 'see scopes.jobs and claims_users');
 
-        return $scopes[Gate::JOBS]['app_limit'] ?? null;
+        return $scopes;
     }
 
     /** Reads the app's own code as text, and returns the longest timeout in it. */
@@ -68,14 +77,29 @@ final class Doctor
                 if (preg_match('/\b(dispatch_?(?:Sync|Now)|(?:dispatch)?AfterResponse)\(/i', $line, $found)) {
                     $this->add($where, 'warning', "$found[1] runs a job without a claim of its own", 'queue it, if it must not run twice');
                 }
-                if (preg_match('/(?:public +(?:\??int +)?\$|#\[)(timeout|tries)(?: *= *|\()(\d+)/i', $line, $found)) {
-                    $this->add($where, 'ok', ($setting = strtolower($found[1]))." is $found[2]");
-                    $longest = max($longest, $setting === 'timeout' ? (int) $found[2] : 0);
+                if (preg_match('/(?:public +(?:\??int +)?\$|#\[)(timeout|tries)(?: *= *|\()(?!\s*null\b)([^;,)]+)/i', $line, $found)) {
+                    $longest = max($longest, $this->setting($where, strtolower($found[1]), trim($found[2])));
                 }
             }
         }
 
         return $longest;
+    }
+
+    /** Judges a job's timeout or tries, and returns the seconds of a timeout. */
+    private function setting(string $where, string $name, string $code): int
+    {
+        if (! preg_match('/^\d[\d_]*( *\* *\d[\d_]*)*$/', $code)) {
+            $this->add($where, 'skipped', "$name is no plain number");
+
+            return 0;
+        }
+        $number = (int) array_product(array_map('intval', explode('*', str_replace('_', '', $code))));
+        $name === 'timeout' && $number === 0
+            ? $this->add($where, 'warning', "timeout is 0: the job is stopped at its scope's app_limit", 'give it a timeout')
+            : $this->add($where, 'ok', "$name is $number");
+
+        return $name === 'timeout' ? $number : 0;
     }
 
     private function add(string $where, string $verdict, string $found, string $advice = ''): void

@@ -82,6 +82,32 @@ final class Gate
         ]));
     }
 
+    /**
+     * Does a claim's work, and ends the process at the app limit where Laravel's timeout would not:
+     * then another attempt may begin. With --once the alarm has no handler, and kills.
+     */
+    public function within(array $claim, callable $work): void
+    {
+        $alarm = false;
+        if (! function_exists('pcntl_alarm')) {
+            Log::once('nothing stops a job at its app limit, after which it may run beside itself; install pcntl');
+        } elseif ($timeout = pcntl_alarm(0)) {
+            pcntl_alarm($timeout);
+        } else {
+            $seconds = max(1, (int) $claim['may_run_for']);
+            Log::once("a job that no timeout ends is stopped after {$seconds}s, its scope's app_limit");
+            pcntl_alarm($seconds);
+            $alarm = true;
+        }
+        try {
+            $work();
+        } finally {
+            if ($alarm) {
+                pcntl_alarm(0);
+            }
+        }
+    }
+
     public function peek(Subject $subject): array
     {
         return $this->insist(fn () => $this->client->peek($subject->scope, $subject->key));

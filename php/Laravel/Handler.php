@@ -36,6 +36,9 @@ final class Handler extends CallQueuedHandler
 
             return parent::dispatchThroughMiddleware($job, $command);
         }
+        if ($this->subject->byValue()) {
+            Waits::restart($job);
+        }
         $claim = $this->gate()->begin($this->subject);
         if ($claim['result'] === 'run') {
             $this->run($job, $command, $claim);
@@ -54,19 +57,25 @@ final class Handler extends CallQueuedHandler
     private function run(Job $job, object $command, array $claim): void
     {
         $chain = Chain::of($command);
-        $this->dispatcher = $bus = new Bus($this->dispatcher);
+        $this->dispatcher = $bus = new Bus($this->dispatcher, $job);
         try {
             $this->container['queue.worker']->checkDeferredAttempts($job, $claim['attempt'] - 1);
-            parent::dispatchThroughMiddleware($job, $command);
+            $this->gate()->within($claim, fn () => parent::dispatchThroughMiddleware($job, $command));
         } catch (Throwable $e) {
-            $this->settleUndone($claim, [...$bus->thrown, $e], get_debug_type($e));
+            $bus->thrown[] = $e;
+            $this->settleUndone($claim, $bus, get_debug_type($e));
 
             throw $e;
         } finally {
             $this->dispatcher = $bus->dispatcher;
         }
         if ($job->isReleased() || $job->hasFailed()) {
-            $this->settleUndone($claim, $bus->thrown, $job->hasFailed() ? 'the job failed itself' : 'the job released itself');
+            $this->settleUndone($claim, $bus, $job->hasFailed() ? 'the job failed itself' : 'the job released itself');
+
+            return;
+        }
+        if (! $bus->returned && $this->subject->byValue()) { // done would leave out the jobs that can still do it
+            $this->settleUndone($claim, $bus, 'a middleware dropped the job');
 
             return;
         }
@@ -77,11 +86,16 @@ final class Handler extends CallQueuedHandler
         }
     }
 
-    /** Releases the claim, unless something was thrown after which the job may have taken effect. */
-    private function settleUndone(array $claim, array $thrown, string $detail): void
+    /** Releases the claim, unless the job may have taken effect. */
+    private function settleUndone(array $claim, Bus $bus, string $detail): void
     {
+        if ($bus->returned) { // not done: a middleware may have rolled it back
+            $this->gate()->settle($claim, 'unknown', detail: "after handle() had returned: $detail");
+
+            return;
+        }
         $classes = $this->gate()->scope($this->subject->scope)['unknown_exceptions'] ?? [];
-        $doubt = current(array_filter($thrown, fn ($e) => array_filter($classes, fn ($class) => $e instanceof $class)));
+        $doubt = current(array_filter($bus->thrown, fn ($e) => array_filter($classes, fn ($class) => $e instanceof $class)));
         $this->gate()->settle($claim, $doubt ? 'unknown' : 'released', detail: $doubt ? get_debug_type($doubt) : $detail);
     }
 
@@ -118,6 +132,9 @@ final class Handler extends CallQueuedHandler
     {
         $seconds = (int) ceil(min(max($seconds, $this->queued->attempts() ** 3 / 1000), 6 * 3600));
         Log::line("$subject is {$claim['result']}; the job comes again in {$seconds}s");
+        if ($subject->byValue()) {
+            Waits::add($this->queued);
+        }
         $this->queued->release($seconds);
     }
 

@@ -43,6 +43,9 @@ final class Subject
         if ($path !== null && $value === null) {
             Log::once("a job of $scope has no number, text or model at $path, and is claimed by its UUID");
         }
+        if ($found = self::tooShort($gate->scope($scope), $job->getConnectionName())) {
+            Log::once("scopes.$scope.$found; make for much longer");
+        }
         $id = self::key($payload['oncegate'] ?? self::firstTry($payload) ?? $payload['uuid'] ?? null);
         $key = self::key($value) ?? $id;
         $name = substr(preg_replace('/[^ -~]/', '?', (string) $job->resolveName()), 0, 256);
@@ -50,10 +53,25 @@ final class Subject
         return $key === null ? null : new self($scope, $key, $id, $name, strlen((string) $value) > 2048 ? null : $value);
     }
 
+    /** Says so where a scope forgets a value before a job that is done, but not deleted, comes again. */
+    public static function tooShort(array $scope, ?string $connection): ?string
+    {
+        $again = config("queue.connections.$connection.retry_after");
+
+        return isset($scope['for']) && $scope['for'] <= (float) $again
+            ? "for is {$scope['for']}s, and retry_after {$again}s: a job whose worker dies before deleting it runs twice" : null;
+    }
+
     /** What the job's step of its batch's counter is claimed as. */
     public function batch(): self
     {
         return new self(Gate::BATCHES, "$this->id/batch", $this->id, $this->name);
+    }
+
+    /** Other jobs may have the same claim. */
+    public function byValue(): bool
+    {
+        return $this->key !== $this->id && $this->scope !== Gate::BATCHES;
     }
 
     public function __toString(): string

@@ -73,7 +73,9 @@ final class Worker extends LaravelWorker
     /** The queue counts each time that a job was given back for its claim; the claim counts runs alone. */
     private function checkAttempts(Job $job, $connectionName, $maxTries, int $runs): void
     {
-        if ($runs === 0 || $job->retryUntil() || $runs >= ($job->maxTries() ?? $maxTries)) {
+        $tries = $job->maxTries() ?? $maxTries;
+        $spent = ($runs === 0 || $runs >= $tries) && $tries > 0 && $job->attempts() > $tries && $job->attempts() - Waits::of($job) > $tries;
+        if ($spent || $job->retryUntil()) {
             parent::markJobAsFailedIfAlreadyExceedsMaxAttempts($connectionName, $job, $maxTries);
         }
     }

@@ -140,6 +140,32 @@ class FirstCommitFails extends Job
     }
 }
 
+/** As a lock does that can't be given back. */
+class ThrowsAfterwards
+{
+    public function handle($job, $next)
+    {
+        $next($job);
+
+        throw new \RuntimeException('the cache is away');
+    }
+}
+
+class Drops
+{
+    public function handle($job, $next)
+    {
+    }
+}
+
+class Swallows
+{
+    public function handle($job, $next)
+    {
+        rescue(fn () => $next($job), null, false);
+    }
+}
+
 class Bare implements ShouldQueue
 {
     public function handle()

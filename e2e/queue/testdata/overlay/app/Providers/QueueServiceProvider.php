@@ -12,6 +12,9 @@ class QueueServiceProvider extends ServiceProvider
     public function boot(): void
     {
         Queue::before(fn () => Ledger::step('taken'));
+        if (in_array('--timeout=0', $_SERVER['argv'] ?? [], true)) {
+            Queue::before(fn () => pcntl_signal(SIGALRM, SIG_IGN));
+        }
         // Unlike --stop-when-empty, this waits for jobs that are reserved or delayed.
         Queue::looping(function () {
             // Never set to false: SIGTERM sets it too, at any moment.
