@@ -13,7 +13,7 @@ import (
 type role int
 
 const (
-	eventID    role = 10  // event_id, Idempotency-Key
+	eventID    role = 10  // event_id, /event/id, Idempotency-Key
 	plainID    role = 20  // id, outside all objects
 	kind       role = 25  // type, status
 	thingID    role = 40  // order_id, /data/id
@@ -36,7 +36,10 @@ func (r role) identifies() bool {
 func roleOf(f fields.Field) role {
 	p := f.Part
 	w := words(p.Header + p.Query + p.Form + p.JSON + p.XML)
-	switch id := w.end("id uuid guid uid sid key ref reference number no"); {
+	id := w.end("id uuid guid uid sid key ref reference number no")
+	// Further in, but for /event/id, an event_id is a concert's and an idempotency_key a call's.
+	outer := strings.Count(p.JSON, "/") <= 1 && strings.Count(p.XML, "/") <= 2 && !strings.Contains(p.Form, "[") || id && len(w) == 2
+	switch {
 	case p.Digest != "", p.Form != "" && p.JSON == "" && strings.HasPrefix(f.Value, "{"):
 		return digest
 	case p.Header != "" && w.has("content accept host connection agent forwarded via ip cf cdn cookie authorization trace traceparent tracestate traceid spanid baggage"),
@@ -46,7 +49,7 @@ func roleOf(f fields.Field) role {
 		return perTry
 	case f.Boolean:
 		return boolean
-	case w.has("idempotency deduplication dedupe"), id && w[:len(w)-1].end("event evt notification"), id && p.Header != "" && w.has("webhook message svix ce"):
+	case outer && w.has("idempotency deduplication dedupe"), outer && id && w[:len(w)-1].end("event evt notification"), id && p.Header != "" && w.has("webhook message svix ce"):
 		return eventID
 	case w.end("delivery"), id && w[:len(w)-1].end("delivery request transmission"):
 		return deliveryID

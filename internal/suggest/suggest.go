@@ -98,6 +98,11 @@ func Propose(captures []Capture) Proposal {
 		p.Key = append(p.Key, f.Part)
 	}
 	p.Doubts = doubts(key, len(p.Events), len(s.sightings), p.Guessed)
+	for _, f := range all {
+		if f.role == plainID && f.Part.Header == "" && f.Split != nil {
+			p.Doubts = append(p.Doubts, strings.Join(f.Split, " and ")+" differ in "+f.name+" and would share the key; if they are two events, one would be lost")
+		}
+	}
 	return p
 }
 

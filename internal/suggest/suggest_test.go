@@ -24,6 +24,19 @@ var proposals = []struct{ name, captures, events, rule string }{
 		{"id":2,"attempt":2,"event":{"id":"a"}}
 		{"id":3,"attempt":1,"event":{"id":"b"}}`,
 		"[[1 2] [3]]", "key: - {json: /event/id}"},
+	{"one call of an API makes two events", `
+		{"id":"e1","type":"paid","request":{"idempotency_key":"a"}}
+		{"id":"e2","type":"paid","request":{"idempotency_key":"b"}}`,
+		"[[1] [2]]", "key: - {json: /id}"},
+	{"two tickets for one concert", `
+		{"id":"e1","data":{"event_id":"a"}}
+		{"id":"e2","data":{"event_id":"a"}}
+		{"id":"e3","data":{"event_id":"b"}}`,
+		"[[1] [2] [3]]", "key: - {json: /id}"},
+	{"two tickets, in a form", `
+		id=e1&data[event_id]=a
+		id=e2&data[event_id]=a`,
+		"[[1] [2]]", "key: - {form: id}"},
 	{"no ID, and an amount that fits by chance", `
 		order_id=1&status=paid&amount=5&timestamp=1
 		order_id=1&status=paid&amount=5&timestamp=2
@@ -91,6 +104,18 @@ func TestPropose(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestDoubtOfAnotherID(t *testing.T) {
+	for text, doubted := range map[string]bool{
+		`{"id":1,"event_id":"a"}` + "\n" + `{"id":2,"event_id":"a"}`:         true,
+		`{"id":1,"event":{"id":"a"}}` + "\n" + `{"id":2,"event":{"id":"a"}}`: true,
+		`{"id":1,"event_id":"a"}` + "\n" + `{"id":1,"event_id":"a"}`:         false,
+	} {
+		if all := fmt.Sprint(Propose(captures(text)).Doubts); strings.Contains(all, "1 and 2 differ in json /id") != doubted {
+			t.Errorf("%s: %s", text, all)
+		}
 	}
 }
 
