@@ -9,40 +9,39 @@ import (
 	"time"
 )
 
-// A Pool is one section of such a file.
+// A Pool is what the sections of one name say, in the files of one folder.
 type Pool struct {
 	Name, Listen, User string
 	// Limit is request_terminate_timeout; 0: none.
 	Limit time.Duration
-	// DisplaysErrors: the pool itself turns display_errors on, whatever php.ini says.
-	DisplaysErrors bool
-	// End is the offset at which the line of its last setting ends.
-	End int
+	// File has its last setting, whose line ends at the offset End.
+	File string
+	End  int
+
+	// display_errors, as the pool says it in the way that overrules the other, and in that.
+	adminDisplay, display []string
 }
 
-// Parse reads sections, and name = value. What PHP-FPM would not start with is passed over.
-func Parse(data []byte) (pools []Pool) {
-	end, inPool := 0, false
-	admin := false // the pool has said display_errors in the way that overrules the other
+// Append reads the sections of a file, and name = value, into the pools of the files
+// before it: PHP-FPM reads them in the order of their names. What it would not start with
+// is passed over.
+func Append(pools []Pool, file string, data []byte) []Pool {
+	var p *Pool
+	end := 0
 	for raw := range strings.Lines(string(data)) {
 		end += len(raw)
-		line, _, _ := strings.Cut(strings.TrimSpace(raw), ";")
-		if name, ok := strings.CutPrefix(line, "["); ok {
-			name, _, _ = strings.Cut(name, "]")
-			if inPool = name != "global"; inPool {
-				pools = append(pools, Pool{Name: name})
-				admin = false
-			}
+		line, name, value := setting(raw)
+		if section, ok := strings.CutPrefix(line, "["); ok {
+			section, _, _ = strings.Cut(section, "]")
+			pools, p = enter(pools, file, section)
 			continue
 		}
-		name, value, ok := strings.Cut(line, "=")
-		if !ok || !inPool {
+		if name == "" || p == nil {
 			continue
 		}
-		p := &pools[len(pools)-1]
-		p.End = end - strings.Count(raw, "\n")
-		value = strings.ReplaceAll(strings.Trim(strings.TrimSpace(value), `"`), "$pool", p.Name)
-		switch strings.TrimSpace(name) {
+		p.File, p.End = file, end-strings.Count(raw, "\n")
+		value = strings.ReplaceAll(value, "$pool", p.Name)
+		switch name {
 		case "listen":
 			p.Listen = value
 		case "user":
@@ -50,14 +49,60 @@ func Parse(data []byte) (pools []Pool) {
 		case "request_terminate_timeout":
 			p.Limit = duration(value)
 		case "php_admin_flag[display_errors]", "php_admin_value[display_errors]":
-			p.DisplaysErrors, admin = displays(value), true
+			p.adminDisplay = append(p.adminDisplay, value)
 		case "php_flag[display_errors]", "php_value[display_errors]":
-			if !admin {
-				p.DisplaysErrors = displays(value)
-			}
+			p.display = append(p.display, value)
 		}
 	}
 	return pools
+}
+
+// enter returns the pool that a section of a file is about; nil: about none.
+func enter(pools []Pool, file, section string) ([]Pool, *Pool) {
+	if strings.EqualFold(section, "global") {
+		return pools, nil
+	}
+	for i := range pools {
+		if p := &pools[i]; strings.EqualFold(p.Name, section) && filepath.Dir(p.File) == filepath.Dir(file) {
+			return pools, p
+		}
+	}
+	pools = append(pools, Pool{Name: section, File: file})
+	return pools, &pools[len(pools)-1]
+}
+
+// setting returns a line without its comment, and what it sets; name is empty where it
+// sets nothing.
+func setting(raw string) (line, name, value string) {
+	line, _, _ = strings.Cut(strings.TrimSpace(raw), ";")
+	name, value, ok := strings.Cut(line, "=")
+	if !ok {
+		return line, "", ""
+	}
+	return line, strings.TrimSpace(name), strings.Trim(strings.TrimSpace(value), `"'`)
+}
+
+// DisplaysErrors reports whether display_errors is on: by the pool, or else by the
+// php.ini and conf.d beside its folder, as far as read has them.
+func (p Pool) DisplaysErrors(read func(name string) ([]byte, error)) (on bool) {
+	// Of PHP's own settings in a pool the first one stands, unlike in php.ini.
+	if stated := append(p.adminDisplay, p.display...); stated != nil {
+		return displays(stated[0])
+	}
+	dir := filepath.Join(p.File, "../..")
+	more, _ := filepath.Glob(filepath.Join(dir, "conf.d/*.ini")) // a name that is no pattern has none
+	for i, file := range append([]string{filepath.Join(dir, "php.ini")}, more...) {
+		data, err := read(file)
+		on = on || i == 0 && err == nil // PHP's own value
+		for raw := range strings.Lines(string(data)) {
+			if _, name, value := setting(raw); name == "[PATH" || name == "[HOST" {
+				break // the rest is for some requests only
+			} else if name == "display_errors" {
+				on = displays(value)
+			}
+		}
+	}
+	return on
 }
 
 func displays(value string) bool {

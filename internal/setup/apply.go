@@ -30,7 +30,7 @@ func (p *Plan) Apply(ctx context.Context) error {
 	}
 	revert := func() error { return errors.Join(all.reversed().apply(), removeIfEmpty(made...)) }
 	err = p.testNginx(ctx)
-	if err == nil && p.changes.touch(p.pool.file) {
+	if err == nil && p.changes.touch(p.pool.File) {
 		err = p.testFPM(ctx)
 	}
 	if err != nil {
@@ -80,7 +80,7 @@ func (p *Plan) activate(ctx context.Context) error {
 	if !within(ctx, 30*time.Second, p.ready) {
 		return errors.New("oncegate did not become ready; journalctl -u oncegate says why")
 	}
-	if p.changes.touch(p.pool.file) {
+	if p.changes.touch(p.pool.File) {
 		if err := run(ctx, "systemctl", "reload", p.FPM); err != nil {
 			return err
 		}

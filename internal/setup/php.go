@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,21 +15,20 @@ import (
 )
 
 // A pool is the one of PHP-FPM's that serves the site; zero where none was found.
-type pool struct {
-	fpmconf.Pool
-	file string
-}
+type pool struct{ fpmconf.Pool }
 
 func (h Host) poolAt(address string) (pool, error) {
-	for _, file := range h.Pools {
+	var pools []fpmconf.Pool
+	for _, file := range slices.Sorted(slices.Values(h.Pools)) {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return pool{}, err
 		}
-		for _, p := range fpmconf.Parse(text) {
-			if address != "" && p.ListensAt(address) {
-				return pool{p, file}, nil
-			}
+		pools = fpmconf.Append(pools, file, text)
+	}
+	for _, p := range pools {
+		if address != "" && p.ListensAt(address) {
+			return pool{p}, nil
 		}
 	}
 	return pool{}, nil
@@ -36,7 +36,7 @@ func (h Host) poolAt(address string) (pool, error) {
 
 // version is PHP's, where the pool's path tells it: /etc/php/8.2/fpm/pool.d/www.conf.
 func (p pool) version() string {
-	if dir, _, ok := strings.Cut(p.file, "/fpm/pool.d/"); ok {
+	if dir, _, ok := strings.Cut(p.File, "/fpm/pool.d/"); ok {
 		return filepath.Base(dir)
 	}
 	return ""

@@ -207,22 +207,22 @@ func (p *Plan) planPool() error {
 	}
 	limit, ends := seconds(believed), seconds(p.appLimit())
 	switch {
-	case p.pool.file == "":
+	case p.pool.File == "":
 		p.note(doctor.Warning, "app_limit", p.site.main.Where(), "no pool of PHP-FPM was found for the site; a request is taken to end within "+limit, "--php-fpm names the pool's file, --app-limit another time")
 		return nil
 	case p.poolLimit() == 0:
-		p.note(doctor.Warning, "app_limit", p.pool.file, "no request_terminate_timeout: a request may work for longer than "+limit+", and be run again beside itself", "--app-limit "+seconds(fpmconf.LimitFor(cmp.Or(believed, assumedLimit)))+" sets it, for every page of this pool, and reloads PHP-FPM")
+		p.note(doctor.Warning, "app_limit", p.pool.File, "no request_terminate_timeout: a request may work for longer than "+limit+", and be run again beside itself", "--app-limit "+seconds(fpmconf.LimitFor(cmp.Or(believed, assumedLimit)))+" sets it, for every page of this pool, and reloads PHP-FPM")
 	case believed < p.appLimit():
-		p.note(doctor.Fault, "app_limit", p.pool.file, "a request may work for "+ends+", longer than app_limit ("+limit+"), and be run again beside itself", "set app_limit: "+ends+" in "+p.host.configFile())
+		p.note(doctor.Fault, "app_limit", p.pool.File, "a request may work for "+ends+", longer than app_limit ("+limit+"), and be run again beside itself", "set app_limit: "+ends+" in "+p.host.configFile())
 	default:
-		p.note(doctor.OK, "app_limit", p.pool.file, "a request ends after "+seconds(p.poolLimit())+", at the latest after "+ends, "")
+		p.note(doctor.OK, "app_limit", p.pool.File, "a request ends after "+seconds(p.poolLimit())+", at the latest after "+ends, "")
 	}
 	if p.poolLimit() == p.pool.Limit {
 		return nil
 	}
 	const mark = "; set by oncegate init"
 	p.FPM = p.pool.unit()
-	return p.insert(p.pool.file, p.pool.End, "\nrequest_terminate_timeout = "+seconds(p.AppLimit)+" "+mark, mark)
+	return p.insert(p.pool.File, p.pool.End, "\nrequest_terminate_timeout = "+seconds(p.AppLimit)+" "+mark, mark)
 }
 
 func (p *Plan) planDropIn() error {

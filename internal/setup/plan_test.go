@@ -159,6 +159,16 @@ func TestAppLimit(t *testing.T) {
 	}
 }
 
+func TestPoolInTwoFiles(t *testing.T) {
+	r := newRig(t, mainSite+toPHP+"}")
+	r.write(t, "zz.conf", "[www]\nrequest_terminate_timeout = 600\n")
+	r.Pools = append(r.Pools, r.dir+"/zz.conf")
+	_, output := r.plan(t, "current", Options{})
+	wantTexts(t, output, "+app_limit: 800s")
+	_, output = r.plan(t, "current", Options{AppLimit: 10 * time.Second})
+	wantTexts(t, output, "request_terminate_timeout = 600\n+request_terminate_timeout = 10s")
+}
+
 func TestOptionalSegments(t *testing.T) {
 	r := newRig(t, mainSite+"}")
 	must(t, os.Chmod(r.dir, 0o755)) // artisan is not run as root

@@ -357,6 +357,7 @@ func TestDisplayErrors(t *testing.T) {
 		"php_admin_value[display_errors] = stderr":                            true,
 		"php_admin_flag[display_errors] = on\nphp_flag[display_errors] = off": true,
 		"php_admin_flag[display_errors] = Off\nphp_flag[display_errors] = on": false,
+		"php_flag[display_errors] = on\nphp_flag[display_errors] = off":       true,
 		"php_value[display_errors] = 0":                                       false,
 		";php_flag[display_errors] = on":                                      false,
 	} {
@@ -371,6 +372,50 @@ func TestDisplayErrors(t *testing.T) {
 		if found != warned {
 			t.Errorf("%q: warned: %v", lines, found)
 		}
+	}
+}
+
+// TestFilesOfAPool: PHP-FPM takes the last time of a pool's, but its first display_errors.
+func TestFilesOfAPool(t *testing.T) {
+	const www, zz, other = "8.2/pool.d/www.conf", "8.2/pool.d/zz.conf", "8.3/pool.d/zz.conf"
+	const ini, more = "8.2/php.ini", "8.2/conf.d/99.ini"
+	const longer, on, off = "request_terminate_timeout = 600\n", "php_admin_flag[display_errors] = on\n", "php_admin_flag[display_errors] = off\n"
+	for name, c := range map[string]struct {
+		files    map[string]string
+		limit    Verdict
+		displays bool
+	}{
+		"a later file":         {map[string]string{zz: "[www]\n" + longer + on}, Fault, true},
+		"in another case":      {map[string]string{zz: "[WWW]\n" + longer}, Fault, false},
+		"an earlier file":      {map[string]string{"8.2/pool.d/a.conf": "[www]\n" + longer}, OK, false},
+		"another folder":       {map[string]string{other: "[www]\n" + longer + on}, OK, false},
+		"turned off too late":  {map[string]string{www: on, zz: "[www]\n" + off}, OK, true},
+		"turned on too late":   {map[string]string{www: off, zz: "[www]\n" + on}, OK, false},
+		"php.ini":              {map[string]string{ini: "[PHP]\ndisplay_errors = On ; for now"}, OK, true},
+		"php.ini says nothing": {map[string]string{ini: "; display_errors = Off"}, OK, true},
+		"php.ini says no":      {map[string]string{ini: "display_errors = Off\n[PATH=/srv/x]\ndisplay_errors = On"}, OK, false},
+		"conf.d overrules it":  {map[string]string{ini: "display_errors = Off", more: "display_errors='1'"}, OK, true},
+		"the pool overrules":   {map[string]string{ini: "display_errors = On", www: off}, OK, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, files := t.TempDir(), fstest.MapFS{}
+			o := Options{Config: load(t, "upstream: fcgi://127.0.0.1:9000?root=/x\n", "")}
+			c.files[www] = "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\n" + c.files[www]
+			for name, text := range c.files {
+				if files[name] = (&fstest.MapFile{Data: []byte(text)}); strings.HasSuffix(name, ".conf") {
+					o.FPM = append(o.FPM, filepath.Join(dir, name))
+				}
+			}
+			if err := os.CopyFS(dir, files); err != nil {
+				t.Fatal(err)
+			}
+			var r Report
+			r.limits(o)
+			want(t, r, "app_limit", c.limit, "")
+			if strings.Contains(fmt.Sprint(r), "display_errors is on") != c.displays {
+				t.Error(r)
+			}
+		})
 	}
 }
 
@@ -543,7 +588,7 @@ func FuzzPools(f *testing.F) {
 	f.Add([]byte("[www]\nlisten = x\nrequest_terminate_timeout = 10m\n"))
 	f.Add([]byte("[\n=\n[]"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		for _, p := range fpmconf.Parse(data) {
+		for _, p := range fpmconf.Append(nil, "www.conf", data) {
 			if p.Limit < 0 {
 				t.Errorf("a limit of %v", p.Limit)
 			}

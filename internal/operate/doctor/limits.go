@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,13 +25,13 @@ const (
 // limits holds app_limit against what PHP-FPM and nginx say.
 func (r *Report) limits(o Options) {
 	var pools []fpmconf.Pool
-	for _, name := range bounded(o.FPM) {
+	for _, name := range bounded(slices.Sorted(slices.Values(o.FPM))) {
 		data, err := readSettings(name)
 		if err != nil {
 			r.add("app_limit", name, Skipped, "can't be read: "+reason(err), "")
 			continue
 		}
-		pools = append(pools, fpmconf.Parse(data)...)
+		pools = fpmconf.Append(pools, name, data)
 	}
 	for _, up := range limited(o.Config) {
 		r.poolLimits(up, pools)
@@ -83,9 +84,9 @@ func (r *Report) poolLimits(a app, pools []fpmconf.Pool) {
 	}
 	for _, p := range serving {
 		where := "pool " + p.Name
-		if p.DisplaysErrors {
+		if p.DisplaysErrors(readSettings) {
 			r.add("php", where, Warning, "display_errors is on: PHP answers a fatal error with 200, and the event counts as done",
-				"set php_admin_flag[display_errors] = off in the pool")
+				"set php_admin_flag[display_errors] = off in the pool, before any other line about it")
 		}
 		grave := Fault
 		if len(serving) > 1 {
