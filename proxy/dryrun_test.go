@@ -19,6 +19,7 @@ routes:
   asana: {path: /asana, provider: asana, secrets: ` + secret + `}
   sns: {path: /sns, provider: amazon-sns, params: {topic_arn: "arn:aws:sns:us-east-1:1:t"}}
   watched: {path: /watched, provider: mollie-classic, mode: observe}
+  inbox: {path: /inbox, verify: none, key: {json: /id}, mode: inbox, accept: {status: 202}}
   forwards: {path: /forwards, secrets: ` + secret + `, verify: {hmac: sha256, header: X-Sig}, key: {json: /id}, on_missing_key: forward, max_body: 64B}
 `
 
@@ -54,6 +55,7 @@ func TestDryRun(t *testing.T) {
 		{"B75 an unsigned one", r.post("/asana", `{}`, "X-Hook-Secret", "s"), false},
 		{"B75 one whose signature is wrong", r.post("/slack", `{"type":"url_verification","challenge":"c"}`, "X-Slack-Request-Timestamp", unix(now()), "X-Slack-Signature", "v0="+strings.Repeat("00", 32)), false},
 		{"a status that the provider understands", r.post("/sns", `{"Type":"Notification"}`), false},
+		{"stored", r.post("/inbox", `{"id":"i"}`), false},
 		{"observed", r.post("/watched", "id=tr_1"), false},
 	} {
 		t.Run(q.name, func(t *testing.T) {

@@ -233,6 +233,8 @@ func (e *explainer) printAnswer() {
 	switch {
 	case e.Result == "":
 		e.say("answer: the app's where the event is new (fresh), the stored one where it is done (replay)%s", condition)
+	case e.Result == outcome.Accepted:
+		e.say("answer: %d (accepted) once it is stored%s; a new event goes to the app later", e.Status, condition)
 	case e.Result == outcome.Observed:
 		e.say("answer: the app's (observed): this route forwards everything%s", wouldBe(e.Err))
 	case e.Status == 0:
