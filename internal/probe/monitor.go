@@ -80,8 +80,8 @@ func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, we
 					r.By = Nobody // a closed port is no way round
 				}
 				counts[series{route.Name, r.By}]++
-				if (r.By == Other || r.By == None) && ctx.Err() == nil {
-					well = false
+				if r.By != Oncegate && r.By != Nobody && ctx.Err() == nil {
+					well = well && r.By == Unsure // which sets off no alert
 					m.Log.Warn("a probe did not come to oncegate", "route", route.Name, "url", at.String()+r.Target, "detail", r.String())
 				}
 			}
@@ -104,7 +104,7 @@ func (m *Monitor) Report(f func(route, by string, n int64)) {
 		counts = *last
 	}
 	for _, route := range m.Config().Routes {
-		for _, by := range []Responder{Oncegate, Nobody, Other, None} {
+		for _, by := range []Responder{Oncegate, Nobody, Unsure, Other, None} {
 			f(route.Name, string(by), counts[series{route.Name, by}])
 		}
 	}

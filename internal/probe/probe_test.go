@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -89,6 +90,80 @@ func TestWhoAnswers(t *testing.T) {
 	}
 }
 
+// laravel is an app with a route for POST whose handler does what is given, and perhaps
+// one for GET that takes every path.
+func laravel(handler site, catchAll bool) site {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var allowed []string
+		if catchAll {
+			allowed = []string{"GET", "HEAD"}
+		}
+		if r.URL.Path == "/stripe/webhook" {
+			allowed = append(allowed, "POST")
+		}
+		switch {
+		case allowed == nil:
+			w.WriteHeader(http.StatusNotFound)
+		case slices.Contains(allowed, r.Method):
+			handler(w, r)
+		case r.Method == http.MethodOptions:
+			w.Header().Set("Allow", strings.Join(allowed, ","))
+			w.WriteHeader(http.StatusOK)
+		default:
+			w.WriteHeader(http.StatusMethodNotAllowed)
+		}
+	}
+}
+
+// redirect sends to a place, in which $uri stands for the target.
+func redirect(to string) site {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Location", strings.ReplaceAll(to, "$uri", r.URL.RequestURI()))
+		w.WriteHeader(http.StatusFound)
+	}
+}
+
+// under gives the paths that have a text in them to one site, and the rest to another.
+func under(text string, these, rest site) site {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, text) {
+			these(w, r)
+		} else {
+			rest(w, r)
+		}
+	}
+}
+
+func TestHandlerOrNobody(t *testing.T) {
+	c := load(t, "")
+	signed, unsigned := c.Routes[0], *c.Routes[0]
+	unsigned.Verifier = nil
+	for name, test := range map[string]struct {
+		route *config.Route
+		site  site
+		want  Responder // Nobody: for every spelling
+	}{
+		"a validation that fails":      {signed, laravel(redirect("/"), false), Other},
+		"a model that is not found":    {signed, laravel(http.NotFound, false), Other},
+		"the same, beside a catch-all": {signed, laravel(http.NotFound, true), Other},
+		"OPTIONS, beside a catch-all":  {&unsigned, laravel(http.NotFound, true), Other},
+		"a script that redirects":      {signed, under("webhook", redirect("/"), http.NotFound), Unsure},
+		"elsewhere than the rest":      {signed, under("webhook", redirect("/"), redirect("/login")), Unsure},
+		"a script's 404":               {signed, under("webhook", http.NotFound, redirect("/")), Unsure},
+		"to the canonical spelling":    {signed, under("stripe/webhook", redirect("https://shop.example/stripe/webhook"), redirect("https://shop.example$uri")), Nobody},
+		"to https":                     {signed, redirect("https://shop.example$uri"), Nobody},
+		"to a login":                   {signed, redirect("/login?next=$uri"), Nobody},
+		"nothing is there":             {signed, http.NotFound, Nobody},
+	} {
+		results := Prober{test.site.client(), c.Namespace, test.route}.Survey(t.Context(), Origins(c.PublicURL, nil)[1])
+		for i, r := range results {
+			if r.By != test.want && (i == 0 || test.want == Nobody) {
+				t.Errorf("%s: %s: %s, want %s", name, r.Target, r.By, test.want)
+			}
+		}
+	}
+}
+
 func answered(m *Monitor, by Responder) (sum int64) {
 	m.Report(func(_, who string, n int64) {
 		if who == string(by) {
@@ -130,6 +205,17 @@ func TestMonitor(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestMonitorIsUnsure(t *testing.T) {
+	c := load(t, "")
+	web := under("index.php", under("webhook", redirect("/"), http.NotFound), func(w http.ResponseWriter, r *http.Request) { Answer(w, r, c.Namespace, c.Routes[0]) })
+	var log strings.Builder
+	m := &Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.NewTextHandler(&log, nil))}
+	counts, well := m.round(t.Context(), c)
+	if m.last.Store(&counts); !well || answered(m, Unsure) == 0 || !strings.Contains(log.String(), "/index.php/stripe/webhook") {
+		t.Errorf("well: %v, %v\n%s", well, counts, &log)
 	}
 }
 

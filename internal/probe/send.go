@@ -22,7 +22,8 @@ type Responder string
 // The responders.
 const (
 	Oncegate Responder = "oncegate" // on the route that was meant
-	Nobody   Responder = "nobody"   // a redirect, or what a path gets that has no handler
+	Nobody   Responder = "nobody"   // a redirect to the route, or what a path gets that has no handler
+	Unsure   Responder = "unsure"   // another redirect or 404 than such a path gets: a web server's, or a handler's
 	Other    Responder = "other"    // the probe went round the route
 	None     Responder = "none"     // no answer, or a gateway's 502, 503 or 504
 )
@@ -34,6 +35,9 @@ type Reply struct {
 	Mode   config.Mode // the route's, in the oncegate that answered
 	Server string      // what somebody else calls itself: hostile text, of 40 characters at most
 	Err    error       // why there was no answer
+
+	allow    string  // the header Allow
+	location url.URL // where a redirect leads
 }
 
 // String says who answered, for a person.
@@ -47,6 +51,8 @@ func (r Reply) String() string {
 		return "no answer: " + r.Err.Error()
 	case r.Mode != "":
 		return "answered by another route, or by another app's oncegate"
+	case r.By == Unsure:
+		return fmt.Sprintf("answered %d, unlike a path that has no handler", r.Status)
 	case r.By == Nobody && r.Status/100 == 3:
 		return fmt.Sprintf("answered %d, a redirect", r.Status)
 	case r.By == Nobody:
@@ -78,7 +84,7 @@ type Prober struct {
 // may take any POST for an event, so a probe that goes round oncegate must not be one.
 func (p Prober) methods() []string {
 	switch {
-	case p.Route.Verifier == nil, p.Route.WhenVerified:
+	case p.takesUnsigned():
 		return append([]string{http.MethodOptions}, p.Route.Methods...)
 	case slices.Contains(p.Route.Methods, http.MethodPost):
 		return append([]string{http.MethodPost}, p.Route.Methods...)
@@ -86,11 +92,17 @@ func (p Prober) methods() []string {
 	return p.Route.Methods
 }
 
+func (p Prober) takesUnsigned() bool { return p.Route.Verifier == nil || p.Route.WhenVerified }
+
 // Send sends one probe to a raw target at an origin (scheme and host). It does not tell
 // Nobody from Other.
 func (p Prober) Send(ctx context.Context, origin *url.URL, target string) Reply {
+	return p.send(ctx, p.Route.Pattern.Method(p.methods()), origin, target)
+}
+
+func (p Prober) send(ctx context.Context, method string, origin *url.URL, target string) Reply {
 	nonce := rand.Text()
-	req, err := http.NewRequestWithContext(ctx, p.Route.Pattern.Method(p.methods()), origin.Scheme+"://"+origin.Host+target, nil)
+	req, err := http.NewRequestWithContext(ctx, method, origin.Scheme+"://"+origin.Host+target, nil)
 	if err != nil {
 		return Reply{By: None, Err: errors.Unwrap(err)}
 	}
@@ -108,6 +120,10 @@ func (p Prober) Send(ctx context.Context, origin *url.URL, target string) Reply 
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10))
 
 	reply := Reply{By: Other, Status: resp.StatusCode, Server: fmt.Sprintf("%.40s", resp.Header.Get("Server"))}
+	reply.allow = strings.Join(resp.Header["Allow"], ",")
+	if to, err := resp.Location(); err == nil && reply.Status/100 == 3 {
+		reply.location = *to
+	}
 	got, mode, _ := strings.Cut(resp.Header.Get(header), " ")
 	if m := config.Mode(mode); m == config.ModeEnforce || m == config.ModeObserve {
 		reply.Mode = m

@@ -24,23 +24,28 @@ type Spelling struct {
 
 // Spellings are the spellings that are known, for one of the methods.
 func (p *Pattern) Spellings(methods []string) (all []Spelling) {
-	var table Table[bool]
-	table.Add(*p, true)
-	r := Request{Method: p.Method(methods), Header: http.Header{}}
-	for name, value := range p.Header() {
-		r.Header.Set(name, value)
-	}
 	sure := sureSpellings(escaped(strings.TrimSuffix(p.Path, "/")))
-	for _, r.Target = range p.candidates() {
-		_, ours := table.Find(r)
-		bare := strings.TrimSuffix(r.Target, p.query(""))
-		s := Spelling{Target: r.Target, Ours: ours, Sure: slices.Contains(sure, bare)}
-		if front, _, ok := strings.Cut(r.Target, "?"); ok && !s.Sure && (front == "/" || front == "/index.php") {
+	for _, target := range p.candidates() {
+		bare := strings.TrimSuffix(target, p.query(""))
+		s := Spelling{Target: target, Ours: p.Takes(methods, target), Sure: slices.Contains(sure, bare)}
+		if front, _, ok := strings.Cut(target, "?"); ok && !s.Sure && (front == "/" || front == "/index.php") {
 			s.Control = front + "?oncegate-probe=oncegate-probe"
 		}
 		all = append(all, s)
 	}
 	return all
+}
+
+// Takes reports whether a raw target is a spelling of the pattern's, for one of the methods.
+func (p *Pattern) Takes(methods []string, target string) bool {
+	var table Table[bool]
+	table.Add(*p, true)
+	r := Request{Method: p.Method(methods), Target: target, Header: http.Header{}}
+	for name, value := range p.Header() {
+		r.Header.Set(name, value)
+	}
+	_, ours := table.Find(r)
+	return ours
 }
 
 func (p *Pattern) candidates() []string {

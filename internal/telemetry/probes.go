@@ -11,7 +11,7 @@ import (
 // called as the functions of [Gauges] are. Call it once.
 func (t *Telemetry) ObserveProbes(report func(func(route, responder string, n int64))) error {
 	_, err := t.meter.Int64ObservableGauge("oncegate.probes", metric.WithUnit("{probe}"),
-		metric.WithDescription("Probes of the last round through the public address, by who answered: oncegate, nobody (no handler), other (a way round), none."),
+		metric.WithDescription("Probes of the last round through the public address, by who answered: oncegate, nobody (no handler), unsure, other (a way round), none."),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
 			report(func(route, responder string, n int64) {
 				o.Observe(n, metric.WithAttributes(attribute.String("route", route), attribute.String("responder", responder)))

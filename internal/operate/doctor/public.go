@@ -45,6 +45,10 @@ func (r *Report) public(ctx context.Context, o Options) {
 // Probed judges a survey of one route. Spellings that are well are summed up by who
 // answered them, unless each is asked for.
 func Probed(route *config.Route, at probe.Origin, results []probe.Result, each bool) (r Report) {
+	if len(results) == 0 {
+		r.add("public", route.Name, Skipped, fmt.Sprintf("not probed at %s: its match leaves out OPTIONS, and the app may take another probe for an event", at), "add OPTIONS to the methods of its match")
+		return r
+	}
 	var replies []string
 	alike := map[string]int{}
 	for i, result := range results {
@@ -72,6 +76,8 @@ func judgeProbe(at probe.Origin, r probe.Result, own bool) (v Verdict, advice st
 		return Fault, "see that the address is the one that senders were told, and that oncegate runs"
 	case r.By == probe.None:
 		return Warning, "a firewall may drop this spelling; try again"
+	case r.By == probe.Unsure:
+		return Warning, "see in the app's log whether the route's handler answered; if so, let the web server send this spelling to oncegate"
 	case r.Sure:
 		return Fault, "let the web server send the path to oncegate, in every server block and spelling; docs/laravel-vps.md has nginx's lines for it"
 	case r.Ours:

@@ -27,6 +27,8 @@ func site(t *testing.T, c *config.Config, round string) string {
 			t.Error("a route that verifies nothing got what its app may take for an event")
 		case ok && probe.Is(r) && !strings.HasPrefix(r.RequestURI, round):
 			probe.Answer(w, r, c.Namespace, route)
+		case r.URL.Path == "/app.php/script":
+			http.Redirect(w, r, "/", http.StatusFound)
 		case strings.Contains(strings.ToLower(r.URL.Path), "/stripe/webhook"):
 			w.WriteHeader(http.StatusBadRequest)
 		default:
@@ -53,6 +55,8 @@ func TestPublic(t *testing.T) {
 		"S13 a route of one letter":     {other + "/é}\n", "-", map[string]Verdict{"/%C3%A9": OK}},
 		"S13 a route that is hidden":    {other + "/.well-known}\n", "-", map[string]Verdict{"/.well-known": OK}},
 		"a route that verifies nothing": {"  own: {path: /own, verify: none, key: {json: /id}}\n", "-", map[string]Verdict{"/own": OK}},
+		"and takes POST alone":          {"  own: {path: /own, verify: none, key: {json: /id}, match: {method: [POST]}}\n", "-", map[string]Verdict{"own": Skipped}},
+		"a redirect of its own":         {other + "/script}\n", "/app.php", map[string]Verdict{"/app.php/script": Warning}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := load(t, "", test.route)
