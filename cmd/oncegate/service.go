@@ -221,7 +221,7 @@ func (s *service) observe() error {
 		Unread:        func() int64 { n, _ := s.handler.Unread(); return n },
 		UnreadBytes:   func() int64 { _, n := s.handler.Unread(); return n },
 		Pending:       func() int64 { return int64(s.gate.Pending()) },
-		StoreUp:       func() bool { return s.store.State() == openstore.Reachable },
+		StoreUp:       s.store.Up,
 		StoreFit:      s.store.Fit,
 		StoreUnknown:  func() int64 { return int64(s.store.Unknown()) },
 		Figures:       s.figures.last,

@@ -2,6 +2,7 @@ package openstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -31,7 +32,13 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	if why := s.refusing.Load(); why != nil {
 		return s.applyOld(ctx, batch, *why)
 	}
-	return through(s, "apply", func() ([]lock.Result, error) { return s.backend.Apply(ctx, batch) })
+	return s.write(ctx, batch)
+}
+
+func (s *Store) write(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	results, err := through(s, "apply", func() ([]lock.Result, error) { return s.backend.Apply(ctx, batch) })
+	s.unwritable.Store(errors.Is(err, lock.ErrUnavailable) || errors.Is(err, lock.ErrUnfit))
+	return results, err
 }
 
 // applyOld makes the changes that no delivery asks for, and refuses the others.
@@ -49,7 +56,7 @@ func (s *Store) applyOld(ctx context.Context, batch []lock.Change, why error) ([
 	if len(old) == 0 {
 		return results, nil
 	}
-	made, err := through(s, "apply", func() ([]lock.Result, error) { return s.backend.Apply(ctx, old) })
+	made, err := s.write(ctx, old)
 	if err != nil {
 		return nil, err
 	}

@@ -91,6 +91,8 @@ type Store struct {
 	stop    context.CancelFunc
 	wg      sync.WaitGroup
 	state   atomic.Int32
+	// unwritable says that the last write failed, by the store's fault.
+	unwritable atomic.Bool
 	// refusing says why nothing new is claimed; nil: it is.
 	refusing atomic.Pointer[error]
 	unknown  atomic.Int64
@@ -387,6 +389,10 @@ func (s *Store) reached(err error) (back bool) {
 
 // State tells how the last call of the store went. It does not ask it.
 func (s *Store) State() State { return State(s.state.Load()) }
+
+// Up reports whether the store answered the last call, and did not fail the last write:
+// one whose disk is full is still read. It does not ask it.
+func (s *Store) Up() bool { return s.State() == Reachable && !s.unwritable.Load() }
 
 // Unknown is how many weaknesses the backend could not be asked about when it was
 // last examined, those left out that are accepted.

@@ -277,6 +277,30 @@ func TestBecomesUnfit(t *testing.T) {
 	})
 }
 
+// A store whose disk is full is read and examined as ever.
+func TestTakesNoWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &backend{check: fit}
+		s, err := Open(t.Context(), b, Options{Log: quiet()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		for _, c := range []struct {
+			write error
+			up    bool
+		}{{lock.ErrUnavailable, false}, {nil, true}, {lock.ErrUnfit, false}, {nil, true}, {lock.ErrTooLarge, true}} {
+			b.err = c.write
+			_, wrote := s.Apply(t.Context(), make([]lock.Change, 1))
+			b.err = nil
+			_, read := s.Read(t.Context(), nil)
+			if time.Sleep(time.Minute); read != nil || s.Up() != c.up {
+				t.Errorf("write: %v, read: %v, up: %v", wrote, read, s.Up())
+			}
+		}
+	})
+}
+
 // What can't be asked is said once, until it changes, and counted all the time.
 func TestUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
