@@ -84,7 +84,7 @@ type bufferedEntry struct {
 type Recorder struct {
 	o       Options
 	dropped atomic.Int64
-	purged  atomic.Int64 // when a purge last succeeded, in Unix nanoseconds; 0: never
+	purged  atomic.Int64 // see Purged; in Unix nanoseconds
 	refused refusalRing
 	full    chan struct{} // holds one: a batch has gathered
 	stop    context.CancelFunc
@@ -109,6 +109,7 @@ func NewRecorder(o Options) *Recorder {
 	ctx, stop := context.WithCancel(context.Background())
 	r.stop = stop
 	if o.Store != nil {
+		r.purged.Store(time.Now().UnixNano())
 		r.done.Go(func() { r.run(ctx) })
 	}
 	return r
@@ -266,7 +267,8 @@ func newID(at time.Time) (id ID) {
 func (r *Recorder) Dropped() int64 { return r.dropped.Load() }
 
 // Purged is when what is past retention was last removed, or there was nothing to
-// remove; zero: not since the start.
+// remove. Before that it is the start, so that a purge which never succeeds is overdue
+// too; zero: there is no store.
 func (r *Recorder) Purged() time.Time {
 	if at := r.purged.Load(); at != 0 {
 		return time.Unix(0, at)

@@ -137,6 +137,7 @@ func TestRecorder(t *testing.T) {
 	bubble(t, "the end writes what is left", testEndWritesWhatIsLeft)
 	bubble(t, "what is past retention is removed", testWhatIsPastRetentionIsRemoved)
 	bubble(t, "B59 what is past retention is removed as fast as it came", testPurgeKeepsUp)
+	bubble(t, "B59 a purge that never succeeds is overdue from the start", testPurgeNeverSucceeds)
 	bubble(t, "an observed delivery is evidence as any other", testObservedDeliveryIsEvidenceAsAnyOther)
 	for name, long := range map[string]int{"short": 8, "of 12 kB": 12 << 10} {
 		bubble(t, "S08 what nothing proves can't fill the store, keys "+name, func(t *testing.T, r *evidence.Recorder, s *table) { testUnprovenIsBounded(t, r, s, long) })
@@ -370,6 +371,15 @@ func testWhatIsPastRetentionIsRemoved(t *testing.T, _ *evidence.Recorder, s *tab
 	defer s.mu.Unlock()
 	if age := time.Since(s.purged); age < time.Hour || age > 62*time.Minute {
 		t.Errorf("removed what is older than %s", age)
+	}
+}
+
+func testPurgeNeverSucceeds(t *testing.T, r *evidence.Recorder, s *table) {
+	s.mu.Lock()
+	s.kept = true
+	s.mu.Unlock()
+	if time.Sleep(time.Hour); time.Since(r.Purged()) != time.Hour {
+		t.Errorf("removed last at %v", r.Purged())
 	}
 }
 

@@ -23,7 +23,7 @@ type Gauges struct {
 	Unread, UnreadBytes func() int64
 	// Pending is how many settles and undos are kept in the journal.
 	Pending func() int64
-	// StoreUp reports whether the store answered when it was last asked.
+	// StoreUp reports whether the store answered when it was last asked, and took the last write.
 	StoreUp func() bool
 	// StoreFit reports whether new claims are made in the store: it was found
 	// fit when it was last examined.
@@ -38,7 +38,7 @@ type Gauges struct {
 	// LogLost is how many lines of the log were lost, since the start.
 	LogLost func() int64
 	// EvidencePurged is when evidence past its retention was last removed, or there
-	// was none; zero: never.
+	// was none; before that, the start. Zero: none is kept.
 	EvidencePurged func() time.Time
 }
 
@@ -50,14 +50,14 @@ func (t *Telemetry) Observe(g Gauges) error {
 		t.gauge("oncegate.in_flight.unread", "{delivery}", "Deliveries in flight that are still being read and verified.", g.Unread),
 		t.gauge("oncegate.in_flight.unread.size", "By", "Bytes held for deliveries that are still being read and verified.", g.UnreadBytes),
 		t.gauge("oncegate.journal.depth", "{write}", "Settles and undos that wait in the journal.", g.Pending),
-		t.gauge("oncegate.store.up", "", "1 where the store answered when it was last asked.", truth(g.StoreUp)),
+		t.gauge("oncegate.store.up", "", "1 where the store answered when it was last asked, and took the last write.", truth(g.StoreUp)),
 		t.gauge("oncegate.store.fit", "", "1 where the store was found fit to be claimed in, when it was last examined.", truth(g.StoreFit)),
 		t.gauge("oncegate.store.unknown_checks", "{check}", "What the store could not be asked about, of what its promise hangs on.", g.StoreUnknown),
 		t.claimGauge(g.Figures),
 		t.scopeGauge(g.Figures),
 		t.overGauge(g.Figures),
 		t.moment("oncegate.purge.last_success.timestamp", "When what is past its retention was last removed from the store, or there was nothing to remove; from the replica that removes.", t.purgedAt),
-		t.moment("oncegate.evidence.purge.last_success.timestamp", "When evidence past its retention was last removed, or there was none.", g.EvidencePurged),
+		t.moment("oncegate.evidence.purge.last_success.timestamp", "When evidence past its retention was last removed, or there was none; before that, the start.", g.EvidencePurged),
 		t.total("oncegate.evidence.dropped", "{delivery}", "Deliveries whose evidence was not written: more came than fits, or its store was out.", g.Dropped),
 		t.total("oncegate.log.lost", "{line}", "Lines of the log that were lost: its reader was too slow, or took none.", g.LogLost),
 	)
