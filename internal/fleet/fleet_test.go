@@ -132,6 +132,66 @@ func TestSwitch(t *testing.T) {
 	})
 }
 
+// A slowStore takes its time for each call, and counts those that are given up meanwhile.
+type slowStore struct {
+	lock.Store
+	latency, cut atomic.Int64
+}
+
+func (s *slowStore) wait(ctx context.Context) error {
+	select {
+	case <-time.After(time.Duration(s.latency.Load())):
+	case <-ctx.Done():
+		s.cut.Add(1)
+	}
+	return ctx.Err()
+}
+
+func (s *slowStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	if err := s.wait(ctx); err != nil {
+		return nil, err
+	}
+	return s.Store.Read(ctx, keys)
+}
+
+func (s *slowStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	if err := s.wait(ctx); err != nil {
+		return nil, err
+	}
+	return s.Store.Apply(ctx, batch)
+}
+
+// A store hangs for a day, and is slow then: the day's counts come, and the replica is heard of meanwhile.
+func TestSlowStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, began := &slowStore{Store: memlock.New()}, time.Now()
+		shared := fleet.Registry{Store: store.Store, Namespace: "shop"}
+		store.latency.Store(int64(48 * time.Hour))
+		r := start(t, store, "pod")
+		for range 24 {
+			r.counter.Count(&replay)
+			time.Sleep(time.Hour)
+		}
+		store.latency.Store(int64(1300 * time.Millisecond))
+		time.Sleep(20 * time.Second)
+		store.cut.Store(0)
+		for range 60 {
+			if replicas, err := shared.Replicas(t.Context()); len(replicas) != 1 || replicas[0].State != fleet.ReplicaUp {
+				t.Fatal(replicas, err)
+			}
+			time.Sleep(5 * time.Second)
+		}
+		hours, err := shared.Hours(t.Context(), began, time.Now())
+		var sum fleet.Counts
+		for _, h := range hours {
+			sum.Add(new(h.Routes["stripe"]))
+		}
+		if err != nil || sum.Results["replay"] != 24 || store.cut.Load() != 0 {
+			t.Errorf("%d deliveries are shared, %d calls were cut: %v", sum.Results["replay"], store.cut.Load(), err)
+		}
+	})
+}
+
 func TestCountDoesNotAllocate(t *testing.T) {
 	var c fleet.Counter
 	if n := testing.AllocsPerRun(100, func() { c.Count(&replay) }); n != 0 {

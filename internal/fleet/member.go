@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"oncegate/internal/evidence"
+	"oncegate/lock"
 )
 
 // MemberOptions say what a replica shares, and what it follows. All are required.
@@ -40,6 +41,7 @@ const (
 // returned; the other methods may be called at any time.
 type Member struct {
 	registry Registry
+	timed    Registry // the same, with a timeout for each round trip
 	o        MemberOptions
 
 	enrolled time.Time // belongs to Run, and then to Leave
@@ -58,7 +60,7 @@ type Member struct {
 
 // NewMember returns a member that has written nothing yet.
 func NewMember(r Registry, o MemberOptions) *Member {
-	return &Member{registry: r, o: o, self: Replica{
+	return &Member{registry: r, timed: Registry{timedStore{r.Store}, r.Namespace}, o: o, self: Replica{
 		ID: strings.ToLower(rand.Text()[:10]), Host: o.Host, Version: o.Version, State: ReplicaUp, Started: time.Now().UTC(),
 		Features: []string{FeatureTurns, FeatureInbox},
 	}}
@@ -84,13 +86,11 @@ func (m *Member) Reloaded() {
 // Run shares and follows until ctx is over.
 func (m *Member) Run(ctx context.Context) {
 	for {
-		round, cancel := context.WithTimeout(ctx, Interval)
 		m.gather()
-		err := m.Follow(round)
+		err := m.Follow(ctx)
 		if err == nil {
-			err = m.share(round, ReplicaUp)
+			err = m.share(ctx, ReplicaUp)
 		}
-		cancel()
 		if err != nil && ctx.Err() == nil { // a store that is away has louder voices
 			m.o.Log.Debug("this replica's counts and state are shared later", "error", err)
 		}
@@ -114,7 +114,7 @@ func (m *Member) Follow(ctx context.Context) error {
 	m.following.Lock()
 	defer m.following.Unlock()
 	before := slices.Sorted(maps.Keys(m.off))
-	off, err := m.registry.Notes(ctx, Off, m.o.Routes())
+	off, err := m.timed.Notes(ctx, Off, m.o.Routes())
 	if err == nil {
 		m.off = off
 	}
@@ -144,22 +144,26 @@ func (m *Member) gather() {
 func (m *Member) share(ctx context.Context, state string) error {
 	self := m.Self()
 	self.State = state
-	if err := put(ctx, m.registry, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Refused}); err != nil {
+	if err := put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Refused}); err != nil {
 		return err
 	}
 	if time.Since(m.enrolled) > enrolEvery {
-		if err := m.registry.enrol(ctx, self.ID); err != nil {
+		if err := m.timed.enrol(ctx, self.ID); err != nil {
 			return err
 		}
 		m.enrolled = time.Now()
 	}
 	m.counting.Lock()
 	defer m.counting.Unlock()
+	began := time.Now()
 	for range len(m.unsent) {
+		if state == ReplicaUp && time.Since(began) > Interval {
+			break // switches and heartbeat don't wait for the hours of a long outage
+		}
 		first, number := m.unsent[0], m.added+1
 		m.sent = true
 		m.counting.Unlock()
-		err := m.registry.addHour(ctx, self.ID, number, &first)
+		err := m.timed.addHour(ctx, self.ID, number, &first)
 		m.counting.Lock()
 		if err != nil {
 			return err
@@ -188,4 +192,20 @@ func (m *Member) Hours(ctx context.Context, from, to time.Time) ([]Hour, error) 
 		}
 	}
 	return hours, err
+}
+
+// A timedStore gives each round trip an Interval. Under one timeout for all of a round's, the
+// last would never be made in a store that is slow, and count as its failure.
+type timedStore struct{ lock.Store }
+
+func (s timedStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, Interval)
+	defer cancel()
+	return s.Store.Apply(ctx, batch)
+}
+
+func (s timedStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, Interval)
+	defer cancel()
+	return s.Store.Read(ctx, keys)
 }
