@@ -10,7 +10,10 @@ import (
 // up leaves one, so that many events can come in vain while the store is out of reach.
 const mostPending = 1 << 16
 
-var errTooManyPending = errors.New("too many writes wait for the store")
+var (
+	errTooManyPending = errors.New("too many writes wait for the store")
+	errNoJournal      = errors.New("there is no journal")
+)
 
 // pendingWrites keeps the writes that the store did not take in time, and writes them
 // when it can. One goroutine flushes; it runs while anything is pending.
@@ -73,6 +76,7 @@ func (o *pendingWrites) add(writes ...*pendingWrite) {
 	}
 	if o.journal == nil {
 		o.keep(writes)
+		o.g.observe(Event{Kind: EventJournalError, N: len(writes), Err: errNoJournal})
 		return
 	}
 	saved, failed := o.save(writes) // before somebody begins to flush them

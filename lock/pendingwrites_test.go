@@ -30,6 +30,8 @@ func TestPending(t *testing.T) {
 
 	bubble(t, "one settle that the store refuses keeps no other from being written", func(t *testing.T, r *rig) { testRefusedSettleBlocksNoOther(t, r, big) })
 
+	bubble(t, "without a journal it is told that memory alone has them", testNoJournalIsReported)
+
 	bubble(t, "an answer that the store refuses becomes a stub, and a request is let go", func(t *testing.T, r *rig) {
 		f := &faultyStore{Store: r.store.Sibling()}
 		a, b := r.gate(f), r.gate()
@@ -79,6 +81,15 @@ func TestPending(t *testing.T) {
 	bubble(t, "a settle is bounded, also while a renewal hangs", testSettleIsBounded)
 	bubble(t, "what is pending for given-up begins is bounded", testWhatIsPendingForGivenUpBeginsIsBounded)
 	bubble(t, "a recovered lapse is no ending", testRecoveredLapseIsNoEnding)
+}
+
+func testNoJournalIsReported(t *testing.T, r *rig) {
+	f := &faultyStore{Store: r.store.Sibling()}
+	attempt := r.run(r.gate(f), ask("evt_1"))
+	f.set(out)
+	if got := attempt.Settle(done("")); got != lock.SettlePending || r.count(lock.EventJournalError) != 1 {
+		t.Errorf("settle: %d, told %d times", got, r.count(lock.EventJournalError))
+	}
 }
 
 func testRefusedSettleBlocksNoOther(t *testing.T, r *rig, big lock.Ending) {
