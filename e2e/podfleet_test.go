@@ -160,7 +160,7 @@ func TestFleetOnOnePostgres(t *testing.T) {
 			if n := most(); n > c.connections {
 				t.Errorf("the server had %d connections", n)
 			}
-			// A round every 1 to 2 s on one pod, whatever their number.
+			// Once a second on one pod, whatever their number.
 			if n, bound := f.figures.Load(), int64(time.Since(started)/time.Second)+3; n > bound {
 				t.Errorf("the background's work was done %d times, not at most %d", n, bound)
 			}
@@ -172,7 +172,7 @@ func TestFleetOnOnePostgres(t *testing.T) {
 func (f *fleet) connect(t *testing.T) {
 	f.each(starting, func(i int, p *pod) {
 		p.work = lock.StartBackground(p.gate, p.store, lock.BackgroundOptions{
-			Namespace: f.namespace, Lease: 6 * time.Second, FiguresEvery: time.Nanosecond,
+			Namespace: f.namespace, Lease: 6 * time.Second, FiguresEvery: time.Second,
 			Figures: func(figures *lock.Figures) {
 				if figures != nil {
 					f.figures.Add(1)

@@ -2,7 +2,6 @@ package lock
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 )
@@ -24,33 +23,10 @@ type BackgroundOptions struct {
 	RetryWindows map[string]time.Duration
 	// FiguresEvery is how often figures are taken. Default 1 min.
 	FiguresEvery time.Duration
-	// Figures takes them, on the replica that leads; it gets nil when the
-	// lead is lost, for then another has them. It must not block.
+	// Figures takes them, on the replica that leads; it gets nil while another
+	// does, or may, for then that one has them. It must not block.
 	Figures func(*Figures)
 }
-
-// Figures are how many records there are.
-type Figures struct {
-	// Claims that are running or unknown are as of now; of a scope that has a
-	// retry window at most MostUnfinished of each state are counted, or as many as the
-	// last survey found. All others are the last survey's, and missing before it.
-	Claims map[ScopeState]int
-	// Surveyed says that all records have been looked at, once at least. In a large
-	// store that is done rarely: after twenty times as long as it took.
-	Surveyed bool
-	// Over is how many records were past their retention then.
-	Over int
-	// Unfinished claims by scope, of the scopes that have a retry window; of each
-	// state at most MostUnfinished are counted. Released ones are the survey's.
-	Unfinished map[string]int
-	// Unknown is how long ago the claim that is unknown the longest became so,
-	// by scope, of the scopes that have a retry window; at most MostUnfinished are
-	// looked at.
-	Unknown map[string]time.Duration
-}
-
-// MostUnfinished bounds how many claims of one scope and state are looked at.
-const MostUnfinished = 10_000
 
 // A Background is the work that nobody waits for: the sweep, which writes
 // unknown for attempts that were not heard of again and asks witnesses; the
@@ -67,10 +43,9 @@ type Background struct {
 
 	// What follows is touched by its goroutine alone.
 
-	lastFigures time.Time
-	wasLeader   bool
-	more        bool // the last purge was not done when its time was over
-	surveyor    surveyor
+	led         time.Time // when it last had the lead, or began
+	stopFigures func()    // nil: none are taken
+	more        bool      // the last purge was not done when its time was over
 	poller      witnessPoller
 }
 
@@ -92,7 +67,7 @@ func StartBackground(g *Gate, c Catalog, o BackgroundOptions) *Background {
 	b := &Background{g: g, catalog: c, o: o, leader: newLeaderLease(g.store, o.Namespace, "background", o.Lease)}
 	b.shutdown, b.stop = context.WithCancel(context.Background())
 	b.poller = witnessPoller{stopped: make(map[string]Cursor), useless: make(map[Key]Version)}
-	b.surveyor = surveyor{ended: make(chan surveyResult, 1), wait: o.Lease / 8}
+	b.led = time.Now()
 	b.done.Go(func() { b.run(b.shutdown) })
 	return b
 }
@@ -143,19 +118,20 @@ func (b *Background) once(ctx context.Context) (more bool) {
 	if b.leader.lost {
 		b.g.observe(Event{Kind: EventForgotten, Scope: LeaderScope, Key: b.leader.rec.Key})
 	}
-	if b.wasLeader && !has {
-		b.surveyor.last = nil
-		b.o.Figures(nil)
+	if has {
+		b.led = time.Now()
+	} else if err == nil || time.Since(b.led) > b.o.Lease { // one renewal that fails ends no alert
+		b.dropFigures()
 	}
-	b.wasLeader = has
 	if b.more = false; !has {
 		return false
 	}
-	for _, work := range []func(context.Context) error{b.sweep, b.purge, b.figures} {
+	for _, work := range []func(context.Context) error{b.sweep, b.purge} {
 		if err := work(ctx); err != nil && b.shutdown.Err() == nil {
 			b.failed(err)
 		}
 	}
+	b.startFigures()
 	if err := b.pollWitnesses(whole); err != nil && whole.Err() == nil {
 		b.failed(err)
 	}
@@ -192,49 +168,4 @@ func (b *Background) purge(ctx context.Context) error {
 		return ctx.Err()
 	}
 	return err
-}
-
-// figures takes the figures, where it is time. What is open is looked at each
-// time, also where the survey of all the rest fails.
-func (b *Background) figures(ctx context.Context) error {
-	if time.Since(b.lastFigures) < b.o.FiguresEvery {
-		return nil
-	}
-	unsurveyed := b.survey(ctx)
-	f := b.surveyor.figures()
-	for scope, retryWindow := range b.o.RetryWindows {
-		for _, s := range []State{StateRunning, StateUnknown} {
-			if err := b.countOpen(ctx, f, ScopeState{scope, s}, retryWindow); err != nil {
-				return errors.Join(unsurveyed, err)
-			}
-		}
-	}
-	b.lastFigures = time.Now()
-	b.o.Figures(f)
-	return unsurveyed
-}
-
-// countOpen puts into f what is running or unknown in a scope.
-func (b *Background) countOpen(ctx context.Context, f *Figures, at ScopeState, retryWindow time.Duration) error {
-	found, err := b.catalog.List(ctx, Filter{Namespace: b.o.Namespace, Scope: at.Scope, State: at.State}, Cursor{}, MostUnfinished)
-	if err != nil {
-		return err
-	}
-	f.Unfinished[at.Scope] += 0
-	f.Unknown[at.Scope] += 0
-	for i := range found {
-		if found[i].LastSeen >= retryWindow {
-			f.Unfinished[at.Scope]++
-		}
-		if at.State == StateUnknown {
-			f.Unknown[at.Scope] = max(f.Unknown[at.Scope], found[i].Written)
-		}
-	}
-	switch n := len(found); {
-	case n == 0:
-		delete(f.Claims, at)
-	case n < MostUnfinished || n > f.Claims[at]:
-		f.Claims[at] = n
-	}
-	return nil
 }

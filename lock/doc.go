@@ -115,6 +115,6 @@
 //
 //	background.go leaderlease.go   the rounds, and whose turn they are
 //	sweep.go witnesspoller.go      claims that lapsed, and those for a witness
-//	survey.go purge.go             figures, and what is past its retention
+//	figures.go survey.go purge.go  figures, and what is past its retention
 //	event.go                       what is told to whoever counts
 package lock

@@ -7,7 +7,7 @@ import (
 )
 
 // A survey is what was found when all records of a namespace were looked at. In
-// a large store that takes minutes, so it has no place in a round: it is made
+// a large store that takes minutes, so it holds up no figures: it is made
 // beside, and pauses for twenty times as long as it took.
 type survey struct {
 	counts Counts
@@ -21,14 +21,14 @@ const (
 	surveyTime = 30 * time.Minute
 )
 
-// A surveyor makes surveys, one at a time. It belongs to the goroutine of its
-// Background.
+// A surveyor makes surveys, one at a time. It belongs to the goroutine that takes
+// figures, and ends with the lead.
 type surveyor struct {
 	last  *survey           // nil: none was made yet
 	under bool              // one is under way
 	next  time.Time         // when the next one may begin
 	ended chan surveyResult // with room for one
-	wait  time.Duration     // how long a round waits for one at most
+	wait  time.Duration     // how long figures wait for one at most
 }
 
 // A surveyResult says how a survey ended.
@@ -39,17 +39,16 @@ type surveyResult struct {
 }
 
 // survey begins a survey where it is time, and takes in one that has ended. It
-// waits for it a little: so a small store is surveyed within the round.
-func (b *Background) survey(ctx context.Context) error {
-	s := &b.surveyor
+// waits for it a little: so a small store is surveyed at once.
+func (b *Background) survey(ctx context.Context, s *surveyor) error {
 	if !s.under {
 		if time.Now().Before(s.next) {
 			return nil
 		}
 		s.under = true
-		b.done.Go(func() { s.ended <- b.look(b.shutdown) })
+		b.done.Go(func() { s.ended <- b.look(ctx) })
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.wait)
+	short, cancel := context.WithTimeout(ctx, s.wait)
 	defer cancel()
 	select {
 	case end := <-s.ended:
@@ -59,7 +58,7 @@ func (b *Background) survey(ctx context.Context) error {
 			return end.err
 		}
 		s.last, s.next = end.survey, time.Now().Add(max(b.o.FiguresEvery, surveyPause*end.took))
-	case <-ctx.Done():
+	case <-short.Done():
 	}
 	return nil
 }

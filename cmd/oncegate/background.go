@@ -45,7 +45,7 @@ func (f *storeFigures) set(taken *lock.Figures) {
 const figuresEvery = time.Minute
 
 // startBackground begins the work that nobody waits for. While the store does not
-// answer the figures stay what they were; store.up says so.
+// answer the figures stay what they were for a lease, and then there are none; store.up says so.
 func (s *service) startBackground(c *config.Config) {
 	o := lock.BackgroundOptions{
 		Namespace: c.Namespace, Policies: s.handler.Witnessed(), RetryWindows: retryWindows(c), FiguresEvery: figuresEvery, Figures: s.figures.set,
