@@ -24,6 +24,7 @@ func (b *Background) sweep(ctx context.Context) error {
 		for i, r := range results {
 			if r.Applied(batch[i]) {
 				swept++
+				b.g.observe(Event{Kind: EventLapsed, Scope: batch[i].Next.Scope})
 				b.g.countGrace(&batch[i].Next)
 				b.g.wake(batch[i].Next.Digest)
 			}

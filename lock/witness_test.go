@@ -250,6 +250,9 @@ func testLapsedAttemptBecomesUnknownAlthoughNobodyAsks(t *testing.T, r *rig) {
 	if n := r.count(lock.EventSwept); n != 1 {
 		t.Errorf("%d sweeps swept", n)
 	}
+	if n := r.count(lock.EventLapsed); n != 2 {
+		t.Errorf("%d lapses were told", n)
+	}
 	for _, b := range all {
 		b.Close()
 	}
@@ -281,6 +284,7 @@ func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, r *rig) {
 		t.Error("nobody took over")
 	}
 	dead.thaw()
+	synctest.Wait() // it learns that the lead is lost
 	before := first.Load()
 	time.Sleep(5 * time.Second)
 	if first.Load() != before {
