@@ -51,11 +51,18 @@ groups:
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateStoreOut
-        expr: min by (job, namespace, instance) (oncegate_store_up) == 0 or min by (job, namespace, instance) (oncegate_store_fit) == 0
+        # The last part is for a store that takes some writes, and has no room for new claims.
+        expr: |
+          min by (job, namespace, instance) (oncegate_store_up) == 0
+            or min by (job, namespace, instance) (oncegate_store_fit) == 0
+            or (sum by (job, namespace, instance) (increase(oncegate_deliveries_total{result=~"unavailable|unclaimed"}[2m]))
+                > sum by (job, namespace, instance) (increase(oncegate_deliveries_total{result=~"fresh|accepted"}[2m]))
+              and sum by (job, namespace, instance) (increase(oncegate_store_errors_total[2m])) > 0
+              and sum by (job, namespace, instance) (increase(oncegate_store_errors_total[2m] offset 2m)) > 0)
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} can't reach its store, or must not use it: webhooks are refused, or forwarded without a claim."
+          summary: "{{ $labels.instance }} can't reach its store, can't write to it, or must not use it: webhooks are refused, or forwarded without a claim."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatestoreout'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
@@ -148,6 +155,16 @@ groups:
         annotations:
           summary: "Deliveries on {{ $labels.route }} are refused, since too much is in flight."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateoverload'
+          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
+
+      # Anybody can cause this one, so it wakes nobody.
+      - alert: OncegateUnread
+        expr: sum by (job, namespace, route) (increase(oncegate_deliveries_total{result="unread"}[5m])) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Deliveries on {{ $labels.route }} are refused unread, since more comes than can be verified."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateunread'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnclaimed
@@ -290,6 +307,7 @@ groups:
         expr: |
           sum by (job, namespace, instance) (increase(oncegate_journal_errors_total[15m])) > 0
             or sum by (job, namespace, instance) (oncegate_journal_errors_total and on (job, instance) time() - process_start_time_seconds < 900) > 0
+            or sum by (job, namespace, instance) (oncegate_journal_errors_total and on (job, instance) min_over_time(oncegate_journal_depth[10m]) > 0) > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} can't keep its pending writes on disk: it must not be stopped."
@@ -329,6 +347,8 @@ groups:
       - alert: OncegatePurgeStalled
         expr: |
           time() - max by (job, namespace) (oncegate_purge_last_success_timestamp_seconds) > 3600
+            or (time() - min by (job, namespace) (process_start_time_seconds and on (job, instance) oncegate_build_info) > 3600
+              unless max by (job, namespace) (oncegate_purge_last_success_timestamp_seconds))
             or time() - max by (job, namespace, instance) (oncegate_evidence_purge_last_success_timestamp_seconds) > 3600
             or (max by (job, namespace) (oncegate_records_past_retention) > 10000
               and max by (job, namespace) (oncegate_records_past_retention) > 0.2 * sum by (job, namespace) (oncegate_claims))

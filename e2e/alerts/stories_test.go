@@ -38,7 +38,28 @@ var stories = map[string][]story{
 		{name: "unfit", series: `
 			oncegate_store_up{instance="a"} 1x15
 			oncegate_store_fit{instance="a"} 1x5 0x10`, until: 15 * time.Minute, fires: `{instance="a"}`},
+		{name: "its disk has room for renewals, and for no new claim", series: `
+			oncegate_store_up{instance="a"} 1x15
+			oncegate_store_errors_total{instance="a"} 0x5 0+5x10
+			oncegate_deliveries_total{instance="a",result="fresh"} 90x15
+			oncegate_deliveries_total{instance="a",result="unavailable"} 0x5 0+5x10`, until: 15 * time.Minute, fires: `{instance="a"}`},
+		{name: "the same under on_store_outage: forward", series: `
+			oncegate_store_up{instance="a"} 1x15
+			oncegate_store_errors_total{instance="a"} 0x5 0+5x10
+			oncegate_deliveries_total{instance="a",result="fresh"} 90x15
+			oncegate_deliveries_total{instance="a",result="unclaimed"} 0x5 0+5x10`, until: 15 * time.Minute, fires: `{instance="a"}`},
+		{name: "strangers are forwarded under when-verified", series: `
+			oncegate_store_errors_total{instance="a"} 3x15
+			oncegate_deliveries_total{instance="a",result="fresh"} 90x15
+			oncegate_deliveries_total{instance="a",result="unclaimed"} 0+5x15`, until: 15 * time.Minute},
+		{name: "one of many is refused", series: `
+			oncegate_store_errors_total{instance="a"} 0+1x15
+			oncegate_deliveries_total{instance="a",result="fresh"} 0+90x15
+			oncegate_deliveries_total{instance="a",result="unavailable"} 0+1x15`, until: 15 * time.Minute},
 		{name: "a minute's outage", series: `
+			oncegate_store_errors_total{instance="a"} 0x5 5 9x9
+			oncegate_deliveries_total{instance="a",result="fresh"} 90x15
+			oncegate_deliveries_total{instance="a",result="unavailable"} 0x5 5 9x9
 			oncegate_store_up{instance="a"} 1x5 0 1x10
 			oncegate_store_fit{instance="a"} 1x16`, until: 15 * time.Minute},
 	},
@@ -120,6 +141,11 @@ var stories = map[string][]story{
 	"OncegateOverload": {
 		{name: "it lasts", series: `oncegate_deliveries_total{route="stripe",result="overload"} 0x5 0+10x15`, until: 20 * time.Minute, fires: `{route="stripe"}`},
 		{name: "a short storm", series: `oncegate_deliveries_total{route="stripe",result="overload"} 0x5 50x20`, until: 25 * time.Minute},
+		{name: "strangers wake nobody", series: `oncegate_deliveries_total{route="stripe",result="unread"} 0+10x20`, until: 20 * time.Minute},
+	},
+	"OncegateUnread": {
+		{name: "it lasts", series: `oncegate_deliveries_total{route="stripe",result="unread"} 0x5 0+10x25`, until: 30 * time.Minute, fires: `{route="stripe"}`},
+		{name: "a short flood", series: `oncegate_deliveries_total{route="stripe",result="unread"} 0x5 0+50x5 250x20`, until: 30 * time.Minute},
 	},
 	"OncegateUnclaimed": {
 		{name: "one, before the new replica was scraped", series: `
@@ -166,6 +192,12 @@ var stories = map[string][]story{
 			process_start_time_seconds{job="shop",instance="b"} 0x5 _x60 0x30
 			oncegate_journal_errors_total{job="shop",instance="b"} 0x5 _x60 1x30`, until: 95 * time.Minute},
 		{name: "one write", series: `oncegate_journal_errors_total{instance="a"} 0x5 1x5`, until: 10 * time.Minute, fires: `{instance="a"}`},
+		{name: "one write, which still waits after an hour", series: `
+			oncegate_journal_errors_total{instance="a"} 0x5 1x60
+			oncegate_journal_depth{instance="a"} 0x5 1x60`, until: 65 * time.Minute, fires: `{instance="a"}`},
+		{name: "all that wait are on disk", series: `
+			oncegate_journal_errors_total{instance="a"} 0x30
+			oncegate_journal_depth{instance="a"} 3x30`, until: 30 * time.Minute},
 		{name: "none", series: `oncegate_journal_errors_total{instance="a"} 0x10`, until: 10 * time.Minute},
 	},
 	"OncegateLapses": {
@@ -203,6 +235,14 @@ var stories = map[string][]story{
 		{name: "no evidence was removed for an hour", series: `
 			oncegate_evidence_purge_last_success_timestamp_seconds{job="shop",instance="a"} 0+60x10 600x90
 			oncegate_evidence_purge_last_success_timestamp_seconds{job="shop",instance="b"} 0+60x100`, until: 100 * time.Minute, fires: `{instance="a", job="shop"}`},
+		{name: "nothing was removed since the start", series: `
+			oncegate_build_info{job="shop",instance="a"} 1x100
+			process_start_time_seconds{job="shop",instance="a"} 0x100
+			process_start_time_seconds{job="node",instance="n"} 0x100`, until: 100 * time.Minute, fires: `{job="shop"}`},
+		{name: "one replica removes for both", series: `
+			oncegate_build_info{job="shop",instance="a"} 1x100
+			process_start_time_seconds{job="shop",instance="a"} 0x100
+			oncegate_purge_last_success_timestamp_seconds{job="shop",instance="b"} 0+60x100`, until: 100 * time.Minute},
 		{name: "more comes than is removed", series: `
 			oncegate_records_past_retention{job="shop",instance="a"} 20000x40
 			oncegate_claims{job="shop",instance="a",scope="stripe",state="done"} 30000x40
