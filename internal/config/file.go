@@ -30,7 +30,7 @@ type topLevel struct {
 	StateDir *string `yaml:"state_dir" env:"STATE_DIR"`
 	// Folder for the journal, in which what the store did not take waits; several processes, on several hosts too, may share one. Without it: state_dir.
 	JournalDir *string `yaml:"journal_dir" env:"JOURNAL_DIR"`
-	// Where the app is: http://host:port, https://host:port, http+unix:/path/to.sock, fcgi://host:port?root=/app/public or fcgi+unix:/path/to.sock?root=/app/public. Over fcgi every request runs root's index.php, and no other script. Required, unless every route has its own.
+	// Where the app is: http://host:port, https://host:port, http+unix:/path/to.sock, fcgi://host:port?root=/app/public or fcgi+unix:/path/to.sock?root=/app/public. Over fcgi every request runs root's index.php, and no other script; PHP's error stream goes to the log as it is, secrets included. Required, unless every route has its own.
 	Upstream *string `yaml:"upstream" env:"UPSTREAM"`
 	// How long an unused connection to the app is kept. It must be shorter than the app's own limit; 0 keeps none. The default is 4s. Over fcgi none is ever kept.
 	UpstreamIdleTimeout *time.Duration `yaml:"upstream_idle_timeout" env:"UPSTREAM_IDLE_TIMEOUT"`
