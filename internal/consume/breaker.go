@@ -34,11 +34,12 @@ type breaker struct {
 
 func (b *breaker) open() bool { return len(b.failing) == opensAfter }
 
-// A pass lets one try through.
-type pass struct{ probe bool }
+// A pass lets one try through, unless it says that the message is overdue.
+type pass struct{ probe, overdue bool }
 
-// admit waits until a message may be tried, and reports whether ctx has lasted.
-func (b *breaker) admit(ctx context.Context, untried bool) (pass, bool) {
+// admit waits until a message may be tried, and reports whether ctx has lasted. It keeps none
+// waiting for a probe beyond parkAt, unless that is zero.
+func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pass, bool) {
 	b.Lock()
 	defer b.Unlock()
 	var place *list.Element
@@ -48,16 +49,22 @@ func (b *breaker) admit(ctx context.Context, untried bool) (pass, bool) {
 		defer b.retries.Remove(place)
 	}
 	for ctx.Err() == nil {
-		switch left := time.Until(b.probeAt); {
+		switch left, untilPark := time.Until(b.probeAt), time.Until(parkAt); {
 		case b.paused:
 			b.wait(ctx, 0)
 		case !b.open():
 			return pass{}, true
-		case left > 0, !untried && (b.untried > 0 || b.retries.Front() != place):
-			b.wait(ctx, left)
-		default:
+		case left <= 0 && (untried || b.untried == 0 && b.retries.Front() == place):
 			b.probeAt = time.Now().Add(lastProbe) // should this one hang
 			return pass{probe: true}, true
+		case parkAt.IsZero():
+			b.wait(ctx, left)
+		case untilPark <= 0:
+			return pass{overdue: true}, true
+		case left > 0:
+			b.wait(ctx, min(left, untilPark))
+		default:
+			b.wait(ctx, untilPark)
 		}
 	}
 	return pass{}, false

@@ -20,21 +20,22 @@ func TestEndOfAMessage(t *testing.T) {
 		verdicts []Verdict
 		want     string
 	}{
-		"done":                       {plain, []Verdict{Done}, "try m, ack m"},
-		"duplicate":                  {plain, []Verdict{Duplicate}, "try m, ack m"},
-		"waiting spends no try":      {plain, []Verdict{Failed, Busy, Unsent, Failed, Done}, "try m, try m, try m, try m, try m, ack m"},
-		"nor does a 503":             {plain, []Verdict{Deferred, Deferred, Failed, Done}, "try m, try m, try m, try m, ack m"},
-		"tries are spent":            {plain, []Verdict{Failed}, "try m, try m, try m, dead m"},
-		"doubt is no dead letter":    {plain, []Verdict{InDoubt}, "try m, try m, try m, park m, ack m"},
-		"held":                       {plain, []Verdict{Held}, "try m, park m, ack m"},
-		"refused":                    {plain, []Verdict{Refused}, "try m, dead m"},
-		"refused in a frame":         {func(_ *rig, m *Message) { m.SchemaID = "7" }, []Verdict{Refused}, "try m, park m refused, ack m"},
-		"no dead letter is taken":    {func(r *rig, _ *Message) { r.deadLetterErr = errAway }, []Verdict{Refused}, "try m, dead m, park m refused, ack m"},
-		"parking fails":              {func(r *rig, _ *Message) { r.parkErr = errAway }, []Verdict{Held, Done}, "try m, park m, try m, ack m"},
-		"too old":                    {func(r *rig, _ *Message) { r.queue.ParkAfter = time.Second }, []Verdict{Failed}, "try m, try m, park m, ack m"},
-		"too many behind it":         {func(_ *rig, m *Message) { m.Receipt = overdueReceipt{m.Receipt} }, []Verdict{Unsent, Failed}, "try m, try m, park m, ack m"},
-		"only failures are redriven": {redriven, []Verdict{Busy, Unsent, InDoubt, Failed}, "try m, try m, try m, try m, redrive m"},
-		"tombstone":                  {func(_ *rig, m *Message) { m.Tombstone = true }, []Verdict{Done}, "ack m"},
+		"done":                         {plain, []Verdict{Done}, "try m, ack m"},
+		"duplicate":                    {plain, []Verdict{Duplicate}, "try m, ack m"},
+		"waiting spends no try":        {plain, []Verdict{Failed, Busy, Unsent, Failed, Done}, "try m, try m, try m, try m, try m, ack m"},
+		"nor does a 503":               {plain, []Verdict{Deferred, Deferred, Failed, Done}, "try m, try m, try m, try m, ack m"},
+		"tries are spent":              {plain, []Verdict{Failed}, "try m, try m, try m, dead m"},
+		"doubt is no dead letter":      {plain, []Verdict{InDoubt}, "try m, try m, try m, park m, ack m"},
+		"held":                         {plain, []Verdict{Held}, "try m, park m, ack m"},
+		"refused":                      {plain, []Verdict{Refused}, "try m, dead m"},
+		"refused in a frame":           {func(_ *rig, m *Message) { m.SchemaID = "7" }, []Verdict{Refused}, "try m, park m refused, ack m"},
+		"no dead letter is taken":      {func(r *rig, _ *Message) { r.deadLetterErr = errAway }, []Verdict{Refused}, "try m, dead m, park m refused, ack m"},
+		"what is unread is not parked": {func(r *rig, m *Message) { r.deadLetterErr, m.Fault = errAway, errAway }, []Verdict{Refused, Duplicate}, "try m, dead m, try m, ack m"},
+		"parking fails":                {func(r *rig, _ *Message) { r.parkErr = errAway }, []Verdict{Held, Done}, "try m, park m, try m, ack m"},
+		"too old":                      {func(r *rig, _ *Message) { r.queue.ParkAfter = time.Second }, []Verdict{Failed}, "try m, try m, park m, ack m"},
+		"too many behind it":           {func(_ *rig, m *Message) { m.Receipt = overdueReceipt{m.Receipt} }, []Verdict{Unsent, Failed}, "try m, try m, park m, ack m"},
+		"only failures are redriven":   {redriven, []Verdict{Busy, Unsent, InDoubt, Failed}, "try m, try m, try m, try m, redrive m"},
+		"tombstone":                    {func(_ *rig, m *Message) { m.Tombstone = true }, []Verdict{Done}, "ack m"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inRig(t, func(r *rig) {
@@ -133,6 +134,44 @@ func TestAnOutageMakesNoDeadLettersOfAQueue(t *testing.T) {
 			}
 			if s := r.runFor(time.Minute); s.State != fleet.QueueConsuming || s.Done != 200 {
 				t.Errorf("after it: %+v", s)
+			}
+		})
+	}
+}
+
+func TestAnOpenBreakerKeepsParkAfter(t *testing.T) {
+	for name, c := range map[string]struct {
+		verdict Verdict
+		parkErr error
+		parked  int64
+	}{
+		"maintenance":     {Deferred, nil, rigWindow},
+		"the app fails":   {Failed, nil, rigWindow},
+		"the app is away": {Unsent, nil, 0},
+		"a full inbox":    {Deferred, errAway, 0},
+	} {
+		inRig(t, func(r *rig) {
+			// By then each has had its first try, as a probe.
+			const tried = 4 * time.Minute
+			r.parkErr, r.queue.ParkAfter, r.queue.Tries = c.parkErr, tried, 1000
+			end := time.Now().Add(tried + r.queue.ParkAfter)
+			r.answer = func(string, int) Verdict {
+				if time.Now().Before(end) {
+					return c.verdict
+				}
+				return Done
+			}
+			for i := range rigWindow {
+				r.publish(fmt.Sprint(i))
+			}
+			if r.runFor(r.queue.ParkAfter); len(r.with("park")) > 0 {
+				t.Errorf("%s, too early: %q", name, r.with("park"))
+			}
+			if s := r.runFor(tried); s.Parked != c.parked || len(r.with("park")) > 10*rigWindow {
+				t.Errorf("%s: %+v, after %d calls", name, s, len(r.with("park")))
+			}
+			if s := r.runFor(2 * time.Minute); s.Done+s.Parked != rigWindow {
+				t.Errorf("%s, afterwards: %+v", name, s)
 			}
 		})
 	}

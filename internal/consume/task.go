@@ -26,6 +26,8 @@ type task struct {
 	noneParked func() bool
 
 	began    time.Time // its first try at which app and store were there
+	last     Result    // of its last try
+	parkAt   time.Time // when it stops waiting for a probe; zero: never
 	failures int       // attempts that failed
 	deferred int       // those of them that spent no try
 	polls    int       // other tries, since the last failure
@@ -83,12 +85,17 @@ func (t *task) run(ctx context.Context) {
 	}
 }
 
-// try waits for the breaker and the limiter, and hands the message to the handler.
+// try waits for the breaker and the limiter, and hands the message to the handler. Of one that
+// is overdue before the breaker lets it through, it returns the last result.
 func (t *task) try(ctx context.Context) (result Result, ok bool) {
 	for {
-		p, ok := t.breaker.admit(ctx, t.untried)
+		p, ok := t.breaker.admit(ctx, t.untried, t.parkAt)
 		if !ok {
 			return Result{}, false
+		}
+		if p.overdue {
+			t.parkAt = time.Now().Add(lastProbe) // should parking fail
+			return t.last, true
 		}
 		wanted := func() bool { return ctx.Err() == nil && t.breaker.honours(p) }
 		permit := t.limiter.begin(ctx, wanted)
@@ -137,8 +144,10 @@ func (t *task) account(ctx context.Context, p pass, r Result) {
 	}
 	if r.Verdict != Unsent && t.began.IsZero() {
 		t.began = time.Now()
+		t.parkAt = t.began.Add(t.queue.ParkAfter)
 		t.setUntried(false)
 	}
+	t.last = r
 }
 
 func (t *task) setUntried(untried bool) {
