@@ -55,15 +55,43 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 		return nil, err
 	}
 	defer client.Close()
-	// A stream has no retention to ask for; an ID begins with its entry's time, unless the publisher chose it.
-	oldest, err := client.XRangeN(ctx, c.Redis.Stream, "-", "+", 1).Result()
-	for _, entry := range oldest {
-		digits, _, _ := strings.Cut(entry.ID, "-")
-		if ms, err := strconv.ParseInt(digits, 10, 64); err == nil && c.MaxBrokerRetention > 0 && time.Since(time.UnixMilli(ms)) > c.MaxBrokerRetention {
-			warnings = append(warnings, "the stream has entries that are older than claims are kept: read again, they would run again; trim it, or raise retention")
-		}
+	r := c.Redis
+	old, err := outlivesClaims(ctx, client, c)
+	if err != nil {
+		return nil, err
 	}
-	return warnings, err
+	if old {
+		warnings = append(warnings, "the stream has entries that are older than claims are kept: read again, they would run again; trim it, or raise retention")
+	}
+	// Not every user may ask these, and only a cluster has slots.
+	if kind := client.Type(ctx, r.DeadLetter).Val(); kind != "" && kind != "none" && kind != "stream" {
+		warnings = append(warnings, fmt.Sprintf("the key %s is no stream, and takes no dead letter: name another as dead_letter", r.DeadLetter))
+	}
+	if client.ClusterKeySlot(ctx, r.Stream).Val() != client.ClusterKeySlot(ctx, r.DeadLetter).Val() {
+		warnings = append(warnings, fmt.Sprintf(`the dead letters are in another slot than the stream, so a failover may lose one whose entry is acknowledged: give dead_letter the stream's hash tag, as in "{%s}:dead"`, hashTag(r.Stream)))
+	}
+	return warnings, nil
+}
+
+// hashTag returns the part of a key that says its slot.
+func hashTag(key string) string {
+	_, rest, _ := strings.Cut(key, "{")
+	if tag, _, ok := strings.Cut(rest, "}"); ok && tag != "" {
+		return tag
+	}
+	return key
+}
+
+// outlivesClaims reports whether the stream has an entry whose claim may be gone. A stream has
+// no retention to ask for; an ID begins with its entry's time, unless the publisher chose it.
+func outlivesClaims(ctx context.Context, client redis.UniversalClient, c *config.Consumer) (bool, error) {
+	oldest, err := client.XRangeN(ctx, c.Redis.Stream, "-", "+", 1).Result()
+	if len(oldest) == 0 {
+		return false, err
+	}
+	digits, _, _ := strings.Cut(oldest[0].ID, "-")
+	ms, err := strconv.ParseInt(digits, 10, 64)
+	return err == nil && c.MaxBrokerRetention > 0 && time.Since(time.UnixMilli(ms)) > c.MaxBrokerRetention, nil
 }
 
 // pruneMembers removes the names that earlier processes left in the group. It is a script
@@ -84,7 +112,7 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 		return nil, err
 	}
 	s := &source{RedisStream: c.Redis, settings: c, client: client, name: "oncegate-" + strings.ToLower(rand.Text()[:10]), report: report, cursor: firstID}
-	if err := client.XGroupCreateMkStream(ctx, s.Stream, s.Group, firstID).Err(); err != nil && !redis.HasErrorPrefix(err, "BUSYGROUP") {
+	if err := s.ensureGroup(ctx); err != nil {
 		return nil, errors.Join(err, client.Close())
 	}
 	report(client.Eval(ctx, pruneMembers, []string{s.Stream}, s.Group).Err())
@@ -99,6 +127,31 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 	return s, nil
 }
 
+// ensureGroup asks first: a Redis that is full refuses to make even a group that exists.
+func (s *source) ensureGroup(ctx context.Context) error {
+	for _, group := range s.client.XInfoGroups(ctx, s.Stream).Val() {
+		if group.Name == s.Group {
+			return nil
+		}
+	}
+	if err := s.client.XGroupCreateMkStream(ctx, s.Stream, s.Group, firstID).Err(); !redis.HasErrorPrefix(err, "BUSYGROUP") {
+		return err
+	}
+	return nil
+}
+
+// groupIsGone ends the session, so that the next makes the group at the oldest entry, unless
+// that would run entries again.
+func (s *source) groupIsGone(ctx context.Context, cause error) error {
+	switch old, err := outlivesClaims(ctx, s.client, s.settings); {
+	case err != nil:
+		return err
+	case old:
+		return fmt.Errorf("the group %s is gone, and a new one would run entries again that are older than claims are kept: make it with XGROUP CREATE and the ID after which it is to go on, or trim the stream", s.Group)
+	}
+	return fmt.Errorf("%w: %w", consume.ErrSessionOver, cause)
+}
+
 func (s *source) Limits() consume.Limits {
 	return consume.Limits{Window: 64 + consume.Stages*s.settings.Concurrency, Batch: 32, Receivers: 1}
 }
@@ -110,7 +163,7 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 	}
 	entries, err := read(ctx, int64(n))
 	if redis.HasErrorPrefix(err, "NOGROUP") {
-		err = fmt.Errorf("%w: %w", consume.ErrSessionOver, err)
+		err = s.groupIsGone(ctx, err)
 	}
 	for _, entry := range entries {
 		if s.keeper.Hold(entry.ID) {
