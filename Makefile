@@ -65,7 +65,7 @@ SEQUENTIAL := docs|keyextract|provider|internal/routing|internal/rawconn
 # The root module's tests. Its quick part leaves out what is about database servers: their
 # drivers, and the request flow on each.
 .PHONY: test-root
-test-unit: NOT_PACKAGES := |lock/(mysql|pg|redis)lock|internal/evidence/sqlevidence|internal/testenv|witness
+test-unit: NOT_PACKAGES := |lock/(mysql|pg|redis)lock|internal/consume/amqpsource|internal/evidence/sqlevidence|internal/testenv|witness
 test-unit: NOT_TESTS := |/^(mysql|pg|redis)lock$$
 
 # The longest packages first. Without GORACE each process that a test starts sleeps

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"testing"
@@ -50,6 +51,16 @@ func RabbitMQ(t testing.TB, settings string) *RabbitMQServer {
 			Ready: func() error { return answers(addr, "AMQP\x00\x00\x09\x01") },
 		})}, os.WriteFile(dir+"/rabbitmq.conf", []byte("listeners.tcp.1 = "+addr+"\nlog.console.level = error\n"+settings), 0o644)
 	})
+}
+
+// Control runs rabbitmqctl on the node.
+func (s *RabbitMQServer) Control(t testing.TB, args ...string) {
+	t.Helper()
+	c := s.command
+	c.Name, c.Path, c.Args, c.Ready = "rabbitmqctl", filepath.Join(filepath.Dir(c.Path), "rabbitmqctl"), args, nil
+	if status := Run(t, c).Wait(t, c.StartTimeout); status != 0 {
+		t.Fatalf("testenv: rabbitmqctl ended with %d", status)
+	}
 }
 
 // answers wants any answer to a greeting.

@@ -10,9 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -21,13 +19,21 @@ import (
 )
 
 // Driver returns the driver.
-func Driver() consume.Driver { return consume.Driver{Check: check, Open: open} }
+func Driver() consume.Driver { return consume.Driver{Check: check, Open: new(driver).open} }
+
+type driver struct {
+	// suspect has the queues, as *config.RabbitMQ, that may hold a message which can't be read.
+	// Each time that it ends the connection, all that was prefetched with it spends a delivery.
+	suspect sync.Map
+}
 
 type source struct {
 	*config.RabbitMQ
-	conn     *amqp.Connection
-	socket   net.Conn
+	driver   *driver
+	conn     *connection
+	lost     func() *amqp.Error // waits for the end of conn, and says why; nil: we have closed it
 	prefetch int
+	singly   int // where the queue is suspect: how many are taken one at a time
 	report   func(error)
 	session  context.Context
 	watching sync.WaitGroup
@@ -36,83 +42,61 @@ type source struct {
 	channel    *amqp.Channel
 	deliveries <-chan amqp.Delivery
 	owned      context.Context // over with the channel
-}
+	received   int
 
-func connect(ctx context.Context, r *config.RabbitMQ) (*source, error) {
-	tls, err := r.TLS.Client()
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, consume.BrokerTimeout)
-	defer cancel()
-	s, connected := &source{RabbitMQ: r}, func() bool { return true }
-	s.conn, err = amqp.DialConfig(r.URL, amqp.Config{
-		TLSClientConfig: tls, Properties: amqp.Table{"connection_name": "oncegate"},
-		Dial: func(network, address string) (_ net.Conn, err error) {
-			if s.socket, err = new(net.Dialer).DialContext(ctx, network, address); err == nil {
-				connected = context.AfterFunc(ctx, s.hangUp)
-			}
-			return s.socket, err
-		},
-	})
-	if err != nil {
-		return nil, err
-	}
-	connected()
-	return s, nil
-}
-
-// hangUp is the only way to end a call that waits: the client's take no context, or ignore it.
-func (s *source) hangUp() { s.socket.Close() }
-
-// grace is how long a call may go on after its context, before it costs the connection.
-const grace = 2 * time.Second
-
-// bounded makes calls on the connection that end soon after ctx.
-func (s *source) bounded(ctx context.Context, calls func() error) error {
-	ended := make(chan struct{})
-	defer close(ended)
-	defer context.AfterFunc(ctx, func() {
-		select {
-		case <-ended:
-		case <-time.After(grace):
-			s.hangUp()
-		}
-	})()
-	return calls()
-}
-
-// aside makes calls on a channel of their own, since the broker closes one to say no.
-func (s *source) aside(ctx context.Context, calls func(*amqp.Channel) error) error {
-	return s.bounded(ctx, func() error {
-		channel, err := s.conn.Channel()
-		if err != nil {
-			return err
-		}
-		defer channel.Close()
-		return calls(channel)
-	})
+	mu         sync.Mutex  // guards publishing
+	publishing *connection // nil before the first dead letter
 }
 
 func check(ctx context.Context, c *config.Consumer) (warnings []string, err error) {
-	s, err := connect(ctx, c.RabbitMQ)
+	r := c.RabbitMQ
+	conn, err := connect(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.Lag(ctx)
-	return nil, errors.Join(err, s.Close(ctx))
+	if _, err = conn.ready(ctx, r.Queue); err == nil && !r.Reject {
+		if _, err := conn.ready(ctx, r.DeadLetter); err != nil {
+			warnings = append(warnings, fmt.Sprintf("there is no queue %s to be seen: it is made for the first dead letter, and if that is not allowed they are parked", r.DeadLetter))
+		}
+	}
+	return warnings, errors.Join(err, conn.end(ctx))
 }
 
-func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.Source, error) {
-	s, err := connect(ctx, c.RabbitMQ)
+func (d *driver) open(ctx context.Context, c *config.Consumer, report func(error)) (consume.Source, error) {
+	conn, err := connect(ctx, c.RabbitMQ)
 	if err != nil {
 		return nil, err
 	}
-	s.session, s.report, s.prefetch = ctx, report, 4*c.Concurrency
+	closed := conn.NotifyClose(make(chan *amqp.Error, 1))
+	s := &source{RabbitMQ: c.RabbitMQ, driver: d, conn: conn, session: ctx, prefetch: 4 * c.Concurrency}
+	s.lost = sync.OnceValue(func() *amqp.Error { return <-closed })
+	s.report = func(err error) { report(s.explain(err)) }
+	if _, ok := d.suspect.Load(s.RabbitMQ); ok {
+		s.prefetch, s.singly = 1, s.prefetch
+	}
 	return s, nil
 }
 
+var errUnreadable = errors.New("a message has headers that can't be read (an integer of type L, as Celery and py-amqp write large ones; " +
+	"or they are too deep or too many), and stops the queue: take it out of the queue, and have its publisher send such a value as text")
+
+// explain puts the cause in the place of an error that follows from a message which can't be read.
+func (s *source) explain(err error) error {
+	if err == nil || !s.conn.IsClosed() {
+		return err
+	}
+	// The client keeps only the text of its own errors, and has the same code for the network's.
+	if why := s.lost(); why == nil || why.Reason != amqp.ErrSyntax.Error() && why.Reason != amqp.ErrFrameTooLarge.Error() {
+		return err
+	}
+	s.driver.suspect.Store(s.RabbitMQ, true)
+	return errUnreadable
+}
+
 func (s *source) Limits() consume.Limits {
+	if s.singly > 0 { // so that none is in flight when Receive ends the session
+		return consume.Limits{Window: 1, Batch: 1, Receivers: 1}
+	}
 	return consume.Limits{Window: s.prefetch + 1, Batch: 1, Receivers: 1}
 }
 
@@ -145,40 +129,52 @@ func (s *source) subscribe() (err error) {
 }
 
 func (s *source) Receive(ctx context.Context, _ int) ([]*consume.Message, error) {
+	d, err := s.next(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", consume.ErrSessionOver, s.explain(err))
+	}
+	return []*consume.Message{s.message(d)}, nil
+}
+
+func (s *source) next(ctx context.Context) (*amqp.Delivery, error) {
 	if s.deliveries == nil {
-		if err := s.bounded(ctx, s.subscribe); err != nil {
-			return nil, fmt.Errorf("%w: %w", consume.ErrSessionOver, err)
+		if err := s.conn.bounded(ctx, s.subscribe); err != nil {
+			return nil, err
 		}
+	}
+	if s.singly > 0 && s.received == s.singly {
+		s.driver.suspect.Delete(s.RabbitMQ)
+		return nil, errReadable
 	}
 	select {
 	case d, ok := <-s.deliveries:
 		if ok {
-			return []*consume.Message{s.message(&d)}, nil
+			s.received++
+			return &d, nil
 		}
 	case <-s.owned.Done():
 	}
-	return nil, fmt.Errorf("%w: %w", consume.ErrSessionOver, cmp.Or(context.Cause(s.owned), errUnsubscribed))
+	return nil, cmp.Or(context.Cause(s.owned), errUnsubscribed)
 }
 
-var errUnsubscribed = errors.New("the broker has ended the subscription")
+var (
+	errUnsubscribed = errors.New("the broker has ended the subscription")
+	errReadable     = errors.New("messages can be read again, and need no longer come one at a time")
+)
 
-func (s *source) Lag(ctx context.Context) (ready int64, err error) {
-	err = s.aside(ctx, func(channel *amqp.Channel) error {
-		q, err := channel.QueueDeclarePassive(s.Queue, false, false, false, false, nil)
-		ready = int64(q.Messages)
-		return err
-	})
-	return ready, err
+func (s *source) Lag(ctx context.Context) (int64, error) {
+	ready, err := s.conn.ready(ctx, s.Queue)
+	return ready, s.explain(err)
 }
 
 func (s *source) Close(ctx context.Context) (err error) {
-	defer context.AfterFunc(ctx, s.hangUp)()
+	defer context.AfterFunc(ctx, s.conn.hangUp)()
 	s.watching.Wait() // a channel takes one call at a time
 	if s.channel != nil {
-		err = s.channel.Close() // its reply comes behind the acknowledgements
+		err = unlessClosed(s.channel.Close()) // its reply comes behind the acknowledgements
 	}
-	if err = cmp.Or(err, s.conn.Close()); errors.Is(err, amqp.ErrClosed) {
-		return nil
+	if err = cmp.Or(err, s.conn.end(ctx)); s.publishing != nil {
+		err = cmp.Or(err, s.publishing.end(ctx))
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
@@ -12,6 +13,9 @@ import (
 
 	"oncegate/internal/consume"
 )
+
+// property matches the names that the properties have as headers, as CGI compares them: to it all signs are one.
+var property = regexp.MustCompile(`(?i)^amqp[\W_]((message|correlation)[\W_]id|type|exchange)$`)
 
 func (s *source) message(d *amqp.Delivery) *consume.Message {
 	m := &consume.Message{Receipt: receipt{s, d}, Owned: s.owned, Key: []byte(d.RoutingKey), Body: d.Body, Deliveries: 1}
@@ -28,6 +32,9 @@ func (s *source) message(d *amqp.Delivery) *consume.Message {
 	add("Amqp-Type", d.Type)
 	add("Amqp-Exchange", d.Exchange)
 	for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
+		if property.MatchString(name) {
+			continue
+		}
 		switch value := d.Headers[name].(type) {
 		case nil, amqp.Table, []any: // HTTP has no form for these
 		case []byte:
@@ -55,7 +62,11 @@ func (r receipt) DeadLetter(ctx context.Context, reason string) error {
 	if s.Reject {
 		return r.delivery.Reject(false)
 	}
-	err := s.aside(ctx, func(channel *amqp.Channel) error {
+	conn, err := s.publisher(ctx)
+	if err != nil {
+		return err
+	}
+	err = conn.aside(ctx, func(channel *amqp.Channel) error {
 		if err := channel.Confirm(false); err != nil {
 			return err
 		}
@@ -73,6 +84,18 @@ func (r receipt) DeadLetter(ctx context.Context, reason string) error {
 	}
 	r.Ack()
 	return nil
+}
+
+// publisher returns the connection for dead letters. It is not that of the acknowledgements: a
+// broker that is short of memory or disk stops reading from one that publishes, and it closes
+// one for headers that outgrow a frame.
+func (s *source) publisher(ctx context.Context) (_ *connection, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.publishing == nil || s.publishing.IsClosed() {
+		s.publishing, err = connect(ctx, s.RabbitMQ)
+	}
+	return s.publishing, err
 }
 
 // publish waits for the broker's confirmation, which also follows a message that it has returned.
