@@ -23,6 +23,18 @@ func TestSQSKeepsARunningMessageInvisible(t *testing.T) {
 	r.wantEffects("slow")
 }
 
+func TestSQSRedrivePolicyIsRemoved(t *testing.T) {
+	t.Parallel()
+	r, q := newConsumeRig(t), newSQS(t).create("enrol", 1000)
+	r.breakApp()
+	awaitOutput(t, r.add("enrol", q, "tries: 1").consume().Process, "consuming")
+	q.mu.Lock()
+	q.maxReceives = 0
+	q.mu.Unlock()
+	q.publish(event("a"))
+	r.awaitEnded("parked", 1)
+}
+
 func TestSQSFromSNSWithoutARedrivePolicy(t *testing.T) {
 	t.Parallel()
 	r, q := newConsumeRig(t), newSQS(t).create("enrol", 0)

@@ -19,8 +19,8 @@ func (s *source) message(in *types.Message) *consume.Message {
 	r := receipt{s, aws.ToString(in.ReceiptHandle)}
 	m := &consume.Message{Receipt: r, Place: aws.ToString(in.MessageId), Key: []byte(in.Attributes["MessageGroupId"]), Body: []byte(aws.ToString(in.Body))}
 	m.Deliveries, _ = strconv.Atoi(in.Attributes["ApproximateReceiveCount"]) // 0 is: not known
-	if s.maxReceives > 0 {
-		m.Receipt = redrivenReceipt{r, int64(m.Deliveries) >= s.maxReceives}
+	if most := s.maxReceives.Load(); most > 0 {
+		m.Receipt = redrivenReceipt{r, int64(m.Deliveries) >= most}
 	}
 	if s.fifo() {
 		m.Object = consume.ObjectName(m.Key)

@@ -12,6 +12,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -36,8 +37,8 @@ type source struct {
 	*config.Consumer
 	client    *sqs.Client
 	retention time.Duration
-	// maxReceives is the redrive policy's; 0: there is none.
-	maxReceives int64
+	// maxReceives is the redrive policy's, when it was last read; 0: there is none.
+	maxReceives atomic.Int64
 	keeper      *consume.Keeper
 	report      func(error)
 }
@@ -63,18 +64,11 @@ func connect(ctx context.Context, c *config.Consumer) (*source, error) {
 			return nil, fmt.Errorf("the queue's retention: %w", err)
 		}
 	}
-	if text := attributes["RedrivePolicy"]; text != "" {
-		var policy struct{ MaxReceiveCount json.Number } // which comes with and without quotes
-		if err = json.Unmarshal([]byte(text), &policy); err == nil {
-			s.maxReceives, err = policy.MaxReceiveCount.Int64()
-		}
-		if err != nil {
-			return nil, fmt.Errorf("the queue's redrive policy: %w", err)
-		}
-	}
 	return s, nil
 }
 
+// attributes notes the redrive policy each time: a message that is given back to a queue which
+// has lost it would come again until its retention is over, and then be gone.
 func (s *source) attributes(ctx context.Context) (map[string]string, error) {
 	out, err := s.client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 		QueueUrl: &s.SQS.URL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
@@ -82,6 +76,17 @@ func (s *source) attributes(ctx context.Context) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	var maxReceives int64
+	if text := out.Attributes["RedrivePolicy"]; text != "" {
+		var policy struct{ MaxReceiveCount json.Number } // which comes with and without quotes
+		if err = json.Unmarshal([]byte(text), &policy); err == nil {
+			maxReceives, err = policy.MaxReceiveCount.Int64()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("the queue's redrive policy: %w", err)
+		}
+	}
+	s.maxReceives.Store(maxReceives)
 	return out.Attributes, nil
 }
 
@@ -90,9 +95,9 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 	switch {
 	case err != nil:
 		return nil, err
-	case s.maxReceives == 0:
+	case s.maxReceives.Load() == 0:
 		warnings = append(warnings, "the queue has no redrive policy: what would be a dead letter is parked; give it a dead-letter queue")
-	case s.maxReceives < 3:
+	case s.maxReceives.Load() < 3:
 		warnings = append(warnings, "the redrive policy's maxReceiveCount is below 3: a restart may make dead letters of messages that were never tried")
 	}
 	return warnings, consume.CheckRetention(c, s.retention)
