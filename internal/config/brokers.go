@@ -264,6 +264,9 @@ func (l *loader) compileSQS(field string, q *Queue) {
 	if s.Unwrap != "" && s.Unwrap != "sns" {
 		l.fault(field+".sqs.unwrap", "must be sns")
 	}
+	if q.KeyedByPlace && s.Unwrap == "" && q.OnUnknown != "retry" {
+		l.warn(field+".key", "is missing: a dead letter that SQS moves back has a new ID, and runs again even if its outcome was unknown; name the event's ID")
+	}
 	if q.AppLimit > 12*time.Hour {
 		l.fault(field+".app_limit", "is longer than SQS keeps a message invisible, which is 12h")
 	}

@@ -83,6 +83,8 @@ var Mends = []Mend{
 		` || !p.wanted()`, ``}}}},
 	{"./internal/consume", "TestOneReadServes", Mutation{"a message overtakes one that was just parked", []Edit{{"internal/consume/task.go",
 		` && tasks[i].seat.turn == nil`, ``}}}},
+	{"./cmd/oncegate", "TestScripts/^consume$", Mutation{"sqs: hold is promised without a key", []Edit{{"internal/config/brokers.go",
+		`q.KeyedByPlace && s.Unwrap == ""`, `false`}}}},
 	{"./internal/consume", "TestHeaders", Mutation{"a message says who the caller is", []Edit{{"internal/consume/request.go",
 		`!reserved(name)`, `true`}}}},
 	{"./internal/probe", "TestWhoAnswers", Mutation{"an echo passes for oncegate", []Edit{{"internal/probe/send.go",
