@@ -85,6 +85,8 @@ var Mends = []Mend{
 		` && tasks[i].seat.turn == nil`, ``}}}},
 	{"./cmd/oncegate", "TestScripts/^consume$", Mutation{"sqs: hold is promised without a key", []Edit{{"internal/config/brokers.go",
 		`q.KeyedByPlace && s.Unwrap == ""`, `false`}}}},
+	{"./internal/consume/kafkasource", "TestKeptFor", Mutation{"kafka: a record outlives its claim in a segment", []Edit{{"internal/consume/kafkasource/admin.go",
+		`time.Duration(ms+segment)`, `time.Duration(ms)`}}}},
 	{"./internal/consume", "TestHeaders", Mutation{"a message says who the caller is", []Edit{{"internal/consume/request.go",
 		`!reserved(name)`, `true`}}}},
 	{"./internal/probe", "TestWhoAnswers", Mutation{"an echo passes for oncegate", []Edit{{"internal/probe/send.go",

@@ -17,6 +17,9 @@ import (
 	"oncegate/internal/consume"
 )
 
+// defaultSegment is Kafka's segment.ms.
+const defaultSegment = 7 * 24 * time.Hour
+
 func check(ctx context.Context, c *config.Consumer) (warnings []string, err error) {
 	k := c.Kafka
 	client, err := connect(ctx, k)
@@ -39,7 +42,10 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 	if err != nil { // not every user may ask, and not every service says
 		return append(warnings, fmt.Sprintf("the topic's retention is not known (%v): see that claims are kept longer", err)), nil
 	}
-	return warnings, consume.CheckRetention(c, kept)
+	if err := consume.CheckRetention(c, kept); err != nil {
+		return warnings, fmt.Errorf("by the topic's cleanup.policy, retention.ms and segment.ms, %w", err)
+	}
+	return warnings, nil
 }
 
 // retention returns how long a topic keeps a record; negative: for ever.
@@ -55,14 +61,26 @@ func retention(ctx context.Context, admin *kadm.Client, topic string) (time.Dura
 	if err != nil {
 		return 0, err
 	}
+	return keptFor(settings)
+}
+
+// keptFor adds segment.ms: only whole segments are deleted, by the age of their last record.
+func keptFor(settings map[string]string) (time.Duration, error) {
+	const longest = math.MaxInt64 / int64(time.Millisecond)
 	ms, err := strconv.ParseInt(settings["retention.ms"], 10, 64)
+	segment, unsaid := strconv.ParseInt(settings["segment.ms"], 10, 64)
+	if unsaid != nil {
+		segment = defaultSegment.Milliseconds()
+	}
 	switch {
-	case !strings.Contains(settings["cleanup.policy"], "delete"), ms > math.MaxInt64/int64(time.Millisecond):
+	case !strings.Contains(settings["cleanup.policy"], "delete"):
 		return -1, nil
 	case err != nil:
 		return 0, errors.New("the broker does not say retention.ms")
+	case ms < 0, segment < 0, ms > longest-segment:
+		return -1, nil
 	}
-	return time.Duration(ms) * time.Millisecond, nil
+	return time.Duration(ms+segment) * time.Millisecond, nil
 }
 
 func (s *source) Lag(ctx context.Context) (lag int64, err error) {
