@@ -89,7 +89,6 @@ type Queue struct {
 	Consumer
 	Host, ContentType string
 	Signer            *verify.Verifier // nil: nothing is signed
-	KeyedByPlace      bool
 	Paused            bool
 }
 
@@ -101,6 +100,7 @@ type Consumer struct {
 	Redis    *RedisStream
 	RabbitMQ *RabbitMQ
 
+	KeyedByPlace       bool
 	Concurrency, Tries int
 	Backoff, ParkAfter time.Duration
 	// Visibility is how long the broker keeps a message from others without a renewal.
@@ -182,7 +182,7 @@ func (l *loader) queueConsumer(c *Config, field string, spec queueSpec, q *Queue
 	between(l, field+".backoff", spec.Backoff, time.Millisecond, 15*time.Minute)
 	between(l, field+".park_after", spec.ParkAfter, time.Second, 12*time.Hour)
 	q.Consumer = Consumer{
-		Kafka: spec.Kafka, SQS: spec.SQS, Redis: spec.Redis, RabbitMQ: spec.RabbitMQ,
+		Kafka: spec.Kafka, SQS: spec.SQS, Redis: spec.Redis, RabbitMQ: spec.RabbitMQ, KeyedByPlace: q.KeyedByPlace,
 		Concurrency: or(spec.Concurrency, 8), Tries: or(spec.Tries, 10),
 		Backoff: or(spec.Backoff, time.Second), ParkAfter: or(spec.ParkAfter, 10*time.Minute), Visibility: q.Lease,
 	}

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"oncegate/internal/config"
 	"oncegate/internal/consume"
@@ -38,6 +41,9 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 	if topics, err := admin.ListTopics(ctx, k.DeadLetter); cmp.Or(err, topics.Error()) != nil {
 		warnings = append(warnings, fmt.Sprintf("there is no topic %s to be seen: it is made for the first dead letter, and if that is not allowed they are parked", k.DeadLetter))
 	}
+	if c.KeyedByPlace && (topics[k.Topic].ID == kadm.TopicID{} || fetchesByName(ctx, client)) {
+		warnings = append(warnings, "the broker gives records no topic ID, as before Kafka 3.1: once it is upgraded they have other places, and what is read again runs again; give the queue a key")
+	}
 	kept, err := retention(ctx, admin, k.Topic)
 	if err != nil { // not every user may ask, and not every service says
 		return append(warnings, fmt.Sprintf("the topic's retention is not known (%v): see that claims are kept longer", err)), nil
@@ -46,6 +52,15 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 		return warnings, fmt.Errorf("by the topic's cleanup.policy, retention.ms and segment.ms, %w", err)
 	}
 	return warnings, nil
+}
+
+// fetchesByName reports whether a broker is known to be too old for fetches with topic IDs.
+func fetchesByName(ctx context.Context, client *kgo.Client) bool {
+	const firstWithIDs = 13
+	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
+	return err == nil && slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == kmsg.Fetch.Int16() && k.MaxVersion < firstWithIDs
+	})
 }
 
 // retention returns how long a topic keeps a record; negative: for ever.
