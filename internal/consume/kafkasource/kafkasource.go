@@ -36,7 +36,9 @@ type source struct {
 	*config.Kafka
 	session     context.Context
 	client      *kgo.Client
-	abort       context.CancelFunc // ends whatever the client does
+	producer    atomic.Pointer[kgo.Client] // of dead letters
+	newProducer func() (*kgo.Client, error)
+	abort       context.CancelFunc // ends whatever the clients do
 	concurrency int
 	report      func(error)
 	// unreachable is how the last question for the lag failed. A poll says nothing of brokers
@@ -50,6 +52,16 @@ type source struct {
 func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.Source, error) {
 	shutdown, abort := context.WithCancel(context.WithoutCancel(ctx))
 	s := &source{Kafka: c.Kafka, session: ctx, abort: abort, concurrency: c.Concurrency, report: report, partitions: map[int32]*partition{}}
+	s.newProducer = func() (*kgo.Client, error) {
+		return connect(shutdown, c.Kafka, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.UnknownTopicRetries(1),
+			kgo.ProducerBatchMaxBytes(maxBatch), kgo.MaxDecompressBatchBytes(maxBatch))
+	}
+	producer, err := s.newProducer()
+	if err != nil {
+		abort()
+		return nil, err
+	}
+	s.producer.Store(producer)
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(s.Group), kgo.ConsumeTopics(s.Topic), kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.SessionTimeout(s.SessionTimeout), kgo.HeartbeatInterval(min(3*time.Second, s.SessionTimeout/10)),
@@ -57,13 +69,12 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionBytes), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(commitEvery), kgo.AutoCommitCallback(s.committed),
 		kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost),
-		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerBatchMaxBytes(maxBatch), kgo.UnknownTopicRetries(1),
 	}
 	if s.InstanceID != "" {
 		options = append(options, kgo.InstanceID(s.InstanceID))
 	}
-	var err error
 	if s.client, err = connect(shutdown, c.Kafka, options...); err != nil {
+		producer.Close()
 		abort()
 		return nil, err
 	}
@@ -110,5 +121,6 @@ func (s *source) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, s.abort)()
 	err := s.client.CommitMarkedOffsets(ctx)
 	s.client.CloseAllowingRebalance()
+	s.producer.Load().Close()
 	return err
 }

@@ -78,11 +78,11 @@ func (s *source) message(topicID [16]byte, r *receipt) *consume.Message {
 
 func (r *receipt) DeadLetter(ctx context.Context, reason string) error {
 	s := r.source
-	err := s.produce(ctx, r.deadLetter(reason))
+	err := r.send(ctx, reason)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		_, err = kadm.NewClient(s.client).CreateTopic(ctx, -1, -1, nil, s.DeadLetter)
 		if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
-			err = s.produce(ctx, r.deadLetter(reason))
+			err = r.send(ctx, reason)
 		}
 	}
 	if err != nil {
@@ -92,10 +92,39 @@ func (r *receipt) DeadLetter(ctx context.Context, reason string) error {
 	return nil
 }
 
+func (r *receipt) send(ctx context.Context, reason string) error {
+	s := r.source
+	producer := s.producer.Load()
+	err := produce(ctx, producer, r.deadLetter(reason))
+	if errors.Is(err, kerr.UnknownTopicID) {
+		s.report(s.replaceProducer(producer))
+	}
+	if next := s.producer.Load(); err != nil && next != producer { // replaced here, or for another record
+		return produce(ctx, next, r.deadLetter(reason))
+	}
+	return err
+}
+
+// replaceProducer follows a topic that was deleted or made anew. To purge it from the old client
+// would number batches from 0 again, which a broker that still has the topic takes for
+// repetitions: it acknowledges them, and stores nothing.
+func (s *source) replaceProducer(old *kgo.Client) error {
+	next, err := s.newProducer()
+	if err != nil {
+		return err
+	}
+	if s.producer.CompareAndSwap(old, next) {
+		old.Close()
+	} else {
+		next.Close()
+	}
+	return nil
+}
+
 // produce ends with ctx, as ProduceSync does not once a record is on its way.
-func (s *source) produce(ctx context.Context, record *kgo.Record) error {
+func produce(ctx context.Context, producer *kgo.Client, record *kgo.Record) error {
 	result := make(chan error, 1)
-	s.client.Produce(ctx, record, func(_ *kgo.Record, err error) { result <- err })
+	producer.Produce(ctx, record, func(_ *kgo.Record, err error) { result <- err })
 	select {
 	case err := <-result:
 		return err
