@@ -87,6 +87,8 @@ var Mends = []Mend{
 		`q.KeyedByPlace && s.Unwrap == ""`, `false`}}}},
 	{"./internal/consume/kafkasource", "TestKeptFor", Mutation{"kafka: a record outlives its claim in a segment", []Edit{{"internal/consume/kafkasource/admin.go",
 		`time.Duration(ms+segment)`, `time.Duration(ms)`}}}},
+	{"./internal/consume/kafkasource", "TestUnpacker", Mutation{"kafka: a fetch unpacks to any size", []Edit{{"internal/consume/kafkasource/unpack.go",
+		`u.held.Add(size)-size >= maxBatch`, `false`}}}},
 	{"./internal/consume", "TestHeaders", Mutation{"a message says who the caller is", []Edit{{"internal/consume/request.go",
 		`!reserved(name)`, `true`}}}},
 	{"./internal/probe", "TestWhoAnswers", Mutation{"an echo passes for oncegate", []Edit{{"internal/probe/send.go",

@@ -62,10 +62,11 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 		return nil, err
 	}
 	s.producer.Store(producer)
+	bounded := producer.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // only a client makes one that knows maxBatch
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(s.Group), kgo.ConsumeTopics(s.Topic), kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.SessionTimeout(s.SessionTimeout), kgo.HeartbeatInterval(min(3*time.Second, s.SessionTimeout/10)),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.MaxDecompressBatchBytes(maxBatch),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.WithDecompressor(&unpacker{Decompressor: bounded}),
 		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionBytes), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(commitEvery), kgo.AutoCommitCallback(s.committed),
 		kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost),
@@ -104,6 +105,7 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 		switch {
 		case errors.Is(cause, kerr.UnknownTopicID): // it was made anew, which only a new client follows
 			err = fmt.Errorf("%w: %w", consume.ErrSessionOver, cause)
+		case errors.Is(cause, errNoRoom):
 		case len(messages) > 0: // one partition must not slow the others
 			s.report(cause)
 		case err == nil && ctx.Err() == nil:
