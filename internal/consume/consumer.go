@@ -151,7 +151,13 @@ func runTasks(ctx context.Context, t *task, next <-chan *task) {
 }
 
 func (c *consumer) watchLag(ctx context.Context, source Source) {
+	staller, stalls := source.(Staller)
 	for ok := true; ok; ok = sleep(ctx, lagEvery) {
+		if stalls {
+			err := staller.Stalled()
+			c.stalled.Store(err != nil)
+			c.report(err)
+		}
 		call, cancel := context.WithTimeout(ctx, BrokerTimeout)
 		lag, err := source.Lag(call)
 		cancel()

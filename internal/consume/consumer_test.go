@@ -276,6 +276,20 @@ func TestNewSessions(t *testing.T) {
 	})
 }
 
+func TestAStallIsReportedWhileItLasts(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.stalls.Store(true)
+		r.publish("m")
+		if s := r.runFor(time.Hour); s.State != fleet.QueueDisconnected || s.Error != errAway.Error() || s.Done != 1 {
+			t.Errorf("%+v", s)
+		}
+		r.stalls.Store(false)
+		if s := r.runFor(2 * troubleShownFor); s.State != fleet.QueueConsuming || s.Error != "" {
+			t.Errorf("afterwards: %+v", s)
+		}
+	})
+}
+
 func TestKeeper(t *testing.T) {
 	inRig(t, func(r *rig) {
 		verb := func(name string) func(context.Context, []string) error {

@@ -27,6 +27,7 @@ type rig struct {
 	requested atomic.Int64 // for how many messages, last
 	backlog   chan *Message
 	breaks    chan error
+	stalls    atomic.Bool
 	// answer says how the nth try of a message ends, from 1.
 	answer                 func(name string, n int) Verdict
 	parkErr, deadLetterErr error
@@ -110,6 +111,13 @@ const rigWindow = 20
 func (r *rig) Limits() Limits                     { return r.limits }
 func (r *rig) Lag(context.Context) (int64, error) { return int64(len(r.backlog)), nil }
 func (r *rig) Close(context.Context) error        { r.note("close"); return nil }
+
+func (r *rig) Stalled() error {
+	if r.stalls.Load() {
+		return errAway
+	}
+	return nil
+}
 
 func (r *rig) Receive(ctx context.Context, n int) ([]*Message, error) {
 	r.requested.Store(int64(n))

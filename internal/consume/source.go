@@ -34,6 +34,12 @@ type Source interface {
 	Close(ctx context.Context) error
 }
 
+// A Staller is a Source that may read no further in a part of its queue, while the rest goes on.
+type Staller interface {
+	// Stalled says why, for as long as it lasts.
+	Stalled() error
+}
+
 // Limits say how a source is best read.
 type Limits struct {
 	Window    int // messages in flight: those that run, and those that wait to

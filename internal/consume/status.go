@@ -14,8 +14,8 @@ import (
 type figures struct {
 	done, duplicates, parked, dead, skipped, redeliveries, lag atomic.Int64
 
-	connected atomic.Bool
-	trouble   atomic.Pointer[trouble]
+	connected, stalled atomic.Bool
+	trouble            atomic.Pointer[trouble]
 }
 
 // trouble is the last error that was logged.
@@ -56,7 +56,7 @@ func (c *consumer) status() fleet.Queue {
 	switch paused, open := c.breaker.state(); {
 	case paused:
 		s.State = fleet.QueuePaused
-	case !c.connected.Load():
+	case !c.connected.Load(), c.stalled.Load():
 		s.State = fleet.QueueDisconnected
 	case open && inFlight > 0: // with nothing to try it keeps nothing back
 		s.State = fleet.QueueBreakerOpen

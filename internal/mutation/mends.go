@@ -89,6 +89,8 @@ var Mends = []Mend{
 		`time.Duration(ms+segment)`, `time.Duration(ms)`}}}},
 	{"./internal/consume/kafkasource", "TestUnpacker", Mutation{"kafka: a fetch unpacks to any size", []Edit{{"internal/consume/kafkasource/unpack.go",
 		`u.held.Add(size)-size >= maxBatch`, `false`}}}},
+	{"./internal/consume", "TestAStall", Mutation{"a partition stops, and no alert fires", []Edit{{"internal/consume/status.go",
+		`, c.stalled.Load()`, ``}}}},
 	{"./internal/consume", "TestHeaders", Mutation{"a message says who the caller is", []Edit{{"internal/consume/request.go",
 		`!reserved(name)`, `true`}}}},
 	{"./internal/probe", "TestWhoAnswers", Mutation{"an echo passes for oncegate", []Edit{{"internal/probe/send.go",

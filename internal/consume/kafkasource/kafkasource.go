@@ -101,8 +101,10 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 			}
 		})
 	})
-	fetches.EachError(func(_ string, _ int32, cause error) {
-		switch {
+	fetches.EachError(func(_ string, id int32, cause error) {
+		switch batch, tooLarge := errors.AsType[*kgo.ErrDecompressTooLarge](cause); {
+		case tooLarge:
+			s.stall(id, batch)
 		case errors.Is(cause, kerr.UnknownTopicID): // it was made anew, which only a new client follows
 			err = fmt.Errorf("%w: %w", consume.ErrSessionOver, cause)
 		case errors.Is(cause, errNoRoom):

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,13 +18,14 @@ import (
 // overdue: after a crash all of them are read again.
 const maxUncommitted = 10_000
 
-// A partition is one that this member owns, from its first record until it is revoked.
+// A partition is one that this member owns, from its first record or stall until it is revoked.
 type partition struct {
 	owned      context.Context
 	disown     context.CancelFunc
 	unfinished list.List       // of *receipt, in the order of the log
 	next       kgo.EpochOffset // behind the last record that was received
 	received   int64
+	stalled    error // why no more is fetched of it
 }
 
 type receipt struct {
@@ -35,15 +38,38 @@ type receipt struct {
 	number    int64           // among its partition's received
 }
 
-func (s *source) track(record *kgo.Record) *receipt {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p := s.partitions[record.Partition]
+// own is called with s.mu held.
+func (s *source) own(id int32) *partition {
+	p := s.partitions[id]
 	if p == nil {
 		p = new(partition)
 		p.owned, p.disown = context.WithCancel(s.session)
-		s.partitions[record.Partition] = p
+		s.partitions[id] = p
 	}
+	return p
+}
+
+// stall remembers what the client says only once.
+func (s *source) stall(id int32, batch *kgo.ErrDecompressTooLarge) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.own(id).stalled = fmt.Errorf("partition %d stops at offset %d, whose batch unpacks to more than %d MiB: see to its records, stop the consumers, and set the group's offset to %d",
+		id, batch.Offset, maxBatch>>20, batch.NextOffset)
+}
+
+func (s *source) Stalled() (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(s.partitions)) {
+		err = cmp.Or(err, s.partitions[id].stalled)
+	}
+	return err
+}
+
+func (s *source) track(record *kgo.Record) *receipt {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := s.own(record.Partition)
 	r := &receipt{source: s, partition: p, record: record, resume: p.next, number: p.received}
 	r.element = p.unfinished.PushBack(r)
 	p.next = kgo.EpochOffset{Epoch: record.LeaderEpoch, Offset: record.Offset + 1}
