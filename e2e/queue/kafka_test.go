@@ -2,12 +2,17 @@ package queue
 
 import (
 	"fmt"
+	"net/http"
+	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 func kafkaRig(t *testing.T) (*consumeRig, *topic) {
@@ -128,7 +133,7 @@ func (r *consumeRig) checkBrokers(q brokerQueue, status int, texts ...string) {
 func TestKafkaKeepsRecordsLongerThanClaims(t *testing.T) {
 	r, q := kafkaRig(t)
 	r.checkBrokers(q, 0, "there is no topic "+q.name+".DLT")
-	for _, settings := range []map[string]string{{"retention.ms": "-1"}, {"retention.ms": "4000000000"}, {"cleanup.policy": "compact"}} {
+	for _, settings := range []map[string]string{{"retention.ms": "-1"}, {"retention.ms": "4000000000"}, {"cleanup.policy": "compact"}, {"segment.ms": "2500000000"}} {
 		q.name = queueName()
 		check(t, q.CreateTopic(q.name, 1, settings))
 		r.checkBrokers(q, 1, "raise retention")
@@ -136,6 +141,96 @@ func TestKafkaKeepsRecordsLongerThanClaims(t *testing.T) {
 	q.publish(event("a"))
 	awaitOutput(t, r.add("enrol", q).consume().Process, "raise retention")
 	r.wantEffects()
+}
+
+func TestKafkaWithoutTopicIDs(t *testing.T) {
+	t.Parallel()
+	const warning = "no topic ID"
+	for versions, warned := range map[*kversion.Versions]bool{kversion.V3_0_0(): true, kversion.V3_1_0(): false} {
+		r, q := newConsumeRig(t), newKafka(t, kfake.MaxVersions(versions)).newTopic(t, 1)
+		q.publish(event("a"))
+		r.add("enrol", q).consume()
+		r.awaitEffects(1)
+		place := r.request("a").Get("Oncegate-Message")
+		if strings.Contains(place, "/AAAAAAAAAAAAAAAAAAAAAA/") != warned || len(r.gate.Log(warning)) > 0 != warned {
+			t.Errorf("%s: the place is %s, and the warnings are %q", versions.VersionGuess(), place, r.gate.Log(warning))
+		}
+	}
+}
+
+func TestKafkaDeadLetterBehindAnUnfinishedRecordComesAgain(t *testing.T) {
+	r, q := kafkaRig(t)
+	var mended atomic.Bool
+	r.around = func(id string, effect func()) int {
+		if status := map[string]int{"waits": http.StatusServiceUnavailable, "a-1": http.StatusUnprocessableEntity}[id]; status != 0 && !mended.Load() {
+			return status
+		}
+		effect()
+		return http.StatusOK
+	}
+	q.publish(event("waits"), event("a-1"), event("a-2"))
+	g := r.add("enrol", q, "tries: 1").consume()
+	r.awaitEnded("done", 1)
+	g.Stop(t)
+	mended.Store(true)
+	g.Start(t)
+	r.awaitEmpty(q)
+	r.wantEffects("a-2", "a-1", "waits")
+}
+
+func TestKafkaDeadLetterTopicIsMadeAnew(t *testing.T) {
+	r, q := kafkaRig(t)
+	r.breakApp()
+	r.add("enrol", q, "tries: 1").consume()
+	for round, prepare := range []func(){
+		func() {},
+		func() { check(t, q.DeleteTopic(q.name+".DLT")); check(t, q.CreateTopic(q.name+".DLT", 1, nil)) },
+		func() { check(t, q.DeleteTopic(q.name+".DLT")) },
+	} {
+		prepare()
+		q.publish(event("a"), event("b"), event("c"))
+		r.awaitEmpty(q)
+		if dead := q.deadLetters(); len(dead) != 3 {
+			t.Fatalf("round %d: the dead letters are %q", round, dead)
+		}
+	}
+}
+
+// produceZeros gives a partition so many batches, each of one record of zeros.
+func (q *topic) produceZeros(partition int32, batches, size int) {
+	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
+	defer client.Close()
+	zeros := make([]byte, size)
+	for range batches {
+		check(q.t, client.ProduceSync(q.t.Context(), &kgo.Record{Partition: partition, Key: []byte("zeros"), Value: zeros}).FirstErr())
+	}
+}
+
+func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
+	t.Parallel()
+	r, q := newConsumeRig(t), newKafka(t).newTopic(t, 2)
+	q.produceZeros(0, 75, 4<<20)
+	q.produceZeros(1, 75, 4<<20)
+	r.add("enrol", q).consume()
+	r.awaitEffects(150)
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.gate.Pid()))
+	check(t, err)
+	_, peak, _ := strings.Cut(string(status), "VmHWM:")
+	var kilobytes int
+	if _, err := fmt.Sscan(peak, &kilobytes); err != nil || kilobytes > 400<<10 {
+		t.Errorf("it has held %d MiB (%v)", kilobytes>>10, err)
+	}
+}
+
+func TestKafkaPartitionThatStopsIsReported(t *testing.T) {
+	t.Parallel()
+	r, q := newConsumeRig(t), newKafka(t).newTopic(t, 2)
+	q.produceZeros(0, 1, 65<<20)
+	r.add("enrol", q).consume()
+	awaitOutput(t, r.gate.Process, "partition 0")
+	q.produceZeros(1, 1, 1)
+	r.awaitEffects(1)
+	eventually(t, "its state says so", func() bool { return r.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
 }
 
 func (q *topic) rewind() {
