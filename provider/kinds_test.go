@@ -77,7 +77,6 @@ var kinds = []struct {
 		`{"RecordType":"SubscriptionChange","MessageID":null,"Recipient":"a@x","ChangedAt":"t","MessageStream":"outbound"}`,
 		`{"RecordType":"SubscriptionChange","MessageID":null,"Recipient":"a@x","ChangedAt":"t","MessageStream":"broadcast"}`, nil, "sha256-"},
 	{"an unsubscribe without an ID", "sendgrid", `[{"event":"group_unsubscribe","email":"a@x"}]`, `[{"event":"group_unsubscribe","email":"b@x"}]`, nil, "item-8d52405f4362ec56e9460e63b190e6a36b89926a9b1aa1bd6538b3ed78a75ed2"},
-	{"a receipt in a conversation, which all its kinds would share", "twilio", "EventType=onDeliveryUpdated&Status=read&MessageSid=IM" + strings.Repeat("b", 32), "", map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, ""},
 }
 
 // TestKinds: what a provider sends beside its best known event has its own key, or
@@ -110,7 +109,7 @@ func TestKinds(t *testing.T) {
 }
 
 func testWithoutIDIsForwarded(t *testing.T) {
-	for _, name := range []string{"gitlab", "mercado-pago", "xendit", "paystack", "hubspot", "docusign", "telnyx", "twilio"} {
+	for _, name := range []string{"gitlab", "mercado-pago", "xendit", "paystack", "hubspot", "docusign", "telnyx"} {
 		if p, err := Get(name); err != nil || p.OnMissingKey != "forward" {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -279,6 +278,18 @@ func TestWiseSubscription(t *testing.T) {
 		}
 		if err := v.Verify(t.Context(), d); (err == nil) != want {
 			t.Errorf("B11 for %q: %v", ids, err)
+		}
+	}
+}
+
+// TestTwilioConversation: all events of a conversation's message have its ID. Nor may they be
+// forwarded for want of a key: such an ID can be planted in the text of an SMS.
+func TestTwilioConversation(t *testing.T) {
+	b := get(t, "twilio")
+	for sid, want := range map[string]bool{"SM": true, "MM": true, "IM": false} {
+		d := b.sign(t, b.sample("EventType=onDeliveryUpdated&MessageSid="+sid+strings.Repeat("b", 32)), now)
+		if b.genuine(d) != want {
+			t.Errorf("%s: genuine: %t", sid, !want)
 		}
 	}
 }

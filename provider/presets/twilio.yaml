@@ -17,7 +17,7 @@ verify:
       signed: "{url}{fields}"
       fields: {order: sorted, names: "[A-Z][A-Za-z0-9_.-]*|msg"}
       # Nothing stands between names and values in the signed text.
-      shapes: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[A-Za-z0-9]{34}", "form:MessageStatus": "[a-z_-]+", "form:ErrorCode": "[0-9]+",
+      shapes: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[SM]M[A-Za-z0-9]{32}", "form:MessageStatus": "[a-z_-]+", "form:ErrorCode": "[0-9]+",
                "form:msg": "Gather End"}
       port: either
     - hmac: sha1                  # JSON: the URL, which holds the body's hash
@@ -36,11 +36,11 @@ key:
   - {form: AccountSid, optional: true}
   - {form: MessageStatus, optional: true}
   - {form: ErrorCode, optional: true}
-  - {form: MessageSid, when: {form: MessageSid, matches: "[SM]M.*"}}   # a conversation's, IM..., stands in all its events
+  - {form: MessageSid}
 key_signed: true
 stable_retries: "yes"
 stable_resend: none
-on_missing_key: forward           # conversations, calls and JSON; see twilio-voice
+on_missing_key: forward           # calls and JSON; see twilio-voice
 on_store_outage: forward          # an answer, whatever it says, is not asked for again
 on_overload: forward
 tags:
@@ -58,6 +58,7 @@ answer: TwiML, which Twilio carries out
 answer_read: true
 notes:
   - MessageSid alone would merge queued, sent and delivered.
+  - Conversations' events about a message (IM...) are refused, since all its kinds would share a key. They need a provider file of their own.
   - A TwiML Redirect sends the same message again. Its target needs a route and a scope of its own, or gets the stored Redirect.
   - public_url has to be the URL that Twilio calls; it is tried with and without its port.
   - Names and values of a form are signed without anything between them, so a holder of a captured request can move their borders. Those of the key's parts can't be moved, since Twilio's IDs have one form; the app should rely on no other's.

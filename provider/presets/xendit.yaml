@@ -11,6 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
+  - whether created changes from try to try; a body that has no time of update would then run at each
   - the header webhook-id, which one integrator names, and whether it stays the same when a delivery is tried again
   - which text the X-Callback-Signature of bill payments signs; a route for them is verified by the token, or by a verify of its own
 
