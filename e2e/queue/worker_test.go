@@ -160,3 +160,24 @@ scopes:
 	r.ends(r.worker("--tries=1"), 0)
 	r.want(ledger, "a a a a:failed a:failed")
 }
+
+func TestJobThatWaitedAndThrowsHasAllItsTries(t *testing.T) {
+	r := servedLaravelRig(t, "database", `
+scopes:
+  jobs: {app_limit: 5m, wait: 0s}
+  jobs/App\Jobs\Throws: {value: name, for: 1h}`)
+	r.run(`dispatch(new Throws('a'))->onQueue('other'); dispatch(new Throws('a'));`)
+	other, resume := r.pauseAt("a written", "--once", "--queue=other")
+	r.ends(r.worker("--once"), 0, "is busy")
+	resume()
+	r.ends(other, 0)
+	r.ends(r.worker("--tries=2"), 0)
+	r.want(ledger, "a a a a:failed a:failed")
+}
+
+func TestOnceBeginsNoJobThatTheAppLimitWouldCut(t *testing.T) {
+	r := servedLaravelRig(t, "database", jobs)
+	r.run(`dispatch(tap(new Job('long'), fn ($job) => $job->timeout = 3600));`)
+	r.ends(r.worker("--once"), 0, "raise that")
+	r.want(ledger, "long:failed")
+}

@@ -73,9 +73,12 @@ final class Gate
 
     public function begin(Subject $subject): array
     {
+        // --once sets no alarm. A job that says it may outlast the app limit is refused all the same, not cut.
+        $tooLong = $this->taken?->timeout() > $this->scope($subject->scope)['app_limit'] ? (int) $this->taken->timeout() : 0;
+
         return $this->insist(fn (int $timeout) => $this->client->begin($subject->scope, $subject->key, [
             // A counter is quickly written, however long its job may take.
-            'app_limit' => $subject->scope === self::BATCHES ? 0 : $timeout,
+            'app_limit' => $subject->scope === self::BATCHES ? 0 : ($timeout ?: $tooLong),
             'wait' => $this->scope($subject->scope)['wait'],
             'tags' => ['job' => $subject->name],
             'data' => ['job' => $subject->name, 'value' => $subject->value],

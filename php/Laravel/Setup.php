@@ -25,7 +25,12 @@ final class Setup
             'ensureNextJobInChainIsDispatched' => 1,
             'ensureSuccessfulBatchJobIsRecorded' => 1,
         ],
-        LaravelWorker::class => ['daemon' => 3, 'runNextJob' => 3, 'markJobAsFailedIfAlreadyExceedsMaxAttempts' => 3],
+        LaravelWorker::class => [
+            'daemon' => 3,
+            'runNextJob' => 3,
+            'markJobAsFailedIfAlreadyExceedsMaxAttempts' => 3,
+            'markJobAsFailedIfWillExceedMaxAttempts' => 4,
+        ],
     ];
 
     /** Changes to the folder of --app, and returns the other arguments. */

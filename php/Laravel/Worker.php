@@ -8,6 +8,7 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Worker as LaravelWorker;
 use Illuminate\Queue\WorkerOptions;
+use Throwable;
 
 /** Laravel's worker, but that it fails no job for deliveries that were no tries. */
 final class Worker extends LaravelWorker
@@ -58,6 +59,15 @@ final class Worker extends LaravelWorker
             $this->checkAttempts($job, $connectionName, $maxTries, $claim['attempt'] ?? 0);
         } else {
             $this->deferred = [$job, $connectionName, $maxTries];
+        }
+    }
+
+    protected function markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, Throwable $e)
+    {
+        // The timeout's handler comes here before it kills: ask the cache only where Laravel would write, too.
+        $tries = $job->maxTries() ?? $maxTries;
+        if ($job->retryUntil() || $tries > 0 && $job->attempts() >= $tries && $job->attempts() - Waits::of($job) >= $tries) {
+            parent::markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, $e);
         }
     }
 
