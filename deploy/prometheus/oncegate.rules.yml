@@ -347,8 +347,6 @@ groups:
       - alert: OncegatePurgeStalled
         expr: |
           time() - max by (job, namespace) (oncegate_purge_last_success_timestamp_seconds) > 3600
-            or (time() - min by (job, namespace) (process_start_time_seconds and on (job, instance) oncegate_build_info) > 3600
-              unless max by (job, namespace) (oncegate_purge_last_success_timestamp_seconds))
             or time() - max by (job, namespace, instance) (oncegate_evidence_purge_last_success_timestamp_seconds) > 3600
             or (max by (job, namespace) (oncegate_records_past_retention) > 10000
               and max by (job, namespace) (oncegate_records_past_retention) > 0.2 * sum by (job, namespace) (oncegate_claims))

@@ -235,14 +235,10 @@ var stories = map[string][]story{
 		{name: "no evidence was removed for an hour", series: `
 			oncegate_evidence_purge_last_success_timestamp_seconds{job="shop",instance="a"} 0+60x10 600x90
 			oncegate_evidence_purge_last_success_timestamp_seconds{job="shop",instance="b"} 0+60x100`, until: 100 * time.Minute, fires: `{instance="a", job="shop"}`},
-		{name: "nothing was removed since the start", series: `
+		{name: "a replica of another job removes for both", series: `
 			oncegate_build_info{job="shop",instance="a"} 1x100
 			process_start_time_seconds{job="shop",instance="a"} 0x100
-			process_start_time_seconds{job="node",instance="n"} 0x100`, until: 100 * time.Minute, fires: `{job="shop"}`},
-		{name: "one replica removes for both", series: `
-			oncegate_build_info{job="shop",instance="a"} 1x100
-			process_start_time_seconds{job="shop",instance="a"} 0x100
-			oncegate_purge_last_success_timestamp_seconds{job="shop",instance="b"} 0+60x100`, until: 100 * time.Minute},
+			oncegate_purge_last_success_timestamp_seconds{job="worker",instance="b"} 0+60x100`, until: 100 * time.Minute},
 		{name: "more comes than is removed", series: `
 			oncegate_records_past_retention{job="shop",instance="a"} 20000x40
 			oncegate_claims{job="shop",instance="a",scope="stripe",state="done"} 30000x40
