@@ -177,6 +177,26 @@ func TestAnOpenBreakerKeepsParkAfter(t *testing.T) {
 	}
 }
 
+func TestAMomentWithoutTheAppDoesNotLiftParkAfter(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.limits.Window, r.queue.ParkAfter, r.queue.Tries = 100, 4*time.Minute, 1000
+		r.answer = func(name string, n int) Verdict {
+			if name == "first" && n > 1 {
+				return Unsent
+			}
+			return Deferred
+		}
+		r.publish("first")
+		r.runFor(r.queue.Backoff * 3 / 2)
+		for i := range 50 {
+			r.publish(fmt.Sprint(i))
+		}
+		if r.runFor(r.queue.ParkAfter); len(r.with("park first")) != 1 {
+			t.Errorf("%q", r.with("first"))
+		}
+	})
+}
+
 func TestAnOpenBreakerReceivesNothing(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.answer = inTurn(Unsent)

@@ -26,7 +26,7 @@ type task struct {
 	noneParked func() bool
 
 	began    time.Time // its first try at which app and store were there
-	last     Result    // of its last try
+	last     Result    // of the last such try
 	parkAt   time.Time // when it stops waiting for a probe; zero: never
 	failures int       // attempts that failed
 	deferred int       // those of them that spent no try
@@ -147,7 +147,9 @@ func (t *task) account(ctx context.Context, p pass, r Result) {
 		t.parkAt = t.began.Add(t.queue.ParkAfter)
 		t.setUntried(false)
 	}
-	t.last = r
+	if r.Verdict != Unsent {
+		t.last = r
+	}
 }
 
 func (t *task) setUntried(untried bool) {
