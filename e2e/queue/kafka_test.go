@@ -233,6 +233,14 @@ func TestKafkaPartitionThatStopsIsReported(t *testing.T) {
 	eventually(t, "its state says so", func() bool { return r.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
 }
 
+// TestKafkaStopIsKnownUnpolled: a rebalance drops what was fetched, and the client's one error with it.
+func TestKafkaStopIsKnownUnpolled(t *testing.T) {
+	r, q := kafkaRig(t)
+	q.produceZeros(0, 1, 65<<20)
+	r.add("enrol", q, "paused: true").consume()
+	awaitOutput(t, r.gate.Process, "partition 0 stops")
+}
+
 func (q *topic) rewind() {
 	client := q.client()
 	defer client.Close()

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,7 +70,7 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.WithDecompressor(&unpacker{Decompressor: bounded}),
 		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionBytes), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(commitEvery), kgo.AutoCommitCallback(s.committed),
-		kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost),
+		kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost), kgo.WithLogger(stallLog{s}),
 	}
 	if s.InstanceID != "" {
 		options = append(options, kgo.InstanceID(s.InstanceID))
@@ -104,7 +105,7 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 	fetches.EachError(func(_ string, id int32, cause error) {
 		switch batch, tooLarge := errors.AsType[*kgo.ErrDecompressTooLarge](cause); {
 		case tooLarge:
-			s.stall(id, batch)
+			s.stall(id, batch.Offset, strconv.FormatInt(batch.NextOffset, 10))
 		case errors.Is(cause, kerr.UnknownTopicID): // it was made anew, which only a new client follows
 			err = fmt.Errorf("%w: %w", consume.ErrSessionOver, cause)
 		case errors.Is(cause, errNoRoom):

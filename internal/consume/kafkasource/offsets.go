@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -49,12 +50,27 @@ func (s *source) own(id int32) *partition {
 	return p
 }
 
-// stall remembers what the client says only once.
-func (s *source) stall(id int32, batch *kgo.ErrDecompressTooLarge) {
+// stall remembers what the client says only once. Where the next batch begins may not be known yet.
+func (s *source) stall(id int32, at int64, next string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.own(id).stalled = fmt.Errorf("partition %d stops at offset %d, whose batch unpacks to more than %d MiB: see to its records, stop the consumers, and set the group's offset to %d",
-		id, batch.Offset, maxBatch>>20, batch.NextOffset)
+	s.own(id).stalled = fmt.Errorf("partition %d stops at offset %d, whose batch unpacks to more than %d MiB: see to its records, "+
+		"wait until the group has committed all before them, stop the consumers, and set the group's offset to %s", id, at, maxBatch>>20, next)
+}
+
+// A stallLog hears of a stall as the batch is fetched: the error of it waits for a poll, and a
+// rebalance before that drops it.
+type stallLog struct{ *source }
+
+func (stallLog) Level() kgo.LogLevel { return kgo.LogLevelError }
+
+func (l stallLog) Log(_ kgo.LogLevel, message string, fields ...any) {
+	if !strings.Contains(message, "MaxDecompressBatchBytes") {
+		return
+	}
+	id, _ := fields[slices.Index(fields, any("partition"))+1].(int32)
+	at, _ := fields[slices.Index(fields, any("offset"))+1].(int64)
+	l.stall(id, at, "that of the next batch")
 }
 
 func (s *source) Stalled() (err error) {
@@ -70,7 +86,7 @@ func (s *source) track(record *kgo.Record) *receipt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.own(record.Partition)
-	r := &receipt{source: s, partition: p, record: record, resume: p.next, number: p.received}
+	r := &receipt{source: s, partition: p, record: detach(record), resume: p.next, number: p.received}
 	r.element = p.unfinished.PushBack(r)
 	p.next = kgo.EpochOffset{Epoch: record.LeaderEpoch, Offset: record.Offset + 1}
 	p.received++

@@ -1,8 +1,10 @@
 package kafkasource
 
 import (
+	"bytes"
 	"errors"
 	"runtime"
+	"strings"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,4 +37,14 @@ func (u *unpacker) Decompress(packed []byte, codec kgo.CompressionCodecType) ([]
 	}
 	runtime.AddCleanup(&batch[0], func(size int64) { u.held.Add(-size) }, size)
 	return batch, nil
+}
+
+// detach copies a record out of its batch, which it would keep in memory for as long as it waits.
+func detach(record *kgo.Record) *kgo.Record {
+	own := *record
+	own.Key, own.Value, own.Headers = bytes.Clone(record.Key), bytes.Clone(record.Value), make([]kgo.RecordHeader, len(record.Headers))
+	for i, h := range record.Headers {
+		own.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
+	}
+	return &own
 }

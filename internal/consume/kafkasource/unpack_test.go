@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"testing"
+	"weak"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -31,4 +32,15 @@ func TestUnpackerHasRoomForUsualBatchesAlways(t *testing.T) {
 	}
 	runtime.KeepAlive(kept)
 	testenv.Eventually(t, "there is room again", func() bool { _, err := u.Decompress(zeros, codec); return err == nil })
+}
+
+func TestRecordThatWaitsKeepsNoBatch(t *testing.T) {
+	batch := make([]byte, 1<<20)
+	held := weak.Make(&batch[0])
+	s := &source{session: t.Context(), partitions: map[int32]*partition{}}
+	r := s.track(&kgo.Record{Key: batch[:1], Value: batch[1:2], Headers: []kgo.RecordHeader{{Key: "a", Value: batch[2:3]}}})
+	if runtime.GC(); held.Value() != nil {
+		t.Error("the batch is in memory still")
+	}
+	runtime.KeepAlive(r)
 }
