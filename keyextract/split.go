@@ -18,14 +18,14 @@ func (r *Rules) CanSplit() error {
 		return errors.New("the batch is XML, of which only the whole is forwarded")
 	case len(r.each) > 1:
 		return errors.New("each goes through several arrays, and what stands around an inner one could be left without items")
-	case slices.ContainsFunc(r.key, (*part).readsDigest):
+	case slices.ContainsFunc(r.key, (*part).digestsBody):
 		return errors.New("the body's digest is part of the key, so every batch that is cut anew is all new events")
 	}
 	return nil
 }
 
-func (p *part) readsDigest() bool {
-	return p.in == isDigest || slices.ContainsFunc(p.first, (*part).readsDigest)
+func (p *part) digestsBody() bool {
+	return p.in == isDigest && !p.inItem || slices.ContainsFunc(p.first, (*part).digestsBody)
 }
 
 // A Portion is what is left of a batch.
