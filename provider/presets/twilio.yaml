@@ -69,8 +69,9 @@ sample:
   header: {Content-Type: application/x-www-form-urlencoded; charset=utf-8}
   body: AccountSid=ACaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa&ApiVersion=2010-04-01&From=%2B14155550100&MessageSid=SMbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb&MessageStatus=delivered&SmsSid=SMbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb&SmsStatus=delivered&To=%2B14155550101
   key: "ACaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/delivered/%-/SMbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
+  rename: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
 
 probe:
   ignored: 'a message in the state oncegate-test, which Twilio does not have, and which nobody sent'
   body: 'AccountSid=AC00000000000000000000000000000000&MessageSid=SM90000000000000000000000000000001&MessageStatus=oncegate-test'
-  rename: 'SM90000000000000000000000000000001'
+  rename: '90000000000000000000000000000001'
