@@ -56,7 +56,7 @@ func TestStuckHeadIsOvertaken(t *testing.T) {
 
 func TestOutageIsNotStuck(t *testing.T) {
 	bubble(t, func(r *rig) {
-		r.settings.Schedule.StuckFor = time.Second
+		r.settings.Schedule.StuckFor, r.settings.Schedule.MaxTries = time.Second, 2
 		r.answers(unsent)
 		r.replica().accept("a/1", "a/2")
 		r.sees(25*time.Second, "a/1", "a/1", "a/1")
