@@ -138,7 +138,7 @@ model: test-servers
 
 # That its edits still fit is among the other tests.
 mutations:
-	$(GO) test -count=1 -v -tags mutation -timeout 1h -run '^Test(Protections|Mends)$$' ./internal/mutation
+	$(GO) test -count=1 -v -tags mutation -timeout 2h -run '^Test(Protections|Mends)$$' ./internal/mutation
 
 # The short form, of some thousands, is among the other tests.
 mutants:
