@@ -144,16 +144,22 @@ func TestWorkerThatCanStopNoJobSaysSo(t *testing.T) {
 	r.want(ledger, "a")
 }
 
-func TestWaitingForAnotherJobIsNoTry(t *testing.T) {
+// afterOneWait has a job of a class in the queue that has waited once for another of its value.
+func afterOneWait(t *testing.T, class string) *laravelRig {
 	r := servedLaravelRig(t, "database", `
 scopes:
   jobs: {app_limit: 5m, wait: 0s}
-  jobs/App\Jobs\Releases: {value: name, for: 1h}`)
-	r.run(`dispatch(new Releases('a'))->onQueue('other'); dispatch(new Releases('a'));`)
+  jobs/App\Jobs\`+class+`: {value: name, for: 1h}`)
+	r.run(`dispatch(new ` + class + `('a'))->onQueue('other'); dispatch(new ` + class + `('a'));`)
 	other, resume := r.pauseAt("a written", "--once", "--queue=other")
 	r.ends(r.worker("--once"), 0, "is busy")
 	resume()
 	r.ends(other, 0)
+	return r
+}
+
+func TestWaitingForAnotherJobIsNoTry(t *testing.T) {
+	r := afterOneWait(t, "Releases")
 	r.ends(r.worker("--tries=1"), 0)
 	r.want(ledger, "a a a:failed")
 	r.retryFailed() // its one try again, and none for the old wait
@@ -162,15 +168,7 @@ scopes:
 }
 
 func TestJobThatWaitedAndThrowsHasAllItsTries(t *testing.T) {
-	r := servedLaravelRig(t, "database", `
-scopes:
-  jobs: {app_limit: 5m, wait: 0s}
-  jobs/App\Jobs\Throws: {value: name, for: 1h}`)
-	r.run(`dispatch(new Throws('a'))->onQueue('other'); dispatch(new Throws('a'));`)
-	other, resume := r.pauseAt("a written", "--once", "--queue=other")
-	r.ends(r.worker("--once"), 0, "is busy")
-	resume()
-	r.ends(other, 0)
+	r := afterOneWait(t, "Throws")
 	r.ends(r.worker("--tries=2"), 0)
 	r.want(ledger, "a a a a:failed a:failed")
 }
