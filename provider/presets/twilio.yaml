@@ -61,7 +61,7 @@ notes:
   - Conversations' events about a message (IM...) are refused, since all its kinds would share a key. They need a provider file of their own.
   - A TwiML Redirect sends the same message again. Its target needs a route and a scope of its own, or gets the stored Redirect.
   - public_url has to be the URL that Twilio calls; it is tried with and without its port.
-  - Names and values of a form are signed without anything between them, so a holder of a captured request can move their borders. Those of the key's parts can't be moved, since Twilio's IDs have one form; the app should rely on no other's.
+  - Names and values of a form are signed without anything between them, so a holder of a captured request can move their borders. Twilio's IDs have one form, which holds the key's in place, unless the holder also wrote the SMS and put such an ID into its text; that gains one run for each. The app should rely on no other border.
   - Both auth tokens may be given while one replaces the other.
 
 sample:
