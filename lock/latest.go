@@ -121,7 +121,7 @@ func (g *Gate) makeRun(n *Notification, r *run, perform SendFunc) {
 		if s.record.Token != last.series || s.Answered >= last.number {
 			return false, nil
 		}
-		s.Answered = last.number
+		s.Succeeded, s.Answered = s.lastSuccess(), last.number
 		r.answer.Put(&s.record)
 		return true, nil
 	})

@@ -159,6 +159,10 @@ func TestSuperseded(t *testing.T) {
 		if !r.superseded(g, "before") {
 			t.Error("it is sent after the later one")
 		}
+		r.announce(g, "between", true)
+		if (&notifiedApp{status: 500}).notify(t, 1, 0, g); r.superseded(g, "between") {
+			t.Error("one that failed stands for it")
+		}
 		if r.announce(g, "after", true); r.superseded(g, "after") {
 			t.Error("an earlier one stands for it")
 		}
@@ -174,6 +178,46 @@ func TestSuperseded(t *testing.T) {
 		}
 		if runs != 3 {
 			t.Errorf("%d runs in 100 s", runs)
+		}
+	})
+}
+
+func TestSupersededLater(t *testing.T) {
+	bubble(t, "a failure does not undo the success before it", func(t *testing.T, r *rig) {
+		g := r.gate()
+		r.announce(g, "stored", true)
+		for _, status := range []int{200, 500, 500} {
+			(&notifiedApp{status: status}).notify(t, 1, 0, g)
+		}
+		if !r.superseded(g, "stored") {
+			t.Error("it is sent after a later one that took effect")
+		}
+	})
+	bubble(t, "a burst is one run, however long ago the last was", func(t *testing.T, r *rig) {
+		g := r.gate()
+		for burst := range 3 {
+			ids := []string{fmt.Sprint(burst, "a"), fmt.Sprint(burst, "b"), fmt.Sprint(burst, "c")}
+			for _, id := range ids {
+				r.announce(g, id, true)
+			}
+			time.Sleep(time.Minute)
+			for i, id := range ids {
+				if got := r.superseded(g, id); got != (i < 2) {
+					t.Errorf("%s is superseded: %v", id, got)
+				}
+			}
+		}
+	})
+	bubble(t, "none is sent after a later one that may have taken effect", func(t *testing.T, r *rig) {
+		g := r.gate()
+		for _, id := range []string{"1", "2", "3", "4"} {
+			r.announce(g, id, true)
+		}
+		r.superseded(g, "1")
+		r.startsAfter(0, g, r.asWorker("3")).Settle(lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonTimeout})
+		time.Sleep(time.Minute + turnAppLimit)
+		if !r.superseded(g, "2") {
+			t.Error("it is sent")
 		}
 	})
 }

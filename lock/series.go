@@ -26,10 +26,21 @@ type series struct {
 	Candidates []candidate `json:"candidates,omitempty"`
 
 	// Arrived counts notifications. Answered is the number of the last one that was run, and
-	// the record has its answer; RanAt is the record's age when a worker last ran one.
-	Arrived  int64         `json:"arrived,omitempty"`
-	Answered int64         `json:"answered,omitempty"`
-	RanAt    time.Duration `json:"ran_at,omitempty"`
+	// the record has its answer; Succeeded that of the last success before it.
+	Arrived   int64 `json:"arrived,omitempty"`
+	Answered  int64 `json:"answered,omitempty"`
+	Succeeded int64 `json:"succeeded,omitempty"`
+	// MergingSince is the record's age when workers began to leave notifications to later ones
+	// that have not run; zero: one has run since.
+	MergingSince time.Duration `json:"merging_since,omitempty"`
+}
+
+// lastSuccess returns the number of the last notification whose waiting sender got a 2xx.
+func (s *series) lastSuccess() int64 {
+	if s.record.AnswerStatus/100 == 2 {
+		return s.Answered
+	}
+	return s.Succeeded
 }
 
 type candidate struct {

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -26,17 +27,27 @@ func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	event := a.req.Items[0].Key
 	err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, func(s *series) (bool, error) {
 		i := s.index(event.Digest) // what is no longer listed came before all that is
-		if len(s.Candidates) > 0 && s.Answered > s.Candidates[max(i, 0)].Stamp.Whole && s.record.AnswerStatus/100 == 2 {
+		if len(s.Candidates) > 0 && s.lastSuccess() > s.Candidates[max(i, 0)].Stamp.Whole {
 			superseded = true // by one whose sender waited, as while the inbox drains
 			return false, nil
 		}
-		claims, err := a.g.claimsOf(ctx, event, s.Candidates[i+1:])
-		overdue := s.record.FirstSeen-s.RanAt >= maxSuperseded
-		superseded = slices.ContainsFunc(claims, func(r Record) bool {
-			return tookEffect(&r) && r.Reason != ReasonMerged || r.Scheduled() && !overdue
-		})
-		s.RanAt = s.record.FirstSeen
-		return !superseded, err
+		later, err := a.g.claimsOf(ctx, event, s.Candidates[i+1:])
+		if superseded = slices.ContainsFunc(later, wasSent); superseded {
+			return false, err
+		}
+		was, now := s.MergingSince, max(s.record.FirstSeen, 1)
+		since := cmp.Or(was, now)
+		superseded = now-since < maxSuperseded && slices.ContainsFunc(later, func(r Record) bool { return r.Scheduled() })
+		if s.MergingSince = 0; superseded {
+			s.MergingSince = since
+		}
+		return s.MergingSince != was, err
 	})
 	return superseded, err
+}
+
+// wasSent reports whether a stored notification has taken effect, or may have and is seen to
+// further. An earlier one that followed it would overwrite its state.
+func wasSent(r Record) bool {
+	return tookEffect(&r) && r.Reason != ReasonMerged || r.Scheduled() && (r.State == StateUnknown || mayBeRunning(&r))
 }
