@@ -172,7 +172,7 @@ func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (fron
 			} else if barred {
 				q.waiting = slices.Delete(q.waiting, i, i+1)
 			}
-		case n == 2 && overtakes(&records[1], &records[0], stuckFor):
+		case n == 2 && isStuck(&records[0], stuckFor):
 			q.overtaken = append(q.overtaken[max(0, len(q.overtaken)+1-maxOvertaken):], keys[0])
 			q.waiting = q.waiting[1:]
 		default:
@@ -182,17 +182,18 @@ func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (fron
 	return nil, struck, nil
 }
 
-// overtakes reports whether a head has held back the next event for long enough. Order is not
-// given up where that could not have run either: while their app is out of reach, or their
-// workers have not come, as after a pause.
-func overtakes(next, head *Record, stuckFor time.Duration) bool {
+// isStuck reports whether a head has held back the next event for long enough. Order is not
+// given up for one that had no chance: while its app is out of reach, or its workers have not
+// come, as after a pause.
+func isStuck(head *Record, stuckFor time.Duration) bool {
 	over := head.failingFor() - stuckFor
 	if over < 0 || head.State == StateRunning {
 		return false
 	}
 	unreached := head.State == StateAccepted && head.Reason == ReasonUnsent
-	untried := head.isDue() && head.Written > over
-	return next.Scope != head.Scope || !unreached && !untried
+	madeDue := head.Due+head.Written <= DueNow // its last write was no try's, which sets a pause
+	untried := head.isDue() && (head.Written > over || madeDue)
+	return !unreached && !untried
 }
 
 // bar makes sure that an event which is listed and not acknowledged does not become so by an

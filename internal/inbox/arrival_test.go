@@ -181,23 +181,39 @@ func TestOrderUnderFaults(t *testing.T) {
 }
 
 func TestPauseAndOutageBreakNoOrder(t *testing.T) {
-	for _, paused := range []bool{true, false} {
+	for _, c := range []struct {
+		paused, madeDue bool
+		second          string
+	}{{true, false, "a/2"}, {true, true, "a/2"}, {false, false, "a/2"}, {true, false, "a/2" + elsewhere}, {false, false, "a/2" + elsewhere}} {
 		bubble(t, func(r *rig) {
 			r.settings.Schedule.StuckFor = 30 * time.Second
 			r.answers(refused)
-			r.replica().accept("a/1", "a/2")
+			r.replica().accept("a/1", c.second)
 			r.sees(time.Second, "a/1")
-			r.set(inbox.Pause, paused)
+			r.set(inbox.Pause, c.paused)
 			r.answers(unsent)
-			r.after(time.Minute)
-			r.answers(done)
-			r.set(inbox.Pause, false)
-			if runs := r.after(15 * time.Second); len(runs) == 0 || slices.ContainsFunc(runs, func(r run) bool { return r.outOfOrder }) {
-				r.Errorf("paused %t: %v", paused, runs)
+			runs := r.after(time.Minute)
+			if r.answers(done); c.madeDue {
+				r.must(r.decide(decision.Due, "a/1"))
 			}
-			r.is("a/2", lock.StateDone)
+			r.set(inbox.Pause, false)
+			if runs = append(runs, r.after(15*time.Second)...); slices.ContainsFunc(runs, func(r run) bool { return r.outOfOrder }) {
+				r.Errorf("%+v: %v", c, runs)
+			}
+			r.is(c.second, lock.StateDone)
 		})
 	}
+}
+
+func TestHeadThatIsAlwaysDueIsOvertaken(t *testing.T) {
+	bubble(t, func(r *rig) {
+		r.settings.Schedule = lock.Schedule{Backoff: []time.Duration{time.Millisecond}, StuckFor: 5 * time.Second}
+		r.latency = 10 * time.Millisecond
+		r.fails("a/1", refused)
+		r.replica().accept("a/1", "a/2")
+		r.after(15 * time.Second)
+		r.is("a/2", lock.StateDone)
+	})
 }
 
 func TestQueueThatAnOperatorClears(t *testing.T) {

@@ -124,7 +124,7 @@ func (r *rig) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
 	s := &inbox.Scope{Inbox: r.settings, Policy: new(r.policy)}
 	s.Policy.Schedule = &s.Schedule
 	s.Deliver = func(ctx context.Context, e *lock.DueEvent) inbox.Result { return p.deliver(ctx, e, s.Policy) }
-	p.SetScopes(map[string]*inbox.Scope{"stripe": s})
+	p.SetScopes(map[string]*inbox.Scope{"stripe": s, "other": s})
 	r.Cleanup(func() {
 		p.Stop()
 		_ = p.gate.Close(r.Context()) // a test may leave the store out of reach
@@ -162,7 +162,15 @@ func (p *replica) deliver(ctx context.Context, e *lock.DueEvent, policy *lock.Po
 	return inbox.Result{Kind: inbox.Down}
 }
 
-func key(id string) lock.Key { return lock.KeyOf("shop", "stripe", id) }
+// elsewhere ends the ID of an event of another scope than stripe.
+const elsewhere = "@other"
+
+func key(id string) lock.Key {
+	if strings.HasSuffix(id, elsewhere) {
+		return lock.KeyOf("shop", "other", id)
+	}
+	return lock.KeyOf("shop", "stripe", id)
+}
 
 // request is a delivery, of a batch where several IDs are joined by plus signs.
 func (r *rig) request(ids string) *lock.Request {
