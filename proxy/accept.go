@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"oncegate/internal/order"
 	"oncegate/internal/outcome"
 	"oncegate/lock"
 )
@@ -22,7 +21,10 @@ func (f *forwarding) begin(ctx context.Context, ask *lock.Request) lock.Decision
 	settings := &f.route.Inbox
 	draining := f.toInbox && f.h.inbox.Draining(f.route.Scope)
 	// A batch that is too large to store would be at each try, so its sender waits for the app.
-	if !f.toInbox || ask.Unkept || draining && f.route.mayBypassInbox(f.judgement.order) {
+	if !f.toInbox || ask.Unkept || draining && f.mayBypassInbox() {
+		if ask.Unkept && f.toInbox && f.h.inbox.Paused(f.route.Scope) {
+			ask.Follow, ask.Wait = true, 0 // only a duplicate is answered
+		}
 		if d := f.h.gate.Begin(ctx, ask); d.Verdict != lock.Accepted {
 			return d
 		} else if ask.Unkept {
@@ -44,8 +46,9 @@ func (f *forwarding) begin(ctx context.Context, ask *lock.Request) lock.Decision
 }
 
 // mayBypassInbox reports whether a delivery to an inbox can be sent while its sender waits.
-func (r *route) mayBypassInbox(v *order.Values) bool {
-	return !r.Inbox.Arrival && (v == nil || v.Delay <= r.Wait)
+func (f *forwarding) mayBypassInbox() bool {
+	r, v := f.route, f.judgement.order
+	return !r.Inbox.Arrival && (v == nil || v.Delay <= r.Wait) && !f.h.inbox.Paused(r.Scope)
 }
 
 // An acknowledgement says that a delivery's events are stored, and not that they are done.

@@ -127,6 +127,7 @@ func policyOf(r *config.Route, w lock.Witness) *lock.Policy {
 // claimRequest makes of a delivery's values what the Gate is asked. The waiting time
 // that is left counts from the delivery's arrival.
 func (r *route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Request {
+	d.Batch = len(v.Keys) > 1
 	ask := &lock.Request{
 		Policy:  r.policy,
 		Payload: r.payload(d),
@@ -135,7 +136,7 @@ func (r *route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 		// On every route a claim that becomes unknown takes its request along, so that
 		// it can be run again. Each event of a batch would keep all of it.
 		Request: func() []byte { return storedrequest.Marshal(d) },
-		Unkept:  len(v.Keys) > 1 && len(v.Keys)*len(d.Body) > maxKept,
+		Unkept:  d.Batch && len(v.Keys)*len(d.Body) > maxKept,
 	}
 	if r.DoubleSubmit != nil {
 		ask.Unkept = !r.policy.KeepRequest // it holds a session, perhaps a password

@@ -30,6 +30,24 @@ func (r *rig) becomes(scope, id string, state lock.State) (record lock.Record) {
 	return record
 }
 
+// ended waits until no worker will come to an event any more, and returns its record.
+func (r *rig) ended(scope, id string) (record lock.Record) {
+	r.t.Helper()
+	testenv.Eventually(r.t, id+" has ended", func() bool {
+		records, err := r.store.Read(r.t.Context(), []lock.Key{lock.KeyOf("shop", scope, id)})
+		record = records[0]
+		return err == nil && !record.Scheduled()
+	})
+	return record
+}
+
+func (r *rig) turnOn(s inbox.Switch) {
+	r.t.Helper()
+	if err := s.Set(r.t.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, "acme", true, "operator", ""); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
 func TestInboxAnswersTheSameBeforeAndAfterTheApp(t *testing.T) {
 	r := newInboxRig(t, "accept: {status: 202, header: {content-type: text/plain}, body: stored}")
 	expect := func(result string) {
@@ -69,6 +87,30 @@ func TestInboxSignsAnewAndFindsARenamedRoute(t *testing.T) {
 		t.Errorf("the app got %+v", got)
 	}
 	r.hits(1)
+}
+
+func TestStoredEventThatItsRouteWouldNotTake(t *testing.T) {
+	const route = "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, verify: {none: true}, gives_up_after: {tries: 1}, %s}\n"
+	const byID, byQuery = "key: {json: /0/id}, ", "path: /, match: {query: wc-api, equals: ipn}"
+	for name, c := range map[string]struct{ before, after string }{
+		"the home page would answer":    {byID + "path: /hooks/a", byID + byQuery},
+		"the new prefix is no path":     {byID + "path_prefix: /hooks/", byID + "path_prefix: /wh/"},
+		"each of a batch would send it": {"each: '#', key: {json: /id}, path: /hooks/a", byID + "path: /hooks/a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, c.before))
+			r.expect(r.post("/hooks/a", `[{"id":"e"},{"id":"f"}]`), 200, "accepted")
+			if err := r.handler.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, c.after))); err != nil {
+				t.Fatal(err)
+			}
+			r.inbox.Start()
+			if got := r.ended("shop", "e"); got.State != lock.StateDead || got.Request == nil {
+				t.Errorf("it is %s", got.State)
+			}
+			r.hits(0)
+		})
+	}
 }
 
 func TestRenamedRouteKeepsTheOrder(t *testing.T) {
@@ -160,12 +202,13 @@ func TestDrainingInboxStoresNothing(t *testing.T) {
 		t.Run(result, func(t *testing.T) {
 			r := newInboxRig(t, c.more)
 			r.expect(r.acme(`{"id":"before"}`), 200, "accepted")
-			if err := inbox.Drain.Set(t.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, "acme", true, "operator", ""); err != nil {
-				t.Fatal(err)
-			}
+			r.turnOn(inbox.Drain)
 			r.inbox.Start()
 			r.becomes("acme", "before", lock.StateDone)
 			r.expect(r.acme(`{"id":"after"}`), c.status, result)
+			r.turnOn(inbox.Pause)
+			testenv.Eventually(t, "the pause is known", func() bool { return r.inbox.Paused("acme") })
+			r.expect(r.acme(`{"id":"paused"}`), 503, "overload")
 		})
 	}
 }
@@ -181,10 +224,7 @@ func TestInboxSignsNothingThatWasNeverVerified(t *testing.T) {
 	}
 	r.inbox.Start()
 	r.becomes("stripe", "evt_1", lock.StateDone)
-	testenv.Eventually(t, "the forgery has ended", func() bool {
-		records, err := r.store.Read(t.Context(), []lock.Key{lock.KeyOf("shop", "stripe", "evt_forged")})
-		return err == nil && !records[0].Scheduled()
-	})
+	r.ended("stripe", "evt_forged")
 	r.hits(1)
 }
 
@@ -200,5 +240,10 @@ func TestBatchTooLargeForTheInboxIsDelivered(t *testing.T) {
 	r.expect(r.acme(batch("a")), 200, "fresh")
 	r.expect(r.acme(`[{"id":"b0"}]`), 200, "accepted")
 	r.expect(r.acme(batch("b")), 503, "busy")
+	r.turnOn(inbox.Pause)
+	r.inbox.Start()
+	testenv.Eventually(t, "the pause is known", func() bool { return r.inbox.Paused("acme") })
+	r.expect(r.acme(batch("c")), 503, "busy")
+	r.expect(r.acme(batch("a")), 200, "replay")
 	r.hits(1)
 }

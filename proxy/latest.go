@@ -21,7 +21,7 @@ import (
 // it goes on as an event, into the inbox.
 func (f *forwarding) admitNotification(ctx context.Context) response {
 	switch draining := f.toInbox && f.h.inbox.Draining(f.route.Scope); {
-	case !f.toInbox, draining && f.route.mayBypassInbox(f.judgement.order):
+	case !f.toInbox, draining && f.mayBypassInbox():
 		return f.runLatest(ctx)
 	case draining, f.h.inbox.Full(f.route.Scope): // before anything is written
 		return &refusal{err: lock.ErrFull, retryAfter: fullRetry}

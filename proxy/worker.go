@@ -85,7 +85,10 @@ func (w *worker) deliver(ctx context.Context, e *lock.DueEvent) inbox.Result {
 	}
 	defer s.Leave()
 	d.Grow = w.table.growOf(s)
-	r := w.table.routeOfStored(d, w.first)
+	r, err := w.table.routeOfStored(d, w.first)
+	if err != nil {
+		return inbox.Result{Kind: inbox.Undeliverable, Err: err}
+	}
 	j, err := r.judgeStored(d, &e.Record)
 	if err == nil {
 		err = storedrequest.SignAnew(r.Verifier, d) // last, for a rule may read the time of signing
@@ -111,25 +114,35 @@ func (w *worker) deliver(ctx context.Context, e *lock.DueEvent) inbox.Result {
 }
 
 // routeOfStored returns the route of its scope that a stored request came by. Where the path
-// was renamed since, that is the scope's first, and the request is given its path.
-func (t *table) routeOfStored(d *delivery.Delivery, first *route) *route {
+// was renamed since, that is the scope's first, and the request is given its path. One that the
+// route would not take even so is not sent: another page's 200 would make it done.
+func (t *table) routeOfStored(d *delivery.Delivery, first *route) (*route, error) {
 	if first.queue != nil {
-		return t.queueOf(first.Scope, d)
+		return t.queueOf(first.Scope, d), nil
 	}
-	if r, ok := t.routes.Find(routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}); ok && r.Scope == first.Scope {
-		return r
+	req := routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}
+	if r, ok := t.routes.Find(req); ok && r.Scope == first.Scope {
+		return r, nil
 	}
-	path, _, _ := strings.Cut(d.Target, "?")
-	if first.Path != "" {
-		d.Target = first.Path + d.Target[len(path):]
+	if path, _, _ := strings.Cut(d.Target, "?"); !first.Pattern.Prefix {
+		req.Target = first.Pattern.Path + d.Target[len(path):]
 	}
-	return first
+	var own routing.Table[*route] // alone, for another scope's route may cover a part of its paths now
+	own.Add(first.Pattern, first)
+	if _, ok := own.Find(req); !ok {
+		return nil, fmt.Errorf("%w: the path_prefix or match of route %s no longer fits it; keep the old one on a route of the same scope until the inbox is drained", storedrequest.ErrUnsendable, first.Name)
+	}
+	d.Target = req.Target
+	return first, nil
 }
 
 // judgeStored returns what is known of a stored request. Its event is the
 // record's, whatever the key rule has become; but a batch's others can only be read.
 func (r *route) judgeStored(d *delivery.Delivery, stored *lock.Record) (j judgement, err error) {
 	j = judgement{voucher: bySignature, doc: keyextract.Parse(d), values: keyextract.Values{Keys: []string{stored.Text}, Tags: stored.Tags}}
+	if d.Batch && !r.Batches { // each of its events would send all of it
+		return j, fmt.Errorf("%w: it is a batch, and route %s has no each any more; put that back until the inbox is drained", storedrequest.ErrUnsendable, r.Name)
+	}
 	if j.order, err = r.Ordering.Read(j.doc); err != nil || !r.Batches || r.Rules == nil {
 		return j, err
 	}

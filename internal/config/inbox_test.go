@@ -53,6 +53,15 @@ func TestInboxRefusals(t *testing.T) {
 	}
 }
 
+func TestInboxWarnsOfWhatGoesRoundIt(t *testing.T) {
+	for route, warned := range map[string]bool{"provider: github": true, "provider: github, on_overload: refuse": false} {
+		c, err := loadInbox(t, "", route)
+		if err != nil || strings.Contains(fmt.Sprint(c.Warnings), "past the inbox") != warned {
+			t.Errorf("%s: %v, %v", route, c.Warnings, err)
+		}
+	}
+}
+
 func TestInboxSettings(t *testing.T) {
 	for route, want := range map[string]string{
 		"concurrency: 2": "{[10s 30s 2m0s 10m0s 30m0s 1h0m0s] 0 72h0m0s 1h0m0s} 0s false false",

@@ -34,6 +34,9 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 	if r.OnStoreOutage == "forward" {
 		l.warn(field+".on_store_outage", "forward may run an event twice in an inbox, and out of order: one whose storing was not confirmed may be stored all the same")
 	}
+	if r.OnOverload == "forward" {
+		l.warn(field+".on_overload", "forward sends a delivery past the inbox: it may run twice, out of order, and during a pause; say refuse where losing it is the smaller harm")
+	}
 	switch {
 	case !r.Inbox.Arrival:
 	case value(r.Ordering).Turn == nil && !l.faulty(field+".turn"):

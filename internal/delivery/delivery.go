@@ -36,6 +36,8 @@ type Delivery struct {
 	// Unverified is when it came by a route that verifies nothing; zero: it did not. That is
 	// kept with it, since the route may have a secret by the time it is sent.
 	Unverified time.Time
+	// Batch says that it was claimed as several events. That is kept with it too.
+	Batch bool
 	// Remote is the sender's address after trusted proxies were peeled off.
 	// It is the zero Addr where none is known.
 	Remote netip.Addr

@@ -126,6 +126,12 @@ func (in *Inbox) Draining(scope string) bool {
 	return d != nil && d.draining.Load()
 }
 
+// Paused reports whether an operator wants nothing of a scope sent to the app.
+func (in *Inbox) Paused(scope string) bool {
+	d, _ := in.lookUp(scope)
+	return d != nil && d.paused.Load()
+}
+
 // Stored takes in what Gate.Accept has decided, so that an event need not wait for a poll.
 func (in *Inbox) Stored(decision *lock.Decision) {
 	r, n := &decision.Record, int64(decision.Stored)

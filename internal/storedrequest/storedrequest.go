@@ -31,8 +31,9 @@ type envelope struct {
 	Header http.Header `json:"header"`
 	// Peer is kept for an app that looks at who sends.
 	Peer string `json:"peer,omitempty"`
-	// Unverified is the delivery's.
+	// Unverified and Batch are the delivery's.
 	Unverified time.Time `json:"unverified,omitzero"`
+	Batch      bool      `json:"batch,omitempty"`
 	// Bytes: some of these are no UTF-8, which JSON can't hold, so that each
 	// byte of all of them is written as the character of that number.
 	Bytes bool `json:"bytes,omitempty"`
@@ -42,7 +43,7 @@ type envelope struct {
 
 // Marshal returns a delivery as it is kept for a later attempt.
 func Marshal(d *delivery.Delivery) []byte {
-	k := envelope{Method: d.Method, Target: d.Target, Host: d.Host, Header: d.Header, Peer: d.Peer, Unverified: d.Unverified}
+	k := envelope{Method: d.Method, Target: d.Target, Host: d.Host, Header: d.Header, Peer: d.Peer, Unverified: d.Unverified, Batch: d.Batch}
 	return k.write(d.Body)
 }
 
@@ -121,7 +122,7 @@ func Parse(kept []byte) (*delivery.Delivery, error) {
 	}
 	return &delivery.Delivery{
 		Method: k.Method, Target: k.Target, Host: k.Host, Header: k.Header, Body: body, Peer: k.Peer,
-		Arrived: time.Now(), Unverified: k.Unverified,
+		Arrived: time.Now(), Unverified: k.Unverified, Batch: k.Batch,
 	}, nil
 }
 
