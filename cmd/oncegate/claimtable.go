@@ -32,6 +32,9 @@ func (p *program) printClaims(claims []operate.Claim) error {
 	for i := range claims {
 		c := &claims[i]
 		row := wording.RowOf(c)
+		if wording.EarlierDoubt(c) {
+			row.Why = strings.TrimPrefix(row.Why+"+doubt", "-+")
+		}
 		fmt.Fprintln(table, strings.Join([]string{
 			c.Scope, printable(row.Key), c.State, printable(row.Why), row.WaitsFor, row.SenderTries, fmt.Sprint(c.Attempt), fmt.Sprint(c.Deliveries),
 			row.MayRunFor, row.Answer, row.Request, row.Amount, since(c.Changed), orDash(shortened(printable(otherTags(c)), 80)),

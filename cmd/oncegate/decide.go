@@ -56,7 +56,8 @@ with the name of who decides: the user of this process, or --as.
 With filters instead of a key it first shows what it would be about, and changes
 nothing; --yes decides. A claim that changes in between is left alone, and told.
 Claims that stand there for different reasons, such as an answer of 500 and a
-timeout, are not decided on together, unless --mixed says so: --why picks one.`
+timeout, are not decided on together, unless --mixed says so: --why and --doubt
+pick one kind.`
 
 // errNotAll says that a decision does not stand for every claim, or that a rerun has failed.
 var errNotAll = errors.New("not everything succeeded")
@@ -145,7 +146,7 @@ func (r *decisionRun) next(ctx context.Context, d desk) error {
 	case !r.flags.yes && r.risksSecondRun(&page.Claims[0]):
 		return &usageError{errors.New("it is dead, and an attempt may have taken effect; nothing was changed. Look it up in the app: --yes delivers it again")}
 	case len(mix) > 1 && !r.flags.mixed:
-		return &usageError{fmt.Errorf("these claims have different reasons (%s), and what is right for one may be wrong for another; pick one with --why and --state, or say --mixed", strings.Join(mix, "; "))}
+		return &usageError{fmt.Errorf("these claims have different reasons (%s), and what is right for one may be wrong for another; pick one with --why, --state and --doubt, or say --mixed", strings.Join(mix, "; "))}
 	}
 	return r.decideOn(ctx, d, page)
 }
@@ -183,8 +184,8 @@ func (r *decisionRun) mix(claims []operate.Claim) (mix []string) {
 	for i := range claims {
 		c := &claims[i]
 		kind := strings.TrimSuffix(c.State+", "+c.Why, ", ")
-		if c.State == lock.StateDead.String() {
-			kind += ", " + wording.Doubt(c) + map[bool]string{true: " (--doubt yes)", false: " (--doubt no)"}[c.MayHaveEffect]
+		if doubt := wording.Doubt(c); doubt != "" {
+			kind += ", " + doubt + " (--doubt " + doubtFilter(c) + ")"
 		}
 		counts[kind]++
 	}
@@ -192,6 +193,19 @@ func (r *decisionRun) mix(claims []operate.Claim) (mix []string) {
 		mix = append(mix, fmt.Sprintf("%s: %d", printable(kind), counts[kind]))
 	}
 	return mix
+}
+
+// doubtFilter says what of --doubt parts a claim from the others of its state and reason.
+func doubtFilter(c *operate.Claim) string {
+	switch {
+	case c.State == lock.StateUnknown.String():
+		return "answered leaves these out"
+	case c.State != lock.StateDead.String():
+		return "no leaves these out"
+	case c.MayHaveEffect:
+		return "yes"
+	}
+	return "no"
 }
 
 // dryRun shows what a decision would be about.
@@ -210,7 +224,7 @@ func (p *program) dryRun(verb decision.Verb, page operate.Page, mix []string, fl
 		fmt.Fprintln(p.stderr, map[bool]string{true: "there are more, which --all takes in too", false: noNextPage}[page.Next != ""])
 	}
 	if len(mix) > 1 && !flags.mixed {
-		also = ", if --mixed stands beside it; --why and --state pick one kind"
+		also = ", if --mixed stands beside it; --why, --state and --doubt pick one kind"
 	}
 	_, err := fmt.Fprintf(p.stderr, "nothing was changed; --yes says %s of %s%s\n", verb, count(len(page.Claims), "claim"), also)
 	return err

@@ -62,6 +62,44 @@ func TestDeadEventsAreDeliveredAgainKnowingly(t *testing.T) {
 	}
 }
 
+func TestEarlierDoubtIsAnotherKind(t *testing.T) {
+	for _, c := range []struct {
+		harmless lock.Record
+		doubt    string // what selects it alone
+	}{
+		{lock.Record{State: lock.StateUnknown, Mark: lock.MarkDoubt}, "answered"},
+		{lock.Record{State: lock.StateReleased, Retain: time.Hour}, "no"},
+	} {
+		store, timedOut := memlock.New(), c.harmless
+		timedOut.Mark, timedOut.Unanswered = lock.MarkDoubt, 1
+		for text, r := range map[string]lock.Record{"evt_harmless": c.harmless, "evt_timed_out": timedOut} {
+			r.Key, r.Text, r.Version, r.Reason = lock.KeyOf("shop", "stripe", text), text, lock.NewVersion(), lock.ReasonAnswered
+			if _, err := store.Apply(t.Context(), []lock.Change{{Next: r}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		d := newDesk(store, store, nil, func() *config.Config { return &config.Config{Namespace: "shop"} })
+		for _, step := range []struct {
+			yes         bool
+			doubt, want string
+		}{
+			{false, "", `evt_timed_out +\w+ +answered\+doubt `},
+			{true, "", `^these claims .*\(--doubt ` + c.doubt + ` leaves these out\): 1`},
+			{true, c.doubt, `^evt_harmless of stripe: .*\n<nil>$`},
+		} {
+			var out strings.Builder
+			run := &decisionRun{
+				program: &program{stdout: &out, stderr: io.Discard}, verb: decision.Reopen, flags: &decideFlags{yes: step.yes},
+				query:   operate.Query{State: c.harmless.State.String(), Why: lock.ReasonAnswered, Doubt: step.doubt, Limit: 9},
+				request: operate.Decision{Verb: "reopen", Who: "alice", Reason: "r"}, kinds: map[string]int{},
+			}
+			if fmt.Fprint(&out, run.next(t.Context(), d)); !regexp.MustCompile(step.want).MatchString(out.String()) {
+				t.Errorf("%s, %+v:\n%s", c.harmless.State, step, &out)
+			}
+		}
+	}
+}
+
 // releasedClaims is a desk with n released claims, each of which keeps a request with its body.
 func releasedClaims(t *testing.T, n int, body func(i int) string) *operate.Desk {
 	store := memlock.New()

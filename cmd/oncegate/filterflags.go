@@ -35,8 +35,8 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	flags.Var((*filterText)(&f.query.Why), "why", "only claims with this `reason` for their state: "+strings.Join(lock.Reasons(), ", "))
 	complete(cmd, "why", lock.Reasons()...)
 	complete(cmd, "state", operate.States()...)
-	flags.Var((*filterText)(&f.query.Doubt), "doubt", "only claims of which an attempt may have taken effect, or only the others: `yes|no`")
-	complete(cmd, "doubt", "yes", "no")
+	flags.Var((*filterText)(&f.query.Doubt), "doubt", "only claims of which an attempt may have taken effect (yes), the others (no), or unknown ones whose every attempt the app answered: `yes|no|answered`")
+	complete(cmd, "doubt", "yes", "no", "answered")
 	var words []string
 	for _, word := range outcome.Results() {
 		words = append(words, string(word))

@@ -27,7 +27,8 @@ type Query struct {
 	Result string
 	// Why selects those with this reason for their state.
 	Why string
-	// Doubt is yes or no: an attempt may have taken effect.
+	// Doubt is yes or no: an attempt may have taken effect. Or it is answered: the claim is
+	// unknown, and the app has answered each of its attempts.
 	Doubt string
 	// Unfinished selects those that are not done and whose sender has given up.
 	Unfinished bool
@@ -93,8 +94,8 @@ func (q *Query) check() error {
 		return malformed("why", "it must be one of %s", strings.Join(lock.Reasons(), ", "))
 	case q.Sort != "" && !slices.Contains(Sorts(), q.Sort):
 		return malformed("sort", "it must be one of %s", strings.Join(Sorts(), ", "))
-	case q.Doubt != "" && q.Doubt != "yes" && q.Doubt != "no":
-		return malformed("doubt", "it must be yes or no")
+	case q.Doubt != "" && q.Doubt != "yes" && q.Doubt != "no" && q.Doubt != "answered":
+		return malformed("doubt", "it must be yes, no or answered")
 	case q.Held && q.Unfinished:
 		return malformed("held", "it can't be said of unfinished claims, which are part of it")
 	case q.Unfinished && q.State != "":
@@ -140,7 +141,7 @@ func (q *Query) matches(r *lock.Record, s *Scope) bool {
 	case lock.Internal(r.Scope),
 		q.Scope != "" && r.Scope != q.Scope,
 		q.Why != "" && r.Why() != q.Why,
-		q.Doubt != "" && doubtOf(r) != q.Doubt,
+		q.Doubt != "" && !hasDoubt(r, q.Doubt),
 		q.Key != "" && !has(r, q.Key),
 		!strings.Contains(r.Text, q.Part),
 		q.Tag != "" && !slices.Contains(r.Tags, q.Tag),
@@ -152,6 +153,13 @@ func (q *Query) matches(r *lock.Record, s *Scope) bool {
 		return false
 	}
 	return true
+}
+
+func hasDoubt(r *lock.Record, doubt string) bool {
+	if doubt == "answered" {
+		return r.State == lock.StateUnknown && r.Why() == lock.ReasonAnswered && r.Unanswered == 0
+	}
+	return doubtOf(r) == doubt
 }
 
 // has reports whether a record is a key's, by its digest: what was forgotten has no

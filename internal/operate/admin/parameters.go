@@ -59,7 +59,7 @@ func (in *input) claimParameters() []parameter {
 		{"held", &in.Held, "Only what waits for a person. It is found by an index."},
 		{"unfinished", &in.Unfinished, "Only what is not done, and had no delivery for as long as its sender retries."},
 		{"why", &in.Why, "Only this reason for the state; see Claim.why."},
-		{"doubt", &in.Doubt, "yes or no; see Claim.may_have_effect."},
+		{"doubt", &in.Doubt, "yes or no; see Claim.may_have_effect. Or answered: unknown, and the app answered every attempt."},
 		{"key", &in.Key, "Only this event key."},
 		{"part", &in.Part, "Only keys that hold this text."},
 		{"tag", &in.Tag, "Only claims with this tag, as name=value."},
