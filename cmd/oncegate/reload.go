@@ -40,14 +40,8 @@ func (s *service) reload(c *config.Config, err error) {
 }
 
 func (s *service) takeOver(c *config.Config) error {
-	if fixed := s.current.Load().NeedsRestart(c); len(fixed) > 0 {
-		return fmt.Errorf("a change of %s takes a restart; nothing was changed", strings.Join(fixed, ", "))
-	}
-	if err := s.strandsNothing(c); err != nil {
-		return err
-	}
 	rekeyed, err := keepsClaims(s.current.Load(), c, s.inbox.Status())
-	if err != nil {
+	if err := errors.Join(needsRestart(s.current.Load(), c, rekeyed), s.strandsNothing(c), err); err != nil {
 		return err
 	}
 	level, err := telemetry.ParseLevel(c.LogLevel)
@@ -69,9 +63,30 @@ func (s *service) takeOver(c *config.Config) error {
 	s.background.Close()
 	s.startBackground(c)
 	for _, name := range rekeyed {
-		s.log.Warn("configuration", "warning", "route "+name+" makes its event keys in another way now: an event that is done or held under its old key runs again if it comes again")
+		s.log.Warn("configuration", "warning", rekeyWarning(name))
 	}
 	return nil
+}
+
+func rekeyWarning(route string) string {
+	return "route " + route + " makes its event keys in another way now: an event that is done or held under its old key runs again if it comes again"
+}
+
+// needsRestart refuses what only a restart can change. It says what that would do besides,
+// since a start knows no configuration before its own.
+func needsRestart(before, next *config.Config, rekeyed []string) error {
+	fixed := before.NeedsRestart(next)
+	if len(fixed) == 0 {
+		return nil
+	}
+	text := "a change of " + strings.Join(fixed, ", ") + " takes a restart; nothing was changed"
+	if !before.SharesClaims(next) {
+		text += "\nunless the same claims are found there, events that are done or held run again, and the inbox is left behind: drain it first"
+	}
+	for _, name := range rekeyed {
+		text += "\n" + rekeyWarning(name)
+	}
+	return errors.New(text)
 }
 
 // keepsClaims refuses a reload after which a route would look for its claims under another

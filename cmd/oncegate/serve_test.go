@@ -464,6 +464,20 @@ func TestReloadKeepsClaims(t *testing.T) {
 	}
 }
 
+// A restart takes all that a reload refuses, so the refusal must say all that it would do.
+func TestRefusedReloadWarnsOfTheRestart(t *testing.T) {
+	t.Parallel()
+	s := serveProcess(t, "http://127.0.0.1:1", "")
+	for _, c := range []struct{ setting, route, logged string }{
+		{"evidence_retention: 3d", "stripe-eu: {", "would run again under scope stripe-eu"},
+		{"evidence_retention: 3d", "stripe: {on_mismatch: run, ", "route stripe makes its event keys in another way"},
+		{"namespace: other", "stripe: {", "the inbox is left behind"},
+	} {
+		writeFile(t, s.file, strings.Replace(s.text("http://127.0.0.1:1", c.setting), "stripe: {", c.route, 1))
+		s.logs(t, c.logged)
+	}
+}
+
 func TestScopesThatMayChange(t *testing.T) {
 	with := func(scope string, mode config.Mode) *config.Config {
 		return &config.Config{Routes: []*config.Route{{Name: "shop", Scope: scope, Mode: mode}}}

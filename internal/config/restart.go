@@ -30,6 +30,12 @@ func (c *Config) NeedsRestart(next *Config) (fields []string) {
 	return fields
 }
 
+// SharesClaims reports whether two configurations name one place for their claims.
+func (c *Config) SharesClaims(other *Config) bool {
+	a, b := &c.Store, &other.Store
+	return c.Namespace == other.Namespace && a.URL == b.URL && a.Path == b.Path && a.Schema == b.Schema
+}
+
 func (s Store) equal(other Store) bool {
 	weak := slices.Equal(s.AcceptWeak, other.AcceptWeak)
 	return weak && s.Kind == other.Kind && s.URL == other.URL && s.Path == other.Path && s.Pool == other.Pool && s.Schema == other.Schema &&
