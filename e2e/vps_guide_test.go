@@ -113,6 +113,7 @@ func (s *vpsRig) looks(t *testing.T) map[string]func(t *testing.T, n int) {
 		"3. Configure": func(t *testing.T, n int) {
 			if n == 2 {
 				s.keepsSecrets(t)
+				wantTexts(t, s.Run(t, "systemctl show -p After -p TimeoutStopUSec oncegate"), "nginx.service", "-fpm.service", "=1min 50s")
 				s.twice(t, "", "", 2)
 			}
 		},

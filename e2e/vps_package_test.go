@@ -74,6 +74,11 @@ func packageLifecycle(t *testing.T, first, next string) {
 		t.Errorf("installed again, it has forgotten: %s", out)
 	}
 
+	t.Run("a drain that systemd would cut", func(t *testing.T) {
+		refuses(t, m, "echo 'drain_timeout: 120s' >> /etc/oncegate/oncegate.yaml; systemctl reload oncegate")
+		m.Run(t, "cp right.yaml /etc/oncegate/oncegate.yaml; systemctl reload oncegate")
+	})
+	t.Run("a purge spares an inbox", func(t *testing.T) { purgeSparesInbox(t, m) })
 	t.Run("the claims socket", func(t *testing.T) { claimsSocket(t, m) })
 
 	m.Run(t, "dpkg --purge oncegate")
@@ -83,6 +88,17 @@ func packageLifecycle(t *testing.T, first, next string) {
 			t.Errorf("purged, it leaves %s", name)
 		}
 	}
+}
+
+// purgeSparesInbox purges over an acknowledged event, and has it delivered after all.
+func purgeSparesInbox(t *testing.T, m *vps.Machine) {
+	const ready = "\ntimeout 60 sh -c 'until oncegate healthcheck; do sleep 1; done'\n"
+	wantTexts(t, m.Run(t, "echo 'mode: inbox' >> /etc/oncegate/oncegate.yaml; systemctl restart oncegate"+ready+`oncegate inbox pause stripe --reason test
+oncegate send --route stripe --event evt_acknowledged
+dpkg --purge oncegate 2>&1`), "accepted", "/var/lib/oncegate stay")
+	wantTexts(t, m.Run(t, "dpkg -i oncegate_1.1.0_*.deb; systemctl enable --now oncegate"+ready+`oncegate inbox drain stripe --reason test
+oncegate claims show evt_acknowledged
+cp right.yaml /etc/oncegate/oncegate.yaml`), "of stripe: done")
 }
 
 // installAndConfigure installs the first package, which starts only when it has a configuration.

@@ -226,11 +226,14 @@ func (p *Plan) planPool() error {
 }
 
 func (p *Plan) planDropIn() error {
+	c := p.Config
+	killedAfter := c.DrainDelay + c.DrainTimeout + max(30*time.Second, c.StoreTimeout+config.AfterDrain)
 	return p.write(p.host.dropIn(), fmt.Sprintf(`# Written by oncegate init: at a shutdown, attempts end before the app does.
 [Unit]
 After=nginx.service %s
 
 [Service]
 TimeoutStopSec=%s
-`, p.pool.unit(), seconds(p.Config.DrainDelay+p.Config.DrainTimeout+30*time.Second)), 0o644)
+Environment=ONCEGATE_KILLED_AFTER=%[2]s
+`, p.pool.unit(), seconds(killedAfter)), 0o644)
 }

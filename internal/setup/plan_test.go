@@ -159,6 +159,16 @@ func TestAppLimit(t *testing.T) {
 	}
 }
 
+func TestTimeToStop(t *testing.T) {
+	r := newRig(t, mainSite+toPHP+"}")
+	p, output := r.plan(t, "current", Options{})
+	wantTexts(t, output, "+drain_timeout: 80s", "+TimeoutStopSec=110s", "+Environment=ONCEGATE_KILLED_AFTER=110s")
+	r.keep(t, p)
+	r.write(t, "etc/oncegate.yaml", p.Files[r.configFile()].Written.Text+"store_timeout: 25s\nlease: 5m\n")
+	_, output = r.plan(t, "current", Options{})
+	wantTexts(t, output, "+TimeoutStopSec=115s", "+Environment=ONCEGATE_KILLED_AFTER=115s")
+}
+
 func TestPoolInTwoFiles(t *testing.T) {
 	r := newRig(t, mainSite+toPHP+"}")
 	r.write(t, "zz.conf", "[www]\nrequest_terminate_timeout = 600\n")
