@@ -43,3 +43,27 @@ func TestDashboardSchema(t *testing.T) {
 		t.Errorf("its variables are %v", names)
 	}
 }
+
+// Over a range, a stat would show the last figure of an oncegate that has died as today's.
+func TestStatsAreOfNow(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(root, "deploy/grafana/oncegate.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var d struct {
+		Panels []struct {
+			Type, Title string
+			Targets     []struct{ Instant, Range bool }
+		}
+	}
+	if err := json.Unmarshal(text, &d); err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range d.Panels {
+		for _, target := range p.Targets {
+			if p.Type == "stat" && (!target.Instant || target.Range) {
+				t.Errorf("%s asks for a range", p.Title)
+			}
+		}
+	}
+}

@@ -79,11 +79,7 @@ func (t *Telemetry) purgedAt() time.Time {
 	return time.Time{}
 }
 
-// What labels come from that are not of a configuration.
-var (
-	witnessResults = []lock.WitnessResult{lock.WitnessNothing, lock.WitnessYes, lock.WitnessNo, lock.WitnessRetry, lock.WitnessHold}
-	verbs          = []decision.Verb{decision.Done, decision.Reopen, decision.Rerun, decision.Release, decision.Forget}
-)
+var witnessResults = []lock.WitnessResult{lock.WitnessNothing, lock.WitnessYes, lock.WitnessNo, lock.WitnessRetry, lock.WitnessHold}
 
 // Reloaded counts a configuration that was taken over while running, or refused.
 func (t *Telemetry) Reloaded(ok bool) { t.reloads.Add(context.Background(), 1, reloadResult(ok)) }

@@ -6,6 +6,7 @@ import (
 
 	"go.opentelemetry.io/otel/metric"
 
+	"oncegate/internal/decision"
 	"oncegate/internal/outcome"
 )
 
@@ -183,7 +184,7 @@ func (i *instruments) zero(ctx context.Context) {
 	for _, ok := range []bool{true, false} {
 		i.reloads.Add(ctx, 0, reloadResult(ok))
 	}
-	for _, verb := range verbs {
+	for _, verb := range decision.Verbs() {
 		i.decisions.Add(ctx, 0, verbLabel(verb))
 	}
 }

@@ -24,6 +24,7 @@ func TestRecordCounts(t *testing.T) {
 		`oncegate_deliveries_total{result="unknown",route="github"} 0`,
 		`oncegate_possible_second_runs_total{scope="code"} 0`,
 		`oncegate_store_errors_total 0`,
+		`oncegate_operator_decisions_total{verb="discard"} 0`,
 		`oncegate_build_info{version="1.2.3"} 1`,
 	)
 	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Claim: time.Millisecond, Upstream: 200 * time.Millisecond, Settle: time.Millisecond})
