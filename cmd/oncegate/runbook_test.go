@@ -166,6 +166,7 @@ func (n *runbookRig) sh(t *testing.T, text string) (out string, code int) {
 	t.Helper()
 	text = strings.NewReplacer(
 		"/var/lib/oncegate", n.dir, "127.0.0.1:9181", n.adminURL, "https://shop.example", "http://"+n.url,
+		"--since 14:00 --until 14:20", "--since 1h --until 1ms",
 	).Replace(text)
 	cmd := exec.Command("sh", "-c", text)
 	cmd.Dir, cmd.Env = n.dir, append(os.Environ(), "PATH="+n.path)
