@@ -23,8 +23,8 @@ func (p *program) claimsListCommand() *cobra.Command {
 		Short: "List claims",
 		Long: `ls lists claims, at most --limit of them: those that changed last first; of what is
 unknown, held, unfinished or asked for by --why, those first whose senders give up
-first. Neither bodies nor secrets are part of it. +doubt under WHY says that an
-attempt may have taken effect, however harmless the last one looks.
+first. Neither bodies nor secrets are part of it. +doubt: an attempt may have taken
+effect, whatever WHY says.
 
   oncegate claims ls --tag order=4471
   oncegate claims ls --held                          what waits for a person

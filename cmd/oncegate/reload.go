@@ -63,14 +63,12 @@ func (s *service) takeOver(c *config.Config) error {
 	s.background.Close()
 	s.startBackground(c)
 	for _, name := range rekeyed {
-		s.log.Warn("configuration", "warning", rekeyWarning(name))
+		s.log.Warn("configuration", "warning", "route "+name+rekeyWarning)
 	}
 	return nil
 }
 
-func rekeyWarning(route string) string {
-	return "route " + route + " makes its event keys in another way now: an event that is done or held under its old key runs again if it comes again"
-}
+const rekeyWarning = " makes its event keys in another way now: an event that is done or held under its old key runs again if it comes again"
 
 // needsRestart refuses what only a restart can change. It says what that would do besides,
 // since a start knows no configuration before its own.
@@ -84,7 +82,7 @@ func needsRestart(before, next *config.Config, rekeyed []string) error {
 		text += "\nunless the same claims are found there, events that are done or held run again, and the inbox is left behind: drain it first"
 	}
 	for _, name := range rekeyed {
-		text += "\n" + rekeyWarning(name)
+		text += "\nroute " + name + rekeyWarning
 	}
 	return errors.New(text)
 }

@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -51,7 +49,7 @@ The claims stay, until the package is purged.`,
 func (p *program) inboxesAreDrained(ctx context.Context) error {
 	var flags deskFlags
 	flags.path = filepath.Join(p.systemDir, config.DefaultPath)
-	if _, err := os.Stat(flags.path); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(flags.path); os.IsNotExist(err) {
 		return nil
 	}
 	var inboxes []operate.Inbox
@@ -63,8 +61,7 @@ func (p *program) inboxesAreDrained(ctx context.Context) error {
 	}
 	for i := range inboxes {
 		if in := &inboxes[i]; in.Events > 0 || in.Draining == nil {
-			return fmt.Errorf("the inbox of %s holds %s, and no sender repeats what it stores; nothing was changed. "+
-				"First: `oncegate inbox drain %[1]s --reason TEXT`; `oncegate claims discard` ends what is not wanted", in.Scope, count(int(in.Events), "event"))
+			return fmt.Errorf("the inbox of %s is not drained (events: %d); nothing was changed. First: oncegate inbox drain %[1]s --reason TEXT", in.Scope, in.Events)
 		}
 	}
 	return nil

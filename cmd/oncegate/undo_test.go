@@ -36,7 +36,7 @@ func TestUndoWaitsForTheInbox(t *testing.T) {
 	if _, err := store.Apply(t.Context(), []lock.Change{{Next: r}}); err != nil {
 		t.Fatal(err)
 	}
-	do("undo --force", exitFailed, "holds 1 event")
+	do("undo --force", exitFailed, "events: 1")
 	do("claims discard evt_1 --reason unwanted", exitDone, "")
 	do("undo", exitDone, "Nothing that init wrote")
 }
