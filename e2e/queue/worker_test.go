@@ -173,6 +173,14 @@ func TestJobThatWaitedAndThrowsHasAllItsTries(t *testing.T) {
 	r.want(ledger, "a a a a:failed a:failed")
 }
 
+func TestJobThatWaitedForItsKilledRunHasAllItsTries(t *testing.T) {
+	r := servedLaravelRig(t, "database", "scopes: {jobs: {app_limit: 4s, wait: 0s}}")
+	r.run(`dispatch(new Throws('a'));`)
+	r.killAt("a begun", noTimeout, "--tries=3")
+	r.ends(r.worker(noTimeout, "--tries=3"), 0)
+	r.want(ledger, "a a a:failed")
+}
+
 func TestOnceBeginsNoJobThatTheAppLimitWouldCut(t *testing.T) {
 	r := servedLaravelRig(t, "database", jobs)
 	r.run(`dispatch(tap(new Job('long'), fn ($job) => $job->timeout = 3600));`)

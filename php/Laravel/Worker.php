@@ -16,6 +16,9 @@ final class Worker extends LaravelWorker
     /** @var array{Job, string, int}|null a job whose attempts are checked only if it comes to run */
     private ?array $deferred = null;
 
+    /** How many runs the present job's claim had before this one; 0: none, or it has no claim. */
+    private int $runs = 0;
+
     /** Takes over all that Laravel has given its own, which differs from version to version. */
     public function __construct(LaravelWorker $original, private Gate $gate)
     {
@@ -48,6 +51,7 @@ final class Worker extends LaravelWorker
     {
         $this->gate->taken = $job;
         $this->deferred = $claim = null;
+        $this->runs = 0;
         if (($job->payload()['job'] ?? '') !== CallQueuedHandler::class.'@call') {
             $this->gate->unclaimed("{$job->resolveName()} is a Class@method string");
         } elseif ($job->attempts() > 1 || $job->retryUntil()) {
@@ -66,7 +70,8 @@ final class Worker extends LaravelWorker
     {
         // The timeout's handler comes here before it kills: ask the cache only where Laravel would write, too.
         $tries = $job->maxTries() ?? $maxTries;
-        if ($job->retryUntil() || $tries > 0 && $job->attempts() >= $tries && $job->attempts() - Waits::of($job) >= $tries) {
+        $lastRun = $this->runs === 0 || $this->runs + 1 >= $tries;
+        if ($job->retryUntil() || $lastRun && $tries > 0 && $job->attempts() >= $tries && $job->attempts() - Waits::of($job) >= $tries) {
             parent::markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, $e);
         }
     }
@@ -74,6 +79,7 @@ final class Worker extends LaravelWorker
     /** For a job that has got its claim after all, which so many runs had before. */
     public function checkDeferredAttempts(Job $job, int $runs): void
     {
+        $this->runs = $runs;
         [$deferred, $connectionName, $maxTries] = $this->deferred;
         if ($deferred === $job) {
             $this->checkAttempts($job, $connectionName, $maxTries, $runs);
