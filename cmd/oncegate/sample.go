@@ -71,7 +71,10 @@ func ownSampler(route *config.Route, target *url.URL, header map[string]string, 
 // place: the ID that is given, or a new one.
 func renaming(sample *provider.Sample, key, id string) (from, to string, err error) {
 	from, number := lastPart(key)
-	if sample.Rename != "" {
+	// Rename may leave out how IDs begin, as Twilio's SM. One that is given with that is the whole part.
+	head, ends := strings.CutSuffix(from, sample.Rename)
+	whole := ends && head != "" && !sample.RenameBase64 && (strings.HasPrefix(id, head) || len(id) == len(from))
+	if sample.Rename != "" && !whole {
 		from, number = sample.Rename, strings.Trim(sample.Rename, "0123456789") == ""
 	}
 	switch {

@@ -120,6 +120,9 @@ func TestRenaming(t *testing.T) {
 		{provider.Sample{}, "#12", "x", "", "", "IDs are numbers"},
 		{provider.Sample{}, "a", `"`, "", "", "without quotes"},
 		{provider.Sample{Rename: "uuid"}, "sha256-00", "other", "uuid", "other", ""},
+		{provider.Sample{Rename: "901"}, "AC1/SM901", "SM0a1b", "SM901", "SM0a1b", ""},
+		{provider.Sample{Rename: "901"}, "AC1/SM901", "MM0a1", "SM901", "MM0a1", ""},
+		{provider.Sample{Rename: "901"}, "AC1/SM901", "902", "901", "902", ""},
 		{provider.Sample{Rename: "abc", RenameBase64: true}, "k", "xyz123", "YWJj", "eHl6MTIz", ""},
 		{provider.Sample{Rename: "abc", RenameBase64: true}, "k", "xy", "", "", "of 3, 6, 9"},
 	} {
