@@ -118,6 +118,9 @@ func (b *Background) once(ctx context.Context) (more bool) {
 	if b.leader.lost {
 		b.g.observe(Event{Kind: EventForgotten, Scope: LeaderScope, Key: b.leader.rec.Key})
 	}
+	if !has && err == nil {
+		b.g.observe(Event{Kind: EventOtherLeads})
+	}
 	if has {
 		b.led = time.Now()
 	} else if err == nil || time.Since(b.led) > b.o.Lease { // one renewal that fails ends no alert

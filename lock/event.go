@@ -43,4 +43,5 @@ const (
 	EventTurn                            // a delivery asked for a turn on the kind of object in Scope
 	EventPageTurn                        // a page did
 	EventJournalError                    // N pending writes could not be kept on disk: memory alone has them
+	EventOtherLeads                      // sweep and purge are another replica's, this round
 )

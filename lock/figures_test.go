@@ -52,6 +52,9 @@ func testFiguresEndWithLead(t *testing.T, r *rig) {
 	if time.Sleep(time.Second); mine.Load() != nil || others.Load() == nil {
 		t.Errorf("the former leader has %+v, the new one %+v", mine.Load(), others.Load())
 	}
+	if n := r.count(lock.EventOtherLeads); n != 1 {
+		t.Errorf("it was told %d times that another leads", n)
+	}
 }
 
 func testFiguresOfSlowStore(t *testing.T, r *rig) {
@@ -92,6 +95,9 @@ func testFiguresOverOutage(t *testing.T, r *rig) {
 	f.set(out)
 	if time.Sleep(2 * time.Minute); last.Load() != nil {
 		t.Error("it has figures while another may lead")
+	}
+	if r.count(lock.EventOtherLeads) > 0 {
+		t.Error("an outage passes for another's lead, and no alert tells that nobody purges")
 	}
 	f.set(nil)
 	time.Sleep(4 * time.Minute)

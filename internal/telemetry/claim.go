@@ -47,6 +47,8 @@ func (t *Telemetry) Claim(e lock.Event) {
 		if e.Err == nil {
 			t.lastPurge.Store(time.Now().UnixNano())
 		}
+	case lock.EventOtherLeads:
+		t.lastPurge.Store(0)
 	case lock.EventBackgroundErr:
 		t.backgroundErrors.Add(ctx, 1)
 	case lock.EventJournalError:
@@ -71,7 +73,7 @@ func (t *Telemetry) roundTrip(ctx context.Context, op options, e lock.Event) {
 	t.roundTripRecords.Record(ctx, int64(e.N), op.record...)
 }
 
-// purgedAt is when a purge last did what it had to; zero: never.
+// purgedAt is when a purge last did what it had to; zero: never, or another replica purges.
 func (t *Telemetry) purgedAt() time.Time {
 	if at := t.lastPurge.Load(); at != 0 {
 		return time.Unix(0, at)

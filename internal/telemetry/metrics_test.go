@@ -147,6 +147,10 @@ func testWhenPurgeLastSucceeded(t *testing.T, lines []string, tel *Telemetry) {
 	if at < float64(before.Unix()) || at > float64(time.Now().Unix()+1) {
 		t.Errorf("it succeeded at %v", at)
 	}
+	tel.Claim(lock.Event{Kind: lock.EventOtherLeads})
+	if strings.Contains(strings.Join(scrape(t, tel), "\n"), name) {
+		t.Error("a former leader tells of its last purge, which grows old")
+	}
 }
 
 // The names that dashboards and alerts are built on.

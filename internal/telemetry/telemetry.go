@@ -36,7 +36,7 @@ type Telemetry struct {
 	labels   atomic.Pointer[labels]
 	registry *prometheus.Registry
 	evidence func(*outcome.Outcome)
-	// lastPurge is when a purge last succeeded, in Unix nanoseconds; 0: never.
+	// lastPurge is when a purge last succeeded, in Unix nanoseconds; 0: never, or another replica purges.
 	lastPurge atomic.Int64
 	closers   []func(context.Context) error
 }
