@@ -197,6 +197,23 @@ func TestAMomentWithoutTheAppDoesNotLiftParkAfter(t *testing.T) {
 	})
 }
 
+func TestWhatWasTriedIsParkedThoughTheAppHasGone(t *testing.T) {
+	for _, messages := range []int64{1, opensAfter} {
+		inRig(t, func(r *rig) {
+			r.answer = inTurn(Deferred, Unsent)
+			for i := range messages {
+				r.publish(fmt.Sprint(i))
+			}
+			if s := r.runFor(r.queue.ParkAfter); s.Parked != 0 {
+				t.Errorf("too early: %+v", s)
+			}
+			if s := r.runFor(2 * lastPoll); s.Parked != messages {
+				t.Errorf("of %d: %+v", messages, s)
+			}
+		})
+	}
+}
+
 func TestAnOpenBreakerReceivesNothing(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.answer = inTurn(Unsent)

@@ -27,7 +27,7 @@ type task struct {
 
 	began    time.Time // its first try at which app and store were there
 	last     Result    // of the last such try
-	parkAt   time.Time // when it stops waiting for a probe; zero: never
+	parkAt   time.Time // when it stops waiting for a probe or the app; zero: never
 	failures int       // attempts that failed
 	deferred int       // those of them that spent no try
 	polls    int       // other tries, since the last failure
@@ -86,7 +86,7 @@ func (t *task) run(ctx context.Context) {
 }
 
 // try waits for the breaker and the limiter, and hands the message to the handler. Of one that
-// is overdue before the breaker lets it through, it returns the last result.
+// is overdue, and that the breaker does not let through or that is not sent, it returns the last result.
 func (t *task) try(ctx context.Context) (result Result, ok bool) {
 	for {
 		p, ok := t.breaker.admit(ctx, t.untried, t.parkAt)
@@ -94,8 +94,7 @@ func (t *task) try(ctx context.Context) (result Result, ok bool) {
 			return Result{}, false
 		}
 		if p.overdue {
-			t.parkAt = time.Now().Add(lastProbe) // should parking fail
-			return t.last, true
+			return t.overdue(), true
 		}
 		wanted := func() bool { return ctx.Err() == nil && t.breaker.honours(p) }
 		permit := t.limiter.begin(ctx, wanted)
@@ -113,10 +112,19 @@ func (t *task) try(ctx context.Context) (result Result, ok bool) {
 			t.breaker.tryNow()
 		}
 		permit.end(result.Verdict)
-		if ok {
-			return result, true
+		if !ok {
+			continue
 		}
+		if result.Verdict == Unsent && !t.parkAt.IsZero() && time.Until(t.parkAt) <= 0 {
+			result = t.overdue()
+		}
+		return result, true
 	}
+}
+
+func (t *task) overdue() Result {
+	t.parkAt = time.Now().Add(lastProbe) // should parking fail
+	return t.last
 }
 
 // account counts a try, for the task and for the breaker.
