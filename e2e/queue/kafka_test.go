@@ -213,6 +213,30 @@ func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
 	q.produceZeros(1, 75, 4<<20)
 	r.add("enrol", q).consume()
 	r.awaitEffects(150)
+	r.wantLittleMemory()
+}
+
+// Without key and value, nothing of a record points into its batch.
+func TestKafkaFetchOfEmptyRecords(t *testing.T) {
+	t.Parallel()
+	const partitions = 60
+	r, q := newConsumeRig(t), newKafka(t).newTopic(t, partitions)
+	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
+	defer client.Close()
+	headers := make([]kgo.RecordHeader, 100_000)
+	for partition := range int32(partitions) {
+		for range 4 {
+			check(t, client.ProduceSync(t.Context(), &kgo.Record{Partition: partition, Headers: headers}).FirstErr())
+		}
+		check(t, client.ProduceSync(t.Context(), &kgo.Record{Partition: partition, Value: []byte("last")}).FirstErr())
+	}
+	r.add("enrol", q).consume()
+	r.awaitEffects(1) // the first fetch is unpacked
+	r.wantLittleMemory()
+}
+
+func (r *consumeRig) wantLittleMemory() {
+	t := r.t
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.gate.Pid()))
 	check(t, err)
 	_, peak, _ := strings.Cut(string(status), "VmHWM:")

@@ -116,6 +116,16 @@ func TestWindowAndConcurrency(t *testing.T) {
 	}
 }
 
+func TestEmptyHeadersFillTheWindow(t *testing.T) {
+	inRig(t, func(r *rig) {
+		headers := make([]Header, windowBytes/64)
+		r.publish("a").Headers, r.publish("b").Headers = headers, headers
+		if s := r.runFor(tryTime / 2); s.InFlight != 1 {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
 func TestAnOutageMakesNoDeadLettersOfAQueue(t *testing.T) {
 	for verdict, outage := range map[Verdict]time.Duration{Unsent: time.Hour, Failed: 5 * time.Minute, Deferred: 5 * time.Minute} {
 		inRig(t, func(r *rig) {

@@ -10,6 +10,9 @@ import (
 // windowBytes is how much of a queue may be in flight before no more is received.
 const windowBytes = 16 << 20
 
+// headerSize is what an empty header takes, in a message and in its source's own form of it.
+const headerSize = 72
+
 // A window holds the messages that are in flight. Its zero value is empty.
 type window struct {
 	monitor            // guards what follows
@@ -61,7 +64,7 @@ func (w *window) unreserve(n int) {
 func (w *window) enter(m *Message) *seat {
 	s := &seat{object: m.Object, size: len(m.Key) + len(m.Body), received: time.Now()}
 	for _, h := range m.Headers {
-		s.size += len(h.Name) + len(h.Value)
+		s.size += headerSize + len(h.Name) + len(h.Value)
 	}
 	w.Lock()
 	defer w.Unlock()

@@ -64,13 +64,15 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 	}
 	s.producer.Store(producer)
 	bounded := producer.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // only a client makes one that knows maxBatch
+	unpack := &unpacker{Decompressor: bounded}
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(s.Group), kgo.ConsumeTopics(s.Topic), kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.SessionTimeout(s.SessionTimeout), kgo.HeartbeatInterval(min(3*time.Second, s.SessionTimeout/10)),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.WithDecompressor(&unpacker{Decompressor: bounded}),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.WithDecompressor(unpack), kgo.WithPools(unpack),
 		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionBytes), kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(commitEvery), kgo.AutoCommitCallback(s.committed),
-		kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost), kgo.WithLogger(stallLog{s}),
+		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost),
+		kgo.BlockRebalanceOnPoll(), kgo.WithLogger(stallLog{s}),
 	}
 	if s.InstanceID != "" {
 		options = append(options, kgo.InstanceID(s.InstanceID))

@@ -19,7 +19,7 @@ import (
 // overdue: after a crash all of them are read again.
 const maxUncommitted = 10_000
 
-// A partition is one that this member owns, from its first record or stall until it is revoked.
+// A partition is one that this member owns, from its assignment until it is revoked.
 type partition struct {
 	owned      context.Context
 	disown     context.CancelFunc
@@ -54,7 +54,11 @@ func (s *source) own(id int32) *partition {
 func (s *source) stall(id int32, at int64, next string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.own(id).stalled = fmt.Errorf("partition %d stops at offset %d, whose batch unpacks to more than %d MiB: see to its records, "+
+	p := s.partitions[id]
+	if p == nil { // it was lost during the fetch
+		return
+	}
+	p.stalled = fmt.Errorf("partition %d stops at offset %d, whose batch unpacks to more than %d MiB, or has too many records or headers: see to its records, "+
 		"wait until the group has committed all before them, stop the consumers, and set the group's offset to %s", id, at, maxBatch>>20, next)
 }
 
@@ -113,6 +117,14 @@ func (r *receipt) Overdue() bool {
 	r.source.mu.Lock()
 	defer r.source.mu.Unlock()
 	return r.partition.received-r.number > maxUncommitted
+}
+
+func (s *source) assigned(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range partitions[s.Topic] {
+		s.own(id)
+	}
 }
 
 func (s *source) lost(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {

@@ -45,7 +45,8 @@ func lastHeader(record *kgo.Record, name string) string {
 	return ""
 }
 
-func headersOf(record *kgo.Record) (headers []consume.Header) {
+func headersOf(record *kgo.Record) []consume.Header {
+	headers := make([]consume.Header, 0, len(record.Headers))
 	for _, h := range record.Headers {
 		headers = append(headers, consume.Header{Name: h.Key, Value: string(h.Value)})
 	}

@@ -2,12 +2,15 @@ package kafkasource
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"runtime"
 	"testing"
 	"weak"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"oncegate/internal/testenv"
 )
@@ -34,11 +37,44 @@ func TestUnpackerHasRoomForUsualBatchesAlways(t *testing.T) {
 	testenv.Eventually(t, "there is room again", func() bool { _, err := u.Decompress(zeros, codec); return err == nil })
 }
 
+// packed returns a batch of equal records without a key, whose headers are empty.
+func packed(t *testing.T, records, headers int, value []byte) []byte {
+	record := (&kmsg.Record{Value: value, Headers: make([]kmsg.Header, headers)}).AppendTo(nil)[1:] // without its length
+	zstd, err := kgo.DefaultCompressor(kgo.ZstdCompression())
+	if err != nil {
+		t.Fatal(err)
+	}
+	batch, _ := zstd.Compress(new(bytes.Buffer), bytes.Repeat(kbin.AppendVarintBytes(nil, record), records))
+	return batch
+}
+
+func TestUnpackerCountsRecordsAndHeaders(t *testing.T) {
+	for name, c := range map[string]struct {
+		records, headers, size int
+		want, again            error
+	}{
+		"as many as librdkafka sends": {10_000, 20, 100, nil, nil},
+		"ten times as many":           {100_000, 20, 100, nil, errNoRoom},
+		"full to the brim":            {maxBatch / 1024, 10, 990, nil, errNoRoom},
+		"too many records":            {1 << 20, 0, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
+		"too many headers":            {1 << 16, 64, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
+		"too many to copy":            {1, 2 << 20, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
+	} {
+		u, batch := &unpacker{Decompressor: kgo.DefaultDecompressor()}, packed(t, c.records, c.headers, make([]byte, c.size))
+		first, err := u.Decompress(batch, kgo.CodecZstd)
+		if _, again := u.Decompress(batch, kgo.CodecZstd); !errors.Is(err, c.want) || !errors.Is(again, c.again) {
+			t.Errorf("%s: got %v, and then %v", name, err, again)
+		}
+		runtime.KeepAlive(first)
+	}
+}
+
 func TestRecordThatWaitsKeepsNoBatch(t *testing.T) {
 	batch := make([]byte, 1<<20)
 	held := weak.Make(&batch[0])
 	s := &source{session: t.Context(), partitions: map[int32]*partition{}}
-	r := s.track(&kgo.Record{Key: batch[:1], Value: batch[1:2], Headers: []kgo.RecordHeader{{Key: "a", Value: batch[2:3]}}})
+	r := s.track(&kgo.Record{Key: batch[:1], Value: batch[1:2], Headers: []kgo.RecordHeader{{Key: "a", Value: batch[2:3]}},
+		Context: context.WithValue(t.Context(), s, batch)})
 	if runtime.GC(); held.Value() != nil {
 		t.Error("the batch is in memory still")
 	}
