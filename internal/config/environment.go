@@ -35,7 +35,7 @@ func (l *loader) applyEnvironment() {
 		password = strings.TrimSuffix(password, "\n") // its blanks are its own
 		store.Password = &password
 	}
-	if store.URL != nil {
+	if store.URL != nil && l.store.URL != nil {
 		l.store = store // another store altogether: nothing of the file's fits
 	} else {
 		fill(&store, &l.store)

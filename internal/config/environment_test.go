@@ -32,6 +32,28 @@ func TestPasswordFromEnvironment(t *testing.T) {
 	}
 }
 
+// A sidecar has its store's URL from a Secret, and the rest from its file.
+func TestStoreWithoutURL(t *testing.T) {
+	const text = `version: 1
+upstream: http://127.0.0.1:8000
+namespace: shop
+state_dir: /srv
+store: {replicas: 1, pool: 3}
+routes: {stripe: {path: /stripe/webhook, provider: stripe, secrets: s3cret-of-tests}}
+`
+	file := filepath.Join(t.TempDir(), "oncegate.yaml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := Load(Options{Path: file, Env: []string{"ONCEGATE_STORE=redis://cache", "ONCEGATE_STORE_POOL=2"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := c.Store; s.Kind != "redis" || s.Replicas != 1 || s.Pool != 2 {
+		t.Errorf("%s with %d replicas and a pool of %d", s.Kind, s.Replicas, s.Pool)
+	}
+}
+
 func TestFieldsInTheEnvFile(t *testing.T) {
 	o := writeConfig(t, fmt.Sprintf(routeWith, "stripe", `"${ONCEGATE_SIGNING}"`))
 	o.EnvFile, o.Env = filepath.Join(t.TempDir(), "env"), append(o.Env, "ONCEGATE_LEASE=40s")
