@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// A Leftover is a write that the store had not taken when the Gate was closed.
+// A Leftover is a write that the store has not taken.
 type Leftover struct {
 	Key  Key
 	Text string // the event key
@@ -17,7 +17,7 @@ type Leftover struct {
 	Kept bool
 }
 
-// Left returns what was left when the Gate was closed, what would have been done first.
+// Left returns what is pending, what would be done first. After Close it stays so.
 func (g *Gate) Left() []Leftover { return g.pending.left() }
 
 // urgency is less, the more is lost with it.
@@ -37,12 +37,7 @@ func (o *pendingWrites) left() []Leftover {
 	defer o.mu.Unlock()
 	left := make([]Leftover, len(o.writes))
 	for i, d := range o.writes {
-		left[i] = Leftover{Key: d.key, Kept: o.saved(d)}
-		if d.undo != nil {
-			left[i].Text = d.undo.Next.Text
-			continue
-		}
-		left[i].Text, left[i].State = d.change.Next.Text, d.change.Next.State
+		left[i] = Leftover{Key: d.key, Text: d.text, State: d.would, Kept: o.saved(d)}
 	}
 	slices.SortStableFunc(left, func(a, b Leftover) int { return a.urgency() - b.urgency() })
 	return left

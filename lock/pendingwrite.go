@@ -30,6 +30,10 @@ type pendingWrite struct {
 	// appUntil is when the app can't be working any more; zero: it has ended.
 	appUntil time.Time
 
+	// text and would are for a Leftover: change is the flusher's alone.
+	text  string
+	would State
+
 	failed  bool   // it failed alone,
 	written uint64 // when the store had taken so many round trips,
 	stuck   bool   // and again when it had taken more

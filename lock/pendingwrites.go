@@ -105,6 +105,10 @@ func (o *pendingWrites) save(writes []*pendingWrite) (saved []SavedWrite, err er
 // keep holds the writes' keys, and sees to it that they are written.
 func (o *pendingWrites) keep(writes []*pendingWrite) {
 	for _, d := range writes {
+		d.text, d.would = d.change.Next.Text, d.change.Next.State
+		if d.undo != nil {
+			d.text, d.would = d.undo.Next.Text, StateNone
+		}
 		o.g.observe(Event{Kind: EventPending, Scope: d.key.Scope})
 	}
 	o.mu.Lock()

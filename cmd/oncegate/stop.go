@@ -30,6 +30,8 @@ func shortly(limit time.Duration) (context.Context, context.CancelFunc) {
 // deadline, marks what is left as unknown, and then takes down what was under it.
 func (s *service) stop() error {
 	c := s.current.Load()
+	// A native sidecar has what time the app has left over, and may not see the end.
+	s.nameWrites("a write to the store is pending as the stop begins", s.gate.Left())
 	s.inbox.Stop() // the app beside it may be stopping too
 	s.public.Drain()
 	s.health.Drain()
@@ -74,24 +76,29 @@ func (s *service) tellLeft(left []lock.Leftover) {
 	if len(left) == 0 {
 		return
 	}
+	s.nameWrites("a write to the store is left", left)
 	kept, done := 0, 0
-	for i, l := range left {
+	for _, l := range left {
 		if l.Kept {
 			kept++
 		}
-		would := l.State.String()
-		switch l.State {
-		case lock.StateDone:
+		if l.State == lock.StateDone {
 			done++
-		case lock.StateNone:
-			would = "as before" // a begin that was given up
-		}
-		if i < mostNamed {
-			s.log.Error("a write to the store is left", "scope", l.Key.Scope, "key", outcome.Cut(l.Text), "digest", l.Key.Digest.String(), "would_be", would, "in_journal", l.Kept)
 		}
 	}
 	s.log.Error("stopped while the store took no writes; what is in the journal is written by the processes that share this journal_dir, and all else is found lapsed",
 		"left", len(left), "would_be_done", done, "in_journal", kept, "not_named", max(0, len(left)-mostNamed), "journal_dir", s.current.Load().JournalDir)
+}
+
+// nameWrites logs a line for each write.
+func (s *service) nameWrites(message string, left []lock.Leftover) {
+	for _, l := range left[:min(len(left), mostNamed)] {
+		would := l.State.String()
+		if l.State == lock.StateNone {
+			would = "as before" // a begin that was given up
+		}
+		s.log.Error(message, "scope", l.Key.Scope, "key", outcome.Cut(l.Text), "digest", l.Key.Digest.String(), "would_be", would, "in_journal", l.Kept)
+	}
 }
 
 // closePublic lets the answers of attempts that were cut leave, and then closes

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -96,6 +97,15 @@ func TestStoppedInAnOutage(t *testing.T) {
 		if strings.Contains(s.stdout.String(), "is left") {
 			t.Error("something is called left")
 		}
+	})
+	t.Run("C15 what is pending is named at once, for it may be killed before that end", func(t *testing.T) {
+		t.Parallel()
+		s, letGo := pending(t, "drain_timeout: 10m")
+		s.signal(t, syscall.SIGTERM)
+		named := regexp.MustCompile(`"a write to the store is pending as the stop begins","scope":"stripe","key":"evt_1",.*"would_be":"done"`)
+		testenv.Eventually(t, "its name", func() bool { return named.MatchString(s.stdout.String()) })
+		letGo()
+		s.code(t)
 	})
 	t.Run("C15 what is left then is named and counted, and is written by the next", func(t *testing.T) {
 		t.Parallel()
