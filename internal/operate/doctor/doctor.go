@@ -22,6 +22,7 @@ package doctor
 import (
 	"context"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -111,6 +112,12 @@ func Examine(ctx context.Context, o Options) Report {
 	}
 	if o.writable == nil {
 		o.writable = mayWrite
+	}
+	if o.inPod == nil {
+		o.inPod = func() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
+	}
+	if o.mounts == nil {
+		o.mounts = func() (io.ReadCloser, error) { return os.Open("/proc/self/mountinfo") }
 	}
 	var r Report
 	r.configuration(o.Config)

@@ -244,7 +244,7 @@ func TestReadableSecrets(t *testing.T) {
 				t.Fatal(err)
 			}
 			var r Report
-			r.files(Options{Config: loaded})
+			r.files(Options{inPod: func() bool { return false }, Config: loaded})
 			want(t, r, "files", c.verdict, "")
 		})
 	}

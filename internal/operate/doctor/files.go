@@ -57,6 +57,7 @@ func (r *Report) stateDir(o Options) {
 		return
 	}
 	info, err := os.Stat(dir)
+	shared := err == nil && !isPodsOwn(o, dir, info.Mode())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err := o.writable(existing(dir)); err != nil {
@@ -68,9 +69,9 @@ func (r *Report) stateDir(o Options) {
 		r.add("state_dir", c.StateDir, Fault, "can't be looked at: "+reason(err), "run doctor as the user that serves, or as root")
 	case !info.IsDir():
 		r.add("state_dir", c.StateDir, Fault, "is no folder", "name another, or move that file away")
-	case info.Mode().Perm()&0o022 != 0:
+	case shared && info.Mode().Perm()&0o022 != 0:
 		r.add("state_dir", c.StateDir, Fault, fmt.Sprintf("others can change claims (mode %04o)", info.Mode().Perm()), "chmod 700 "+dir)
-	case info.Mode().Perm()&0o055 != 0:
+	case shared && info.Mode().Perm()&0o055 != 0:
 		r.add("state_dir", c.StateDir, Warning, fmt.Sprintf("others can read stored answers (mode %04o)", info.Mode().Perm()), "chmod 700 "+dir)
 	case o.writable(dir) != nil:
 		r.add("state_dir", c.StateDir, Fault, "can't be written to by this user: "+reason(o.writable(dir)), "run doctor as the user that serves; if that is this one, give it the folder: chown -R USER "+dir)

@@ -3,7 +3,7 @@ package doctor
 import (
 	"bufio"
 	"io"
-	"os"
+	"io/fs"
 	"path/filepath"
 	"strings"
 )
@@ -11,12 +11,6 @@ import (
 // journal looks at what becomes of the journal where pods come and go: what the store
 // did not take when one ended must not go with it.
 func (r *Report) journal(o Options) {
-	if o.inPod == nil {
-		o.inPod = func() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
-	}
-	if o.mounts == nil {
-		o.mounts = func() (io.ReadCloser, error) { return os.Open("/proc/self/mountinfo") }
-	}
 	dir := o.Config.JournalDir
 	if !o.inPod() {
 		return
@@ -40,6 +34,25 @@ func (r *Report) journal(o Options) {
 		"put it on a volume: the component deploy/k8s/journal does")
 }
 
+const emptyDir = "an emptyDir"
+
+// isPodsOwn reports whether a folder is a volume whose mode kubelet has set: an emptyDir,
+// or one that it gave to the pod's fsGroup. Only containers that mount it reach it.
+func isPodsOwn(o Options, dir string, mode fs.FileMode) bool {
+	if !o.inPod() {
+		return false
+	}
+	if mode&fs.ModeSetgid != 0 && mode&0o002 == 0 {
+		return true
+	}
+	mounts, err := o.mounts()
+	if err != nil {
+		return false
+	}
+	defer mounts.Close()
+	return goesWithPod(mounts, dir) == emptyDir
+}
+
 // goesWithPod says on what a path lies, where that ends with the pod; see mountinfo in
 // proc(5).
 func goesWithPod(mountinfo io.Reader, path string) (what string) {
@@ -59,7 +72,7 @@ func goesWithPod(mountinfo io.Reader, path string) (what string) {
 		longest = len(at) // of two at one place the later one hides the other
 		switch {
 		case strings.Contains(root, "/kubernetes.io~empty-dir/"):
-			what = "an emptyDir"
+			what = emptyDir
 		case k[0] == "tmpfs":
 			what = "memory (tmpfs)"
 		case k[0] == "overlay":

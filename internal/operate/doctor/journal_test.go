@@ -2,6 +2,8 @@ package doctor
 
 import (
 	"io"
+	"io/fs"
+	"os"
 	"strings"
 	"testing"
 )
@@ -45,4 +47,35 @@ func TestJournal(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 	})
+}
+
+// The mode of a pod's volume is kubelet's choice, and lets in none who don't mount it.
+func TestStateDirOfAPod(t *testing.T) {
+	const emptyDir = "/pods/6a1c/volumes/kubernetes.io~empty-dir/oncegate-state"
+	for name, volume := range map[string]struct {
+		root  string
+		mode  fs.FileMode
+		inPod bool
+		want  Verdict
+	}{
+		"an emptyDir":              {emptyDir, 0o777, true, OK},
+		"a volume with an fsGroup": {"/", 0o775 | fs.ModeSetgid, true, OK},
+		"a folder of the node":     {"/srv/claims", 0o777 | fs.ModeSetgid, true, Fault},
+		"no pod":                   {"/", 0o775 | fs.ModeSetgid, false, Fault},
+	} {
+		c := load(t, "", "")
+		c.StateDir = t.TempDir()
+		if err := os.Chmod(c.StateDir, volume.mode); err != nil {
+			t.Fatal(err)
+		}
+		mounts := podMounts + "1040 1022 8:1 " + volume.root + " " + c.StateDir + " rw - ext4 /dev/sda1 rw\n"
+		var r Report
+		r.stateDir(Options{
+			Config: c, writable: func(string) error { return nil }, inPod: func() bool { return volume.inPod },
+			mounts: func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(mounts)), nil },
+		})
+		if r[0].Verdict != volume.want {
+			t.Errorf("%s: %+v", name, r)
+		}
+	}
 }
