@@ -38,21 +38,21 @@ type Options struct {
 
 // Run copies manifests from in to out. With an error in them, it writes nothing.
 func Run(in io.Reader, out io.Writer, o Options) error {
-	all, err := readManifests(in)
+	documents, all, err := read(in)
 	if err != nil {
 		return err
 	}
-	var chosen []string
+	var chosen []*manifest
 	for _, m := range all {
 		if m.isWorkload() && (m.Metadata.Labels["oncegate"] == "sidecar" || slices.Contains(o.Workloads, m.Metadata.Name)) {
 			if err := m.addSidecar(o.Image); err != nil {
 				return fmt.Errorf("%s: %w", m, err)
 			}
-			chosen = append(chosen, m.Metadata.Name)
+			chosen = append(chosen, m)
 		}
 	}
 	for _, name := range o.Workloads {
-		if !slices.Contains(chosen, name) {
+		if !slices.ContainsFunc(chosen, func(m *manifest) bool { return m.Metadata.Name == name }) {
 			return fmt.Errorf("no Deployment, StatefulSet, Rollout or Job is called %q", name)
 		}
 	}
@@ -60,14 +60,14 @@ func Run(in io.Reader, out io.Writer, o Options) error {
 		return errors.New("no workload has the label oncegate: sidecar; --workload names one")
 	}
 	if !o.PodsOnly {
-		if err := turnServices(all, o.AppPort); err != nil {
+		if err := turnServices(all, chosen, o.AppPort); err != nil {
 			return err
 		}
 	}
 	encoder := yaml.NewEncoder(out)
 	encoder.SetIndent(2)
-	for _, m := range all {
-		if err := encoder.Encode(m.node); err != nil {
+	for _, document := range documents {
+		if err := encoder.Encode(document); err != nil {
 			return err
 		}
 	}
@@ -75,47 +75,79 @@ func Run(in io.Reader, out io.Writer, o Options) error {
 }
 
 func (m *manifest) addSidecar(image string) error {
-	if m.hasSidecar() {
-		return nil
+	pod := field(m.node, "spec", "template", "spec")
+	if !m.hasContainer() {
+		var patch yaml.Node
+		if err := yaml.Unmarshal(sidecarPatch, &patch); err != nil {
+			return err
+		}
+		ours := field(patch.Content[0], "spec", "template", "spec")
+		for _, name := range []string{"initContainers", "volumes"} {
+			list := field(pod, name)
+			*list = yaml.Node{Kind: yaml.SequenceNode, Content: slices.Concat(field(ours, name).Content, list.Content)}
+		}
 	}
-	var patch yaml.Node
-	if err := yaml.Unmarshal(sidecarPatch, &patch); err != nil {
-		return err
-	}
-	ours, pod := field(patch.Content[0], "spec", "template", "spec"), field(m.node, "spec", "template", "spec")
-	field(field(ours, "initContainers").Content[0], "image").SetString(image)
-	for _, name := range []string{"initContainers", "volumes"} {
-		list := field(pod, name)
-		*list = yaml.Node{Kind: yaml.SequenceNode, Content: slices.Concat(field(ours, name).Content, list.Content)}
+	for _, c := range field(pod, "initContainers").Content {
+		if name := lookup(c, "name"); name != nil && name.Value == "oncegate" {
+			field(c, "image").SetString(image)
+		}
 	}
 	field(m.node, "spec", "template", "metadata", "labels", "oncegate").SetString("sidecar")
 	return m.node.Decode(m)
 }
 
-func turnServices(all []*manifest, appPort int) error {
-	turned := false
+func turnServices(all, chosen []*manifest, appPort int) error {
+	protected := false
 	for _, service := range all {
-		// The clients of a headless Service choose the port themselves.
-		if service.Kind != "Service" || service.Spec.ClusterIP == "None" {
+		if service.Kind != "Service" {
 			continue
 		}
 		behind := slices.DeleteFunc(slices.Clone(all), func(m *manifest) bool { return !service.selects(m) })
-		for i, port := range service.Spec.Ports {
-			target := cmp.Or(port.TargetPort, port.Port)
-			if cmp.Or(port.Protocol, "TCP") != "TCP" || !slices.ContainsFunc(behind, func(m *manifest) bool {
-				return m.hasSidecar() && (m.port(target) == appPort || m.port(target) == sidecarPort)
-			}) {
-				continue
+		turned, err := service.turn(behind, appPort)
+		if err != nil {
+			return err
+		}
+		// A headless Service is turned for an ingress; its other clients choose the port themselves.
+		if service.Spec.ClusterIP != "None" {
+			protected = protected || turned
+			for _, m := range behind {
+				m.served, m.protected = true, m.protected || turned
 			}
-			if j := slices.IndexFunc(behind, func(m *manifest) bool { return !m.hasSidecar() }); j >= 0 {
-				return fmt.Errorf("%s also selects the pods of %s, which have no sidecar: narrow its selector, or name that workload too", service, behind[j])
-			}
-			*field(field(service.node, "spec", "ports").Content[i], "targetPort") = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(sidecarPort)}
-			turned = true
 		}
 	}
-	if !turned {
+	if !protected {
 		return fmt.Errorf("no Service leads to port %d of a pod with the sidecar, so nothing would be protected: see --app-port, or say --pods-only", appPort)
 	}
+	for _, m := range chosen {
+		if m.served && !m.protected {
+			return fmt.Errorf("no Service of %s leads to port %d, so they would all go round its sidecar: leave it out, or give it a run of its own", m, appPort)
+		}
+	}
 	return nil
+}
+
+// turn leads the ports of a Service that are the app's to the sidecar.
+func (m *manifest) turn(behind []*manifest, appPort int) (turned bool, _ error) {
+	for i, port := range m.Spec.Ports {
+		target := cmp.Or(port.TargetPort, port.Port)
+		takes := func(w *manifest) bool {
+			return w.hasSidecar() && (w.port(target) == appPort || w.port(target) == sidecarPort)
+		}
+		if cmp.Or(port.Protocol, "TCP") != "TCP" || !slices.ContainsFunc(behind, takes) {
+			continue
+		}
+		for _, w := range behind {
+			switch {
+			case !w.hasSidecar():
+				return false, fmt.Errorf("%s also selects the pods of %s, which have no sidecar: narrow its selector, or name that workload too", m, w)
+			case !takes(w):
+				return false, fmt.Errorf("%s also selects the pods of %s, in which its port %s is not the app's: narrow its selector", m, w, target)
+			}
+		}
+		*field(field(m.node, "spec", "ports").Content[i], "targetPort") = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(sidecarPort)}
+		// A number, unlike a name, leads into every pod: a CronJob's too, or a hook's.
+		field(m.node, "spec", "selector", "oncegate").SetString("sidecar")
+		turned = true
+	}
+	return turned, nil
 }

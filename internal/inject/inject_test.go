@@ -2,10 +2,13 @@ package inject
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 )
 
 const release = `# nothing
@@ -44,13 +47,30 @@ func TestRun(t *testing.T) {
 	for _, want := range []string{
 		"[{port: 9113}, {port: 80, targetPort: 9179}]", "[{port: 6379}, {port: 8080}]", "image: oncegate:1", "defaultMode: 0440", "volumes:",
 		"matchLabels: {app: shop, part: web}", "labels: {app: shop, part: web, oncegate: sidecar}",
+		"selector: {part: web, oncegate: sidecar}", "selector: {part: redis}",
 	} {
 		if strings.Count(once.String(), want) != 1 {
 			t.Errorf("%s does not stand once in:\n%s", want, &once)
 		}
 	}
-	if err := Run(strings.NewReader(once.String()), &twice, web()); err != nil || strings.Count(twice.String(), "image:") != 1 {
+	newer := web()
+	newer.Image = "oncegate:2"
+	err := Run(strings.NewReader(once.String()), &twice, newer)
+	if err != nil || strings.Count(twice.String(), "image:") != 1 || !strings.Contains(twice.String(), "image: oncegate:2") {
 		t.Errorf("a second time: %v\n%s", err, &twice)
+	}
+}
+
+func TestNoWayRound(t *testing.T) {
+	for name, service := range map[string]string{
+		"in a List": "{kind: List, items: [{kind: Service, spec: {selector: {part: web}, ports: [{port: 8080}]}}]}",
+		"headless":  "{kind: Service, spec: {clusterIP: None, selector: {part: web}, ports: [{port: 8080}]}}",
+	} {
+		var out strings.Builder
+		err := Run(strings.NewReader(release+"---\n"+service), &out, web())
+		if err != nil || strings.Count(out.String(), "targetPort: 9179") != 2 {
+			t.Errorf("%s: %v\n%s", name, err, &out)
+		}
 	}
 }
 
@@ -59,6 +79,12 @@ func TestRefusals(t *testing.T) {
 		`also selects the pods of StatefulSet "redis"`: {"selector: {part: web}", "selector: {app: shop}"},
 		"no Service leads to port 8080":                {"containerPort: 8080", "containerPort: 80"},
 		`is called "web"`:                              {"{name: web}", "{name: www}"},
+		`no Service of StatefulSet "api" leads to port 8080`: {"# nothing", `
+{kind: StatefulSet, metadata: {name: api, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: api}}, spec: {containers: [{name: api}]}}}}
+---
+{kind: Service, spec: {selector: {part: api}, ports: [{port: 3000}]}}`},
+		`Job "migrate", in which its port http is not the app's`: {"# nothing", `
+{kind: Job, metadata: {name: migrate, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: web}}, spec: {containers: [{name: php}]}}}}`},
 	} {
 		var out strings.Builder
 		err := Run(strings.NewReader(strings.Replace(release, edit[0], edit[1], 1)), &out, web())
@@ -86,6 +112,25 @@ func FuzzRun(f *testing.F) {
 			if err := Run(strings.NewReader(out.String()), io.Discard, web()); err != nil {
 				t.Errorf("its own output: %v", err)
 			}
+		}
+	})
+}
+
+// FuzzOthersStay: a manifest that is none of ours says afterwards what it said.
+func FuzzOthersStay(f *testing.F) {
+	for _, text := range []string{">\n  a\n    b\n  c\n", ">-\n  a\n\n  b\n   c\n", ">+\n  a\n\n", "|\n\n  a\n", ">\n\n  a\n", "\n- |2\n    a\n  b\n", "|2\n  \ta\n  b\n"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		in := "kind: ConfigMap\ntext: " + text + "\n---\n" + release
+		var out strings.Builder
+		var before, after struct{ Text any }
+		if yaml.Unmarshal([]byte(in), &before) != nil || Run(strings.NewReader(in), &out, web()) != nil {
+			return
+		}
+		err := yaml.Unmarshal([]byte(out.String()), &after)
+		if was, is := fmt.Sprintf("%#v", before), fmt.Sprintf("%#v", after); err != nil || was != is {
+			t.Errorf("%s has become %s (%v)", was, is, err)
 		}
 	})
 }

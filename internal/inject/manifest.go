@@ -6,13 +6,16 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// A manifest is one document, and what is read of it if it is a workload or a Service.
+// A manifest is a workload or a Service, and what is read of it.
 type manifest struct {
 	node *yaml.Node
+	// A workload is served if a Service selects it, and protected if one of those is turned.
+	served, protected bool
 
 	Kind     string
 	Metadata metadata
@@ -46,27 +49,65 @@ type container struct {
 	}
 }
 
-func readManifests(in io.Reader) (all []*manifest, err error) {
+// read returns a stream's documents, and the manifests in them that may be edited.
+func read(in io.Reader) (documents []*yaml.Node, all []*manifest, err error) {
 	for decoder := yaml.NewDecoder(in); ; {
 		var document yaml.Node
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
-			return all, nil
+			return documents, all, nil
 		} else if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		m := &manifest{node: document.Content[0]}
-		if m.node.Kind != yaml.MappingNode {
+		n := document.Content[0]
+		if n.Kind != yaml.MappingNode {
 			continue // a template that came to nothing
 		}
-		all = append(all, m)
-		if kind := lookup(m.node, "kind"); kind == nil || !slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "Rollout", "Job", "Service"}, kind.Value) {
-			continue
+		unfold(n)
+		if concerns(n) {
+			// Decoding all of it refuses aliases that hold themselves, or grow beyond measure.
+			if err := n.Decode(new(any)); err != nil {
+				return nil, nil, err
+			}
+			n = expanded(n)
+			if all, err = appendManifests(all, n); err != nil {
+				return nil, nil, err
+			}
 		}
-		// Decoding all of it refuses aliases that hold themselves, or grow beyond measure.
-		if err := errors.Join(m.node.Decode(new(any)), m.node.Decode(m)); err != nil {
-			return nil, err
+		documents = append(documents, n)
+	}
+}
+
+func concerns(n *yaml.Node) bool {
+	kind := lookup(n, "kind")
+	return kind != nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "Rollout", "Job", "Service", "List"}, kind.Value)
+}
+
+// appendManifests adds a manifest, or a List's.
+func appendManifests(all []*manifest, n *yaml.Node) (_ []*manifest, err error) {
+	items := lookup(n, "items")
+	if items == nil {
+		m := &manifest{node: n}
+		return append(all, m), n.Decode(m)
+	}
+	for _, item := range items.Content {
+		if err == nil && concerns(item) {
+			all, err = appendManifests(all, item)
 		}
-		m.node = expanded(m.node)
+	}
+	return all, err
+}
+
+// unfold gives another style to the texts that the encoder would change: it adds lines
+// to a folded one, and writes a block that begins with a tab so that nobody can read it.
+func unfold(n *yaml.Node) {
+	if n.Style&yaml.FoldedStyle != 0 {
+		n.Style ^= yaml.FoldedStyle | yaml.LiteralStyle
+	}
+	if strings.HasPrefix(n.Value, "\t") {
+		n.Style |= yaml.DoubleQuotedStyle
+	}
+	for _, child := range n.Content {
+		unfold(child)
 	}
 }
 
@@ -76,8 +117,13 @@ func (m *manifest) isWorkload() bool {
 	return m.Kind != "Service" && len(m.Spec.Template.Spec.Containers) > 0
 }
 
-func (m *manifest) hasSidecar() bool {
+func (m *manifest) hasContainer() bool {
 	return slices.ContainsFunc(m.Spec.Template.Spec.InitContainers, func(c container) bool { return c.Name == "oncegate" })
+}
+
+// hasSidecar wants the label too, by which a Service that is turned finds the pods.
+func (m *manifest) hasSidecar() bool {
+	return m.hasContainer() && m.Spec.Template.Metadata.Labels["oncegate"] == "sidecar"
 }
 
 // port returns the number that a Service's targetPort means in a workload's pods; 0: none.
