@@ -34,6 +34,12 @@ kubectl create serviceaccount storefront`)
 		if got := c.kubectl(t, "", "kubectl get service "+app+" -o 'jsonpath={.spec.ports[*].targetPort}'"); got != want {
 			t.Errorf("the Service %s leads to %s", app, got)
 		}
+		if got := c.kubectl(t, "", "kubectl get service "+app+" -o 'jsonpath={.spec.selector.oncegate}'"); got != "sidecar" {
+			t.Errorf("the Service %s takes pods without the sidecar too", app)
+		}
+		if got := c.kubectl(t, "", "kubectl get pods -l oncegate=sidecar,app="+app+" -o name"); got == "" {
+			t.Errorf("the NetworkPolicy would hold for no pod of %s", app)
+		}
 		mounts := func(of string) string {
 			return c.kubectl(t, "", "kubectl get pods -l app="+app+" -o 'jsonpath={.items[0].spec."+of+"[0].volumeMounts[*].name}'")
 		}
@@ -44,5 +50,14 @@ kubectl create serviceaccount storefront`)
 	}
 	if worker := c.kubectl(t, "", "kubectl get deployment worker -o yaml"); strings.Contains(worker, "oncegate") {
 		t.Errorf("the worker was changed:\n%s", worker)
+	}
+	const upgrade = "helm upgrade shop oncegate/deploy/helm/example "
+	c.kubectl(t, dir, upgrade+"--set 'oncegate.config=version: 1'")
+	if got := c.kubectl(t, "", "kubectl get deployment shop -o 'jsonpath={.metadata.generation}'"); got != "2" {
+		t.Errorf("after a change of the configuration the Deployment's generation is %s", got)
+	}
+	c.kubectl(t, dir, upgrade+"--set oncegate.targetPort=8080")
+	if got := c.kubectl(t, "", "kubectl get service shop -o 'jsonpath={.spec.selector.oncegate}'"); got != "" {
+		t.Error("a Service that leads to the app's own port takes no pod without the sidecar")
 	}
 }

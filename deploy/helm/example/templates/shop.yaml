@@ -7,7 +7,9 @@ spec:
     matchLabels: {app: {{ .Release.Name }}}
   template:
     metadata:
-      labels: {app: {{ .Release.Name }}}
+      labels:
+        app: {{ .Release.Name }}
+        {{ include "oncegate.labels" . }}
     spec:
       securityContext: {runAsNonRoot: true, runAsUser: 33, seccompProfile: {type: RuntimeDefault}}
       initContainers: {{- include "oncegate.container" . | nindent 6 }}
@@ -23,7 +25,9 @@ kind: Service
 metadata:
   name: {{ .Release.Name }}
 spec:
-  selector: {app: {{ .Release.Name }}}
+  selector:
+    app: {{ .Release.Name }}
+    {{ include "oncegate.selector" . }}
   ports:
   - port: 80
     targetPort: {{ include "oncegate.port" . }}

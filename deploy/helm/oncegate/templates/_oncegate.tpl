@@ -3,6 +3,9 @@
 {{- $container := first (include "oncegate.patch" . | fromYaml).spec.template.spec.initContainers -}}
 {{- $_ := set $container "image" (required "oncegate.image must name the image in your registry" .Values.oncegate.image) -}}
 {{- range $container.env }}{{ with .valueFrom }}{{ $_ := set .secretKeyRef "name" (include "oncegate.secretName" $) }}{{ end }}{{ end -}}
+{{- /* So that a change of the configuration is a rollout, which a wrong one stops. */ -}}
+{{- $sum := dict "name" "CONFIG_SHA256" "value" (include "oncegate.configMap" . | sha256sum) -}}
+{{- $_ := set $container "env" (append $container.env $sum) -}}
 {{- with .Values.oncegate.resources }}{{ $_ := set $container "resources" . }}{{ end -}}
 {{- list $container | toYaml -}}
 {{- end }}
@@ -16,6 +19,12 @@
 {{- end -}}
 {{- toYaml $volumes -}}
 {{- end }}
+
+{{/* A label of the pods, by which the Service and the NetworkPolicy find them. */}}
+{{- define "oncegate.labels" }}oncegate: sidecar{{ end }}
+
+{{/* A part of the Service's selector: oncegate's port is in no other pod. */}}
+{{- define "oncegate.selector" }}{{ if eq (include "oncegate.port" .) "9179" }}{{ include "oncegate.labels" . }}{{ end }}{{ end }}
 
 {{/* The targetPort of the app's Service. */}}
 {{- define "oncegate.port" }}{{ .Values.oncegate.targetPort | default 9179 }}{{ end }}
