@@ -265,6 +265,15 @@ func TestLabels(t *testing.T) {
 		if _, got := Sidecar(&w.Template.Spec); got != (w.Kind == "StatefulSet") || got != (w.Template.Labels["oncegate"] == "sidecar") {
 			t.Errorf("%s %s has oncegate: %v, labels %v", w.Kind, w.Name, got, w.Template.Labels)
 		}
+		sidecar, has := Sidecar(&w.Template.Spec)
+		if got := slices.ContainsFunc(sidecar.VolumeMounts, func(v corev1.VolumeMount) bool { return v.Name == "oncegate-journal" }); got != has {
+			t.Errorf("%s %s has the journal's volume: %v", w.Kind, w.Name, got)
+		}
+		for _, s := range m.Services {
+			if got := labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(w.Template.Labels)); got != (has && s.Name == "shop") {
+				t.Errorf("service %s leads to %s %s: %v", s.Name, w.Kind, w.Name, got)
+			}
+		}
 	}
 	for _, s := range m.Services {
 		if got := s.Spec.Ports[0].TargetPort.IntValue() == 9179; got != (s.Name == "shop") {

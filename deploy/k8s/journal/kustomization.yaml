@@ -7,11 +7,11 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components: [volume]
 patches:
-- target: {kind: Deployment, labelSelector: oncegate=sidecar}
+- target: {kind: Deployment|StatefulSet|Job, labelSelector: oncegate=sidecar}
   patch: |
     - {op: test, path: /spec/template/spec/securityContext/fsGroup, value: null}
 # So that oncegate's user may write to the volume.
-- target: {kind: Deployment, labelSelector: oncegate=sidecar}
+- target: {kind: Deployment|StatefulSet|Job, labelSelector: oncegate=sidecar}
   patch: |
     apiVersion: apps/v1
     kind: Deployment

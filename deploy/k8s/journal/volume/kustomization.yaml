@@ -4,5 +4,5 @@ kind: Component
 resources:
 - claim.yaml
 patches:
-- target: {kind: Deployment, labelSelector: oncegate=sidecar}
+- target: {kind: Deployment|StatefulSet|Job, labelSelector: oncegate=sidecar}
   path: journal.yaml

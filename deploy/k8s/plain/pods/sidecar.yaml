@@ -22,7 +22,7 @@ spec:
           valueFrom: {secretKeyRef: {name: oncegate, key: store}}
         # Each pod would have a file of its own.
         - {name: ONCEGATE_SEVERAL_HOSTS, value: "true"}
-        # Kubernetes' own default; `deadline` copies a Deployment's.
+        # Kubernetes' own default; patch it where the pod has another.
         - {name: ONCEGATE_KILLED_AFTER, value: 30s}
         # The signal comes to all containers at once, and before every node knows
         # that this pod takes no more connections.

@@ -20,9 +20,9 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: {name: worker}
 spec:
-  selector: {matchLabels: {app: worker}}
+  selector: {matchLabels: {app: shop, part: worker}}
   template:
-    metadata: {labels: {app: worker}}
+    metadata: {labels: {app: shop, part: worker}}
     spec:
       containers: [{name: worker, image: registry.example/shop:42}]
 ---
