@@ -183,14 +183,14 @@ func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (fron
 }
 
 // isStuck reports whether a head has held back the next event for long enough. Order is not
-// given up for one that had no chance: while its app is out of reach, or its workers have not
-// come, as after a pause.
+// given up for one that had no chance: while its app is out of reach, another has its turn, or
+// its workers have not come, as after a pause.
 func isStuck(head *Record, stuckFor time.Duration) bool {
 	over := head.failingFor() - stuckFor
 	if over < 0 || head.State == StateRunning {
 		return false
 	}
-	unreached := head.State == StateAccepted && head.Reason == ReasonUnsent
+	unreached := head.State == StateAccepted && (head.Reason == ReasonUnsent || head.Reason == ReasonWaiting)
 	madeDue := head.Due+head.Written <= DueNow // its last write was no try's, which sets a pause
 	untried := head.isDue() && (head.Written > over || madeDue)
 	return !unreached && !untried

@@ -214,10 +214,25 @@ func TestSupersededLater(t *testing.T) {
 			r.announce(g, id, true)
 		}
 		r.superseded(g, "1")
-		r.startsAfter(0, g, r.asWorker("3")).Settle(lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonTimeout})
+		held := r.asWorker("3")
+		held.Policy = new(*workerPolicy)
+		held.Policy.OnUnknown = lock.HoldUnknown
+		r.startsAfter(0, g, held).Settle(lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonTimeout})
 		time.Sleep(time.Minute + turnAppLimit)
 		if !r.superseded(g, "2") {
 			t.Error("it is sent")
+		}
+	})
+	bubble(t, "what was announced in another series is not merged into the past", func(t *testing.T, r *rig) {
+		g := r.gate()
+		r.announce(g, "earlier", true)
+		r.superseded(g, "earlier")
+		(&notifiedApp{status: 200}).notify(t, 1, 0, g)
+		time.Sleep(time.Second)
+		req := ask("later")
+		req.Request = func() []byte { return []byte("later") }
+		if g.Accept(t.Context(), req, lock.AcceptOptions{}); r.superseded(g, "later") {
+			t.Error("it is not sent")
 		}
 	})
 }

@@ -2,6 +2,8 @@ package lock
 
 import (
 	"cmp"
+	"context"
+	"math"
 	"slices"
 	"time"
 )
@@ -26,13 +28,9 @@ func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	defer cancel()
 	event := a.req.Items[0].Key
 	err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, func(s *series) (bool, error) {
-		i := s.index(event.Digest) // what is no longer listed came before all that is
-		if len(s.Candidates) > 0 && s.lastSuccess() > s.Candidates[max(i, 0)].Stamp.Whole {
-			superseded = true // by one whose sender waited, as while the inbox drains
-			return false, nil
-		}
-		later, err := a.g.claimsOf(ctx, event, s.Candidates[i+1:])
-		if superseded = slices.ContainsFunc(later, wasSent); superseded {
+		number, later, err := a.g.after(ctx, s, event)
+		// The success is of one whose sender waited, as while the inbox drains.
+		if superseded = s.lastSuccess() > number || slices.ContainsFunc(later, wasSent); superseded || err != nil {
 			return false, err
 		}
 		was, now := s.MergingSince, max(s.record.FirstSeen, 1)
@@ -41,13 +39,30 @@ func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 		if s.MergingSince = 0; superseded {
 			s.MergingSince = since
 		}
-		return s.MergingSince != was, err
+		return s.MergingSince != was, nil
 	})
 	return superseded, err
 }
 
-// wasSent reports whether a stored notification has taken effect, or may have and is seen to
-// further. An earlier one that followed it would overwrite its state.
+// after returns the claims of the notifications that came after an event, and a number that
+// none before it exceeds.
+func (g *Gate) after(ctx context.Context, s *series, event Key) (number int64, later []Record, err error) {
+	if i := s.index(event.Digest); i >= 0 {
+		later, err = g.claimsOf(ctx, event, s.Candidates[i+1:])
+		return s.Candidates[i].Stamp.Whole, later, err
+	}
+	// It has made room for later ones, or was announced in another series, by other settings.
+	claims, err := g.claimsOf(ctx, event, append([]candidate{{Digest: event.Digest}}, s.Candidates...))
+	for i := 1; i < len(claims); i++ {
+		if claims[i].Exists() && claims[i].FirstSeen <= claims[0].FirstSeen {
+			return s.Candidates[i-1].Stamp.Whole, claims[i:], err
+		}
+	}
+	return math.MaxInt64, nil, err
+}
+
+// wasSent reports whether a stored notification has taken effect, or may have and has not
+// ended. An earlier one that followed it would overwrite its state.
 func wasSent(r Record) bool {
-	return tookEffect(&r) && r.Reason != ReasonMerged || r.Scheduled() && (r.State == StateUnknown || mayBeRunning(&r))
+	return tookEffect(&r) && r.Reason != ReasonMerged || r.Acknowledged() && (r.State == StateUnknown || mayBeRunning(&r))
 }

@@ -19,7 +19,7 @@ func (f *forwarding) begin(ctx context.Context, ask *lock.Request) lock.Decision
 		return beginDue(ctx, f.h.gate, f.route, f.due, ask)
 	}
 	settings := &f.route.Inbox
-	draining := f.toInbox && f.h.inbox.Draining(f.route.Scope)
+	draining := f.draining()
 	// A batch that is too large to store would be at each try, so its sender waits for the app.
 	if !f.toInbox || ask.Unkept || draining && f.mayBypassInbox() {
 		if ask.Unkept && f.toInbox && f.h.inbox.Paused(f.route.Scope) {
@@ -45,10 +45,16 @@ func (f *forwarding) begin(ctx context.Context, ask *lock.Request) lock.Decision
 	return d
 }
 
+// draining reports whether a delivery to an inbox is not to be stored. One that would be
+// refused for that, and never come again, is stored all the same.
+func (f *forwarding) draining() bool {
+	return f.toInbox && f.h.inbox.Draining(f.route.Scope) && (!f.route.NeverRetries || f.mayBypassInbox())
+}
+
 // mayBypassInbox reports whether a delivery to an inbox can be sent while its sender waits.
 func (f *forwarding) mayBypassInbox() bool {
 	r, v := f.route, f.judgement.order
-	return !r.Inbox.Arrival && (v == nil || v.Delay <= r.Wait) && !f.h.inbox.Paused(r.Scope)
+	return !r.Inbox.Arrival && (v == nil || v.Delay <= r.Wait)
 }
 
 // An acknowledgement says that a delivery's events are stored, and not that they are done.

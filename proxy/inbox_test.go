@@ -113,6 +113,15 @@ func TestStoredEventThatItsRouteWouldNotTake(t *testing.T) {
 	}
 }
 
+func TestStoredEventWhoseTargetIsInAHeader(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, newApp(t), newMem(), "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, path_prefix: /hooks/, provider: stripe, secrets: "+secret+"}\n")
+	const body = `{"id":"evt_1"}`
+	r.expect(r.post("/index.php", body, "X-Original-Url", "/hooks/a", "Stripe-Signature", stripeSignature(secret, body, time.Now())), 200, "accepted")
+	r.inbox.Start()
+	r.becomes("shop", "evt_1", lock.StateDone)
+}
+
 func TestRenamedRouteKeepsTheOrder(t *testing.T) {
 	t.Parallel()
 	const route = "store_timeout: 20s\nroutes:\n  %s: {path: /stripe/webhook, provider: stripe, mode: inbox, order: arrival, turn: {key: {json: /of}}, secrets: %s}\n"
@@ -194,11 +203,12 @@ func TestFullInboxRefusesAndOtherRoutesGoOn(t *testing.T) {
 	r.hits(1)
 }
 
-func TestDrainingInboxStoresNothing(t *testing.T) {
+func TestDrainingInboxStoresOnlyWhatWouldBeLost(t *testing.T) {
+	const ordered = "order: arrival\nturn: {key: {const: all}}\n"
 	for result, c := range map[string]struct {
 		more   string
 		status int
-	}{"fresh": {"", 200}, "overload": {"order: arrival\nturn: {key: {const: all}}", 503}} {
+	}{"fresh": {"", 200}, "overload": {ordered, 503}, "accepted": {ordered + "retry_window: 0s", 200}} {
 		t.Run(result, func(t *testing.T) {
 			r := newInboxRig(t, c.more)
 			r.expect(r.acme(`{"id":"before"}`), 200, "accepted")
@@ -206,9 +216,6 @@ func TestDrainingInboxStoresNothing(t *testing.T) {
 			r.inbox.Start()
 			r.becomes("acme", "before", lock.StateDone)
 			r.expect(r.acme(`{"id":"after"}`), c.status, result)
-			r.turnOn(inbox.Pause)
-			testenv.Eventually(t, "the pause is known", func() bool { return r.inbox.Paused("acme") })
-			r.expect(r.acme(`{"id":"paused"}`), 503, "overload")
 		})
 	}
 }

@@ -20,7 +20,7 @@ import (
 // admitNotification answers a delivery on a route that says run: latest, or returns nil where
 // it goes on as an event, into the inbox.
 func (f *forwarding) admitNotification(ctx context.Context) response {
-	switch draining := f.toInbox && f.h.inbox.Draining(f.route.Scope); {
+	switch draining := f.draining(); {
 	case !f.toInbox, draining && f.mayBypassInbox():
 		return f.runLatest(ctx)
 	case draining, f.h.inbox.Full(f.route.Scope): // before anything is written

@@ -71,7 +71,7 @@ func TestInboxRunsLatest(t *testing.T) {
 
 func TestDrainingInboxKeepsNoSenderForItsDelay(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, newApp(t), newMem(), presetRoute("woocommerce", ", mode: inbox, delay: {when: {json: /status, equals: late}, for: 1h}"))
+	r := newRig(t, newApp(t), newMem(), presetRoute("woocommerce", ", mode: inbox, retry_window: 1h, delay: {when: {json: /status, equals: late}, for: 1h}"))
 	r.expect(r.wooOrder("order.updated", "before"), 200, "accepted")
 	if err := inbox.Drain.Set(t.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, "hook", true, "operator", ""); err != nil {
 		t.Fatal(err)

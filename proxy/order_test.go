@@ -200,6 +200,17 @@ func TestOlderIsDiscarded(t *testing.T) {
 	r.exceptions("older_discarded", 1)
 }
 
+func TestValuesOfAnotherRuleAreNotCompared(t *testing.T) {
+	r := newRig(t, newApp(t), newMem(), shopifyOrders("discard"))
+	r.expect(r.shopifyOrder("orders/updated", "10:00:05Z"), 200, "fresh")
+	byVersion := strings.Replace(shopifyOrders("discard"), "{json: /updated_at}", "{header: X-Version}", 1)
+	if err := r.handler.Reload(r.load("namespace: shop\n" + byVersion)); err != nil {
+		t.Fatal(err)
+	}
+	r.expect(r.shopifyOrder("orders/updated", "10:00:07Z", "X-Version", "7"), 200, "fresh")
+	r.expect(r.shopifyOrder("orders/updated", "10:00:06Z", "X-Version", "6"), 200, "superseded")
+}
+
 func TestOlderIsDiscardedThoughReopened(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), shopifyOrders("discard"))
 	r.app.say(500, "")

@@ -120,10 +120,18 @@ func (t *table) routeOfStored(d *delivery.Delivery, first *route) (*route, error
 	if first.queue != nil {
 		return t.queueOf(first.Scope, d), nil
 	}
-	req := routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}
-	if r, ok := t.routes.Find(req); ok && r.Scope == first.Scope {
-		return r, nil
+	targets := []string{d.Target}
+	for name, values := range d.Header {
+		if namesTarget(name) {
+			targets = append(targets, values...)
+		}
 	}
+	for _, target := range targets {
+		if r, ok := t.routes.Find(routing.Request{Method: d.Method, Target: target, Header: d.Header}); ok && r.Scope == first.Scope {
+			return r, nil
+		}
+	}
+	req := routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}
 	if path, _, _ := strings.Cut(d.Target, "?"); !first.Pattern.Prefix {
 		req.Target = first.Pattern.Path + d.Target[len(path):]
 	}

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"errors"
+	"hash/crc32"
 	"strings"
 	"time"
 
@@ -27,7 +28,17 @@ func (l *loader) compileNewest(field string, spec *newestSpec, tags map[string]k
 		l.fault(field+".type", "is missing: only events of one type are compared; say where it stands, as in type: {json: /type}, or type: {const: all}")
 	default:
 		rules.Named = l.named(field, map[string]keyextract.Part{order.NameType: *eventType, order.NameStamp: *spec.Value})
+		rules.Newest.Rule = crc32.ChecksumIEEE([]byte(placeOf(spec.Value) + value(spec.Zone)))
 	}
+}
+
+// placeOf says where a part is read, in words that stay the same from release to release.
+func placeOf(p *keyextract.Part) string {
+	place := strings.Join([]string{p.JSON, p.Header, p.Query, p.Form, p.XML, p.Path}, "\n")
+	for i := range p.First {
+		place += placeOf(&p.First[i])
+	}
+	return place
 }
 
 // typeTag returns the tag that holds an event's type; nil if there is none.

@@ -205,6 +205,18 @@ func TestPauseAndOutageBreakNoOrder(t *testing.T) {
 	}
 }
 
+func TestWaitForATurnIsNoTry(t *testing.T) {
+	bubble(t, func(r *rig) {
+		r.settings.Schedule.StuckFor = 30 * time.Second
+		r.answers(refused)
+		r.replica().accept("a/1", "a/2")
+		r.sees(time.Second, "a/1")
+		r.fails("a/1", lock.Ending{State: lock.StateReleased, Reason: lock.ReasonWaiting})
+		r.after(time.Minute)
+		r.is("a/2", lock.StateAccepted)
+	})
+}
+
 func TestHeadThatIsAlwaysDueIsOvertaken(t *testing.T) {
 	bubble(t, func(r *rig) {
 		r.settings.Schedule = lock.Schedule{Backoff: []time.Duration{time.Millisecond}, StuckFor: 5 * time.Second}

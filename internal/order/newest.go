@@ -17,7 +17,9 @@ type Comparison struct {
 	// Empty: each type is compared with itself.
 	Among []string
 	// Zone is that of dates which name none. Nil: these can't be read.
-	Zone  *time.Location
+	Zone *time.Location
+	// Rule is that of its stamps.
+	Rule  uint32
 	Older OlderPolicy
 }
 
