@@ -44,7 +44,7 @@ func Run(in io.Reader, out io.Writer, o Options) error {
 	}
 	var chosen []*manifest
 	for _, m := range all {
-		if m.isWorkload() && (m.Metadata.Labels["oncegate"] == "sidecar" || slices.Contains(o.Workloads, m.Metadata.Name)) {
+		if m.isWorkload() && (m.isLabelled() || slices.Contains(o.Workloads, m.Metadata.Name)) {
 			if err := m.addSidecar(o.Image); err != nil {
 				return fmt.Errorf("%s: %w", m, err)
 			}
@@ -99,7 +99,8 @@ func (m *manifest) addSidecar(image string) error {
 func turnServices(all, chosen []*manifest, appPort int) error {
 	protected := false
 	for _, service := range all {
-		if service.Kind != "Service" {
+		// A headless Service may be how peers find each other, and a narrower selector would split them.
+		if service.Kind != "Service" || service.Spec.ClusterIP == "None" && !service.isLabelled() {
 			continue
 		}
 		behind := slices.DeleteFunc(slices.Clone(all), func(m *manifest) bool { return !service.selects(m) })
@@ -107,20 +108,18 @@ func turnServices(all, chosen []*manifest, appPort int) error {
 		if err != nil {
 			return err
 		}
-		// A headless Service is turned for an ingress; its other clients choose the port themselves.
-		if service.Spec.ClusterIP != "None" {
-			protected = protected || turned
-			for _, m := range behind {
-				m.served, m.protected = true, m.protected || turned
-			}
+		protected = protected || turned
+		for _, m := range behind {
+			// Nothing but the label tells an app on another port from a worker's metrics.
+			m.served, m.protected = m.served || service.isLabelled(), m.protected || turned
 		}
 	}
 	if !protected {
-		return fmt.Errorf("no Service leads to port %d of a pod with the sidecar, so nothing would be protected: see --app-port, or say --pods-only", appPort)
+		return fmt.Errorf("no Service leads to port %d of a pod with the sidecar (a headless one needs the label oncegate: sidecar), so nothing would be protected: see --app-port, or say --pods-only", appPort)
 	}
 	for _, m := range chosen {
 		if m.served && !m.protected {
-			return fmt.Errorf("no Service of %s leads to port %d, so they would all go round its sidecar: leave it out, or give it a run of its own", m, appPort)
+			return fmt.Errorf("no Service of %s leads to port %d, though one has the label oncegate: sidecar: see --app-port, or take the label off that Service", m, appPort)
 		}
 	}
 	return nil

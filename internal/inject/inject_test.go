@@ -64,7 +64,7 @@ func TestRun(t *testing.T) {
 func TestNoWayRound(t *testing.T) {
 	for name, service := range map[string]string{
 		"in a List": "{kind: List, items: [{kind: Service, spec: {selector: {part: web}, ports: [{port: 8080}]}}]}",
-		"headless":  "{kind: Service, spec: {clusterIP: None, selector: {part: web}, ports: [{port: 8080}]}}",
+		"headless":  "{kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {clusterIP: None, selector: {part: web}, ports: [{port: 8080}]}}",
 	} {
 		var out strings.Builder
 		err := Run(strings.NewReader(release+"---\n"+service), &out, web())
@@ -74,15 +74,44 @@ func TestNoWayRound(t *testing.T) {
 	}
 }
 
+func TestHeadlessAlone(t *testing.T) {
+	in := strings.Replace(release, "{name: web}\nspec: {", "{name: web, labels: {oncegate: sidecar}}\nspec: {clusterIP: None, ", 1)
+	var out strings.Builder
+	if err := Run(strings.NewReader(in), &out, web()); err != nil || !strings.Contains(out.String(), "targetPort: 9179") {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}
+
+func TestServicesLeftAlone(t *testing.T) {
+	const worker = `---
+{kind: Deployment, metadata: {name: worker, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: worker}}, spec: {containers: [{name: php}]}}}}
+---
+`
+	for name, spec := range map[string]string{
+		"peers":                   "{clusterIP: None, selector: {part: web}, ports: [{port: 8080}, {port: 7946}]}",
+		"peers without a sidecar": "{clusterIP: None, selector: {app: shop}, ports: [{port: 8080}, {port: 7946}]}",
+		"the operators' page":     "{selector: {oncegate: sidecar}, ports: [{name: http, port: 9181, targetPort: 9181}]}",
+		"oncegate's metrics":      "{selector: {part: worker}, ports: [{port: 80, targetPort: oncegate-health}]}",
+		"the worker's metrics":    "{selector: {part: worker}, ports: [{port: 9113}]}",
+	} {
+		service := "{kind: Service, spec: " + spec + "}\n"
+		var out strings.Builder
+		if err := Run(strings.NewReader(release+worker+service), &out, web()); err != nil || !strings.HasSuffix(out.String(), service) {
+			t.Errorf("%s: %v\n%s", name, err, &out)
+		}
+	}
+}
+
 func TestRefusals(t *testing.T) {
 	for want, edit := range map[string][2]string{
 		`also selects the pods of StatefulSet "redis"`: {"selector: {part: web}", "selector: {app: shop}"},
 		"no Service leads to port 8080":                {"containerPort: 8080", "containerPort: 80"},
+		"a headless one needs the label":               {"{selector: {part: web}", "{clusterIP: None, selector: {part: web}"},
 		`is called "web"`:                              {"{name: web}", "{name: www}"},
 		`no Service of StatefulSet "api" leads to port 8080`: {"# nothing", `
 {kind: StatefulSet, metadata: {name: api, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: api}}, spec: {containers: [{name: api}]}}}}
 ---
-{kind: Service, spec: {selector: {part: api}, ports: [{port: 3000}]}}`},
+{kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {selector: {part: api}, ports: [{port: 3000}]}}`},
 		`Job "migrate", in which its port http is not the app's`: {"# nothing", `
 {kind: Job, metadata: {name: migrate, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: web}}, spec: {containers: [{name: php}]}}}}`},
 	} {

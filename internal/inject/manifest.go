@@ -14,7 +14,7 @@ import (
 // A manifest is a workload or a Service, and what is read of it.
 type manifest struct {
 	node *yaml.Node
-	// A workload is served if a Service selects it, and protected if one of those is turned.
+	// A workload is served if a labelled Service selects it, and protected if a turned one does.
 	served, protected bool
 
 	Kind     string
@@ -116,6 +116,8 @@ func (m *manifest) String() string { return fmt.Sprintf("%s %q", m.Kind, m.Metad
 func (m *manifest) isWorkload() bool {
 	return m.Kind != "Service" && len(m.Spec.Template.Spec.Containers) > 0
 }
+
+func (m *manifest) isLabelled() bool { return m.Metadata.Labels["oncegate"] == "sidecar" }
 
 func (m *manifest) hasContainer() bool {
 	return slices.ContainsFunc(m.Spec.Template.Spec.InitContainers, func(c container) bool { return c.Name == "oncegate" })
