@@ -1,8 +1,8 @@
 # After `sidecar`: the journal on a volume that all pods share, so that what the store
-# did not take when a pod ended is written by the others, or by the next. A Deployment
+# did not take when a pod ended is written by the others, or by the next. A workload
 # that has an fsGroup of its own is refused, since another one would take the app's
-# volumes from it; it gets `journal/volume` alone, and its own fsGroup does for
-# oncegate too.
+# volumes from it; take `journal/volume` alone, and give that fsGroup to every labelled
+# workload.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components: [volume]
