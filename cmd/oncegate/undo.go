@@ -25,44 +25,58 @@ inbox is not drained, even with --force.
 
 The claims stay, until the package is purged.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := p.inboxesAreDrained(cmd.Context()); err != nil {
-				return err
-			}
-			diff, err := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir}.Undo(cmd.Context(), force)
-			switch {
-			case err != nil:
-			case diff == "":
-				_, err = fmt.Fprintln(p.stdout, "Nothing that init wrote is on this server.")
-			default:
-				_, err = fmt.Fprintln(p.stdout, diff+"\nWebhooks go straight to the app again. To remove the program and its claims too: dpkg --purge oncegate")
-			}
-			return err
-		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return p.undo(cmd.Context(), force) },
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "take out what was edited too")
 	return cmd
 }
 
-// inboxesAreDrained refuses to take away the configuration, and the way to the app, from
-// events of which the store has the only copy. An oncegate that is broken can be taken out.
-func (p *program) inboxesAreDrained(ctx context.Context) error {
+// undo does not take away the configuration, and the way to the app, from events of which
+// the store has the only copy. An oncegate that is broken can be taken out.
+func (p *program) undo(ctx context.Context, force bool) error {
+	if _, err := os.Stat(p.systemDir + "/init.json"); os.IsNotExist(err) {
+		_, err = fmt.Fprintln(p.stdout, "Nothing that init wrote is on this server.")
+		return err
+	}
+	// By this file a purge spares the store: without a configuration the package can't look.
+	spare, looked := p.systemDir+"/inbox-left", false
 	var flags deskFlags
 	flags.path = filepath.Join(p.systemDir, config.DefaultPath)
-	if _, err := os.Stat(flags.path); os.IsNotExist(err) {
-		return nil
-	}
-	var inboxes []operate.Inbox
-	if err := p.withDesk(ctx, &flags, func(ctx context.Context, d desk) (err error) {
-		inboxes, err = d.Inboxes(ctx)
-		return err
-	}); err != nil {
-		fmt.Fprintf(p.stderr, "warning: the store could not be looked at; if it has an inbox, don't purge the package: %v\n", err)
-	}
-	for i := range inboxes {
-		if in := &inboxes[i]; in.Events > 0 || in.Draining == nil {
-			return fmt.Errorf("the inbox of %s is not drained (events: %d); nothing was changed. First: oncegate inbox drain %[1]s --reason TEXT", in.Scope, in.Events)
+	err := p.withDesk(ctx, &flags, func(look context.Context, d desk) error {
+		inboxes, err := d.Inboxes(look)
+		if looked = err == nil; !looked {
+			return err
 		}
+		for i := range inboxes {
+			if in := &inboxes[i]; in.Events > 0 || in.Draining == nil {
+				return fmt.Errorf("the inbox of %s is not drained (events: %d); nothing was changed. First: oncegate inbox drain %[1]s --reason TEXT\n"+
+					"To give up a removed route's events, or a queue's: oncegate claims discard --scope %[1]s --reason TEXT", in.Scope, in.Events)
+			}
+		}
+		if err = os.RemoveAll(spare); err == nil {
+			err = p.takeOut(ctx, force, " To remove the program and its claims too: dpkg --purge oncegate")
+		}
+		for i := 0; err == nil && i < len(inboxes); i++ { // a drain would meet the next oncegate on this store
+			if _, err = d.Control(ctx, operate.Control{Name: inboxes[i].Scope, Verb: operate.VerbResume, Who: "undo"}); err != nil {
+				err = fmt.Errorf("it is taken out, but on this store a drain lasts until oncegate inbox resume: %w", err)
+			}
+		}
+		return err
+	})
+	if looked {
+		return err
 	}
-	return nil
+	fmt.Fprintf(p.stderr, "warning: the store could not be looked at; a purge spares it while %s exists: %v\n", spare, err)
+	if err := os.WriteFile(spare, nil, 0o600); err != nil {
+		return err
+	}
+	return p.takeOut(ctx, force, "")
+}
+
+func (p *program) takeOut(ctx context.Context, force bool, advice string) error {
+	diff, err := setup.Host{ConfigDir: p.systemDir, UnitDir: setup.SystemUnitDir}.Undo(ctx, force)
+	if err == nil {
+		_, err = fmt.Fprintln(p.stdout, diff+"\nWebhooks go straight to the app again."+advice)
+	}
+	return err
 }
