@@ -75,7 +75,7 @@ func packageLifecycle(t *testing.T, first, next string) {
 	}
 
 	t.Run("a drain that systemd would cut", func(t *testing.T) {
-		refuses(t, m, "echo 'drain_timeout: 120s' >> /etc/oncegate/oncegate.yaml; systemctl reload oncegate")
+		refuses(t, m, "echo 'drain_timeout: 140s' >> /etc/oncegate/oncegate.yaml; systemctl reload oncegate")
 		m.Run(t, "cp right.yaml /etc/oncegate/oncegate.yaml; systemctl reload oncegate")
 	})
 	t.Run("a purge spares an inbox", func(t *testing.T) { purgeSparesInbox(t, m) })
@@ -90,12 +90,16 @@ func packageLifecycle(t *testing.T, first, next string) {
 	}
 }
 
-// purgeSparesInbox purges over an acknowledged event, and has it delivered after all.
+// purgeSparesInbox purges over an acknowledged event, also with a configuration that is wrong
+// and tells of no inbox, and has it delivered after all.
 func purgeSparesInbox(t *testing.T, m *vps.Machine) {
 	const ready = "\ntimeout 60 sh -c 'until oncegate healthcheck; do sleep 1; done'\n"
 	wantTexts(t, m.Run(t, "echo 'mode: inbox' >> /etc/oncegate/oncegate.yaml; systemctl restart oncegate"+ready+`oncegate inbox pause stripe --reason test
 oncegate send --route stripe --event evt_acknowledged
 dpkg --purge oncegate 2>&1`), "accepted", "/var/lib/oncegate stay")
+	wantTexts(t, m.Run(t, `dpkg -i oncegate_1.1.0_*.deb; rm /etc/oncegate/inbox-left
+mv /etc/oncegate/oncegate.yaml inbox.yaml; echo 'nonsense: on' > /etc/oncegate/oncegate.yaml
+dpkg --purge oncegate 2>&1; mv inbox.yaml /etc/oncegate/oncegate.yaml`), "/var/lib/oncegate stay")
 	wantTexts(t, m.Run(t, "dpkg -i oncegate_1.1.0_*.deb; systemctl enable --now oncegate"+ready+`oncegate inbox drain stripe --reason test
 oncegate claims show evt_acknowledged
 cp right.yaml /etc/oncegate/oncegate.yaml`), "of stripe: done")

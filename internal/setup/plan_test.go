@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"oncegate/internal/config"
 	"oncegate/internal/testenv"
 )
 
@@ -167,6 +169,26 @@ func TestTimeToStop(t *testing.T) {
 	r.write(t, "etc/oncegate.yaml", p.Files[r.configFile()].Written.Text+"store_timeout: 25s\nlease: 5m\n")
 	_, output = r.plan(t, "current", Options{})
 	wantTexts(t, output, "+TimeoutStopSec=115s", "+Environment=ONCEGATE_KILLED_AFTER=115s")
+}
+
+// After a purge that has spared an inbox, the configuration is there and the drop-in may not be.
+func TestBareUnitAllowsTheDrain(t *testing.T) {
+	find := func(file, pattern string) string {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		return string(regexp.MustCompile(pattern).Find(text))
+	}
+	killed := find("../../packaging/oncegate.service", `ONCEGATE_KILLED_AFTER=\w+`)
+	wantTexts(t, find("../../packaging/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(killed, "ONCEGATE_KILLED_AFTER"))
+	r := newRig(t, mainSite+toPHP+"}")
+	p, _ := r.plan(t, "current", Options{AppLimit: time.Hour}) // the longest that init writes
+	r.keep(t, p)
+	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../docs/laravel-vps.md", `(?s)version: 1\n.*?routes:\n`) +
+		"  stripe: {path: /hook, provider: stripe, secrets: whsec_of_these_tests_only}\n"} {
+		r.write(t, "etc/oncegate.yaml", text)
+		_, err := config.Load(config.Options{Path: r.configFile(), EnvFile: r.envFile(), Env: []string{killed}})
+		must(t, err)
+	}
 }
 
 func TestPoolInTwoFiles(t *testing.T) {
