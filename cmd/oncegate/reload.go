@@ -98,12 +98,12 @@ func keepsClaims(before, next *config.Config, inbox map[string]telemetry.Inbox) 
 			switch {
 			case !r.Follows(old):
 			case r.Scope != old.Scope && !rescues:
-				return nil, fmt.Errorf("events that are done or held under scope %s would run again under scope %s; "+
-					"say scope: %[1]s on route %[3]s, or restart if that is meant", old.Scope, r.Scope, r.Name)
+				err = errors.Join(err, fmt.Errorf("events that are done or held under scope %s would run again under scope %s; "+
+					"say scope: %[1]s on route %[3]s, or restart if that is meant", old.Scope, r.Scope, r.Name))
 			case !r.KeysLike(old):
 				rekeyed = append(rekeyed, r.Name)
 			}
 		}
 	}
-	return slices.Compact(rekeyed), nil
+	return slices.Compact(rekeyed), err
 }
