@@ -28,7 +28,8 @@ type Query struct {
 	// Why selects those with this reason for their state.
 	Why string
 	// Doubt is yes or no: an attempt may have taken effect. Or it is answered: the claim is
-	// unknown, and the app has answered each of its attempts.
+	// unknown, and the app has answered each of its attempts. A worker's report of any ending
+	// is an answer, also that its job was killed.
 	Doubt string
 	// Unfinished selects those that are not done and whose sender has given up.
 	Unfinished bool

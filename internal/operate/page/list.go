@@ -76,7 +76,7 @@ func (h *handler) list(ctx context.Context, v *visit) (*list, error) {
 	l := &list{
 		Page: page, Path: v.URL.Path, Form: v.Form, Held: q.Held, Quick: !q.ByTime && page.Totals == nil && page.Next == "",
 		Narrow: relink("", v.Form, "after", "", "sort", "", "by_time", "") != "",
-		Menus:  []menu{scopes, {"why", "Why", lock.Reasons()}, {"doubt", "May have taken effect", []string{"yes", "no"}}, {"sort", "Sort by", operate.Sorts()}},
+		Menus:  []menu{scopes, {"why", "Why", lock.Reasons()}, {"doubt", "May have taken effect", []string{"yes", "no", "answered"}}, {"sort", "Sort by", operate.Sorts()}},
 	}
 	if !q.Held {
 		l.Menus = append(l.Menus, menu{"state", "State", operate.States()})
