@@ -155,6 +155,20 @@ func TestRespelled(t *testing.T) {
 	}
 }
 
+func TestGuardTellsMerchantsApart(t *testing.T) {
+	b := get(t, "payu-india")
+	guard := func(merchant string) string {
+		values, err := b.rules.Extract(keyextract.Parse(b.of("status=success&txnid=1001&mihpayid=1&key=" + merchant)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return values.Guard
+	}
+	if guard("test") == guard("live") {
+		t.Error("a payment is taken for another account's of the same order number")
+	}
+}
+
 // TestDisguised: a signature of one kind of event vouches for no body that passes for
 // another kind, and holds what that kind leaves unsigned.
 func TestDisguised(t *testing.T) {

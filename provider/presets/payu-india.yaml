@@ -39,6 +39,7 @@ key:
   - {form: mihpayid}
 guard:
   - {form: txnid, optional: true, when: {form: status, equals: success}}
+  - {form: key, optional: true, when: {form: status, equals: success}}
 key_signed: false
 stable_retries: "yes"
 stable_resend: unknown
@@ -54,8 +55,8 @@ success: ["200"]
 answer: ignored
 notes:
   - Notices of refunds and disputes are JSON without a hash, and are refused here.
-  - The buyer's browser is given the same hash, and mihpayid is not in it; so one success of one txnid runs once,
-    whatever its mihpayid.
+  - The buyer's browser is given the same hash, and mihpayid is not in it; so one success of one account's txnid runs
+    once, whatever its mihpayid.
   - "Do not put surl and furl on this route: a browser would be given the answer to the webhook."
 
 sample:
