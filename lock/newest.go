@@ -13,13 +13,6 @@ import (
 type Stamp struct {
 	Whole int64 `json:"whole"`
 	Nanos int   `json:"nanos,omitempty"`
-	// Rule tells the rules apart by which stamps are read: a version says nothing beside a
-	// time. Zero: it is not known, and taken to be the same.
-	Rule uint32 `json:"rule,omitempty"`
-}
-
-func (s Stamp) sameRule(other Stamp) bool {
-	return s.Rule == other.Rule || s.Rule == 0 || other.Rule == 0
 }
 
 func (s Stamp) compare(other Stamp) int {
@@ -53,10 +46,7 @@ func (a *Attempt) Older(k Key, stamp Stamp, wait time.Duration) (older bool, err
 // compare reports whether an event is older than what has taken effect, and makes it a
 // candidate if not. Claims are read only where that hangs on them, or to make room.
 func (g *Gate) compare(ctx context.Context, s *series, event Key, stamp Stamp) (older bool, err error) {
-	s.Candidates = slices.DeleteFunc(s.Candidates, func(c candidate) bool { return c.Digest == event.Digest || !c.Stamp.sameRule(stamp) })
-	if s.Took != nil && !s.Took.sameRule(stamp) {
-		s.Took = nil
-	}
+	s.Candidates = slices.DeleteFunc(s.Candidates, func(c candidate) bool { return c.Digest == event.Digest })
 	newer := func(c candidate) bool { return c.Stamp.compare(stamp) > 0 }
 	undecided := false
 	if len(s.Candidates) >= maxCandidates/2 || slices.ContainsFunc(s.Candidates, newer) {

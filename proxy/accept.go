@@ -45,10 +45,10 @@ func (f *forwarding) begin(ctx context.Context, ask *lock.Request) lock.Decision
 	return d
 }
 
-// draining reports whether a delivery to an inbox is not to be stored. One that would be
-// refused for that, and never come again, is stored all the same.
+// draining reports whether a delivery to an inbox is not to be stored. Where that
+// could lose it, the drain is from before the route became so.
 func (f *forwarding) draining() bool {
-	return f.toInbox && f.h.inbox.Draining(f.route.Scope) && (!f.route.NeverRetries || f.mayBypassInbox())
+	return f.toInbox && !f.route.DrainLoses() && f.h.inbox.Draining(f.route.Scope)
 }
 
 // mayBypassInbox reports whether a delivery to an inbox can be sent while its sender waits.

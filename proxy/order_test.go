@@ -202,13 +202,19 @@ func TestOlderIsDiscarded(t *testing.T) {
 
 func TestValuesOfAnotherRuleAreNotCompared(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), shopifyOrders("discard"))
-	r.expect(r.shopifyOrder("orders/updated", "10:00:05Z"), 200, "fresh")
-	byVersion := strings.Replace(shopifyOrders("discard"), "{json: /updated_at}", "{header: X-Version}", 1)
-	if err := r.handler.Reload(r.load("namespace: shop\n" + byVersion)); err != nil {
-		t.Fatal(err)
+	reload := func(old, with string) {
+		if err := r.handler.Reload(r.load("namespace: shop\n" + strings.Replace(shopifyOrders("discard"), old, with, 1))); err != nil {
+			t.Fatal(err)
+		}
 	}
+	r.expect(r.shopifyOrder("orders/updated", "10:00:05Z"), 200, "fresh")
+	reload("[orders/updated]", "[orders/paid]")
+	r.expect(r.shopifyOrder("orders/paid", "10:00:04Z"), 200, "fresh")
+	reload("{json: /updated_at}", "{header: X-Version}")
 	r.expect(r.shopifyOrder("orders/updated", "10:00:07Z", "X-Version", "7"), 200, "fresh")
 	r.expect(r.shopifyOrder("orders/updated", "10:00:06Z", "X-Version", "6"), 200, "superseded")
+	reload("", "")
+	r.expect(r.shopifyOrder("orders/updated", "10:00:03Z"), 200, "superseded")
 }
 
 func TestOlderIsDiscardedThoughReopened(t *testing.T) {

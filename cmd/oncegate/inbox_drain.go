@@ -18,10 +18,9 @@ func (p *program) inboxDrainCommand() *cobra.Command {
 		Use:   "drain NAME",
 		Short: "Empty an inbox, and keep it empty",
 		Long: `drain has the route of that name store no more events, until inbox resume: new ones go
-straight to the app or, under order: arrival, are refused so that they come again. Those
-of a sender that never retries are stored rather than refused. It ends a pause. It
-waits until the inbox is empty, and ends with 1 where it is not in time, or all that is
-left is dead. Drain before a downgrade or a change of store.`,
+straight to the app or, under order: arrival, are refused so that they come again. It
+ends a pause. It waits until the inbox is empty, and ends with 1 where it is not in
+time, or all that is left is dead. Drain before a downgrade or a change of store.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			scope, err := p.control(cmd.Context(), &flags, operate.VerbDrain, args[0], "draining, until `oncegate inbox resume`")

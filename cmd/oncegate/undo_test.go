@@ -80,6 +80,18 @@ func TestUndoWaitsForTheInbox(t *testing.T) {
 	r.do("undo", exitDone, "Nothing that init wrote")
 }
 
+func TestNoDrainThatWouldLoseEvents(t *testing.T) {
+	r := newUndoRig(t)
+	const woo = "  woo: {path: /woo, provider: woocommerce, secrets: whsec_of_these_tests_only, mode: "
+	r.init(woo + "inbox}\n")
+	r.do("inbox drain stripe --reason leaving", exitDone, "")
+	r.do("inbox drain woo --reason leaving", exitUsage, "never retries")
+	r.do("undo --force", exitFailed, "inbox drain woo")
+	r.init(woo + "enforce}\n")
+	r.do("inbox drain woo --reason leaving", exitDone, "")
+	r.do("undo --force", exitDone, "dpkg --purge")
+}
+
 func TestUndoThatCannotLook(t *testing.T) {
 	r := newUndoRig(t)
 	spared := func() bool { _, err := os.Stat(filepath.Join(r.system, "inbox-left")); return err == nil }

@@ -2,8 +2,10 @@ package config
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
-	"hash/crc32"
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +30,8 @@ func (l *loader) compileNewest(field string, spec *newestSpec, tags map[string]k
 		l.fault(field+".type", "is missing: only events of one type are compared; say where it stands, as in type: {json: /type}, or type: {const: all}")
 	default:
 		rules.Named = l.named(field, map[string]keyextract.Part{order.NameType: *eventType, order.NameStamp: *spec.Value})
-		rules.Newest.Rule = crc32.ChecksumIEEE([]byte(placeOf(spec.Value) + value(spec.Zone)))
+		rule := placeOf(spec.Value) + value(spec.Zone) + strings.Join(slices.Sorted(slices.Values(spec.Among)), "\n")
+		rules.Newest.Rule = fmt.Sprintf("%.8x ", sha256.Sum256([]byte(rule)))
 	}
 }
 

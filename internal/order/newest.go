@@ -18,8 +18,9 @@ type Comparison struct {
 	Among []string
 	// Zone is that of dates which name none. Nil: these can't be read.
 	Zone *time.Location
-	// Rule is that of its stamps.
-	Rule  uint32
+	// Rule begins the names of its series, and differs wherever Among or the reading of
+	// stamps does: a version says nothing beside a time.
+	Rule  string
 	Older OlderPolicy
 }
 
@@ -39,11 +40,11 @@ func (n *Comparison) Compares(k *Kind) bool { return n != nil && (n.Of == "" || 
 func (n *Comparison) series(eventType string) string {
 	switch {
 	case slices.Contains(n.Among, eventType):
-		return "among"
+		return n.Rule + "among"
 	case len(n.Among) > 0 || eventType == "":
 		return ""
 	}
-	return "type=" + eventType
+	return n.Rule + "type=" + eventType
 }
 
 // parseStamp reads a decimal number that is not negative, or an instant, which counts as

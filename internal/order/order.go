@@ -97,9 +97,6 @@ func (r *Rules) Read(doc *keyextract.Document) (*Values, error) {
 		}
 		if v.Type = read.Named[NameType].Text; len(v.Objects) > 0 && r.Newest.Compares(v.Objects[0].Kind) {
 			v.Series, v.Stamp = r.Newest.series(v.Type), parseStamp(read.Named[NameStamp].Text, r.Newest.Zone)
-			if v.Stamp != nil {
-				v.Stamp.Rule = r.Newest.Rule
-			}
 		}
 	}
 	return v, nil
