@@ -456,7 +456,7 @@ var Mends = []Mend{
 	{"./cmd/oncegate", "TestUndoWaitsForTheInbox", Mutation{"a drain outlasts undo", []Edit{{"cmd/oncegate/undo.go",
 		`i < len(inboxes); i++`, `i < 0; i++`}}}},
 	{"./cmd/oncegate", "TestUndoThatCannotLook", Mutation{"a purge takes a store that undo could not look at", []Edit{{"cmd/oncegate/undo.go",
-		`os.WriteFile(spare, nil, 0o600)`, `nil`}}}},
+		`os.WriteFile(spare, nil, 0o600)`, `error(nil)`}}}},
 	{"./cmd/oncegate", "TestRefusedScopeHidesNoOtherRoute", Mutation{"one route's new scope hides another's", []Edit{{"cmd/oncegate/reload.go",
 		`errors.Join(err, fmt.Errorf("events that`, `errors.Join(fmt.Errorf("events that`}}}},
 	{"./internal/setup", "TestTimeToStop", Mutation{"init does not tell oncegate when it is killed", []Edit{{"internal/setup/plan.go",
