@@ -20,9 +20,9 @@ func (g *Gate) Announce(n *Notification, event Key) error {
 }
 
 // Superseded reports whether the attempt's event, a notification in the inbox, need not be
-// sent: a later one of its series is done, or is stored and will be sent. One that was
-// announced and never accepted does not count. It is called between Await and Start, and its
-// error is the store's.
+// sent: a later one of its series is done, may have taken effect, or is stored and will be
+// sent. One that was announced and never accepted does not count. It is called between Await
+// and Start, and its error is the store's.
 func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	ctx, cancel := a.seriesContext()
 	defer cancel()

@@ -45,8 +45,8 @@ func (f *forwarding) begin(ctx context.Context, ask *lock.Request) lock.Decision
 	return d
 }
 
-// draining reports whether a delivery to an inbox is not to be stored. Where that
-// could lose it, the drain is from before the route became so.
+// draining reports whether a delivery to an inbox is not to be stored. A drain that could lose
+// it is refused when it is asked for, but may be older than the route's settings: it is ignored.
 func (f *forwarding) draining() bool {
 	return f.toInbox && !f.route.DrainLoses() && f.h.inbox.Draining(f.route.Scope)
 }

@@ -104,6 +104,10 @@ func (l *loader) backoff(field string, n *yaml.Node) (pauses []time.Duration) {
 	return pauses
 }
 
+// DrainLoses reports whether draining the route's inbox could lose events: a drain may refuse
+// those that have a turn or a delay, and this sender never retries.
+func (r *Route) DrainLoses() bool { return r.Inbox.On && r.NeverRetries && r.Ordering != nil }
+
 // interval reads a rate.
 func (l *loader) interval(field string, rate *string) time.Duration {
 	if rate == nil {

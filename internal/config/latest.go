@@ -11,10 +11,6 @@ import (
 // RunsLatest reports whether the route's deliveries are notifications, which have no event key.
 func (r *Route) RunsLatest() bool { return r.Ordering != nil && r.Ordering.Latest }
 
-// DrainLoses reports whether the route's inbox is all that keeps its events: delivered while
-// their sender waits they may be refused for their order's sake, and they never come again.
-func (r *Route) DrainLoses() bool { return r.Inbox.On && r.NeverRetries && r.Ordering != nil }
-
 // runsLatest is the route's word; else the preset's, unless the route has a key of its own.
 func runsLatest(spec routeSpec, preset *provider.Preset) bool {
 	if spec.Run != nil {
