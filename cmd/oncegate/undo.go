@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/internal/config"
+	"oncegate/internal/inbox"
 	"oncegate/internal/operate"
 	"oncegate/internal/setup"
 )
@@ -40,9 +41,10 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	}
 	// By this file a purge spares the store: without a configuration the package can't look.
 	spare, looked := p.systemDir+"/inbox-left", false
-	var flags deskFlags
-	flags.path = filepath.Join(p.systemDir, config.DefaultPath)
-	err := p.withDesk(ctx, &flags, func(look context.Context, d desk) error {
+	flags := configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
+	look, cancel := context.WithTimeout(ctx, commandTime)
+	defer cancel()
+	err := p.withOwnDesk(look, &flags, func(look context.Context, d *operate.Desk) error {
 		inboxes, err := d.Inboxes(look)
 		if looked = err == nil; !looked {
 			return err
@@ -53,15 +55,13 @@ func (p *program) undo(ctx context.Context, force bool) error {
 					"To give up a removed route's events, or a queue's: oncegate claims discard --scope %[1]s --reason TEXT", in.Scope, in.Events)
 			}
 		}
-		if err = os.RemoveAll(spare); err == nil {
-			err = p.takeOut(ctx, force, " To remove the program and its claims too: dpkg --purge oncegate")
+		if err := os.RemoveAll(spare); err != nil {
+			return err
 		}
-		for i := 0; err == nil && i < len(inboxes); i++ { // a drain would meet the next oncegate on this store
-			if _, err = d.Control(ctx, operate.Control{Name: inboxes[i].Scope, Verb: operate.VerbResume, Who: "undo"}); err != nil {
-				err = fmt.Errorf("it is taken out, but on this store a drain lasts until oncegate inbox resume: %w", err)
-			}
+		if err := p.takeOut(ctx, force, " To remove the program and its claims too: dpkg --purge oncegate"); err != nil {
+			return err
 		}
-		return err
+		return endDrains(ctx, d)
 	})
 	if looked {
 		return err
@@ -71,6 +71,21 @@ func (p *program) undo(ctx context.Context, force bool) error {
 		return err
 	}
 	return p.takeOut(ctx, force, "")
+}
+
+// endDrains spares the next oncegate on this store those of this one, also of routes that are no
+// inboxes any more.
+func endDrains(ctx context.Context, d *operate.Desk) error {
+	for _, r := range d.Settings().Routes {
+		on, err := inbox.Switches(ctx, d.Shared(), r.Scope)
+		if on[inbox.Drain] != nil {
+			_, err = d.Control(ctx, operate.Control{Name: r.Name, Verb: operate.VerbResume, Who: "undo"})
+		}
+		if err != nil {
+			return fmt.Errorf("it is taken out, but on this store a drain lasts until oncegate inbox resume: %w", err)
+		}
+	}
+	return nil
 }
 
 func (p *program) takeOut(ctx context.Context, force bool, advice string) error {

@@ -89,7 +89,22 @@ func TestNoDrainThatWouldLoseEvents(t *testing.T) {
 	r.do("undo --force", exitFailed, "inbox drain woo")
 	r.init(woo + "enforce}\n")
 	r.do("inbox drain woo --reason leaving", exitDone, "")
+	r.init(woo + "inbox}\n")
+	r.do("undo --force", exitFailed, "inbox drain woo") // that drain is ignored now
+	r.init(woo + "enforce}\n")
 	r.do("undo --force", exitDone, "dpkg --purge")
+}
+
+func TestUndoEndsTheDrainOfAFormerInbox(t *testing.T) {
+	r := newUndoRig(t)
+	const other = "  other: {path: /other, provider: stripe, secrets: whsec_of_these_tests_only, mode: "
+	r.init(other + "enforce}\n")
+	r.do("inbox drain stripe --reason leaving", exitDone, "")
+	r.do("inbox drain other --reason leaving", exitDone, "")
+	r.do("undo --force", exitDone, "dpkg --purge")
+	r.init(other + "inbox}\n")
+	r.do("inbox drain stripe --reason leaving", exitDone, "")
+	r.do("undo --force", exitFailed, "inbox drain other")
 }
 
 func TestUndoThatCannotLook(t *testing.T) {

@@ -80,8 +80,8 @@ func (d *Desk) controlled(ctx context.Context, c *Control) (string, error) {
 		return "", malformed("the name", "no route or queue has it; `oncegate inbox` lists those there are")
 	case queue && c.Verb == VerbDrain:
 		return "", malformed("the verb", "a queue keeps its messages by itself: pause it")
-	case c.Verb == VerbDrain && slices.ContainsFunc(routes, (*config.Route).DrainLoses):
-		return "", malformed("the drain", "it may refuse events, and their sender never retries; first give the route mode: enforce, which delivers what is stored")
+	case c.Verb == VerbDrain && d.drainLoses(scope):
+		return "", malformed("the drain", "it may refuse events, and their sender never retries; once the inbox is empty, give the route mode: enforce")
 	case queue, c.Verb != VerbPause, slices.ContainsFunc(routes, func(r *config.Route) bool { return r.Inbox.On }):
 		return scope, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"oncegate/internal/config"
 	"oncegate/internal/fleet"
 	"oncegate/internal/inbox"
 	"oncegate/lock"
@@ -76,7 +77,10 @@ func (d *Desk) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 			return nil, err
 		}
 		in := d.inboxOf(scope, backlogs[scope], replicas)
-		in.Paused, in.Draining = on[inbox.Pause], on[inbox.Drain]
+		in.Paused = on[inbox.Pause]
+		if !d.drainLoses(scope) { // else it is older than the route's settings, and ignored
+			in.Draining = on[inbox.Drain]
+		}
 		if in.Accepted > 0 && in.Events <= longBacklog {
 			if in.Unreached, err = d.unreached(ctx, scope); err != nil {
 				return nil, err
@@ -85,6 +89,10 @@ func (d *Desk) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 		all = append(all, in)
 	}
 	return all, nil
+}
+
+func (d *Desk) drainLoses(scope string) bool {
+	return slices.ContainsFunc(d.routesOf(scope), (*config.Route).DrainLoses)
 }
 
 // unreached finds an app that is gone behind a quiet inbox: a few events open no breaker, are
