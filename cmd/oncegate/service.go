@@ -204,6 +204,10 @@ func (s *service) claimEvent(e lock.Event) {
 	switch e.Kind {
 	case lock.EventWitness:
 		s.recorder.Witnessed(e.Key, e.Text, e.WitnessResult, e.Err)
+	case lock.EventStoreError:
+		if p, ok := errors.AsType[*batcher.PanicError](e.Err); ok {
+			s.log.Error("panic: a programming error of oncegate's cut a round trip to the store off; please report it", "stack", p.Stack)
+		}
 	case lock.EventForgotten:
 		s.log.Error("the store has lost what it had taken: it was emptied, or another answers; what was claimed is forgotten there, and events that come again run again",
 			"scope", e.Scope, "digest", e.Key.Digest.String())

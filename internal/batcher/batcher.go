@@ -25,7 +25,7 @@ import (
 // A round trip runs on a context of its own: a caller that goes
 // away neither breaks a connection nor fails the others. Where the store
 // refuses a round trip of several callers, each is tried alone: one's bad change is
-// not the others' failure.
+// not the others' failure. So too where it panics: see PanicError.
 //
 // It is a lock.Reporter, and a lock.Watcher where the store is one.
 func New(store lock.Store, timeout time.Duration) lock.Store {

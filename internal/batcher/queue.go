@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -244,11 +245,15 @@ func (l *batchQueue[Q, A]) exchange(b *batch[Q, A], until time.Time) {
 }
 
 // send makes one round trip and reports it.
-func (l *batchQueue[Q, A]) send(ctx context.Context, requested []Q) ([]A, error) {
+func (l *batchQueue[Q, A]) send(ctx context.Context, requested []Q) (answers []A, err error) {
 	start := time.Now()
-	answers, err := l.roundTrip(ctx, requested)
-	l.report(lock.RoundTrip{Writes: l.writes, N: len(requested), Took: time.Since(start), Err: err})
-	return answers, err
+	defer func() {
+		if recover() != nil { // others wait for this caller, which may be no request's
+			err = &PanicError{Stack: string(debug.Stack())}
+		}
+		l.report(lock.RoundTrip{Writes: l.writes, N: len(requested), Took: time.Since(start), Err: err})
+	}()
+	return l.roundTrip(ctx, requested)
 }
 
 // startNext wakes the leader of the next round trip: who stays longest, so that nobody's
