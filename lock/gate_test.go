@@ -575,6 +575,7 @@ func TestTakeover(t *testing.T) {
 	}
 
 	bubble(t, "B26 a late 2xx waits for its successor, and stands if that fails", testLate2xxWaitsForItsSuccessor)
+	bubble(t, "a delivery may come before a late 2xx, announced; that stands in the end", testDeliveryBeforeLate2xx)
 	bubble(t, "the holder comes back before anybody took over", testHolderComesBackBeforeAnybodyTookOver)
 
 	for _, state := range []lock.State{lock.StateReleased, lock.StateDone} {
@@ -653,6 +654,24 @@ func testLate2xxWaitsForItsSuccessor(t *testing.T, r *rig) {
 	if rec := r.record("evt_1"); rec.Mark&lock.MarkLate == 0 || r.count(lock.EventLate) != 1 {
 		t.Error("not marked late")
 	}
+}
+
+func testDeliveryBeforeLate2xx(t *testing.T, r *rig) {
+	a, b := r.frozen(), r.gate()
+	first := r.run(a.gate, ask("evt_1"))
+	a.freeze()
+	time.Sleep(3 * time.Second)
+	second := r.run(b, ask("evt_1"))
+	a.thaw()
+	first.Settle(done("A"))
+	time.AfterFunc(time.Second, func() { second.Settle(fiveOO) }) // between two of a's tries
+	third := r.run(b, ask("evt_1"))
+	if third.Number() != 3 || !third.SecondRun() {
+		t.Errorf("attempt %d, announced: %v", third.Number(), third.SecondRun())
+	}
+	third.Settle(fiveOO)
+	time.Sleep(time.Second)
+	r.replays(b, "evt_1", "A")
 }
 
 func testRenewalBeforeFirstByteLeavesAppItsTime(t *testing.T, r *rig) {
