@@ -23,21 +23,6 @@ const (
 	pendingRetry = 2 * time.Second
 )
 
-// doubtful returns the first claim that a witness is to be asked about now; nil
-// if there is none.
-func (q *acquisition) doubtful(p *Policy) *claim {
-	for _, c := range q.claims {
-		if c.mine {
-			continue
-		}
-		m, _ := c.means(p)
-		if m == meansWitness && (c.lastWitness.version != c.rec.Version || time.Since(c.lastWitness.at) >= witnessPause) {
-			return c
-		}
-	}
-	return nil
-}
-
 // An acquisition tries to acquire the claims of a set. It belongs to one flight.
 type acquisition struct {
 	g      *Gate
@@ -46,6 +31,8 @@ type acquisition struct {
 	turns  *turnSet // that went along with its begins; nil: none
 	// awaited is what the set was found to wait for; nil: it must be looked at whole.
 	awaited *claim
+	// witnessed is when the last round of questions to a witness ended.
+	witnessed time.Time
 	// closing says that the Gate was, when it was asked: nothing begins, and only
 	// what another runs is waited for.
 	closing bool

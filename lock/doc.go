@@ -81,7 +81,7 @@
 //	waiters.go memory.go alias.go                  what wakes, answers and renames it on that way
 //	claim.go acquisition.go acquisition_store.go   getting one claim, or a set of them
 //	attempt.go renewal.go settle.go                holding them, and saying how it ended
-//	witness.go                                     asking whether an effect exists
+//	witness.go witnessround.go                     asking whether an effect exists
 //
 // Events of one object:
 //

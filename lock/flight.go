@@ -41,6 +41,8 @@ type flight struct {
 	// store was asked.
 	parting *Decision
 	poll    time.Duration
+	// consulted says that the last thing it did was to ask a witness.
+	consulted bool
 }
 
 // A member is one delivery in a flight.
@@ -83,13 +85,19 @@ func (f *flight) run() {
 // act does what the store's answer to the lead's request calls for.
 func (f *flight) act(lead *member, d Decision) {
 	f.parting = &d
+	soon := witnessSoon
+	if f.consulted { // on a slow store one round follows another, and nobody would ever leave
+		soon = 0
+	}
+	f.consulted = false
 	switch d.Verdict {
 	case Run:
 		f.answer(lead, d)
 		f.await(d.Attempt)
 	case Busy, Settling:
-		if c := f.acquisition.doubtful(lead.req.Policy); c != nil {
-			f.awaitWitness(c, lead.req)
+		if claims := f.acquisition.doubtful(lead.req.Policy); claims != nil {
+			f.witnessRound(claims, lead.req, soon)
+			f.consulted = true
 		} else {
 			f.sleep(d.RetryAfter)
 		}
@@ -150,35 +158,6 @@ func (f *flight) await(a *Attempt) {
 	f.markWaited(a.ended)
 	f.acquisition.learn(a)
 	f.poll = 0
-}
-
-// awaitWitness serves the members until a witness has spoken.
-func (f *flight) awaitWitness(c *claim, req *Request) {
-	defer func() { f.markWaited(time.Now()) }()
-	var request []byte
-	if req.Request != nil && c.rec.Request == nil {
-		request = req.Request()
-	}
-	answers := make(chan witnessAnswer, 1)
-	rec := c.rec
-	go func() { answers <- f.g.consultWitness(f.g.shutdown, &rec, request, req.Policy) }()
-	// What writes nothing (retry, hold) is known to this flight alone: of members
-	// who can't wait at all none would ever come to hear it.
-	soon := time.NewTimer(witnessSoon)
-	defer soon.Stop()
-	select {
-	case c.lastWitness = <-answers:
-		return
-	case <-soon.C:
-	}
-	for {
-		f.serve()
-		select {
-		case c.lastWitness = <-answers:
-			return
-		case <-f.notified:
-		}
-	}
 }
 
 // sleep serves the members until the claims may have changed: within a poll,

@@ -44,9 +44,9 @@ func (t WitnessResult) String() string {
 }
 
 const (
-	// A witness's answer that settles nothing is believed this long.
+	// A witness's answer that settles nothing is believed this long, from the end of its round.
 	witnessPause = time.Second
-	// A witness that answers in this time is heard by those too who don't wait.
+	// What a witness answers in this time, about a whole set, is heard by those too who don't wait.
 	witnessSoon = 100 * time.Millisecond
 	// witnessLimit bounds what a witness that doesn't bound itself may take.
 	witnessLimit = 30 * time.Second
@@ -58,7 +58,7 @@ var errNoRequest = errors.New("the event's request was not kept, so the witness 
 type witnessAnswer struct {
 	result  WitnessResult
 	version Version
-	at      time.Time
+	settles bool // the record is another now
 	err     error
 }
 
@@ -71,7 +71,6 @@ func (g *Gate) consultWitness(ctx context.Context, r *Record, request []byte, p 
 	ctx, cancel := context.WithTimeout(ctx, witnessLimit)
 	defer cancel()
 	s.version = r.Version
-	defer func() { s.at = time.Now() }()
 	s.result, s.err = g.askWitness(ctx, r, request, p)
 	if s.result == WitnessNo {
 		if r.RunsUntil > 0 {
@@ -83,6 +82,7 @@ func (g *Gate) consultWitness(ctx context.Context, r *Record, request []byte, p 
 		return s
 	}
 	if _, s.err = g.apply(ctx, []Change{{Expect: r.Version, Next: witnessed(r, s.result, p)}}); s.err == nil {
+		s.settles = true
 		g.wake(r.Digest)
 	}
 	return s

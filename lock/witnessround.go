@@ -1,0 +1,75 @@
+package lock
+
+import (
+	"slices"
+	"time"
+)
+
+// doubtful returns the claims that a witness is to be asked about now.
+func (q *acquisition) doubtful(p *Policy) (claims []*claim) {
+	for _, c := range q.claims {
+		if c.mine {
+			continue
+		}
+		m, _ := c.means(p)
+		if m == meansWitness && (c.lastWitness.version != c.rec.Version || time.Since(q.witnessed) >= witnessPause) {
+			claims = append(claims, c)
+		}
+	}
+	return claims
+}
+
+// witnessRound asks a witness about each of the claims once. Those whose wait is over stay for
+// what it says within the time that is left. When all have gone it goes on for as long as that
+// leads anywhere: a sender's few retries must be enough for a large batch.
+func (f *flight) witnessRound(claims []*claim, req *Request, left time.Duration) {
+	defer func() {
+		f.acquisition.witnessed = time.Now()
+		f.markWaited(f.acquisition.witnessed)
+	}()
+	var request []byte // taken while its delivery is still here
+	if req.Request != nil && slices.ContainsFunc(claims, func(c *claim) bool { return c.rec.Request == nil }) {
+		request = req.Request()
+	}
+	for _, c := range claims {
+		start := time.Now()
+		f.awaitWitness(c, request, req.Policy, left)
+		// What writes nothing (retry, hold) is known to this flight alone, so its time does not
+		// count: of members who can't wait at all none would ever come to hear it.
+		retry := c.lastWitness.result == WitnessRetry
+		if !retry {
+			left -= time.Since(start)
+		}
+		if c.lastWitness.result == WitnessHold || f.g.shutdown.Err() != nil {
+			return
+		}
+		goesOn := (retry || c.lastWitness.settles) && !f.g.isClosing()
+		if !goesOn && left <= 0 && f.serve() == 0 {
+			return
+		}
+	}
+}
+
+// awaitWitness waits until a witness has spoken, and serves the members once soon is over.
+func (f *flight) awaitWitness(c *claim, request []byte, p *Policy, soon time.Duration) {
+	answers := make(chan witnessAnswer, 1)
+	rec := c.rec
+	go func() { answers <- f.g.consultWitness(f.g.shutdown, &rec, request, p) }()
+	if soon > 0 {
+		timer := time.NewTimer(soon)
+		defer timer.Stop()
+		select {
+		case c.lastWitness = <-answers:
+			return
+		case <-timer.C:
+		}
+	}
+	for {
+		f.serve()
+		select {
+		case c.lastWitness = <-answers:
+			return
+		case <-f.notified:
+		}
+	}
+}
