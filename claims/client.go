@@ -23,12 +23,15 @@ var (
 	ErrUnreachable = errors.New("the claims API does not answer")
 	// ErrRefused says that a call was invalid or forbidden. Asking again is of no use.
 	ErrRefused = errors.New("the claims API refuses the call")
+
+	errTooLarge = fmt.Errorf("%w: it has more than %d bytes", ErrRefused, MaxBody)
 )
 
 const (
 	firstPause = 10 * time.Millisecond
 	maxPause   = 500 * time.Millisecond
 	maxReply   = 8 * MaxItems * MaxAnswer // JSON writes some bytes as six
+	maxDetail  = 1 << 10                  // more than is kept, so that oncegate says that it has cut it
 )
 
 // A Client talks to one oncegate over one connection, since claims may live by that. Its
@@ -90,12 +93,35 @@ func (c *Client) Renew(ctx context.Context, r RenewRequest) (Reply, error) {
 
 // Settle ends an attempt. After Unavailable or Overload it is to be called again.
 func (c *Client) Settle(ctx context.Context, s SettleRequest) (Reply, error) {
+	s.bound()
 	return call[Reply](ctx, c, "POST /v1/settle", &s)
 }
 
-// SettleAll is Settle for up to MaxItems attempts.
+// SettleAll is Settle for up to MaxItems attempts, in several calls where they are too large
+// for one. After an error some may be settled, and all may be repeated.
 func (c *Client) SettleAll(ctx context.Context, items []SettleRequest) ([]Reply, error) {
-	return call[[]Reply](ctx, c, "POST /v1/settle", items)
+	items = slices.Clone(items)
+	for i := range items {
+		items[i].bound()
+	}
+	replies, err := call[[]Reply](ctx, c, "POST /v1/settle", items)
+	if !errors.Is(err, errTooLarge) || len(items) < 2 {
+		return replies, err
+	}
+	for half := range slices.Chunk(items, (len(items)+1)/2) {
+		some, err := c.SettleAll(ctx, half)
+		if err != nil {
+			return nil, err
+		}
+		replies = append(replies, some...)
+	}
+	return replies, nil
+}
+
+// bound leaves out what oncegate would not keep, so that the call is not too large to be
+// taken. An answer that is too large stays so: a part must not pass for the whole.
+func (s *SettleRequest) bound() {
+	s.Answer, s.Detail = s.Answer[:min(len(s.Answer), MaxAnswer+1)], s.Detail[:min(len(s.Detail), maxDetail)]
 }
 
 // Peek says how a claim stands.
@@ -131,7 +157,7 @@ func call[T any](ctx context.Context, c *Client, operation string, message any) 
 		}
 	}
 	if len(body) > MaxBody {
-		return reply, fmt.Errorf("%w: it has more than %d bytes", ErrRefused, MaxBody)
+		return reply, errTooLarge
 	}
 	request := fmt.Appendf(nil, "%s HTTP/1.1\r\nHost: oncegate\r\n%sContent-Length: %d\r\n\r\n%s", operation, c.authorization, len(body), body)
 

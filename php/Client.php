@@ -78,10 +78,15 @@ final class Client
         return $this->call('POST /v1/settle', self::bounded(compact('handle', 'ending', 'answer', 'detail')));
     }
 
-    /** Ends up to 100 attempts, each with handle and ending. */
+    /** Ends up to 100 attempts, each with handle and ending; in several calls where they are too large for one. */
     public function settleAll(array $items): array
     {
-        return $this->call('POST /v1/settle', array_map(fn (array $item) => self::bounded($item), array_values($items)));
+        $items = array_map(fn (array $item) => self::bounded($item), array_values($items));
+        if (count($items) > 1 && strlen((string) json_encode($items, JSON_INVALID_UTF8_SUBSTITUTE)) > 1 << 20) {
+            return array_merge(...array_map([$this, 'settleAll'], array_chunk($items, intdiv(count($items) + 1, 2))));
+        }
+
+        return $this->call('POST /v1/settle', $items);
     }
 
     /** Reads a claim: free, done, busy, settling or held. */
