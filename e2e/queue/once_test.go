@@ -73,6 +73,18 @@ func TestOnceLosesNoOutputToASlowReader(t *testing.T) {
 	h.ends(h.start("sh", "-c", dump, binary.Path(t)), 0, "130000")
 }
 
+func TestOnceSettlesBeforeItsReaderReads(t *testing.T) {
+	h := cronHost(t)
+	const dump = `"$0" once --scope cron --key dump seq 20000 | (until [ -e go ]; do sleep 0.1; done; cksum)`
+	stalled := h.start("sh", "-c", `test "$(`+dump+`)" = "$(seq 20000 | cksum)"`, binary.Path(t))
+	eventually(t, "it is done, with the end of its output", func() bool {
+		show := h.operate("claims", "show", "cron:dump", "--body")
+		return show.Wait(t, limit) == 0 && strings.Contains(string(show.Output().Bytes()), "19999")
+	})
+	h.write("go", "")
+	h.ends(stalled, 0)
+}
+
 func TestOnceOutlivesItsReader(t *testing.T) {
 	h := cronHost(t)
 	unread := func(key, script string) *testenv.Process {
@@ -143,12 +155,12 @@ func TestPHPClientOnLoopback(t *testing.T) {
 		do $claims = $gate->beginAll($items); while (in_array('unavailable', array_column($claims, 'result')));
 		echo $gate->renew($claims[0]['handle'])['result'], ' ', $gate->peek('cron', 'k1')['result'], ' ';
 		$gate->settle(array_pop($claims)['handle'], 'done', str_repeat("\xff", 2 << 20));
-		$gate->settleAll(array_map(fn ($c) => ['handle' => $c['handle'], 'ending' => 'done', 'answer' => str_repeat('é', 1000)], $claims));
+		$gate->settleAll(array_map(fn ($c) => ['handle' => $c['handle'], 'ending' => 'done', 'answer' => str_repeat('é', 2000)], $claims));
 		echo strlen($gate->begin('cron', 'k99', ['wait' => 60])['answer']), ' ', $gate->begin('cron', 'k100', ['wait' => 60])['result'], ' ';
 		try {
 			(new Oncegate\Client(token: 'wrong'))->status();
 		} catch (Oncegate\Refused $e) {
 			echo $e->getCode();
 		}`)
-	h.ends(h.start("php", "-n", "consumer.php", phpFile(t, "Client.php")), 0, "stands busy 2000 done 401")
+	h.ends(h.start("php", "-n", "consumer.php", phpFile(t, "Client.php")), 0, "stands busy 4000 done 401")
 }

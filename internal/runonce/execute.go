@@ -12,7 +12,7 @@ import (
 
 // execute runs a command, passes signals on to it, and kills it when ctx is over. What it
 // has started ends with it. The error says that it could not be started.
-func execute(ctx context.Context, cmd *exec.Cmd) (status int, err error) {
+func execute(ctx context.Context, cmd *exec.Cmd, out *output) (status int, err error) {
 	// The parent-death signal comes with the end of the thread that forked.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -26,7 +26,7 @@ func execute(ctx context.Context, cmd *exec.Cmd) (status int, err error) {
 
 	for _, stream := range []*io.Writer{&cmd.Stdout, &cmd.Stderr} {
 		var drain func()
-		if *stream, drain, err = relay(*stream); err != nil {
+		if *stream, drain, err = out.relay(*stream); err != nil {
 			return 0, err
 		}
 		defer drain()

@@ -12,7 +12,6 @@ import (
 	"os/signal"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -54,7 +53,11 @@ func (j *Job) Run(ctx context.Context) (status int, err error) {
 	}
 	begin := j.Claim
 	begin.Token, begin.Renew, begin.Holder = rand.Text(), claims.ByConnection, host+":"+strconv.Itoa(os.Getpid())
-	claim, err := persist(ctx, j.Timeout+begin.Wait.Duration(), j.Client.Begin, begin)
+	waitEnds := time.Now().Add(begin.Wait.Duration())
+	claim, err := persist(ctx, j.Timeout+begin.Wait.Duration(), func(ctx context.Context, b claims.BeginRequest) (claims.Reply, error) {
+		b.Wait = new(claims.SecondsOf(time.Until(waitEnds)))
+		return j.Client.Begin(ctx, b)
+	}, begin)
 	if err != nil {
 		return 0, fmt.Errorf("the command was not run: %w", err)
 	}
@@ -79,10 +82,8 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 	if claim.SecondRun {
 		j.note("an earlier run may have taken effect")
 	}
-	var output tail
-	var unread atomic.Bool
+	var out output
 	cmd := j.Command
-	cmd.Stdout, cmd.Stderr = io.MultiWriter(&output, watched{cmd.Stdout, &unread}), io.MultiWriter(&output, watched{cmd.Stderr, &unread})
 	cmd.Env = append(cmd.Environ(), "ONCEGATE_EVENT="+j.Claim.Scope+":"+j.Claim.Key, "ONCEGATE_ATTEMPT="+strconv.Itoa(claim.Attempt))
 
 	limited, cancel := context.WithTimeoutCause(ctx, claim.MayRunFor.Duration(), errors.New("its app limit is over"))
@@ -90,28 +91,33 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 	running, kill := context.WithCancelCause(limited)
 	defer kill(nil)
 	stopRenewing := j.renew(ctx, claim, kill)
-	status, err = execute(running, cmd)
+	status, err = execute(running, cmd, &out)
 	killed := context.Cause(running)
 	stopRenewing()
 
 	end := claims.SettleRequest{Handle: claim.Handle, Ending: claims.EndReleased, Detail: "exit status " + strconv.Itoa(status)}
+	stopped := false
 	switch {
 	case err != nil:
 		end.Detail = "the command could not be started"
 	case status == 0:
-		end.Ending, end.Answer = claims.EndDone, end.Detail+"\n"+output.String()
+		end.Ending, end.Answer = claims.EndDone, end.Detail+"\n"+out.tail.String()
 	case killed != nil:
-		end.Ending, end.Detail = claims.EndUnknown, "killed: "+killed.Error()
-		j.note("%s", end.Detail)
-	case unread.Load(): // which stops a command wherever it writes next
-		end.Ending, end.Detail = claims.EndUnknown, end.Detail+", after its output could not be passed on"
-		j.note("%s", end.Detail)
+		end.Ending, end.Detail, stopped = claims.EndUnknown, "killed: "+killed.Error(), true
+	case out.unread.Load(): // which stops a command wherever it writes next
+		end.Ending, end.Detail, stopped = claims.EndUnknown, end.Detail+", after its output could not be passed on", true
 	case slices.Contains(j.UnknownExits, status):
 		end.Ending = claims.EndUnknown
 	}
-	switch settled, err := persist(context.WithoutCancel(ctx), j.Timeout, j.Client.Settle, end); {
-	case err != nil:
-		j.note("it ended as %s, but its claim will be unknown: %v", end.Ending, err)
+	// Before anything that waits for a reader, notes too: that may take longer than the app limit.
+	settled, unsettled := persist(context.WithoutCancel(ctx), j.Timeout, j.Client.Settle, end)
+	out.passing.Wait()
+	if stopped {
+		j.note("%s", end.Detail)
+	}
+	switch {
+	case unsettled != nil:
+		j.note("it ended as %s, but its claim will be unknown: %v", end.Ending, unsettled)
 	case settled.Result == claims.Lost:
 		j.note("it ended as %s, but its claim had been taken over", end.Ending)
 	}
