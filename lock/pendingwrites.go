@@ -3,6 +3,7 @@ package lock
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 )
 
@@ -66,6 +67,15 @@ func (o *pendingWrites) proves(k Key) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.proven[k] > 0
+}
+
+// provesAttempt is proves for one attempt: the proof of another may yet count for nothing.
+func (o *pendingWrites) provesAttempt(t *Ticket) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.proven[t.Key] > 0 && slices.ContainsFunc(o.writes, func(d *pendingWrite) bool {
+		return d.key == t.Key && d.would == StateDone && d.held != nil && t.names(d.held)
+	})
 }
 
 // add takes writes over, and returns when the journal has them, or has failed to

@@ -88,7 +88,7 @@ type Settlement struct {
 // taken, and its holder is to come again.
 func (g *Gate) SettleTicket(t *Ticket, p *Policy, e Ending) (Settlement, error) {
 	proof := e.State == StateDone
-	if proof && g.pending.proves(t.Key) {
+	if proof && g.pending.provesAttempt(t) {
 		return Settlement{Result: SettlePending, Repeated: true}, nil
 	}
 	standing, err := g.readOne(t.Key)
@@ -113,15 +113,15 @@ func (g *Gate) SettleTicket(t *Ticket, p *Policy, e Ending) (Settlement, error) 
 // SettleOwned is Settle for an attempt on one item, and tells what became of a proof that
 // was fenced.
 func (a *Attempt) SettleOwned(e Ending) Settlement {
+	t := a.Ticket()
 	result := a.Settle(e)
 	if result != SettleFenced || e.State != StateDone {
 		return Settlement{Result: result}
 	}
-	key := a.req.Items[0].Key
-	if a.g.pending.proves(key) {
+	if a.g.pending.provesAttempt(&t) {
 		return Settlement{Result: SettlePending}
 	}
-	switch r, err := a.g.readOne(key); {
+	switch r, err := a.g.readOne(t.Key); {
 	case err != nil: // it was dealt with, and a repetition will tell how
 		return Settlement{Result: SettlePending}
 	case r.State == StateDone && r.Token.Owner() == a.token.Owner():
