@@ -2,6 +2,7 @@ package lock
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -36,6 +37,18 @@ func (o Owner) holds(r *Record) bool {
 // A repeated attempt is never to be settled as unsent, for the question may be an old one,
 // and its owner at work on the answer to another.
 func (g *Gate) BeginOwned(ctx context.Context, req *Request) (d Decision, repeated bool) {
+	d, repeated = g.beginOwned(ctx, req)
+	if d.Verdict == Settling && !d.Record.Exists() && !g.pending.proves(req.Items[0].Key) {
+		// What is pending may be the undoing of the owner's own begin, for which others have
+		// stood back: it is the one to ask again.
+		d = unavailable(errUnwritten)
+	}
+	return d, repeated
+}
+
+var errUnwritten = errors.New("an earlier write of the claim waits for the store")
+
+func (g *Gate) beginOwned(ctx context.Context, req *Request) (d Decision, repeated bool) {
 	first := *req
 	first.Wait = 0 // nobody is to wait for itself
 	d = g.Begin(ctx, &first)
