@@ -27,7 +27,7 @@ func (c *claim) stale() bool {
 // where that is for a witness to say, what the witness said.
 func (c *claim) means(p *Policy) (meaning, time.Duration) {
 	m, until := c.meansAlone(p)
-	if !holderSilent(&c.rec) {
+	if !p.ownerSilent(&c.rec) && !holderSilent(&c.rec) {
 		return m, until
 	}
 	if m == meansBegin {

@@ -55,6 +55,9 @@ type Policy struct {
 	KeepDone func(request []byte) []byte
 	// Schedule makes it the policy of the inbox's workers, who alone run what is acknowledged.
 	Schedule *Schedule
+	// Owned makes it the policy of Owners, who may tell any process how an attempt ended. So
+	// one that ends without an answer is given the grace of a lapse.
+	Owned bool
 }
 
 // holds reports whether an unknown claim is for an operator to decide, whatever a witness
@@ -145,6 +148,12 @@ func lapsed(r *Record, grace time.Duration) Record {
 // cut: then there may be one who knows more than the store.
 func holderSilent(r *Record) bool {
 	return r.State == StateUnknown && (r.Reason == ReasonLapsed || strings.HasPrefix(r.Reason, ReasonOperator))
+}
+
+// ownerSilent reports whether r is unknown because one process has not heard of its Owner,
+// who may have told another.
+func (p *Policy) ownerSilent(r *Record) bool {
+	return p.Owned && r.State == StateUnknown && (r.Reason == ReasonTimeout || r.Reason == ReasonBroken)
 }
 
 // begun returns the record of the attempt that follows r, which may be absent.

@@ -18,6 +18,7 @@ type writeForm struct {
 	Change    *savedChange `json:",omitempty"`
 	Undo      *savedChange `json:",omitempty"`
 	Retention time.Duration
+	Grace     time.Duration `json:",omitempty"`
 	// Stood is what Undo was made over. It lacks the request where Undo wrote the same.
 	Stood       *savedRecord `json:",omitempty"`
 	SameRequest bool         `json:",omitempty"`
@@ -61,7 +62,7 @@ func (c *savedChange) change() Change {
 // save returns the text of a pending write, with its blobs encrypted where seal is not
 // nil.
 func (d *pendingWrite) save(seal func(*Record) error) ([]byte, error) {
-	s := writeForm{Token: d.token, Retention: d.retention}
+	s := writeForm{Token: d.token, Retention: d.retention, Grace: d.grace}
 	if d.undo == nil {
 		s.Change = saveChange(d.due())
 	} else {
@@ -119,7 +120,7 @@ func readSaved(text []byte) (*pendingWrite, error) {
 	if err := json.Unmarshal(text, &s); err != nil {
 		return nil, fmt.Errorf("%w: %w", errNoWrite, err)
 	}
-	d := &pendingWrite{token: s.Token, retention: s.Retention}
+	d := &pendingWrite{token: s.Token, retention: s.Retention, grace: s.Grace}
 	switch {
 	case s.Undo != nil && s.Change == nil:
 		d.undo, d.key, d.sameRequest = new(s.Undo.change()), s.Undo.Next.Key, s.SameRequest

@@ -181,5 +181,8 @@ func (a *Attempt) ending(c *claim, e *Ending) *pendingWrite {
 	if left := a.appLeft(); left > 0 {
 		d.appUntil = time.Now().Add(left)
 	}
+	if a.req.Policy.ownerSilent(&d.change.Next) {
+		d.grace = a.g.grace
+	}
 	return d
 }

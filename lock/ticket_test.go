@@ -118,6 +118,23 @@ func TestLateTicket(t *testing.T) {
 	})
 }
 
+func TestPendingProofStandsForNoOtherAttempt(t *testing.T) {
+	for _, second := range []byte{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			g := r.gate()
+			late := r.ticket(g, owned(1), false)
+			r.settleTicket(g, late, released, lock.Settlement{})
+			next := r.ticket(g, owned(second), false)
+			r.settleTicket(g, late, done("a"), lock.Settlement{Result: lock.SettlePending})
+			r.settleTicket(g, next, done("b"), lock.Settlement{})
+			if d := r.begin(r.gate(), owned(3), lock.Replay); string(d.Answer.Body) != "b" {
+				t.Errorf("the answer is %q", d.Answer.Body)
+			}
+		})
+	}
+}
+
 func TestProofByTicketWaitsForTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -127,6 +144,26 @@ func TestProofByTicketWaitsForTheStore(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		away.Store(false)
 		r.begin(r.gate(), with(owned(2), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Minute }), lock.Replay)
+	})
+}
+
+func TestOwnersGraceOutlivesItsProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, dir := newRig(t), t.TempDir()
+		g, f, j := r.journaled(dir)
+		a := r.run(g, with(owned(1), func(_ *lock.Request, p *lock.Policy) { p.Owned = true }))
+		f.set(out)
+		a.Settle(broken)
+		kill(g, f, j)
+		g, f, j = r.journaled(dir)
+		defer kill(g, f, j)
+		f.set(out)
+		time.Sleep(2 * time.Minute)
+		f.set(nil)
+		time.Sleep(3 * time.Second)
+		if rec := r.record("job"); rec.State != lock.StateUnknown || rec.RunsUntil <= 0 {
+			t.Errorf("the claim is %s, for %s", rec.State, rec.RunsUntil)
+		}
 	})
 }
 

@@ -29,6 +29,7 @@ func (s *Server) Reload(c *config.Config) error {
 			}
 			scope.Policy.Witness = w
 		}
+		scope.Policy.Owned = true
 		t.scopes[scope.Name] = &scope
 	}
 	for _, token := range c.Claims.Tokens {

@@ -100,7 +100,7 @@ var Sabotages = []Mutation{
 	{BlindTakeover, []Edit{{"lock/decide.go",
 		"return meansHeld, 0\n\t\t}\n\t\tif r.RunsUntil > 0 {", "return meansHeld, 0\n\t\t}\n\t\tif r.RunsUntil > 0 && !sabotaged(\"blind-takeover\") {"}}},
 	{NoGrace, []Edit{
-		{"lock/claim.go", `if !holderSilent(&c.rec) {`, `if !holderSilent(&c.rec) || sabotaged("no-grace") {`},
+		{"lock/claim.go", `&& !holderSilent(&c.rec) {`, `&& !holderSilent(&c.rec) || sabotaged("no-grace") {`},
 		{"lock/decide.go", `	next.RunsUntil = max(next.RunsUntil, grace)
 `, `	if !sabotaged("no-grace") {
 		next.RunsUntil = max(next.RunsUntil, grace)
