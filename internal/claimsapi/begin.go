@@ -32,13 +32,21 @@ func (s *Server) begin(c *call, b *claims.BeginRequest) claims.Reply {
 		return s.decline(c, &out, &lock.Decision{Verdict: lock.Unavailable, Err: err})
 	}
 	id := holdID{req.Items[0].Key, req.Owner}
-	defer s.holds.lock(id)()
+	unlock := s.holds.lock(c.lockWaits, id)
+	if unlock == nil {
+		return s.decline(c, &out, &lock.Decision{Verdict: lock.Unavailable})
+	}
+	defer unlock()
 	s.suspend(s.holds.get(id))
 	d, repeated := s.o.Gate.BeginOwned(c.waits, req)
 	if d.Waited {
 		out.Waited = time.Since(c.arrived)
 	} else {
 		out.Claim = time.Since(c.arrived)
+	}
+	if (d.Verdict == lock.Busy || d.Verdict == lock.Settling) && s.stopping.Err() != nil && time.Since(c.arrived) < req.Wait {
+		s.record(&out, outcome.Unavailable)
+		return claims.Reply{Result: claims.Unavailable, RetryAfter: 1, Error: "oncegate is stopping, and the wait is not over"}
 	}
 	if d.Verdict != lock.Run {
 		return s.decline(c, &out, &d)

@@ -21,10 +21,12 @@ import (
 )
 
 const (
-	smallBody    = 16 << 10 // is bounded by the number of connections alone
-	largeBodies  = 3 << 20  // all others together; decoded, they may take ten times as much
-	smallAnswer  = 1 << 10  // is bounded by max_in_flight alone
-	largeAnswers = 1 << 20  // all others together; JSON writes some bytes as six
+	smallBody      = 16 << 10 // is bounded by the number of connections alone
+	largeBodies    = 3 << 20  // all others together; decoded, they may take ten times as much
+	smallAnswer    = 1 << 10  // is bounded by max_in_flight alone
+	largeAnswers   = 1 << 20  // all others together; JSON writes some bytes as six
+	spareItems     = 2048     // of all arrays together, beside max_in_flight: each is a goroutine
+	lockRoundTrips = 4        // of store_timeout each: one more than the longest settle takes
 )
 
 // A call is one request of a client that was let in.
@@ -37,8 +39,11 @@ type call struct {
 	// waits is over when its items are to wait for others no longer.
 	waits    context.Context
 	endWaits context.CancelFunc
-	places   atomic.Int64 // of Server.inFlight, until it is answered
-	answers  atomic.Int64 // bytes of Server.answers, likewise
+	// lockWaits is over when they are to wait no longer for other calls about the same attempt.
+	// It outlasts the client, whose settle counts although it has left.
+	lockWaits context.Context
+	places    atomic.Int64 // of Server.inFlight, until it is answered
+	answers   atomic.Int64 // bytes of Server.answers, likewise
 }
 
 // An operation answers the calls of one method and path.
@@ -70,16 +75,27 @@ func verb[T any](s *Server, serve func(*call, *T) claims.Reply) operation {
 		c.waits, c.endWaits = context.WithCancel(c.request.Context())
 		defer c.endWaits()
 		defer context.AfterFunc(s.stopping, c.endWaits)()
+		var endLockWaits context.CancelFunc
+		c.lockWaits, endLockWaits = context.WithTimeout(s.draining, lockRoundTrips*s.o.Config.StoreTimeout)
+		defer endLockWaits()
 		defer s.release(c)
 		if !array {
 			reply := serve(c, &items[0])
 			respond(w, statusOf(reply.Result), &reply)
 			return
 		}
+		if n := int64(len(items)); s.items.Add(n) > int64(c.table.MaxInFlight+spareItems) {
+			s.items.Add(-n)
+			respond(w, http.StatusServiceUnavailable, overload())
+			return
+		}
 		replies := make([]claims.Reply, len(items))
 		var all sync.WaitGroup
 		for i := range items {
-			all.Go(func() { replies[i] = serve(c, &items[i]) })
+			all.Go(func() {
+				defer s.items.Add(-1)
+				replies[i] = serve(c, &items[i])
+			})
 		}
 		all.Wait()
 		respond(w, http.StatusOK, replies)
@@ -168,7 +184,7 @@ func invalid(format string, args ...any) claims.Reply {
 }
 
 func overload() claims.Reply {
-	return claims.Reply{Result: claims.Overload, RetryAfter: 1, Error: "too much is in flight: more claims than max_in_flight, or too many bytes"}
+	return claims.Reply{Result: claims.Overload, RetryAfter: 1, Error: "too much is in flight: more claims than max_in_flight, or too many items or bytes"}
 }
 
 func unavailable() claims.Reply {

@@ -1,6 +1,7 @@
 package claimsapi
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -36,15 +37,19 @@ type holds struct {
 }
 
 // lock keeps a call and its repetition, the end of its connection and its app limit from
-// being served at the same time.
-func (hs *holds) lock(id holdID) (unlock func()) {
+// being served at the same time. It returns nil where ctx is over while it waits.
+func (hs *holds) lock(ctx context.Context, id holdID) (unlock func()) {
 	hs.mu.Lock()
-	defer hs.mu.Unlock()
 	for other := hs.locked[id]; other != nil; other = hs.locked[id] {
 		hs.mu.Unlock()
-		<-other
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return nil
+		}
 		hs.mu.Lock()
 	}
+	defer hs.mu.Unlock()
 	mine := make(chan struct{})
 	hs.locked[id] = mine
 	return func() {
@@ -107,7 +112,7 @@ const reviewEvery = 5 * time.Second
 // an operator, since this process would go on answering busy for it.
 func (s *Server) review(h *hold) {
 	id := idOf(&h.ticket)
-	defer s.holds.lock(id)()
+	defer s.holds.lock(context.Background(), id)()
 	switch left := h.attempt.AppLeft(); {
 	case s.holds.get(id) != h:
 	case h.attempt.Fenced():
@@ -142,7 +147,7 @@ func (s *Server) disconnected(p *peer) {
 	var all sync.WaitGroup
 	for _, h := range s.holds.of(p) {
 		all.Go(func() {
-			defer s.holds.lock(idOf(&h.ticket))()
+			defer s.holds.lock(context.Background(), idOf(&h.ticket))()
 			if h.peer != p || !s.remove(h) {
 				return
 			}

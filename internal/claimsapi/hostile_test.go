@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -23,6 +24,7 @@ import (
 
 	"oncegate/claims"
 	"oncegate/internal/testenv"
+	"oncegate/lock"
 )
 
 func TestAccess(t *testing.T) {
@@ -95,6 +97,60 @@ func TestAnswersOnTheirWayOutAreBounded(t *testing.T) {
 	})
 }
 
+// copies has the store go away, and returns as many settles of one attempt as a call takes.
+func (r *rig) copies(p *replica) []claims.SettleRequest {
+	run := p.client().begin(job("jobs", ""), claims.Run)
+	r.away.Store(true)
+	return slices.Repeat([]claims.SettleRequest{{Handle: run.Handle, Ending: claims.EndReleased}}, claims.MaxItems)
+}
+
+func TestCopiesOfAnItemHoldNothingUp(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		p := r.replica()
+		c, items, start := p.client(), r.copies(p), time.Now()
+		if _, err := c.SettleAll(t.Context(), items); err != nil || time.Since(start) > 15*time.Second {
+			t.Errorf("answered after %s: %v", time.Since(start), err)
+		}
+		go c.SettleAll(t.Context(), items)
+		synctest.Wait()
+		start = time.Now()
+		if p.stop(); time.Since(start) > time.Second+r.config.StoreTimeout {
+			t.Errorf("stopped after %s", time.Since(start))
+		}
+	})
+}
+
+func TestSettleOutlivesItsClient(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		p := r.replica()
+		items := r.copies(p)
+		go p.client().Settle(t.Context(), items[0])
+		synctest.Wait()
+		post(p, "/v1/settle", `{"ending":"done","handle":"`+items[0].Handle+`"}`)
+		r.away.Store(false)
+		time.Sleep(time.Second)
+		r.wantState("jobs", lock.StateDone, lock.ReasonAnswered)
+	})
+}
+
+func TestItemsOfArraysAreBounded(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		p := r.replica()
+		items := r.copies(p)
+		for range (r.config.MaxInFlight + spareItems) / len(items) {
+			go p.client().SettleAll(t.Context(), items)
+			synctest.Wait()
+		}
+		array := "[" + strings.Repeat("{},", claims.MaxItems-1) + "{}]"
+		for _, want := range []int{http.StatusServiceUnavailable, http.StatusOK} {
+			if w := post(p, "/v1/settle", array); w.Code != want {
+				t.Errorf("status %d, want %d", w.Code, want)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
 func TestListenReplacesOnlyAnAbandonedSocket(t *testing.T) {
 	path := testenv.Dir(t) + "/claims.sock"
 	for range 2 {
@@ -146,8 +202,11 @@ func TestForgedHandles(t *testing.T) {
 func post(p *replica, path, body string) *httptest.ResponseRecorder {
 	ctx, cancel := context.WithCancel(withPeer(context.Background(), &peer{local: true}))
 	cancel()
-	w := httptest.NewRecorder()
-	p.http.Handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodPost, path, strings.NewReader(body)))
+	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, path, strings.NewReader(body))
+	if len(p.table.Load().tokens) > 0 {
+		r.Header.Set("Authorization", "Bearer "+allToken)
+	}
+	p.http.Handler.ServeHTTP(w, r)
 	return w
 }
 

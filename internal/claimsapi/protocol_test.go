@@ -193,6 +193,48 @@ func TestStoreAwayForLongerThanEveryLimit(t *testing.T) {
 	}
 }
 
+func TestProofOnAnotherReplicaIsWaitedFor(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		before, after bool // the store went away, the connection ends
+		idle          bool // the replica that is asked has not noticed the outage
+	}{
+		{name: "timeout", idle: true},
+		{name: "broken in the outage", after: true, idle: true},
+		{name: "broken before it", before: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, r *rig) {
+				slow := r.replica()
+				a, b, other := r.replica().client(), slow.client(), r.replica().client()
+				b.begin(job("pay", ""), claims.Run)
+				other.begin(job("pay", ""), claims.Busy)
+				run := a.begin(job("jobs", claims.ByConnection), claims.Run)
+				if c.before {
+					a.Close()
+					r.wantState("jobs", lock.StateUnknown, lock.ReasonBroken)
+				}
+				r.away.Store(true)
+				slow.dead.Store(true)
+				b.settle(run, claims.EndDone, claims.Pending)
+				if c.after {
+					a.Close()
+				}
+				time.Sleep(7 * time.Minute)
+				if !c.idle {
+					expect(t, other.Peek, claims.PeekRequest{Scope: "pay", Key: "k"}, claims.Unavailable)
+				}
+				r.away.Store(false)
+				time.AfterFunc(3*time.Second, func() { slow.dead.Store(false) })
+				time.Sleep(2 * time.Second)
+				waiting := job("jobs", "")
+				waiting.Wait = new(claims.Seconds(60))
+				other.begin(waiting, claims.Done)
+			})
+		})
+	}
+}
+
 func TestOperatorTakesPrecedenceOverALateProof(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		c := r.replica().client()
@@ -232,6 +274,31 @@ func TestItemsAreAnsweredApart(t *testing.T) {
 		settled, err := c.SettleAll(t.Context(), []claims.SettleRequest{{Ending: claims.EndDone}, large})
 		if err != nil || settled[0].Result != claims.Invalid || !c.begin(items[99], claims.Done).AnswerDropped {
 			t.Errorf("%+v, %v", settled, err)
+		}
+	})
+}
+
+func TestLargeAnswersKeepNobodyFromSettling(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, huge := r.replica().client(), strings.Repeat("é", claims.MaxBody)
+		run := c.begin(job("pay", ""), claims.Run)
+		expect(t, c.Settle, claims.SettleRequest{Handle: run.Handle, Ending: claims.EndDone, Answer: huge, Detail: huge}, claims.Stands)
+		if !c.begin(job("pay", ""), claims.Done).AnswerDropped {
+			t.Error("a part of the answer was kept")
+		}
+		answers := append(slices.Repeat([]string{huge[:claims.MaxAnswer]}, 20), huge)
+		var items []claims.SettleRequest
+		for i, answer := range answers {
+			run := c.begin(claims.BeginRequest{Scope: "jobs", Key: strconv.Itoa(i)}, claims.Run)
+			items = append(items, claims.SettleRequest{Handle: run.Handle, Ending: claims.EndDone, Answer: answer})
+		}
+		if settled, err := c.SettleAll(t.Context(), items); err != nil || len(settled) != len(items) {
+			t.Fatalf("%+v, %v", settled, err)
+		}
+		for i, answer := range answers {
+			if done := c.begin(claims.BeginRequest{Scope: "jobs", Key: strconv.Itoa(i)}, claims.Done); (done.Answer == answer) == (answer == huge) {
+				t.Errorf("item %d has an answer of %d bytes", i, len(done.Answer))
+			}
 		}
 	})
 }

@@ -43,12 +43,15 @@ type Server struct {
 	holds      holds
 	// inFlight counts holds, and the items of begins and peeks until they are answered.
 	inFlight atomic.Int64
+	items    atomic.Int64        // of arrays, while they are served
 	bodies   *semaphore.Weighted // bytes of large calls
 	answers  *semaphore.Weighted // bytes of large stored answers on their way out
 	conns    sync.WaitGroup
 
 	stopping context.Context
 	stop     context.CancelFunc
+	draining context.Context // is over when calls are answered no longer
+	endDrain context.CancelFunc
 }
 
 // Bounds of connections. One that is idle has none: it may stand for a job of hours.
@@ -65,6 +68,7 @@ func New(o Options) (*Server, error) {
 	s.handles.gate, s.handles.namespace = o.Gate, o.Config.Namespace
 	s.holds.byID, s.holds.locked = map[holdID]*hold{}, map[holdID]chan struct{}{}
 	s.stopping, s.stop = context.WithCancel(context.Background())
+	s.draining, s.endDrain = context.WithCancel(context.Background())
 
 	s.operations = map[string]operation{
 		"POST /v1/begin":       verb(s, s.begin),
@@ -114,6 +118,7 @@ func (s *Server) Close(ctx context.Context) error {
 	if err != nil {
 		err = s.http.Close()
 	}
+	s.endDrain()
 	s.conns.Wait()
 	for _, w := range s.witnesses {
 		err = errors.Join(err, w.close())

@@ -25,7 +25,11 @@ func (s *Server) withHandle(c *call, handle string, serve func(*hold, *lock.Poli
 		return forbiddenScope()
 	}
 	id := idOf(ticket)
-	defer s.holds.lock(id)()
+	unlock := s.holds.lock(c.lockWaits, id)
+	if unlock == nil {
+		return unavailable()
+	}
+	defer unlock()
 	h := s.holds.get(id)
 	if h != nil && h.ticket.Attempt == ticket.Attempt && h.ticket.Token != ticket.Token {
 		s.suspend(h) // its begin was repeated: the store knows which token is the last
