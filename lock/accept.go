@@ -83,11 +83,13 @@ type acceptance struct {
 	options *AcceptOptions
 	request []byte   // sealed
 	stand   []Record // by item; absent until the store says otherwise
+	durable []bool   // by item: the store has said of what stands that it is applied
 	stored  int
 }
 
 func (g *Gate) accept(ctx context.Context, req *Request, o *AcceptOptions) (d Decision, err error) {
-	a := &acceptance{req: req, options: o, request: Seal(req.Request()), stand: make([]Record, len(req.Items))}
+	n := len(req.Items)
+	a := &acceptance{req: req, options: o, request: Seal(req.Request()), stand: make([]Record, n), durable: make([]bool, n)}
 	if o.Object != "" {
 		unlock, err := g.queues.lock(ctx, o.Object)
 		if err != nil {
@@ -102,9 +104,10 @@ func (g *Gate) accept(ctx context.Context, req *Request, o *AcceptOptions) (d De
 	for range maxRounds {
 		batch, of := a.changes(g.grace)
 		if len(batch) == 0 {
-			return a.conclude(), nil
-		}
-		if o.Full {
+			if batch, of = a.confirmations(); len(batch) == 0 {
+				return a.conclude(), nil
+			}
+		} else if o.Full {
 			return d, ErrFull
 		}
 		// Dead after this: the queue lists an event that never comes, which is struck.
@@ -119,8 +122,9 @@ func (g *Gate) accept(ctx context.Context, req *Request, o *AcceptOptions) (d De
 		if err != nil {
 			return d, err
 		}
-		for i := range results {
-			if a.stand[of[i]] = results[i].Standing; results[i].Applied(batch[i]) && batch[i].Seen {
+		for i, at := range of {
+			a.stand[at], a.durable[at] = results[i].Standing, results[i].Applied(batch[i])
+			if a.durable[at] && batch[i].Seen {
 				a.stored++
 			}
 		}
@@ -159,6 +163,17 @@ func (a *acceptance) changes(grace time.Duration) (batch []Change, of []int) {
 			batch, of = append(batch, Change{Expect: r.Version, Next: a.accepted(r, &a.req.Items[i]), Seen: true}), append(of, i)
 		case r.Lease <= 0:
 			batch, of = append(batch, Change{Expect: r.Version, Next: lapsed(r, grace)}), append(of, i)
+		}
+	}
+	return batch, of
+}
+
+// confirmations returns changes that change nothing, for the items that were found stored. What
+// an accept that timed out has left can be read, though no standby has it.
+func (a *acceptance) confirmations() (batch []Change, of []int) {
+	for i := range a.stand {
+		if r := &a.stand[i]; !a.durable[i] && !r.Newer() && isStored(r) {
+			batch, of = append(batch, Change{Expect: NewVersion(), Next: Record{Key: a.req.Items[i].Key, Version: r.Version}}), append(of, i)
 		}
 	}
 	return batch, of

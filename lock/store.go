@@ -18,7 +18,9 @@ import (
 // # Durability
 //
 // A change that was applied survives what the store's documentation says it
-// survives; for the strict stores, the loss of the process and of the power.
+// survives; for the strict stores, the loss of the process and of the power. What
+// is only read may not have reached a standby yet. To wait for that, send a change
+// that expects a version which never stood, and whose Next has the one that stands.
 //
 // # Time
 //

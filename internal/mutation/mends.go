@@ -321,6 +321,8 @@ var Mends = []Mend{
 		`case r.State != StateDone:`, `case false:`}}}},
 	{"./internal/inbox", "TestSwitchToInbox", Mutation{"inbox: an accept ends the doubt", []Edit{{"lock/accept.go",
 		`if r.State != StateUnknown {`, `if true {`}}}},
+	{"./lock/pglock", "TestSynchronousStandby", Mutation{"inbox: what no standby has is acknowledged", []Edit{{"lock/accept.go",
+		`!a.durable[i] && `, `false && `}}}},
 	{"./internal/inbox", "TestSwitchFromInbox", Mutation{"inbox: a sender runs what is acknowledged", []Edit{{"lock/decide.go",
 		`&& p.Schedule == nil {`, `&& false {`}}}},
 	{"./internal/inbox", "TestLate2xxIsProof", Mutation{"inbox: a late 2xx is no proof over accepted and dead", []Edit{{"lock/pendingwrite.go",

@@ -103,3 +103,41 @@ func Outage(t *testing.T, s lock.Store, server Server) {
 	server.Resume(t)
 	MustApply(t, s, Begin("after"))
 }
+
+// Gate returns a Gate on a store, which is closed with the test.
+func Gate(t testing.TB, s lock.Store, timeout time.Duration) *lock.Gate {
+	g := lock.NewGate(s, lock.Options{StoreTimeout: timeout})
+	t.Cleanup(func() { _ = g.Close(t.Context()) }) // a test may leave the store out of reach
+	return g
+}
+
+// Delivery is one of the event that Begin begins.
+func Delivery(text string) *lock.Request {
+	return &lock.Request{
+		Items:   []lock.Item{{Key: Begin(text).Next.Key, Text: text}},
+		Policy:  &lock.Policy{Lease: time.Minute, AppLimit: time.Hour, Retention: time.Hour},
+		Request: func() []byte { return []byte(text) },
+	}
+}
+
+// Uncopied shows that an inbox acknowledges no event that stands on its server alone, however
+// often the sender comes. The server's copies are away, and the store waits for them.
+func Uncopied(t *testing.T, s lock.Store) {
+	g, req := Gate(t, s, 500*time.Millisecond), Delivery("uncopied")
+	refused := func(o lock.AcceptOptions) {
+		if d := g.Accept(t.Context(), req, o); d.Verdict != lock.Unavailable {
+			t.Errorf("%+v: verdict %d", o, d.Verdict)
+		}
+	}
+	for stands := false; !stands; {
+		refused(lock.AcceptOptions{})
+		got, err := s.Read(t.Context(), []lock.Key{req.Items[0].Key})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stands = got[0].Exists()
+	}
+	for _, o := range []lock.AcceptOptions{{}, {Object: "order:7"}, {Full: true}} {
+		refused(o)
+	}
+}

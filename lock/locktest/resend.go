@@ -16,6 +16,18 @@ var resendCases = []testCase{
 		p.applied(d)
 		p.same(p.applied(d), d.Next)
 	}},
+	{"a change that only names what stands is found applied, and never writes", func(p *rig) {
+		b := begin("e")
+		confirm := lock.Change{Expect: lock.NewVersion(), Next: lock.Record{Key: b.Next.Key, Version: b.Next.Version}}
+		p.refused(confirm, lock.Record{})
+		r := p.applied(b)
+		p.same(p.applied(confirm), b.Next)
+		p.same(p.read(r.Key), b.Next)
+		p.refused(confirm, p.applied(done(r, "x")))
+		p.pass(2 * retain)
+		p.refused(confirm, lock.Record{})
+		p.same(p.read(r.Key), lock.Record{})
+	}},
 	{"a change sent again moves no moment", func(p *rig) {
 		b := begin("e")
 		p.applied(b)

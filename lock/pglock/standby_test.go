@@ -53,6 +53,7 @@ func TestSynchronousStandby(t *testing.T) {
 			again = got[0].Version == c.Next.Version // it is committed here
 		}
 	}
+	locktest.Uncopied(t, s)
 	standby("")
 	locktest.MustApply(t, s, locktest.Begin("another"))
 }

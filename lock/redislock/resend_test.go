@@ -46,6 +46,7 @@ func TestReplicasSentAgain(t *testing.T) {
 					t.Errorf("sent%s: %v", where, err)
 				}
 			}
+			locktest.Uncopied(t, s)
 			replica.Resume(t)
 			await(t, func() bool { return apply(s, e) == nil })
 			replica.Kill(t)
