@@ -187,6 +187,8 @@ var Mends = []Mend{
 		`~0 + (first_seen = 0)`, `0`}}}},
 	{"./lock/mysqllock", "TestStore/parameters_$/inbox/said_to_be_the_same", Mutation{"a request that was not sent is lost", []Edit{{"lock/mysqllock/upsert.go",
 		`length(VALUES(request)) = 0`, `false`}}}},
+	{"./lock/mysqllock", "TestVanishedInTransaction", Mutation{"mysql: a replica that has vanished keeps its locks", []Edit{{"lock/mysqllock/connect.go",
+		`c.learned.endsIdle != nil`, `false`}}}},
 	{"./internal/inbox", "TestOnlyABeginSays", Mutation{"a begin sends the stored request again", []Edit{{"lock/acquisition_store.go",
 		`SameRequest: same}`, `SameRequest: same && false}`}}}},
 	{"./lock/mysqllock", "/C10_a_request_counts", Mutation{"C10 a begin fits where its settle does not", []Edit{{"lock/mysqllock/statement.go",

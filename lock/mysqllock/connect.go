@@ -109,6 +109,9 @@ type serverInfo struct {
 	packet    atomic.Int64 // how large a statement may be; 0: that is not known yet
 	returning atomic.Bool  // see hasReturning
 	connected func()       // of each; nil: nobody is
+	// endsIdle is told of each that the server will end when it idles. Nil: they are not the
+	// store's own, and have no transactions.
+	endsIdle func()
 }
 
 // setup is told to each new connection. At the servers' own default of isolation, a
@@ -116,6 +119,26 @@ type serverInfo struct {
 // cluster, what others have committed is there a little later, unless one waits for
 // it: a settle would not find its own begin.
 var setup = []string{"SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "SET SESSION wsrep_sync_wait = 1"}
+
+// A replica that vanishes in a transaction would keep its rows locked until TCP gives up, for
+// hours. MySQL can't tell such a connection from one that idles in the pool, so there the pool
+// lets go of them after mostIdle.
+const (
+	limitTransaction = "SET SESSION idle_transaction_timeout = 5"
+	limitConnection  = "SET SESSION wait_timeout = 30"
+	mostIdle         = 25 * time.Second
+)
+
+// limitIdling sets the first of these that is taken. A pooler may refuse both; a connection that
+// is lost fails its next statement too.
+func (c connector) limitIdling(ctx context.Context, e driver.ExecerContext) {
+	if _, err := e.ExecContext(ctx, limitTransaction, nil); err == nil {
+		return
+	}
+	if _, err := e.ExecContext(ctx, limitConnection, nil); err == nil {
+		c.learned.endsIdle()
+	}
+}
 
 // hasReturning asks whether INSERT ... RETURNING may be used: by MariaDB from 10.11 on, which
 // alone reads the comment, and not on a Galera node, which runs a statement again by itself.
@@ -136,6 +159,9 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 		if _, err := e.ExecContext(ctx, statement, nil); err != nil && numberOf(err) != unknownVariable {
 			return nil, errors.Join(err, conn.Close())
 		}
+	}
+	if c.learned.endsIdle != nil {
+		c.limitIdling(ctx, e)
 	}
 	packet, err := number(ctx, conn, "SELECT @@max_allowed_packet")
 	if err != nil {

@@ -79,6 +79,7 @@ func lost(err error) bool {
 	switch numberOf(err) {
 	case 0:
 	case 1053, 1927, // the server shuts down; the connection was killed
+		4031, // MySQL has ended it for idling
 		1047: // a Galera node that has lost its cluster, or not yet found it
 		return true
 	default:

@@ -102,6 +102,7 @@ func Open(o Options) (*Store, error) {
 	s.db.SetMaxOpenConns(o.Pool)
 	s.db.SetMaxIdleConns(o.Pool)
 	s.db.SetConnMaxIdleTime(5 * time.Minute)
+	learned.endsIdle = func() { s.db.SetConnMaxIdleTime(mostIdle) }
 	s.db.SetConnMaxLifetime(time.Hour)
 	return s, nil
 }

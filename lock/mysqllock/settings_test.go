@@ -87,6 +87,29 @@ func TestLockWait(t *testing.T) {
 	}
 }
 
+// A replica vanishes while its transaction holds a row, and the server hears nothing of that.
+func TestVanishedInTransaction(t *testing.T) {
+	server := servers.MariaDB(t)
+	database := server.Database(t)
+	s := opened(t, mysqllock.Options{URL: server.URL(database)})
+	e := locktest.Begin("e")
+	locktest.MustApply(t, s, e)
+	tx, err := opened(t, mysqllock.Options{URL: server.URL(database)}).Pool().BeginTx(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tx.Rollback()
+	if _, err := tx.Exec("SELECT 1 FROM oncegate_claims FOR UPDATE"); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.WaitLimit)
+	defer cancel()
+	settle := locktest.Settle(e)
+	if results, err := s.Apply(ctx, []lock.Change{settle}); err != nil || !results[0].Applied(settle) {
+		t.Errorf("another replica's settle: %v", err)
+	}
+}
+
 // The server dies in the middle of a batch's transaction, and comes back: nothing of
 // the batch is there, and it is made when it is sent again.
 func TestKilledInBatch(t *testing.T) {

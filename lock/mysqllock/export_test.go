@@ -1,0 +1,6 @@
+package mysqllock
+
+import "database/sql"
+
+// Pool returns the store's own connections.
+func (s *Store) Pool() *sql.DB { return s.db }
