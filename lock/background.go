@@ -108,6 +108,8 @@ func (b *Background) run(ctx context.Context) {
 func (b *Background) once(ctx context.Context) (more bool) {
 	whole, cancel := context.WithTimeout(ctx, b.o.Lease*3/4)
 	defer cancel()
+	purging, stop := context.WithTimeout(ctx, b.o.Lease*5/8) // a sweep may take all of its time
+	defer stop()
 	ctx, end := context.WithTimeout(ctx, b.o.Lease/2)
 	defer end()
 	b.adopt()
@@ -129,10 +131,11 @@ func (b *Background) once(ctx context.Context) (more bool) {
 	if b.more = false; !has {
 		return false
 	}
-	for _, work := range []func(context.Context) error{b.sweep, b.purge} {
-		if err := work(ctx); err != nil && b.shutdown.Err() == nil {
-			b.failed(err)
-		}
+	if err := b.sweep(ctx); err != nil && b.shutdown.Err() == nil {
+		b.failed(err)
+	}
+	if err := b.purge(purging); err != nil && b.shutdown.Err() == nil {
+		b.failed(err)
 	}
 	b.startFigures()
 	if err := b.pollWitnesses(whole); err != nil && whole.Err() == nil {

@@ -8,7 +8,7 @@ import (
 
 // Figures are how many records there are.
 type Figures struct {
-	// Claims that are running or unknown are as of now; of a scope that has a
+	// Claims that are running or unknown are as of now (but see Filter.SoFar); of a scope that has a
 	// retry window at most MostUnfinished of each state are counted, or as many as the
 	// last survey found. All others are the last survey's, and missing before it.
 	Claims map[ScopeState]int
@@ -84,7 +84,7 @@ func (b *Background) figures(ctx context.Context, s *surveyor) error {
 func (b *Background) countOpen(ctx context.Context, f *Figures, at ScopeState, retryWindow time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, b.o.Lease/2)
 	defer cancel()
-	found, err := b.catalog.List(ctx, Filter{Namespace: b.o.Namespace, Scope: at.Scope, State: at.State}, Cursor{}, MostUnfinished)
+	found, err := b.catalog.List(ctx, Filter{Namespace: b.o.Namespace, Scope: at.Scope, State: at.State, SoFar: true}, Cursor{}, MostUnfinished)
 	if err != nil {
 		return err
 	}

@@ -219,6 +219,9 @@ type Filter struct {
 	// Recent lets a listing of running records leave out those whose lease ran out over five
 	// minutes ago, which a sweep would have found. Then no store reads its table for it.
 	Recent bool
+	// SoFar lets such a listing leave out what the store has not come to yet, where it reads its
+	// table a part at a time. It is for who asks again and again: each listing takes that further.
+	SoFar bool
 	// Newer selects what a newer release has written.
 	Newer bool
 	// RunsOver selects records whose app can't be running any more.

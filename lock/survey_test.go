@@ -104,6 +104,28 @@ func TestSurvey(t *testing.T) {
 	bubble(t, "what is left past retention is counted", testWhatIsLeftPastRetentionIsCounted)
 }
 
+// An unlistedStore never comes to the end of a listing.
+type unlistedStore struct{ *memlock.Store }
+
+func (unlistedStore) List(ctx context.Context, _ lock.Filter, _ lock.Cursor, _ int) ([]lock.Record, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestPurgeHasItsOwnTime(t *testing.T) {
+	bubble(t, "B59 the sweep takes all of its own", func(t *testing.T, r *rig) {
+		g := r.gate()
+		r.run(g, ask("evt_done")).Settle(done(""))
+		time.Sleep(time.Hour)
+		b := lock.StartBackground(g, unlistedStore{r.store}, lock.BackgroundOptions{Namespace: "shop"})
+		time.Sleep(time.Minute)
+		b.Close()
+		if counts, err := r.store.Count(t.Context(), "shop"); err != nil || counts.Over != 0 {
+			t.Errorf("%+v, %v", counts, err)
+		}
+	})
+}
+
 func testWhatIsLeftPastRetentionIsCounted(t *testing.T, r *rig) {
 	g := r.gate()
 	for i := range 25 {

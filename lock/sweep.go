@@ -5,7 +5,7 @@ import "context"
 // sweep writes unknown for the attempts whose lease is over, so that nothing
 // stays running because nobody asks.
 func (b *Background) sweep(ctx context.Context) error {
-	f := Filter{Namespace: b.o.Namespace, State: StateRunning, LeaseOver: true}
+	f := Filter{Namespace: b.o.Namespace, State: StateRunning, LeaseOver: true, SoFar: true}
 	return b.pages(ctx, f, Cursor{}, func(records []Record) error {
 		var batch []Change
 		for i := range records {

@@ -13,7 +13,7 @@ import (
 
 // List implements lock.Catalog. Its records lack AnswerBody, and what is in Request. A
 // listing of what is running or waiting, or of leases that are over, is quick
-// however large the table; any other may go through all of it.
+// however large the table, but for the walk of an openSet; any other may go through all of it.
 func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	if f.LeaseOver || f.State == lock.StateRunning && !f.Recent {
 		return s.listOpen(ctx, &f, after, limit)

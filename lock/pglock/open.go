@@ -2,6 +2,7 @@ package pglock
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -20,8 +21,8 @@ const (
 	promptCommit, slowCommit = 5 * time.Second, time.Minute
 	// openAnew is how often all are looked for again, whatever was missed.
 	openAnew = time.Hour
-	// mostOpen bounds what is remembered. Beyond it, nothing is.
-	mostOpen = 200_000
+	// That is a walk, of so many records a statement, and for so long in one look.
+	walkStep, walkTime = 2000, time.Second
 
 	// A renewal moves opened_at on when that is reopenAfter old, so what is running on a
 	// lease, of ten minutes at most, was opened within recently.
@@ -32,11 +33,13 @@ const (
 // were last looked at, in order. What came to be so since a moment of the
 // server's clock is found by an index, and looked at next time; all other
 // records have come to rest for good, but for what is opened anew, which has
-// a new moment.
+// a new moment. What lies further back than a look may read is walked through,
+// in the order in which it was opened.
 type openSet struct {
 	places []place
 	looked time.Time // by the server's clock; zero: nothing is known
-	anew   time.Time // when to forget all this, by our own clock
+	walked time.Time // what was opened after this may be missing; zero: the walk has ended
+	anew   time.Time // when to walk through all again, by our own clock
 }
 
 // listOpen lists what f selects among what is running.
@@ -45,13 +48,14 @@ func (s *Store) listOpen(ctx context.Context, f *lock.Filter, after lock.Cursor,
 	o := s.opens[f.Namespace]
 	s.mu.Unlock()
 	// The later pages of a listing go by what its first page found.
-	if after == (lock.Cursor{}) || o.looked.IsZero() {
-		if o, err = s.lookForOpen(ctx, f.Namespace, o); err != nil {
-			return nil, err
-		}
+	for look := after == (lock.Cursor{}) || o.looked.IsZero(); look || !o.walked.IsZero() && !f.SoFar; look = false {
+		err := s.read(ctx, "list", func(c *pgx.Conn) error { return s.lookForOpen(ctx, c, f.Namespace, &o) })
 		s.mu.Lock()
 		s.opens[f.Namespace] = o
 		s.mu.Unlock()
+		if err != nil {
+			return nil, err
+		}
 	}
 	places := o.places
 	if after != (lock.Cursor{}) {
@@ -81,48 +85,85 @@ func first(places []place, start place) int {
 	return i
 }
 
-// lookForOpen returns what is open now, knowing what was.
-func (s *Store) lookForOpen(ctx context.Context, namespace string, known openSet) (openSet, error) {
-	if time.Now().After(known.anew) || len(known.places) > mostOpen {
-		known = openSet{anew: time.Now().Add(openAnew)}
+// lookForOpen brings o up to date, and its walk further. After an error o has what was walked.
+func (s *Store) lookForOpen(ctx context.Context, c *pgx.Conn, namespace string, o *openSet) error {
+	var micro int64
+	if err := c.QueryRow(ctx, `SELECT `+micros("now()")).Scan(&micro); err != nil {
+		return err
 	}
-	next := openSet{anew: known.anew}
-	err := s.read(ctx, "list", func(c *pgx.Conn) error {
-		next.places = nil
-		var now int64
-		if err := c.QueryRow(ctx, `SELECT `+micros("now()")).Scan(&now); err != nil {
+	now := time.UnixMicro(micro)
+	if time.Now().After(o.anew) && o.walked.IsZero() {
+		o.walked, o.anew = time.Unix(0, 0), time.Now().Add(openAnew)
+	}
+	if lately := now.Add(-slowCommit); o.looked.Before(lately) {
+		if from := o.looked.Add(-slowCommit); !o.looked.IsZero() && (o.walked.IsZero() || from.Before(o.walked)) {
+			o.walked = from
+		}
+		o.looked = lately
+	}
+	if err := s.walk(ctx, c, namespace, o); err != nil {
+		return err
+	}
+	var places []place
+	if err := addRunning(ctx, c, &places, s.openedBetween(namespace, o.looked, now)); err != nil {
+		return err
+	}
+	for chunk := range slices.Chunk(o.places, openChunk) {
+		if err := addRunning(ctx, c, &places, s.selectOf(selectPlaces, namespace, chunk)); err != nil {
 			return err
 		}
-		next.looked = time.UnixMicro(now)
-		if err := addRunning(ctx, c, &next.places, s.openedBetween(namespace, known.looked, next.looked)); err != nil {
+	}
+	o.places, o.looked = inOrder(places), now
+	return nil
+}
+
+// walk goes on with o's walk, and leaves most of the caller's time for the rest.
+func (s *Store) walk(ctx context.Context, c *pgx.Conn, namespace string, o *openSet) error {
+	start, most := time.Now(), walkTime
+	if end, bounded := ctx.Deadline(); bounded {
+		most = min(most, time.Until(end)/4)
+	}
+	var found []place
+	defer func() { o.places = inOrder(slices.Concat(o.places, found)) }() // others read the former
+	for !o.walked.IsZero() && time.Since(start) < most {
+		q, next := s.selectOpened(namespace), time.Time{}
+		q.Add(`opened_at > ? AND opened_at <= `, o.walked)
+		switch until, err := s.openedNth(ctx, c, "opened_at > $1", o.walked, walkStep); {
+		case errors.Is(err, pgx.ErrNoRows):
+			q.Add(`'infinity'`)
+		case err != nil:
+			return err
+		default:
+			next = time.UnixMicro(until)
+			q.Add(`?`, next)
+		}
+		if err := addRunning(ctx, c, &found, q); err != nil {
 			return err
 		}
-		for chunk := range slices.Chunk(known.places, openChunk) {
-			if err := addRunning(ctx, c, &next.places, s.selectOf(selectPlaces, namespace, chunk)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return openSet{}, err
+		o.walked = next
 	}
-	slices.SortFunc(next.places, place.compare)
-	next.places = slices.CompactFunc(next.places, func(a, b place) bool { return a.compare(b) == 0 })
-	return next, nil
+	return nil
+}
+
+func inOrder(places []place) []place {
+	slices.SortFunc(places, place.compare)
+	return slices.CompactFunc(places, func(a, b place) bool { return a.compare(b) == 0 })
 }
 
 const selectPlaces = `SELECT scope, digest`
 
-// openedBetween selects what may have been opened between two looks; before the first, all.
-func (s *Store) openedBetween(namespace string, last, now time.Time) *columns.Query {
-	if last.IsZero() {
-		return s.selectOf(selectPlaces, namespace, nil)
-	}
+// selectOpened begins a query that goes on with a condition on opened_at, and by that index.
+func (s *Store) selectOpened(namespace string) *columns.Query {
 	q := &columns.Query{Number: parameter}
-	q.Add(selectPlaces+` FROM `+s.sql.claims+` WHERE `+unindexedNamespace+` = ?
-		AND (opened_at BETWEEN ? AND 'infinity' OR opened_at BETWEEN ? AND ?)`,
-		namespace, last.Add(-promptCommit), last.Add(-slowCommit), now.Add(-slowCommit))
+	q.Add(selectPlaces+` FROM `+s.sql.claims+` WHERE `+unindexedNamespace+` = ? AND `, namespace)
+	return q
+}
+
+// openedBetween selects what may have been opened between two looks.
+func (s *Store) openedBetween(namespace string, last, now time.Time) *columns.Query {
+	q := s.selectOpened(namespace)
+	q.Add(`(opened_at BETWEEN ? AND 'infinity' OR opened_at BETWEEN ? AND ?)`,
+		last.Add(-promptCommit), last.Add(-slowCommit), now.Add(-slowCommit))
 	return q
 }
 

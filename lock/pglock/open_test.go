@@ -144,6 +144,20 @@ func TestRecentListsWhatIsRenewed(t *testing.T) {
 	}
 }
 
+// A replica that leads again after a while walks through what was opened meanwhile.
+func TestListOpenAfterAPause(t *testing.T) {
+	p := servers.Postgres(t)
+	database := p.Database(t)
+	s := opened(t, pglock.Options{URL: p.URL(database)})
+	runningKeys(t, s, 9)
+	locktest.MustApply(t, s, locktest.Begin("meanwhile"))
+	p.Exec(t, database, "UPDATE oncegate_claims SET opened_at = opened_at - interval '20 min'")
+	s.LookedEarlier("shop", 30*time.Minute)
+	if got := runningKeys(t, s, 9); got != "meanwhile" {
+		t.Errorf("listed %q", got)
+	}
+}
+
 func TestSlowCommitIsListed(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)

@@ -80,9 +80,7 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 		from = "opened_at > $1"
 	}
 	// Neither statement is prepared; see plannedAnew.
-	var until int64
-	err = c.QueryRow(ctx, `SELECT `+micros("opened_at")+` FROM `+s.sql.claims+` WHERE `+from+` ORDER BY opened_at OFFSET $2::int8 LIMIT 1`,
-		pgx.QueryExecModeExec, p.at, int64(limit-1)).Scan(&until)
+	until, err := s.openedNth(ctx, c, from, p.at, limit)
 	end = errors.Is(err, pgx.ErrNoRows)
 	if err != nil && !end {
 		return 0, false, err
@@ -115,4 +113,12 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 	}
 	p.at, p.past = time.UnixMicro(until), true
 	return removed, end, nil
+}
+
+// openedNth is when the n-th record was opened, in Unix microseconds, of those that a condition
+// on a moment selects. The error is pgx.ErrNoRows where they are fewer.
+func (s *Store) openedNth(ctx context.Context, c *pgx.Conn, from string, at time.Time, n int) (opened int64, err error) {
+	err = c.QueryRow(ctx, `SELECT `+micros("opened_at")+` FROM `+s.sql.claims+` WHERE `+from+` ORDER BY opened_at OFFSET $2::int8 LIMIT 1`,
+		pgx.QueryExecModeExec, at, int64(n-1)).Scan(&opened)
+	return opened, err
 }

@@ -26,3 +26,10 @@ func (s *Store) NextPurge(namespace string) time.Time { return s.purges[namespac
 
 // PurgeNow ends the pause after a pass.
 func (s *Store) PurgeNow() { clear(s.purges) }
+
+// LookedEarlier moves back the last look for what is running.
+func (s *Store) LookedEarlier(namespace string, by time.Duration) {
+	o := s.opens[namespace]
+	o.looked = o.looked.Add(-by)
+	s.opens[namespace] = o
+}
