@@ -36,7 +36,7 @@ func (g *Gate) enqueue(ctx context.Context, q *queue, r *Record) error {
 			}
 			q.waiting = append(q.waiting, r.Key)
 		}
-		applied, err := g.rewrite(ctx, q.record())
+		applied, err := g.write(ctx, q.record(), false)
 		if applied && position > 0 {
 			r.queueFor(time.Duration(position) * minRecheck)
 		}

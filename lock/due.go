@@ -123,9 +123,14 @@ func (g *Gate) Postpone(k Key, by time.Duration) error {
 	return err
 }
 
-// rewrite writes a record that was read and then changed, unless another has written since.
+// rewrite is write for who works the inbox off.
 func (g *Gate) rewrite(ctx context.Context, r *Record) (applied bool, err error) {
-	change := Change{Expect: r.Version, Next: *r}
+	return g.write(ctx, r, true)
+}
+
+// write writes a record that was read and then changed, unless another has written since.
+func (g *Gate) write(ctx context.Context, r *Record, drains bool) (applied bool, err error) {
+	change := Change{Expect: r.Version, Next: *r, Drains: drains}
 	change.Next.Version = NewVersion()
 	results, err := g.apply(ctx, []Change{change})
 	return err == nil && results[0].Applied(change), err

@@ -117,7 +117,7 @@ func (g *Gate) makeRun(n *Notification, r *run, perform SendFunc) {
 	ending = perform(r.turns.start)
 	r.answer, r.err = ending.Answer, nil
 	// Where this fails, which is counted, those who wait elsewhere make a run of their own.
-	_ = g.updateSeries(g.deadline(), n.Series, n.retention(), func(s *series) (bool, error) {
+	_ = g.updateSeries(g.deadline(), n.Series, n.retention(), false, func(s *series) (bool, error) {
 		if s.record.Token != last.series || s.Answered >= last.number {
 			return false, nil
 		}

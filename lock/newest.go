@@ -26,7 +26,7 @@ func (a *Attempt) Older(k Key, stamp Stamp, wait time.Duration) (older bool, err
 	event := a.req.Items[0].Key
 	for until := time.Now().Add(wait); ; {
 		ctx, cancel := a.seriesContext()
-		err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, func(s *series) (write bool, err error) {
+		err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, a.req.Due != nil, func(s *series) (write bool, err error) {
 			older, err = a.g.compare(ctx, s, event, stamp)
 			return !older, err
 		})

@@ -53,7 +53,7 @@ func (g *Gate) number(k Key, retain time.Duration, a *arrivals) error {
 		return err
 	}
 	defer unlock()
-	return g.updateSeries(ctx, k, retain, func(s *series) (bool, error) {
+	return g.updateSeries(ctx, k, retain, false, func(s *series) (bool, error) {
 		a.before = position{s.record.Token, s.Arrived}
 		for _, event := range a.events {
 			if s.Arrived++; event != (Digest{}) && s.index(event) < 0 {

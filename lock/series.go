@@ -80,7 +80,7 @@ func (g *Gate) readSeries(ctx context.Context, k Key) (*series, error) {
 
 // updateSeries calls change with what stands, until what that makes of it is written, or it
 // reports that nothing is to be. After a lost reply it may find its own change made.
-func (g *Gate) updateSeries(ctx context.Context, k Key, retain time.Duration, change func(*series) (bool, error)) error {
+func (g *Gate) updateSeries(ctx context.Context, k Key, retain time.Duration, drains bool, change func(*series) (bool, error)) error {
 	s, err := g.readSeries(ctx, k)
 	for err == nil {
 		if write, err := change(s); err != nil || !write {
@@ -88,7 +88,7 @@ func (g *Gate) updateSeries(ctx context.Context, k Key, retain time.Duration, ch
 		}
 		s.Candidates = s.Candidates[max(0, len(s.Candidates)-maxCandidates):]
 		fields, _ := json.Marshal(s) // numbers and digests always marshal
-		c := Change{Expect: s.record.Version, Next: s.record}
+		c := Change{Expect: s.record.Version, Next: s.record, Drains: drains}
 		c.Next.Version, c.Next.Group, c.Next.Retain = NewVersion(), string(fields), max(retain, s.record.Retain)
 		var results []Result
 		if results, err = g.apply(ctx, []Change{c}); err != nil || results[0].Applied(c) {

@@ -80,6 +80,9 @@ type Change struct {
 	// SameRequest says that the record which is expected has Next.Request already, so that a
 	// driver need not send it.
 	SameRequest bool
+	// Drains says that the inbox can't deliver what it holds without this change, so that a full
+	// store takes it if it can. A change of what is acknowledged need not say so.
+	Drains bool
 }
 
 // Size is about how many bytes of a round trip the change takes.

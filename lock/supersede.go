@@ -27,7 +27,7 @@ func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	ctx, cancel := a.seriesContext()
 	defer cancel()
 	event := a.req.Items[0].Key
-	err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, func(s *series) (bool, error) {
+	err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, a.req.Due != nil, func(s *series) (bool, error) {
 		number, later, err := a.g.after(ctx, s, event)
 		// The success is of one whose sender waited, as while the inbox drains.
 		if superseded = s.lastSuccess() > number || slices.ContainsFunc(later, wasSent); superseded || err != nil {

@@ -33,7 +33,7 @@ func (r *release) change() Change {
 	} else if r.unsure {
 		next.Retain = lateTake
 	}
-	return Change{Expect: r.standing.Version, Next: next}
+	return Change{Expect: r.standing.Version, Next: next, Drains: r.held()}
 }
 
 // detach makes releases of some of the set's turns, which may then be asked for again.

@@ -38,7 +38,7 @@ func (g *Gate) newTurnSet(namespace string, turns []Turn, holder string, p *Poli
 func (s *turnSet) take(ctx context.Context, others []Change, turns ...*turnState) ([]Result, error) {
 	batch, sent := slices.Clip(others), time.Now()
 	for _, t := range turns {
-		batch = append(batch, Change{Expect: t.standing.Version, Next: Record{
+		batch = append(batch, Change{Expect: t.standing.Version, Drains: s.worker, Next: Record{
 			Key: t.key, Text: t.Object, Role: RoleTurn, Reason: s.holder,
 			Token: t.token, Version: NewVersion(), Retain: s.lease + s.appLimit,
 		}})

@@ -15,7 +15,10 @@ import (
 // perRun bounds the changes of one run, during which the server serves nobody else.
 const perRun = 256
 
-var errAnswer = fmt.Errorf("the server's answer has another form than the script's: %w", lock.ErrUnfit)
+var (
+	errAnswer = fmt.Errorf("the server's answer has another form than the script's: %w", lock.ErrUnfit)
+	errFull   = fmt.Errorf("redis: apply: %w: it uses more than its maxmemory", lock.ErrUnavailable)
+)
 
 // Apply implements lock.Store.
 func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
@@ -65,7 +68,7 @@ func (s *Store) changes(at shard, batch []lock.Change, places []int) (run, error
 	if at.slot != anySlot {
 		absent = []any{s.absentKey(at)}
 	}
-	r := newRun(2+len(places)+len(absent), 4+3*len(places))
+	r := newRun(2+len(places)+len(absent), 5+3*len(places))
 	r.add(s.runningKey(at), s.waitingKey(at))
 	size := 0
 	for _, i := range places {
@@ -73,7 +76,7 @@ func (s *Store) changes(at shard, batch []lock.Change, places []int) (run, error
 		size += batch[i].Size()
 	}
 	r.add(absent...)
-	r.add(s.options.Replicas > 0, int(lock.LastRole), int(lock.LastState), int(lock.KnownMarks))
+	r.add(s.options.Replicas > 0, int(lock.LastRole), int(lock.LastState), int(lock.KnownMarks), draining(batch, places))
 	values := make([]byte, 0, size/2) // Size is generous
 	for _, i := range places {
 		c := &batch[i]
@@ -101,12 +104,24 @@ func (s *Store) changes(at shard, batch []lock.Change, places []int) (run, error
 	return r, nil
 }
 
+// draining tells apply.lua which changes drain the inbox.
+func draining(batch []lock.Change, places []int) (flags []byte) {
+	for n, i := range places {
+		if batch[i].Drains {
+			flags = append(append(flags, make([]byte, n-len(flags))...), 1)
+		}
+	}
+	return flags
+}
+
 // changed reads what apply.lua returned.
 func changed(reply string, batch []lock.Change, places []int, results []lock.Result) (err error) {
 	now, reply := moment(reply), reply[momentSize:]
 	for _, i := range places {
 		c, r := &batch[i], &results[i].Standing
-		switch {
+		switch results[i] = (lock.Result{}); { // the run may have been made before
+		case len(reply) > 0 && reply[0] == 'F':
+			results[i].Err, reply = errFull, reply[1:]
 		case len(reply) > 0 && reply[0] == 'B':
 			*r, reply = moments.Moments{}.Applied(c), reply[1:]
 		case len(reply) > stampSize && reply[0] == 'C':

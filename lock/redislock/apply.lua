@@ -3,7 +3,8 @@
 -- KEYS: the set of what is running, the sorted set of what is waiting, the records, and in a
 -- cluster absentKey.
 -- ARGV: '1' if replicas are waited for; the highest role, state and mark that this
--- release knows; then for each record
+-- release knows; a byte for each change up to the last that drains the inbox, 1 if it does;
+-- then for each record
 --   the version that is expected, and a byte more if a delivery caused the change;
 --     '' for no record
 --   the value without its stamp
@@ -11,7 +12,7 @@
 --     in how many microseconds it is due.
 --
 -- Returns one string: now, and for each change 'B' (begun), 'C' and the stamp (changed),
--- or 'R' and the value that stands with its length in front (refused).
+-- 'R' and the value that stands with its length in front (refused), or 'F' (no room).
 --
 -- Nothing is undone after an error, so no record may cause one.
 local call, sub, byte = redis.call, string.sub, string.byte
@@ -62,11 +63,21 @@ local function refuse(value)
 	return 'R' .. struct.pack('<I4', #value) .. value
 end
 
-local function change(key, expect, value, ttl)
+-- A full server refuses no script that has begun with a removal: so its inbox still drains. What
+-- is new in the same batch must then be refused here. Neither command changes anything.
+local full
+local function makeWay()
+	if full == nil then
+		full = type(redis.pcall('ZADD', KEYS[2], 'XX', '0', '')) == 'table'
+		call('ZREM', KEYS[2], '')
+	end
+end
+
+local function change(key, expect, value, ttl, i)
 	local due
 	if byte(value, 20) % 2 == 1 then -- the mark of what is acknowledged
 		due, ttl = ttl, ''
-	elseif expect == '' and ttl == '' and call('SET', key, fresh .. value, 'NX') then
+	elseif expect == '' and ttl == '' and not full and call('SET', key, fresh .. value, 'NX') then
 		index(key, nil, byte(value, 17), ttl)
 		return 'B'
 	end
@@ -84,6 +95,7 @@ local function change(key, expect, value, ttl)
 			if ARGV[1] == '1' then
 				-- Replicas are waited for up to what this connection has written last, so
 				-- that is written once more: it may have been another that wrote it first.
+				makeWay()
 				call('SET', key, whole, 'KEEPTTL')
 			end
 			return refuse(whole)
@@ -100,9 +112,11 @@ local function change(key, expect, value, ttl)
 	else
 		return refuse(stands == '' and '' or call('GET', key))
 	end
-	-- A full server refuses no script that has begun with a removal: so its inbox still drains.
 	if old and byte(head, 45) % 2 == 1 then
+		makeWay()
 		inbox(key, old)
+	elseif full and old ~= RUNNING and byte(ARGV[5], i) ~= 1 then
+		return 'F'
 	end
 	if ttl == '' then
 		call('SET', key, stamp .. value)
@@ -116,8 +130,11 @@ local function change(key, expect, value, ttl)
 	return 'C' .. stamp
 end
 
-for i = 1, (#ARGV - 4) / 3 do
-	reply[i + 1] = change(KEYS[i + 2], ARGV[3 * i + 2], ARGV[3 * i + 3], ARGV[3 * i + 4])
+if ARGV[5] ~= '' then
+	makeWay()
+end
+for i = 1, (#ARGV - 5) / 3 do
+	reply[i + 1] = change(KEYS[i + 2], ARGV[3 * i + 3], ARGV[3 * i + 4], ARGV[3 * i + 5], i)
 end
 for field, n in pairs(counts) do
 	if n ~= 0 and call('HINCRBY', KEYS[2] .. '/backlog', field, n) <= 0 then

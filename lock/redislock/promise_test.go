@@ -80,7 +80,15 @@ func TestFullInboxIsWorkedOff(t *testing.T) {
 	}
 	begin := lock.Change{Expect: accept.Next.Version, Next: accept.Next}
 	begin.Next.State, begin.Next.Version = lock.StateRunning, lock.NewVersion()
-	locktest.MustApply(t, s, begin)
+	batch := []lock.Change{begin, locktest.Begin("new")}
+	if results, err := s.Apply(t.Context(), batch); err != nil || !results[0].Applied(begin) || !errors.Is(results[1].Err, lock.ErrUnavailable) {
+		t.Fatalf("a worker's begin, and a new event behind it: %+v, %v", results, err)
+	}
+	batch[0], batch[1] = locktest.Begin("new"), locktest.Begin("for a worker")
+	batch[1].Drains = true
+	if results, err := s.Apply(t.Context(), batch); err != nil || results[0].Err == nil || !results[1].Applied(batch[1]) {
+		t.Fatalf("a new event, and what drains behind it: %+v, %v", results, err)
+	}
 	settle := locktest.Settle(begin)
 	settle.Next.Normalize()
 	locktest.MustApply(t, s, settle)

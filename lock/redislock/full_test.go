@@ -1,0 +1,79 @@
+package redislock_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock"
+	"oncegate/lock/locktest"
+	"oncegate/lock/redislock"
+)
+
+// What a worker writes beside an event is taken by a full server too.
+func TestFullServerDrains(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		object string
+		lost   bool // the second event was listed for its object, and never stored
+		turn   bool
+		newest bool
+	}{
+		{name: "in order", object: "order:7"},
+		{name: "past one that was not stored", object: "order:7", lost: true},
+		{name: "by turns", turn: true},
+		{name: "the newest", newest: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			server := testenv.Redis(t)
+			s := opened(t, redislock.Options{URL: server.URL})
+			g, admin := locktest.Gate(t, s, 5*time.Second), raw(t, server.Addr)
+			events := []string{"first", "second", "third"}
+			for _, id := range events {
+				if d := g.Accept(t.Context(), locktest.Delivery(id), lock.AcceptOptions{Object: c.object}); d.Verdict != lock.Accepted {
+					t.Fatal(d.Verdict, d.Err)
+				}
+			}
+			if c.lost {
+				do(t, admin, "DEL", s.KeyOf(locktest.Begin("second").Next.Key))
+				events = []string{"first", "third"}
+			}
+			do(t, admin, "CONFIG", "SET", "maxmemory", "1")
+			if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("new")}); err == nil {
+				t.Fatal("it is not full")
+			}
+			for i, id := range events {
+				req := locktest.Delivery(id)
+				if c.turn { // with a delay it has a round trip of its own, as in a cluster it has a run
+					req.Turns, req.Delay = []lock.Turn{{Kind: "order", Object: "7", Wait: 5 * time.Second}}, time.Nanosecond
+				}
+				deliver(t, g, req, func(a *lock.Attempt) (err error) {
+					if c.newest {
+						_, err = a.Older(lock.KeyOf("shop", "oncegate:object:order", "7"), lock.Stamp{Whole: int64(i)}, 0)
+					}
+					return err
+				})
+			}
+		})
+	}
+}
+
+// deliver does what a worker does with an event that is due.
+func deliver(t *testing.T, g *lock.Gate, req *lock.Request, beforeStart func(*lock.Attempt) error) {
+	t.Helper()
+	req.Policy.Schedule = &lock.Schedule{Backoff: []time.Duration{time.Hour}, StuckFor: time.Hour}
+	var err error
+	if req.Due, err = g.Prepare(t.Context(), &lock.Record{Key: req.Items[0].Key}, req.Policy); req.Due == nil {
+		t.Fatalf("%s is not due: %v", req.Items[0].Text, err)
+	}
+	d := g.Begin(t.Context(), req)
+	if d.Verdict != lock.Run {
+		t.Fatal(d.Verdict, d.Err)
+	}
+	err = errors.Join(d.Attempt.Await(), beforeStart(d.Attempt), d.Attempt.Start())
+	d.Attempt.Settle(lock.Ending{State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: &lock.Answer{Status: 200}})
+	if _, _, next := g.Advance(req.Due, req.Policy); err != nil || next != nil {
+		t.Fatalf("%s: %v; the next: %v", req.Items[0].Text, err, next)
+	}
+}
