@@ -294,7 +294,7 @@ var Mends = []Mend{
 	{"./lock/pglock", "TestPurgeReads", Mutation{"sweep: each step of a purge joins the namespace", []Edit{{"lock/pglock/purge.go",
 		`gone.namespace`, `$2`}}}},
 	{"./lock/pglock", "TestSlowCommit", Mutation{"sweep: a slow commit is missed", []Edit{{"lock/pglock/open.go",
-		`now.Add(-slowCommit)`, `last.Add(-slowCommit)`}}}},
+		`now.Add(-slowCommit))`, `last.Add(-slowCommit))`}}}},
 	{"./lock/pglock", "TestLargeTable", Mutation{"sweep: one statement reads the table", []Edit{{"lock/pglock/open.go",
 		`= 2000, `, `= 2e9, `}}}},
 	{"./lock/pglock", "TestLargeTable", Mutation{"a listing of what is running lacks what was not walked", []Edit{{"lock/pglock/open.go",
