@@ -448,7 +448,7 @@ var Mends = []Mend{
 	{"./lock", "TestBackground", Mutation{"a lapse that the sweep finds is not told", []Edit{{"lock/sweep.go",
 		`Kind: EventLapsed`, `Kind: EventGrace`}}}},
 	{"./lock", "TestPurgeHasItsOwnTime", Mutation{"a slow sweep leaves the purge no time", []Edit{{"lock/background.go",
-		`b.o.Lease*5/8`, `b.o.Lease/2`}}}},
+		`if err := b.purge(purging)`, `_ = purging; if err := b.purge(ctx)`}}}},
 	{"./lock", "TestPending$", Mutation{"that there is no journal is not told", []Edit{{"lock/pendingwrites.go",
 		`o.g.observe(Event{Kind: EventJournalError, N: len(writes), Err: errNoJournal})`, ``}}}},
 	{"./lock", "TestSlowStore", Mutation{"slow store: a renewal is timed from a reply", []Edit{{"lock/renewal.go",
