@@ -124,7 +124,7 @@ func (s *Store) walk(ctx context.Context, c *pgx.Conn, namespace string, o *open
 		most = min(most, time.Until(end)/4)
 	}
 	var found []place
-	defer func() { o.places = inOrder(slices.Concat(o.places, found)) }() // others read the former
+	defer func() { o.places = inOrder(append(found, o.places...)) }() // others read the former
 	for !o.walked.IsZero() && time.Since(start) < most {
 		q, next := s.selectOpened(namespace), time.Time{}
 		q.Add(`opened_at > ? AND opened_at <= `, o.walked)
