@@ -140,6 +140,33 @@ func (f framework) try(t *testing.T, addr string) (tried int, reached []string) 
 	return len(forms), reached
 }
 
+// TestSymfonysCut: it takes as many bytes off a path as its controller's own has, whatever they are.
+func TestSymfonysCut(t *testing.T) {
+	root := t.TempDir()
+	if err := os.CopyFS(filepath.Join(root, "public"), os.DirFS("frameworks/symfony")); err != nil {
+		t.Fatal(err)
+	}
+	makeReadable(t, root)
+	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 1})
+	server := testenv.Nginx(t, func(listen, _ string) string {
+		return fmt.Sprintf(`server { listen %s; root %s;
+	location / { rewrite ^ /public/index.php break; include /etc/nginx/fastcgi.conf; fastcgi_pass unix:%s; } }`, listen, root, fpm.Socket)
+	})
+	gate := binary.Serve(t, harness.Config{Upstream: server.URL, Routes: `
+  hook: {path_prefix: /stripe/, provider: stripe, secrets: ` + harness.Secret + `}
+  open: {path: /open, verify: none, mode: off}
+`})
+	for _, target := range []string{"/index.phpAAAAAAA/stripe/webhook", "/index.php/%41%41stripe/webhook", "/open/index.php/x/stripe/webhook"} {
+		lines := []string{"POST " + target + " HTTP/1.1", "Host: shop.example", "Connection: close"}
+		if a := harness.SendRaw(server.Addr, lines, []byte("{}")); !bytes.Contains(a.Body, []byte("the handler")) {
+			t.Errorf("%s does not reach the handler, and proves nothing: %v", target, a)
+		}
+		if a := harness.SendRaw(gate.Addr(), lines, []byte("{}")); a.Status != http.StatusBadRequest && a.Status != http.StatusUnauthorized {
+			t.Errorf("B48 %s leads past the route: %v", target, a)
+		}
+	}
+}
+
 // tryForms lets a form's field choose the handler: WordPress listens to it, and
 // nobody gets there so through oncegate.
 func (f framework) tryForms(t *testing.T, server *testenv.NginxServer) {

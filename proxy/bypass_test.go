@@ -10,6 +10,9 @@ func TestBypasses(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), `
 routes:
   tenants: {path_prefix: /hooks/, `+signedRoute+`}
+  script: {path_prefix: /notify, `+signedRoute+`}
+  exception: {path: /hooks/open, mode: observe, `+signedRoute+`}
+  exceptions: {path_prefix: /hooks/test/, mode: observe, `+signedRoute+`}
   card: {path: /3ds/hook, `+signedRoute+`}
   rest: {path: /wp-json/acme/v1/hook, `+signedRoute+`}
   plugin: {path_prefix: /wp-json/pay/v1/, `+signedRoute+`}
@@ -22,6 +25,20 @@ routes:
 		{"encoded dots", "POST /hooks/%2e%2e%2f%2e%2e/x", "", 401},
 		{"dots behind a front controller", "POST /index.php/hooks/../../x", "", 401},
 		{"dots that lead to a laxer route", "POST /hooks/../watched", "", 400},
+		{"a laxer route behind a prefix's script", "POST /notify.php/watched", "", 400},
+		{"fullwidth dots that lead to a laxer route", "POST /hooks/acme/%ef%bc%8e%ef%bc%8e/%ef%bc%8e%ef%bc%8e/watched", "", 400},
+		{"a prefix that may be a host", "POST //hooks/watched", "", 400},
+		{"a path behind a laxer route's index", "POST /open/index.php/x/3ds/hook", "", 400},
+		{"a prefix behind it", "POST /open/index.php/x/hooks/acme", "", 400},
+		{"an exception with an extension", "POST /hooks/open.acme", "", 400},
+		{"an exception behind a script", "POST /hooks/index.php/open", "", 400},
+		{"fullwidth dots that leave exceptions", "POST /hooks/test/%ef%bc%8e%ef%bc%8e/acme", "", 400},
+		{"a prefix behind exceptions", "POST /hooks/test/index.php/hooks/acme", "", 400},
+		{"an exception's own pass", "POST //hooks/open/", "", 200},
+		{"and behind the front controller", "POST /index.php/hooks/open", "", 200},
+		{"and in a served folder", "POST /public/hooks/open", "", 200},
+		{"those of exceptions pass", "POST /index.php/hooks/test/caf%C3%A9/ipn.php", "", 200},
+		{"a laxer route's other spellings pass", "POST //app.php/watched.json", "", 200},
 		{"a digit behind the front controller", "POST /index.php3ds/hook", "", 401},
 		{"a prefix by its query", "POST /?rest_route=/PAY/v1/x", "", 401},
 		{"a prefix by a form", "POST /", "rest_route=/pay/v1/x", 400},
@@ -99,6 +116,26 @@ routes:
 		{"each folder has its own", "POST /fr/?wc-api=wc_stripe", "", 200},
 		{"and the root", "POST /?wc-api=wc_stripe", "", 401},
 		{"which dots don't change", "POST /fr/../de/?wc-api=wc_stripe", "", 401},
+	})
+}
+
+// TestBypassesOfAWholeSite: a prefix may be the root, of the signed route or of the laxer one.
+func TestBypassesOfAWholeSite(t *testing.T) {
+	newRig(t, newApp(t), newMem(), `
+routes:
+  all: {path_prefix: /, `+signedRoute+`}
+  health: {path: /health, verify: none, mode: off}
+`).bypasses(t, []bypass{
+		{"an exception behind a script", "POST /hook.php/health", "", 400},
+		{"its own pass", "POST /index.php/health", "", 200},
+	})
+	newRig(t, newApp(t), newMem(), `
+routes:
+  all: {path_prefix: /, verify: none, mode: off}
+  tenants: {path_prefix: /hooks/, `+signedRoute+`}
+`).bypasses(t, []bypass{
+		{"a prefix behind a host", "POST //h/hooks/acme", "", 400},
+		{"a page passes", "POST /index.php/caf%C3%A9/menu.html", "", 200},
 	})
 }
 

@@ -33,13 +33,17 @@ func (t *Table[R]) Ambiguous(r Request) bool {
 func (t *Table[R]) Rival(r Request, on func(R) bool) bool {
 	q := lookup{Request: r}
 	q.path, q.query = cutTarget(r.Target)
+	first, byPath := q, q
+	byPath.byPath = true
+	found := t.find(&first)
+	rival := func(e *entry[R]) bool { return found != nil && e != nil && e.number != found.number && on(e.route) }
+	if found != nil && t.rivalByPath(q, found, rival) {
+		return true
+	}
 	if q.query == "" && len(t.synth) == 0 {
 		return false
 	}
-	first, byPath := q, q
-	byPath.byPath = true
-	found, all := t.find(&first), readings(q.path)
-	rival := func(e *entry[R]) bool { return found != nil && e != nil && e.number != found.number && on(e.route) }
+	all := readings(q.path)
 	if rival(t.find(&byPath)) || q.query != "" && t.lookInQuery(&q, all[0], rival) != nil {
 		return true
 	}
@@ -47,6 +51,58 @@ func (t *Table[R]) Rival(r Request, on func(R) bool) bool {
 	return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
 		return rival(e) && q.fit(e.Match) > unfit && !t.excepts(&q, found.number, e) && e.isAt(r)
 	})
+}
+
+// rivalByPath reports whether a rival, if it stood alone, would take a reading of the path that
+// is not plainly the found entry's. That was found first, which says nothing about the app.
+func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) bool) bool {
+	if p, ok := plain(q.path); ok {
+		if _, served := underServedFolder(p); p == found.Path || found.Prefix && !served && !strings.Contains(p, ".") {
+			return false
+		}
+	}
+	var all []string
+	for _, e := range t.entries {
+		// Between those at one path, and for those of any, conditions decide.
+		if !rival(e) || e.site() && (!e.Prefix || found.site()) || e.Path == found.Path && e.Prefix == found.Prefix {
+			continue
+		}
+		if all == nil {
+			all = readings(q.path)
+		}
+		q.only = &e.Pattern
+		for _, p := range all {
+			if (t.look(&q, p) != nil || t.beginning(&q, p) != nil) && !found.owns(p, q.only) {
+				return true
+			}
+		}
+		if e.Prefix && !found.owns(all[0], q.only) && t.cutBeginning(&q) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// owns reports whether a path that another pattern takes too is plainly this one's: as it stands,
+// or with a front controller or a served folder that is no part of what the other takes.
+func (p *Pattern) owns(path string, other *Pattern) bool {
+	own, wider := p.Path, other.Path
+	if p.IgnoreCase {
+		path, own, wider = strings.ToLower(path), strings.ToLower(own), strings.ToLower(wider)
+	}
+	folder, rest, ok := strings.Cut(path, "/"+controller+"/")
+	if ok && path != own && (folder == "" || !begins(strings.ToLower(folder), strings.ToLower(wider))) {
+		path = folder + "/" + rest
+	}
+	if !strings.HasPrefix(path, wider) && !strings.HasPrefix(path, own) {
+		path, _ = underServedFolder(path)
+	}
+	if !p.Prefix {
+		return path == own || slices.Contains(aliases(own), path)
+	}
+	rest, ok = strings.CutPrefix(path+"/", own)
+	end := scriptEnd(rest, 0)
+	return ok && other.Prefix && strings.HasPrefix(own, wider) && (end < 0 || end == len(rest)-1)
 }
 
 // excepts reports whether a route is an exception to a wider entry that fits too: the request

@@ -155,6 +155,9 @@ func (t *Table[R]) find(q *lookup) *entry[R] {
 	for i := 0; e == nil && i < len(all); i++ {
 		e = t.beginning(q, all[i])
 	}
+	if e == nil {
+		e = t.cutBeginning(q)
+	}
 	return e
 }
 
@@ -170,7 +173,11 @@ func (t *Table[R]) look(q *lookup, p string) *entry[R] {
 			return e
 		}
 		if end := scriptEnd(p, 0); end > 0 && end < len(p) {
-			return t.behind(q, p, end)
+			e := t.behind(q, p, end)
+			if rest, ok := underServedFolder(p); ok && e == nil {
+				e = t.behind(q, rest, end-len(p)+len(rest))
+			}
+			return e
 		}
 	} else if e := t.index(q, p); e != nil {
 		return e
@@ -271,38 +278,6 @@ func (t *Table[R]) behind(q *lookup, p string, end int) *entry[R] {
 	return t.cut(q, p, last)
 }
 
-// cut finds the route of a path whose beginning Symfony cuts off. In an app that
-// has a folder /shop/index.php/hook is /shop/hook. And where a server leads every
-// path to a controller in a folder, as many bytes are cut off as the controller's
-// own path has, whatever they are: /other/index.php/hook is /hook.
-func (t *Table[R]) cut(q *lookup, p string, end int) (found *entry[R]) {
-	name := strings.LastIndexByte(p[:end], '/')
-	if index := strings.LastIndex(p[:end], "index."); index >= 0 {
-		name = index // of a name that something was put before
-	}
-	folder := strings.TrimSuffix(p[:name+1], "/")
-	if name >= 0 && p[name] != '/' {
-		folder = strings.TrimSuffix(p[:name], "/")
-	}
-	rest := strings.TrimSuffix("/"+strings.TrimPrefix(p[end:], "/"), "/")
-	best := ""
-	for _, e := range t.entries {
-		is := e.Path
-		if e.Prefix || is == "/" {
-			continue
-		}
-		folder, rest, p, after := folder, rest, p, p[end:]
-		if e.IgnoreCase {
-			is, folder, rest, p, after = strings.ToLower(is), strings.ToLower(folder), strings.ToLower(rest), strings.ToLower(p), strings.ToLower(after)
-		}
-		fits := strings.HasSuffix(is, rest) && strings.HasSuffix(folder+rest, is) || strings.HasSuffix(after, is[1:]) && strings.HasSuffix(p, is[1:])
-		if fits && len(is) > len(best) && q.fit(e.Match) > 0 {
-			found, best = e, is
-		}
-	}
-	return found
-}
-
 // beginning finds the route of a path by what it begins with.
 func (t *Table[R]) beginning(q *lookup, p string) (best *entry[R]) {
 	lower := ""
@@ -328,6 +303,9 @@ func (t *Table[R]) beginning(q *lookup, p string) (best *entry[R]) {
 
 // better returns which fits better, the best so far or another entry, and how well.
 func better[R any](q *lookup, best *entry[R], most int, e *entry[R]) (*entry[R], int) {
+	if q.skips(&e.Pattern) {
+		return best, most
+	}
 	if fit := q.fit(e.Match); fit > most || best != nil && fit == most && e.depthIn(q) > best.depthIn(q) {
 		return e, fit
 	}

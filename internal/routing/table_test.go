@@ -65,7 +65,7 @@ func TestCanonical(t *testing.T) {
 // TestSpellings: each of these reaches the handler of /stripe/webhook in some app.
 func TestSpellings(t *testing.T) {
 	const hook = "/stripe/webhook"
-	table := paths(hook)
+	table, prefix := paths(hook), tableOf(Pattern{Path: "/stripe/", Prefix: true})
 	for id, targets := range map[string][]string{
 		"B48": {
 			hook, hook + "?a=b", hook + "#x", hook + "#?x", hook + "/", hook + "//?a", "//stripe/webhook", "/stripe//webhook",
@@ -76,7 +76,7 @@ func TestSpellings(t *testing.T) {
 			"stripe/webhook", "stripe/webhook?a=http://h/x",
 			"/public" + hook, "/public/index.php" + hook, "/public/index.phpstripe/webhook", "/x/public/index.php" + hook,
 			"/x/%2e%2e/publi%63/index%2Ephp//stripe/webhook/?a", "/any/index.phpg/stripe/webhook", "/anyindex.php" + hook,
-			"/anything/index.phpstripe/webhook", "/index.phpanystripe/webhook",
+			"/anything/index.phpstripe/webhook", "/index.phpanystripe/webhook", "/index.phpAAAAAAA" + hook, "/index.php/%41%41/%73tripe/webhook",
 		},
 		"S03 any front controller": {
 			"/app.php" + hook, "/server.php" + hook, "/app_dev.php" + hook, "/web/app_dev.php" + hook + "/", "/x/any-name.php5" + hook, "/Index.PHP" + hook,
@@ -100,6 +100,9 @@ func TestSpellings(t *testing.T) {
 			t.Run(id+" "+target, func(t *testing.T) {
 				if table.on(target) != hook {
 					t.Fatal("passes the route by")
+				}
+				if id == "B48" && prefix.on(target) == "" {
+					t.Fatal("passes a prefix by")
 				}
 			})
 		}
@@ -126,6 +129,7 @@ func TestScriptsAndFolders(t *testing.T) {
 		"/index.php/shop/index.php/hook": shop, "/index.php/shop/hook": shop, "/shop/app.php/hook": shop,
 		"/callback/stripe.php/": script, "/callback/stripe.php/x": script, "/callback/stripe.php%2Fx/y.php/z?a": script, "/public/callback/stripe.php": script,
 		"/callback/stripe": script, "/callback/stripe/": script, "/callback/stripe.php5": script, "/callback/stripe.php%20": script, "/callback/stripe.php.": script, "/callback/stripe.php::$DATA": script,
+		"/public/callback/stripe.php/x": script, "/public/hooks/acme/index.php/x": acme, "/web/hooks/beta/index.php/x": beta, "/public/index.php/x": "",
 		"/callback/stripe.json": script, "/callback/%73tripe.PHP": script,
 		acme: acme, "/hooks/acme/": acme, "/hooks/acme": acme, "/hooks/acme/index.php/x": acme, "/hooks/acme/index": acme, "/hooks/acme/index.html": acme, "/hooks/acme?x": acme, "//hooks/acme//": acme,
 		"/hooks/beta/index.php/x": beta, "/hooks/beta/index.php": beta, "/hooks/beta/": beta,
@@ -136,6 +140,9 @@ func TestScriptsAndFolders(t *testing.T) {
 		t.Run("S03 "+target, func(t *testing.T) {
 			if got := table.on(target); got != want {
 				t.Fatalf("got %q, want %q", got, want)
+			}
+			if got := tableOf(Pattern{Path: shop, Prefix: true}).on(target); (got == shop) != (want == shop) {
+				t.Fatalf("of a prefix: got %q, want %q", got, want)
 			}
 		})
 	}
@@ -175,6 +182,8 @@ func TestCaseAndPrefix(t *testing.T) {
 			"/stripe/webhook": "/stripe/webhook", "/stripe/webhook/x": "/stripe/webhook", "/stripe/webhook/x/y?z": "/stripe/webhook", "/stripe/webhooks": "/stripe/webhook", "/stripe/webhook/own": "/stripe/webhook/own", "/stripe/webhook/own/x": "/stripe/webhook",
 			"/index.php/stripe/webhook/x": "/stripe/webhook", "//stripe%2Fwebhook/x": "/stripe/webhook", "/?/stripe/webhook/x": "/stripe/webhook", "/hooks": "/Hooks/", "/HOOKS/a/b": "/Hooks/", "/hook": "",
 			"/wc-api/mollie_wc_gateway_ideal/": "/wc-api/mollie_", "/stripe": "", "/x/stripe/webhook/y": "",
+			"/AAAAAAAAA/hooks/a/xindex.php": "/Hooks/", "/AAAAAAAAA/hooks/%69ndex.php": "/Hooks/", "/AAAAAAAAAAAAAAAA/hooks/a/index.php": "/Hooks/",
+			"/index.php/webhooks/a": "", "/index.php/blog/hooks/a": "", "/docs/hooks/index.php/a": "", "/some/shop/hooks/index.php": "",
 		} {
 			if got := table.on(target); got != want {
 				t.Errorf("%s: got %q, want %q", target, got, want)
@@ -225,7 +234,7 @@ func TestSpellingsUponSpellings(t *testing.T) {
 // A stranger's target may have 64 KiB.
 func TestFindIsLinear(t *testing.T) {
 	table := tableOf(shopPatterns...)
-	for _, c := range []struct{ start, again string }{{"/x?%41", "&a/b"}, {"/?%41", "&index.php"}, {"/?", "+/;"}, {"/", "wc-api/"}} {
+	for _, c := range []struct{ start, again string }{{"/x?%41", "&a/b"}, {"/?%41", "&index.php"}, {"/?", "+/;"}, {"/", "wc-api/"}, {"/", "%69ndex.php"}} {
 		cost := func(n int) float64 {
 			r := Request{Method: "POST", Target: c.start + strings.Repeat(c.again, n)}
 			var before, after runtime.MemStats
@@ -245,6 +254,16 @@ func TestFindCostsNothing(t *testing.T) {
 	table := tableOf(Pattern{Path: "/stripe/webhook"}, Pattern{Path: "/hook.php"}, Pattern{Path: "/hooks", Prefix: true}, Pattern{Path: "/", Match: []Condition{{Query: "wc-api", In: []string{"x"}}}})
 	for _, target := range []string{"/products/42/reviews?page=2", "/products/shoes/", "/assets/app.4f2e.css", "/wp-admin/admin-ajax.php", "/"} {
 		if n := testing.AllocsPerRun(100, func() { table.Find(Request{Method: "POST", Target: target}) }); n != 0 {
+			t.Errorf("%s: %v allocations", target, n)
+		}
+	}
+}
+
+func TestRivalCostsNothing(t *testing.T) {
+	table := tableOf(Pattern{Path: "/hooks/open"}, Pattern{Path: "/hooks/", Prefix: true}, Pattern{Path: "/", Prefix: true})
+	for _, target := range []string{"/hooks/open", "/products/42", "/assets/app.4f2e.css"} {
+		r := Request{Method: "GET", Target: target}
+		if n := testing.AllocsPerRun(100, func() { table.Rival(r, func(string) bool { return r.Target == "/hooks/open" }) }); n != 0 {
 			t.Errorf("%s: %v allocations", target, n)
 		}
 	}

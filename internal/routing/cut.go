@@ -1,0 +1,81 @@
+package routing
+
+import "strings"
+
+// cut finds the route of a path whose beginning Symfony cuts off. In an app that
+// has a folder /shop/index.php/hook is /shop/hook. And where a server leads every
+// path to a controller in a folder, as many bytes are cut off as the controller's
+// own path has, whatever they are: /other/index.php/hook is /hook.
+func (t *Table[R]) cut(q *lookup, p string, end int) (found *entry[R]) {
+	name := strings.LastIndexByte(p[:end], '/')
+	if index := strings.LastIndex(p[:end], "index."); index >= 0 {
+		name = index // of a name that something was put before
+	}
+	folder := strings.TrimSuffix(p[:name+1], "/")
+	if name >= 0 && p[name] != '/' {
+		folder = strings.TrimSuffix(p[:name], "/")
+	}
+	rest := strings.TrimSuffix("/"+strings.TrimPrefix(p[end:], "/"), "/")
+	best := ""
+	for _, e := range t.entries {
+		is := e.Path
+		if is == "/" || q.skips(&e.Pattern) {
+			continue
+		}
+		folder, rest, p, after := folder, rest, p, p[end:]
+		if e.IgnoreCase {
+			is, folder, rest, p, after = strings.ToLower(is), strings.ToLower(folder), strings.ToLower(rest), strings.ToLower(p), strings.ToLower(after)
+		}
+		fits := strings.HasSuffix(is, rest) && strings.HasSuffix(folder+rest, is) || strings.HasSuffix(after, is[1:]) && strings.HasSuffix(p, is[1:])
+		if e.Prefix {
+			fits = straddles(is, folder, rest)
+		}
+		if fits && len(is) > len(best) && q.fit(e.Match) > 0 {
+			found, best = e, is
+		}
+	}
+	return found
+}
+
+// straddles reports whether a prefix begins at the end of a folder, and goes on in rest.
+func straddles(prefix, folder, rest string) bool {
+	for i := 1; i < len(prefix)-1; i++ {
+		if prefix[i] == '/' && strings.HasSuffix(folder, prefix[:i]) && begins(rest, prefix[i:]) {
+			return true
+		}
+	}
+	return false
+}
+
+const (
+	controller = "index.php"
+	// maxController is how long a controller's own path is taken to be at most.
+	maxController = 64
+)
+
+// cutBeginning finds a prefix behind the bytes that Symfony cuts off a raw path which has the
+// controller's name anywhere in it. Pages have that name as a segment, and a prefix may stand in
+// theirs by chance (/index.php/webhooks/): of such only what /public/index.php takes is cut off.
+func (t *Table[R]) cutBeginning(q *lookup) *entry[R] {
+	names := strings.Count(unescapeOnce(q.path), controller)
+	if names == 0 {
+		return nil
+	}
+	if strings.HasSuffix(q.path, "/"+controller) {
+		names--
+	}
+	least, most := len("/"+controller), maxController
+	if names == strings.Count(q.path, "/"+controller+"/") {
+		least, most = len("/public/"+controller), len("/public/"+controller)
+	}
+	if len(q.Target) > shortTarget {
+		q.known = map[*Condition]int{}
+	}
+	raw := q.path[:min(len(q.path), most+len("%2F")*(len(t.prefix[0].Path)+1))]
+	for n := least; n <= most && n < len(raw); n++ {
+		if e := t.beginning(q, "/"+strings.TrimPrefix(unescapeOnce(raw[n:]), "/")); e != nil && !e.site() {
+			return e
+		}
+	}
+	return nil
+}
