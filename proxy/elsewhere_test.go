@@ -37,3 +37,37 @@ func TestNoWayRoundByHeadOrHeader(t *testing.T) {
 		r.hits(3)
 	})
 }
+
+// Gunicorn cuts the value of a header SCRIPT_NAME off the path, and whoever sends it chooses.
+func TestScriptNameIsCutOff(t *testing.T) {
+	shop := newApp(t)
+	r := newRig(t, newApp(t), newMem(), `
+routes:
+  hook: {path: /stripe/webhook, `+signedRoute+`}
+  tenants: {path_prefix: /hooks/, `+signedRoute+`}
+  open: {path_prefix: /open/, verify: none, mode: off}
+  watched: {path_prefix: /watched/, mode: observe, upstream: "`+shop.URL+`", `+signedRoute+`}
+  shop: {path: /shop/stripe/webhook, upstream: "`+shop.URL+`", `+signedRoute+`}
+`)
+	for _, c := range []struct {
+		target, lines string
+		status        int
+	}{
+		{"/x/stripe/webhook", "SCRIPT_NAME: /x", 401},
+		{"/a/b/stripe/webhook?c", "script_name: b", 401},
+		{"/xstripe/webhook", "SCRIPT_NAME: /y\r\nScript_Name: /x", 401},
+		{"http://x/x/stripe/webhook", "SCRIPT_NAME: /x", 401},
+		{"/x/stripe/webhook", "SCRIPT_NAME: /x\xa0", 400},
+		{"/watched/stripe/webhook", "SCRIPT_NAME: /watched", 400},
+		{"/hooks/stripe/webhook", "SCRIPT_NAME: /hooks", 400},
+		{"/shop/stripe/webhook", "SCRIPT_NAME: /shop", 401}, // another app's, mounted there
+		{"/hooks/open/a", "SCRIPT_NAME: /hooks", 401},
+		{"/x/cart", "SCRIPT_NAME: /x", 200},
+		{"/x/stripe/webhook", "X-Script-Name: /x", 200},
+	} {
+		if s := r.raw("{}", "POST "+c.target+" HTTP/1.1", "Host: h", "X-Id: 1", c.lines); s.status != c.status {
+			t.Errorf("%s, %q: got %d %q, want %d", c.target, c.lines, s.status, s.result, c.status)
+		}
+	}
+	r.hits(2)
+}

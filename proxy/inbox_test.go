@@ -118,8 +118,11 @@ func TestStoredEventWhoseTargetIsInAHeader(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, path_prefix: /hooks/, provider: stripe, secrets: "+secret+"}\n")
 	const body = `{"id":"evt_1"}`
 	r.expect(r.post("/index.php", body, "X-Original-Url", "/hooks/a", "Stripe-Signature", stripeSignature(secret, body, time.Now())), 200, "accepted")
+	const next = `{"id":"evt_2"}`
+	r.expect(r.post("/x/hooks/a", next, "SCRIPT_NAME", "/x", "Stripe-Signature", stripeSignature(secret, next, time.Now())), 200, "accepted")
 	r.inbox.Start()
 	r.becomes("shop", "evt_1", lock.StateDone)
+	r.becomes("shop", "evt_2", lock.StateDone)
 }
 
 func TestRenamedRouteKeepsTheOrder(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net/http"
+	"strings"
 
 	"oncegate/internal/phpvars"
 	"oncegate/internal/routing"
@@ -19,12 +20,13 @@ func (t *table) routeOf(req *http.Request) (r *route, ok bool, err error) {
 		return nil, false, problem.ErrTarget
 	}
 	for name, values := range req.Header {
-		if !namesTarget(name) {
-			continue
+		// Versions of Gunicorn differ in which bytes beyond ASCII they trim as blanks.
+		if name == scriptName && strings.ContainsFunc(values[len(values)-1], func(c rune) bool { return c > '~' }) {
+			return nil, false, problem.ErrTarget
 		}
-		for _, target := range values {
+		for _, target := range targetsIn(name, values, req.RequestURI) {
 			other, found := t.routes.Find(lookedUp(req, target))
-			if !found {
+			if !found || name == scriptName && ok && r.mayBeMounted(req, other) {
 				continue
 			}
 			if ok && other != r || t.uncertain(other, req, target) {
@@ -38,11 +40,26 @@ func (t *table) routeOf(req *http.Request) (r *route, ok bool, err error) {
 
 // uncertain reports whether a request whose target is on a route may run another's handler.
 func (t *table) uncertain(r *route, req *http.Request, target string) bool {
-	verifies := func(r *route) bool {
-		return enforced(r) && r.Verifier != nil && !r.WhenVerified && delivers(r.Route, headOf(req))
-	}
-	open := !verifies(r) || mayBeUnsigned(r.Route, req.Method)
+	verifies := func(r *route) bool { return r.verifies(req) }
+	open := r.isOpen(req)
 	return t.routes.Ambiguous(lookedUp(req, target)) || open && t.routes.Rival(lookedUp(req, target), verifies)
+}
+
+// mayBeMounted reports whether a request stays a route's though its path is another's once the
+// script's name is cut off. A proxy in front sets that name for an app in a folder, on every
+// delivery: so it does where the other has nothing to get round, or is another app's.
+func (r *route) mayBeMounted(req *http.Request, other *route) bool {
+	return !other.verifies(req) || other.pages != r.pages && !r.isOpen(req)
+}
+
+// verifies reports whether a route asks a request like this for its signature.
+func (r *route) verifies(req *http.Request) bool {
+	return enforced(r) && r.Verifier != nil && !r.WhenVerified && delivers(r.Route, headOf(req))
+}
+
+// isOpen reports whether a route may let a stranger's request like this through.
+func (r *route) isOpen(req *http.Request) bool {
+	return !r.verifies(req) || mayBeUnsigned(r.Route, req.Method)
 }
 
 // choosesAnother reports whether a form that came on one route makes the app run the handler
@@ -59,6 +76,22 @@ func (t *table) choosesAnother(own *route, req *http.Request, form []byte) bool 
 // lookedUp is a request as routes are looked up.
 func lookedUp(req *http.Request, target string) routing.Request {
 	return routing.Request{Method: req.Method, Target: target, Header: req.Header}
+}
+
+// scriptName is the header whose last line Gunicorn cuts off the path.
+const scriptName = "Script_name"
+
+// targetsIn returns what a header puts in the place of a request's target, to some apps.
+func targetsIn(name string, values []string, target string) []string {
+	if namesTarget(name) {
+		return values
+	}
+	if name == scriptName {
+		if cut, ok := routing.WithoutScriptName(target, values[len(values)-1]); ok {
+			return []string{cut}
+		}
+	}
+	return nil
 }
 
 // namesTarget reports whether a header, in any spelling that PHP can't tell from

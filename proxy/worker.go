@@ -122,9 +122,7 @@ func (t *table) routeOfStored(d *delivery.Delivery, first *route) (*route, error
 	}
 	targets := []string{d.Target}
 	for name, values := range d.Header {
-		if namesTarget(name) {
-			targets = append(targets, values...)
-		}
+		targets = append(targets, targetsIn(name, values, d.Target)...)
 	}
 	for _, target := range targets {
 		if r, ok := t.routes.Find(routing.Request{Method: d.Method, Target: target, Header: d.Header}); ok && r.Scope == first.Scope {

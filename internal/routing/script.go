@@ -67,6 +67,14 @@ func isRootFront(p string) bool {
 	return false
 }
 
+// WithoutScriptName returns the target that Gunicorn makes of one, for the value of a header
+// SCRIPT_NAME. Old versions cut where the value first stands, new ones at the beginning alone.
+func WithoutScriptName(target, name string) (string, bool) {
+	p, query := cutTarget(target)
+	_, rest, ok := strings.Cut(p, name)
+	return "/" + strings.TrimPrefix(rest, "/") + "?" + query, ok
+}
+
 // servedFolders are those whose names stand in the app's own paths, or don't,
 // depending on which folder is served: the project's or its public one.
 var servedFolders = []string{"/public", "/web", "/webroot", "/pub", "/www", "/htdocs", "/public_html", "/html"}
