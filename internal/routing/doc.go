@@ -1,7 +1,7 @@
 // Package routing finds the route that a request is on, however its target is
 // written.
 //
-// # Over-matching only verifies more
+// # Too much is better than too little
 //
 // An app runs one handler for many spellings of a path: that is the work of a
 // web server's normalization, of PHP's script names, and of each framework's
@@ -12,6 +12,10 @@
 // take more than spellings, and could be another handler's, must be said: other
 // case ([Pattern].IgnoreCase), further segments ([Pattern].Prefix), and handlers
 // that the query chooses ([Pattern].Match).
+//
+// It has a price. A signed delivery in a spelling that the app does not take goes
+// to another page, whose 2xx makes its event done. And a route that lets strangers
+// through must not take what may be another's: see [Table.Rival].
 //
 // # What it costs
 //
