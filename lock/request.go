@@ -32,7 +32,7 @@ type Request struct {
 	// Request returns the delivery, for a witness and as it is kept for later; nil:
 	// there is none.
 	Request func() []byte
-	// Unkept: it is too large for each of its events to keep it.
+	// Unkept: no claim keeps it, as where it is too large for each of its events to.
 	Unkept bool
 	// Wait is the budget for waiting on other attempts, from the call of Begin.
 	Wait time.Duration

@@ -15,6 +15,9 @@ type Ending struct {
 	// Answered says that an answer of the app's own came, which proves that the
 	// app has ended. Only an unknown ending needs to say so.
 	Answered bool
+	// TurnedAway says of a released attempt that it may be a stranger's. Unless its claim has a
+	// past, that is kept briefly and without its request.
+	TurnedAway bool
 	// Answer is what is kept for replay; for StateDone.
 	Answer *Answer
 	// RetryAfter is the least pause before a worker's next attempt; GiveUp, that there is to
@@ -134,6 +137,9 @@ func (a *Attempt) share(e *Ending) *Ending {
 	return &Ending{State: e.State, Reason: ReasonOversized, Answered: e.Answered, Answer: &stub}
 }
 
+// turnedAwayRetention is for how long a caller's next try is numbered on.
+const turnedAwayRetention = time.Hour
+
 // settledRecord returns the record that says how an attempt on r ended. It
 // holds mu.
 func settledRecord(r *Record, e *Ending, a *Attempt) Record {
@@ -148,6 +154,10 @@ func settledRecord(r *Record, e *Ending, a *Attempt) Record {
 		next.Request = nil
 		if keep := a.req.Policy.KeepDone; keep != nil && a.req.keeps() {
 			next.Request = Seal(keep(a.req.Request()))
+		}
+	case StateReleased:
+		if e.TurnedAway && next.Mark == 0 {
+			next.Request, next.Retain = nil, min(next.Retain, turnedAwayRetention)
 		}
 	case StateUnknown:
 		next.Retain = 0

@@ -133,13 +133,10 @@ func (r *route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 		Payload: r.payload(d),
 		Tags:    v.Tags,
 		Wait:    max(0, r.Wait-time.Since(d.Arrived)),
-		// On every route a claim that becomes unknown takes its request along, so that
-		// it can be run again. Each event of a batch would keep all of it.
+		// A claim that becomes unknown takes its request along, so that it can be run
+		// again. Each event of a batch would keep all of it.
 		Request: func() []byte { return storedrequest.Marshal(d) },
-		Unkept:  d.Batch && len(v.Keys)*len(d.Body) > maxKept,
-	}
-	if r.DoubleSubmit != nil {
-		ask.Unkept = !r.policy.KeepRequest // it holds a session, perhaps a password
+		Unkept:  d.Batch && len(v.Keys)*len(d.Body) > maxKept || r.KeepsNoRequest(),
 	}
 	for i, key := range v.Keys {
 		item := lock.Item{Key: lock.KeyOf(r.namespace, r.Scope, key), Text: key}

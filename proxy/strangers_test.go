@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"time"
 )
 
 // TestStrangersAtTheApp: whoever asks the app for what needs no signature leaves
@@ -78,6 +79,41 @@ func TestStrangersWhoStall(t *testing.T) {
 		t.Run("S09 "+path, func(t *testing.T) {
 			if a := r.send(r.post(path, fmt.Sprintf(`{"id":"evt_%d"}`, n))); a.status != 200 {
 				t.Errorf("%d %q %v", a.status, a.result, a.err)
+			}
+		})
+	}
+}
+
+// Where only the app knows its callers, anybody can make claims.
+func TestStrangersClaims(t *testing.T) {
+	t.Parallel()
+	const brief, long, forEver = time.Hour, 100 * time.Hour, 0
+	for name, c := range map[string]struct {
+		top, route string
+		statuses   []int
+		request    bool
+		retain     time.Duration
+	}{
+		"a 500 stays in doubt, without its request": {"", "", []int{500}, false, forEver},
+		"a 401 is soon forgotten":                   {"", "", []int{401}, false, brief},
+		"but not after a doubt":                     {"", "", []int{500, 401}, false, long},
+		"record at the top is for webhooks":         {"record: full\n", "", []int{500}, false, forEver},
+		"hold at the top keeps no request":          {"on_unknown: hold\n", "", []int{500}, false, forEver},
+		"the route's own does":                      {"", ", on_unknown: hold", []int{500}, true, forEver},
+		"but not what the app turns away":           {"", ", on_unknown: hold", []int{401, 302}, false, brief},
+		"unless it was in doubt":                    {"", ", record: unsettled", []int{500, 401}, true, long},
+		"a 503 turns nobody away":                   {"", ", record: unsettled", []int{503}, true, long},
+		"headers are kept where the route says so":  {"", ", record: headers", []int{200}, true, long},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, newApp(t), newMem(), c.top+"retention: 100h\nroutes: {api: {path: /api, provider: idempotency-key, caller: {header: Authorization}"+c.route+"}}")
+			for _, status := range c.statuses {
+				r.app.say(status, "")
+				r.send(r.post("/api", "{}", "Authorization", "Bearer x", "Idempotency-Key", "k"))
+			}
+			r.hits(len(c.statuses))
+			if got := r.claim("api"); (got.Request != nil) != c.request || got.Retain.Round(time.Hour) != c.retain {
+				t.Errorf("%s, with %d bytes of the request, for %s", got.State, len(got.Request), got.Retain)
 			}
 		})
 	}

@@ -107,6 +107,8 @@ func rerunnable(r *config.Route) string {
 	switch {
 	case r.Mode != config.ModeEnforce:
 		return "rerun: none, nothing is claimed"
+	case r.KeepsNoRequest():
+		return "rerun: none, no request is kept"
 	case r.Record == "full":
 		return "rerun: all"
 	case r.Record == "none":

@@ -65,9 +65,6 @@ func (l *loader) compileDoubleSubmit(field string, spec routeSpec, preset *provi
 	refuse("caller.optional", value(spec.Caller).Optional, "would give all who come without it one answer; remove it: they pass through")
 	between(l, field+".window", spec.Window, time.Second, day)
 	r.Retention = or(spec.Window, preset.Window)
-	if spec.Record == nil && r.OnUnknown == "retry" {
-		r.Record = "none" // what the top level keeps of webhooks is not meant for sessions and passwords
-	}
 	if spec.UnknownStatuses == nil && r.OnUnknown == "retry" {
 		// After a 500 the next click runs either way. But an unknown claim is kept for ever, and
 		// anybody can submit forms.

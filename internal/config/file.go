@@ -132,7 +132,7 @@ type policy struct {
 	Attempts *int `yaml:"attempts" env:"ATTEMPTS"`
 	// Answers after which the outcome is unknown: statuses and classes, as in [5xx, -503]; a minus takes one out again. Of the 2xx only 202 can be one, for a sender to which it says "done in part".
 	UnknownStatuses []string `yaml:"unknown_statuses" env:"UNKNOWN_STATUSES"`
-	// What is kept of requests: none; unsettled (the whole request, until its claim is done); headers (the same, and then all but the body); full (for as long as the claim). `on_unknown: hold` and `witness` make it unsettled. Whatever it says, a claim whose outcome is unknown keeps its request, from attempt to attempt until it is done, where the attempt's process lived to write that. Of a batch every event keeps the whole request, unless that would be more than 64 MiB in all: then none keeps it, and they can't be run again without the provider.
+	// What is kept of requests: none; unsettled (the whole request, until its claim is done); headers (the same, and then all but the body); full (for as long as the claim). `on_unknown: hold` and `witness` make it unsettled. Whatever it says, a claim whose outcome is unknown keeps its request, from attempt to attempt until it is done, where the attempt's process lived to write that. But a route with a `caller` that verifies nothing and is no inbox keeps requests only by its own `record` or `on_unknown`. Of a batch every event keeps the whole request, unless that would be more than 64 MiB in all: then none keeps it, and they can't be run again without the provider.
 	Record *string `yaml:"record" env:"RECORD"`
 	// Headers that a kept request loses when its claim is done, beside Authorization, Proxy-Authorization, Cookie and those that its `caller` stands in (unless it says `as`). A secret that the route is verified by and that arrives as it is (a token) is taken out wherever it stands: header, query, form, JSON; where it is put back for a rerun (not into a multipart form), that can be done.
 	Redact []string `yaml:"redact" env:"REDACT"`
@@ -188,7 +188,7 @@ type routeSpec struct {
 	Tags map[string]keyextract.Part `yaml:"tags"`
 	// Where the provider's dashboard shows an event, for the page's link: an https URL in which {key} stands for the event key and {NAME} for a tag. Stripe's is built in.
 	DashboardURL *string `yaml:"dashboard_url"`
-	// Who sends a request, where clients make the key themselves; a digest of it becomes the first part of the event key, so that nobody gets another's answer. Required with the presets idempotency-key and double-submit.
+	// Who sends a request, where clients make the key themselves; a digest of it becomes the first part of the event key, so that nobody gets another's answer. Required with the presets idempotency-key and double-submit. Where the route verifies nothing and is no inbox, a claim that the app turned away (3xx, 4xx) and that was never in doubt is kept for an hour, without its request.
 	Caller *keyextract.Part `yaml:"caller"`
 	// With provider: double-submit: how long after its answer the same form of the same caller gets that answer, 1s to 1d. Without it 30s.
 	Window *time.Duration `yaml:"window"`

@@ -74,6 +74,7 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	l.compileVerifier(c, field, spec, preset, rules, r)
 	l.setPolicies(field, spec, preset, stated, r)
 	l.compileDoubleSubmit(field, spec, preset, rules, r)
+	setPublic(spec, r)
 	l.completeWhenVerified(field, spec, r)
 	l.checkHandmadeKey(field, rules, r)
 	l.checkOneItem(field, rules, r)
@@ -185,6 +186,15 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 	r.MaxBody, r.MaxAnswer = int64(value(p.MaxBody)), int64(value(p.MaxAnswer))
 	if (r.OnUnknown == "hold" || r.OnUnknown == "witness") && r.Record == "none" {
 		r.Record = "unsettled"
+	}
+}
+
+// setPublic has a route on which anybody can make claims keep requests only where it asks for that
+// itself: what the top level keeps is meant for webhooks.
+func setPublic(spec routeSpec, r *Route) {
+	r.Public = r.DoubleSubmit != nil || spec.Caller != nil && r.Verifier == nil && !r.Inbox.On
+	if r.Public && spec.Record == nil && r.OnUnknown != "witness" && value(spec.OnUnknown) != "hold" {
+		r.Record = "none"
 	}
 }
 

@@ -188,9 +188,15 @@ type Route struct {
 	Sample               provider.Sample  // may be Empty
 	Probe                provider.Probe
 	DoubleSubmit         *DoubleSubmit // nil unless its deliveries are the app's own forms
+	// Public: only the app knows its callers, so anybody can make claims. Their requests hold
+	// credentials, and the callers hear the app's answer themselves.
+	Public bool
 
 	keyedBy keyextract.Spec // what its event keys are made of
 }
+
+// KeepsNoRequest reports whether not even a claim whose outcome is unknown keeps its request.
+func (r *Route) KeepsNoRequest() bool { return r.Public && r.Record == "none" }
 
 // RetryWindow is how long after its first delivery an event may still come again by
 // the sender's own doing. A claim that is not done by then is unfinished.

@@ -46,7 +46,7 @@ answer_read: true
 notes:
   - Follows draft-07, the newest text that could be read; draft-08 of 2026-10-22, as others quote it, has the same statuses.
   - 'A request without a key is forwarded. Where the key is required say "on_missing_key: refuse" on the route, and it is answered 400.'
-  - The draft stores errors too. Here an answer that is no 2xx releases the claim, so that a failed call can be repaired by another.
+  - The draft stores errors too. Here only a 2xx is replayed, so that a failed call can be repaired by another. A 3xx, 4xx or 503 releases the claim; any other 5xx leaves it unknown, and on_unknown decides.
   - '"abc" with quotes (as the draft has it) and abc without (as most clients send it) are the same key.'
 
 sample:
