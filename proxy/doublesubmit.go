@@ -42,6 +42,7 @@ type submission struct {
 	answer   *lock.Answer // for who has the same cookies
 	toOthers *lock.Answer
 	attempt  int
+	unknown  *refusal // the app got the form, and gave no answer
 }
 
 // cookiesOf returns a digest of all cookies, where the caller is none: who knows no more than a
@@ -93,6 +94,9 @@ func (s *submission) await(ctx context.Context, f *forwarding) response {
 		return refuse(problem.ErrBusy)
 	case <-s.ended:
 	}
+	if s.unknown != nil {
+		return new(*s.unknown)
+	}
 	answer := s.toOthers
 	if cookiesOf(f) == s.cookies {
 		answer = s.answer
@@ -104,12 +108,15 @@ func (s *submission) await(ctx context.Context, f *forwarding) response {
 	return &replay{outcome.Waited, answer}
 }
 
-// lead claims a form, and leaves the app's answer to those who wait for it. They
+// lead claims a form, and leaves the app's answer, or that none came, to those who wait for it. They
 // get it also where the store is out and the form went unclaimed.
 func (s *submission) lead(ctx context.Context, f *forwarding) response {
 	res := f.claim(ctx)
 	if refused, ok := res.(*refusal); ok {
 		res = f.refuseOrForward(ctx, refused)
+	}
+	if refused, ok := res.(*refusal); ok && problem.Of(refused.err).Word == outcome.Unknown {
+		s.unknown = new(*refused)
 	}
 	own, ok := res.(*relay)
 	if !ok {

@@ -132,18 +132,65 @@ func TestDoubleSubmitWithOtherCookies(t *testing.T) {
 	}
 }
 
+func TestDoubleSubmitAfterNoAnswer(t *testing.T) {
+	for _, when := range []string{"before the first click", "while it runs"} {
+		t.Run("the store goes out "+when, func(t *testing.T) {
+			s, open := &faultyStore{store: newMem()}, make(chan struct{})
+			r := newRig(t, newApp(t), s, strings.Replace(checkoutRoute("caller: {cookie: sid}"), "20s", "300ms", 1))
+			defer s.fail(nil)
+			r.app.answer(func(http.ResponseWriter, *http.Request) {
+				<-open
+				panic(http.ErrAbortHandler)
+			})
+			if when != "while it runs" {
+				s.fail(refused)
+			}
+			first := r.later(r.click("sid=ann", "a=1"))
+			eventually(t, func() bool { return r.app.count() == 1 })
+			second := r.secondClick(r.click("sid=ann", "a=1"))
+			s.fail(refused)
+			close(open)
+			wantOrder(t, "the first click", <-first, 502, "", false)
+			wantOrder(t, "the second", <-second, 502, "", false)
+			r.hits(1)
+		})
+	}
+}
+
+const webhookBeside = "  stripe: {path: /stripe/webhook, provider: stripe, secrets: " + secret + "}\n"
+
 func TestDoubleSubmitOfWhichOneHasRoom(t *testing.T) {
-	const webhook = "  stripe: {path: /stripe/webhook, provider: stripe, secrets: " + secret + "}\n"
-	r, photo := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}")+webhook), "a="+strings.Repeat("x", 4400<<10)
-	open := takeOrders(t, r.app, 302)
-	first := r.later(r.click("sid=ann", photo))
-	eventually(t, func() bool { return r.app.count() == 1 })
-	r.expect(r.click("sid=bob", photo), 503, "overload")
-	second := r.secondClick(r.click("sid=ann", photo))
-	r.inFlight(1)
-	close(open)
-	wantOrder(t, "the first click", <-first, 302, "/orders/1", true)
-	wantOrder(t, "the second", <-second, 302, "/orders/1", true)
+	for route, c := range map[string]struct {
+		kib      int
+		inFlight int64
+	}{
+		"caller: {cookie: sid}":                          {4400, 1},
+		"caller: {form: _token}":                         {2500, 2},
+		"caller: {cookie: sid}, fields: {except: nonce}": {2000, 2},
+	} {
+		t.Run(route, func(t *testing.T) {
+			r, photo := newRig(t, newApp(t), newMem(), checkoutRoute(route)+webhookBeside), "_token=anns&a="+strings.Repeat("x", c.kib<<10)
+			open := takeOrders(t, r.app, 302)
+			first := r.later(r.click("sid=ann", photo))
+			eventually(t, func() bool { return r.app.count() == 1 })
+			if c.inFlight == 1 {
+				r.expect(r.click("sid=bob", photo), 503, "overload")
+			}
+			second := r.secondClick(r.click("sid=ann", photo))
+			r.inFlight(c.inFlight)
+			close(open)
+			wantOrder(t, "the first click", <-first, 302, "/orders/1", true)
+			wantOrder(t, "the second", <-second, 302, "/orders/1", true)
+		})
+	}
+}
+
+// It may be a second click.
+func TestDoubleSubmitWithoutRoomToReadIt(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, newApp(t), newMem(), "max_in_flight_bytes: 8MiB\n"+checkoutRoute("caller: {form: _token}")+webhookBeside)
+	r.expect(r.click("sid=ann", "_token=anns&a="+strings.Repeat("x", 3<<20)), 503, "unread")
+	r.hits(0)
 }
 
 func TestDoubleSubmitLeavesNoPageInEvidence(t *testing.T) {

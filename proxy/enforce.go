@@ -118,9 +118,8 @@ func (h *Handler) enforce(ctx context.Context, x *exchange, s *inflight.Slot, ou
 	}
 	*j.doc = *keyextract.Parse(d) // what was parsed for a stranger is forgotten, with its room
 	s.Shrink(read)
-	noRoom := x.seat(s, j.voucher)
-	if r.DoubleSubmit == nil { // whose second click needs none
-		j.err = noRoom
+	if r.DoubleSubmit == nil {
+		j.err = x.seat(s, j.voucher)
 	}
 	j = identify(ctx, r.Route, d, r.Verifier, j)
 	out.Verified = j.voucher == bySignature
@@ -128,6 +127,12 @@ func (h *Handler) enforce(ctx context.Context, x *exchange, s *inflight.Slot, ou
 	if j.err != nil || !r.SplitBatches { // which are cut by what was read of them
 		s.Shrink(read + int64(j.values.Size()))
 		f.judgement.doc = nil
+	}
+	// A form may be a second click, which needs no seat, and must not be forwarded for want of
+	// room to find that out.
+	var noRoom error
+	if r.DoubleSubmit != nil && !errors.Is(j.err, inflight.ErrUnread) {
+		noRoom = x.seat(s, j.voucher)
 	}
 	switch {
 	case j.voucher != bySignature && x.table.choosesAnother(r, x.req, d.Body):
