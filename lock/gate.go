@@ -47,6 +47,7 @@ type Gate struct {
 	releaser    releaser
 	arrivals    groups[arrivals]
 	runs        groups[run]
+	pages       atomic.Int64              // that have turns, or wait for them
 	slowForPage atomic.Pointer[time.Time] // when the store last was
 
 	deadlines *deadline.Shared
@@ -118,8 +119,8 @@ func (g *Gate) InFlight() int { return int(g.inFlight.Load()) }
 // Pending returns how many writes wait for the store.
 func (g *Gate) Pending() int { return g.pending.len() }
 
-// Close shuts the Gate down. It begins no more attempts. Attempts in flight go on
-// until ctx is over, and deliveries wait for them, and for those of other
+// Close shuts the Gate down. It begins no more attempts. Attempts in flight and pages' turns
+// go on until ctx is over, and deliveries wait for them, and for those of other
 // processes, as long as they would have; then attempts are cut: their context ends,
 // and who holds them settles them. Pending writes are then tried until ctx is over, and
 // for the store's timeout at least: who stops while the store is away takes what it
@@ -132,7 +133,7 @@ func (g *Gate) Close(ctx context.Context) error {
 
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for (g.InFlight() > 0 || g.waiting()) && ctx.Err() == nil {
+	for (g.InFlight() > 0 || g.pages.Load() > 0 || g.waiting()) && ctx.Err() == nil {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

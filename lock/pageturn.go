@@ -19,6 +19,7 @@ func (g *Gate) AwaitPage(ctx context.Context, namespace, name string, turns []Tu
 	if !g.enter() {
 		return func() {}
 	}
+	g.pages.Add(1)
 	s := g.newTurnSet(namespace, turns, holderPage+": "+name, &Policy{Lease: MaxPageTurn})
 	s.event = EventPageTurn
 	since := time.Now()
@@ -30,13 +31,14 @@ func (g *Gate) AwaitPage(ctx context.Context, namespace, name string, turns []Tu
 	context.AfterFunc(held, func() {
 		defer g.wg.Done()
 		s.giveBack(s.turns)
+		g.pages.Add(-1)
 	})
 	return end
 }
 
 func (s *turnSet) awaitForPage(ctx context.Context, t *turnState, since time.Time) TurnResult {
 	for result := TurnTaken; ; result = TurnWaited {
-		if slow := s.g.slowForPage.Load(); slow != nil && time.Since(*slow) < pageBackoff || s.g.isClosing() {
+		if slow := s.g.slowForPage.Load(); slow != nil && time.Since(*slow) < pageBackoff || s.g.shutdown.Err() != nil {
 			return TurnSkipped
 		}
 		if !s.g.turnQueues.wanted(t.key) && s.tryForPage(t) != nil {

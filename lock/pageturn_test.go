@@ -66,6 +66,71 @@ func TestPageTurn(t *testing.T) {
 	})
 }
 
+// aboutOrderAnd is about object 7, and about a second one of a kind that is asked for before or
+// after "order".
+func aboutOrderAnd(id, kind string) *lock.Request {
+	req := about(id, "7", "8")
+	req.Turns[1].Kind = kind
+	return req
+}
+
+func aboutOnly(id, kind string) *lock.Request {
+	req := aboutOrderAnd(id, kind)
+	req.Turns = req.Turns[1:]
+	return req
+}
+
+func TestPageBeforeSeveralTurns(t *testing.T) {
+	bubble(t, "it takes nothing from the wait for the next", func(_ *testing.T, r *rig) {
+		g := r.gate()
+		r.pageAfter(0, g)
+		other := r.startsAfter(0, r.gate(), aboutOnly("other", "user"))
+		time.AfterFunc(turnWait+time.Second, func() { other.Settle(done("ok")) })
+		r.startsAfter(turnWait+time.Second, g, aboutOrderAnd("a", "user"))
+	})
+	bubble(t, "pages before all of them are waited for once", func(t *testing.T, r *rig) {
+		g, objects := r.gate(), []string{"1", "2", "3", "4"}
+		g.AwaitPage(t.Context(), "shop", "thanks", turnsOn(objects...))
+		r.startsAfter(turnWait, g, about("a", objects...))
+	})
+	for name, queued := range map[string]bool{"": false, ", also in a queue": true} {
+		bubble(t, "who waits for one that is held meanwhile is behind the page"+name, func(t *testing.T, r *rig) {
+			g, requests := r.gate(), []*lock.Request{aboutOrderAnd("a", "customer"), aboutOnly("b", "customer")}
+			if r.pageAfter(0, g); queued {
+				requests = append([]*lock.Request{about("head", "7")}, requests...)
+			}
+			var wg sync.WaitGroup
+			var running sync.Map
+			for _, req := range requests {
+				wg.Go(func() {
+					if r.workAlone(g, req, &running) == 0 {
+						t.Errorf("%s was refused", req.Items[0].Text)
+					}
+				})
+				time.Sleep(time.Millisecond)
+			}
+			wg.Wait()
+		})
+	}
+}
+
+func TestPageAtAStop(t *testing.T) {
+	bubble(t, "one that runs keeps its turn", func(t *testing.T, r *rig) {
+		g := r.gate()
+		time.AfterFunc(time.Second, r.pageAfter(0, g))
+		go g.Close(t.Context())
+		r.startsAfter(time.Second, r.gate(), about("a", "7"))
+	})
+	bubble(t, "one that waits goes on waiting", func(t *testing.T, r *rig) {
+		g := r.gate()
+		a := r.startsAfter(0, g, about("a", "7"))
+		time.AfterFunc(time.Second, func() { g.Close(t.Context()) })
+		time.AfterFunc(2*time.Second, func() { a.Settle(done("ok")) })
+		r.pageAfter(2*time.Second, g)()
+		r.noTurnsLeft(g)
+	})
+}
+
 // A stranger opens a hundred pages a second and ends none, on the objects of the deliveries to come.
 func TestManyPages(t *testing.T) {
 	bubble(t, "each delivery runs, alone and within its wait", func(t *testing.T, r *rig) {

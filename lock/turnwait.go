@@ -20,15 +20,20 @@ const (
 var ErrClosing = errors.New("the gate is closing")
 
 // await gets a delivery's turns, or goes without those that it may. The waits count from
-// since. Before it waits it calls pause, whose error ends it.
+// since, but for the time that pages have cost. Before it waits it calls pause, whose error
+// ends it.
 func (s *turnSet) await(since time.Time, pause func() error) error {
+	var lost time.Duration
 	for i, t := range s.turns {
 		result := TurnTaken
 		if !t.held() {
 			s.giveBack(s.turns[i+1:])
 			var err error
-			if result, err = s.awaitOne(t, since, pause); err != nil {
+			if result, err = s.awaitOne(t, since, lost, pause); err != nil {
 				return err
+			}
+			if s.behindPage(t, since) {
+				lost = max(lost, min(time.Since(since), 2*t.Wait))
 			}
 		}
 		if !t.held() {
@@ -43,8 +48,9 @@ func (s *turnSet) await(since time.Time, pause func() error) error {
 
 // awaitOne waits for one turn. Anybody can load a page, so that none may make a delivery
 // fail, or make two run at once: when the wait is over the head of the queue takes a page's
-// turn away, and those behind it have their wait once more, and are not refused.
-func (s *turnSet) awaitOne(t *turnState, since time.Time, pause func() error) (TurnResult, error) {
+// turn away, and those behind it have their wait once more, and are not refused. What was
+// lost behind pages before is added to the wait, but no page is waited for any longer.
+func (s *turnSet) awaitOne(t *turnState, since time.Time, lost time.Duration, pause func() error) (TurnResult, error) {
 	queues, result := &s.g.turnQueues, TurnTaken
 	for queues.enter(t) {
 		if t.place.head {
@@ -58,8 +64,8 @@ func (s *turnSet) awaitOne(t *turnState, since time.Time, pause func() error) (T
 				queues.notePage(t.place.queue)
 			}
 		}
-		left := t.Wait - time.Since(since)
-		if left <= 0 && queues.pageSince(t.key, since) {
+		left := t.Wait + lost - time.Since(since)
+		if s.behindPage(t, since) && left <= 0 {
 			left += t.Wait
 		}
 		if s.worker && !t.place.head {
@@ -79,10 +85,24 @@ func (s *turnSet) awaitOne(t *turnState, since time.Time, pause func() error) (T
 	if s.worker { // no sender waits, so there is no need to overtake
 		return TurnPostponed, nil
 	}
-	if t.Refuse && !queues.pageSince(t.key, since.Add(-2*turnPoll)) {
+	if t.Refuse && !s.behindPage(t, since) {
 		return TurnRefused, nil
 	}
 	return TurnOvertook, nil
+}
+
+// behindPage reports whether a page has held up the wait for t. Then it has held up those too
+// who wait for the turns that the set has meanwhile.
+func (s *turnSet) behindPage(t *turnState, since time.Time) bool {
+	if !s.g.turnQueues.pageSince(t.key, since.Add(-2*turnPoll)) {
+		return false
+	}
+	for _, other := range s.turns {
+		if other != t && other.held() {
+			s.g.turnQueues.notePage(other.place.queue)
+		}
+	}
+	return true
 }
 
 func (s *turnSet) takeIfFree(t *turnState) (err error) {
