@@ -26,7 +26,7 @@ var Protections = []Mutation{
 	{"a page keeps its turn from deliveries", []Edit{{"lock/turnwait.go",
 		`t.heldByPage() && time.Since(since) >= t.Wait`, `false && t.heldByPage() && time.Since(since) >= t.Wait`}}},
 	{"deliveries behind a page run at once", []Edit{{"lock/turnwait.go",
-		`left <= 0 && queues.pageSince(t.key, since)`, `false && left <= 0 && queues.pageSince(t.key, since)`}}},
+		`s.behindPage(t, since) && left <= 0`, `s.behindPage(t, since) && false`}}},
 	{"workers queue behind a slow object", []Edit{{"lock/turnwait.go",
 		`s.worker && !t.place.head`, `false && s.worker && !t.place.head`}}},
 	{"the lapse of a waiting claim is unknown", []Edit{{"lock/decide.go",
