@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/delivery"
 	"oncegate/internal/signing"
 )
@@ -136,6 +137,6 @@ func grouped(answers []answer) []kind {
 		kinds[i].count++
 		kinds[i].slowest = max(kinds[i].slowest, a.took)
 	}
-	slices.SortStableFunc(kinds, func(a, b kind) int { return b.count - a.count })
+	coldsort.StableFunc(kinds, func(a, b kind) int { return b.count - a.count })
 	return kinds
 }

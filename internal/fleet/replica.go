@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/evidence"
 )
 
@@ -91,7 +92,7 @@ func (r Registry) Replicas(ctx context.Context) ([]Replica, error) {
 		}
 		replicas = append(replicas, replica)
 	}
-	slices.SortFunc(replicas, func(a, b Replica) int { return b.Started.Compare(a.Started) })
+	coldsort.StableFunc(replicas, func(a, b Replica) int { return b.Started.Compare(a.Started) })
 	return replicas, err
 }
 

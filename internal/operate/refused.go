@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/evidence"
 	"oncegate/internal/explain"
 	"oncegate/internal/operate/capture"
@@ -63,7 +64,7 @@ func (d *Desk) Refusals(ctx context.Context) ([]Refusal, error) {
 	for _, r := range d.Status(ctx).Replicas {
 		samples = append(samples, r.Refused...)
 	}
-	slices.SortFunc(samples, func(a, b evidence.RefusalSample) int { return b.At.Compare(a.At) })
+	coldsort.StableFunc(samples, func(a, b evidence.RefusalSample) int { return b.At.Compare(a.At) })
 	groups := []Refusal{}
 	for _, r := range report.Routes {
 		for _, result := range outcome.Results() {
@@ -76,7 +77,7 @@ func (d *Desk) Refusals(ctx context.Context) ([]Refusal, error) {
 			}
 		}
 	}
-	slices.SortStableFunc(groups, func(a, b Refusal) int { return cmp.Compare(b.Count, a.Count) })
+	coldsort.StableFunc(groups, func(a, b Refusal) int { return cmp.Compare(b.Count, a.Count) })
 	return groups, nil
 }
 

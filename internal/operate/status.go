@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/fleet"
 )
 
@@ -101,6 +102,6 @@ func changes(replicas []fleet.Replica, c *Claim) (all []Change) {
 			add(r.LastSeen, r.State)
 		}
 	}
-	slices.SortFunc(all, func(a, b Change) int { return a.At.Compare(b.At) })
+	coldsort.StableFunc(all, func(a, b Change) int { return a.At.Compare(b.At) })
 	return all[max(0, len(all)-mostChanges):]
 }

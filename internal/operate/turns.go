@@ -3,10 +3,10 @@ package operate
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/evidence"
 	"oncegate/lock"
 )
@@ -47,7 +47,7 @@ func (d *Desk) Turns(ctx context.Context, key string) (Turns, error) {
 			}
 		}
 	}
-	slices.SortFunc(all.Turns, func(a, b Turn) int { return a.Since.Compare(b.Since) })
+	coldsort.StableFunc(all.Turns, func(a, b Turn) int { return a.Since.Compare(b.Since) })
 	return all, nil
 }
 

@@ -24,6 +24,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/config"
 	"oncegate/internal/evidence"
 	"oncegate/internal/outcome"
@@ -96,7 +97,7 @@ func (r *Reconciler) List(ctx context.Context, within time.Duration) ([]Event, e
 		return nil, err
 	}
 	slices.Reverse(events) // they come newest first, and many share a second
-	slices.SortStableFunc(events, func(a, b Event) int { return a.Created.Compare(b.Created) })
+	coldsort.StableFunc(events, func(a, b Event) int { return a.Created.Compare(b.Created) })
 	return merged(events), nil
 }
 

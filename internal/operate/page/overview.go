@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/fleet"
 	"oncegate/internal/operate"
 	"oncegate/internal/operate/wording"
@@ -85,7 +86,7 @@ func statusWarnings(s *operate.Status) (all []warning) {
 func (h *handler) status(ctx context.Context, _ *visit) (*view, error) {
 	s := h.Desk.Status(ctx)
 	order := []string{fleet.ReplicaMissing, fleet.ReplicaUp, fleet.ReplicaStopped}
-	slices.SortStableFunc(s.Replicas, func(a, b fleet.Replica) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
+	coldsort.StableFunc(s.Replicas, func(a, b fleet.Replica) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
 	shown := &view{Template: "status", Title: "Store and replicas", Live: true, Data: s}
 	if s.StoreError != "" {
 		shown.Status = http.StatusServiceUnavailable

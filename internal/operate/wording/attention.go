@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/operate"
 )
 
@@ -64,7 +65,9 @@ func ByDeadline(groups []operate.Group) []operate.Group {
 		}
 		return g.NextDeadline.UnixMilli()
 	}
-	return slices.SortedStableFunc(slices.Values(groups), func(a, b operate.Group) int { return cmp.Compare(deadline(a), deadline(b)) })
+	groups = slices.Clone(groups)
+	coldsort.StableFunc(groups, func(a, b operate.Group) int { return cmp.Compare(deadline(a), deadline(b)) })
+	return groups
 }
 
 // Attention is the message that wakes somebody. Its first line will do for a subject. It

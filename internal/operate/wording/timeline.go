@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"oncegate/internal/coldsort"
 	"oncegate/internal/operate"
 	"oncegate/internal/outcome"
 )
@@ -18,7 +19,7 @@ func Timeline(h *operate.History) []operate.Moment {
 		m.Detail = fmt.Sprintf("oncegate %s on %s", c.Version, c.Host)
 		all = append(all, m)
 	}
-	slices.SortStableFunc(all, func(a, b operate.Moment) int { return a.At.Compare(b.At) })
+	coldsort.StableFunc(all, func(a, b operate.Moment) int { return a.At.Compare(b.At) })
 	return all
 }
 
