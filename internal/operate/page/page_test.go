@@ -258,6 +258,27 @@ func (r *rig) shows(target string, phrases ...string) {
 	}
 }
 
+func TestFilterByDoubt(t *testing.T) {
+	r := newRig(t)
+	claims := map[string]lock.Record{
+		"evt_refused":   {State: lock.StateReleased, Retain: time.Hour},
+		"evt_failed":    {State: lock.StateUnknown, Mark: lock.MarkDoubt},
+		"evt_timed_out": {State: lock.StateUnknown, Mark: lock.MarkDoubt, Unanswered: 1},
+	}
+	for key, record := range claims {
+		record.Reason = lock.ReasonAnswered
+		r.put(key, record)
+	}
+	for doubt, want := range map[string]string{"no": "evt_refused", "answered": "evt_failed", "yes": "evt_failed evt_timed_out"} {
+		body := r.send(session.New(looker, "", time.Hour).Cookie(), link("/search", "scope", "stripe", "doubt", doubt), nil).Body.String()
+		for key := range claims {
+			if listed := strings.Contains(body, key); listed != strings.Contains(want, key) {
+				t.Errorf("doubt=%s lists %s: %v", doubt, key, listed)
+			}
+		}
+	}
+}
+
 // Whatever a link says, it is no failure of ours, and nothing of it becomes markup.
 func FuzzScreens(f *testing.F) {
 	r := newRig(f)
