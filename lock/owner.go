@@ -37,21 +37,9 @@ func (o Owner) holds(r *Record) bool {
 // A repeated attempt is never to be settled as unsent, for the question may be an old one,
 // and its owner at work on the answer to another.
 func (g *Gate) BeginOwned(ctx context.Context, req *Request) (d Decision, repeated bool) {
-	d, repeated = g.beginOwned(ctx, req)
-	if d.Verdict == Settling && !d.Record.Exists() && !g.pending.proves(req.Items[0].Key) {
-		// What is pending may be the undoing of the owner's own begin, for which others have
-		// stood back: it is the one to ask again.
-		d = unavailable(errUnwritten)
-	}
-	return d, repeated
-}
-
-var errUnwritten = errors.New("an earlier write of the claim waits for the store")
-
-func (g *Gate) beginOwned(ctx context.Context, req *Request) (d Decision, repeated bool) {
 	first := *req
 	first.Wait = 0 // nobody is to wait for itself
-	d = g.Begin(ctx, &first)
+	d = g.beginOrAskAgain(ctx, &first)
 	if d.Verdict != Busy && d.Verdict != Settling && d.Verdict != Held {
 		return d, false
 	}
@@ -65,7 +53,19 @@ func (g *Gate) beginOwned(ctx context.Context, req *Request) (d Decision, repeat
 	} else if req.Wait == 0 || d.Verdict == Held {
 		return d, false
 	}
-	return g.Begin(ctx, req), false
+	return g.beginOrAskAgain(ctx, req), false
+}
+
+var errUnwritten = errors.New("an earlier write of the claim waits for the store")
+
+// beginOrAskAgain is Begin for an owner. What is pending may be the end or the undoing of its
+// own begin, for which others have stood back: it is the one to ask again.
+func (g *Gate) beginOrAskAgain(ctx context.Context, req *Request) Decision {
+	d := g.Begin(ctx, req)
+	if d.Verdict == Settling && !d.Record.Exists() && !g.pending.proves(req.Items[0].Key) {
+		d = unavailable(errUnwritten)
+	}
+	return d
 }
 
 // reclaim begins the attempt that r stands for once more; nil where that has ended
