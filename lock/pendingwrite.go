@@ -29,7 +29,7 @@ type pendingWrite struct {
 	renewed time.Time
 	// appUntil is when the app can't be working any more; zero: it has ended.
 	appUntil time.Time
-	// grace is the least time that an unknown ending leaves its holder, from when it is written.
+	// grace is what an unknown ending leaves its holder beyond that, and from when it is written.
 	grace time.Duration
 
 	// text and would are for a Leftover: change is the flusher's alone.
@@ -83,7 +83,7 @@ func (d *pendingWrite) rank() int {
 // due returns the change as it is to be sent now.
 func (d *pendingWrite) due() Change {
 	if n := &d.change.Next; d.undo == nil && n.State == StateUnknown && (n.RunsUntil > 0 || d.grace > 0) {
-		n.RunsUntil = max(d.appLeft(), d.grace)
+		n.RunsUntil = d.appLeft() + d.grace
 	}
 	return d.change
 }

@@ -132,7 +132,7 @@ func readSaved(text []byte) (*pendingWrite, error) {
 		}
 	case s.Undo == nil && s.Change != nil:
 		d.change, d.key = s.Change.change(), s.Change.Next.Key
-		if left := d.change.Next.RunsUntil; left > 0 {
+		if left := d.change.Next.RunsUntil - d.grace; left > 0 {
 			d.appUntil = time.Now().Add(left)
 		}
 	default:

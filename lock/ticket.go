@@ -8,7 +8,7 @@ import (
 
 var (
 	// ErrEnded says that an attempt can't go on: it has ended, was taken over, or has
-	// reached its app limit.
+	// reached its app limit; one that was found lapsed, the end of its grace too.
 	ErrEnded = errors.New("the attempt has ended")
 
 	errClosing = errors.New("oncegate is stopping")
@@ -59,6 +59,9 @@ func (g *Gate) Resume(t *Ticket, p *Policy) (*Attempt, error) {
 	standing, err := g.readOne(t.Key)
 	if err != nil {
 		return nil, err
+	}
+	if p.ownerSilent(&standing) {
+		standing.RunsUntil -= g.grace // which is for saying how it ended, not for working
 	}
 	if !t.names(&standing) || !t.Token.Owner().holds(&standing) || standing.RunsUntil <= 0 {
 		return nil, ErrEnded

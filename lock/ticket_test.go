@@ -102,6 +102,25 @@ func TestResumeEndsAtTheAppLimit(t *testing.T) {
 	})
 }
 
+func TestLapseIsResumedWithinItsGrace(t *testing.T) {
+	for after, want := range map[time.Duration]error{time.Second: nil, time.Minute: lock.ErrEnded} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			ticket := r.ticket(r.gate(), owned(1), false)
+			time.Sleep(2 * ownedPolicy.AppLimit)
+			r.begin(r.gate(), owned(2), lock.Settling)
+			time.Sleep(after)
+			a, err := r.gate().Resume(ticket, ownedPolicy)
+			if err == nil {
+				a.Suspend()
+			}
+			if !errors.Is(err, want) {
+				t.Errorf("after %s: %v", after, err)
+			}
+		})
+	}
+}
+
 func TestLateTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -148,23 +167,25 @@ func TestProofByTicketWaitsForTheStore(t *testing.T) {
 }
 
 func TestOwnersGraceOutlivesItsProcess(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, dir := newRig(t), t.TempDir()
-		g, f, j := r.journaled(dir)
-		a := r.run(g, with(owned(1), func(_ *lock.Request, p *lock.Policy) { p.Owned = true }))
-		f.set(out)
-		a.Settle(broken)
-		kill(g, f, j)
-		g, f, j = r.journaled(dir)
-		defer kill(g, f, j)
-		f.set(out)
-		time.Sleep(2 * time.Minute)
-		f.set(nil)
-		time.Sleep(3 * time.Second)
-		if rec := r.record("job"); rec.State != lock.StateUnknown || rec.RunsUntil <= 0 {
-			t.Errorf("the claim is %s, for %s", rec.State, rec.RunsUntil)
-		}
-	})
+	for away, appLeft := range map[time.Duration]time.Duration{2 * time.Minute: 0, 10 * time.Second: 50 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			r, dir := newRig(t), t.TempDir()
+			g, f, j := r.journaled(dir)
+			a := r.run(g, with(owned(1), func(_ *lock.Request, p *lock.Policy) { p.Owned = true }))
+			f.set(out)
+			a.Settle(broken)
+			kill(g, f, j)
+			g, f, j = r.journaled(dir)
+			defer kill(g, f, j)
+			f.set(out)
+			time.Sleep(away)
+			f.set(nil)
+			time.Sleep(3 * time.Second)
+			if rec := r.record("job"); rec.State != lock.StateUnknown || rec.RunsUntil <= appLeft || rec.RunsUntil > appLeft+8*time.Second {
+				t.Errorf("after %s the claim is %s, for %s", away, rec.State, rec.RunsUntil)
+			}
+		})
+	}
 }
 
 func TestHandOverLastsAsLongAsTheApp(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 type scopeSpec struct {
 	// The longest that a client may work on one claim. A client may ask for less, and is refused more. Required.
 	AppLimit *time.Duration `yaml:"app_limit"`
-	// An attempt ended unknown: retry once its app limit is over, hold, or witness.
+	// An attempt ended unknown: retry after its app limit and a grace of some seconds, hold, or witness.
 	OnUnknown *string `yaml:"on_unknown"`
 	// After how many endings without a settle `retry` becomes `hold`. 0: no limit.
 	Attempts *int `yaml:"attempts"`
