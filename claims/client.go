@@ -150,34 +150,60 @@ func (c *Client) disconnect() (err error) {
 }
 
 func call[T any](ctx context.Context, c *Client, operation string, message any) (reply T, err error) {
-	var body []byte
-	if message != nil {
-		if body, err = json.Marshal(message, jsontext.AllowInvalidUTF8(true)); err != nil {
-			return reply, fmt.Errorf("%w: %w", ErrRefused, err)
-		}
-	}
-	if len(body) > MaxBody {
-		return reply, errTooLarge
-	}
-	request := fmt.Appendf(nil, "%s HTTP/1.1\r\nHost: oncegate\r\n%sContent-Length: %d\r\n\r\n%s", operation, c.authorization, len(body), body)
-
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	err = ctx.Err()
+	start, next := time.Now(), message
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
-		if err = c.try(ctx, request, &reply); err == nil || errors.Is(err, ErrRefused) {
+		if err = c.try(ctx, operation, next, &reply); err == nil || errors.Is(err, ErrRefused) {
 			return reply, err
 		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
 		}
+		next = repetition(message, time.Since(start))
 	}
 	return reply, fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
 
+// repetition returns a message as it is to be sent again: a begin waits for what is left.
+func repetition(message any, elapsed time.Duration) any {
+	switch m := message.(type) {
+	case *BeginRequest:
+		return new(m.after(elapsed))
+	case []BeginRequest:
+		items := make([]BeginRequest, len(m))
+		for i := range m {
+			items[i] = m[i].after(elapsed)
+		}
+		return items
+	}
+	return message
+}
+
+func (b *BeginRequest) after(elapsed time.Duration) BeginRequest {
+	next := *b
+	if b.Wait != nil {
+		next.Wait = new(SecondsOf(b.Wait.Duration() - elapsed))
+	} else if elapsed >= time.Second { // how much of the scope's is left is not known here
+		next.Wait = new(Seconds(0))
+	}
+	return next
+}
+
 // try makes a call once.
-func (c *Client) try(ctx context.Context, request []byte, reply any) error {
+func (c *Client) try(ctx context.Context, operation string, message, reply any) (err error) {
+	var body []byte
+	if message != nil {
+		if body, err = json.Marshal(message, jsontext.AllowInvalidUTF8(true)); err != nil {
+			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
+	}
+	if len(body) > MaxBody {
+		return errTooLarge
+	}
+	request := fmt.Appendf(nil, "%s HTTP/1.1\r\nHost: oncegate\r\n%sContent-Length: %d\r\n\r\n%s", operation, c.authorization, len(body), body)
 	status, body, err := c.exchange(ctx, request)
 	switch {
 	case err != nil:

@@ -120,11 +120,12 @@ final class Client
 
     private function call(string $operation, ?array $message, float $wait = 0): array
     {
-        $body = $message === null ? '' : json_encode($message, JSON_THROW_ON_ERROR | JSON_INVALID_UTF8_SUBSTITUTE);
         $authorization = $this->token === '' ? '' : "Authorization: Bearer $this->token\r\n";
-        $request = "$operation HTTP/1.1\r\nHost: oncegate\r\n{$authorization}Content-Length: ".strlen($body)."\r\n\r\n$body";
-        $deadline = self::now() + $this->timeout + $wait;
-        for ($pause = 0.01; ; $pause = min(2 * $pause, 0.5)) {
+        $start = self::now();
+        $deadline = $start + $this->timeout + $wait;
+        for ($next = $message, $pause = 0.01; ; $pause = min(2 * $pause, 0.5)) {
+            $body = $next === null ? '' : json_encode($next, JSON_THROW_ON_ERROR | JSON_INVALID_UTF8_SUBSTITUTE);
+            $request = "$operation HTTP/1.1\r\nHost: oncegate\r\n{$authorization}Content-Length: ".strlen($body)."\r\n\r\n$body";
             try {
                 return $this->exchange($request, max(0.1, $deadline - self::now()));
             } catch (Unavailable $e) {
@@ -133,7 +134,17 @@ final class Client
                 }
                 usleep((int) ($pause * 1e6));
             }
+            if ($operation === 'POST /v1/begin') {
+                $after = fn (array $begin) => self::after($begin, self::now() - $start);
+                $next = isset($message['key']) ? $after($message) : array_map($after, $message);
+            }
         }
+    }
+
+    /** A begin that is sent again waits for what is left. How much that is of the scope's wait is not known here. */
+    private static function after(array $begin, float $elapsed): array
+    {
+        return isset($begin['wait']) || $elapsed >= 1 ? ['wait' => max(0, ($begin['wait'] ?? 0) - $elapsed)] + $begin : $begin;
     }
 
     private function exchange(string $request, float $seconds): array

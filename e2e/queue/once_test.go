@@ -1,11 +1,20 @@
 package queue
 
 import (
+	"context"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"os"
+	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"oncegate/internal/testenv"
 )
@@ -163,4 +172,35 @@ func TestPHPClientOnLoopback(t *testing.T) {
 			echo $e->getCode();
 		}`)
 	h.ends(h.start("php", "-n", "consumer.php", phpFile(t, "Client.php")), 0, "stands busy 4000 done 401")
+}
+
+func TestPHPClientWaitsForWhatIsLeft(t *testing.T) {
+	h := cronHost(t)
+	gate := &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "oncegate" },
+		Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", h.dir+"/claims.sock")
+		}},
+	}
+	var calls atomic.Int32
+	var repeated testenv.Output
+	wire := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if calls.Add(1)%2 == 1 {
+			time.Sleep(time.Second)
+			panic(http.ErrAbortHandler)
+		}
+		r.Body = io.NopCloser(io.TeeReader(r.Body, &repeated))
+		gate.ServeHTTP(w, r)
+	}))
+	defer wire.Close()
+	h.write("consumer.php", `<?php
+		require $argv[1];
+		$gate = new Oncegate\Client($argv[2]);
+		echo $gate->begin('cron', 'a', ['wait' => 600])['result'], ' ';
+		$items = [['scope' => 'cron', 'key' => 'b', 'wait' => 400], ['scope' => 'cron', 'key' => 'c', 'wait' => 1], ['scope' => 'cron', 'key' => 'd']];
+		echo implode(' ', array_column($gate->beginAll($items), 'result'));`)
+	h.ends(h.start("php", "-n", "consumer.php", phpFile(t, "Client.php"), wire.Listener.Addr().String()), 0, "run run run run")
+	if sent := repeated.Bytes(); !regexp.MustCompile(`"wait":5\d\d.*"wait":3\d\d.*"wait":0[,}].*"wait":0[,}]`).Match(sent) {
+		t.Errorf("it sent again %s", sent)
+	}
 }
