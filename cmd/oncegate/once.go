@@ -51,7 +51,7 @@ for the claims API is taken from ONCEGATE_CLAIMS_TOKEN.`,
 	f.StringVar(&flags.key, "key", "", "the `text` that names this run, alike on all hosts")
 	f.DurationVar(&flags.appLimit, "app-limit", 0, "the longest that the command may run; without it the scope's")
 	f.DurationVar(&flags.wait, "wait", 0, "how long to wait for a run elsewhere, to take its place if it fails")
-	f.DurationVar(&flags.timeout, "timeout", 30*time.Second, "how long oncegate may be away, before the command and after it")
+	f.DurationVar(&flags.timeout, "timeout", 30*time.Second, "how long oncegate may be away, before the command and after it; or the claim be settling")
 	f.IntSliceVar(&flags.unknownExits, "unknown-exit", nil, "exit `statuses` after which it may have taken effect: 137,143 for SIGKILL and SIGTERM")
 	return cmd
 }

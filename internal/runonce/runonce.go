@@ -30,7 +30,8 @@ type Job struct {
 	Command *exec.Cmd
 	// UnknownExits are the exit statuses after which it may have taken effect.
 	UnknownExits []int
-	// Timeout is how long oncegate may be away: before the command, and again after it.
+	// Timeout is how long oncegate may be away: before the command, and again after it. So long
+	// a claim that is settling is waited for.
 	Timeout time.Duration
 	// Notes takes what a person should know, a line each.
 	Notes io.Writer
@@ -53,11 +54,7 @@ func (j *Job) Run(ctx context.Context) (status int, err error) {
 	}
 	begin := j.Claim
 	begin.Token, begin.Renew, begin.Holder = rand.Text(), claims.ByConnection, host+":"+strconv.Itoa(os.Getpid())
-	waitEnds := time.Now().Add(begin.Wait.Duration())
-	claim, err := persist(ctx, j.Timeout+begin.Wait.Duration(), func(ctx context.Context, b claims.BeginRequest) (claims.Reply, error) {
-		b.Wait = new(claims.SecondsOf(time.Until(waitEnds)))
-		return j.Client.Begin(ctx, b)
-	}, begin)
+	claim, err := j.begin(ctx, begin)
 	if err != nil {
 		return 0, fmt.Errorf("the command was not run: %w", err)
 	}
@@ -75,6 +72,27 @@ func (j *Job) Run(ctx context.Context) (status int, err error) {
 	}
 	return 0, fmt.Errorf("the command was not run: its claim is %s, for the run on %s may have taken effect; see `oncegate claims show %s:%s`",
 		claim.Result, claim.Holder, begin.Scope, begin.Key)
+}
+
+// begin asks for the claim, and again where that is settling for less than is left of wait and
+// timeout: an oncegate that has just started takes over nothing for a grace, however old it is.
+func (j *Job) begin(ctx context.Context, begin claims.BeginRequest) (claims.Reply, error) {
+	waitEnds := time.Now().Add(begin.Wait.Duration())
+	for {
+		claim, err := persist(ctx, j.Timeout+max(0, time.Until(waitEnds)), func(ctx context.Context, b claims.BeginRequest) (claims.Reply, error) {
+			b.Wait = new(claims.SecondsOf(time.Until(waitEnds)))
+			return j.Client.Begin(ctx, b)
+		}, begin)
+		pause := claim.RetryAfter.Duration() + time.Millisecond // which it was rounded down to
+		if err != nil || claim.Result != claims.Settling || pause > j.Timeout+time.Until(waitEnds) {
+			return claim, err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return claim, nil
+		}
+	}
 }
 
 // attempt runs the command, and settles its claim.
