@@ -1,9 +1,8 @@
 package claimsapi
 
 import (
-	"context"
+	"errors"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -28,16 +27,20 @@ func onceBubble(t *testing.T, test func(*testing.T, *rig)) {
 	bubble(t, test)
 }
 
-// once runs a command for the claim of job, and returns what it and once have said. That is
-// read after a pause.
-func once(t *testing.T, c client, wait claims.Seconds, pause time.Duration) string {
-	out := &slowReader{pause: pause}
+func onceJob(c client, wait claims.Seconds, out io.Writer) *runonce.Job {
 	j := &runonce.Job{
 		Client: c.Client, Claim: claims.BeginRequest{Scope: "jobs", Key: "k", Wait: &wait},
 		Command: exec.Command("echo", "ran"), Timeout: 30 * time.Second, Notes: out,
 	}
 	j.Command.Stdout, j.Command.Stderr = out, io.Discard
-	if status, err := j.Run(t.Context()); status != 0 || err != nil {
+	return j
+}
+
+// once runs a command for the claim of job, and returns what it and once have said. That is
+// read after a pause.
+func once(t *testing.T, c client, wait claims.Seconds, pause time.Duration) string {
+	out := &slowReader{pause: pause}
+	if status, err := onceJob(c, wait, out).Run(t.Context()); status != 0 || err != nil {
 		t.Errorf("status %d: %v", status, err)
 	}
 	return out.text
@@ -91,26 +94,44 @@ func TestOnceRunsAfterItsBeginWasGivenUp(t *testing.T) {
 	}
 }
 
+func TestOnceBesideANewReplica(t *testing.T) {
+	for name, end := range map[string]func(*replica, client){
+		"broken":  func(_ *replica, c client) { c.Close() },
+		"timeout": func(*replica, client) {},
+		"lapsed":  func(p *replica, _ client) { p.kill() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onceBubble(t, func(t *testing.T, r *rig) {
+				old := r.replica()
+				c := old.client()
+				c.begin(job("jobs", claims.ByConnection), claims.Run)
+				end(old, c)
+				start := time.Now()
+				if _, err := onceJob(r.replica().client(), 0, io.Discard).Run(t.Context()); errors.Is(err, runonce.ErrUnavailable) || time.Since(start) > time.Second {
+					t.Errorf("within the app limit, after %s: %v", time.Since(start), err)
+				}
+				time.Sleep(time.Hour)
+				if out := once(t, r.replica().client(), 0, 0); !strings.HasSuffix(out, "ran\n") {
+					t.Errorf("it said %q", out)
+				}
+			})
+		})
+	}
+}
+
 func TestOnceWaitsOnAfterARestart(t *testing.T) {
 	for fails, want := range map[time.Duration]string{90 * time.Second: "ran", 130 * time.Second: "skipped, it is running"} {
-		onceBubble(t, func(t *testing.T, r *rig) {
-			elsewhere := r.replica().client()
-			run := elsewhere.begin(job("jobs", claims.ByConnection), claims.Run)
-			time.AfterFunc(fails, func() {
-				elsewhere.Settle(t.Context(), claims.SettleRequest{Handle: run.Handle, Ending: claims.EndReleased})
+		for _, killed := range []bool{false, true} {
+			onceBubble(t, func(t *testing.T, r *rig) {
+				elsewhere := r.replica().client()
+				run := elsewhere.begin(job("jobs", claims.ByConnection), claims.Run)
+				time.AfterFunc(fails, func() {
+					elsewhere.Settle(t.Context(), claims.SettleRequest{Handle: run.Handle, Ending: claims.EndReleased})
+				})
+				if out := once(t, r.restarted(time.Minute, killed), 120, 0); !strings.Contains(out, want) {
+					t.Errorf("killed: %v; the other run fails after %s: it said %q", killed, fails, out)
+				}
 			})
-			var here atomic.Pointer[replica]
-			here.Store(r.replica())
-			next := r.replica()
-			c := next.client()
-			c.Dial = func(ctx context.Context) (net.Conn, error) { return here.Load().dial(ctx) }
-			ended := make(chan string)
-			go func() { ended <- once(t, c, 120, 0) }()
-			time.Sleep(time.Minute)
-			here.Swap(next).stop()
-			if out := <-ended; !strings.Contains(out, want) {
-				t.Errorf("the other run fails after %s: it said %q", fails, out)
-			}
-		})
+		}
 	}
 }

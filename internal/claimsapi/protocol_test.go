@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"oncegate/internal/decision"
 	"oncegate/internal/outcome"
 	"oncegate/lock"
+	"oncegate/lock/locktest"
 )
 
 func TestOnce(t *testing.T) {
@@ -80,6 +82,71 @@ func TestSameTokenGetsTheSameRun(t *testing.T) {
 		}
 		p.client().settle(run, claims.EndDone, claims.Stands)
 		p.client().begin(b, claims.Done)
+	})
+}
+
+func TestSameTokenDoesNotWaitForItsOwnEnding(t *testing.T) {
+	for _, scope := range []string{"jobs", "pay"} {
+		bubble(t, func(t *testing.T, r *rig) {
+			var readOnly atomic.Bool
+			c := r.flakyReplica(func(call locktest.Call) locktest.Fault {
+				if call.Batch != nil && readOnly.Load() {
+					return locktest.Before
+				}
+				return locktest.NoFault
+			}).client()
+			b := job(scope, claims.ByConnection)
+			b.Token = "the-token-of-one-try"
+			c.begin(b, claims.Run)
+			readOnly.Store(true)
+			c.Close()
+			time.Sleep(2 * r.config.StoreTimeout)
+			time.AfterFunc(time.Second, func() { readOnly.Store(false) })
+			time.Sleep(c.begin(b, claims.Unavailable).RetryAfter.Duration())
+			if again := c.begin(b, claims.Run); again.Attempt != 1 || again.SecondRun {
+				t.Errorf("%s: %+v", scope, again)
+			}
+		})
+	}
+}
+
+func TestRepeatedBeginWaitsForWhatIsLeft(t *testing.T) {
+	for _, c := range []struct {
+		wait      *claims.Seconds
+		cut, want time.Duration
+	}{
+		{new(claims.Seconds(120)), time.Minute, 2 * time.Minute},
+		{nil, 3 * time.Second, 3 * time.Second},
+		{nil, time.Millisecond, 4 * time.Second}, // the scope's
+	} {
+		bubble(t, func(t *testing.T, r *rig) {
+			b, start := job("jobs", claims.ByConnection), time.Now()
+			r.replica().client().begin(b, claims.Run)
+			b.Wait = c.wait
+			replies, err := r.restarted(c.cut, true).BeginAll(t.Context(), []claims.BeginRequest{b})
+			if took := time.Since(start); err != nil || replies[0].Result != claims.Busy || took.Round(time.Second) != c.want {
+				t.Errorf("cut after %s: %+v, %v after %s", c.cut, replies, err, took)
+			}
+		})
+	}
+}
+
+func TestGraceIsNoTimeToWork(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		b, c := job("jobs", claims.ByConnection), r.replica().client()
+		b.AppLimit = 10
+		run := c.begin(b, claims.Run)
+		for left := b.AppLimit - 3; left > 0; left -= 3 {
+			c.Close()
+			time.Sleep(3 * time.Second)
+			if got := expect(t, c.Renew, claims.RenewRequest{Handle: run.Handle, Renew: b.Renew}, claims.Stands); got.MayRunFor != left {
+				t.Errorf("it may run for %v seconds, want %v", got.MayRunFor, left)
+			}
+		}
+		c.Close()
+		time.Sleep(3 * time.Second)
+		c.renew(run, b.Renew, claims.Lost)
+		c.settle(run, claims.EndDone, claims.Stands)
 	})
 }
 

@@ -153,6 +153,27 @@ func (p *replica) client() client {
 	return client{c, p.t}
 }
 
+// restarted returns a client whose replica gives way to another after a time. One that is
+// killed answers no call.
+func (r *rig) restarted(after time.Duration, killed bool) client {
+	old, next := r.replica(), r.replica()
+	c, at := old.client(), time.Now().Add(after)
+	c.Dial = func(ctx context.Context) (net.Conn, error) {
+		if !time.Now().Before(at) {
+			return next.dial(ctx)
+		}
+		conn, err := old.dial(ctx)
+		time.AfterFunc(time.Until(at), func() {
+			if killed {
+				conn.Close()
+			}
+			old.stop()
+		})
+		return conn, err
+	}
+	return c
+}
+
 func expect[T any](t testing.TB, call func(context.Context, T) (claims.Reply, error), item T, want claims.Result) claims.Reply {
 	t.Helper()
 	reply, err := call(t.Context(), item)
