@@ -3,6 +3,9 @@ package proxy_test
 import (
 	"net/http"
 	"testing"
+
+	"oncegate/internal/routing"
+	"oncegate/proxy"
 )
 
 // TestBypasses: unsigned requests that some app takes for those of an enforced route.
@@ -34,6 +37,14 @@ routes:
 		{"an exception behind a script", "POST /hooks/index.php/open", "", 400},
 		{"fullwidth dots that leave exceptions", "POST /hooks/test/%ef%bc%8e%ef%bc%8e/acme", "", 400},
 		{"a prefix behind exceptions", "POST /hooks/test/index.php/hooks/acme", "", 400},
+		{"a prefix behind a controller between scripts", "POST /a.php/public/index.php/hooks/acme/b.php/c", "", 401},
+		{"a digit behind it", "POST /a.php/public/index.php3ds/hook", "", 401},
+		{"an escape that is cut in two", "POST /index.php/AAAAA%3ds/hook", "", 401},
+		{"dots behind what is cut off", "POST /index.php/AAAAAA/hooks/acme/../../../watched", "", 400},
+		{"exceptions that are cut off", "POST /hooks/test/AAAAA/hooks/acme/index.php", "", 400},
+		{"an app among exceptions passes", "POST /hooks/test/index.php/paypal/ipn", "", 200},
+		{"and a script with further path", "POST /hooks/test/ipn.php/123", "", 200},
+		{"and behind a controller in a folder", "POST /public/index.php/hooks/test/a", "", 200},
 		{"an exception's own pass", "POST //hooks/open/", "", 200},
 		{"and behind the front controller", "POST /index.php/hooks/open", "", 200},
 		{"and in a served folder", "POST /public/hooks/open", "", 200},
@@ -137,6 +148,33 @@ routes:
 		{"a prefix behind a host", "POST //h/hooks/acme", "", 400},
 		{"a page passes", "POST /index.php/caf%C3%A9/menu.html", "", 200},
 	})
+}
+
+// TestPagesThatLookCut: /index.php/admin/ is as long as what Symfony cuts off for /public/index.php.
+func TestPagesThatLookCut(t *testing.T) {
+	const routes = `
+routes:
+  stripe: {path_prefix: /stripe/, ` + signedRoute + `}
+  page: {path: /admin/stripe/save, verify: none, mode: off}
+  orders: {path_prefix: /orders/, verify: none, key: {header: X-Id}}
+`
+	r := newRig(t, newApp(t), newMem(), routes)
+	r.bypasses(t, []bypass{
+		{"a signed route takes it", "POST /index.php/admin/stripe/delete", "", 401},
+		{"but for one with its own route", "POST /index.php/admin/stripe/save", "", 200},
+		{"one without a signature does not", "POST /index.php/admin/orders/5", "", 200},
+		{"so the page is not replayed", "POST /index.php/admin/orders/5", "", 200},
+	})
+	c, page := r.load("namespace: shop"+routes), routing.Request{Method: "POST", Target: "/index.php/admin/stripe/delete"}
+	for _, route := range c.Routes {
+		route.Upstream.Scheme = "fcgi"
+	}
+	if proxy.RouteOf(c, page) == nil {
+		t.Error("it passes to a web server, which may serve the same app")
+	}
+	if c.Upstream.Scheme = "fcgi"; proxy.RouteOf(c, page) != nil {
+		t.Error("it is taken though nothing is cut off over FastCGI")
+	}
 }
 
 // Laravel answers an OPTIONS with 200 itself, and the event would be done without its handler.

@@ -109,7 +109,7 @@ func (run *DryRun) complete(ctx context.Context, r *config.Route, d *delivery.De
 func RouteOf(c *config.Config, r routing.Request) *config.Route {
 	var table routing.Table[*config.Route]
 	for _, route := range c.Routes {
-		table.Add(route.Pattern, route)
+		table.Add(patternOf(c, route), route)
 	}
 	route, _ := table.Find(r)
 	return route

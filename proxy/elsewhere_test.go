@@ -47,6 +47,7 @@ routes:
   tenants: {path_prefix: /hooks/, `+signedRoute+`}
   open: {path_prefix: /open/, verify: none, mode: off}
   watched: {path_prefix: /watched/, mode: observe, upstream: "`+shop.URL+`", `+signedRoute+`}
+  paypal: {path: /paypal/ipn, mode: observe, `+signedRoute+`}
   shop: {path: /shop/stripe/webhook, upstream: "`+shop.URL+`", `+signedRoute+`}
 `)
 	for _, c := range []struct {
@@ -59,6 +60,8 @@ routes:
 		{"http://x/x/stripe/webhook", "SCRIPT_NAME: /x", 401},
 		{"/x/stripe/webhook", "SCRIPT_NAME: /x\xa0", 400},
 		{"/watched/stripe/webhook", "SCRIPT_NAME: /watched", 400},
+		{"/x/hooks/acme?a=/paypal/ipn", "SCRIPT_NAME: /x", 400},
+		{"/x/hooks/acme?a=/watched/b", "SCRIPT_NAME: /x", 400},
 		{"/hooks/stripe/webhook", "SCRIPT_NAME: /hooks", 400},
 		{"/shop/stripe/webhook", "SCRIPT_NAME: /shop", 401}, // another app's, mounted there
 		{"/hooks/open/a", "SCRIPT_NAME: /hooks", 401},

@@ -115,7 +115,7 @@ func (h *Handler) Reload(c *config.Config) error {
 		if err != nil {
 			return fmt.Errorf("route %s: %w", r.Name, err)
 		}
-		t.routes.Add(r.Pattern, ready)
+		t.routes.Add(patternOf(c, r), ready)
 	}
 	for _, q := range c.Queues {
 		ready, err := h.prepare(t, q.Route)

@@ -4,12 +4,25 @@ import (
 	"bytes"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
+	"oncegate/internal/config"
 	"oncegate/internal/phpvars"
 	"oncegate/internal/routing"
 	"oncegate/proxy/internal/problem"
 )
+
+// patternOf returns a route's pattern, which risks taking pages for what Symfony cuts off only
+// where that guards a signature. Over FastCGI the controller is in no folder and nothing is cut,
+// but a web server that is any upstream may serve the same app.
+func patternOf(c *config.Config, r *config.Route) routing.Pattern {
+	overHTTP := func(up config.Upstream) bool { return up.Scheme != "" && up.Scheme != "fcgi" }
+	cuts := overHTTP(c.Upstream) || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return overHTTP(r.Upstream) })
+	p := r.Pattern
+	p.Uncut = !cuts || r.Mode != config.ModeEnforce || r.Verifier == nil || r.WhenVerified
+	return p
+}
 
 // routeOf returns the route that a request belongs to: its target's, or the one
 // that a header puts in the target's place. Its error is problem.ErrTarget where two
@@ -26,13 +39,16 @@ func (t *table) routeOf(req *http.Request) (r *route, ok bool, err error) {
 		}
 		for _, target := range targetsIn(name, values, req.RequestURI) {
 			other, found := t.routes.Find(lookedUp(req, target))
-			if !found || name == scriptName && ok && r.mayBeMounted(req, other) {
+			if !found {
 				continue
 			}
-			if ok && other != r || t.uncertain(other, req, target) {
+			if !ok {
+				r, ok = other, true
+			}
+			stays := other == r || name == scriptName && r.mayBeMounted(req, other)
+			if !stays || t.uncertain(other, req, target) {
 				return nil, false, problem.ErrTarget
 			}
-			r, ok = other, true
 		}
 	}
 	return r, ok, nil

@@ -23,7 +23,7 @@ func (t *Table[R]) Ambiguous(r Request) bool {
 		return true
 	}
 	// WordPress and its like believe the query before the path.
-	e := t.beginning(&lookup{Request: r, path: "/", query: q.query}, "/")
+	e := fitting(&lookup{Request: r, path: "/", query: q.query}, t.sites)
 	return other(e) && slices.ContainsFunc(e.Match, func(c Condition) bool { return slices.Contains(pathSays, c.Query) })
 }
 
@@ -56,28 +56,32 @@ func (t *Table[R]) Rival(r Request, on func(R) bool) bool {
 // rivalByPath reports whether a rival, if it stood alone, would take a reading of the path that
 // is not plainly the found entry's. That was found first, which says nothing about the app.
 func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) bool) bool {
-	if p, ok := plain(q.path); ok {
-		if _, served := underServedFolder(p); p == found.Path || found.Prefix && !served && !strings.Contains(p, ".") {
-			return false
-		}
+	one, isPlain := plain(q.path)
+	if _, served := underServedFolder(one); isPlain && (one == found.Path || found.Prefix && !served && !strings.Contains(one, ".")) {
+		return false
 	}
-	var all []string
+	var all, cuts []string
 	for _, e := range t.entries {
 		// Between those at one path, and for those of any, conditions decide.
 		if !rival(e) || e.site() && (!e.Prefix || found.site()) || e.Path == found.Path && e.Prefix == found.Prefix {
 			continue
 		}
+		if isPlain && !found.Prefix && found.owns(one, &e.Pattern) {
+			continue // a page that looks cut may have a route of its own
+		}
 		if all == nil {
-			all = readings(q.path)
+			all, cuts = slices.Compact(readings(q.path)), t.cuts(q.path)
 		}
 		q.only = &e.Pattern
 		for _, p := range all {
-			if (t.look(&q, p) != nil || t.beginning(&q, p) != nil) && !found.owns(p, q.only) {
+			if (t.look(&q, p) != nil || t.beginning(&q, p) != nil || fitting(&q, t.sites) != nil) && !found.owns(p, q.only) {
 				return true
 			}
 		}
-		if e.Prefix && !found.owns(all[0], q.only) && t.cutBeginning(&q) != nil {
-			return true
+		for i, p := range cuts {
+			if t.behindCut(&q, cuts[i:i+1]) != nil && !found.owns(p, q.only) {
+				return true
+			}
 		}
 	}
 	return false
@@ -101,8 +105,13 @@ func (p *Pattern) owns(path string, other *Pattern) bool {
 		return path == own || slices.Contains(aliases(own), path)
 	}
 	rest, ok = strings.CutPrefix(path+"/", own)
+	if !ok || !other.Prefix || !strings.HasPrefix(own, wider) {
+		return false
+	}
+	// A script may be a front controller, and run what follows it: that must not name the other's end.
 	end := scriptEnd(rest, 0)
-	return ok && other.Prefix && strings.HasPrefix(own, wider) && (end < 0 || end == len(rest)-1)
+	name := wider[strings.LastIndexByte(strings.TrimSuffix(wider, "/"), '/')+1:]
+	return end < 0 || end == len(rest)-1 || !strings.Contains(strings.ToLower(rest[strings.IndexByte(rest, '.'):]), strings.ToLower(name))
 }
 
 // excepts reports whether a route is an exception to a wider entry that fits too: the request

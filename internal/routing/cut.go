@@ -48,34 +48,54 @@ func straddles(prefix, folder, rest string) bool {
 }
 
 const (
-	controller = "index.php"
+	controller       = "index.php"
+	publicController = "/public/" + controller
 	// maxController is how long a controller's own path is taken to be at most.
 	maxController = 64
 )
 
-// cutBeginning finds a prefix behind the bytes that Symfony cuts off a raw path which has the
-// controller's name anywhere in it. Pages have that name as a segment, and a prefix may stand in
-// theirs by chance (/index.php/webhooks/): of such only what /public/index.php takes is cut off.
-func (t *Table[R]) cutBeginning(q *lookup) *entry[R] {
-	names := strings.Count(unescapeOnce(q.path), controller)
+// cuts returns what Symfony may leave of a raw path which has the controller's name anywhere in it,
+// as far as that tells routes apart: what follows the controller's own path, or as many bytes. Pages
+// have that name as a segment, and a route may stand in theirs by chance (/index.php/webhooks/): of
+// such only what publicController takes is cut off.
+func (t *Table[R]) cuts(raw string) (all []string) {
+	names := strings.Count(unescapeOnce(raw), controller)
 	if names == 0 {
 		return nil
 	}
-	if strings.HasSuffix(q.path, "/"+controller) {
+	if raw = strings.TrimRight(raw, "/"); strings.HasSuffix(raw, "/"+controller) {
 		names--
 	}
 	least, most := len("/"+controller), maxController
-	if names == strings.Count(q.path, "/"+controller+"/") {
-		least, most = len("/public/"+controller), len("/public/"+controller)
+	if names == strings.Count(raw, "/"+controller+"/") {
+		least, most = len(publicController), len(publicController)
 	}
-	if len(q.Target) > shortTarget {
-		q.known = map[*Condition]int{}
-	}
-	raw := q.path[:min(len(q.path), most+len("%2F")*(len(t.prefix[0].Path)+1))]
-	for n := least; n <= most && n < len(raw); n++ {
-		if e := t.beginning(q, "/"+strings.TrimPrefix(unescapeOnce(raw[n:]), "/")); e != nil && !e.site() {
-			return e
+	add := func(n int) {
+		rest := raw[min(len(raw), n):min(len(raw), n+len("%2F")*(t.longest+1))]
+		if rest = strings.Trim(unescapeOnce(rest), "/"); rest != "" {
+			all = append(all, "/"+rest)
 		}
 	}
-	return nil
+	if at := strings.Index(raw, publicController); at > 0 {
+		add(at + len(publicController))
+	}
+	for n := least; n <= most; n++ {
+		add(n)
+	}
+	return all
+}
+
+// behindCut finds the route of one of cuts.
+func (t *Table[R]) behindCut(q *lookup, cuts []string) (e *entry[R]) {
+	if len(cuts) > 1 && len(q.Target) > shortTarget {
+		q.known = map[*Condition]int{}
+	}
+	q.cut = true
+	for i := 0; e == nil && i < len(cuts); i++ {
+		if e = t.at(q, cuts[i]); e == nil {
+			e = t.beginning(q, cuts[i])
+		}
+	}
+	q.cut = false
+	return e
 }

@@ -35,13 +35,14 @@ type lookup struct {
 	stated      [][2]string // fields that the path says, by name
 	byPath      bool        // paths that stand in the query don't count
 	only        *Pattern    // nil, or the one entry that counts
+	cut         bool        // the path is one of cuts
 
 	// What is asked anew for each path in the query is found out once.
 	known     map[*Condition]int // by inRequest; nil: nothing is remembered
 	canonical string             // of the target; empty: not yet
 }
 
-func (q *lookup) skips(p *Pattern) bool { return q.only != nil && q.only != p }
+func (q *lookup) skips(p *Pattern) bool { return q.only != nil && q.only != p || q.cut && p.Uncut }
 
 // fit returns how well all conditions fit: as well as the worst of them.
 func (q *lookup) fit(all []Condition) int {

@@ -38,7 +38,7 @@ func (t *Table[R]) lookInQuery(q *lookup, p string, wanted func(*entry[R]) bool)
 			if e := t.look(q, c); e != nil && wanted(e) {
 				return e
 			}
-			if e := t.beginning(q, c); e != nil && !e.site() && wanted(e) {
+			if e := t.beginning(q, c); e != nil && wanted(e) {
 				return e
 			}
 		}

@@ -15,6 +15,8 @@ type Pattern struct {
 	Prefix bool
 	// IgnoreCase: the app's router does.
 	IgnoreCase bool
+	// Uncut: it is not looked for behind the bytes that Symfony cuts off, where pages may have it by chance.
+	Uncut bool
 	// Match are the conditions that must hold besides; all of them.
 	Match []Condition
 
@@ -42,6 +44,8 @@ type Table[R any] struct {
 	also    map[string][]*entry[R] // by what a path that is a script, or odd, is too
 	folded  map[string][]*entry[R] // by path in lower case: those that ignore it
 	prefix  []*entry[R]            // the longest first
+	sites   []*entry[R]            // those that take any path; they are not in prefix
+	longest int                    // of the paths
 	single  bool                   // a path of one segment is among them
 	synth   []string               // names in conditions that a path can say too
 	matched bool                   // a condition about the query is among them
@@ -73,12 +77,15 @@ func (t *Table[R]) add(e *entry[R]) {
 		}
 	}
 	t.single = t.single || strings.Count(strings.TrimSuffix(e.Path, "/"), "/") == 1
-	if e.Prefix || e.site() {
+	t.longest = max(t.longest, len(e.Path))
+	if e.site() {
+		t.sites = append(t.sites, e)
+	} else if e.Prefix {
 		t.prefix = append(t.prefix, e)
 		slices.SortStableFunc(t.prefix, func(a, b *entry[R]) int { return len(b.Path) - len(a.Path) })
-		if e.Prefix {
-			return
-		}
+	}
+	if e.Prefix {
+		return
 	}
 	t.exact[e.Path] = append(t.exact[e.Path], e)
 	for _, also := range aliases(e.Path) {
@@ -145,18 +152,20 @@ func (t *Table[R]) find(q *lookup) *entry[R] {
 	if e == nil && q.query != "" && !q.byPath {
 		e = t.lookInQuery(q, one, func(*entry[R]) bool { return true })
 	}
-	if len(t.prefix) == 0 || e != nil {
+	if e != nil {
 		return e
 	}
 	if len(t.synth) > 0 {
 		q.noteSayings(t.synth, append([]string{one}, all...))
 	}
-	e = t.beginning(q, one)
+	if e = t.beginning(q, one); e == nil {
+		e = fitting(q, t.sites)
+	}
 	for i := 0; e == nil && i < len(all); i++ {
 		e = t.beginning(q, all[i])
 	}
 	if e == nil {
-		e = t.cutBeginning(q)
+		e = t.behindCut(q, t.cuts(q.path))
 	}
 	return e
 }
@@ -253,7 +262,7 @@ func (t *Table[R]) behind(q *lookup, p string, end int) *entry[R] {
 	}
 	// A digit after .php may be the path's first: /index.php3ds/hook.
 	digits := len(strings.TrimRight(p[:end], "3456789"))
-	for _, end := range []int{end, last, digits} {
+	for _, end := range slices.Compact([]int{end, last, digits}) {
 		if p[end] == '/' {
 			if e := t.at(q, p[:end]); e != nil {
 				return e
@@ -270,7 +279,7 @@ func (t *Table[R]) behind(q *lookup, p string, end int) *entry[R] {
 			if e := t.ending(q, c); e != nil {
 				return e
 			}
-			if e := t.beginning(q, c); e != nil && !e.site() {
+			if e := t.beginning(q, c); e != nil {
 				return e
 			}
 		}
@@ -286,6 +295,9 @@ func (t *Table[R]) beginning(q *lookup, p string) (best *entry[R]) {
 		if best != nil && len(e.Path) < len(best.Path) {
 			break
 		}
+		if q.skips(&e.Pattern) {
+			continue
+		}
 		is, p := e.Path, p
 		if e.IgnoreCase {
 			if lower == "" {
@@ -293,10 +305,9 @@ func (t *Table[R]) beginning(q *lookup, p string) (best *entry[R]) {
 			}
 			is, p = strings.ToLower(is), lower
 		}
-		if !e.site() && !begins(p, is) {
-			continue
+		if begins(p, is) {
+			best, most = better(q, best, most, e)
 		}
-		best, most = better(q, best, most, e)
 	}
 	return best
 }
@@ -336,6 +347,9 @@ func begins(p, prefix string) bool {
 		return true
 	}
 	folder := strings.TrimSuffix(prefix, "/")
+	if !strings.HasPrefix(p, folder) {
+		return false // and a long path is not read for each prefix
+	}
 	bare, _ := withoutExtension(p)
 	return p == folder || bare == folder
 }

@@ -1,0 +1,110 @@
+package routing
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+// symfonyPath is what Symfony's router gets where the server leads every path to /public/index.php.
+func symfonyPath(p string) string {
+	const script = "/public/index.php"
+	decoded := unescapeOnce(p)
+	switch at := strings.Index(p, script); {
+	case strings.HasPrefix(decoded, script):
+		return "/" + strings.TrimPrefix(decoded[len(script):], "/")
+	case strings.HasPrefix(decoded, "/public/"):
+		return decoded[len("/public"):]
+	case at >= 0:
+		p = p[at+len(script):]
+	case strings.Contains(decoded, "index.php"):
+		p = p[min(len(p), len(script)):]
+	}
+	return unescapeOnce("/" + strings.TrimPrefix(p, "/"))
+}
+
+// eachPath calls f with every path that goes on from p by up to n pieces.
+func eachPath(p string, n int, f func(string)) {
+	if p != "" {
+		f(p)
+	}
+	if n == 0 {
+		return
+	}
+	for _, piece := range []string{"/hooks", "/open", "/3ds", "/index.php", "/public/index.php", "/a.php", "/AAAAAA", "/../.."} {
+		eachPath(p+piece, n-1, f)
+	}
+	if p != "" {
+		eachPath(p+"3ds", n-1, f)
+	}
+}
+
+// TestOpenRouteOpensNoOther: what a signed route takes alone is still its own beside an open one, or
+// refused, or plainly the open one's. And alone it takes all that Symfony runs its handler for.
+func TestOpenRouteOpensNoOther(t *testing.T) {
+	takes := func(p Pattern, path string) bool {
+		return path == p.Path || p.Prefix && strings.HasPrefix(path, p.Path)
+	}
+	hooks := Pattern{Path: "/hooks/", Prefix: true}
+	for _, c := range []struct{ signed, open Pattern }{
+		{hooks, Pattern{Path: "/open"}},
+		{hooks, Pattern{Path: "/hooks/open"}},
+		{hooks, Pattern{Path: "/hooks/open/", Prefix: true}},
+		{Pattern{Path: "/3ds"}, Pattern{Path: "/open/", Prefix: true}},
+	} {
+		alone, both := tableOf(c.signed), tableOf(c.signed, c.open)
+		eachPath("", 5, func(target string) {
+			r, run := Request{Method: "POST", Target: target}, symfonyPath(target)
+			if alone.on(target) == "" {
+				if takes(c.signed, run) {
+					t.Fatalf("%s is %s to Symfony, and on no route", target, run)
+				}
+				return
+			}
+			if both.on(target) == c.signed.Path || both.Ambiguous(r) || both.Rival(r, func(string) bool { return true }) {
+				return
+			}
+			p := strings.Replace(Canonical(target), "/index.php/", "/", 1)
+			written := strings.HasSuffix(p, c.open.Path) || c.open.Prefix && strings.Contains(p+"/"+target, c.open.Path)
+			signed := func(p string) bool { return takes(c.signed, p) && !takes(c.open, p) && !takes(c.open, p+"/") }
+			if signed(run) || signed(Canonical(target)) || !written && !takes(c.open, run) {
+				t.Fatalf("%s passes %s by, for %s", target, c.signed.Path, c.open.Path)
+			}
+		})
+	}
+}
+
+func TestRivalIsLinearInRoutes(t *testing.T) {
+	r := Request{Method: "POST", Target: "/open.php/%41" + strings.Repeat("a", 10_000)}
+	perRoute := func(n int) time.Duration {
+		table, least := paths("/open"), time.Hour
+		for i := range n {
+			table.Add(Pattern{Path: fmt.Sprintf("/hooks/%d/", i), Prefix: true}, "signed")
+		}
+		for range 5 { // the best of them, and each as long for few routes as for many: the machine may be busy
+			start := time.Now()
+			for range 100 / n {
+				table.Rival(r, func(string) bool { return true })
+			}
+			least = min(least, time.Since(start))
+		}
+		return least / 100
+	}
+	if few, many := perRoute(10), perRoute(100); many > 4*few {
+		t.Errorf("a route takes %s among 10, and %s among 100", few, many)
+	}
+}
+
+func TestCutAsksNoSiteAgain(t *testing.T) {
+	table := tableOf(shopPatterns[0], Pattern{Path: "/hooks/", Prefix: true})
+	target := "/%41index.phpx/wc-api/wc-api/wc-api/wc-api/" + strings.Repeat("a", 60_000)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	table.on(target)
+	runtime.ReadMemStats(&after)
+	if n := (after.TotalAlloc - before.TotalAlloc) / uint64(len(target)); n > 150 {
+		t.Errorf("it takes %d times its size", n)
+	}
+}
