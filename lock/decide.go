@@ -186,6 +186,8 @@ func begun(r *Record, item Item, req *Request, token Token) Record {
 	}
 	if req.keeps() && (req.Policy.KeepRequest || next.Request != nil && r.Payload != next.Payload) {
 		next.Request = Seal(req.Request())
+	} else if req.Unkept && req.itemDiffers(&item, r) {
+		next.Request = nil // a rerun would send what has been replaced
 	}
 	return next
 }

@@ -88,6 +88,29 @@ func TestBegun(t *testing.T) {
 	}
 }
 
+func TestBegunWithoutKeeping(t *testing.T) {
+	one, two := []Item{{}}, []Item{{}, {}}
+	for name, c := range map[string]struct {
+		items   []Item
+		payload Digest
+		mark    Mark
+		stays   bool
+	}{
+		"the same payload":                     {one, Digest{1}, 0, true},
+		"another payload":                      {one, Digest{2}, 0, false},
+		"what is acknowledged":                 {one, Digest{2}, MarkAcknowledged, true},
+		"a batch that says the same of it":     {[]Item{{Payload: Digest{1}}, {}}, Digest{2}, 0, true},
+		"a batch that says another thing":      {[]Item{{Payload: Digest{3}}, {}}, Digest{1}, 0, false},
+		"a batch of which that can't be known": {two, Digest{2}, 0, true},
+	} {
+		old := Record{State: StateUnknown, Mark: c.mark, Payload: Digest{1}, Request: []byte("y")}
+		req := Request{Items: c.items, Policy: &Policy{}, Payload: c.payload, Unkept: true}
+		if next := begun(&old, c.items[0], &req, Token{7}); (next.Request != nil) != c.stays {
+			t.Errorf("%s: the request is %q", name, next.Request)
+		}
+	}
+}
+
 // same compares what begun sets.
 func same(a, b *Record) bool {
 	x, y := *a, *b

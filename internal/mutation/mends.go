@@ -189,6 +189,8 @@ var Mends = []Mend{
 		`public.Port() == ""`, `false`}}}},
 	{"./lock", "/C04", Mutation{"C04 a state that is not known means begin", []Edit{{"lock/decide.go",
 		`if r.Newer() || r.Role != RoleEvent {`, `if false {`}}}},
+	{"./lock", "TestBegunWithoutKeeping", Mutation{"a request outlives its payload", []Edit{{"lock/decide.go",
+		`req.Unkept && req.itemDiffers`, `false && req.itemDiffers`}}}},
 	{"./lock", "TestPageBeforeSeveralTurns", Mutation{"a page uses up the wait for the next turn", []Edit{{"lock/turnwait.go",
 		`t.Wait + lost - `, `t.Wait - `}}}},
 	{"./lock", "TestPageBeforeSeveralTurns", Mutation{"who waits behind a delivery that waits for a page is refused", []Edit{{"lock/turnwait.go",
