@@ -185,6 +185,21 @@ func TestDoubleSubmitOfWhichOneHasRoom(t *testing.T) {
 	}
 }
 
+func TestDoubleSubmitBesideOneThatStalls(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, fields: {except: nonce}")+webhookBeside)
+	close(takeOrders(t, r.app, 302))
+	stalled := r.dial()
+	defer stalled.Close()
+	stalled.say("POST /checkout HTTP/1.1\r\nHost: h\r\nCookie: sid=eve\r\nContent-Length: 100\r\n\r\na")
+	eventually(t, func() bool { _, bytes := r.handler.Unread(); return bytes > 0 })
+	for _, result := range []string{"fresh", "replay"} {
+		r.expect(r.click("sid=ann", "a="+strings.Repeat("x", 4400<<10)), 302, result)
+		r.inFlight(1)
+	}
+	r.hits(1)
+}
+
 // It may be a second click.
 func TestDoubleSubmitWithoutRoomToReadIt(t *testing.T) {
 	t.Parallel()

@@ -118,10 +118,7 @@ func (h *Handler) enforce(ctx context.Context, x *exchange, s *inflight.Slot, ou
 	}
 	*j.doc = *keyextract.Parse(d) // what was parsed for a stranger is forgotten, with its room
 	s.Shrink(read)
-	if r.DoubleSubmit == nil {
-		j.err = x.seat(s, j.voucher)
-	}
-	j = identify(ctx, r.Route, d, r.Verifier, j)
+	j = x.identify(ctx, d, j)
 	out.Verified = j.voucher == bySignature
 	f := &forwarding{h: h, route: r, delivery: d, judgement: j, slot: s, out: out, toInbox: r.Inbox.On}
 	if j.err != nil || !r.SplitBatches { // which are cut by what was read of them
@@ -131,7 +128,7 @@ func (h *Handler) enforce(ctx context.Context, x *exchange, s *inflight.Slot, ou
 	// A form may be a second click, which needs no seat, and must not be forwarded for want of
 	// room to find that out.
 	var noRoom error
-	if r.DoubleSubmit != nil && !errors.Is(j.err, inflight.ErrUnread) {
+	if r.DoubleSubmit != nil && !s.Seated() && !errors.Is(j.err, inflight.ErrUnread) {
 		noRoom = x.seat(s, j.voucher)
 	}
 	switch {
@@ -154,6 +151,28 @@ func (h *Handler) enforce(ctx context.Context, x *exchange, s *inflight.Slot, ou
 		return d, f.refuseOrForward(ctx, refused)
 	}
 	return d, res
+}
+
+// identify seats a delivery, and says what it is. But a form is taken apart while it is unread,
+// where a large one has room only if it is alone; failing that once more, in a seat.
+func (x *exchange) identify(ctx context.Context, d *delivery.Delivery, vouched judgement) judgement {
+	r, s := x.route, &x.slot
+	if r.DoubleSubmit == nil {
+		vouched.err = x.seat(s, vouched.voucher)
+		return identify(ctx, r.Route, d, r.Verifier, vouched)
+	}
+	read := s.Held()
+	j := identify(ctx, r.Route, d, r.Verifier, vouched)
+	if !errors.Is(j.err, inflight.ErrUnread) {
+		return j
+	}
+	*j.doc = *keyextract.Parse(d)
+	if s.Shrink(read); s.Move(inflight.Open) {
+		if again := identify(ctx, r.Route, d, r.Verifier, vouched); !errors.Is(again.err, keyextract.ErrNoRoom) {
+			return again
+		}
+	}
+	return j // as unread, which is never forwarded
 }
 
 // unlessDropped returns what kept a delivery from being read or verified, unless that
