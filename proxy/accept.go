@@ -21,15 +21,20 @@ func (f *forwarding) begin(ctx context.Context, ask *lock.Request) lock.Decision
 	settings := &f.route.Inbox
 	draining := f.draining()
 	// A batch that is too large to store would be at each try, so its sender waits for the app.
-	if !f.toInbox || ask.Unkept || draining && f.mayBypassInbox() {
-		if ask.Unkept && f.toInbox && f.h.inbox.Paused(f.route.Scope) {
+	large := tooLargeToKeep(f.delivery, len(ask.Items))
+	if !f.toInbox || large || draining && f.mayBypassInbox() {
+		if large && f.toInbox && f.h.inbox.Paused(f.route.Scope) {
 			ask.Follow, ask.Wait = true, 0 // only a duplicate is answered
 		}
 		if d := f.h.gate.Begin(ctx, ask); d.Verdict != lock.Accepted {
 			return d
-		} else if ask.Unkept {
+		} else if large {
 			return lock.Decision{Verdict: lock.Busy, Record: d.Record, RetryAfter: fullRetry}
 		}
+	}
+	if ask.Unkept { // by a route that was an inbox, where the request is the event
+		ask = new(*ask)
+		ask.Unkept = false
 	}
 	o := lock.AcceptOptions{Full: draining || f.h.inbox.Full(f.route.Scope)}
 	if v := f.judgement.order; v != nil {

@@ -106,6 +106,10 @@ const guardPrefix = " guard "
 // maxKept bounds what the events of one batch keep of its request, all together.
 const maxKept = 64 << 20
 
+func tooLargeToKeep(d *delivery.Delivery, events int) bool {
+	return events > 1 && events*len(d.Body) > maxKept
+}
+
 // policyOf returns what a route says about its claims, as the Gate takes it.
 func policyOf(r *config.Route, w lock.Witness) *lock.Policy {
 	p := &lock.Policy{
@@ -136,7 +140,7 @@ func (r *route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 		// A claim that becomes unknown takes its request along, so that it can be run
 		// again. Each event of a batch would keep all of it.
 		Request: func() []byte { return storedrequest.Marshal(d) },
-		Unkept:  d.Batch && len(v.Keys)*len(d.Body) > maxKept || r.KeepsNoRequest(),
+		Unkept:  tooLargeToKeep(d, len(v.Keys)) || r.KeepsNoRequest(),
 	}
 	for i, key := range v.Keys {
 		item := lock.Item{Key: lock.KeyOf(r.namespace, r.Scope, key), Text: key}

@@ -152,6 +152,16 @@ func TestWhatCameBeforeTheInboxIsADuplicate(t *testing.T) {
 	}
 }
 
+func TestStoredEventOfARouteThatKeepsNoRequestNow(t *testing.T) {
+	t.Parallel()
+	const route = "routes: {api: {path: /api, verify: none, key: {json: /id}, caller: {header: Authorization}, mode: %s}}"
+	before := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "inbox"))
+	for _, r := range []*rig{before, newRig(t, before.app, before.store, fmt.Sprintf(route, "enforce"))} {
+		r.expect(r.post("/api", `{"id":"e"}`, "Authorization", "Bearer x"), 200, "accepted")
+	}
+	before.hits(0)
+}
+
 func TestInboxReadsTheAppsAnswer(t *testing.T) {
 	r := newInboxRig(t, "give_up_on: 410\nschedule: 1s")
 	r.app.answer(func(w http.ResponseWriter, req *http.Request) {

@@ -377,6 +377,8 @@ var Mends = []Mend{
 		`d.Batch && !r.Batches`, `false`}}}},
 	{"./proxy", "TestBatchTooLargeForTheInbox", Mutation{"inbox: a large batch is sent in a pause", []Edit{{"proxy/accept.go",
 		`ask.Follow, ask.Wait = true, 0`, `ask.Wait = 0`}}}},
+	{"./proxy", "TestStoredEventOfARoute", Mutation{"inbox: a route that keeps no request refuses what is stored", []Edit{{"proxy/accept.go",
+		`ask.Unkept = false`, ``}}}},
 	{"./proxy", "TestDrainingInbox", Mutation{"inbox: a drain refuses what never comes again", []Edit{{"proxy/accept.go",
 		`!f.route.DrainLoses() && `, ``}}}},
 	{"./internal/inbox", "TestWaitForATurn", Mutation{"inbox: a wait for a turn counts as a try", []Edit{{"lock/arrival.go",
