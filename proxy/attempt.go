@@ -217,7 +217,7 @@ func (r *route) ending(rep *reply, cut bool) lock.Ending {
 	case rep.doubtful:
 		return lock.Ending{State: lock.StateUnknown, Reason: problem.ReasonOf(rep.status), Answered: !problem.FromGateway(rep.status)}
 	}
-	return lock.Ending{State: lock.StateReleased, Reason: lock.ReasonAnswered, TurnedAway: r.Public && !problem.ServerError(rep.status)}
+	return lock.Ending{State: lock.StateReleased, Reason: lock.ReasonAnswered, TurnedAway: r.Public && problem.TurnsAway(rep.status)}
 }
 
 func whyUnknown(err error, cut bool) string {

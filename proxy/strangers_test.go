@@ -97,6 +97,8 @@ func TestStrangersClaims(t *testing.T) {
 		"a 500 stays in doubt, without its request": {"", "", []int{500}, false, forEver},
 		"a 401 is soon forgotten":                   {"", "", []int{401}, false, brief},
 		"but not after a doubt":                     {"", "", []int{500, 401}, false, long},
+		"a 404 may be a deploy's":                   {"", "", []int{404}, false, long},
+		"a 429 says to come again":                  {"", "", []int{429}, false, long},
 		"record at the top is for webhooks":         {"record: full\n", "", []int{500}, false, forEver},
 		"hold at the top keeps no request":          {"on_unknown: hold\n", "", []int{500}, false, forEver},
 		"the route's own does":                      {"", ", on_unknown: hold", []int{500}, true, forEver},

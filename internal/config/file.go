@@ -188,7 +188,7 @@ type routeSpec struct {
 	Tags map[string]keyextract.Part `yaml:"tags"`
 	// Where the provider's dashboard shows an event, for the page's link: an https URL in which {key} stands for the event key and {NAME} for a tag. Stripe's is built in.
 	DashboardURL *string `yaml:"dashboard_url"`
-	// Who sends a request, where clients make the key themselves; a digest of it becomes the first part of the event key, so that nobody gets another's answer. Required with the presets idempotency-key and double-submit. Where the route verifies nothing and is no inbox, a claim that the app turned away (3xx, 4xx) and that was never in doubt is kept for an hour, without its request.
+	// Who sends a request, where clients make the key themselves; a digest of it becomes the first part of the event key, so that nobody gets another's answer. Required with the presets idempotency-key and double-submit. Where the route verifies nothing and is no inbox, a claim that the app turned away (302, 303, 401, 403) and that was never in doubt is kept for an hour, without its request.
 	Caller *keyextract.Part `yaml:"caller"`
 	// With provider: double-submit: how long after its answer the same form of the same caller gets that answer, 1s to 1d. Without it 30s.
 	Window *time.Duration `yaml:"window"`

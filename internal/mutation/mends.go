@@ -423,6 +423,8 @@ var Mends = []Mend{
 		`spec.Caller != nil && r.Verifier == nil`, `false`}}}},
 	{"./proxy", "TestStrangersClaims", Mutation{"a stranger's request is kept after a 401", []Edit{{"lock/settle.go",
 		`e.TurnedAway && `, `false && `}}}},
+	{"./proxy", "TestStrangersClaims", Mutation{"a deploy's 404 is forgotten within the hour", []Edit{{"proxy/attempt.go",
+		`problem.TurnsAway(rep.status)`, `!problem.ServerError(rep.status)`}}}},
 	{"./proxy", "TestStrangersClaims", Mutation{"a 401 makes a doubt forgotten", []Edit{{"lock/settle.go",
 		` && next.Mark == 0`, ``}}}},
 	{"./proxy", "TestDoubleSubmitWithoutRoom", Mutation{"double submit: a form is seated before it is known", []Edit{{"proxy/enforce.go",

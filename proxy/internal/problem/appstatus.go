@@ -13,6 +13,11 @@ func FromGateway(status int) bool { return status == 502 || status == 504 }
 // ServerError reports whether an answer says that the app has failed, which may be half way.
 func ServerError(status int) bool { return status >= 500 }
 
+// TurnsAway reports whether an answer says that the app does not know the caller, or sends it to log in.
+func TurnsAway(status int) bool {
+	return status == 401 || status == 403 || status == 302 || status == 303
+}
+
 // BlamesApp reports whether an answer is about the app, and not about the event.
 func BlamesApp(status int) bool { return FromGateway(status) || status == 503 || status == 429 }
 
