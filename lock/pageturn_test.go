@@ -114,6 +114,57 @@ func TestPageBeforeSeveralTurns(t *testing.T) {
 	}
 }
 
+func TestPageBeforeAShorterWait(t *testing.T) {
+	bubble(t, "who waits for one that sleeps in the page's queue is not refused", func(t *testing.T, r *rig) {
+		g, a, b := r.gate(), aboutOrderAnd("a", "customer"), aboutOnly("b", "customer")
+		a.Turns[1].Wait, b.Turns[0].Wait = time.Second, time.Second
+		r.pageAfter(0, g)
+		var wg sync.WaitGroup
+		for _, req := range []*lock.Request{about("head", "7"), a} {
+			wg.Go(func() { r.workAlone(g, req, new(sync.Map)) })
+			time.Sleep(250 * time.Millisecond)
+		}
+		defer wg.Wait()
+		r.startsAfter(2*time.Second, g, b).Settle(done("ok"))
+	})
+	bubble(t, "the next turn has its own wait all the same", func(_ *testing.T, r *rig) {
+		g, a := r.gate(), aboutOrderAnd("a", "user")
+		a.Turns[1].Wait = time.Second
+		r.pageAfter(0, g)
+		other := r.startsAfter(0, r.gate(), aboutOnly("other", "user"))
+		time.AfterFunc(turnWait+time.Second/2, func() { other.Settle(done("ok")) })
+		r.startsAfter(turnWait+time.Second/2, g, a)
+	})
+}
+
+func TestPagesCostOneWaitMore(t *testing.T) {
+	for name, secondPage := range map[string]bool{"a page before the first turn": false, "and before the second": true} {
+		bubble(t, name, func(t *testing.T, r *rig) {
+			g, user := r.gate(), aboutOnly("user", "user")
+			if r.pageAfter(0, g); secondPage {
+				g.AwaitPage(t.Context(), "shop", "thanks", user.Turns)
+			}
+			for _, req := range []*lock.Request{about("order", "7"), user} { // which go on for long
+				go func() {
+					if a, err := r.inTurn(g, req); err == nil {
+						time.Sleep(5 * turnWait)
+						a.Settle(done("ok"))
+					}
+				}()
+			}
+			time.Sleep(time.Millisecond)
+			defer time.Sleep(6 * turnWait)
+			r.startsAfter(2*turnWait, g, aboutOrderAnd("a", "user")).Settle(done("ok"))
+		})
+	}
+	bubble(t, "who had all of its wait for another delivery is refused", func(_ *testing.T, r *rig) {
+		g := r.gate()
+		r.pageAfter(0, g)
+		r.startsAfter(0, r.gate(), aboutOnly("other", "user"))
+		r.getsNoTurn(g, aboutOrderAnd("a", "user"))
+	})
+}
+
 func TestPageAtAStop(t *testing.T) {
 	bubble(t, "one that runs keeps its turn", func(t *testing.T, r *rig) {
 		g := r.gate()

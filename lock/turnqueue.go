@@ -11,7 +11,7 @@ const maxTurnWaiters = 64
 // turnQueues line up the deliveries of this process by the turn that they want. Only the
 // head of a queue asks the store, so that a hot object costs no more than another.
 type turnQueues struct {
-	mu     sync.Mutex // guards the map, and length, moved and pageSeen of each queue
+	mu     sync.Mutex // guards the map, and length, moved, pageSeen and awaits of each queue
 	queues map[Key]*turnQueue
 }
 
@@ -20,6 +20,7 @@ type turnQueue struct {
 	length   int
 	moved    time.Time // when the head last changed
 	pageSeen time.Time // when a page was last found to have the turn
+	awaits   Key       // the later turn for which the head, who has this one, waits; zero: none
 	since    time.Time // when other processes last had their chance; the head's to touch
 }
 
@@ -92,10 +93,25 @@ func (qs *turnQueues) notePage(q *turnQueue) {
 	q.pageSeen = time.Now()
 }
 
-// pageSince reports whether a page has held up the turn's queue since a moment.
+// noteAwaited says of those turns that are held for which their holder waits.
+func (qs *turnQueues) noteAwaited(turns []*turnState, k Key) {
+	qs.mu.Lock()
+	defer qs.mu.Unlock()
+	for _, t := range turns {
+		if t.held() && t.key != k {
+			t.place.queue.awaits = k
+		}
+	}
+}
+
+// pageSince reports whether a page has held up the turn's queue since a moment, or one in which
+// its head waits. Turns are asked for in one order, so that this is no circle.
 func (qs *turnQueues) pageSince(k Key, since time.Time) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	q := qs.queues[k]
-	return q != nil && !q.pageSeen.Before(since)
+	for q != nil && q.pageSeen.Before(since) {
+		q = qs.queues[q.awaits]
+	}
+	return q != nil
 }

@@ -49,9 +49,13 @@ func (s *turnSet) await(since time.Time, pause func() error) error {
 // awaitOne waits for one turn. Anybody can load a page, so that none may make a delivery
 // fail, or make two run at once: when the wait is over the head of the queue takes a page's
 // turn away, and those behind it have their wait once more, and are not refused. What was
-// lost behind pages before is added to the wait, but no page is waited for any longer.
+// lost behind pages before is added to the wait, but no page is waited for any longer. All of it
+// ends at twice the longest wait, for a sender is waiting; who is cut short so is not refused.
 func (s *turnSet) awaitOne(t *turnState, since time.Time, lost time.Duration, pause func() error) (TurnResult, error) {
 	queues, result := &s.g.turnQueues, TurnTaken
+	queues.noteAwaited(s.turns, t.key)
+	defer queues.noteAwaited(s.turns, Key{})
+	most := 2 * s.longestWait()
 	for queues.enter(t) {
 		if t.place.head {
 			if t.heldByPage() && time.Since(since) >= t.Wait {
@@ -68,6 +72,7 @@ func (s *turnSet) awaitOne(t *turnState, since time.Time, lost time.Duration, pa
 		if s.behindPage(t, since) && left <= 0 {
 			left += t.Wait
 		}
+		left = min(left, most-time.Since(since))
 		if s.worker && !t.place.head {
 			left = min(left, workerStall-queues.stalledFor(t.place.queue))
 		}
@@ -85,10 +90,17 @@ func (s *turnSet) awaitOne(t *turnState, since time.Time, lost time.Duration, pa
 	if s.worker { // no sender waits, so there is no need to overtake
 		return TurnPostponed, nil
 	}
-	if t.Refuse && !s.behindPage(t, since) {
+	if cut := t.Wait+lost > most+2*turnPoll; t.Refuse && !cut && !s.behindPage(t, since) {
 		return TurnRefused, nil
 	}
 	return TurnOvertook, nil
+}
+
+func (s *turnSet) longestWait() (longest time.Duration) {
+	for _, t := range s.turns {
+		longest = max(longest, t.Wait)
+	}
+	return longest
 }
 
 // behindPage reports whether a page has held up the wait for t. Then it has held up those too
