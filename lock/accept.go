@@ -27,7 +27,7 @@ var ErrFull = errors.New("the inbox is full")
 // Accepted. An attempt that runs for a sender is waited for, as Begin does.
 //
 // An accept is never undone: after Unavailable it may stand, and the sender's next try finds
-// that. Err may wrap ErrFull or ErrTooLarge then.
+// that. Err may wrap ErrFull or ErrTooLarge then, and Record is set if no event was found to be new.
 func (g *Gate) Accept(ctx context.Context, req *Request, o AcceptOptions) Decision {
 	if !req.keeps() {
 		return unavailable(ErrTooLarge)
@@ -64,9 +64,14 @@ func (g *Gate) acceptOnce(req *Request, o *AcceptOptions) Decision {
 	id, first := setID(req.Items), false
 	shared, _, _ := g.accepts.Do(string(id[:])+string(req.Payload[:]), func() (any, error) {
 		first = true
-		d, err := g.accept(g.deadline(), req, o)
+		n := len(req.Items)
+		a := &acceptance{req: req, options: o, request: Seal(req.Request()), stand: make([]Record, n), durable: make([]bool, n)}
+		d, err := g.accept(g.deadline(), a)
 		if err != nil {
 			d = unavailable(err)
+			if a.nothingNew() {
+				d.Record = a.stand[0]
+			}
 		}
 		return &d, nil
 	})
@@ -87,9 +92,8 @@ type acceptance struct {
 	stored  int
 }
 
-func (g *Gate) accept(ctx context.Context, req *Request, o *AcceptOptions) (d Decision, err error) {
-	n := len(req.Items)
-	a := &acceptance{req: req, options: o, request: Seal(req.Request()), stand: make([]Record, n), durable: make([]bool, n)}
+func (g *Gate) accept(ctx context.Context, a *acceptance) (d Decision, err error) {
+	o := a.options
 	if o.Object != "" {
 		unlock, err := g.queues.lock(ctx, o.Object)
 		if err != nil {
@@ -104,8 +108,9 @@ func (g *Gate) accept(ctx context.Context, req *Request, o *AcceptOptions) (d De
 	for range maxRounds {
 		batch, of := a.changes(g.grace)
 		if len(batch) == 0 {
-			if batch, of = a.confirmations(); len(batch) == 0 {
-				return a.conclude(), nil
+			concluded := a.conclude()
+			if batch, of = a.confirmations(); concluded.Verdict != Accepted || len(batch) == 0 {
+				return concluded, nil
 			}
 		} else if o.Full {
 			return d, ErrFull
@@ -177,6 +182,18 @@ func (a *acceptance) confirmations() (batch []Change, of []int) {
 		}
 	}
 	return batch, of
+}
+
+// nothingNew reports whether each event was found stored, or may have had its effect. Forwarded
+// without a claim it would run twice; but a batch with a new one must not be lost for that.
+func (a *acceptance) nothingNew() bool {
+	for i := range a.stand {
+		switch a.stand[i].State {
+		case StateNone, StateReleased, StateTombstone:
+			return false
+		}
+	}
+	return true
 }
 
 // isStored reports whether r is acknowledged, with a request that can be read.

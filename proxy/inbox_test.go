@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"oncegate/internal/inbox"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/locktest"
 )
 
 // newInboxRig is a rig with acmeRoute as an inbox, whose workers have not started.
@@ -66,6 +68,35 @@ func TestInboxAnswersTheSameBeforeAndAfterTheApp(t *testing.T) {
 	r.hits(1)
 	if got := r.app.last(t); got.body != `{"id":"e"}` || got.header.Get("Oncegate-Event") != "acme:e" || got.header.Get("X-Forwarded-For") != "127.0.0.1" {
 		t.Errorf("the app got %+v", got)
+	}
+}
+
+func TestInboxWhoseStandbyIsAway(t *testing.T) {
+	const one, batch = "key: {json: /id}", "key: {json: /id}\neach: /events"
+	for name, c := range map[string]struct{ key, stored, next, want string }{
+		"what is stored is not forwarded": {one, `{"id":"e"}`, `{"id":"e"}`, "503 unavailable 0"},
+		"nor is a batch":                  {batch, eventsOf("e", "f"), eventsOf("f", "e"), "503 unavailable 0"},
+		"what is new in one is not lost":  {batch, eventsOf("e"), eventsOf("e", "released"), "200 unclaimed 1"},
+		"a refusal needs no standby":      {one, `{"id":"e"}`, `{"id":"e","other":1}`, "409 mismatch 0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := &faultyStore{store: newMem()}
+			r := newRig(t, newApp(t), s, "store_timeout: 2s"+acmeRoute("mode: inbox\non_store_outage: forward\n"+c.key))
+			released := lock.Record{Key: lock.KeyOf("shop", "acme", "released"), Version: lock.NewVersion(), State: lock.StateReleased, Retain: time.Hour}
+			locktest.MustApply(t, s, lock.Change{Next: released})
+			r.expect(r.acme(c.stored), 200, "accepted")
+			s.fail(func(_ context.Context, batch []lock.Change) error {
+				if len(batch) > 0 && batch[0].Expect != lock.None {
+					return lock.ErrUnavailable // all but the first write, which is refused
+				}
+				return nil
+			})
+			a := r.send(r.acme(c.next))
+			if got := fmt.Sprint(a.status, " ", a.result, " ", r.app.count()); got != c.want {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
 	}
 }
 

@@ -124,10 +124,12 @@ func Delivery(text string) *lock.Request {
 // often the sender comes. The server's copies are away, and the store waits for them.
 func Uncopied(t *testing.T, s lock.Store) {
 	g, req := Gate(t, s, 500*time.Millisecond), Delivery("uncopied")
-	refused := func(o lock.AcceptOptions) {
-		if d := g.Accept(t.Context(), req, o); d.Verdict != lock.Unavailable {
+	refused := func(o lock.AcceptOptions) (known bool) {
+		d := g.Accept(t.Context(), req, o)
+		if d.Verdict != lock.Unavailable {
 			t.Errorf("%+v: verdict %d", o, d.Verdict)
 		}
+		return d.Record.Exists()
 	}
 	for stands := false; !stands; {
 		refused(lock.AcceptOptions{})
@@ -137,7 +139,13 @@ func Uncopied(t *testing.T, s lock.Store) {
 		}
 		stands = got[0].Exists()
 	}
-	for _, o := range []lock.AcceptOptions{{}, {Object: "order:7"}, {Full: true}} {
-		refused(o)
+	refused(lock.AcceptOptions{}) // its blind write may wait for the copies too, and so learn nothing
+	for _, o := range []lock.AcceptOptions{{Object: "order:7"}, {Full: true}} {
+		for try := 1; !refused(o); try++ { // on a busy machine even the read may take too long
+			if try == 10 {
+				t.Errorf("%+v: the refusal does not say that the event is stored", o)
+				break
+			}
+		}
 	}
 }
