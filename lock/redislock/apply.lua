@@ -73,6 +73,13 @@ local function makeWay()
 	end
 end
 
+local function put(run, key, value, ttl)
+	if ttl == '' then
+		return run('SET', key, value)
+	end
+	return run('SET', key, value, 'PX', ttl)
+end
+
 local function change(key, expect, value, ttl, i)
 	local due
 	if byte(value, 20) % 2 == 1 then -- the mark of what is acknowledged
@@ -118,10 +125,9 @@ local function change(key, expect, value, ttl, i)
 	elseif full and old ~= RUNNING and byte(ARGV[5], i) ~= 1 then
 		return 'F'
 	end
-	if ttl == '' then
-		call('SET', key, stamp .. value)
-	else
-		call('SET', key, stamp .. value, 'PX', ttl)
+	if put(old == RUNNING and redis.pcall or call, key, stamp .. value, ttl).err then
+		makeWay() -- what was let begin must be able to end
+		put(call, key, stamp .. value, ttl)
 	end
 	index(key, old, byte(value, 17), ttl)
 	if due then

@@ -2,6 +2,7 @@ package redislock_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -54,6 +55,36 @@ func TestFullServerDrains(t *testing.T) {
 					}
 					return err
 				})
+			}
+		})
+	}
+}
+
+// A worker begins the other events of a batch without having read them.
+func TestFullServerDrainsABatch(t *testing.T) {
+	for _, gone := range []bool{false, true} {
+		t.Run(fmt.Sprint("what is done has expired: ", gone), func(t *testing.T) {
+			server := testenv.Redis(t)
+			s := opened(t, redislock.Options{URL: server.URL})
+			g, admin := locktest.Gate(t, s, 5*time.Second), raw(t, server.Addr)
+			done, req := locktest.Delivery("a"), locktest.Delivery("b")
+			if done.Items[0].Key.Digest.String() > req.Items[0].Key.Digest.String() {
+				done, req = req, done
+			}
+			begun := locktest.Begin(done.Items[0].Text)
+			locktest.MustApply(t, s, begun)
+			locktest.MustApply(t, s, locktest.Settle(begun))
+			req.Items = append(req.Items, done.Items...)
+			if d := g.Accept(t.Context(), req, lock.AcceptOptions{}); d.Stored != 1 {
+				t.Fatal(d.Verdict, d.Err)
+			}
+			if gone {
+				do(t, admin, "DEL", s.KeyOf(begun.Next.Key))
+			}
+			do(t, admin, "CONFIG", "SET", "maxmemory", "1")
+			deliver(t, g, req, func(*lock.Attempt) error { return nil })
+			if n := g.Pending(); n > 0 {
+				t.Errorf("%d writes are pending", n)
 			}
 		})
 	}
