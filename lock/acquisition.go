@@ -67,7 +67,7 @@ func (q *acquisition) acquire(req *Request) Decision {
 		}
 		return Decision{Verdict: Settling, RetryAfter: pendingRetry}
 	}
-	if q.g.pending.full() {
+	if q.g.pending.refuses(req) {
 		q.drop(ctx, 0)
 		return unavailable(errTooManyPending)
 	}

@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// While this many writes are pending, no attempt begins. An attempt whose begin is given
+// While this many writes are pending, no sender's attempt begins. One whose begin is given
 // up leaves one, so that many events can come in vain while the store is out of reach.
 const mostPending = 1 << 16
 
@@ -54,6 +54,12 @@ func (o *pendingWrites) len() int {
 
 // full reports whether so much is pending that no attempt may begin.
 func (o *pendingWrites) full() bool { return o.len() >= o.limit }
+
+// refuses is full for a request. Workers have as much room again: senders' undos wait for room in
+// a full store, which only workers can make.
+func (o *pendingWrites) refuses(req *Request) bool {
+	return o.full() && (req.Due == nil || o.len() >= 2*o.limit)
+}
 
 // holds reports whether a write on the key is pending.
 func (o *pendingWrites) holds(k Key) bool {

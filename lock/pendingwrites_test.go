@@ -80,6 +80,7 @@ func TestPending(t *testing.T) {
 	bubble(t, "a 2xx does not wait for a dead attempt", test2xxDoesNotWaitForDeadAttempt)
 	bubble(t, "a settle is bounded, also while a renewal hangs", testSettleIsBounded)
 	bubble(t, "what is pending for given-up begins is bounded", testWhatIsPendingForGivenUpBeginsIsBounded)
+	bubble(t, "senders' undos stop no worker, whose own are bounded too", testUndosStopNoWorker)
 	bubble(t, "a recovered lapse is no ending", testRecoveredLapseIsNoEnding)
 }
 
@@ -185,6 +186,27 @@ func testWhatIsPendingForGivenUpBeginsIsBounded(t *testing.T, r *rig) {
 	f.set(nil)
 	time.Sleep(10 * time.Second)
 	r.run(g, ask("evt_29")).Settle(done(""))
+}
+
+func testUndosStopNoWorker(t *testing.T, r *rig) {
+	f := &faultyStore{Store: r.store.Sibling()}
+	g := r.gate(f)
+	g.LimitPending(1)
+	due := func(id string) *lock.Request {
+		r.announce(r.gate(), id, true)
+		return r.asWorker(id)
+	}
+	f.set(func(_ int, batch []lock.Change) (bool, bool) { return batch[0].Next.Text != "new", true })
+	r.begin(g, ask("new"), lock.Unavailable)
+	r.begin(g, ask("another"), lock.Unavailable)
+	r.startsAfter(0, g, due("stored")).Settle(done(""))
+	f.set(func(int, []lock.Change) (bool, bool) { return false, false })
+	for i := range 5 {
+		r.begin(g, due(fmt.Sprint("evt_", i)), lock.Unavailable)
+	}
+	if n := g.Pending(); n != 2 {
+		t.Errorf("%d pending", n)
+	}
 }
 
 func testRecoveredLapseIsNoEnding(t *testing.T, r *rig) {

@@ -103,7 +103,7 @@ var Protections = []Mutation{
 		`o.writes = append(first, failed...)`, `o.writes = append(failed, first...)`}, {"lock/flushloop.go",
 		`failed[0].stuck = failed[0].stuck || failed[0].failed && written > failed[0].written`, `_ = written > 0`}}},
 	{"no bound on pending writes", []Edit{{"lock/acquisition.go",
-		`if q.g.pending.full() {`, `if false {`}}},
+		`if q.g.pending.refuses(req) {`, `if false {`}}},
 	{"memory is as old as its reply", []Edit{{"lock/memory.go",
 		`at.Sub(g.since)`, `time.Since(g.since)`}}},
 	{"memory never ends", []Edit{{"lock/memory.go",
