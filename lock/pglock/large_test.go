@@ -27,17 +27,20 @@ func TestLargeTable(t *testing.T) {
 		ANALYZE oncegate_claims`)
 	hurried := pglock.Options{URL: p.URL(database) + "&statement_timeout=20&max_parallel_workers_per_gather=0"}
 
-	t.Run("a listing is whole, or fails", func(t *testing.T) {
+	t.Run("a listing is whole, or fails; it waits for no walk but the first", func(t *testing.T) {
 		s := opened(t, hurried)
-		testenv.Eventually(t, "it is listed", func() bool {
-			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-			defer cancel()
-			found, err := s.List(ctx, lock.Filter{Namespace: "shop", State: lock.StateRunning}, lock.Cursor{}, 9)
-			if err == nil && len(found) != 1 {
-				t.Fatalf("%d are listed", len(found))
-			}
-			return err == nil
-		})
+		if n := listedInHaste(t, s); n != 1 {
+			t.Fatalf("%d are listed", n)
+		}
+		missed := locktest.Begin("missed")
+		locktest.MustApply(t, s, missed)
+		defer locktest.MustApply(t, s, locktest.Settle(missed))
+		p.Exec(t, database, `UPDATE oncegate_claims SET opened_at = now() - interval '5 h' WHERE opened_at > now() - interval '10 min'`)
+		s.LookedEarlier("shop", 2*time.Hour)
+		if n := listedInHaste(t, s); n != 1 {
+			t.Errorf("%d are listed: it has waited for the hourly walk", n)
+		}
+		testenv.Eventually(t, "that walk finds what was missed", func() bool { return listedInHaste(t, s) == 2 })
 	})
 	t.Run("it is swept and counted", func(t *testing.T) {
 		s := opened(t, hurried)
@@ -54,4 +57,16 @@ func TestLargeTable(t *testing.T) {
 		defer b.Close()
 		testenv.Eventually(t, "it is unknown", func() bool { return unknown.Load() == 1 })
 	})
+}
+
+// listedInHaste counts what is running by the first of many short calls that does not fail.
+func listedInHaste(t *testing.T, s *pglock.Store) (n int) {
+	testenv.Eventually(t, "a listing ends", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		found, err := s.List(ctx, lock.Filter{Namespace: "shop", State: lock.StateRunning}, lock.Cursor{}, 9)
+		n = len(found)
+		return err == nil
+	})
+	return n
 }

@@ -39,6 +39,7 @@ type openSet struct {
 	places []place
 	looked time.Time // by the server's clock; zero: nothing is known
 	walked time.Time // what was opened after this may be missing; zero: the walk has ended
+	rewalk time.Time // the same of a walk through all again, for which nobody waits
 	anew   time.Time // when to walk through all again, by our own clock
 }
 
@@ -92,8 +93,10 @@ func (s *Store) lookForOpen(ctx context.Context, c *pgx.Conn, namespace string, 
 		return err
 	}
 	now := time.UnixMicro(micro)
-	if time.Now().After(o.anew) && o.walked.IsZero() {
+	if o.anew.IsZero() {
 		o.walked, o.anew = time.Unix(0, 0), time.Now().Add(openAnew)
+	} else if time.Now().After(o.anew) && o.rewalk.IsZero() {
+		o.rewalk, o.anew = time.Unix(0, 0), time.Now().Add(openAnew)
 	}
 	if lately := now.Add(-slowCommit); o.looked.Before(lately) {
 		if from := o.looked.Add(-slowCommit); !o.looked.IsZero() && (o.walked.IsZero() || from.Before(o.walked)) {
@@ -117,7 +120,7 @@ func (s *Store) lookForOpen(ctx context.Context, c *pgx.Conn, namespace string, 
 	return nil
 }
 
-// walk goes on with o's walk, and leaves most of the caller's time for the rest.
+// walk goes on with o's walks, and leaves most of the caller's time for the rest.
 func (s *Store) walk(ctx context.Context, c *pgx.Conn, namespace string, o *openSet) error {
 	start, most := time.Now(), walkTime
 	if end, bounded := ctx.Deadline(); bounded {
@@ -125,10 +128,17 @@ func (s *Store) walk(ctx context.Context, c *pgx.Conn, namespace string, o *open
 	}
 	var found []place
 	defer func() { o.places = inOrder(append(found, o.places...)) }() // others read the former
-	for !o.walked.IsZero() && time.Since(start) < most {
+	for time.Since(start) < most {
+		at := &o.walked
+		if at.IsZero() {
+			at = &o.rewalk
+		}
+		if at.IsZero() {
+			break
+		}
 		q, next := s.selectOpened(namespace), time.Time{}
-		q.Add(`opened_at > ? AND opened_at <= `, o.walked)
-		switch until, err := s.openedNth(ctx, c, "opened_at > $1", o.walked, walkStep); {
+		q.Add(`opened_at > ? AND opened_at <= `, *at)
+		switch until, err := s.openedNth(ctx, c, "opened_at > $1", *at, walkStep); {
 		case errors.Is(err, pgx.ErrNoRows):
 			q.Add(`'infinity'`)
 		case err != nil:
@@ -140,7 +150,7 @@ func (s *Store) walk(ctx context.Context, c *pgx.Conn, namespace string, o *open
 		if err := addRunning(ctx, c, &found, q); err != nil {
 			return err
 		}
-		o.walked = next
+		*at = next
 	}
 	return nil
 }

@@ -30,6 +30,6 @@ func (s *Store) PurgeNow() { clear(s.purges) }
 // LookedEarlier moves back the last look for what is running.
 func (s *Store) LookedEarlier(namespace string, by time.Duration) {
 	o := s.opens[namespace]
-	o.looked = o.looked.Add(-by)
+	o.looked, o.anew = o.looked.Add(-by), o.anew.Add(-by)
 	s.opens[namespace] = o
 }
