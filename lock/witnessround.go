@@ -65,7 +65,9 @@ func (f *flight) awaitWitness(c *claim, request []byte, p *Policy, soon time.Dur
 		}
 	}
 	for {
-		f.serve()
+		if f.serve() == 0 { // nobody is left to send what was begun, and the round may be long
+			f.acquisition.drop(f.g.deadline(), 0)
+		}
 		select {
 		case c.lastWitness = <-answers:
 			return

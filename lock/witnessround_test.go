@@ -129,6 +129,26 @@ func TestBatchInDoubtGetsOnThoughNobodyWaits(t *testing.T) {
 	}
 }
 
+func TestWitnessHoldsUpNoNewEvent(t *testing.T) {
+	for _, takes := range []time.Duration{quickly, 10 * time.Second} {
+		bubble(t, fmt.Sprint("it takes ", takes), func(t *testing.T, r *rig) {
+			g := r.gate()
+			req, _ := r.inDoubt(g, 600, "yes", takes, 0)
+			first := item("new")
+			for i := 0; first.Key.Digest[0] > 0 || first.Key.Digest[1] > 0; i++ {
+				first = item(fmt.Sprint("new ", i))
+			}
+			req.Items, req.Wait = append(req.Items, first), 0
+			r.within(time.Second, g, req)
+			time.Sleep(time.Second)
+			if rec := r.record(first.Text); rec.State != lock.StateReleased {
+				t.Errorf("it is %s", rec.State)
+			}
+			r.begin(r.gate(), ask(first.Text), lock.Run).Attempt.Settle(done(""))
+		})
+	}
+}
+
 func TestWitnessHoldsUpNoStop(t *testing.T) {
 	bubble(t, "nobody waits for its answers", func(t *testing.T, r *rig) {
 		g := r.gate()
