@@ -130,6 +130,7 @@ func TestBacklogIsBounded(t *testing.T) {
 			r.settings.MaxEvents, r.settings.MaxBytes, r.settings.Schedule.MaxTries = limit[0], limit[1], 1
 			r.answers(refused)
 			p, other := r.replica(), r.replica()
+			r.after(0) // what is stored during the first count may be counted twice
 			p.accept("a", "b")
 			for _, at := range []*replica{p, other} { // at once, and when they are dead and counted
 				if d := at.offer("c", 0); !errors.Is(d.Err, lock.ErrFull) {
