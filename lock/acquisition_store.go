@@ -93,7 +93,7 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 	// found lapsed when its lease is over, and counts as one that may have been sent:
 	// the store can't tell the two apart.
 	results, err := q.apply(ctx, req, batch)
-	if errors.Is(err, ErrTooLarge) && q.g.withoutRequests(batch, of) {
+	if errors.Is(err, ErrTooLarge) && q.g.withoutRequests(req, batch, of) {
 		results, err = q.g.apply(ctx, batch)
 	}
 	if err != nil {
@@ -131,12 +131,16 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 }
 
 // withoutRequests takes the requests off begins that are too large for the store, and
-// reports whether there were any. What stood with one keeps that: it fits.
-func (g *Gate) withoutRequests(batch []Change, of []*claim) (any bool) {
+// reports whether there were any. What stood with one keeps that, which fits, unless it asks for
+// something else.
+func (g *Gate) withoutRequests(req *Request, batch []Change, of []*claim) (any bool) {
 	for i := range batch {
 		n, stood := &batch[i].Next, of[i].rec.Request
 		if n.State != StateRunning || n.Request == nil || bytes.Equal(n.Request, stood) {
 			continue
+		}
+		if req.Policy.RefuseMismatch && req.itemDiffers(&of[i].item, &of[i].rec) {
+			stood = nil
 		}
 		n.Request, any = stood, true
 		g.lightened(&n.Key)

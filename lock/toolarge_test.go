@@ -8,14 +8,16 @@ import (
 	"oncegate/lock"
 )
 
+// keeping has a request of n bytes kept.
+func keeping(n int) func(*lock.Request, *lock.Policy) {
+	return func(a *lock.Request, p *lock.Policy) {
+		p.KeepRequest, p.KeepDone = true, func(b []byte) []byte { return b }
+		a.Request = func() []byte { return make([]byte, n) }
+	}
+}
+
 func TestTooLarge(t *testing.T) {
 	tooLarge := small(fmt.Errorf("no more than that: %w", lock.ErrTooLarge))
-	kept := func(n int) func(*lock.Request, *lock.Policy) {
-		return func(a *lock.Request, p *lock.Policy) {
-			p.KeepRequest, p.KeepDone = true, func(b []byte) []byte { return b }
-			a.Request = func() []byte { return make([]byte, n) }
-		}
-	}
 	for name, c := range map[string]struct {
 		request, body int
 		end           lock.Ending
@@ -32,7 +34,7 @@ func TestTooLarge(t *testing.T) {
 			g := r.gate(f)
 			f.refuse(tooLarge)
 			start := time.Now()
-			a := r.run(g, with(ask("evt_1"), kept(c.request)))
+			a := r.run(g, with(ask("evt_1"), keeping(c.request)))
 			if got := a.Settle(c.end); got != lock.SettleStands {
 				t.Errorf("settle: %d", got)
 			}
@@ -53,14 +55,28 @@ func TestTooLarge(t *testing.T) {
 	bubble(t, "C10 a begin over what stood keeps the request that stood", func(t *testing.T, r *rig) {
 		f := &faultyStore{Store: r.store.Sibling()}
 		g := r.gate(f)
-		r.run(g, with(ask("evt_1"), kept(10))).Settle(fiveOO)
+		r.run(g, with(ask("evt_1"), keeping(10))).Settle(fiveOO)
 		f.refuse(tooLarge)
-		a := r.run(g, with(ask("evt_1"), kept(2000)))
+		a := r.run(g, with(ask("evt_1"), keeping(2000)))
 		if rec := r.record("evt_1"); len(unsealed(t, rec.Request)) != 10 || rec.Attempt != 2 {
 			t.Errorf("request of %d bytes, attempt %d", len(rec.Request), rec.Attempt)
 		}
 		a.Settle(done(""))
 	})
+	bubble(t, "C10 but not that of a payload which was replaced, where payloads count", testReplacedPayload)
+}
+
+func testReplacedPayload(t *testing.T, r *rig) {
+	f := &faultyStore{Store: r.store.Sibling()}
+	g := r.gate(f)
+	r.run(g, with(ask("evt_1"), keeping(10))).Settle(fiveOO)
+	f.refuse(small(lock.ErrTooLarge))
+	corrected := with(ask("evt_1"), keeping(2000))
+	corrected.Payload, corrected.Policy.RefuseMismatch = lock.Digest{9}, true
+	r.run(g, corrected).Settle(fiveOO)
+	if rec := r.record("evt_1"); rec.Request != nil || rec.Attempt != 2 {
+		t.Errorf("request of %d bytes, attempt %d", len(rec.Request), rec.Attempt)
+	}
 }
 
 func testOfSetLargestFirst(t *testing.T, r *rig) {

@@ -35,6 +35,8 @@ var Mends = []Mend{
 		`, Drains: req.Due != nil`, ``}}}},
 	{"./lock/redislock", "TestFullServerDrains", Mutation{"redis: a full server ends only what is acknowledged", []Edit{{"lock/redislock/apply.lua",
 		`old == RUNNING and redis.pcall or call`, `call`}}}},
+	{"./lock", "TestTooLarge", Mutation{"a replaced payload's request stays where the new one is too large", []Edit{{"lock/acquisition_store.go",
+		`if req.Policy.RefuseMismatch && req.itemDiffers(`, `if false && req.itemDiffers(`}}}},
 	{"./lock", "TestPending$", Mutation{"senders' undos stop the workers", []Edit{{"lock/pendingwrites.go",
 		`req.Due == nil || `, `true || `}}}},
 	{"./lock", "TestPending$", Mutation{"no bound on workers' undos", []Edit{{"lock/pendingwrites.go",
