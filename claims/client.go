@@ -153,7 +153,7 @@ func call[T any](ctx context.Context, c *Client, operation string, message any) 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	err = ctx.Err()
-	start, next := time.Now(), message
+	start, next, reached := time.Now(), message, false
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
 		if err = c.try(ctx, operation, next, &reply); err == nil || errors.Is(err, ErrRefused) {
 			return reply, err
@@ -162,10 +162,18 @@ func call[T any](ctx context.Context, c *Client, operation string, message any) 
 		case <-time.After(pause):
 		case <-ctx.Done():
 		}
+		if reached = reached || !errors.As(err, new(dialError)); !reached {
+			start = time.Now() // nobody has begun to wait
+		}
 		next = repetition(message, time.Since(start))
 	}
 	return reply, fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
+
+// A dialError says that a try has sent nothing.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
 
 // repetition returns a message as it is to be sent again: a begin waits for what is left.
 func repetition(message any, elapsed time.Duration) any {
@@ -226,7 +234,7 @@ func (c *Client) exchange(ctx context.Context, request []byte) (status int, body
 	conn := c.conn
 	if conn == nil {
 		if conn, err = c.Dial(ctx); err != nil {
-			return 0, nil, err
+			return 0, nil, dialError{err}
 		}
 		c.conn, c.in = conn, bufio.NewReader(conn)
 	}

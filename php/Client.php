@@ -121,21 +121,24 @@ final class Client
     private function call(string $operation, ?array $message, float $wait = 0): array
     {
         $authorization = $this->token === '' ? '' : "Authorization: Bearer $this->token\r\n";
-        $start = self::now();
-        $deadline = $start + $this->timeout + $wait;
+        $deadline = self::now() + $this->timeout + $wait;
+        $firstSent = null;
         for ($next = $message, $pause = 0.01; ; $pause = min(2 * $pause, 0.5)) {
             $body = $next === null ? '' : json_encode($next, JSON_THROW_ON_ERROR | JSON_INVALID_UTF8_SUBSTITUTE);
             $request = "$operation HTTP/1.1\r\nHost: oncegate\r\n{$authorization}Content-Length: ".strlen($body)."\r\n\r\n$body";
             try {
-                return $this->exchange($request, max(0.1, $deadline - self::now()));
+                $connection = $this->connect($seconds = max(0.1, $deadline - self::now()));
+                $firstSent ??= self::now();
+
+                return $this->exchange($connection, $request, $seconds);
             } catch (Unavailable $e) {
                 if (self::now() + $pause >= $deadline) {
                     throw $e;
                 }
                 usleep((int) ($pause * 1e6));
             }
-            if ($operation === 'POST /v1/begin') {
-                $after = fn (array $begin) => self::after($begin, self::now() - $start);
+            if ($operation === 'POST /v1/begin' && $firstSent !== null) {
+                $after = fn (array $begin) => self::after($begin, self::now() - $firstSent);
                 $next = isset($message['key']) ? $after($message) : array_map($after, $message);
             }
         }
@@ -147,12 +150,19 @@ final class Client
         return isset($begin['wait']) || $elapsed >= 1 ? ['wait' => max(0, ($begin['wait'] ?? 0) - $elapsed)] + $begin : $begin;
     }
 
-    private function exchange(string $request, float $seconds): array
+    /** @return resource */
+    private function connect(float $seconds)
     {
         $connection = $this->pid === getmypid() ? $this->connection : null;
         $this->connection = null; // until an answer has come whole
-        $connection ??= @stream_socket_client($this->address, $code, $why, $seconds)
+
+        return $connection ??= @stream_socket_client($this->address, $code, $why, $seconds)
             ?: throw new Unavailable("oncegate does not answer at $this->address: $why");
+    }
+
+    /** @param  resource  $connection */
+    private function exchange($connection, string $request, float $seconds): array
+    {
         stream_set_timeout($connection, (int) ceil($seconds));
 
         $head = @fwrite($connection, $request) === strlen($request) ? @stream_get_line($connection, 8192, "\r\n\r\n") : '';

@@ -204,3 +204,28 @@ func TestPHPClientWaitsForWhatIsLeft(t *testing.T) {
 		t.Errorf("it sent again %s", sent)
 	}
 }
+
+func TestPHPClientKeepsItsWaitForALateSidecar(t *testing.T) {
+	h := cronHost(t)
+	h.write("consumer.php", `<?php
+		require $argv[1];
+		touch('asking');
+		echo (new Oncegate\Client($argv[2]))->begin('cron', 'a', ['wait' => 600])['result'];`)
+	php := h.start("php", "-n", "consumer.php", phpFile(t, "Client.php"), "unix:"+h.dir+"/late.sock")
+	testenv.Eventually(t, "it asks", func() bool { _, err := os.Stat(h.dir + "/asking"); return err == nil })
+	time.Sleep(300 * time.Millisecond) // so late is the sidecar
+	listener, err := net.Listen("unix", h.dir+"/late.sock")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sent testenv.Output
+	wire := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(&sent, r.Body)
+		io.WriteString(w, `{"result": "busy"}`)
+	})}}
+	wire.Start()
+	defer wire.Close()
+	if h.ends(php, 0, "busy"); !regexp.MustCompile(`"wait":600[,}]`).Match(sent.Bytes()) {
+		t.Errorf("it sent %s", sent.Bytes())
+	}
+}

@@ -2,10 +2,12 @@ package claimsapi
 
 import (
 	"context"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -129,6 +131,23 @@ func TestRepeatedBeginWaitsForWhatIsLeft(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLateSidecarCostsNoWait(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		b, late, up := job("jobs", claims.ByConnection), r.replica(), time.Now().Add(2*time.Second)
+		r.replica().client().begin(b, claims.Run)
+		c := late.client()
+		c.Dial = func(ctx context.Context) (net.Conn, error) {
+			if time.Now().Before(up) {
+				return nil, syscall.ECONNREFUSED
+			}
+			return late.dial(ctx)
+		}
+		if c.begin(b, claims.Busy); time.Since(up) < 4*time.Second {
+			t.Errorf("it waited %s of the scope's 4", time.Since(up))
+		}
+	})
 }
 
 func TestGraceIsNoTimeToWork(t *testing.T) {

@@ -91,6 +91,8 @@ var Mends = []Mend{
 		`b.Wait = new(claims.SecondsOf(time.Until(waitEnds)))`, `_ = waitEnds`}}}},
 	{"./internal/claimsapi", "TestOnceBesideANew", Mutation{"once beside a new oncegate retries nothing", []Edit{{"internal/runonce/runonce.go",
 		`claim.Result != claims.Settling`, `true`}}}},
+	{"./internal/claimsapi", "TestLateSidecarCostsNoWait", Mutation{"a begin that nobody got loses its wait", []Edit{{"claims/client.go",
+		`; !reached {`, `; false {`}}}},
 	{"./internal/claimsapi", "TestRepeatedBeginWaits", Mutation{"a repeated begin waits anew", []Edit{{"claims/client.go",
 		`repetition(message, time.Since(start))`, `repetition(message, 0*time.Since(start))`}}}},
 	{"./internal/claimsapi", "TestSameTokenDoesNotWait", Mutation{"an owner waits for its own ending", []Edit{{"lock/owner.go",
