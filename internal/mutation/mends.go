@@ -71,7 +71,7 @@ var Mends = []Mend{
 		`lock.Accepted: {claims.Held, outcome.Held},`, ``}}}},
 	{"./internal/claimsapi", "TestEventOfTheInbox", Mutation{"a parked message is said to be settling", []Edit{{"lock/ticket.go",
 		`case m == meansAccepted:`, `case false:`}}}},
-	{"./internal/claimsapi", "TestOnceRunsAfter", Mutation{"a begin that was given up passes for a run in doubt", []Edit{{"lock/owner.go",
+	{"./internal/claimsapi", "TestSameTokenDoesNot", Mutation{"a begin that was given up passes for a run in doubt", []Edit{{"lock/owner.go",
 		`d = unavailable(errUnwritten)`, `_ = errUnwritten`}}}},
 	{"./internal/claimsapi", "TestProofOnAnother", Mutation{"the end of a hold leaves no grace", []Edit{{"lock/settle.go",
 		`d.grace = a.g.grace`, `d.grace = 0`}}}},
