@@ -3,6 +3,7 @@ package consume
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -30,6 +31,23 @@ func TestClaimsAreAsManyAsKeepTheAppBusy(t *testing.T) {
 			}
 		})
 	}
+}
+
+// One at a time: of tries that end together, one would take back what the other has let in.
+func TestNothingIsClaimedAheadOfASlowApp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLimiter(2)
+		for i := range 2 * averageMemory {
+			p := l.begin(t.Context(), func() bool { return true })
+			time.Sleep(time.Millisecond)
+			p.Acquire(t.Context())
+			time.Sleep(time.Second)
+			p.end(Done)
+			if free := cap(l.tries) - len(l.tries); free != 2 {
+				t.Fatalf("after %d messages %d may be claimed, for 2 requests", i+1, free)
+			}
+		}
+	})
 }
 
 func TestLittleIsReceivedAheadOfASlowApp(t *testing.T) {

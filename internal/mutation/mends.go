@@ -145,7 +145,7 @@ var Mends = []Mend{
 		`if group.Name == s.Group {`, `if group.Name == "" {`}}}},
 	{"./internal/consume/redissource", "TestCheckOfDeadLetters", Mutation{"redis: dead letters are in another slot unsaid", []Edit{{"internal/consume/redissource/redissource.go",
 		`ClusterKeySlot(ctx, r.DeadLetter)`, `ClusterKeySlot(ctx, r.Stream)`}}}},
-	{"./internal/consume", "TestClaimsAreAsMany", Mutation{"messages are claimed ahead of a slow app", []Edit{{"internal/consume/limiter.go",
+	{"./internal/consume", "TestNothingIsClaimedAhead", Mutation{"messages are claimed ahead of a slow app", []Edit{{"internal/consume/limiter.go",
 		`limit < needed && `, ``}}}},
 	{"./internal/consume", "TestNoClaimWaits", Mutation{"a claim waits for an app that hangs", []Edit{{"internal/consume/limiter.go",
 		`case <-time.After(maxSlotWait):`, ``}}}},
