@@ -1,12 +1,16 @@
 package bench
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"oncegate/internal/testenv"
 )
@@ -107,26 +111,50 @@ func (c *comparison) withoutEvidence() {
 // process is what oncegate costs before it does anything.
 func (c *comparison) process() {
 	g := c.gate("sqlite", "")
-	var starts sample
-	for range 3 * *rounds {
-		g.Stop(c.t)
-		start := time.Now()
+	start := func() time.Duration {
+		began := time.Now()
 		g.Spawn(c.t)
-		for answers(g.addr)() != nil && time.Since(start) < time.Minute {
+		for answers(g.addr)() != nil && time.Since(began) < time.Minute {
 			time.Sleep(time.Millisecond)
 		}
 		fresh(g.addr, kib).closed(1)(c.t, 0)
-		starts.delays = append(starts.delays, time.Since(start))
+		return time.Since(began)
 	}
-	time.Sleep(*each) // evidence is written
+	idle := func() (all, anonymous float64) {
+		time.Sleep(*each) // evidence is written
+		return float64(g.status(c.t, "VmRSS")) / (1 << 20), float64(g.status(c.t, "RssAnon")) / (1 << 20)
+	}
+	var starts sample
+	for range 3 * *rounds {
+		g.Stop(c.t)
+		starts.delays = append(starts.delays, start())
+	}
+	resident, anonymous := idle()
+	g.Stop(c.t)
+	evict(c.t, c.binary)
+	start()
+	fromDisk, _ := idle()
 	file, err := os.Stat(c.binary)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.cost("idle RSS, MiB", 30, 18, func() float64 { return float64(g.status(c.t, "VmRSS")) / (1 << 20) })
-	c.cost("of that not the binary's own pages, MiB", 0, 0, func() float64 { return float64(g.status(c.t, "RssAnon")) / (1 << 20) })
+	c.cost("idle RSS, MiB", 30, 18, func() float64 { return resident })
+	c.cost("of that not the binary's own pages, MiB", 0, 0, func() float64 { return anonymous })
+	c.cost("idle RSS with the binary read from the disk, MiB", 0, 0, func() float64 { return fromDisk })
 	c.cost("start to the first event's answer, ms", 40, 15, func() float64 { return starts.p(0.5) / 1e3 })
 	c.cost("binary, stripped, MiB", 32, 22, func() float64 { return float64(file.Size()) / (1 << 20) })
+}
+
+// evict takes a file out of the kernel's cache. The cache keeps it in pieces as large as the
+// writes that made it, and a process that touches one may be given all of it.
+func evict(t *testing.T, path string) {
+	f, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 var others = flag.String("bench.others", "", "other builds of the command to compare, by their paths, with blanks between")
