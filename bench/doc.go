@@ -8,7 +8,7 @@
 // lines that answer at once. Each part runs alone, and its cells in turn, round after round, so
 // that what else the machine does meets all of them alike; what counts are the ratios of
 // the median rounds, not the figures. A short form, which only sees that every cell works,
-// runs with the tests. As root it keeps idle processors awake: see scripts/awake.
+// runs with the tests. Where it can, it keeps idle processors awake: see scripts/awake.
 //
 //	make bench-scale
 //
