@@ -53,7 +53,7 @@ linters:
             - {pkg: oncegate/verify, desc: lock takes keys as they are}
             - {pkg: oncegate/keyextract, desc: lock takes keys as they are}
             - {pkg: oncegate/provider, desc: lock knows no provider}
-            - {pkg: oncegate/internal/config, desc: lock knows no configuration}
+            - {pkg: oncegate/config, desc: lock knows no configuration}
         stores:
           files: ["**/lock/*lock/*.go", "!$test"]
           deny:
@@ -62,7 +62,7 @@ linters:
             - {pkg: oncegate/verify, desc: a store takes keys as they are}
             - {pkg: oncegate/keyextract, desc: a store takes keys as they are}
             - {pkg: oncegate/provider, desc: a store knows no provider}
-            - {pkg: oncegate/internal/config, desc: a store knows no configuration}
+            - {pkg: oncegate/config, desc: a store knows no configuration}
         verify:
           files: ["**/verify/*.go", "!$test"]
           deny:
@@ -70,7 +70,7 @@ linters:
             - {pkg: oncegate/keyextract, desc: verify and keyextract don't know each other}
             - {pkg: oncegate/proxy, desc: arrows point downwards}
             - {pkg: oncegate/provider, desc: arrows point downwards}
-            - {pkg: oncegate/internal/config, desc: arrows point downwards}
+            - {pkg: oncegate/config, desc: arrows point downwards}
         keyextract:
           files: ["**/keyextract/*.go", "!$test"]
           deny:
@@ -78,7 +78,7 @@ linters:
             - {pkg: oncegate/verify, desc: verify and keyextract don't know each other}
             - {pkg: oncegate/proxy, desc: arrows point downwards}
             - {pkg: oncegate/provider, desc: arrows point downwards}
-            - {pkg: oncegate/internal/config, desc: arrows point downwards}
+            - {pkg: oncegate/config, desc: arrows point downwards}
         product:
           files: ["!$test", "!**/internal/testenv/*.go", "!**/locktest/*.go", "!**/e2e/**"]
           deny:
@@ -95,5 +95,5 @@ linters:
       - path: _test\.go$
         linters: [bodyclose, errcheck, errorlint]
       # A client hands its answers on to who closes them.
-      - path: internal/forward/
+      - path: transport/forward/
         linters: [bodyclose]

@@ -60,12 +60,12 @@ test-promise:
 	cd e2e/k8s && $(TEST) -count=1 -v -run '^TestPromise$$' .
 
 # These start no goroutines, so the race detector has nothing to find there; rawconn does nothing under it.
-SEQUENTIAL := docs|keyextract|provider|internal/routing|internal/rawconn
+SEQUENTIAL := docs|keyextract|provider|transport/routing|internal/rawconn
 
 # The root module's tests. Its quick part leaves out what is about database servers: their
 # drivers, and the request flow on each.
 .PHONY: test-root
-test-unit: NOT_PACKAGES := |lock/(mysql|pg|redis)lock|internal/consume/amqpsource|internal/evidence/sqlevidence|internal/testenv|witness
+test-unit: NOT_PACKAGES := |lock/(mysql|pg|redis)lock|queue/consume/amqpsource|telemetry/deliverylog/sqllog|internal/testenv|witness
 test-unit: NOT_TESTS := |/^(mysql|pg|redis)lock$$
 
 # The longest packages first. Without GORACE each process that a test starts sleeps
@@ -130,7 +130,7 @@ storm:
 	$(GO) test -count=1 -v -timeout 1h -run '^TestStorm$$' ./bench -bench.storm=$(STORM)
 	$(GO) test -count=1 -run '^TestMany(Turns|Pages)$$' ./lock -turns=100000
 	$(GO) test -count=1 -run '^TestManyPages$$' ./proxy -pages=20000
-	$(GO) test -count=1 -timeout 1h -run '^TestManyEvents$$' ./internal/inbox -events=100000
+	$(GO) test -count=1 -timeout 1h -run '^TestManyEvents$$' ./queue/inbox -events=100000
 
 # The short form is among the other tests.
 model: test-servers
@@ -193,7 +193,7 @@ flood: test-servers
 .PHONY: mysql
 mysql: export TESTENV_MYSQLD = $(or $(MYSQLD),$(error say where MySQL's server is: make mysql MYSQLD=/path/to/mysqld))
 mysql: test-servers
-	$(TEST) -count=1 ./lock/mysqllock ./internal/evidence/sqlevidence ./witness \
+	$(TEST) -count=1 ./lock/mysqllock ./telemetry/deliverylog/sqllog ./witness \
 		-skip '^Test(Galera.*|OneStatement|WaitingIsIndexed|Background|StepBackInTimeReadsNoMoreThanItReturns)$$'
 	cd e2e && $(TEST) -count=1 ./faults -run '^Test(Inbox)?Histories$$' -store mariadb
 

@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/batcher"
-	"oncegate/internal/config"
-	"oncegate/internal/front"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
 	"oncegate/proxy"
+	"oncegate/telemetry"
+	"oncegate/transport/httpserver"
 )
 
 // A nullStore takes every change and keeps none.
@@ -51,7 +51,7 @@ func serveHere(t *testing.T) string {
 	check(err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)
-	server, served := front.New(l, front.Options{Handler: handler, MaxConnections: 8, Log: log}), make(chan error, 1)
+	server, served := httpserver.New(l, httpserver.Options{Handler: handler, MaxConnections: 8, Log: log}), make(chan error, 1)
 	go func() { served <- server.Serve() }()
 	t.Cleanup(func() {
 		check(errors.Join(server.Close(), <-served, gate.Close(context.Background()), handler.Close()))

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/evidence/sqlevidence"
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/admin"
-	"oncegate/internal/operate/page"
-	"oncegate/internal/operate/session"
+	"oncegate/admin"
+	"oncegate/admin/api"
+	"oncegate/admin/dashboard"
+	"oncegate/admin/internal/session"
 	"oncegate/lock"
+	"oncegate/telemetry/deliverylog/sqllog"
 )
 
 // screen loads one of the page's, and says how long that took.
@@ -46,7 +46,7 @@ func screen(t *testing.T, url string, token session.Token, want string) time.Dur
 // during the next one. So a third goes before them, and they are measured as A B B A.
 func (c *comparison) page() {
 	g := c.gate("sqlite", "")
-	secret, err := admin.ReadToken(g.dir)
+	secret, err := api.ReadToken(g.dir)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestFirstScreen(t *testing.T) {
 			timed(t, o, "first", 10)
 			o.fill(t, *scale)
 			token := session.Token{Name: "bench", Secret: secret}
-			server := httptest.NewServer(page.New(page.Options{
+			server := httptest.NewServer(dashboard.New(dashboard.Options{
 				Desk: deskWithHeld(t, o, 33), Tokens: func() []session.Token { return []session.Token{token} }, Log: slog.Default(),
 			}))
 			defer server.Close()
@@ -110,7 +110,7 @@ func TestFirstScreen(t *testing.T) {
 	}
 }
 
-func deskWithHeld(t *testing.T, o *openedStore, n int) *operate.Desk {
+func deskWithHeld(t *testing.T, o *openedStore, n int) *admin.Desk {
 	var held []lock.Change
 	for i := range n {
 		text := fmt.Sprint("evt_held", i)
@@ -119,7 +119,7 @@ func deskWithHeld(t *testing.T, o *openedStore, n int) *operate.Desk {
 	if _, err := o.store.Apply(t.Context(), held); err != nil {
 		t.Fatal(err)
 	}
-	kept, err := sqlevidence.SQLite(filepath.Join(t.TempDir(), "evidence.db"), sqlevidence.Options{})
+	kept, err := sqllog.SQLite(filepath.Join(t.TempDir(), "evidence.db"), sqllog.Options{})
 	if err == nil {
 		err = kept.Migrate(t.Context())
 	}
@@ -127,7 +127,7 @@ func deskWithHeld(t *testing.T, o *openedStore, n int) *operate.Desk {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { kept.Close() })
-	return &operate.Desk{Store: o.store, Catalog: o.catalog, Evidence: kept, Namespace: namespace, Scopes: func() []operate.Scope {
-		return []operate.Scope{{Name: scope, RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
+	return &admin.Desk{Store: o.store, Catalog: o.catalog, Evidence: kept, Namespace: namespace, Scopes: func() []admin.Scope {
+		return []admin.Scope{{Name: scope, RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
 	}}
 }

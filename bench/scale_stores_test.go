@@ -17,9 +17,9 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 	"github.com/redis/go-redis/v9"
 
-	"oncegate/internal/batcher"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
 	"oncegate/lock/mysqllock"
 	"oncegate/lock/pglock"
 	"oncegate/lock/redislock"

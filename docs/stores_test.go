@@ -9,13 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // Each test that stores.md names as package.TestName is there.
 func TestStoresAreTested(t *testing.T) {
 	page := storesPage(t)
-	places := map[string]string{"e2e": "../e2e", "bench": "../bench", "openstore": "../internal/openstore", "lock": "../lock", "proxy": "../proxy", "sqlevidence": "../internal/evidence/sqlevidence"}
+	places := map[string]string{"e2e": "../e2e", "bench": "../bench", "storecheck": "../lock/storecheck", "lock": "../lock", "proxy": "../proxy", "sqllog": "../telemetry/deliverylog/sqllog"}
 	named := regexp.MustCompile("`(\\w+)\\.(Test\\w+)`").FindAllStringSubmatch(page, -1)
 	if len(named) == 0 {
 		t.Fatal("stores.md names no test")

@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"oncegate/e2e/harness"
-	"oncegate/internal/routing"
 	"oncegate/internal/testenv"
+	"oncegate/transport/routing"
 )
 
 var updatePaths = flag.Bool("update-paths", false, "write the table of frameworks in docs/paths.md anew")

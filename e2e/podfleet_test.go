@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"oncegate/e2e/harness"
-	"oncegate/internal/batcher"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
 	"oncegate/lock/pglock"
 )
 

@@ -14,24 +14,24 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/cmd/oncegate/internal/providercheck"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/e2e/harness"
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/proof"
 	"oncegate/provider"
 )
 
 var mutantsEvery = flag.Int("mutants.every", 5, "send every n-th of the mutants in which something signed was changed; the others are all sent")
 
 // trials returns one of each preset.
-func trials(t *testing.T) (all []*proof.Trial) {
+func trials(t *testing.T) (all []*providercheck.Trial) {
 	t.Helper()
 	presets, err := provider.All()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range presets {
-		trial, err := proof.NewTrial(p)
+		trial, err := providercheck.NewTrial(p)
 		if err != nil {
 			t.Fatalf("%s: %v", p.Name, err)
 		}
@@ -42,7 +42,7 @@ func trials(t *testing.T) (all []*proof.Trial) {
 
 // pasted is the route that `oncegate providers NAME` gives, with the trial's values for
 // its variables.
-func pasted(trial *proof.Trial) string {
+func pasted(trial *providercheck.Trial) string {
 	p := trial.Route.Preset
 	return os.Expand(config.ExampleRoute(p), func(variable string) string {
 		if example, ok := p.ExampleParams()[strings.ToLower(strings.TrimPrefix(variable, "_")[len(p.Name)+1:])]; ok {
@@ -65,12 +65,12 @@ func TestPresets(t *testing.T) {
 			}
 		})
 		t.Run("P10 proven: "+trial.Route.Name, func(t *testing.T) {
-			report, err := proof.Check(t.Context(), trial.Route.Preset)
+			report, err := providercheck.Check(t.Context(), trial.Route.Preset)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, f := range report {
-				if f.Level == proof.Fault {
+				if f.Level == providercheck.Fault {
 					t.Errorf("%s: %s", f.Field, f.Text)
 				}
 			}
@@ -79,7 +79,7 @@ func TestPresets(t *testing.T) {
 }
 
 // enforcedRoute is the trial's route, enforced whatever its preset says.
-func enforcedRoute(trial *proof.Trial) string {
+func enforcedRoute(trial *providercheck.Trial) string {
 	_, route, _ := strings.Cut(pasted(trial), "routes:")
 	route = strings.Replace(route, "/webhooks/", "/", 1) + "    mode: enforce\n"
 	if trial.TestKey != "" {
@@ -118,7 +118,7 @@ func (r *mutantRig) send(t *testing.T, d *delivery.Delivery) (result string, ran
 }
 
 // try delivers a sample, and then its mutants.
-func (r *mutantRig) try(t *testing.T, trial *proof.Trial, s proof.Sample) {
+func (r *mutantRig) try(t *testing.T, trial *providercheck.Trial, s providercheck.Sample) {
 	d, err := trial.Sign(s.Sample, time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +154,7 @@ func TestMutants(t *testing.T) {
 	r := &mutantRig{sender: harness.NewSender(), runs: map[string]*atomic.Int64{}, results: map[string]int{}}
 	defer r.sender.Close()
 	var routes strings.Builder
-	var verified []*proof.Trial
+	var verified []*providercheck.Trial
 	for _, trial := range trials(t) {
 		if trial.Route.Verifier != nil {
 			routes.WriteString(enforcedRoute(trial))

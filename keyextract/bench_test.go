@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"oncegate/delivery/phpvars"
 	"oncegate/internal/pattern"
-	"oncegate/internal/phpvars"
 )
 
 // The words of Part.As.

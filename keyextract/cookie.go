@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/phpvars"
 )
 
 // readCookie returns the cookies that PHP takes for this name, or with a trailing * for

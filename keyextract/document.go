@@ -4,9 +4,9 @@ import (
 	"mime"
 	"strings"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/formparts"
-	"oncegate/internal/phpvars"
+	"oncegate/delivery"
+	"oncegate/delivery/formparts"
+	"oncegate/delivery/phpvars"
 )
 
 // A Document is a delivery made ready for reading. Each form of it (decoded

@@ -3,7 +3,7 @@ package keyextract_test
 import (
 	"fmt"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

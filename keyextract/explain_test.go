@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

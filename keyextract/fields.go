@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/phpvars"
 )
 
 // maxFields is PHP's max_input_vars: of what follows the app sees nothing.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/phpvars"
 )
 
 // readHeader returns the one line of a header. Lines whose names PHP can't tell

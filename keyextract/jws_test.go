@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

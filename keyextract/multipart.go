@@ -1,8 +1,8 @@
 package keyextract
 
 import (
-	"oncegate/internal/formparts"
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/formparts"
+	"oncegate/delivery/phpvars"
 )
 
 // multipartFields reads the fields of a multipart/form-data body.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/formparts"
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/formparts"
+	"oncegate/delivery/phpvars"
 )
 
 // withField returns the body, which is a form that has been read, with another text

@@ -17,7 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"go.yaml.in/yaml/v3"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/internal/strictyaml"
 	"oncegate/keyextract"
 )

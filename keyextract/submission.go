@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/formparts"
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/formparts"
+	"oncegate/delivery/phpvars"
 )
 
 // DigestSubmission is the word of Part.Digest for all that makes a submitted form this

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 func submitted(contentType, body string, edits ...func(*delivery.Delivery)) *delivery.Delivery {

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/batcher"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
 	"oncegate/lock/memlock"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"oncegate/internal/batcher"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
 	"oncegate/lock/locktest"
 	"oncegate/lock/memlock"
 )

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"oncegate/internal/decision"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 )
 
 // away fails all that is asked of a store.

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"oncegate/internal/batcher"
-	"oncegate/internal/decision"
-	"oncegate/internal/journal"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/decision"
+	"oncegate/lock/journal"
 	"oncegate/lock/memlock"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/batcher"
-	"oncegate/internal/journal"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/journal"
 )
 
 // journaled returns a Gate whose store fails as told, and its journal.

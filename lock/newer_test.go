@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/decision"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 	"oncegate/lock/memlock"
 )
 

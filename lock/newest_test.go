@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/decision"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 )
 
 var orderSeries = lock.SeriesKey("shop", "order", "7")

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/decision"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 )
 
 // standings are records over which a begin can be made, of all that can stand.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // testNothing takes each part of the key away in every way. What is no value is no

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/verify"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/signing"
 	"oncegate/keyextract"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // whole reports whether every byte of the body is signed by what verifies it.

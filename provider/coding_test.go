@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // identified are presets whose key has an ID that the provider makes for each

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/fields"
+	"oncegate/keyextract/fields"
 	"oncegate/verify"
 )
 

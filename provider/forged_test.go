@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/signing"
 	"oncegate/keyextract"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // TestForgedKey changes each part of each preset's key in a signed sample: where the

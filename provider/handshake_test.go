@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

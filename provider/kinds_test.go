@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/verify"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

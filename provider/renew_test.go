@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/delivery"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 func sure[V any](v V, err error) V {

@@ -24,10 +24,10 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 var now = time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)

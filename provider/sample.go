@@ -5,7 +5,7 @@ import (
 	"maps"
 	"net/http"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/verify"
 )
 

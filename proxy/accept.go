@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"oncegate/internal/outcome"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
 )
 
 // fullRetry is what a sender is told that finds the inbox full.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/routing"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/proxy/internal/problem"
+	"oncegate/transport/routing"
 )
 
 // A head is what is known of a delivery before its body is read.

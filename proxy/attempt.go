@@ -8,15 +8,15 @@ import (
 	"net/http"
 	"time"
 
-	"oncegate/internal/clientip"
+	"oncegate/delivery"
 	"oncegate/internal/deadline"
-	"oncegate/internal/delivery"
-	"oncegate/internal/forward"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
-	"oncegate/internal/telemetry"
 	"oncegate/lock"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/clientip"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
 )
 
 // A reply is what came of forwarding a delivery: an error, or the app's answer.

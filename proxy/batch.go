@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/forward"
+	"oncegate/delivery"
 	"oncegate/lock"
+	"oncegate/transport/forward"
 )
 
 // portion returns what of the delivery goes to the app, and its header, which tells of

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/provider"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // A batchSender writes batches as one provider does: the texts of items, and

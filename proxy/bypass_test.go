@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"testing"
 
-	"oncegate/internal/routing"
 	"oncegate/proxy"
+	"oncegate/transport/routing"
 )
 
 // TestBypasses: unsigned requests that some app takes for those of an enforced route.

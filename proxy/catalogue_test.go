@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/provider"
+	"oncegate/verify/signing"
 )
 
 // catalogueRoutes are two routes of each preset that is enforced, each with claims

@@ -6,17 +6,17 @@ import (
 	"encoding/binary"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/consume"
-	"oncegate/internal/delivery"
-	"oncegate/internal/formparts"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
-	"oncegate/internal/phpvars"
-	"oncegate/internal/storedrequest"
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/delivery/formparts"
+	"oncegate/delivery/phpvars"
+	"oncegate/engine/storedrequest"
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/proxy/internal/problem"
+	"oncegate/queue/consume"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/inflight"
 )
 
 // A forwarding takes a delivery, its judgement and its outcome to the claim and to the app. Its

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 )
 

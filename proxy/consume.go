@@ -12,15 +12,15 @@ import (
 	"net/http"
 	"time"
 
-	"oncegate/internal/consume"
-	"oncegate/internal/delivery"
-	"oncegate/internal/forward"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
-	"oncegate/internal/signing"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/proxy/internal/problem"
+	"oncegate/queue/consume"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
+	"oncegate/verify/signing"
 )
 
 var errNoQueue = errors.New("the queue is no longer configured")

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/consume"
-	"oncegate/internal/delivery"
-	"oncegate/internal/outcome"
+	"oncegate/delivery"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/queue/consume"
+	"oncegate/telemetry/outcome"
 )
 
 // newQueueRig has acmeRoute, and the queue enrol with further settings.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/telemetry"
+	"oncegate/telemetry"
 )
 
 // A deafWriter can't be written to, and says so by a panic.

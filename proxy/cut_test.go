@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/decision"
 	"oncegate/internal/testenv"
+	"oncegate/lock/decision"
 )
 
 // B25: an operator cuts an attempt that hangs, and its app ends with its connection:

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/outcome"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry/outcome"
 )
 
 // submits reports whether a request on the path of one of the app's own forms can be

@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/explain"
-	"oncegate/internal/outcome"
-	"oncegate/internal/routing"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/routing"
 	"oncegate/verify"
+	"oncegate/verify/explain"
 )
 
 // A DryRun is what a route would make of a delivery, as far as that can be

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/routing"
+	"oncegate/delivery"
 	"oncegate/proxy"
+	"oncegate/transport/routing"
 )
 
 const dryRunRoutes = `

@@ -8,14 +8,14 @@ import (
 	"net/netip"
 	"time"
 
-	"oncegate/internal/clientconn"
-	"oncegate/internal/clientip"
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/clientconn"
+	"oncegate/transport/clientip"
+	"oncegate/transport/inflight"
 )
 
 // An exchange is a sender's request on a route, and the way back to the sender.

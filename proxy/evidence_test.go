@@ -16,34 +16,34 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/batcher"
-	"oncegate/internal/config"
-	"oncegate/internal/decision"
-	"oncegate/internal/evidence"
-	"oncegate/internal/forward"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/decision"
 	"oncegate/lock/memlock"
 	"oncegate/proxy"
+	"oncegate/telemetry"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
 )
 
 // An evidenceStore is where a rig's evidence goes.
 type evidenceStore struct {
-	evidence.Store
-	r    *evidence.Recorder
+	deliverylog.Store
+	r    *deliverylog.Recorder
 	mu   sync.Mutex // guards rows
-	rows map[evidence.ID]evidence.Entry
+	rows map[deliverylog.ID]deliverylog.Entry
 }
 
-func (k *evidenceStore) recorder(t testing.TB, log *slog.Logger) *evidence.Recorder {
-	k.r = evidence.NewRecorder(evidence.Options{Namespace: "shop", Store: k, Retention: time.Hour, Log: log})
+func (k *evidenceStore) recorder(t testing.TB, log *slog.Logger) *deliverylog.Recorder {
+	k.r = deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: k, Retention: time.Hour, Log: log})
 	t.Cleanup(func() { k.r.Close(context.Background()) })
 	return k.r
 }
 
-func (k *evidenceStore) Write(_ context.Context, entries []evidence.Entry) error {
+func (k *evidenceStore) Write(_ context.Context, entries []deliverylog.Entry) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, e := range entries {
@@ -56,9 +56,9 @@ func (k *evidenceStore) Purge(context.Context, string, time.Time, int) (int, err
 
 // find waits until there is evidence of so many deliveries, and returns it by
 // result.
-func (k *evidenceStore) find(t testing.TB, deliveries int) map[string]evidence.Entry {
+func (k *evidenceStore) find(t testing.TB, deliveries int) map[string]deliverylog.Entry {
 	t.Helper()
-	found := map[string]evidence.Entry{}
+	found := map[string]deliverylog.Entry{}
 	eventually(t, func() bool {
 		k.mu.Lock()
 		defer k.mu.Unlock()
@@ -362,7 +362,7 @@ func BenchmarkReplay(b *testing.B) {
 			log := slog.New(slog.DiscardHandler)
 			o := telemetry.Options{Log: log}
 			if with {
-				k := &evidenceStore{rows: map[evidence.ID]evidence.Entry{}}
+				k := &evidenceStore{rows: map[deliverylog.ID]deliverylog.Entry{}}
 				o.Evidence = k.recorder(b, log).Record
 			}
 			c := (&rig{t: b, url: app.URL}).load("namespace: shop\n" + stripeRoute)

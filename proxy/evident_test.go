@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/evidence"
 	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
 )
 
 // leakyApp answers with headers that must not be kept.
@@ -46,14 +46,14 @@ func TestAppAnswersInEvidence(t *testing.T) {
 			r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nrecord: "+c.record))
 			r.app.answer(c.answer)
 			r.send(r.acme(`{"id":"evt_1"}`, "Authorization", "Bearer CANARY-TOKEN"))
-			var e evidence.Entry
+			var e deliverylog.Entry
 			for _, e = range r.kept.find(t, 1) {
 			}
 			a := e.Answer
 			if a == nil || string(a.Body) != c.kept || a.Kept != len(c.kept) || a.Size != c.size {
 				t.Fatalf("kept %+v", a)
 			}
-			lines := []evidence.Line{{Name: "Content-Type", Value: "text/plain"}, {Name: "Location", Value: "/login?[redacted]"}}
+			lines := []deliverylog.Line{{Name: "Content-Type", Value: "text/plain"}, {Name: "Location", Value: "/login?[redacted]"}}
 			if !slices.Equal(a.Header, lines) {
 				t.Errorf("kept the headers %v", a.Header)
 			}

@@ -3,7 +3,7 @@ package proxy
 import (
 	"time"
 
-	"oncegate/internal/forward"
+	"oncegate/transport/forward"
 )
 
 // SetTimes shortens how long a sender may take over its body and its answer.

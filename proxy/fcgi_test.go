@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/forward"
 	"oncegate/internal/testenv"
 	"oncegate/lock/memlock"
+	"oncegate/transport/forward"
 )
 
 // Straight before PHP-FPM, a delivery and a page see the same app: who sent, and

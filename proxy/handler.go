@@ -12,17 +12,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"oncegate/internal/clientconn"
-	"oncegate/internal/config"
-	"oncegate/internal/forward"
-	"oncegate/internal/inbox"
-	"oncegate/internal/inflight"
-	"oncegate/internal/probe"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/proxy/internal/passthrough"
 	"oncegate/proxy/internal/problem"
 	"oncegate/proxy/internal/witnesspool"
+	"oncegate/proxy/probe"
+	"oncegate/queue/inbox"
+	"oncegate/telemetry"
+	"oncegate/transport/clientconn"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
 )
 
 // Options is what a Handler works with. All of it stays the caller's.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/verify"
 )
 

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/fleet"
-	"oncegate/internal/inbox"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/locktest"
+	"oncegate/queue/inbox"
+	"oncegate/telemetry/fleet"
 )
 
 // newInboxRig is a rig with acmeRoute as an inbox, whose workers have not started.

@@ -8,15 +8,15 @@ import (
 	"regexp"
 	"slices"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/forward"
-	"oncegate/internal/inflight"
-	"oncegate/internal/order"
-	"oncegate/internal/phpvars"
-	"oncegate/internal/routing"
+	"oncegate/config"
+	"oncegate/config/order"
+	"oncegate/delivery"
+	"oncegate/delivery/phpvars"
 	"oncegate/keyextract"
 	"oncegate/proxy/internal/problem"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
+	"oncegate/transport/routing"
 )
 
 // A judgement is what a route makes of a delivery by itself, before store and app are

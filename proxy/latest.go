@@ -8,13 +8,13 @@ import (
 	"path"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/forward"
-	"oncegate/internal/order"
-	"oncegate/internal/outcome"
-	"oncegate/internal/telemetry"
+	"oncegate/config/order"
+	"oncegate/delivery"
 	"oncegate/lock"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
 )
 
 // admitNotification answers a delivery on a route that says run: latest, or returns nil where

@@ -8,14 +8,14 @@ import (
 	"sync"
 	"time"
 
-	"oncegate/internal/clientconn"
-	"oncegate/internal/delivery"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/proxy/internal/passthrough"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/clientconn"
+	"oncegate/transport/inflight"
 )
 
 // observe passes a delivery on as if there were no route, and notes what it saw

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/order"
-	"oncegate/internal/outcome"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
+	"oncegate/config/order"
 	"oncegate/lock"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry"
+	"oncegate/telemetry/outcome"
 )
 
 // olderLine tells the app that a newer event of the same object has taken effect.

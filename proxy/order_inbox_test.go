@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/fleet"
-	"oncegate/internal/inbox"
 	"oncegate/lock"
+	"oncegate/queue/inbox"
+	"oncegate/telemetry/fleet"
 )
 
 func (r *rig) endsBecause(why string, n int) []lock.Record {

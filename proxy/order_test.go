@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/decision"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 )
 
 // unhurried keeps every timeout from firing.

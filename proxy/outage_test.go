@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/forward"
 	"oncegate/lock"
+	"oncegate/transport/forward"
 )
 
 // A faultyStore fails as it is told.

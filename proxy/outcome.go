@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/outcome"
-	"oncegate/internal/storedrequest"
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/engine/storedrequest"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
 )
 
 // retryHeaders are those in which providers say which try a delivery is, and

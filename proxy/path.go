@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/config"
-	"oncegate/internal/phpvars"
-	"oncegate/internal/routing"
+	"oncegate/config"
+	"oncegate/delivery/phpvars"
 	"oncegate/proxy/internal/problem"
+	"oncegate/transport/routing"
 )
 
 // patternOf returns a route's pattern, which risks taking pages for what Symfony cuts off only

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // A guard is a way in which a route is verified.

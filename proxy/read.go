@@ -3,9 +3,9 @@ package proxy
 import (
 	"io"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/inflight"
+	"oncegate/delivery"
 	"oncegate/proxy/internal/problem"
+	"oncegate/transport/inflight"
 )
 
 // A body takes no more room than twice what has come of it, whatever length was

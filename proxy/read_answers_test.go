@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 const soap = `<?xml version="1.0" encoding="UTF-8"?>` + "\r\n" + `<soapenv:Envelope xmlns:soapenv="http://schemas.xmlsoap.org/soap/envelope/"><soapenv:Body><notificationsResponse xmlns="http://soap.sforce.com/2005/09/outbound"><Ack>true</Ack></notificationsResponse></soapenv:Body></soapenv:Envelope>`

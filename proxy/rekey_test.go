@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/consume"
-	"oncegate/internal/decision"
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/lock"
+	"oncegate/lock/decision"
+	"oncegate/queue/consume"
 )
 
 // reopenRefused parks messages as a rule that fitted none would have, each from another place,

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"slices"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
-	"oncegate/internal/routing"
-	"oncegate/internal/storedrequest"
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/engine/storedrequest"
 	"oncegate/keyextract"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/inflight"
+	"oncegate/transport/routing"
 )
 
 // Rerun takes a kept request the request flow, from the claim on: it was

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"oncegate/internal/operate"
+	"oncegate/admin"
 	"oncegate/lock"
 )
 
@@ -32,22 +32,22 @@ func TestRerunOfABatch(t *testing.T) {
 }
 
 // rerunAll has an operator rerun every claim, of which there must be n.
-func (r *rig) rerunAll(n int) []operate.Outcome {
+func (r *rig) rerunAll(n int) []admin.Outcome {
 	r.t.Helper()
-	desk := &operate.Desk{
-		Store: r.store, Namespace: "shop", Scopes: func() []operate.Scope { return nil }, Forwardable: r.handler.CanRerun,
-		Rerun: func(ctx context.Context, scope string, request []byte) (operate.Run, error) {
+	desk := &admin.Desk{
+		Store: r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.handler.CanRerun,
+		Rerun: func(ctx context.Context, scope string, request []byte) (admin.Run, error) {
 			out, err := r.handler.Rerun(ctx, scope, request)
-			return operate.Run{Result: string(out.Result)}, err
+			return admin.Run{Result: string(out.Result)}, err
 		},
 	}
 	records, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Scope: "acme"}, lock.Cursor{}, n+1)
 	if err != nil || len(records) != n {
 		r.t.Fatalf("%d claims, %v", len(records), err)
 	}
-	all := operate.Decision{Verb: "rerun", Who: "alice", Reason: "the app was in maintenance"}
+	all := admin.Decision{Verb: "rerun", Who: "alice", Reason: "the app was in maintenance"}
 	for _, c := range records {
-		all.Claims = append(all.Claims, operate.Ref{Scope: c.Scope, Digest: c.Digest, Version: c.Version})
+		all.Claims = append(all.Claims, admin.Ref{Scope: c.Scope, Digest: c.Digest, Version: c.Version})
 	}
 	outcomes, err := desk.Decide(r.t.Context(), all)
 	if err != nil {

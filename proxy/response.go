@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/outcome"
+	"oncegate/delivery"
 	"oncegate/lock"
 	"oncegate/proxy/internal/passthrough"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry/outcome"
 )
 
 // A response is what a delivery's sender is answered: a refusal, the app's answer, or a

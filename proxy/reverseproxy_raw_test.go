@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/clientconn"
-	"oncegate/internal/config"
-	"oncegate/internal/forward"
+	"oncegate/config"
 	"oncegate/proxy/internal/passthrough"
+	"oncegate/transport/clientconn"
+	"oncegate/transport/forward"
 )
 
 // A passRig is a client, a pass and an app at the level of their sockets.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/forward"
-	"oncegate/internal/outcome"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
 )
 
 // sortedLines splits a request into its first line, sorted header lines and body.

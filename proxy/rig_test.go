@@ -22,15 +22,15 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/batcher"
-	"oncegate/internal/config"
-	"oncegate/internal/evidence"
-	"oncegate/internal/inbox"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
 	"oncegate/lock/memlock"
 	"oncegate/proxy"
+	"oncegate/queue/inbox"
+	"oncegate/telemetry"
+	"oncegate/telemetry/deliverylog"
 )
 
 // A rig is oncegate in front of an app.
@@ -60,7 +60,7 @@ func newRig(t testing.TB, a *app, s store, yaml string) *rig {
 // startRig starts a rig in front of what is at url.
 func startRig(t testing.TB, url string, s store, yaml string) *rig {
 	t.Helper()
-	r := &rig{t: t, store: s, url: url, log: new(lockedBuffer), kept: &evidenceStore{rows: map[evidence.ID]evidence.Entry{}}}
+	r := &rig{t: t, store: s, url: url, log: new(lockedBuffer), kept: &evidenceStore{rows: map[deliverylog.ID]deliverylog.Entry{}}}
 	c := r.load(yaml)
 	logger := slog.New(slog.NewJSONHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	var err error

@@ -4,15 +4,15 @@ import (
 	"net/http"
 	"slices"
 
-	"oncegate/internal/clientip"
-	"oncegate/internal/config"
+	"oncegate/config"
+	"oncegate/delivery/phpvars"
 	"oncegate/internal/deadline"
-	"oncegate/internal/inbox"
-	"oncegate/internal/inflight"
-	"oncegate/internal/phpvars"
-	"oncegate/internal/routing"
 	"oncegate/lock"
 	"oncegate/proxy/internal/passthrough"
+	"oncegate/queue/inbox"
+	"oncegate/transport/clientip"
+	"oncegate/transport/inflight"
+	"oncegate/transport/routing"
 )
 
 // A table is a configuration made ready to serve. It does not change.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/decision"
+	"oncegate/lock/decision"
 )
 
 // TestOddSenders is what senders have been seen to do, and what has always been

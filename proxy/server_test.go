@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"oncegate/internal/front"
+	"oncegate/transport/httpserver"
 )
 
 var netHTTP = flag.Bool("nethttp", false, "have net/http read all requests, as it does those that the front hands over")
@@ -55,7 +55,7 @@ func StartServer(t testing.TB, h http.Handler, logTo io.Writer) *Server {
 		s.Start()
 		return &Server{s.URL, s.Listener, left.Load, func() { s.CloseClientConnections(); s.Close() }, &handling}
 	}
-	own := front.New(s.Listener, front.Options{Handler: s.Config.Handler, MaxConnections: 1 << 14, Log: slog.New(log)})
+	own := httpserver.New(s.Listener, httpserver.Options{Handler: s.Config.Handler, MaxConnections: 1 << 14, Log: slog.New(log)})
 	served := make(chan error, 1)
 	go func() { served <- own.Serve() }()
 	return &Server{"http://" + s.Listener.Addr().String(), s.Listener, left.Load, func() {

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/verify/signing"
 )
 
 // TestTheShop runs the whole example of docs/providers.md: each of its senders

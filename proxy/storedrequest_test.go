@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/decision"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 )
 
 // TestTokensAreNotKept: of what a route is verified by, nothing is left where a

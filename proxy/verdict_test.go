@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/outcome"
-	"oncegate/internal/routing"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/proxy"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/routing"
 )
 
 // FuzzVerdict: what enforcing makes of a delivery, observing counts and a dry run says.

@@ -10,16 +10,16 @@ import (
 	"strings"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/forward"
-	"oncegate/internal/inbox"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
-	"oncegate/internal/routing"
-	"oncegate/internal/storedrequest"
+	"oncegate/delivery"
+	"oncegate/engine/storedrequest"
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/proxy/internal/problem"
+	"oncegate/queue/inbox"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
+	"oncegate/transport/routing"
 )
 
 // outOfOrderLine tells the app of an event that order: arrival does not hold for.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"testing"
 
-	"oncegate/internal/signing"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 func BenchmarkVerify(b *testing.B) {

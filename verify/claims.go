@@ -12,7 +12,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // setClaims takes the claims, with parameters filled in.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/phpvars"
 )
 
 // maxCovered bounds how many headers a signature may name.

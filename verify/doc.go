@@ -60,7 +60,7 @@
 // # Keys
 //
 // With a public key the secret is that key. A private key in PEM may stand in
-// its place, for a demonstration or a test: then oncegate/internal/signing can sign.
+// its place, for a demonstration or a test: then oncegate/verify/signing can sign.
 // Keys that
 // a delivery only names are fetched over HTTPS from the hosts that the Spec
 // pins, without following redirects and from public addresses alone; they are

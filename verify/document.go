@@ -8,8 +8,8 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/phpvars"
+	"oncegate/delivery"
+	"oncegate/delivery/phpvars"
 )
 
 // Bounds on what is read out of a delivery that nobody vouches for yet.

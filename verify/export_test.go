@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // Nobody answers no request.

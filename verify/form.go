@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/formparts"
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/formparts"
+	"oncegate/delivery/phpvars"
 )
 
 // A field is one field of a form or query, decoded, and the variable that PHP

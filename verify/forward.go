@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"time"
 
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/phpvars"
 )
 
 // fetchTimeout bounds one question to others: for a key, or whether a delivery is

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/phpvars"
 )
 
 // maxHeaderBytes bounds what is read of the header lines that carry

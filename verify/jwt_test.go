@@ -17,8 +17,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"oncegate/internal/signing"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 func makeToken(t *testing.T, alg jose.SignatureAlgorithm, key any, kid string, claims map[string]any) string {

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/verify"
 )
 

@@ -21,8 +21,8 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/signing"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 func pemOf(t *testing.T, kind string, der []byte, err error) string {

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"oncegate/internal/phpvars"
+	"oncegate/delivery/phpvars"
 )
 
 // A Postback has the provider confirm that a form is its own, by being sent it back.

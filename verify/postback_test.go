@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // A postbackRig is a provider that answers with the field "say", and never to "hang".

@@ -10,8 +10,8 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/phpvars"
+	"oncegate/delivery"
+	"oncegate/delivery/phpvars"
 )
 
 // A secret shorter than this is taken out where it belongs, and is not looked for

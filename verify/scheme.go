@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // A Scheme is one of a Verifier's schemes as it was compiled: what those need to

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/phpvars"
-	"oncegate/internal/signing"
+	"oncegate/delivery/phpvars"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 func TestShared(t *testing.T) {

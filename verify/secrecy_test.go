@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/verify"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/signing"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // publicPEM is the public part of a private key in PEM.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/phpvars"
+	"oncegate/delivery"
+	"oncegate/delivery/phpvars"
 )
 
 // Unsigned reports whether a delivery has nothing at any place where one of the

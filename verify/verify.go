@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // Secrets returns the raw secret texts, whose one trailing newline (of a

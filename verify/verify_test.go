@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/delivery"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 var arrived = time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)

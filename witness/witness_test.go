@@ -20,7 +20,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 	_ "modernc.org/sqlite"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/internal/testenv"
 	"oncegate/keyextract"
 	"oncegate/witness"

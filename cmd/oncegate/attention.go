@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
 )
 
 func (p *program) attentionCommand() *cobra.Command {
@@ -62,7 +62,7 @@ func (p *program) attention(ctx context.Context, flags *deskFlags) (message stri
 		if err != nil {
 			return err
 		}
-		held, err := d.Find(ctx, operate.Query{Held: true, Limit: 1})
+		held, err := d.Find(ctx, admin.Query{Held: true, Limit: 1})
 		if err != nil {
 			return err
 		}
@@ -74,9 +74,9 @@ func (p *program) attention(ctx context.Context, flags *deskFlags) (message stri
 		message = wording.Attention(held.Totals, wording.Troubles(inboxes, queues), pageURL)
 		if flags.asJSON {
 			return json.NewEncoder(p.stdout).Encode(struct {
-				*operate.Totals
-				Inboxes []operate.Inbox       `json:"inboxes,omitempty"`
-				Queues  []operate.QueueStatus `json:"queues,omitempty"`
+				*admin.Totals
+				Inboxes []admin.Inbox       `json:"inboxes,omitempty"`
+				Queues  []admin.QueueStatus `json:"queues,omitempty"`
 			}{held.Totals, inboxes, queues})
 		}
 		_, err = fmt.Fprint(p.stdout, message)

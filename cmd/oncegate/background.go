@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 	"oncegate/lock"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // A route that is switched off keeps the figures of its scope, so that no alert of

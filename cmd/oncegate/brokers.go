@@ -3,11 +3,11 @@
 package main
 
 import (
-	"oncegate/internal/consume"
-	"oncegate/internal/consume/amqpsource"
-	"oncegate/internal/consume/kafkasource"
-	"oncegate/internal/consume/redissource"
-	"oncegate/internal/consume/sqssource"
+	"oncegate/queue/consume"
+	"oncegate/queue/consume/amqpsource"
+	"oncegate/queue/consume/kafkasource"
+	"oncegate/queue/consume/redissource"
+	"oncegate/queue/consume/sqssource"
 )
 
 // brokers are those of oncegate-consume.

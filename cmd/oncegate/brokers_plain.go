@@ -3,8 +3,8 @@
 package main
 
 import (
-	"oncegate/internal/consume"
-	"oncegate/internal/consume/redissource"
+	"oncegate/queue/consume"
+	"oncegate/queue/consume/redissource"
 )
 
 // brokers are those whose client is linked anyway. The others' would make every sidecar a

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 	"oncegate/provider"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 func (p *program) checkCommand() *cobra.Command {

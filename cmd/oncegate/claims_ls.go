@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
 )
 
 type listFlags struct {
@@ -44,7 +44,7 @@ func (p *program) listClaims(ctx context.Context, flags *listFlags) error {
 	if err != nil {
 		return err
 	}
-	var page operate.Page
+	var page admin.Page
 	err = p.withDesk(ctx, &flags.deskFlags, func(ctx context.Context, d desk) (err error) {
 		page, err = d.Find(ctx, q)
 		return ofDesk(err)
@@ -61,7 +61,7 @@ func (p *program) listClaims(ctx context.Context, flags *listFlags) error {
 		fmt.Fprintf(p.stderr, "%s. %s\n", wording.Headline(&page.Totals.Sum), wording.Stakes(&page.Totals.Sum))
 	}
 	if err == nil && page.More {
-		fmt.Fprintln(p.stderr, "there are more; --limit lists up to", operate.MostListed)
+		fmt.Fprintln(p.stderr, "there are more; --limit lists up to", admin.MostListed)
 	}
 	return err
 }

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/decision"
+	"oncegate/lock/decision"
 )
 
 func (p *program) claimsReleaseCommand() *cobra.Command {

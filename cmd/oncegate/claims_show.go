@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
 	"oncegate/lock"
 )
 
@@ -64,7 +64,7 @@ func (p *program) showClaim(ctx context.Context, flags *showFlags, key string) e
 	})
 }
 
-func (p *program) showEvent(ctx context.Context, d desk, flags *showFlags, history *operate.History) (err error) {
+func (p *program) showEvent(ctx context.Context, d desk, flags *showFlags, history *admin.History) (err error) {
 	c := &history.Claim
 	if flags.signed {
 		receipt, err := d.Receipt(ctx, c.Scope, c.Digest)
@@ -74,8 +74,8 @@ func (p *program) showEvent(ctx context.Context, d desk, flags *showFlags, histo
 		return err
 	}
 	shown := struct {
-		*operate.History
-		Request *operate.Request `json:"request,omitempty"`
+		*admin.History
+		Request *admin.Request `json:"request,omitempty"`
 	}{History: history}
 	if flags.request {
 		shown.Request, err = d.Request(ctx, c.Scope, c.Digest)
@@ -86,7 +86,7 @@ func (p *program) showEvent(ctx context.Context, d desk, flags *showFlags, histo
 	return errors.Join(err, p.printHistory(history), p.printKeptRequest(shown.Request))
 }
 
-func (p *program) printKeptRequest(r *operate.Request) error {
+func (p *program) printKeptRequest(r *admin.Request) error {
 	if r == nil {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (p *program) printKeptRequest(r *operate.Request) error {
 	return printBody(p.stdout, r.Body)
 }
 
-func (p *program) printHistory(history *operate.History) error {
+func (p *program) printHistory(history *admin.History) error {
 	c := &history.Claim
 	fmt.Fprintf(p.stdout, "event %s of %s: %s\n", orDash(printable(c.Key)), c.Scope, wording.Verdict(c))
 	for _, sentence := range append(wording.Outlook(c), wording.Open(c), "") {
@@ -108,7 +108,7 @@ func (p *program) printHistory(history *operate.History) error {
 	if c.LastSeen.After(c.FirstSeen) {
 		fmt.Fprintf(table, "  %s\tlatest delivery that changed something\n", since(c.LastSeen))
 	}
-	if c.State != operate.Absent {
+	if c.State != admin.Absent {
 		fmt.Fprintf(table, "  %s\t%s\n", since(c.Changed), lastChange(c))
 	}
 	for _, line := range ahead(c) {
@@ -144,7 +144,7 @@ func (p *program) printHistory(history *operate.History) error {
 }
 
 // lastChange says what the claim's last write was.
-func lastChange(c *operate.Claim) string {
+func lastChange(c *admin.Claim) string {
 	switch c.State {
 	case "alias":
 		return "written"
@@ -155,7 +155,7 @@ func lastChange(c *operate.Claim) string {
 }
 
 // ahead says what will happen by itself.
-func ahead(c *operate.Claim) (lines [][2]string) {
+func ahead(c *admin.Claim) (lines [][2]string) {
 	for _, f := range []struct {
 		left *float64
 		what string

@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"net"
 
-	"oncegate/internal/claimsapi"
-	"oncegate/internal/config"
-	"oncegate/internal/openstore"
+	"oncegate/config"
+	"oncegate/lock/storecheck"
+	"oncegate/queue/claimsapi"
 )
 
 // startClaims serves the claims API. Without scopes it listens nowhere.
 func (s *service) startClaims(c *config.Config) (err error) {
 	s.claims, err = claimsapi.New(claimsapi.Options{
 		Config: c, Gate: s.gate, Record: s.tel.Record, Log: s.log,
-		StoreUp: func() bool { return s.store.Fit() && s.store.State() != openstore.Unreachable },
+		StoreUp: func() bool { return s.store.Fit() && s.store.State() != storecheck.Unreachable },
 	})
 	if err != nil {
 		return err

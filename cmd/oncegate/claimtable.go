@@ -6,9 +6,9 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
-	"oncegate/internal/outcome"
+	"oncegate/admin"
+	"oncegate/admin/wording"
+	"oncegate/telemetry/outcome"
 )
 
 // printJSON prints one object a line.
@@ -22,7 +22,7 @@ func printJSON[T any](p *program, list []T) error {
 	return nil
 }
 
-func (p *program) printClaims(claims []operate.Claim) error {
+func (p *program) printClaims(claims []admin.Claim) error {
 	if len(claims) == 0 {
 		_, err := fmt.Fprintln(p.stdout, "no claims")
 		return err
@@ -44,7 +44,7 @@ func (p *program) printClaims(claims []operate.Claim) error {
 }
 
 // otherTags are those that have no column, the order first.
-func otherTags(c *operate.Claim) string {
+func otherTags(c *admin.Claim) string {
 	var tags []string
 	for _, tag := range c.Tags {
 		switch name, _, _ := strings.Cut(tag, "="); {

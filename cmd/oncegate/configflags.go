@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // configFlags are the flags that say where a configuration comes from.

@@ -5,7 +5,7 @@ import (
 	"net"
 	"runtime/debug"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // What memory is for, where it is limited: this much for the process itself, what

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/inbox"
-	"oncegate/internal/operate"
+	"oncegate/admin"
+	"oncegate/queue/inbox"
 )
 
 // controlFlags are those of the commands that say something to an inbox or a queue.
@@ -26,13 +26,13 @@ func (f *controlFlags) add(cmd *cobra.Command) {
 // control returns when replicas that reach the store follow, so that a script can go on.
 func (p *program) control(ctx context.Context, f *controlFlags, verb, name, effect string) (scope string, err error) {
 	err = p.withDesk(ctx, &f.deskFlags, func(ctx context.Context, d desk) (err error) {
-		scope, err = d.Control(ctx, operate.Control{Name: name, Verb: verb, Who: whoIs(f.as), Reason: f.reason})
+		scope, err = d.Control(ctx, admin.Control{Name: name, Verb: verb, Who: whoIs(f.as), Reason: f.reason})
 		return ofDesk(err)
 	})
 	if err != nil {
 		return "", err
 	}
-	if verb == operate.VerbPause || verb == operate.VerbDrain {
+	if verb == admin.VerbPause || verb == admin.VerbDrain {
 		select {
 		case <-time.After(inbox.SwitchDelay):
 		case <-ctx.Done():

@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/decision"
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 )
 
 // decideFlags are those of the commands that decide.
@@ -76,7 +76,7 @@ func (p *program) decide(ctx context.Context, verb decision.Verb, flags *decideF
 	if err != nil {
 		return err
 	}
-	q, err := flags.filter.ask(operate.MostDecided)
+	q, err := flags.filter.ask(admin.MostDecided)
 	if err != nil {
 		return err
 	}
@@ -105,8 +105,8 @@ type decisionRun struct {
 	*program
 	verb          decision.Verb
 	flags         *decideFlags
-	request       operate.Decision
-	query         operate.Query
+	request       admin.Decision
+	query         admin.Query
 	began         time.Time // when the query's ages were true
 	byKey         bool
 	kinds         map[string]int // of all pages so far
@@ -116,7 +116,7 @@ type decisionRun struct {
 }
 
 // find asks for a page. The query's ages grow, so that they stand for the same moments on each.
-func (r *decisionRun) find(ctx context.Context, d desk) (operate.Page, error) {
+func (r *decisionRun) find(ctx context.Context, d desk) (admin.Page, error) {
 	q := r.query
 	for _, age := range []*time.Duration{&q.SeenWithin, &q.NotSeenFor} {
 		if *age > 0 {
@@ -151,13 +151,13 @@ func (r *decisionRun) next(ctx context.Context, d desk) error {
 	return r.decideOn(ctx, d, page)
 }
 
-func (r *decisionRun) risksSecondRun(c *operate.Claim) bool {
+func (r *decisionRun) risksSecondRun(c *admin.Claim) bool {
 	return (r.verb == decision.Reopen || r.verb == decision.Rerun) && c.State == lock.StateDead.String() && c.MayHaveEffect
 }
 
 // request is what the flags say of each claim that they select.
-func (f *decideFlags) request(verb decision.Verb) (operate.Decision, error) {
-	d := operate.Decision{Verb: verb.String(), Who: whoIs(f.as), Reason: f.reason, Now: f.now, Rate: f.rate, Status: f.status}
+func (f *decideFlags) request(verb decision.Verb) (admin.Decision, error) {
+	d := admin.Decision{Verb: verb.String(), Who: whoIs(f.as), Reason: f.reason, Now: f.now, Rate: f.rate, Status: f.status}
 	switch {
 	case f.reason == "":
 		return d, &usageError{errors.New("--reason is required: it is kept with the claim")}
@@ -176,7 +176,7 @@ func (f *decideFlags) request(verb decision.Verb) (operate.Decision, error) {
 
 // mix counts claims by their state and the reason for it, in order; not for verbs that say
 // nothing of the effect.
-func (r *decisionRun) mix(claims []operate.Claim) (mix []string) {
+func (r *decisionRun) mix(claims []admin.Claim) (mix []string) {
 	if r.verb == decision.Erase || r.verb == decision.Due {
 		return nil
 	}
@@ -196,7 +196,7 @@ func (r *decisionRun) mix(claims []operate.Claim) (mix []string) {
 }
 
 // doubtFilter says what of --doubt parts a claim from the others of its state and reason.
-func doubtFilter(c *operate.Claim) string {
+func doubtFilter(c *admin.Claim) string {
 	switch {
 	case c.State == lock.StateUnknown.String():
 		return "answered leaves these out"
@@ -209,7 +209,7 @@ func doubtFilter(c *operate.Claim) string {
 }
 
 // dryRun shows what a decision would be about.
-func (p *program) dryRun(verb decision.Verb, page operate.Page, mix []string, flags *decideFlags) error {
+func (p *program) dryRun(verb decision.Verb, page admin.Page, mix []string, flags *decideFlags) error {
 	if flags.asJSON {
 		return printJSON(p, page.Claims)
 	}
@@ -232,7 +232,7 @@ func (p *program) dryRun(verb decision.Verb, page operate.Page, mix []string, fl
 
 const noNextPage = "there are more, and --result has no next page: narrow the filters, as by --since and --until"
 
-func (r *decisionRun) decideOn(ctx context.Context, d desk, page operate.Page) error {
+func (r *decisionRun) decideOn(ctx context.Context, d desk, page admin.Page) error {
 	switch r.tried += len(page.Claims); {
 	case !page.More:
 	case page.Next == "":
@@ -250,7 +250,7 @@ func (r *decisionRun) decideOn(ctx context.Context, d desk, page operate.Page) e
 }
 
 // send decides on claims in one call, and says what came of each.
-func (r *decisionRun) send(ctx context.Context, d desk, claims []operate.Claim) ([]operate.Outcome, error) {
+func (r *decisionRun) send(ctx context.Context, d desk, claims []admin.Claim) ([]admin.Outcome, error) {
 	request := r.request
 	for i := range claims {
 		request.Claims = append(request.Claims, claims[i].Ref())
@@ -271,7 +271,7 @@ func (r *decisionRun) send(ctx context.Context, d desk, claims []operate.Claim) 
 }
 
 // say prints a line for each claim.
-func (r *decisionRun) say(text string, claims ...operate.Claim) error {
+func (r *decisionRun) say(text string, claims ...admin.Claim) error {
 	for i := range claims {
 		if _, err := fmt.Fprintf(r.stdout, "%s of %s: %s\n", cmp.Or(printable(claims[i].Key), "-"), claims[i].Scope, printable(text)); err != nil {
 			return err

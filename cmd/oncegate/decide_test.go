@@ -14,13 +14,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/decision"
-	"oncegate/internal/delivery"
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/admin"
-	"oncegate/internal/storedrequest"
+	"oncegate/admin"
+	"oncegate/admin/api"
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/engine/storedrequest"
 	"oncegate/lock"
+	"oncegate/lock/decision"
 	"oncegate/lock/memlock"
 )
 
@@ -37,20 +37,20 @@ func TestDeadEventsAreDeliveredAgainKnowingly(t *testing.T) {
 	}
 	d := newDesk(store, store, nil, func() *config.Config { return &config.Config{Namespace: "shop"} })
 	for _, c := range []struct {
-		q     operate.Query
+		q     admin.Query
 		flags decideFlags
 		want  string
 		dead  int64
 	}{
-		{operate.Query{Key: "stripe:evt_0", Limit: 10}, decideFlags{}, "may have taken effect; nothing was changed", 26},
-		{operate.Query{State: "dead", Limit: 99}, decideFlags{yes: true}, "may have taken effect (--doubt yes): 1", 26},
-		{operate.Query{State: "dead", Doubt: "no", Limit: 10}, decideFlags{yes: true}, "<nil>", 16},
-		{operate.Query{State: "dead", Doubt: "no", Limit: 10}, decideFlags{yes: true, all: true}, "<nil>", 1},
-		{operate.Query{Key: "stripe:evt_0", Limit: 10}, decideFlags{yes: true}, "<nil>", 0},
+		{admin.Query{Key: "stripe:evt_0", Limit: 10}, decideFlags{}, "may have taken effect; nothing was changed", 26},
+		{admin.Query{State: "dead", Limit: 99}, decideFlags{yes: true}, "may have taken effect (--doubt yes): 1", 26},
+		{admin.Query{State: "dead", Doubt: "no", Limit: 10}, decideFlags{yes: true}, "<nil>", 16},
+		{admin.Query{State: "dead", Doubt: "no", Limit: 10}, decideFlags{yes: true, all: true}, "<nil>", 1},
+		{admin.Query{Key: "stripe:evt_0", Limit: 10}, decideFlags{yes: true}, "<nil>", 0},
 	} {
 		run := &decisionRun{
 			program: &program{stdout: io.Discard, stderr: io.Discard}, verb: decision.Reopen, flags: &c.flags, query: c.q, byKey: c.q.Key != "",
-			request: operate.Decision{Verb: "reopen", Who: "alice", Reason: "r"}, kinds: map[string]int{},
+			request: admin.Decision{Verb: "reopen", Who: "alice", Reason: "r"}, kinds: map[string]int{},
 		}
 		err := run.next(t.Context(), d)
 		for run.query.After != "" {
@@ -90,8 +90,8 @@ func TestEarlierDoubtIsAnotherKind(t *testing.T) {
 			var out strings.Builder
 			run := &decisionRun{
 				program: &program{stdout: &out, stderr: io.Discard}, verb: decision.Reopen, flags: &decideFlags{yes: step.yes},
-				query:   operate.Query{State: c.harmless.State.String(), Why: lock.ReasonAnswered, Doubt: step.doubt, Limit: 9},
-				request: operate.Decision{Verb: "reopen", Who: "alice", Reason: "r"}, kinds: map[string]int{},
+				query:   admin.Query{State: c.harmless.State.String(), Why: lock.ReasonAnswered, Doubt: step.doubt, Limit: 9},
+				request: admin.Decision{Verb: "reopen", Who: "alice", Reason: "r"}, kinds: map[string]int{},
 			}
 			if fmt.Fprint(&out, run.next(t.Context(), d)); !regexp.MustCompile(step.want).MatchString(out.String()) {
 				t.Errorf("%s, %+v:\n%s", c.harmless.State, step, &out)
@@ -101,7 +101,7 @@ func TestEarlierDoubtIsAnotherKind(t *testing.T) {
 }
 
 // releasedClaims is a desk with n released claims, each of which keeps a request with its body.
-func releasedClaims(t *testing.T, n int, body func(i int) string) *operate.Desk {
+func releasedClaims(t *testing.T, n int, body func(i int) string) *admin.Desk {
 	store := memlock.New()
 	for i := range n {
 		kept := storedrequest.Marshal(&delivery.Delivery{Method: http.MethodPost, Target: "/", Body: []byte(body(i))})
@@ -118,9 +118,9 @@ func releasedClaims(t *testing.T, n int, body func(i int) string) *operate.Desk 
 }
 
 // rerunAll has a command rerun all that is released, by the API of a desk.
-func rerunAll(ctx context.Context, d *operate.Desk, flags ...string) (code int, output string) {
-	tokens := []admin.Token{{Name: "admin", Secret: "the-token-of-this-test"}}
-	api := httptest.NewServer(admin.New(admin.Options{Desk: d, Tokens: func() []admin.Token { return tokens }, Log: slog.New(slog.DiscardHandler)}))
+func rerunAll(ctx context.Context, d *admin.Desk, flags ...string) (code int, output string) {
+	tokens := []api.Token{{Name: "admin", Secret: "the-token-of-this-test"}}
+	api := httptest.NewServer(api.New(api.Options{Desk: d, Tokens: func() []api.Token { return tokens }, Log: slog.New(slog.DiscardHandler)}))
 	defer api.Close()
 	var out strings.Builder
 	args := append([]string{"claims", "rerun", "--state=released", "--reason=r", "--yes", "--all", "--admin", api.URL}, flags...)
@@ -142,14 +142,14 @@ func TestRerunSaysWhatRan(t *testing.T) {
 		ctx, timeIsOver := context.WithCancel(t.Context())
 		d := releasedClaims(t, len(c.app), func(i int) string { return fmt.Sprint(i) })
 		var runs atomic.Int64
-		d.Rerun = func(context.Context, string, []byte) (operate.Run, error) {
+		d.Rerun = func(context.Context, string, []byte) (admin.Run, error) {
 			switch c.app[runs.Add(1)-1] {
 			case 'u':
-				return operate.Run{Result: "unknown", Status: 500}, nil
+				return admin.Run{Result: "unknown", Status: 500}, nil
 			case '-':
 				timeIsOver()
 			}
-			return operate.Run{Result: "fresh", Status: 200}, nil
+			return admin.Run{Result: "fresh", Status: 200}, nil
 		}
 		began := time.Now()
 		code, output := rerunAll(ctx, d, "--rate=50")
@@ -167,9 +167,9 @@ func TestRerunSaysWhatRan(t *testing.T) {
 func TestRerunKeepsABatchTogether(t *testing.T) {
 	const batches, events = 11, 100
 	d := releasedClaims(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
-	d.Rerun = func(context.Context, string, []byte) (operate.Run, error) { return operate.Run{Result: "fresh"}, nil }
+	d.Rerun = func(context.Context, string, []byte) (admin.Run, error) { return admin.Run{Result: "fresh"}, nil }
 	var together atomic.Int64
-	d.Decided = func(_ decision.Verb, of operate.Decision, _ operate.Outcome) {
+	d.Decided = func(_ decision.Verb, of admin.Decision, _ admin.Outcome) {
 		if len(of.Claims) == events {
 			together.Add(1)
 		}
@@ -183,11 +183,11 @@ func TestFailedBatchIsOneFailure(t *testing.T) {
 	const batches, events = 5, 4
 	d := releasedClaims(t, batches*events, func(i int) string { return fmt.Sprint(i % batches) })
 	tried := map[string]bool{}
-	d.Rerun = func(_ context.Context, _ string, request []byte) (operate.Run, error) {
+	d.Rerun = func(_ context.Context, _ string, request []byte) (admin.Run, error) {
 		tried[string(request)] = true
-		return operate.Run{Result: "failed"}, nil
+		return admin.Run{Result: "failed"}, nil
 	}
-	if code, _ := rerunAll(t.Context(), d); code == exitDone || len(tried) != operate.MostFailures {
+	if code, _ := rerunAll(t.Context(), d); code == exitDone || len(tried) != admin.MostFailures {
 		t.Errorf("exit code %d, after %d requests", code, len(tried))
 	}
 }
@@ -195,15 +195,15 @@ func TestFailedBatchIsOneFailure(t *testing.T) {
 func TestPagesOfADecision(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		q       operate.Query
+		q       admin.Query
 		all     bool
 		decided int
 		want    string
 	}{
-		{"--since stays", operate.Query{SeenWithin: 61 * time.Second}, true, 5, "^<nil>$"},
-		{"--until stays", operate.Query{NotSeenFor: 61 * time.Second}, true, 0, "no claim is selected"},
-		{"without --all", operate.Query{}, false, 2, "--all goes on past these"},
-		{"no next page", operate.Query{Quick: true}, true, 2, "no next page.*\n.*not everything"},
+		{"--since stays", admin.Query{SeenWithin: 61 * time.Second}, true, 5, "^<nil>$"},
+		{"--until stays", admin.Query{NotSeenFor: 61 * time.Second}, true, 0, "no claim is selected"},
+		{"without --all", admin.Query{}, false, 2, "--all goes on past these"},
+		{"no next page", admin.Query{Quick: true}, true, 2, "no next page.*\n.*not everything"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -213,7 +213,7 @@ func TestPagesOfADecision(t *testing.T) {
 				c.q.Limit = 2
 				run := &decisionRun{
 					program: &program{stdout: io.Discard, stderr: &notes}, verb: decision.Erase, flags: &decideFlags{yes: true, all: c.all}, query: c.q,
-					request: operate.Decision{Verb: "erase", Who: "alice", Reason: "r"}, began: time.Now(),
+					request: admin.Decision{Verb: "erase", Who: "alice", Reason: "r"}, began: time.Now(),
 				}
 				if c.q.NotSeenFor > 0 {
 					time.Sleep(time.Minute)

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
+	"oncegate/delivery"
 	"oncegate/internal/coldsort"
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/verify/signing"
 )
 
 // An answer is what became of one delivery that was sent.

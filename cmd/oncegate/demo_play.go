@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"oncegate/internal/shop"
+	"oncegate/cmd/oncegate/internal/demoshop"
 )
 
 // A play is the deliveries that both shops get, in the order in which they are
@@ -52,7 +52,7 @@ func newPlay(s *stage) (*play, error) {
 // A demoResult is what came of sending all deliveries to one shop.
 type demoResult struct {
 	answers [][]answer // by event
-	effects []shop.Effect
+	effects []demoshop.Effect
 }
 
 // send sends all deliveries. What goes wrong with one is in its answer.

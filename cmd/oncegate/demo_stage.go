@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/operate/admin"
-	"oncegate/internal/shop"
-	"oncegate/internal/telemetry"
+	"oncegate/admin/api"
+	"oncegate/cmd/oncegate/internal/demoshop"
+	"oncegate/config"
+	"oncegate/telemetry"
 )
 
 // What the demo sends, and how long the shop works on one webhook.
@@ -95,7 +95,7 @@ routes:
 	}
 	s.service = service
 	s.front = &url.URL{Scheme: "http", Host: service.publicAddr(), Path: demoPath}
-	s.health, s.admin, s.token = service.healthAddr(), service.adminAddr(), filepath.Join(dir, admin.TokenFile)
+	s.health, s.admin, s.token = service.healthAddr(), service.adminAddr(), filepath.Join(dir, api.TokenFile)
 	return nil
 }
 
@@ -141,7 +141,7 @@ func (s *stage) close() (err error) {
 
 // A shopServer is a shop on a port of its own.
 type shopServer struct {
-	*shop.Shop
+	*demoshop.Shop
 	url    *url.URL // of its webhook
 	server *http.Server
 	wg     sync.WaitGroup
@@ -153,7 +153,7 @@ func openShop() (*shopServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &shopServer{Shop: shop.New(demoSecret, demoWork)}
+	s := &shopServer{Shop: demoshop.New(demoSecret, demoWork)}
 	s.url = &url.URL{Scheme: "http", Host: l.Addr().String(), Path: demoPath}
 	s.server = &http.Server{Handler: s.Shop, ReadHeaderTimeout: 10 * time.Second}
 	s.wg.Go(func() { s.err = s.server.Serve(l) })

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"oncegate/internal/config"
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/admin"
+	"oncegate/admin"
+	"oncegate/admin/api"
+	"oncegate/config"
 )
 
 // describe says what a configuration does, in a few lines and without secrets:
@@ -22,8 +22,8 @@ func describe(w io.Writer, c *config.Config, listen, health, operators string) e
 	}
 	fmt.Fprintf(w, "listening on %s, in front of %s\n", listen, upstream)
 	fmt.Fprintf(w, "health and metrics on %s\n", health)
-	fmt.Fprintf(w, "operators on %s; their token is in %s\n", operators, filepath.Join(c.StateDir, admin.TokenFile))
-	page := operate.LocalURL(operators)
+	fmt.Fprintf(w, "operators on %s; their token is in %s\n", operators, filepath.Join(c.StateDir, api.TokenFile))
+	page := admin.LocalURL(operators)
 	port := page[strings.LastIndexByte(page, ':')+1:]
 	fmt.Fprintf(w, "their page is %s; from a laptop: ssh -N -L %s:%s SERVER, or kubectl port-forward POD %[2]s\n", page, port, strings.TrimPrefix(page, "http://"))
 	fmt.Fprintf(w, "state in %s, claims in %s, namespace %s\n", c.StateDir, c.Store, c.Namespace)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // What can be run again is said where people begin, and each time it starts.

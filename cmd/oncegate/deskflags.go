@@ -13,26 +13,26 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/admin"
+	"oncegate/admin"
+	"oncegate/admin/api"
+	"oncegate/config"
 	"oncegate/lock"
 )
 
 // A desk answers operators: straight from the store, or by the API.
 type desk interface {
-	Find(ctx context.Context, q operate.Query) (operate.Page, error)
-	ShowKey(ctx context.Context, scope, key string, body bool) ([]*operate.History, error)
-	Decide(ctx context.Context, d operate.Decision) ([]operate.Outcome, error)
-	Turns(ctx context.Context, key string) (operate.Turns, error)
-	FreeTurn(ctx context.Context, d operate.TurnDecision) (operate.TurnOutcome, error)
-	Stats(ctx context.Context, within time.Duration) (*operate.Stats, error)
-	Report(ctx context.Context, within, bucket time.Duration) (*operate.Report, error)
-	Request(ctx context.Context, scope string, digest lock.Digest) (*operate.Request, error)
-	Receipt(ctx context.Context, scope string, digest lock.Digest) (*operate.SignedReceipt, error)
-	Inboxes(ctx context.Context) ([]operate.Inbox, error)
-	Queues(ctx context.Context) ([]operate.QueueStatus, error)
-	Control(ctx context.Context, c operate.Control) (scope string, err error)
+	Find(ctx context.Context, q admin.Query) (admin.Page, error)
+	ShowKey(ctx context.Context, scope, key string, body bool) ([]*admin.History, error)
+	Decide(ctx context.Context, d admin.Decision) ([]admin.Outcome, error)
+	Turns(ctx context.Context, key string) (admin.Turns, error)
+	FreeTurn(ctx context.Context, d admin.TurnDecision) (admin.TurnOutcome, error)
+	Stats(ctx context.Context, within time.Duration) (*admin.Stats, error)
+	Report(ctx context.Context, within, bucket time.Duration) (*admin.Report, error)
+	Request(ctx context.Context, scope string, digest lock.Digest) (*admin.Request, error)
+	Receipt(ctx context.Context, scope string, digest lock.Digest) (*admin.SignedReceipt, error)
+	Inboxes(ctx context.Context) ([]admin.Inbox, error)
+	Queues(ctx context.Context) ([]admin.QueueStatus, error)
+	Control(ctx context.Context, c admin.Control) (scope string, err error)
 	PageURL(ctx context.Context) (string, error)
 }
 
@@ -70,11 +70,11 @@ func (p *program) withDesk(ctx context.Context, f *deskFlags, do func(context.Co
 		}
 		return do(ctx, client)
 	}
-	return p.withOwnDesk(ctx, &f.configFlags, func(ctx context.Context, d *operate.Desk) error { return do(ctx, d) })
+	return p.withOwnDesk(ctx, &f.configFlags, func(ctx context.Context, d *admin.Desk) error { return do(ctx, d) })
 }
 
 // withOwnDesk lets do ask the store itself.
-func (p *program) withOwnDesk(ctx context.Context, f *configFlags, do func(context.Context, *operate.Desk) error) error {
+func (p *program) withOwnDesk(ctx context.Context, f *configFlags, do func(context.Context, *admin.Desk) error) error {
 	c, err := config.Load(p.find(f.options(p.env)))
 	if err != nil {
 		return fmt.Errorf("%w; %w", err, errAskRunning)
@@ -101,7 +101,7 @@ const (
 )
 
 // client returns a client of the API that the flags name.
-func (p *program) client(f *deskFlags) (*admin.Client, error) {
+func (p *program) client(f *deskFlags) (*api.Client, error) {
 	at, err := url.Parse(f.admin)
 	if err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Host == "" {
 		return nil, &usageError{errors.New("--admin must be a URL, as in http://127.0.0.1:9181")}
@@ -110,7 +110,7 @@ func (p *program) client(f *deskFlags) (*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &admin.Client{URL: at, Token: token, HTTP: http.DefaultClient}, nil
+	return &api.Client{URL: at, Token: token, HTTP: http.DefaultClient}, nil
 }
 
 // token finds the token for the API.
@@ -131,7 +131,7 @@ func (p *program) token(f *deskFlags) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	token, err := admin.ReadToken(dir)
+	token, err := api.ReadToken(dir)
 	if err != nil {
 		return "", fmt.Errorf("%w; --token-file or ONCEGATE_ADMIN_TOKEN says another, --state-dir where the state folder is", err)
 	}
@@ -148,7 +148,7 @@ func (p *program) throughAPI(f *deskFlags) error {
 	if err != nil {
 		return fmt.Errorf("%w; %w", err, errAskRunning)
 	}
-	f.admin = operate.LocalURL(c.Admin)
+	f.admin = admin.LocalURL(c.Admin)
 	return nil
 }
 
@@ -166,9 +166,9 @@ func whoIs(as string) string {
 // ofDesk makes a desk's errors those that have exit codes.
 func ofDesk(err error) error {
 	switch {
-	case errors.Is(err, operate.ErrQuery):
+	case errors.Is(err, admin.ErrQuery):
 		return &usageError{err}
-	case errors.Is(err, operate.ErrNotFound):
+	case errors.Is(err, admin.ErrNotFound):
 		return fmt.Errorf("%w: %w", errNotFound, err)
 	}
 	return err

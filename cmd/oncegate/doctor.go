@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
-	"oncegate/internal/operate/doctor"
+	"oncegate/admin/doctor"
+	"oncegate/config"
 	"oncegate/internal/strictyaml"
 )
 

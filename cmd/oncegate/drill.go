@@ -15,9 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
-	"oncegate/internal/drill"
-	"oncegate/internal/operate/doctor"
+	"oncegate/admin/doctor"
+	"oncegate/cmd/oncegate/internal/drill"
+	"oncegate/config"
 	"oncegate/provider"
 )
 

@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"oncegate/internal/config"
-	"oncegate/internal/evidence"
-	"oncegate/internal/evidence/sqlevidence"
+	"oncegate/config"
 	"oncegate/lock/mysqllock"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/deliverylog/sqllog"
 )
 
 // redisEvidence bounds the file of evidence that stands beside Redis, in bytes. A
@@ -27,7 +27,7 @@ const (
 // is. A database keeps it beside the claims, in a table of its own; SQLite in a
 // file of its own, so that no claim waits for it. Redis, whose memory is too dear
 // for it, leaves it to a file in the state folder: what that replica has seen.
-func evidenceOf(c *config.Config) (*sqlevidence.Store, error) {
+func evidenceOf(c *config.Config) (*sqllog.Store, error) {
 	if c.EvidenceRetention == 0 {
 		return nil, nil
 	}
@@ -35,27 +35,27 @@ func evidenceOf(c *config.Config) (*sqlevidence.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := sqlevidence.Options{NoMigrate: c.Store.Migrate == "never", Ring: ring}
+	o := sqllog.Options{NoMigrate: c.Store.Migrate == "never", Ring: ring}
 	switch {
 	case c.Store.Kind == "postgres":
-		return sqlevidence.Postgres(c.Store.URL, c.Store.Schema, o)
+		return sqllog.Postgres(c.Store.URL, c.Store.Schema, o)
 	case c.Store.Kind == "mysql":
 		connector, err := mysqllock.Connector(mysqllock.Options{URL: c.Store.URL})
 		if err != nil {
 			return nil, err
 		}
-		return sqlevidence.MySQL(connector, o), nil
+		return sqllog.MySQL(connector, o), nil
 	}
 	o.Most, o.Reserve = sqliteEvidence, freeForClaims
 	if c.Store.Kind == "redis" {
 		o.Most = redisEvidence
 	}
-	return sqlevidence.SQLite(evidencePath(c), o)
+	return sqllog.SQLite(evidencePath(c), o)
 }
 
 // evidenceFor is evidenceOf for a command that only looks, and makes nothing. Nil too
 // where nothing was ever kept in SQLite, whose file is made a second after the first start.
-func evidenceFor(ctx context.Context, c *config.Config) (*sqlevidence.Store, error) {
+func evidenceFor(ctx context.Context, c *config.Config) (*sqllog.Store, error) {
 	looking := *c
 	looking.Store.Migrate = "never"
 	store, err := evidenceOf(&looking)
@@ -85,11 +85,11 @@ func (s *service) openEvidence(c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	o := evidence.Options{Namespace: c.Namespace, Retention: c.EvidenceRetention, Log: s.log}
+	o := deliverylog.Options{Namespace: c.Namespace, Retention: c.EvidenceRetention, Log: s.log}
 	if store != nil {
 		s.evidence, o.Store = store, store
 	}
-	s.recorder = evidence.NewRecorder(o)
+	s.recorder = deliverylog.NewRecorder(o)
 	return nil
 }
 

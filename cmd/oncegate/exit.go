@@ -3,10 +3,10 @@ package main
 import (
 	"errors"
 
-	"oncegate/internal/operate/admin"
-	"oncegate/internal/runonce"
+	"oncegate/admin/api"
 	"oncegate/internal/strictyaml"
 	"oncegate/lock"
+	"oncegate/queue/runonce"
 )
 
 // The exit codes. They do not change.
@@ -63,7 +63,7 @@ func exitCode(err error) int {
 		return exitConfig
 	case errors.Is(err, lock.ErrUnfit):
 		return exitUnfit
-	case errors.Is(err, lock.ErrUnavailable), errors.Is(err, admin.ErrAPI), errors.Is(err, runonce.ErrUnavailable):
+	case errors.Is(err, lock.ErrUnavailable), errors.Is(err, api.ErrAPI), errors.Is(err, runonce.ErrUnavailable):
 		return exitUnavailable
 	case errors.Is(err, errNotFound):
 		return exitNotFound

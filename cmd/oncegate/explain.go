@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/operate/capture"
-	"oncegate/internal/routing"
+	"oncegate/admin/capture"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/proxy"
+	"oncegate/transport/routing"
 	"oncegate/verify"
 )
 

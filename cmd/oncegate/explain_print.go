@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/explain"
-	"oncegate/internal/operate/capture"
-	"oncegate/internal/outcome"
+	"oncegate/admin/capture"
+	"oncegate/config"
 	"oncegate/proxy"
+	"oncegate/telemetry/outcome"
 	"oncegate/verify"
+	"oncegate/verify/explain"
 )
 
 // An explainer prints what a route makes of a request.

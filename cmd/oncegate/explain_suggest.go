@@ -10,9 +10,9 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/operate/capture"
-	"oncegate/internal/suggest"
+	"oncegate/admin/capture"
+	"oncegate/delivery"
+	"oncegate/keyextract/suggest"
 )
 
 // Bounds of what --suggest compares, and prints.

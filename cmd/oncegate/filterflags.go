@@ -8,15 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/outcome"
+	"oncegate/admin"
 	"oncegate/internal/strictyaml"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
 )
 
 // filterFlags select claims.
 type filterFlags struct {
-	query        operate.Query
+	query        admin.Query
 	within, idle string
 	since, until string
 }
@@ -34,7 +34,7 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	flags.BoolVar(&f.query.Held, "held", false, "only claims of which nothing becomes until a person decides")
 	flags.Var((*filterText)(&f.query.Why), "why", "only claims with this `reason` for their state: "+strings.Join(lock.Reasons(), ", "))
 	complete(cmd, "why", lock.Reasons()...)
-	complete(cmd, "state", operate.States()...)
+	complete(cmd, "state", admin.States()...)
 	flags.Var((*filterText)(&f.query.Doubt), "doubt", "only claims of which an attempt may have taken effect (yes), the others (no), or unknown ones whose every attempt the app answered: `yes|no|answered`")
 	complete(cmd, "doubt", "yes", "no", "answered")
 	var words []string
@@ -76,14 +76,14 @@ func complete(cmd *cobra.Command, flag string, words ...string) {
 }
 
 // ask completes the query.
-func (f *filterFlags) ask(limit int) (operate.Query, error) {
+func (f *filterFlags) ask(limit int) (admin.Query, error) {
 	q := f.query
 	q.Limit = limit
 	if f.since != "" && f.within != "" || f.until != "" && f.idle != "" {
 		return q, &usageError{errors.New("--since and --seen-within say the same thing in two ways, and so do --until and --not-seen-for; give one")}
 	}
-	if q.Sort = operate.SortNewest; q.Held || q.Unfinished || q.Why != "" || q.State == lock.StateUnknown.String() {
-		q.Sort = operate.SortDeadline
+	if q.Sort = admin.SortNewest; q.Held || q.Unfinished || q.Why != "" || q.State == lock.StateUnknown.String() {
+		q.Sort = admin.SortDeadline
 	}
 	now := time.Now()
 	for _, moment := range []struct {

@@ -6,7 +6,7 @@ import (
 	"io"
 	"text/tabwriter"
 
-	"oncegate/internal/operate/doctor"
+	"oncegate/admin/doctor"
 )
 
 func (p *program) printReport(report doctor.Report, asJSON bool) error {

@@ -6,11 +6,11 @@ import (
 	"os"
 	"sync"
 
-	"oncegate/internal/config"
-	"oncegate/internal/evidence"
-	"oncegate/internal/fleet"
-	"oncegate/internal/operate"
-	"oncegate/internal/outcome"
+	"oncegate/admin"
+	"oncegate/config"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
 )
 
 // A membership is a service's part in the fleet of replicas.
@@ -30,7 +30,7 @@ func (s *service) record(o *outcome.Outcome) {
 	s.fleet.counter.Count(o)
 }
 
-func (s *service) joinFleet(desk *operate.Desk) {
+func (s *service) joinFleet(desk *admin.Desk) {
 	host, _ := os.Hostname() // without one it has a name below
 	s.fleet.Member = fleet.NewMember(desk.Shared(), fleet.MemberOptions{
 		Host: cmp.Or(host, "unnamed"), Version: s.version, Counter: &s.fleet.counter, Log: s.log,
@@ -51,7 +51,7 @@ func (s *service) joinFleet(desk *operate.Desk) {
 }
 
 // sharedSamples have no addresses where no evidence is to be kept.
-func (s *service) sharedSamples() []evidence.RefusalSample {
+func (s *service) sharedSamples() []deliverylog.RefusalSample {
 	samples := s.recorder.Refused()
 	for i := range samples {
 		if s.evidence == nil {
@@ -99,8 +99,8 @@ func (s *service) switchOff(routes []string) {
 	s.log.Warn("the routes that operators have switched off have changed", "off", routes)
 }
 
-func (s *service) switched(ctx context.Context, route, who string, to operate.Switch, evidenceErr error) {
-	s.log.Warn("an operator switched a route", "route", route, "off_for", operate.Seconds(to.OffFor).String(), "who", who, "reason", to.Reason)
+func (s *service) switched(ctx context.Context, route, who string, to admin.Switch, evidenceErr error) {
+	s.log.Warn("an operator switched a route", "route", route, "off_for", admin.Seconds(to.OffFor).String(), "who", who, "reason", to.Reason)
 	if evidenceErr != nil {
 		s.log.Warn("that switch is not in evidence", "error", evidenceErr)
 	}
@@ -109,7 +109,7 @@ func (s *service) switched(ctx context.Context, route, who string, to operate.Sw
 	}
 }
 
-func (s *service) controlled(scope string, c operate.Control, evidenceErr error) {
+func (s *service) controlled(scope string, c admin.Control, evidenceErr error) {
 	s.log.Warn("an operator switched an inbox or a queue", "scope", scope, "verb", c.Verb, "who", c.Who, "reason", c.Reason)
 	if evidenceErr != nil {
 		s.log.Warn("that switch is not in evidence", "error", evidenceErr)

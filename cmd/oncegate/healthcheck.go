@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 func (p *program) healthcheckCommand() *cobra.Command {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
 )
 
 func (p *program) inboxDrainCommand() *cobra.Command {
@@ -23,7 +23,7 @@ ends a pause. It waits until the inbox is empty, and ends with 1 where it is not
 time, or all that is left is dead. Drain before a downgrade or a change of store.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			scope, err := p.control(cmd.Context(), &flags, operate.VerbDrain, args[0], "draining, until `oncegate inbox resume`")
+			scope, err := p.control(cmd.Context(), &flags, admin.VerbDrain, args[0], "draining, until `oncegate inbox resume`")
 			if err != nil || wait == 0 {
 				return err
 			}
@@ -37,7 +37,7 @@ time, or all that is left is dead. Drain before a downgrade or a change of store
 
 func (p *program) awaitEmpty(ctx context.Context, flags *deskFlags, scope string, deadline time.Time) error {
 	for {
-		var left operate.Inbox
+		var left admin.Inbox
 		began := time.Now()
 		err := p.withDesk(ctx, flags, func(ctx context.Context, d desk) error {
 			inboxes, err := d.Inboxes(ctx)

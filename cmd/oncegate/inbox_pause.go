@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
+	"oncegate/admin"
 )
 
 func (p *program) inboxPauseCommand() *cobra.Command {
@@ -16,7 +16,7 @@ through restarts, until inbox resume. An inbox goes on storing and acknowledging
 queue's messages wait at the broker. Attempts that have begun go on.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := p.control(cmd.Context(), &flags, operate.VerbPause, args[0], "paused; attempts that have begun go on")
+			_, err := p.control(cmd.Context(), &flags, admin.VerbPause, args[0], "paused; attempts that have begun go on")
 			return err
 		},
 	}

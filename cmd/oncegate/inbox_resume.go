@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
+	"oncegate/admin"
 )
 
 func (p *program) inboxResumeCommand() *cobra.Command {
@@ -14,7 +14,7 @@ func (p *program) inboxResumeCommand() *cobra.Command {
 		Long:  `resume has the route or queue of that name work as it is configured.`,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := p.control(cmd.Context(), &flags, operate.VerbResume, args[0], "resumed")
+			_, err := p.control(cmd.Context(), &flags, admin.VerbResume, args[0], "resumed")
 			return err
 		},
 	}

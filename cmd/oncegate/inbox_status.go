@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
 )
 
 func (p *program) inboxStatusCommand() *cobra.Command {
@@ -39,7 +39,7 @@ consumed, and what is amiss with either.`,
 	return cmd
 }
 
-func (p *program) printInboxes(inboxes []operate.Inbox, queues []operate.QueueStatus) error {
+func (p *program) printInboxes(inboxes []admin.Inbox, queues []admin.QueueStatus) error {
 	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
 	if len(inboxes) == 0 {
 		fmt.Fprintln(table, "no route is of mode: inbox, and nothing is stored")

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
+	"oncegate/admin"
 )
 
 func (p *program) inboxTryCommand() *cobra.Command {
@@ -15,7 +15,7 @@ func (p *program) inboxTryCommand() *cobra.Command {
 at once. If the app takes it, the others follow.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := p.control(cmd.Context(), &flags, operate.VerbTry, args[0], "an open breaker tries now")
+			_, err := p.control(cmd.Context(), &flags, admin.VerbTry, args[0], "an open breaker tries now")
 			return err
 		},
 	}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
-	"oncegate/internal/operate/doctor"
-	"oncegate/internal/setup"
+	"oncegate/admin/doctor"
+	"oncegate/cmd/oncegate/internal/setup"
+	"oncegate/config"
 )
 
 type initFlags struct {

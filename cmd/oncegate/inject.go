@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/inject"
+	"oncegate/cmd/oncegate/internal/inject"
 )
 
 func (p *program) injectCommand() *cobra.Command {

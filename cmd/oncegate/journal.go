@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"os"
 
-	"oncegate/internal/config"
-	"oncegate/internal/journal"
+	"oncegate/config"
+	"oncegate/lock/journal"
 )
 
 // openJournal opens the settle journal in its folder. Where that can't be

@@ -13,8 +13,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"oncegate/internal/config"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
+	"oncegate/telemetry"
 	"oncegate/verify"
 )
 

@@ -23,7 +23,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 	"oncegate/internal/strictyaml"
 )
 

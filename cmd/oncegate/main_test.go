@@ -20,7 +20,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"oncegate/internal/shop"
+	"oncegate/cmd/oncegate/internal/demoshop"
 	"oncegate/internal/testenv"
 )
 
@@ -80,7 +80,7 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Setup: func(env *testscript.Env) error {
-			app := httptest.NewServer(shop.New("whsec_of_these_tests_only", 0))
+			app := httptest.NewServer(demoshop.New("whsec_of_these_tests_only", 0))
 			env.Defer(app.Close)
 			env.Setenv("APP", app.URL)
 			counts := httptest.NewServer(newCounter())

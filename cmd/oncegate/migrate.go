@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 func (p *program) migrateCommand() *cobra.Command {

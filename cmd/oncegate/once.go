@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/claims"
-	"oncegate/internal/runonce"
+	"oncegate/queue/runonce"
 )
 
 type onceFlags struct {

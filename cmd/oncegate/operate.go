@@ -8,33 +8,33 @@ import (
 	"net/netip"
 	"strings"
 
-	"oncegate/internal/decision"
+	"oncegate/lock/decision"
 
-	"oncegate/internal/config"
-	"oncegate/internal/evidence"
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/admin"
+	"oncegate/admin"
+	"oncegate/admin/api"
+	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
 )
 
 // newDesk answers operators straight from a store.
-func newDesk(store lock.Store, catalog lock.Catalog, kept evidence.Store, current func() *config.Config) *operate.Desk {
-	return &operate.Desk{
+func newDesk(store lock.Store, catalog lock.Catalog, kept deliverylog.Store, current func() *config.Config) *admin.Desk {
+	return &admin.Desk{
 		Store: store, Catalog: catalog, Evidence: kept, Namespace: current().Namespace, Config: current,
-		Scopes: func() []operate.Scope { return scopesOf(current()) },
+		Scopes: func() []admin.Scope { return scopesOf(current()) },
 	}
 }
 
 // scopesOf are the scopes of all routes and of the claims API. Of several routes the
 // longest times count.
-func scopesOf(c *config.Config) (scopes []operate.Scope) {
+func scopesOf(c *config.Config) (scopes []admin.Scope) {
 	at := map[string]int{}
 	for _, r := range c.RoutesAndQueues() {
 		i, ok := at[r.Scope]
 		if !ok {
 			i = len(scopes)
 			at[r.Scope] = i
-			scopes = append(scopes, operate.Scope{Name: r.Scope})
+			scopes = append(scopes, admin.Scope{Name: r.Scope})
 		}
 		scopes[i].Retention = max(scopes[i].Retention, r.Retention)
 		scopes[i].RetryWindow = max(scopes[i].RetryWindow, r.RetryWindow())
@@ -51,7 +51,7 @@ func scopesOf(c *config.Config) (scopes []operate.Scope) {
 		}
 	}
 	for _, s := range c.Claims.Scopes {
-		scopes = append(scopes, operate.Scope{
+		scopes = append(scopes, admin.Scope{
 			Name: s.Name, Retention: s.Policy.Retention, RetryWindow: s.RetryWindow(),
 			OnUnknown: s.Policy.OnUnknown, Attempts: s.Policy.Attempts, Tags: []string{"holder", "job"},
 		})
@@ -68,21 +68,21 @@ func (s *service) openAdmin(c *config.Config) {
 	desk.Rerun, desk.Forwardable = s.rerun, s.handler.CanRerun
 	desk.Decided = s.decided
 	s.joinFleet(desk)
-	own, err := admin.OwnToken(c.StateDir)
+	own, err := api.OwnToken(c.StateDir)
 	if err != nil {
 		s.log.Error("there is no operators' token of the state folder's; admin_tokens alone let operators in", "error", err)
 	}
-	s.admin = admin.New(admin.Options{
-		Desk: desk, Tokens: func() []admin.Token { return tokensOf(s.current.Load(), own) },
+	s.admin = api.New(api.Options{
+		Desk: desk, Tokens: func() []api.Token { return tokensOf(s.current.Load(), own) },
 		Refused: s.recorder.Refused, Hosts: hostsOf(c.Admin), Log: s.log,
 	})
 }
 
 // tokensOf are those that the configuration names, and the state folder's own.
-func tokensOf(c *config.Config, own string) []admin.Token {
-	tokens := []admin.Token{{Name: config.OwnToken, Secret: own}}
+func tokensOf(c *config.Config, own string) []api.Token {
+	tokens := []api.Token{{Name: config.OwnToken, Secret: own}}
 	for _, t := range c.AdminTokens {
-		tokens = append(tokens, admin.Token{Name: t.Name, Secret: t.Token, ReadOnly: t.ReadOnly})
+		tokens = append(tokens, api.Token{Name: t.Name, Secret: t.Token, ReadOnly: t.ReadOnly})
 	}
 	return tokens
 }
@@ -97,13 +97,13 @@ func hostsOf(address string) []string {
 }
 
 // rerun forwards a kept request for an operator.
-func (s *service) rerun(ctx context.Context, scope string, request []byte) (operate.Run, error) {
+func (s *service) rerun(ctx context.Context, scope string, request []byte) (admin.Run, error) {
 	out, err := s.handler.Rerun(ctx, scope, request)
-	return operate.Run{Result: string(out.Result), Attempt: out.Attempt, Status: out.Status}, err
+	return admin.Run{Result: string(out.Result), Attempt: out.Attempt, Status: out.Status}, err
 }
 
 // decided says what an operator decided.
-func (s *service) decided(verb decision.Verb, d operate.Decision, o operate.Outcome) {
+func (s *service) decided(verb decision.Verb, d admin.Decision, o admin.Outcome) {
 	s.tel.Decided(verb)
 	key := o.Key
 	if verb == decision.Forget {

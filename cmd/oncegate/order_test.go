@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/admin"
-	"oncegate/internal/shop"
+	"oncegate/admin"
+	"oncegate/admin/api"
+	"oncegate/cmd/oncegate/internal/demoshop"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
@@ -34,7 +34,7 @@ type replica struct {
 // folder, else each has its own.
 func replicas(t *testing.T, store string) []*replica {
 	t.Helper()
-	app := httptest.NewServer(shop.New("whsec_of_these_tests_only", 20*time.Millisecond))
+	app := httptest.NewServer(demoshop.New("whsec_of_these_tests_only", 20*time.Millisecond))
 	t.Cleanup(app.Close)
 	shared, both := testenv.Dir(t), make([]*replica, 2)
 	for i := range both {
@@ -191,7 +191,7 @@ func (r *replica) counted(t *testing.T, deliveries int) (c tally) {
 	var byAPI string
 	testenv.Eventually(t, "all is in evidence", func() bool {
 		byAPI = r.asks(t, "stats", "--json", "--admin", "http://"+r.admin)
-		var s operate.Stats
+		var s admin.Stats
 		if err := json.Unmarshal([]byte(byAPI), &s); err != nil {
 			t.Fatal(err)
 		}
@@ -244,14 +244,14 @@ func (r *replica) asks(t *testing.T, args ...string) string {
 // order finds the event of order 4471 by its tag, and counts its deliveries by word.
 func (r *replica) order(t *testing.T, more ...string) map[string]int {
 	t.Helper()
-	var claim operate.Claim
+	var claim admin.Claim
 	if err := json.Unmarshal([]byte(r.asks(t, append([]string{"claims", "ls", "--tag", "order=4471", "--json"}, more...)...)), &claim); err != nil {
 		t.Fatalf("not one claim: %v", err)
 	}
 	if claim.Key != "evt_paid" || claim.State != lock.StateDone.String() || claim.Attempt != 1 {
 		t.Errorf("found %+v", claim)
 	}
-	var shutdown operate.History
+	var shutdown admin.History
 	if err := json.Unmarshal([]byte(r.asks(t, append([]string{"claims", "show", claim.Key, "--json"}, more...)...)), &shutdown); err != nil {
 		t.Fatal(err)
 	}
@@ -261,7 +261,7 @@ func (r *replica) order(t *testing.T, more ...string) map[string]int {
 // orderByHTTP is order without the command.
 func (r *replica) orderByHTTP(t *testing.T) map[string]int {
 	t.Helper()
-	token, err := admin.ReadToken(r.dir)
+	token, err := api.ReadToken(r.dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,18 +281,18 @@ func (r *replica) orderByHTTP(t *testing.T) map[string]int {
 			t.Fatalf("%s: %d, %v", path, resp.StatusCode, err)
 		}
 	}
-	var page operate.Page
+	var page admin.Page
 	get("/v1/claims?tag="+url.QueryEscape("order=4471"), &page)
 	if len(page.Claims) != 1 {
 		t.Fatalf("found %+v", page.Claims)
 	}
-	var events admin.Events
+	var events api.Events
 	get("/v1/events?key="+page.Claims[0].Key, &events)
 	return life2words(t, events.Events[0])
 }
 
 // life2words counts an event's deliveries by word, and sees that they make sense.
-func life2words(t *testing.T, shutdown *operate.History) map[string]int {
+func life2words(t *testing.T, shutdown *admin.History) map[string]int {
 	t.Helper()
 	words := map[string]int{}
 	for _, m := range shutdown.Timeline {
@@ -304,7 +304,7 @@ func life2words(t *testing.T, shutdown *operate.History) map[string]int {
 			t.Errorf("told of the attempt: %+v", m)
 		}
 	}
-	if !slices.IsSortedFunc(shutdown.Timeline, func(a, b operate.Moment) int { return cmp.Compare(a.At.UnixNano(), b.At.UnixNano()) }) {
+	if !slices.IsSortedFunc(shutdown.Timeline, func(a, b admin.Moment) int { return cmp.Compare(a.At.UnixNano(), b.At.UnixNano()) }) {
 		t.Error("the timeline is not in order")
 	}
 	return words

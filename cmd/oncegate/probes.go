@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"oncegate/internal/probe"
+	"oncegate/proxy/probe"
 )
 
 // probeTime bounds one probe.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
-	"oncegate/internal/proof"
+	"oncegate/cmd/oncegate/internal/providercheck"
+	"oncegate/config"
 	"oncegate/provider"
 )
 
@@ -44,7 +44,7 @@ func (p *program) checkProvider(ctx context.Context, flags *configFlags, file st
 	if err != nil {
 		return err
 	}
-	report, err := proof.Check(ctx, preset)
+	report, err := providercheck.Check(ctx, preset)
 	if err != nil {
 		return err
 	}
@@ -52,14 +52,14 @@ func (p *program) checkProvider(ctx context.Context, flags *configFlags, file st
 	for _, f := range report {
 		fmt.Fprintf(table, "%s\t%s\t%s\n", f.Level, f.Field, printable(f.Text))
 	}
-	if faults := report.Count(proof.Fault); faults > 0 {
+	if faults := report.Count(providercheck.Fault); faults > 0 {
 		return errors.Join(table.Flush(), fmt.Errorf("%s is not proven: %s", file, count(faults, "fault")))
 	}
 	by := "its own samples alone"
 	if len(preset.Vectors) > 0 {
 		by = "its samples and " + count(len(preset.Vectors), "vector")
 	}
-	fmt.Fprintf(table, "%s is proven by %s, with %s\n", preset.Name, by, count(report.Count(proof.Warning), "warning"))
+	fmt.Fprintf(table, "%s is proven by %s, with %s\n", preset.Name, by, count(report.Count(providercheck.Warning), "warning"))
 	return table.Flush()
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 	"oncegate/lock"
 )
 

@@ -7,8 +7,8 @@ import (
 	"io"
 	"strings"
 
-	"oncegate/internal/config"
-	"oncegate/internal/consume"
+	"oncegate/config"
+	"oncegate/queue/consume"
 )
 
 func lackingClient(c *config.Config) error {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
 )
 
 func (p *program) receiptVerifyCommand() *cobra.Command {
@@ -32,7 +32,7 @@ prints it; it ends with 1 where it was not. It needs neither configuration nor s
 			if err := errors.Join(keyErr, err); err != nil {
 				return err
 			}
-			receipt, err := operate.VerifyReceipt(string(text), key)
+			receipt, err := admin.VerifyReceipt(string(text), key)
 			switch {
 			case err != nil:
 				return ofDesk(err)
@@ -47,7 +47,7 @@ prints it; it ends with 1 where it was not. It needs neither configuration nor s
 	return cmd
 }
 
-func (p *program) printReceipt(r *operate.Receipt) error {
+func (p *program) printReceipt(r *admin.Receipt) error {
 	c := &r.Event.Claim
 	fmt.Fprintf(p.stdout, "The signature holds. At %s the %s store of %s said:\n\n", r.IssuedAt.Format(time.RFC3339), r.Store, c.Namespace)
 	fmt.Fprintf(p.stdout, "event %s of %s: %s\n\n", orDash(printable(c.Key)), c.Scope, wording.Verdict(c))

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
-	"oncegate/internal/reconcile"
+	"oncegate/cmd/oncegate/internal/reconcile"
+	"oncegate/config"
 	"oncegate/internal/strictyaml"
 )
 

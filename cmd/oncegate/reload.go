@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/config"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
+	"oncegate/telemetry"
 )
 
 // watch loads the configuration anew when its files change, or a signal says so,

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/page"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/dashboard"
+	"oncegate/admin/wording"
 	"oncegate/internal/strictyaml"
 )
 
@@ -45,7 +45,7 @@ currency. It counts as the metrics do, from a full hour on, five seconds behind.
 				case flags.asJSON:
 					return json.NewEncoder(p.stdout).Encode(report)
 				case asHTML:
-					return page.WriteMail(p.stdout, report)
+					return dashboard.WriteMail(p.stdout, report)
 				}
 				return printFigures(p.stdout, report)
 			})
@@ -57,7 +57,7 @@ currency. It counts as the metrics do, from a full hour on, five seconds behind.
 	return cmd
 }
 
-func printFigures(w io.Writer, r *operate.Report) error {
+func printFigures(w io.Writer, r *admin.Report) error {
 	text := wording.Period(r) + "\n"
 	for _, section := range wording.Sections(r) {
 		text += "\n" + section.Title + "\n"

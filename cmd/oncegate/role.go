@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // A role is what of its configuration a process serves. The zero role serves all.

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/provider"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // A sampler makes deliveries of one event, as the route's provider sends them.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/signing"
+	"oncegate/config"
 	"oncegate/provider"
+	"oncegate/verify/signing"
 )
 
 // sampleRoute is a route of a preset, with a secret that suits it, and with a test

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/net/http/httpguts"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // Bounds of what one `send` sends.

@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"oncegate/internal/signing"
 	"oncegate/provider"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // makeTestKey writes a private key that suits the provider into a new file, and

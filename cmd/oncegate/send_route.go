@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 	"oncegate/internal/strictyaml"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/url"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // checkSample looks at what is asked for before anything is read.

@@ -19,10 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/config"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/telemetry"
 )
 
 // A slowApp answers when it is let, and tells what has reached it.

@@ -11,22 +11,22 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"oncegate/internal/batcher"
-	"oncegate/internal/claimsapi"
-	"oncegate/internal/config"
-	"oncegate/internal/consume"
-	"oncegate/internal/evidence"
-	"oncegate/internal/evidence/sqlevidence"
-	"oncegate/internal/fleet"
-	"oncegate/internal/front"
-	"oncegate/internal/health"
-	"oncegate/internal/inbox"
-	"oncegate/internal/journal"
-	"oncegate/internal/openstore"
-	"oncegate/internal/operate/admin"
-	"oncegate/internal/telemetry"
+	"oncegate/admin/api"
+	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/journal"
+	"oncegate/lock/storecheck"
 	"oncegate/proxy"
+	"oncegate/queue/claimsapi"
+	"oncegate/queue/consume"
+	"oncegate/queue/inbox"
+	"oncegate/telemetry"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/deliverylog/sqllog"
+	"oncegate/telemetry/fleet"
+	"oncegate/transport/health"
+	"oncegate/transport/httpserver"
 )
 
 // A service is oncegate at work: its store, its Gate, its listeners. serve and
@@ -43,7 +43,7 @@ type service struct {
 
 	current atomic.Pointer[config.Config]
 	tel     *telemetry.Telemetry
-	store   *openstore.Store
+	store   *storecheck.Store
 	journal *journal.Journal // nil where there can be none
 	gate    *lock.Gate
 	inbox   *inbox.Inbox
@@ -51,12 +51,12 @@ type service struct {
 	claims  *claimsapi.Server
 	queues  *consume.Consumers
 	health  *health.Server
-	admin   *admin.Server
+	admin   *api.Server
 	fleet   membership
 	// evidence is nil where none is kept.
-	evidence *sqlevidence.Store
-	recorder *evidence.Recorder
-	public   *front.Server
+	evidence *sqllog.Store
+	recorder *deliverylog.Recorder
+	public   *httpserver.Server
 	figures  storeFigures
 	// background is replaced by a reload, and else touched by stop alone.
 	background *lock.Background
@@ -191,7 +191,7 @@ func (s *service) openStore(ctx context.Context, c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	s.store, err = openstore.Open(ctx, backend, openstore.Options{Accept: c.Store.AcceptWeak, Local: c.Store.Kind == "sqlite", Timeout: c.StoreTimeout, Log: s.log})
+	s.store, err = storecheck.Open(ctx, backend, storecheck.Options{Accept: c.Store.AcceptWeak, Local: c.Store.Kind == "sqlite", Timeout: c.StoreTimeout, Log: s.log})
 	if err != nil {
 		return errors.Join(fmt.Errorf("store %s: %w", c.Store, err), backend.Close())
 	}
@@ -238,9 +238,9 @@ func (s *service) observe() error {
 
 func (s *service) storeState() health.StoreState {
 	switch s.store.State() {
-	case openstore.Reachable:
+	case storecheck.Reachable:
 		return health.StoreReachable
-	case openstore.Unreachable:
+	case storecheck.Unreachable:
 		return health.StoreUnreachable
 	}
 	return health.StoreUnasked
@@ -256,9 +256,9 @@ func (s *service) listenAndServe(connections int) {
 	s.serveAdmin()
 	public := s.publicListener
 	if s.current.Load().ProxyProtocol {
-		public = front.WithProxyProtocol(public, func() []netip.Prefix { return s.current.Load().TrustedProxies })
+		public = httpserver.WithProxyProtocol(public, func() []netip.Prefix { return s.current.Load().TrustedProxies })
 	}
-	s.public = front.New(public, front.Options{Handler: s.handler, MaxConnections: connections, Log: s.log})
+	s.public = httpserver.New(public, httpserver.Options{Handler: s.handler, MaxConnections: connections, Log: s.log})
 	s.serving.Go(func() {
 		if err := s.public.Serve(); err != nil {
 			s.broken <- fmt.Errorf("public listener: %w", err)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
 	"oncegate/internal/strictyaml"
 	"oncegate/lock"
 )
@@ -35,7 +35,7 @@ written a second behind.`,
 					return &usageError{fmt.Errorf("--within: %w", err)}
 				}
 			}
-			var s *operate.Stats
+			var s *admin.Stats
 			err := p.withDesk(cmd.Context(), &flags, func(ctx context.Context, d desk) (err error) {
 				s, err = d.Stats(ctx, age)
 				return ofDesk(err)
@@ -54,7 +54,7 @@ written a second behind.`,
 	return cmd
 }
 
-func printStats(w io.Writer, s *operate.Stats) error {
+func printStats(w io.Writer, s *admin.Stats) error {
 	if !s.Evidence {
 		fmt.Fprintln(w, wording.NoEvidence(s.EvidenceError))
 	} else {

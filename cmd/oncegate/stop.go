@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"oncegate/internal/outcome"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
 )
 
 // Times at the end that are not configured.

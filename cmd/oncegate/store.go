@@ -8,19 +8,19 @@ import (
 	"os"
 	"path/filepath"
 
-	"oncegate/internal/atrest"
-	"oncegate/internal/config"
-	"oncegate/internal/openstore"
+	"oncegate/config"
 	"oncegate/lock"
+	"oncegate/lock/encryption"
 	"oncegate/lock/mysqllock"
 	"oncegate/lock/pglock"
 	"oncegate/lock/redislock"
 	"oncegate/lock/sqlitelock"
+	"oncegate/lock/storecheck"
 )
 
 // A backend is a store as the commands use it.
 type backend interface {
-	openstore.Backend
+	storecheck.Backend
 	// Migrate makes or changes the tables that the store needs.
 	Migrate(ctx context.Context) error
 }
@@ -57,19 +57,19 @@ func openBackend(c *config.Config) (backend, error) {
 	if err != nil || ring == nil {
 		return b, err
 	}
-	return atrest.Wrap(b, ring), nil
+	return encryption.Wrap(b, ring), nil
 }
 
 // keyring holds the keys that the configuration names; nil where it names none.
-func keyring(c *config.Config) (*atrest.Keyring, error) {
+func keyring(c *config.Config) (*encryption.Keyring, error) {
 	if len(c.EncryptionKeys) == 0 {
 		return nil, nil
 	}
-	keys := make([]atrest.Key, len(c.EncryptionKeys))
+	keys := make([]encryption.Key, len(c.EncryptionKeys))
 	for i, k := range c.EncryptionKeys {
-		keys[i] = atrest.Key{ID: k.ID, Secret: k.Key}
+		keys[i] = encryption.Key{ID: k.ID, Secret: k.Key}
 	}
-	return atrest.NewKeyring(keys)
+	return encryption.NewKeyring(keys)
 }
 
 // pgMode is what the configuration's word means to the driver, which knows three

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // B67 What `check` reckons for the end of a process is what stopping it can take.

@@ -8,8 +8,8 @@ import (
 	"time"
 	"unicode"
 
-	"oncegate/internal/config"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin/wording"
+	"oncegate/config"
 )
 
 func orDash(s string) string {

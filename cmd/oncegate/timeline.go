@@ -7,13 +7,13 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"oncegate/internal/evidence"
-	"oncegate/internal/operate"
-	"oncegate/internal/operate/wording"
+	"oncegate/admin"
+	"oncegate/admin/wording"
+	"oncegate/telemetry/deliverylog"
 )
 
 // printTimeline prints the deliveries and decisions, one line each.
-func printTimeline(w io.Writer, history *operate.History) error {
+func printTimeline(w io.Writer, history *admin.History) error {
 	if !history.Evidence {
 		_, err := fmt.Fprintf(w, "\n  %s\n", wording.NoEvidence(history.EvidenceError))
 		return err
@@ -47,7 +47,7 @@ func number(n int) string {
 
 // printAnswer prints the stored answer: its status, its headers, and its body
 // where it was asked for.
-func printAnswer(w io.Writer, a *operate.Answer) error {
+func printAnswer(w io.Writer, a *admin.Answer) error {
 	if a == nil {
 		return nil
 	}
@@ -64,7 +64,7 @@ func printAnswer(w io.Writer, a *operate.Answer) error {
 
 // printAppAnswers prints what the app answered to attempts, but for the one whose
 // answer the claim has.
-func printAppAnswers(w io.Writer, history *operate.History) error {
+func printAppAnswers(w io.Writer, history *admin.History) error {
 	for i := range history.Timeline {
 		m := &history.Timeline[i]
 		if m.Answer == nil || history.Answer != nil && m.Attempt == history.Claim.Attempt && m.AppStatus == history.Answer.Status {
@@ -85,7 +85,7 @@ func printAppAnswers(w io.Writer, history *operate.History) error {
 	return nil
 }
 
-func keptOf(a *evidence.Answer) string {
+func keptOf(a *deliverylog.Answer) string {
 	switch {
 	case a.Kept == a.Size:
 		return ""

@@ -8,12 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
+	"oncegate/admin"
 )
 
 func (p *program) turnsFreeCommand() *cobra.Command {
 	var flags deskFlags
-	var decided operate.TurnDecision
+	var decided admin.TurnDecision
 	cmd := &cobra.Command{
 		Use:   "free OBJECT KEY",
 		Short: "End a turn whose holder is gone",
@@ -35,12 +35,12 @@ the next one runs beside it. It decides nothing about that event's claim.
 	return cmd
 }
 
-func (p *program) freeTurn(ctx context.Context, d desk, decided operate.TurnDecision, asJSON bool) error {
+func (p *program) freeTurn(ctx context.Context, d desk, decided admin.TurnDecision, asJSON bool) error {
 	found, err := d.Turns(ctx, decided.Key)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(found.Turns, func(t operate.Turn) bool { return t.Of == decided.Of && t.Key == decided.Key })
+	i := slices.IndexFunc(found.Turns, func(t admin.Turn) bool { return t.Of == decided.Of && t.Key == decided.Key })
 	if i < 0 {
 		return fmt.Errorf("%w: nobody has that turn; `oncegate turns ls` lists those that are taken", errNotFound)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/operate"
+	"oncegate/admin"
 )
 
 func (p *program) turnsListCommand() *cobra.Command {
@@ -33,7 +33,7 @@ are listed by: oncegate claims ls --why waiting`,
 	return cmd
 }
 
-func (p *program) printTurns(found operate.Turns, asJSON bool) error {
+func (p *program) printTurns(found admin.Turns, asJSON bool) error {
 	if found.More {
 		fmt.Fprintln(p.stderr, "there are more than these")
 	}

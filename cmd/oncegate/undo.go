@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/internal/config"
-	"oncegate/internal/inbox"
-	"oncegate/internal/operate"
-	"oncegate/internal/setup"
+	"oncegate/admin"
+	"oncegate/cmd/oncegate/internal/setup"
+	"oncegate/config"
+	"oncegate/queue/inbox"
 )
 
 func (p *program) undoCommand() *cobra.Command {
@@ -44,7 +44,7 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	flags := configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
 	look, cancel := context.WithTimeout(ctx, commandTime)
 	defer cancel()
-	err := p.withOwnDesk(look, &flags, func(look context.Context, d *operate.Desk) error {
+	err := p.withOwnDesk(look, &flags, func(look context.Context, d *admin.Desk) error {
 		inboxes, err := d.Inboxes(look)
 		if looked = err == nil; !looked {
 			return err
@@ -75,11 +75,11 @@ func (p *program) undo(ctx context.Context, force bool) error {
 
 // endDrains spares the next oncegate on this store those of this one, also of routes that are no
 // inboxes any more.
-func endDrains(ctx context.Context, d *operate.Desk) error {
+func endDrains(ctx context.Context, d *admin.Desk) error {
 	for _, r := range d.Settings().Routes {
 		on, err := inbox.Switches(ctx, d.Shared(), r.Scope)
 		if on[inbox.Drain] != nil {
-			_, err = d.Control(ctx, operate.Control{Name: r.Name, Verb: operate.VerbResume, Who: "undo"})
+			_, err = d.Control(ctx, admin.Control{Name: r.Name, Verb: admin.VerbResume, Who: "undo"})
 		}
 		if err != nil {
 			return fmt.Errorf("it is taken out, but on this store a drain lasts until oncegate inbox resume: %w", err)

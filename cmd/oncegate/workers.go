@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/config"
+	"oncegate/config"
 )
 
 // startWorkers has the inbox delivered, unless it holds events that nothing would deliver.

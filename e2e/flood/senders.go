@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/delivery"
 	"oncegate/provider"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // trusted are the presets whose honest senders deliver. Each waits for ten seconds

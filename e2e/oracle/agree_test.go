@@ -3,7 +3,7 @@ package oracle
 import (
 	"testing"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // An sdk answers of each delivery whether it is genuine.

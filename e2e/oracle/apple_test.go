@@ -17,7 +17,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/provider"
 	"oncegate/verify"
 )

@@ -29,7 +29,7 @@ import (
 	svix "github.com/svix/svix-webhooks/go"
 	twilio "github.com/twilio/twilio-go/client"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // request turns a delivery into what SDKs take.

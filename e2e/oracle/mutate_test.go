@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 	"oncegate/verify"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
+	"oncegate/delivery"
 )
 
 // A question is one line to node/oracle.mjs, an answer one line from it.

@@ -21,11 +21,11 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/provider"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 const publicURL = "https://shop.example"

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"oncegate/internal/delivery"
-	"oncegate/internal/signing"
+	"oncegate/delivery"
 	"oncegate/provider"
 	"oncegate/verify"
+	"oncegate/verify/signing"
 )
 
 // A spotCheck says how a preset is put before its SDK in node/spot.mjs.

@@ -14,7 +14,7 @@ func TestAttentionTimer(t *testing.T) {
 	m := vps.Boot(t)
 	files := map[string]string{binary.Path(t): "/usr/bin/oncegate"}
 	for _, unit := range []string{"oncegate.service", "oncegate-attention.service", "oncegate-attention.timer"} {
-		files["../../packaging/"+unit] = "/etc/systemd/system/" + unit
+		files["../../deploy/linux/"+unit] = "/etc/systemd/system/" + unit
 	}
 	for from, to := range files {
 		content, err := os.ReadFile(from)

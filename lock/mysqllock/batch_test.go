@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/batcher"
-	"oncegate/internal/decision"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/decision"
 	"oncegate/lock/mysqllock"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/batcher"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
+	"oncegate/lock/batcher"
 	"oncegate/lock/locktest"
 	"oncegate/lock/mysqllock"
 )

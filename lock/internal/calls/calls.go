@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"sync"
 
-	"oncegate/internal/ready"
 	"oncegate/lock"
+	"oncegate/lock/lazyinit"
 )
 
 // ErrClosed is what a call after Close returns. It is an ErrUnavailable.
@@ -56,7 +56,7 @@ type Wrapper struct {
 	Prepare func(ctx context.Context) error
 	Gone    func(error) bool
 
-	ready         *ready.Setup
+	ready         *lazyinit.Setup
 	reads, writes chan struct{} // as many as may go on at a time
 }
 
@@ -64,7 +64,7 @@ type Wrapper struct {
 // are not for reads, and one is not for writes. To be called before all others.
 func (w *Wrapper) Pool(connections int) {
 	w.reads, w.writes = make(chan struct{}, connections-max(1, connections/4)), make(chan struct{}, connections-1)
-	w.ready = ready.New()
+	w.ready = lazyinit.New()
 }
 
 // Write makes a call. Where f says that its connection was lost it is called once

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"time"
 
-	"oncegate/internal/clientip"
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/routing"
-	"oncegate/internal/telemetry"
+	"oncegate/config"
+	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/lock"
+	"oncegate/telemetry"
+	"oncegate/transport/clientip"
+	"oncegate/transport/routing"
 )
 
 // PageTurns takes the turns of configured pages. It is safe for concurrent use.

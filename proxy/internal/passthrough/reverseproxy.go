@@ -17,12 +17,12 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"oncegate/internal/clientconn"
-	"oncegate/internal/clientip"
-	"oncegate/internal/config"
-	"oncegate/internal/forward"
-	"oncegate/internal/routing"
+	"oncegate/config"
 	"oncegate/proxy/internal/problem"
+	"oncegate/transport/clientconn"
+	"oncegate/transport/clientip"
+	"oncegate/transport/forward"
+	"oncegate/transport/routing"
 )
 
 // A ReverseProxy carries everything that is not a route between client and app, as if

@@ -3,8 +3,8 @@ package passthrough
 import (
 	"net/http"
 
-	"oncegate/internal/outcome"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry/outcome"
 )
 
 // A StatusWriter is a ResponseWriter that remembers what was answered. All that the

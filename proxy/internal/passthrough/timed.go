@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"oncegate/internal/forward"
-	"oncegate/internal/telemetry"
 	"oncegate/proxy/internal/problem"
+	"oncegate/telemetry"
+	"oncegate/transport/forward"
 )
 
 // Timed returns an app whose exchanges are timed and traced.

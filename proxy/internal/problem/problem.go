@@ -14,13 +14,13 @@ import (
 	"strconv"
 	"time"
 
-	"oncegate/internal/clientconn"
-	"oncegate/internal/config"
-	"oncegate/internal/forward"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
+	"oncegate/config"
 	"oncegate/keyextract"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/clientconn"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
 	"oncegate/verify"
 )
 

@@ -20,13 +20,13 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/clientconn"
-	"oncegate/internal/config"
-	"oncegate/internal/forward"
-	"oncegate/internal/inflight"
-	"oncegate/internal/outcome"
+	"oncegate/config"
 	"oncegate/keyextract"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/clientconn"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
 	"oncegate/verify"
 )
 
@@ -171,7 +171,7 @@ func TestEveryErrorHasARow(t *testing.T) {
 	for _, name := range notOfDeliveries {
 		known[name] = true
 	}
-	for pkg, kinds := range map[string]string{".": "", "../..": "", "../../../lock": "", "../../../verify": "Kind", "../../../keyextract": "", "../../../internal/forward": "Kind"} {
+	for pkg, kinds := range map[string]string{".": "", "../..": "", "../../../lock": "", "../../../verify": "Kind", "../../../keyextract": "", "../../../transport/forward": "Kind"} {
 		for _, file := range parseDir(t, pkg) {
 			ast.Inspect(file, func(n ast.Node) bool {
 				decl, ok := n.(*ast.GenDecl)

@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"slices"
 
-	"oncegate/internal/config"
-	"oncegate/internal/delivery"
-	"oncegate/internal/storedrequest"
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/engine/storedrequest"
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/witness"

@@ -1,0 +1,241 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+var update = flag.Bool("update", false, "write openapi.json anew")
+
+type object = map[string]any
+
+// openapi.json is made of the server's table of endpoints, the types that they take and
+// return, and the comments on those. U11: a field without a comment fails the test.
+func TestOpenAPIIsTheCode(t *testing.T) {
+	g := newGenerator(t)
+	paths := map[string]object{}
+	for _, e := range (&Server{}).endpoints(&input{}) {
+		if paths[e.path] == nil {
+			paths[e.path] = object{}
+		}
+		paths[e.path][strings.ToLower(e.method)] = g.operation(&e)
+	}
+	text, err := json.MarshalIndent(object{
+		"openapi": "3.1.0", "paths": paths, "security": []object{{"token": []string{}}},
+		"info": object{"title": "oncegate: the operators' API", "version": "1", "description": "Find what became of an event, and decide. Every request needs a token."},
+		"components": object{"schemas": g.schemas, "securitySchemes": object{"token": object{
+			"type": "http", "scheme": "bearer", "description": "The one in admin.token in the state folder, or one of admin_tokens.",
+		}}},
+	}, "", "  ")
+	if text = append(text, '\n'); *update && err == nil {
+		openAPI, err = text, os.WriteFile("openapi.json", text, 0o644)
+	}
+	if err != nil || !bytes.Equal(text, openAPI) {
+		t.Errorf("openapi.json is not what the code says (%v): go test ./admin/api -update", err)
+	}
+}
+
+// Each endpoint answers 200, and as the file says; and refuses as the file says.
+func TestOpenAPI(t *testing.T) {
+	r := newRig(t)
+	ref := func(key string) string {
+		h, err := r.desk.ShowKey(t.Context(), "stripe", key, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, _ := json.Marshal(h[0].Claim.Ref())
+		return string(text)
+	}
+	decision := `{"verb":"done","reason":"seen in the books","claims":[` + ref("evt_released") + `]}`
+	inputs := map[string][]string{ // queries, or bodies
+		"GET /v1/claims": {
+			"", "?limit=1&sort=newest&totals=true", "?state=unknown,released&route=stripe&body=true", "?result=observed", "?held=true",
+			"?text=evt&quick=true", "?from=2020-01-01T00:00:00Z&to=2200-01-01T00:00:00Z&changed_since=2020-01-01T00:00:00Z",
+		},
+		"GET /v1/events": {"?key=stripe:evt_unknown", "?key=evt_done&body=true", "?key=seen", "?key=evt_released"},
+		"GET /v1/report": {"", "?within=7d&bucket=1d"}, "POST /v1/decisions": {decision, decision},
+		"POST /v1/inbox":      {`{"name":"stripe","verb":"drain","reason":"r"}`},
+		"POST /v1/turns/free": {`{"of":"order","key":"7","version":"00000000000000000000000000000001","reason":"r"}`},
+		"POST /v1/logins":     {`{}`}, "POST " + claimPath + "/taken": {`{"taken":true}`},
+		"POST /v1/routes/{route}/switch":  {`{"off_for":60,"reason":"r"}`},
+		"POST /v1/routes/{route}/explain": {`{"request":"GET / HTTP/1.1\nHost: a\n\n"}`},
+	}
+	fill := strings.NewReplacer("{scope}", "stripe", "{route}", "stripe", "{digest}", r.keys["evt_unknown"].Digest.String())
+	for _, e := range slices.Backward((&Server{}).endpoints(&input{})) { // what decides first, so that there is more to see
+		given := inputs[e.method+" "+e.path]
+		if given == nil {
+			given = []string{""}
+		}
+		schema, _ := json.Marshal(reference(reflect.TypeOf(e.result)))
+		for _, text := range given {
+			path, body := fill.Replace(e.path)+text, ""
+			if e.body != nil {
+				path, body = fill.Replace(e.path), text
+			}
+			status, answer := r.request(t, e.method, path, body, "Authorization", "Bearer "+adminToken)
+			if status != 200 {
+				t.Fatalf("%s: %d %s", path, status, answer)
+			}
+			conforms(t, path, schema, answer)
+		}
+	}
+	_, answer := r.request(t, "GET", "/v1/claims?state=no", "", "Authorization", "Bearer "+adminToken)
+	conforms(t, "a refusal", []byte(`{"$ref":"#/components/schemas/Problem"}`), answer)
+}
+
+type generator struct {
+	t        *testing.T
+	comments map[string]string // by package.Type.Field
+	enums    map[string][]string
+	schemas  object
+}
+
+func newGenerator(t *testing.T) *generator {
+	g := &generator{t: t, comments: map[string]string{}, schemas: object{}, enums: map[string][]string{
+		"Claim.State": append(admin.States(), admin.Alias, admin.Absent), "Claim.Why": lock.Reasons(),
+		"Claim.WaitingFor": {admin.WaitsForApp, admin.WaitsForLapse, admin.WaitsForDelivery, admin.WaitsForWorker, admin.WaitsForObject, admin.WaitsForWitness, admin.WaitsForOperator},
+		"Decision.Verb":    {"done", "reopen", "rerun", "release", "forget", "discard", "due", "erase"},
+		"Control.Verb":     {admin.VerbPause, admin.VerbResume, admin.VerbDrain, admin.VerbTry},
+		"Outcome.Code":     {"stale", "refused", "not_found", "not_yet", "unavailable", "failed", "skipped"},
+		"Problem.Code":     {"failed", "read_only", "overload", "host", "origin", "token"},
+	}}
+	for _, f := range admin.Failures() {
+		g.enums["Problem.Code"] = append(g.enums["Problem.Code"], f.Code)
+	}
+	for _, dir := range []string{".", "..", "../../telemetry/deliverylog", "../../telemetry/fleet"} {
+		names, _ := filepath.Glob(dir + "/*.go")
+		for _, name := range names {
+			file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
+			if err != nil {
+				t.Fatal(err)
+			}
+			g.readComments(file)
+		}
+	}
+	return g
+}
+
+func (g *generator) readComments(file *ast.File) {
+	for node := range ast.Preorder(file) {
+		spec, ok := node.(*ast.TypeSpec)
+		if !ok {
+			continue
+		}
+		if s, ok := spec.Type.(*ast.StructType); ok {
+			for _, f := range s.Fields.List {
+				for _, name := range f.Names {
+					g.comments[fmt.Sprintf("%s.%s.%s", file.Name, spec.Name, name)] = strings.Join(strings.Fields(f.Doc.Text()+f.Comment.Text()), " ")
+				}
+			}
+		}
+	}
+}
+
+func (g *generator) operation(e *endpoint) object {
+	content := func(kind string, of any) object { return object{kind: object{"schema": g.schema(reflect.TypeOf(of))}} }
+	parameters := []object{}
+	for _, p := range [][2]string{{"scope", "The claim's scope."}, {"digest", "The SHA-256 of its event key, in hex."}, {"route", "The route's name."}} {
+		if strings.Contains(e.path, "{"+p[0]+"}") {
+			parameters = append(parameters, object{"name": p[0], "in": "path", "required": true, "description": p[1], "schema": object{"type": "string"}})
+		}
+	}
+	for _, p := range e.parameters {
+		parameters = append(parameters, object{"name": p.name, "in": "query", "description": p.about, "schema": g.schema(reflect.TypeOf(p.value))})
+	}
+	o := object{"summary": e.summary, "parameters": parameters, "responses": object{
+		"200":     object{"description": "The answer.", "content": content("application/json", e.result)},
+		"default": object{"description": "A refusal.", "content": content("application/problem+json", Problem{})},
+	}}
+	if e.body != nil {
+		o["requestBody"] = object{"required": true, "content": content("application/json", e.body)}
+	}
+	return o
+}
+
+func reference(t reflect.Type) object {
+	switch {
+	case t.Kind() == reflect.Pointer:
+		return reference(t.Elem())
+	case t.Kind() != reflect.Struct:
+		return object{}
+	case t == reflect.TypeFor[deliverylog.Answer]():
+		return object{"$ref": "#/components/schemas/AppAnswer"}
+	}
+	return object{"$ref": "#/components/schemas/" + t.Name()}
+}
+
+func (g *generator) schema(t reflect.Type) object {
+	switch reflect.Zero(t).Interface().(type) {
+	case time.Time, moment:
+		return object{"type": "string", "format": "date-time"}
+	case string, time.Duration:
+		return object{"type": "string"}
+	case lock.Digest, lock.Version:
+		return object{"type": "string", "pattern": fmt.Sprintf("^[0-9a-f]{%d}$", 2*t.Len())}
+	case []byte:
+		return object{"type": "string", "contentEncoding": "base64"}
+	case json.RawMessage:
+		return object{"type": "object"}
+	case bool:
+		return object{"type": "boolean"}
+	case int, int64:
+		return object{"type": "integer"}
+	case float64:
+		return object{"type": "number"}
+	}
+	switch t.Kind() {
+	case reflect.Pointer:
+		return g.schema(t.Elem())
+	case reflect.Slice:
+		return object{"type": "array", "items": g.schema(t.Elem())}
+	case reflect.Map:
+		return object{"type": "object", "additionalProperties": g.schema(t.Elem())}
+	}
+	ref, properties := reference(t), object{}
+	g.schemas[filepath.Base(ref["$ref"].(string))] = object{
+		"type": "object", "required": g.fields(t, properties), "properties": properties, "additionalProperties": false,
+	}
+	return ref
+}
+
+// fields adds a struct's to properties, and returns the names of those that are always there.
+func (g *generator) fields(t reflect.Type, properties object) []string {
+	required := []string{}
+	for f := range t.Fields() {
+		name, omit, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if f.Anonymous {
+			required = append(required, g.fields(f.Type, properties)...)
+		}
+		if f.Anonymous || name == "-" || !f.IsExported() {
+			continue
+		}
+		schema, comment := g.schema(f.Type), g.comments[t.String()+"."+f.Name]
+		if comment == "" {
+			g.t.Errorf("%s.%s has no comment to describe it by", t, f.Name)
+		}
+		schema["description"] = comment
+		if words := g.enums[t.Name()+"."+f.Name]; words != nil {
+			schema["enum"] = words
+		}
+		if properties[name] = schema; omit == "" {
+			required = append(required, name)
+		}
+	}
+	return required
+}

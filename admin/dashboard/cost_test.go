@@ -1,0 +1,69 @@
+package dashboard
+
+import (
+	"context"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin/internal/session"
+	"oncegate/lock"
+)
+
+type countingCatalog struct {
+	lock.Catalog
+	lists int
+}
+
+func (c *countingCatalog) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
+	c.lists++
+	return c.Catalog.List(ctx, f, after, limit)
+}
+
+func TestTenScreensCostTheStoreWhatOneDoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, asOf := newRig(t), regexp.MustCompile(`as-of" datetime="(.*?)"`)
+		catalog := &countingCatalog{Catalog: r.desk.Catalog}
+		r.desk.Catalog, r.replica = catalog, r.start()
+		var shown [10]string
+		round := func() (lists int, last string) {
+			catalog.lists = 0
+			for i := range shown {
+				time.Sleep(minRefresh / 10)
+				token := []session.Token{operator, looker}[i%2]
+				last = r.send(session.New(token, "", time.Hour).Cookie(), "/waiting", nil, shownHeader, shown[i]).Body.String()
+				if shown[i] = asOf.FindStringSubmatch(last)[1]; strings.Contains(last, "(read-only)") != token.ReadOnly {
+					t.Errorf("%s got another's screen", token.Name)
+				}
+			}
+			return catalog.lists, last
+		}
+		opening, _ := round()
+		r.put("evt_1", lock.Record{State: lock.StateUnknown})
+		if updating, last := round(); updating != opening/10 || !strings.Contains(last, "1 event waits") {
+			t.Errorf("%d listings to open them, %d to update them: %s", opening, updating, last)
+		}
+	})
+}
+
+func TestLogoutsDoNotFillTheStore(t *testing.T) {
+	r := newRig(t)
+	r.replica = r.start()
+	logout := func(token session.Token) *session.Session {
+		s := session.New(token, "", time.Hour)
+		r.send(s.Cookie(), "/logout", url.Values{"csrf": {s.CSRF()}})
+		return s
+	}
+	for range 520 {
+		logout(looker)
+	}
+	if kept, err := r.desk.Catalog.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 1000); err != nil || len(kept) != 512 {
+		t.Errorf("%d records, %v", len(kept), err)
+	}
+	if w := r.send(logout(operator).Cookie(), "/", nil); w.Code != 401 {
+		t.Errorf("another token's session goes on: %d", w.Code)
+	}
+}

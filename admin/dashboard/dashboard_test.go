@@ -1,0 +1,313 @@
+package dashboard
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/internal/session"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/lock/memlock"
+	"oncegate/witness"
+)
+
+// What a browser makes of the page is tested in e2e/page. Here is what no browser would send.
+
+var (
+	operator = session.Token{Name: "ops", Secret: "0123456789abcdef0123456789abcdef"}
+	looker   = session.Token{Name: "eye", Secret: "fedcba9876543210fedcba9876543210", ReadOnly: true}
+)
+
+type rig struct {
+	testing.TB
+	desk    *admin.Desk
+	replica http.Handler // nil: each request gets one that has just started
+}
+
+func newRig(t testing.TB) *rig {
+	store := memlock.New()
+	settings := &config.Config{AdminSession: time.Hour, Routes: []*config.Route{{
+		Name: "stripe", Scope: "stripe", Witness: &config.RouteWitness{Rules: []witness.Spec{{SQL: "SELECT 1 FROM paid"}, {HTTP: "http://u:HIDDEN@app/paid?k=HIDDEN"}}},
+	}}}
+	return &rig{TB: t, desk: &admin.Desk{
+		Store: store, Catalog: store, Namespace: "shop", Config: func() *config.Config { return settings },
+		Scopes: func() []admin.Scope {
+			return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
+		},
+	}}
+}
+
+// put writes a claim over what stands, and returns it as forms name it.
+func (r *rig) put(key string, record lock.Record) string {
+	record.Key, record.Text, record.Version = lock.KeyOf("shop", "stripe", key), key, lock.NewVersion()
+	if _, err := r.desk.Store.Apply(r.Context(), []lock.Change{{Expect: r.claim(key).Version, Next: record}}); err != nil {
+		r.Fatal(err)
+	}
+	return refOf(r.claim(key))
+}
+
+func (r *rig) claim(key string) *admin.Claim {
+	claims, err := r.desk.Claims(r.Context(), []admin.Ref{{Scope: "stripe", Digest: lock.KeyOf("", "", key).Digest}})
+	if err != nil {
+		r.Fatal(err)
+	}
+	return &claims[0]
+}
+
+// send asks a replica: a POST where there is a form.
+func (r *rig) send(cookie, target string, form url.Values, header ...string) *httptest.ResponseRecorder {
+	req := httptest.NewRequest(http.MethodGet, target, strings.NewReader(form.Encode()))
+	if form != nil {
+		req.Method = http.MethodPost
+	}
+	for pair := range slices.Chunk(append(header, "Cookie", cookieName+"="+cookie, "Content-Type", "application/x-www-form-urlencoded"), 2) {
+		req.Header.Set(pair[0], pair[1])
+	}
+	w := httptest.NewRecorder()
+	replica := r.replica
+	if replica == nil {
+		replica = r.start()
+	}
+	replica.ServeHTTP(w, req)
+	return w
+}
+
+func (r *rig) start() http.Handler {
+	return New(Options{
+		Desk: r.desk, WrongToken: func(string) {}, Log: slog.New(slog.DiscardHandler),
+		Tokens: func() []session.Token { return []session.Token{{Name: "admin"}, operator, looker} },
+	})
+}
+
+func TestWhoMayChangeAnything(t *testing.T) {
+	r := newRig(t)
+	ref := r.put("evt_1", lock.Record{State: lock.StateUnknown})
+	own, eye, left := session.New(operator, "", time.Hour), session.New(looker, "", time.Hour), session.New(operator, "", time.Hour)
+	r.send(left.Cookie(), "/logout", url.Values{"csrf": {left.CSRF()}})
+	for name, c := range map[string]struct {
+		cookie, csrf, site string
+		want               int
+	}{
+		"no session":                {"", own.CSRF(), "", 401},
+		"expired":                   {session.New(operator, "", -time.Second).Cookie(), "", "", 401},
+		"logged out elsewhere":      {left.Cookie(), left.CSRF(), "", 401},
+		"a token that was changed":  {session.New(session.Token{Name: "ops", Secret: "before"}, "", time.Hour).Cookie(), "", "", 401},
+		"a token without a secret":  {session.New(session.Token{Name: "admin"}, "", time.Hour).Cookie(), "", "", 401},
+		"a ticket for a cookie":     {session.Ticket(operator, ""), "", "", 401},
+		"signed for a year":         {session.New(operator, "", 365*day).Cookie(), "", "", 401},
+		"signed with a long ID":     {(&session.Session{Token: looker, ID: strings.Repeat("i", 99), Expires: own.Expires}).Cookie(), "", "", 401},
+		"no CSRF token":             {own.Cookie(), "", "", 403},
+		"another session's":         {own.Cookie(), left.CSRF(), "", 403},
+		"another port of this host": {own.Cookie(), own.CSRF(), "same-site", 403},
+		"read-only":                 {eye.Cookie(), eye.CSRF(), "", 403},
+	} {
+		for _, path := range []string{"/decide", "/preview", "/switch", "/take", "/control", "/free"} {
+			form := url.Values{"csrf": {c.csrf}, "claim": {ref}, "verb": {"done"}, "reason": {"r"}}
+			if w := r.send(c.cookie, path, form, "Sec-Fetch-Site", c.site); w.Code != c.want || r.claim("evt_1").State != "unknown" {
+				t.Errorf("%s, %s: %d", name, path, w.Code)
+			}
+		}
+	}
+}
+
+func TestLogin(t *testing.T) {
+	r := newRig(t)
+	for next, want := range map[string]string{"/waiting?why=timeout": "/waiting?why=timeout", "//evil": "/", `/\evil`: "/", "/\t/evil": "/", "https://evil": "/"} {
+		w := r.send("", "/login", url.Values{"token": {operator.Secret}, "next": {next}}, "X-Forwarded-Proto", "https")
+		cookie := w.Header().Get("Set-Cookie")
+		if w.Header().Get("Location") != want || !strings.HasSuffix(cookie, "HttpOnly; Secure; SameSite=Lax") || strings.Contains(cookie, operator.Secret) {
+			t.Errorf("%q: %v", next, w.Header())
+		}
+	}
+	if w := r.send("", "/login", url.Values{"token": {""}}); w.Code != 401 {
+		t.Errorf("no token: %d", w.Code)
+	}
+	ticket := "/login?ticket=" + session.Ticket(looker, "")
+	if first, second := r.send("", ticket, nil), r.send("", ticket, nil); first.Code != 303 || second.Code != 401 {
+		t.Errorf("a ticket: %d, and on another replica %d", first.Code, second.Code)
+	}
+}
+
+func TestAllThatWereShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, s := newRig(t), session.New(operator, "", time.Hour)
+		r.put("looked into", lock.Record{State: lock.StateUnknown})
+		list := r.send(s.Cookie(), "/waiting", nil).Body.String()
+		shown := regexp.MustCompile(`name="shown" value="(.*?)"`).FindStringSubmatch(list)
+		if shown == nil {
+			t.Fatal(list)
+		}
+		time.Sleep(time.Minute)
+		r.put("came since", lock.Record{State: lock.StateUnknown})
+		w := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "matching": {"/waiting"}, "shown": shown[1:]})
+		if !strings.Contains(w.Body.String(), "Decide on 1 event") {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+	})
+}
+
+func TestDecisionsThatNeedAnotherWord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, s := newRig(t), session.New(operator, "", time.Hour)
+		decide := func(want int, verb, also string, refs ...string) {
+			t.Helper()
+			w := r.send(s.Cookie(), "/decide", url.Values{"csrf": {s.CSRF()}, "claim": refs, "verb": {verb}, "reason": {"r"}, also: {"/waiting"}})
+			if w.Code != want || want == 200 && !strings.Contains(w.Body.String(), "card good") {
+				t.Errorf("%s with %q: %d %s", verb, also, w.Code, w.Body)
+			}
+		}
+		failed := r.put("500", lock.Record{State: lock.StateUnknown, Reason: lock.ReasonAnswered})
+		killed := r.put("502", lock.Record{State: lock.StateUnknown, Reason: lock.ReasonBroken})
+		decide(400, "done", "matching")
+		decide(422, "done", "", failed, killed)
+		decide(422, "done", "", failed, r.put("504, then 500", lock.Record{State: lock.StateUnknown, Reason: lock.ReasonAnswered, Unanswered: 1}))
+		decide(200, "done", "mixed", failed, killed)
+		decide(409, "reopen", "", failed)
+
+		early := r.put("504", lock.Record{State: lock.StateUnknown, RunsUntil: time.Hour})
+		decide(422, "reopen", "", early)
+		decide(200, "reopen", "now", early)
+
+		first := r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 1})
+		second := r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 2})
+		r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 2}) // a renewal
+		decide(409, "release", "", first)
+		decide(200, "release", "", second)
+
+		stored := lock.Record{State: lock.StateAccepted, Mark: lock.MarkAcknowledged, Due: time.Second, Request: []byte{1}}
+		untried := r.put("stored", stored)
+		stored.Tries++
+		tried := r.put("stored", stored)
+		r.put("stored", stored) // put off
+		decide(409, "discard", "", untried)
+		decide(200, "discard", "", tried)
+	})
+}
+
+// indexesOnly fails a test that asks for what a store would have to read all of its table for.
+type indexesOnly struct {
+	lock.Catalog
+	t *testing.T
+}
+
+func (c indexesOnly) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
+	if !slices.Contains([]lock.State{lock.StateUnknown, lock.StateReleased, lock.StateRunning, lock.StateAccepted, lock.StateDead}, f.State) || f.State == lock.StateRunning && !f.Recent {
+		c.t.Errorf("listed %+v", f)
+	}
+	return c.Catalog.List(ctx, f, after, limit)
+}
+
+func (c indexesOnly) Count(context.Context, string) (lock.Counts, error) {
+	c.t.Error("counted everything")
+	return lock.Counts{}, nil
+}
+
+var screens = []string{"/", "/waiting", "/search", "/event", "/routes", "/inbox", "/objects", "/queues", "/refused", "/decisions", "/report", "/status"}
+
+func TestNoScreenReadsTheWholeStore(t *testing.T) {
+	r := newRig(t)
+	r.put("evt_1", lock.Record{State: lock.StateUnknown})
+	r.desk.Catalog = indexesOnly{r.desk.Catalog, t}
+	for _, query := range []string{"all=1", "by_time=1", "state=done", "state=newer&sort=oldest", "result=fresh", "from=9d&why=answered"} {
+		r.send(session.New(operator, "", time.Hour).Cookie(), "/search?"+query, nil)
+		r.send(session.New(operator, "", time.Hour).Cookie(), "/waiting?"+query, nil)
+	}
+	for _, path := range screens {
+		w := r.send(session.New(operator, "", time.Hour).Cookie(), eventURL(path, "stripe", r.claim("evt_1").Digest)+"&q=evt", nil)
+		if w.Code != 200 || w.Header().Get("Content-Security-Policy") != securityPolicy {
+			t.Errorf("%s: %d %s", path, w.Code, w.Body)
+		}
+	}
+}
+
+func TestWitnessStandsBesideTheButtons(t *testing.T) {
+	r := newRig(t)
+	r.put("evt_1", lock.Record{State: lock.StateUnknown})
+	body := r.send(session.New(operator, "", time.Hour).Cookie(), eventURL("/event", "stripe", r.claim("evt_1").Digest), nil).Body.String()
+	if !strings.Contains(body, "SELECT 1 FROM paid") || !strings.Contains(body, "GET http://app/paid") || strings.Contains(body, "HIDDEN") {
+		t.Error(body)
+	}
+}
+
+func TestScopesOfTheClaimsAPIStandBesideRoutes(t *testing.T) {
+	r := newRig(t)
+	claims := &r.desk.Settings().Claims
+	claims.Scopes, claims.Paused = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "witness"}}, true
+	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>witness", "/search?scope=jobs%2FApp%5CEnrol")
+	r.shows("/", "No job begins")
+}
+
+func (r *rig) shows(target string, phrases ...string) {
+	r.Helper()
+	body := r.send(session.New(operator, "", time.Hour).Cookie(), target, nil).Body.String()
+	for _, phrase := range phrases {
+		if !strings.Contains(body, phrase) {
+			r.Errorf("%s lacks %q: %s", target, phrase, body)
+		}
+	}
+}
+
+func TestFilterByDoubt(t *testing.T) {
+	r := newRig(t)
+	claims := map[string]lock.Record{
+		"evt_refused":   {State: lock.StateReleased, Retain: time.Hour},
+		"evt_failed":    {State: lock.StateUnknown, Mark: lock.MarkDoubt},
+		"evt_timed_out": {State: lock.StateUnknown, Mark: lock.MarkDoubt, Unanswered: 1},
+	}
+	for key, record := range claims {
+		record.Reason = lock.ReasonAnswered
+		r.put(key, record)
+	}
+	for doubt, want := range map[string]string{"no": "evt_refused", "answered": "evt_failed", "yes": "evt_failed evt_timed_out"} {
+		body := r.send(session.New(looker, "", time.Hour).Cookie(), link("/search", "scope", "stripe", "doubt", doubt), nil).Body.String()
+		for key := range claims {
+			if listed := strings.Contains(body, key); listed != strings.Contains(want, key) {
+				t.Errorf("doubt=%s lists %s: %v", doubt, key, listed)
+			}
+		}
+	}
+}
+
+// Whatever a link says, it is no failure of ours, and nothing of it becomes markup.
+func FuzzScreens(f *testing.F) {
+	r := newRig(f)
+	r.put("<xss>", lock.Record{State: lock.StateUnknown, Tags: []string{"order=<xss>"}})
+	for _, name := range strings.Fields("q scope route state why sort after from within digest name doubt") {
+		f.Add(name, `"><xss>`)
+	}
+	f.Add("state", "done")
+	f.Fuzz(func(t *testing.T, name, value string) {
+		for _, path := range screens {
+			w := r.send(session.New(operator, value, time.Hour).Cookie(), link(path, name, value), nil)
+			if w.Code >= 500 || strings.Contains(w.Body.String(), "<xss") {
+				t.Errorf("%s: %d %s", path, w.Code, w.Body)
+			}
+		}
+	})
+}
+
+func TestAlertsLeadToScreens(t *testing.T) {
+	rules, err := os.ReadFile("../../deploy/prometheus/oncegate.rules.yml")
+	links := regexp.MustCompile(`page_url: '{{.*?}}([^#']*)`).FindAllSubmatch(rules, -1)
+	if len(links) == 0 {
+		t.Fatal("no links: ", err)
+	}
+	r := newRig(t)
+	for _, found := range links {
+		target := regexp.MustCompile(`{{.*?}}`).ReplaceAllString(string(found[1]), "stripe")
+		if w := r.send(session.New(looker, "", time.Hour).Cookie(), target, nil); w.Code != 200 {
+			t.Errorf("%s: %d", target, w.Code)
+		}
+	}
+}

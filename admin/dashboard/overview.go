@@ -1,0 +1,183 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/admin/wording"
+	"oncegate/internal/coldsort"
+	"oncegate/internal/strictyaml"
+	"oncegate/telemetry/fleet"
+)
+
+const day = 24 * time.Hour
+
+func (h *handler) now(ctx context.Context, _ *visit) (*view, error) {
+	held, err := h.Desk.Find(ctx, admin.Query{Held: true, Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	report, err := h.Desk.Report(ctx, day, time.Hour)
+	if err != nil {
+		return nil, err
+	}
+	warnings, err := h.warnings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &view{Template: "now", Title: wording.Headline(&held.Totals.Sum), Live: true, Data: &struct {
+		Totals   *admin.Totals
+		Warnings []warning
+		Report   *admin.Report
+		Chart    *chart
+	}{held.Totals, warnings, report, newChart(report.Routes...)}}, nil
+}
+
+// A warning is something that is amiss, although no event waits for it.
+type warning struct{ Text, URL string }
+
+func (h *handler) warnings(ctx context.Context) ([]warning, error) {
+	routes, routesErr := h.Desk.Routes(ctx)
+	inboxes, inboxesErr := h.Desk.Inboxes(ctx)
+	queues, queuesErr := h.Desk.Queues(ctx)
+	all := statusWarnings(h.Desk.Status(ctx))
+	for _, t := range wording.Troubles(inboxes, queues) {
+		all = append(all, warning{t.Text, t.Screen})
+	}
+	for _, r := range routes {
+		if r.Off != nil {
+			all = append(all, warning{fmt.Sprintf("Route %s is switched off by %s, until %s", r.Name, r.Off.Who, wording.UTC(r.Off.Until)), "/routes#" + r.Name})
+		}
+	}
+	if h.Desk.Settings().Claims.Paused {
+		all = append(all, warning{"No job begins: claims_paused is set", "/routes"})
+	}
+	return all, cmp.Or(routesErr, inboxesErr, queuesErr)
+}
+
+func statusWarnings(s *admin.Status) (all []warning) {
+	if s.StoreError != "" {
+		all = append(all, warning{wording.Capital(s.StoreError), "/status"})
+	}
+	missing, pending := 0, 0
+	for _, r := range s.Replicas {
+		if r.State == fleet.ReplicaMissing && time.Since(r.LastSeen) < time.Hour {
+			missing++
+		} else if r.State == fleet.ReplicaUp {
+			pending += int(r.PendingWrites)
+		}
+	}
+	if missing > 0 {
+		all = append(all, warning{wording.Count(missing, "replica", "replicas") + " went missing in the last hour", "/status"})
+	}
+	if pending > 0 {
+		all = append(all, warning{wording.Count(pending, "write waits", "writes wait") + " for the store", "/status"})
+	}
+	return all
+}
+
+func (h *handler) status(ctx context.Context, _ *visit) (*view, error) {
+	s := h.Desk.Status(ctx)
+	order := []string{fleet.ReplicaMissing, fleet.ReplicaUp, fleet.ReplicaStopped}
+	coldsort.StableFunc(s.Replicas, func(a, b fleet.Replica) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
+	shown := &view{Template: "status", Title: "Store and replicas", Live: true, Data: s}
+	if s.StoreError != "" {
+		shown.Status = http.StatusServiceUnavailable
+	}
+	return shown, nil
+}
+
+func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
+	routes, err := h.Desk.Routes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	report, err := h.Desk.Report(ctx, day, time.Hour)
+	if err != nil {
+		return nil, err
+	}
+	type traffic struct {
+		Figures *admin.Figures
+		Chart   *chart
+	}
+	byName := map[string]*traffic{}
+	for _, r := range report.Routes {
+		byName[r.Route] = &traffic{&r.Figures, newChart(r)}
+	}
+	return &view{Template: "routes", Title: "Routes", Live: true, Data: &struct {
+		Routes  []admin.Route
+		Scopes  []admin.JobScope
+		Traffic map[string]*traffic
+	}{routes, h.Desk.JobScopes(), byName}}, nil
+}
+
+// switchRoute asks a second time before it switches a route off.
+func (h *handler) switchRoute(ctx context.Context, v *visit) (*view, error) {
+	route := v.PostForm.Get("route")
+	seconds, err := strconv.ParseFloat(v.PostForm.Get("seconds"), 64)
+	if err != nil {
+		return nil, fmt.Errorf("the time is %w", admin.ErrQuery)
+	}
+	to := admin.Switch{OffFor: seconds, Reason: v.PostForm.Get("reason")}
+	if seconds != 0 && v.PostForm.Get("confirm") != route {
+		return &view{Template: "switch", Title: "Switch " + route + " off?", Data: struct {
+			admin.Switch
+			Route string
+		}{to, route}}, nil
+	}
+	if err := h.Desk.Switch(ctx, route, v.who(), to); err != nil {
+		return nil, err
+	}
+	return v.redirect("/routes")
+}
+
+func (h *handler) refused(ctx context.Context, v *visit) (*view, error) {
+	groups, err := h.Desk.Refusals(ctx)
+	route := v.Form.Get("route")
+	groups = slices.DeleteFunc(groups, func(g admin.Refusal) bool { return route != "" && g.Route != route })
+	return &view{Template: "refused", Title: "Refused", Live: true, Data: struct {
+		Groups []admin.Refusal
+		Route  string
+		Routes []string
+	}{groups, route, h.Desk.RouteNames()}}, err
+}
+
+func (h *handler) explain(ctx context.Context, v *visit) (*view, error) {
+	// Browsers send each line end of a text area as CRLF, and signed bodies have LF.
+	pasted := strings.ReplaceAll(v.PostForm.Get("request"), "\r\n", "\n")
+	explanation, err := h.Desk.Explain(ctx, v.PostForm.Get("route"), []byte(pasted))
+	return &view{Template: "explain", Title: "What the route makes of it", Data: explanation}, err
+}
+
+func (h *handler) decisions(ctx context.Context, v *visit) (*view, error) {
+	limit := 100
+	if v.Form.Has("all") {
+		limit = admin.MostListed
+	}
+	log, err := h.Desk.Decisions(ctx, 0, limit)
+	return &view{Template: "decisions", Title: "Decisions", Live: true, Data: struct {
+		Log      []admin.LogEntry
+		More     bool
+		Evidence string
+	}{log, len(log) == limit && limit < admin.MostListed, h.Desk.EvidencePlace()}}, err
+}
+
+func (h *handler) report(ctx context.Context, v *visit) (*view, error) {
+	text := cmp.Or(v.Form.Get("within"), "7d")
+	within, err := strictyaml.ParseDuration(text)
+	if err != nil {
+		return nil, fmt.Errorf("within is %w: it %w", admin.ErrQuery, err)
+	}
+	report, err := h.Desk.Report(ctx, within, 0)
+	return &view{Template: "report", Title: "Report", Data: struct {
+		Report *admin.Report
+		Within string
+	}{report, text}}, err
+}

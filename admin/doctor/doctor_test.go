@@ -1,0 +1,597 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"oncegate/config"
+	"oncegate/internal/fpmconf"
+	"oncegate/lock"
+	"oncegate/lock/memlock"
+	"oncegate/proxy/probe"
+)
+
+// find returns the finding about a thing, the gravest where there are several.
+func find(t *testing.T, r Report, what string) Finding {
+	t.Helper()
+	found := Finding{}
+	for _, f := range r {
+		if f.What == what && (found.What == "" || f.Verdict == Fault || f.Verdict == Warning && found.Verdict != Fault) {
+			found = f
+		}
+	}
+	if found.What == "" {
+		t.Fatalf("nothing is said of %s: %v", what, r)
+	}
+	return found
+}
+
+func want(t *testing.T, r Report, what string, v Verdict, text string) {
+	t.Helper()
+	if f := find(t, r, what); f.Verdict != v || !strings.Contains(f.Found, text) {
+		t.Errorf("%s: %s, %q (%s); want %s, ...%s...", what, f.Verdict, f.Found, f.Where, v, text)
+	}
+}
+
+// load makes a configuration of top-level lines and a route's lines.
+func load(t *testing.T, top, route string) *config.Config {
+	t.Helper()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "oncegate.yaml")
+	text := "version: 1\n" + top
+	if !strings.Contains(top, "upstream:") {
+		text += "upstream: http://127.0.0.1:1\n"
+	}
+	if !strings.Contains(top, "state_dir:") {
+		text += "state_dir: " + dir + "/state\n"
+	}
+	text += "routes:\n  stripe:\n    path: /stripe/webhook\n    provider: stripe\n    secrets: whsec_of_these_tests_only\n" + route
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := config.Load(config.Options{Path: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// A folder that this user can't write to, or make, is found before serve finds it.
+func TestStateDirOfAnother(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(dir+"/there", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for at, text := range map[string]string{
+		"/there":        "can't be written to by this user: permission denied",
+		"/there/a/b":    "can't be made: " + dir + "/there: permission denied",
+		"/not/there/at": "can't be made: " + dir + ": permission denied",
+	} {
+		var requested string
+		denied := func(dir string) error { requested = dir; return fs.ErrPermission }
+		o := Options{Config: load(t, "state_dir: "+dir+at+"\n", ""), writable: denied}
+		want(t, Examine(t.Context(), o), "state_dir", Fault, text)
+		if _, err := os.Stat(requested); err != nil {
+			t.Errorf("asked about a folder that is not there: %v", err)
+		}
+	}
+	if err := mayWrite(dir); err != nil {
+		t.Errorf("its own folder: %v", err)
+	}
+	if err := mayWrite(dir + "/nowhere"); err == nil {
+		t.Error("a folder that is not there")
+	}
+}
+
+// A store is a memory store that says of itself what a test wants.
+type store struct {
+	*memlock.Store
+	weak          []lock.Weakness
+	checks        error
+	refuses       bool
+	ahead         time.Duration
+	nothingIsKept bool
+}
+
+func newStore() *store { return &store{Store: memlock.New()} }
+
+func (s *store) Check(context.Context) ([]lock.Weakness, error) { return s.weak, s.checks }
+
+func (s *store) Now(context.Context) (time.Time, error) { return time.Now().Add(s.ahead), nil }
+
+func (s *store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	if s.refuses || s.nothingIsKept {
+		results := make([]lock.Result, len(batch))
+		if s.refuses {
+			results[0].Err = errors.New("permission denied")
+		}
+		return results, nil
+	}
+	return s.Store.Apply(ctx, batch)
+}
+
+func TestStore(t *testing.T) {
+	for name, c := range map[string]struct {
+		store   *store
+		what    string
+		verdict Verdict
+		text    string
+	}{
+		"well":            {newStore(), "store", OK, "lets claims be written"},
+		"clock":           {newStore(), "clock", OK, "apart"},
+		"clock differs":   {&store{Store: memlock.New(), ahead: 10 * time.Second}, "clock", Warning, "10s apart"},
+		"clock is wrong":  {&store{Store: memlock.New(), ahead: -time.Hour}, "clock", Fault, "refused as out of time"},
+		"out of reach":    {&store{Store: memlock.New(), checks: fmt.Errorf("dial: %w", lock.ErrUnavailable)}, "store", Fault, "can't be asked"},
+		"unfit":           {&store{Store: memlock.New(), checks: fmt.Errorf("no table: %w", lock.ErrUnfit)}, "store", Fault, "no table"},
+		"weak":            {&store{Store: memlock.New(), weak: []lock.Weakness{{Name: "eviction", Detail: "it evicts"}}}, "store", Fault, "eviction: it evicts"},
+		"weak, not known": {&store{Store: memlock.New(), weak: []lock.Weakness{{Name: "eviction", Unknown: true}}}, "store", Warning, "eviction"},
+		"many lines":      {&store{Store: memlock.New(), checks: errors.New("failed to connect:\n\tone: refused\n\ttwo: refused")}, "store", Fault, "failed to connect: one: refused; two: refused"},
+		"no right":        {&store{Store: memlock.New(), refuses: true}, "store", Fault, "can't be written to: permission denied"},
+		"keeps nothing":   {&store{Store: memlock.New(), nothingIsKept: true}, "store", Fault, "not applied"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := Examine(t.Context(), Options{Config: load(t, "", ""), Store: c.store})
+			want(t, r, c.what, c.verdict, c.text)
+		})
+	}
+	t.Run("accepted", func(t *testing.T) {
+		s := &store{Store: memlock.New(), weak: []lock.Weakness{{Name: "eviction", Detail: "it evicts"}}}
+		c := load(t, "store: {url: sqlite, accept_weak: [eviction]}\n", "")
+		want(t, Examine(t.Context(), Options{Config: c, Store: s}), "store", Warning, "accepted")
+	})
+	t.Run("what it writes is gone soon", func(t *testing.T) {
+		s := newStore()
+		c := load(t, "", "")
+		Examine(t.Context(), Options{Config: c, Store: s})
+		s.Advance(2 * time.Second)
+		records, err := s.List(t.Context(), lock.Filter{Namespace: c.Namespace}, lock.Cursor{}, 10)
+		if err != nil || len(records) != 0 {
+			t.Errorf("%d records are left, %v", len(records), err)
+		}
+	})
+}
+
+func TestFileSystem(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind    string
+		known   bool
+		verdict Verdict
+	}{
+		"local": {"", true, OK}, "NFS": {"NFS", true, Fault}, "not known": {"", false, Warning},
+	} {
+		t.Run(name, func(t *testing.T) {
+			requested := ""
+			o := Options{Config: load(t, "", ""), fileSystem: func(path string) (string, bool) {
+				requested = path
+				return c.kind, c.known
+			}}
+			want(t, Examine(t.Context(), o), "file system", c.verdict, c.kind)
+			if want := filepath.Dir(o.Config.StateDir); requested != want {
+				t.Errorf("asked about %s; the nearest folder that is there is %s", requested, want)
+			}
+		})
+	}
+}
+
+func TestFiles(t *testing.T) {
+	modes := func(t *testing.T, config, secret, state os.FileMode) Report {
+		dir := t.TempDir()
+		file, key := filepath.Join(dir, "oncegate.yaml"), filepath.Join(dir, "key")
+		text := fmt.Sprintf("version: 1\nupstream: http://127.0.0.1:1\nstate_dir: %s/state\nroutes:\n  stripe: {path: /s, provider: stripe, secrets: \"file:%s\"}\n", dir, key)
+		for _, err := range []error{
+			os.WriteFile(file, []byte(text), 0o600), os.WriteFile(key, []byte("whsec_of_these_tests_only\n"), 0o600), os.Mkdir(dir+"/state", 0o700),
+			os.Chmod(file, config), os.Chmod(key, secret), os.Chmod(dir+"/state", state),
+		} {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		return Examine(t.Context(), Options{Config: loadFile(t, file)})
+	}
+	for name, c := range map[string]struct {
+		config, secret, state os.FileMode
+		what                  string
+		verdict               Verdict
+	}{
+		"tight":                     {0o644, 0o600, 0o700, "files", OK},
+		"the configuration by all":  {0o666, 0o600, 0o700, "files", Fault},
+		"a secret by the group":     {0o600, 0o640, 0o700, "files", OK},
+		"a secret read by all":      {0o600, 0o644, 0o700, "files", Warning},
+		"a secret written by group": {0o600, 0o660, 0o700, "files", Fault},
+		"state":                     {0o600, 0o600, 0o700, "state_dir", OK},
+		"state read by all":         {0o600, 0o600, 0o755, "state_dir", Warning},
+		"state written by all":      {0o600, 0o600, 0o777, "state_dir", Fault},
+	} {
+		t.Run(name, func(t *testing.T) { want(t, modes(t, c.config, c.secret, c.state), c.what, c.verdict, "") })
+	}
+}
+
+// TestReadableSecrets: secrets that stand in the configuration itself are nobody
+// else's to read.
+func TestReadableSecrets(t *testing.T) {
+	for name, c := range map[string]struct {
+		secret, store string
+		mode          os.FileMode
+		verdict       Verdict
+	}{
+		"a secret, read by all":            {"whsec_literal_of_tests_9x", "", 0o644, Fault},
+		"a secret, read by the group":      {"whsec_literal_of_tests_9x", "", 0o640, OK},
+		"a password, read by all":          {"${S}", "namespace: shop\nstore: postgres://once:pa55word@db.example/once\n", 0o644, Fault},
+		"a password's variable":            {"${S}", "namespace: shop\nstore: postgres://once:${P}@db.example/once\n", 0o644, OK},
+		"a secret's variable, read by all": {"${S}", "", 0o644, OK},
+	} {
+		t.Run("S16 "+name, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "oncegate.yaml")
+			text := fmt.Sprintf("version: 1\nupstream: http://127.0.0.1:1\nstate_dir: %s\n%sroutes:\n  stripe: {path: /s, provider: stripe, secrets: \"%s\"}\n", t.TempDir(), c.store, c.secret)
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.Chmod(file, c.mode); err != nil {
+				t.Fatal(err)
+			}
+			loaded, err := config.Load(config.Options{Path: file, Env: []string{"S=whsec_from_elsewhere_9x3f", "P=fromelsewhere"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var r Report
+			r.files(Options{inPod: func() bool { return false }, Config: loaded})
+			want(t, r, "files", c.verdict, "")
+		})
+	}
+}
+
+func loadFile(t *testing.T, file string) *config.Config {
+	t.Helper()
+	c, err := config.Load(config.Options{Path: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestStateDirInARelease(t *testing.T) {
+	dir := t.TempDir()
+	release := dir + "/releases/20260102/storage"
+	if err := os.MkdirAll(release, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(dir+"/releases/20260102", dir+"/current"); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		top     string
+		verdict Verdict
+	}{
+		"a release":        {"state_dir: " + release + "\n", Fault},
+		"through a link":   {"state_dir: " + dir + "/current/storage\n", Fault},
+		"beside the root":  {"state_dir: /srv/shop/storage\nupstream: fcgi://127.0.0.1:1?root=/srv/shop/public\n", Fault},
+		"outside the app":  {"state_dir: " + dir + "/state\nupstream: fcgi://127.0.0.1:1?root=/srv/shop/public\n", OK},
+		"a similar prefix": {"state_dir: /srv/shop-state\nupstream: fcgi://127.0.0.1:1?root=/srv/shop/public\n", OK},
+	} {
+		t.Run(name, func(t *testing.T) {
+			anywhere := func(string) error { return nil }
+			want(t, Examine(t.Context(), Options{Config: load(t, c.top, ""), writable: anywhere}), "state_dir", c.verdict, "")
+		})
+	}
+}
+
+func TestSenders(t *testing.T) {
+	for name, c := range map[string]struct {
+		top, route, what string
+		verdict          Verdict
+		text             string
+	}{
+		"retention":                   {"", "", "retention", OK, "35d; the sender retries for 3d"},
+		"retention accepted":          {"store: {url: sqlite, accept_weak: [retention]}\n", "    retention: 1d\n", "retention", Warning, "accepted"},
+		"never retried":               {"", "    retry_window: 0s\n", "retention", OK, "never retries"},
+		"wait":                        {"", "", "wait", OK, "waits up to 8s"},
+		"how long is not known":       {"", "    sender_timeout: 0s\n", "wait", Warning, "not known"},
+		"a route that is only seen":   {"", "    mode: observe\n", "route", Warning, "observe"},
+		"a route that is off":         {"", "    mode: off\n", "route", Warning, "off"},
+		"a route that is not checked": {"", "  own: {path: /own, verify: none, key: {json: /id}}\n", "secrets", Warning, "not verified"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			want(t, Examine(t.Context(), Options{Config: load(t, c.top, c.route)}), c.what, c.verdict, c.text)
+		})
+	}
+}
+
+func TestLimits(t *testing.T) {
+	file := func(t *testing.T, text string) string {
+		name := filepath.Join(t.TempDir(), "settings.conf")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	const www = "[global]\nerror_log = x\n[www]\nlisten = /run/php.sock\n"
+	for name, c := range map[string]struct {
+		top, fpm, nginx string
+		verdict         Verdict
+		text            string
+	}{
+		"three quarters":    {"", www + "request_terminate_timeout = 90s", "", OK, "ends a request after 1m30s"},
+		"a second more":     {"", www + "request_terminate_timeout = 91s", "", Fault, "may work for 2m2s"},
+		"the same":          {"", www + "request_terminate_timeout=2m ; two", "", Fault, "may work for 2m40s"},
+		"without a unit":    {"", www + "request_terminate_timeout = 60", "", OK, "1m0s"},
+		"none":              {"", www, "", Warning, "no request_terminate_timeout"},
+		"commented out":     {"", www + ";request_terminate_timeout = 30", "", Warning, "no request_terminate_timeout"},
+		"longer":            {"", www + "request_terminate_timeout = 5m", "", Fault, "longer than app_limit"},
+		"app_limit is 0":    {"app_limit: 0s\n", www + "request_terminate_timeout = 60", "", Fault, "app_limit is 0"},
+		"another pool's":    {"upstream: fcgi+unix:/run/other.sock?root=/x\n", www, "", Skipped, "no PHP-FPM pool"},
+		"its own of two":    {"upstream: fcgi+unix:/run/b.sock?root=/x\n", www + "request_terminate_timeout=1d\n[b]\nlisten=/run/$pool.sock\nrequest_terminate_timeout = 60", "", OK, "1m0s"},
+		"one of two":        {"", www + "request_terminate_timeout=60\n[b]\nlisten=9000\nrequest_terminate_timeout = 1h", "", Warning, "longer than app_limit"},
+		"no file":           {"", "", "", Skipped, "no PHP-FPM pool"},
+		"nginx waits less":  {"", www + "request_terminate_timeout=60", "location / {\n  fastcgi_read_timeout 60;\n}", Warning, "fastcgi_read_timeout is 1m0s"},
+		"nginx waits":       {"", www + "request_terminate_timeout=60", "proxy_read_timeout 3m;", OK, ""},
+		"nginx, commented":  {"", www + "request_terminate_timeout=60", "# proxy_read_timeout 1s;", OK, ""},
+		"nginx, on a line":  {"", www + "request_terminate_timeout=60", "location / { proxy_read_timeout 500ms; }", Warning, "500ms"},
+		"not a pool at all": {"", "\x00\xff[", "", Skipped, "no PHP-FPM pool"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := Options{Config: load(t, c.top, "")}
+			if c.fpm != "" {
+				o.FPM = []string{file(t, c.fpm)}
+			}
+			if c.nginx != "" {
+				o.Nginx = []string{file(t, c.nginx)}
+			}
+			want(t, Examine(t.Context(), o), "app_limit", c.verdict, c.text)
+		})
+	}
+}
+
+func TestDisplayErrors(t *testing.T) {
+	for lines, warned := range map[string]bool{
+		"php_flag[display_errors] = on":                                       true,
+		"php_admin_value[display_errors] = stderr":                            true,
+		"php_admin_flag[display_errors] = on\nphp_flag[display_errors] = off": true,
+		"php_admin_flag[display_errors] = Off\nphp_flag[display_errors] = on": false,
+		"php_flag[display_errors] = on\nphp_flag[display_errors] = off":       true,
+		"php_value[display_errors] = 0":                                       false,
+		";php_flag[display_errors] = on":                                      false,
+	} {
+		name := filepath.Join(t.TempDir(), "www.conf")
+		if err := os.WriteFile(name, []byte("[www]\n"+lines), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		found := false
+		for _, f := range Examine(t.Context(), Options{Config: load(t, "", ""), FPM: []string{name}}) {
+			found = found || f.What == "php" && f.Verdict == Warning
+		}
+		if found != warned {
+			t.Errorf("%q: warned: %v", lines, found)
+		}
+	}
+}
+
+// TestFilesOfAPool: PHP-FPM takes the last time of a pool's, but its first display_errors.
+func TestFilesOfAPool(t *testing.T) {
+	const www, zz, other = "8.2/pool.d/www.conf", "8.2/pool.d/zz.conf", "8.3/pool.d/zz.conf"
+	const ini, more = "8.2/php.ini", "8.2/conf.d/99.ini"
+	const longer, on, off = "request_terminate_timeout = 600\n", "php_admin_flag[display_errors] = on\n", "php_admin_flag[display_errors] = off\n"
+	for name, c := range map[string]struct {
+		files    map[string]string
+		limit    Verdict
+		displays bool
+	}{
+		"a later file":         {map[string]string{zz: "[www]\n" + longer + on}, Fault, true},
+		"in another case":      {map[string]string{zz: "[WWW]\n" + longer}, Fault, false},
+		"an earlier file":      {map[string]string{"8.2/pool.d/a.conf": "[www]\n" + longer}, OK, false},
+		"another folder":       {map[string]string{other: "[www]\n" + longer + on}, OK, false},
+		"turned off too late":  {map[string]string{www: on, zz: "[www]\n" + off}, OK, true},
+		"turned on too late":   {map[string]string{www: off, zz: "[www]\n" + on}, OK, false},
+		"php.ini":              {map[string]string{ini: "[PHP]\ndisplay_errors = On ; for now"}, OK, true},
+		"php.ini says nothing": {map[string]string{ini: "; display_errors = Off"}, OK, true},
+		"php.ini says no":      {map[string]string{ini: "display_errors = Off\n[PATH=/srv/x]\ndisplay_errors = On"}, OK, false},
+		"conf.d overrules it":  {map[string]string{ini: "display_errors = Off", more: "display_errors='1'"}, OK, true},
+		"the pool overrules":   {map[string]string{ini: "display_errors = On", www: off}, OK, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, files := t.TempDir(), fstest.MapFS{}
+			o := Options{Config: load(t, "upstream: fcgi://127.0.0.1:9000?root=/x\n", "")}
+			c.files[www] = "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\n" + c.files[www]
+			for name, text := range c.files {
+				if files[name] = (&fstest.MapFile{Data: []byte(text)}); strings.HasSuffix(name, ".conf") {
+					o.FPM = append(o.FPM, filepath.Join(dir, name))
+				}
+			}
+			if err := os.CopyFS(dir, files); err != nil {
+				t.Fatal(err)
+			}
+			var r Report
+			r.limits(o)
+			want(t, r, "app_limit", c.limit, "")
+			if strings.Contains(fmt.Sprint(r), "display_errors is on") != c.displays {
+				t.Error(r)
+			}
+		})
+	}
+}
+
+func TestNginxPast(t *testing.T) {
+	for text, warned := range map[string]bool{
+		"upstream o {\n server 127.0.0.1:8080 max_fails=0;\n server 127.0.0.1:8081 backup;\n}": true,
+		"upstream o { server unix:/run/o.sock; server 127.0.0.1:8081 backup max_fails=1; }":    true,
+		"error_page 502 504 = @direct;":                            true,
+		"error_page 500 502 503 =200 /x.php;":                      true,
+		"error_page 500 502 503 504 /50x.html;":                    false,
+		"upstream o { server 127.0.0.1:8080; } # server x backup;": false,
+		"# server 127.0.0.1:8081 backup;":                          false,
+		"error_page 404 /index.php;":                               false,
+		"server_name backup.example;":                              false,
+	} {
+		t.Run("S04 "+text, func(t *testing.T) {
+			name := filepath.Join(t.TempDir(), "nginx.conf")
+			if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			report := Examine(t.Context(), Options{Config: load(t, "", ""), Nginx: []string{name}})
+			found := false
+			for _, f := range report {
+				found = found || f.What == "nginx" && f.Verdict == Warning
+			}
+			if found != warned {
+				t.Errorf("warned: %v, want %v", found, warned)
+			}
+		})
+	}
+}
+
+func TestUpstream(t *testing.T) {
+	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.RequestURI, "webhook") {
+			t.Errorf("a handler that takes any method ran for %s %s", r.Method, r.URL)
+		}
+	}))
+	defer app.Close()
+	gate := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !probe.IsPing(r) || r.Host != "shop.example" {
+			t.Errorf("%s %s %s", r.Method, r.URL, r.Host)
+		}
+		probe.Pong(w)
+	}))
+	defer gate.Close()
+	root := func(scripts ...string) string {
+		dir, files := t.TempDir(), fstest.MapFS{}
+		for _, name := range scripts {
+			files[name] = &fstest.MapFile{}
+		}
+		if err := os.CopyFS(dir, files); err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
+	port := strings.TrimPrefix(app.URL, "http://")
+	for name, c := range map[string]struct {
+		top     string
+		verdict Verdict
+		text    string
+	}{
+		"there":        {"upstream: " + app.URL + "\n", OK, "accepts connections"},
+		"not there":    {"upstream: http://127.0.0.1:1\n", Fault, "connection refused"},
+		"no socket":    {"upstream: http+unix:/nowhere.sock\n", Fault, "no such file"},
+		"no front":     {"upstream: fcgi://" + port + "?root=" + root() + "\n", Warning, "index.php can't be looked at"},
+		"a front":      {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/other.php") + "\n", OK, "index.php is there"},
+		"a script":     {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/webhook.php") + "\n", Warning, "stripe/webhook.php never runs"},
+		"a folder":     {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/webhook/index.php") + "\n", Warning, "webhook/index.php never runs"},
+		"leads back":   {"public_url: https://shop.example\nupstream: " + gate.URL + "\n", Fault, "leads back to oncegate"},
+		"no TLS there": {"upstream: https://" + port + "\n", Fault, "can't be reached"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			want(t, Examine(t.Context(), Options{Config: load(t, c.top, ""), Timeout: time.Minute}), "upstream", c.verdict, c.text)
+		})
+	}
+}
+
+func TestParsePublic(t *testing.T) {
+	for text, ok := range map[string]bool{
+		"https://shop.example": true, "http://127.0.0.1:80/": true, "shop.example": false, "ftp://shop.example": false, "https://": false,
+		"https://user:secret@shop.example": false, "https://shop.example/path": false, "https://shop.example?x": false, "https://shop.example#x": false, "%zz": false,
+	} {
+		err := ParsePublic(text)
+		if (err == nil) != ok {
+			t.Errorf("%s: %v", text, err)
+		}
+		if err != nil && strings.Contains(err.Error(), "secret") {
+			t.Error("the error quotes what was given")
+		}
+	}
+}
+
+func TestLocalRules(t *testing.T) {
+	const behind = "    set_real_ip_from 127.0.0.1;\n    real_ip_header X-Real-IP;\n"
+	for name, c := range map[string]struct {
+		nginx   string
+		verdict Verdict
+	}{
+		"a status page":              {"location /status {\n  allow 127.0.0.1;\n  deny all;\n}\n", Warning},
+		"on one line":                {"location /status { allow 127.0.0.1; deny all; stub_status; }\n", Warning},
+		"a prefix":                   {"allow 127.0.0.0/8;\n", Warning},
+		"IPv6":                       {"allow ::1;\n", Warning},
+		"a comparison":               {"if ($remote_addr != 127.0.0.1) { return 403; }\n", Warning},
+		"a pattern":                  {"if ($remote_addr ~ ^127\\.0\\.0) { set $local 1; }\n", Warning},
+		"geo":                        {"geo $local {\n  default 0;\n  127.0.0.1 1;\n}\n", Warning},
+		"the client's address known": {behind + "location /status { allow 127.0.0.1; deny all; }\n", OK},
+		"from another machine":       {"set_real_ip_from 10.0.0.1;\nreal_ip_header X-Real-IP;\nallow 127.0.0.1;\n", Warning},
+		"a comment":                  {"# allow 127.0.0.1;\n  proxy_pass http://127.0.0.1:8080; # allow 127.0.0.1;\n", ""},
+		"other addresses":            {"allow 10.0.0.0/8;\nserver 127.0.0.1:8081 backup;\nlisten 127.0.0.1:8081;\n", ""},
+	} {
+		t.Run("S10 "+name, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "site")
+			if err := os.WriteFile(file, []byte(c.nginx), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			got := Verdict("")
+			for _, f := range Examine(t.Context(), Options{Config: load(t, "", ""), Nginx: []string{file}}) {
+				if f.What == "local" {
+					got = f.Verdict
+				}
+			}
+			if got != c.verdict {
+				t.Errorf("got %q, want %q", got, c.verdict)
+			}
+			for _, f := range Examine(t.Context(), Options{Config: load(t, "upstream: fcgi://127.0.0.1:1?root=/app/public\n", ""), Nginx: []string{file}}) {
+				if f.What == "local" {
+					t.Errorf("over FastCGI: %+v", f)
+				}
+			}
+		})
+	}
+	t.Run("S10 nobody in front is believed", func(t *testing.T) {
+		want(t, Examine(t.Context(), Options{Config: load(t, "", "")}), "client", Warning, "names nobody")
+		for _, top := range []string{"trusted_proxies: 127.0.0.1\n", "listen: 0.0.0.0:8080\n"} {
+			for _, f := range Examine(t.Context(), Options{Config: load(t, top, "")}) {
+				if f.What == "client" {
+					t.Errorf("%s: %+v", top, f)
+				}
+			}
+		}
+	})
+}
+
+// Whatever a file of nginx's holds, doctor comes to an end with it.
+func FuzzNginx(f *testing.F) {
+	f.Add([]byte("allow 127.0.0.1;\nfastcgi_read_timeout 60s;\n"))
+	f.Add([]byte("\x00allow\xff ::1;proxy_read_timeout 99999999999999999999ms;"))
+	dir := f.TempDir()
+	c := &config.Config{Upstream: config.Upstream{Scheme: "http", Address: "127.0.0.1:1"}, Listen: "127.0.0.1:1"}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		file := filepath.Join(dir, "nginx")
+		if err := os.WriteFile(file, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var r Report
+		o := Options{Config: c, Nginx: []string{file}, FPM: []string{file}}
+		r.limits(o)
+		r.localRules(o)
+		for _, f := range r {
+			if strings.Contains(f.Found, "\n") {
+				t.Errorf("%+v", f)
+			}
+		}
+	})
+}
+
+// Whatever files of settings hold, they are read to an end.
+func FuzzPools(f *testing.F) {
+	f.Add([]byte("[www]\nlisten = x\nrequest_terminate_timeout = 10m\n"))
+	f.Add([]byte("[\n=\n[]"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		for _, p := range fpmconf.Append(nil, "www.conf", data) {
+			if p.Limit < 0 {
+				t.Errorf("a limit of %v", p.Limit)
+			}
+		}
+	})
+}

@@ -1,0 +1,129 @@
+package admin_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+func find(t *testing.T, d *admin.Desk, q admin.Query) admin.Page {
+	t.Helper()
+	page, err := d.Find(t.Context(), q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return page
+}
+
+func tagged(tags ...string) func(*lock.Record) { return func(r *lock.Record) { r.Tags = tags } }
+
+func TestPagingHoldsWhileEventsCome(t *testing.T) {
+	for _, sort := range append(admin.Sorts(), "") {
+		for _, state := range []string{"", "unknown,released"} {
+			t.Run("U11 "+sort+" "+state, func(t *testing.T) {
+				d, store, put := newDesk(t)
+				d.Evidence = nil
+				const n = 400
+				for i := range n {
+					put([]string{"stripe", "github"}[i%2], fmt.Sprint("evt_", i), []lock.State{lock.StateUnknown, lock.StateReleased}[i/2%2])
+				}
+				seen := map[string]int{}
+				for q := (admin.Query{Sort: sort, State: state, Limit: 90}); len(seen) == 0 || q.After != ""; {
+					page := find(t, d, q)
+					for _, c := range page.Claims {
+						if seen[c.Key]++; seen[c.Key] > 1 {
+							t.Fatalf("%s twice", c.Key)
+						}
+					}
+					q.After = page.Next
+					store.Advance(time.Second)
+					put("stripe", fmt.Sprint("new_", len(seen)), lock.StateUnknown)
+				}
+				for i := range n {
+					if seen[fmt.Sprint("evt_", i)] == 0 {
+						t.Fatalf("evt_%d was left out", i)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestTextAndTotals(t *testing.T) {
+	d, store, put := newDesk(t)
+	d.Scopes = func() []admin.Scope {
+		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, Tags: []string{"order", "customer"}}}
+	}
+	put("stripe", "evt_4471", lock.StateDone, tagged("amount=1.10", "order=4471"))
+	put("stripe", "evt_order", lock.StateDone, tagged("amount=2.20", "order=#4471"))
+	put("stripe", "evt_other", lock.StateDone, tagged("order=44710"))
+	store.Advance(time.Minute)
+	put("stripe", "evt_open", lock.StateUnknown, tagged("amount=5", "currency=jpy", "customer=4471"))
+	old := time.Now().Add(-time.Hour)
+	entries := []deliverylog.Entry{{Key: lock.KeyOf("shop", "stripe", "evt_order"), Tags: []string{"order=#4471"}, First: old, Last: old, Count: 7}}
+	for i := range 300 { // so that it is not among the latest
+		entries = append(entries, deliverylog.Entry{ID: deliverylog.ID{1, byte(i), byte(i >> 8)}, Key: lock.KeyOf("shop", "stripe", "x"), First: time.Now(), Last: time.Now()})
+	}
+	if err := d.Evidence.Write(t.Context(), entries); err != nil {
+		t.Fatal(err)
+	}
+	if got := find(t, d, admin.Query{Text: "4471", Totals: true, Limit: 1}).Totals; got.Count != 3 || len(got.Groups) != 2 || got.Money.String() != "3.30 + 5 JPY" {
+		t.Errorf("%+v", got)
+	}
+	quick := find(t, d, admin.Query{Text: "4471", Quick: true, Limit: 9})
+	if got := inOrder(quick); !slices.Equal(got, []string{"evt_open", "evt_order"}) || quick.Claims[1].Deliveries != 7 {
+		t.Errorf("by indexes: %+v", quick.Claims)
+	}
+	if got := inOrder(find(t, d, admin.Query{ChangedWithin: time.Minute, Sort: admin.SortNewest, Limit: 9})); !slices.Equal(got, []string{"evt_open"}) {
+		t.Errorf("changed: %v", got)
+	}
+}
+
+// U03 Whatever nothing else will move waits for a person.
+func TestNobodyElseWill(t *testing.T) {
+	d, store, put := newDesk(t)
+	d.Scopes = func() []admin.Scope {
+		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.WitnessUnknown}}
+	}
+	put("stripe", "the witness can't tell", lock.StateUnknown)
+	store.Advance(11 * time.Minute)
+	put("stripe", "the witness may yet", lock.StateUnknown)
+	put("renamed", "no route", lock.StateUnknown)
+	if got := inOrder(find(t, d, admin.Query{Held: true, Limit: 9})); !slices.Equal(got, []string{"the witness can't tell", "no route"}) {
+		t.Errorf("held: %v", got)
+	}
+}
+
+func TestRerunKeepsItsRateAndStopsAtThreeFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _, put := newDesk(t)
+		d.Evidence, d.Forwardable = nil, func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
+		runs := 0
+		d.Rerun = func(context.Context, string, []byte) (admin.Run, error) {
+			runs++
+			return admin.Run{Result: []string{"fresh", "failed"}[runs%2]}, nil
+		}
+		for i := range 9 {
+			put("stripe", fmt.Sprint(i), lock.StateUnknown, func(r *lock.Record) { r.Request = lock.Seal([]byte("POST")) })
+		}
+		decision, unknown := admin.Decision{Verb: "rerun", Who: "alice", Reason: "db: back", Rate: 2}, admin.Query{State: "unknown", Limit: 9}
+		for _, c := range find(t, d, unknown).Claims {
+			decision.Claims = append(decision.Claims, c.Ref())
+		}
+		began := time.Now()
+		outcomes, err := d.Decide(t.Context(), decision)
+		if err != nil || runs != 5 || time.Since(began) != 2*time.Second || outcomes[5].Code != "skipped" || find(t, d, unknown).Totals.Count != 4 {
+			t.Errorf("%d runs in %v: %+v, %v", runs, time.Since(began), outcomes, err)
+		}
+		if c := find(t, d, admin.Query{State: "released", Limit: 1}).Claims[0]; c.Why != "operator" || c.Operator != "alice" || c.OperatorReason != "db: back" {
+			t.Errorf("%+v", c)
+		}
+	})
+}

@@ -1,0 +1,72 @@
+// Package wording says what package operate knows in English. The terminal, the page and
+// the mail take their sentences and their columns from here, so that they can't disagree.
+//
+// All of it is plain text that may hold what a sender chose: whoever shows it escapes it.
+package wording
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"oncegate/telemetry/money"
+)
+
+// Span writes a duration in its two largest units: 45s, 5m02s, 2d23h.
+func Span(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d < time.Minute:
+		return fmt.Sprintf("%ds", max(0, d)/time.Second)
+	case d < time.Hour:
+		return fmt.Sprintf("%dm%02ds", d/time.Minute, d%time.Minute/time.Second)
+	case d < day:
+		return fmt.Sprintf("%dh%02dm", d/time.Hour, d%time.Hour/time.Minute)
+	}
+	return fmt.Sprintf("%dd%02dh", d/day, d%day/time.Hour)
+}
+
+// Relative writes a moment as "in 5m02s" or "45s ago".
+func Relative(at time.Time) string {
+	if left := time.Until(at); left > 0 {
+		return "in " + Span(left)
+	}
+	return Span(time.Since(at)) + " ago"
+}
+
+// UTC writes a moment to the minute.
+func UTC(at time.Time) string { return at.UTC().Format("Jan 2 15:04 UTC") }
+
+func both(at time.Time) string { return Relative(at) + " (" + UTC(at) + ")" }
+
+// Count writes a number with the words that go with it.
+func Count(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return money.Grouped(int64(n)) + " " + many
+}
+
+// Capital begins one of this package's phrases with a capital letter.
+func Capital(s string) string {
+	if s == "" || s[0] < 'a' || s[0] > 'z' {
+		return s
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
+}
+
+// Shortened cuts a text to so many characters.
+func Shortened(s string, limit int) string {
+	if runes := []rune(s); len(runes) > limit {
+		return string(runes[:limit-1]) + "…"
+	}
+	return s
+}
+
+// quoted is a text as one word of a POSIX shell.
+func quoted(s string) string {
+	if s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/") == "" {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

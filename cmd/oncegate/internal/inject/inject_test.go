@@ -1,0 +1,165 @@
+package inject
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const release = `# nothing
+---
+kind: Rollout
+metadata: {name: web}
+spec:
+  selector: {matchLabels: &labels {app: shop, part: web}}
+  template:
+    metadata: {labels: *labels}
+    spec:
+      <<: {volumes: [{name: own, secret: {defaultMode: 0440}}]}
+      containers: [{name: web, ports: [{name: http, containerPort: 8080}]}]
+---
+kind: StatefulSet
+metadata: {name: redis}
+spec: {template: {metadata: {labels: {app: shop, part: redis}}, spec: {containers: [{name: redis}]}}}
+---
+kind: Service
+metadata: {name: web}
+spec: {selector: {part: web}, ports: [{port: 9113}, {port: 80, targetPort: http}]}
+---
+kind: Service
+metadata: {name: redis, labels: {oncegate: sidecar}}
+spec: {selector: {part: redis}, ports: [{port: 6379}, {port: 8080}]}
+`
+
+func web() Options { return Options{Image: "oncegate:1", Workloads: []string{"web"}, AppPort: 8080} }
+
+// U05: a Service is turned only where it leads to the app, in pods with the sidecar.
+func TestRun(t *testing.T) {
+	var once, twice strings.Builder
+	if err := Run(strings.NewReader(release), &once, web()); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"[{port: 9113}, {port: 80, targetPort: 9179}]", "[{port: 6379}, {port: 8080}]", "image: oncegate:1", "defaultMode: 0440", "volumes:",
+		"matchLabels: {app: shop, part: web}", "labels: {app: shop, part: web, oncegate: sidecar}",
+		"selector: {part: web, oncegate: sidecar}", "selector: {part: redis}",
+	} {
+		if strings.Count(once.String(), want) != 1 {
+			t.Errorf("%s does not stand once in:\n%s", want, &once)
+		}
+	}
+	newer := web()
+	newer.Image = "oncegate:2"
+	err := Run(strings.NewReader(once.String()), &twice, newer)
+	if err != nil || strings.Count(twice.String(), "image:") != 1 || !strings.Contains(twice.String(), "image: oncegate:2") {
+		t.Errorf("a second time: %v\n%s", err, &twice)
+	}
+}
+
+func TestNoWayRound(t *testing.T) {
+	for name, service := range map[string]string{
+		"in a List": "{kind: List, items: [{kind: Service, spec: {selector: {part: web}, ports: [{port: 8080}]}}]}",
+		"headless":  "{kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {clusterIP: None, selector: {part: web}, ports: [{port: 8080}]}}",
+	} {
+		var out strings.Builder
+		err := Run(strings.NewReader(release+"---\n"+service), &out, web())
+		if err != nil || strings.Count(out.String(), "targetPort: 9179") != 2 {
+			t.Errorf("%s: %v\n%s", name, err, &out)
+		}
+	}
+}
+
+func TestHeadlessAlone(t *testing.T) {
+	in := strings.Replace(release, "{name: web}\nspec: {", "{name: web, labels: {oncegate: sidecar}}\nspec: {clusterIP: None, ", 1)
+	var out strings.Builder
+	if err := Run(strings.NewReader(in), &out, web()); err != nil || !strings.Contains(out.String(), "targetPort: 9179") {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}
+
+func TestServicesLeftAlone(t *testing.T) {
+	const worker = `---
+{kind: Deployment, metadata: {name: worker, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: worker}}, spec: {containers: [{name: php}]}}}}
+---
+`
+	for name, spec := range map[string]string{
+		"peers":                   "{clusterIP: None, selector: {part: web}, ports: [{port: 8080}, {port: 7946}]}",
+		"peers without a sidecar": "{clusterIP: None, selector: {app: shop}, ports: [{port: 8080}, {port: 7946}]}",
+		"the operators' page":     "{selector: {oncegate: sidecar}, ports: [{name: http, port: 9181, targetPort: 9181}]}",
+		"oncegate's metrics":      "{selector: {part: worker}, ports: [{port: 80, targetPort: oncegate-health}]}",
+		"the worker's metrics":    "{selector: {part: worker}, ports: [{port: 9113}]}",
+	} {
+		service := "{kind: Service, spec: " + spec + "}\n"
+		var out strings.Builder
+		if err := Run(strings.NewReader(release+worker+service), &out, web()); err != nil || !strings.HasSuffix(out.String(), service) {
+			t.Errorf("%s: %v\n%s", name, err, &out)
+		}
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	for want, edit := range map[string][2]string{
+		`also selects the pods of StatefulSet "redis"`: {"selector: {part: web}", "selector: {app: shop}"},
+		"no Service leads to port 8080":                {"containerPort: 8080", "containerPort: 80"},
+		"a headless one needs the label":               {"{selector: {part: web}", "{clusterIP: None, selector: {part: web}"},
+		`is called "web"`:                              {"{name: web}", "{name: www}"},
+		`no Service of StatefulSet "api" leads to port 8080`: {"# nothing", `
+{kind: StatefulSet, metadata: {name: api, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: api}}, spec: {containers: [{name: api}]}}}}
+---
+{kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {selector: {part: api}, ports: [{port: 3000}]}}`},
+		`Job "migrate", in which its port http is not the app's`: {"# nothing", `
+{kind: Job, metadata: {name: migrate, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: web}}, spec: {containers: [{name: php}]}}}}`},
+	} {
+		var out strings.Builder
+		err := Run(strings.NewReader(strings.Replace(release, edit[0], edit[1], 1)), &out, web())
+		if err == nil || !strings.Contains(err.Error(), want) || out.Len() > 0 {
+			t.Errorf("%v, and %d bytes; want %s", err, out.Len(), want)
+		}
+	}
+}
+
+func TestOneSidecarEverywhere(t *testing.T) {
+	for _, file := range []string{"deploy/k8s/sidecar/pods/sidecar.yaml", "deploy/helm/oncegate/templates/_sidecar.tpl"} {
+		text, err := os.ReadFile("../../../../" + file)
+		if err != nil || !bytes.HasSuffix(bytes.TrimSuffix(text, []byte("{{- end }}\n")), sidecarPatch) {
+			t.Errorf("%s does not hold cmd/oncegate/internal/inject/sidecar.yaml: change all three alike (%v)", file, err)
+		}
+	}
+}
+
+func FuzzRun(f *testing.F) {
+	f.Add(release)
+	f.Add("kind: Job\nx: &a [*a]")
+	f.Fuzz(func(t *testing.T, text string) {
+		var out strings.Builder
+		if Run(strings.NewReader(text), &out, web()) == nil {
+			if err := Run(strings.NewReader(out.String()), io.Discard, web()); err != nil {
+				t.Errorf("its own output: %v", err)
+			}
+		}
+	})
+}
+
+// FuzzOthersStay: a manifest that is none of ours says afterwards what it said.
+func FuzzOthersStay(f *testing.F) {
+	for _, text := range []string{">\n  a\n    b\n  c\n", ">-\n  a\n\n  b\n   c\n", ">+\n  a\n\n", "|\n\n  a\n", ">\n\n  a\n", "\n- |2\n    a\n  b\n", "|2\n  \ta\n  b\n"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		in := "kind: ConfigMap\ntext: " + text + "\n---\n" + release
+		var out strings.Builder
+		var before, after struct{ Text any }
+		if yaml.Unmarshal([]byte(in), &before) != nil || Run(strings.NewReader(in), &out, web()) != nil {
+			return
+		}
+		err := yaml.Unmarshal([]byte(out.String()), &after)
+		if was, is := fmt.Sprintf("%#v", before), fmt.Sprintf("%#v", after); err != nil || was != is {
+			t.Errorf("%s has become %s (%v)", was, is, err)
+		}
+	})
+}

@@ -1,0 +1,210 @@
+package setup
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/config"
+	"oncegate/internal/testenv"
+)
+
+// A rig is a host in a folder, with an app that is deployed by a link.
+type rig struct {
+	Host
+	dir string
+}
+
+const (
+	toPHP    = "fastcgi_pass 127.0.0.1:9000; "
+	mainSite = "server { listen 443 ssl; server_name shop.example; root DIR/current/public; "
+)
+
+func newRig(t *testing.T, http string) rig {
+	dir, err := filepath.EvalSymlinks(testenv.Dir(t))
+	must(t, err)
+	r := rig{Host{ConfigDir: dir + "/etc", UnitDir: dir + "/units", Nginx: dir + "/nginx.conf", Pools: []string{dir + "/pool.conf"}}, dir}
+	r.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
+	r.write(t, "pool.conf", "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\n")
+	r.write(t, "releases/1/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only\n")
+	r.write(t, "releases/1/public/stripe-webhook.php", "php://input")
+	must(t, os.Symlink("releases/1", dir+"/current"))
+	must(t, os.Symlink("current/public", dir+"/html"))
+	return r
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (r rig) write(t *testing.T, name, text string) {
+	must(t, put(filepath.Join(r.dir, name), content{Text: strings.ReplaceAll(text, "DIR", r.dir), Mode: 0o644}))
+}
+
+// plan returns a plan for a folder of the rig, and all that a person is told.
+func (r rig) plan(t *testing.T, folder string, o Options) (*Plan, string) {
+	o.Dir = filepath.Join(r.dir, folder)
+	if o.Kind == "" {
+		o.Kind = PHP
+	}
+	p, err := r.Plan(t.Context(), o)
+	return p, strings.ReplaceAll(fmt.Sprintln(p.Diff(), p.Report, err), r.dir, "DIR")
+}
+
+// keep writes a plan's files, and starts nothing.
+func (r rig) keep(t *testing.T, p *Plan) {
+	if p.Config == nil {
+		t.Fatalf("there is no plan: %v", p.Report)
+	}
+	all, err := p.withRecord()
+	must(t, err)
+	must(t, all.apply())
+}
+
+func wantTexts(t *testing.T, output string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(output, text) {
+			t.Errorf("%q is missing in:\n%s", text, output)
+		}
+	}
+}
+
+func TestOtherBlocksOfTheSite(t *testing.T) {
+	const other, same = "by other rules", "serves the app }"
+	for rules, want := range map[string]string{
+		toPHP:                                    same,
+		toPHP + "fastcgi_param HTTPS on;":        same,
+		toPHP + "fastcgi_param DB_DATABASE b;":   other,
+		toPHP + "set $tenant b;":                 other,
+		toPHP + "proxy_set_header X-Tenant b;":   other,
+		toPHP + "proxy_pass http://127.0.0.1:1;": other,
+		"fastcgi_pass 127.0.0.1:9001;":           other,
+	} {
+		t.Run(rules, func(t *testing.T) {
+			r := newRig(t, mainSite+"location / { "+toPHP+"} }\nserver { root DIR/current/public; location / { "+rules+" } }")
+			p, output := r.plan(t, "current", Options{})
+			wantTexts(t, output, want)
+			r.keep(t, p)
+			if _, again := r.plan(t, "current", Options{}); !strings.HasPrefix(again, " [") || !strings.Contains(again, want) {
+				t.Errorf("the second time:\n%s", again)
+			}
+		})
+	}
+	t.Run("one that has the snippet already", func(t *testing.T) {
+		r := newRig(t, mainSite+"}\nserver { root DIR/current/public; include snippets/oncegate.conf; set $tenant b; }")
+		_, output := r.plan(t, "current", Options{})
+		wantTexts(t, output, "DIR/nginx.conf:3: take the include")
+	})
+}
+
+func TestRulesAboutTheConnection(t *testing.T) {
+	const refused, taken = "would not hold behind oncegate", "+upstream oncegate"
+	for _, c := range []struct{ http, server, want string }{
+		{"geo $realip_remote_addr $cf { 173.245.48.0/20 1; }", "if ($cf != 1) { return 403; }", refused},
+		{"map $x $y { 1 1; } map $scheme $x { http 1; }", "location / { if ($y) { rewrite ^ https://$host permanent; } }", refused},
+		{"map $ssl_client_verify $realm { SUCCESS off; default staff; }", "auth_basic $realm;", refused},
+		{"", `set $at "${scheme}://$host"; if ($at != https://shop.example) { return 301 /; }`, refused},
+		{"", "if ($ssl_server_name != $host) { return 421; }", refused},
+		{"", "if ($scheme = http) { return 301 https://$host; }", taken},
+		{"map $scheme $tls { https on; } map $host $tls_host { a 1; }", "fastcgi_param HTTPS $tls; if ($tls_host) { return 403; }", taken},
+		{"geo $banned { 10.0.0.0/8 1; }", "if ($banned) { return 403; }", taken},
+	} {
+		t.Run(c.server, func(t *testing.T) {
+			_, output := newRig(t, c.http+mainSite+c.server+"}").plan(t, "current", Options{})
+			wantTexts(t, output, c.want)
+		})
+	}
+}
+
+func TestSecretsOutliveTheRelease(t *testing.T) {
+	for _, c := range []struct{ root, given string }{
+		{"current/public", "releases/1"}, {"html", "releases/1"}, {"releases/1/public", "current"},
+	} {
+		t.Run(c.root, func(t *testing.T) {
+			_, output := newRig(t, "server { server_name shop.example; root DIR/"+c.root+"; }").plan(t, c.given, Options{})
+			wantTexts(t, output, "+(a link to DIR/current/.env)")
+		})
+	}
+	t.Run("a link to the release is moved", func(t *testing.T) {
+		r := newRig(t, "server { server_name shop.example; root DIR/releases/1/public; }")
+		p, _ := r.plan(t, "releases/1", Options{})
+		r.keep(t, p)
+		r.write(t, "nginx.conf", "http { include conf.d/*.conf; "+mainSite+"} }")
+		p, output := r.plan(t, "releases/1", Options{})
+		wantTexts(t, output, "+(a link to DIR/current/.env)")
+		if before := p.Files[r.envFile()].Before; before.exists() {
+			t.Errorf("undo would leave %v", before)
+		}
+	})
+}
+
+func TestAppLimit(t *testing.T) {
+	r := newRig(t, mainSite+toPHP+"}")
+	_, output := r.plan(t, "current", Options{AppLimit: 10 * time.Second})
+	wantTexts(t, output, "+request_terminate_timeout = 10s", "+app_limit: 14s")
+	p, output := r.plan(t, "current", Options{})
+	wantTexts(t, output, "+app_limit: 80s", "{app_limit DIR/pool.conf ok")
+	r.keep(t, p)
+	written := p.Files[r.configFile()].Written.Text
+	for _, edited := range []string{strings.Replace(written, "app_limit: 80s", "app_limit: 60s", 1), written + "    app_limit: 0s\n"} {
+		r.write(t, "etc/oncegate.yaml", edited)
+		_, output = r.plan(t, "current", Options{})
+		wantTexts(t, output, "{app_limit DIR/pool.conf fault", "set app_limit: 80s")
+	}
+}
+
+func TestTimeToStop(t *testing.T) {
+	r := newRig(t, mainSite+toPHP+"}")
+	p, output := r.plan(t, "current", Options{})
+	wantTexts(t, output, "+drain_timeout: 80s", "+TimeoutStopSec=110s", "+Environment=ONCEGATE_KILLED_AFTER=110s")
+	r.keep(t, p)
+	r.write(t, "etc/oncegate.yaml", p.Files[r.configFile()].Written.Text+"store_timeout: 25s\nlease: 5m\n")
+	_, output = r.plan(t, "current", Options{})
+	wantTexts(t, output, "+TimeoutStopSec=115s", "+Environment=ONCEGATE_KILLED_AFTER=115s")
+}
+
+// After a purge that has spared an inbox, the configuration is there and the drop-in may not be.
+func TestBareUnitAllowsTheDrain(t *testing.T) {
+	find := func(file, pattern string) string {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		return string(regexp.MustCompile(pattern).Find(text))
+	}
+	killed := find("../../../../deploy/linux/oncegate.service", `ONCEGATE_KILLED_AFTER=\w+`)
+	wantTexts(t, find("../../../../deploy/linux/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(killed, "ONCEGATE_KILLED_AFTER"))
+	r := newRig(t, mainSite+toPHP+"}")
+	p, _ := r.plan(t, "current", Options{AppLimit: time.Hour}) // the longest that init writes
+	r.keep(t, p)
+	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../../../docs/laravel-vps.md", `(?s)version: 1\n.*?routes:\n`) +
+		"  stripe: {path: /hook, provider: stripe, secrets: whsec_of_these_tests_only}\n"} {
+		r.write(t, "etc/oncegate.yaml", text)
+		_, err := config.Load(config.Options{Path: r.configFile(), EnvFile: r.envFile(), Env: []string{killed}})
+		must(t, err)
+	}
+}
+
+func TestPoolInTwoFiles(t *testing.T) {
+	r := newRig(t, mainSite+toPHP+"}")
+	r.write(t, "zz.conf", "[www]\nrequest_terminate_timeout = 600\n")
+	r.Pools = append(r.Pools, r.dir+"/zz.conf")
+	_, output := r.plan(t, "current", Options{})
+	wantTexts(t, output, "+app_limit: 800s")
+	_, output = r.plan(t, "current", Options{AppLimit: 10 * time.Second})
+	wantTexts(t, output, "request_terminate_timeout = 600\n+request_terminate_timeout = 10s")
+}
+
+func TestOptionalSegments(t *testing.T) {
+	r := newRig(t, mainSite+"}")
+	must(t, os.Chmod(r.dir, 0o755)) // artisan is not run as root
+	r.write(t, "current/artisan", `[{"method":"POST","uri":"stripe/webhook/{configKey?}"}]`)
+	_, output := r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/connect"}})
+	wantTexts(t, output, "{webhook /stripe/webhook/{configKey?} warning", `+    path: "/stripe/webhook"`, `+    path: "/stripe/webhook/connect"`)
+}

@@ -1,0 +1,41 @@
+package storedrequest
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"oncegate/config"
+	"oncegate/delivery"
+)
+
+// U08 A kept request is shown without anything by which it could be sent again.
+func TestRedacted(t *testing.T) {
+	signature := strings.Repeat("ab", 32)
+	c, err := config.Load(config.Options{
+		Env:   []string{"HOME=" + t.TempDir(), "MAILGUN_WEBHOOK_SECRET=key-0123456789abcdef0123456789abcdef", "ONCEGATE_REDACT=X-Tenant"},
+		Flags: config.Flags{Upstream: "http://127.0.0.1:1", Routes: []string{"mailgun=/hook"}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	kept := Marshal(&delivery.Delivery{
+		Method: "POST", Target: "/hook?shop=visible&api_%6Bey=HIDDEN",
+		Header: http.Header{
+			"Authorization": {"Bearer HIDDEN"}, "Cookie": {"a=HIDDEN"}, "X_tenant": {"HIDDEN"}, "X-Api-Token": {"HIDDEN"},
+			"User-Agent": {"visible"}, "Content-Type": {"application/json"},
+		},
+		Body: fmt.Appendf(nil, `{"signature":{"timestamp":"1500000000","token":%q,"signature":%q},"event-data":{"id":"visible"}}`, strings.Repeat("c", 50), signature),
+	})
+	d, err := Redacted(c.Routes, kept)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if shown := fmt.Sprint(d.Target, d.Header, string(d.Body)); strings.Contains(shown, "HIDDEN") || strings.Contains(shown, signature) || strings.Count(shown, "visible") != 3 {
+		t.Errorf("shown: %s", shown)
+	}
+	if d, err := Redacted(nil, kept); err == nil {
+		t.Errorf("shown although no route says what is secret: %+v", d)
+	}
+}

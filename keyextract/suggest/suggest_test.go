@@ -1,0 +1,160 @@
+package suggest
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+
+	"oncegate/delivery"
+	"oncegate/internal/strictyaml"
+	"oncegate/keyextract"
+)
+
+// Each line is a capture: a body, then headers and "event: NAME", behind " | ".
+var proposals = []struct{ name, captures, events, rule string }{
+	{"an event's ID beside a thing's", `
+		{"id":"e1","type":"paid","pending_webhooks":2,"data":{"id":"o1"}} | X-Signature: a
+		{"id":"e1","type":"paid","pending_webhooks":1,"data":{"id":"o1"}} | X-Signature: b
+		{"id":"e2","type":"sent","pending_webhooks":1,"data":{"id":"o2"}} | X-Signature: c`,
+		"[[1 2] [3]]", "key: - {json: /id}"},
+	{"the outer ID is the delivery's", `
+		{"id":1,"attempt":1,"event":{"id":"a"}}
+		{"id":2,"attempt":2,"event":{"id":"a"}}
+		{"id":3,"attempt":1,"event":{"id":"b"}}`,
+		"[[1 2] [3]]", "key: - {json: /event/id}"},
+	{"one call of an API makes two events", `
+		{"id":"e1","type":"paid","request":{"idempotency_key":"a"}}
+		{"id":"e2","type":"paid","request":{"idempotency_key":"b"}}`,
+		"[[1] [2]]", "key: - {json: /id}"},
+	{"two tickets for one concert", `
+		{"id":"e1","data":{"event_id":"a"}}
+		{"id":"e2","data":{"event_id":"a"}}
+		{"id":"e3","data":{"event_id":"b"}}`,
+		"[[1] [2] [3]]", "key: - {json: /id}"},
+	{"two tickets, in a form", `
+		id=e1&data[event_id]=a
+		id=e2&data[event_id]=a`,
+		"[[1] [2]]", "key: - {form: id}"},
+	{"no ID, and an amount that fits by chance", `
+		order_id=1&status=paid&amount=5&timestamp=1
+		order_id=1&status=paid&amount=5&timestamp=2
+		order_id=1&status=refunded&amount=3&timestamp=3
+		order_id=2&status=paid&amount=7&timestamp=4`,
+		"[[1 2] [3] [4]]", "key: - {form: status} - {form: order_id}"},
+	{"a thing's ID that fits by chance", `
+		{"orderId":1,"status":"paid"}
+		{"orderId":2,"status":"paid"}`,
+		"[[1] [2]]", "key: - {json: /status} - {json: /orderId}"},
+	{"an endpoint's ID names no event", `
+		{"order_id":1,"updated_at":1} | X-Webhook-Id: w
+		{"order_id":1,"updated_at":2} | X-Webhook-Id: w
+		{"order_id":2,"updated_at":3} | X-Webhook-Id: w`,
+		"[[1] [2] [3]]", "key: - {json: /order_id} - {json: /updated_at}"},
+	{"equal bodies under IDs in a header", `
+		{"a":1} | X-Event-Id: a | X-Request-Id: 1 | Authorization: x
+		{"a":1} | X-Event-Id: a | X-Request-Id: 2 | Authorization: x
+		{"a":1} | X-Event-Id: b | X-Request-Id: 3 | Authorization: y`,
+		"[[1 2] [3]]", "key: - {header: X-Event-Id}"},
+	{"names that say nothing, and events that are known", `
+		{"id":1,"beleg nr":"a"} | event: x
+		{"id":2,"beleg nr":"a"} | event: x
+		{"id":3,"beleg nr":"b"} | event: y`,
+		"[[1 2] [3]]", `key: - {json: "/beleg nr"}`},
+	{"batches that are cut anew", `
+		{"events":[{"id":"a"},{"id":"b"}]}
+		{"events":[{"id":"b"}]}`,
+		"[[1 item 1] [1 item 2 2 item 1]]", "each: /events key: - {json: /id}"},
+	{"XML", `
+		<n><EventId>1</EventId><Try>1</Try></n> | Content-Type: text/xml
+		<n><EventId>1</EventId><Try>2</Try></n> | Content-Type: text/xml
+		<n><EventId>2</EventId><Try>1</Try></n> | Content-Type: text/xml`,
+		"[[1 2] [3]]", "key: - {xml: /n/EventId}"},
+	{"nothing tells two events apart", `
+		id=tr_1 | event: paid
+		id=tr_1 | event: refunded`,
+		"[[1] [2]]", "key:"},
+}
+
+func captures(text string) (all []Capture) {
+	for line := range strings.Lines(strings.TrimSpace(text)) {
+		parts := strings.Split(strings.TrimSpace(line), " | ")
+		d := &delivery.Delivery{Target: "/", Body: []byte(parts[0]), Header: http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}}
+		for _, header := range parts[1:] {
+			name, value, _ := strings.Cut(header, ": ")
+			d.Header.Set(name, value)
+		}
+		all = append(all, Capture{strconv.Itoa(len(all) + 1), d.Header.Get("event"), d})
+		d.Header.Del("event")
+	}
+	return all
+}
+
+func TestPropose(t *testing.T) {
+	for _, c := range proposals {
+		t.Run(c.name, func(t *testing.T) {
+			p := Propose(captures(c.captures))
+			if rule := strings.Join(strings.Fields(p.Rule()), " "); rule != c.rule || fmt.Sprint(p.Events) != c.events {
+				t.Fatalf("%v, %s; want %s, %s", p.Events, rule, c.events, c.rule)
+			}
+			if p.Key != nil {
+				if keys := keysBy(t, p.Rule(), captures(c.captures)); len(keys) != len(p.Events) {
+					t.Errorf("a route finds the keys %v", keys)
+				}
+			}
+		})
+	}
+}
+
+func TestDoubtOfAnotherID(t *testing.T) {
+	for text, doubted := range map[string]bool{
+		`{"id":1,"event_id":"a"}` + "\n" + `{"id":2,"event_id":"a"}`:         true,
+		`{"id":1,"event":{"id":"a"}}` + "\n" + `{"id":2,"event":{"id":"a"}}`: true,
+		`{"id":1,"event_id":"a"}` + "\n" + `{"id":1,"event_id":"a"}`:         false,
+	} {
+		if all := fmt.Sprint(Propose(captures(text)).Doubts); strings.Contains(all, "1 and 2 differ in json /id") != doubted {
+			t.Errorf("%s: %s", text, all)
+		}
+	}
+}
+
+// keysBy returns the keys that a route with this rule finds.
+func keysBy(t *testing.T, rule string, all []Capture) map[string]bool {
+	t.Helper()
+	var spec keyextract.Spec
+	root, faults := strictyaml.Parse([]byte(rule))
+	if faults = append(faults, strictyaml.Decode(root, &spec, strictyaml.Options{})...); faults != nil {
+		t.Fatal(faults)
+	}
+	rules, err := keyextract.Compile(spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys := map[string]bool{}
+	for _, c := range all {
+		values, err := rules.Extract(keyextract.Parse(c.Delivery))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, key := range values.Keys {
+			keys[key] = true
+		}
+	}
+	return keys
+}
+
+// FuzzPropose: no field that changes within an event is proposed.
+func FuzzPropose(f *testing.F) {
+	for _, c := range proposals {
+		f.Add(c.captures)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		p := Propose(captures(text))
+		for _, field := range p.Fields {
+			if field.Split != nil && strings.Contains(fmt.Sprintf("%#v", p.Key), fmt.Sprintf("%#v", field.Part)) {
+				t.Errorf("%s: %s", field.Name(), field.Verdict())
+			}
+		}
+	})
+}

@@ -1,0 +1,57 @@
+package batcher_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/batcher"
+)
+
+// A panickingStore panics after a round trip that had the event "secret" in it.
+type panickingStore struct{ slowStore }
+
+func (s *panickingStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	results, err := s.slowStore.Apply(ctx, batch)
+	if slices.ContainsFunc(batch, func(c lock.Change) bool { return c.Next.Text == "secret" }) {
+		panic("secret")
+	}
+	return results, err
+}
+
+func TestPanicFailsOneCall(t *testing.T) {
+	for name, c := range map[string]struct{ calm, at int }{"it leads": {0, 0}, "it shares a round trip": {0, 2}, "it overtakes": {100, 1}} {
+		bubble(t, name, func(t *testing.T, r *rig) {
+			g := batcher.New(&panickingStore{slowStore{Store: r.store, takes: time.Second}}, time.Minute)
+			for range c.calm {
+				burst(t, g, 1)
+			}
+			var all sync.WaitGroup
+			for i := range 5 {
+				all.Go(func() {
+					if i != c.at {
+						if _, err := g.Apply(t.Context(), []lock.Change{beginOf(fmt.Sprint(i))}); err != nil {
+							t.Errorf("call %d: %v", i, err)
+						}
+						return
+					}
+					_, err := g.Apply(t.Context(), []lock.Change{beginOf("secret")})
+					p, ok := errors.AsType[*batcher.PanicError](err)
+					if !ok || !errors.Is(err, lock.ErrUnfit) || !strings.Contains(p.Stack, "panickingStore") || strings.Contains(err.Error()+p.Stack, "secret") {
+						t.Errorf("%#v", err)
+					}
+				})
+				synctest.Wait()
+			}
+			all.Wait()
+			burst(t, g, 1)
+		})
+	}
+}

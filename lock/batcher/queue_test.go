@@ -1,0 +1,90 @@
+package batcher_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/memlock"
+)
+
+// Calls whose contexts never end are over after the timeout, whether they lead, wait, or
+// are part of another's round trip.
+func TestTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := batcher.New(&slowStore{Store: memlock.New(), takes: time.Hour}, 2*time.Second)
+		var all sync.WaitGroup
+		for i := range 20 {
+			all.Go(func() {
+				time.Sleep(time.Duration(i) * 300 * time.Millisecond)
+				start := time.Now()
+				_, err := g.Apply(context.Background(), []lock.Change{beginOf(fmt.Sprint(i % 3))})
+				if took := time.Since(start); !errors.Is(err, context.DeadlineExceeded) || took != 2*time.Second {
+					t.Errorf("call %d ended after %v: %v", i, took, err)
+				}
+			})
+		}
+		all.Wait()
+	})
+}
+
+// Calls are used again, and callers leave at any moment: each gets its own answer or none.
+func TestCallersGetTheirOwn(t *testing.T) {
+	g := batcher.New(&slowStore{Store: memlock.New()}, time.Minute)
+	var all sync.WaitGroup
+	for caller := range 32 {
+		all.Go(func() {
+			batch := make([]lock.Change, 1)
+			for i := range 120 {
+				limit := time.Minute
+				if i%3 == 0 {
+					limit = time.Duration(4*i) * time.Microsecond
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				batch[0] = beginOf(fmt.Sprint(caller, "-", i))
+				results, err := g.Apply(ctx, batch)
+				cancel()
+				if err != nil && limit == time.Minute || err == nil && !results[0].Applied(batch[0]) {
+					t.Errorf("%s: %v, %v", batch[0].Next.Text, results, err)
+					return
+				}
+			}
+		})
+	}
+	all.Wait()
+}
+
+// Where many ask at a time, the first waits for the others. Of few the first goes at once.
+func TestWhoIsAboutToAskIsWaitedFor(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const times = 200
+	for callers, waits := range map[int]bool{6: false, 24: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &slowStore{Store: memlock.New(), takes: time.Second}
+			g := batcher.NewSerial(s, time.Minute)
+			for i := range times {
+				var all sync.WaitGroup
+				for caller := range callers {
+					all.Go(func() {
+						if _, err := g.Apply(context.Background(), []lock.Change{beginOf(fmt.Sprint(caller, "-", i))}); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+				all.Wait()
+			}
+			alone := len(slices.DeleteFunc(s.roundTrips, func(keys []string) bool { return len(keys) > 1 }))
+			if waited := alone < times/2; waited != waits {
+				t.Errorf("%d callers asked %d times, and %d times one went alone", callers, times, alone)
+			}
+		})
+	}
+}

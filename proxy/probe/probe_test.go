@@ -1,0 +1,231 @@
+package probe
+
+import (
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/config"
+)
+
+func load(t *testing.T, top string) *config.Config {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "oncegate.yaml")
+	text := top + `
+version: 1
+state_dir: /nowhere
+upstream: http://127.0.0.1:1
+public_url: https://shop.example
+routes:
+  stripe: {path: /stripe/webhook, provider: stripe, secrets: whsec_of_these_tests_only}
+`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := config.Load(config.Options{Path: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// A site answers without a network, so that time can be fake. Where it writes no status
+// the connection is refused.
+type site http.HandlerFunc
+
+func (s site) RoundTrip(req *http.Request) (*http.Response, error) {
+	w := &httptest.ResponseRecorder{}
+	if s(w, req); w.Code == 0 {
+		return nil, errors.New("connection refused")
+	}
+	return w.Result(), nil
+}
+
+func (s site) client() *http.Client {
+	c := NewClient(time.Minute)
+	c.Transport = s
+	return c
+}
+
+// app refuses an unsigned delivery, as Laravel Cashier does.
+func app(w http.ResponseWriter, req *http.Request) {
+	if strings.Contains(req.URL.Path, "webhook") {
+		w.WriteHeader(http.StatusForbidden)
+		return
+	}
+	w.WriteHeader(http.StatusNotFound)
+}
+
+func TestWhoAnswers(t *testing.T) {
+	c := load(t, "")
+	route := c.Routes[0]
+	status := func(code int) site { return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) } }
+	for name, test := range map[string]struct {
+		site              site
+		public, elsewhere Responder
+	}{
+		"oncegate":               {func(w http.ResponseWriter, r *http.Request) { Answer(w, r, c.Namespace, route) }, Oncegate, Oncegate},
+		"another app's oncegate": {func(w http.ResponseWriter, r *http.Request) { Answer(w, r, "staging", route) }, Other, Nobody},
+		"a cache":                {func(w http.ResponseWriter, _ *http.Request) { Answer(w, &http.Request{}, c.Namespace, route) }, Other, Nobody},
+		"an echo":                {func(w http.ResponseWriter, r *http.Request) { w.Header()[header] = r.Header[header]; app(w, r) }, Other, Other},
+		"S03 a handler's 403":    {app, Other, Other},
+		"403 for everything":     {status(403), Other, Nobody},
+		"a redirect":             {status(301), Other, Nobody},
+		"a gateway":              {status(502), None, None},
+		"a closed port":          {func(http.ResponseWriter, *http.Request) {}, None, None},
+	} {
+		p, at := Prober{test.site.client(), c.Namespace, route}, Origins(c.PublicURL, nil)
+		if public, elsewhere := p.Survey(t.Context(), at[0])[0], p.Survey(t.Context(), at[1])[0]; public.By != test.public || elsewhere.By != test.elsewhere {
+			t.Errorf("%s: %s, and %s by the other scheme; want %s and %s", name, public.By, elsewhere.By, test.public, test.elsewhere)
+		}
+	}
+}
+
+// laravel is an app with a route for POST whose handler does what is given, and perhaps
+// one for GET that takes every path.
+func laravel(handler site, catchAll bool) site {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var allowed []string
+		if catchAll {
+			allowed = []string{"GET", "HEAD"}
+		}
+		if r.URL.Path == "/stripe/webhook" {
+			allowed = append(allowed, "POST")
+		}
+		switch {
+		case allowed == nil:
+			w.WriteHeader(http.StatusNotFound)
+		case slices.Contains(allowed, r.Method):
+			handler(w, r)
+		case r.Method == http.MethodOptions:
+			w.Header().Set("Allow", strings.Join(allowed, ","))
+			w.WriteHeader(http.StatusOK)
+		default:
+			w.WriteHeader(http.StatusMethodNotAllowed)
+		}
+	}
+}
+
+// redirect sends to a place, in which $uri stands for the target.
+func redirect(to string) site {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Location", strings.ReplaceAll(to, "$uri", r.URL.RequestURI()))
+		w.WriteHeader(http.StatusFound)
+	}
+}
+
+// under gives the paths that have a text in them to one site, and the rest to another.
+func under(text string, these, rest site) site {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, text) {
+			these(w, r)
+		} else {
+			rest(w, r)
+		}
+	}
+}
+
+func TestHandlerOrNobody(t *testing.T) {
+	c := load(t, "")
+	signed, unsigned := c.Routes[0], *c.Routes[0]
+	unsigned.Verifier = nil
+	for name, test := range map[string]struct {
+		route *config.Route
+		site  site
+		want  Responder // Nobody: for every spelling
+	}{
+		"a validation that fails":      {signed, laravel(redirect("/"), false), Other},
+		"a model that is not found":    {signed, laravel(http.NotFound, false), Other},
+		"the same, beside a catch-all": {signed, laravel(http.NotFound, true), Other},
+		"OPTIONS, beside a catch-all":  {&unsigned, laravel(http.NotFound, true), Other},
+		"a script that redirects":      {signed, under("webhook", redirect("/"), http.NotFound), Unsure},
+		"elsewhere than the rest":      {signed, under("webhook", redirect("/"), redirect("/login")), Unsure},
+		"a script's 404":               {signed, under("webhook", http.NotFound, redirect("/")), Unsure},
+		"to the canonical spelling":    {signed, under("stripe/webhook", redirect("https://shop.example/stripe/webhook"), redirect("https://shop.example$uri")), Nobody},
+		"to https":                     {signed, redirect("https://shop.example$uri"), Nobody},
+		"to a login":                   {signed, redirect("/login?next=$uri"), Nobody},
+		"nothing is there":             {signed, http.NotFound, Nobody},
+	} {
+		results := Prober{test.site.client(), c.Namespace, test.route}.Survey(t.Context(), Origins(c.PublicURL, nil)[1])
+		for i, r := range results {
+			if r.By != test.want && (i == 0 || test.want == Nobody) {
+				t.Errorf("%s: %s: %s, want %s", name, r.Target, r.By, test.want)
+			}
+		}
+	}
+}
+
+func answered(m *Monitor, by Responder) (sum int64) {
+	m.Report(func(_, who string, n int64) {
+		if who == string(by) {
+			sum += n
+		}
+	})
+	return sum
+}
+
+func TestMonitor(t *testing.T) {
+	c := load(t, "probe_urls: http://10.0.0.7:8000")
+	for _, round := range []string{"https://shop.example/", "http://shop.example/", "https://shop.example/index.php", "http://10.0.0.7:8000/"} {
+		t.Run("U04 a way round by "+round+" is found within the hour", func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var changed atomic.Bool
+				web := site(func(w http.ResponseWriter, r *http.Request) {
+					if changed.Load() && strings.HasPrefix(r.URL.String(), round) {
+						app(w, r)
+					} else if r.URL.Scheme == "https" {
+						Answer(w, r, c.Namespace, c.Routes[0])
+					}
+				})
+				m := &Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.DiscardHandler)}
+				go m.Run(t.Context())
+				time.Sleep(tick + time.Second)
+				if answered(m, Oncegate) == 0 || answered(m, Other)+answered(m, None) > 0 {
+					t.Fatalf("while all is well: %v", m.last.Load())
+				}
+				changed.Store(true)
+				if time.Sleep(time.Hour - tick); answered(m, Other) > 0 {
+					t.Fatal("probed before its time")
+				}
+				if time.Sleep(tick); answered(m, Other) == 0 {
+					t.Fatalf("an hour after the change: %v", m.last.Load())
+				}
+				changed.Store(false)
+				if time.Sleep(retry); answered(m, Other) > 0 {
+					t.Fatal("still reported after it was mended")
+				}
+			})
+		})
+	}
+}
+
+func TestMonitorIsUnsure(t *testing.T) {
+	c := load(t, "")
+	web := under("index.php", under("webhook", redirect("/"), http.NotFound), func(w http.ResponseWriter, r *http.Request) { Answer(w, r, c.Namespace, c.Routes[0]) })
+	var log strings.Builder
+	m := &Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.NewTextHandler(&log, nil))}
+	counts, well := m.round(t.Context(), c)
+	if m.last.Store(&counts); !well || answered(m, Unsure) == 0 || !strings.Contains(log.String(), "/index.php/stripe/webhook") {
+		t.Errorf("well: %v, %v\n%s", well, counts, &log)
+	}
+}
+
+func TestMonitorIsOff(t *testing.T) {
+	for _, setting := range []string{"probe_interval: 0s", "mode: off"} {
+		c := load(t, setting)
+		synctest.Test(t, func(t *testing.T) {
+			web := site(func(http.ResponseWriter, *http.Request) { t.Errorf("probed with %s", setting) })
+			go (&Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.DiscardHandler)}).Run(t.Context())
+			time.Sleep(2 * time.Hour)
+		})
+	}
+}

@@ -1,0 +1,161 @@
+package claimsapi
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"oncegate/claims"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+)
+
+func (s *Server) begin(c *call, b *claims.BeginRequest) claims.Reply {
+	scope := c.scope(b.Scope)
+	if scope == nil {
+		return forbiddenScope()
+	}
+	req, err := requestOf(b, c.table.Namespace, scope)
+	if err != nil {
+		return invalid("%s", err)
+	}
+	if c.table.Claims.Paused {
+		return claims.Reply{Result: claims.Unavailable, RetryAfter: 5, Error: "claims are paused (claims_paused)"}
+	}
+	out := outcome.Outcome{Scope: scope.Name, Key: b.Key, At: c.arrived, Payload: req.Payload}
+	if !s.reserve(c) {
+		s.record(&out, outcome.Overload)
+		return overload()
+	}
+	secret, err := s.handles.current()
+	if err != nil {
+		return s.decline(c, &out, &lock.Decision{Verdict: lock.Unavailable, Err: err})
+	}
+	id := holdID{req.Items[0].Key, req.Owner}
+	unlock := s.holds.lock(c.lockWaits, id)
+	if unlock == nil {
+		return s.decline(c, &out, &lock.Decision{Verdict: lock.Unavailable})
+	}
+	defer unlock()
+	s.suspend(s.holds.get(id))
+	d, repeated := s.o.Gate.BeginOwned(c.waits, req)
+	if d.Waited {
+		out.Waited = time.Since(c.arrived)
+	} else {
+		out.Claim = time.Since(c.arrived)
+	}
+	if (d.Verdict == lock.Busy || d.Verdict == lock.Settling) && s.stopping.Err() != nil && time.Since(c.arrived) < req.Wait {
+		s.record(&out, outcome.Unavailable)
+		return claims.Reply{Result: claims.Unavailable, RetryAfter: 1, Error: "oncegate is stopping, and the wait is not over"}
+	}
+	if d.Verdict != lock.Run {
+		return s.decline(c, &out, &d)
+	}
+	// Who has work waits for no more: two calls could wait for each other's.
+	c.endWaits()
+	a := d.Attempt
+	if c.request.Context().Err() != nil || a.Start() != nil {
+		if repeated {
+			a.Suspend()
+		} else {
+			a.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent})
+		}
+		s.record(&out, outcome.Unreached)
+		return unavailable()
+	}
+	h := &hold{attempt: a, ticket: a.Ticket(), out: out, started: time.Now()}
+	s.keep(h, b.Renew, c)
+	return claims.Reply{
+		Result: claims.Run, Handle: seal(&h.ticket, secret), Attempt: h.ticket.Attempt, SecondRun: h.ticket.Mark&lock.MarkDoubt != 0,
+		Lease: claims.SecondsOf(req.Policy.Lease), MayRunFor: claims.SecondsOf(req.Policy.AppLimit - stopTime),
+	}
+}
+
+func (s *Server) peek(c *call, p *claims.PeekRequest) claims.Reply {
+	scope := c.scope(p.Scope)
+	switch {
+	case scope == nil:
+		return forbiddenScope()
+	case !visible(p.Key, claims.MaxKey):
+		return invalid("%s", errKey)
+	case !s.reserve(c):
+		return overload()
+	}
+	return s.replyOf(c, new(s.o.Gate.Peek(lock.KeyOf(c.table.Namespace, scope.Name, p.Key), &scope.Policy)))
+}
+
+func (s *Server) unclaimed(c *call, u *claims.UnclaimedRequest) claims.Reply {
+	if c.scope(u.Scope) == nil {
+		return forbiddenScope()
+	}
+	s.record(&outcome.Outcome{Scope: u.Scope, At: c.arrived, Verified: true, Detail: outcome.Cut(u.Detail)}, outcome.Unclaimed)
+	return claims.Reply{Result: claims.Stands}
+}
+
+// verdicts has, for each decision without an attempt, the client's word and the operator's.
+var verdicts = [...]struct {
+	reply  claims.Result
+	result outcome.Result
+}{
+	lock.Run:         {reply: claims.Free},
+	lock.Replay:      {claims.Done, outcome.Replay},
+	lock.Busy:        {claims.Busy, outcome.Busy},
+	lock.Settling:    {claims.Settling, outcome.Settling},
+	lock.Held:        {claims.Held, outcome.Held},
+	lock.Mismatch:    {claims.Mismatch, outcome.Mismatch},
+	lock.Unavailable: {claims.Unavailable, outcome.Unavailable},
+	lock.Closing:     {claims.Unavailable, outcome.Unavailable},
+	// The scope was a queue's or an inbox's, and no worker comes for what that has left.
+	lock.Accepted: {claims.Held, outcome.Held},
+}
+
+// acceptedRetry is what a client is told whose key is a stored event's; the Gate names no time.
+const acceptedRetry = 5 * time.Minute
+
+// decline records and answers a begin that does not run.
+func (s *Server) decline(c *call, out *outcome.Outcome, d *lock.Decision) claims.Reply {
+	out.Attempt, out.Duplicate, out.Age = d.Record.Attempt, d.Record.Exists(), d.Record.FirstSeen
+	out.Differs, out.Mismatch = d.Differs, d.Verdict == lock.Mismatch
+	if d.Err != nil {
+		out.Error, out.Detail = outcome.ErrorStore, d.Err.Error()
+	}
+	result := verdicts[d.Verdict].result
+	if d.Verdict == lock.Replay && d.Waited {
+		result = outcome.Waited
+	}
+	s.record(out, result)
+	return s.replyOf(c, d)
+}
+
+func (s *Server) replyOf(c *call, d *lock.Decision) claims.Reply {
+	reply := claims.Reply{
+		Result: verdicts[d.Verdict].reply, Attempt: d.Record.Attempt,
+		RetryAfter: claims.SecondsOf(d.RetryAfter), MayRunFor: claims.SecondsOf(d.Record.RunsUntil),
+	}
+	if reply.Result == claims.Unavailable {
+		return unavailable()
+	}
+	if d.Verdict == lock.Accepted {
+		reply.RetryAfter = claims.SecondsOf(acceptedRetry)
+	}
+	switch a := d.Answer; {
+	case a == nil:
+	case a.Stub || len(a.Body) > claims.MaxAnswer: // an operator's may be
+		reply.AnswerDropped = true
+	case !s.reserveAnswer(c, int64(len(a.Body))):
+		return overload()
+	default:
+		reply.Answer = string(a.Body)
+	}
+	for _, tag := range d.Record.Tags {
+		if holder, ok := strings.CutPrefix(tag, holderTag+"="); ok {
+			reply.Holder = holder
+		}
+	}
+	return reply
+}
+
+func (s *Server) record(out *outcome.Outcome, result outcome.Result) {
+	out.Route, out.Result, out.Total = out.Scope, result, time.Since(out.At)
+	s.o.Record(context.Background(), out)
+}

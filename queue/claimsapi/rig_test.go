@@ -1,0 +1,226 @@
+package claimsapi
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/claims"
+	"oncegate/config"
+	"oncegate/internal/testenv"
+	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/locktest"
+	"oncegate/lock/memlock"
+	"oncegate/telemetry/outcome"
+)
+
+func TestFilesAreListed(t *testing.T) { testenv.ListedFiles(t) }
+
+const (
+	allToken  = "a-token-for-all-of-the-scopes"
+	jobsToken = "a-token-for-the-jobs-alone"
+	scopes    = `
+scopes:
+  jobs: {app_limit: 5m}
+  pay: {app_limit: 5m, on_unknown: hold}
+`
+	tokens = `
+claims_tokens:
+  all: {token: ` + allToken + `, scopes: "*"}
+  jobs: {token: ` + jobsToken + `, scopes: jobs/*}
+`
+)
+
+func load(t testing.TB, text string) *config.Config {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "oncegate.yaml")
+	if err := os.WriteFile(file, []byte("version: 1\nstate_dir: /srv\n"+text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, err := config.Load(config.Options{Path: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// A rig is a store and what the replicas before it have in common.
+type rig struct {
+	t      testing.TB
+	config *config.Config
+	store  *memlock.Store
+	away   atomic.Bool // the store is
+
+	mu      sync.Mutex // guards results
+	results []outcome.Result
+}
+
+func newRig(t testing.TB, text string) *rig {
+	return &rig{t: t, config: load(t, text), store: memlock.New()}
+}
+
+// bubble runs a test in fake time, in which connections are pipes.
+func bubble(t *testing.T, test func(*testing.T, *rig)) {
+	synctest.Test(t, func(t *testing.T) { test(t, newRig(t, scopes+tokens)) })
+}
+
+// A replica is a Server, and the listener of its pipes.
+type replica struct {
+	*Server
+	t      testing.TB
+	pipes  chan net.Conn
+	closed chan struct{}
+	dead   atomic.Bool // nothing of it reaches the store any more
+	stop   func()
+}
+
+func (r *rig) replica() *replica { return r.flakyReplica(locktest.Each()) }
+
+func (r *rig) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
+	p := &replica{t: r.t, pipes: make(chan net.Conn), closed: make(chan struct{})}
+	store := locktest.NewFlaky(r.store, func(c locktest.Call) locktest.Fault {
+		if r.away.Load() || p.dead.Load() {
+			return locktest.Before
+		}
+		return plan(c)
+	})
+	gate := lock.NewGate(batcher.New(store, r.config.StoreTimeout), lock.Options{StoreTimeout: r.config.StoreTimeout})
+	var err error
+	p.Server, err = New(Options{
+		Config: r.config, Gate: gate, StoreUp: func() bool { return !r.away.Load() }, Log: slog.New(slog.DiscardHandler),
+		Record: func(_ context.Context, o *outcome.Outcome) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.results = append(r.results, o.Result)
+		},
+	})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	go p.Serve(p)
+	p.stop = sync.OnceFunc(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		if err := p.Server.Close(ctx); err != nil || p.InFlight() != 0 || gate.InFlight() != 0 {
+			r.t.Errorf("closed with %d places and %d attempts in flight: %v", p.InFlight(), gate.InFlight(), err)
+		}
+		gate.Close(ctx)
+	})
+	r.t.Cleanup(p.stop)
+	return p
+}
+
+func (p *replica) kill()          { p.dead.Store(true); p.stop() }
+func (p *replica) Addr() net.Addr { return &net.UnixAddr{} }
+func (p *replica) Close() error   { close(p.closed); return nil }
+
+func (p *replica) Accept() (net.Conn, error) {
+	select {
+	case conn := <-p.pipes:
+		return conn, nil
+	case <-p.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (p *replica) dial(context.Context) (net.Conn, error) {
+	near, far := net.Pipe()
+	select {
+	case p.pipes <- far:
+		return near, nil
+	case <-p.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// A client fails its test where a result is not the one that is wanted.
+type client struct {
+	*claims.Client
+	t testing.TB
+}
+
+func (p *replica) client() client {
+	c := claims.NewClient("", allToken)
+	c.Dial = p.dial
+	return client{c, p.t}
+}
+
+// restarted returns a client whose replica gives way to another after a time. One that is
+// killed answers no call.
+func (r *rig) restarted(after time.Duration, killed bool) client {
+	old, next := r.replica(), r.replica()
+	c, at := old.client(), time.Now().Add(after)
+	c.Dial = func(ctx context.Context) (net.Conn, error) {
+		if !time.Now().Before(at) {
+			return next.dial(ctx)
+		}
+		conn, err := old.dial(ctx)
+		time.AfterFunc(time.Until(at), func() {
+			if killed {
+				conn.Close()
+			}
+			old.stop()
+		})
+		return conn, err
+	}
+	return c
+}
+
+func expect[T any](t testing.TB, call func(context.Context, T) (claims.Reply, error), item T, want claims.Result) claims.Reply {
+	t.Helper()
+	reply, err := call(t.Context(), item)
+	if err != nil || reply.Result != want {
+		t.Fatalf("%T: %+v, %v; want %s", item, reply, err, want)
+	}
+	return reply
+}
+
+func (c client) begin(b claims.BeginRequest, want claims.Result) claims.Reply {
+	c.t.Helper()
+	return expect(c.t, c.Begin, b, want)
+}
+
+func (c client) renew(run claims.Reply, by claims.Renewal, want claims.Result) {
+	c.t.Helper()
+	expect(c.t, c.Renew, claims.RenewRequest{Handle: run.Handle, Renew: by}, want)
+}
+
+func (c client) settle(run claims.Reply, e claims.Ending, want claims.Result) {
+	c.t.Helper()
+	expect(c.t, c.Settle, claims.SettleRequest{Handle: run.Handle, Ending: e, Answer: "receipt"}, want)
+}
+
+func job(scope string, by claims.Renewal) claims.BeginRequest {
+	return claims.BeginRequest{Scope: scope, Key: "k", Renew: by, Holder: "web-1"}
+}
+
+// record reads the claim of job, when all goroutines rest.
+func (r *rig) record(scope string) lock.Record {
+	synctest.Wait()
+	records, err := r.store.Read(context.Background(), []lock.Key{lock.KeyOf(r.config.Namespace, scope, "k")})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return records[0]
+}
+
+func (r *rig) wantState(scope string, state lock.State, reason string) {
+	r.t.Helper()
+	if got := r.record(scope); got.State != state || got.Reason != reason {
+		r.t.Fatalf("the claim is %s (%s), want %s (%s)", got.State, got.Reason, state, reason)
+	}
+}
+
+func eachRenewal(t *testing.T, test func(*testing.T, *rig, claims.Renewal)) {
+	for _, by := range []claims.Renewal{claims.ByClient, claims.ByConnection} {
+		t.Run(string(by), func(t *testing.T) { bubble(t, func(t *testing.T, r *rig) { test(t, r, by) }) })
+	}
+}

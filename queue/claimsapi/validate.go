@@ -1,0 +1,108 @@
+package claimsapi
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"oncegate/claims"
+	"oncegate/config"
+	"oncegate/lock"
+)
+
+const (
+	minToken, maxToken = 16, 128
+	maxTags            = 8
+	maxTagName         = 32
+	maxTagValue        = 256
+	holderTag          = "holder"
+
+	// stopTime is added to every app limit: a client counts from when it has read the
+	// reply, and takes a moment to stop.
+	stopTime = time.Second
+)
+
+var (
+	errKey     = fmt.Errorf("key must be 1 to %d characters of visible ASCII, without spaces", claims.MaxKey)
+	errRenewal = errors.New("renew must be client or connection")
+)
+
+// requestOf makes of a begin what the Gate is asked. Its error is for the client.
+func requestOf(b *claims.BeginRequest, namespace string, scope *config.Scope) (*lock.Request, error) {
+	if err := validate(b, scope); err != nil {
+		return nil, err
+	}
+	policy := scope.Policy
+	if b.AppLimit > 0 {
+		policy.AppLimit = b.AppLimit.Duration()
+	}
+	policy.AppLimit += stopTime
+	owner := sha256.Sum256([]byte(b.Token))
+	req := &lock.Request{
+		Items:  []lock.Item{{Key: lock.KeyOf(namespace, scope.Name, b.Key), Text: b.Key}},
+		Policy: &policy, Owner: lock.Owner(owner[:]), Wait: scope.Wait,
+	}
+	if b.Wait != nil {
+		req.Wait = b.Wait.Duration()
+	}
+	if b.Payload != "" && req.Payload.UnmarshalText([]byte(b.Payload)) != nil {
+		return nil, errors.New("payload must be a SHA-256 in hex")
+	}
+	if policy.Witness != nil {
+		kept := document(b)
+		req.Request = func() []byte { return kept }
+	}
+	for name, value := range b.Tags {
+		req.Tags = append(req.Tags, name+"="+value)
+	}
+	if b.Holder != "" {
+		req.Tags = append(req.Tags, holderTag+"="+b.Holder)
+	}
+	slices.Sort(req.Tags)
+	return req, nil
+}
+
+func validate(b *claims.BeginRequest, scope *config.Scope) error {
+	switch {
+	case !visible(b.Key, claims.MaxKey):
+		return errKey
+	case len(b.Token) < minToken || len(b.Token) > maxToken:
+		return fmt.Errorf("token must be %d to %d random characters, new for each try", minToken, maxToken)
+	case b.Wait != nil && (*b.Wait < 0 || *b.Wait > claims.SecondsOf(claims.MaxWait)):
+		return fmt.Errorf("wait must be 0 to %v seconds", claims.SecondsOf(claims.MaxWait))
+	case b.AppLimit < 0 || b.AppLimit > claims.SecondsOf(scope.Policy.AppLimit):
+		return fmt.Errorf("an app limit of %v seconds is not within scopes.%s.app_limit (%s); if the work may take so long, raise that",
+			b.AppLimit, scope.Name, scope.Policy.AppLimit)
+	case !validRenewal(b.Renew):
+		return errRenewal
+	case !oneLine(b.Holder):
+		return fmt.Errorf("holder must be one line of at most %d bytes", maxTagValue)
+	case len(b.Data) > claims.MaxData:
+		return fmt.Errorf("data has more than %d bytes", claims.MaxData)
+	case len(b.Tags) > maxTags:
+		return fmt.Errorf("there are more than %d tags", maxTags)
+	}
+	for name, value := range b.Tags {
+		if !visible(name, maxTagName) || strings.Contains(name, "=") || name == holderTag || !oneLine(value) {
+			return fmt.Errorf("a tag has a name of 1 to %d visible characters without =, other than holder, and one line of at most %d bytes",
+				maxTagName, maxTagValue)
+		}
+	}
+	return nil
+}
+
+func validRenewal(r claims.Renewal) bool {
+	return r == "" || r == claims.ByClient || r == claims.ByConnection
+}
+
+func visible(s string, limit int) bool {
+	return s != "" && len(s) <= limit && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+func oneLine(s string) bool {
+	return len(s) <= maxTagValue && !strings.ContainsFunc(s, unicode.IsControl)
+}

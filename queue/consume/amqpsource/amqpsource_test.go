@@ -1,0 +1,196 @@
+package amqpsource
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"oncegate/config"
+	"oncegate/internal/testenv"
+	"oncegate/queue/consume"
+)
+
+// A rig is a queue, and a driver that outlives its sources.
+type rig struct {
+	t        *testing.T
+	server   *testenv.RabbitMQServer
+	channel  *amqp.Channel
+	driver   consume.Driver
+	settings config.Consumer
+}
+
+func TestRabbitMQ(t *testing.T) {
+	server := testenv.RabbitMQ(t, "")
+	for name, test := range map[string]func(*rig){
+		"long integer": func(r *rig) { testUnreadable(r, amqp.Table{"long": int64(1 << 40)}) },
+		"long array":   func(r *rig) { testUnreadable(r, amqp.Table{"array": make([]any, 9000)}) },
+		"alarm":        testAlarm, "full frame": testFullFrame, "check": testCheck,
+	} {
+		t.Run(name, func(t *testing.T) {
+			queue := rand.Text()
+			r := &rig{t: t, server: server, driver: Driver()}
+			r.settings = config.Consumer{Concurrency: 1, RabbitMQ: &config.RabbitMQ{URL: server.URL, Queue: queue, DeadLetter: queue + ".dlq"}}
+			conn, err := amqp.DialConfig(server.URL, amqp.Config{Dial: func(network, address string) (net.Conn, error) {
+				conn, err := net.Dial(network, address)
+				return pyAMQP{conn}, err
+			}})
+			r.must(err)
+			defer conn.Close()
+			r.channel, err = conn.Channel()
+			r.must(err)
+			r.must(r.channel.Tx())
+			r.declare(queue)
+			test(r)
+		})
+	}
+}
+
+// pyAMQP gives the header "long" the type that py-amqp gives a large integer.
+type pyAMQP struct{ net.Conn }
+
+func (c pyAMQP) Write(p []byte) (int, error) {
+	return c.Conn.Write(bytes.ReplaceAll(p, []byte("\x04longl"), []byte("\x04longL")))
+}
+
+func (r *rig) must(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *rig) declare(queue string) {
+	_, err := r.channel.QueueDeclare(queue, true, false, false, false, nil)
+	r.must(err)
+}
+
+func (r *rig) publish(headers ...amqp.Table) {
+	for _, h := range headers {
+		r.must(r.channel.PublishWithContext(r.t.Context(), "", r.settings.RabbitMQ.Queue, true, false, amqp.Publishing{Headers: h}))
+	}
+	r.must(r.channel.TxCommit())
+}
+
+func (r *rig) awaitReady(queue string, n int) {
+	r.t.Helper()
+	testenv.Eventually(r.t, "so many wait in the queue", func() bool {
+		q, err := r.channel.QueueDeclarePassive(queue, true, false, false, false, nil)
+		r.must(err)
+		return q.Messages == n
+	})
+}
+
+// consume opens a source for as long as use takes.
+func (r *rig) consume(use func(consume.Source)) {
+	ctx, end := context.WithTimeout(r.t.Context(), testenv.WaitLimit)
+	defer end()
+	source, err := r.driver.Open(ctx, &r.settings, func(error) {})
+	r.must(err)
+	use(source)
+	end()
+	closing, cancel := context.WithTimeout(r.t.Context(), testenv.WaitLimit)
+	defer cancel()
+	r.must(source.Close(closing))
+}
+
+func (r *rig) receive(source consume.Source) *consume.Message {
+	r.t.Helper()
+	messages, err := source.Receive(r.t.Context(), 1)
+	r.must(err)
+	return messages[0]
+}
+
+func testUnreadable(r *rig, header amqp.Table) {
+	queue := r.settings.RabbitMQ.Queue
+	untilItEnds := func(source consume.Source) (err error) {
+		for err == nil {
+			_, err = source.Receive(r.t.Context(), 1)
+		}
+		return err
+	}
+	r.publish(nil, header, nil)
+	r.consume(func(source consume.Source) {
+		if err := untilItEnds(source); !errors.Is(err, consume.ErrSessionOver) || !strings.Contains(err.Error(), "take it out of the queue") {
+			r.t.Fatal(err)
+		}
+	})
+	r.awaitReady(queue, 3)
+	r.consume(func(source consume.Source) {
+		before := r.receive(source)
+		r.awaitReady(queue, 2)
+		before.Ack()
+		r.t.Log(untilItEnds(source))
+	})
+	r.awaitReady(queue, 2)
+
+	_, err := r.channel.QueuePurge(queue, false)
+	r.must(err)
+	r.publish(make([]amqp.Table, 10)...)
+	r.consume(func(source consume.Source) {
+		for range 4 {
+			r.receive(source).Ack()
+		}
+		if _, err := source.Receive(r.t.Context(), 1); !errors.Is(err, consume.ErrSessionOver) {
+			r.t.Fatalf("they still come one at a time: %v", err)
+		}
+	})
+	r.consume(func(source consume.Source) {
+		r.receive(source)
+		r.awaitReady(queue, 2)
+	})
+}
+
+func testAlarm(r *rig) {
+	r.publish(nil, nil, nil)
+	r.server.Control(r.t, "set_vm_memory_high_watermark", "0")
+	defer r.server.Control(r.t, "set_vm_memory_high_watermark", "0.9")
+	r.wantAckWithoutDeadLetter(time.Second, (*consume.Message).Ack)
+	r.awaitReady(r.settings.RabbitMQ.Queue, 1)
+}
+
+func testFullFrame(r *rig) {
+	r.publish(amqp.Table{"pad": strings.Repeat("x", 128<<10-50)}, nil, nil)
+	r.wantAckWithoutDeadLetter(testenv.WaitLimit, func(next *consume.Message) { r.must(next.DeadLetter(r.t.Context(), "why")) })
+	r.awaitReady(r.settings.RabbitMQ.Queue, 1)
+	r.awaitReady(r.settings.RabbitMQ.DeadLetter, 1)
+}
+
+// wantAckWithoutDeadLetter acknowledges, as after parking, a message whose dead letter fails.
+func (r *rig) wantAckWithoutDeadLetter(limit time.Duration, finish func(next *consume.Message)) {
+	r.consume(func(source consume.Source) {
+		first, second := r.receive(source), r.receive(source)
+		ctx, cancel := context.WithTimeout(r.t.Context(), limit)
+		defer cancel()
+		if err := first.DeadLetter(ctx, "why"); err == nil {
+			r.t.Error("the dead letter was taken")
+		}
+		first.Ack()
+		finish(second)
+	})
+}
+
+func testCheck(r *rig) {
+	for _, want := range []int{1, 0} {
+		if warnings, err := r.driver.Check(r.t.Context(), &r.settings); err != nil || len(warnings) != want {
+			r.t.Errorf("%q, %v; want %d warnings", warnings, err, want)
+		}
+		r.declare(r.settings.RabbitMQ.DeadLetter)
+	}
+}
+
+func TestNoHeaderPosesAsAProperty(t *testing.T) {
+	m := new(source).message(&amqp.Delivery{MessageId: "own", Headers: amqp.Table{
+		"Amqp-Message-Id": "a", "amqp_correlation.id": "b", "AMQP-TYPE": "c", "Amqp-Exchange": "d", "Amqp-Types": "e",
+	}})
+	if want := []consume.Header{{Name: "Amqp-Message-Id", Value: "own"}, {Name: "Amqp-Types", Value: "e"}}; !slices.Equal(m.Headers, want) {
+		t.Error(m.Headers)
+	}
+}

@@ -1,0 +1,97 @@
+package amqpsource
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"oncegate/config"
+	"oncegate/queue/consume"
+)
+
+type connection struct {
+	*amqp.Connection
+	socket net.Conn
+}
+
+func connect(ctx context.Context, r *config.RabbitMQ) (*connection, error) {
+	tls, err := r.TLS.Client()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, consume.BrokerTimeout)
+	defer cancel()
+	c, connected := new(connection), func() bool { return true }
+	c.Connection, err = amqp.DialConfig(r.URL, amqp.Config{
+		TLSClientConfig: tls, Properties: amqp.Table{"connection_name": "oncegate"},
+		Dial: func(network, address string) (_ net.Conn, err error) {
+			if c.socket, err = new(net.Dialer).DialContext(ctx, network, address); err == nil {
+				connected = context.AfterFunc(ctx, c.hangUp)
+			}
+			return c.socket, err
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	connected()
+	return c, nil
+}
+
+// hangUp is the only way to end a call that waits: the client's take no context, or ignore it.
+func (c *connection) hangUp() { c.socket.Close() }
+
+// grace is how long a call may go on after its context, before it costs the connection.
+const grace = 2 * time.Second
+
+// bounded makes calls on the connection that end soon after ctx.
+func (c *connection) bounded(ctx context.Context, calls func() error) error {
+	ended := make(chan struct{})
+	defer close(ended)
+	defer context.AfterFunc(ctx, func() {
+		select {
+		case <-ended:
+		case <-time.After(grace):
+			c.hangUp()
+		}
+	})()
+	return calls()
+}
+
+// aside makes calls on a channel of their own, since the broker closes one to say no.
+func (c *connection) aside(ctx context.Context, calls func(*amqp.Channel) error) error {
+	return c.bounded(ctx, func() error {
+		channel, err := c.Channel()
+		if err != nil {
+			return err
+		}
+		defer channel.Close()
+		return calls(channel)
+	})
+}
+
+// ready returns how many messages of a queue no consumer has.
+func (c *connection) ready(ctx context.Context, queue string) (n int64, err error) {
+	err = c.aside(ctx, func(channel *amqp.Channel) error {
+		q, err := channel.QueueDeclarePassive(queue, false, false, false, false, nil)
+		n = int64(q.Messages)
+		return err
+	})
+	return n, err
+}
+
+// end does not wait beyond ctx. That it was over already is no fault.
+func (c *connection) end(ctx context.Context) error {
+	defer context.AfterFunc(ctx, c.hangUp)()
+	return unlessClosed(c.Close())
+}
+
+func unlessClosed(err error) error {
+	if errors.Is(err, amqp.ErrClosed) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,127 @@
+package amqpsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"oncegate/queue/consume"
+)
+
+// property matches the names that the properties have as headers, as CGI compares them: to it all signs are one.
+var property = regexp.MustCompile(`(?i)^amqp[\W_]((message|correlation)[\W_]id|type|exchange)$`)
+
+func (s *source) message(d *amqp.Delivery) *consume.Message {
+	m := &consume.Message{Receipt: receipt{s, d}, Owned: s.owned, Key: []byte(d.RoutingKey), Body: d.Body, Deliveries: 1}
+	if d.Redelivered {
+		m.Deliveries++
+	}
+	add := func(name, value string) {
+		if value != "" {
+			m.Headers = append(m.Headers, consume.Header{Name: name, Value: value})
+		}
+	}
+	add("Amqp-Message-Id", d.MessageId)
+	add("Amqp-Correlation-Id", d.CorrelationId)
+	add("Amqp-Type", d.Type)
+	add("Amqp-Exchange", d.Exchange)
+	for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
+		if property.MatchString(name) {
+			continue
+		}
+		switch value := d.Headers[name].(type) {
+		case nil, amqp.Table, []any: // HTTP has no form for these
+		case []byte:
+			add(name, string(value))
+		case time.Time:
+			add(name, value.UTC().Format(time.RFC3339))
+		default:
+			add(name, fmt.Sprint(value))
+		}
+	}
+	return m
+}
+
+type receipt struct {
+	source   *source
+	delivery *amqp.Delivery
+}
+
+func (r receipt) Ack() { r.source.report(r.delivery.Ack(false)) }
+
+var errUnroutable = errors.New("there is no such queue")
+
+func (r receipt) DeadLetter(ctx context.Context, reason string) error {
+	s := r.source
+	if s.Reject {
+		return r.delivery.Reject(false)
+	}
+	conn, err := s.publisher(ctx)
+	if err != nil {
+		return err
+	}
+	err = conn.aside(ctx, func(channel *amqp.Channel) error {
+		if err := channel.Confirm(false); err != nil {
+			return err
+		}
+		// It is declared only if need be: one that exists may have other arguments.
+		err := publish(ctx, channel, s.DeadLetter, r.deadLetter(reason))
+		if errors.Is(err, errUnroutable) {
+			if _, err = channel.QueueDeclare(s.DeadLetter, true, false, false, false, nil); err == nil {
+				err = publish(ctx, channel, s.DeadLetter, r.deadLetter(reason))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("queue %s: %w", s.DeadLetter, err)
+	}
+	r.Ack()
+	return nil
+}
+
+// publisher returns the connection for dead letters. It is not that of the acknowledgements: a
+// broker that is short of memory or disk stops reading from one that publishes, and it closes
+// one for headers that outgrow a frame.
+func (s *source) publisher(ctx context.Context) (_ *connection, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.publishing == nil || s.publishing.IsClosed() {
+		s.publishing, err = connect(ctx, s.RabbitMQ)
+	}
+	return s.publishing, err
+}
+
+// publish waits for the broker's confirmation, which also follows a message that it has returned.
+func publish(ctx context.Context, channel *amqp.Channel, queue string, m amqp.Publishing) error {
+	returned := channel.NotifyReturn(make(chan amqp.Return, 2))
+	confirmation, err := channel.PublishWithDeferredConfirmWithContext(ctx, "", queue, true, false, m)
+	switch {
+	case err != nil:
+		return err
+	case !confirmation.Wait():
+		return errors.New("the broker did not take the message")
+	case len(returned) > 0:
+		return errUnroutable
+	}
+	return nil
+}
+
+// deadLetter has the headers of Spring's RepublishMessageRecoverer. It does not expire, and
+// has lost the headers by which the broker would route it further.
+func (r receipt) deadLetter(reason string) amqp.Publishing {
+	d, headers := r.delivery, amqp.Table{}
+	maps.Copy(headers, d.Headers)
+	delete(headers, "CC")
+	headers["x-exception-message"], headers["x-original-exchange"], headers["x-original-routingKey"] = reason, d.Exchange, d.RoutingKey
+	return amqp.Publishing{
+		Headers: headers, Body: d.Body, DeliveryMode: amqp.Persistent, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding,
+		Priority: d.Priority, CorrelationId: d.CorrelationId, ReplyTo: d.ReplyTo, MessageId: d.MessageId, Timestamp: d.Timestamp, Type: d.Type, AppId: d.AppId,
+	}
+}

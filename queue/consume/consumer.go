@@ -1,0 +1,186 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"oncegate/config"
+)
+
+const (
+	firstReconnect, lastReconnect = 250 * time.Millisecond, 15 * time.Second
+	lagEvery                      = 10 * time.Second
+	// closeTimeout is for the last acknowledgements. What misses it comes again, and is done.
+	closeTimeout = 3 * time.Second
+)
+
+// A consumer consumes one queue, session after session.
+type consumer struct {
+	queue   *config.Queue
+	driver  Driver
+	handler Handler
+	log     *slog.Logger
+
+	window  window
+	breaker breaker
+	limiter *limiter
+	// proven says that a message has reached the app since the last reload. Until then those that
+	// are refused count against the breaker: the key rule may fit none.
+	proven atomic.Bool
+	figures
+}
+
+func newConsumer(q *config.Queue, driver Driver, handler Handler, log *slog.Logger) *consumer {
+	c := &consumer{queue: q, driver: driver, handler: handler, log: log.With("queue", q.Name), limiter: newLimiter(q.Concurrency)}
+	c.breaker.log = c.log
+	c.lag.Store(-1)
+	return c
+}
+
+// run returns when ctx is over and the last session is drained.
+func (c *consumer) run(ctx context.Context) {
+	for failures := 1; ctx.Err() == nil; failures++ {
+		began := time.Now()
+		if err := c.session(ctx); ctx.Err() == nil {
+			c.report(err)
+		}
+		if time.Since(began) > 2*BrokerTimeout {
+			failures = 1
+		}
+		sleep(ctx, backoff(firstReconnect, lastReconnect, failures))
+	}
+}
+
+// session consumes until ctx is over or the source breaks, and returns why.
+func (c *consumer) session(ctx context.Context) error {
+	if err := c.check(ctx); err != nil {
+		return err
+	}
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	source, err := c.driver.Open(ctx, &c.queue.Consumer, c.report)
+	if err != nil {
+		return err
+	}
+	c.connected.Store(true)
+	c.log.Info("consuming", "source", c.queue.Provider, "scope", c.queue.Scope)
+
+	var work sync.WaitGroup
+	idle := make(chan *task)
+	for range source.Limits().Receivers {
+		work.Go(func() { end(c.receive(ctx, source, &work, idle)) })
+	}
+	c.watchLag(ctx, source)
+	work.Wait()
+
+	c.connected.Store(false)
+	c.lag.Store(-1)
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	defer cancel()
+	c.report(source.Close(closing))
+	return context.Cause(ctx)
+}
+
+func (c *consumer) check(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, BrokerTimeout)
+	defer cancel()
+	warnings, err := c.driver.Check(ctx, &c.queue.Consumer)
+	for _, warning := range warnings {
+		c.log.Warn("the broker's settings", "warning", warning)
+	}
+	return err
+}
+
+// receive starts a task for each message, while there is room and they can be tried: to
+// receive one and give it back may cost it a try at its broker.
+func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitGroup, idle chan *task) error {
+	limits, failures := source.Limits(), 0
+	for c.window.reserve(ctx, limits.Batch, limits.Window) {
+		var messages []*Message
+		n, err := c.breaker.wanted(ctx, c.batchOf(limits))
+		if err == nil {
+			messages, err = source.Receive(ctx, n)
+		}
+		for _, t := range c.newTasks(messages) {
+			select {
+			case idle <- t:
+			default:
+				tasks.Go(func() { runTasks(ctx, t, idle) })
+			}
+		}
+		c.window.unreserve(limits.Batch)
+		switch {
+		case ctx.Err() != nil, errors.Is(err, ErrSessionOver):
+			return err
+		case err != nil:
+			failures++
+			c.connected.Store(false)
+			c.report(err)
+			sleep(ctx, backoff(firstReconnect, lastReconnect, failures))
+		default:
+			failures = 0
+			c.connected.Store(true)
+		}
+	}
+	return nil
+}
+
+func (c *consumer) batchOf(limits Limits) int {
+	if limits.SlowBatch == 0 || c.limiter.appIsQuick() {
+		return limits.Batch
+	}
+	return limits.SlowBatch
+}
+
+// runTasks stays for further tasks until the session ends: to grow a new goroutine's stack
+// costs a fifteenth of all that a message does.
+func runTasks(ctx context.Context, t *task, next <-chan *task) {
+	for {
+		t.run(ctx)
+		select {
+		case t = <-next:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *consumer) watchLag(ctx context.Context, source Source) {
+	staller, stalls := source.(Staller)
+	for ok := true; ok; ok = sleep(ctx, lagEvery) {
+		if stalls {
+			err := staller.Stalled()
+			c.stalled.Store(err != nil)
+			c.report(err)
+		}
+		call, cancel := context.WithTimeout(ctx, BrokerTimeout)
+		lag, err := source.Lag(call)
+		cancel()
+		if err != nil && ctx.Err() == nil {
+			lag = -1
+			c.report(err)
+		}
+		c.lag.Store(lag)
+	}
+}
+
+// backoff returns the nth of waits that double from first to last, and up to a fifth more,
+// so that what failed together does not come again together.
+func backoff(first, last time.Duration, n int) time.Duration {
+	d := max(first, min(first<<min(n-1, 20), last))
+	return d + rand.N(d/5+1)
+}
+
+// sleep reports whether ctx has lasted.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

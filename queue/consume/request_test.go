@@ -1,0 +1,55 @@
+package consume
+
+import (
+	"bufio"
+	"bytes"
+	"net/http"
+	"net/textproto"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"oncegate/config"
+	"oncegate/delivery/phpvars"
+	"oncegate/transport/forward"
+)
+
+var enrol = &config.Queue{Route: &config.Route{Name: "enrol"}}
+
+func TestHeadersOfAMessage(t *testing.T) {
+	got := requestOf(enrol, &Message{Place: "payments/0/7", Key: []byte{0, 1}, Tombstone: true, Headers: []Header{
+		{"ce_id", "1"}, {"hostname", "web-1"}, {"note", "a\r\nHost: b"}, {"note", "two"},
+		{"host", "admin"}, {"Content_Length", "0"}, {"oncegate.message", "other"}, {"X-Forwarded-For", "10.0.0.1"},
+		{"Proxy", "http://elsewhere"}, {"a b", "c"}, {"trace", strings.Repeat("x", maxHeaderLine)},
+	}}).Delivery.Header
+	want := http.Header{
+		"Ce-Id": {"1"}, "Hostname": {"web-1"}, "Note": {":YQ0KSG9zdDogYg==:", "two"},
+		"Oncegate-Queue": {"enrol"}, "Oncegate-Message": {"payments/0/7"}, "Oncegate-Message-Key": {":AAE=:"},
+		"Oncegate-Tombstone": {"true"}, "Oncegate-Dropped-Headers": {"7"},
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf(" got %v\nwant %v", got, want)
+	}
+}
+
+// FuzzHeaders wants a head that a server reads as it was made, with nothing in it that PHP
+// takes for a header of oncegate's.
+func FuzzHeaders(f *testing.F) {
+	f.Add("AUTHORIZATION", "Bearer x", uint8(1))
+	f.Add("a", " \x00\n", uint8(200))
+	f.Add("a", strings.Repeat("x", 900), uint8(60))
+	f.Fuzz(func(t *testing.T, name, value string, n uint8) {
+		header := requestOf(enrol, &Message{Key: []byte(value), Headers: slices.Repeat([]Header{{name, value}}, int(n))}).Delivery.Header
+		var head bytes.Buffer
+		header.Write(&head)
+		read, err := textproto.NewReader(bufio.NewReader(strings.NewReader(head.String() + "\r\n"))).ReadMIMEHeader()
+		if err != nil || !reflect.DeepEqual(http.Header(read), header) || head.Len() > 7<<10 {
+			t.Fatalf("%q is read as %q, %v", header, read, err)
+		}
+		same := func(own string) bool { return phpvars.SameHeader(name, own) }
+		if (forward.Reserved(name) || slices.ContainsFunc([]string{"Host", "Authorization", "Content-Type"}, same)) && n > 0 && header.Get("Oncegate-Dropped-Headers") == "" {
+			t.Fatalf("%q is taken", name)
+		}
+	})
+}

@@ -1,0 +1,80 @@
+package sqssource
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"oncegate/queue/consume"
+)
+
+func (s *source) message(in *types.Message) *consume.Message {
+	r := receipt{s, aws.ToString(in.ReceiptHandle)}
+	m := &consume.Message{Receipt: r, Place: aws.ToString(in.MessageId), Key: []byte(in.Attributes["MessageGroupId"]), Body: []byte(aws.ToString(in.Body))}
+	m.Deliveries, _ = strconv.Atoi(in.Attributes["ApproximateReceiveCount"]) // 0 is: not known
+	if most := s.maxReceives.Load(); most > 0 {
+		m.Receipt = redrivenReceipt{r, int64(m.Deliveries) >= most}
+	}
+	if s.fifo() {
+		m.Object = consume.ObjectName(m.Key)
+	}
+	for _, name := range slices.Sorted(maps.Keys(in.MessageAttributes)) {
+		attribute := in.MessageAttributes[name]
+		m.Headers = append(m.Headers, consume.Header{Name: name, Value: aws.ToString(attribute.StringValue) + string(attribute.BinaryValue)})
+	}
+	if s.SQS.Unwrap == "sns" {
+		unwrap(m)
+	}
+	return m
+}
+
+// unwrap makes of an SNS notification what was published. SNS may deliver that twice, which
+// are two messages to SQS, with one ID of SNS's.
+func unwrap(m *consume.Message) {
+	var n struct {
+		Type, MessageID, TopicArn, Message string
+		MessageAttributes                  map[string]struct{ Value string }
+	}
+	if json.Unmarshal(m.Body, &n) != nil || n.Type != "Notification" || n.MessageID == "" || len(n.MessageID) > 100 {
+		m.Fault = errors.New("the message is no SNS notification; with raw message delivery, leave unwrap out")
+		return
+	}
+	m.Place, m.Body = "sns/"+n.MessageID, []byte(n.Message)
+	m.Headers = append(m.Headers, consume.Header{Name: "X-Amz-Sns-Topic-Arn", Value: n.TopicArn})
+	for _, name := range slices.Sorted(maps.Keys(n.MessageAttributes)) {
+		m.Headers = append(m.Headers, consume.Header{Name: name, Value: n.MessageAttributes[name].Value})
+	}
+}
+
+type receipt struct {
+	source *source
+	handle string
+}
+
+func (r receipt) Ack() { r.source.keeper.Ack(r.handle) }
+
+func (receipt) DeadLetter(context.Context, string) error { return consume.ErrNoDeadLetters }
+
+// A redrivenReceipt is the receipt of a queue that has a redrive policy.
+type redrivenReceipt struct {
+	receipt
+	last bool
+}
+
+func (r redrivenReceipt) Redrive(ctx context.Context, delay time.Duration) (last bool) {
+	ctx, cancel := context.WithTimeout(ctx, consume.BrokerTimeout)
+	defer cancel()
+	if r.last {
+		delay = 0
+	}
+	r.source.keeper.Forget(r.handle)
+	r.source.report(r.source.hide(ctx, delay, r.handle)) // else it comes when its visibility timeout is over
+	return r.last
+}

@@ -1,0 +1,47 @@
+package sqllog_test
+
+import (
+	"log/slog"
+	"net/netip"
+	"strconv"
+	"testing"
+	"time"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/deliverylog/sqllog"
+	"oncegate/telemetry/outcome"
+)
+
+// BenchmarkFresh measures all that evidence costs of a fresh delivery, from Record to the row.
+func BenchmarkFresh(b *testing.B) {
+	for name, kind := range kinds {
+		b.Run(name, func(b *testing.B) {
+			s := kind(b)(sqllog.Options{})
+			if err := s.Migrate(b.Context()); err != nil {
+				b.Fatal(err)
+			}
+			options := deliverylog.Options{Namespace: "shop", Store: s, Retention: time.Hour, Log: slog.Default()}
+			o := outcome.Outcome{
+				Route: "stripe", Provider: "stripe", Scope: "stripe", Result: outcome.Fresh, Status: 200, AppStatus: 200, Attempt: 1,
+				Remote: netip.MustParseAddr("192.0.2.1"), Payload: lock.Digest{1}, Total: time.Millisecond, Upstream: time.Millisecond,
+				AppAnswer: &lock.Answer{Header: []lock.Line{{Name: "Content-Type", Value: "application/json"}}}, AppSize: 17,
+			}
+			b.ReportAllocs()
+			b.ResetTimer()
+			defer testenv.Meter(b)()
+			for n := 0; n < b.N; {
+				r := deliverylog.NewRecorder(options)
+				for end := min(n+4000, b.N); n < end; n++ {
+					o.Key, o.At = "evt_1MqqbKLt4dXK03v5"+strconv.Itoa(n), time.Now()
+					o.Tags = []string{"type=invoice.paid", "object=in_" + strconv.Itoa(n)}
+					r.Record(&o)
+				}
+				if r.Close(b.Context()); r.Dropped() > 0 {
+					b.Fatal("evidence was dropped")
+				}
+			}
+		})
+	}
+}

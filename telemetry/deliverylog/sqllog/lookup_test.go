@@ -1,0 +1,66 @@
+package sqllog_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/deliverylog/sqllog"
+)
+
+func TestLookup(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		s, now := open(sqllog.Options{}), time.Now()
+		old := now.Add(-30 * 24 * time.Hour)
+		entries := []deliverylog.Entry{entry(1, "plain", now), entry(2, "old", old), entry(3, "new", now), entry(4, "decided", now)}
+		entries[1].Tags, entries[2].Tags = []string{"order=#4471", "customer=cus_1"}, []string{"order=4472", "customer=cus_1", "currency=EUR"}
+		entries[1].Duplicate, entries[2].Duplicate, entries[3].Kind = false, false, deliverylog.KindDecision
+		if err := errors.Join(s.Write(t.Context(), entries), s.Write(t.Context(), entries)); err != nil {
+			t.Fatal(err)
+		}
+		finds := func(q deliverylog.Query, want ...string) {
+			t.Helper()
+			q.Namespace, q.Limit = "shop", 10
+			found, err := s.Find(t.Context(), q)
+			if err != nil || !slices.EqualFunc(found, want, func(e deliverylog.Entry, text string) bool { return e.Text == text }) {
+				t.Errorf("%+v: %+v, %v", q, found, err)
+			}
+		}
+		finds(deliverylog.Query{Decisions: true}, "decided")
+		finds(deliverylog.Query{TagValue: "4471"}, "old")
+		finds(deliverylog.Query{TagValue: "#4472"}, "new")
+		finds(deliverylog.Query{TagValue: "cus_1"}, "old", "new")
+		finds(deliverylog.Query{TagValue: "cus_1", Until: now.Add(-time.Hour)}, "old")
+		finds(deliverylog.Query{TagValue: "EUR"})
+
+		// A tag that outlived its entry would lead to the one that is written in its place.
+		entries[1].Tags, entries[2].Tags = nil, nil
+		_, err := s.Purge(t.Context(), "shop", now.Add(-time.Hour), 10)
+		finds(deliverylog.Query{TagValue: "cus_1"}, "new")
+		if err := errors.Join(err, s.Forget(t.Context(), entries[2].Key), s.Write(t.Context(), entries)); err != nil {
+			t.Fatal(err)
+		}
+		finds(deliverylog.Query{TagValue: "cus_1"})
+	})
+}
+
+func TestStepBackInTimeReadsNoMoreThanItReturns(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		s, now := open(sqllog.Options{}), time.Now().Truncate(time.Second)
+		entries := make([]deliverylog.Entry, 1000)
+		for i := range entries {
+			entries[i] = entry(1, "evt", now.Add(-time.Duration(i)*time.Hour))
+			entries[i].ID = deliverylog.ID{byte(i >> 8), byte(i)}
+		}
+		if err := s.Write(t.Context(), entries); err != nil {
+			t.Fatal(err)
+		}
+		before := s.RowsRead(t)
+		found, err := s.Find(t.Context(), deliverylog.Query{Namespace: "shop", Until: entries[300].Last, Limit: 10})
+		if read := s.RowsRead(t) - before; err != nil || len(found) != 10 || found[9].ID != entries[300].ID || read > 100 {
+			t.Errorf("%d found, %d read, %v", len(found), read, err)
+		}
+	})
+}

@@ -1,0 +1,77 @@
+package sqllog
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+func inFile(t *testing.T) *Store {
+	t.Helper()
+	s, err := SQLite(filepath.Join(t.TempDir(), "evidence.db"), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	return s
+}
+
+// SQLite has no statistics, and would rather read all entries in order than sort a few.
+func TestEventIsFoundByItsIndex(t *testing.T) {
+	s := inFile(t)
+	if err := s.Migrate(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	var number int
+	var plan string
+	err := s.db.QueryRow(s.dialect.text("EXPLAIN QUERY PLAN SELECT * FROM @ WHERE "+ofEvent+" ORDER BY last_at DESC LIMIT 9"), "shop", 1, []byte{1}).
+		Scan(&number, &number, &number, &plan)
+	if err != nil || !strings.Contains(plan, "oncegate_evidence_key") {
+		t.Errorf("%s, %v", plan, err)
+	}
+}
+
+func TestOlderTableIsRefused(t *testing.T) {
+	s := inFile(t)
+	if _, err := s.db.Exec("CREATE TABLE oncegate_evidence (id, namespace)"); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Migrate(t.Context()); !errors.Is(err, errOlderTable) {
+		t.Error(err)
+	}
+}
+
+func TestTagsMakeRoomToo(t *testing.T) {
+	s, err := SQLite(filepath.Join(t.TempDir(), "evidence.db"), Options{Most: 16 * pageSize})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for i := range 60 {
+		e := deliverylog.Entry{ID: deliverylog.ID{byte(i)}, Key: lock.KeyOf(strings.Repeat("n", 64), "stripe", fmt.Sprint(i)), First: time.Now(), Last: time.Now()}
+		for n := range 16 {
+			e.Tags = append(e.Tags, fmt.Sprint("item=", n))
+		}
+		if err := s.Write(t.Context(), []deliverylog.Entry{e}); err != nil {
+			t.Fatal(i, err)
+		}
+	}
+}
+
+// RowsRead is how many MySQL has read for the store's one idle connection; 0 of other databases.
+func (s *Store) RowsRead(t *testing.T) (n int) {
+	if s.dialect.byTime == "" {
+		return 0
+	}
+	err := s.db.QueryRow("SELECT sum(variable_value) FROM information_schema.session_status WHERE variable_name LIKE 'HANDLER_READ%'").Scan(&n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}

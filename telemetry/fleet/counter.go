@@ -1,0 +1,108 @@
+package fleet
+
+import (
+	"sync"
+
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/money"
+	"oncegate/telemetry/outcome"
+)
+
+// A Counter counts deliveries until a Member takes the counts to the store. The zero value
+// is ready for use, and safe for concurrent use.
+type Counter struct {
+	mu    sync.Mutex // guards cells and what they hold
+	cells map[cellKey]*cell
+}
+
+// There are as many keys as routes times words; senders choose none of it.
+type cellKey struct {
+	route           string
+	result, refusal outcome.Result
+	fromInbox       bool
+}
+
+type cell struct {
+	deliveries, duplicates, late int64
+	effects                      [effects]int64
+	money                        map[moneyKey]int64
+}
+
+type moneyKey struct {
+	effect   Effect
+	currency [3]byte
+}
+
+// Count takes in an outcome. But for the first of its kind in some seconds it allocates
+// nothing.
+func (c *Counter) Count(o *outcome.Outcome) {
+	key := cellKey{o.Route, o.Result, o.Refusal, o.FromInbox}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	in := c.cells[key]
+	if in == nil {
+		if c.cells == nil {
+			c.cells = map[cellKey]*cell{}
+		}
+		in = &cell{money: map[moneyKey]int64{}}
+		c.cells[key] = in
+	}
+	in.deliveries++
+	if o.Duplicate {
+		in.duplicates++
+		if o.Age > deliverylog.LateAfter {
+			in.late++
+		}
+	}
+	if effect, ok := effectOf(o); ok {
+		in.effects[effect]++
+		if amount, ok := money.Of(o.Tags); ok && len(in.money) < money.MaxCurrencies {
+			at := moneyKey{effect, amount.Currency}
+			in.money[at] = money.Plus(in.money[at], amount.Thousandths)
+		}
+	}
+}
+
+func effectOf(o *outcome.Outcome) (Effect, bool) {
+	if o.SecondRun {
+		return SecondRun, true
+	}
+	switch o.Result {
+	case outcome.Replay, outcome.Waited:
+		return Stopped, true
+	case outcome.Accepted:
+		return Stopped, o.Duplicate
+	case outcome.Busy, outcome.Settling, outcome.Held:
+		return Avoided, true
+	}
+	return WouldStop, o.WouldReplay
+}
+
+// take returns what was counted, by route, and begins anew.
+func (c *Counter) take() map[string]Counts {
+	c.mu.Lock()
+	cells := c.cells
+	c.cells = nil
+	c.mu.Unlock()
+	routes := map[string]Counts{}
+	for key, in := range cells {
+		counts := routes[key.route]
+		counts.Add(&Counts{Duplicates: in.duplicates, Late: in.late, Effects: in.effects})
+		if key.fromInbox {
+			add(&counts.Attempts, string(key.result), in.deliveries)
+		} else {
+			add(&counts.Results, string(key.result), in.deliveries)
+		}
+		if key.result == outcome.Accepted && !key.fromInbox {
+			counts.Stored += in.deliveries - in.duplicates
+		}
+		if key.refusal != "" {
+			add(&counts.WouldRefuse, string(key.refusal), in.deliveries)
+		}
+		for at, thousandths := range in.money {
+			counts.Money[at.effect].Add(money.Amount{Currency: at.currency}.Code(), thousandths)
+		}
+		routes[key.route] = counts
+	}
+	return routes
+}

@@ -1,0 +1,208 @@
+package fleet_test
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/locktest"
+	"oncegate/lock/memlock"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
+)
+
+type replica struct {
+	*fleet.Member
+	counter fleet.Counter
+	off     atomic.Bool
+	kill    func()
+}
+
+func start(t *testing.T, store lock.Store, host string) *replica {
+	r := &replica{}
+	r.Member = fleet.NewMember(fleet.Registry{Store: store, Namespace: "shop"}, fleet.MemberOptions{
+		Host: host, Counter: &r.counter, Log: slog.New(slog.DiscardHandler),
+		Load: func() fleet.Load { return fleet.Load{} },
+		Refused: func() []deliverylog.RefusalSample {
+			return slices.Repeat([]deliverylog.RefusalSample{{At: time.Now(), Detail: host}}, 9)
+		},
+		Routes:   func() []string { return []string{"stripe"} },
+		Switched: func(off []string) { r.off.Store(len(off) > 0) },
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { r.Run(ctx) })
+	r.kill = func() { cancel(); running.Wait() }
+	t.Cleanup(r.kill)
+	synctest.Wait()
+	return r
+}
+
+var replay = outcome.Outcome{Route: "stripe", Result: outcome.Replay, Duplicate: true, Age: time.Hour, Tags: []string{"amount=0.10", "currency=EUR"}}
+
+// Whether a write is lost, late, or made and its reply lost: each delivery counts once.
+func TestCountsAreExact(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(55 * time.Minute) // so that the hour turns
+		store, began := memlock.New(), time.Now()
+		var replicas []*replica
+		for seed := range uint64(3) {
+			replicas = append(replicas, start(t, locktest.NewFlaky(store, locktest.Seeded(seed, 0.2)), "pod"))
+		}
+		for i := range 600 {
+			replicas[i%3].counter.Count(&replay)
+			time.Sleep(time.Second)
+		}
+		time.Sleep(5 * time.Minute)
+		hours, err := fleet.Registry{Store: store, Namespace: "shop"}.Hours(t.Context(), began, time.Now())
+		var sum fleet.Counts
+		for _, h := range hours {
+			sum.Add(new(h.Routes["stripe"]))
+		}
+		if err != nil || len(hours) != 2 || sum.Results["replay"] != 600 || sum.Late != 600 || sum.Money[fleet.Stopped].String() != "60.00 EUR" {
+			t.Errorf("%d hours: %+v, %v", len(hours), sum, err)
+		}
+	})
+}
+
+func TestOwnCountsAreSeenAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, locktest.NewFlaky(memlock.New(), locktest.Seeded(1, 0.2)), "pod")
+		for n := range int64(200) {
+			r.counter.Count(&replay)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			if hours, err := r.Hours(ctx, time.Now(), time.Now()); err == nil && hours[0].Routes["stripe"].Results["replay"] != n+1 {
+				t.Errorf("after %d deliveries: %+v", n+1, hours)
+			}
+			cancel()
+			time.Sleep(2 * time.Second)
+		}
+	})
+}
+
+func TestReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memlock.New()
+		start(t, store, fleet.ReplicaUp)
+		start(t, store, fleet.ReplicaMissing).kill()
+		stopped := start(t, store, fleet.ReplicaStopped)
+		stopped.kill()
+		if err := stopped.Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		replicas, err := fleet.Registry{Store: store, Namespace: "shop"}.Replicas(t.Context())
+		if err != nil || len(replicas) != 3 {
+			t.Fatal(replicas, err)
+		}
+		for _, r := range replicas {
+			if r.State != r.Host || len(r.Refused) != 1 || r.Refused[0].Detail != r.Host {
+				t.Errorf("%+v", r)
+			}
+		}
+	})
+}
+
+func TestSwitch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memlock.New()
+		var fault atomic.Int32
+		running := start(t, locktest.NewFlaky(store, func(locktest.Call) locktest.Fault { return locktest.Fault(fault.Load()) }), "a")
+		if err := (fleet.Registry{Store: store, Namespace: "shop"}).SetNote(t.Context(), fleet.Off, "stripe", "alice", "r", time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(fleet.Interval + time.Second)
+		fault.Store(int32(locktest.Before))
+		time.Sleep(2 * fleet.Interval)
+		restarted := start(t, store, "b")
+		if !running.off.Load() || !restarted.off.Load() {
+			t.Errorf("off without its store: %v, after a start: %v", running.off.Load(), restarted.off.Load())
+		}
+		time.Sleep(time.Minute)
+		if running.off.Load() || restarted.off.Load() {
+			t.Errorf("still off without its store: %v, with it: %v", running.off.Load(), restarted.off.Load())
+		}
+	})
+}
+
+// A slowStore takes its time for each call, and counts those that are given up meanwhile.
+type slowStore struct {
+	lock.Store
+	latency, cut atomic.Int64
+}
+
+func (s *slowStore) wait(ctx context.Context) error {
+	select {
+	case <-time.After(time.Duration(s.latency.Load())):
+	case <-ctx.Done():
+		s.cut.Add(1)
+	}
+	return ctx.Err()
+}
+
+func (s *slowStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+	if err := s.wait(ctx); err != nil {
+		return nil, err
+	}
+	return s.Store.Read(ctx, keys)
+}
+
+func (s *slowStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+	if err := s.wait(ctx); err != nil {
+		return nil, err
+	}
+	return s.Store.Apply(ctx, batch)
+}
+
+// A store hangs for a day, and is slow then: the day's counts come, and the replica is heard of meanwhile.
+func TestSlowStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, began := &slowStore{Store: memlock.New()}, time.Now()
+		shared := fleet.Registry{Store: store.Store, Namespace: "shop"}
+		store.latency.Store(int64(48 * time.Hour))
+		r := start(t, store, "pod")
+		for range 24 {
+			r.counter.Count(&replay)
+			time.Sleep(time.Hour)
+		}
+		store.latency.Store(int64(1300 * time.Millisecond))
+		time.Sleep(20 * time.Second)
+		store.cut.Store(0)
+		for range 60 {
+			if replicas, err := shared.Replicas(t.Context()); len(replicas) != 1 || replicas[0].State != fleet.ReplicaUp {
+				t.Fatal(replicas, err)
+			}
+			time.Sleep(5 * time.Second)
+		}
+		hours, err := shared.Hours(t.Context(), began, time.Now())
+		var sum fleet.Counts
+		for _, h := range hours {
+			sum.Add(new(h.Routes["stripe"]))
+		}
+		if err != nil || sum.Results["replay"] != 24 || store.cut.Load() != 0 {
+			t.Errorf("%d deliveries are shared, %d calls were cut: %v", sum.Results["replay"], store.cut.Load(), err)
+		}
+	})
+}
+
+func TestCountDoesNotAllocate(t *testing.T) {
+	var c fleet.Counter
+	if n := testing.AllocsPerRun(100, func() { c.Count(&replay) }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+func BenchmarkCount(b *testing.B) {
+	var c fleet.Counter
+	o := outcome.Outcome{Route: "stripe", Result: outcome.Replay, Duplicate: true, Tags: []string{"object=in_1", "type=invoice.paid"}}
+	for b.Loop() {
+		c.Count(&o)
+	}
+}

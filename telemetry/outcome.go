@@ -1,0 +1,175 @@
+package telemetry
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
+
+	"oncegate/telemetry/outcome"
+)
+
+// stateUnknown is the state after which an event may have run: a person wants to
+// know, whatever the app's answer was.
+const stateUnknown = "unknown"
+
+// Record is the one sink: from o it makes the attributes of the span in ctx, the
+// metrics, the log line and the evidence. It waits for no exporter. Evidence keeps o's
+// tags and the app's answer, which are not to be changed afterwards.
+func (t *Telemetry) Record(ctx context.Context, o *outcome.Outcome) {
+	t.count(ctx, o)
+	span := trace.SpanFromContext(ctx)
+	if span.IsRecording() {
+		span.SetAttributes(attributes(o)...)
+	}
+	t.print(ctx, o, span.SpanContext())
+	if t.evidence != nil {
+		t.evidence(o)
+	}
+}
+
+// count makes the metrics.
+func (t *Telemetry) count(ctx context.Context, o *outcome.Outcome) {
+	l := t.labels.Load()
+	route := l.routeName(o.Route)
+	both := l.outcome.get(outcomeKey{route, l.resultWord(o.Result)})
+	one := l.route.get(route)
+	if o.FromInbox {
+		t.deliveries.Add(ctx, 1, l.fromInbox.get(outcomeKey{route, l.resultWord(o.Result)}).add...)
+	} else {
+		t.deliveries.Add(ctx, 1, both.add...)
+	}
+	if o.Result.ReachedUnclaimed() {
+		t.unclaimed.Add(ctx, 1, l.forwarded.get(forwardedKey{route, l.resultWord(o.Result), o.Verified}).add...)
+	}
+	if o.Refusal != "" {
+		t.refusals.Add(ctx, 1, l.outcome.get(outcomeKey{route, l.resultWord(o.Refusal)}).add...)
+	}
+	if o.Duplicate {
+		t.duplicates.Add(ctx, 1, one.add...)
+		if o.Age > 0 {
+			t.duplicateAge.Record(ctx, o.Age.Seconds(), one.record...)
+		}
+	}
+	if o.Differs {
+		t.differing.Add(ctx, 1, one.add...)
+	}
+	if o.Mismatch {
+		t.mismatches.Add(ctx, 1, one.add...)
+	}
+	if o.Repeats > 0 {
+		t.repeats.Add(ctx, int64(o.Repeats), one.add...)
+	}
+	if o.Slow {
+		t.slow.Add(ctx, 1, one.add...)
+	}
+	if o.Waited > 0 {
+		t.waits.Record(ctx, o.Waited.Seconds(), both.record...)
+	}
+	if o.Claim > 0 {
+		t.claims.Record(ctx, o.Claim.Seconds(), one.record...)
+	}
+	if o.Upstream > 0 {
+		t.upstream.Record(ctx, o.Upstream.Seconds(), one.record...)
+	}
+	if o.Settle > 0 {
+		t.settles.Record(ctx, o.Settle.Seconds(), one.record...)
+	}
+}
+
+// attributes returns what the span of the delivery carries.
+func attributes(o *outcome.Outcome) []attribute.KeyValue {
+	attrs := []attribute.KeyValue{
+		attribute.String("oncegate.route", o.Route),
+		attribute.String("oncegate.result", string(o.Result)),
+	}
+	if o.Provider != "" {
+		attrs = append(attrs, attribute.String("oncegate.provider", o.Provider))
+	}
+	if o.Key != "" {
+		attrs = append(attrs, attribute.String("oncegate.key", outcome.Cut(o.Key)))
+	}
+	if o.Attempt > 0 {
+		attrs = append(attrs, attribute.Int("oncegate.attempt", o.Attempt))
+	}
+	if o.SecondRun {
+		attrs = append(attrs, attribute.Bool("oncegate.second_run", true))
+	}
+	if o.Duplicate {
+		attrs = append(attrs, attribute.Bool("oncegate.duplicate", true))
+	}
+	if o.Differs {
+		attrs = append(attrs, attribute.Bool("oncegate.differs", true))
+	}
+	return attrs
+}
+
+// print writes the log line.
+func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.SpanContext) {
+	level := levelOf(o.Result)
+	if o.SecondRun || o.Mismatch || o.State == stateUnknown {
+		level = max(level, slog.LevelWarn)
+	}
+	if !t.log.Enabled(ctx, level) {
+		return
+	}
+	var room [24]slog.Attr
+	attrs := append(room[:0], slog.String("route", o.Route), slog.String("result", string(o.Result)))
+	text := func(name, value string) {
+		if value != "" {
+			attrs = append(attrs, slog.String(name, value))
+		}
+	}
+	flag := func(name string, value bool) {
+		if value {
+			attrs = append(attrs, slog.Bool(name, true))
+		}
+	}
+	number := func(name string, value int) {
+		if value != 0 {
+			attrs = append(attrs, slog.Int(name, value))
+		}
+	}
+	// Whole microseconds: a fraction costs the JSON handler an allocation each.
+	took := func(name string, d time.Duration) {
+		if d > 0 {
+			attrs = append(attrs, slog.Int64(name, d.Microseconds()))
+		}
+	}
+	number("status", o.Status)
+	text("key", outcome.Cut(o.Key))
+	number("attempt", o.Attempt)
+	text("state", o.State)
+	text("provider", o.Provider)
+	if o.Scope != o.Route {
+		text("scope", o.Scope)
+	}
+	flag("duplicate", o.Duplicate)
+	if o.Age > 0 {
+		attrs = append(attrs, slog.Int64("age_s", int64(o.Age/time.Second)))
+	}
+	flag("second_run", o.SecondRun)
+	flag("differs", o.Differs)
+	flag("mismatch", o.Mismatch)
+	number("repeats", o.Repeats)
+	number("left_out", o.LeftOut)
+	flag("slow", o.Slow)
+	flag("stub", o.Stub)
+	took("total_us", o.Total)
+	took("waited_us", o.Waited)
+	took("claim_us", o.Claim)
+	took("upstream_us", o.Upstream)
+	took("settle_us", o.Settle)
+	if o.Result.ReachedUnclaimed() {
+		attrs = append(attrs, slog.Bool("verified", o.Verified))
+	}
+	text("refusal", string(o.Refusal))
+	text("error", string(o.Error))
+	text("detail", outcome.Cut(o.Detail))
+	if span.IsValid() {
+		text("trace_id", span.TraceID().String())
+	}
+	t.log.LogAttrs(ctx, level, "delivery", attrs...)
+}

@@ -1,0 +1,104 @@
+package forward_test
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"testing"
+	"time"
+
+	"oncegate/internal/testenv"
+	"oncegate/transport/forward"
+)
+
+// BenchmarkForward compares with http.Transport in one run: the same app, the
+// same request, 1 and 32 at a time.
+func BenchmarkForward(b *testing.B) {
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		io.WriteString(w, `{"received":true}`)
+	}))
+	defer srv.Close()
+	body := bytes.Repeat([]byte("x"), 2<<10)
+	header := http.Header{"Content-Type": {"application/json"}, "Stripe-Signature": {"t=1,v1=0123456789abcdef"}, "User-Agent": {"Stripe/1.0"}}
+
+	cl, err := forward.New(forward.Upstream{Scheme: "http", Address: srv.Listener.Addr().String(), IdleTimeout: 4 * time.Second}, forward.Options{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer cl.Close()
+	ours := func() error {
+		a, err := cl.Forward(b.Context(), &forward.Request{Method: "POST", Target: "/hook", Host: "shop", Header: header, Body: body})
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, a.Body)
+		return err
+	}
+	tr := &http.Transport{MaxIdleConnsPerHost: 256, DialContext: (&net.Dialer{}).DialContext, DisableCompression: true, IdleConnTimeout: 4 * time.Second}
+	defer tr.CloseIdleConnections()
+	theirs := func() error {
+		req, err := http.NewRequest("POST", srv.URL+"/hook", bytes.NewReader(body))
+		if err != nil {
+			return err
+		}
+		req.Header = header
+		resp, err := tr.RoundTrip(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		_, err = io.Copy(io.Discard, resp.Body)
+		return err
+	}
+	benchmarkSend(b, "forward", ours)
+	benchmarkSend(b, "transport", theirs)
+}
+
+// benchmarkSend measures one sender, and many at once.
+func benchmarkSend(b *testing.B, name string, send func() error) {
+	b.Run(name+"/1", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			if err := send(); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
+	b.Run(name+"/32", func(b *testing.B) {
+		b.ReportAllocs()
+		b.SetParallelism(16)
+		b.RunParallel(func(pb *testing.PB) {
+			for pb.Next() {
+				if err := send(); err != nil {
+					b.Error(err)
+					return
+				}
+			}
+		})
+	})
+}
+
+// BenchmarkFastCGI shows what a request to PHP-FPM costs, with its new connection (N33).
+func BenchmarkFastCGI(b *testing.B) {
+	root := testenv.Dir(b)
+	if err := os.WriteFile(root+"/index.php", []byte("<?php echo 'ok';"), 0o644); err != nil {
+		b.Fatal(err)
+	}
+	fpm := testenv.PHPFPM(b, testenv.Pool{Children: 1})
+	app, err := forward.New(forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root}, forward.Options{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer app.Close()
+	for b.Loop() {
+		answer, err := app.Forward(b.Context(), post("{}"))
+		if err != nil {
+			b.Fatal(err)
+		}
+		io.Copy(io.Discard, answer.Body)
+	}
+}

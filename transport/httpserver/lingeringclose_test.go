@@ -1,0 +1,75 @@
+package httpserver
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"oncegate/internal/testenv"
+)
+
+// TestRefusalsOfTheServer: a sender that writes its whole request before it looks
+// for the answer sees net/http's own refusals too.
+func TestRefusalsOfTheServer(t *testing.T) {
+	const slots = 8
+	server := newRigOn(t, listen(t), slots, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
+	body := strings.Repeat("b", 16<<20) // more than the buffers of two sockets hold
+	for _, c := range []struct {
+		name, line, head string
+		status           int
+	}{
+		{"a control character in a header", "POST / HTTP/1.1", "Host: h\r\nX: a\x01b\r\n", 400},
+		{"a NUL in a header", "DELETE / HTTP/1.1", "Host: h\r\nX: a\x00b\r\n", 400},
+		{"a quote in Host", "PUT / HTTP/1.1", "Host: a\"b\r\n", 400},
+		{"no Host", "GET / HTTP/1.1", "", 400},
+		{"two Hosts", "GET / HTTP/1.1", "Host: a\r\nHost: b\r\n", 400},
+		{"a header without a name", "PUT / HTTP/1.1", "Host: h\r\n: x\r\n", 400},
+		{"a blank before a colon", "PUT / HTTP/1.1", "Host: h\r\nX : x\r\n", 400},
+		{"a method that is no token", "P(T / HTTP/1.1", "Host: h\r\n", 400},
+		{"a target that is none", "PUT /%zz HTTP/1.1", "Host: h\r\n", 400},
+		{"two lengths", "PUT / HTTP/1.1", "Host: h\r\nContent-Length: 1\r\n", 400},
+		{"too many bytes", "PUT / HTTP/1.1", "Host: h\r\nX: " + strings.Repeat("x", 2*maxHeadBytes) + "\r\n", 431},
+		{"too many lines", "PUT / HTTP/1.1", "Host: h\r\n" + strings.Repeat("X: "+strings.Repeat("x", 100)+"\r\n", 512), 400},
+		{"a coding that is unknown", "PUT / HTTP/1.1", "Host: h\r\nTransfer-Encoding: gzip\r\n", 501},
+		{"another version", "PUT / HTTP/3.0", "Host: h\r\n", 505},
+		{"an expectation that is unknown", "PUT / HTTP/1.1", "Host: h\r\nExpect: a miracle\r\n", 417},
+		{"no refusal, and nobody reads", "PUT / HTTP/1.1", "Host: h\r\n", 418},
+	} {
+		t.Run("S04 "+c.name, func(t *testing.T) {
+			v := testenv.Dial(t, server.addr)
+			_, err := fmt.Fprintf(v, "%s\r\n%sContent-Length: %d\r\n\r\n%s", c.line, c.head, len(body), body)
+			if err != nil {
+				t.Errorf("the sender was cut off: %v", err)
+			}
+			r, err := http.ReadResponse(v.Answers, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if r.StatusCode != c.status {
+				t.Errorf("got %s", r.Status)
+			}
+			if _, err := io.Copy(io.Discard, r.Body); err != nil {
+				t.Errorf("the answer broke off: %v", err)
+			}
+		})
+	}
+	t.Run("S04 who is read on counts as idle", func(t *testing.T) { testWhoIsReadOnCountsAsIdle(t, server, slots) })
+}
+
+func testWhoIsReadOnCountsAsIdle(t *testing.T, server *rig, slots int) {
+	for range slots { // each stays open until the test ends
+		v := testenv.Dial(t, server.addr)
+		fmt.Fprint(v, "PUT / HTTP/1.1\r\nHost: a\"b\r\nContent-Length: 9\r\n\r\n")
+		v.Answer(t)
+	}
+	before := time.Now()
+	v := testenv.Dial(t, server.addr)
+	v.Get("/")
+	v.Answer(t)
+	if took := time.Since(before); took > 5*time.Second {
+		t.Errorf("a place was free after %v", took)
+	}
+}

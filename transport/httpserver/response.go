@@ -1,0 +1,252 @@
+package httpserver
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+// A response is the http.ResponseWriter of a plain request. Errors of the buffer that it
+// writes to stay, so that the last write or flush tells of all.
+type response struct {
+	conn     *conn
+	header   http.Header
+	deadline time.Time // of writes
+	head     bool      // the request's method is HEAD
+	last     bool      // the connection ends with it
+	hijacked bool
+
+	status  int // 0: the head is not written yet
+	chunked bool
+	left    int64    // of the body, where it is not chunked
+	trailer []string // the lines that announced trailers
+}
+
+// Header implements http.ResponseWriter.
+func (w *response) Header() http.Header { return w.header }
+
+// WriteHeader implements http.ResponseWriter.
+func (w *response) WriteHeader(status int) {
+	if w.status != 0 || w.hijacked {
+		return
+	}
+	b := append(w.conn.out.AvailableBuffer(), "HTTP/1.1 "...)
+	b = append(strconv.AppendInt(b, int64(status), 10), ' ')
+	if text := http.StatusText(status); text != "" {
+		b = append(b, text...)
+	} else {
+		b = fmt.Appendf(b, "status code %d", status)
+	}
+	b = append(b, "\r\n"...)
+	delete(w.header, "Transfer-Encoding")
+	if !hasBody(status) {
+		delete(w.header, "Content-Length")
+	}
+	if status >= http.StatusOK {
+		w.status = status
+		w.frame()
+	}
+	b = appendLines(b, w.header)
+	if _, stated := w.header["Date"]; !stated && w.status != 0 {
+		b = append(b, dateLine()...)
+	}
+	_, _ = w.conn.out.Write(append(b, "\r\n"...))
+	if w.status == 0 {
+		_ = w.conn.out.Flush()
+	}
+}
+
+func hasBody(status int) bool {
+	return status >= http.StatusOK && status != http.StatusNoContent && status != http.StatusNotModified
+}
+
+// frame decides where the answer ends (RFC 9112, section 6.3) and whether the connection
+// does, and has the header say both.
+func (w *response) frame() {
+	h := w.header
+	w.last = w.last || w.conn.server.draining.Load() || w.conn.at(receiving) ||
+		httpguts.HeaderValuesContainsToken(h["Connection"], "close")
+	if w.last {
+		h["Connection"] = []string{"close"}
+	}
+	if w.status == http.StatusNotModified {
+		delete(h, "Content-Type") // as net/http
+	}
+	if w.head || !hasBody(w.status) {
+		return
+	}
+	if stated := h["Content-Length"]; len(stated) == 1 {
+		if length, err := strconv.ParseUint(stated[0], 10, 63); err == nil {
+			w.left = int64(length)
+			return
+		}
+	}
+	delete(h, "Content-Length")
+	h["Transfer-Encoding"] = []string{"chunked"}
+	w.chunked, w.trailer = true, h["Trailer"]
+}
+
+var withoutLineEnds = strings.NewReplacer("\r", " ", "\n", " ")
+
+// appendLines appends header lines, sorted, so that equal answers are equal bytes. Nothing
+// in a name or a value can begin another line.
+func appendLines(b []byte, h http.Header) []byte {
+	names := make([]string, 0, 24)
+	for name := range h {
+		if httpguts.ValidHeaderFieldName(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		for _, value := range h[name] {
+			b = append(append(b, name...), ": "...)
+			b = append(append(b, withoutLineEnds.Replace(value)...), "\r\n"...)
+		}
+	}
+	return b
+}
+
+// A date is the Date line of one second.
+type date struct {
+	second int64
+	line   string
+}
+
+var lastDate atomic.Pointer[date]
+
+func dateLine() string {
+	now, d := time.Now(), lastDate.Load()
+	if d == nil || d.second != now.Unix() {
+		d = &date{now.Unix(), "Date: " + now.UTC().Format(http.TimeFormat) + "\r\n"}
+		lastDate.Store(d)
+	}
+	return d.line
+}
+
+// Write implements http.ResponseWriter.
+func (w *response) Write(p []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
+	out := w.conn.out
+	switch {
+	case w.hijacked:
+		return 0, http.ErrHijacked
+	case len(p) == 0, w.head:
+		return len(p), nil
+	case !hasBody(w.status):
+		return 0, http.ErrBodyNotAllowed
+	case w.chunked:
+		_, _ = out.Write(append(strconv.AppendInt(out.AvailableBuffer(), int64(len(p)), 16), "\r\n"...))
+		n, _ := out.Write(p)
+		_, err := out.WriteString("\r\n")
+		return n, err
+	case int64(len(p)) > w.left:
+		w.last = true
+		return 0, http.ErrContentLength
+	}
+	w.left -= int64(len(p))
+	return out.Write(p)
+}
+
+// finish ends the answer, and reports whether the connection is fit for another.
+func (w *response) finish() bool {
+	if w.hijacked {
+		return false
+	}
+	out := w.conn.out
+	if w.chunked {
+		b := appendLines(append(out.AvailableBuffer(), "0\r\n"...), w.trailers())
+		_, _ = out.Write(append(b, "\r\n"...))
+	}
+	return out.Flush() == nil && w.left == 0 && !w.last
+}
+
+// trailers are those that were announced, and those under http.TrailerPrefix.
+func (w *response) trailers() http.Header {
+	trailers := http.Header{}
+	for name, values := range w.header {
+		bare, marked := strings.CutPrefix(name, http.TrailerPrefix)
+		if marked || httpguts.HeaderValuesContainsToken(w.trailer, name) && httpguts.ValidTrailerHeader(name) {
+			trailers[bare] = values
+		}
+	}
+	return trailers
+}
+
+// FlushError is for http.ResponseController.
+func (w *response) FlushError() error {
+	w.WriteHeader(http.StatusOK)
+	return w.conn.out.Flush()
+}
+
+// EnableFullDuplex is for http.ResponseController. It always is.
+func (*response) EnableFullDuplex() error { return nil }
+
+// SetReadDeadline is for http.ResponseController. It may be called from any goroutine, and
+// does nothing once the body has come.
+func (w *response) SetReadDeadline(t time.Time) error {
+	c := w.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.phase != receiving {
+		return nil
+	}
+	return c.socket.SetReadDeadline(t)
+}
+
+// SetWriteDeadline is for http.ResponseController. It holds from the next write on.
+func (w *response) SetWriteDeadline(t time.Time) error {
+	w.deadline = t
+	return nil
+}
+
+// Hijack implements http.Hijacker. What has come of the request's body is left out.
+func (w *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c := w.conn
+	c.stopReading()
+	if err := errors.Join(c.out.Flush(), c.socket.SetDeadline(time.Time{})); err != nil {
+		w.last = true
+		return nil, nil, err
+	}
+	if !c.advance(ending, released) {
+		return nil, nil, http.ErrHijacked
+	}
+	w.hijacked = true
+	c.server.listener.ConnState(c.socket, http.StateHijacked)
+	in := io.MultiReader(bytes.NewReader(bytes.Clone(c.unread)), c.socket)
+	return c.socket, bufio.NewReadWriter(bufio.NewReader(in), bufio.NewWriter(c.socket)), nil
+}
+
+// A socketWriter writes to a connection within its answer's deadline.
+type socketWriter struct{ *conn }
+
+func (w socketWriter) Write(p []byte) (n int, err error) {
+	if err = w.arm(w.response.deadline); err == nil {
+		n, err = w.socket.Write(p)
+	}
+	if err != nil {
+		w.cancel()
+	}
+	return n, err
+}
+
+// arm sets the socket's write deadline, unless the one that it has is hardly sooner: moving a
+// timer may wake a thread.
+func (w socketWriter) arm(deadline time.Time) error {
+	if later := deadline.Sub(w.armed); later == 0 || 0 < later && later < time.Until(deadline)/32 {
+		return nil
+	}
+	w.armed = deadline
+	return w.socket.SetWriteDeadline(deadline)
+}
