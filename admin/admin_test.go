@@ -140,7 +140,8 @@ func testPageByPageThereIsEachOnce(t *testing.T, put func(scope string, text str
 				}
 				seen[k] = true
 			}
-			if q.After = page.Next; q.After == "" {
+			q.After = page.Next
+			if q.After == "" {
 				break
 			}
 		}

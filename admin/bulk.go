@@ -32,7 +32,8 @@ func (d *Desk) rerunEach(ctx context.Context, req *Decision, decisions []decisio
 			continue
 		}
 		delete(left, one.Key)
-		if *o = awaitRerun(ctx, one, failures, next); o.Code != "" {
+		*o = awaitRerun(ctx, one, failures, next)
+		if o.Code != "" {
 			continue
 		}
 		request, events, err := d.keptRequest(ctx, one)
@@ -102,7 +103,8 @@ func (d *Desk) rerun(ctx context.Context, req *Decision, request []byte, decisio
 	})
 	for i, result := range decision.Decide(ctx, d.Store, decisions) {
 		o := outcomes[i]
-		if *o = outcomeOf(&decisions[i], &result); !o.Stands() {
+		*o = outcomeOf(&decisions[i], &result)
+		if !o.Stands() {
 			continue
 		}
 		if !result.Record.Acknowledged() { // else a worker delivers it

@@ -69,7 +69,8 @@ func (s *selection) step(ctx context.Context) (entries []deliverylog.Entry, more
 	}
 	entries, err = s.desk.Evidence.Find(ctx, q)
 	slices.SortFunc(entries, func(a, b deliverylog.Entry) int { return entryPosition(&a).compare(entryPosition(&b)) })
-	if more = len(entries) == stepEntries; more {
+	more = len(entries) == stepEntries
+	if more {
 		// The oldest moment may have more entries than came: the next step gets it whole.
 		oldest := entries[stepEntries-1].Last
 		if i := slices.IndexFunc(entries, func(e deliverylog.Entry) bool { return e.Last.Equal(oldest) }); i > 0 && !s.passed(entries[i-1]) {

@@ -47,11 +47,13 @@ func TestSearchByTimeIsBoundedAndMissesNothing(t *testing.T) {
 	}
 	for q, more := (admin.Query{Text: "vt_", ByTime: true, Limit: 60}), true; more; index.read = 0 {
 		page := find(t, d, q)
-		if got, q.After, more = append(got, keys(page)...), page.Next, page.More; index.read > 20_000 {
+		got, q.After, more = append(got, keys(page)...), page.Next, page.More
+		if index.read > 20_000 {
 			t.Errorf("one page read %d entries", index.read)
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("found %d of %d: %v", len(got), len(want), got)
 	}
 }

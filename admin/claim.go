@@ -82,7 +82,8 @@ func (c *Claim) Ref() Ref { return Ref{c.Scope, c.Digest, c.Version} }
 // claim returns the record as operators see it, with what its scope says of it.
 func (d *Desk) claim(r *lock.Record, now time.Time) Claim {
 	c, s := claimOf(r, now), d.scope(r.Scope)
-	if c.OnUnknown, c.WaitingFor = s.policy(), s.waitingFor(r); s.hasDeadline(r) {
+	c.OnUnknown, c.WaitingFor = s.policy(), s.waitingFor(r)
+	if s.hasDeadline(r) {
 		c.GivesUpAt = new(c.FirstSeen.Add(s.RetryWindow))
 	}
 	if c.WaitingFor == WaitsForWorker {
@@ -116,7 +117,8 @@ func claimOf(r *lock.Record, now time.Time) Claim {
 		Allowed: []string{}, NotAllowed: map[string]string{},
 	}
 	c.MayHaveEffect, c.Discarded = mayHaveEffect(r), decision.Discarded(r)
-	if c.InInbox = r.Acknowledged(); c.InInbox {
+	c.InInbox = r.Acknowledged()
+	if c.InInbox {
 		c.Failures, c.Object = r.Tries, r.Group
 	}
 	c.Operator, c.OperatorReason = decision.Author(r)

@@ -77,7 +77,8 @@ func (d *Desk) Decide(ctx context.Context, req Decision) ([]Outcome, error) {
 	outcomes := make([]Outcome, len(words))
 	for i, result := range decision.Decide(ctx, d.Store, words) {
 		o := &outcomes[i]
-		if *o = outcomeOf(&words[i], &result); o.Stands() {
+		*o = outcomeOf(&words[i], &result)
+		if o.Stands() {
 			d.followUp(ctx, &req, &words[i], o)
 		}
 		if text := texts[words[i].Key]; text != "" && o.Stands() {

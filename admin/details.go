@@ -54,7 +54,8 @@ func (c *Claim) learn(entries []deliverylog.Entry, body bool) {
 			deliveries += e.Count
 		}
 		if e.AppStatus != 0 && e.Attempt == c.Attempt {
-			if c.AppStatus = e.AppStatus; body && e.Answer != nil {
+			c.AppStatus = e.AppStatus
+			if body && e.Answer != nil {
 				c.AppAnswer = excerpt(string(e.Answer.Body))
 			}
 		}

@@ -253,7 +253,8 @@ func (s *selection) walk(ctx context.Context, l listing) error {
 		}
 		for i := range found {
 			r := &found[i]
-			if after = (lock.Cursor{Scope: r.Scope, Digest: r.Digest}); l.counts(r) && s.take(r) {
+			after = (lock.Cursor{Scope: r.Scope, Digest: r.Digest})
+			if l.counts(r) && s.take(r) {
 				taken++
 			}
 		}

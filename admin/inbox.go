@@ -45,7 +45,8 @@ func (d *Desk) longBacklogs() lock.Backlogs {
 	}
 	counted, sum := d.Counted(), int64(0)
 	for _, b := range counted {
-		if sum += b.Events; sum > longBacklog {
+		sum += b.Events
+		if sum > longBacklog {
 			return counted
 		}
 	}
@@ -111,7 +112,8 @@ func (d *Desk) inboxOf(scope string, b lock.Backlog, replicas []fleet.Replica) I
 		Unknown: b.Unknown, Dead: b.Dead, Bytes: b.Bytes, Overdue: *seconds(b.Overdue),
 	}
 	for i, r := range d.routesOf(scope) {
-		if in.Routes = append(in.Routes, r.Name); i == 0 { // as the workers have it
+		in.Routes = append(in.Routes, r.Name)
+		if i == 0 { // as the workers have it
 			in.MaxEvents, in.MaxBytes = r.Inbox.MaxEvents, r.Inbox.MaxBytes
 			in.Full = max(100*b.Events/max(1, in.MaxEvents), 100*b.Bytes/max(1, in.MaxBytes))
 		}

@@ -45,7 +45,8 @@ func (d *Desk) Objects(ctx context.Context, name string) (_ []Object, err error)
 		if err != nil {
 			return nil, err
 		}
-		if claims = slices.DeleteFunc(claims, func(c Claim) bool { return !c.InInbox }); len(claims) > 0 || len(keys) > head {
+		claims = slices.DeleteFunc(claims, func(c Claim) bool { return !c.InInbox })
+		if len(claims) > 0 || len(keys) > head {
 			all = append(all, Object{name, len(keys), claims})
 		}
 	}

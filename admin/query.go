@@ -192,7 +192,8 @@ func (d *Desk) textTags(q *Query) (tags []string) {
 		return []string{q.Text, respelled(q.Text)}
 	}
 	for _, name := range d.tagNames(q.Scope) {
-		if tags = append(tags, name+"="+q.Text); name == outcome.TagOrder {
+		tags = append(tags, name+"="+q.Text)
+		if name == outcome.TagOrder {
 			tags = append(tags, respelled(name+"="+q.Text))
 		}
 	}

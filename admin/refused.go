@@ -70,7 +70,8 @@ func (d *Desk) Refusals(ctx context.Context) ([]Refusal, error) {
 		for _, result := range outcome.Results() {
 			word := string(result)
 			for _, g := range []Refusal{{Count: r.Results[word]}, {Count: r.WouldRefuse[word], Observed: true}} {
-				if g.Route, g.Result, g.Advice = r.Route, word, advice(word); g.Count > 0 && g.Advice != "" {
+				g.Route, g.Result, g.Advice = r.Route, word, advice(word)
+				if g.Count > 0 && g.Advice != "" {
 					g.pick(samples)
 					groups = append(groups, g)
 				}

@@ -111,7 +111,8 @@ func figuresOf(c *fleet.Counts) Figures {
 		Stopped: of(fleet.Stopped), Avoided: of(fleet.Avoided), Possible: of(fleet.SecondRun), WouldStop: of(fleet.WouldStop),
 	}
 	for word, n := range c.Results {
-		if f.Deliveries += n; IsRefusal(word) {
+		f.Deliveries += n
+		if IsRefusal(word) {
 			f.Refused += n
 		}
 	}

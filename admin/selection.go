@@ -163,10 +163,12 @@ func (s *selection) take(r *lock.Record) bool {
 		return false
 	}
 	light := *r
-	if light.AnswerBody = nil; r.Request != nil {
+	light.AnswerBody = nil
+	if r.Request != nil {
 		light.Request = []byte{0}
 	}
-	if s.kept = append(s.kept, candidate{at, &light, now}); len(s.kept) > 2*s.q.Limit+64 {
+	s.kept = append(s.kept, candidate{at, &light, now})
+	if len(s.kept) > 2*s.q.Limit+64 {
 		s.trim()
 	}
 	return true

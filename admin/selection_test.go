@@ -38,7 +38,8 @@ func TestPagingHoldsWhileEventsCome(t *testing.T) {
 				for q := (admin.Query{Sort: sort, State: state, Limit: 90}); len(seen) == 0 || q.After != ""; {
 					page := find(t, d, q)
 					for _, c := range page.Claims {
-						if seen[c.Key]++; seen[c.Key] > 1 {
+						seen[c.Key]++
+						if seen[c.Key] > 1 {
 							t.Fatalf("%s twice", c.Key)
 						}
 					}

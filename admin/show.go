@@ -124,7 +124,8 @@ func (d *Desk) history(ctx context.Context, key lock.Key, r *lock.Record, body b
 	var entries []deliverylog.Entry
 	if d.Evidence != nil {
 		entries, err = d.entries(ctx, key.Scope, key.Digest)
-		if history.Evidence = err == nil; err != nil { // without it the claim still is what counts
+		history.Evidence = err == nil
+		if err != nil { // without it the claim still is what counts
 			history.EvidenceError = err.Error()
 		}
 	}

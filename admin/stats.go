@@ -54,7 +54,8 @@ func (d *Desk) Stats(ctx context.Context, within time.Duration) (*Stats, error) 
 		s.Since = &since
 	}
 	figures, err := d.Evidence.Figures(ctx, d.Namespace, since)
-	if s.Evidence = err == nil; err != nil { // the claims can be counted all the same
+	s.Evidence = err == nil
+	if err != nil { // the claims can be counted all the same
 		s.EvidenceError = err.Error()
 	}
 	for _, f := range figures { // ordered by route and provider

@@ -82,7 +82,8 @@ func (d *Desk) FreeTurn(ctx context.Context, t TurnDecision) (o TurnOutcome, err
 		return o, malformed("the decision", "name the turn and its version as they were listed")
 	}
 	key := lock.KeyOf(d.Namespace, lock.TurnScope+t.Of, t.Key)
-	if o.Freed, err = lock.FreeTurn(ctx, d.Store, key, t.Version); !o.Freed || d.Evidence == nil {
+	o.Freed, err = lock.FreeTurn(ctx, d.Store, key, t.Version)
+	if !o.Freed || d.Evidence == nil {
 		return o, err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterwards)

@@ -36,7 +36,8 @@ func serveHere(t *testing.T) string {
 	file := filepath.Join(t.TempDir(), "oncegate.yaml")
 	text := fmt.Sprintf("version: 1\nupstream: http://%s\nstate_dir: %s\nroutes:\n  stripe: {path: /stripe/webhook, provider: stripe, secrets: %s}\n", app(t).addr, t.TempDir(), secret)
 	check := func(err error) {
-		if t.Helper(); err != nil {
+		t.Helper()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -92,7 +92,8 @@ func redisCluster(t *testing.T) string {
 	start := time.Now()
 	for _, node := range nodes {
 		for !strings.Contains(node.ClusterInfo(t.Context()).Val(), "cluster_state:ok") {
-			if time.Sleep(50 * time.Millisecond); time.Since(start) > time.Minute {
+			time.Sleep(50 * time.Millisecond)
+			if time.Since(start) > time.Minute {
 				t.Fatal("the nodes don't find each other")
 			}
 		}

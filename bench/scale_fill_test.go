@@ -35,7 +35,8 @@ type columnOverrides map[string]string
 func (c columnOverrides) from(all []string) (columns, expressions string) {
 	values := make([]string, len(all))
 	for i, name := range all {
-		if values[i] = "m." + name; c[name] != "" {
+		values[i] = "m." + name
+		if c[name] != "" {
 			values[i] = c[name]
 		}
 	}

@@ -58,7 +58,8 @@ func NewClient(address, token string) *Client {
 		network, address = "unix", path
 	}
 	c := &Client{Dial: func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, network, address) }}
-	if token = strings.TrimSpace(token); token != "" {
+	token = strings.TrimSpace(token)
+	if token != "" {
 		c.authorization = "Authorization: Bearer " + token + "\r\n"
 	}
 	return c
@@ -162,7 +163,8 @@ func call[T any](ctx context.Context, c *Client, operation string, message any) 
 		case <-time.After(pause):
 		case <-ctx.Done():
 		}
-		if reached = reached || !errors.As(err, new(dialError)); !reached {
+		reached = reached || !errors.As(err, new(dialError))
+		if !reached {
 			start = time.Now() // nobody has begun to wait
 		}
 		next = repetition(message, time.Since(start))

@@ -114,7 +114,8 @@ func (t *TLS) Client() (*tls.Config, error) {
 	}
 	c := new(tls.Config)
 	if t.CA != "" {
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
 			return nil, errors.New("ca holds no certificate in PEM; a file is named as file:/path")
 		}
 	}

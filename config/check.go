@@ -78,7 +78,8 @@ func (l *loader) checkPolicy(prefix string, p policy) {
 // caller, whatever a route says: cookies and credentials, what describes one
 // message or one connection, and oncegate's own.
 func neverReplayed(name string) bool {
-	switch name = strings.ToLower(name); name {
+	name = strings.ToLower(name)
+	switch name {
 	case "set-cookie", "set-cookie2", "cookie", "authorization", "proxy-authorization", "www-authenticate", "proxy-authenticate",
 		"authentication-info", "proxy-authentication-info", "x-csrf-token", "x-xsrf-token", "connection", "proxy-connection", "keep-alive", "te", "trailer",
 		"transfer-encoding", "upgrade", "content-length", "date", "idempotent-replayed", "clear-site-data", "strict-transport-security", "alt-svc":

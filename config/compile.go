@@ -42,7 +42,8 @@ func (l *loader) compile() *Config {
 	c.ProbeInterval, c.ProbeURLs = l.probes()
 	c.Staging = value(l.top.Staging)
 	c.TrustedProxies = l.trustedProxies()
-	if c.ProxyProtocol = value(l.top.ProxyProtocol); c.ProxyProtocol && len(l.top.TrustedProxies) == 0 {
+	c.ProxyProtocol = value(l.top.ProxyProtocol)
+	if c.ProxyProtocol && len(l.top.TrustedProxies) == 0 {
 		l.fault("proxy_protocol", "needs trusted_proxies: whoever may say whose a connection is can be anybody")
 	}
 	c.AdminTokens = l.adminTokens()

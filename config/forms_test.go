@@ -41,7 +41,8 @@ func TestUpstream(t *testing.T) {
 			}
 			continue
 		}
-		if want.IdleTimeout = 4 * time.Second; want.Scheme == "fcgi" {
+		want.IdleTimeout = 4 * time.Second
+		if want.Scheme == "fcgi" {
 			want.IdleTimeout = 0 // N33
 		}
 		if len(l.faults) > 0 || got != want {

@@ -85,7 +85,8 @@ func (l *loader) backoff(field string, n *yaml.Node) (pauses []time.Duration) {
 		return []time.Duration{10 * time.Second, 30 * time.Second, 2 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour}
 	}
 	var e exponentialSpec
-	if l.either(field, n, &e, &pauses); n.Kind == yaml.MappingNode {
+	l.either(field, n, &e, &pauses)
+	if n.Kind == yaml.MappingNode {
 		factor, most := or(e.Factor, 2), or(e.Max, time.Hour)
 		if !(1 < factor && factor <= 100) {
 			l.fault(field+".factor", "must be above 1, and at most 100")

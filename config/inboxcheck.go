@@ -63,7 +63,8 @@ func (l *loader) checkDurable(c *Config, field string) {
 // checkSharedInbox warns of routes that share their workers, and ask different things of them.
 func (l *loader) checkSharedInbox(r, first *Route) {
 	own := r.Inbox
-	if own.On, own.Accept, own.Arrival = first.Inbox.On, first.Inbox.Accept, first.Inbox.Arrival; r.Inbox.On && !reflect.DeepEqual(own, first.Inbox) {
+	own.On, own.Accept, own.Arrival = first.Inbox.On, first.Inbox.Accept, first.Inbox.Arrival
+	if r.Inbox.On && !reflect.DeepEqual(own, first.Inbox) {
 		l.warn("routes."+r.Name+".mode", "shares one inbox with route %s, whose pace, schedule and backlog hold for both; say the same on both", first.Name)
 	}
 }

@@ -27,7 +27,8 @@ func withoutKey(rules keyextract.Spec) keyextract.Spec {
 // compileLatest completes rules for run: latest.
 func (l *loader) compileLatest(c *Config, field string, spec routeSpec, tags map[string]keyextract.Part, r *Route, rules *order.Rules) {
 	l.oneOf(field+".run", spec.Run, "each", "latest")
-	if rules.Latest = runsLatest(spec, r.Preset); !rules.Latest {
+	rules.Latest = runsLatest(spec, r.Preset)
+	if !rules.Latest {
 		if value(spec.State) {
 			l.fault(field+".state", "is for run: latest; remove it")
 		}

@@ -25,7 +25,8 @@ func (l *loader) checkHandmadeKey(field string, rules keyextract.Spec, r *Route)
 	}
 	p := rules.Key[0]
 	name := p.Header + p.Query + p.Form + p.XML + p.JSON
-	if name = strings.TrimSuffix(strings.TrimSuffix(name, "/id"), "/ID"); thing().MatchString(name[strings.LastIndexByte(name, '/')+1:]) {
+	name = strings.TrimSuffix(strings.TrimSuffix(name, "/id"), "/ID")
+	if thing().MatchString(name[strings.LastIndexByte(name, '/')+1:]) {
 		l.warn(field+".key", "looks like the ID of a thing to which several events happen: they would be one event, and all but the first never reach the app; name the event's own ID, or add what tells them apart, as in key: [{json: /order_id}, {json: /type}]")
 	}
 }

@@ -18,7 +18,8 @@ func (r *Route) ModeName() string {
 }
 
 func (l *loader) setMode(field string, spec routeSpec, preset *provider.Preset, r *Route) {
-	switch r.Mode = l.mode(field, spec, value(preset), r.Payments); r.Mode {
+	r.Mode = l.mode(field, spec, value(preset), r.Payments)
+	switch r.Mode {
 	case whenVerified:
 		r.Mode, r.WhenVerified = ModeEnforce, true
 	case inboxMode:

@@ -98,7 +98,8 @@ func TestObjectsOfADelivery(t *testing.T) {
 		for _, o := range v.Objects {
 			got += o.Kind.Name + ":" + o.Key + " "
 		}
-		if got += fmt.Sprint(v.Delay, v.TooMany); err != nil || !strings.HasPrefix(got, c.want) && !(v.TooMany && strings.HasSuffix(got, c.want)) {
+		got += fmt.Sprint(v.Delay, v.TooMany)
+		if err != nil || !strings.HasPrefix(got, c.want) && !(v.TooMany && strings.HasSuffix(got, c.want)) {
 			t.Errorf("%.60s: %s (%v), want %s", c.body, got, err, c.want)
 		}
 	}

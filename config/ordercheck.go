@@ -16,7 +16,8 @@ func (l *loader) checkOrder(c *Config) {
 			continue
 		}
 		for _, kind := range r.Ordering.Kinds {
-			if named[kind.Name] = true; r.Ordering.Newest.Compares(kind) {
+			named[kind.Name] = true
+			if r.Ordering.Newest.Compares(kind) {
 				compared[kind.Name] = r.Name
 			}
 		}

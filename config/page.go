@@ -26,7 +26,8 @@ func (l *loader) receiptKey(text string) ed25519.PrivateKey {
 	if strings.HasPrefix(text, "/") {
 		text = "file:" + text
 	}
-	if text = l.secret("receipt_key", text); text == "" {
+	text = l.secret("receipt_key", text)
+	if text == "" {
 		return nil // which has its fault
 	}
 	if block, _ := pem.Decode([]byte(text)); block != nil {

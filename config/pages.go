@@ -47,7 +47,8 @@ func (l *loader) compilePages(c *Config) {
 
 func (l *loader) setPagePath(field string, spec pageSpec, p *Page) {
 	var err error
-	switch p.Path = value(spec.Path); {
+	p.Path = value(spec.Path)
+	switch {
 	case spec.Path != nil && spec.PathMatches != nil:
 		l.fault(field+".path_matches", "stands in the place of path; say one of them")
 	case spec.PathMatches != nil:

@@ -95,7 +95,8 @@ func (l *loader) readProvider(file string) *provider.Preset {
 		return nil
 	}
 	root, faults := strictyaml.ParseAliased(data)
-	if l.addFaults(file, faults); faults != nil {
+	l.addFaults(file, faults)
+	if faults != nil {
 		return nil
 	}
 	return l.decodeProvider(root, file, "", strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)))
@@ -107,7 +108,8 @@ func (l *loader) decodeProvider(node *yaml.Node, file, field, name string) *prov
 	for i := range faults {
 		faults[i].Field = strings.Trim(field+"."+faults[i].Field, ".")
 	}
-	if l.addFaults(file, faults); faults != nil {
+	l.addFaults(file, faults)
+	if faults != nil {
 		return nil
 	}
 	p.File = file

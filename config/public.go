@@ -25,7 +25,8 @@ func (l *loader) publicURL() *url.URL {
 }
 
 func (l *loader) probes() (every time.Duration, further []*url.URL) {
-	if every = value(l.top.ProbeInterval); every != 0 {
+	every = value(l.top.ProbeInterval)
+	if every != 0 {
 		between(l, "probe_interval", l.top.ProbeInterval, time.Second, 7*day)
 	}
 	for i, text := range l.top.ProbeURLs {

@@ -161,7 +161,8 @@ func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue
 	if spec.AppLimit != nil {
 		route.UpstreamTimeout = spec.AppLimit
 	}
-	if q.KeyedByPlace = len(spec.Key) == 0; q.KeyedByPlace {
+	q.KeyedByPlace = len(spec.Key) == 0
+	if q.KeyedByPlace {
 		route.Key, route.OnMismatch = []keyextract.Part{{Header: delivery.MessageHeader}}, new("run")
 	}
 	between(l, field+".generation", spec.Generation, 1, 1_000_000)
@@ -196,14 +197,16 @@ func (l *loader) queueConsumer(c *Config, field string, spec queueSpec, q *Queue
 
 // queueRequest compiles what the handler's requests have in common.
 func (l *loader) queueRequest(c *Config, field string, spec queueSpec, q *Queue) {
-	if q.Path = value(spec.Path); !regexp.MustCompile(`^/[!"$-~]*$`).MatchString(q.Path) {
+	q.Path = value(spec.Path)
+	if !regexp.MustCompile(`^/[!"$-~]*$`).MatchString(q.Path) {
 		l.fault(field+".path", "must be the handler's path, in visible ASCII, as in path: /internal/enrol")
 	}
 	q.Upstream = l.ownUpstream(c, field, spec.Upstream)
 	l.checkScript(field+".path", q.Route)
 	switch {
 	case spec.Host != nil:
-		if q.Host = *spec.Host; !hostText.MatchString(q.Host) {
+		q.Host = *spec.Host
+		if !hostText.MatchString(q.Host) {
 			l.fault(field+".host", "must be a host's name, with or without a port")
 		}
 	case c.PublicURL != nil:
@@ -214,7 +217,8 @@ func (l *loader) queueRequest(c *Config, field string, spec queueSpec, q *Queue)
 		q.Host = "localhost"
 	}
 	mediaType, params, err := mime.ParseMediaType(or(spec.ContentType, "application/json"))
-	if q.ContentType = mime.FormatMediaType(mediaType, params); err != nil {
+	q.ContentType = mime.FormatMediaType(mediaType, params)
+	if err != nil {
 		l.fault(field+".content_type", "must be a media type, as application/json is")
 	}
 	if len(spec.Secrets) == 0 {

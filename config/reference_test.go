@@ -221,7 +221,8 @@ func kindOf(e ast.Expr) string {
 }
 
 func kindName(name string) string {
-	switch name = strings.ToLower(name); name {
+	name = strings.ToLower(name)
+	switch name {
 	case "part", "condition", "handshake", "route", "duration", "size":
 		return name
 	}

@@ -46,7 +46,8 @@ func pointsOf(path string) (points []point) {
 		}
 		points = append(points, point{at, name})
 		target, err := os.Readlink(next)
-		if links++; err != nil || links > maxLinks {
+		links++
+		if err != nil || links > maxLinks {
 			return points
 		}
 		if filepath.IsAbs(target) {

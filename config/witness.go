@@ -47,7 +47,8 @@ func (l *loader) compileWitness(field string, spec routeSpec, r *Route) {
 	}
 	var o witness.Options
 	if spec.WitnessDB != nil {
-		if o.Database = l.witnessDatabase(field+".witness_db", spec.WitnessDB, w); o.Database == nil {
+		o.Database = l.witnessDatabase(field+".witness_db", spec.WitnessDB, w)
+		if o.Database == nil {
 			return // rules with SQL can't be judged
 		}
 		defer o.Database.Close() // it has connected to nobody

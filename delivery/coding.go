@@ -15,7 +15,8 @@ import (
 func (d *Delivery) Codings() []string {
 	var codings []string
 	for word := range strings.SplitSeq(strings.Join(phpvars.HeaderLines(d.Header, "Content-Encoding"), ","), ",") {
-		switch word = strings.ToLower(strings.Trim(word, " \t")); word {
+		word = strings.ToLower(strings.Trim(word, " \t"))
+		switch word {
 		case "gzip", "x-gzip", "deflate", "br", "zstd", "compress", "x-compress", "dcb", "dcz", "exi", "pack200-gzip", // registered for HTTP
 			"bzip2", "lz4", "lzma", "snappy", "xz": // not, and met all the same
 			codings = append(codings, word)

@@ -93,10 +93,12 @@ func TestDoubleClick(t *testing.T) {
 			if page := <-second; shop.Payments(t) != c.orders || c.caller != "" && page != "thank you for order 1" {
 				t.Errorf("%d orders, want %d; the customer sees %q", shop.Payments(t), c.orders, page)
 			}
-			if <-ann.click(t.Context()); shop.Payments(t) != c.afterBack {
+			<-ann.click(t.Context())
+			if shop.Payments(t) != c.afterBack {
 				t.Errorf("back, and submitted again: %d orders, want %d", shop.Payments(t), c.afterBack)
 			}
-			if <-newCustomer(t, site).click(t.Context()); shop.Payments(t) != c.afterBack+1 {
+			<-newCustomer(t, site).click(t.Context())
+			if shop.Payments(t) != c.afterBack+1 {
 				t.Error("another customer's order was not taken")
 			}
 		})

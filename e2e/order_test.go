@@ -97,7 +97,8 @@ func (r *orderRig) early() string {
 	})
 	r.ok(r.start(r.get(r.shop.URL + "/place/" + r.id)))
 	tooSlow := r.gates != nil && time.Since(sent) >= orderDelay
-	if r.ok(answer); tooSlow { // of which a delay promises nothing
+	r.ok(answer)
+	if tooSlow { // of which a delay promises nothing
 		r.id = rand.Text()
 		return r.early()
 	}

@@ -130,7 +130,8 @@ func (r *mutantRig) try(t *testing.T, trial *providercheck.Trial, s providerchec
 	signed := 0
 	for m := range trial.Mutants(t.Context(), d) {
 		if m.Signed {
-			if signed++; signed%*mutantsEvery != 0 {
+			signed++
+			if signed%*mutantsEvery != 0 {
 				continue
 			}
 		}

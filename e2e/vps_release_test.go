@@ -72,7 +72,8 @@ func checkOtherMachines(t *testing.T, dist string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f.Close(); f.Cpu != cpu {
+		f.Close()
+		if f.Cpu != cpu {
 			t.Errorf("the binary for %s is for %v", arch, f.Cpu)
 		}
 	}

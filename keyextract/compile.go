@@ -54,7 +54,8 @@ func Compile(s Spec) (*Rules, error) {
 		} else {
 			r.each = cutAtWildcards(c.pointer("each", s.Each))
 		}
-		if r.single = s.Single; s.Single && s.Each != "#" {
+		r.single = s.Single
+		if s.Single && s.Each != "#" {
 			c.fault("single", "is for a body that is itself the batch: each is #")
 		}
 		if len(s.Key) == 0 {
@@ -110,7 +111,8 @@ func (c *compiler) eachForm(text string) (*part, [][]string) {
 	if at := strings.Index(text, ":/"); at >= 0 {
 		name, pointer = text[:at], text[at+1:]
 	}
-	if c.batchForm = name; name == "" {
+	c.batchForm = name
+	if name == "" {
 		c.fault("each", "names no field, as form:mandrill_events does")
 		return nil, nil
 	}
@@ -263,7 +265,8 @@ func (c *compiler) place(field string, s Part, p *part) {
 		p.in, p.label, p.submission = isSubmission, "digest "+s.Digest, c.submission(s.Submission)
 	case s.Digest != "":
 		p.in, p.label = isDigest, "digest "+s.Digest
-		if p.inItem = c.batch && s.Digest == "item"; s.Digest != "body" && !p.inItem {
+		p.inItem = c.batch && s.Digest == "item"
+		if s.Digest != "body" && !p.inItem {
 			c.fault(dotted(field, "digest"), "only the body can be digested, or in the key of a batch the item")
 		}
 	default:

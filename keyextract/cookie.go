@@ -20,10 +20,12 @@ func readCookie(h http.Header, name string) string {
 		for pair := range strings.SplitSeq(line, ";") {
 			pair = strings.TrimLeft(pair, " \t")
 			have, value, _ := strings.Cut(pair, "=")
-			if have = cookieVariable(have); have != want && !(wild && strings.HasPrefix(have, want)) {
+			have = cookieVariable(have)
+			if have != want && !(wild && strings.HasPrefix(have, want)) {
 				continue
 			}
-			if pairs = append(pairs, pair); strings.Trim(value, "\" \t") != "" {
+			pairs = append(pairs, pair)
+			if strings.Trim(value, "\" \t") != "" {
 				last = value
 			}
 		}

@@ -159,7 +159,8 @@ func formType(lines []string) (boundary string, isForm bool, err *Error) {
 	if len(lines) > 1 || parseErr != nil || parsed != kind {
 		return "", false, malformed("a form whose Content-Type is broken or stands twice")
 	}
-	if boundary = formparts.Boundary(lines[0]); boundary == "" {
+	boundary = formparts.Boundary(lines[0])
+	if boundary == "" {
 		return "", false, malformed("a multipart form without one certain boundary")
 	}
 	return boundary, true, nil

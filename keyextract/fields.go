@@ -40,7 +40,8 @@ func (doc *Document) parseURLEncoded(s string) ([]field, *Error) {
 		if pair == "" {
 			continue
 		}
-		if count++; count > maxFields {
+		count++
+		if count > maxFields {
 			return nil, malformed("more than %d fields", maxFields)
 		}
 		name, value, _ := strings.Cut(pair, "=")

@@ -77,7 +77,8 @@ func (s *jsonScanner) scanValue(depth int) (ok bool) {
 }
 
 func (s *jsonScanner) scanContainer(end byte, depth int) bool {
-	if s.tooDeep = depth == maxDepth; s.tooDeep {
+	s.tooDeep = depth == maxDepth
+	if s.tooDeep {
 		return false
 	}
 	own := len(s.tape)
@@ -110,7 +111,8 @@ func (s *jsonScanner) skipString() bool {
 		case c < ' ':
 			return false
 		case c == '\\':
-			if i++; !isEscape(src[i:]) {
+			i++
+			if !isEscape(src[i:]) {
 				return false
 			}
 		}

@@ -81,7 +81,8 @@ func (p *part) read(doc *Document, from item) (Value, *Error) {
 		if err != nil {
 			return Value{}, malformed("a number beyond a double's range").at(p.label)
 		}
-		if v.Text = "0"; n != 0 { // -0 too
+		v.Text = "0"
+		if n != 0 { // -0 too
 			v.Text = strconv.FormatFloat(n, 'f', -1, 64)
 		}
 	case p.as == asLower && v.Kind == Text:

@@ -86,7 +86,8 @@ func (r *Rules) Only(doc *Document, keys []string) (left Portion, err error) {
 	}
 	left.Cut, left.Body = true, append(body, src[end-1:]...)
 	if r.inForm != nil {
-		if left.Body, failed = doc.withField(r.inForm.field, left.Body); failed != nil {
+		left.Body, failed = doc.withField(r.inForm.field, left.Body)
+		if failed != nil {
 			return Portion{}, failed
 		}
 	}

@@ -109,7 +109,8 @@ func (g *Gate) accept(ctx context.Context, a *acceptance) (d Decision, err error
 		batch, of := a.changes(g.grace)
 		if len(batch) == 0 {
 			concluded := a.conclude()
-			if batch, of = a.confirmations(); concluded.Verdict != Accepted || len(batch) == 0 {
+			batch, of = a.confirmations()
+			if concluded.Verdict != Accepted || len(batch) == 0 {
 				return concluded, nil
 			}
 		} else if o.Full {
@@ -152,7 +153,8 @@ func (a *acceptance) read(ctx context.Context, g *Gate) (*queue, error) {
 		keys = append(keys, KeyOf(keys[0].Namespace, QueueScope, object))
 	}
 	records, err := g.read(ctx, keys)
-	if copy(a.stand, records); err != nil || object == "" {
+	copy(a.stand, records)
+	if err != nil || object == "" {
 		return nil, err
 	}
 	q := &queue{namespace: keys[0].Namespace, object: object}

@@ -59,11 +59,15 @@ func (r *Record) Normalize() {
 			r.State, r.Due = StateDead, Never
 			r.Mark &^= markQueued
 			r.noteFailure()
-		} else if r.State = StateAccepted; !r.Scheduled() {
-			r.Due = DueNow
+		} else {
+			r.State = StateAccepted
+			if !r.Scheduled() {
+				r.Due = DueNow
+			}
 		}
 	}
-	if r.Retain = 0; r.Due == 0 {
+	r.Retain = 0
+	if r.Due == 0 {
 		r.Due = DueNow
 	}
 }

@@ -56,7 +56,8 @@ func (q *acquisition) acquire(req *Request) Decision {
 	if q.hold != nil && (q.hold.req != req || q.hold.isFenced()) {
 		q.drop(ctx, 0)
 	}
-	if q.closing = q.g.isClosing(); q.closing {
+	q.closing = q.g.isClosing()
+	if q.closing {
 		q.drop(ctx, 0)
 	}
 	if q.hasPending() {

@@ -118,7 +118,8 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 		switch c.rec.State {
 		case StateRunning:
 			c.mine = true
-			if c.stood = nil; stood.Exists() {
+			c.stood = nil
+			if stood.Exists() {
 				c.stood = new(stood)
 			}
 			q.hold.own(c, sent)

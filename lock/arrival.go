@@ -31,7 +31,8 @@ func (g *Gate) enqueue(ctx context.Context, q *queue, r *Record) error {
 	for {
 		position := slices.Index(q.waiting, r.Key)
 		if position < 0 {
-			if position = len(q.waiting); position >= MaxQueued {
+			position = len(q.waiting)
+			if position >= MaxQueued {
 				return fmt.Errorf("%w: %d events wait for one object", ErrFull, position)
 			}
 			q.waiting = append(q.waiting, r.Key)
@@ -223,7 +224,8 @@ func (g *Gate) hasten(ctx context.Context, front []Record, stuckFor time.Duratio
 			continue
 		}
 		was := r.Version
-		if r.Version, r.Due = NewVersion(), due; i == 0 {
+		r.Version, r.Due = NewVersion(), due
+		if i == 0 {
 			r.Mark &^= markQueued
 		}
 		batch = append(batch, Change{Expect: was, Next: *r})

@@ -53,7 +53,8 @@ type Attempt struct {
 func newAttempt(g *Gate, req *Request) *Attempt {
 	a := &Attempt{g: g, req: req, token: req.Owner.newToken(), settled: make(chan struct{}), mu: make(mutex, 1)}
 	a.renewing, a.endRenews = context.WithCancel(context.Background())
-	if a.lost = context.Background(); req.Policy.AppLimit == 0 {
+	a.lost = context.Background()
+	if req.Policy.AppLimit == 0 {
 		a.lost, a.lose = context.WithCancel(a.lost)
 	}
 	return a

@@ -104,7 +104,8 @@ func (a *Attempt) endWaiting(ctx context.Context) error {
 // postpone completes the record of an attempt that only waited. That has spent no number and
 // no try, and a worker comes again soon: the less soon, the longer the event has been there.
 func (r *Record) postpone() {
-	if r.Attempt--; r.Acknowledged() {
+	r.Attempt--
+	if r.Acknowledged() {
 		r.Due = scattered(min(time.Second+r.FirstSeen/4, 30*time.Second))
 	}
 }

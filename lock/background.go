@@ -128,7 +128,8 @@ func (b *Background) once(ctx context.Context) (more bool) {
 	} else if err == nil || time.Since(b.led) > b.o.Lease { // one renewal that fails ends no alert
 		b.dropFigures()
 	}
-	if b.more = false; !has {
+	b.more = false
+	if !has {
 		return false
 	}
 	if err := b.sweep(ctx); err != nil && b.shutdown.Err() == nil {
@@ -170,7 +171,8 @@ func (b *Background) purge(ctx context.Context) error {
 	err := PurgeAll(part, b.catalog, b.o.Namespace, b.o.PurgeBatch, func(n int, err error) {
 		b.g.observe(Event{Kind: EventPurged, N: n, Err: err})
 	})
-	if b.more = part.Err() != nil; b.more {
+	b.more = part.Err() != nil
+	if b.more {
 		return ctx.Err()
 	}
 	return err

@@ -72,7 +72,8 @@ func (g *Gate) Prepare(ctx context.Context, candidate *Record, p *Policy) (e *Du
 func (g *Gate) mayRunAgain(ctx context.Context, e *DueEvent, p *Policy) (bool, error) {
 	r, retrying := &e.Record, *p
 	if p.OnUnknown == WitnessUnknown {
-		switch e.witnessed = g.consultWitness(ctx, r, nil, p); e.witnessed.result {
+		e.witnessed = g.consultWitness(ctx, r, nil, p)
+		switch e.witnessed.result {
 		case WitnessYes, WitnessNo:
 			return false, e.witnessed.err
 		case WitnessRetry:

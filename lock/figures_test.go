@@ -49,7 +49,8 @@ func testFiguresEndWithLead(t *testing.T, r *rig) {
 	defer lock.StartBackground(r.gate(), r.store, figuresInto(&others)).Close()
 	time.Sleep(time.Second)
 	defer lock.StartBackground(g, r.store, figuresInto(&mine)).Close()
-	if time.Sleep(time.Second); mine.Load() != nil || others.Load() == nil {
+	time.Sleep(time.Second)
+	if mine.Load() != nil || others.Load() == nil {
 		t.Errorf("the former leader has %+v, the new one %+v", mine.Load(), others.Load())
 	}
 	if n := r.count(lock.EventOtherLeads); n != 1 {
@@ -65,7 +66,8 @@ func testFiguresOfSlowStore(t *testing.T, r *rig) {
 		o.RetryWindows[fmt.Sprint("scope", i)] = time.Minute
 	}
 	defer lock.StartBackground(g, slowCatalog{r.store, s}, o).Close()
-	if time.Sleep(5 * time.Minute); last.Load() == nil || r.count(lock.EventBackgroundErr) > 0 {
+	time.Sleep(5 * time.Minute)
+	if last.Load() == nil || r.count(lock.EventBackgroundErr) > 0 {
 		t.Errorf("%+v, after %d failures", last.Load(), r.count(lock.EventBackgroundErr))
 	}
 }
@@ -93,7 +95,8 @@ func testFiguresOverOutage(t *testing.T, r *rig) {
 		time.Sleep(time.Second)
 	}
 	f.set(out)
-	if time.Sleep(2 * time.Minute); last.Load() != nil {
+	time.Sleep(2 * time.Minute)
+	if last.Load() != nil {
 		t.Error("it has figures while another may lead")
 	}
 	if r.count(lock.EventOtherLeads) > 0 {

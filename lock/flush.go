@@ -24,7 +24,8 @@ func (g *Gate) flush(ctx context.Context, writes []*pendingWrite, releases ...*r
 		// Dead before the reply: the change may stand or not, and the journal, if it has
 		// the write, sends it again. Its version is the same, so that it is found made.
 		results, err := g.release(ctx, batch, releases)
-		if releases = nil; err != nil {
+		releases = nil
+		if err != nil {
 			return append(left, writes...), err
 		}
 		var again, stuck []*pendingWrite

@@ -64,7 +64,8 @@ func (o *pendingWrites) round() (flushed int) {
 			o.renew()
 			return flushed
 		}
-		if o.most = min(o.most*2, mostFlushed); o.most < mostFlushed && renews {
+		o.most = min(o.most*2, mostFlushed)
+		if o.most < mostFlushed && renews {
 			// After an outage the rest would wait for round trips to grow, beyond their grace. But a
 			// renewal has its request with it, and one that is too much must not be in their way again.
 			renews = o.renew()

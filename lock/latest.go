@@ -78,8 +78,10 @@ func (g *Gate) prepareRun(n *Notification, r *run, since time.Time) {
 		s, err = g.readUnder(turns, n.Series, time.Now())
 	}
 	g.runs.seal(n.Series)
-	if r.err = err; err == nil {
-		if r.answer = s.answerTo(r.last.Load()); r.answer == nil {
+	r.err = err
+	if err == nil {
+		r.answer = s.answerTo(r.last.Load())
+		if r.answer == nil {
 			r.turns, r.ended = turns, make(chan struct{})
 			return
 		}

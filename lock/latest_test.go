@@ -33,7 +33,8 @@ func (app *notifiedApp) notify(t *testing.T, n int, gap time.Duration, gates ...
 			answer, err := gates[i%len(gates)].RunLatest(notification, func(start func() error) lock.Ending { return app.run(t, i, start) })
 			app.mu.Lock()
 			defer app.mu.Unlock()
-			if app.servedBy[i] = -1; err == nil && answer.Status == app.status {
+			app.servedBy[i] = -1
+			if err == nil && answer.Status == app.status {
 				app.servedBy[i], _ = strconv.Atoi(string(answer.Body))
 			} else if !errors.Is(err, lock.ErrNoTurn) {
 				t.Errorf("notification %d: %+v, %v", i, answer, err)
@@ -63,7 +64,8 @@ func TestRunLatest(t *testing.T) {
 	for _, c := range []struct{ n, status int }{{200, 200}, {201, 200}, {10, 500}} {
 		bubble(t, fmt.Sprintf("one further run, of the last of %d, answers all with %d", c.n, c.status), func(t *testing.T, r *rig) {
 			app, one, other := &notifiedApp{takes: time.Second, status: c.status}, r.gate(), r.gate()
-			if app.notify(t, c.n, time.Millisecond, one, other); !slices.Equal(app.runs, []int{0, c.n - 1}) {
+			app.notify(t, c.n, time.Millisecond, one, other)
+			if !slices.Equal(app.runs, []int{0, c.n - 1}) {
 				t.Errorf("runs: %v", app.runs)
 			}
 			for i := 1; i < c.n; i++ {
@@ -76,7 +78,8 @@ func TestRunLatest(t *testing.T) {
 	}
 	bubble(t, "in a stream none starves, and none is served by an earlier one", func(t *testing.T, r *rig) {
 		app := &notifiedApp{takes: 130 * time.Millisecond, status: 200}
-		if app.notify(t, 400, 17*time.Millisecond, r.gate(), r.gate()); !slices.IsSorted(app.runs) {
+		app.notify(t, 400, 17*time.Millisecond, r.gate(), r.gate())
+		if !slices.IsSorted(app.runs) {
 			t.Errorf("runs: %v", app.runs)
 		}
 		for i, by := range app.servedBy {
@@ -96,13 +99,15 @@ func TestRunLatest(t *testing.T) {
 			})
 			time.Sleep(time.Second)
 		}
-		if app.wg.Wait(); !slices.Equal(app.runs, []int{1}) {
+		app.wg.Wait()
+		if !slices.Equal(app.runs, []int{1}) {
 			t.Errorf("runs: %v", app.runs)
 		}
 	})
 	bubble(t, "each has a wait of its own", func(t *testing.T, r *rig) {
 		app := &notifiedApp{takes: 4500 * time.Millisecond, status: 200}
-		if app.notify(t, 3, time.Second, r.gate()); app.servedBy[1] != -1 || app.servedBy[2] != 2 {
+		app.notify(t, 3, time.Second, r.gate())
+		if app.servedBy[1] != -1 || app.servedBy[2] != 2 {
 			t.Errorf("served by: %v", app.servedBy)
 		}
 	})
@@ -160,10 +165,12 @@ func TestSuperseded(t *testing.T) {
 			t.Error("it is sent after the later one")
 		}
 		r.announce(g, "between", true)
-		if (&notifiedApp{status: 500}).notify(t, 1, 0, g); r.superseded(g, "between") {
+		(&notifiedApp{status: 500}).notify(t, 1, 0, g)
+		if r.superseded(g, "between") {
 			t.Error("one that failed stands for it")
 		}
-		if r.announce(g, "after", true); r.superseded(g, "after") {
+		r.announce(g, "after", true)
+		if r.superseded(g, "after") {
 			t.Error("an earlier one stands for it")
 		}
 	})
@@ -171,7 +178,8 @@ func TestSuperseded(t *testing.T) {
 		g, runs := r.gate(), 0
 		r.announce(g, "0", true)
 		for i := range 100 {
-			if r.announce(g, fmt.Sprint(i+1), true); !r.superseded(g, fmt.Sprint(i)) {
+			r.announce(g, fmt.Sprint(i+1), true)
+			if !r.superseded(g, fmt.Sprint(i)) {
 				runs++
 			}
 			time.Sleep(time.Second)
@@ -231,7 +239,8 @@ func TestSupersededLater(t *testing.T) {
 		time.Sleep(time.Second)
 		req := ask("later")
 		req.Request = func() []byte { return []byte("later") }
-		if g.Accept(t.Context(), req, lock.AcceptOptions{}); r.superseded(g, "later") {
+		g.Accept(t.Context(), req, lock.AcceptOptions{})
+		if r.superseded(g, "later") {
 			t.Error("it is not sent")
 		}
 	})

@@ -49,14 +49,16 @@ func (g *Gate) arrive(k Key, retain time.Duration, event Digest) (position, erro
 func (g *Gate) number(k Key, retain time.Duration, a *arrivals) error {
 	ctx := g.deadline()
 	unlock, err := g.queues.lock(ctx, k.Digest.String())
-	if g.arrivals.seal(k); err != nil {
+	g.arrivals.seal(k)
+	if err != nil {
 		return err
 	}
 	defer unlock()
 	return g.updateSeries(ctx, k, retain, false, func(s *series) (bool, error) {
 		a.before = position{s.record.Token, s.Arrived}
 		for _, event := range a.events {
-			if s.Arrived++; event != (Digest{}) && s.index(event) < 0 {
+			s.Arrived++
+			if event != (Digest{}) && s.index(event) < 0 {
 				s.Candidates = append(s.Candidates, candidate{Stamp{Whole: s.Arrived}, event})
 			}
 		}
@@ -82,7 +84,8 @@ func (gs *groups[T]) join(k Key, add func(*T)) (g *group[T], first bool) {
 	if gs.open == nil {
 		gs.open = make(map[Key]*group[T])
 	}
-	if first = gs.open[k] == nil; first {
+	first = gs.open[k] == nil
+	if first {
 		gs.open[k] = &group[T]{ready: make(chan struct{})}
 	}
 	g = gs.open[k]

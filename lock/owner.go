@@ -90,7 +90,8 @@ func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 		if err != nil {
 			return nil, err
 		}
-		if r = results[0].Standing; results[0].Applied(change) {
+		r = results[0].Standing
+		if results[0].Applied(change) {
 			return g.adopt(&r, req.Policy, sent)
 		}
 	}

@@ -46,7 +46,8 @@ func TestPageTurn(t *testing.T) {
 		for i := range 10 {
 			wg.Go(func() { ran.Add(r.workAlone(gates[i%2], about(fmt.Sprint(i), "7"), &running)) })
 		}
-		if wg.Wait(); ran.Load() != 10 {
+		wg.Wait()
+		if ran.Load() != 10 {
 			t.Errorf("%d of 10 ran", ran.Load())
 		}
 	})
@@ -57,7 +58,8 @@ func TestPageTurn(t *testing.T) {
 		fail(locktest.NoFault)
 		time.Sleep(time.Second)
 		before := r.roundTrips()
-		if r.pageAfter(0, g)(); r.roundTrips() != before {
+		r.pageAfter(0, g)()
+		if r.roundTrips() != before {
 			t.Error("the next page asked")
 		}
 		time.Sleep(5 * time.Second)
@@ -96,7 +98,8 @@ func TestPageBeforeSeveralTurns(t *testing.T) {
 	for name, queued := range map[string]bool{"": false, ", also in a queue": true} {
 		bubble(t, "who waits for one that is held meanwhile is behind the page"+name, func(t *testing.T, r *rig) {
 			g, requests := r.gate(), []*lock.Request{aboutOrderAnd("a", "customer"), aboutOnly("b", "customer")}
-			if r.pageAfter(0, g); queued {
+			r.pageAfter(0, g)
+			if queued {
 				requests = append([]*lock.Request{about("head", "7")}, requests...)
 			}
 			var wg sync.WaitGroup
@@ -141,7 +144,8 @@ func TestPagesCostOneWaitMore(t *testing.T) {
 	for name, secondPage := range map[string]bool{"a page before the first turn": false, "and before the second": true} {
 		bubble(t, name, func(t *testing.T, r *rig) {
 			g, user := r.gate(), aboutOnly("user", "user")
-			if r.pageAfter(0, g); secondPage {
+			r.pageAfter(0, g)
+			if secondPage {
 				g.AwaitPage(t.Context(), "shop", "thanks", user.Turns)
 			}
 			for _, req := range []*lock.Request{about("order", "7"), user} { // which go on for long
@@ -191,7 +195,8 @@ func TestManyPages(t *testing.T) {
 		for i := range max(1000, *manyTurns) {
 			object := fmt.Sprint(i)
 			gates[i%2].AwaitPage(t.Context(), "shop", "thanks", turnsOn(object))
-			if time.Sleep(10 * time.Millisecond); i%99 != 0 {
+			time.Sleep(10 * time.Millisecond)
+			if i%99 != 0 {
 				continue
 			}
 			for k, g := range gates {

@@ -171,7 +171,8 @@ func (o *pendingWrites) remove(batch, left []*pendingWrite) {
 			kept = append(kept, d)
 			continue
 		}
-		if o.keys[d.key]--; o.keys[d.key] == 0 {
+		o.keys[d.key]--
+		if o.keys[d.key] == 0 {
 			delete(o.keys, d.key)
 			delete(o.proven, d.key)
 		} else if d.proves() {

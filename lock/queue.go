@@ -54,7 +54,8 @@ func (q *queue) decode(r *Record) error {
 	if r.Newer() {
 		return fmt.Errorf("the queue of an object: %w", errHeld)
 	}
-	if q.version, q.overtaken, q.waiting = r.Version, nil, nil; r.Group == "" {
+	q.version, q.overtaken, q.waiting = r.Version, nil, nil
+	if r.Group == "" {
 		return nil
 	}
 	for overtaken, list := int(r.Group[0]), r.Group[1:]; list != ""; {
@@ -143,7 +144,8 @@ func (l *queueLocks) use(object string, users int) *queueLock {
 		q = &queueLock{taken: make(chan struct{}, 1)}
 		l.held[object] = q
 	}
-	if q.users += users; q.users == 0 {
+	q.users += users
+	if q.users == 0 {
 		delete(l.held, object)
 	}
 	return q

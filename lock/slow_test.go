@@ -62,7 +62,8 @@ func testSlowUndo(t *testing.T, r *rig) {
 	s.away()
 	r.begin(g, ask("e"), lock.Unavailable)
 	s.back()
-	if time.Sleep(time.Minute); g.Pending() != 0 {
+	time.Sleep(time.Minute)
+	if g.Pending() != 0 {
 		t.Error("it is still pending")
 	}
 }
@@ -70,7 +71,8 @@ func testSlowUndo(t *testing.T, r *rig) {
 func testSlowShortLease(t *testing.T, r *rig) {
 	g, _ := r.slow(overHalf)
 	a := r.run(g, with(ask("e"), func(_ *lock.Request, p *lock.Policy) { p.Lease = 3 * time.Second }))
-	if time.Sleep(time.Minute); a.Lost().Err() != nil {
+	time.Sleep(time.Minute)
+	if a.Lost().Err() != nil {
 		t.Error("the exchange was cut")
 	}
 }
@@ -86,7 +88,8 @@ func testSlowRenewalUnheard(t *testing.T, r *rig) {
 			t.Fatal(err)
 		}
 		before := r.count(lock.EventRenewed)
-		if time.Sleep(13 * time.Second); r.count(lock.EventRenewed) == before || a.Lost().Err() != nil {
+		time.Sleep(13 * time.Second)
+		if r.count(lock.EventRenewed) == before || a.Lost().Err() != nil {
 			t.Fatal("the lease was not renewed in its time")
 		}
 	}

@@ -30,13 +30,15 @@ func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, a.req.Due != nil, func(s *series) (bool, error) {
 		number, later, err := a.g.after(ctx, s, event)
 		// The success is of one whose sender waited, as while the inbox drains.
-		if superseded = s.lastSuccess() > number || slices.ContainsFunc(later, wasSent); superseded || err != nil {
+		superseded = s.lastSuccess() > number || slices.ContainsFunc(later, wasSent)
+		if superseded || err != nil {
 			return false, err
 		}
 		was, now := s.MergingSince, max(s.record.FirstSeen, 1)
 		since := cmp.Or(was, now)
 		superseded = now-since < maxSuperseded && slices.ContainsFunc(later, func(r Record) bool { return r.Scheduled() })
-		if s.MergingSince = 0; superseded {
+		s.MergingSince = 0
+		if superseded {
 			s.MergingSince = since
 		}
 		return s.MergingSince != was, nil

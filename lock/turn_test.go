@@ -167,7 +167,8 @@ func TestTurnIsNoClaim(t *testing.T) {
 		r.noTurnsLeft(one, other)
 		r.startsAfter(0, one, about("b", "7"))
 		began := time.Now()
-		if r.begin(r.gate(), about("a", "7"), lock.Replay); time.Since(began) > 0 {
+		r.begin(r.gate(), about("a", "7"), lock.Replay)
+		if time.Since(began) > 0 {
 			t.Error("a duplicate waited for the turn")
 		}
 	})

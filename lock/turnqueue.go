@@ -67,7 +67,8 @@ func (qs *turnQueues) leave(t *turnState) {
 		<-q.head
 		q.moved = time.Now()
 	}
-	if q.length--; q.length == 0 {
+	q.length--
+	if q.length == 0 {
 		delete(qs.queues, t.key)
 	}
 	t.place = place{}

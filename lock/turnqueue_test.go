@@ -38,7 +38,8 @@ func TestTurnsExclude(t *testing.T) {
 				}
 				time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
 			}
-			if wg.Wait(); ran.Load() > events || faults == 0 && ran.Load() < events {
+			wg.Wait()
+			if ran.Load() > events || faults == 0 && ran.Load() < events {
 				t.Errorf("%d of %d events ran", ran.Load(), events)
 			}
 		})

@@ -45,11 +45,13 @@ func (s *turnSet) take(ctx context.Context, others []Change, turns ...*turnState
 	}
 	results, err := s.g.apply(ctx, batch)
 	for i, t := range turns {
-		if t.unsure = err != nil; t.unsure {
+		t.unsure = err != nil
+		if t.unsure {
 			continue
 		}
 		at := len(others) + i
-		if t.standing = results[at].Standing; results[at].Applied(batch[at]) {
+		t.standing = results[at].Standing
+		if results[at].Applied(batch[at]) {
 			t.sent = sent
 		}
 	}
@@ -78,7 +80,8 @@ func (s *turnSet) start() error {
 		return err
 	}
 	// With an app limit the turns outlast the app's work as they are.
-	if s.firstByte = time.Now(); s.appLimit == 0 {
+	s.firstByte = time.Now()
+	if s.appLimit == 0 {
 		s.keepRenewing()
 	}
 	return nil
@@ -96,7 +99,8 @@ func (s *turnSet) renew(ctx context.Context) (refusal error) {
 			if t.held() {
 				continue
 			}
-			if s.count(t, TurnLost, 0); t.Refuse {
+			s.count(t, TurnLost, 0)
+			if t.Refuse {
 				refusal = ErrNoTurn
 			}
 		}

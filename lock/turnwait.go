@@ -39,7 +39,8 @@ func (s *turnSet) await(since time.Time, pause func() error) error {
 		if !t.held() {
 			s.g.turnQueues.leave(t)
 		}
-		if s.count(t, result, time.Since(since)); result == TurnRefused || result == TurnPostponed {
+		s.count(t, result, time.Since(since))
+		if result == TurnRefused || result == TurnPostponed {
 			return ErrNoTurn
 		}
 	}
@@ -136,7 +137,8 @@ func (s *turnSet) moveUp(t *turnState, limit time.Duration) error {
 	}
 	select {
 	case q.head <- struct{}{}:
-		if t.place.head = true; time.Since(q.since) >= turnStreak {
+		t.place.head = true
+		if time.Since(q.since) >= turnStreak {
 			time.Sleep(2 * turnPoll)
 			q.since = time.Now()
 		}

@@ -23,7 +23,8 @@ func (g *Gate) removeWaiter(f *flight) {
 				others = append(others, o)
 			}
 		}
-		if g.waiters[d] = others; len(others) == 0 {
+		g.waiters[d] = others
+		if len(others) == 0 {
 			delete(g.waiters, d)
 		}
 	}

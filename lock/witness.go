@@ -81,7 +81,8 @@ func (g *Gate) consultWitness(ctx context.Context, r *Record, request []byte, p 
 	if s.result != WitnessYes && s.result != WitnessNo {
 		return s
 	}
-	if _, s.err = g.apply(ctx, []Change{{Expect: r.Version, Next: witnessed(r, s.result, p)}}); s.err == nil {
+	_, s.err = g.apply(ctx, []Change{{Expect: r.Version, Next: witnessed(r, s.result, p)}})
+	if s.err == nil {
 		s.settles = true
 		g.wake(r.Digest)
 	}

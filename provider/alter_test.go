@@ -71,7 +71,8 @@ func (b *rig) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.RawMe
 	c.Header = d.Header.Clone()
 	switch {
 	case l.Header != "":
-		if c.Header.Set(l.Header, text(value)); string(value) == string(absent) {
+		c.Header.Set(l.Header, text(value))
+		if string(value) == string(absent) {
 			c.Header.Del(l.Header)
 		}
 	case l.Form != "" && l.JSON != "":
@@ -80,7 +81,8 @@ func (b *rig) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.RawMe
 		c.Body = []byte(fields.Encode())
 	case l.Form != "":
 		fields := parseFields(t, &c)
-		if fields.Set(l.Form, text(value)); string(value) == string(absent) {
+		fields.Set(l.Form, text(value))
+		if string(value) == string(absent) {
 			fields.Del(l.Form)
 		}
 		c.Body = []byte(fields.Encode())

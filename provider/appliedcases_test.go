@@ -129,7 +129,8 @@ func (b *rig) testBatch(t *testing.T) {
 	pointer := strings.TrimPrefix(b.Each, "#")
 	items := func(all ...json.RawMessage) string {
 		c := *d
-		if c.Body = joined('[', all, ']'); pointer != "" {
+		c.Body = joined('[', all, ']')
+		if pointer != "" {
 			c.Body = setJSON(t, d.Body, pointer, c.Body)
 		}
 		keys := strings.Fields(b.key(&c))

@@ -171,7 +171,8 @@ func TestMovedLines(t *testing.T) {
 			strings.NewReplacer(`8851"`, `885"`, `"200"`, `"120"`, `"10000.00"`, `"010000.00"`),
 		} {
 			d := b.sign(t, b.sample(""), now)
-			if d.Body = []byte(change.Replace(string(d.Body))); b.genuine(d) {
+			d.Body = []byte(change.Replace(string(d.Body)))
+			if b.genuine(d) {
 				t.Errorf("another order was taken: %s", d.Body)
 			}
 		}
@@ -180,7 +181,8 @@ func TestMovedLines(t *testing.T) {
 		b := get(t, "mercado-pago")
 		d := b.sign(t, b.sample(""), now)
 		d.Target = "/mercado-pago?data.id=20359978%3Brequest-id:" + d.Header.Get("X-Request-Id")
-		if d.Header.Del("X-Request-Id"); b.genuine(d) {
+		d.Header.Del("X-Request-Id")
+		if b.genuine(d) {
 			t.Error("an ID that holds the request's was taken, and has no guard")
 		}
 	})

@@ -90,7 +90,8 @@ func TestFormInDisguise(t *testing.T) {
 	} {
 		b := get(t, c.preset)
 		d := b.sign(t, b.sample(""), now)
-		if c.change(t, d); b.genuine(d) != c.genuine {
+		c.change(t, d)
+		if b.genuine(d) != c.genuine {
 			t.Errorf("B08 %s: genuine: %t", name, !c.genuine)
 		}
 	}

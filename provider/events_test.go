@@ -126,7 +126,8 @@ func TestSignedTexts(t *testing.T) {
 		if raw, err := hex.DecodeString(sig); err == nil && b.scheme().Format == "{base64}" {
 			sig = base64.StdEncoding.EncodeToString(raw)
 		}
-		if d.Header.Set(b.scheme().Header[0], sig); !b.genuine(d) {
+		d.Header.Set(b.scheme().Header[0], sig)
+		if !b.genuine(d) {
 			t.Errorf("P15 %s: %s: %v", c.preset, c.body, b.verifier.Verify(t.Context(), d))
 		}
 	}

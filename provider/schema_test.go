@@ -73,7 +73,8 @@ func TestSchema(t *testing.T) {
 			if !ok {
 				t.Fatal("stripe is no object")
 			}
-			if change(p); compiled.Validate(p) == nil {
+			change(p)
+			if compiled.Validate(p) == nil {
 				t.Errorf("%s: accepted", name)
 			}
 		}

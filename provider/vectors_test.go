@@ -33,7 +33,8 @@ func TestVectors(t *testing.T) {
 			for i := range d.Body {
 				c := *d
 				c.Body = append([]byte(nil), d.Body...)
-				if c.Body[i] ^= 1; verifier.Verify(context.Background(), &c) != nil {
+				c.Body[i] ^= 1
+				if verifier.Verify(context.Background(), &c) != nil {
 					refused++
 				}
 			}

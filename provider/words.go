@@ -14,7 +14,8 @@ import (
 func (p *Preset) KeyPlaces() []string {
 	places := make([]string, len(p.Key))
 	for i, part := range p.Key {
-		if places[i] = place(part); part.Optional {
+		places[i] = place(part)
+		if part.Optional {
 			places[i] = "[" + places[i] + "]"
 		}
 	}

@@ -38,13 +38,15 @@ func (f *forwarding) begin(ctx context.Context, ask *lock.Request) lock.Decision
 	}
 	o := lock.AcceptOptions{Full: draining || f.h.inbox.Full(f.route.Scope)}
 	if v := f.judgement.order; v != nil {
-		if o.Delay = v.Delay; settings.Arrival && len(v.Objects) > 0 {
+		o.Delay = v.Delay
+		if settings.Arrival && len(v.Objects) > 0 {
 			o.Object = v.Objects[0].Kind.Name + ":" + v.Objects[0].Key
 		}
 	}
 	d := f.h.gate.Accept(ctx, ask, o)
 	f.h.inbox.Stored(&d)
-	if d.Answer = settings.Accept; o.Full && d.Verdict == lock.Unavailable {
+	d.Answer = settings.Accept
+	if o.Full && d.Verdict == lock.Unavailable {
 		d.RetryAfter = fullRetry
 	}
 	return d

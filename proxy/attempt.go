@@ -161,7 +161,8 @@ func (f *forwarding) send(ctx context.Context, d *delivery.Delivery, header http
 		f.out.AppStatus = rep.status
 		rep.body, rep.rest, err = upTo(answer, f.route.answerRoom(f.slot, answer.Length))
 	}
-	if rep.err = err; rep.status != 0 {
+	rep.err = err
+	if rep.status != 0 {
 		f.out.AppAnswer, f.out.AppSize = f.route.evident(f.delivery, &rep), len(rep.body)
 	}
 	app, failed := errors.AsType[*forward.Error](err)

@@ -172,7 +172,8 @@ routes:
 	if proxy.RouteOf(c, page) == nil {
 		t.Error("it passes to a web server, which may serve the same app")
 	}
-	if c.Upstream.Scheme = "fcgi"; proxy.RouteOf(c, page) != nil {
+	c.Upstream.Scheme = "fcgi"
+	if proxy.RouteOf(c, page) != nil {
 		t.Error("it is taken though nothing is cut off over FastCGI")
 	}
 }

@@ -53,7 +53,8 @@ func catalogueRoutes(t *testing.T) (text string, names []string) {
 func catalogueDelivery(t *testing.T, r *rig, route *config.Route, body string) *http.Request {
 	t.Helper()
 	d := route.Preset.Delivery(route.Path)
-	if d.Target = route.Path; strings.Contains(route.Preset.Sample.Target, "?") {
+	d.Target = route.Path
+	if strings.Contains(route.Preset.Sample.Target, "?") {
 		_, query, _ := strings.Cut(route.Preset.Sample.Target, "?")
 		d.Target += "?" + query
 	}

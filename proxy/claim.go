@@ -47,7 +47,8 @@ func (f *forwarding) claim(ctx context.Context) response {
 	values := f.judgement.values
 	ask := f.route.claimRequest(f.delivery, values)
 	if v := f.judgement.order; v != nil {
-		if ask.Turns = v.Turns(); f.due == nil { // else the delay was the event's first due time
+		ask.Turns = v.Turns()
+		if f.due == nil { // else the delay was the event's first due time
 			ask.Delay = v.Delay
 		}
 	}

@@ -47,7 +47,8 @@ func (h *Handler) Consume(ctx context.Context, m *consume.Request) consume.Resul
 		res = refuse(err)
 	default:
 		f.appSlot = m.Slot
-		if res = f.claim(ctx); res == noSlot {
+		res = f.claim(ctx)
+		if res == noSlot {
 			return consume.Result{Verdict: consume.Unsent}
 		}
 	}
@@ -140,7 +141,8 @@ func resultOfMessage(out *outcome.Outcome, res response, onUnknown lock.UnknownP
 	case outcome.Unkeyed, outcome.Malformed, outcome.Mismatch:
 		r.Verdict = consume.Refused
 	case outcome.Failed, outcome.Unknown:
-		if r.Verdict = consume.Failed; out.State == lock.StateUnknown.String() && onUnknown != lock.RetryUnknown {
+		r.Verdict = consume.Failed
+		if out.State == lock.StateUnknown.String() && onUnknown != lock.RetryUnknown {
 			r.Verdict = consume.InDoubt
 		}
 	}
@@ -211,7 +213,8 @@ func (t *table) queueOf(scope string, d *delivery.Delivery) (found *route) {
 	}
 	// The Gate may still be reading the header of an earlier try.
 	d.Target, d.Host, d.Header = found.Path, found.queue.Host, maps.Clone(d.Header)
-	if d.Header.Set("Content-Type", found.queue.ContentType); d.Header[delivery.SchemaHeader] != nil {
+	d.Header.Set("Content-Type", found.queue.ContentType)
+	if d.Header[delivery.SchemaHeader] != nil {
 		d.Header.Set("Content-Type", "application/octet-stream")
 	}
 	return found

@@ -46,7 +46,8 @@ const MaxExplained = 20
 // Explain judges a delivery, and says what there was to see. It asks others for what
 // the route's Verifier asks them for.
 func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run DryRun) {
-	if run.Passes = r.Mode == config.ModeOff || !delivers(r, headOfWhole(d)); run.Passes {
+	run.Passes = r.Mode == config.ModeOff || !delivers(r, headOfWhole(d))
+	if run.Passes {
 		return run
 	}
 	j := judge(ctx, r, d, tracer{r.Verifier, &run})

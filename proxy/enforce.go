@@ -167,7 +167,8 @@ func (x *exchange) identify(ctx context.Context, d *delivery.Delivery, vouched j
 		return j
 	}
 	*j.doc = *keyextract.Parse(d)
-	if s.Shrink(read); s.Move(inflight.Open) {
+	s.Shrink(read)
+	if s.Move(inflight.Open) {
 		if again := identify(ctx, r.Route, d, r.Verifier, vouched); !errors.Is(again.err, keyextract.ErrNoRoom) {
 			return again
 		}

@@ -229,7 +229,8 @@ func TestInboxDeliversABatchOnce(t *testing.T) {
 	r.becomes("acme", "b", lock.StateDone)
 	r.expect(r.acme(`[{"id":"b"},{"id":"c"}]`), 200, "accepted")
 	r.becomes("acme", "c", lock.StateDone)
-	if r.hits(2); r.app.last(t).body != `[{"id":"c"}]` {
+	r.hits(2)
+	if r.app.last(t).body != `[{"id":"c"}]` {
 		t.Errorf("the app got %s", r.app.last(t).body)
 	}
 }

@@ -62,7 +62,8 @@ func judge(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifie
 // authenticate begins a judgement with who vouches for the delivery, or why nobody does.
 func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier) (j judgement) {
 	j.doc = keyextract.Parse(d)
-	if j.handshake, j.err = handshake(r, d, j.doc, true); j.err != nil {
+	j.handshake, j.err = handshake(r, d, j.doc, true)
+	if j.err != nil {
 		return j
 	}
 	switch {
@@ -73,7 +74,8 @@ func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v 
 	case r.Verifier == nil:
 		j.voucher = byRoute
 	default:
-		if j.err = v.Verify(ctx, d); j.err == nil && (foreign(r, methodsInBody(d)) || posesAsChallenge(r, d)) {
+		j.err = v.Verify(ctx, d)
+		if j.err == nil && (foreign(r, methodsInBody(d)) || posesAsChallenge(r, d)) {
 			j.err = problem.ErrMethod
 		}
 		if j.err == nil {
@@ -91,13 +93,16 @@ func identify(ctx context.Context, r *config.Route, d *delivery.Delivery, v veri
 	if j.err != nil || j.handshake != "" || r.Rules == nil {
 		return j
 	}
-	if j.handshake, j.err = handshake(r, d, j.doc, false); j.err != nil || j.handshake != "" {
+	j.handshake, j.err = handshake(r, d, j.doc, false)
+	if j.err != nil || j.handshake != "" {
 		return j
 	}
-	if j.order, j.err = r.Ordering.Read(j.doc); j.err != nil {
+	j.order, j.err = r.Ordering.Read(j.doc)
+	if j.err != nil {
 		return j
 	}
-	if j.values, j.err = r.Rules.Extract(j.doc); j.err != nil || len(j.values.Keys) == 0 && !r.RunsLatest() {
+	j.values, j.err = r.Rules.Extract(j.doc)
+	if j.err != nil || len(j.values.Keys) == 0 && !r.RunsLatest() {
 		return j // it may have tags alone, where it is only observed
 	}
 	j.err = sameBare(ctx, r, d, v, j.values)

@@ -44,7 +44,8 @@ func (r *rig) whileFirstRuns(t *testing.T, notifications ...*http.Request) (bodi
 	arrived, release := r.app.hold(t)
 	var answers []<-chan clientAnswer
 	for i, req := range notifications {
-		if answers = append(answers, r.later(req)); i == 0 {
+		answers = append(answers, r.later(req))
+		if i == 0 {
 			<-arrived
 		}
 		r.numbered(i + 1)
@@ -64,7 +65,8 @@ func TestWooCommerceWithMollie(t *testing.T) {
 		one, other := newRig(t, a, s, wooCommerceWithMollie), newRig(t, a, s, wooCommerceWithMollie)
 		got := one.whileFirstRuns(t, one.mollie(7, "tr_1"), other.mollie(7, "tr_1"), other.mollie(7, "tr_1"), other.mollie(7, "tr_1"),
 			other.mollie(7, "tr_1"), other.mollie(7, "tr_of_a_stranger"))
-		if slices.Sort(got); len(got) > 3 || !slices.Equal(slices.Compact(got), []string{"id=tr_1", "id=tr_of_a_stranger"}) {
+		slices.Sort(got)
+		if len(got) > 3 || !slices.Equal(slices.Compact(got), []string{"id=tr_1", "id=tr_of_a_stranger"}) {
 			t.Errorf("after the first the app got %q", got)
 		}
 		other.exceptions("merged", 5-len(got))
@@ -86,7 +88,8 @@ func TestWooCommerceGetsTheLastState(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), presetRoute("woocommerce", ""))
 	got := r.whileFirstRuns(t, r.wooOrder("order.updated", "pending"), r.wooOrder("order.updated", "on-hold"),
 		r.wooOrder("order.updated", "completed"), r.wooOrder("order.deleted", "trash"), r.wooOrder("order.restored", "undone"))
-	if slices.Sort(got); !slices.Equal(got, []string{`{"id":7,"status":"completed"}`, `{"id":7,"status":"trash"}`, `{"id":7,"status":"undone"}`}) {
+	slices.Sort(got)
+	if !slices.Equal(got, []string{`{"id":7,"status":"completed"}`, `{"id":7,"status":"trash"}`, `{"id":7,"status":"undone"}`}) {
 		t.Errorf("after the first the app got %q", got)
 	}
 }

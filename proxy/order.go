@@ -34,7 +34,8 @@ func (f *forwarding) awaitOrder(ctx context.Context, a *lock.Attempt, ask *lock.
 	}
 	began = time.Now()
 	settled := a.Settle(*ending)
-	if f.out.Attempt = 0; ending.Reason != lock.ReasonWaiting { // else it is as if none had begun
+	f.out.Attempt = 0
+	if ending.Reason != lock.ReasonWaiting { // else it is as if none had begun
 		f.out.Attempt, f.out.Settle = a.Number(), time.Since(began)
 	}
 	switch {

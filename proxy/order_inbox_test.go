@@ -63,7 +63,8 @@ func TestInboxRunsLatest(t *testing.T) {
 		r.inbox.Start()
 		r.endsBecause(lock.ReasonMerged, 3)
 		r.endsBecause(lock.ReasonAnswered, 1)
-		if r.hits(1); !strings.Contains(r.app.last(t).body, "completed") {
+		r.hits(1)
+		if !strings.Contains(r.app.last(t).body, "completed") {
 			t.Errorf("the app got %s", r.app.last(t).body)
 		}
 	})

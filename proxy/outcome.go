@@ -65,7 +65,8 @@ func noteDecision(out *outcome.Outcome, d *lock.Decision, took time.Duration) {
 func noteMismatch(out *outcome.Outcome, r *config.Route, v lock.Verdict, torn bool) {
 	out.Differs = out.Differs || torn
 	decided := v == lock.Run || v == lock.Replay
-	if out.Mismatch = v == lock.Mismatch || decided && out.Differs && !r.PayloadsVary; out.Mismatch {
+	out.Mismatch = v == lock.Mismatch || decided && out.Differs && !r.PayloadsVary
+	if out.Mismatch {
 		out.Detail = "same key, other payload: is this the event's ID?"
 	}
 }

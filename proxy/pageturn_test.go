@@ -59,7 +59,8 @@ func TestPageKeepsItsTurnWhenItsVisitorLeaves(t *testing.T) {
 	r.polls()
 	r.later(r.visit("/checkout/success?session_id=cs_1"))
 	r.polls()
-	if r.hits(1); r.sum(skippedPages) != 0 {
+	r.hits(1)
+	if r.sum(skippedPages) != 0 {
 		t.Error("the visitor's next page is taken for a second one")
 	}
 }

@@ -197,7 +197,8 @@ func (p *relay) write(w http.ResponseWriter, method string, _ *route) error {
 }
 
 func (p *relay) close() {
-	if p.reply.close(); p.end != nil {
+	p.reply.close()
+	if p.end != nil {
 		p.end()
 	}
 }

@@ -57,7 +57,8 @@ func (h *Handler) addScope(t *table, r *route) {
 	}
 	policy := *r.policy
 	policy.Schedule, policy.RefuseMismatch = &s.Schedule, false
-	if r.workerPolicy = &policy; s.Policy == nil {
+	r.workerPolicy = &policy
+	if s.Policy == nil {
 		s.Policy = &policy
 	}
 	s.On = s.On || r.Inbox.On
@@ -197,7 +198,8 @@ func resultOf(out *outcome.Outcome, res response) inbox.Result {
 	case outcome.Unreached, outcome.Unknown:
 		result.Kind = inbox.Down
 	case outcome.Failed, outcome.Malformed:
-		if result.Kind = inbox.Refused; problem.BlamesApp(out.AppStatus) {
+		result.Kind = inbox.Refused
+		if problem.BlamesApp(out.AppStatus) {
 			result.Kind = inbox.Down
 		}
 	case outcome.Superseded: // which says nothing of the app

@@ -45,7 +45,8 @@ func (b *budget) suspect(now time.Time, from netip.Addr) {
 // network is what one stranger may have all addresses of.
 func network(a netip.Addr) netip.Prefix {
 	bits := 24
-	if a = a.Unmap(); a.Is6() {
+	a = a.Unmap()
+	if a.Is6() {
 		bits = 48
 	}
 	// Without an address it is the zero prefix, which is all of those.

@@ -106,7 +106,8 @@ func TestChain(t *testing.T) {
 		}
 	}
 	late := post(saying(ofMyApp))
-	if late.Arrived = arrived.Add(2 * time.Hour); v.Verify(t.Context(), late) == nil {
+	late.Arrived = arrived.Add(2 * time.Hour)
+	if v.Verify(t.Context(), late) == nil {
 		t.Error("expired certificates are accepted")
 	}
 }

@@ -78,7 +78,8 @@ func (e *envelope) open(lines []string, f *format) (presentation, error) {
 		return presentation{}, err
 	}
 	g, err := f.read([]string{members[e.Signature]})
-	if g.kid = members["kid"]; e.Names != "" {
+	g.kid = members["kid"]
+	if e.Names != "" {
 		g.names = members[e.Names]
 	}
 	return g, err

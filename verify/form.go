@@ -171,7 +171,8 @@ func (r *request) splitMultipart(boundary string) ([]field, error) {
 			return malformed("more than 1000 fields")
 		}
 		f := field{name: string(part.Name), value: string(part.Value), file: part.File}
-		if f.variable = phpvars.Name(f.name); phpvars.TooDeep(f.variable) {
+		f.variable = phpvars.Name(f.name)
+		if phpvars.TooDeep(f.variable) {
 			return malformed("a field's name has more than 64 indexes")
 		}
 		fields = append(fields, f)

@@ -107,7 +107,8 @@ func (f *format) read(lines []string) (presentation, error) {
 	var g presentation
 	seen := 0
 	for _, line := range lines {
-		if seen++; f.list != "" {
+		seen++
+		if f.list != "" {
 			seen += strings.Count(line, f.list)
 		}
 		if seen > maxSignatures {
@@ -115,7 +116,8 @@ func (f *format) read(lines []string) (presentation, error) {
 		}
 		for more := true; more; {
 			item := line
-			if more = f.list != ""; more {
+			more = f.list != ""
+			if more {
 				item, line, more = strings.Cut(line, f.list)
 			}
 			// Senders put a blank, or a comma where the list has blanks, behind

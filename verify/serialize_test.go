@@ -56,7 +56,8 @@ func TestSerialized(t *testing.T) {
 		{"the secret, in an HMAC", over("{secret}{body}", nil), "x", "keyx"},
 	} {
 		d, want := formPost(c.body), "ok"
-		if d.Header.Set("Sig", hex.EncodeToString(mac("key", c.text))); c.text == "" {
+		d.Header.Set("Sig", hex.EncodeToString(mac("key", c.text)))
+		if c.text == "" {
 			want = "malformed"
 		}
 		if err := c.v.Verify(t.Context(), d); outcome(t, err) != want {

@@ -183,7 +183,8 @@ func (c *signedScheme) verifyOne(ctx context.Context, s *scope) error {
 		if err != nil {
 			return err
 		}
-		if fits = ok; fits {
+		fits = ok
+		if fits {
 			break
 		}
 	}

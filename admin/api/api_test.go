@@ -297,7 +297,8 @@ func TestClientPages(t *testing.T) {
 		for _, claim := range page.Claims {
 			all = append(all, claim.Key)
 		}
-		if q.After = page.Next; q.After == "" {
+		q.After = page.Next
+		if q.After == "" {
 			break
 		}
 	}

@@ -43,7 +43,8 @@ func TestOpenAPIIsTheCode(t *testing.T) {
 			"type": "http", "scheme": "bearer", "description": "The one in admin.token in the state folder, or one of admin_tokens.",
 		}}},
 	}, "", "  ")
-	if text = append(text, '\n'); *update && err == nil {
+	text = append(text, '\n')
+	if *update && err == nil {
 		openAPI, err = text, os.WriteFile("openapi.json", text, 0o644)
 	}
 	if err != nil || !bytes.Equal(text, openAPI) {
@@ -233,7 +234,8 @@ func (g *generator) fields(t reflect.Type, properties object) []string {
 		if words := g.enums[t.Name()+"."+f.Name]; words != nil {
 			schema["enum"] = words
 		}
-		if properties[name] = schema; omit == "" {
+		properties[name] = schema
+		if omit == "" {
 			required = append(required, name)
 		}
 	}

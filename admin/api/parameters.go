@@ -120,7 +120,8 @@ func (p parameter) set(text string) (must string) {
 	case *string:
 		*to = text
 	case *bool:
-		if *to = text == "true"; !*to && text != "false" {
+		*to = text == "true"
+		if !*to && text != "false" {
 			return "must be true or false"
 		}
 	case *int:

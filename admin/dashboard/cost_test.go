@@ -35,7 +35,8 @@ func TestTenScreensCostTheStoreWhatOneDoes(t *testing.T) {
 				time.Sleep(minRefresh / 10)
 				token := []session.Token{operator, looker}[i%2]
 				last = r.send(session.New(token, "", time.Hour).Cookie(), "/waiting", nil, shownHeader, shown[i]).Body.String()
-				if shown[i] = asOf.FindStringSubmatch(last)[1]; strings.Contains(last, "(read-only)") != token.ReadOnly {
+				shown[i] = asOf.FindStringSubmatch(last)[1]
+				if strings.Contains(last, "(read-only)") != token.ReadOnly {
 					t.Errorf("%s got another's screen", token.Name)
 				}
 			}

@@ -199,7 +199,8 @@ func link(path string, pairs ...string) string { return relink(path, url.Values{
 func relink(path string, form url.Values, pairs ...string) string {
 	values := url.Values{}
 	set := func(name, value string) {
-		if values.Del(name); value != "" {
+		values.Del(name)
+		if value != "" {
 			values.Set(name, value)
 		}
 	}

@@ -214,7 +214,8 @@ func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 		return p.view(), err
 	}
 	var d admin.Decision
-	if d, p.Problem = p.decision(v.who()); p.Problem != "" {
+	d, p.Problem = p.decision(v.who())
+	if p.Problem != "" {
 		return p.view(), nil
 	}
 	outcomes, err := h.Desk.Decide(ctx, d)
@@ -223,7 +224,8 @@ func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 	}
 	var good, bad []admin.Outcome
 	for i, o := range outcomes {
-		if o.Key = p.Claims[i].Key; o.Succeeded() {
+		o.Key = p.Claims[i].Key
+		if o.Succeeded() {
 			good = append(good, o)
 		} else {
 			bad = append(bad, o)

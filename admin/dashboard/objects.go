@@ -24,7 +24,8 @@ func (h *handler) objects(ctx context.Context, v *visit) (_ *view, err error) {
 		return nil, err
 	}
 	kind, key, _ := strings.Cut(o.Name, ":")
-	if o.Unlisted = key == "" && h.Desk.Settings().Store.Kind == "redis"; !o.Unlisted {
+	o.Unlisted = key == "" && h.Desk.Settings().Store.Kind == "redis"
+	if !o.Unlisted {
 		o.Turns, err = h.turns(ctx, kind, key)
 	}
 	o.Taken, o.Turns = len(o.Turns), o.Turns[:min(len(o.Turns), pageSize)]

@@ -81,12 +81,14 @@ func (h *handler) render(v *visit, shown *view) {
 		shown.Namespace, shown.Who, shown.CSRF, shown.MayDecide = h.Desk.Namespace, v.who(), s.CSRF(), !s.Token.ReadOnly
 		shown.Screens = h.screens()
 	}
-	if shown.Now = time.Now(); shown.AsOf.IsZero() { // waiting for a store that is away costs nothing
+	shown.Now = time.Now()
+	if shown.AsOf.IsZero() { // waiting for a store that is away costs nothing
 		shown.AsOf, shown.RefreshMillis = shown.Now, minRefresh.Milliseconds()
 	}
 	var main, whole bytes.Buffer
 	err := templates().ExecuteTemplate(&main, shown.Template+".html", shown)
-	if shown.Main = template.HTML(main.String()); err == nil {
+	shown.Main = template.HTML(main.String())
+	if err == nil {
 		err = templates().ExecuteTemplate(&whole, "layout.html", shown)
 	}
 	if err != nil {

@@ -402,7 +402,8 @@ func TestFilesOfAPool(t *testing.T) {
 			o := Options{Config: load(t, "upstream: fcgi://127.0.0.1:9000?root=/x\n", "")}
 			c.files[www] = "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\n" + c.files[www]
 			for name, text := range c.files {
-				if files[name] = (&fstest.MapFile{Data: []byte(text)}); strings.HasSuffix(name, ".conf") {
+				files[name] = (&fstest.MapFile{Data: []byte(text)})
+				if strings.HasSuffix(name, ".conf") {
 					o.FPM = append(o.FPM, filepath.Join(dir, name))
 				}
 			}

@@ -55,8 +55,11 @@ func Probed(route *config.Route, at probe.Origin, results []probe.Result, each b
 		verdict, advice := judgeProbe(at, result, i == 0)
 		if verdict != OK || each {
 			r.add("public", at.String()+result.Target, verdict, result.String(), advice)
-		} else if alike[result.String()]++; alike[result.String()] == 1 {
-			replies = append(replies, result.String())
+		} else {
+			alike[result.String()]++
+			if alike[result.String()] == 1 {
+				replies = append(replies, result.String())
+			}
 		}
 	}
 	for _, reply := range replies {

@@ -233,7 +233,8 @@ func (p *program) dryRun(verb decision.Verb, page admin.Page, mix []string, flag
 const noNextPage = "there are more, and --result has no next page: narrow the filters, as by --since and --until"
 
 func (r *decisionRun) decideOn(ctx context.Context, d desk, page admin.Page) error {
-	switch r.tried += len(page.Claims); {
+	r.tried += len(page.Claims)
+	switch {
 	case !page.More:
 	case page.Next == "":
 		r.left = noNextPage

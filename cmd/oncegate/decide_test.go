@@ -28,7 +28,8 @@ func TestDeadEventsAreDeliveredAgainKnowingly(t *testing.T) {
 	store := memlock.New()
 	for i := range 26 {
 		r := lock.Record{Text: fmt.Sprint("evt_", i), State: lock.StateDead, Mark: lock.MarkAcknowledged, Version: lock.NewVersion(), Due: lock.Never, Request: lock.Seal([]byte("r"))}
-		if r.Key = lock.KeyOf("shop", "stripe", r.Text); i == 0 {
+		r.Key = lock.KeyOf("shop", "stripe", r.Text)
+		if i == 0 {
 			r.Mark |= lock.MarkDoubt
 		}
 		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r}}); err != nil {
@@ -93,7 +94,8 @@ func TestEarlierDoubtIsAnotherKind(t *testing.T) {
 				query:   admin.Query{State: c.harmless.State.String(), Why: lock.ReasonAnswered, Doubt: step.doubt, Limit: 9},
 				request: admin.Decision{Verb: "reopen", Who: "alice", Reason: "r"}, kinds: map[string]int{},
 			}
-			if fmt.Fprint(&out, run.next(t.Context(), d)); !regexp.MustCompile(step.want).MatchString(out.String()) {
+			fmt.Fprint(&out, run.next(t.Context(), d))
+			if !regexp.MustCompile(step.want).MatchString(out.String()) {
 				t.Errorf("%s, %+v:\n%s", c.harmless.State, step, &out)
 			}
 		}
@@ -225,7 +227,8 @@ func TestPagesOfADecision(t *testing.T) {
 				if err == nil {
 					err = run.end()
 				}
-				if fmt.Fprint(&notes, err); run.tried != c.decided || !regexp.MustCompile(c.want).MatchString(notes.String()) {
+				fmt.Fprint(&notes, err)
+				if run.tried != c.decided || !regexp.MustCompile(c.want).MatchString(notes.String()) {
 					t.Errorf("%d were decided on: %s", run.tried, &notes)
 				}
 			})

@@ -34,7 +34,8 @@ func TestLeaving(t *testing.T) {
 		return response.Close
 	}
 	for name := range asks {
-		if kept[name] = testenv.Dial(t, s.url); last(name) {
+		kept[name] = testenv.Dial(t, s.url)
+		if last(name) {
 			t.Fatalf("%s: the connection is not kept at all", name)
 		}
 	}

@@ -82,7 +82,8 @@ func (p *program) drill(ctx context.Context, f *drillFlags) error {
 			continue
 		}
 		found, err := p.drillRoute(ctx, f, c, route)
-		if report = append(report, found...); err != nil {
+		report = append(report, found...)
+		if err != nil {
 			report = append(report, doctor.Finding{What: "drill", Where: route.Name, Verdict: doctor.Fault, Found: err.Error()})
 		}
 	}

@@ -128,7 +128,8 @@ func (e *explainer) hints(ctx context.Context) []string {
 	for _, name := range elsewhere(ctx, e.config, e.route.Name, e.request.Delivery) {
 		certain = append(certain, "it was meant for route "+name+", whose signature check it passes: the provider calls the wrong path, or the secrets are mixed up")
 	}
-	if certain = append(certain, explain.Hints(ctx, e.route.Verifier, e.request.Delivery)...); len(certain) > 0 {
+	certain = append(certain, explain.Hints(ctx, e.route.Verifier, e.request.Delivery)...)
+	if len(certain) > 0 {
 		return certain
 	}
 	switch refused.Kind {

@@ -82,7 +82,8 @@ func (f *filterFlags) ask(limit int) (admin.Query, error) {
 	if f.since != "" && f.within != "" || f.until != "" && f.idle != "" {
 		return q, &usageError{errors.New("--since and --seen-within say the same thing in two ways, and so do --until and --not-seen-for; give one")}
 	}
-	if q.Sort = admin.SortNewest; q.Held || q.Unfinished || q.Why != "" || q.State == lock.StateUnknown.String() {
+	q.Sort = admin.SortNewest
+	if q.Held || q.Unfinished || q.Why != "" || q.State == lock.StateUnknown.String() {
 		q.Sort = admin.SortDeadline
 	}
 	now := time.Now()

@@ -154,7 +154,8 @@ func (p *program) printItems(items []reconcile.Item, f *reconcileFlags) (err err
 	counts := map[reconcile.Status]int{}
 	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
 	for _, item := range items {
-		if counts[item.Status]++; f.asJSON {
+		counts[item.Status]++
+		if f.asJSON {
 			err = errors.Join(err, json.NewEncoder(p.stdout).Encode(item))
 		} else if item.Status != reconcile.Done {
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", item.Status, printable(item.Key), printable(item.Type), item.Created.UTC().Format(time.RFC3339), printable(item.Detail))

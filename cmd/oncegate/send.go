@@ -166,7 +166,8 @@ func (p *program) sampler(flags *sendFlags, route *config.Route, target *url.URL
 	header := map[string]string{"Content-Type": "application/json"}
 	for _, line := range flags.headers {
 		name, value, ok := strings.Cut(line, ":")
-		if value = strings.TrimSpace(value); !ok || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
+		value = strings.TrimSpace(value)
+		if !ok || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
 			return nil, &usageError{errors.New("--header must be NAME: VALUE")}
 		}
 		header[http.CanonicalHeaderKey(name)] = value

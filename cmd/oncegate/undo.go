@@ -46,7 +46,8 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	defer cancel()
 	err := p.withOwnDesk(look, &flags, func(look context.Context, d *admin.Desk) error {
 		inboxes, err := d.Inboxes(look)
-		if looked = err == nil; !looked {
+		looked = err == nil
+		if !looked {
 			return err
 		}
 		for i := range inboxes {

@@ -116,7 +116,8 @@ func TestUndoThatCannotLook(t *testing.T) {
 		t.Errorf("spared by a purge: %v\n%s", spared(), out)
 	}
 	r.init("")
-	if r.do("undo --force", exitDone, "dpkg --purge"); spared() {
+	r.do("undo --force", exitDone, "dpkg --purge")
+	if spared() {
 		t.Error("an empty inbox is spared")
 	}
 }

@@ -95,7 +95,8 @@ func (r *Rules) Read(doc *keyextract.Document) (*Values, error) {
 		if err != nil {
 			return nil, err
 		}
-		if v.Type = read.Named[NameType].Text; len(v.Objects) > 0 && r.Newest.Compares(v.Objects[0].Kind) {
+		v.Type = read.Named[NameType].Text
+		if len(v.Objects) > 0 && r.Newest.Compares(v.Objects[0].Kind) {
 			v.Series, v.Stamp = r.Newest.series(v.Type), parseStamp(read.Named[NameStamp].Text, r.Newest.Zone)
 		}
 	}

@@ -70,7 +70,8 @@ func (s *story) tell(t *testing.T, r *rulefmt.Rule) {
 	}
 	load := fmt.Sprint("load ", every)
 	for line := range strings.Lines(s.series) {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			load += "\n  " + line
 		}
 	}

@@ -98,7 +98,8 @@ func judge(t *testing.T, o faults.Options) (f *faults.Figures) {
 		var record *faults.Record
 		record, f = faults.Live(t, o)
 		found := faults.Judge(record)
-		if again = len(found) > 0 && record.Stalled() > faults.Spare && o.Try < 2; again {
+		again = len(found) > 0 && record.Stalled() > faults.Spare && o.Try < 2
+		if again {
 			t.Logf("the machine stalled for %v, so the world is run again; it had %v\n%s", record.Stalled(), found, faults.Story(record, found[0].Event))
 			return
 		}

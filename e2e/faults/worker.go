@@ -31,7 +31,8 @@ func (s *sender) work(ctx context.Context, d *Delivery) {
 	client := claims.NewClient(s.gates[d.Gate].claims, "")
 	defer client.Close()
 	begun, err := client.Begin(ctx, claims.BeginRequest{Scope: workerScope, Key: d.Event, Renew: claims.ByConnection})
-	if d.Result = string(begun.Result); begun.Result == claims.Done {
+	d.Result = string(begun.Result)
+	if begun.Result == claims.Done {
 		d.Status, d.Result, d.Body = http.StatusOK, "replay", []byte(begun.Answer)
 	}
 	if err != nil || begun.Result != claims.Run {

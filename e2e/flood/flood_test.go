@@ -116,7 +116,8 @@ func judge(t *testing.T, f *figures, h *honestTally, app *app) {
 	wrong := 0
 	for _, id := range h.events {
 		if n := runs[id]; n != 1 {
-			if wrong++; wrong <= 20 {
+			wrong++
+			if wrong <= 20 {
 				t.Errorf("event %s ran %d times", id, n)
 			}
 		}

@@ -104,7 +104,8 @@ func (r *inboxRig) deadLetters() {
 	b.shows("now due in the inbox, and not done yet")
 	b.follow("What else waits")
 	b.comesToShow("Done from the inbox 6")
-	if b.shows("Nothing waits for you"); r.effects("evt_") != 6 || r.effects("4406") != 0 {
+	b.shows("Nothing waits for you")
+	if r.effects("evt_") != 6 || r.effects("4406") != 0 {
 		r.t.Errorf("%d events took effect", r.effects("evt_"))
 	}
 	r.evidenced(7)
@@ -147,7 +148,8 @@ func (r *inboxRig) pauseAndDrain() {
 	b.follow("Now")
 	b.comesToShow("Stored in the inbox 10 Done from the inbox 8")
 	all, tries := r.Metric(r.t, "oncegate_deliveries_total"), r.Metric(r.t, "oncegate_deliveries_total", "by=inbox")
-	if b.shows("Deliveries 11 Duplicates stopped 1"); all-tries != 11 || tries != 8+6 {
+	b.shows("Deliveries 11 Duplicates stopped 1")
+	if all-tries != 11 || tries != 8+6 {
 		r.t.Errorf("the metrics count %v, of which %v by the inbox", all, tries)
 	}
 }

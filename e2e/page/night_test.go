@@ -84,7 +84,8 @@ func TestNight(t *testing.T) {
 	n.lookUpAndDecide(b, "in time", hangsBefore)
 	b.shows("Nothing waits for you")
 	for number := firstOrder; number <= lastOrder; number++ {
-		if n.deliver(order(number), "replay"); n.charges(number) != 1 {
+		n.deliver(order(number), "replay")
+		if n.charges(number) != 1 {
 			t.Errorf("order %d was charged %d times", number, n.charges(number))
 		}
 	}
@@ -93,7 +94,8 @@ func TestNight(t *testing.T) {
 	b.desktop()
 	b.picture("routes")
 	b.follow("Decisions")
-	if b.shows("ops for alice: database was down"); b.count("main li") != 33 {
+	b.shows("ops for alice: database was down")
+	if b.count("main li") != 33 {
 		t.Errorf("%d decisions", b.count("main li"))
 	}
 	b.check()

@@ -124,7 +124,8 @@ func testReadOnly(g *gate, browser *rod.Browser) {
 	b.open("/")
 	b.login("", readOnlyToken)
 	for _, link := range []string{"Waiting", eventLink, "Routes"} {
-		if b.follow(link); b.count("main [method=post] :is(button, input)") > 0 {
+		b.follow(link)
+		if b.count("main [method=post] :is(button, input)") > 0 {
 			g.t.Errorf("%s has buttons", link)
 		}
 	}

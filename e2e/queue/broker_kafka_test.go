@@ -125,7 +125,8 @@ func (q *topic) produce(records ...*kgo.Record) {
 func (q *topic) unfinished() (n int) {
 	group := q.GroupInfo(q.name)
 	for _, p := range q.PartitionInfos(q.name) {
-		if n += int(p.HighWatermark); group != nil {
+		n += int(p.HighWatermark)
+		if group != nil {
 			n -= int(group.Commits[q.name][p.Partition].Offset)
 		}
 	}

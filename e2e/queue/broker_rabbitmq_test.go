@@ -93,7 +93,8 @@ func (q *amqpQueue) deadLetters() (dead []message) {
 	defer end()
 	for {
 		d, ok, err := channel.Get(q.name+".dlq", false)
-		if check(q.t, err); !ok {
+		check(q.t, err)
+		if !ok {
 			return dead
 		}
 		dead = append(dead, message{fmt.Sprint(cmp.Or(d.Headers["x-exception-message"], d.Headers["x-first-death-reason"])), string(d.Body)})

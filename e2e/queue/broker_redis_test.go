@@ -54,7 +54,8 @@ func (q *stream) publish(messages ...message) {
 
 func (q *stream) unfinished() int {
 	groups, err := q.client.XInfoGroups(q.t.Context(), q.name).Result()
-	if check(q.t, err); len(groups) == 0 {
+	check(q.t, err)
+	if len(groups) == 0 {
 		groups = []redis.XInfoGroup{{LastDeliveredID: "0-0"}}
 	}
 	unread, err := q.client.XRange(q.t.Context(), q.name, "("+groups[0].LastDeliveredID, "+").Result()

@@ -120,7 +120,8 @@ func (q *sqsQueue) attributes() object {
 
 func (q *sqsQueue) poll(ctx context.Context, call *sqsCall) (received []object) {
 	for end := after(call.WaitTimeSeconds); ctx.Err() == nil; {
-		if received = q.receive(call); len(received) > 0 || time.Now().After(end) {
+		received = q.receive(call)
+		if len(received) > 0 || time.Now().After(end) {
 			break
 		}
 		q.mu.Unlock()
@@ -142,7 +143,8 @@ func (q *sqsQueue) receive(call *sqsCall) (received []object) {
 			continue
 		}
 		delete(q.byHandle, m.handle)
-		if m.receives++; q.maxReceives > 0 && m.receives > q.maxReceives {
+		m.receives++
+		if q.maxReceives > 0 && m.receives > q.maxReceives {
 			q.messages.Remove(e)
 			q.dead = append(q.dead, message{body: m.body})
 			continue

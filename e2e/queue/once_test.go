@@ -225,7 +225,8 @@ func TestPHPClientKeepsItsWaitForALateSidecar(t *testing.T) {
 	})}}
 	wire.Start()
 	defer wire.Close()
-	if h.ends(php, 0, "busy"); !regexp.MustCompile(`"wait":600[,}]`).Match(sent.Bytes()) {
+	h.ends(php, 0, "busy")
+	if !regexp.MustCompile(`"wait":600[,}]`).Match(sent.Bytes()) {
 		t.Errorf("it sent %s", sent.Bytes())
 	}
 }

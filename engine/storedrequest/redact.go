@@ -45,7 +45,8 @@ func KeepDone(r *config.Route) func([]byte) []byte {
 		if err != nil {
 			return nil // ours can always be read
 		}
-		if k.Partial = !whole; k.Partial {
+		k.Partial = !whole
+		if k.Partial {
 			body = nil
 		}
 		d := &delivery.Delivery{Target: k.Target, Header: k.Header, Body: body}

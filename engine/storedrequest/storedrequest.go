@@ -49,7 +49,8 @@ func Marshal(d *delivery.Delivery) []byte {
 
 // write returns what readKept reads.
 func (k envelope) write(body []byte) []byte {
-	if k.Bytes = !k.isUTF8(); k.Bytes {
+	k.Bytes = !k.isUTF8()
+	if k.Bytes {
 		k = k.each(func(s string) string {
 			var b strings.Builder
 			for i := range len(s) {

@@ -18,11 +18,13 @@ func TestShared(t *testing.T) {
 		}
 		time.Sleep(time.Nanosecond)
 		start := time.Now()
-		if <-s.Context().Done(); time.Since(start) != time.Second {
+		<-s.Context().Done()
+		if time.Since(start) != time.Second {
 			t.Errorf("a second was over after %v", time.Since(start))
 		}
 		last := s.Context()
-		if end(); last.Err() == nil {
+		end()
+		if last.Err() == nil {
 			t.Error("a context outlives its parent")
 		}
 	})

@@ -87,7 +87,8 @@ func (b *Builder) element(n int) []byte {
 
 func (b *Builder) advance(array, value []byte) {
 	b.arrays[b.next], b.row[b.next] = array, value
-	if b.next++; b.next == len(b.arrays) {
+	b.next++
+	if b.next == len(b.arrays) {
 		b.next = 0
 	}
 }

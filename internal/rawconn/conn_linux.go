@@ -114,7 +114,8 @@ func (t *transfer) write(fd uintptr) (done bool) {
 func (t *transfer) call(trap, fd uintptr) {
 	for {
 		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&t.b[t.n])), uintptr(len(t.b)-t.n))
-		if t.errno = errno; errno == 0 {
+		t.errno = errno
+		if errno == 0 {
 			t.n += int(n)
 		}
 		if errno != syscall.EINTR {

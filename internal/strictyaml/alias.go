@@ -16,7 +16,8 @@ func ParseAliased(data []byte) (*yaml.Node, Faults) {
 		return nil, faults
 	}
 	e := expansion{room: MaxBytes}
-	if root = e.copy(root, 1); e.faults != nil {
+	root = e.copy(root, 1)
+	if e.faults != nil {
 		return nil, e.faults
 	}
 	return checked(root)
@@ -40,7 +41,8 @@ func (e *expansion) copy(n *yaml.Node, depth int) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	switch e.room -= nodeCost + len(n.Value); {
+	e.room -= nodeCost + len(n.Value)
+	switch {
 	case e.room < 0:
 		return e.fail(n, "is larger than %d bytes once its aliases are written out", MaxBytes)
 	case depth > MaxDepth:
@@ -49,7 +51,8 @@ func (e *expansion) copy(n *yaml.Node, depth int) *yaml.Node {
 	out := *n
 	out.Anchor, out.Content = "", nil
 	for _, child := range n.Content {
-		if child = e.copy(child, depth+1); child == nil {
+		child = e.copy(child, depth+1)
+		if child == nil {
 			return nil
 		}
 		out.Content = append(out.Content, child)

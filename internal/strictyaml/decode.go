@@ -55,7 +55,8 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, field string) {
 	case v.Kind() == reflect.Pointer:
 		before := len(d.faults)
 		elem := reflect.New(v.Type().Elem())
-		if d.value(n, elem.Elem(), field); len(d.faults) == before {
+		d.value(n, elem.Elem(), field)
+		if len(d.faults) == before {
 			v.Set(elem)
 		}
 	case v.Kind() == reflect.Struct:

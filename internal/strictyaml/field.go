@@ -104,7 +104,8 @@ func Line(root *yaml.Node, field string) int {
 func Keys(root *yaml.Node, field string) []string {
 	n := root
 	for _, step := range steps(field) {
-		if _, n = descend(n, step); n == nil {
+		_, n = descend(n, step)
+		if n == nil {
 			return nil
 		}
 	}

@@ -54,7 +54,8 @@ func soleDocument(data []byte) (*yaml.Node, Faults) {
 
 func checked(root *yaml.Node) (*yaml.Node, Faults) {
 	var faults Faults
-	if checkTree(root, 1, &faults); len(faults) > 0 {
+	checkTree(root, 1, &faults)
+	if len(faults) > 0 {
 		return nil, faults
 	}
 	return root, nil

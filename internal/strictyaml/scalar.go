@@ -35,7 +35,8 @@ func ParseDuration(text string) (time.Duration, error) {
 		if err != nil || n > maxDays || (rest != "" && (rest[0] < '0' || rest[0] > '9')) {
 			return 0, errDuration
 		}
-		if days, text = int64(n), rest; text == "" {
+		days, text = int64(n), rest
+		if text == "" {
 			text = "0"
 		}
 	}

@@ -35,7 +35,8 @@ const logSize = "--innodb-log-file-size=32M"
 // initMariaDB makes the folder of a server's data, and returns its program and the options that
 // only that has. TESTENV_MYSQLD names MySQL's server, which then takes MariaDB's place.
 func initMariaDB(dir string, options []string) (path string, own []string, err error) {
-	if path = os.Getenv("TESTENV_MYSQLD"); path != "" {
+	path = os.Getenv("TESTENV_MYSQLD")
+	if path != "" {
 		args := []string{"--no-defaults", "--initialize-insecure", "--datadir=./data", logSize}
 		if folding := "--lower-case-table-names=1"; slices.Contains(options, folding) { // which can't be changed later
 			args = append(args, folding)

@@ -88,7 +88,8 @@ func askRedis(addr string) error {
 	if err != nil {
 		return err
 	}
-	if line = strings.TrimSpace(line); line != "+PONG" && !strings.HasPrefix(line, "-NOAUTH") {
+	line = strings.TrimSpace(line)
+	if line != "+PONG" && !strings.HasPrefix(line, "-NOAUTH") {
 		return fmt.Errorf("PING was answered %q", line)
 	}
 	return nil

@@ -112,7 +112,8 @@ func ofHeader(d *delivery.Delivery, name string) Field {
 func ofBody(d *delivery.Delivery) (all []Field) {
 	body := string(d.Body)
 	with := func(body string) *delivery.Delivery { return WithBody(d, body) }
-	if all = ofJSON("", body, with); all != nil {
+	all = ofJSON("", body, with)
+	if all != nil {
 		return all
 	}
 	switch kind, params, _ := mime.ParseMediaType(d.Header.Get("Content-Type")); { // what can't be read is of no kind

@@ -88,7 +88,8 @@ func jsonSpans(text string) (spans []span) {
 		end := dec.InputOffset()
 		s := span{before: text[:member], open: text[member:start], raw: text[start:end], after: text[end:], separator: ","}
 		s.value, s.other = jsonValues(token)
-		if s.name = string(dec.StackPointer()); len(s.name) > maxName {
+		s.name = string(dec.StackPointer())
+		if len(s.name) > maxName {
 			break
 		}
 		spans = append(spans, s)
@@ -98,7 +99,8 @@ func jsonSpans(text string) (spans []span) {
 
 // jsonValues returns a token's text, and another token as it is written.
 func jsonValues(t jsontext.Token) (value, other string) {
-	switch value = t.String(); t.Kind() {
+	value = t.String()
+	switch t.Kind() {
 	case 'n':
 		return "", `"1"`
 	case 't':

@@ -75,7 +75,8 @@ func Propose(captures []Capture) Proposal {
 	for _, c := range captures {
 		s.add(c, p.Each)
 	}
-	if p.Guessed = !slices.ContainsFunc(s.sightings, func(one *sighting) bool { return one.event != "" }); p.Guessed {
+	p.Guessed = !slices.ContainsFunc(s.sightings, func(one *sighting) bool { return one.event != "" })
+	if p.Guessed {
 		s.guessEvents()
 	}
 	p.Events = s.events()
@@ -192,7 +193,8 @@ func cutItem(p keyextract.Part) (array string, n int, rest string) {
 		if err != nil {
 			continue
 		}
-		switch array = strings.Join(steps[:i], "/"); {
+		array = strings.Join(steps[:i], "/")
+		switch {
 		case p.Form != "":
 			array = strings.TrimSuffix("form:"+p.Form+":"+array, ":")
 		case array == "":

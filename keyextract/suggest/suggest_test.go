@@ -124,7 +124,8 @@ func keysBy(t *testing.T, rule string, all []Capture) map[string]bool {
 	t.Helper()
 	var spec keyextract.Spec
 	root, faults := strictyaml.Parse([]byte(rule))
-	if faults = append(faults, strictyaml.Decode(root, &spec, strictyaml.Options{})...); faults != nil {
+	faults = append(faults, strictyaml.Decode(root, &spec, strictyaml.Options{})...)
+	if faults != nil {
 		t.Fatal(faults)
 	}
 	rules, err := keyextract.Compile(spec)

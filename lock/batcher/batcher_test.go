@@ -255,7 +255,8 @@ func testWhatIsTooMuchForOneBatchMakesSeveral(t *testing.T, r *rig, group func(r
 		}
 		keys := make([]lock.Key, len(batch))
 		for i := range results {
-			if keys[i] = batch[i].Next.Key; !results[i].Applied(batch[i]) {
+			keys[i] = batch[i].Next.Key
+			if !results[i].Applied(batch[i]) {
 				t.Errorf("%d of %+v was not made", i, c)
 			}
 		}

@@ -13,7 +13,8 @@ const maxOvertaking = 2
 // would only add the rest of another's time to its own. Under more load than that, further round
 // trips cost the store more than they save. The caller holds mu.
 func (l *batchQueue[Q, A]) mayOvertake() bool {
-	if l.idleShare -= l.idleShare / memory; l.leader == nil {
+	l.idleShare -= l.idleShare / memory
+	if l.leader == nil {
 		l.idleShare += 1.0 / memory
 		return false
 	}

@@ -44,7 +44,8 @@ func TestOvertaking(t *testing.T) {
 		}
 		burst(t, g, 100)
 		before := len(s.roundTrips)
-		if burst(t, g, 5); len(s.roundTrips) != before+2 {
+		burst(t, g, 5)
+		if len(s.roundTrips) != before+2 {
 			t.Errorf("after a rush five make the round trips %q, want two", s.roundTrips[before:])
 		}
 	})

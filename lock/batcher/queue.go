@@ -213,7 +213,8 @@ func (l *batchQueue[Q, A]) gather(until time.Time) {
 	for start := time.Now(); l.wantsCompany() && len(l.waiting) == 0; { // else it is full
 		had := len(l.batch.calls)
 		l.yield()
-		if l.fill(until); len(l.batch.calls) == had || time.Since(start) > mostGathering {
+		l.fill(until)
+		if len(l.batch.calls) == had || time.Since(start) > mostGathering {
 			return
 		}
 	}

@@ -155,7 +155,8 @@ func decideSome(ctx context.Context, store lock.Store, decisions []Decision, res
 		if err == nil && decided[d.Key] {
 			err = fmt.Errorf("%s: %w", d.Verb, ErrStale)
 		}
-		if r.Err = err; err != nil {
+		r.Err = err
+		if err != nil {
 			continue
 		}
 		decided[d.Key] = true
@@ -163,7 +164,8 @@ func decideSome(ctx context.Context, store lock.Store, decisions []Decision, res
 		if d.Verb == Rerun && !next.Acknowledged() {
 			was := &records[i]
 			r.unremembered = was.State != lock.StateDone && (was.Mark&lock.MarkOperator == 0 || was.Written > lock.MemoryTTL)
-			if _, r.Err = lock.Unseal(records[i].Request); r.Err != nil {
+			_, r.Err = lock.Unseal(records[i].Request)
+			if r.Err != nil {
 				continue
 			}
 		}

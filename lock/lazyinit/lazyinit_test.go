@@ -15,7 +15,8 @@ func TestReady(t *testing.T) {
 		failure := errors.New("not yet")
 		work := func() error {
 			time.Sleep(time.Second)
-			if tries++; tries == 1 {
+			tries++
+			if tries == 1 {
 				return failure
 			}
 			return nil

@@ -26,7 +26,8 @@ func Benchmark(b *testing.B, open func(b *testing.B) lock.Store, meter func(b *t
 			for n := 1; b.Loop(); n++ {
 				c := Begin("evt_1MqqbKLt4dXK03v5" + strconv.Itoa(n))
 				c.Next.Payload, c.Next.Deliveries = c.Next.Digest, 1
-				if batch = append(batch, c); n%size != 0 {
+				batch = append(batch, c)
+				if n%size != 0 {
 					continue
 				}
 				results, err := s.Apply(ctx, batch)

@@ -26,7 +26,8 @@ func Dropped(t *testing.T, s lock.Store, drop func()) {
 		if err == nil && results[0].Applied(c) {
 			break
 		}
-		if reported = reported || errors.Is(err, lock.ErrUnfit); ctx.Err() != nil {
+		reported = reported || errors.Is(err, lock.ErrUnfit)
+		if ctx.Err() != nil {
 			t.Fatalf("it is not made again: %v", err)
 		}
 	}

@@ -59,7 +59,8 @@ var purgeCases = []testCase{
 			if n := step.Removed; n > 10 || before-after > 10 || n != before-after {
 				p.Fatalf("a purge of 10 says %d, and there are %d records less", n, before-after)
 			}
-			if before = after; !step.More {
+			before = after
+			if !step.More {
 				break
 			}
 		}

@@ -90,7 +90,8 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (p lock.
 	defer s.data.mu.Unlock()
 	now := s.data.now()
 	for k, e := range s.data.records {
-		if p.More = p.Removed == limit; p.More {
+		p.More = p.Removed == limit
+		if p.More {
 			break
 		}
 		if k.Namespace == namespace && e.over(now) {

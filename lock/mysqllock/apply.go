@@ -88,7 +88,8 @@ func (a *batchWrite) round(ctx context.Context, round int) error {
 	a.open = nil
 	for n, i := range refused {
 		var holds bool
-		if a.results[i].Standing, holds = stand[n].Against(&a.batch[i]); holds {
+		a.results[i].Standing, holds = stand[n].Against(&a.batch[i])
+		if holds {
 			a.open = append(a.open, i)
 		}
 	}

@@ -58,7 +58,8 @@ func (q *statement) row(verb string, c *lock.Change, old moments.Moments, at int
 	columns.WriteKey(q, &r.Key)
 	q.Blob(r.Version[:])
 	kept := at == 0 && c.Expect != lock.None // see upsertAll
-	if q.encoder.WriteButRequest(q, r); kept && c.SameRequest {
+	q.encoder.WriteButRequest(q, r)
+	if kept && c.SameRequest {
 		q.Text("")
 		q.omitted += 2 * len(r.Request)
 	} else {

@@ -69,7 +69,8 @@ func (a *batchWrite) look(ctx context.Context, c *pgx.Conn) error {
 	var writes pgx.Batch
 	for n, i := range a.open {
 		var holds bool
-		if a.results[i].Standing, holds = rows[n].Against(&a.batch[i]); holds {
+		a.results[i].Standing, holds = rows[n].Against(&a.batch[i])
+		if holds {
 			again = append(again, i)
 		}
 		switch r := &rows[n].Record; {

@@ -68,7 +68,8 @@ func (s *Store) listOpen(ctx context.Context, f *lock.Filter, after lock.Cursor,
 		if err != nil {
 			return nil, err
 		}
-		if records = append(records, found...); f.Newest {
+		records = append(records, found...)
+		if f.Newest {
 			records = order.Newest(records, limit)
 		} else if len(records) >= limit {
 			return records[:limit], nil

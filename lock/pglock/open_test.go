@@ -94,7 +94,8 @@ func TestPurgePauses(t *testing.T) {
 	for i := range 6000 { // several strides
 		c := locktest.Settle(locktest.Begin(fmt.Sprint(i)))
 		c.Expect = lock.None
-		if batch = append(batch, c); len(batch) == 500 {
+		batch = append(batch, c)
+		if len(batch) == 500 {
 			locktest.MustApply(t, s, batch...)
 			batch = nil
 		}

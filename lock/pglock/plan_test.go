@@ -82,7 +82,8 @@ func TestPurgeReadsTheTableOnce(t *testing.T) {
 		s.PurgeNow()
 		for more := true; more; {
 			p, err := s.Purge(t.Context(), "shop", 100)
-			if more = p.More; err != nil || p.Removed != 0 {
+			more = p.More
+			if err != nil || p.Removed != 0 {
 				t.Fatalf("%+v, %v", p, err)
 			}
 		}

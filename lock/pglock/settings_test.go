@@ -106,7 +106,8 @@ func TestIsolation(t *testing.T) {
 						}
 					})
 				}
-				if wg.Wait(); applied != 1 {
+				wg.Wait()
+				if applied != 1 {
 					t.Fatalf("%d have the claim", applied)
 				}
 			}

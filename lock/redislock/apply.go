@@ -119,7 +119,8 @@ func changed(reply string, batch []lock.Change, places []int, results []lock.Res
 	now, reply := moment(reply), reply[momentSize:]
 	for _, i := range places {
 		c, r := &batch[i], &results[i].Standing
-		switch results[i] = (lock.Result{}); { // the run may have been made before
+		results[i] = (lock.Result{})
+		switch { // the run may have been made before
 		case len(reply) > 0 && reply[0] == 'F':
 			results[i].Err, reply = errFull, reply[1:]
 		case len(reply) > 0 && reply[0] == 'B':
@@ -148,7 +149,8 @@ func cutSized(s string) (sized, rest string, ok bool) {
 		return "", "", false
 	}
 	n := binary.LittleEndian.Uint32([]byte(s[:4]))
-	if s = s[4:]; uint64(n) > uint64(len(s)) {
+	s = s[4:]
+	if uint64(n) > uint64(len(s)) {
 		return "", "", false
 	}
 	return s[:n], s[n:], true
@@ -166,7 +168,8 @@ func (s *Store) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error
 		runs[i].add(s.key(&keys[i]))
 		runs[i].replied = func(reply string) (err error) {
 			var over bool
-			if records[i], over, err = decode(&keys[i], reply[momentSize:], moment(reply)); over {
+			records[i], over, err = decode(&keys[i], reply[momentSize:], moment(reply))
+			if over {
 				records[i] = lock.Record{}
 			}
 			return err

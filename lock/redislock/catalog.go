@@ -75,7 +75,8 @@ func (s *Store) keys(ctx context.Context, f *lock.Filter, after lock.Cursor) (ke
 			after != (lock.Cursor{}) && compare(k, start) <= 0 {
 			return
 		}
-		if keys = append(keys, k); len(keys) >= 2*mostKeys {
+		keys = append(keys, k)
+		if len(keys) >= 2*mostKeys {
 			keys, all = first(keys), false
 		}
 	}
@@ -155,7 +156,8 @@ func (s *Store) scan(ctx context.Context, namespace string, state lock.State, ea
 					each(k)
 				}
 				mu.Unlock()
-				if cursor = next; cursor == 0 {
+				cursor = next
+				if cursor == 0 {
 					return nil
 				}
 			}

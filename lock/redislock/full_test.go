@@ -95,7 +95,8 @@ func deliver(t *testing.T, g *lock.Gate, req *lock.Request, beforeStart func(*lo
 	t.Helper()
 	req.Policy.Schedule = &lock.Schedule{Backoff: []time.Duration{time.Hour}, StuckFor: time.Hour}
 	var err error
-	if req.Due, err = g.Prepare(t.Context(), &lock.Record{Key: req.Items[0].Key}, req.Policy); req.Due == nil {
+	req.Due, err = g.Prepare(t.Context(), &lock.Record{Key: req.Items[0].Key}, req.Policy)
+	if req.Due == nil {
 		t.Fatalf("%s is not due: %v", req.Items[0].Text, err)
 	}
 	d := g.Begin(t.Context(), req)

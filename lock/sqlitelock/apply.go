@@ -112,7 +112,8 @@ func (w *writer) insert(c *lock.Change, now int64) (at moments.Moments, changed 
 	at = moments.Of(c, at, now)
 	columns.WriteKey(w.insertRecord, &c.Next.Key)
 	w.bind(w.insertRecord, &c.Next, at)
-	if changed, err = w.insertRecord.Exec(); changed > 0 {
+	changed, err = w.insertRecord.Exec()
+	if changed > 0 {
 		w.recent[c.Next.Version[0]] = place{c.Next.Version, w.conn.LastRowID(), at}
 	}
 	return at, changed, err

@@ -66,7 +66,8 @@ func (s *Store) write() {
 		}
 		if err == nil {
 			var usable bool
-			if usable, err = w.transaction(j); !usable {
+			usable, err = w.transaction(j)
+			if !usable {
 				w.close()
 				w = nil
 			}

@@ -294,7 +294,8 @@ func TestTakesNoWrites(t *testing.T) {
 			_, wrote := s.Apply(t.Context(), make([]lock.Change, 1))
 			b.err = nil
 			_, read := s.Read(t.Context(), nil)
-			if time.Sleep(time.Minute); read != nil || s.Up() != c.up {
+			time.Sleep(time.Minute)
+			if read != nil || s.Up() != c.up {
 				t.Errorf("write: %v, read: %v, up: %v", wrote, read, s.Up())
 			}
 		}

@@ -62,7 +62,8 @@ func (m *Monitor) Run(ctx context.Context) {
 			return
 		}
 		m.last.Store(&counts)
-		if probed, due = c, began.Add(c.ProbeInterval); !well {
+		probed, due = c, began.Add(c.ProbeInterval)
+		if !well {
 			due = began.Add(min(c.ProbeInterval, retry))
 		}
 	}

@@ -44,7 +44,8 @@ type site http.HandlerFunc
 
 func (s site) RoundTrip(req *http.Request) (*http.Response, error) {
 	w := &httptest.ResponseRecorder{}
-	if s(w, req); w.Code == 0 {
+	s(w, req)
+	if w.Code == 0 {
 		return nil, errors.New("connection refused")
 	}
 	return w.Result(), nil
@@ -193,14 +194,17 @@ func TestMonitor(t *testing.T) {
 					t.Fatalf("while all is well: %v", m.last.Load())
 				}
 				changed.Store(true)
-				if time.Sleep(time.Hour - tick); answered(m, Other) > 0 {
+				time.Sleep(time.Hour - tick)
+				if answered(m, Other) > 0 {
 					t.Fatal("probed before its time")
 				}
-				if time.Sleep(tick); answered(m, Other) == 0 {
+				time.Sleep(tick)
+				if answered(m, Other) == 0 {
 					t.Fatalf("an hour after the change: %v", m.last.Load())
 				}
 				changed.Store(false)
-				if time.Sleep(retry); answered(m, Other) > 0 {
+				time.Sleep(retry)
+				if answered(m, Other) > 0 {
 					t.Fatal("still reported after it was mended")
 				}
 			})
@@ -214,7 +218,8 @@ func TestMonitorIsUnsure(t *testing.T) {
 	var log strings.Builder
 	m := &Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.NewTextHandler(&log, nil))}
 	counts, well := m.round(t.Context(), c)
-	if m.last.Store(&counts); !well || answered(m, Unsure) == 0 || !strings.Contains(log.String(), "/index.php/stripe/webhook") {
+	m.last.Store(&counts)
+	if !well || answered(m, Unsure) == 0 || !strings.Contains(log.String(), "/index.php/stripe/webhook") {
 		t.Errorf("well: %v, %v\n%s", well, counts, &log)
 	}
 }

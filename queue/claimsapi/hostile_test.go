@@ -114,7 +114,8 @@ func TestCopiesOfAnItemHoldNothingUp(t *testing.T) {
 		go c.SettleAll(t.Context(), items)
 		synctest.Wait()
 		start = time.Now()
-		if p.stop(); time.Since(start) > time.Second+r.config.StoreTimeout {
+		p.stop()
+		if time.Since(start) > time.Second+r.config.StoreTimeout {
 			t.Errorf("stopped after %s", time.Since(start))
 		}
 	})

@@ -144,7 +144,8 @@ func TestLateSidecarCostsNoWait(t *testing.T) {
 			}
 			return late.dial(ctx)
 		}
-		if c.begin(b, claims.Busy); time.Since(up) < 4*time.Second {
+		c.begin(b, claims.Busy)
+		if time.Since(up) < 4*time.Second {
 			t.Errorf("it waited %s of the scope's 4", time.Since(up))
 		}
 	})

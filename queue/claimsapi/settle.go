@@ -48,7 +48,8 @@ func (s *Server) renew(c *call, r *claims.RenewRequest) claims.Reply {
 		var err error
 		switch {
 		case h.attempt != nil:
-			if err = h.attempt.Renew(); r.Renew == claims.ByConnection {
+			err = h.attempt.Renew()
+			if r.Renew == claims.ByConnection {
 				s.holds.put(h, c.peer)
 			}
 		case r.Renew == claims.ByConnection && !s.reserve(c):

@@ -98,7 +98,8 @@ func (b *breaker) wanted(ctx context.Context, batch int) (int, error) {
 func (b *breaker) countUntried(n int) {
 	b.Lock()
 	defer b.Unlock()
-	if b.untried += n; b.untried == 0 {
+	b.untried += n
+	if b.untried == 0 {
 		b.broadcast()
 	}
 }
@@ -122,7 +123,8 @@ func (b *breaker) failed(p pass, place string, r Result) {
 	case b.open(), place != "" && slices.Contains(b.failing, place):
 		return
 	default:
-		if b.failing = append(b.failing, place); !b.open() {
+		b.failing = append(b.failing, place)
+		if !b.open() {
 			return
 		}
 		b.log.Warn("the breaker is open: one message at a time is tried until one succeeds", "reason", r.Reason)

@@ -70,7 +70,8 @@ func TestOneReadServesTheFirstOfEachObject(t *testing.T) {
 		c.newTasks([]*Message{r.publish("a/1")})[0].run(r.t.Context())
 		for _, task := range c.newTasks([]*Message{r.publish("a/2"), r.publish("b/1"), r.publish("b/2")}) {
 			// b/1 may be parked after the read.
-			if task.run(r.t.Context()); task.request.NoneParked == (task.message.Place == "b/2") {
+			task.run(r.t.Context())
+			if task.request.NoneParked == (task.message.Place == "b/2") {
 				t.Errorf("%s: %t", task.message.Place, task.request.NoneParked)
 			}
 		}
@@ -174,7 +175,8 @@ func TestAnOpenBreakerKeepsParkAfter(t *testing.T) {
 			for i := range rigWindow {
 				r.publish(fmt.Sprint(i))
 			}
-			if r.runFor(r.queue.ParkAfter); len(r.with("park")) > 0 {
+			r.runFor(r.queue.ParkAfter)
+			if len(r.with("park")) > 0 {
 				t.Errorf("%s, too early: %q", name, r.with("park"))
 			}
 			if s := r.runFor(tried); s.Parked != c.parked || len(r.with("park")) > 10*rigWindow {
@@ -201,7 +203,8 @@ func TestAMomentWithoutTheAppDoesNotLiftParkAfter(t *testing.T) {
 		for i := range 50 {
 			r.publish(fmt.Sprint(i))
 		}
-		if r.runFor(r.queue.ParkAfter); len(r.with("park first")) != 1 {
+		r.runFor(r.queue.ParkAfter)
+		if len(r.with("park first")) != 1 {
 			t.Errorf("%q", r.with("first"))
 		}
 	})

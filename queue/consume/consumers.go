@@ -71,7 +71,8 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 func (cs *Consumers) start(q *config.Queue, predecessor <-chan struct{}) entry {
 	ctx, stop := context.WithCancel(context.Background())
 	e := entry{consumer: newConsumer(q, cs.Drivers[q.Provider], cs.Handler, cs.Log), stop: stop, ended: make(chan struct{})}
-	if e.held = new(atomic.Bool); cs.Shared.Store != nil {
+	e.held = new(atomic.Bool)
+	if cs.Shared.Store != nil {
 		e.held.Store(true)
 		cs.running.Go(func() { cs.follow(ctx, e) })
 	}

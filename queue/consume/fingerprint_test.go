@@ -32,7 +32,8 @@ func TestFingerprint(t *testing.T) {
 		t.Error("a name that begins like a tracer's is left out")
 	}
 	many := slices.Repeat([]Header{user}, 1000)
-	if fingerprint = Fingerprint("payments/1", many); len(fingerprint) > 2<<10 || !HasFingerprint(fingerprint, "payments/1", many) {
+	fingerprint = Fingerprint("payments/1", many)
+	if len(fingerprint) > 2<<10 || !HasFingerprint(fingerprint, "payments/1", many) {
 		t.Errorf("of many parts: %s", fingerprint)
 	}
 }

@@ -57,12 +57,14 @@ func TestLittleIsReceivedAheadOfASlowApp(t *testing.T) {
 			r.answer = func(string, int) Verdict { time.Sleep(more); return Done }
 			for _, name := range []string{"first", "second"} {
 				r.publish(name)
-				if r.runFor(2 * time.Second); r.requested.Load() != 2 {
+				r.runFor(2 * time.Second)
+				if r.requested.Load() != 2 {
 					t.Errorf("%d are asked for before the app's pace is known", r.requested.Load())
 				}
 			}
 			r.fill(0)
-			if r.runFor(10 * time.Second); r.requested.Load() != want {
+			r.runFor(10 * time.Second)
+			if r.requested.Load() != want {
 				t.Errorf("the app takes %v: %d are asked for, want %d", tryTime+more, r.requested.Load(), want)
 			}
 		})

@@ -34,7 +34,8 @@ func requestOf(q *config.Queue, m *Message) *Request {
 		}
 	}
 	own := func(name, value string) {
-		if value = headerValue(value); value != "" && len(value) <= maxHeaderLine {
+		value = headerValue(value)
+		if value != "" && len(value) <= maxHeaderLine {
 			header[name] = []string{value}
 		}
 	}

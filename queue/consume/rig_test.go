@@ -146,7 +146,8 @@ func (r *rig) Consume(ctx context.Context, req *Request) Result {
 	n := r.note("try " + name)
 	time.Sleep(tryTime)
 	verdict := r.answer(name, n)
-	if r.requests.add(-1); verdict == Done {
+	r.requests.add(-1)
+	if verdict == Done {
 		req.Slot.Release()
 	}
 	return Result{Verdict: verdict, Rejected: strings.HasPrefix(name, "invalid")}

@@ -42,7 +42,8 @@ func (c *consumer) newTasks(messages []*Message) []*task {
 	noneParked := sync.OnceValue(func() bool { return len(objects) > 1 && c.handler.NoneParked(c.queue.Scope, objects) })
 	tasks := make([]*task, len(messages))
 	for i, m := range messages {
-		if tasks[i] = c.newTask(m); m.Object != "" && tasks[i].seat.turn == nil {
+		tasks[i] = c.newTask(m)
+		if m.Object != "" && tasks[i].seat.turn == nil {
 			tasks[i].noneParked, objects = noneParked, append(objects, m.Object)
 		}
 	}
@@ -144,7 +145,8 @@ func (t *task) account(ctx context.Context, p pass, r Result) {
 	if t.failures > 0 && (failed || r.Verdict == Done) {
 		t.redeliveries.Add(1)
 	}
-	if t.polls++; failed {
+	t.polls++
+	if failed {
 		t.failures, t.polls = t.failures+1, 0
 	}
 	if r.Verdict == Deferred {

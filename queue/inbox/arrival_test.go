@@ -193,11 +193,13 @@ func TestPauseAndOutageBreakNoOrder(t *testing.T) {
 			r.set(inbox.Pause, c.paused)
 			r.answers(unsent)
 			runs := r.after(time.Minute)
-			if r.answers(done); c.madeDue {
+			r.answers(done)
+			if c.madeDue {
 				r.must(r.decide(decision.Due, "a/1"))
 			}
 			r.set(inbox.Pause, false)
-			if runs = append(runs, r.after(15*time.Second)...); slices.ContainsFunc(runs, func(r run) bool { return r.outOfOrder }) {
+			runs = append(runs, r.after(15*time.Second)...)
+			if slices.ContainsFunc(runs, func(r run) bool { return r.outOfOrder }) {
 				r.Errorf("%+v: %v", c, runs)
 			}
 			r.is(c.second, lock.StateDone)

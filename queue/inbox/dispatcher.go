@@ -112,7 +112,8 @@ func (d *dispatcher) take() (*job, time.Duration) {
 		} else {
 			d.candidates = d.candidates[1:]
 		}
-		if d.taken++; !d.working[r.Key] {
+		d.taken++
+		if !d.working[r.Key] {
 			d.working[r.Key], d.breaker.probing = true, d.breaker.isOpen()
 			d.notBefore = time.Now().Add(s.Interval - min(time.Since(d.notBefore), rateSlack))
 			return &job{s, r, d.breaker.probing}, 0
@@ -167,7 +168,8 @@ func (d *dispatcher) offerNew(r lock.Record) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.breaker.newest = r.Key
-	if d.behind = d.behind || len(d.candidates) >= pollSize; !d.behind {
+	d.behind = d.behind || len(d.candidates) >= pollSize
+	if !d.behind {
 		d.candidates = append(d.candidates, &r)
 		notify(d.wake)
 	}

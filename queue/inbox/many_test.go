@@ -50,7 +50,8 @@ func (r *rig) sendMany(events, objects int) {
 	}
 	r.sees(time.Minute)
 	queues, err := r.store.List(r.Context(), lock.Filter{Namespace: "shop", Scope: lock.QueueScope}, lock.Cursor{}, 10)
-	if r.must(err); ran != events || len(queues) > 0 {
+	r.must(err)
+	if ran != events || len(queues) > 0 {
 		r.Errorf("%d of %d events ran, and %d queues are left", ran, events, len(queues))
 	}
 }

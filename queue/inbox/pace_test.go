@@ -207,7 +207,8 @@ func TestSwitches(t *testing.T) {
 		r.set(inbox.Drain, true)
 		p := r.replica()
 		p.accept(numbered("e", 20)...)
-		if r.sees(time.Minute); !p.Draining("stripe") {
+		r.sees(time.Minute)
+		if !p.Draining("stripe") {
 			r.Error("not draining")
 		}
 		r.answers(fiveOO)
@@ -242,13 +243,15 @@ func TestEmptyInboxShowsNoOpenBreaker(t *testing.T) {
 		r.answers(unsent)
 		p, ids := r.replica(), numbered("e", 5)
 		p.accept(ids...)
-		if r.after(time.Second); !p.Status()["stripe"].BreakerOpen {
+		r.after(time.Second)
+		if !p.Status()["stripe"].BreakerOpen {
 			r.Fatal("it is closed")
 		}
 		for _, id := range ids { // as when another replica is the quicker
 			r.must(r.decide(decision.Done, id))
 		}
-		if r.sees(5 * time.Second); p.Status()["stripe"].BreakerOpen {
+		r.sees(5 * time.Second)
+		if p.Status()["stripe"].BreakerOpen {
 			r.Error("it is open")
 		}
 	})

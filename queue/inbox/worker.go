@@ -133,7 +133,8 @@ func (d *dispatcher) noteAttempt(e *lock.DueEvent, result *Result, probe bool) {
 	if result.Dead {
 		log.Error("an event in the inbox is given up; `oncegate claims ls --state dead` lists it", "scope", d.name, "digest", e.Record.Digest.String())
 	}
-	switch d.breaker.note(&e.Record, result, probe); {
+	d.breaker.note(&e.Record, result, probe)
+	switch {
 	case d.breaker.isOpen() && !was:
 		log.Warn("the inbox's breaker is open: events wait, and one at a time is tried until the app takes it", "scope", d.name)
 	case was && !d.breaker.isOpen():

@@ -33,7 +33,8 @@ func startGroup(cmd *exec.Cmd) (*group, error) {
 		g.close()
 		return nil, err
 	}
-	if g.cmd = cmd; g.watchdog == nil {
+	g.cmd = cmd
+	if g.watchdog == nil {
 		g.id = cmd.Process.Pid
 	} else {
 		fmt.Fprintln(g.tell, -cmd.Process.Pid)

@@ -169,7 +169,8 @@ func (r *Recorder) gather(g group, o *outcome.Outcome) {
 	defer r.mu.Unlock()
 	e := r.groups[g]
 	if e == nil || o.At.Sub(e.First) >= g.window() {
-		if e = r.begin(g, o); e == nil {
+		e = r.begin(g, o)
+		if e == nil {
 			r.dropped.Add(1)
 			return
 		}
@@ -183,7 +184,8 @@ func (r *Recorder) gather(g group, o *outcome.Outcome) {
 	e.Upstream = max(e.Upstream, o.Upstream.Microseconds())
 	if !e.dirty {
 		e.dirty = true
-		if r.dirty = append(r.dirty, e); len(r.dirty) == batch {
+		r.dirty = append(r.dirty, e)
+		if len(r.dirty) == batch {
 			select {
 			case r.full <- struct{}{}:
 			default:

@@ -378,7 +378,8 @@ func testPurgeNeverSucceeds(t *testing.T, r *deliverylog.Recorder, s *table) {
 	s.mu.Lock()
 	s.kept = true
 	s.mu.Unlock()
-	if time.Sleep(time.Hour); time.Since(r.Purged()) != time.Hour {
+	time.Sleep(time.Hour)
+	if time.Since(r.Purged()) != time.Hour {
 		t.Errorf("removed last at %v", r.Purged())
 	}
 }
@@ -445,7 +446,8 @@ func testRush(t *testing.T, r *deliverylog.Recorder, s *table) {
 	const events = 20_000
 	for i := range events {
 		o := anOutcome(fmt.Sprint("evt_", i), outcome.Fresh)
-		if r.Record(&o); i%1000 == 0 {
+		r.Record(&o)
+		if i%1000 == 0 {
 			time.Sleep(time.Millisecond)
 		}
 	}

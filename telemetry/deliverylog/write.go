@@ -55,7 +55,8 @@ func (r *Recorder) purge(ctx context.Context, now time.Time, most int) (more boo
 			return false, err
 		}
 		r.purged.Store(time.Now().UnixNano())
-		if removed += n; n < purgeBatch {
+		removed += n
+		if n < purgeBatch {
 			return false, nil
 		}
 	}

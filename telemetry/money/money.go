@@ -49,7 +49,8 @@ func Of(tags []string) (a Amount, ok bool) {
 func parse(text string) (thousandths int64, ok bool) {
 	text, negative := strings.CutPrefix(text, "-")
 	whole, fraction, _ := strings.Cut(text, ".")
-	if fraction = strings.TrimRight(fraction, "0"); whole == "" || len(whole) > 15 || len(fraction) > 3 {
+	fraction = strings.TrimRight(fraction, "0")
+	if whole == "" || len(whole) > 15 || len(fraction) > 3 {
 		return 0, false
 	}
 	for _, digits := range [...]string{whole, fraction, "000"[len(fraction):]} {

@@ -96,7 +96,8 @@ func (b *PacedBody) Read(p []byte) (int, error) {
 
 // count ends a body that is too large.
 func (b *PacedBody) count(n int, err error) (int, error) {
-	if b.came += int64(n); b.most > 0 && b.came > b.most {
+	b.came += int64(n)
+	if b.most > 0 && b.came > b.most {
 		return 0, forward.ErrTooLarge
 	}
 	return n, err

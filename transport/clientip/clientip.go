@@ -78,7 +78,8 @@ func peel(trusted []netip.Prefix, peer netip.Addr, lines []string) netip.Addr {
 		next, err := netip.ParseAddr(hop)
 		if err != nil {
 			withPort, err := netip.ParseAddrPort(hop) // as Azure's Application Gateway writes it
-			if next = withPort.Addr(); err != nil {
+			next = withPort.Addr()
+			if err != nil {
 				break
 			}
 		}

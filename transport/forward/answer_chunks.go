@@ -48,7 +48,8 @@ func (b *chunkedBody) readLine() error {
 		return unexpected(err)
 	}
 	line = bytes.TrimSuffix(line[:len(line)-1], []byte("\r"))
-	if b.open = !b.open; !b.open {
+	b.open = !b.open
+	if !b.open {
 		if len(line) > 0 {
 			return errNotHTTP
 		}

@@ -24,7 +24,8 @@ func Named(h http.Header) []string {
 	var named []string
 	for _, line := range h["Connection"] {
 		for option := range strings.SplitSeq(line, ",") {
-			if option = textproto.TrimString(option); option != "" {
+			option = textproto.TrimString(option)
+			if option != "" {
 				named = append(named, textproto.CanonicalMIMEHeaderKey(option))
 			}
 		}

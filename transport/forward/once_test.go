@@ -97,7 +97,8 @@ func testAppClosesWhileLeaseIsBeingRenewed(t *testing.T) {
 	calls := 0
 	r := post("{}")
 	r.BeforeFirstByte = func() error {
-		if calls++; calls == 1 {
+		calls++
+		if calls == 1 {
 			close(leave)
 			<-left
 			time.Sleep(time.Millisecond) // as a renewal does, it outlasts the look at the connection

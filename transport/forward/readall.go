@@ -12,7 +12,8 @@ func ReadAll(r io.Reader, size int64) ([]byte, error) {
 	}
 	for b := make([]byte, 0, size+1); ; b = slices.Grow(b, 1) {
 		n, err := r.Read(b[len(b):cap(b)])
-		if b = b[:len(b)+n]; err == io.EOF {
+		b = b[:len(b)+n]
+		if err == io.EOF {
 			return b, nil
 		}
 		if err != nil {

@@ -98,7 +98,8 @@ func testSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root string, size 
 				t.Errorf("while it comes: %v, %v", names, err)
 			}
 		}})
-		if req.ContentLength = int64(size); chunked {
+		req.ContentLength = int64(size)
+		if chunked {
 			req.ContentLength = -1
 		}
 		resp, err := stream(cl, req)

@@ -61,7 +61,8 @@ func (b *body) Read(p []byte) (n int, err error) {
 // receive reads from the socket, and never beyond the body.
 func (b *body) receive(p []byte) (int, error) {
 	n, err := b.conn.socket.ReadBody(p[:min(int64(len(p)), b.left)])
-	if b.left -= int64(n); b.left == 0 {
+	b.left -= int64(n)
+	if b.left == 0 {
 		b.conn.bodyReceived()
 	}
 	if err != nil {

@@ -63,7 +63,8 @@ func (t *Table[R]) cuts(raw string) (all []string) {
 	if names == 0 {
 		return nil
 	}
-	if raw = strings.TrimRight(raw, "/"); strings.HasSuffix(raw, "/"+controller) {
+	raw = strings.TrimRight(raw, "/")
+	if strings.HasSuffix(raw, "/"+controller) {
 		names--
 	}
 	least, most := len("/"+controller), maxController
@@ -72,7 +73,8 @@ func (t *Table[R]) cuts(raw string) (all []string) {
 	}
 	add := func(n int) {
 		rest := raw[min(len(raw), n):min(len(raw), n+len("%2F")*(t.longest+1))]
-		if rest = strings.Trim(unescapeOnce(rest), "/"); rest != "" {
+		rest = strings.Trim(unescapeOnce(rest), "/")
+		if rest != "" {
 			all = append(all, "/"+rest)
 		}
 	}
@@ -92,7 +94,8 @@ func (t *Table[R]) behindCut(q *lookup, cuts []string) (e *entry[R]) {
 	}
 	q.cut = true
 	for i := 0; e == nil && i < len(cuts); i++ {
-		if e = t.at(q, cuts[i]); e == nil {
+		e = t.at(q, cuts[i])
+		if e == nil {
 			e = t.beginning(q, cuts[i])
 		}
 	}

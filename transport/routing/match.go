@@ -56,7 +56,8 @@ func (q *lookup) fit(all []Condition) int {
 func (q *lookup) one(c *Condition) int {
 	fit, known := q.known[c]
 	if !known {
-		if fit = q.inRequest(c); q.known != nil {
+		fit = q.inRequest(c)
+		if q.known != nil {
 			q.known[c] = fit
 		}
 	}

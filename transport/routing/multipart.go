@@ -45,7 +45,8 @@ func (g *guardedBody) part(end bool) (int, error) {
 	}
 	lines, framed := bytes.CutPrefix(head[len(g.delimiter):], []byte("\r\n"))
 	name, plain := formparts.Name(bytes.TrimSuffix(lines, []byte("\r\n\r\n")))
-	if plain = plain && framed; !plain && g.mentioned(unfolded(string(head[len(g.delimiter):])), size > g.safe) {
+	plain = plain && framed
+	if !plain && g.mentioned(unfolded(string(head[len(g.delimiter):])), size > g.safe) {
 		return 0, ErrForm
 	}
 	if !plain || !g.watches(name) {
@@ -69,7 +70,8 @@ func (g *guardedBody) part(end bool) (int, error) {
 // headSize returns how many bytes the lines have up to and with the first empty one, or all.
 func headSize(b []byte) (size int, whole bool) {
 	for line := range bytes.Lines(b) {
-		if size += len(line); string(line) == "\n" || string(line) == "\r\n" {
+		size += len(line)
+		if string(line) == "\n" || string(line) == "\r\n" {
 			return size, true
 		}
 	}

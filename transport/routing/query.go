@@ -73,11 +73,13 @@ func fieldsOf(query string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for query != "" {
 			var field, piece string
-			if field, query, _ = strings.Cut(query, "&"); !yield(field) {
+			field, query, _ = strings.Cut(query, "&")
+			if !yield(field) {
 				return
 			}
 			for more := strings.Contains(field, ";"); more; {
-				if piece, field, more = strings.Cut(field, ";"); piece != "" && !yield(piece) {
+				piece, field, more = strings.Cut(field, ";")
+				if piece != "" && !yield(piece) {
 					return
 				}
 			}

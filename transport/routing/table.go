@@ -158,7 +158,8 @@ func (t *Table[R]) find(q *lookup) *entry[R] {
 	if len(t.synth) > 0 {
 		q.noteSayings(t.synth, append([]string{one}, all...))
 	}
-	if e = t.beginning(q, one); e == nil {
+	e = t.beginning(q, one)
+	if e == nil {
 		e = fitting(q, t.sites)
 	}
 	for i := 0; e == nil && i < len(all); i++ {

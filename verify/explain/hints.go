@@ -72,7 +72,8 @@ func urlHints(ctx context.Context, v *verify.Verifier, d *delivery.Delivery) (hi
 		{path, "without the query"},
 	} {
 		c := *d
-		if c.Target = try.target; c.Target != d.Target && v.Verify(ctx, &c) == nil {
+		c.Target = try.target
+		if c.Target != d.Target && v.Verify(ctx, &c) == nil {
 			hints = append(hints, "the signature fits for the URL "+try.hint+": the sender was told another than arrives")
 		}
 	}

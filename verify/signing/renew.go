@@ -163,7 +163,8 @@ func (s *signing) tokenSigner(scheme verify.Scheme) (signer verify.Scheme, ok bo
 func (s *signing) sentClaims(spec *verify.Spec) (claims map[string]any) {
 	if token, err := s.sentToken(spec); err == nil && !s.marks {
 		dec := json.NewDecoder(bytes.NewReader(token.UnsafePayloadWithoutVerification())) // it was, when it came
-		if dec.UseNumber(); dec.Decode(&claims) == nil && claims != nil {
+		dec.UseNumber()
+		if dec.Decode(&claims) == nil && claims != nil {
 			return claims
 		}
 	}

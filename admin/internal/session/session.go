@@ -191,7 +191,8 @@ func (m *Manager) endHere(s *Session) (before, room bool) {
 	ended, now := m.ended[s.Token.Name], time.Now()
 	maps.DeleteFunc(ended, func(_ string, expires time.Time) bool { return now.After(expires) })
 	_, before = ended[s.ID]
-	if room = before || len(ended) < maxEnded; room {
+	room = before || len(ended) < maxEnded
+	if room {
 		ended[s.ID] = s.Expires
 	}
 	return before, room

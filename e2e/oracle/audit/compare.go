@@ -45,7 +45,8 @@ func compare(ctx context.Context, sdks []*sdk) (verdicts map[string]verdict, err
 		}
 	}
 	events, err := command(ctx, dir, "go", "test", "-json", "-mod=mod", "-vet=off", "-timeout=30m", "-run", "/^("+strings.Join(presets, "|")+")$", ".")
-	if verdicts = verdictsOf(events); err != nil {
+	verdicts = verdictsOf(events)
+	if err != nil {
 		err = fmt.Errorf("%w%s", err, strings.Join(verdicts[""].output, ""))
 	}
 	return verdicts, err

@@ -26,7 +26,8 @@ func TestWritesThatHangLeaveAConnectionToReads(t *testing.T) {
 				})
 			}()
 		}
-		if synctest.Wait(); len(connections) != 1 {
+		synctest.Wait()
+		if len(connections) != 1 {
 			t.Errorf("writes hold %d of 2 connections", len(connections))
 		}
 		for range 3 {

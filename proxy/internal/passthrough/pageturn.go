@@ -61,7 +61,8 @@ func (t *PageTurn) End() {
 	if t == nil {
 		return
 	}
-	if t.limit.Stop(); !t.outlasts {
+	t.limit.Stop()
+	if !t.outlasts {
 		t.end()
 	}
 	t.leave()

@@ -173,7 +173,8 @@ func (s *source) Close(ctx context.Context) (err error) {
 	if s.channel != nil {
 		err = unlessClosed(s.channel.Close()) // its reply comes behind the acknowledgements
 	}
-	if err = cmp.Or(err, s.conn.end(ctx)); s.publishing != nil {
+	err = cmp.Or(err, s.conn.end(ctx))
+	if s.publishing != nil {
 		err = cmp.Or(err, s.publishing.end(ctx))
 	}
 	return err

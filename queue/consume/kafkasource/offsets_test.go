@@ -11,11 +11,13 @@ func TestStallOfALostPartitionIsIgnored(t *testing.T) {
 	s := &source{Kafka: &config.Kafka{Topic: "payments"}, session: t.Context(), partitions: map[int32]*partition{}}
 	partitions := map[string][]int32{"payments": {0}}
 	s.assigned(t.Context(), nil, partitions)
-	if s.stall(0, 7, "8"); s.Stalled() == nil {
+	s.stall(0, 7, "8")
+	if s.Stalled() == nil {
 		t.Error("that of its own is ignored")
 	}
 	s.lost(t.Context(), nil, partitions)
-	if s.stall(0, 7, "8"); s.Stalled() != nil {
+	s.stall(0, 7, "8")
+	if s.Stalled() != nil {
 		t.Error(s.Stalled())
 	}
 }

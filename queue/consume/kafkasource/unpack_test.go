@@ -29,7 +29,8 @@ func TestUnpackerHasRoomForUsualBatchesAlways(t *testing.T) {
 		want   error
 	}{{zeros, nil}, {zeros, nil}, {zeros, errNoRoom}, {usual, nil}} {
 		batch, err := u.Decompress(c.packed, codec)
-		if kept = append(kept, batch); !errors.Is(err, c.want) {
+		kept = append(kept, batch)
+		if !errors.Is(err, c.want) {
 			t.Fatalf("batch %d: got %v, want %v", i, err, c.want)
 		}
 	}
@@ -75,7 +76,8 @@ func TestRecordThatWaitsKeepsNoBatch(t *testing.T) {
 	s := &source{session: t.Context(), partitions: map[int32]*partition{}}
 	r := s.track(&kgo.Record{Key: batch[:1], Value: batch[1:2], Headers: []kgo.RecordHeader{{Key: "a", Value: batch[2:3]}},
 		Context: context.WithValue(t.Context(), s, batch)})
-	if runtime.GC(); held.Value() != nil {
+	runtime.GC()
+	if held.Value() != nil {
 		t.Error("the batch is in memory still")
 	}
 	runtime.KeepAlive(r)

@@ -61,7 +61,8 @@ func (s *source) message(entry redis.XMessage, deliveries int) *consume.Message 
 		return m
 	}
 	body, ok := entry.Values[s.Field].(string)
-	if m.Body = []byte(body); !ok {
+	m.Body = []byte(body)
+	if !ok {
 		m.Fault = fmt.Errorf("the entry has no field %s", s.Field)
 	}
 	m.Headers = slices.DeleteFunc(fieldsOf(entry), func(field consume.Header) bool { return field.Name == s.Field })

@@ -194,7 +194,8 @@ func (s *source) readAbandoned(ctx context.Context, n int64) ([]redis.XMessage, 
 		s.searched = time.Now() // new entries are read all the same
 		return nil, err
 	}
-	if s.cursor = cursor; cursor == firstID {
+	s.cursor = cursor
+	if cursor == firstID {
 		s.searched = time.Now()
 	}
 	if len(deleted) > 0 {

@@ -38,7 +38,8 @@ func BenchmarkFresh(b *testing.B) {
 					o.Tags = []string{"type=invoice.paid", "object=in_" + strconv.Itoa(n)}
 					r.Record(&o)
 				}
-				if r.Close(b.Context()); r.Dropped() > 0 {
+				r.Close(b.Context())
+				if r.Dropped() > 0 {
 					b.Fatal("evidence was dropped")
 				}
 			}

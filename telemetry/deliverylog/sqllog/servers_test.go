@@ -97,7 +97,8 @@ func TestReplicasAtOnce(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if removed[0] += n; n == 0 {
+			removed[0] += n
+			if n == 0 {
 				break
 			}
 		}

@@ -191,7 +191,8 @@ func testManyAtOnce(t *testing.T, now time.Time, write func(s *sqllog.Store, ent
 		t.Errorf("%d of them", len(got))
 	}
 	for i := range 100 { // every other one has been written before
-		if many[i].Count = 2; i%2 == 0 {
+		many[i].Count = 2
+		if i%2 == 0 {
 			many[i].ID[0] = 'n'
 		}
 	}

@@ -28,7 +28,8 @@ func (d *drill) delivered(ctx context.Context) (result, error) {
 		if err != nil {
 			return result{}, err
 		}
-		if left = slices.DeleteFunc(left, func(r lock.Record) bool { return !r.Acknowledged() }); len(left) == 0 {
+		left = slices.DeleteFunc(left, func(r lock.Record) bool { return !r.Acknowledged() })
+		if len(left) == 0 {
 			return result{status: http.StatusOK, word: outcome.Fresh}, nil
 		}
 		switch r := &left[0]; {

@@ -147,7 +147,8 @@ func (c *checker) mutated(ctx context.Context, s Sample, d *delivery.Delivery) {
 	var forged, rekeyed, admitted, unsigned []string
 	all, refused := 0, 0
 	for m := range c.Mutants(ctx, d) {
-		if all++; !c.verifies(ctx, m.Delivery) {
+		all++
+		if !c.verifies(ctx, m.Delivery) {
 			refused++
 			continue
 		}
@@ -184,7 +185,8 @@ func (c *checker) mutated(ctx context.Context, s Sample, d *delivery.Delivery) {
 // list adds a finding that names the first of some items, if there are any.
 func (c *checker) list(level Level, field, text string, items []string) {
 	const most = 4
-	if items = slices.Compact(items); len(items) > most {
+	items = slices.Compact(items)
+	if len(items) > most {
 		items = append(items[:most], fmt.Sprintf("and %d more", len(items)-most))
 	}
 	if len(items) > 0 {

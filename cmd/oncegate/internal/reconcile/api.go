@@ -49,7 +49,8 @@ func (a *API) get(ctx context.Context, path string, query url.Values, into any) 
 		return nil, fmt.Errorf("GET %s: the provider answered %d", path, resp.StatusCode)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxRead-a.read+1))
-	if a.read += int64(len(body)); a.read > maxRead {
+	a.read += int64(len(body))
+	if a.read > maxRead {
 		return nil, errTooMuch
 	}
 	if err == nil {

@@ -55,7 +55,8 @@ func (r *Reconciler) Deliver(ctx context.Context, at *url.URL, items []Item) err
 		case status/100 == 2:
 			item.Status, failures = Delivered, 0
 		case status >= 500 && result != outcome.Held && result != outcome.Settling && result != outcome.Busy:
-			if failures++; failures == maxFailures {
+			failures++
+			if failures == maxFailures {
 				return fmt.Errorf("stopped after %d failures in a row: see the app's log", failures)
 			}
 		}
@@ -69,7 +70,8 @@ func (r *Reconciler) send(ctx context.Context, client *http.Client, at *url.URL,
 		return 0, "", err
 	}
 	// What is not the route's would pass through to the app: signed, and without a claim.
-	if r.Config.AsPublic(d, r.Route); !r.takes(d.Target, d.Header) {
+	r.Config.AsPublic(d, r.Route)
+	if !r.takes(d.Target, d.Header) {
 		return 0, "", fmt.Errorf("%w: the route's match does not take it", errDiffers)
 	}
 	if values, err := r.Route.Rules.Extract(keyextract.Parse(d)); err != nil || !slices.Equal(values.Keys, []string{e.Key}) {

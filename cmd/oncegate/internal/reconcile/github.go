@@ -65,7 +65,8 @@ func (a *API) githubRequest(at string) func(context.Context) (http.Header, []byt
 		}
 		header := http.Header{}
 		for name, value := range d.Request.Headers {
-			if name = strings.ToLower(name); strings.HasPrefix(name, "x-github-") || name == "content-type" || name == "user-agent" {
+			name = strings.ToLower(name)
+			if strings.HasPrefix(name, "x-github-") || name == "content-type" || name == "user-agent" {
 				header.Set(name, value)
 			}
 		}

@@ -32,7 +32,8 @@ func (a *API) paddleList(ctx context.Context, path string, query url.Values) (al
 	}
 	query.Set("per_page", "200")
 	err = paginate(ctx, a, path, query, func(p page, _ http.Header) (url.Values, error) {
-		if all = append(all, p.Data...); !p.Meta.Pagination.HasMore {
+		all = append(all, p.Data...)
+		if !p.Meta.Pagination.HasMore {
 			return nil, nil
 		}
 		return queryOf(p.Meta.Pagination.Next)
@@ -45,7 +46,8 @@ func (r *Reconciler) listPaddle(ctx context.Context, since time.Time) (events []
 	if err != nil {
 		return nil, err
 	}
-	if ours = slices.DeleteFunc(ours, func(o paddleObject) bool { return !r.isOurs(o.ID, o.Destination) }); len(ours) != 1 {
+	ours = slices.DeleteFunc(ours, func(o paddleObject) bool { return !r.isOurs(o.ID, o.Destination) })
+	if len(ours) != 1 {
 		return nil, r.errEndpoints(len(ours))
 	}
 	all, err := r.API.paddleList(ctx, "/notifications", url.Values{"notification_setting_id": {ours[0].ID}, "from": {since.UTC().Format(time.RFC3339)}})

@@ -119,7 +119,8 @@ func (p *Plan) Probe(ctx context.Context) (report doctor.Report) {
 	// ones take turns. If no ping comes through, the probes say why.
 	inARow := 0
 	within(ctx, 10*time.Second, func() bool {
-		if inARow++; !probe.Ping(ctx, probe.NewClient(5*time.Second), c.PublicURL.Scheme+"://"+c.PublicURL.Host) {
+		inARow++
+		if !probe.Ping(ctx, probe.NewClient(5*time.Second), c.PublicURL.Scheme+"://"+c.PublicURL.Host) {
 			inARow = 0
 		}
 		return inARow == 3

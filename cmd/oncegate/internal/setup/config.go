@@ -119,7 +119,8 @@ func (p *Plan) chooseAddresses() error {
 		if err != nil {
 			continue
 		}
-		if l.Close(); p.Listen == "" {
+		l.Close()
+		if p.Listen == "" {
 			p.Listen = l.Addr().String()
 		} else {
 			p.Inner = l.Addr().String()

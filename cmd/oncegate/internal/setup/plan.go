@@ -87,7 +87,8 @@ func (p *Plan) recall(o Options) (err error) {
 	if o.Dir != "" && p.Dir != "" && !sameFile(o.Dir, p.Dir) {
 		return fmt.Errorf("this server's oncegate is set up for %s, and init serves one app: oncegate undo takes it out there", p.Dir)
 	}
-	if p.Options, p.Nginx = o.over(p.Options), p.host.Nginx; p.Dir == "" {
+	p.Options, p.Nginx = o.over(p.Options), p.host.Nginx
+	if p.Dir == "" {
 		return ErrNoApp
 	}
 	if _, err := os.Stat(p.Dir); err != nil {

@@ -62,7 +62,8 @@ func rank(server nginxconf.Directive, host string) (n int) {
 func rules(b nginxconf.Block) (found nginxconf.Block) {
 	for _, d := range b {
 		family, _, _ := strings.Cut(d.Name, "_")
-		switch d.Block = rules(d.Block); {
+		d.Block = rules(d.Block)
+		switch {
 		case aboutConnection(d), d.Name == "location" && d.Arg(1) == "/.oncegate":
 		case slices.Contains([]string{"$oncegate_target", "HTTPS", "SERVER_PORT", "REQUEST_SCHEME", "X-Forwarded-Proto", "X-Forwarded-Port"}, d.Arg(0)):
 		case d.Name == "include":
