@@ -3,7 +3,6 @@ module oncegate
 go 1.26.0
 
 require (
-	github.com/DataDog/datadog-agent/pkg/template v0.86.1
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/aws/aws-sdk-go-v2 v1.51.1

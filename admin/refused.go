@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"oncegate/admin/capture"
-	"oncegate/internal/coldsort"
 	"oncegate/proxy"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
@@ -64,7 +63,7 @@ func (d *Desk) Refusals(ctx context.Context) ([]Refusal, error) {
 	for _, r := range d.Status(ctx).Replicas {
 		samples = append(samples, r.Refused...)
 	}
-	coldsort.StableFunc(samples, func(a, b deliverylog.RefusalSample) int { return b.At.Compare(a.At) })
+	slices.SortStableFunc(samples, func(a, b deliverylog.RefusalSample) int { return b.At.Compare(a.At) })
 	groups := []Refusal{}
 	for _, r := range report.Routes {
 		for _, result := range outcome.Results() {
@@ -78,7 +77,7 @@ func (d *Desk) Refusals(ctx context.Context) ([]Refusal, error) {
 			}
 		}
 	}
-	coldsort.StableFunc(groups, func(a, b Refusal) int { return cmp.Compare(b.Count, a.Count) })
+	slices.SortStableFunc(groups, func(a, b Refusal) int { return cmp.Compare(b.Count, a.Count) })
 	return groups, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"oncegate/internal/coldsort"
 	"oncegate/telemetry/fleet"
 )
 
@@ -102,6 +101,6 @@ func changes(replicas []fleet.Replica, c *Claim) (all []Change) {
 			add(r.LastSeen, r.State)
 		}
 	}
-	coldsort.StableFunc(all, func(a, b Change) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(all, func(a, b Change) int { return a.At.Compare(b.At) })
 	return all[max(0, len(all)-mostChanges):]
 }

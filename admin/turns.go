@@ -3,10 +3,10 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
-	"oncegate/internal/coldsort"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 )
@@ -47,7 +47,7 @@ func (d *Desk) Turns(ctx context.Context, key string) (Turns, error) {
 			}
 		}
 	}
-	coldsort.StableFunc(all.Turns, func(a, b Turn) int { return a.Since.Compare(b.Since) })
+	slices.SortStableFunc(all.Turns, func(a, b Turn) int { return a.Since.Compare(b.Since) })
 	return all, nil
 }
 

@@ -2,11 +2,11 @@ package config
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"oncegate/internal/pattern"
 	"oncegate/internal/strictyaml"
 )
 
@@ -32,7 +32,7 @@ func (l *loader) checkTop() {
 	l.checkPolicy("", l.top.policy)
 }
 
-var headerName = pattern.New("[!#$%&'*+.^_`|~0-9A-Za-z-]+", 128)
+var headerName = regexp.MustCompile("^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,128}$")
 
 const (
 	day = 24 * time.Hour

@@ -4,16 +4,15 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"unicode"
-
-	"oncegate/internal/pattern"
 )
 
 var (
-	routeName  = pattern.New(`[A-Za-z0-9][A-Za-z0-9_-]*`, 64)
-	visible64  = pattern.New(`[\x21-\x7e]+`, 64)
-	visible128 = pattern.New(`[\x21-\x7e]+`, 128)
+	routeName  = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+	visible64  = regexp.MustCompile(`^[\x21-\x7e]{1,64}$`)
+	visible128 = regexp.MustCompile(`^[\x21-\x7e]{1,128}$`)
 )
 
 // maxRoutes bounds the labels that metrics and logs can have.

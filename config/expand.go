@@ -6,12 +6,10 @@ import (
 	"net/netip"
 	"regexp"
 	"strings"
-
-	"oncegate/internal/pattern"
 )
 
 var (
-	variableName = pattern.New(`[A-Za-z0-9_.]+`, 128)
+	variableName = regexp.MustCompile(`^[A-Za-z0-9_.]{1,128}$`)
 	// urlShape is a text with a literal scheme, or with one from a variable (the
 	// NUL byte stands for a variable); of those without // only the two that
 	// upstreams have.

@@ -10,7 +10,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"oncegate/internal/pattern"
 	"oncegate/provider"
 )
 
@@ -54,7 +53,7 @@ func (l *loader) params(field string, spec routeSpec, preset *provider.Preset) m
 	return params
 }
 
-var uuidShape = pattern.New(`[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}`, 36)
+var uuidShape = regexp.MustCompile(`^[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}$`)
 
 // fits reports whether text is a value that the parameter can have.
 func fits(param provider.Param, text string) bool {

@@ -3,15 +3,15 @@ package config
 import (
 	"maps"
 	"net/textproto"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"oncegate/internal/pattern"
 	"oncegate/provider"
 )
 
-var methodName = pattern.New(`[A-Z]+`, 32)
+var methodName = regexp.MustCompile(`^[A-Z]{1,32}$`)
 
 const (
 	// defaultWait is for senders whose timeout is not known: 80 % of 5s, which

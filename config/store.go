@@ -3,9 +3,8 @@ package config
 import (
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"strings"
-
-	"oncegate/internal/pattern"
 )
 
 const storeForms = "must be sqlite, sqlite:/path/to/file, or a URL that begins with postgres://, mysql://, redis://, rediss://, redis+cluster://, rediss+cluster://, redis+sentinel:// or rediss+sentinel://"
@@ -21,7 +20,7 @@ var storeSchemes = map[string]struct{ kind, scheme string }{
 }
 
 var (
-	pgIdentifier = pattern.New(`[A-Za-z_][A-Za-z0-9_]*`, 63)
+	pgIdentifier = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,62}$`)
 	execModes    = []string{"auto", "cache_statement", "exec"}
 )
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"oncegate/delivery/phpvars"
-	"oncegate/internal/pattern"
 )
 
 // The words of Part.As.
@@ -135,7 +134,7 @@ func (c *compiler) named(field string, parts map[string]Part) []namedPart {
 	return out
 }
 
-var goodName = pattern.New(`[A-Za-z0-9_.-]+`, 64)
+var goodName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,64}$`)
 
 func (c *compiler) parts(field string, parts []Part, mayBeOptional bool) []*part {
 	var out []*part
@@ -276,8 +275,8 @@ func (c *compiler) place(field string, s Part, p *part) {
 }
 
 var (
-	headerName  = pattern.New("[A-Za-z0-9!#$%&'*+.^_`|~-]+", 256)
-	elementPath = pattern.New(`(/[^/:\s<>&"'=]+){1,32}`, 4096)
+	headerName  = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,256}$")
+	elementPath = regexp.MustCompile(`^(/[^/:\s<>&"'=]+){1,32}$`)
 )
 
 func (c *compiler) pointer(field, s string) []string {
@@ -289,7 +288,7 @@ func (c *compiler) pointer(field, s string) []string {
 }
 
 func (c *compiler) elements(field, s string) []string {
-	if !elementPath.MatchString(s) {
+	if len(s) > 4096 || !elementPath.MatchString(s) {
 		c.fault(field, "a path of element names without prefixes, as in /Envelope/Body/Id")
 	}
 	return strings.Split(strings.TrimPrefix(s, "/"), "/")

@@ -12,7 +12,6 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/wording"
-	"oncegate/internal/coldsort"
 	"oncegate/internal/strictyaml"
 	"oncegate/telemetry/fleet"
 )
@@ -86,7 +85,7 @@ func statusWarnings(s *admin.Status) (all []warning) {
 func (h *handler) status(ctx context.Context, _ *visit) (*view, error) {
 	s := h.Desk.Status(ctx)
 	order := []string{fleet.ReplicaMissing, fleet.ReplicaUp, fleet.ReplicaStopped}
-	coldsort.StableFunc(s.Replicas, func(a, b fleet.Replica) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
+	slices.SortStableFunc(s.Replicas, func(a, b fleet.Replica) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
 	shown := &view{Template: "status", Title: "Store and replicas", Live: true, Data: s}
 	if s.StoreError != "" {
 		shown.Status = http.StatusServiceUnavailable

@@ -7,6 +7,7 @@ import (
 	"embed"
 	"encoding/json"
 	"fmt"
+	"html/template"
 	"io"
 	"net/http"
 	"net/url"
@@ -14,10 +15,6 @@ import (
 	"sync"
 	"time"
 	"unicode"
-
-	// html/template, but for calls of methods: with those the linker keeps every method of
-	// the program, 10 MB. Templates here use fields and the functions below.
-	template "github.com/DataDog/datadog-agent/pkg/template/html"
 
 	"oncegate/admin"
 	"oncegate/admin/wording"

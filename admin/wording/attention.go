@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"oncegate/admin"
-	"oncegate/internal/coldsort"
 )
 
 // Headline says how many claims wait for a person, and what money.
@@ -66,7 +65,7 @@ func ByDeadline(groups []admin.Group) []admin.Group {
 		return g.NextDeadline.UnixMilli()
 	}
 	groups = slices.Clone(groups)
-	coldsort.StableFunc(groups, func(a, b admin.Group) int { return cmp.Compare(deadline(a), deadline(b)) })
+	slices.SortStableFunc(groups, func(a, b admin.Group) int { return cmp.Compare(deadline(a), deadline(b)) })
 	return groups
 }
 

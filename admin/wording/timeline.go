@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"oncegate/admin"
-	"oncegate/internal/coldsort"
 	"oncegate/telemetry/outcome"
 )
 
@@ -19,7 +18,7 @@ func Timeline(h *admin.History) []admin.Moment {
 		m.Detail = fmt.Sprintf("oncegate %s on %s", c.Version, c.Host)
 		all = append(all, m)
 	}
-	coldsort.StableFunc(all, func(a, b admin.Moment) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(all, func(a, b admin.Moment) int { return a.At.Compare(b.At) })
 	return all
 }
 

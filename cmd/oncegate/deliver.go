@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"oncegate/delivery"
-	"oncegate/internal/coldsort"
 	"oncegate/verify/signing"
 )
 
@@ -137,6 +136,6 @@ func grouped(answers []answer) []kind {
 		kinds[i].count++
 		kinds[i].slowest = max(kinds[i].slowest, a.took)
 	}
-	coldsort.StableFunc(kinds, func(a, b kind) int { return b.count - a.count })
+	slices.SortStableFunc(kinds, func(a, b kind) int { return b.count - a.count })
 	return kinds
 }

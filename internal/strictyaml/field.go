@@ -1,18 +1,17 @@
 package strictyaml
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"oncegate/internal/pattern"
 )
 
 // plainName is what a key may look like to be named in a fault. Whatever else
 // stands in a key's place may be a value that slipped there, as in
 // {password:s3cret}.
-var plainName = pattern.New(`[A-Za-z][A-Za-z0-9_.-]*`, 64)
+var plainName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]{0,63}$`)
 
 // join appends a key to a dotted field.
 func join(field, key string) string {
@@ -28,7 +27,7 @@ func join(field, key string) string {
 // keyShape is what an unknown key may look like to be quoted: narrower than
 // plainName, since a name that we know nothing about is the likeliest place for
 // a slipped secret.
-var keyShape = pattern.New(`[A-Za-z][A-Za-z_-]*`, 32)
+var keyShape = regexp.MustCompile(`^[A-Za-z][A-Za-z_-]{0,31}$`)
 
 func (d *decoder) unknownKey(key *yaml.Node, field string, known []string) {
 	here := "known here: " + strings.Join(known, ", ")

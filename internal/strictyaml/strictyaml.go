@@ -34,9 +34,8 @@ package strictyaml
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
-
-	"oncegate/internal/coldsort"
 )
 
 // A Fault is one thing that is wrong with a document.
@@ -101,7 +100,7 @@ func (fs Faults) Err() error {
 
 // Sort orders the faults by line; those without a line come last.
 func (fs Faults) Sort() {
-	coldsort.StableFunc(fs, func(a, b Fault) int {
+	slices.SortStableFunc(fs, func(a, b Fault) int {
 		if (a.Line == 0) != (b.Line == 0) {
 			return cmp.Compare(b.Line, a.Line)
 		}

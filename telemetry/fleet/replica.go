@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"oncegate/internal/coldsort"
 	"oncegate/telemetry/deliverylog"
 )
 
@@ -92,7 +91,7 @@ func (r Registry) Replicas(ctx context.Context) ([]Replica, error) {
 		}
 		replicas = append(replicas, replica)
 	}
-	coldsort.StableFunc(replicas, func(a, b Replica) int { return b.Started.Compare(a.Started) })
+	slices.SortStableFunc(replicas, func(a, b Replica) int { return b.Started.Compare(a.Started) })
 	return replicas, err
 }
 

@@ -25,7 +25,6 @@ import (
 	"time"
 
 	"oncegate/config"
-	"oncegate/internal/coldsort"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
@@ -97,7 +96,7 @@ func (r *Reconciler) List(ctx context.Context, within time.Duration) ([]Event, e
 		return nil, err
 	}
 	slices.Reverse(events) // they come newest first, and many share a second
-	coldsort.StableFunc(events, func(a, b Event) int { return a.Created.Compare(b.Created) })
+	slices.SortStableFunc(events, func(a, b Event) int { return a.Created.Compare(b.Created) })
 	return merged(events), nil
 }
 
