@@ -99,12 +99,12 @@ test/%:
 	@cd $* && $(TEST) -count=1 -skip '^TestPromise$$' .
 
 # Of the binary as it is released. PARTS='sqlite|redis' measures these alone, OTHERS=PATH another build too.
-BENCH_RESULT := bench/results/$(shell date -u +%Y-%m-%dT%H%M).md
+BENCH_RESULT := bin/bench/$(shell date -u +%Y-%m-%dT%H%M).md
 ROUNDS := 3
 # AWAKE= lets idle processors sleep.
 AWAKE := $(CURDIR)/scripts/awake
 bench: test-servers
-	@mkdir -p bin bench/results
+	@mkdir -p bin/bench
 	@GO=$(GO) scripts/build bin/oncegate-bench
 	@$(AWAKE) $(GO) test -vet=off -count=1 -timeout 15m -run '^TestCompare$$' ./bench -bench.binary=$(CURDIR)/bin/oncegate-bench \
 		-bench.only='$(PARTS)' -bench.others='$(OTHERS)' -bench.rounds=$(ROUNDS) -bench.each=2s -bench.out=$(CURDIR)/$(BENCH_RESULT)
