@@ -7,28 +7,27 @@ import (
 
 	"oncegate/config"
 	"oncegate/delivery"
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine/problem"
 	"oncegate/transport/routing"
 )
 
-// A head is what is known of a delivery before its body is read.
-type head struct {
+// A requestHead is what is known about a request before its body is read.
+type requestHead struct {
 	method, target string
 	header         http.Header
-	length         int64 // of the body; -1: not announced
+	length         int64 // of the body, or -1 if unknown
 }
 
-func headOf(req *http.Request) head {
-	return head{req.Method, req.RequestURI, req.Header, req.ContentLength}
+func headOf(req *http.Request) requestHead {
+	return requestHead{req.Method, req.RequestURI, req.Header, req.ContentLength}
 }
 
-// headOfWhole is the head of a delivery that was read.
-func headOfWhole(d *delivery.Delivery) head {
-	return head{d.Method, d.Target, d.Header, int64(len(d.Body))}
+func headOfDelivery(d *delivery.Delivery) requestHead {
+	return requestHead{d.Method, d.Target, d.Header, int64(len(d.Body))}
 }
 
-// admit looks at the head alone: nothing is read for a stranger.
-func admit(r *config.Route, h head) error {
+// checkHead rejects a request that cannot be a valid delivery, so that its body need not be read.
+func checkHead(r *config.Route, h requestHead) error {
 	switch {
 	case !routing.ValidTarget(h.method, h.target):
 		return problem.ErrTarget
@@ -38,44 +37,41 @@ func admit(r *config.Route, h head) error {
 		return problem.ErrTooLarge
 	case r.Verifier == nil:
 		return nil
-	case foreign(r, posedMethods(h)):
+	case anyDisallowed(r, methodOverrides(h)):
 		return problem.ErrMethod
 	case r.WhenVerified:
 		return nil
 	}
 	err := r.Verifier.Plausible(h.header)
-	if err != nil && mayBeUnsigned(r, h.method) && h.length <= maxHandshake {
+	if err != nil && allowsUnsignedHandshake(r, h.method) && h.length <= maxUnsignedHandshake {
 		return nil
 	}
 	return err
 }
 
-// foreign reports whether one of the methods that a delivery poses as is not its route's. A
-// signature does not vouch for that, and the 200 that a framework gives an OPTIONS by itself
-// would make the event done.
-func foreign(r *config.Route, posed []string) bool {
-	return slices.ContainsFunc(posed, func(m string) bool { return !slices.Contains(r.Methods, strings.ToUpper(m)) })
+// anyDisallowed reports whether a method override names a method that the route does not
+// allow. Signatures do not cover overrides, and a framework's automatic 200 for OPTIONS
+// would mark the event done.
+func anyDisallowed(r *config.Route, overrides []string) bool {
+	return slices.ContainsFunc(overrides, func(m string) bool { return !slices.Contains(r.Methods, strings.ToUpper(m)) })
 }
 
-// maxHandshake bounds the body of a handshake that comes unsigned: it is a word or
-// two, or nothing.
-const maxHandshake = 64 << 10
+// maxUnsignedHandshake limits the body of an unsigned handshake. Real ones are tiny.
+const maxUnsignedHandshake = 64 << 10
 
-// mostOf returns how large a delivery's body may be, and what it means if it is
-// larger: one that can be nothing but an unsigned handshake lacks a signature then.
-func mostOf(r *config.Route, h head) (int64, error) {
-	if r.Verifier == nil || r.WhenVerified || !mayBeUnsigned(r, h.method) {
+// bodyLimit returns the largest allowed body, and the error for a larger one. A request
+// without a signature can only be a handshake, so its error is the missing signature.
+func bodyLimit(r *config.Route, h requestHead) (int64, error) {
+	if r.Verifier == nil || r.WhenVerified || !allowsUnsignedHandshake(r, h.method) {
 		return r.MaxBody, problem.ErrTooLarge
 	}
 	if err := r.Verifier.Plausible(h.header); err != nil {
-		return min(r.MaxBody, maxHandshake), err
+		return min(r.MaxBody, maxUnsignedHandshake), err
 	}
 	return r.MaxBody, problem.ErrTooLarge
 }
 
-// mayBeUnsigned reports whether a handshake with this method may come without a
-// signature.
-func mayBeUnsigned(r *config.Route, method string) bool {
+func allowsUnsignedHandshake(r *config.Route, method string) bool {
 	return slices.ContainsFunc(r.Handshakes, func(h config.Handshake) bool {
 		return h.Unsigned && slices.Contains(h.Methods, method)
 	})

@@ -1,59 +1,34 @@
-// Package proxy is the HTTP leg: it stands in front of the app, takes each
-// delivery on a route through the claim protocol, and passes everything else on
-// as if it were not there.
+// Package proxy serves the public HTTP listener. It verifies deliveries on the
+// configured routes and hands them to package engine. It passes all other traffic
+// through to the app unchanged.
 //
-// # The request flow
+// # The path of a delivery
 //
-// A delivery's way is one function, Handler.enforce, and each of its steps a file:
+// [Handler.ServeHTTP] finds the route. On an enforced route, exchange.enforce then runs
+// six steps: admit, read, verify, extract the key, deliver and respond.
 //
-//	handler.go   which of what follows a request is for
-//	path.go      which route a request is on, whatever its target looks like
-//	route.go     whether it is one of the route's deliveries
-//	enforce.go   the request flow, from top to bottom
-//	admit.go     is it plausible from its head
-//	read.go      the whole body, within its cap, time and room
-//	judge.go     is it the provider's, and which events does it carry
-//	claim.go     the Gate decides: run, replay, or refuse
-//	accept.go    or, in an inbox, it stores the delivery, and the sender is acknowledged
-//	order.go     is it its turn, is its delay over, is it older than another
-//	latest.go    for a notification, which has no claim: one run for all that wait
-//	attempt.go   one forwarding to the app, on a context of its own, and its settling; and
-//	             one without a claim: of handshakes, and of what a route would rather
-//	             have forwarded than refused
-//	batch.go     what of a batch the app gets, and what it is told of its events
-//	response.go  what the sender is answered: the app's answer, a stored one, or a refusal
-//	outcome.go   what is said about it, in one value that is recorded once
+// Two rules hold throughout. Nothing is claimed before it is verified. A sender gets a
+// 2xx only if the app has succeeded or the inbox has stored the event.
 //
-// Three values travel along it: the delivery that came, the judgement of it, and the
-// outcome. Nothing is claimed before it is verified, and nothing is answered 2xx unless
-// the app has answered 2xx, or an inbox has stored the event. A step that can't go on
-// returns an error; that one error decides result word and status, by the table in [problem].
+// A step that fails returns an error. Package engine/problem maps that error to the
+// result and status of the response.
 //
-// # Beside it
+// A delivery stays on its own goroutine until it is finished, even if the sender
+// disconnects. Only pass-through and observed requests end when their client leaves.
 //
-// The judgement is the same, whoever asks for it. A dry run and an observed route say
-// what enforcing would have made of a delivery; a rerun takes one that was judged when
-// it came from the claim on.
+// # Files
 //
-//	dryrun.go        explains a delivery without store and app
-//	observe.go       forwards as if there were no route, and notes what went by of late
-//	doublesubmit.go  the app's own forms: a second click gets all of the first one's answer
-//	rerun.go         sends a kept request again, for an operator
-//	worker.go        sends a stored one, for the inbox
-//	consume.go       takes a queue's message through its claim to its handler, or parks it
-//
-// # What it stands on
-//
-//   - [passthrough] streams all other traffic, as it came.
-//   - [storedrequest] is how requests are kept, and redacted.
-//   - [witnesspool] asks a route's witness.
-//   - [inflight] says what may be in flight.
-//   - [clientconn] says what the client at the other end of a connection has to do, and gets.
-//
-// # The sender's leaving
-//
-// A delivery stays on the goroutine that it came on until all is done; but the
-// attempt runs on a context that the sender's leaving doesn't end. A provider
-// that hangs up after ten seconds gets its answer on the retry. Only what passes
-// through, or is observed, ends with its sender.
+//	handler.go       dispatches requests, and passes other traffic through
+//	path.go          finds the route of a request, whichever URL variant it uses
+//	route.go         decides whether a request on a route is a delivery
+//	enforce.go       the six steps
+//	admit.go         checks that need only the headers
+//	read.go          reads the body
+//	inspect.go       authenticates a delivery and extracts its event keys
+//	capacity.go      accounts for memory and for unauthenticated clients
+//	response.go      writes an engine.Result as an HTTP response
+//	report.go        what is recorded about the exchange
+//	doublesubmit.go  the app's own forms, where a second click gets the first response
+//	observe.go       routes that only report what enforcing would do
+//	dryrun.go        explains a delivery without a store or an app
 package proxy

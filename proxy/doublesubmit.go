@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -11,128 +12,172 @@ import (
 
 	"oncegate/config"
 	"oncegate/delivery"
+	"oncegate/engine"
+	"oncegate/engine/problem"
 	"oncegate/keyextract"
 	"oncegate/lock"
-	"oncegate/proxy/internal/problem"
 	"oncegate/telemetry/outcome"
+	"oncegate/transport/inflight"
 )
 
-// submits reports whether a request on the path of one of the app's own forms can be
-// claimed. Nothing is verified there, so what can't be is not refused: it passes through.
-func submits(r *config.Route, h head) bool {
+// isSubmission reports whether a request on the path of one of the app's own forms can be
+// claimed. Such a route verifies nothing, so other requests pass through to the app.
+func isSubmission(r *config.Route, h requestHead) bool {
 	if !slices.Contains(r.Methods, h.method) || h.length > r.MaxBody {
 		return false
 	}
 	caller := r.DoubleSubmit.Caller
-	if caller == nil || r.OnMissingKey != "forward" {
+	if caller == nil || r.OnMissingKey != config.FallbackForward {
 		return true
 	}
 	_, err := caller.Extract(keyextract.Parse(&delivery.Delivery{Header: h.header}))
 	return err == nil
 }
 
-// A submission is a form that this process is working on. A browser drops the first
-// request when it sends the second, so the second needs all of the first one's answer:
-// its cookies too, which are never stored, and a failure, which is never replayed.
-type submission struct {
-	cookies lock.Digest // see cookiesOf
-	ended   chan struct{}
-	// What follows is valid once ended is closed. An answer is nil where the app gave none that
-	// can be handed on.
-	answer   *lock.Answer // for who has the same cookies
-	toOthers *lock.Answer
-	attempt  int
-	unknown  *refusal // the app got the form, and gave no answer
+// identifyForm extracts a form's key before it reserves capacity. A second click needs no
+// capacity, and must not be forwarded just because there was none to recognize it.
+//
+// A large form fits in the Unread share only if it is alone there. If it does not fit,
+// identifyForm reserves capacity and tries again.
+func (x *exchange) identifyForm(ctx context.Context) inspection {
+	first := x.identify(ctx)
+	if !errors.Is(first.err, inflight.ErrUnread) {
+		return first
+	}
+	x.forgetParsed()
+	if x.slot.Move(inflight.Open) {
+		if second := x.identify(ctx); !errors.Is(second.err, keyextract.ErrNoRoom) {
+			return second
+		}
+	}
+	return first // a delivery that fails with ErrUnread is never forwarded
 }
 
-// cookiesOf returns a digest of all cookies, where the caller is none: who knows no more than a
-// visitor's CSRF token must not be handed their session.
-func cookiesOf(f *forwarding) (sum lock.Digest) {
-	if f.route.DoubleSubmit.ByCookie {
+// deliverForm replaces exchange.deliver on a double-submit route.
+func (x *exchange) deliverForm(ctx context.Context) engine.Result {
+	in := &x.inspection
+	var noCapacity error
+	if !x.slot.Seated() && !errors.Is(in.err, inflight.ErrUnread) {
+		noCapacity = x.reserve()
+	}
+	if err := x.screenUnsigned(ctx); err != nil {
+		return engine.Reject(err)
+	}
+	switch {
+	case in.err != nil, noCapacity != nil && in.handshake != "":
+		return x.fallBack(ctx, engine.Reject(cmp.Or(noCapacity, in.err)))
+	case in.handshake != "":
+		return x.deliverHandshake(ctx)
+	case noCapacity != nil:
+		return x.h.submissions.join(ctx, x, noCapacity)
+	}
+	return x.h.submissions.submit(ctx, x)
+}
+
+// A submission is a form that this process is delivering.
+//
+// A browser abandons the first request when it sends the second. The second therefore needs
+// the whole response to the first, including what is never stored: cookies and failures.
+type submission struct {
+	cookies lock.Digest // see cookieDigest
+	done    chan struct{}
+
+	// These fields are valid once done is closed. A response is nil if it cannot be shared.
+	forSameCookies  *lock.Answer
+	forOtherCookies *lock.Answer
+	attempt         int
+	unknown         *engine.Result // set if the app received the form but did not respond
+}
+
+// cookieDigest returns a digest of the request's cookies, unless the route already identifies
+// callers by cookie. Knowing a visitor's CSRF token must not be enough to get their session.
+func (x *exchange) cookieDigest() (sum lock.Digest) {
+	if x.route.DoubleSubmit.ByCookie {
 		return sum
 	}
-	return sha256.Sum256([]byte(strings.Join(f.delivery.Header["Cookie"], ";")))
+	return sha256.Sum256([]byte(strings.Join(x.request.Delivery.Header["Cookie"], ";")))
 }
 
-// submissions are those in flight, by their claims; that bounds them.
+// submissions maps claim keys to running submissions. The in-flight limit bounds its size.
 type submissions struct{ running sync.Map }
 
-// submit claims a form, or waits for the same one that came before it. With noRoom, which says
-// why it has no seat, it can only wait.
-func (all *submissions) submit(ctx context.Context, f *forwarding, noRoom error) response {
-	key := lock.KeyOf(f.route.namespace, f.route.Scope, f.judgement.values.Keys[0])
-	if noRoom != nil {
-		found, running := all.running.Load(key)
+// submit delivers a form, or waits for an identical one that is already running.
+func (all *submissions) submit(ctx context.Context, x *exchange) engine.Result {
+	key := x.route.ClaimKey(x.request.Values.Keys[0])
+	own := &submission{cookies: x.cookieDigest(), done: make(chan struct{})}
+	for {
+		found, running := all.running.LoadOrStore(key, own)
 		if !running {
-			return f.refuseOrForward(ctx, refuse(noRoom))
+			break
 		}
-		f.delivery.Body = nil // to wait takes no room
-		f.slot.Leave()
-		return cmp.Or(found.(*submission).await(ctx, f), response(refuse(noRoom)))
-	}
-	for mine := (&submission{cookies: cookiesOf(f), ended: make(chan struct{})}); ; {
-		found, running := all.running.LoadOrStore(key, mine)
-		if !running {
-			defer close(mine.ended)
-			defer all.running.Delete(key)
-			return mine.lead(ctx, f)
-		}
-		if res := found.(*submission).await(ctx, f); res != nil {
-			return res
+		if result, ok := found.(*submission).await(ctx, x); ok {
+			return result
 		}
 	}
+	defer close(own.done)
+	defer all.running.Delete(key)
+	result := x.deliverEvents(ctx)
+	own.share(x, result)
+	return result
 }
 
-// await returns what a later click is answered; nil: the submission has left nothing for it.
-func (s *submission) await(ctx context.Context, f *forwarding) response {
-	waiting, stop := context.WithDeadline(ctx, f.delivery.Arrived.Add(f.route.Wait))
-	defer stop()
-	defer func(start time.Time) { f.out.Waited += time.Since(start) }(time.Now())
-	f.out.Key, f.out.Tags, f.out.Duplicate = f.judgement.values.Keys[0], f.judgement.values.Tags, true
+// join handles a form for which there is no capacity. It can only wait for an identical one.
+func (all *submissions) join(ctx context.Context, x *exchange, noCapacity error) engine.Result {
+	found, running := all.running.Load(x.route.ClaimKey(x.request.Values.Keys[0]))
+	if !running {
+		return x.fallBack(ctx, engine.Reject(noCapacity))
+	}
+	x.request.Delivery.Body = nil // waiting must not use memory
+	x.slot.Leave()
+	if result, ok := found.(*submission).await(ctx, x); ok {
+		return result
+	}
+	return engine.Reject(noCapacity)
+}
+
+// await returns the result for a later click. ok is false if there is nothing to share.
+func (s *submission) await(ctx context.Context, x *exchange) (_ engine.Result, ok bool) {
+	ctx, cancel := context.WithDeadline(ctx, x.arrived.Add(x.route.Wait))
+	defer cancel()
+	defer func(start time.Time) { x.report.Waited += time.Since(start) }(time.Now())
+	x.report.Key, x.report.Tags, x.report.Duplicate = x.request.Values.Keys[0], x.request.Values.Tags, true
 	select {
-	case <-waiting.Done():
-		return refuse(problem.ErrBusy)
-	case <-s.ended:
+	case <-ctx.Done():
+		return engine.Reject(problem.ErrBusy), true
+	case <-s.done:
 	}
 	if s.unknown != nil {
-		return new(*s.unknown)
+		return *s.unknown, true
 	}
-	answer := s.toOthers
-	if cookiesOf(f) == s.cookies {
-		answer = s.answer
+	response := s.forOtherCookies
+	if x.cookieDigest() == s.cookies {
+		response = s.forSameCookies
 	}
-	if answer == nil {
-		return nil
+	if response == nil {
+		return engine.Result{}, false
 	}
-	f.out.Attempt = s.attempt
-	return &replay{outcome.Waited, answer}
+	x.report.Attempt = s.attempt
+	return engine.Replay(outcome.Waited, response), true
 }
 
-// lead claims a form, and leaves the app's answer, or that none came, to those who wait for it. They
-// get it also where the store is out and the form went unclaimed.
-func (s *submission) lead(ctx context.Context, f *forwarding) response {
-	res := f.claim(ctx)
-	if refused, ok := res.(*refusal); ok {
-		res = f.refuseOrForward(ctx, refused)
+// share saves the result for the clicks that are waiting. This works even if the store is
+// down and the form was forwarded without a claim.
+func (s *submission) share(x *exchange, result engine.Result) {
+	if result.Outcome == outcome.Unknown {
+		s.unknown = new(result)
 	}
-	if refused, ok := res.(*refusal); ok && problem.Of(refused.err).Word == outcome.Unknown {
-		s.unknown = new(*refused)
+	response := result.Response
+	if response == nil {
+		return
 	}
-	own, ok := res.(*relay)
-	if !ok {
-		return res
-	}
-	body, stub := own.body, own.rest != nil
-	if stub {
-		body = nil
-	}
-	s.answer = keep(own.status, own.header, body, stub, append([]string{"Set-Cookie"}, f.route.ReplayHeaders...))
-	s.attempt = f.out.Attempt
+	s.forSameCookies = response.ForReplay(append([]string{"Set-Cookie"}, x.route.ReplayHeaders...))
+	s.attempt = x.report.Attempt
 	switch {
-	case f.route.Succeeds(own.status):
-		s.toOthers = keep(own.status, own.header, body, stub, f.route.ReplayHeaders)
-	case problem.ServerError(own.status): // the order may be saved; a debugging page shows the request's cookies
-		s.toOthers = keep(own.status, nil, nil, true, nil)
+	case x.route.Succeeds(response.Status):
+		s.forOtherCookies = response.ForReplay(x.route.ReplayHeaders)
+	case problem.ServerError(response.Status):
+		// The form may have taken effect, so it must not run again. Share only the status,
+		// because a debug page can show the first request's cookies.
+		s.forOtherCookies = &lock.Answer{Status: response.Status, Stub: true}
 	}
-	return res
 }

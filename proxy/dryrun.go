@@ -7,7 +7,7 @@ import (
 	"oncegate/config"
 	"oncegate/delivery"
 	"oncegate/keyextract"
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine/problem"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/routing"
 	"oncegate/verify"

@@ -1,237 +1,191 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"net/netip"
 	"time"
 
 	"oncegate/config"
-	"oncegate/delivery"
-	"oncegate/keyextract"
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine"
+	"oncegate/engine/problem"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/clientconn"
 	"oncegate/transport/clientip"
 	"oncegate/transport/inflight"
 )
 
-// An exchange is a sender's request on a route, and the way back to the sender.
+// An exchange is one delivery over HTTP, from its request to its response.
 type exchange struct {
+	h       *Handler
 	w       *clientconn.DeadlineWriter
 	req     *http.Request
 	table   *table
-	route   *route
+	route   *engine.Route
 	arrived time.Time
-	remote  netip.Addr // behind trusted proxies
-	// stranger: until it is answered it is counted among those who come without a
-	// signature.
-	stranger bool
-	slot     inflight.Slot
-	out      outcome.Outcome
+	remote  netip.Addr // the client's address, after trusted proxies
+
+	request    engine.Request // filled in step by step
+	inspection inspection
+	report     outcome.Outcome
+
+	slot            inflight.Slot
+	bodyBytes       int64 // what slot held after the body was read
+	unauthenticated bool  // counted among the unauthenticated clients
+
+	linger    bool // the response was sent while the body was still arriving
+	truncated bool // the app's response broke off
 }
 
-// serveRoute serves a request on a route. It returns when all is done, also when the
-// sender has left long before.
-func (h *Handler) serveRoute(w http.ResponseWriter, req *http.Request, t *table, r *route) {
-	x := &exchange{w: clientconn.NewDeadlineWriter(w, h.answerTime), req: req, table: t, route: r, arrived: time.Now()}
-	x.remote = clientip.Of(t.config.TrustedProxies, req.RemoteAddr, req.Header)
-	lingers, err := h.deliver(x)
-	if lingers { // and is in flight no more
+// serveDelivery returns when the delivery is finished, even if the sender left earlier.
+func (h *Handler) serveDelivery(w http.ResponseWriter, req *http.Request, t *table, r *engine.Route) {
+	x := &exchange{h: h, w: clientconn.NewDeadlineWriter(w, h.responseTimeout), req: req, table: t, route: r, arrived: time.Now()}
+	x.remote = clientip.Of(t.Config.TrustedProxies, req.RemoteAddr, req.Header)
+	x.request = engine.Request{Route: r, Slot: &x.slot, Report: &x.report}
+	x.serve()
+	if x.linger {
 		clientconn.Linger(w, req.Body)
 	}
-	if err != nil {
-		panic(http.ErrAbortHandler) // how net/http is told to break an answer off
+	if x.truncated {
+		panic(http.ErrAbortHandler) // tells the server to abort the response
 	}
 }
 
-// deliver takes a delivery its way, and records how it ended. Lingers says that it was
-// answered before its body was read, which is still coming; an error, that the answer
-// broke off.
-func (h *Handler) deliver(x *exchange) (lingers bool, err error) {
-	h.deliveries.Add(1)
-	defer h.deliveries.Done()
-	ctx, span := h.tel.StartServer(x.req.Context(), x.req, x.route.Name)
-	out, s := &x.out, &x.slot
-	x.noteArrival()
+// serve handles the delivery according to the route's mode, and records the outcome.
+func (x *exchange) serve() {
+	x.h.deliveries.Add(1)
+	defer x.h.deliveries.Done()
+	ctx, span := x.h.tel.StartServer(x.req.Context(), x.req, x.route.Name)
+	x.startReport()
 	defer func() {
-		conclude(out, x.route)
-		if ctx.Err() != nil {
-			// Nobody was left to answer.
-			out.Status, out.Error = 0, cmp.Or(out.Error, outcome.ErrorCanceled)
-		}
-		h.tel.Record(ctx, out)
-		span.End(ctx, out.Status, out.Error)
+		x.recordReport(ctx)
+		span.End(ctx, x.report.Status, x.report.Error)
 	}()
 	defer x.w.Renew()
+
 	if x.route.Mode == config.ModeObserve {
-		h.observe(ctx, x, out)
-		return false, nil
+		x.observe(ctx)
+		return
 	}
-	defer h.leaveStrangers(x)
-	defer s.Leave()
-	d, res := h.enforce(ctx, x, s, out)
-	defer res.close()
-	res.note(out, x.route)
-	if refused, ok := res.(*refusal); ok {
-		// Who takes its time over the answer holds nothing meanwhile.
-		s.Leave()
-		if d == nil && x.req.ContentLength != 0 {
-			// Else the server would wait for the rest of the body before it lets the
-			// answer out. It is waited for afterwards, and not for ever.
-			refused.closes = true
-			lingers = h.awaitsRest(x, s, refused.err)
-		}
-	}
-	if err = res.write(x.w, x.req.Method, x.route); err != nil {
-		out.Error, out.Detail = problem.ClassOf(err), brokeOff
-	}
-	return lingers, err
+	evictable, release := x.trackCapacity(ctx)
+	defer release()
+	defer x.releaseCapacity()
+	x.enforce(evictable)
 }
 
-// enforce is the request flow on an enforced route. It returns what the sender is to
-// be answered, and the delivery, where it came whole.
-func (h *Handler) enforce(ctx context.Context, x *exchange, s *inflight.Slot, out *outcome.Outcome) (*delivery.Delivery, response) {
-	r := x.route
-	if r.Verifier == nil && !h.enterStrangers(ctx, x) {
-		return nil, refuse(inflight.ErrOverload)
+// enforce is the path of a delivery on an enforced route.
+func (x *exchange) enforce(ctx context.Context) {
+	if err := x.admit(ctx); err != nil {
+		x.reject(err)
+		return
 	}
-	if err := admit(r.Route, headOf(x.req)); err != nil {
-		return nil, refuse(err)
+	if err := x.read(); err != nil {
+		x.reject(err)
+		return
 	}
-	var cancel context.CancelFunc // ends a wait for keys when the room is needed for another
-	if r.Verifier != nil && !r.Verifier.Local() {
-		ctx, cancel = context.WithCancel(ctx)
-		defer cancel()
+	if err := x.verify(ctx); err != nil {
+		x.reject(err)
+		return
 	}
-	s.Bind(cancel, x.w.Control, x.arrived)
-	d, err := h.read(x, s)
-	if err != nil {
-		return nil, refuse(unlessDropped(err, s))
+	x.extractKey(ctx)
+	result := x.deliver(ctx)
+	x.respond(result)
+}
+
+// admit rejects what it can before the body is read.
+func (x *exchange) admit(ctx context.Context) error {
+	if x.route.Verifier == nil && !x.countUnauthenticated(ctx) {
+		return inflight.ErrOverload
 	}
-	read := s.Held()
-	j := authenticate(ctx, r.Route, d, r.Verifier)
-	if j.voucher == byNobody {
-		return d, refuse(unlessDropped(j.err, s))
+	return checkHead(x.route.Route, headOf(x.req))
+}
+
+// verify returns an error unless the delivery may reach the app.
+func (x *exchange) verify(ctx context.Context) error {
+	x.inspection = authenticate(ctx, x.route.Route, x.request.Delivery, x.route.Verifier)
+	if x.inspection.auth == authNone {
+		return x.unlessEvicted(x.inspection.err)
 	}
-	*j.doc = *keyextract.Parse(d) // what was parsed for a stranger is forgotten, with its room
-	s.Shrink(read)
-	j = x.identify(ctx, d, j)
-	out.Verified = j.voucher == bySignature
-	f := &forwarding{h: h, route: r, delivery: d, judgement: j, slot: s, out: out, toInbox: r.Inbox.On}
-	if j.err != nil || !r.SplitBatches { // which are cut by what was read of them
-		s.Shrink(read + int64(j.values.Size()))
-		f.judgement.doc = nil
+	x.request.Authorized = true
+	x.report.Verified = x.inspection.auth == authSignature
+	x.forgetParsed()
+	return nil
+}
+
+// extractKey finds out which events the delivery carries. It leaves any error in the
+// inspection, because the route may still forward the delivery without a claim.
+func (x *exchange) extractKey(ctx context.Context) {
+	if x.route.DoubleSubmit != nil {
+		x.inspection = x.identifyForm(ctx)
+	} else {
+		x.inspection.err = x.reserve()
+		x.inspection = x.identify(ctx)
 	}
-	// A form may be a second click, which needs no seat, and must not be forwarded for want of
-	// room to find that out.
-	var noRoom error
-	if r.DoubleSubmit != nil && !s.Seated() && !errors.Is(j.err, inflight.ErrUnread) {
-		noRoom = x.seat(s, j.voucher)
+	x.releaseDocument()
+	x.request.Values, x.request.Order, x.request.Document = x.inspection.values, x.inspection.order, x.inspection.doc
+}
+
+func (x *exchange) identify(ctx context.Context) inspection {
+	return identify(ctx, x.route.Route, x.request.Delivery, x.route.Verifier, x.inspection)
+}
+
+// deliver hands the delivery to the engine.
+func (x *exchange) deliver(ctx context.Context) engine.Result {
+	if x.route.DoubleSubmit != nil {
+		return x.deliverForm(ctx)
+	}
+	if err := x.screenUnsigned(ctx); err != nil {
+		return engine.Reject(err)
 	}
 	switch {
-	case j.voucher != bySignature && x.table.choosesAnother(r, x.req, d.Body):
-		return d, refuse(problem.ErrTarget)
-	case j.voucher == byMode && !h.enterStrangers(ctx, x):
-		return d, refuse(inflight.ErrOverload)
-	case j.err != nil, noRoom != nil && j.handshake != "":
-		return d, f.refuseOrForward(ctx, refuse(cmp.Or(noRoom, j.err)))
-	case j.handshake != "":
-		if j.voucher == byShape && !h.enterStrangers(ctx, x) {
-			return d, refuse(inflight.ErrOverload)
-		}
-		return d, f.unclaimed(ctx, outcome.Handshake)
-	case r.DoubleSubmit != nil:
-		return d, h.submissions.submit(ctx, f, noRoom)
+	case x.inspection.err != nil:
+		return x.fallBack(ctx, engine.Reject(x.inspection.err))
+	case x.inspection.handshake != "":
+		return x.deliverHandshake(ctx)
 	}
-	res := f.claim(ctx)
-	if refused, ok := res.(*refusal); ok {
-		return d, f.refuseOrForward(ctx, refused)
-	}
-	return d, res
+	return x.deliverEvents(ctx)
 }
 
-// identify seats a delivery, and says what it is. But a form is taken apart while it is unread,
-// where a large one has room only if it is alone; failing that once more, in a seat.
-func (x *exchange) identify(ctx context.Context, d *delivery.Delivery, vouched judgement) judgement {
-	r, s := x.route, &x.slot
-	if r.DoubleSubmit == nil {
-		vouched.err = x.seat(s, vouched.voucher)
-		return identify(ctx, r.Route, d, r.Verifier, vouched)
+// screenUnsigned applies the extra checks for a delivery without a valid signature.
+func (x *exchange) screenUnsigned(ctx context.Context) error {
+	switch auth := x.inspection.auth; {
+	case auth != authSignature && x.table.selectsOtherRoute(x.route, x.req, x.request.Delivery.Body):
+		return problem.ErrTarget
+	case auth == authOptional && !x.countUnauthenticated(ctx):
+		return inflight.ErrOverload
 	}
-	read := s.Held()
-	j := identify(ctx, r.Route, d, r.Verifier, vouched)
-	if !errors.Is(j.err, inflight.ErrUnread) {
-		return j
-	}
-	*j.doc = *keyextract.Parse(d)
-	s.Shrink(read)
-	if s.Move(inflight.Open) {
-		if again := identify(ctx, r.Route, d, r.Verifier, vouched); !errors.Is(again.err, keyextract.ErrNoRoom) {
-			return again
-		}
-	}
-	return j // as unread, which is never forwarded
+	return nil
 }
 
-// unlessDropped returns what kept a delivery from being read or verified, unless that
-// was another's need of the room.
-func unlessDropped(err error, s *inflight.Slot) error {
-	if s.Dropped() {
-		return inflight.ErrUnread
+func (x *exchange) deliverEvents(ctx context.Context) engine.Result {
+	var claim engine.Claimer = engine.Direct{}
+	if x.route.Inbox.On {
+		claim = engine.ViaInbox{}
 	}
-	return err
+	return x.fallBack(ctx, x.callEngine(ctx, claim))
 }
 
-// seat takes a delivery that may go on out of those that are unread. One for which
-// there is no room may still be forwarded, if there is room for that.
-func (x *exchange) seat(s *inflight.Slot, by voucher) error {
-	to := inflight.Open
-	if by == bySignature {
-		to = inflight.Claims
+func (x *exchange) deliverHandshake(ctx context.Context) engine.Result {
+	if x.inspection.auth == authHandshake && !x.countUnauthenticated(ctx) {
+		return engine.Reject(inflight.ErrOverload)
 	}
-	if s.Move(to) {
-		return nil
-	}
-	keeps := x.table.closed && by != bySignature // what is aside is for others
-	if x.route.OnOverload == "forward" && !keeps {
-		s.Move(inflight.Aside)
-	}
-	return inflight.ErrOverload
+	return x.callEngine(ctx, engine.Unclaimed{Outcome: outcome.Handshake})
 }
 
-// refuseOrForward refuses a delivery of which nothing was sent, unless the route would
-// rather have it forwarded without a claim, and there is room for that.
-func (f *forwarding) refuseOrForward(ctx context.Context, refused *refusal) response {
-	row := problem.Of(refused.err)
-	if refused.final || !f.slot.Seated() || !row.ForwardsOn(f.route.Route) {
-		return refused
+// fallBack forwards a rejected delivery without a claim, if the route's policy asks for
+// that and the delivery has capacity. Otherwise it returns result unchanged.
+func (x *exchange) fallBack(ctx context.Context, result engine.Result) engine.Result {
+	if result.Err == nil || result.Final || !x.slot.Seated() {
+		return result
 	}
-	f.out.Detail = refused.err.Error()
-	return f.unclaimed(ctx, outcome.Unclaimed)
+	if row := problem.Of(result.Err); !row.ForwardsOn(x.route.Route) {
+		return result
+	}
+	x.report.Detail = result.Err.Error()
+	return x.callEngine(ctx, engine.Unclaimed{Outcome: outcome.Unclaimed})
 }
 
-// enterStrangers counts an exchange among those that come without a signature, if
-// there is room.
-func (h *Handler) enterStrangers(ctx context.Context, x *exchange) bool {
-	x.stranger = x.stranger || h.strangers.Enter(ctx)
-	return x.stranger
-}
-
-func (h *Handler) leaveStrangers(x *exchange) {
-	if x.stranger {
-		h.strangers.Leave()
-	}
-}
-
-// awaitsRest reports whether the rest of a body is read once its delivery is refused.
-func (h *Handler) awaitsRest(x *exchange, s *inflight.Slot, err error) bool {
-	if s.Dropped() {
-		return false
-	}
-	// An error says that this connection has no deadlines.
-	_ = x.w.Control.SetReadDeadline(x.arrived.Add(h.bodyTime))
-	return !errors.Is(err, problem.ErrIncomplete)
+func (x *exchange) callEngine(ctx context.Context, claim engine.Claimer) engine.Result {
+	x.request.Claim = claim
+	return x.h.engine.Deliver(ctx, &x.request)
 }

@@ -6,24 +6,23 @@ import (
 	"oncegate/transport/forward"
 )
 
-// SetTimes shortens how long a sender may take over its body and its answer.
-func (h *Handler) SetTimes(body, answer time.Duration) { h.bodyTime, h.answerTime = body, answer }
+// SetTimes shortens how long a sender may take to send its body and read the response.
+func (h *Handler) SetTimes(body, response time.Duration) {
+	h.bodyTimeout, h.responseTimeout = body, response
+}
 
-// SetPageTime shortens how long a client may take nothing of a page.
-func (h *Handler) SetPageTime(d time.Duration) { h.pageTime = d }
+// SetPageTime shortens how long a client may stall while it reads a page.
+func (h *Handler) SetPageTime(d time.Duration) { h.pageTimeout = d }
 
-// SetConnections says how many connections the server has, and who can close one.
-func (h *Handler) SetConnections(n int, relieve func() bool) { h.strangers.Admit(n, relieve) }
+// SetConnections replaces Options.Connections and Options.Relieve.
+func (h *Handler) SetConnections(n int, relieve func() bool) { h.unauthenticated.Admit(n, relieve) }
 
-// Strangers returns how many strangers are at the app or on their way.
-func (h *Handler) Strangers() int { return h.strangers.Len() }
+// Strangers returns the number of unauthenticated clients in flight.
+func (h *Handler) Strangers() int { return h.unauthenticated.Len() }
 
-// OnDisk returns how many bytes bodies hold on disk.
-func (h *Handler) OnDisk() int64 { return h.disk.Held() }
-
-// WrapApps puts something before the apps of all routes.
+// WrapApps wraps the app of every route.
 func (h *Handler) WrapApps(wrap func(forward.App) forward.App) {
-	for _, r := range h.table.Load().routes.All() {
-		r.app = wrap(r.app)
+	for _, r := range h.table.Load().Routes.All() {
+		r.App = wrap(r.App)
 	}
 }

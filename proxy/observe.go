@@ -12,7 +12,7 @@ import (
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/proxy/internal/passthrough"
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine/problem"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/clientconn"
 	"oncegate/transport/inflight"

@@ -4,43 +4,48 @@ import (
 	"io"
 
 	"oncegate/delivery"
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine/problem"
 	"oncegate/transport/inflight"
 )
 
-// A body takes no more room than twice what has come of it, whatever length was
-// announced, and this much at first.
-const firstRoom = 8 << 10
+// initialBuffer is the first size of a body's buffer. The buffer doubles as data arrives,
+// so a client cannot reserve memory just by announcing a large body.
+const initialBuffer = 8 << 10
 
-// read reads the whole body, and makes the delivery of it.
-func (h *Handler) read(x *exchange, s *inflight.Slot) (*delivery.Delivery, error) {
-	// An error says that this connection has no deadlines; then the server's own hold.
-	_ = x.w.Control.SetReadDeadline(x.arrived.Add(h.bodyTime))
-	h.limiter.Enter(s)
-	most, tooLarge := mostOf(x.route.Route, headOf(x.req))
-	body, err := readBody(x.req.Body, x.req.ContentLength, most, tooLarge, s)
-	s.Read()
+// read reads the whole body and sets x.request.Delivery.
+func (x *exchange) read() error {
+	x.setBodyDeadline()
+	x.h.limiter.Enter(&x.slot)
+	limit, tooLarge := bodyLimit(x.route.Route, headOf(x.req))
+	body, err := readBody(x.req.Body, x.req.ContentLength, limit, tooLarge, &x.slot)
+	x.slot.Read()
 	if err != nil {
-		return nil, err
+		return x.unlessEvicted(err)
 	}
 	d := delivery.Of(x.req, body, x.arrived, x.remote)
-	d.Grow = s.Grow
+	d.Grow = x.slot.Grow
 	if x.route.Verifier == nil {
 		d.Unverified = d.Arrived
 	}
-	return d, nil
+	x.request.Delivery, x.bodyBytes = d, x.slot.Held()
+	return nil
 }
 
-// readBody reads a body of the length given, or of at most `most` bytes where
-// the length is not known.
-func readBody(from io.Reader, length, most int64, tooLarge error, s *inflight.Slot) (body []byte, err error) {
-	limit := length
+func (x *exchange) setBodyDeadline() {
+	// If the connection does not support deadlines, the server's own timeouts apply.
+	_ = x.w.Control.SetReadDeadline(x.arrived.Add(x.h.bodyTimeout))
+}
+
+// readBody reads a body of the given length, which is negative if it is unknown. It
+// returns tooLarge if the body is longer than limit.
+func readBody(from io.Reader, length, limit int64, tooLarge error, s *inflight.Slot) (body []byte, err error) {
+	want := length
 	if length < 0 {
-		limit = most + 1
+		want = limit + 1
 	}
-	for int64(len(body)) < limit {
+	for int64(len(body)) < want {
 		if len(body) == cap(body) {
-			size := min(max(2*int64(cap(body)), firstRoom), limit)
+			size := min(max(2*int64(cap(body)), initialBuffer), want)
 			if err := s.Grow(size - int64(cap(body))); err != nil {
 				return nil, err
 			}
@@ -55,7 +60,7 @@ func readBody(from io.Reader, length, most int64, tooLarge error, s *inflight.Sl
 			return nil, problem.ErrIncomplete
 		}
 	}
-	if int64(len(body)) > most {
+	if int64(len(body)) > limit {
 		return nil, tooLarge
 	}
 	return body, nil

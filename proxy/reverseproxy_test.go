@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine/problem"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/forward"
 )

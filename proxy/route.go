@@ -6,62 +6,18 @@ import (
 
 	"oncegate/config"
 	"oncegate/delivery/phpvars"
-	"oncegate/internal/deadline"
-	"oncegate/lock"
-	"oncegate/proxy/internal/passthrough"
-	"oncegate/queue/inbox"
-	"oncegate/transport/clientip"
-	"oncegate/transport/inflight"
+	"oncegate/engine"
 	"oncegate/transport/routing"
 )
 
-// A table is a configuration made ready to serve. It does not change.
-type table struct {
-	config *config.Config
-	routes routing.Table[*route]
-	pages  *passthrough.ReverseProxy // nil where what is on no route has nowhere to go
-	queues []*route                  // which no request finds
-	scopes map[string]*inbox.Scope
-	closed bool // there are routes that verify something
-}
-
-// A route is a configured route made ready to serve.
-type route struct {
-	*config.Route
-	upstream
-	queue        *config.Queue // nil unless it is a queue's
-	namespace    string
-	policy       *lock.Policy
-	workerPolicy *lock.Policy
-	proxies      clientip.Proxies
-	// What ends exchanges with the app, with a claim and without: upstream_timeout, and the end of life.
-	claimed, unclaimed *deadline.Shared
-}
-
-// prepare makes a route ready for a table, and has what is stored in its scope delivered.
-func (h *Handler) prepare(t *table, r *config.Route) (*route, error) {
-	up, err := h.upstream(r.Upstream)
-	if err != nil {
-		return nil, err
-	}
-	w, err := h.witnesses.Get(r)
-	if err != nil {
-		return nil, err
-	}
-	ready := &route{Route: r, upstream: *up, namespace: t.config.Namespace, policy: policyOf(r, w), proxies: t.config.Proxies()}
-	ready.claimed, ready.unclaimed = deadline.New(h.gate.Context(), r.UpstreamTimeout), deadline.New(h.shutdown, r.UpstreamTimeout)
-	h.addScope(t, ready)
-	return ready, nil
-}
-
-// delivers reports whether a request on a route's path is one of its deliveries, and
-// not a browser's look, a probe, a CORS question. What has a body, or asks to be taken
-// for another method, is no such thing: there are handlers that take any method, and
-// frameworks that believe it. Nor is HEAD where GET carries events: PHP frameworks run
-// GET's handler for it.
-func delivers(r *config.Route, h head) bool {
+// isDelivery reports whether a request on a route's path must be treated as a delivery.
+// A page view, a health check or a CORS preflight is not one.
+//
+// A request with a body or a method override always counts, because some handlers accept
+// any method. HEAD counts where GET does, because PHP frameworks run the GET handler for it.
+func isDelivery(r *config.Route, h requestHead) bool {
 	if r.DoubleSubmit != nil && r.Verifier == nil {
-		return submits(r, h)
+		return isSubmission(r, h)
 	}
 	switch h.method {
 	case http.MethodHead:
@@ -72,28 +28,26 @@ func delivers(r *config.Route, h head) bool {
 	default:
 		return true
 	}
-	return slices.Contains(r.Methods, h.method) || h.length != 0 || len(posedMethods(h)) > 0
+	return slices.Contains(r.Methods, h.method) || h.length != 0 || len(methodOverrides(h)) > 0
 }
 
-// overrides reports whether a header asks for another method.
-func overrides(h http.Header) bool { return len(phpvars.MethodsInHeader(h)) > 0 }
-
-// posedMethods returns those that a request asks for in the place of its own.
-func posedMethods(h head) []string {
+// methodOverrides returns the methods that the headers or the query ask the app to use
+// instead of the request's own.
+func methodOverrides(h requestHead) []string {
 	return append(phpvars.MethodsInHeader(h.header), routing.MethodsInQuery(h.target)...)
 }
 
-// needsOf returns which shares of what may be in flight a configuration's routes can use.
-func needsOf(c *config.Config) (need inflight.Needs) {
-	need.Spare = c.Upstream.Scheme == "fcgi"
-	for _, r := range c.Routes {
-		need.Spare = need.Spare || r.Upstream.Scheme == "fcgi" || r.Mode == config.ModeObserve
-		if r.Mode == config.ModeEnforce {
-			need.Largest = max(need.Largest, r.MaxBody)
-			need.Claims = need.Claims || r.Verifier != nil
-			need.Open = need.Open || r.Verifier == nil || r.WhenVerified
-			need.Aside = need.Aside || r.OnOverload == "forward"
-		}
-	}
-	return need
+// enforced reports whether requests must be prevented from bypassing the route.
+func enforced(r *engine.Route) bool {
+	return r.Mode == config.ModeEnforce && (r.DoubleSubmit == nil || r.Verifier != nil)
+}
+
+// requiresSignature reports whether the route verifies requests like req.
+func requiresSignature(r *engine.Route, req *http.Request) bool {
+	return enforced(r) && r.Verifier != nil && !r.WhenVerified && isDelivery(r.Route, headOf(req))
+}
+
+// isOpen reports whether the route may let an unauthenticated request like req through.
+func isOpen(r *engine.Route, req *http.Request) bool {
+	return !requiresSignature(r, req) || allowsUnsignedHandshake(r.Route, req.Method)
 }

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"oncegate/config"
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine/problem"
 	"oncegate/transport/clientconn"
 	"oncegate/transport/clientip"
 	"oncegate/transport/forward"

@@ -3,7 +3,7 @@ package passthrough
 import (
 	"net/http"
 
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine/problem"
 	"oncegate/telemetry/outcome"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"oncegate/proxy/internal/problem"
+	"oncegate/engine/problem"
 	"oncegate/telemetry"
 	"oncegate/transport/forward"
 )

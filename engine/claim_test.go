@@ -1,4 +1,4 @@
-package proxy
+package engine
 
 import (
 	"testing"
@@ -12,7 +12,7 @@ import (
 // TestKeptOfABatch: each event of a batch keeps the whole request, unless all of
 // them together would keep more than 64 MiB.
 func TestKeptOfABatch(t *testing.T) {
-	r := &route{Route: &config.Route{Scope: "r", Wait: time.Second}}
+	r := &Route{Route: &config.Route{Scope: "r", Wait: time.Second}}
 	for name, c := range map[string]struct {
 		events, size int
 		kept         bool

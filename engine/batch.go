@@ -1,0 +1,105 @@
+package engine
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"oncegate/delivery"
+	"oncegate/lock"
+	"oncegate/transport/forward"
+)
+
+// These headers tell the app which events a request contains. They are removed from
+// incoming requests.
+const (
+	eventHeader   = "Oncegate-Event"   // the name of each event
+	attemptHeader = "Oncegate-Attempt" // the attempt number of each event
+	eventsHeader  = "Oncegate-Events"  // the number of events in a batch
+)
+
+const (
+	// maxKeyInName is the longest key in an event's name. A longer key is replaced by its digest.
+	maxKeyInName = 256
+	// maxListBytes limits the lists of names and attempt numbers together. Most servers
+	// accept 8 KiB of headers.
+	maxListBytes = 4 << 10
+)
+
+// outgoing returns the delivery and the headers to send to the app.
+//
+// If some events of a batch are already done, the app normally still gets the whole
+// batch, because the signature is valid for nothing else. A route that splits batches
+// sends only the new events.
+func (j *job) outgoing(a *lock.Attempt) (*delivery.Delivery, http.Header) {
+	v, scope := j.Values, j.Route.Scope
+	if v.Items == nil {
+		header := forward.EndToEnd(j.Delivery.Header)
+		header[eventHeader] = []string{eventName(scope, v.Keys[0])}
+		header[attemptHeader] = []string{strconv.Itoa(a.Number())}
+		return j.Delivery, header
+	}
+	attempts := a.Numbers()
+	j.Report.Attempts = attempts
+	done := len(v.Keys) - len(attempts)
+	if j.Route.SplitBatches {
+		fresh := slices.DeleteFunc(slices.Clone(v.Keys), func(key string) bool { return attempts[key] == 0 })
+		// An error is not expected, because the keys were extracted by the same rules.
+		split, err := j.Route.Rules.Only(j.Document, fresh)
+		if err == nil && split.Cut {
+			j.Slot.Hold(int64(len(split.Body)))
+			j.Report.LeftOut = done
+			d := j.Delivery.WithBody(split.Body)
+			return d, batchHeader(d, scope, split.Keys, attempts)
+		}
+	}
+	j.Report.Repeats = done
+	keys := make([]string, len(v.Items))
+	for i, at := range v.Items {
+		keys[i] = v.Keys[at]
+	}
+	return j.Delivery, batchHeader(j.Delivery, scope, keys, attempts)
+}
+
+// batchHeader returns the headers for a batch. keys are in the order of the body. An
+// event that is already done has the attempt number 0. Each list entry depends only on
+// its own event, never on the rest of the batch.
+func batchHeader(d *delivery.Delivery, scope string, keys []string, attempts map[string]int) http.Header {
+	var names, numbers []string
+	highest := 0
+	for _, key := range keys {
+		highest = max(highest, attempts[key])
+		// Do not build a list that cannot fit even with the shortest entries.
+		if len(keys)*2 <= maxListBytes {
+			numbers = append(numbers, strconv.Itoa(attempts[key]))
+		}
+		if len(keys)*(len(scope)+1) <= maxListBytes {
+			names = append(names, eventName(scope, key))
+		}
+	}
+	header := forward.EndToEnd(d.Header)
+	listed := strings.Join(names, " ")
+	numbered := strings.Join(numbers, " ")
+	if listed != "" && len(listed)+len(numbered) <= maxListBytes {
+		header.Set(eventHeader, listed)
+	}
+	if numbered == "" || len(numbered) > maxListBytes {
+		numbered = strconv.Itoa(highest)
+	}
+	header.Set(attemptHeader, numbered)
+	header.Set(eventsHeader, strconv.Itoa(len(keys)))
+	return header
+}
+
+// eventName returns "scope:key" in visible ASCII. The name is the same in every
+// delivery of the event.
+func eventName(scope, key string) string {
+	if len(key) <= maxKeyInName {
+		return scope + ":" + key
+	}
+	sum := sha256.Sum256([]byte(key))
+	return scope + ":sha256-" + hex.EncodeToString(sum[:])
+}

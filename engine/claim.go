@@ -1,0 +1,161 @@
+package engine
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"time"
+
+	"oncegate/delivery"
+	"oncegate/delivery/formparts"
+	"oncegate/delivery/phpvars"
+	"oncegate/engine/problem"
+	"oncegate/engine/storedrequest"
+	"oncegate/keyextract"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+)
+
+// decide builds the claim request, passes it to ask, and interprets the Gate's decision.
+func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Result) {
+	req := j.Route.claimRequest(j.Delivery, j.Values)
+	if j.Order != nil {
+		req.Turns, req.Delay = j.Order.Turns(), j.Order.Delay
+	}
+	j.claimRequest = req
+
+	start := time.Now()
+	d := ask(req)
+	if d.Record.Text != "" && len(j.Values.Keys) == 1 {
+		j.Values.Keys[0] = d.Record.Text // a guard may have matched another event
+	}
+	j.noteDecision(&d, time.Since(start))
+
+	switch d.Verdict {
+	case lock.Run:
+		return d.Attempt, Result{}
+	case lock.Replay:
+		return nil, j.replay(&d)
+	case lock.Accepted:
+		duplicate := d.Stored == 0 || len(req.Items) == 1 && d.Record.Deliveries > 1
+		return nil, Result{Outcome: outcome.Accepted, Stored: d.Answer, Replayed: duplicate}
+	}
+	result := Reject(problem.DecisionError(&d, req))
+	result.RetryAfter, result.Final = d.RetryAfter, d.Record.Exists()
+	return nil, result
+}
+
+// replay returns the stored response, if there is capacity for it.
+func (j *job) replay(d *lock.Decision) Result {
+	if size := int64(len(d.Answer.Body)); size > smallResponse {
+		if err := j.Slot.Grow(size); err != nil {
+			return rejectFinal(err) // the event is done, so it must not be forwarded
+		}
+	}
+	if d.Waited {
+		return Replay(outcome.Waited, d.Answer)
+	}
+	return Replay(outcome.Replay, d.Answer)
+}
+
+// follow handles a delivery whose claim was taken over by another attempt. It waits
+// for that attempt like any duplicate, and never starts a new one.
+func (j *job) follow(ctx context.Context) Result {
+	req := *j.claimRequest
+	req.Follow, req.Wait = true, j.Route.remainingWait(j.Delivery)
+	d := j.engine.gate.Begin(ctx, &req)
+	if d.Verdict == lock.Replay {
+		return j.replay(&d)
+	}
+	result := rejectFinal(problem.DecisionError(&d, &req))
+	result.RetryAfter = d.RetryAfter
+	return result
+}
+
+// remainingWait returns how much longer a duplicate may wait for a running attempt.
+func (r *Route) remainingWait(d *delivery.Delivery) time.Duration {
+	return max(0, r.Wait-time.Since(d.Arrived))
+}
+
+// guardPrefix separates guards from event keys, which never contain a space.
+const guardPrefix = " guard "
+
+// maxStoredBatch limits the bytes stored for one batch. Each of its events stores a
+// copy of the whole request.
+const maxStoredBatch = 64 << 20
+
+func tooLargeToStore(d *delivery.Delivery, events int) bool {
+	return events > 1 && events*len(d.Body) > maxStoredBatch
+}
+
+// claimRequest builds the request to the Gate for a delivery's events.
+func (r *Route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Request {
+	d.Batch = len(v.Keys) > 1
+	req := &lock.Request{
+		Policy:  r.Policy,
+		Payload: r.PayloadDigest(d),
+		Tags:    v.Tags,
+		Wait:    r.remainingWait(d),
+		// A claim that becomes unknown stores its request, so that it can be run again.
+		Request: func() []byte { return storedrequest.Marshal(d) },
+		Unkept:  tooLargeToStore(d, len(v.Keys)) || r.KeepsNoRequest(),
+	}
+	for i, key := range v.Keys {
+		item := lock.Item{Key: r.ClaimKey(key), Text: key}
+		if v.Sums != nil {
+			item.Payload = v.Sums[i]
+		}
+		req.Items = append(req.Items, item)
+	}
+	if v.Guard != "" {
+		req.Guard = lock.Item{Key: r.ClaimKey(guardPrefix + v.Guard), Text: v.Guard}
+	}
+	return req
+}
+
+// PayloadDigest returns the digest that detects a different payload under the same key.
+//
+// Normally it covers the raw body. If the key stands for a client's whole request, the
+// digest also covers the method and target, and leaves out the boundary of a multipart
+// form, which changes with every try.
+func (r *Route) PayloadDigest(d *delivery.Delivery) (sum lock.Digest) {
+	if r.DoubleSubmit != nil && !r.KeyHandmade {
+		// The key already covers the form, and an unkeyed digest would allow guessing a password.
+		return sum
+	}
+	if !r.MismatchCoversTarget {
+		return sha256.Sum256(d.Body)
+	}
+	h := sha256.New()
+	writeFramed := func(texts ...[]byte) {
+		for _, text := range texts {
+			h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(text))))
+			h.Write(text)
+		}
+	}
+	writeFramed([]byte(d.Method), []byte(d.Target))
+	parts := multipartParts(d)
+	for _, part := range parts {
+		writeFramed(part.Head, part.Value)
+	}
+	if parts == nil {
+		h.Write(d.Body)
+	}
+	h.Sum(sum[:0])
+	return sum
+}
+
+// multipartParts returns the parts of a multipart form. It returns nil if the body is
+// not such a form, or is ambiguous.
+func multipartParts(d *delivery.Delivery) []formparts.Part {
+	types := d.Header["Content-Type"]
+	if len(types) != 1 || phpvars.MediaType(types[0]) != "multipart/form-data" {
+		return nil
+	}
+	boundary := formparts.Boundary(types[0])
+	if boundary == "" {
+		return nil
+	}
+	parts, _ := formparts.Split(d.Body, boundary) // parts is nil on error
+	return parts
+}

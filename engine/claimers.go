@@ -1,0 +1,154 @@
+package engine
+
+import (
+	"context"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
+)
+
+// A Claimer is a way to take the claim for a [Request].
+type Claimer interface {
+	// claim returns an attempt to run, or else the Result that ends the delivery.
+	claim(ctx context.Context, j *job) (*lock.Attempt, Result)
+}
+
+// Direct claims the events while the caller waits for the app. If one of the events is
+// already in the inbox, the delivery is stored there instead.
+type Direct struct{}
+
+func (Direct) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
+	if j.Route.RunsLatest() {
+		return nil, j.runLatest(ctx)
+	}
+	return j.decide(func(req *lock.Request) lock.Decision {
+		return j.begin(ctx, req, false)
+	})
+}
+
+// ViaInbox stores the delivery in the inbox, and does not wait for the app. It falls
+// back to a direct attempt if the inbox is draining or a batch is too large to store.
+type ViaInbox struct{}
+
+func (ViaInbox) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
+	inbox, scope := j.engine.inbox, j.Route.Scope
+	// A drain that could lose events is rejected when an operator requests it. If the
+	// route's settings changed after the request, ignore the drain.
+	draining := !j.Route.DrainLoses() && inbox.Draining(scope)
+	bypass := draining && j.mayBypassInbox()
+
+	if j.Route.RunsLatest() {
+		if bypass {
+			return nil, j.runLatest(ctx)
+		}
+		if result, ok := j.announce(draining); !ok {
+			return nil, result
+		}
+	}
+	return j.decide(func(req *lock.Request) lock.Decision {
+		// Rejecting an oversized batch would not help: its retries are just as large.
+		oversized := tooLargeToStore(j.Delivery, len(req.Items))
+		if oversized && inbox.Paused(scope) {
+			req.Follow, req.Wait = true, 0 // respond to duplicates, but start no attempt
+		}
+		if oversized || bypass {
+			return j.begin(ctx, req, draining)
+		}
+		return j.store(ctx, req, draining)
+	})
+}
+
+// mayBypassInbox reports whether the delivery can be sent while its sender waits.
+func (j *job) mayBypassInbox() bool {
+	return !j.Route.Inbox.Arrival && (j.Order == nil || j.Order.Delay <= j.Route.Wait)
+}
+
+// Due claims a stored event for an inbox worker.
+type Due struct{ Event *lock.DueEvent }
+
+// outOfOrderHeader tells the app that "order: arrival" was not upheld for this event.
+const outOfOrderHeader = "Oncegate-Out-Of-Order"
+
+func (due Due) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
+	if due.Event.OutOfOrder {
+		j.flags = append(j.flags, outOfOrderHeader)
+	}
+	return j.decide(func(req *lock.Request) lock.Decision {
+		return due.begin(ctx, j, req)
+	})
+}
+
+// begin does not wait for another attempt, because the worker has other events to
+// deliver. Any delay has already passed: it set the event's first due time.
+func (due Due) begin(ctx context.Context, j *job, req *lock.Request) lock.Decision {
+	req.Due, req.Policy, req.Wait, req.Delay = due.Event, j.Route.WorkerPolicy, 0, 0
+	d := j.engine.gate.Begin(ctx, req)
+	d.Answer = j.Route.Inbox.Accept
+	return d
+}
+
+// Unclaimed forwards the delivery once, without a claim. It is used for handshakes,
+// and on routes that prefer forwarding to rejecting.
+type Unclaimed struct {
+	// Outcome is the Result's outcome if the app responds.
+	Outcome outcome.Result
+}
+
+func (u Unclaimed) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
+	return nil, j.sendUnclaimed(ctx, u.Outcome)
+}
+
+func (j *job) sendUnclaimed(ctx context.Context, o outcome.Result) Result {
+	rep := j.send(detach(ctx, j.Route.unclaimed), j.Delivery, forward.EndToEnd(j.Delivery.Header), 0, nil)
+	if rep.err != nil {
+		return rejectFinal(rep.err)
+	}
+	return Result{Outcome: o, Response: new(rep.Response)}
+}
+
+// retryWhenFull is the Retry-After for a sender that finds the inbox full.
+const retryWhenFull = time.Minute
+
+// begin asks the Gate for an attempt. If one of the events is already in the inbox, it
+// stores the delivery instead.
+func (j *job) begin(ctx context.Context, req *lock.Request, draining bool) lock.Decision {
+	d := j.engine.gate.Begin(ctx, req)
+	switch {
+	case d.Verdict != lock.Accepted:
+		return d
+	case tooLargeToStore(j.Delivery, len(req.Items)):
+		return lock.Decision{Verdict: lock.Busy, Record: d.Record, RetryAfter: retryWhenFull}
+	}
+	return j.store(ctx, req, draining)
+}
+
+// store puts the delivery in the inbox. A full or draining inbox accepts only duplicates.
+func (j *job) store(ctx context.Context, req *lock.Request, draining bool) lock.Decision {
+	if req.Unkept {
+		// The route no longer stores requests, but an inbox event cannot do without one.
+		req = new(*req)
+		req.Unkept = false
+	}
+	o := lock.AcceptOptions{Full: draining || j.engine.inbox.Full(j.Route.Scope)}
+	if v := j.Order; v != nil {
+		o.Delay = v.Delay
+		if j.Route.Inbox.Arrival && len(v.Objects) > 0 {
+			o.Object = v.Objects[0].Kind.Name + ":" + v.Objects[0].Key
+		}
+	}
+	d := j.engine.accept(ctx, req, o)
+	d.Answer = j.Route.Inbox.Accept
+	if o.Full && d.Verdict == lock.Unavailable {
+		d.RetryAfter = retryWhenFull
+	}
+	return d
+}
+
+// accept stores events and notifies the inbox, so that they need not wait for its next poll.
+func (e *Engine) accept(ctx context.Context, req *lock.Request, o lock.AcceptOptions) lock.Decision {
+	d := e.gate.Accept(ctx, req, o)
+	e.inbox.Stored(&d)
+	return d
+}

@@ -1,0 +1,86 @@
+package engine
+
+import (
+	"context"
+
+	"oncegate/config/order"
+	"oncegate/delivery"
+	"oncegate/keyextract"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/inflight"
+)
+
+// A Request is a delivery that is ready to be claimed.
+type Request struct {
+	Route    *Route
+	Delivery *delivery.Delivery
+	// Authorized states that the delivery may reach the app, for example because its
+	// signature is valid. The Engine never forwards a Request without it.
+	Authorized bool
+
+	// Values are the event keys and tags. Deliver may replace the keys.
+	Values keyextract.Values
+	// Order is nil if the route has no ordering rules.
+	Order *order.Values
+	// Document is the parsed delivery. It is needed only to split a batch and by [Rekey].
+	Document *keyextract.Document
+
+	// Claim determines how the claim is taken.
+	Claim Claimer
+	// Throttle, if not nil, limits how many requests the app gets at a time.
+	Throttle Throttle
+
+	// Slot is the delivery's in-flight capacity. The response is counted against it.
+	// The caller releases it.
+	Slot *inflight.Slot
+	// Report collects the details for logs and metrics. The caller completes it with
+	// [Request.Note] or [Request.Finish], and records it.
+	Report *outcome.Outcome
+}
+
+// A Throttle controls when a claimed delivery may be sent.
+type Throttle interface {
+	// Acquire waits for permission to send. If it returns false, nothing is sent, the
+	// claim is released, and [Result.Throttled] reports true.
+	Acquire(ctx context.Context) bool
+	// Release is called before the claim is settled, if the app succeeded and its whole
+	// response was read. In all other cases the caller releases the permission itself,
+	// which lets it tell its circuit breaker about a failure first.
+	Release()
+}
+
+type noThrottle struct{}
+
+func (noThrottle) Acquire(context.Context) bool { return true }
+func (noThrottle) Release()                     {}
+
+// A job is the state of one call to Deliver.
+type job struct {
+	*Request
+	engine *Engine
+
+	claimRequest *lock.Request
+	// flags are the names of headers that the app receives with the value "true".
+	flags []string
+	// state is the claim's state in the store after an unsuccessful attempt.
+	state lock.State
+}
+
+// Deliver claims the request's events, forwards the delivery to the app at most once,
+// and settles the claim. Cancelling ctx ends any waiting, but not an exchange with the
+// app that has started.
+//
+// The caller must call [Result.Close] or [Request.Finish].
+func (e *Engine) Deliver(ctx context.Context, req *Request) Result {
+	if req.Throttle == nil {
+		req.Throttle = noThrottle{}
+	}
+	j := &job{Request: req, engine: e}
+	attempt, result := req.Claim.claim(ctx, j)
+	if attempt != nil {
+		result = j.run(ctx, attempt)
+	}
+	result.AppStatus, result.Ended, result.State = req.Report.AppStatus, req.Report.State, j.state
+	return result
+}

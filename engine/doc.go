@@ -1,0 +1,41 @@
+// Package engine claims an event, forwards it to the app and settles the claim.
+//
+// Every delivery goes through [Engine.Deliver], whether it comes from an HTTP
+// sender, an inbox worker, a broker or an operator. The caller authenticates the
+// delivery, extracts its event keys and builds a [Request]. Deliver returns a
+// [Result], which the caller turns into an HTTP response, a retry or an
+// acknowledgement.
+//
+// Callers differ mainly in how the claim is taken, so a Request names a [Claimer]:
+//
+//   - [Direct] claims the event while the caller waits for the app.
+//   - [ViaInbox] stores the event in the inbox, to be delivered later.
+//   - [Due] claims a stored event for an inbox worker.
+//   - [Park] and [Rekey] move a broker's message into the inbox and within it.
+//   - [Unclaimed] forwards the delivery without a claim.
+//
+// Once a Claimer has obtained an attempt, the path is the same for all callers.
+// Package lock decides what may run. This package carries out those decisions.
+//
+// An exchange with the app runs on a context that the caller cannot cancel. If a
+// provider hangs up after ten seconds, the attempt still finishes, and the provider
+// gets the stored response when it retries.
+//
+// # Files
+//
+//	engine.go       the Engine's lifecycle and configuration reloads
+//	table.go        routes and queues, ready to serve
+//	deliver.go      Request and Deliver
+//	result.go       Result, and the app's Response
+//	claimers.go     the ways to take a claim
+//	claim.go        the request to the Gate, and its decision
+//	attempt.go      forwarding a claimed delivery and settling the claim
+//	send.go         one exchange with the app
+//	batch.go        the headers that identify events, and splitting of batches
+//	order.go        object locks, and events that arrive late
+//	latest.go       routes with "run: latest"
+//	message.go      headers and memory for broker messages and stored requests
+//	park.go         storing broker messages in the inbox
+//	rerun.go        sending a stored request again for an operator
+//	report.go       what is recorded in the delivery log
+package engine

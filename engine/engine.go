@@ -1,0 +1,210 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+
+	"oncegate/config"
+	"oncegate/engine/internal/witnesspool"
+	"oncegate/lock"
+	"oncegate/telemetry"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
+)
+
+// Options are an Engine's dependencies. The caller remains responsible for closing them.
+type Options struct {
+	Config    *config.Config
+	Gate      *lock.Gate
+	Telemetry *telemetry.Telemetry
+	Log       *slog.Logger
+	// Inbox may be nil if this process runs no inbox workers.
+	Inbox Inbox
+	// SocketBuffer is the size in bytes of the buffers of sockets to the app.
+	// Zero leaves the choice to the kernel.
+	SocketBuffer int
+}
+
+// Inbox is what the Engine needs to know about the inbox. Package queue/inbox implements it.
+type Inbox interface {
+	// Full reports whether a scope's backlog has reached one of its limits.
+	Full(scope string) bool
+	// Draining reports whether an operator has asked to store no more events in a scope.
+	Draining(scope string) bool
+	// Paused reports whether an operator has asked to send none of a scope's events.
+	Paused(scope string) bool
+	// Stored is called with every decision of [lock.Gate.Accept].
+	Stored(*lock.Decision)
+}
+
+type noInbox struct{}
+
+func (noInbox) Full(string) bool      { return false }
+func (noInbox) Draining(string) bool  { return false }
+func (noInbox) Paused(string) bool    { return false }
+func (noInbox) Stored(*lock.Decision) {}
+
+// An Engine delivers events to the app. It owns the connections to apps and
+// witnesses, and the limits on what may be in flight. It is safe for concurrent use.
+type Engine struct {
+	gate         *lock.Gate
+	tel          *telemetry.Telemetry
+	log          *slog.Logger
+	inbox        Inbox
+	socketBuffer int
+
+	// Background work has its own limiter, so that a backlog cannot use up the
+	// capacity that HTTP senders need.
+	limiter, background inflight.Limiter
+	disk                forward.Disk
+	reruns              sync.WaitGroup
+
+	// unclaimed is the parent context of exchanges that have no claim.
+	unclaimed       context.Context
+	cancelUnclaimed context.CancelFunc
+
+	table atomic.Pointer[Table]
+
+	mu          sync.Mutex // guards the fields below, and serializes reloads
+	apps        map[config.Upstream]forward.App
+	witnesses   witnesspool.Pool
+	subscribers []func(*Table)
+}
+
+// New returns an Engine. It does not connect to anything yet.
+func New(o Options) (*Engine, error) {
+	e := &Engine{
+		gate: o.Gate, tel: o.Telemetry, log: o.Log, inbox: o.Inbox, socketBuffer: o.SocketBuffer,
+		apps: make(map[config.Upstream]forward.App),
+	}
+	if e.inbox == nil {
+		e.inbox = noInbox{}
+	}
+	e.unclaimed, e.cancelUnclaimed = context.WithCancel(context.Background())
+	if err := e.Reload(o.Config); err != nil {
+		return nil, errors.Join(err, e.Close())
+	}
+	return e, nil
+}
+
+// diskHeadroom is the space that spooled bodies leave free, because the claim store
+// and the delivery log may be on the same disk.
+const diskHeadroom = 128 << 20
+
+// Reload switches to a new configuration. Deliveries that have already started keep
+// the old one. If Reload returns an error, nothing has changed.
+func (e *Engine) Reload(c *config.Config) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	t, err := e.newTable(c)
+	if err != nil {
+		return err
+	}
+	e.limiter.Limit(c.MaxInFlight, c.MaxInFlightBytes, t.Needs)
+	// The concurrency settings already limit the number of background deliveries.
+	e.background.Limit(math.MaxInt32, c.MaxInFlightBytes, inflight.Needs{Claims: true})
+	e.disk.Limit(c.ClientBodyTempPath, c.ClientBodyTempSize, diskHeadroom)
+	e.tel.SetRoutes(telemetryUpstream(c.Upstream), telemetryRoutes(c))
+	e.tel.SetOrder(orderedRoutes(c), c.ObjectNames())
+	e.table.Store(t)
+	for _, notify := range e.subscribers {
+		notify(t)
+	}
+	return nil
+}
+
+// Subscribe calls f with the current Table, and again after every successful reload.
+// The calls never overlap. f must not call Reload, Subscribe or Close.
+func (e *Engine) Subscribe(f func(*Table)) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.subscribers = append(e.subscribers, f)
+	f(e.table.Load())
+}
+
+// Table returns the current Table. A delivery should use one Table from start to end.
+func (e *Engine) Table() *Table { return e.table.Load() }
+
+// Gate returns the Gate through which the Engine takes claims.
+func (e *Engine) Gate() *lock.Gate { return e.gate }
+
+// Telemetry returns the Telemetry in which callers record their deliveries.
+func (e *Engine) Telemetry() *telemetry.Telemetry { return e.tel }
+
+// Limiter returns the limiter in which HTTP deliveries reserve capacity.
+func (e *Engine) Limiter() *inflight.Limiter { return &e.limiter }
+
+// InFlight returns the number of HTTP deliveries and reruns in flight, and the bytes they use.
+func (e *Engine) InFlight() (deliveries, bytes int64) {
+	all, _ := e.limiter.InFlight()
+	return all.Deliveries, all.Bytes
+}
+
+// Unread is like InFlight, but counts only deliveries that are still being read or verified.
+func (e *Engine) Unread() (deliveries, bytes int64) {
+	_, unread := e.limiter.InFlight()
+	return unread.Deliveries, unread.Bytes
+}
+
+// OnDisk returns the number of bytes of request bodies that are spooled to disk.
+func (e *Engine) OnDisk() int64 { return e.disk.Held() }
+
+// Witnessed returns the policies that have a witness, by scope.
+func (e *Engine) Witnessed() map[string]*lock.Policy {
+	policies := map[string]*lock.Policy{}
+	for _, r := range e.Table().All {
+		if r.Policy.Witness != nil {
+			policies[r.Scope] = r.Policy
+		}
+	}
+	return policies
+}
+
+// CancelUnclaimed cancels all current and future exchanges with the app that have no
+// claim. Call it when the drain timeout expires. The Gate cancels claimed attempts.
+func (e *Engine) CancelUnclaimed() { e.cancelUnclaimed() }
+
+// Close waits for running reruns, then closes the connections to apps and witnesses.
+// Call it after the Gate is closed and all other callers of Deliver have returned.
+func (e *Engine) Close() error {
+	e.cancelUnclaimed()
+	e.reruns.Wait()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var errs []error
+	for _, app := range e.apps {
+		errs = append(errs, app.Close())
+	}
+	return errors.Join(append(errs, e.witnesses.Close())...)
+}
+
+func telemetryUpstream(u config.Upstream) telemetry.Upstream {
+	return telemetry.Upstream{Scheme: u.Scheme, Address: u.Address}
+}
+
+// telemetryRoutes lists everything that metrics count as a route: routes, queues and
+// the scopes of the claims API.
+func telemetryRoutes(c *config.Config) []telemetry.Route {
+	var routes []telemetry.Route
+	for _, r := range c.RoutesAndQueues() {
+		routes = append(routes, telemetry.Route{Name: r.Name, Provider: r.Provider, Scope: r.Scope, Path: r.Path, Upstream: telemetryUpstream(r.Upstream)})
+	}
+	for _, s := range c.Claims.Scopes {
+		routes = append(routes, telemetry.Route{Name: s.Name})
+	}
+	return routes
+}
+
+// orderedRoutes returns the names of the routes that have ordering rules.
+func orderedRoutes(c *config.Config) (names []string) {
+	for _, r := range c.Routes {
+		if r.Ordering != nil {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}

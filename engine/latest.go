@@ -1,0 +1,129 @@
+package engine
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"path"
+	"time"
+
+	"oncegate/delivery/phpvars"
+	"oncegate/engine/problem"
+	"oncegate/lock"
+	"oncegate/telemetry"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/forward"
+)
+
+// On a route with "run: latest", a delivery is a notification that an object has changed.
+// It has no event key. One run of the app serves all equivalent notifications that are
+// waiting, which together form a series.
+
+// runLatest delivers a notification while its sender waits. It takes no claim.
+func (j *job) runLatest(ctx context.Context) Result {
+	j.countMissingLocks()
+	j.Report.Tags = j.Values.Tags
+	delay := j.Order.Delay - time.Since(j.Delivery.Arrived)
+	if len(j.Order.Objects) == 0 {
+		select {
+		case <-time.After(delay):
+			return j.sendUnclaimed(ctx, outcome.Unclaimed)
+		case <-j.engine.unclaimed.Done():
+			return Reject(problem.ErrStopping)
+		}
+	}
+
+	n := j.notification(j.series())
+	n.Delay = delay
+	var own *Result // set if this notification is the one that runs
+	shared, err := j.engine.gate.RunLatest(n, func(start func() error) lock.Ending {
+		result, ending := j.sendNotification(ctx, start)
+		own = &result
+		return ending
+	})
+	switch {
+	case own != nil:
+		return *own
+	case err != nil:
+		return Reject(problem.GateError(err))
+	}
+	j.engine.tel.Ordered(j.Route.Name, telemetry.OrderMerged)
+	j.Report.Waited = time.Since(j.Delivery.Arrived)
+	if j.Route.Succeeds(shared.Status) {
+		return Replay(outcome.Waited, shared)
+	}
+	return Replay(outcome.Failed, shared)
+}
+
+// series returns a name that is the same for notifications that tell the app the same
+// thing. Having the same object is not enough: one order can have several payments, and
+// on an unsigned route a forged request must not replace a genuine one.
+func (j *job) series() string {
+	d := j.Delivery
+	series := fmt.Sprintf("%s %q %q %q", d.Method, d.Host, d.Target, j.Order.Type)
+	if !j.Route.Ordering.State {
+		series += fmt.Sprintf(" %x", sha256.Sum256(d.Body))
+	}
+	if j.Route.Verifier == nil {
+		h := forward.EndToEnd(d.Header)
+		overridesMethod := len(phpvars.MethodsInHeader(h)) > 0
+		series += fmt.Sprintf(" %s %q %q %t", d.Remote, h["Content-Type"], h["Content-Encoding"], overridesMethod)
+	}
+	return fmt.Sprintf("%.16x", sha256.Sum256([]byte(series)))
+}
+
+func (j *job) notification(series string) *lock.Notification {
+	r := j.Route
+	return &lock.Notification{Series: r.seriesKey(j.Order, series), Scope: r.Scope, Turns: j.Order.Turns(), Policy: r.Policy}
+}
+
+// sendNotification returns the Result for the notification's own sender, and an ending
+// with the response for the rest of its series.
+func (j *job) sendNotification(ctx context.Context, start func() error) (Result, lock.Ending) {
+	r := j.Route
+	rep := j.send(detach(ctx, r.unclaimed), j.Delivery, forward.EndToEnd(j.Delivery.Header), 0, func() error { return problem.GateError(start()) })
+	ending := r.ending(&rep, j.engine.unclaimed.Err() != nil)
+	if rep.err != nil {
+		row := problem.Of(rep.err)
+		ending.Answer = &lock.Answer{Status: row.StatusOn(r.Route), Stub: true}
+		return Reject(rep.err), ending
+	}
+	// Do not share an error page, which may contain secrets, or a large body, which
+	// every new notification would write to the store again.
+	if !rep.succeeded() || len(rep.Body) > smallResponse {
+		ending.Answer = rep.withoutBody(true, r.ReplayHeaders)
+	}
+	return rep.result(), ending
+}
+
+// announce prepares a notification for the inbox by giving it a unique event key of the
+// form object/series/random. The key contains the series because a worker could not
+// compute it from a request that has been signed again.
+func (j *job) announce(draining bool) (_ Result, ok bool) {
+	if draining || j.engine.inbox.Full(j.Route.Scope) { // check before anything is written
+		result := Reject(lock.ErrFull)
+		result.RetryAfter = retryWhenFull
+		return result, false
+	}
+	key := rand.Text()
+	if len(j.Order.Objects) > 0 {
+		series := j.series()
+		key = j.Order.Objects[0].Key + "/" + series + "/" + key
+		if err := j.engine.gate.Announce(j.notification(series), j.Route.ClaimKey(key)); err != nil {
+			return Reject(problem.GateError(err)), false
+		}
+	}
+	j.Values.Keys = []string{key}
+	return Result{}, true
+}
+
+// checkSuperseded returns an ending if a later notification replaces this stored one.
+func (j *job) checkSuperseded(a *lock.Attempt) (*lock.Ending, error) {
+	series := path.Base(path.Dir(j.Values.Keys[0]))
+	if superseded, err := a.Superseded(j.Route.seriesKey(j.Order, series)); err != nil || !superseded {
+		return nil, err
+	}
+	j.engine.tel.Ordered(j.Route.Name, telemetry.OrderMerged)
+	return j.Route.doneWithoutApp(lock.ReasonMerged), nil
+}

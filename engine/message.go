@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"time"
+
+	"oncegate/delivery"
+	"oncegate/keyextract"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
+	"oncegate/verify/signing"
+)
+
+// errNeverFits means that waiting for other deliveries to release capacity would not help.
+var errNeverFits = fmt.Errorf("%w: to read it takes more than max_in_flight_bytes", forward.ErrTooLarge)
+
+// ReserveBackground reserves size bytes for a broker message or a stored request, and
+// sets d.Grow to reserve more. The caller must leave the returned slot.
+//
+// Such a delivery has no sender that would eventually give up. So if it could never
+// fit, the error is a permanent one. Use [FitsLater] to tell the difference.
+func (e *Engine) ReserveBackground(t *Table, d *delivery.Delivery, size int64) (*inflight.Slot, error) {
+	limit := t.Config.MaxInFlightBytes
+	if size > limit {
+		return nil, errNeverFits
+	}
+	slot := new(inflight.Slot)
+	if !e.background.Admit(slot, size) {
+		return nil, inflight.ErrOverload
+	}
+	d.Grow = func(n int64) error {
+		if slot.Held()+n > limit {
+			return errNeverFits
+		}
+		return slot.Grow(n)
+	}
+	return slot, nil
+}
+
+// FitsLater reports whether err is caused by a temporary lack of capacity.
+func FitsLater(err error) bool {
+	noCapacity := errors.Is(err, inflight.ErrOverload) || errors.Is(err, keyextract.ErrNoRoom)
+	return noCapacity && !errors.Is(err, errNeverFits)
+}
+
+// AddressMessage finds the queue of a broker message, and sets the target, host and
+// content type of d for that queue's handler. If the message's own queue no longer
+// exists, it uses another queue of the scope. It returns nil if the scope has none.
+func (t *Table) AddressMessage(scope string, d *delivery.Delivery) (found *Route) {
+	for _, r := range t.Queues {
+		if r.Scope == scope && (found == nil || r.Name == d.Header.Get(delivery.QueueHeader)) {
+			found = r
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	// Copy the headers, because the Gate may still be reading those of an earlier try.
+	d.Target, d.Host, d.Header = found.Path, found.Queue.Host, maps.Clone(d.Header)
+	d.Header.Set("Content-Type", found.Queue.ContentType)
+	if d.Header[delivery.SchemaHeader] != nil {
+		d.Header.Set("Content-Type", "application/octet-stream")
+	}
+	return found
+}
+
+// finishMessageHeader adds oncegate's own headers to a message and signs it. This happens
+// after key extraction, so that a key rule cannot mistake a generated ID for the publisher's.
+func (r *Route) finishMessageHeader(header http.Header, d *delivery.Delivery) error {
+	for name, values := range d.Header {
+		if forward.Reserved(name) {
+			header[name] = values
+		}
+	}
+	sum := sha256.Sum256([]byte(header.Get(eventHeader)))
+	id := "msg_" + hex.EncodeToString(sum[:16])
+	for _, attribute := range [...][2]string{{"Ce-Specversion", "1.0"}, {"Ce-Id", id}, {"Ce-Source", r.Scope}, {"Ce-Type", "oncegate.message"}} {
+		if header[attribute[0]] == nil {
+			header[attribute[0]] = []string{attribute[1]}
+		}
+	}
+	if r.Queue.Signer == nil {
+		return nil
+	}
+	header.Set("Webhook-Id", id)
+	signature, err := signing.Sign(r.Queue.Signer, &delivery.Delivery{Method: d.Method, Target: d.Target, Header: header, Body: d.Body}, time.Now())
+	maps.Copy(header, signature)
+	return err
+}

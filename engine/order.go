@@ -1,0 +1,110 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"oncegate/config/order"
+	"oncegate/engine/problem"
+	"oncegate/lock"
+	"oncegate/telemetry"
+	"oncegate/telemetry/outcome"
+)
+
+// olderHeader tells the app that a newer event of the same object has taken effect.
+const olderHeader = "Oncegate-Older"
+
+// awaitOrder waits until the route's ordering rules allow the attempt to be sent. If
+// they do not, it settles the attempt and returns the delivery's Result with ok false.
+func (j *job) awaitOrder(ctx context.Context, a *lock.Attempt) (_ Result, ok bool) {
+	if j.Order == nil {
+		return Result{}, true
+	}
+	j.countMissingLocks()
+	began := time.Now()
+	ending, err := j.checkOrder(a)
+	j.Report.Waited += time.Since(began)
+	if ending == nil && err == nil {
+		return Result{}, true
+	}
+	if ending == nil {
+		ending = &lock.Ending{State: lock.StateReleased, Reason: lock.ReasonWaiting}
+	}
+
+	began = time.Now()
+	settled := a.Settle(*ending)
+	j.Report.Attempt = 0
+	if ending.Reason != lock.ReasonWaiting { // an attempt that only waited is not counted
+		j.Report.Attempt, j.Report.Settle = a.Number(), time.Since(began)
+	}
+	switch {
+	case settled == lock.SettleFenced:
+		return j.follow(ctx), false
+	case err == nil:
+		return Replay(outcome.Superseded, ending.Answer), false
+	}
+	j.Report.State, j.state = a.State(), a.State()
+	result := Reject(problem.GateError(err))
+	// If it were forwarded now, shutdown would interrupt it and no claim would record that.
+	result.Final = errors.Is(err, lock.ErrClosing)
+	return result, false
+}
+
+// checkOrder waits for the attempt's object locks. It returns an ending if a newer event
+// replaces this one, and an error if the delivery must be rejected.
+func (j *job) checkOrder(a *lock.Attempt) (*lock.Ending, error) {
+	r, v := j.Route, j.Order
+	if err := a.Await(); err != nil || len(v.Objects) == 0 {
+		return nil, err
+	}
+	if r.RunsLatest() {
+		return j.checkSuperseded(a)
+	}
+	if v.Series == "" {
+		return nil, nil
+	}
+	if v.Stamp == nil {
+		j.engine.tel.Ordered(r.Name, telemetry.OrderUnstamped)
+		return nil, nil
+	}
+	older, err := a.Older(r.seriesKey(v, v.Series), *v.Stamp, v.Objects[0].Kind.Wait)
+	if err != nil || !older {
+		return nil, err
+	}
+	switch policy := r.Ordering.Newest.Older; {
+	case policy == order.Forward, policy == order.Hold && a.Reopened():
+		j.engine.tel.Ordered(r.Name, telemetry.OrderOlderForwarded)
+		j.flags = append(j.flags, olderHeader)
+		j.Report.Detail = problem.ErrOlder.Error()
+		return nil, nil
+	case policy == order.Hold:
+		j.engine.tel.Ordered(r.Name, telemetry.OrderOlderHeld)
+		return &lock.Ending{State: lock.StateReleased, Reason: lock.ReasonOlder, GiveUp: true}, problem.ErrOlder
+	}
+	j.engine.tel.Ordered(r.Name, telemetry.OrderOlderDiscarded)
+	return r.doneWithoutApp(lock.ReasonOlder), nil
+}
+
+// doneWithoutApp returns an ending that marks an event done, with the response that the
+// provider treats as a success.
+func (r *Route) doneWithoutApp(reason string) *lock.Ending {
+	return &lock.Ending{State: lock.StateDone, Reason: reason, Answer: r.Inbox.Accept}
+}
+
+// seriesKey identifies a series of events of the delivery's first object. It includes the
+// scope, because an event that one handler received cannot replace another handler's.
+func (r *Route) seriesKey(v *order.Values, name string) lock.Key {
+	o := v.Objects[0]
+	return lock.SeriesKey(r.Namespace, o.Kind.Name, r.Scope+" "+o.Key+" "+name)
+}
+
+// countMissingLocks counts a delivery that runs without an object lock that it may need.
+func (j *job) countMissingLocks() {
+	switch {
+	case j.Order.TooMany:
+		j.engine.tel.Ordered(j.Route.Name, telemetry.OrderTooMany)
+	case len(j.Order.Objects) == 0 && j.Route.Ordering.Turn != nil:
+		j.engine.tel.Ordered(j.Route.Name, telemetry.OrderUnnamed)
+	}
+}

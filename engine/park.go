@@ -1,0 +1,103 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"oncegate/delivery"
+	"oncegate/engine/problem"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+)
+
+// Park stores a broker message in the inbox, so that its queue can move on. On success
+// the Result is Accepted, and Replayed is true if the store already had the event.
+type Park struct {
+	// Object, if not empty, orders the message behind the parked messages of that object.
+	Object string
+	// Rejected means that the message has no usable key, or has another event's key.
+	// It is then stored as a dead letter under a placeholder key.
+	Rejected bool
+}
+
+func (p Park) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
+	o := lock.AcceptOptions{Object: p.Object, Full: j.engine.inbox.Full(j.Route.Scope)}
+	if p.Rejected {
+		j.Values.Keys = []string{placeholderKey(j.Delivery)}
+		o.Object, o.Dead = "", lock.ReasonUnreadable
+	}
+	req := j.Route.claimRequest(j.Delivery, j.Values)
+	d := j.engine.accept(ctx, req, o)
+	if d.Verdict != lock.Accepted && d.Verdict != lock.Replay {
+		return nil, rejectFinal(problem.DecisionError(&d, req))
+	}
+	j.Report.Key, j.Report.Tags, j.Report.Payload = j.Values.Keys[0], j.Values.Tags, req.Payload
+	return nil, Result{Outcome: outcome.Accepted, Stored: j.Route.Inbox.Accept, Replayed: d.Stored == 0}
+}
+
+const placeholderPrefix = "refused-"
+
+// placeholderKey returns the key under which a rejected message is parked. A message never
+// runs under this key, because its duplicates would not find the claim.
+func placeholderKey(d *delivery.Delivery) string {
+	position := cmp.Or(d.Header.Get(delivery.MessageHeader), rand.Text())
+	return fmt.Sprintf("%s%x", placeholderPrefix, sha256.Sum256(append([]byte(position+"\n"), d.Body...)))
+}
+
+// IsPlaceholder reports whether an event key looks like that of a rejected, parked message.
+func (r *Route) IsPlaceholder(key string) bool {
+	return r.Queue != nil && strings.HasPrefix(key, placeholderPrefix)
+}
+
+// Rekey handles a rejected message that an operator has reopened. Instead of sending the
+// message, it stores it under the key that the key rule yields now (Superseded). If the
+// message still has no usable key, it becomes a dead letter again (Held).
+type Rekey struct{ Event *lock.DueEvent }
+
+func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
+	r, due := j.Route, Due(k)
+	values, err := r.Rules.Extract(j.Document)
+	switch {
+	case FitsLater(err):
+		return nil, Result{Outcome: outcome.Overload, Err: err}
+	case err == nil && values.Keys[0] == k.Event.Record.Text:
+		return due.claim(ctx, j) // the publisher's own key only looks like a placeholder
+	}
+	placeholder := due.begin(ctx, j, r.claimRequest(j.Delivery, j.Values))
+	if placeholder.Verdict != lock.Run {
+		return nil, Result{Outcome: outcome.Busy, Err: problem.ErrBusy, RetryAfter: placeholder.RetryAfter}
+	}
+
+	var ending lock.Ending
+	if err == nil {
+		// If we crash after this write, the placeholder becomes unknown, and its next try
+		// finds the event already stored.
+		ending, err = j.storeRekeyed(ctx, r.claimRequest(j.Delivery, values))
+	}
+	if err != nil {
+		j.engine.log.Error("a reopened message is refused again, and dead; mend the queue's key, or discard it", "queue", r.Name, "digest", k.Event.Record.Digest.String(), "error", err.Error())
+		placeholder.Attempt.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnreadable, GiveUp: true})
+		j.state = lock.StateDead
+		return nil, Result{Outcome: outcome.Held, Err: err}
+	}
+	placeholder.Attempt.Settle(ending)
+	return nil, Replay(outcome.Superseded, r.Inbox.Accept)
+}
+
+// storeRekeyed stores a message under its real key, and returns the ending for its
+// placeholder. It returns an error if the key belongs to a different payload.
+func (j *job) storeRekeyed(ctx context.Context, req *lock.Request) (lock.Ending, error) {
+	req.Wait = 0
+	d := j.engine.accept(ctx, req, lock.AcceptOptions{})
+	switch d.Verdict {
+	case lock.Accepted, lock.Replay:
+		return *j.Route.doneWithoutApp(lock.ReasonMerged), nil
+	case lock.Mismatch:
+		return lock.Ending{}, problem.DecisionError(&d, req)
+	}
+	return lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent}, nil
+}

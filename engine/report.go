@@ -1,0 +1,122 @@
+package engine
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"oncegate/engine/problem"
+	"oncegate/engine/storedrequest"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+)
+
+// NewReport starts the report for a delivery on this route.
+func (r *Route) NewReport(arrived time.Time) outcome.Outcome {
+	return outcome.Outcome{Route: r.Name, Provider: r.Provider, Scope: r.Scope, At: arrived}
+}
+
+// Note adds the delivery's final Result to the report.
+func (req *Request) Note(result Result) {
+	report := req.Report
+	report.Result = result.Outcome
+	switch {
+	case result.Err != nil:
+		row := problem.Of(result.Err)
+		report.Status, report.Error, report.Detail = row.StatusOn(req.Route.Route), row.Class, result.Err.Error()
+	case result.Response != nil:
+		report.Status = result.Response.Status
+	case result.Outcome == outcome.Accepted:
+		report.Status, report.Duplicate = result.Stored.Status, result.Replayed
+	default:
+		report.Status, report.Stub = result.Stored.Status, result.Stored.Stub
+	}
+}
+
+// NoteTruncated adds an error from [Response.CopyRest] to the report.
+func (req *Request) NoteTruncated(err error) {
+	req.Report.Error, req.Report.Detail = problem.ClassOf(err), "the app's answer broke off after it was settled"
+}
+
+// Finish ends a delivery that has no sender to respond to. It completes the report,
+// reads the rest of the app's response, and closes the Result.
+func (req *Request) Finish(result Result) {
+	defer result.Close()
+	req.Note(result)
+	if result.Response != nil {
+		if err := result.Response.CopyRest(io.Discard); err != nil {
+			req.NoteTruncated(err)
+		}
+	}
+	req.Report.Total = time.Since(req.Delivery.Arrived)
+}
+
+// noteDecision adds the Gate's decision to the report.
+func (j *job) noteDecision(d *lock.Decision, took time.Duration) {
+	report := j.Report
+	report.Key, report.MoreKeys = j.Values.Keys[0], j.Values.Keys[1:]
+	report.Payload, report.Tags = j.claimRequest.Payload, j.Values.Tags
+	if d.Waited {
+		report.Waited = took
+	} else {
+		report.Claim = took
+	}
+	report.Attempt, report.Duplicate = d.Record.Attempt, d.Record.Exists()
+	if d.Attempt != nil {
+		report.Attempt, report.SecondRun = d.Attempt.Number(), d.Attempt.SecondRun()
+		report.Duplicate = report.Attempt > 1
+	}
+	if report.Duplicate {
+		report.Age = d.Record.FirstSeen
+	}
+	report.Differs = d.Differs || j.Values.Torn
+	j.Route.NoteMismatch(report, d.Verdict)
+}
+
+// NoteMismatch flags a report whose payload differs from the first one with the same key,
+// unless the route expects payloads to vary. A mismatch suggests that the key is not the
+// event's ID. Nothing is flagged while the event is undecided, because its payload may
+// still change.
+func (r *Route) NoteMismatch(report *outcome.Outcome, v lock.Verdict) {
+	decided := v == lock.Run || v == lock.Replay
+	report.Mismatch = v == lock.Mismatch || decided && report.Differs && !r.PayloadsVary
+	if report.Mismatch {
+		report.Detail = "same key, other payload: is this the event's ID?"
+	}
+}
+
+// maxLoggedBytes limits the body of a response in the delivery log, and separately its headers.
+const maxLoggedBytes = 4 << 10
+
+// noteReply adds the app's response to the report, with secrets concealed.
+//
+// The body of a success is logged, since the claim stores it anyway. An error page may
+// repeat the request, so it is logged only if the route stores whole requests.
+func (j *job) noteReply(rep *reply) {
+	r := j.Route
+	j.Report.AppStatus, j.Report.AppSize = rep.Status, len(rep.Body)
+	if r.DoubleSubmit != nil {
+		// A visitor's page must not be kept beyond the double-submit window.
+		j.Report.AppAnswer = &lock.Answer{Status: rep.Status}
+		return
+	}
+	stored := rep.succeeded() && rep.Rest == nil
+	a := rep.withoutBody(rep.succeeded() && !stored, nil)
+	slices.SortStableFunc(a.Header, func(x, y lock.Line) int { return strings.Compare(x.Name, y.Name) })
+	remaining := maxLoggedBytes
+	a.Header = slices.DeleteFunc(a.Header, func(l lock.Line) bool {
+		remaining -= len(l.Name) + len(l.Value)
+		return remaining < 0
+	})
+	secrets := storedrequest.Secrets(r.Route, j.Delivery.Header)
+	for i := 0; i < len(a.Header) && len(secrets) > 0; i++ {
+		a.Header[i].Value = string(storedrequest.Conceal([]byte(a.Header[i].Value), secrets))
+	}
+	if stored || rep.err == nil && rep.Rest == nil && r.Policy.KeepRequest {
+		a.Body = storedrequest.Conceal(rep.Body[:min(len(rep.Body), maxLoggedBytes+storedrequest.MaxSecret)], secrets)
+		a.Body = bytes.Clone(a.Body[:min(len(a.Body), maxLoggedBytes)])
+	}
+	j.Report.AppAnswer = a
+}

@@ -1,0 +1,209 @@
+package engine
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"oncegate/engine/problem"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+)
+
+// A Result describes how a delivery ended. Callers switch on Outcome. A caller that
+// responds to a sender uses whichever of Response, Stored and Err is set.
+type Result struct {
+	Outcome outcome.Result
+
+	// Response is the app's response to this delivery.
+	Response *Response
+	// Stored is a response that did not come from the app just now: the response to an
+	// earlier delivery, or the route's acknowledgement.
+	Stored *lock.Answer
+	// Err is the reason why the delivery was rejected, or why the app did not respond.
+	Err error
+
+	// Replayed accompanies Stored. It is false if the inbox has accepted a new event.
+	Replayed bool
+	// RetryAfter accompanies Err. It suggests when to try again.
+	RetryAfter time.Duration
+	// Final accompanies Err. If it is true, the delivery must not be forwarded without
+	// a claim, whatever the route's fallback policies are.
+	Final bool
+
+	// AppStatus is the status that the app returned, or 0 if it returned none.
+	AppStatus int
+	// Ended is how an unsuccessful attempt ended: released or unknown. State is the
+	// claim's resulting state, which may differ: an inbox event that has used up its
+	// tries is dead. Both are StateNone if no attempt failed.
+	Ended, State lock.State
+}
+
+// Reject returns the Result for a delivery that failed with err.
+func Reject(err error) Result {
+	return Result{Outcome: problem.Of(err).Outcome, Err: err, RetryAfter: problem.RetryAfter}
+}
+
+// rejectFinal is like Reject, but rules out forwarding without a claim.
+func rejectFinal(err error) Result {
+	result := Reject(err)
+	result.Final = true
+	return result
+}
+
+// Replay returns the Result for a delivery that gets a stored response.
+func Replay(o outcome.Result, stored *lock.Answer) Result {
+	return Result{Outcome: o, Stored: stored, Replayed: true}
+}
+
+// Attempted reports whether the delivery was tried, so that the Result says something
+// about the health of the app.
+func (r *Result) Attempted() bool {
+	switch r.Outcome {
+	case outcome.Fresh, outcome.Failed, outcome.Malformed, outcome.Unreached, outcome.Unknown:
+		return true
+	}
+	return false
+}
+
+// AppDown reports whether the app was unreachable, did not respond, or responded that
+// it is unavailable. Such a failure is probably not caused by the event.
+func (r *Result) AppDown() bool {
+	switch r.Outcome {
+	case outcome.Unreached, outcome.Unknown:
+		return true
+	case outcome.Failed, outcome.Malformed:
+		return problem.BlamesApp(r.AppStatus)
+	}
+	return false
+}
+
+// Throttled reports whether the request's [Throttle] denied permission to send.
+func (r *Result) Throttled() bool { return errors.Is(r.Err, errThrottled) }
+
+// Close ends the exchange with the app, if it is still open.
+func (r *Result) Close() {
+	if r.Response != nil {
+		r.Response.close()
+	}
+}
+
+// A Response is a response from the app.
+type Response struct {
+	Status int
+	Header http.Header
+	// Body is the whole body if Rest is nil, and otherwise its beginning.
+	Body []byte
+	// Rest is the remainder of a body that is too large to store.
+	Rest io.ReadCloser
+	// Settled is true if the store has confirmed the outcome of the attempt. It is false
+	// if that write is still pending, or if another attempt took over the claim.
+	Settled bool
+
+	cancel func() // releases the context of the exchange; may be nil
+}
+
+func (r *Response) close() {
+	if r.Rest != nil {
+		_ = r.Rest.Close() // drops the connection, which cannot fail
+	}
+	if r.cancel != nil {
+		r.cancel()
+	}
+}
+
+// CopyRest copies Rest to w. It keeps reading if w fails, because an app whose response
+// is not read may stop in the middle of its work. It returns only read errors.
+func (r *Response) CopyRest(w io.Writer) error {
+	if r.Rest == nil {
+		return nil
+	}
+	buf := make([]byte, 32<<10)
+	for {
+		n, err := r.Rest.Read(buf)
+		if n > 0 {
+			if _, err := w.Write(buf[:n]); err != nil {
+				w = io.Discard
+			}
+		}
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// RetryAfter returns the delay that the Retry-After header asks for (RFC 9110,
+// section 10.2.3), or 0 if there is no valid header.
+func (r *Response) RetryAfter() time.Duration {
+	after := r.Header.Get("Retry-After")
+	if after == "" {
+		return 0 // avoids allocating parse errors in the common case
+	}
+	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(after); err == nil {
+		return time.Until(at)
+	}
+	return 0
+}
+
+// ForReplay returns the response in the form in which it is stored. extraHeaders names
+// headers to keep in addition to the standard ones. If the body is too large to store,
+// the result is a stub, which has no body.
+func (r *Response) ForReplay(extraHeaders []string) *lock.Answer {
+	if r.Rest != nil {
+		return r.withoutBody(true, extraHeaders)
+	}
+	a := r.withoutBody(false, extraHeaders)
+	a.Body = r.Body
+	return a
+}
+
+// replayHeaders are stored for replay, along with the Content-* headers. They describe
+// the response itself. Headers that belong to one exchange or one caller, such as
+// cookies, dates and request IDs, must not be replayed to somebody else.
+var replayHeaders = map[string]bool{
+	"Accept-Ranges": true,
+	"Cache-Control": true,
+	"Etag":          true,
+	"Expires":       true,
+	"Last-Modified": true,
+	"Link":          true,
+	"Location":      true,
+	"Vary":          true,
+}
+
+// withoutBody returns the status and the headers that are stored for replay.
+func (r *Response) withoutBody(stub bool, extraHeaders []string) *lock.Answer {
+	a := &lock.Answer{Status: r.Status, Stub: stub}
+	for name, values := range r.Header {
+		standard := replayHeaders[name] || strings.HasPrefix(name, "Content-") && name != "Content-Length"
+		if !standard && !slices.Contains(extraHeaders, name) || stub && DescribesBody(name) {
+			continue
+		}
+		if a.Header == nil {
+			a.Header = make([]lock.Line, 0, 4)
+		}
+		for _, v := range values {
+			a.Header = append(a.Header, lock.Line{Name: name, Value: v})
+		}
+	}
+	return a
+}
+
+// DescribesBody reports whether a header would be wrong in a stub, which has no body.
+func DescribesBody(name string) bool {
+	switch name {
+	case "Content-Digest", "Content-Encoding", "Content-Md5", "Content-Range":
+		return true
+	}
+	return false
+}

@@ -1,0 +1,129 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"oncegate/delivery"
+	"oncegate/engine/problem"
+	"oncegate/internal/deadline"
+	"oncegate/telemetry"
+	"oncegate/telemetry/outcome"
+	"oncegate/transport/clientip"
+	"oncegate/transport/forward"
+)
+
+// A reply is the result of one exchange with the app.
+type reply struct {
+	Response       // as much as was received
+	err      error // set if there is no complete response
+	sent     bool  // false only if the app has certainly seen nothing
+
+	successStatus bool // the route counts the status as a success
+	unknownStatus bool // the status is among the route's unknown_statuses
+}
+
+func (r *reply) succeeded() bool {
+	return r.err == nil && r.successStatus && !r.unknownStatus
+}
+
+// result returns the Result for a complete response.
+func (r *reply) result() Result {
+	if r.succeeded() {
+		return Result{Outcome: outcome.Fresh, Response: new(r.Response)}
+	}
+	return Result{Outcome: outcome.Failed, Response: new(r.Response)}
+}
+
+// detach returns a context that carries the caller's trace span, but is not cancelled
+// with the caller's context.
+func detach(caller context.Context, until *deadline.Shared) context.Context {
+	return telemetry.WithSpanOf(until.Context(), caller)
+}
+
+// errUnauthorized indicates a bug in a caller of Deliver.
+var errUnauthorized = errors.New("a delivery that nobody vouches for was about to be forwarded")
+
+// send forwards d to the app once, and reads as much of the response as can be stored.
+// If start is not nil, it is called just before the first byte is written. An error
+// from start prevents the request.
+func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header, attempt int, start func() error) (rep reply) {
+	r := j.Route
+	// Over FastCGI the app sees the client's address directly, so oncegate is not a hop.
+	clientip.Report(header, r.proxies.Trusted, d.Peer, d.Host, r.Upstream.Scheme != "fcgi")
+	ctx, span := j.engine.tel.StartClient(ctx, r.Name, d.Method, attempt)
+	span.Inject(header)
+	began := time.Now()
+	defer func() {
+		j.Report.Upstream = time.Since(began)
+		span.End(ctx, rep.Status, problem.ClassOf(rep.err))
+	}()
+	if !j.Authorized {
+		return reply{err: errUnauthorized}
+	}
+	if err := r.finishHeader(header, d); err != nil {
+		return reply{err: err}
+	}
+
+	prevented := false
+	remote, https := r.proxies.AsSent(d.Peer, d.Header)
+	response, err := r.App.Forward(ctx, &forward.Request{
+		Method: d.Method, Target: d.Target, Host: d.Host, Remote: remote, HTTPS: https, Header: header, Body: d.Body,
+		BeforeFirstByte: func() error {
+			if start == nil {
+				return nil
+			}
+			err := start()
+			prevented = err != nil
+			return err
+		},
+	})
+	rep.err = err
+	if err == nil {
+		rep.Status, rep.Header = response.Status, response.Header
+		rep.successStatus, rep.unknownStatus = r.Succeeds(rep.Status), r.UnknownStatuses.Has(rep.Status)
+		rep.Body, rep.Rest, rep.err = readUpTo(response, j.reserveResponse(response.Length))
+		j.noteReply(&rep)
+	}
+	app, failed := errors.AsType[*forward.Error](rep.err)
+	rep.sent = !prevented && (!failed || app.Sent())
+	return rep
+}
+
+// smallResponse is the size up to which a response is buffered even if there is no
+// capacity. Most responses are smaller.
+const smallResponse = 8 << 10
+
+// reserveResponse reserves capacity for a response body, and returns how many bytes may
+// be buffered. length is negative if it is unknown. The app has already run, so without
+// capacity the response is treated as too large to store, and not as an error.
+func (j *job) reserveResponse(length int64) int64 {
+	limit := j.Route.MaxAnswer
+	size := limit
+	if length >= 0 {
+		size = min(size, length)
+	}
+	if size > smallResponse && j.Slot.Grow(size) == nil {
+		return limit
+	}
+	j.Slot.Hold(min(size, smallResponse))
+	return min(limit, smallResponse)
+}
+
+// readUpTo reads a response body. If the body is longer than limit, rest is the unread
+// remainder, which the caller must close.
+func readUpTo(response *forward.Answer, limit int64) (read []byte, rest io.ReadCloser, err error) {
+	body := response.Body
+	read, err = forward.ReadAll(io.LimitReader(body, limit+1), min(response.Length, limit+1))
+	if err == nil && int64(len(read)) > limit {
+		return read, body, nil
+	}
+	closeErr := body.Close()
+	if err == nil {
+		err = closeErr
+	}
+	return read, nil, err
+}

@@ -1,0 +1,172 @@
+package engine
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"oncegate/config"
+	"oncegate/delivery"
+	"oncegate/engine/storedrequest"
+	"oncegate/internal/deadline"
+	"oncegate/lock"
+	"oncegate/transport/clientip"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
+	"oncegate/transport/routing"
+)
+
+// A Table is a configuration that is ready to serve. It must not be modified.
+type Table struct {
+	Config *config.Config
+	// Routes finds the route of an HTTP request. It contains no queues.
+	Routes routing.Table[*Route]
+	// Queues are the routes of broker queues.
+	Queues []*Route
+	// All lists the HTTP routes and then the queues, in configuration order.
+	All []*Route
+	// Apps has a client for every upstream that the configuration names.
+	Apps map[config.Upstream]forward.App
+	// Needs lists the shares of in-flight capacity that the routes can use.
+	Needs inflight.Needs
+}
+
+// A Route is a configured route or queue together with its runtime state.
+type Route struct {
+	*config.Route
+	// Queue is nil for an HTTP route.
+	Queue     *config.Queue
+	Namespace string
+	App       forward.App
+	// Policy applies to the route's claims. WorkerPolicy replaces it when an inbox
+	// worker takes the claim, and adds the retry schedule of the scope.
+	Policy, WorkerPolicy *lock.Policy
+
+	proxies clientip.Proxies
+	// finishHeader makes the last changes to the headers of a request to the app.
+	finishHeader func(http.Header, *delivery.Delivery) error
+	// These provide the contexts of exchanges with and without a claim. The contexts
+	// end after upstream_timeout, or at shutdown.
+	claimed, unclaimed *deadline.Shared
+}
+
+// newTable requires e.mu.
+func (e *Engine) newTable(c *config.Config) (*Table, error) {
+	t := &Table{Config: c, Apps: map[config.Upstream]forward.App{}, Needs: needsOf(c)}
+	if c.Upstream != (config.Upstream{}) {
+		if err := e.addApp(t, c.Upstream); err != nil {
+			return nil, err
+		}
+	}
+	for _, configured := range c.Routes {
+		r, err := e.addRoute(t, configured)
+		if err != nil {
+			return nil, fmt.Errorf("route %s: %w", configured.Name, err)
+		}
+		t.Routes.Add(PatternOf(c, configured), r)
+	}
+	for _, q := range c.Queues {
+		r, err := e.addRoute(t, q.Route)
+		if err != nil {
+			return nil, fmt.Errorf("queue %s: %w", q.Name, err)
+		}
+		r.Queue, r.finishHeader = q, r.finishMessageHeader
+		t.Queues = append(t.Queues, r)
+	}
+	return t, nil
+}
+
+// addApp adds the client for an upstream to t. Clients stay open until the Engine
+// closes, because requests may outlive the configuration that they started with.
+func (e *Engine) addApp(t *Table, u config.Upstream) error {
+	if e.apps[u] == nil {
+		app, err := forward.New(forward.Upstream{
+			Scheme: u.Scheme, Address: u.Address, Host: u.Host, Root: u.Root, IdleTimeout: u.IdleTimeout,
+		}, forward.Options{Log: e.log, Room: &e.limiter, Disk: &e.disk, SocketBuffer: e.socketBuffer})
+		if err != nil {
+			return err
+		}
+		e.apps[u] = app
+	}
+	t.Apps[u] = e.apps[u]
+	return nil
+}
+
+// addRoute builds a Route and appends it to t.All.
+func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
+	if err := e.addApp(t, configured.Upstream); err != nil {
+		return nil, err
+	}
+	witness, err := e.witnesses.Get(configured)
+	if err != nil {
+		return nil, err
+	}
+	r := &Route{
+		Route:        configured,
+		Namespace:    t.Config.Namespace,
+		App:          t.Apps[configured.Upstream],
+		Policy:       policyOf(configured, witness),
+		proxies:      t.Config.Proxies(),
+		finishHeader: func(http.Header, *delivery.Delivery) error { return nil },
+		claimed:      deadline.New(e.gate.Context(), configured.UpstreamTimeout),
+		unclaimed:    deadline.New(e.unclaimed, configured.UpstreamTimeout),
+	}
+	t.All = append(t.All, r)
+
+	// If several routes share a scope, the first one sets the retry schedule.
+	first := t.All[slices.IndexFunc(t.All, func(other *Route) bool { return other.Scope == r.Scope })]
+	r.WorkerPolicy = new(*r.Policy)
+	r.WorkerPolicy.Schedule, r.WorkerPolicy.RefuseMismatch = &first.Inbox.Schedule, false
+	return r, nil
+}
+
+// policyOf translates a route's settings for the Gate.
+func policyOf(r *config.Route, w lock.Witness) *lock.Policy {
+	p := &lock.Policy{
+		Lease: r.Lease, AppLimit: r.AppLimit, Retention: r.Retention, Attempts: r.Attempts,
+		RefuseMismatch: r.OnMismatch == config.MismatchReject, RefuseUndone: r.RefuseUndone,
+		KeepRequest: r.Record == config.RecordUnsettled || r.Record == config.RecordFull,
+		KeepDone:    storedrequest.KeepDone(r),
+	}
+	switch r.OnUnknown {
+	case config.UnknownHold:
+		p.OnUnknown = lock.HoldUnknown
+	case config.UnknownWitness:
+		p.OnUnknown, p.Witness = lock.WitnessUnknown, w
+		p.WitnessAnswer = &lock.Answer{Status: r.Witness.Status, Body: []byte(r.Witness.Body)}
+	}
+	return p
+}
+
+// PatternOf returns the pattern that matches a route's requests.
+//
+// Symfony may strip a prefix from a path before it routes the request. Matching such
+// paths can capture ordinary pages, so a pattern does that only if the route enforces
+// a signature. Nothing is stripped over FastCGI, but any HTTP upstream in the
+// configuration might serve the same app.
+func PatternOf(c *config.Config, r *config.Route) routing.Pattern {
+	overHTTP := func(up config.Upstream) bool { return up.Scheme != "" && up.Scheme != "fcgi" }
+	mayStrip := overHTTP(c.Upstream) || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return overHTTP(r.Upstream) })
+	p := r.Pattern
+	p.Uncut = !mayStrip || r.Mode != config.ModeEnforce || r.Verifier == nil || r.WhenVerified
+	return p
+}
+
+func needsOf(c *config.Config) (need inflight.Needs) {
+	need.Spare = c.Upstream.Scheme == "fcgi"
+	for _, r := range c.Routes {
+		need.Spare = need.Spare || r.Upstream.Scheme == "fcgi" || r.Mode == config.ModeObserve
+		if r.Mode == config.ModeEnforce {
+			need.Largest = max(need.Largest, r.MaxBody)
+			need.Claims = need.Claims || r.Verifier != nil
+			need.Open = need.Open || r.Verifier == nil || r.WhenVerified
+			need.Aside = need.Aside || r.OnOverload == config.FallbackForward
+		}
+	}
+	return need
+}
+
+// ClaimKey returns the key under which the store keeps the claim of an event key.
+func (r *Route) ClaimKey(eventKey string) lock.Key {
+	return lock.KeyOf(r.Namespace, r.Scope, eventKey)
+}

@@ -1,0 +1,199 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+
+	"oncegate/config"
+	"oncegate/config/order"
+	"oncegate/delivery"
+	"oncegate/delivery/phpvars"
+	"oncegate/engine/problem"
+	"oncegate/keyextract"
+	"oncegate/transport/forward"
+	"oncegate/transport/inflight"
+	"oncegate/transport/routing"
+)
+
+// An inspection is what a route can tell about a delivery without the store or the app.
+// Enforced routes act on it, observed routes record it, and a dry run prints it.
+type inspection struct {
+	auth      authMethod
+	handshake string               // the handshake's name, if the delivery is one
+	values    keyextract.Values    // the event keys and tags
+	order     *order.Values        // nil if the route has no ordering rules
+	doc       *keyextract.Document // the delivery, as far as it has been parsed
+	err       error                // why the delivery cannot be claimed
+}
+
+// An authMethod is the reason why a delivery may reach the app on an enforced route. With
+// authNone it never does, even if its sender will not retry.
+type authMethod int
+
+const (
+	authNone      authMethod = iota
+	authSignature            // the signature is valid
+	authOpenRoute            // the route verifies nothing
+	authHandshake            // it has the exact shape of an unsigned handshake
+	authOptional             // it is unsigned, and the route's mode is when-verified
+)
+
+// A verifier is the route's Verifier or, in a dry run, a wrapper that traces it.
+type verifier interface {
+	Verify(context.Context, *delivery.Delivery) error
+}
+
+// inspect checks, authenticates and identifies a delivery. It has no side effects, except
+// that the verifier may fetch keys. An enforced route runs the same three steps separately,
+// so that it can read the body and reserve capacity between them.
+func inspect(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier) inspection {
+	if err := checkHead(r, headOfDelivery(d)); err != nil {
+		return inspection{doc: keyextract.Parse(d), err: err}
+	}
+	return identify(ctx, r, d, v, authenticate(ctx, r, d, v))
+}
+
+// authenticate starts an inspection. It sets either auth or err.
+func authenticate(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier) (in inspection) {
+	in.doc = keyextract.Parse(d)
+	in.handshake, in.err = matchHandshake(r, d, in.doc, true)
+	if in.err != nil {
+		return in
+	}
+	switch {
+	case in.handshake != "":
+		in.auth = authHandshake
+	case r.WhenVerified && r.Verifier.Unsigned(d):
+		in.auth = authOptional
+	case r.Verifier == nil:
+		in.auth = authOpenRoute
+	default:
+		in.err = v.Verify(ctx, d)
+		if in.err == nil && (anyDisallowed(r, methodsInBody(d)) || resemblesChallenge(r, d)) {
+			in.err = problem.ErrMethod
+		}
+		if in.err == nil {
+			in.auth = authSignature
+		}
+	}
+	return in
+}
+
+// identify completes an inspection with the handshake or the events that the delivery carries.
+func identify(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier, in inspection) inspection {
+	if in.err == nil && in.auth == authOptional {
+		// An unauthenticated client must not use up an event key or get a stored response.
+		in.err = problem.ErrUnsigned
+	}
+	if in.err != nil || in.handshake != "" || r.Rules == nil {
+		return in
+	}
+	in.handshake, in.err = matchHandshake(r, d, in.doc, false)
+	if in.err != nil || in.handshake != "" {
+		return in
+	}
+	in.order, in.err = r.Ordering.Read(in.doc)
+	if in.err != nil {
+		return in
+	}
+	in.values, in.err = r.Rules.Extract(in.doc)
+	if in.err != nil || len(in.values.Keys) == 0 && !r.RunsLatest() {
+		return in // an observed route may have tags but no key
+	}
+	in.err = checkHopHeaders(ctx, r, d, v, in.values)
+	return in
+}
+
+// matchHandshake returns the name of the handshake that the delivery matches, or "". If
+// unsigned is true, it considers only handshakes that need no signature, and matches them
+// strictly. It returns an error if there is no capacity to parse the delivery.
+func matchHandshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Document, unsigned bool) (name string, err error) {
+	if unsigned && (len(d.Body) > maxUnsignedHandshake || !allowsUnsignedHandshake(r, d.Method) || mayChangeMethod(d) || hiddenField.MatchString(d.RawQuery())) {
+		return "", nil
+	}
+	for _, hs := range r.Handshakes {
+		if unsigned && !hs.Unsigned || !slices.Contains(hs.Methods, d.Method) {
+			continue
+		}
+		// The app must see what we see. It would not if we read JSON that it reads as a
+		// form, or if the body is compressed, which PHP does not undo.
+		if unsigned && (hs.When.ReadsJSON() && doc.IsForm() || len(d.Codings()) > 0) {
+			continue
+		}
+		matches, err := hs.When.Holds(doc)
+		if errors.Is(err, keyextract.ErrNoRoom) {
+			return "", err
+		}
+		if err == nil && matches && !(unsigned && doc.IsForm() && hiddenField.Match(d.Body)) {
+			return hs.Name, nil
+		}
+	}
+	return "", nil
+}
+
+// hiddenField matches a query or form field that PHP ignores but other parsers accept: a name
+// that starts with a bracket (qs, Rack), or anything after a semicolon (Rack 2).
+var hiddenField = regexp.MustCompile(`;|(^|&)([][]|%5[bdBD])`)
+
+// resemblesChallenge reports whether the app might mistake an event for a GET handshake.
+// The app's 200 for the handshake would then mark the event done.
+func resemblesChallenge(r *config.Route, d *delivery.Delivery) bool {
+	return allowsUnsignedHandshake(r, http.MethodGet) && (mayChangeMethod(d) || len(methodsInBody(d)) > 0)
+}
+
+// methodsInBody returns the method overrides in a body that is labelled as a form. An
+// attacker can put that label on signed JSON that contains text of their choice.
+func methodsInBody(d *delivery.Delivery) []string {
+	for _, line := range phpvars.HeaderLines(d.Header, "Content-Type") {
+		if phpvars.MediaType(line) == "application/x-www-form-urlencoded" {
+			return routing.MethodsInForm(string(d.Body))
+		}
+	}
+	return nil
+}
+
+// mayChangeMethod reports whether the app might treat the delivery as having another method.
+func mayChangeMethod(d *delivery.Delivery) bool {
+	return d.Method == http.MethodGet && len(d.Body) > 0 || len(methodOverrides(headOfDelivery(d))) > 0
+}
+
+// checkHopHeaders rejects a delivery whose signature or key depends on a header that its
+// Connection header names. Such headers are not forwarded, and the app must see what was
+// verified and claimed.
+func checkHopHeaders(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier, values keyextract.Values) error {
+	present := func(name string) bool { _, ok := d.Header[name]; return ok }
+	if !slices.ContainsFunc(forward.Named(d.Header), present) {
+		return nil
+	}
+	stripped := *d
+	stripped.Header = forward.EndToEnd(d.Header)
+	if r.Verifier != nil {
+		if err := v.Verify(ctx, &stripped); err != nil {
+			return hopHeaderError(err)
+		}
+	}
+	again, err := r.Rules.Extract(keyextract.Parse(&stripped))
+	if err != nil {
+		return hopHeaderError(err)
+	}
+	if !slices.Equal(again.Keys, values.Keys) || again.Guard != values.Guard {
+		return problem.ErrHopNamed
+	}
+	return nil
+}
+
+// hopHeaderError interprets an error from checking the stripped delivery. A lack of capacity
+// becomes ErrUnread, so that the unchecked delivery is never forwarded.
+func hopHeaderError(err error) error {
+	switch {
+	case errors.Is(err, errNoSpare), errors.Is(err, inflight.ErrUnread):
+		return err
+	case errors.Is(err, inflight.ErrOverload):
+		return fmt.Errorf("%w: %w", inflight.ErrUnread, err)
+	}
+	return problem.ErrHopNamed
+}

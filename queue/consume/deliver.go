@@ -1,0 +1,182 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"oncegate/engine"
+	"oncegate/engine/problem"
+	"oncegate/keyextract"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+)
+
+// NewHandler returns a Handler that delivers messages through e.
+func NewHandler(e *engine.Engine) Handler { return engineHandler{e} }
+
+type engineHandler struct{ engine *engine.Engine }
+
+var errNoQueue = errors.New("the queue is no longer configured")
+
+func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
+	req, err := h.newRequest(m)
+	if err != nil {
+		return Result{Verdict: Unsent, Reason: err.Error()}
+	}
+	defer req.Slot.Leave()
+
+	behind := false
+	err = extractKey(req, m)
+	if err == nil {
+		behind, err = h.isBehindParked(req.Route, m)
+	}
+	var result engine.Result
+	switch {
+	case behind:
+		return Result{Verdict: Held, Reason: "an earlier message of its object is parked"}
+	case err != nil:
+		result = engine.Reject(err)
+	default:
+		req.Claim, req.Throttle = engine.Direct{}, m.Slot
+		result = h.engine.Deliver(ctx, req)
+	}
+	if result.Throttled() {
+		return Result{Verdict: Unsent}
+	}
+	req.Finish(result)
+
+	// A waiting message is tried repeatedly. Record only attempts and changes of outcome.
+	if result.Outcome != m.Recorded || req.Report.Settle > 0 {
+		m.Recorded = result.Outcome
+		h.engine.Telemetry().Record(context.WithoutCancel(ctx), req.Report)
+	}
+	next := Result{Verdict: verdictFor(&result, req.Route), Reason: string(result.Outcome) + ": " + req.Report.Detail}
+	if response := result.Response; response != nil {
+		next.Reason = fmt.Sprint("the app answered ", response.Status)
+		next.RetryAfter, next.Rejected = response.RetryAfter(), problem.BlamesContent(response.Status)
+	}
+	return next
+}
+
+// verdictFor decides what happens to a message after a delivery.
+func verdictFor(result *engine.Result, r *engine.Route) Verdict {
+	switch result.Outcome {
+	case outcome.Fresh:
+		// Do not acknowledge until the store has the outcome. If this host is lost along
+		// with its journal, only the message can bring the event back.
+		if !result.Response.Settled {
+			return Busy
+		}
+		return Done
+	case outcome.Replay, outcome.Waited, outcome.Accepted:
+		return Duplicate
+	case outcome.Busy, outcome.Settling:
+		return Busy
+	case outcome.Held:
+		return Held
+	case outcome.Unkeyed, outcome.Malformed, outcome.Mismatch:
+		return Refused
+	case outcome.Failed, outcome.Unknown:
+		switch {
+		case result.Ended == lock.StateUnknown && r.Policy.OnUnknown != lock.RetryUnknown:
+			return InDoubt
+		case result.Ended == lock.StateReleased && result.Response != nil && result.AppDown():
+			return Deferred
+		}
+		return Failed
+	}
+	if errors.Is(result.Err, lock.ErrSealed) {
+		return Duplicate // the event is done, and a message has no use for the stored response
+	}
+	return Unsent
+}
+
+func (h engineHandler) Park(ctx context.Context, m *Request, rejected bool) (stored bool, err error) {
+	req, err := h.newRequest(m)
+	if err != nil {
+		return false, err
+	}
+	defer req.Slot.Leave()
+	if err := extractKey(req, m); err != nil && !rejected {
+		return false, err
+	}
+	req.Claim = engine.Park{Object: objectName(m.Scope, m.Object), Rejected: rejected}
+	result := h.engine.Deliver(ctx, req)
+	defer result.Close()
+	switch {
+	case result.Outcome == outcome.Mismatch && !rejected:
+		return h.Park(ctx, m, true)
+	case result.Err != nil:
+		return false, result.Err
+	case result.Replayed:
+		return false, nil
+	}
+	req.Report.Result, req.Report.Detail = result.Outcome, "parked"
+	h.engine.Telemetry().Record(context.WithoutCancel(ctx), req.Report)
+	return true, nil
+}
+
+// NoneParked returns false if the store fails. Each message's own try then reports the error.
+func (h engineHandler) NoneParked(scope string, objects []string) bool {
+	names := make([]string, len(objects))
+	for i, object := range objects {
+		names[i] = objectName(scope, object)
+	}
+	for _, r := range h.engine.Table().Queues {
+		if r.Scope == scope {
+			parked, err := h.engine.Gate().HasQueued(r.Namespace, names...)
+			return err == nil && !parked
+		}
+	}
+	return false
+}
+
+// newRequest reserves capacity for a message. The caller must leave the request's Slot.
+// Messages need no verification, because the broker controls who may publish.
+func (h engineHandler) newRequest(m *Request) (*engine.Request, error) {
+	t, d := h.engine.Table(), new(m.Delivery)
+	r := t.AddressMessage(m.Scope, d)
+	if r == nil {
+		return nil, errNoQueue
+	}
+	slot, err := h.engine.ReserveBackground(t, d, min(int64(len(d.Body)), r.MaxBody))
+	if err != nil {
+		return nil, err
+	}
+	d.Arrived = time.Now()
+	return &engine.Request{Route: r, Delivery: d, Authorized: true, Slot: slot, Report: new(r.NewReport(d.Arrived))}, nil
+}
+
+// extractKey sets req.Values, or returns the reason why the message cannot be claimed.
+func extractKey(req *engine.Request, m *Request) (err error) {
+	switch {
+	case m.Fault != nil:
+		return fmt.Errorf("%w: %w", problem.ErrIncomplete, m.Fault)
+	case int64(len(req.Delivery.Body)) > req.Route.MaxBody:
+		return problem.ErrTooLarge
+	}
+	req.Values, err = req.Route.Rules.Extract(keyextract.Parse(req.Delivery))
+	return err
+}
+
+// isBehindParked reports whether an earlier message of the same object is parked.
+func (h engineHandler) isBehindParked(r *engine.Route, m *Request) (bool, error) {
+	if m.Object == "" || m.NoneParked {
+		return false, nil
+	}
+	behind, err := h.engine.Gate().HasQueued(r.Namespace, objectName(m.Scope, m.Object))
+	if err != nil {
+		return false, fmt.Errorf("%w: %w", problem.ErrStore, err)
+	}
+	return behind, nil
+}
+
+// objectName returns the name under which the store orders an object's parked messages.
+func objectName(scope, object string) string {
+	if object == "" {
+		return ""
+	}
+	return scope + ":" + object
+}

@@ -1,0 +1,21 @@
+package routing
+
+import "oncegate/delivery/phpvars"
+
+// ScriptNameHeader is the header whose last value Gunicorn removes from the start of the path.
+const ScriptNameHeader = "Script_name"
+
+// TargetsInHeader returns the targets that some apps use instead of the request's own
+// target when they see this header.
+func TargetsInHeader(name string, values []string, target string) []string {
+	// Zend and Symfony before August 2018, and so Laravel and Drupal, trust these headers.
+	if phpvars.SameHeader(name, "X-Original-URL") || phpvars.SameHeader(name, "X-Rewrite-URL") {
+		return values
+	}
+	if name == ScriptNameHeader {
+		if rest, ok := WithoutScriptName(target, values[len(values)-1]); ok {
+			return []string{rest}
+		}
+	}
+	return nil
+}
