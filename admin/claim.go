@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/telemetry/deliverylog"
@@ -66,14 +67,14 @@ type Claim struct {
 	Amount       string   `json:"amount,omitempty"`        // of the tags amount or amount_minor, and currency, as in 19.99 EUR
 	DashboardURL string   `json:"dashboard_url,omitempty"` // where the provider shows the event
 
-	Provider   string            `json:"provider,omitempty"`    // its route's preset
-	OnUnknown  string            `json:"on_unknown,omitempty"`  // its scope's policy: retry, hold or witness; absent where no route has the scope
-	WaitingFor string            `json:"waiting_for,omitempty"` // what moves it next; absent where it is at rest
-	GivesUpAt  *time.Time        `json:"gives_up_at,omitempty"` // until when its sender tries, where it waits
-	Taken      *fleet.Note       `json:"taken,omitempty"`       // who is looking into it
-	Allowed    []string          `json:"allowed"`               // the verbs that fit it
-	AllowedNow []string          `json:"allowed_now,omitempty"` // those that fit only if a decision insists, by `now`
-	NotAllowed map[string]string `json:"not_allowed,omitempty"` // why not, by verb, for all others
+	Provider   string               `json:"provider,omitempty"`    // its route's preset
+	OnUnknown  config.UnknownPolicy `json:"on_unknown,omitempty"`  // its scope's policy: retry, hold or witness; absent where no route has the scope
+	WaitingFor string               `json:"waiting_for,omitempty"` // what moves it next; absent where it is at rest
+	GivesUpAt  *time.Time           `json:"gives_up_at,omitempty"` // until when its sender tries, where it waits
+	Taken      *fleet.Note          `json:"taken,omitempty"`       // who is looking into it
+	Allowed    []string             `json:"allowed"`               // the verbs that fit it
+	AllowedNow []string             `json:"allowed_now,omitempty"` // those that fit only if a decision insists, by `now`
+	NotAllowed map[string]string    `json:"not_allowed,omitempty"` // why not, by verb, for all others
 }
 
 // Ref names the claim as it is here.

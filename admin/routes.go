@@ -16,20 +16,20 @@ import (
 
 // A Route is a configured route, without its secrets.
 type Route struct {
-	Name          string      `json:"name"`               // its name
-	Path          string      `json:"path"`               // where its deliveries arrive
-	Provider      string      `json:"provider,omitempty"` // its preset
-	Scope         string      `json:"scope"`              // what its claims are kept under
-	Mode          string      `json:"mode"`               // enforce, inbox, when-verified, observe or off, as configured
-	Off           *fleet.Note `json:"off,omitempty"`      // an operator has switched it off, whatever mode says
-	Verified      bool        `json:"verified"`           // it checks who sends
-	OnUnknown     string      `json:"on_unknown"`         // retry, hold or witness
-	OnStoreOutage string      `json:"on_store_outage"`    // refuse or forward
-	Record        string      `json:"record"`             // what is kept of requests: none, unsettled, headers or full
-	AppLimit      float64     `json:"app_limit"`          // the longest the app can work on a request, in seconds
-	RetryWindow   float64     `json:"retry_window"`       // how long its sender goes on sending an event, in seconds
-	Retention     float64     `json:"retention"`          // how long a settled claim is kept, in seconds
-	Tags          []string    `json:"tags,omitempty"`     // the names of its events' tags
+	Name          string               `json:"name"`               // its name
+	Path          string               `json:"path"`               // where its deliveries arrive
+	Provider      string               `json:"provider,omitempty"` // its preset
+	Scope         string               `json:"scope"`              // what its claims are kept under
+	Mode          string               `json:"mode"`               // enforce, inbox, when-verified, observe or off, as configured
+	Off           *fleet.Note          `json:"off,omitempty"`      // an operator has switched it off, whatever mode says
+	Verified      bool                 `json:"verified"`           // it checks who sends
+	OnUnknown     config.UnknownPolicy `json:"on_unknown"`         // retry, hold or witness
+	OnStoreOutage config.Fallback      `json:"on_store_outage"`    // refuse or forward
+	Record        config.RecordPolicy  `json:"record"`             // what is kept of requests: none, unsettled, headers or full
+	AppLimit      float64              `json:"app_limit"`          // the longest the app can work on a request, in seconds
+	RetryWindow   float64              `json:"retry_window"`       // how long its sender goes on sending an event, in seconds
+	Retention     float64              `json:"retention"`          // how long a settled claim is kept, in seconds
+	Tags          []string             `json:"tags,omitempty"`     // the names of its events' tags
 }
 
 // Settings returns the configuration that stands.
@@ -112,11 +112,11 @@ func (d *Desk) Routes(ctx context.Context) ([]Route, error) {
 
 // A JobScope is a scope of the claims API.
 type JobScope struct {
-	Name      string  `json:"name"`       // its name, under which reports have it as they do a route
-	OnUnknown string  `json:"on_unknown"` // retry, hold or witness
-	AppLimit  float64 `json:"app_limit"`  // the longest that a job may run, in seconds
-	Retention float64 `json:"retention"`  // how long a settled claim is kept, in seconds
-	Paused    bool    `json:"paused"`     // claims_paused is set: no job begins
+	Name      string               `json:"name"`       // its name, under which reports have it as they do a route
+	OnUnknown config.UnknownPolicy `json:"on_unknown"` // retry, hold or witness
+	AppLimit  float64              `json:"app_limit"`  // the longest that a job may run, in seconds
+	Retention float64              `json:"retention"`  // how long a settled claim is kept, in seconds
+	Paused    bool                 `json:"paused"`     // claims_paused is set: no job begins
 }
 
 // JobScopes returns those there are.

@@ -3,6 +3,7 @@ package admin
 import (
 	"time"
 
+	"oncegate/config"
 	"oncegate/lock"
 )
 
@@ -66,14 +67,14 @@ func (s *Scope) hasDeadline(r *lock.Record) bool {
 	return !r.Acknowledged() && s.RetryWindow > 0 && s.waitingFor(r) != ""
 }
 
-func (s *Scope) policy() string {
+func (s *Scope) policy() config.UnknownPolicy {
 	switch {
 	case s.orphaned:
 		return ""
 	case s.OnUnknown == lock.HoldUnknown:
-		return "hold"
+		return config.UnknownHold
 	case s.OnUnknown == lock.WitnessUnknown:
-		return "witness"
+		return config.UnknownWitness
 	}
-	return "retry"
+	return config.UnknownRetry
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/engine"
 	"oncegate/lock"
 	"oncegate/lock/batcher"
 	"oncegate/proxy"
@@ -48,14 +49,17 @@ func serveHere(t *testing.T) string {
 	tel, err := telemetry.New(t.Context(), telemetry.Options{Log: log})
 	check(err)
 	gate := lock.NewGate(batcher.New(nullStore{}, time.Minute), lock.Options{StoreTimeout: time.Minute, Memory: 1 << 20, Observe: tel.Claim})
-	handler, err := proxy.New(proxy.Options{Config: c, Gate: gate, Telemetry: tel, Log: log})
+	e, err := engine.New(engine.Options{Config: c, Gate: gate, Telemetry: tel, Log: log})
 	check(err)
+	handler := proxy.New(proxy.Options{Engine: e, Log: log})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)
 	server, served := httpserver.New(l, httpserver.Options{Handler: handler, MaxConnections: 8, Log: log}), make(chan error, 1)
 	go func() { served <- server.Serve() }()
 	t.Cleanup(func() {
-		check(errors.Join(server.Close(), <-served, gate.Close(context.Background()), handler.Close()))
+		check(errors.Join(server.Close(), <-served, gate.Close(context.Background())))
+		handler.Close()
+		check(e.Close())
 	})
 	return l.Addr().String()
 }

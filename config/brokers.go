@@ -28,9 +28,9 @@ type Kafka struct {
 	// How long a dead replica keeps its partitions. The default is 45s.
 	SessionTimeout time.Duration `yaml:"session_timeout"`
 	// What runs one after the other: the records of one key (the default), of one partition, or none.
-	Order string `yaml:"order"`
+	Order KafkaOrder `yaml:"order"`
 	// A record without a value: skip (the default), or deliver, with Oncegate-Tombstone: true.
-	Tombstones string `yaml:"tombstones"`
+	Tombstones TombstonePolicy `yaml:"tombstones"`
 	// The topic of dead letters. The default is the topic's name and .DLT.
 	DeadLetter string `yaml:"dead_letter"`
 	// Connect by TLS (see below); {} trusts the system's roots.
@@ -42,7 +42,7 @@ type Kafka struct {
 // SASL is a login to Kafka.
 type SASL struct {
 	// One of plain, scram-sha-256, scram-sha-512, oauthbearer, and aws-msk-iam, which takes AWS's credential chain. Required.
-	Mechanism string `yaml:"mechanism"`
+	Mechanism SASLMechanism `yaml:"mechanism"`
 	// The user; with token_url, the client's ID.
 	User string `yaml:"user"`
 	// The password; with token_url, the client's secret; with oauthbearer alone, the token. file:/path reads it from a file.
@@ -64,7 +64,7 @@ type SQS struct {
 	// Where SQS is, if not at AWS's address: a VPC endpoint, ElasticMQ, LocalStack.
 	Endpoint string `yaml:"endpoint"`
 	// With sns, messages are SNS notifications: the handler gets their Message, and their MessageId is the place.
-	Unwrap string `yaml:"unwrap"`
+	Unwrap Envelope `yaml:"unwrap"`
 }
 
 // RedisStream says which Redis stream is consumed.
@@ -217,31 +217,31 @@ func (l *loader) compileKafka(field string, k *Kafka) {
 	}
 	l.required(field+".topic", k.Topic)
 	l.required(field+".group", k.Group)
-	k.Order, k.Tombstones, k.SessionTimeout = cmp.Or(k.Order, "key"), cmp.Or(k.Tombstones, "skip"), cmp.Or(k.SessionTimeout, 45*time.Second)
+	k.Order, k.Tombstones, k.SessionTimeout = cmp.Or(k.Order, KafkaOrderKey), cmp.Or(k.Tombstones, TombstonesSkip), cmp.Or(k.SessionTimeout, 45*time.Second)
 	k.DeadLetter = l.deadLetter(field, k.DeadLetter, k.Topic, ".DLT")
-	l.oneOf(field+".order", &k.Order, "key", "partition", "none")
-	l.oneOf(field+".tombstones", &k.Tombstones, "skip", "deliver")
+	l.oneOf(field+".order", (*string)(&k.Order), "key", "partition", "none")
+	l.oneOf(field+".tombstones", (*string)(&k.Tombstones), "skip", "deliver")
 	between(l, field+".session_timeout", &k.SessionTimeout, time.Second, 30*time.Minute)
 	l.compileTLS(field+".tls", k.TLS)
 	if k.SASL != nil {
 		l.compileSASL(field+".sasl", k.SASL)
-		if k.TLS == nil && !strings.HasPrefix(k.SASL.Mechanism, "scram") {
+		if k.TLS == nil && !strings.HasPrefix(string(k.SASL.Mechanism), "scram") {
 			l.warn(field+".tls", "is missing: whoever listens reads the login; say tls: {}")
 		}
 	}
 }
 
 func (l *loader) compileSASL(field string, s *SASL) {
-	s.Mechanism = strings.ReplaceAll(strings.ToLower(s.Mechanism), "_", "-") // as Kafka spells them, too
-	l.oneOf(field+".mechanism", &s.Mechanism, "plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "aws-msk-iam")
-	if s.Mechanism == "aws-msk-iam" {
+	s.Mechanism = SASLMechanism(strings.ReplaceAll(strings.ToLower(string(s.Mechanism)), "_", "-")) // as Kafka spells them, too
+	l.oneOf(field+".mechanism", (*string)(&s.Mechanism), "plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "aws-msk-iam")
+	if s.Mechanism == SASLAWSMSKIAM {
 		return
 	}
 	s.Password = l.secret(field+".password", s.Password)
-	if s.Mechanism != "oauthbearer" || s.TokenURL != "" {
+	if s.Mechanism != SASLOAuthBearer || s.TokenURL != "" {
 		l.required(field+".user", s.User)
 	}
-	if s.TokenURL != "" && (s.Mechanism != "oauthbearer" || !isWebURL(s.TokenURL)) {
+	if s.TokenURL != "" && (s.Mechanism != SASLOAuthBearer || !isWebURL(s.TokenURL)) {
 		l.fault(field+".token_url", "must be a URL without a user in it, and goes with oauthbearer")
 	}
 }
@@ -262,10 +262,10 @@ func (l *loader) compileSQS(field string, q *Queue) {
 	if region := regexp.MustCompile(`^https://sqs\.([a-z0-9-]+)\.amazonaws\.`).FindStringSubmatch(s.URL); region != nil {
 		s.Region = cmp.Or(s.Region, region[1])
 	}
-	if s.Unwrap != "" && s.Unwrap != "sns" {
+	if s.Unwrap != "" && s.Unwrap != EnvelopeSNS {
 		l.fault(field+".sqs.unwrap", "must be sns")
 	}
-	if q.KeyedByPlace && s.Unwrap == "" && q.OnUnknown != "retry" {
+	if q.KeyedByPlace && s.Unwrap == "" && q.OnUnknown != UnknownRetry {
 		l.warn(field+".key", "is missing: a dead letter that SQS moves back has a new ID, and runs again even if its outcome was unknown; name the event's ID")
 	}
 	if q.AppLimit > 12*time.Hour {

@@ -124,22 +124,22 @@ func (l *loader) checkRoute(c *Config, field string, r *Route, stated policy) {
 	if r.MaxBody+r.MaxAnswer > c.MaxInFlightBytes && sound("max_body", "max_answer", "max_in_flight_bytes") {
 		l.fault(field+"max_body", "%s and max_answer (%s) are more than all that may be in flight (max_in_flight_bytes %s)", readable(strictyaml.Size(r.MaxBody)), readable(strictyaml.Size(r.MaxAnswer)), readable(strictyaml.Size(c.MaxInFlightBytes)))
 	}
-	if r.OnUnknown == "hold" && r.Record == "headers" {
+	if r.OnUnknown == UnknownHold && r.Record == RecordHeaders {
 		l.fault(field+"record", "headers is not enough for on_unknown: hold, which keeps the request; use unsettled or full")
 	}
 	if r.Mode == ModeEnforce && (!r.UnknownStatuses.Has(502) || !r.UnknownStatuses.Has(504)) && sound("unknown_statuses") {
 		l.warn(field+"unknown_statuses", "leaves out 502 or 504, after which the app may still be working: the next delivery would run beside it")
 	}
-	if r.Payments && r.Mode == ModeEnforce && !r.RunsLatest() && r.OnUnknown == "retry" && sound("on_unknown", "provider", "mode") {
+	if r.Payments && r.Mode == ModeEnforce && !r.RunsLatest() && r.OnUnknown == UnknownRetry && sound("on_unknown", "provider", "mode") {
 		l.warn(field+"on_unknown", "retry runs an event again when the answer to its last attempt was lost; %s is about payments, so let a witness tell whether the effect exists (on_unknown: witness), or a person (on_unknown: hold)", cmp.Or(r.Provider, "the route"))
 	}
-	if r.Batches && !r.SplitBatches && r.Mode == ModeEnforce && r.OnUnknown != "retry" && sound("on_unknown", "mode", "each", "batch", "key") {
+	if r.Batches && !r.SplitBatches && r.Mode == ModeEnforce && r.OnUnknown != UnknownRetry && sound("on_unknown", "mode", "each", "batch", "key") {
 		l.warn(field+"on_unknown", "%s keeps the app from an event in doubt, and not from one that is done: batch: whole brings that again beside new ones, under the number 0 in Oncegate-Attempt; have the app leave these alone, or note each event in its own transaction (docs/crash-window.md), or say batch: split if it checks no signature over the whole", r.OnUnknown)
 	}
 	if r.Payments && r.Mode == ModeEnforce && !r.RunsLatest() && !r.KeySigned && !r.HasGuard && sound("provider", "mode", "key", "guard", "verify") {
 		l.warn(field+"provider", "the event's ID lies outside what %s signs: whoever holds one delivery can make others of it, each of them a new event; have the app ask %[1]s for the event before it moves money", cmp.Or(value(r.Preset).Title, "the sender"))
 	}
-	if r.NeverRetries && r.Mode == ModeEnforce && (stated.OnStoreOutage != nil || r.Inbox.On) && r.OnStoreOutage == "refuse" {
+	if r.NeverRetries && r.Mode == ModeEnforce && (stated.OnStoreOutage != nil || r.Inbox.On) && r.OnStoreOutage == FallbackReject {
 		l.warn(field+"on_store_outage", "refuse loses the event where the sender never retries, as here")
 	}
 }

@@ -42,7 +42,7 @@ type Scope struct {
 	// Policy lacks its witness, which is made of Witness. Its AppLimit is the most that a
 	// client may ask for.
 	Policy    lock.Policy
-	OnUnknown string // retry, hold, witness
+	OnUnknown UnknownPolicy
 	Witness   *RouteWitness
 	Wait      time.Duration
 	// Value, For and UnknownExceptions are handed to Laravel's worker.
@@ -129,13 +129,13 @@ func (l *loader) compileScope(name string, spec scopeSpec, c *Config) Scope {
 	if c.StoreTimeout > s.Policy.Lease && !l.faulty("lease") && !l.faulty("store_timeout") {
 		l.fault(field+".lease", "%s is shorter than store_timeout (%s): one slow renewal would lose the claim", readable(s.Policy.Lease), readable(c.StoreTimeout))
 	}
-	route := Route{OnUnknown: value(spec.OnUnknown)}
+	route := Route{OnUnknown: UnknownPolicy(value(spec.OnUnknown))}
 	l.compileWitness(field, routeSpec{Witness: spec.Witness, WitnessDB: spec.WitnessDB}, &route)
 	s.OnUnknown, s.Witness = route.OnUnknown, route.Witness
 	switch s.OnUnknown {
-	case "hold":
+	case UnknownHold:
 		s.Policy.OnUnknown = lock.HoldUnknown
-	case "witness":
+	case UnknownWitness:
 		s.Policy.OnUnknown, s.Policy.KeepRequest = lock.WitnessUnknown, true
 	}
 	return s

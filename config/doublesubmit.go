@@ -65,7 +65,7 @@ func (l *loader) compileDoubleSubmit(field string, spec routeSpec, preset *provi
 	refuse("caller.optional", value(spec.Caller).Optional, "would give all who come without it one answer; remove it: they pass through")
 	between(l, field+".window", spec.Window, time.Second, day)
 	r.Retention = or(spec.Window, preset.Window)
-	if spec.UnknownStatuses == nil && r.OnUnknown == "retry" {
+	if spec.UnknownStatuses == nil && r.OnUnknown == UnknownRetry {
 		// After a 500 the next click runs either way. But an unknown claim is kept for ever, and
 		// anybody can submit forms.
 		r.UnknownStatuses = StatusSet{502: true, 504: true}

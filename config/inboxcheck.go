@@ -31,10 +31,10 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 	if len(c.EncryptionKeys) == 0 {
 		l.warn(field+".mode", "inbox keeps whole requests in the store until they are delivered, and they lie there unencrypted; see encryption_keys")
 	}
-	if r.OnStoreOutage == "forward" {
+	if r.OnStoreOutage == FallbackForward {
 		l.warn(field+".on_store_outage", "forward may run an event twice in an inbox, and out of order: one whose storing was not confirmed may be stored all the same")
 	}
-	if r.OnOverload == "forward" {
+	if r.OnOverload == FallbackForward {
 		l.warn(field+".on_overload", "forward sends a delivery past the inbox: it may run twice, out of order, and during a pause; say refuse where losing it is the smaller harm")
 	}
 	switch {

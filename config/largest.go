@@ -10,7 +10,7 @@ func (c *Config) LargestKept() (largest int64) {
 			continue
 		}
 		kept := max(r.MaxBody, r.MaxAnswer)
-		if r.Record == "full" {
+		if r.Record == RecordFull {
 			kept = r.MaxBody + r.MaxAnswer
 		}
 		largest = max(largest, kept)

@@ -20,7 +20,7 @@ func (r *Route) ownKey() bool { return r.KeyHandmade || r.Preset.File != "" }
 // checkHandmadeKey warns of a key that is most likely that of a thing, and not of what
 // happens to it.
 func (l *loader) checkHandmadeKey(field string, rules keyextract.Spec, r *Route) {
-	if !r.ownKey() || r.OnMismatch == "run" || len(rules.Key) != 1 {
+	if !r.ownKey() || r.OnMismatch == MismatchRun || len(rules.Key) != 1 {
 		return
 	}
 	p := rules.Key[0]
@@ -75,6 +75,6 @@ func (l *loader) setMismatch(spec routeSpec, preset *provider.Preset, p policy, 
 	case r.PayloadSigned && (r.KeyHandmade || !r.KeySigned):
 		does = "refuse"
 	}
-	r.OnMismatch = or(p.OnMismatch, does)
-	r.RefuseUndone = r.OnMismatch == "refuse" && r.PayloadSigned && (p.OnMismatch != nil || !r.KeySigned)
+	r.OnMismatch = MismatchPolicy(or(p.OnMismatch, does))
+	r.RefuseUndone = r.OnMismatch == MismatchReject && r.PayloadSigned && (p.OnMismatch != nil || !r.KeySigned)
 }

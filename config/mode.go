@@ -54,7 +54,7 @@ func (l *loader) completeWhenVerified(field string, spec routeSpec, r *Route) {
 	switch {
 	case !r.WhenVerified:
 	case r.Verifier != nil:
-		r.OnMissingKey = or(spec.OnMissingKey, "forward")
+		r.OnMissingKey = Fallback(or(spec.OnMissingKey, "forward"))
 		l.warn(field+".mode", "when-verified: a stranger gets in by sending no signature, so the app must check who sends; say mode: enforce once every delivery comes signed")
 	case spec.Mode != nil && !l.faulty(field):
 		l.fault(field+".mode", "when-verified claims what verifies, and this route verifies nothing; say how under verify, or use mode: observe")

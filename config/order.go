@@ -58,8 +58,8 @@ func (l *loader) compileOrder(c *Config, field string, spec routeSpec, tags map[
 	if rules.Turn != nil || rules.Delay != nil || rules.Newest != nil || rules.Latest {
 		r.Ordering = rules
 	}
-	if value(rules.Newest).Older == order.Hold && r.Record == "none" {
-		r.Record = "unsettled"
+	if value(rules.Newest).Older == order.Hold && r.Record == RecordNone {
+		r.Record = RecordUnsettled
 	}
 }
 

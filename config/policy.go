@@ -33,9 +33,9 @@ const (
 type RecordPolicy string
 
 const (
-	RecordNone      RecordPolicy = "none"      // only those whose outcome is unknown
+	RecordNone      RecordPolicy = "none"      // at most those whose outcome is unknown
 	RecordUnsettled RecordPolicy = "unsettled" // every request, until its event is done
-	RecordHeaders   RecordPolicy = "headers"   // the headers, also after the event is done
+	RecordHeaders   RecordPolicy = "headers"   // the same, and afterwards all but the body
 	RecordFull      RecordPolicy = "full"      // every request, also after its event is done
 )
 

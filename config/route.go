@@ -167,8 +167,8 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 		impatient = "forward"
 	}
 	l.setMismatch(spec, preset, p, r)
-	r.OnMissingKey, r.OnUnknown, r.Record = value(p.OnMissingKey), value(p.OnUnknown), value(p.Record)
-	r.OnStoreOutage, r.OnOverload = or(p.OnStoreOutage, impatient), or(p.OnOverload, impatient)
+	r.OnMissingKey, r.OnUnknown, r.Record = Fallback(value(p.OnMissingKey)), UnknownPolicy(value(p.OnUnknown)), RecordPolicy(value(p.Record))
+	r.OnStoreOutage, r.OnOverload = Fallback(or(p.OnStoreOutage, impatient)), Fallback(or(p.OnOverload, impatient))
 	r.Attempts, r.Redact = value(p.Attempts), slices.Concat(p.Redact, r.Redact, r.Verifier.Credentials())
 	for _, name := range p.ReplayHeaders {
 		r.ReplayHeaders = append(r.ReplayHeaders, textproto.CanonicalMIMEHeaderKey(name))
@@ -184,8 +184,8 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 		r.UpstreamTimeout = defaultUpstreamTimeout
 	}
 	r.MaxBody, r.MaxAnswer = int64(value(p.MaxBody)), int64(value(p.MaxAnswer))
-	if (r.OnUnknown == "hold" || r.OnUnknown == "witness") && r.Record == "none" {
-		r.Record = "unsettled"
+	if (r.OnUnknown == UnknownHold || r.OnUnknown == UnknownWitness) && r.Record == RecordNone {
+		r.Record = RecordUnsettled
 	}
 }
 
@@ -193,8 +193,8 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 // itself: what the top level keeps is meant for webhooks.
 func setPublic(spec routeSpec, r *Route) {
 	r.Public = r.DoubleSubmit != nil || spec.Caller != nil && r.Verifier == nil && !r.Inbox.On
-	if r.Public && spec.Record == nil && r.OnUnknown != "witness" && value(spec.OnUnknown) != "hold" {
-		r.Record = "none"
+	if r.Public && spec.Record == nil && r.OnUnknown != UnknownWitness && value(spec.OnUnknown) != "hold" {
+		r.Record = RecordNone
 	}
 }
 

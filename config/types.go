@@ -160,18 +160,18 @@ type Route struct {
 	// RefuseUndone: a mismatch is refused also where the event is not done.
 	RefuseUndone         bool
 	Handshakes           []Handshake
-	OnMissingKey         string         // refuse, forward
-	OnMismatch           string         // replay, refuse, run
-	OnStoreOutage        string         // refuse, forward
-	OnOverload           string         // refuse, forward
-	OnUnknown            string         // retry, hold, witness
+	OnMissingKey         Fallback
+	OnMismatch           MismatchPolicy
+	OnStoreOutage        Fallback
+	OnOverload           Fallback
+	OnUnknown            UnknownPolicy
 	Witness              *RouteWitness  // nil unless OnUnknown is witness
 	Attempts             int            // 0: no limit
 	UnknownStatuses      StatusSet      // holds no 2xx but 202
 	Statuses             map[string]int // result word → status, where the provider wants another
-	Record               string         // none, unsettled, headers, full
-	Redact               []string       // headers that a request which is kept when done loses: what the route says, what carries the secret it is verified by, and of what the key is a digest
-	ReplayHeaders        []string       // of the app's answer, beside those that every route replays; canonical
+	Record               RecordPolicy
+	Redact               []string // headers that a request which is kept when done loses: what the route says, what carries the secret it is verified by, and of what the key is a digest
+	ReplayHeaders        []string // of the app's answer, beside those that every route replays; canonical
 	Wait                 time.Duration
 	SenderTimeout        time.Duration // 0: not known
 	RetriesFor           time.Duration // 0: not known, or NeverRetries
@@ -196,7 +196,7 @@ type Route struct {
 }
 
 // KeepsNoRequest reports whether not even a claim whose outcome is unknown keeps its request.
-func (r *Route) KeepsNoRequest() bool { return r.Public && r.Record == "none" }
+func (r *Route) KeepsNoRequest() bool { return r.Public && r.Record == RecordNone }
 
 // RetryWindow is how long after its first delivery an event may still come again by
 // the sender's own doing. A claim that is not done by then is unfinished.

@@ -24,10 +24,10 @@ type RouteWitness struct {
 func (l *loader) compileWitness(field string, spec routeSpec, r *Route) {
 	stated := spec.Witness != nil || spec.WitnessDB != nil || spec.WitnessAnswer != nil
 	switch {
-	case r.OnUnknown != "witness" && stated:
+	case r.OnUnknown != UnknownWitness && stated:
 		l.fault(field+".witness", "has no meaning without on_unknown: witness")
 		return
-	case r.OnUnknown != "witness":
+	case r.OnUnknown != UnknownWitness:
 		return
 	case len(spec.Witness) == 0:
 		l.fault(field+".witness", "is missing: say whom to ask, or use on_unknown: hold")

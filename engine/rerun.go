@@ -94,5 +94,5 @@ func (t *Table) parseForRerun(scope string, stored []byte) (*delivery.Delivery, 
 			return nil, nil, fmt.Errorf("%w: its path is no enforced route of scope %s any more", storedrequest.ErrUnsendable, scope)
 		}
 	}
-	return d, r, storedrequest.SignAnew(r.Verifier, d)
+	return d, r, storedrequest.SignAgain(r.Verifier, d)
 }

@@ -27,7 +27,7 @@ func messageOf(body string) *consume.Request {
 
 func (r *rig) consumes(body string, want consume.Verdict) consume.Result {
 	r.t.Helper()
-	got := r.handler.Consume(r.t.Context(), messageOf(body))
+	got := r.messages.Consume(r.t.Context(), messageOf(body))
 	if got.Verdict != want {
 		r.t.Fatalf("%s: %+v, want verdict %d", body, got, want)
 	}
@@ -56,7 +56,7 @@ func TestMessageVerdicts(t *testing.T) {
 	r.consumes(`{"id":"b"}`, consume.InDoubt)
 	r.consumes(`{"id":"b"}`, consume.Held)
 	for _, want := range []bool{true, false} {
-		if stored, err := r.handler.Park(t.Context(), messageOf(`{"id":"b"}`), false); stored != want || err != nil {
+		if stored, err := r.messages.Park(t.Context(), messageOf(`{"id":"b"}`), false); stored != want || err != nil {
 			t.Errorf("stored: %t, %v", stored, err)
 		}
 	}
@@ -80,7 +80,7 @@ func TestMessageIsSentInItsSlot(t *testing.T) {
 		t.Helper()
 		m := messageOf(`{"id":"a"}`)
 		m.Slot = scriptedSlot{free, func() { releasedAs = append(releasedAs, r.claim("enrol").State) }}
-		if got := r.handler.Consume(t.Context(), m); got.Verdict != want {
+		if got := r.messages.Consume(t.Context(), m); got.Verdict != want {
 			t.Fatalf("%+v, want verdict %d", got, want)
 		}
 	}
@@ -100,11 +100,11 @@ func TestMessageThatIsParkedIsFoundAmongMany(t *testing.T) {
 	r.app.say(500, "")
 	r.consumes(`{"id":"a"}`, consume.InDoubt)
 	m.Object = "parked"
-	if _, err := r.handler.Park(t.Context(), m, false); err != nil {
+	if _, err := r.messages.Park(t.Context(), m, false); err != nil {
 		t.Fatal(err)
 	}
 	for last, want := range map[string]bool{"parked": false, "other": true} {
-		if r.handler.NoneParked("enrol", []string{"first", last}) != want {
+		if r.messages.NoneParked("enrol", []string{"first", last}) != want {
 			t.Errorf("with %s: want %t", last, want)
 		}
 	}
@@ -128,7 +128,7 @@ func TestMessageThatNeverFitsIsRefused(t *testing.T) {
 	arrived, release := r.app.hold(t)
 	defer release()
 	first := make(chan consume.Result, 1)
-	go func() { first <- r.handler.Consume(t.Context(), messageOf(costlyXML("a", 1000))) }()
+	go func() { first <- r.messages.Consume(t.Context(), messageOf(costlyXML("a", 1000))) }()
 	select {
 	case <-arrived:
 	case got := <-first:
@@ -138,7 +138,7 @@ func TestMessageThatNeverFitsIsRefused(t *testing.T) {
 	release()
 	<-first
 	r.consumes(costlyXML("b", 1000), consume.Done)
-	if got := r.handler.Consume(t.Context(), messageOf(costlyXML("c", 2000))); got.Verdict != consume.Refused || !strings.Contains(got.Reason, "max_in_flight_bytes") {
+	if got := r.messages.Consume(t.Context(), messageOf(costlyXML("c", 2000))); got.Verdict != consume.Refused || !strings.Contains(got.Reason, "max_in_flight_bytes") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -180,7 +180,7 @@ func TestMessageWaitsForItsPendingWrite(t *testing.T) {
 		}
 		return nil
 	})
-	try := func() consume.Verdict { return r.handler.Consume(t.Context(), messageOf(`{"id":"a"}`)).Verdict }
+	try := func() consume.Verdict { return r.messages.Consume(t.Context(), messageOf(`{"id":"a"}`)).Verdict }
 	waits := func() bool {
 		if v := try(); v != consume.Busy && v != consume.Unsent {
 			t.Fatalf("verdict %d before the store has the ending", v)
@@ -215,11 +215,11 @@ func TestMessageIsRunAgainByAnOperator(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept, _ := lock.Unseal(records[0].Request)
-	if _, err := r.handler.CanRerun(claim.Key, kept); err != nil {
+	if _, err := r.engine.CanRerun(claim.Key, kept); err != nil {
 		t.Fatal(err)
 	}
 	r.app.say(200, "")
-	if out, err := r.handler.Rerun(t.Context(), "enrol", kept); err != nil || out.Result != outcome.Fresh {
+	if out, err := r.engine.Rerun(t.Context(), "enrol", kept); err != nil || out.Result != outcome.Fresh {
 		t.Fatal(out, err)
 	}
 	got := r.app.last(t)

@@ -192,7 +192,7 @@ func TestDoubleSubmitBesideOneThatStalls(t *testing.T) {
 	stalled := r.dial()
 	defer stalled.Close()
 	stalled.say("POST /checkout HTTP/1.1\r\nHost: h\r\nCookie: sid=eve\r\nContent-Length: 100\r\n\r\na")
-	eventually(t, func() bool { _, bytes := r.handler.Unread(); return bytes > 0 })
+	eventually(t, func() bool { _, bytes := r.engine.Unread(); return bytes > 0 })
 	for _, result := range []string{"fresh", "replay"} {
 		r.expect(r.click("sid=ann", "a="+strings.Repeat("x", 4400<<10)), 302, result)
 		r.inFlight(1)

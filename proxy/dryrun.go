@@ -6,60 +6,59 @@ import (
 
 	"oncegate/config"
 	"oncegate/delivery"
-	"oncegate/keyextract"
+	"oncegate/engine"
 	"oncegate/engine/problem"
+	"oncegate/keyextract"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/routing"
 	"oncegate/verify"
 	"oncegate/verify/explain"
 )
 
-// A DryRun is what a route would make of a delivery, as far as that can be
-// told without store and app.
+// A DryRun describes what a route would do with a delivery, as far as that can be known
+// without the store and the app.
 type DryRun struct {
-	// Passes: the request is none of the route's deliveries, and passes through.
+	// Passes is true if the request is not a delivery and would pass through.
 	Passes bool
-	// Trace is what verification saw; nil where the route verifies nothing, or
-	// the delivery is a handshake that comes without a signature.
+	// Trace describes the verification. It is nil if the route verifies nothing, or if the
+	// delivery is an unsigned handshake.
 	Trace *explain.Trace
-	// Unjudged: whether it is genuine only others can tell, who were not asked. All
-	// else is told as if it were.
+	// Unjudged is true if verification needs a remote service that was not contacted. The
+	// other fields then assume that the delivery is genuine.
 	Unjudged bool
-	// Handshake names the handshake that it is; empty: none.
+	// Handshake is the handshake's name, if the delivery is one.
 	Handshake string
-	// Found are the parts of the route's rules, of a batch those of its first
-	// MaxExplained items, and Values what they make; also where the signature does
-	// not hold.
+	// Found is what the route's selectors found, for at most MaxExplained items of a batch.
+	// Values are the resulting keys and tags. Both are set even if the signature is invalid.
 	Found  keyextract.Explanation
 	Values keyextract.Values
-	// Err is why it is not claimed; nil where it would be, and for a handshake.
+	// Err is the reason why the delivery would not be claimed. It is nil for a handshake.
 	Err error
-	// Result is the answer's word and Status its status. Without a word it is for
-	// the store to say: fresh, replay and so on. Status 0 is the app's own.
+	// Result and Status describe the response. Result is empty if it depends on the store.
+	// Status is 0 if it depends on the app.
 	Result outcome.Result
 	Status int
 }
 
-// MaxExplained bounds the items of a batch of which a DryRun tells.
+// MaxExplained is the number of items of a batch that a DryRun explains.
 const MaxExplained = 20
 
-// Explain judges a delivery, and says what there was to see. It asks others for what
-// the route's Verifier asks them for.
+// Explain inspects a delivery and describes each step. The route's Verifier may fetch keys.
 func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run DryRun) {
-	run.Passes = r.Mode == config.ModeOff || !delivers(r, headOfWhole(d))
+	run.Passes = r.Mode == config.ModeOff || !isDelivery(r, headOfDelivery(d))
 	if run.Passes {
 		return run
 	}
-	j := judge(ctx, r, d, tracer{r.Verifier, &run})
-	run.Handshake, run.Values, run.Err = j.handshake, j.values, j.err
-	run.complete(ctx, r, d, &j)
+	in := inspect(ctx, r, d, tracer{r.Verifier, &run})
+	run.Handshake, run.Values, run.Err = in.handshake, in.values, in.err
+	run.complete(ctx, r, d, &in)
 	switch {
 	case r.Mode == config.ModeObserve:
 		run.Result = outcome.Observed
 	case run.Err != nil:
 		row := problem.Of(run.Err)
-		run.Result, run.Status = row.Word, row.StatusOn(r)
-		if j.voucher != byNobody && row.ForwardsOn(r) {
+		run.Result, run.Status = row.Outcome, row.StatusOn(r)
+		if in.auth != authNone && row.ForwardsOn(r) {
 			run.Result, run.Status = outcome.Unclaimed, 0
 		}
 	case run.Handshake != "":
@@ -70,7 +69,7 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 	return run
 }
 
-// A tracer verifies a delivery, and notes in a DryRun what it saw the first time.
+// A tracer verifies a delivery, and saves the trace of its first call in a DryRun.
 type tracer struct {
 	verifier *verify.Verifier
 	run      *DryRun
@@ -88,29 +87,29 @@ func (t tracer) Verify(ctx context.Context, d *delivery.Delivery) error {
 	return trace.Err
 }
 
-// complete adds what a judgement that ended early has not come to.
-func (run *DryRun) complete(ctx context.Context, r *config.Route, d *delivery.Delivery, j *judgement) {
-	if run.Trace == nil && r.Verifier != nil && j.voucher != byShape {
-		_ = tracer{r.Verifier, run}.Verify(ctx, d) // what it finds stands in the trace
+// complete fills in the steps that a failed inspection did not reach.
+func (run *DryRun) complete(ctx context.Context, r *config.Route, d *delivery.Delivery, in *inspection) {
+	if run.Trace == nil && r.Verifier != nil && in.auth != authHandshake {
+		_ = tracer{r.Verifier, run}.Verify(ctx, d) // the trace records the error
 	}
-	if run.Handshake == "" && j.voucher == byNobody {
-		// There is room for whatever was pasted.
-		run.Handshake, _ = handshake(r, d, j.doc, false)
+	if run.Handshake == "" && in.auth == authNone {
+		// A dry run has no memory limit, so this cannot fail.
+		run.Handshake, _ = matchHandshake(r, d, in.doc, false)
 	}
 	if r.Rules == nil || run.Handshake != "" {
 		return
 	}
-	run.Found = r.Rules.Explain(j.doc, MaxExplained)
-	if j.voucher == byNobody {
-		run.Values, _ = r.Rules.Extract(j.doc) // for what there is of them; why not stands in Found
+	run.Found = r.Rules.Explain(in.doc, MaxExplained)
+	if in.auth == authNone {
+		run.Values, _ = r.Rules.Extract(in.doc) // Found explains any error
 	}
 }
 
-// RouteOf returns the route that a request is on; nil: on none.
+// RouteOf returns the route that a request matches, or nil.
 func RouteOf(c *config.Config, r routing.Request) *config.Route {
 	var table routing.Table[*config.Route]
 	for _, route := range c.Routes {
-		table.Add(patternOf(c, route), route)
+		table.Add(engine.PatternOf(c, route), route)
 	}
 	route, _ := table.Find(r)
 	return route

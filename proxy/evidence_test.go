@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/engine"
 	"oncegate/lock"
 	"oncegate/lock/batcher"
 	"oncegate/lock/decision"
@@ -199,7 +200,7 @@ func TestRerun(t *testing.T) {
 		if text := string(request); strings.Contains(text, `"4242"`) || strings.Contains(text, "CANARY") || !strings.Contains(text, "seen") {
 			t.Errorf("kept when done: %s", text)
 		}
-		if _, err := r.handler.Rerun(t.Context(), "stripe", request); err == nil {
+		if _, err := r.engine.Rerun(t.Context(), "stripe", request); err == nil {
 			t.Error("it was sent")
 		}
 		r.hits(1)
@@ -212,11 +213,11 @@ func TestRerun(t *testing.T) {
 	t.Run("what no route takes is refused", func(t *testing.T) {
 		r, request := keep("full")
 		for _, bad := range [][]byte{nil, []byte("{}\n"), []byte(`{"method":"POST","target":"/elsewhere"}` + "\n"), request[:20]} {
-			if _, err := r.handler.Rerun(t.Context(), "stripe", bad); err == nil {
+			if _, err := r.engine.Rerun(t.Context(), "stripe", bad); err == nil {
 				t.Errorf("%q was sent", bad)
 			}
 		}
-		if _, err := r.handler.CanRerun(lock.KeyOf("shop", "other", "evt_1"), request); err == nil {
+		if _, err := r.engine.CanRerun(lock.KeyOf("shop", "other", "evt_1"), request); err == nil {
 			t.Error("under another scope")
 		}
 	})
@@ -228,10 +229,10 @@ func testRerunIsSignedAnew(t *testing.T, keep func(record string) (*rig, []byte)
 	if text := string(request); strings.Contains(text, "CANARY") || !strings.Contains(text, `"4242"`) || !strings.Contains(text, "seen") {
 		t.Errorf("kept when done: %s", text)
 	}
-	if _, err := r.handler.CanRerun(lock.KeyOf("shop", "stripe", "evt_1"), request); err != nil {
+	if _, err := r.engine.CanRerun(lock.KeyOf("shop", "stripe", "evt_1"), request); err != nil {
 		t.Error(err)
 	}
-	out, err := r.handler.Rerun(t.Context(), "stripe", request)
+	out, err := r.engine.Rerun(t.Context(), "stripe", request)
 	if err != nil || out.Result != outcome.Replay {
 		t.Errorf("of a done event: %+v, %v", out, err)
 	}
@@ -245,7 +246,7 @@ func testRerunIsSignedAnew(t *testing.T, keep func(record string) (*rig, []byte)
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	out, err = r.handler.Rerun(t.Context(), "stripe", unsealed(t, reported[0].Record.Request))
+	out, err = r.engine.Rerun(t.Context(), "stripe", unsealed(t, reported[0].Record.Request))
 	if err != nil || out.Result != outcome.Fresh || out.Attempt != 2 || out.Status != 200 || !out.SecondRun {
 		t.Errorf("%+v, %v", out, err)
 	}
@@ -299,7 +300,7 @@ func testIsNeverForwardedWithoutClaim(t *testing.T) {
 			t.Parallel()
 			r, s, request := reopened(t, "store_timeout: 1s\nlease: 1s\n")
 			trouble(t, r, s)
-			out, err := r.handler.Rerun(t.Context(), "acme", request)
+			out, err := r.engine.Rerun(t.Context(), "acme", request)
 			s.fail(nil)
 			if err != nil || out.Status != 503 {
 				t.Errorf("%+v, %v", out, err)
@@ -313,7 +314,7 @@ func testIsNeverForwardedWithoutClaim(t *testing.T) {
 		arrived, release := r.app.hold(t)
 		other := r.later(r.acme(`{"id":"evt_2"}`))
 		<-arrived
-		if out, err := r.handler.Rerun(t.Context(), "acme", request); !errors.Is(err, inflight.ErrOverload) {
+		if out, err := r.engine.Rerun(t.Context(), "acme", request); !errors.Is(err, inflight.ErrOverload) {
 			t.Errorf("%+v, %v", out, err)
 		}
 		release()
@@ -334,20 +335,20 @@ func testWhatWouldNotBeThisEventAnyMoreIsRefused(t *testing.T) {
 		}
 		return done.Key, request
 	}
-	if _, err := r.handler.CanRerun(of("orders")); err == nil {
+	if _, err := r.engine.CanRerun(of("orders")); err == nil {
 		t.Error("the caller is not known any more, and so the key")
 	}
 	const hooks = "\nrecord: full"
 	r = newRig(t, newApp(t), newMem(), acmeRoute(jsonID+hooks))
 	r.expect(r.acme(`{"id":"evt_1","number":1}`), 200, "fresh")
 	key, request := of("acme")
-	if _, err := r.handler.CanRerun(key, request); err != nil {
+	if _, err := r.engine.CanRerun(key, request); err != nil {
 		t.Error(err)
 	}
-	if err := r.handler.Reload(r.load("namespace: shop\n" + acmeRoute("key: [{json: /id}, {json: /number}]"+hooks))); err != nil {
+	if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute("key: [{json: /id}, {json: /number}]"+hooks))); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.handler.CanRerun(key, request); err == nil {
+	if _, err := r.engine.CanRerun(key, request); err == nil {
 		t.Error("it has another key now")
 	}
 }
@@ -400,15 +401,18 @@ func handlerOf(b testing.TB, c *config.Config, o telemetry.Options) (h *proxy.Ha
 		b.Fatal(err)
 	}
 	gate := lock.NewGate(batcher.New(memlock.New(), 2*time.Second), lock.Options{Memory: 1 << 20})
-	if h, err = proxy.New(proxy.Options{Config: c, Gate: gate, Telemetry: tel, Log: o.Log}); err != nil {
+	e, err := engine.New(engine.Options{Config: c, Gate: gate, Telemetry: tel, Log: o.Log})
+	if err != nil {
 		b.Fatal(err)
 	}
+	h = proxy.New(proxy.Options{Engine: e, Log: o.Log})
 	return h, func() {
 		h.Cut()
 		if err := gate.Close(context.Background()); err != nil {
 			b.Error(err)
 		}
-		if err := h.Close(); err != nil {
+		h.Close()
+		if err := e.Close(); err != nil {
 			b.Error(err)
 		}
 	}

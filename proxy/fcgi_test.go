@@ -66,14 +66,14 @@ func TestFastCGISpool(t *testing.T) {
 		c.say(head + piece + strings.Repeat("x", 32<<10) + "\r\n1\r\nx\r\n")
 		slow = append(slow, c)
 		if len(slow) < 3 {
-			eventually(t, func() bool { _, bytes := r.handler.InFlight(); return bytes == int64(len(slow))*64<<10 })
+			eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes == int64(len(slow))*64<<10 })
 		}
 	}
 	if s := slow[2].record(t); s.status != 503 || s.result != "overload" || s.header.Get("Retry-After") == "" {
 		t.Errorf("one more: got %d %q %v", s.status, s.result, s.err)
 	}
 	slow[0].Close()
-	eventually(t, func() bool { _, bytes := r.handler.InFlight(); return bytes == 64<<10 })
+	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes == 64<<10 })
 	slow[1].say("0\r\n\r\n")
 	if s := slow[1].record(t); s.status != 502 || s.result != "unreached" {
 		t.Errorf("a whole one, and no app: got %d %q %v", s.status, s.result, s.err)

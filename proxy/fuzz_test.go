@@ -36,7 +36,7 @@ func FuzzHandler(f *testing.F) {
 		for range 2 {
 			r.sendFuzzed(t, target, header, body)
 		}
-		eventually(t, func() bool { n, _ := r.handler.InFlight(); return n == 0 })
+		eventually(t, func() bool { n, _ := r.engine.InFlight(); return n == 0 })
 		if strings.Contains(r.log.take(), "panic") {
 			t.Error("the handler panicked")
 		}

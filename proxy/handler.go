@@ -42,7 +42,7 @@ type Handler struct {
 	unauthenticated inflight.Strangers
 	sightings       sightings
 	submissions     submissions
-	pageLocks       passthrough.PageTurns
+	pageLocks       passthrough.PageLocks
 	deliveries      sync.WaitGroup
 
 	bodyTimeout     time.Duration // for a sender to send the whole body
@@ -68,7 +68,7 @@ func New(o Options) *Handler {
 	e := o.Engine
 	h := &Handler{
 		engine: e, tel: e.Telemetry(), log: o.Log, limiter: e.Limiter(),
-		pageLocks:   passthrough.PageTurns{Gate: e.Gate(), Telemetry: e.Telemetry()},
+		pageLocks:   passthrough.PageLocks{Gate: e.Gate(), Telemetry: e.Telemetry()},
 		bodyTimeout: 30 * time.Second, responseTimeout: 30 * time.Second, pageTimeout: 2 * time.Minute,
 		proxies: make(map[config.Upstream]*passthrough.ReverseProxy),
 	}
@@ -141,8 +141,8 @@ func (h *Handler) passThrough(w http.ResponseWriter, req *http.Request, t *table
 		return
 	}
 	defer h.unauthenticated.Leave()
-	response.Turn = h.pageLocks.Await(req, t.Config)
-	defer response.Turn.End()
+	response.Lock = h.pageLocks.Await(req, t.Config)
+	defer response.Lock.End()
 	if h.tel.Tracing() {
 		req = req.WithContext(ctx)
 	}

@@ -194,7 +194,7 @@ func (r *presetRig) signer(name string) *verify.Verifier {
 	c := r.load("namespace: shop\n" + r.yaml)
 	var signs *verify.Verifier
 	c.Routes[0].Verifier, signs = standIn(r.t, r.route.Preset.Verify, map[string]string{"topic_arn": r.route.Preset.Params["topic_arn"].Example})
-	if err := r.handler.Reload(c); err != nil {
+	if err := r.engine.Reload(c); err != nil {
 		r.t.Fatal(err)
 	}
 	return signs

@@ -95,7 +95,7 @@ func testWebSocketGoesThroughWholeHandler(t *testing.T, route string) {
 	c.until(t, "\r\n\r\nhello")
 	c.say("ping\xff")
 	c.until(t, "ping\xff")
-	if n, _ := r.handler.InFlight(); n != 0 {
+	if n, _ := r.engine.InFlight(); n != 0 {
 		t.Errorf("%d deliveries are in flight", n)
 	}
 	r.handler.Cut()

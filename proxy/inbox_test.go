@@ -106,7 +106,7 @@ func TestInboxSignsAnewAndFindsARenamedRoute(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", "/old", "inbox", secret))
 	began := time.Now()
 	r.expect(r.post("/old?a=b", body, "Stripe-Signature", stripeSignature(secret, body, began.Add(-2*time.Minute))), 200, "accepted")
-	if err := r.handler.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", "/stripe/webhook", "enforce", secret))); err != nil {
+	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", "/stripe/webhook", "enforce", secret))); err != nil {
 		t.Fatal(err)
 	}
 	r.expect(r.stripe(body), 200, "accepted")
@@ -132,7 +132,7 @@ func TestStoredEventThatItsRouteWouldNotTake(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, c.before))
 			r.expect(r.post("/hooks/a", `[{"id":"e"},{"id":"f"}]`), 200, "accepted")
-			if err := r.handler.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, c.after))); err != nil {
+			if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, c.after))); err != nil {
 				t.Fatal(err)
 			}
 			r.inbox.Start()
@@ -161,7 +161,7 @@ func TestRenamedRouteKeepsTheOrder(t *testing.T) {
 	const route = "store_timeout: 20s\nroutes:\n  %s: {path: /stripe/webhook, provider: stripe, mode: inbox, order: arrival, turn: {key: {json: /of}}, secrets: %s}\n"
 	r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", secret))
 	r.expect(r.stripe(`{"id":"evt_1","of":"x"}`), 200, "accepted")
-	if err := r.handler.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", secret+", scope: stripe"))); err != nil {
+	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", secret+", scope: stripe"))); err != nil {
 		t.Fatal(err)
 	}
 	r.expect(r.stripe(`{"id":"evt_2","of":"x"}`), 200, "accepted")
@@ -271,7 +271,7 @@ func TestInboxSignsNothingThatWasNeverVerified(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "verify: {none: true}, key: {json: /id}"))
 	r.expect(r.post("/stripe/webhook", `{"id":"evt_forged"}`), 200, "accepted")
 	r.expect(r.stripe(`{"id":"evt_1"}`), 200, "accepted")
-	if err := r.handler.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "provider: stripe, secrets: "+secret))); err != nil {
+	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "provider: stripe, secrets: "+secret))); err != nil {
 		t.Fatal(err)
 	}
 	r.inbox.Start()

@@ -190,7 +190,7 @@ func testDefaults(t *testing.T, schemes map[string]string) {
 		"routes: {acme: {path: /a, provider: vercel, key: {json: /id}, secrets: " + secret + "}}\n": "refuse",
 	} {
 		r := newRig(t, newApp(t), newMem(), stripeRoute)
-		if route := r.load(yaml).Routes[0]; route.OnMismatch != want {
+		if route := r.load(yaml).Routes[0]; string(route.OnMismatch) != want {
 			t.Errorf("%s\n%s, want %s", yaml, route.OnMismatch, want)
 		}
 	}

@@ -9,75 +9,77 @@ import (
 	"time"
 
 	"oncegate/delivery"
+	"oncegate/engine"
+	"oncegate/engine/problem"
 	"oncegate/keyextract"
 	"oncegate/lock"
 	"oncegate/proxy/internal/passthrough"
-	"oncegate/engine/problem"
 	"oncegate/telemetry/outcome"
 	"oncegate/transport/clientconn"
 	"oncegate/transport/inflight"
 )
 
-// observe passes a delivery on as if there were no route, and notes what it saw
-// go by.
-func (h *Handler) observe(ctx context.Context, x *exchange, out *outcome.Outcome) {
-	if !h.strangers.Enter(ctx) {
-		refused := refuse(inflight.ErrOverload)
-		refused.note(out, x.route)
-		_ = refused.write(x.w, x.req.Method, x.route) // a refusal never breaks off
+// observe passes a delivery through as if there were no route, and reports what enforcing
+// would have done.
+func (x *exchange) observe(ctx context.Context) {
+	h, out := x.h, &x.report
+	if !h.unauthenticated.Enter(ctx) {
+		result := engine.Reject(inflight.ErrOverload)
+		x.request.Note(result)
+		x.writeRejection(result)
 		return
 	}
-	defer h.strangers.Leave()
-	x.w.Timeout = h.pageTime // as if there were no route
-	seen := &observedBody{ReadCloser: x.req.Body, limiter: &h.limiter, length: x.req.ContentLength, most: x.route.MaxBody}
+	defer h.unauthenticated.Leave()
+	x.w.Timeout = h.pageTimeout // as if there were no route
+	seen := &observedBody{ReadCloser: x.req.Body, limiter: h.limiter, length: x.req.ContentLength, limit: x.route.MaxBody}
 	var body io.ReadCloser = seen
 	if x.req.ContentLength == 0 {
 		body = http.NoBody
 	}
-	defer func() { // also when an answer that broke off ends the handler
+	defer func() { // also runs if a broken response aborts the handler
 		whole, ok := seen.end()
-		err := admit(x.route.Route, headOf(x.req))
-		if err == nil && seen.large() {
+		err := checkHead(x.route.Route, headOf(x.req))
+		if err == nil && seen.tooLarge() {
 			err = problem.ErrTooLarge
 		}
 		switch {
 		case err != nil:
-			noteRefusal(out, x.route, err)
+			noteRejection(out, x.route, err)
 		case ok:
-			h.look(ctx, x, whole, out)
+			x.inspectObserved(ctx, whole)
 		default:
 			out.Detail = "the body was not seen whole"
 		}
-		seen.giveBack()
+		seen.release()
 	}()
-	x.forwardAsIs(ctx, body, out)
+	x.forwardAsIs(ctx, body)
 }
 
-// forwardAsIs takes a delivery along the way of all other traffic.
-func (x *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser, out *outcome.Outcome) {
+// forwardAsIs streams the delivery to the app like any pass-through request.
+func (x *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser) {
 	req := x.req.WithContext(ctx)
 	req.Body = body
-	to := x.route.pages
-	paced := clientconn.NewPacedBody(x.w, req, to.Pace(x.table.config))
+	to := x.table.proxies[x.route.Upstream]
+	paced := clientconn.NewPacedBody(x.w, req, to.Pace(x.table.Config))
 	req.Header = x.req.Header.Clone()
-	req.Header.Del("Upgrade") // nobody leaves the ways of a route
+	req.Header.Del("Upgrade") // an upgraded connection could bypass the route
 	w := &passthrough.StatusWriter{ResponseWriter: x.w, Result: outcome.Observed, Final: !req.ProtoAtLeast(1, 1)}
 	defer func() {
-		out.Result, out.Status, out.Error = w.Result, w.Status, w.Class
+		x.report.Result, x.report.Status, x.report.Error = w.Result, w.Status, w.Class
 	}()
-	guarded, err := x.table.routes.Guard(lookedUp(req, req.RequestURI), req.Body, enforced)
-	if err != nil { // an observed route is no way round an enforced one
+	guarded, err := x.table.Routes.Guard(routingRequest(req, req.RequestURI), req.Body, enforced)
+	if err != nil { // an observed route must not be a bypass for an enforced one
 		paced.End()
-		passthrough.Refuse(w, errors.Join(problem.ErrTarget, err))
+		passthrough.Reject(w, errors.Join(problem.ErrTarget, err))
 		return
 	}
 	req.Body = guarded
-	to.Serve(w, req, x.table.config, paced)
+	to.Serve(w, req, x.table.Config, paced)
 }
 
-// look notes what enforcing would have made of a delivery.
-func (h *Handler) look(ctx context.Context, x *exchange, body []byte, out *outcome.Outcome) {
-	r := x.route
+// inspectObserved inspects a delivery after it has been forwarded.
+func (x *exchange) inspectObserved(ctx context.Context, body []byte) {
+	h, r, out := x.h, x.route, &x.report
 	d := delivery.Of(x.req, body, x.arrived, x.remote)
 	var taken int64
 	d.Grow = func(n int64) error {
@@ -88,23 +90,23 @@ func (h *Handler) look(ctx context.Context, x *exchange, body []byte, out *outco
 		return nil
 	}
 	defer func() { h.limiter.GiveBack(taken) }()
-	j := judge(context.WithoutCancel(ctx), r.Route, d, r.Verifier)
-	out.Verified = j.voucher == bySignature
-	if j.err != nil {
-		noteRefusal(out, r, j.err)
+	in := inspect(context.WithoutCancel(ctx), r.Route, d, r.Verifier)
+	out.Verified = in.auth == authSignature
+	if in.err != nil {
+		noteRejection(out, r, in.err)
 		return
 	}
-	if len(j.values.Keys) == 0 {
+	if len(in.values.Keys) == 0 {
 		return // a handshake, or the route has no key
 	}
-	out.Key, out.MoreKeys = j.values.Keys[0], j.values.Keys[1:]
-	out.Payload, out.Unproven = r.payload(d), r.Verifier == nil
-	h.seen.compare(out, r, j.values)
+	out.Key, out.MoreKeys = in.values.Keys[0], in.values.Keys[1:]
+	out.Payload, out.Unproven = r.PayloadDigest(d), r.Verifier == nil
+	h.sightings.compare(out, r, in.values)
 }
 
-// compare notes whether a delivery is a duplicate: a batch is where nothing of
-// it is new; and whether one of its events came before with another payload.
-func (s *sightings) compare(out *outcome.Outcome, r *route, values keyextract.Values) {
+// compare reports whether the delivery is a duplicate, and whether one of its events came
+// earlier with a different payload. A batch is a duplicate if none of its events is new.
+func (s *sightings) compare(out *outcome.Outcome, r *engine.Route, values keyextract.Values) {
 	var oldest time.Duration
 	out.Duplicate, out.WouldReplay, out.Tags = true, true, values.Tags
 	done := r.Succeeds(out.Status)
@@ -113,33 +115,34 @@ func (s *sightings) compare(out *outcome.Outcome, r *route, values keyextract.Va
 		if values.Sums != nil {
 			payload = values.Sums[i]
 		}
-		before, again := s.note(lock.KeyOf(r.namespace, r.Scope, key), payload, done)
+		before, again := s.note(r.ClaimKey(key), payload, done)
 		out.Duplicate = out.Duplicate && again
-		taken := before.taken != lock.Digest{}
-		out.WouldReplay = out.WouldReplay && taken
-		out.Differs = out.Differs || taken && before.taken != payload
+		accepted := before.accepted != lock.Digest{}
+		out.WouldReplay = out.WouldReplay && accepted
+		out.Differs = out.Differs || accepted && before.accepted != payload
 		if again {
 			oldest = max(oldest, time.Since(before.at))
 		}
 	}
-	noteMismatch(out, r.Route, lock.Replay, values.Torn)
+	out.Differs = out.Differs || values.Torn
+	r.NoteMismatch(out, lock.Replay)
 	if out.Duplicate {
 		out.Age = oldest
 	}
 }
 
-// errNoSpare: what is only watched is looked at as far as there is room to spare.
+// errNoSpare means that an observed delivery could not be inspected with the spare capacity.
 var errNoSpare = errors.New("no room to spare for a look at it")
 
-// noteRefusal notes what enforcing would have refused a delivery for.
-func noteRefusal(out *outcome.Outcome, r *route, err error) {
+// noteRejection reports why an enforced route would have rejected the delivery.
+func noteRejection(out *outcome.Outcome, r *engine.Route, err error) {
 	if errors.Is(err, errNoSpare) {
-		out.Detail = errNoSpare.Error() // which says nothing of the delivery
+		out.Detail = errNoSpare.Error() // not a finding about the delivery
 		return
 	}
 	row := problem.Of(err)
 	if !row.ForwardsOn(r.Route) {
-		out.Refusal = row.Word
+		out.Refusal = row.Outcome
 	}
 	if out.Error == outcome.ErrorNone {
 		out.Error = row.Class
@@ -147,20 +150,19 @@ func noteRefusal(out *outcome.Outcome, r *route, err error) {
 	out.Detail = err.Error()
 }
 
-// An observedBody is a body that keeps what is read of it, as far as there is room to
-// spare.
+// An observedBody keeps a copy of what is read from it, as long as there is spare capacity.
 type observedBody struct {
 	io.ReadCloser
-	limiter      *inflight.Limiter
-	length, most int64
+	limiter       *inflight.Limiter
+	length, limit int64
 
-	// An exchange may be over while the body is still being read.
-	mu   sync.Mutex // guards what follows
-	body []byte
-	room int64
-	read int64 // bytes, kept or not
-	lost bool  // nothing is kept any more
-	eof  bool
+	// The exchange may end while another goroutine is still reading the body.
+	mu       sync.Mutex // guards the fields below
+	body     []byte
+	reserved int64
+	read     int64 // all bytes read, whether copied or not
+	stopped  bool  // no more data is copied
+	eof      bool
 }
 
 func (w *observedBody) Read(b []byte) (int, error) {
@@ -170,82 +172,81 @@ func (w *observedBody) Read(b []byte) (int, error) {
 	w.eof = w.eof || err == io.EOF
 	w.read += int64(n)
 	switch {
-	case w.lost:
-	case int64(len(w.body)+n) > w.most, !w.makeRoom(len(w.body) + n):
-		w.lose()
+	case w.stopped:
+	case int64(len(w.body)+n) > w.limit, !w.grow(len(w.body) + n):
+		w.discard()
 	default:
 		w.body = append(w.body, b[:n]...)
 	}
 	return n, err
 }
 
-// makeRoom makes the body able to grow to size.
-func (w *observedBody) makeRoom(size int) bool {
+// grow makes sure that the copy can hold size bytes. It returns false if there is no capacity.
+func (w *observedBody) grow(size int) bool {
 	if size <= cap(w.body) {
 		return true
 	}
-	size = max(size, 2*cap(w.body), firstRoom)
+	size = max(size, 2*cap(w.body), initialBuffer)
 	if !w.limiter.Take(int64(size - cap(w.body))) {
 		return false
 	}
-	w.room += int64(size - cap(w.body))
+	w.reserved += int64(size - cap(w.body))
 	w.body = append(make([]byte, 0, size), w.body...)
 	return true
 }
 
-func (w *observedBody) lose() {
-	w.limiter.GiveBack(w.room)
-	w.lost, w.body, w.room = true, nil, 0
+func (w *observedBody) discard() {
+	w.limiter.GiveBack(w.reserved)
+	w.stopped, w.body, w.reserved = true, nil, 0
 }
 
-// end ends the keeping, and returns the body if it was seen whole.
+// end stops copying. It returns the copy, and whether that is the whole body.
 func (w *observedBody) end() (body []byte, whole bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	whole = !w.lost && (w.eof || int64(len(w.body)) == w.length)
-	w.lost = true
+	whole = !w.stopped && (w.eof || int64(len(w.body)) == w.length)
+	w.stopped = true
 	return w.body, whole
 }
 
-// large reports whether more has come than the route takes.
-func (w *observedBody) large() bool {
+// tooLarge reports whether the body exceeded the route's limit.
+func (w *observedBody) tooLarge() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.read > w.most
+	return w.read > w.limit
 }
 
-// giveBack gives back the room of a body that has been looked at.
-func (w *observedBody) giveBack() {
+// release discards the copy and releases its capacity.
+func (w *observedBody) release() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lose()
+	w.discard()
 }
 
-// maxSeen bounds the memory of observed events.
-const maxSeen = 1 << 16
+// maxSightings is the number of observed events that are remembered.
+const maxSightings = 1 << 16
 
-// sightings remember when observed events were seen first: the last maxSeen of
-// them. They are safe for concurrent use.
+// sightings remembers the most recent observed events. It is safe for concurrent use.
 type sightings struct {
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex // guards the fields below
 	first map[lock.Key]sighting
-	order []lock.Key // a ring
+	order []lock.Key // a ring buffer, for evicting the oldest
 	next  int
 }
 
-// A sighting is when an event was first seen, and what was said of it when the app
-// took it; zero: it has not yet.
+// A sighting records when an event was first seen, and the digest of the payload that the
+// app accepted. The digest is zero until the app has accepted the event.
 type sighting struct {
-	at    time.Time
-	taken lock.Digest
+	at       time.Time
+	accepted lock.Digest
 }
 
-// note remembers an event. It returns what was known of it before, if anything was.
-func (s *sightings) note(k lock.Key, payload lock.Digest, taken bool) (before sighting, again bool) {
+// note records an event, and returns the earlier sighting if there is one.
+func (s *sightings) note(k lock.Key, payload lock.Digest, accepted bool) (before sighting, again bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if first, ok := s.first[k]; ok {
-		if first.taken == (lock.Digest{}) && taken {
+		if first.accepted == (lock.Digest{}) && accepted {
 			s.first[k] = sighting{first.at, payload}
 		}
 		return first, true
@@ -253,14 +254,14 @@ func (s *sightings) note(k lock.Key, payload lock.Digest, taken bool) (before si
 	if s.first == nil {
 		s.first = make(map[lock.Key]sighting)
 	}
-	if len(s.order) < maxSeen {
+	if len(s.order) < maxSightings {
 		s.order = append(s.order, k)
 	} else {
 		delete(s.first, s.order[s.next])
 		s.order[s.next] = k
-		s.next = (s.next + 1) % maxSeen
+		s.next = (s.next + 1) % maxSightings
 	}
-	if !taken {
+	if !accepted {
 		payload = lock.Digest{}
 	}
 	s.first[k] = sighting{time.Now(), payload}

@@ -55,8 +55,8 @@ func TestObserve(t *testing.T) {
 			c := r.dial()
 			c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nContent-Length: 900000\r\n\r\n" + strings.Repeat("x", 100<<10))
 		}
-		eventually(t, func() bool { _, bytes := r.handler.InFlight(); return bytes > 64<<10 })
-		if _, bytes := r.handler.InFlight(); bytes > 256<<10 {
+		eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes > 64<<10 })
+		if _, bytes := r.engine.InFlight(); bytes > 256<<10 {
 			t.Errorf("what is only watched takes %d bytes of 1 MiB", bytes)
 		}
 		r.expect(r.stripe(fmt.Sprintf(`{"id":"evt_1","x":%q}`, strings.Repeat("x", 200<<10))), 200, "fresh")
@@ -230,7 +230,7 @@ func TestReload(t *testing.T) {
 		first := r.later(r.acme(`{"id":"evt_1"}`))
 		<-arrived
 		r.url = other.URL
-		if err := r.handler.Reload(r.load("namespace: shop\nmax_answer: 0\nroutes:\n  new: {path: /new, verify: none, key: [{json: /id}]}\n")); err != nil {
+		if err := r.engine.Reload(r.load("namespace: shop\nmax_answer: 0\nroutes:\n  new: {path: /new, verify: none, key: [{json: /id}]}\n")); err != nil {
 			t.Fatal(err)
 		}
 		r.expect(r.post("/hooks/acme", "{}"), 200, "")
@@ -243,7 +243,7 @@ func TestReload(t *testing.T) {
 			t.Errorf("the attempt that was under way: %d %q %q", a.status, a.result, a.body)
 		}
 		r.url = r.app.URL
-		if err := r.handler.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID))); err != nil {
+		if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID))); err != nil {
 			t.Fatal(err)
 		}
 		if a := r.expect(r.acme(`{"id":"evt_1"}`), 200, "replay"); a.body != "held" {

@@ -203,7 +203,7 @@ func TestOlderIsDiscarded(t *testing.T) {
 func TestValuesOfAnotherRuleAreNotCompared(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), shopifyOrders("discard"))
 	reload := func(old, with string) {
-		if err := r.handler.Reload(r.load("namespace: shop\n" + strings.Replace(shopifyOrders("discard"), old, with, 1))); err != nil {
+		if err := r.engine.Reload(r.load("namespace: shop\n" + strings.Replace(shopifyOrders("discard"), old, with, 1))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -250,7 +250,7 @@ func TestOlderIsHeldUntilRerun(t *testing.T) {
 	r.hits(1)
 	held := r.because(lock.ReasonOlder)[0]
 	decided := decision.Decide(t.Context(), r.store, []decision.Decision{{Verb: decision.Rerun, Key: held.Key, Version: held.Version, Who: "root", Why: "wanted"}})[0]
-	out, err := r.handler.Rerun(t.Context(), "shopify", unsealed(t, decided.Record.Request))
+	out, err := r.engine.Rerun(t.Context(), "shopify", unsealed(t, decided.Record.Request))
 	if decided.Err != nil || err != nil || out.Result != "fresh" || r.app.last(t).header.Get("Oncegate-Older") != "true" {
 		t.Errorf("rerun: %v, %v, %s", decided.Err, err, out.Result)
 	}

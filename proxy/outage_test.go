@@ -182,7 +182,7 @@ func testWhatThisProcessKnowsToBeDoneIsNotForwarded(t *testing.T) {
 			r.inFlight(2)
 			s.fail(refused)
 			third := r.later(r.acme(body))
-			eventually(t, func() bool { n, _ := r.handler.InFlight(); return n == 3 || len(third) > 0 })
+			eventually(t, func() bool { n, _ := r.engine.InFlight(); return n == 3 || len(third) > 0 })
 			release()
 			if a := <-first; a.status != 200 || a.result != "fresh" {
 				t.Errorf("the first: %d %q", a.status, a.result)
@@ -274,7 +274,7 @@ func testDeliveriesInFlightAreCountedUntilTheirAttemptsEnd(t *testing.T) {
 	r.expect(r.acme(`{"id":"evt_9"}`), 503, "overload")
 	r.expect(r.post("/hooks/acme", "{}"), 401, "unverified") // a stranger takes no room
 	r.hits(3)
-	if n, bytes := r.handler.InFlight(); n != 3 || bytes < 3*14 {
+	if n, bytes := r.engine.InFlight(); n != 3 || bytes < 3*14 {
 		t.Errorf("in flight are %d deliveries of %d bytes", n, bytes)
 	}
 	release()
@@ -289,7 +289,7 @@ func testBytesInFlightAreCountedAsTheyCome(t *testing.T) {
 		c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, "x") + "\r\nContent-Length: 1000000\r\n\r\n")
 	}
 	r.inFlight(20)
-	if _, bytes := r.handler.InFlight(); bytes > 20*8<<10 {
+	if _, bytes := r.engine.InFlight(); bytes > 20*8<<10 {
 		t.Errorf("%d bytes are held for bodies that have not come", bytes)
 	}
 	r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")

@@ -18,7 +18,7 @@ func (r *rig) reopenRefused(bodies ...string) (keys []string) {
 	for _, body := range bodies {
 		m := messageOf(body)
 		m.Delivery.Header.Del(delivery.MessageHeader)
-		if stored, err := r.handler.Park(r.t.Context(), m, true); !stored {
+		if stored, err := r.messages.Park(r.t.Context(), m, true); !stored {
 			r.t.Fatal(body, err)
 		}
 	}
@@ -71,7 +71,7 @@ func TestReopenedMessageWaitsWhileItsEventRuns(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer release()
-	running.Go(func() { r.handler.Consume(t.Context(), messageOf(`{"id":"a"}`)) })
+	running.Go(func() { r.messages.Consume(t.Context(), messageOf(`{"id":"a"}`)) })
 	<-arrived
 	if c := r.becomes("enrol", r.reopenRefused(`{"id":"a"}`)[0], lock.StateAccepted); c.Request == nil || c.Tries != 0 {
 		t.Errorf("%+v", c)

@@ -35,9 +35,9 @@ func TestRerunOfABatch(t *testing.T) {
 func (r *rig) rerunAll(n int) []admin.Outcome {
 	r.t.Helper()
 	desk := &admin.Desk{
-		Store: r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.handler.CanRerun,
+		Store: r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.engine.CanRerun,
 		Rerun: func(ctx context.Context, scope string, request []byte) (admin.Run, error) {
-			out, err := r.handler.Rerun(ctx, scope, request)
+			out, err := r.engine.Rerun(ctx, scope, request)
 			return admin.Run{Result: string(out.Result)}, err
 		},
 	}

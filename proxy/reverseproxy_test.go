@@ -213,7 +213,7 @@ func TestPassIsSentOnce(t *testing.T) {
 			if n := len(rig.seen()); n != 2 {
 				t.Fatalf("the app read %d requests, want the first and one more", n)
 			}
-			if r := rig.reports(); len(r) != 1 || problem.Of(r[0]).Word != outcome.Unknown {
+			if r := rig.reports(); len(r) != 1 || problem.Of(r[0]).Outcome != outcome.Unknown {
 				t.Fatalf("reported: %v", r)
 			}
 		})
@@ -272,7 +272,7 @@ func TestPassUnreachable(t *testing.T) {
 	if resp.StatusCode != 502 || doc.Status != 502 || doc.Type != "about:blank" || doc.Result != "unreached" {
 		t.Fatalf("got %d %s", resp.StatusCode, body)
 	}
-	if r := rig.reports(); len(r) != 1 || problem.Of(r[0]).Word != outcome.Unreached {
+	if r := rig.reports(); len(r) != 1 || problem.Of(r[0]).Outcome != outcome.Unreached {
 		t.Fatalf("reported: %v", r)
 	}
 	// The body was not read: the server must not come upon it as the next request.

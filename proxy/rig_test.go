@@ -23,11 +23,13 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/engine"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 	"oncegate/lock/batcher"
 	"oncegate/lock/memlock"
 	"oncegate/proxy"
+	"oncegate/queue/consume"
 	"oncegate/queue/inbox"
 	"oncegate/telemetry"
 	"oncegate/telemetry/deliverylog"
@@ -35,17 +37,19 @@ import (
 
 // A rig is oncegate in front of an app.
 type rig struct {
-	t       testing.TB
-	app     *app
-	store   store
-	gate    *lock.Gate
-	inbox   *inbox.Inbox // whose workers a test starts
-	handler *proxy.Handler
-	tel     *telemetry.Telemetry
-	front   *proxy.Server
-	log     *lockedBuffer
-	kept    *evidenceStore
-	url     string // of the app
+	t        testing.TB
+	app      *app
+	store    store
+	gate     *lock.Gate
+	inbox    *inbox.Inbox // whose workers a test starts
+	engine   *engine.Engine
+	messages consume.Handler
+	handler  *proxy.Handler
+	tel      *telemetry.Telemetry
+	front    *proxy.Server
+	log      *lockedBuffer
+	kept     *evidenceStore
+	url      string // of the app
 }
 
 // newRig starts a rig in front of a. The YAML holds top-level settings and
@@ -69,10 +73,13 @@ func startRig(t testing.TB, url string, s store, yaml string) *rig {
 	}
 	r.gate = lock.NewGate(batcher.New(s, c.StoreTimeout), lock.Options{StoreTimeout: c.StoreTimeout, Observe: r.tel.Claim})
 	r.inbox = inbox.New(inbox.Options{Gate: r.gate, Store: s, Namespace: c.Namespace, Log: logger})
-	r.handler, err = proxy.New(proxy.Options{Config: c, Gate: r.gate, Inbox: r.inbox, Telemetry: r.tel, Log: logger})
+	r.engine, err = engine.New(engine.Options{Config: c, Gate: r.gate, Inbox: r.inbox, Telemetry: r.tel, Log: logger})
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.inbox.Attach(r.engine)
+	r.messages = consume.NewHandler(r.engine)
+	r.handler = proxy.New(proxy.Options{Engine: r.engine, Log: logger})
 	r.front = proxy.StartServer(t, r.handler, r.log)
 	t.Cleanup(func() {
 		r.inbox.Stop()
@@ -80,10 +87,11 @@ func startRig(t testing.TB, url string, s store, yaml string) *rig {
 		r.front.Close()
 		_ = r.gate.Close(context.Background()) // a test may leave the store out of reach
 		r.inbox.Wait()
-		if err := r.handler.Close(); err != nil {
+		r.handler.Close()
+		if err := r.engine.Close(); err != nil {
 			t.Error(err)
 		}
-		if n, bytes := r.handler.InFlight(); n != 0 || bytes != 0 {
+		if n, bytes := r.engine.InFlight(); n != 0 || bytes != 0 {
 			t.Errorf("%d deliveries and %d bytes are left in flight", n, bytes)
 		}
 		if strings.Contains(r.log.String(), "panic") {
@@ -153,7 +161,7 @@ func (r *rig) counts(series string) string {
 // inFlight waits until n deliveries are in flight.
 func (r *rig) inFlight(n int64) {
 	r.t.Helper()
-	eventually(r.t, func() bool { got, _ := r.handler.InFlight(); return got == n })
+	eventually(r.t, func() bool { got, _ := r.engine.InFlight(); return got == n })
 }
 
 // eventually waits until something holds.

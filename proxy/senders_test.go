@@ -47,7 +47,7 @@ func testPersonRunsItAgainThreeTimes(t *testing.T) {
 		if reported[0].Err != nil {
 			t.Fatal(reported[0].Err)
 		}
-		out, err := r.handler.Rerun(t.Context(), "acme", unsealed(t, reported[0].Record.Request))
+		out, err := r.engine.Rerun(t.Context(), "acme", unsealed(t, reported[0].Record.Request))
 		if err != nil || out.Status != 200 || out.Attempt != attempt {
 			t.Errorf("attempt %d: %+v, %v", attempt, out, err)
 		}

@@ -42,7 +42,7 @@ func TestTheShop(t *testing.T) {
 		if route.Name == "paypal" {
 			route.Verifier, sign = standIn(t, route.Preset.Verify, map[string]string{"webhook_id": "9XL90610J3647323C"})
 		}
-		if err := r.handler.Reload(c); err != nil {
+		if err := r.engine.Reload(c); err != nil {
 			t.Fatal(err)
 		}
 		d := &delivery.Delivery{Method: "POST", Target: route.Path, Header: http.Header{}, Body: []byte(`{"account":{"id":"a"},"event":{"id":"e"}}`)}

@@ -62,7 +62,7 @@ func TestTokensAreNotKept(t *testing.T) {
 			if !strings.Contains(text, "seen") || !strings.Contains(text, "evt_1") && c.kind == "" {
 				t.Errorf("too much is gone: %s", text)
 			}
-			if _, err := r.handler.CanRerun(r.claim("acme").Key, request); (err == nil) != c.rerun {
+			if _, err := r.engine.CanRerun(r.claim("acme").Key, request); (err == nil) != c.rerun {
 				t.Errorf("can be sent again: %v", err)
 			}
 			if c.rerun {
@@ -81,7 +81,7 @@ func (r *rig) wantRerun(t *testing.T, key lock.Key) {
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	if out, err := r.handler.Rerun(t.Context(), "acme", unsealed(t, reported[0].Record.Request)); err != nil || out.Status != 200 {
+	if out, err := r.engine.Rerun(t.Context(), "acme", unsealed(t, reported[0].Record.Request)); err != nil || out.Status != 200 {
 		t.Errorf("%+v, %v", out, err)
 	}
 	r.hits(2)

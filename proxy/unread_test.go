@@ -32,7 +32,7 @@ func (r *rig) stall(n, announced int, sent string) (all []*wire) {
 
 func (r *rig) unread(n int64) {
 	r.t.Helper()
-	eventually(r.t, func() bool { got, _ := r.handler.Unread(); return got == n })
+	eventually(r.t, func() bool { got, _ := r.engine.Unread(); return got == n })
 }
 
 func (r *rig) dropped(n int) {
@@ -89,14 +89,14 @@ func testStrangersHoldAllBytesOfWhoIsBeingRead(t *testing.T) {
 		if i > 0 {
 			r.dropped(i)
 		}
-		eventually(t, func() bool { _, bytes := r.handler.Unread(); return bytes > 16<<10 })
+		eventually(t, func() bool { _, bytes := r.engine.Unread(); return bytes > 16<<10 })
 	}
 	for i := range 3 {
 		r.forged()
 		body := fmt.Sprintf(`{"id":"evt_%d","x":"%s"}`, i, strings.Repeat("x", 20<<10))
 		r.expect(r.acme(body), 200, "fresh")
 	}
-	if _, bytes := r.handler.Unread(); bytes > 32<<10 {
+	if _, bytes := r.engine.Unread(); bytes > 32<<10 {
 		t.Errorf("%d bytes are held of the unread, of 32 KiB", bytes)
 	}
 }

@@ -120,7 +120,7 @@ func testThreeUploads(t *testing.T, start func(t *testing.T, more string) *rig, 
 		c.say(uploadHead + framed[:100<<10])
 		stalled = append(stalled, c)
 	}
-	eventually(t, func() bool { _, bytes := r.handler.InFlight(); return bytes+r.handler.OnDisk() >= 300<<10 })
+	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() >= 300<<10 })
 	for i := range 3 {
 		r.expect(r.post("/page", "abc"), 200, "")
 		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
@@ -135,7 +135,7 @@ func testThreeUploads(t *testing.T, start func(t *testing.T, more string) *rig, 
 	}
 	stalled[1].Close()
 	stalled[2].Close()
-	eventually(t, func() bool { _, bytes := r.handler.InFlight(); return bytes+r.handler.OnDisk() == 0 })
+	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() == 0 })
 	if n := runs() - before; n != 7 {
 		t.Errorf("the app ran %d times, want 7: who leaves in the middle is nothing to it", n)
 	}
@@ -145,7 +145,7 @@ func testNoMoreOnDiskThanMayBe(t *testing.T, start func(t *testing.T, more strin
 	r := start(t, "client_body_temp_size: 4MiB\n")
 	first := r.dial()
 	first.say(uploadHead + long(body)[:5<<19])
-	eventually(t, func() bool { return r.handler.OnDisk() >= 2<<20 })
+	eventually(t, func() bool { return r.engine.OnDisk() >= 2<<20 })
 	second := r.dial()
 	second.say(uploadHead + long(body))
 	if s := second.record(t); s.status != 503 || s.result != "overload" || s.header.Get("Retry-After") == "" {

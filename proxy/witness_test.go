@@ -90,17 +90,17 @@ func testAfterReload(t *testing.T, newWitnessed func(t *testing.T, says *atomic.
 	var says atomic.Int32
 	says.Store(200)
 	r := newWitnessed(t, &says, "")
-	before := r.handler.Witnessed()["acme"]
-	if err := r.handler.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID+"\non_unknown: witness\nwitness: {with: {e: {json: /id}}, http: \"http://127.0.0.1:1/{e}\"}"))); err != nil {
+	before := r.engine.Witnessed()["acme"]
+	if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID+"\non_unknown: witness\nwitness: {with: {e: {json: /id}}, http: \"http://127.0.0.1:1/{e}\"}"))); err != nil {
 		t.Fatal(err)
 	}
-	if after := r.handler.Witnessed()["acme"]; after == nil || after.Witness == before.Witness {
+	if after := r.engine.Witnessed()["acme"]; after == nil || after.Witness == before.Witness {
 		t.Error("the new rules are not asked")
 	}
-	if err := r.handler.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID))); err != nil {
+	if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID))); err != nil {
 		t.Fatal(err)
 	}
-	if len(r.handler.Witnessed()) != 0 {
+	if len(r.engine.Witnessed()) != 0 {
 		t.Error("a witness is asked that the route does not have any more")
 	}
 }

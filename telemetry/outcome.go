@@ -8,12 +8,9 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
 
+	"oncegate/lock"
 	"oncegate/telemetry/outcome"
 )
-
-// stateUnknown is the state after which an event may have run: a person wants to
-// know, whatever the app's answer was.
-const stateUnknown = "unknown"
 
 // Record is the one sink: from o it makes the attributes of the span in ctx, the
 // metrics, the log line and the evidence. It waits for no exporter. Evidence keeps o's
@@ -109,7 +106,7 @@ func attributes(o *outcome.Outcome) []attribute.KeyValue {
 // print writes the log line.
 func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.SpanContext) {
 	level := levelOf(o.Result)
-	if o.SecondRun || o.Mismatch || o.State == stateUnknown {
+	if o.SecondRun || o.Mismatch || o.State == lock.StateUnknown {
 		level = max(level, slog.LevelWarn)
 	}
 	if !t.log.Enabled(ctx, level) {
@@ -141,7 +138,9 @@ func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.Sp
 	number("status", o.Status)
 	text("key", outcome.Cut(o.Key))
 	number("attempt", o.Attempt)
-	text("state", o.State)
+	if o.State != lock.StateNone {
+		text("state", o.State.String())
+	}
 	text("provider", o.Provider)
 	if o.Scope != o.Route {
 		text("scope", o.Scope)

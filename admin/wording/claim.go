@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/admin"
+	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/telemetry/outcome"
 )
@@ -126,7 +127,7 @@ func Outlook(c *admin.Claim) (sentences []string) {
 }
 
 func next(c *admin.Claim) string {
-	policy := "Its policy is " + c.OnUnknown + ": "
+	policy := "Its policy is " + string(c.OnUnknown) + ": "
 	held := c.WaitingFor == admin.WaitsForOperator
 	switch {
 	case c.WaitingFor == "":
@@ -143,11 +144,11 @@ func next(c *admin.Claim) string {
 		return "Nothing happens until a person decides."
 	case c.State != lock.StateUnknown.String():
 		return "It runs when its sender comes again."
-	case c.OnUnknown == "hold":
+	case c.OnUnknown == config.UnknownHold:
 		return policy + "every delivery is refused until a person decides."
-	case c.OnUnknown == "witness" && held:
+	case c.OnUnknown == config.UnknownWitness && held:
 		return policy + "the witness is asked, and has not settled it; a person has to."
-	case c.OnUnknown == "witness":
+	case c.OnUnknown == config.UnknownWitness:
 		return policy + "the witness is asked whether the effect exists, and settles it."
 	case held && GivenUp(c):
 		return policy + "a delivery would run it again, but none will come; a person has to decide."

@@ -26,7 +26,7 @@ func nextInInbox(c *admin.Claim) string {
 	case c.DueAt != nil:
 		return "It became due " + both(*c.DueAt) + ", and goes when a worker is free, unless the inbox is paused or its breaker open."
 	case c.State == lock.StateUnknown.String():
-		return "Its policy is " + c.OnUnknown + ", and it stays in the inbox until a person decides."
+		return "Its policy is " + string(c.OnUnknown) + ", and it stays in the inbox until a person decides."
 	}
 	return "It stays in the inbox until a person decides."
 }

@@ -48,7 +48,7 @@ const figuresEvery = time.Minute
 // answer the figures stay what they were for a lease, and then there are none; store.up says so.
 func (s *service) startBackground(c *config.Config) {
 	o := lock.BackgroundOptions{
-		Namespace: c.Namespace, Policies: s.handler.Witnessed(), RetryWindows: retryWindows(c), FiguresEvery: figuresEvery, Figures: s.figures.set,
+		Namespace: c.Namespace, Policies: s.engine.Witnessed(), RetryWindows: retryWindows(c), FiguresEvery: figuresEvery, Figures: s.figures.set,
 	}
 	maps.Copy(o.Policies, s.claims.Policies())
 	for _, r := range c.RoutesAndQueues() {

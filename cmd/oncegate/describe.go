@@ -74,9 +74,9 @@ func ruleMeans(r *config.Route) string {
 	}
 	means := fmt.Sprintf("%s that agree in %s are one event, which runs once", what, strings.Join(r.Rules.KeyNames(), ", "))
 	switch r.OnMismatch {
-	case "refuse":
+	case config.MismatchReject:
 		return means + "; once it is done, another payload is refused (on_mismatch: refuse)"
-	case "run":
+	case config.MismatchRun:
 		return means + " for each payload (on_mismatch: run)"
 	}
 	return means + "; once it is done, another payload is answered as the first was and never reaches the app (on_mismatch: replay)"
@@ -109,9 +109,9 @@ func rerunnable(r *config.Route) string {
 		return "rerun: none, nothing is claimed"
 	case r.KeepsNoRequest():
 		return "rerun: none, no request is kept"
-	case r.Record == "full":
+	case r.Record == config.RecordFull:
 		return "rerun: all"
-	case r.Record == "none":
+	case r.Record == config.RecordNone:
 		return "rerun: what ended unknown"
 	}
 	return "rerun: until done"

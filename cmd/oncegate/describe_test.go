@@ -40,7 +40,7 @@ func TestWhatCanBeRunAgain(t *testing.T) {
 		{config.ModeObserve, "full", "rerun: none, nothing is claimed"},
 	} {
 		t.Run("U16 "+string(c.mode)+" "+c.record, func(t *testing.T) {
-			if got := rerunnable(&config.Route{Mode: c.mode, Record: c.record}); got != c.want {
+			if got := rerunnable(&config.Route{Mode: c.mode, Record: config.RecordPolicy(c.record)}); got != c.want {
 				t.Errorf("the start line says %q, want %q", got, c.want)
 			}
 		})

@@ -36,7 +36,7 @@ func (s *service) joinFleet(desk *admin.Desk) {
 		Host: cmp.Or(host, "unnamed"), Version: s.version, Counter: &s.fleet.counter, Log: s.log,
 		Routes: desk.RouteNames, Switched: s.switchOff, Refused: s.sharedSamples,
 		Load: func() fleet.Load {
-			inFlight, _ := s.handler.InFlight()
+			inFlight, _ := s.engine.InFlight()
 			return fleet.Load{
 				InFlight: inFlight, PendingWrites: int64(s.gate.Pending()), EvidenceDropped: s.recorder.Dropped(),
 				Queues: s.queues.Status(), Workers: s.inbox.Workers(),
@@ -80,7 +80,7 @@ func (s *service) leaveFleet() (wait func()) {
 func (s *service) serveBy(c *config.Config) error {
 	s.fleet.mu.Lock()
 	defer s.fleet.mu.Unlock()
-	if err := s.handler.Reload(c.WithRoutesOff(s.fleet.off)); err != nil {
+	if err := s.engine.Reload(c.WithRoutesOff(s.fleet.off)); err != nil {
 		return err
 	}
 	s.current.Store(c)
@@ -92,7 +92,7 @@ func (s *service) switchOff(routes []string) {
 	s.fleet.mu.Lock()
 	defer s.fleet.mu.Unlock()
 	s.fleet.off = routes
-	if err := s.handler.Reload(s.current.Load().WithRoutesOff(routes)); err != nil {
+	if err := s.engine.Reload(s.current.Load().WithRoutesOff(routes)); err != nil {
 		s.log.Error("routes could not be switched as an operator said", "off", routes, "error", err)
 		return
 	}

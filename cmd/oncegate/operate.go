@@ -41,9 +41,9 @@ func scopesOf(c *config.Config) (scopes []admin.Scope) {
 		scopes[i].Guarded = scopes[i].Guarded || r.HasGuard
 		scopes[i].Attempts = max(scopes[i].Attempts, r.Attempts)
 		switch r.OnUnknown {
-		case "hold":
+		case config.UnknownHold:
 			scopes[i].OnUnknown = lock.HoldUnknown
-		case "witness":
+		case config.UnknownWitness:
 			scopes[i].OnUnknown = lock.WitnessUnknown
 		}
 		if r.Rules != nil {
@@ -65,7 +65,7 @@ func (s *service) openAdmin(c *config.Config) {
 	if s.evidence != nil {
 		desk.Evidence = s.evidence
 	}
-	desk.Rerun, desk.Forwardable = s.rerun, s.handler.CanRerun
+	desk.Rerun, desk.Forwardable = s.rerun, s.engine.CanRerun
 	desk.Decided = s.decided
 	s.joinFleet(desk)
 	own, err := api.OwnToken(c.StateDir)
@@ -98,7 +98,7 @@ func hostsOf(address string) []string {
 
 // rerun forwards a kept request for an operator.
 func (s *service) rerun(ctx context.Context, scope string, request []byte) (admin.Run, error) {
-	out, err := s.handler.Rerun(ctx, scope, request)
+	out, err := s.engine.Rerun(ctx, scope, request)
 	return admin.Run{Result: string(out.Result), Attempt: out.Attempt, Status: out.Status}, err
 }
 

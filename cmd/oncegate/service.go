@@ -13,6 +13,7 @@ import (
 
 	"oncegate/admin/api"
 	"oncegate/config"
+	"oncegate/engine"
 	"oncegate/lock"
 	"oncegate/lock/batcher"
 	"oncegate/lock/journal"
@@ -47,6 +48,7 @@ type service struct {
 	journal *journal.Journal // nil where there can be none
 	gate    *lock.Gate
 	inbox   *inbox.Inbox
+	engine  *engine.Engine
 	handler *proxy.Handler
 	claims  *claimsapi.Server
 	queues  *consume.Consumers
@@ -130,15 +132,18 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	if err := budget.bound(s.publicListener); err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
-	if s.handler, err = proxy.New(proxy.Options{Config: c, Gate: s.gate, Inbox: s.inbox, Telemetry: s.tel, Log: s.log, Connections: budget.connections, Relieve: s.relieve, SocketBuffer: budget.socketBuffer}); err != nil {
+	s.engine, err = engine.New(engine.Options{Config: c, Gate: s.gate, Inbox: s.inbox, Telemetry: s.tel, Log: s.log, SocketBuffer: budget.socketBuffer})
+	if err != nil {
 		return err
 	}
-	undo = append(undo, s.handler.Close)
+	undo = append(undo, s.engine.Close)
+	s.inbox.Attach(s.engine)
+	s.handler = proxy.New(proxy.Options{Engine: s.engine, Log: s.log, Connections: budget.connections, Relieve: s.relieve})
 	if err := s.startClaims(c); err != nil {
 		return err
 	}
 	undo = append(undo, s.closeClaims)
-	s.queues = &consume.Consumers{Drivers: brokers(), Handler: s.handler, Log: s.log, Shared: fleet.Registry{Store: s.store, Namespace: c.Namespace}}
+	s.queues = &consume.Consumers{Drivers: brokers(), Handler: consume.NewHandler(s.engine), Log: s.log, Shared: fleet.Registry{Store: s.store, Namespace: c.Namespace}}
 	if err := errors.Join(s.observe(), s.tel.ObserveQueues(s.queues.Metrics)); err != nil {
 		return err
 	}
@@ -220,10 +225,10 @@ func (s *service) claimEvent(e lock.Event) {
 // observe lets the metrics look at what can only be looked at.
 func (s *service) observe() error {
 	return s.tel.Observe(telemetry.Gauges{
-		InFlight:      func() int64 { n, _ := s.handler.InFlight(); return n + s.claims.InFlight() },
-		InFlightBytes: func() int64 { _, n := s.handler.InFlight(); return n },
-		Unread:        func() int64 { n, _ := s.handler.Unread(); return n },
-		UnreadBytes:   func() int64 { _, n := s.handler.Unread(); return n },
+		InFlight:      func() int64 { n, _ := s.engine.InFlight(); return n + s.claims.InFlight() },
+		InFlightBytes: func() int64 { _, n := s.engine.InFlight(); return n },
+		Unread:        func() int64 { n, _ := s.engine.Unread(); return n },
+		UnreadBytes:   func() int64 { _, n := s.engine.Unread(); return n },
 		Pending:       func() int64 { return int64(s.gate.Pending()) },
 		StoreUp:       s.store.Up,
 		StoreFit:      s.store.Fit,

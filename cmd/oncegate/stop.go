@@ -57,7 +57,9 @@ func (s *service) stop() error {
 		s.log.Warn("the time to drain is over; what is left is cut", "drain_timeout", c.DrainTimeout.String())
 		err = s.closePublic()
 	}
-	err = errors.Join(err, pending, s.closeAdmin(), s.handler.Close())
+	err = errors.Join(err, pending, s.closeAdmin())
+	s.handler.Close()
+	err = errors.Join(err, s.engine.Close())
 	err = errors.Join(err, s.closeEvidence(), s.closeJournal(), s.store.Close(), s.farewell())
 	drained() // the last acknowledgements have gone out meanwhile
 	s.serving.Wait()

@@ -6,28 +6,29 @@ import (
 	"oncegate/lock"
 )
 
-// FromGateway reports whether an answer may be that of a gateway in front of the
-// app, which says so while the app goes on.
+// FromGateway reports whether a status may come from a gateway in front of the app. In that
+// case the app may still be running.
 func FromGateway(status int) bool { return status == 502 || status == 504 }
 
-// ServerError reports whether an answer says that the app has failed, which may be half way.
+// ServerError reports whether a status means that the app failed, possibly after partial work.
 func ServerError(status int) bool { return status >= 500 }
 
-// TurnsAway reports whether an answer says that the app does not know the caller, or sends it to log in.
-func TurnsAway(status int) bool {
+// DeniesAccess reports whether a status rejects the caller or redirects it to a login page.
+func DeniesAccess(status int) bool {
 	return status == 401 || status == 403 || status == 302 || status == 303
 }
 
-// BlamesApp reports whether an answer is about the app, and not about the event.
+// BlamesApp reports whether a status indicates a problem with the app rather than the event.
 func BlamesApp(status int) bool { return FromGateway(status) || status == 503 || status == 429 }
 
-// BlamesContent reports whether an answer is surely about the event, as a 401 or a 404 is not.
+// BlamesContent reports whether a status certainly indicates a problem with the event.
+// A 401 or 404 does not: it may be caused by a misconfiguration.
 func BlamesContent(status int) bool {
 	return status == 400 || status == 409 || status == 410 || status == 422
 }
 
-// ReasonOf keeps what a gateway says of the app apart from what the app says itself:
-// a killed worker must not be decided on together with a storm of 500s.
+// ReasonOf returns the reason to store for an unknown outcome. It separates gateway errors
+// from the app's own, so that operators can handle a killed worker apart from a burst of 500s.
 func ReasonOf(status int) string {
 	switch status {
 	case http.StatusBadGateway:

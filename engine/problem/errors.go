@@ -7,42 +7,42 @@ import (
 	"oncegate/lock"
 )
 
-// What can be wrong with a request by itself.
+// Errors in the request itself.
 var (
-	// ErrMethod: the route takes no such method.
+	// ErrMethod means that the route does not allow the method.
 	ErrMethod = errors.New("the route takes no such method")
-	// ErrTooLarge: the body is larger than the route's max_body.
+	// ErrTooLarge means that the body exceeds the route's max_body.
 	ErrTooLarge = errors.New("the body is larger than the route's max_body")
-	// ErrIncomplete: the body ended early, came too slowly, or can't be read.
+	// ErrIncomplete means that the body ended early, arrived too slowly or was unreadable.
 	ErrIncomplete = errors.New("the body is not complete")
-	// ErrHopNamed: the Connection header names a header of the delivery's own.
+	// ErrHopNamed means that the Connection header names a header that the signature or key needs.
 	ErrHopNamed = errors.New("the Connection header names a header that belongs to the delivery")
-	// ErrTarget: the request target has none of the forms that are passed on.
+	// ErrTarget means that the request target is invalid or ambiguous.
 	ErrTarget = errors.New("the request target can't be passed on")
-	// ErrUnsigned: the route's mode is when-verified, and this one is not claimed.
+	// ErrUnsigned means that a delivery on a when-verified route has no signature.
 	ErrUnsigned = errors.New("the delivery bears no signature")
 )
 
-// What the Gate can say to a delivery instead of letting it through.
+// Reasons why the Gate does not let a delivery run.
 var (
-	// ErrBusy: another attempt is running, and the wait is over.
+	// ErrBusy means that another attempt was still running when the wait ended.
 	ErrBusy = errors.New("another attempt is running")
-	// ErrSettling: an attempt's outcome is unknown, and will resolve itself.
+	// ErrSettling means that an attempt's outcome is unknown and will be resolved automatically.
 	ErrSettling = errors.New("the outcome of an attempt is not known yet")
-	// ErrHeld: an attempt's outcome is unknown, and an operator must decide.
+	// ErrHeld means that an attempt's outcome is unknown and an operator must resolve it.
 	ErrHeld = errors.New("the outcome of an attempt is not known; an operator must decide")
-	// ErrOlder: the event is older than one that took effect.
+	// ErrOlder means that a newer event of the same object has taken effect.
 	ErrOlder = errors.New("a newer event of the same object has taken effect")
-	// ErrMismatch: the claim was begun with another payload, and the route minds.
+	// ErrMismatch means that the event key was first used with a different payload.
 	ErrMismatch = errors.New("the event key was used with another payload")
-	// ErrStopping: no attempt begins any more.
+	// ErrStopping means that oncegate is shutting down and starts no more attempts.
 	ErrStopping = errors.New("oncegate is stopping")
-	// ErrStore: the store did not say whose claim it is. The cause is wrapped.
+	// ErrStore means that the claim store failed. It is returned together with the cause.
 	ErrStore = errors.New("the store of claims")
 )
 
-// DecisionError makes an error of a decision that is neither Run nor Replay.
-func DecisionError(d *lock.Decision, ask *lock.Request) error {
+// DecisionError returns the error for a decision other than Run or Replay.
+func DecisionError(d *lock.Decision, req *lock.Request) error {
 	switch d.Verdict {
 	case lock.Busy, lock.Accepted:
 		return ErrBusy
@@ -51,14 +51,14 @@ func DecisionError(d *lock.Decision, ask *lock.Request) error {
 	case lock.Held:
 		return ErrHeld
 	case lock.Mismatch:
-		return fmt.Errorf("%w: sha256 %s, here %s", ErrMismatch, d.Record.Payload, ask.Payload)
+		return fmt.Errorf("%w: sha256 %s, here %s", ErrMismatch, d.Record.Payload, req.Payload)
 	case lock.Closing:
 		return ErrStopping
 	}
 	return fmt.Errorf("%w: %w", ErrStore, d.Err)
 }
 
-// GateError names what kept a delivery from being sent as the table knows it.
+// GateError wraps an error from the Gate in ErrStore, unless it has a row of its own.
 func GateError(err error) error {
 	switch {
 	case err == nil, errors.Is(err, lock.ErrFenced), errors.Is(err, lock.ErrNoTurn), errors.Is(err, lock.ErrClosing), errors.Is(err, ErrOlder):

@@ -1,6 +1,6 @@
-// Package problem is the one table from what went wrong with a request to what its sender is
-// answered: result word, status, and a problem document (RFC 9457). No other part of the proxy
-// names the status of a failure.
+// Package problem maps every error that can end a delivery to its response: the result,
+// the HTTP status and a problem document (RFC 9457). No other code in the proxy or the
+// engine chooses the status of a failure.
 package problem
 
 import (
@@ -24,28 +24,28 @@ import (
 	"oncegate/verify"
 )
 
-// A Row says what a failed delivery is answered.
+// A Row describes the response to a failed delivery.
 type Row struct {
-	Word   outcome.Result
-	Status int
-	again  bool // the sender should come again: Retry-After is said
-	Class  outcome.ErrorClass
-	say    string
-	// unless, if not nil, tells whether the route would rather have the delivery
-	// forwarded without a claim: what its sender never sends again must not be
-	// lost. Only a failure before anything was sent has it.
-	unless func(*config.Route) bool
+	Outcome   outcome.Result
+	Status    int
+	retryable bool // the response has a Retry-After header
+	Class     outcome.ErrorClass
+	detail    string
+	// forwards, if not nil, reports whether a route prefers to forward the delivery without
+	// a claim, typically because its sender never retries. It is set only for failures that
+	// happen before anything is sent.
+	forwards func(*config.Route) bool
 }
 
-func onMissingKey(r *config.Route) bool { return r.OnMissingKey == "forward" }
+func onMissingKey(r *config.Route) bool { return r.OnMissingKey == config.FallbackForward }
 func whenVerified(r *config.Route) bool { return r.WhenVerified }
 func onUnreadableKey(r *config.Route) bool {
 	return (r.WhenVerified || r.DoubleSubmit != nil) && onMissingKey(r)
 }
-func onOverload(r *config.Route) bool    { return r.OnOverload == "forward" }
-func onStoreOutage(r *config.Route) bool { return r.OnStoreOutage == "forward" }
+func onOverload(r *config.Route) bool    { return r.OnOverload == config.FallbackForward }
+func onStoreOutage(r *config.Route) bool { return r.OnStoreOutage == config.FallbackForward }
 
-// Of is the table from what went wrong to what is answered.
+// Of returns the row for an error.
 func Of(err error) Row {
 	const request, store = outcome.ErrorRequest, outcome.ErrorStore
 	var (
@@ -91,7 +91,7 @@ func Of(err error) Row {
 	case errors.Is(err, ErrMismatch):
 		return Row{outcome.Mismatch, 409, false, request, "This event key was used with another payload.", nil}
 	case errors.Is(err, lock.ErrSealed):
-		// The event is done: to forward it would run it again.
+		// The event is done, so forwarding it would run it again.
 		return Row{outcome.Unavailable, 503, true, store, "The stored answer can't be read.", nil}
 	case errors.Is(err, lock.ErrProven):
 		return Row{outcome.Unavailable, 503, true, store, "The event is done; the store does not confirm that yet.", nil}
@@ -110,18 +110,18 @@ func Of(err error) Row {
 	case errors.As(err, &key):
 		return Row{outcome.Malformed, 400, false, request, "The delivery can't be read in one certain way.", onUnreadableKey}
 	case errors.As(err, &app):
-		return rowOfApp(app)
+		return appRow(app)
 	}
 	return Row{outcome.Unavailable, 503, true, request, "The delivery could not be handled now.", nil}
 }
 
-// rowOfApp is the part of the table for an app that gave no answer.
-func rowOfApp(err *forward.Error) Row {
+// appRow returns the row for an app that did not respond.
+func appRow(err *forward.Error) Row {
 	switch err.Kind {
 	case forward.Invalid:
 		return Row{outcome.Malformed, 400, false, outcome.ErrorRequest, "The request can't be written as HTTP.", nil}
 	case forward.Unreached:
-		return Row{outcome.Unreached, 502, true, whyUnreached(err), "The app can't be reached.", nil}
+		return Row{outcome.Unreached, 502, true, unreachedClass(err), "The app can't be reached.", nil}
 	case forward.Timeout:
 		return Row{outcome.Unknown, 504, true, outcome.ErrorTimeout, "The app did not answer in time.", nil}
 	case forward.Upgraded:
@@ -133,8 +133,8 @@ func rowOfApp(err *forward.Error) Row {
 	return Row{outcome.Unknown, 502, true, outcome.ErrorBroken, "The app ended the connection without a complete answer.", nil}
 }
 
-// whyUnreached tells the ways apart in which an app can't be reached.
-func whyUnreached(err error) outcome.ErrorClass {
+// unreachedClass classifies a failure to connect to the app.
+func unreachedClass(err error) outcome.ErrorClass {
 	var (
 		name   *net.DNSError
 		cert   *tls.CertificateVerificationError
@@ -155,7 +155,7 @@ func whyUnreached(err error) outcome.ErrorClass {
 	return outcome.ErrorRefused
 }
 
-// ClassOf is the error's class for figures.
+// ClassOf returns the error's class, for use as a metric label.
 func ClassOf(err error) outcome.ErrorClass {
 	if err == nil {
 		return outcome.ErrorNone
@@ -163,17 +163,17 @@ func ClassOf(err error) outcome.ErrorClass {
 	return Of(err).Class
 }
 
-// ForwardsOn reports whether a route would rather have the delivery forwarded without a claim.
-func (row *Row) ForwardsOn(r *config.Route) bool { return row.unless != nil && row.unless(r) }
+// ForwardsOn reports whether the route forwards such a delivery without a claim.
+func (row *Row) ForwardsOn(r *config.Route) bool { return row.forwards != nil && row.forwards(r) }
 
-// StatusOn returns the row's status on a route: its provider may understand
-// another better. What is wrong with the method or the size has one name only.
+// StatusOn returns the row's status on a route. A route may override it to suit its
+// provider, except for errors about the method, the size or a slow body.
 func (row *Row) StatusOn(r *config.Route) int {
-	word := row.Word
-	if word == outcome.Unread {
-		word = outcome.Overload // to its sender
+	result := row.Outcome
+	if result == outcome.Unread {
+		result = outcome.Overload // the two look the same to a sender
 	}
-	status, ok := r.Statuses[string(word)]
+	status, ok := r.Statuses[string(result)]
 	switch row.Status {
 	case 405, 408, 413:
 		ok = false
@@ -193,30 +193,28 @@ type document struct {
 	Result outcome.Result `json:"result"`
 }
 
-// ResultHeader carries the result word on every answer of a route.
+// ResultHeader contains the result in every response on a route.
 const ResultHeader = "Oncegate-Result"
 
-// RetryAfter is what a sender is told that should come again, where nothing
-// better is known.
+// RetryAfter is the default delay that a sender is asked to wait before it retries.
 const RetryAfter = 5 * time.Second
 
-// Write writes the row as a problem document, or, where the provider takes no
-// body, without one.
+// Write writes the row as a problem document. If bare is true, it writes no body.
 func (row *Row) Write(w http.ResponseWriter, status int, retryAfter time.Duration, bare bool) {
 	var body []byte
 	header := w.Header()
 	if !bare {
 		// Strings and a number always marshal.
-		body, _ = json.Marshal(document{"about:blank", http.StatusText(status), status, row.say, row.Word})
+		body, _ = json.Marshal(document{"about:blank", http.StatusText(status), status, row.detail, row.Outcome})
 		header.Set("Content-Type", "application/problem+json")
 	}
-	if row.again {
+	if row.retryable {
 		header.Set("Retry-After", strconv.Itoa(int(max(1, math.Ceil(retryAfter.Seconds())))))
 	}
-	header.Set(ResultHeader, string(row.Word))
+	header.Set(ResultHeader, string(row.Outcome))
 	header.Set("Content-Length", strconv.Itoa(len(body)))
 	header.Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	// The sender may be gone; there is nobody else to tell.
+	// A write error only means that the sender has left.
 	_, _ = w.Write(body)
 }

@@ -102,7 +102,7 @@ func TestAnswers(t *testing.T) {
 		t.Run(fmt.Sprintf("%s %v", want.name, want.err), func(t *testing.T) {
 			err := fmt.Errorf("outer: %w", fmt.Errorf("inner: %w", want.err))
 			got := Of(err)
-			if got.Word != want.word || got.Status != want.status || got.again != want.again || got.Class != want.class {
+			if got.Outcome != want.word || got.Status != want.status || got.retryable != want.again || got.Class != want.class {
 				t.Errorf("got %+v", got)
 			}
 			for _, policy := range []string{"", "on_missing_key", "on_overload", "on_store_outage"} {
@@ -171,7 +171,7 @@ func TestEveryErrorHasARow(t *testing.T) {
 	for _, name := range notOfDeliveries {
 		known[name] = true
 	}
-	for pkg, kinds := range map[string]string{".": "", "../..": "", "../../../lock": "", "../../../verify": "Kind", "../../../keyextract": "", "../../../transport/forward": "Kind"} {
+	for pkg, kinds := range map[string]string{".": "", "..": "", "../../proxy": "", "../../lock": "", "../../verify": "Kind", "../../keyextract": "", "../../transport/forward": "Kind"} {
 		for _, file := range parseDir(t, pkg) {
 			ast.Inspect(file, func(n ast.Node) bool {
 				decl, ok := n.(*ast.GenDecl)
@@ -205,8 +205,9 @@ func TestEveryErrorHasARow(t *testing.T) {
 func TestStatusesStandInOnePlace(t *testing.T) {
 	constant := regexp.MustCompile(`^Status[A-Z]`)
 	fine := []string{"StatusOK", "StatusSwitchingProtocols", "StatusNoContent", "StatusNotModified", "StatusText", "Statuses"}
-	files := parseDir(t, "../..")
-	maps.Copy(files, parseDir(t, "../passthrough"))
+	files := parseDir(t, "..")
+	maps.Copy(files, parseDir(t, "../../proxy"))
+	maps.Copy(files, parseDir(t, "../../proxy/internal/passthrough"))
 	for name, file := range files {
 		ast.Inspect(file, func(n ast.Node) bool {
 			switch n := n.(type) {

@@ -18,32 +18,31 @@ import (
 	"oncegate/verify/explain"
 )
 
-// credentials are header lines that no request keeps when its claim is done.
+// credentials are the headers that are always removed when a claim is done.
 var credentials = []string{"Authorization", "Proxy-Authorization", "Cookie"}
 
-// secretHeader reports whether a header is a credential, or one that the route
-// redacts, in any spelling that PHP can't tell from it.
+// secretHeader reports whether a header is a credential or is redacted by the route. It
+// compares names as PHP does.
 func secretHeader(r *config.Route, name string) bool {
 	same := func(other string) bool { return phpvars.SameHeader(name, other) }
 	return slices.ContainsFunc(credentials, same) || slices.ContainsFunc(r.Redact, same)
 }
 
-// KeepDone returns what a route keeps of a request when its claim is done; nil
-// for nothing. Until then a request that is kept at all is whole, or it could not
-// be sent.
+// KeepDone returns a function that redacts a stored request when its claim is done. It
+// returns nil if the route keeps nothing after that point.
 func KeepDone(r *config.Route) func([]byte) []byte {
 	var whole bool
 	switch r.Record {
-	case "full":
+	case config.RecordFull:
 		whole = true
-	case "headers":
+	case config.RecordHeaders:
 	default:
 		return nil
 	}
-	return func(kept []byte) []byte {
-		k, body, err := readKept(kept)
+	return func(stored []byte) []byte {
+		k, body, err := decode(stored)
 		if err != nil {
-			return nil // ours can always be read
+			return nil // cannot happen for the output of Marshal
 		}
 		k.Partial = !whole
 		if k.Partial {
@@ -59,14 +58,14 @@ func KeepDone(r *config.Route) func([]byte) []byte {
 
 const redactedText = "[redacted]"
 
-// Redacted returns a kept request as an operator may see it: without what the routes of its
-// scope take for secret, without its signatures, with which it could be sent again, and
-// without the headers and query fields that are named as credentials are.
-func Redacted(routes []*config.Route, kept []byte) (*delivery.Delivery, error) {
+// Redacted returns a stored request in a form that operators may see. It removes what the
+// scope's routes consider secret, signatures (which would allow resending the request), and
+// headers and query fields whose names suggest credentials.
+func Redacted(routes []*config.Route, stored []byte) (*delivery.Delivery, error) {
 	if len(routes) == 0 {
 		return nil, errors.New("no route has its scope any more, so nothing says what in it is secret")
 	}
-	k, body, err := readKept(kept)
+	k, body, err := decode(stored)
 	if err != nil {
 		return nil, errors.New("it can't be read")
 	}
@@ -90,20 +89,20 @@ func Redacted(routes []*config.Route, kept []byte) (*delivery.Delivery, error) {
 	return d, nil
 }
 
-// signaturesOf finds a delivery's signatures, as they may be spelled in a query or a body.
-func signaturesOf(v *verify.Verifier, d *delivery.Delivery) (spellings []string) {
+// signaturesOf returns a delivery's signatures in the encodings that a query or body may use.
+func signaturesOf(v *verify.Verifier, d *delivery.Delivery) (variants []string) {
 	offline, err := v.Offline()
-	if err != nil || offline == nil { // none, for it was compiled before
+	if err != nil || offline == nil { // err cannot happen, because v compiled before
 		return nil
 	}
 	for _, check := range explain.Verify(context.Background(), offline, d).Checks {
 		for _, given := range check.Given {
 			if len(given) >= minSecret {
-				spellings = append(spellings, given, url.QueryEscape(given), strings.ReplaceAll(given, "/", `\/`))
+				variants = append(variants, given, url.QueryEscape(given), strings.ReplaceAll(given, "/", `\/`))
 			}
 		}
 	}
-	return spellings
+	return variants
 }
 
 func signedIn(schemes []verify.Scheme, header string) bool {
@@ -113,7 +112,7 @@ func signedIn(schemes []verify.Scheme, header string) bool {
 	})
 }
 
-// namedSecret catches what the app checks and oncegate was not told of.
+// namedSecret recognizes credentials that the app checks but the configuration does not name.
 func namedSecret(name string) bool {
 	name = strings.ToLower(name)
 	return slices.ContainsFunc([]string{"auth", "cookie", "credential", "hash", "hmac", "jwt", "key", "pass", "secret", "sig", "token"},
@@ -135,14 +134,14 @@ func redactQuery(target string) string {
 	return path + "?" + strings.Join(fields, "&")
 }
 
-// A secret is looked for in a text if its length, in bytes, lies between these.
+// Only secrets with a length in this range, in bytes, are concealed.
 const (
 	minSecret = 8
 	MaxSecret = 4 << 10
 )
 
-// Secrets returns what of a request must not be kept, should the app have put it
-// into its answer: credentials, and what the route redacts.
+// Secrets returns the request's credentials and redacted values, so that they can be
+// concealed if the app repeats them in its response.
 func Secrets(r *config.Route, header http.Header) (secrets []string) {
 	secrets = r.Verifier.Tokens()
 	for name, values := range header {
@@ -151,7 +150,7 @@ func Secrets(r *config.Route, header http.Header) (secrets []string) {
 		}
 		for _, value := range values {
 			secrets = append(secrets, value)
-			// Without its scheme, and cookie by cookie.
+			// Also add the value without its scheme, and each cookie value.
 			if _, alone, ok := strings.Cut(value, " "); ok {
 				secrets = append(secrets, alone)
 			}
@@ -165,7 +164,7 @@ func Secrets(r *config.Route, header http.Header) (secrets []string) {
 	return slices.DeleteFunc(secrets, func(s string) bool { return len(s) < minSecret || len(s) > MaxSecret })
 }
 
-// Conceal replaces secrets in a text, as far as they stand there as they came.
+// Conceal replaces exact occurrences of the secrets in text.
 func Conceal(text []byte, secrets []string) []byte {
 	for _, s := range secrets {
 		text = bytes.ReplaceAll(text, []byte(s), []byte(redactedText))

@@ -1,6 +1,6 @@
-// Package storedrequest is how a delivery is kept with its claim, for the inbox, a witness or a
-// rerun. Until the claim is done it is kept whole, so that it can be sent; what stays after
-// that, and what an operator is shown, is redacted.
+// Package storedrequest defines how a delivery is stored with its claim, for the inbox, a
+// witness or a rerun. Until the claim is done, the request is stored whole so that it can be
+// sent. What remains afterwards, and what operators see, is redacted.
 package storedrequest
 
 import (
@@ -19,35 +19,34 @@ import (
 	"oncegate/verify/signing"
 )
 
-// ErrUnsendable says that a kept request can't be sent as the route stands now.
+// ErrUnsendable means that a stored request cannot be sent with the current configuration.
 var ErrUnsendable = errors.New("the kept request can't be sent")
 
-// An envelope is the head of a delivery that is kept; the body follows it
-// after a line feed.
+// An envelope is the JSON part of a stored request. A line feed and the body follow it.
 type envelope struct {
 	Method string      `json:"method"`
 	Target string      `json:"target"`
 	Host   string      `json:"host"`
 	Header http.Header `json:"header"`
-	// Peer is kept for an app that looks at who sends.
+	// Peer is stored for apps that check the sender's address.
 	Peer string `json:"peer,omitempty"`
-	// Unverified and Batch are the delivery's.
+	// Unverified and Batch are copied from the delivery.
 	Unverified time.Time `json:"unverified,omitzero"`
 	Batch      bool      `json:"batch,omitempty"`
-	// Bytes: some of these are no UTF-8, which JSON can't hold, so that each
-	// byte of all of them is written as the character of that number.
+	// Bytes is true if some string is not valid UTF-8, which JSON cannot represent. Every byte
+	// of the target, host and headers is then stored as the code point with the same number.
 	Bytes bool `json:"bytes,omitempty"`
-	// Partial: the body was not kept.
+	// Partial is true if the body was not stored.
 	Partial bool `json:"partial,omitempty"`
 }
 
-// Marshal returns a delivery as it is kept for a later attempt.
+// Marshal encodes a delivery for storage.
 func Marshal(d *delivery.Delivery) []byte {
 	k := envelope{Method: d.Method, Target: d.Target, Host: d.Host, Header: d.Header, Peer: d.Peer, Unverified: d.Unverified, Batch: d.Batch}
 	return k.write(d.Body)
 }
 
-// write returns what readKept reads.
+// write is the inverse of decode.
 func (k envelope) write(body []byte) []byte {
 	k.Bytes = !k.isUTF8()
 	if k.Bytes {
@@ -64,7 +63,7 @@ func (k envelope) write(body []byte) []byte {
 	return append(append(head, '\n'), body...)
 }
 
-// isUTF8 reports whether each text that a sender chose is.
+// isUTF8 reports whether the target, host and headers are valid UTF-8.
 func (k envelope) isUTF8() bool {
 	valid := utf8.ValidString(k.Target) && utf8.ValidString(k.Host)
 	for _, values := range k.Header {
@@ -75,9 +74,9 @@ func (k envelope) isUTF8() bool {
 	return valid
 }
 
-// readKept takes a kept request apart.
-func readKept(kept []byte) (k envelope, body []byte, err error) {
-	head, body, ok := bytes.Cut(kept, []byte("\n"))
+// decode splits a stored request into its envelope and body.
+func decode(stored []byte) (k envelope, body []byte, err error) {
+	head, body, ok := bytes.Cut(stored, []byte("\n"))
 	if !ok || json.Unmarshal(head, &k) != nil {
 		return k, nil, fmt.Errorf("%w: it can't be read", ErrUnsendable)
 	}
@@ -93,7 +92,7 @@ func readKept(kept []byte) (k envelope, body []byte, err error) {
 	return k, body, nil
 }
 
-// each returns a copy of which each text that a sender chose went through f.
+// each returns a copy with f applied to the target, the host and every header value.
 func (k envelope) each(f func(string) string) envelope {
 	k.Target, k.Host = f(k.Target), f(k.Host)
 	header := make(http.Header, len(k.Header))
@@ -106,10 +105,10 @@ func (k envelope) each(f func(string) string) envelope {
 	return k
 }
 
-// Parse makes a delivery of what Marshal kept, arrived now. Its body is a part of kept;
-// its error is ErrUnsendable.
-func Parse(kept []byte) (*delivery.Delivery, error) {
-	k, body, err := readKept(kept)
+// Parse decodes the output of Marshal, and sets the arrival time to now. The body shares
+// memory with stored. Every error wraps ErrUnsendable.
+func Parse(stored []byte) (*delivery.Delivery, error) {
+	k, body, err := decode(stored)
 	switch {
 	case err != nil:
 		return nil, err
@@ -127,14 +126,14 @@ func Parse(kept []byte) (*delivery.Delivery, error) {
 	}, nil
 }
 
-// SignAnew signs a delivery that is sent later than it came. Where no key is
-// held the signature stays: it has a time that the app may mind, or none. Its error is
+// SignAgain renews the signature of a stored delivery. If the signing key is not available,
+// it keeps the old signature, whose timestamp the app may reject. Every error wraps
 // ErrUnsendable.
-func SignAnew(v *verify.Verifier, d *delivery.Delivery) error {
+func SignAgain(v *verify.Verifier, d *delivery.Delivery) error {
 	if v == nil {
 		return nil
 	}
-	if came := *d; !d.Unverified.IsZero() { // else a forgery that the app has refused would be made genuine
+	if came := *d; !d.Unverified.IsZero() { // otherwise signing could turn a forgery into a genuine request
 		came.Arrived = d.Unverified
 		if err := v.Verify(context.Background(), &came); err != nil {
 			return fmt.Errorf("%w: it came when its route verified nothing: %w", ErrUnsendable, err)

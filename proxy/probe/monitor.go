@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	// tick is how long after the start the first round is, when the process has had time
-	// to get traffic, and how soon after a reload the next.
+	// tick is the delay before the first round after a start or reload. It gives the process
+	// time to begin receiving traffic.
 	tick = time.Minute
-	// retry is how soon a round that found something is repeated, so that an alert ends
-	// soon after its cause.
+	// retry is the delay before a round that found a problem is repeated, so that the alert
+	// clears soon after the fix.
 	retry = 5 * time.Minute
 )
 
 // A Monitor probes all routes every probe_interval. Its fields are set before Run and
 // don't change; Report may be called at any time.
 type Monitor struct {
-	Config func() *config.Config // the one that stands
+	Config func() *config.Config // returns the current configuration
 	Client *http.Client
 	Log    *slog.Logger
 
@@ -39,7 +39,7 @@ type series struct {
 	by    Responder
 }
 
-// Run probes until ctx is over.
+// Run probes until ctx is cancelled.
 func (m *Monitor) Run(ctx context.Context) {
 	var probed *config.Config
 	var due time.Time
@@ -57,20 +57,20 @@ func (m *Monitor) Run(ctx context.Context) {
 		if c == probed && began.Before(due) {
 			continue
 		}
-		counts, well := m.round(ctx, c)
+		counts, healthy := m.round(ctx, c)
 		if ctx.Err() != nil {
 			return
 		}
 		m.last.Store(&counts)
 		probed, due = c, began.Add(c.ProbeInterval)
-		if !well {
+		if !healthy {
 			due = began.Add(min(c.ProbeInterval, retry))
 		}
 	}
 }
 
-func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, well bool) {
-	counts, well = tally{}, true
+func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, healthy bool) {
+	counts, healthy = tally{}, true
 	for _, route := range c.Routes {
 		if route.Mode == config.ModeOff || c.ProbeInterval == 0 {
 			continue
@@ -78,27 +78,26 @@ func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, we
 		for _, at := range Origins(c.PublicURL, c.ProbeURLs) {
 			for _, r := range (Prober{m.Client, c.Namespace, route}).survey(ctx, at, common) {
 				if r.By == None && !at.Public {
-					r.By = Nobody // a closed port is no way round
+					r.By = Nobody // a closed port is not a bypass
 				}
 				counts[series{route.Name, r.By}]++
 				if r.By != Oncegate && r.By != Nobody && ctx.Err() == nil {
-					well = well && r.By == Unsure // which sets off no alert
+					healthy = healthy && r.By == Unsure // Unsure triggers no alert
 					m.Log.Warn("a probe did not come to oncegate", "route", route.Name, "url", at.String()+r.Target, "detail", r.String())
 				}
 			}
 		}
 	}
-	return counts, well
+	return counts, healthy
 }
 
-// common leaves out the spellings that a firewall would take for an attack, if they
-// came every hour.
+// common excludes URL variants that a firewall would treat as an attack if they came every hour.
 func common(s routing.Spelling) bool {
 	return s.Sure && !strings.Contains(s.Target, "/.") && !strings.Contains(s.Target, "%")
 }
 
-// Report calls f with how many probes of the last round each responder answered, for
-// every route: all zero where there was none.
+// Report calls f with the number of probes in the last round, for every route and responder.
+// All counts are zero before the first round.
 func (m *Monitor) Report(f func(route, by string, n int64)) {
 	var counts tally
 	if last := m.last.Load(); last != nil {

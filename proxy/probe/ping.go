@@ -5,8 +5,8 @@ import (
 	"net/http"
 )
 
-// PingPath is where oncegate answers a probe that is for no route. No webhook's handler
-// is there, so a ping can be sent where it is likely to reach the app.
+// PingPath is where oncegate responds to a probe that is not for a route. No webhook handler
+// uses this path, so a ping is harmless even if it reaches the app.
 const PingPath = "/oncegate-ping"
 
 // IsPing reports whether a request is a ping.
@@ -14,7 +14,7 @@ func IsPing(req *http.Request) bool {
 	return req.Method == http.MethodOptions && req.URL.Path == PingPath && Is(req)
 }
 
-// Pong answers a ping.
+// Pong responds to a ping.
 func Pong(w http.ResponseWriter) {
 	w.Header().Set(resultHeader, result)
 	w.Header().Set("Cache-Control", "no-store")
@@ -22,7 +22,7 @@ func Pong(w http.ResponseWriter) {
 	w.WriteHeader(http.StatusUnprocessableEntity)
 }
 
-// Ping reports whether some oncegate answers at an origin (scheme and host).
+// Ping reports whether any oncegate responds at an origin (scheme and host).
 func Ping(ctx context.Context, client *http.Client, origin string) bool {
 	req, err := http.NewRequestWithContext(ctx, http.MethodOptions, origin+PingPath, nil)
 	if err != nil {

@@ -1,17 +1,16 @@
-// Package probe finds out whether what senders send comes to oncegate.
+// Package probe checks that requests to a route's public address reach oncegate.
 //
-// A probe is a request to a route's public address, without a body, that carries a
-// random value in the header Oncegate-Probe. oncegate answers it itself, on enforced
-// and observed routes alike: it is no delivery, is not counted as one, and never
-// reaches the app. Any other answer is somebody else's.
+// A probe is a request without a body that has a random value in the Oncegate-Probe
+// header. oncegate responds to it itself, on both enforced and observed routes. A probe
+// is not counted as a delivery, and oncegate never forwards it to the app.
 //
-// The answer is a digest of the random value, the namespace and the route's name, so
-// that neither a cache, nor an app that echoes headers, nor another app's oncegate
-// passes for this one. It holds no secret: probes find mistakes, not impostors.
+// The response contains a digest of the random value, the namespace and the route's
+// name. A cache, an app that echoes headers or another app's oncegate therefore cannot
+// be mistaken for this one. No secret is involved: probes find mistakes, not attackers.
 //
-// [Is] and [Answer] are the server's side. [Prober.Survey] probes every spelling of a
-// route's path once, and a [Monitor] the common ones again and again. A [Ping] only
-// asks whether an address leads to oncegate.
+// [Is] and [Answer] implement the server side. [Prober.Survey] probes every URL variant
+// of a route once, and a [Monitor] probes the common ones periodically. [Ping] checks
+// only that an address leads to oncegate.
 package probe
 
 import (
@@ -29,14 +28,13 @@ const (
 	userAgent    = "oncegate-probe"
 )
 
-// Is reports whether a request on a route is a probe. A request with a body costs it
-// one comparison.
+// Is reports whether a request on a route is a probe.
 func Is(req *http.Request) bool {
 	return req.ContentLength == 0 && req.Header[header] != nil
 }
 
-// Answer answers a probe. The status is no 2xx, which would say that the app has taken
-// an event, and none that web servers replace by a page or count as a failure.
+// Answer responds to a probe. The status is not a 2xx, which would acknowledge an event, and
+// not one that web servers replace with an error page or count as a failure.
 func Answer(w http.ResponseWriter, req *http.Request, namespace string, route *config.Route) {
 	w.Header().Set(header, proof(req.Header.Get(header), namespace, route.Name)+" "+string(route.Mode))
 	Pong(w)

@@ -16,31 +16,31 @@ import (
 	"oncegate/config"
 )
 
-// A Responder is who answered a probe.
+// A Responder identifies what responded to a probe.
 type Responder string
 
 // The responders.
 const (
-	Oncegate Responder = "oncegate" // on the route that was meant
-	Nobody   Responder = "nobody"   // a redirect to the route, or what a path gets that has no handler
-	Unsure   Responder = "unsure"   // another redirect or 404 than such a path gets: a web server's, or a handler's
-	Other    Responder = "other"    // the probe went round the route
-	None     Responder = "none"     // no answer, or a gateway's 502, 503 or 504
+	Oncegate Responder = "oncegate" // oncegate, on the intended route
+	Nobody   Responder = "nobody"   // a redirect to the route, or the response for an unknown path
+	Unsure   Responder = "unsure"   // a different redirect or 404, from a web server or a handler
+	Other    Responder = "other"    // the probe bypassed the route
+	None     Responder = "none"     // no response, or a gateway's 502, 503 or 504
 )
 
-// A Reply is what became of one probe.
+// A Reply is the outcome of one probe.
 type Reply struct {
 	By     Responder
-	Status int         // 0 where there was no answer
-	Mode   config.Mode // the route's, in the oncegate that answered
-	Server string      // what somebody else calls itself: hostile text, of 40 characters at most
-	Err    error       // why there was no answer
+	Status int         // 0 if there was no response
+	Mode   config.Mode // the route's mode, if an oncegate responded
+	Server string      // the Server header: untrusted text of at most 40 characters
+	Err    error       // why there was no response
 
-	allow    string  // the header Allow
+	allow    string  // the Allow header
 	location url.URL // where a redirect leads
 }
 
-// String says who answered, for a person.
+// String describes the reply for an operator.
 func (r Reply) String() string {
 	switch {
 	case r.By == Oncegate:
@@ -63,8 +63,8 @@ func (r Reply) String() string {
 	return fmt.Sprintf("answered %d, and not by oncegate", r.Status)
 }
 
-// NewClient returns a client for probes: it follows no redirect, and keeps no
-// connection, since a kept one stays with a web server's old configuration.
+// NewClient returns a client for probes. It follows no redirects. It does not reuse
+// connections, because an open one may still use a web server's old configuration.
 func NewClient(timeout time.Duration) *http.Client {
 	return &http.Client{
 		Timeout:       timeout,
@@ -80,8 +80,8 @@ type Prober struct {
 	Route     *config.Route
 }
 
-// methods are those to probe with, the best first. Where nothing is verified, the app
-// may take any POST for an event, so a probe that goes round oncegate must not be one.
+// methods returns the methods to probe with, best first. On an unverified route the app may
+// treat any POST as an event, so a probe that might bypass oncegate must not be a POST.
 func (p Prober) methods() []string {
 	switch {
 	case p.takesUnsigned():
@@ -94,8 +94,8 @@ func (p Prober) methods() []string {
 
 func (p Prober) takesUnsigned() bool { return p.Route.Verifier == nil || p.Route.WhenVerified }
 
-// Send sends one probe to a raw target at an origin (scheme and host). It does not tell
-// Nobody from Other.
+// Send sends one probe to a raw target at an origin (scheme and host). It does not
+// distinguish Nobody from Other.
 func (p Prober) Send(ctx context.Context, origin *url.URL, target string) Reply {
 	return p.send(ctx, p.Route.Pattern.Method(p.methods()), origin, target)
 }
@@ -116,7 +116,7 @@ func (p Prober) send(ctx context.Context, method string, origin *url.URL, target
 		return Reply{By: None, Err: errors.Unwrap(err)} // without the URL
 	}
 	defer resp.Body.Close()
-	// Only so that no server is cut off in the middle of a page: the head says it all.
+	// Only the headers matter, but avoid interrupting the server in the middle of a page.
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10))
 
 	reply := Reply{By: Other, Status: resp.StatusCode, Server: fmt.Sprintf("%.40s", resp.Header.Get("Server"))}

@@ -15,13 +15,13 @@ import (
 // An Origin is a scheme and host at which routes are probed.
 type Origin struct {
 	*url.URL
-	// Public says that senders come this way, so that oncegate must answer. Elsewhere
-	// it is enough that no handler does.
+	// Public is true if senders use this origin, so oncegate must respond. At other origins
+	// it is enough that no handler responds.
 	Public bool
 }
 
-// Origins returns where to probe: the public address, which may be nil, the same host
-// by the other scheme unless a port is named, and further ones.
+// Origins returns the origins to probe: the public address (if not nil), the same host with
+// the other scheme (unless the address has a port), and the further addresses.
 func Origins(public *url.URL, further []*url.URL) (all []Origin) {
 	if public != nil {
 		all = append(all, Origin{&url.URL{Scheme: public.Scheme, Host: public.Host}, true})
@@ -36,16 +36,15 @@ func Origins(public *url.URL, further []*url.URL) (all []Origin) {
 	return all
 }
 
-// A Result is who answered one spelling of a route's path.
+// A Result is the reply for one URL variant of a route's path.
 type Result struct {
 	routing.Spelling
 	Reply
 }
 
-// Survey probes the route's own path, which is the first result, and then every other
-// spelling that is known; none of those where the first has no answer, or goes round.
-// There is no result where the route's match leaves only a probe that the app may take
-// for an event.
+// Survey probes the route's own path, and then every known URL variant. It skips the variants
+// if the first probe gets no response or bypasses oncegate. It returns nothing if the app
+// could mistake every possible probe for an event.
 func (p Prober) Survey(ctx context.Context, at Origin) []Result {
 	return p.survey(ctx, at, func(routing.Spelling) bool { return true })
 }
@@ -72,17 +71,16 @@ func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Spell
 	return results
 }
 
-// try probes a spelling that may lead nowhere. A status does not tell whether it does:
-// 400 and 403 are a web server's answers to an odd path, and a handler's to a missing
-// signature; 302 and 404 a handler's to a missing field. So the answer is compared with
-// that to a path which nobody has.
+// try probes a URL variant that may not lead to a handler. The status alone is ambiguous: a
+// 400, 403, 302 or 404 can come from the web server or from the handler. So try compares the
+// response with that for a path that does not exist.
 func (p Prober) try(ctx context.Context, at Origin, s routing.Spelling) Reply {
 	r := p.Send(ctx, at.URL, s.Target)
 	if r.By != Other {
 		return r
 	}
 	if r.location.Host != "" && p.Route.Pattern.Takes(p.methods(), r.location.RequestURI()) {
-		r.By = Nobody // a redirect to another spelling, or to https
+		r.By = Nobody // a redirect to another URL variant, or to https
 		return r
 	}
 	control := p.Send(ctx, at.URL, p.control(s))
@@ -98,8 +96,8 @@ func (p Prober) try(ctx context.Context, at Origin, s routing.Spelling) Reply {
 	return r
 }
 
-// routed asks the app's router, which knows better than a status: whether it allows one
-// of the route's methods for a spelling, and not for the path that nobody has.
+// routed asks the app's router with OPTIONS. It reports whether the router allows one of the
+// route's methods for the URL variant, but not for a path that does not exist.
 func (p Prober) routed(ctx context.Context, at Origin, s routing.Spelling) bool {
 	r := p.send(ctx, http.MethodOptions, at.URL, s.Target)
 	if r.allow == "" {
@@ -110,13 +108,13 @@ func (p Prober) routed(ctx context.Context, at Origin, s routing.Spelling) bool 
 		slices.ContainsFunc(p.Route.Methods, func(m string) bool { return strings.Contains(r.allow, m) && !strings.Contains(control.allow, m) })
 }
 
-// nobody is the name of a path that nobody has.
+// nobody is a path segment that no app uses.
 const nobody = "oncegate-control"
 
-// control spells such a path as s spells the route's.
+// control returns a path that does not exist, in the same URL variant as s.
 func (p Prober) control(s routing.Spelling) string {
 	if own := p.Route.Pattern.Target(); strings.EqualFold(s.Target, own) {
-		s.Target = own // so that the name is found in another case too
+		s.Target = own // finds the name even if the variant changes its case
 	}
 	name := strings.TrimSuffix(path.Base(p.Route.Path), path.Ext(p.Route.Path))
 	if s.Control != "" || name == "/" || name == "" || !strings.Contains(s.Target, name) {

@@ -127,9 +127,9 @@ func (s *Server) recordEnding(h *hold, state lock.State, ended time.Time) {
 	result := outcome.Fresh
 	switch state {
 	case lock.StateReleased:
-		result, out.State = outcome.Failed, state.String()
+		result, out.State = outcome.Failed, state
 	case lock.StateUnknown:
-		result, out.State = outcome.Unknown, state.String()
+		result, out.State = outcome.Unknown, state
 	}
 	s.record(out, result)
 }

@@ -3,7 +3,7 @@
 //
 //	receive → claim → POST → settle → acknowledge
 //
-// A [Source] does the first and the last, and a [Handler], which is package proxy's, what
+// A [Source] does the first and the last, and a [Handler], which calls package engine, what
 // lies between. A message is acknowledged in three cases alone: its claim is done in the
 // store, it is parked in the inbox, or the broker has it among its dead letters. So a crash
 // anywhere makes it come again, and its claim says what follows. Nothing here keeps two
@@ -11,6 +11,7 @@
 //
 //	source.go       what a broker's client has to do
 //	handler.go      what the claim's side has to do
+//	deliver.go      the Handler that calls the engine
 //	consumers.go    all queues of a process, through reloads
 //	consumer.go     one queue: connect, receive, drain
 //	window.go       what is in flight: how much, and in which order

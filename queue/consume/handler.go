@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"oncegate/delivery"
+	"oncegate/engine"
 	"oncegate/telemetry/outcome"
 )
 
@@ -29,20 +30,11 @@ type Request struct {
 	Fault error
 	// NoneParked says that this is known of its object, and need not be asked.
 	NoneParked bool
-	// Slot is that of the present try; nil: it needs none.
-	Slot Slot
+	// Slot limits how many messages the app gets at a time. It belongs to the current try,
+	// and may be nil.
+	Slot engine.Throttle
 	// Recorded is the Handler's: the result that it last recorded of this message.
 	Recorded outcome.Result
-}
-
-// A Slot is a try's place among the requests that the app takes at a time.
-type Slot interface {
-	// Acquire waits for it, once the message is claimed. If it reports false nothing is sent:
-	// the claim is given back, and the message is [Unsent].
-	Acquire(ctx context.Context) bool
-	// Release frees it before the settle, when the app has succeeded and its answer is read.
-	// Otherwise it is kept to the end of the try, so that the breaker hears of a failure first.
-	Release()
 }
 
 // A Result says how one try ended.

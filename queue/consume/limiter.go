@@ -51,7 +51,7 @@ func (l *limiter) appIsQuick() bool {
 	return l.succeeded == averageMemory && l.app < quick
 }
 
-// A permit lets one try run, and is its [Slot].
+// A permit lets one try run, and is its Request.Slot.
 type permit struct {
 	*limiter
 	wanted func() bool // whether the message is still to be sent

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"oncegate/config"
 )
 
 const (
@@ -70,7 +72,7 @@ func (t *task) run(ctx context.Context) {
 	}
 	defer t.window.leave(t.seat)
 	defer t.setUntried(false)
-	if t.message.Tombstone && t.queue.Kafka.Tombstones == "skip" {
+	if t.message.Tombstone && t.queue.Kafka.Tombstones == config.TombstonesSkip {
 		t.ack(&t.skipped)
 		return
 	}

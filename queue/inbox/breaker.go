@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/engine"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
 )
 
 const (
@@ -45,12 +47,12 @@ func (b *breaker) choose() (k lock.Key, ok bool) {
 }
 
 // note takes in an attempt at an event that stood as r before.
-func (b *breaker) note(r *lock.Record, result *Result, probe bool) {
+func (b *breaker) note(r *lock.Record, result *engine.Result, probe bool) {
 	switch {
-	case result.Kind == Delivered:
+	case result.Outcome == outcome.Fresh:
 		*b = breaker{}
 		return
-	case result.Kind == Refused && r.Tries > 0: // is known to fail, and says nothing of the app
+	case !result.AppDown() && r.Tries > 0: // is known to fail, and says nothing of the app
 		return
 	case b.isOpen() && !probe: // began before
 		return
@@ -61,9 +63,9 @@ func (b *breaker) note(r *lock.Record, result *Result, probe bool) {
 		return
 	}
 	switch {
-	case result.Unknown:
+	case result.State == lock.StateUnknown:
 		b.pause = min(max(2*b.pause, firstPause), maxDoubtfulPause)
-	case result.Kind == Down:
+	case result.AppDown():
 		b.pause = min(max(2*b.pause, firstPause), maxPause)
 	default:
 		b.pause = min(b.pause+refusalPause, maxPause)

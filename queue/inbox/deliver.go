@@ -96,7 +96,7 @@ func (v *deliverer) newRequest(d *delivery.Delivery, e *lock.DueEvent) (*engine.
 		return nil, err
 	}
 	// Sign last, because a rule may read the time of the original signature.
-	return req, storedrequest.SignAnew(r.Verifier, d)
+	return req, storedrequest.SignAgain(r.Verifier, d)
 }
 
 // routeOf returns the route by which a stored request arrived. If that path has been

@@ -8,6 +8,7 @@
 //	inbox.go        the scopes, and whether there is room in them
 //	dispatcher.go   one scope's candidates, handed to as many workers as may run
 //	worker.go       one candidate, to its attempt and on to the next of its object
+//	deliver.go      a stored request, handed to the engine
 //	breaker.go      leaving alone an app at which everything fails
 //	switch.go       what operators say to all replicas: pause, drain, try now
 //	backlog.go      counting what waits, and what no route is there for
@@ -20,6 +21,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/engine"
 	"oncegate/lock"
 )
 
@@ -42,9 +44,10 @@ type Scope struct {
 	config.Inbox
 	// Policy is the workers'; it has a Schedule.
 	Policy *lock.Policy
-	// Deliver makes an attempt, and returns when that is settled. The end of ctx ends its
-	// waiting, and not the attempt. It is called concurrently.
-	Deliver func(ctx context.Context, e *lock.DueEvent) Result
+	// Deliver makes at most one attempt, and returns when it is settled. Cancelling ctx ends
+	// any waiting, but not the attempt. An error means that the stored request cannot be sent
+	// with the current configuration. Deliver is called concurrently.
+	Deliver func(ctx context.Context, e *lock.DueEvent) (engine.Result, error)
 }
 
 // An Inbox has the workers of all scopes. It is safe for concurrent use. A nil Inbox can be

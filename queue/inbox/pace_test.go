@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/engine"
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/lock/locktest"
@@ -229,7 +230,7 @@ func TestPanicEndsNoProcess(t *testing.T) {
 		r.settings.Schedule.MaxTries = 2
 		p.SetScopes(map[string]*inbox.Scope{"stripe": {
 			Inbox: r.settings, Policy: &lock.Policy{Schedule: &r.settings.Schedule},
-			Deliver: func(context.Context, *lock.DueEvent) inbox.Result { panic("a bug") },
+			Deliver: func(context.Context, *lock.DueEvent) (engine.Result, error) { panic("a bug") },
 		}})
 		p.Start()
 		p.accept("e")

@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/engine"
 	"oncegate/lock"
 	"oncegate/lock/decision"
 	"oncegate/lock/locktest"
 	"oncegate/lock/memlock"
 	"oncegate/queue/inbox"
 	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/outcome"
 )
 
 // A rig is a store, an app, and the replicas between them, in a bubble of fake time.
@@ -123,7 +125,9 @@ func (r *rig) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
 	p.Inbox = inbox.New(inbox.Options{Gate: p.gate, Store: distant, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
 	s := &inbox.Scope{Inbox: r.settings, Policy: new(r.policy)}
 	s.Policy.Schedule = &s.Schedule
-	s.Deliver = func(ctx context.Context, e *lock.DueEvent) inbox.Result { return p.deliver(ctx, e, s.Policy) }
+	s.Deliver = func(ctx context.Context, e *lock.DueEvent) (engine.Result, error) {
+		return p.deliver(ctx, e, s.Policy), nil
+	}
 	p.SetScopes(map[string]*inbox.Scope{"stripe": s, "other": s})
 	r.Cleanup(func() {
 		p.Stop()
@@ -133,15 +137,15 @@ func (r *rig) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
 	return p
 }
 
-func (p *replica) deliver(ctx context.Context, e *lock.DueEvent, policy *lock.Policy) inbox.Result {
+func (p *replica) deliver(ctx context.Context, e *lock.DueEvent, policy *lock.Policy) engine.Result {
 	r, id := p.rig, string(e.Request)
 	req := r.request(id)
 	req.Policy, req.Due = policy, e
 	d := p.gate.Begin(ctx, req)
 	if d.Verdict == lock.Accepted {
-		return inbox.Result{Kind: inbox.Taken}
+		return engine.Result{Outcome: outcome.Accepted}
 	} else if d.Verdict != lock.Run {
-		return inbox.Result{Kind: inbox.Blocked, RetryAfter: d.RetryAfter}
+		return engine.Result{Outcome: outcome.Busy, RetryAfter: d.RetryAfter}
 	}
 	ending := unsent
 	if d.Attempt.Start() == nil {
@@ -155,11 +159,11 @@ func (p *replica) deliver(ctx context.Context, e *lock.DueEvent, policy *lock.Po
 	d.Attempt.Settle(ending)
 	switch {
 	case ending.State == lock.StateDone:
-		return inbox.Result{Kind: inbox.Delivered}
+		return engine.Result{Outcome: outcome.Fresh}
 	case ending.Reason == lock.ReasonAnswered:
-		return inbox.Result{Kind: inbox.Refused, Unknown: ending.Answered}
+		return engine.Result{Outcome: outcome.Failed, State: ending.State}
 	}
-	return inbox.Result{Kind: inbox.Down}
+	return engine.Result{Outcome: outcome.Unreached}
 }
 
 // elsewhere ends the ID of an event of another scope than stripe.

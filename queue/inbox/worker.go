@@ -6,41 +6,10 @@ import (
 	"runtime/debug"
 	"time"
 
+	"oncegate/engine"
 	"oncegate/lock"
+	"oncegate/telemetry/outcome"
 )
-
-// A Result is what came of delivering a due event.
-type Result struct {
-	Kind Kind
-	// Unknown and Dead say that an attempt has left the event so.
-	Unknown, Dead bool
-	// RetryAfter is when what is Blocked may be due again.
-	RetryAfter time.Duration
-	// Err says why it is Undeliverable.
-	Err error
-}
-
-// A Kind tells Results apart by what follows from them.
-type Kind uint8
-
-const (
-	// Skipped: there was nothing to do.
-	Skipped Kind = iota
-	// Taken: another replica has begun it first.
-	Taken
-	// Blocked: it could not be begun now.
-	Blocked
-	// Undeliverable: its request can't be sent as its route stands.
-	Undeliverable
-	// Delivered: the app has answered 2xx.
-	Delivered
-	// Refused: the app has answered otherwise, which may be this event's fault.
-	Refused
-	// Down: the app was not reached, gave no answer, or said that it takes nothing now.
-	Down
-)
-
-func (k Kind) attempted() bool { return k >= Delivered }
 
 // A job is a candidate that a worker has been given.
 type job struct {
@@ -61,7 +30,7 @@ func (d *dispatcher) work(j *job) {
 }
 
 func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
-	var result Result
+	var result engine.Result
 	e, err := d.in.o.Gate.Prepare(d.in.ctx, candidate, s.Policy)
 	if errors.Is(err, lock.ErrSealed) {
 		d.in.o.Log.Error("an event in the inbox can't be decrypted; it stays there, and is delivered once its key is among encryption_keys again",
@@ -69,19 +38,24 @@ func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
 		err = nil
 	}
 	if e != nil {
-		result = d.deliver(s, e)
-		err = d.follow(s, e, &result)
+		result, err = d.deliver(s, e)
+		if err != nil {
+			d.in.o.Log.Error("an event in the inbox can't be sent; it stays there", "scope", d.name, "digest", e.Record.Digest.String(), "error", err)
+			err = d.in.o.Gate.Undeliverable(e, s.Policy)
+		} else {
+			err = d.follow(s, e, &result)
+		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.working, candidate.Key)
 	d.breaker.probing = d.breaker.probing && !probe
-	if result.Kind.attempted() {
+	if result.Attempted() {
 		d.noteAttempt(e, &result, probe)
 	} else {
 		d.notBefore = d.notBefore.Add(-s.Interval) // the rate is the app's
 	}
-	if result.Kind == Taken {
+	if takenElsewhere(&result) {
 		d.dodge()
 	}
 	if err != nil {
@@ -91,31 +65,33 @@ func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
 }
 
 // deliver keeps a stored request that causes a panic from ending one replica after the other.
-func (d *dispatcher) deliver(s *Scope, e *lock.DueEvent) (result Result) {
+func (d *dispatcher) deliver(s *Scope, e *lock.DueEvent) (_ engine.Result, err error) {
 	defer func() {
 		if p := recover(); p != nil { // whose value may hold a part of the request
-			result = Result{Kind: Undeliverable, Err: fmt.Errorf("panic of type %T: %s", p, debug.Stack())}
+			err = fmt.Errorf("panic of type %T: %s", p, debug.Stack())
 		}
 	}()
 	return s.Deliver(d.in.ctx, e)
 }
 
-// follow writes what a result calls for.
-func (d *dispatcher) follow(s *Scope, e *lock.DueEvent, result *Result) error {
+// takenElsewhere reports whether another replica started the event first.
+func takenElsewhere(result *engine.Result) bool {
+	return result.Outcome == outcome.Accepted || result.Outcome == outcome.Replay || result.Outcome == outcome.Waited
+}
+
+// follow updates the store after a delivery. It postpones an event that could not start,
+// and otherwise moves on to the next event of the same object.
+func (d *dispatcher) follow(s *Scope, e *lock.DueEvent, result *engine.Result) error {
 	gate := d.in.o.Gate
-	switch result.Kind {
-	case Taken:
+	endedUnsent := result.Outcome == outcome.Superseded || result.Outcome == outcome.Held && result.State == lock.StateDead
+	switch {
+	case takenElsewhere(result):
 		return nil
-	case Blocked:
-		select {
-		case <-d.in.ctx.Done():
-			return nil // it is for another replica, at once
-		default:
-			return gate.Postpone(e.Record.Key, max(result.RetryAfter, pollEvery))
+	case !result.Attempted() && !endedUnsent:
+		if d.in.ctx.Err() != nil {
+			return nil // leave the event due, so that another replica takes it at once
 		}
-	case Undeliverable:
-		d.in.o.Log.Error("an event in the inbox can't be sent; it stays there", "scope", d.name, "digest", e.Record.Digest.String(), "error", result.Err)
-		return gate.Undeliverable(e, s.Policy)
+		return gate.Postpone(e.Record.Key, max(result.RetryAfter, pollEvery))
 	}
 	next, due, err := gate.Advance(e, s.Policy)
 	if to, _ := d.in.lookUp(next.Scope); due && to != nil {
@@ -125,12 +101,12 @@ func (d *dispatcher) follow(s *Scope, e *lock.DueEvent, result *Result) error {
 }
 
 // noteAttempt has the mutex.
-func (d *dispatcher) noteAttempt(e *lock.DueEvent, result *Result, probe bool) {
+func (d *dispatcher) noteAttempt(e *lock.DueEvent, result *engine.Result, probe bool) {
 	log, was := d.in.o.Log, d.breaker.isOpen()
 	if e.OutOfOrder {
 		d.outOfOrder.Add(1)
 	}
-	if result.Dead {
+	if result.State == lock.StateDead {
 		log.Error("an event in the inbox is given up; `oncegate claims ls --state dead` lists it", "scope", d.name, "digest", e.Record.Digest.String())
 	}
 	d.breaker.note(&e.Record, result, probe)

@@ -82,8 +82,8 @@ type Outcome struct {
 	// Slow says that the attempt's answer came when its sender had stopped waiting
 	// for it, so that a duplicate is to be expected.
 	Slow bool
-	// State is the claim's, in its word, as an attempt that was no success left it.
-	State string
+	// State is the claim's state after an unsuccessful attempt, and otherwise StateNone.
+	State lock.State
 	// FromInbox says that it is a worker's attempt at a stored event, and no sender's delivery.
 	FromInbox bool
 	// Stub says that the replayed answer had lost its body.

@@ -1,4 +1,4 @@
-// Package witnesspool opens the witnesses of routes, and puts the Gate's questions to them.
+// Package witnesspool opens the witnesses that routes configure, and adapts them to [lock.Witness].
 package witnesspool
 
 import (
@@ -15,25 +15,25 @@ import (
 	"oncegate/witness"
 )
 
-// A Pool holds open witnesses. They outlive the configuration that named them, since requests
-// do; one that names the same again gets the same. The zero value is empty. A Pool is for one
-// goroutine at a time, its witnesses for any number.
+// A Pool keeps witnesses open across reloads, because requests may outlive their
+// configuration. Routes with identical settings share a witness. The zero value is an empty
+// Pool. A Pool is not safe for concurrent use, but its witnesses are.
 type Pool struct{ witnesses []*sharedWitness }
 
-// A sharedWitness is a route's witness, made of what the configuration says.
+// A sharedWitness is an open witness.
 type sharedWitness struct {
 	spec  *config.RouteWitness
-	db    *witness.Database // nil where no rule has SQL
+	db    *witness.Database // nil if no rule uses SQL
 	rules *witness.Rules
 }
 
-// A routeWitness is a sharedWitness, as one route asks it: about one event.
+// A routeWitness adapts a sharedWitness to one route.
 type routeWitness struct {
 	*sharedWitness
-	batches *keyextract.Rules // by which the route's batches are taken apart; nil: it has none
+	batches *keyextract.Rules // splits batches; nil if the route has none
 }
 
-// Get returns the route's witness; nil where it has none.
+// Get returns the route's witness, or nil if it has none.
 func (p *Pool) Get(r *config.Route) (lock.Witness, error) {
 	if r.Witness == nil {
 		return nil, nil
@@ -75,8 +75,8 @@ func (p *Pool) open(r *config.Route) (*sharedWitness, error) {
 	return w, nil
 }
 
-// Ask asks about an event by its delivery as it was kept. Of a batch it sees what
-// is left when all other events are cut away: they may have other effects.
+// Ask asks whether the event in a stored request took effect. The other events of a batch
+// are removed first, because they may have had different outcomes.
 func (w routeWitness) Ask(ctx context.Context, q lock.Question) (lock.WitnessResult, error) {
 	d, err := storedrequest.Parse(q.Request)
 	if err != nil {
@@ -84,7 +84,7 @@ func (w routeWitness) Ask(ctx context.Context, q lock.Question) (lock.WitnessRes
 	}
 	doc := keyextract.Parse(d)
 	if w.batches != nil {
-		if doc, err = alone(d, doc, w.batches, q.Text); err != nil {
+		if doc, err = singleEvent(d, doc, w.batches, q.Text); err != nil {
 			return lock.WitnessNothing, err
 		}
 	}
@@ -94,8 +94,8 @@ func (w routeWitness) Ask(ctx context.Context, q lock.Question) (lock.WitnessRes
 
 var errNotInBatch = errors.New("the kept batch does not hold the event, by the key rule as it is now")
 
-// alone returns a batch as if it held one event.
-func alone(d *delivery.Delivery, doc *keyextract.Document, rules *keyextract.Rules, key string) (*keyextract.Document, error) {
+// singleEvent returns the batch with only the event that has the given key.
+func singleEvent(d *delivery.Delivery, doc *keyextract.Document, rules *keyextract.Rules, key string) (*keyextract.Document, error) {
 	values, err := rules.Extract(doc)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,6 @@
-// Package passthrough carries the traffic that is not claimed: a [ReverseProxy] streams it, a
-// [StatusWriter] remembers what was answered, and [PageTurns] holds a page back while a delivery
-// works on its object. Its tests are package proxy's, which run behind both HTTP servers.
+// Package passthrough carries the traffic that is not claimed. A [ReverseProxy] streams it, a
+// [StatusWriter] records the response, and [PageLocks] delays a page while a delivery works on
+// its object. Its tests are in package proxy, where they run behind both HTTP servers.
 package passthrough
 
 import (
@@ -25,14 +25,13 @@ import (
 	"oncegate/transport/routing"
 )
 
-// A ReverseProxy carries everything that is not a route between client and app, as if
-// nothing stood between them: target, Host and header lines as they came, bodies
-// streamed both ways with the framing they came in, trailers, 1xx answers, WebSockets.
+// A ReverseProxy passes traffic between client and app unchanged. It preserves the target,
+// Host and headers, streams bodies in both directions with their original framing, and
+// supports trailers, 1xx responses and WebSockets.
 //
-// Added is the peer's address to X-Forwarded-For (see clientip.Report). Taken away are
-// hop-by-hop headers, oncegate's own header names (which only oncegate may say), and
-// every upgrade but WebSocket's: on an h2c connection a client could walk round all
-// routes. It is safe for concurrent use.
+// It adds the peer's address to X-Forwarded-For (see clientip.Report). It removes hop-by-hop
+// headers, oncegate's reserved headers, and all upgrades except WebSocket, because an h2c
+// connection would bypass every route. It is safe for concurrent use.
 type ReverseProxy struct {
 	app     forward.Streamer
 	options Options
@@ -43,26 +42,25 @@ type ReverseProxy struct {
 
 // Options are the settings of a ReverseProxy.
 type Options struct {
-	// Report is told of every exchange with the app that failed and whose client was
-	// still there; at most once each.
+	// Report is called once for each failed exchange whose client is still connected.
 	Report func(*http.Request, error)
-	// Hop says that the app sees oncegate as its peer.
+	// Hop is true if the app sees oncegate as its peer.
 	Hop bool
-	// MaxBody bounds a body, in bytes, where the configuration says nothing. 0: any size.
+	// MaxBody is the default limit on a body, in bytes. Zero means no limit.
 	MaxBody int64
 }
 
-// New returns a ReverseProxy to an app, which stays the caller's to close.
+// New returns a ReverseProxy for an app. The caller remains responsible for closing the app.
 func New(app forward.Streamer, o Options) *ReverseProxy {
 	p := &ReverseProxy{app: app, options: o}
 	p.tunnels, p.closeTunnels = context.WithCancel(context.Background())
 	return p
 }
 
-// CloseTunnels ends upgraded connections, which no server waits for or closes.
+// CloseTunnels closes upgraded connections, which the server does not track.
 func (p *ReverseProxy) CloseTunnels() { p.closeTunnels() }
 
-// Pace returns how clients have to get on with bodies that pass through to the app.
+// Pace returns the limits on the size and speed of request bodies.
 func (p *ReverseProxy) Pace(c *config.Config) clientconn.Pace {
 	pace := clientconn.Pace{Timeout: c.ClientBodyTimeout, MinRate: c.ClientBodyMinRate, Most: c.ClientMaxBodySize}
 	if pace.Most == config.Unsaid {
@@ -71,12 +69,12 @@ func (p *ReverseProxy) Pace(c *config.Config) clientconn.Pace {
 	return pace
 }
 
-// Serve passes on a request whose body, if it has one, was made paced. An answer that breaks
-// off ends it with [http.ErrAbortHandler].
+// Serve forwards a request. paced must wrap the request's body. If the response breaks off,
+// Serve panics with [http.ErrAbortHandler].
 func (p *ReverseProxy) Serve(w http.ResponseWriter, r *http.Request, c *config.Config, paced *clientconn.PacedBody) {
 	defer paced.End()
 	if !routing.ValidTarget(r.Method, r.RequestURI) {
-		Refuse(w, problem.ErrTarget)
+		Reject(w, problem.ErrTarget)
 		return
 	}
 	out := p.outbound(w, r, c)
@@ -92,22 +90,22 @@ func (p *ReverseProxy) Serve(w http.ResponseWriter, r *http.Request, c *config.C
 		}
 	}
 	if upload.Unfinished() {
-		// A server that finds the rest after the answer would take it for the next request.
+		// Otherwise the server would read the rest of the body as the next request.
 		w.Header().Set("Connection", "close")
 	}
 	if err != nil {
 		p.fail(w, r, paced, err)
 	} else if !p.relay(w, r, resp) {
-		panic(http.ErrAbortHandler) // a partial answer must not look complete
+		panic(http.ErrAbortHandler) // a partial response must not look complete
 	}
 	paced.End()
-	// An answer whose end the client can't see before the connection's has to end that.
+	// Without a Content-Length the client may be waiting for the connection to close.
 	if upload.Unfinished() && w.Header().Get("Content-Length") != "" {
 		clientconn.Linger(w, upload)
 	}
 }
 
-// outbound returns the head that the app gets.
+// outbound returns the request for the app, without a body.
 func (p *ReverseProxy) outbound(w http.ResponseWriter, r *http.Request, c *config.Config) *forward.StreamRequest {
 	header := forward.EndToEnd(r.Header)
 	if httpguts.HeaderValuesContainsToken(r.Header["Te"], "trailers") && !httpguts.HeaderValuesContainsToken(r.Header["Connection"], "te") {
@@ -128,8 +126,8 @@ func (p *ReverseProxy) outbound(w http.ResponseWriter, r *http.Request, c *confi
 	}
 }
 
-// attachBody gives out the request's body: whole, where it came with the head, so that it
-// leaves with the head too; else as a stream, which it returns.
+// attachBody sets the body of out. A body that arrived with the headers is also sent with
+// them. Any other body is streamed, and attachBody returns the stream.
 func attachBody(out *forward.StreamRequest, w http.ResponseWriter, r *http.Request, paced *clientconn.PacedBody) (*clientconn.SharedBody, error) {
 	if r.ContentLength == 0 {
 		return nil, nil
@@ -141,8 +139,8 @@ func attachBody(out *forward.StreamRequest, w http.ResponseWriter, r *http.Reque
 		}
 		return nil, nil
 	}
-	// The app may answer while the body is still coming. An error means that this
-	// connection can't; then the server's own way holds.
+	// The app may respond while the body is still arriving. If the connection does not
+	// support that, the server's default applies.
 	_ = http.NewResponseController(w).EnableFullDuplex()
 	upload := clientconn.NewSharedBody(r.Body)
 	if paced.TooLarge(r) {
@@ -156,7 +154,7 @@ func attachBody(out *forward.StreamRequest, w http.ResponseWriter, r *http.Reque
 	return upload, nil
 }
 
-// relay hands the app's answer on, and reports whether all of it was.
+// relay writes the app's response to the client, and reports whether it was complete.
 func (p *ReverseProxy) relay(w http.ResponseWriter, r *http.Request, resp *http.Response) bool {
 	defer resp.Body.Close()
 	header := w.Header()
@@ -171,12 +169,12 @@ func (p *ReverseProxy) relay(w http.ResponseWriter, r *http.Request, resp *http.
 		if broken := new(forward.Error); errors.As(err, &broken) {
 			row := problem.Of(err)
 			note(w, &row)
-			p.tell(r, err)
+			p.report(r, err)
 		}
 		return false
 	}
 	for name, values := range resp.Trailer {
-		delete(header, name) // the head's line of that name would be sent again
+		delete(header, name) // otherwise a header of the same name would be sent again
 		header[http.TrailerPrefix+name] = values
 	}
 	return true
@@ -184,14 +182,14 @@ func (p *ReverseProxy) relay(w http.ResponseWriter, r *http.Request, resp *http.
 
 var copyBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
 
-// copyBody copies an answer's body. Nothing is held back while the app is waited for, and an
-// answer that has come in one piece leaves in one.
+// copyBody copies a response body. It flushes before it waits for the app, but sends a
+// response that arrived in one piece in one piece.
 func copyBody(w http.ResponseWriter, resp *http.Response) error {
 	buf := copyBuffers.Get().(*[32 << 10]byte)
 	defer copyBuffers.Put(buf)
 	for flush := resp.ContentLength < 0 || !forward.Readable(resp); ; flush = true {
 		if flush {
-			_ = http.NewResponseController(w).Flush() // that the client is gone the write tells too
+			_ = http.NewResponseController(w).Flush() // the next write reports a closed connection
 		}
 		n, err := resp.Body.Read(buf[:])
 		if n > 0 {
@@ -208,7 +206,7 @@ func copyBody(w http.ResponseWriter, resp *http.Response) error {
 	}
 }
 
-// websocket reports whether a head is of an upgrade to WebSocket and nothing else.
+// websocket reports whether the headers upgrade to WebSocket and nothing else.
 func websocket(h http.Header) bool {
 	upgrade := h["Upgrade"]
 	return len(upgrade) == 1 && strings.EqualFold(textproto.TrimString(upgrade[0]), "websocket") &&
@@ -217,8 +215,8 @@ func websocket(h http.Header) bool {
 
 var errOtherProtocol = errors.New("the app switched to another protocol than WebSocket")
 
-// tunnel hands on the app's 101, and then bytes both ways until the app ends. With an error
-// the client has been told nothing.
+// tunnel relays the app's 101 response, then copies bytes in both directions until the app
+// closes. If it returns an error, nothing has been written to the client.
 func (p *ReverseProxy) tunnel(w http.ResponseWriter, resp *http.Response) error {
 	app := resp.Body.(*forward.Tunnel)
 	defer app.Close()
@@ -234,42 +232,42 @@ func (p *ReverseProxy) tunnel(w http.ResponseWriter, resp *http.Response) error 
 	var up sync.WaitGroup
 	defer up.Wait()
 	defer end()
-	// Beyond what it holds, the server's reader would take a half close for the client's leaving.
+	// Read only what the server has buffered. Its reader treats a half close as a disconnect.
 	sent := io.MultiReader(io.LimitReader(buffered, int64(buffered.Reader.Buffered())), client)
 	up.Go(func() {
 		if _, err := io.Copy(app, sent); err != nil || app.CloseWrite() != nil {
 			end()
 		}
 	})
-	resp.Body = nil // the head alone
+	resp.Body = nil // write only the headers
 	if resp.Write(buffered.Writer) == nil && buffered.Flush() == nil {
-		_, _ = io.Copy(client, app) // however it ends, both connections end
+		_, _ = io.Copy(client, app) // both connections are closed in any case
 	}
 	return nil
 }
 
-// fail answers a request that got no answer from the app.
+// fail responds to a request for which the app gave no response.
 func (p *ReverseProxy) fail(w http.ResponseWriter, r *http.Request, paced *clientconn.PacedBody, err error) {
 	if paced.Stalled() {
-		// Else it looks as if the client had left: the server ends the request's context
-		// when a read of its connection fails.
+		// The server cancels the request's context when a read fails, so a slow client
+		// would otherwise look like one that disconnected.
 		err = &forward.Error{Kind: forward.Broken, Err: clientconn.ErrSlow}
 	}
 	failed, _ := errors.AsType[*forward.Error](err)
-	if page, ok := w.(*StatusWriter); ok && page.Turn != nil && failed != nil {
-		page.Turn.outlasts = failed.Sent() && r.Context().Err() != nil // PHP does not notice that its client has left
+	if page, ok := w.(*StatusWriter); ok && page.Lock != nil && failed != nil {
+		page.Lock.outlasts = failed.Sent() && r.Context().Err() != nil // PHP does not notice that its client has left
 	}
-	p.tell(r, err)
-	Refuse(w, err)
+	p.report(r, err)
+	Reject(w, err)
 }
 
-func (p *ReverseProxy) tell(r *http.Request, err error) {
+func (p *ReverseProxy) report(r *http.Request, err error) {
 	if r.Context().Err() == nil {
 		p.options.Report(r, err)
 	}
 }
 
-// AsIs keeps net/http's server from adding what the app did not say.
+// AsIs stops the server from adding headers that the app did not send.
 func AsIs(h http.Header) {
 	h["Date"] = nil
 	h["Content-Type"] = nil

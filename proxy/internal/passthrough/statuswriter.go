@@ -7,29 +7,28 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A StatusWriter is a ResponseWriter that remembers what was answered. All that the
-// writer below can do besides is reached through Unwrap.
+// A StatusWriter is a ResponseWriter that records the status. Other features of the
+// underlying writer are available through Unwrap.
 type StatusWriter struct {
 	http.ResponseWriter
-	Result outcome.Result // put on the answer; empty: not a route's
+	Result outcome.Result // sent in the result header; empty outside routes
 	Status int
 	Class  outcome.ErrorClass // of a failure
 
-	// Final says that 1xx answers are left out. HTTP/1.0 has none: its clients
-	// take the first for the answer, and the answer for its body.
+	// Final suppresses 1xx responses. An HTTP/1.0 client would mistake one for the final response.
 	Final bool
-	// Turn is a page's; nil: it has none.
-	Turn *PageTurn
+	// Lock is the page's object lock, or nil.
+	Lock *PageLock
 }
 
 // Unwrap is for http.ResponseController.
 func (w *StatusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// failed notes a failure. Where the answer has not begun it will be row's.
+// failed records a failure. If the response has not started, it gets the row's result.
 func (w *StatusWriter) failed(row *problem.Row) {
 	w.Class = row.Class
 	if w.Result != "" && w.Status == 0 {
-		w.Result = row.Word
+		w.Result = row.Outcome
 	}
 }
 
@@ -41,8 +40,8 @@ func (w *StatusWriter) WriteHeader(status int) {
 		return
 	}
 	w.Status = status
-	if w.Turn != nil && streams(w.Header()) {
-		w.Turn.End()
+	if w.Lock != nil && streams(w.Header()) {
+		w.Lock.End()
 	}
 	if w.Result != "" {
 		w.Header().Set(problem.ResultHeader, string(w.Result))
@@ -57,15 +56,15 @@ func (w *StatusWriter) Write(b []byte) (int, error) {
 	return w.ResponseWriter.Write(b)
 }
 
-// note lets the writer know why its answer is what it is.
+// note records a failure if w is a StatusWriter.
 func note(w http.ResponseWriter, row *problem.Row) {
 	if w, ok := w.(*StatusWriter); ok {
 		w.failed(row)
 	}
 }
 
-// Refuse answers a request that is no delivery and can't be forwarded.
-func Refuse(w http.ResponseWriter, err error) {
+// Reject responds to a pass-through request that cannot be forwarded.
+func Reject(w http.ResponseWriter, err error) {
 	row := problem.Of(err)
 	note(w, &row)
 	row.Write(w, row.Status, problem.RetryAfter, false)

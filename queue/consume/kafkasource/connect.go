@@ -39,13 +39,13 @@ func connect(ctx context.Context, k *config.Kafka, options ...kgo.Opt) (*kgo.Cli
 
 func mechanism(ctx context.Context, s *config.SASL) (sasl.Mechanism, error) {
 	switch s.Mechanism {
-	case "scram-sha-256":
+	case config.SASLScramSHA256:
 		return scram.Auth{User: s.User, Pass: s.Password}.AsSha256Mechanism(), nil
-	case "scram-sha-512":
+	case config.SASLScramSHA512:
 		return scram.Auth{User: s.User, Pass: s.Password}.AsSha512Mechanism(), nil
-	case "oauthbearer":
+	case config.SASLOAuthBearer:
 		return bearer(ctx, s), nil
-	case "aws-msk-iam":
+	case config.SASLAWSMSKIAM:
 		chain, err := awsconfig.LoadDefaultConfig(ctx)
 		return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
 			keys, err := chain.Credentials.Retrieve(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"oncegate/config"
 	"oncegate/queue/consume"
 )
 
@@ -65,9 +66,9 @@ func (s *source) message(topicID [16]byte, r *receipt) *consume.Message {
 		Key: record.Key, Headers: headersOf(record), Body: record.Value, Tombstone: record.Value == nil,
 	}
 	switch {
-	case s.Order == "partition":
+	case s.Order == config.KafkaOrderPartition:
 		m.Object = s.Topic + "/" + strconv.Itoa(int(record.Partition))
-	case s.Order == "key" && len(record.Key) > 0:
+	case s.Order == config.KafkaOrderKey && len(record.Key) > 0:
 		m.Object = consume.ObjectName(record.Key)
 	}
 	// Confluent's wire format: a zero, and the schema's ID.

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
+	"oncegate/config"
 	"oncegate/queue/consume"
 )
 
@@ -29,7 +30,7 @@ func (s *source) message(in *types.Message) *consume.Message {
 		attribute := in.MessageAttributes[name]
 		m.Headers = append(m.Headers, consume.Header{Name: name, Value: aws.ToString(attribute.StringValue) + string(attribute.BinaryValue)})
 	}
-	if s.SQS.Unwrap == "sns" {
+	if s.SQS.Unwrap == config.EnvelopeSNS {
 		unwrap(m)
 	}
 	return m

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/engine"
 	"oncegate/lock"
 	"oncegate/lock/memlock"
 	"oncegate/proxy"
@@ -50,6 +51,7 @@ type gate struct {
 	store   inbox.Store
 	inbox   *inbox.Inbox
 	claims  *lock.Gate
+	engine  *engine.Engine
 	handler *proxy.Handler
 }
 
@@ -77,7 +79,10 @@ func startGate(ctx context.Context, c *config.Config, r *config.Route, relay str
 	}
 	g.claims = lock.NewGate(g.store, lock.Options{StoreTimeout: c.StoreTimeout})
 	g.inbox = inbox.New(inbox.Options{Gate: g.claims, Store: g.store, Namespace: c.Namespace, Log: log})
-	if g.handler, err = proxy.New(proxy.Options{Config: &own, Gate: g.claims, Inbox: g.inbox, Telemetry: g.tel, Log: log}); err == nil {
+	g.engine, err = engine.New(engine.Options{Config: &own, Gate: g.claims, Inbox: g.inbox, Telemetry: g.tel, Log: log})
+	if err == nil {
+		g.inbox.Attach(g.engine)
+		g.handler = proxy.New(proxy.Options{Engine: g.engine, Log: log})
 		g.server, err = serve(g.handler)
 	}
 	if err != nil {
@@ -94,5 +99,7 @@ func (g *gate) endAttempts(ctx context.Context) error {
 }
 
 func (g *gate) close(ctx context.Context) error {
-	return errors.Join(g.stop(), g.endAttempts(ctx), g.handler.Close(), g.tel.Shutdown(ctx))
+	err := errors.Join(g.stop(), g.endAttempts(ctx))
+	g.handler.Close()
+	return errors.Join(err, g.engine.Close(), g.tel.Shutdown(ctx))
 }

@@ -54,7 +54,7 @@ func (d *drill) judgeHandler(r result) verdict {
 
 // judgeOnce wants one event to have taken effect once, or to wait for a person.
 func (d *drill) judgeOnce(r result) verdict {
-	seen := d.counts(r) + " (on_unknown: " + d.Route.OnUnknown + ")"
+	seen := d.counts(r) + " (on_unknown: " + string(d.Route.OnUnknown) + ")"
 	const sameOrder = "if each event needs an order of its own, write @id@ for it in --body"
 	remedy := "say on_unknown: hold, or give the route a witness (docs/crash-window.md)"
 	if d.Route.Witness != nil {

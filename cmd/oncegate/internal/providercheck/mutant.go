@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"oncegate/config"
 	"oncegate/delivery"
 	"oncegate/keyextract"
 	"oncegate/keyextract/fields"
@@ -69,7 +70,7 @@ func (t *Trial) ofField(d *delivery.Delivery, f fields.Field, signed coverage) (
 
 // rekeys reports whether the preset admits that a change at a place makes another event.
 func (t *Trial) rekeys(at keyextract.Part) bool {
-	byBody := t.Route.OnMismatch == "run" && at.Header+at.Query == ""
+	byBody := t.Route.OnMismatch == config.MismatchRun && at.Header+at.Query == ""
 	return !t.Route.KeySigned && (byBody || reads(t.Route.Preset.Key, at))
 }
 
@@ -153,7 +154,7 @@ func (c *checker) mutated(ctx context.Context, s Sample, d *delivery.Delivery) {
 			continue
 		}
 		got, err := c.key(m.Delivery)
-		unclaimed := errors.Is(err, keyextract.ErrMissing) && c.Route.OnMissingKey == "forward"
+		unclaimed := errors.Is(err, keyextract.ErrMissing) && c.Route.OnMissingKey == config.FallbackForward
 		switch {
 		case m.Signed:
 			forged = append(forged, m.String())

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"oncegate/config"
 	"oncegate/delivery"
 	"oncegate/provider"
 	"oncegate/verify/signing"
@@ -168,7 +169,7 @@ func (c *checker) compareKeys(keys map[string]string) {
 		return
 	}
 	c.add(OK, "key", "the same for a retry that is signed an hour later")
-	if c.preset.Sample.Retry != "" && c.Route.OnMismatch == "refuse" {
+	if c.preset.Sample.Retry != "" && c.Route.OnMismatch == config.MismatchReject {
 		c.add(Fault, "on_mismatch", "the retry has another body, and would be refused for it; say on_mismatch: replay")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"oncegate/config"
 	"oncegate/provider"
 )
 
@@ -23,7 +24,7 @@ func (c *checker) statuses() {
 	}
 	for _, final := range p.Retries.Final {
 		if final == "any answer" {
-			if p.OnStoreOutage != "forward" || p.OnOverload != "forward" {
+			if config.Fallback(p.OnStoreOutage) != config.FallbackForward || config.Fallback(p.OnOverload) != config.FallbackForward {
 				c.add(Fault, "retries.final", "what is refused never comes again; say on_store_outage: forward and on_overload: forward")
 			}
 			continue

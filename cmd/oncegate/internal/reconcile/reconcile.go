@@ -84,7 +84,7 @@ func (r *Reconciler) List(ctx context.Context, within time.Duration) ([]Event, e
 		return nil, err
 	case r.Route.Mode != config.ModeEnforce:
 		return nil, fmt.Errorf("route %s is not enforced, so there are no claims to compare with", r.Route.Name)
-	case r.Route.KeyHandmade || r.Route.OnMismatch == "run":
+	case r.Route.KeyHandmade || r.Route.OnMismatch == config.MismatchRun:
 		return nil, fmt.Errorf("route %s has a key of its own making, which the provider's list does not show", r.Route.Name)
 	case within > r.Route.Retention:
 		return nil, fmt.Errorf("--since goes beyond the route's retention (%s), after which a done event looks like one that never came", r.Route.Retention)

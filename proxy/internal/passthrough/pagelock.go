@@ -17,17 +17,17 @@ import (
 	"oncegate/transport/routing"
 )
 
-// PageTurns takes the turns of configured pages. It is safe for concurrent use.
-type PageTurns struct {
+// PageLocks takes object locks for configured pages. It is safe for concurrent use.
+type PageLocks struct {
 	Gate      *lock.Gate
 	Telemetry *telemetry.Telemetry
 
 	visits visits
 }
 
-// Await holds a request for a configured page back until it has its turn, or has waited
-// long enough, and returns its turn; nil where it asked for none.
-func (p *PageTurns) Await(req *http.Request, c *config.Config) *PageTurn {
+// Await delays a request for a configured page until it has its object's lock or the wait
+// expires. It returns nil if the request asked for no lock.
+func (p *PageLocks) Await(req *http.Request, c *config.Config) *PageLock {
 	page := pageOf(c, req)
 	if page == nil || prefetch(req.Header) || req.Header.Get("Upgrade") == "websocket" {
 		return nil
@@ -43,21 +43,23 @@ func (p *PageTurns) Await(req *http.Request, c *config.Config) *PageTurn {
 		p.Telemetry.Claim(lock.Event{Kind: lock.EventPageTurn, Scope: visit.kind, TurnResult: lock.TurnSkipped})
 		return nil
 	}
-	t := &PageTurn{end: p.Gate.AwaitPage(req.Context(), c.Namespace, page.Name, turns), leave: sync.OnceFunc(func() { p.visits.leave(visit) })}
+	t := &PageLock{end: p.Gate.AwaitPage(req.Context(), c.Namespace, page.Name, turns), leave: sync.OnceFunc(func() { p.visits.leave(visit) })}
 	t.limit = time.AfterFunc(lock.MaxPageTurn, t.leave)
 	return t
 }
 
-// A PageTurn is a request's, for lock.MaxPageTurn at most. It is not safe for concurrent use.
-type PageTurn struct {
-	end, leave func() // the turn, and its visit
+// A PageLock is a request's object lock. It lasts at most lock.MaxPageTurn, and is not safe
+// for concurrent use.
+type PageLock struct {
+	end, leave func() // release the lock, and end the visit
 	limit      *time.Timer
-	// outlasts: the app goes on though the request has ended, and so does the turn.
+	// outlasts is true if the app is still running although the request has ended.
 	outlasts bool
 }
 
-// End ends the visit, and the turn unless the app goes on. Of a nil PageTurn it does nothing.
-func (t *PageTurn) End() {
+// End ends the visit, and releases the lock unless the app is still running. It does nothing
+// if t is nil.
+func (t *PageLock) End() {
 	if t == nil {
 		return
 	}
@@ -85,20 +87,20 @@ func pageOf(c *config.Config, req *http.Request) *config.Page {
 	return nil
 }
 
-// prefetch reports whether a browser says that nobody has asked for the page yet.
+// prefetch reports whether a browser is loading the page speculatively.
 func prefetch(h http.Header) bool {
 	return slices.ContainsFunc([]string{"Sec-Purpose", "Purpose", "X-Moz"}, func(name string) bool {
 		return strings.HasPrefix(h.Get(name), "prefetch")
 	})
 }
 
-// streams reports whether an answer's head says that it may go on for ever.
+// streams reports whether a response may never end.
 func streams(h http.Header) bool {
 	return strings.HasPrefix(h.Get("Content-Type"), "text/event-stream")
 }
 
-// visitsPerSecond bounds what strangers can have written to the store: a tenth of what the
-// purge removes.
+// visitsPerSecond limits the store writes that unauthenticated clients can cause, to a tenth
+// of the rate at which the purge removes them.
 const visitsPerSecond = 100
 
 // A visit is one client's request for a page about one object.
@@ -107,12 +109,12 @@ type visit struct {
 	client       netip.Addr
 }
 
-// visits are those that have a turn or wait for one.
+// visits tracks the visits that hold a lock or are waiting for one.
 type visits struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	current map[visit]bool
-	second  time.Time // when this one began,
-	entered int       // and how many have entered in it
+	second  time.Time // start of the current one-second window
+	entered int       // visits started in that window
 }
 
 func (vs *visits) enter(v visit, limit int) bool {
