@@ -204,7 +204,7 @@ func kindOf(e ast.Expr) string {
 		return "mapping: name to " + kindOf(e.Value)
 	case *ast.Ident:
 		switch e.Name {
-		case "string":
+		case "string", "KafkaOrder", "TombstonePolicy", "SASLMechanism", "Envelope":
 			return "text"
 		case "int":
 			return "number"
