@@ -64,7 +64,7 @@ type SQS struct {
 	// Where SQS is, if not at AWS's address: a VPC endpoint, ElasticMQ, LocalStack.
 	Endpoint string `yaml:"endpoint"`
 	// With sns, messages are SNS notifications: the handler gets their Message, and their MessageId is the place.
-	Unwrap Envelope `yaml:"unwrap"`
+	Unwrap SQSEnvelope `yaml:"unwrap"`
 }
 
 // RedisStream says which Redis stream is consumed.

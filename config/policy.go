@@ -67,8 +67,8 @@ const (
 	SASLAWSMSKIAM   SASLMechanism = "aws-msk-iam"
 )
 
-// An Envelope is a wrapper to remove from SQS messages. The empty value means none.
-type Envelope string
+// An SQSEnvelope is a wrapper to remove from SQS messages. The empty value means none.
+type SQSEnvelope string
 
 // EnvelopeSNS is the JSON notification in which SNS wraps a message.
-const EnvelopeSNS Envelope = "sns"
+const EnvelopeSNS SQSEnvelope = "sns"

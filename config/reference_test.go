@@ -204,7 +204,7 @@ func kindOf(e ast.Expr) string {
 		return "mapping: name to " + kindOf(e.Value)
 	case *ast.Ident:
 		switch e.Name {
-		case "string", "KafkaOrder", "TombstonePolicy", "SASLMechanism", "Envelope":
+		case "string", "KafkaOrder", "TombstonePolicy", "SASLMechanism", "SQSEnvelope":
 			return "text"
 		case "int":
 			return "number"

@@ -79,9 +79,9 @@ func (j *job) settle(a *lock.Attempt, ending lock.Ending) lock.SettleResult {
 	settled := a.Settle(ending)
 	j.Report.Settle = time.Since(start)
 	if ending.State != lock.StateDone {
-		j.Report.State, j.state = ending.State, ending.State
+		j.Report.State = ending.State
 		if settled == lock.SettleStands {
-			j.state = a.State()
+			j.Report.State = j.stateAfter(a, ending)
 		}
 	}
 	return settled

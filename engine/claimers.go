@@ -72,6 +72,8 @@ type Due struct{ Event *lock.DueEvent }
 const outOfOrderHeader = "Oncegate-Out-Of-Order"
 
 func (due Due) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
+	// The retry schedule decides the event's next state, so report what was stored.
+	j.stateAfter = func(a *lock.Attempt, _ lock.Ending) lock.State { return a.State() }
 	if due.Event.OutOfOrder {
 		j.flags = append(j.flags, outOfOrderHeader)
 	}

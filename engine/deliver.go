@@ -63,9 +63,13 @@ type job struct {
 	claimRequest *lock.Request
 	// flags are the names of headers that the app receives with the value "true".
 	flags []string
-	// state is the claim's state in the store after an unsuccessful attempt.
-	state lock.State
+	// stateAfter returns the state to report once an unsuccessful attempt is settled.
+	stateAfter func(*lock.Attempt, lock.Ending) lock.State
 }
+
+// endingState is the default for job.stateAfter. It does not read the attempt's record,
+// which a waiting duplicate may already have taken over.
+func endingState(_ *lock.Attempt, e lock.Ending) lock.State { return e.State }
 
 // Deliver claims the request's events, forwards the delivery to the app at most once,
 // and settles the claim. Cancelling ctx ends any waiting, but not an exchange with the
@@ -76,11 +80,11 @@ func (e *Engine) Deliver(ctx context.Context, req *Request) Result {
 	if req.Throttle == nil {
 		req.Throttle = noThrottle{}
 	}
-	j := &job{Request: req, engine: e}
+	j := &job{Request: req, engine: e, stateAfter: endingState}
 	attempt, result := req.Claim.claim(ctx, j)
 	if attempt != nil {
 		result = j.run(ctx, attempt)
 	}
-	result.AppStatus, result.Ended, result.State = req.Report.AppStatus, req.Report.State, j.state
+	result.AppStatus, result.State = req.Report.AppStatus, req.Report.State
 	return result
 }

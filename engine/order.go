@@ -44,7 +44,7 @@ func (j *job) awaitOrder(ctx context.Context, a *lock.Attempt) (_ Result, ok boo
 	case err == nil:
 		return Replay(outcome.Superseded, ending.Answer), false
 	}
-	j.Report.State, j.state = a.State(), a.State()
+	j.Report.State = a.State()
 	result := Reject(problem.GateError(err))
 	// If it were forwarded now, shutdown would interrupt it and no claim would record that.
 	result.Final = errors.Is(err, lock.ErrClosing)

@@ -81,7 +81,7 @@ func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	if err != nil {
 		j.engine.log.Error("a reopened message is refused again, and dead; mend the queue's key, or discard it", "queue", r.Name, "digest", k.Event.Record.Digest.String(), "error", err.Error())
 		placeholder.Attempt.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnreadable, GiveUp: true})
-		j.state = lock.StateDead
+		j.Report.State = lock.StateDead
 		return nil, Result{Outcome: outcome.Held, Err: err}
 	}
 	placeholder.Attempt.Settle(ending)

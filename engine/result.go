@@ -37,10 +37,9 @@ type Result struct {
 
 	// AppStatus is the status that the app returned, or 0 if it returned none.
 	AppStatus int
-	// Ended is how an unsuccessful attempt ended: released or unknown. State is the
-	// claim's resulting state, which may differ: an inbox event that has used up its
-	// tries is dead. Both are StateNone if no attempt failed.
-	Ended, State lock.State
+	// State is the state in which an unsuccessful attempt left the claim, such as released,
+	// unknown or dead. It is StateNone if no attempt failed.
+	State lock.State
 }
 
 // Reject returns the Result for a delivery that failed with err.

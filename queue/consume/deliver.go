@@ -80,9 +80,9 @@ func verdictFor(result *engine.Result, r *engine.Route) Verdict {
 		return Refused
 	case outcome.Failed, outcome.Unknown:
 		switch {
-		case result.Ended == lock.StateUnknown && r.Policy.OnUnknown != lock.RetryUnknown:
+		case result.State == lock.StateUnknown && r.Policy.OnUnknown != lock.RetryUnknown:
 			return InDoubt
-		case result.Ended == lock.StateReleased && result.Response != nil && result.AppDown():
+		case result.State == lock.StateReleased && result.Response != nil && result.AppDown():
 			return Deferred
 		}
 		return Failed

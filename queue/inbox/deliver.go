@@ -65,7 +65,7 @@ func (v *deliverer) deliver(ctx context.Context, e *lock.DueEvent) (engine.Resul
 	if report := req.Report; report.Settle > 0 { // otherwise no attempt was made
 		// A worker's attempt is not a new delivery, so it is never a duplicate.
 		report.Duplicate, report.Differs, report.Mismatch, report.Age = false, false, false, 0
-		report.FromInbox, report.State = true, result.State
+		report.FromInbox = true
 		v.engine.Telemetry().Record(context.WithoutCancel(ctx), report)
 	}
 	return result, nil
