@@ -59,8 +59,8 @@ test-servers:
 test-promise:
 	cd e2e/k8s && $(TEST) -count=1 -v -run '^TestPromise$$' .
 
-# These start no goroutines, so the race detector has nothing to find there; rawconn does nothing under it.
-SEQUENTIAL := docs|keyextract|provider|transport/routing|internal/rawconn
+# These start no goroutines, so the race detector has nothing to find there.
+SEQUENTIAL := docs|keyextract|provider|transport/routing
 
 # The root module's tests. Its quick part leaves out what is about database servers: their
 # drivers, and the request flow on each.

@@ -19,8 +19,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"oncegate/internal/rawconn"
 )
 
 const secret = "whsec_of_the_benchmark"
@@ -184,7 +182,6 @@ type client struct {
 
 func (l load) dial() (worker, error) {
 	conn, err := net.Dial("tcp", l.addr)
-	conn = rawconn.Wrap(conn)
 	return &client{Conn: conn, load: l, answers: bufio.NewReader(conn)}, err
 }
 

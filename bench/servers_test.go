@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/internal/rawconn"
 	"oncegate/internal/testenv"
 )
 
@@ -91,7 +90,7 @@ func serveApp(listen string) error {
 	for err == nil {
 		var conn net.Conn
 		if conn, err = l.Accept(); err == nil {
-			go answerAll(rawconn.Wrap(conn))
+			go answerAll(conn)
 		}
 	}
 	return err

@@ -353,8 +353,6 @@ var Mends = []Mend{
 		`r.purged.Store(time.Now().UnixNano())`, ``}}}},
 	{"./telemetry/deliverylog", "TestRecorder", Mutation{"each duplicate on an inbox is a row", []Edit{{"telemetry/deliverylog/recorder.go",
 		` || g.duplicate)`, `)`}}}},
-	{"./internal/rawconn", "TestNoLookAtWhatIsSilent", Mutation{"drivers look at a silent connection", []Edit{{"internal/rawconn/conn_linux.go",
-		`if Silent(c.RawConn) {`, `if false {`}}}},
 	{"./cmd/oncegate", "TestHeadroom", Mutation{"a heap that has grown keeps the small one's percentage", []Edit{{"cmd/oncegate/memory.go",
 		`return smallHeapLimit + overhead`, `return limit`}}}},
 	{"./lock/batcher", "TestBatcher", Mutation{"a key goes twice in a round trip", []Edit{{"lock/batcher/batch.go",

@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
-
-	"oncegate/internal/rawconn"
 )
 
 var errURL = errors.New("mysql: the url can't be read: it must look like mysql://user:password@host:3306/database, " +
@@ -43,7 +41,6 @@ func newConnector(o *Options, l *serverInfo) (driver.Connector, error) {
 	if config.MaxAllowedPacket == mysql.NewConfig().MaxAllowedPacket {
 		config.MaxAllowedPacket = mostPacket // the server's is what counts
 	}
-	config.DialFunc = rawconn.Dialer(new(net.Dialer).DialContext)
 	config.Logger = &mysql.NopLogger{}
 	if config.Params == nil {
 		config.Params = map[string]string{}

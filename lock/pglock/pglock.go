@@ -41,7 +41,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"oncegate/internal/rawconn"
 	"oncegate/lock"
 	"oncegate/lock/internal/calls"
 )
@@ -132,7 +131,6 @@ func Open(o Options) (*Store, error) {
 }
 
 func (s *Store) newPool(config *pgxpool.Config) (*pgxpool.Pool, error) {
-	config.ConnConfig.DialFunc = rawconn.Dialer(config.ConnConfig.DialFunc)
 	config.MaxConns = int32(s.options.Pool)
 	config.MinConns, config.MinIdleConns = 0, 0
 	config.MaxConnIdleTime = 5 * time.Minute

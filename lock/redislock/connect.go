@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-
-	"oncegate/internal/rawconn"
 )
 
 var errURL = errors.New("redis: the url can't be read: it must look like redis://user:password@host:6379/0 " +
@@ -35,7 +33,6 @@ func NewClient(o *Options) (redis.UniversalClient, error) {
 		o.setUp(sharedOptions{&c.MaxRetries, &c.DialerRetries, &c.PoolSize, &c.ContextTimeoutEnabled, &c.DisableIdentity,
 			&c.ReadTimeout, &c.WriteTimeout, &c.CredentialsProviderContext, &c.TLSConfig, &c.OnConnect}, c.Username)
 		c.DialTimeout = cmp.Or(c.DialTimeout, 5*time.Second)
-		c.Dialer = rawconn.Dialer(redis.NewDialer(c))
 		return redis.NewClient(c), nil
 	case "cluster":
 		c, err := redis.ParseClusterURL(url)

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"oncegate/internal/rawconn"
 	"oncegate/transport/internal/list"
 )
 
@@ -108,7 +107,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 
 // track makes a Conn of a connection that has a slot.
 func (l *Listener) track(conn net.Conn) *Conn {
-	c := &Conn{Conn: rawconn.Wrap(conn), listener: l, phase: untracked}
+	c := &Conn{Conn: conn, listener: l, phase: untracked}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.waiting = false

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"oncegate/internal/rawconn"
 )
 
 // A wire is the socket under a connection. It knows whether anything was
@@ -72,7 +70,7 @@ func (c *conn) Read(p []byte) (int, error) {
 // quiet reports whether a kept connection is open and silent. A close by the app, or bytes that
 // nobody asked for (half an answer to somebody else, say), make it unusable.
 func (c *conn) quiet() bool {
-	return c.raw != nil && c.in.Buffered() == 0 && rawconn.Silent(c.raw) && !c.readAhead()
+	return c.raw != nil && c.in.Buffered() == 0 && openAndEmpty(c.raw) && !c.readAhead()
 }
 
 // readAhead reports whether TLS holds bytes that it has taken from the socket. A read that is
@@ -116,7 +114,7 @@ func (d *dialer) dial(ctx context.Context) (*conn, error) {
 			return nil, err
 		}
 	}
-	w := &wire{Conn: rawconn.Wrap(socket)}
+	w := &wire{Conn: socket}
 	if d.tls == nil {
 		return newConn(socket, w, w), nil
 	}
