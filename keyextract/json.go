@@ -3,9 +3,9 @@ package keyextract
 import (
 	"bytes"
 	"math"
+	"reflect"
 	"strconv"
 	"unicode/utf8"
-	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -34,7 +34,8 @@ type token struct {
 // maxTokens bounds what one text holds. No provider's comes near it.
 const maxTokens = 2_000_000
 
-const tokenCost = int(unsafe.Sizeof(token{}))
+// tokenCost is the size of a token in bytes.
+var tokenCost = int(reflect.TypeFor[token]().Size())
 
 // mayHold returns how many tokens a text holds, or more: each stands at the front of
 // all, or behind one of these.

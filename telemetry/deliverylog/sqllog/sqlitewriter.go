@@ -59,11 +59,10 @@ func (s *Store) transactSQLite(ctx context.Context, rows []row) error {
 	if err := s.writer.conn.Begin(ctx, lockTime); err != nil {
 		return err
 	}
-	stepsEnd := endOfSteps(len(rows))
-	if err := insertBound(s, entriesInto, oneRow, rows, onConflict, stepsEnd); err != nil {
+	if err := insertBound(s, entriesInto, oneRow, rows, onConflict); err != nil {
 		return err
 	}
-	if err := insertBound(s, postingsInto, "(?, ?, ?, ?)", postingsOf(rows), " ON CONFLICT DO NOTHING", stepsEnd); err != nil {
+	if err := insertBound(s, postingsInto, "(?, ?, ?, ?)", postingsOf(rows), " ON CONFLICT DO NOTHING"); err != nil {
 		return err
 	}
 	return s.writer.conn.Exec("COMMIT")
@@ -72,13 +71,10 @@ func (s *Store) transactSQLite(ctx context.Context, rows []row) error {
 // insertBound inserts rowsAtOnce rows at a time. Where one of them was there already it writes
 // these again one by one, with orElse: a statement of many rows that may update would need a
 // journal of its own, which costs more than it saves.
-func insertBound[R writable](s *Store, into, row string, rows []R, orElse string, stepsEnd time.Time) error {
+func insertBound[R writable](s *Store, into, row string, rows []R, orElse string) error {
 	many := sqliteInsert{"INSERT OR IGNORE " + into, row, "", rowsAtOnce}
 	one := sqliteInsert{"INSERT OR FAIL " + into, row, orElse, 1}
 	for some := range slices.Chunk(rows, rowsAtOnce) {
-		if time.Now().Before(stepsEnd) {
-			yield()
-		}
 		if len(some) == rowsAtOnce {
 			if inserted, err := execBound(s, many, some); err != nil {
 				return err

@@ -66,12 +66,9 @@ func (s *Store) Write(ctx context.Context, entries []deliverylog.Entry) error {
 			return err
 		}
 		rows, size = append(rows, row{&entries[i], facts}), size+besideFacts+len(facts)
-		stepped := len(rows)%stepRows == 0 && time.Now().Before(stepsEnd)
-		if stepped {
-			yield()
-		}
-		// SQLite makes its steps in one transaction: each commit would write the same pages.
-		if commits := stepped && s.writer == nil; !commits && size < s.dialect.bytesAtOnce && i < len(entries)-1 {
+		// SQLite does not write in steps, because each commit would rewrite the same pages.
+		stepDone := s.writer == nil && len(rows)%stepRows == 0 && time.Now().Before(stepsEnd)
+		if !stepDone && size < s.dialect.bytesAtOnce && i < len(entries)-1 {
 			continue
 		}
 		if err := s.insertOverOldest(ctx, rows[0].Key.Namespace, func() error { return s.dialect.insert(s, ctx, rows) }); err != nil {

@@ -1,5 +1,0 @@
-//go:build !linux
-
-package sqllog
-
-func yield() {}
