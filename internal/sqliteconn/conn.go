@@ -1,146 +1,129 @@
-// Package sqliteconn is a connection to SQLite by the library's C interface, for the
-// statements that run with each delivery. database/sql and its driver box, copy and
-// allocate each parameter, which costs more than SQLite's own work on a small row.
+// Package sqliteconn provides a dedicated SQLite connection with long-lived
+// prepared statements, on top of database/sql and modernc.org/sqlite.
 //
 //	insert, err := conn.Prepare("INSERT INTO t VALUES (?, ?)")
 //	insert.Text("one")
 //	insert.Int(1)
 //	changed, err := insert.Exec()
 //
-// A Conn and its statements serve one goroutine at a time, and nothing interrupts them.
-// See https://sqlite.org/cintro.html.
+// A Conn and its statements must be used by one goroutine at a time. Only
+// [Conn.Begin] takes a context. Other statements are short and always run to
+// completion, because interrupting one would abort its transaction.
+//
+// Never open a database file, or its -shm file, other than through SQLite.
+// Closing any descriptor of a file drops all POSIX locks that the process holds
+// on it (https://sqlite.org/howtocorrupt.html, section 2.2). Use [CreateFile]
+// to create a database file.
 package sqliteconn
 
 import (
 	"context"
+	"database/sql"
 	"errors"
-	"fmt"
+	"net/url"
+	"path/filepath"
 	"time"
 
-	"modernc.org/libc"
-	_ "modernc.org/sqlite" // which sets the library up
+	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// A Conn is a connection to one file.
+// A Conn is a single connection to a database file.
 type Conn struct {
-	tls        *libc.TLS
-	db         uintptr
-	statements []*Stmt
-	begin      *Stmt
+	db         *sql.DB
+	conn       *sql.Conn
+	statements []*sql.Stmt
+	begin      *Stmt // prepared by the first call to Begin
+	lastRowID  int64
 }
 
-// pointerSize is room enough for a pointer that the library hands out.
-const pointerSize = 8
-
-// Open opens a file that exists, and runs pragmas such as "synchronous(FULL)".
+// Open opens an existing database file and runs the pragmas, such as
+// "synchronous(FULL)", in the given order.
 func Open(path string, pragmas []string) (*Conn, error) {
-	c := &Conn{tls: libc.NewTLS()}
-	var err error
-	c.db, err = c.construct(path, func(name, out uintptr) int32 {
-		return sqlite3.Xsqlite3_open_v2(c.tls, name, out, sqlite3.SQLITE_OPEN_READWRITE|sqlite3.SQLITE_OPEN_NOMUTEX, 0)
-	})
-	for i := 0; err == nil && i < len(pragmas); i++ {
-		err = c.Exec("PRAGMA " + pragmas[i])
-	}
+	abs, err := filepath.Abs(path)
 	if err != nil {
-		c.Close()
 		return nil, err
+	}
+	dsn := url.URL{Scheme: "file", Path: filepath.ToSlash(abs), RawQuery: "mode=rw"}
+	connector, err := sqlite.NewConnector(dsn.String())
+	if err != nil {
+		return nil, err
+	}
+	db := sql.OpenDB(connector)
+	conn, err := db.Conn(context.Background())
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	c := &Conn{db: db, conn: conn}
+	for _, pragma := range pragmas {
+		if err := c.Exec("PRAGMA " + pragma); err != nil {
+			c.Close()
+			return nil, err
+		}
 	}
 	return c, nil
 }
 
-// construct calls a function of the library that takes a text, and may hand out a pointer.
-func (c *Conn) construct(text string, f func(text, out uintptr) int32) (uintptr, error) {
-	p, err := libc.CString(text)
-	if err != nil {
-		return 0, err
-	}
-	defer libc.Xfree(c.tls, p)
-	out := c.tls.Alloc(pointerSize)
-	defer c.tls.Free(pointerSize)
-	err = c.check(f(p, out))
-	return libc.AtomicLoadPUintptr(out), err
-}
-
-// Exec runs statements without parameters, and drops their rows.
-func (c *Conn) Exec(text string) error {
-	_, err := c.construct(text, func(text, _ uintptr) int32 { return sqlite3.Xsqlite3_exec(c.tls, c.db, text, 0, 0, 0) })
+// Exec runs one or more statements without parameters and discards their rows.
+func (c *Conn) Exec(query string) error {
+	_, err := c.conn.ExecContext(context.Background(), query)
 	return err
 }
 
-// Prepare returns a statement that lives as long as the connection.
-func (c *Conn) Prepare(text string) (*Stmt, error) {
-	handle, err := c.construct(text, func(text, out uintptr) int32 {
-		return sqlite3.Xsqlite3_prepare_v3(c.tls, c.db, text, -1, sqlite3.SQLITE_PREPARE_PERSISTENT, out, 0)
-	})
+// Prepare returns a statement that is valid until the connection is closed.
+func (c *Conn) Prepare(query string) (*Stmt, error) {
+	stmt, err := c.conn.PrepareContext(context.Background(), query)
 	if err != nil {
 		return nil, err
 	}
-	room := max(arenaSize, arenaShare*sqlite3.Xsqlite3_bind_parameter_count(c.tls, handle))
-	s := &Stmt{conn: c, handle: handle, arena: sqlite3.Xsqlite3_malloc(c.tls, room), room: int(room)}
-	c.statements = append(c.statements, s)
-	if s.arena == 0 {
-		return nil, c.check(sqlite3.SQLITE_NOMEM)
-	}
-	return s, nil
+	c.statements = append(c.statements, stmt)
+	return &Stmt{conn: c, stmt: stmt}, nil
 }
 
-// Begin begins a transaction that writes. It waits for another connection's lock until ctx is
-// over, for limit at most. It takes the place of the pragma busy_timeout.
+// Begin starts a write transaction. If another connection holds the write lock,
+// Begin waits until ctx is done or limit has passed. It overrides the
+// connection's busy_timeout.
+//
+// Begin polls instead of passing ctx to the driver, so that an error always
+// means that no transaction was started.
 func (c *Conn) Begin(ctx context.Context, limit time.Duration) (err error) {
 	if c.begin == nil {
-		if c.begin, err = c.Prepare("BEGIN IMMEDIATE"); err != nil {
+		// This is the number of milliseconds between checks of ctx.
+		if err := c.Exec("PRAGMA busy_timeout(20)"); err != nil {
 			return err
 		}
-		sqlite3.Xsqlite3_busy_timeout(c.tls, c.db, 20) // milliseconds between looks at ctx
+		c.begin, err = c.Prepare("BEGIN IMMEDIATE")
+		if err != nil {
+			return err
+		}
 	}
 	for start := time.Now(); ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		if _, err = c.begin.Exec(); err == nil || Code(err) != sqlite3.SQLITE_BUSY || time.Since(start) > limit {
+		_, err = c.begin.Exec()
+		if Code(err) != sqlite3.SQLITE_BUSY || time.Since(start) > limit {
 			return err
 		}
 	}
 	return errors.Join(err, ctx.Err())
 }
 
-// LastRowID returns the rowid of the row that the connection has inserted last.
-func (c *Conn) LastRowID() int64 { return sqlite3.Xsqlite3_last_insert_rowid(c.tls, c.db) }
+// LastRowID returns the rowid of the last row that a [Stmt] of this connection inserted.
+func (c *Conn) LastRowID() int64 { return c.lastRowID }
 
-// Close closes the connection and its statements. A transaction under way is rolled back.
+// Close closes the connection and its statements, and rolls back any open transaction.
 func (c *Conn) Close() {
-	for _, s := range c.statements {
-		s.Reset()
-		sqlite3.Xsqlite3_finalize(c.tls, s.handle)
-		sqlite3.Xsqlite3_free(c.tls, s.arena)
+	// SQLite keeps the connection and its locks until all statements are closed.
+	// The errors are ignored because no committed data depends on these calls.
+	for _, stmt := range c.statements {
+		_ = stmt.Close()
 	}
-	sqlite3.Xsqlite3_close_v2(c.tls, c.db)
-	c.tls.Close()
+	_ = c.conn.Close()
+	_ = c.db.Close()
 }
 
-type libraryError struct {
-	code int
-	text string
-}
-
-func (e *libraryError) Error() string { return fmt.Sprintf("%s (%d)", e.text, e.code) }
-func (e *libraryError) Code() int     { return e.code }
-
-func (c *Conn) check(code int32) error {
-	if code == sqlite3.SQLITE_OK {
-		return nil
-	}
-	text := sqlite3.Xsqlite3_errstr(c.tls, code)
-	if c.db != 0 && sqlite3.Xsqlite3_errcode(c.tls, c.db) == code {
-		text = sqlite3.Xsqlite3_errmsg(c.tls, c.db)
-	}
-	return &libraryError{int(code), libc.GoString(text)}
-}
-
-// Code returns the primary result code of an error of this package or of the driver for
-// database/sql (https://sqlite.org/rescode.html); 0 for any other.
+// Code returns the primary result code of an error from the SQLite driver
+// (https://sqlite.org/rescode.html). It returns 0 for any other error.
 func Code(err error) int {
-	var e interface{ Code() int }
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*sqlite.Error](err); ok {
 		return e.Code() & 0xff
 	}
 	return 0

@@ -3,6 +3,8 @@ package sqlitelock
 import (
 	"bytes"
 	"context"
+	"database/sql"
+	"errors"
 	"time"
 
 	"oncegate/internal/sqliteconn"
@@ -133,15 +135,13 @@ func (w *writer) update(c *lock.Change, now int64) (at moments.Moments, changed 
 			return at, changed, err
 		}
 	}
-	find := w.selectExpected
-	bindExpected(find, c, now)
+	bindExpected(w.selectExpected, c, now)
 	var p place
-	found, err := find.Step()
-	if found {
-		err = find.Scan(&p.rowid, &p.at.First, &p.at.Last)
+	err = w.selectExpected.QueryRow().Scan(&p.rowid, &p.at.First, &p.at.Last)
+	if errors.Is(err, sql.ErrNoRows) {
+		return at, 0, nil
 	}
-	find.Reset()
-	if !found || err != nil {
+	if err != nil {
 		return at, 0, err
 	}
 	return w.updateAt(&p, c, now)
@@ -178,11 +178,11 @@ func (w *writer) bind(s *sqliteconn.Stmt, r *lock.Record, at moments.Moments) {
 }
 
 func (w *writer) read(k *lock.Key, now int64) (columns.Row, error) {
-	defer w.selectRecord.Reset()
 	w.selectRecord.Int(now)
 	columns.WriteKey(w.selectRecord, k)
-	if found, err := w.selectRecord.Step(); !found {
-		return columns.Row{}, err
+	row, err := columns.Scan(w.selectRecord.QueryRow())
+	if errors.Is(err, sql.ErrNoRows) {
+		return columns.Row{}, nil
 	}
-	return columns.Scan(w.selectRecord)
+	return row, err
 }

@@ -89,14 +89,10 @@ func (c *checkpointer) run(ctx context.Context) {
 // move makes a checkpoint. Where one fails, what was committed is as safe in the log, and
 // the next one, a commit from some size on, or the last Close moves it.
 func (c *checkpointer) move() {
-	// SQLite syncs the file only in the checkpoint that catches up. Of a long log that is
-	// the writer's, who would wait for all its pages. The second turn is for what came
-	// during the first.
+	// If the log is long, a second pass copies the pages that were committed during the
+	// first. That leaves few pages for the writer to copy in finish.
 	for range 2 {
 		if pages, err := c.conn.Checkpoint(sqliteconn.Passive); err != nil || pages <= longLog {
-			return
-		}
-		if c.conn.Sync() != nil {
 			return
 		}
 	}

@@ -5,14 +5,14 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"modernc.org/sqlite"
+
+	"oncegate/internal/sqliteconn"
 )
 
 // What connections are told. A wait for another process's lock ends with the
@@ -50,20 +50,6 @@ func connect(path string, pragmas []string, most int) (*sql.DB, error) {
 	return db, nil
 }
 
-// makeFile makes the file, for its owner alone, where there is none. An old
-// file is not opened: closing it would drop the locks that this process holds
-// on it.
-func makeFile(path string) error {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
-	switch {
-	case errors.Is(err, fs.ErrExist):
-		return nil
-	case err != nil:
-		return err
-	}
-	return f.Close()
-}
-
 // prepare makes a file fit: it is there, has a write-ahead log, and a schema
 // that this program can use. While another process opens or closes the file as
 // the first or the last, SQLite refuses at once where it otherwise waits, so
@@ -85,7 +71,7 @@ func prepare(ctx context.Context, path string, db *sql.DB, migrate bool) error {
 }
 
 func tryPrepare(ctx context.Context, path string, db *sql.DB, migrate bool) error {
-	if err := makeFile(path); err != nil {
+	if err := sqliteconn.CreateFile(path); err != nil {
 		return failed("make the file", err)
 	}
 	conn, err := db.Conn(ctx)

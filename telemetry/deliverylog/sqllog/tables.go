@@ -103,18 +103,15 @@ func (s *Store) tryTable(ctx context.Context) error {
 	return nil
 }
 
-// makeFile makes SQLite's file, where there is none. One that is there is not opened:
-// closing it would drop the locks that this process holds on it.
+// makeFile creates the SQLite file and its directory if they are missing.
+// If that is not allowed, it only checks that the file exists.
 func (s *Store) makeFile(allowed bool) error {
-	if _, err := os.Stat(s.file); !allowed || !errors.Is(err, fs.ErrNotExist) {
+	if !allowed {
+		_, err := os.Stat(s.file)
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(s.file), 0o700); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(s.file, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	return f.Close()
+	return sqliteconn.CreateFile(s.file)
 }
