@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/internal/strictyaml"
+	"oncegate/transport/httpserver"
 )
 
 // checkTop checks the fields of the top level, each by itself.
@@ -16,6 +17,7 @@ func (l *loader) checkTop() {
 		l.fault("version", "must be 1, the only format there is")
 	}
 	l.oneOf("log_level", l.top.LogLevel, "debug", "info", "warn", "error")
+	l.oneOf("http_server", l.top.HTTPServer, string(httpserver.Builtin), string(httpserver.Standard))
 	l.oneOf("log_format", l.top.LogFormat, "auto", "json", "text")
 	between(l, "store_timeout", l.top.StoreTimeout, 10*time.Millisecond, time.Minute)
 	between(l, "upstream_idle_timeout", l.top.UpstreamIdleTimeout, 0, time.Hour)

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"oncegate/transport/httpserver"
 )
 
 var (
@@ -40,6 +42,7 @@ func (l *loader) compile() *Config {
 	c.PublicURL = l.publicURL()
 	c.ProbeInterval, c.ProbeURLs = l.probes()
 	c.Staging = value(l.top.Staging)
+	c.HTTPServer = httpserver.Implementation(value(l.top.HTTPServer))
 	c.TrustedProxies = l.trustedProxies()
 	c.ProxyProtocol = value(l.top.ProxyProtocol)
 	if c.ProxyProtocol && len(l.top.TrustedProxies) == 0 {

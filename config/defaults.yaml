@@ -5,6 +5,7 @@ listen: 127.0.0.1:8080
 health: 127.0.0.1:9180
 admin: 127.0.0.1:9181
 admin_session: 12h
+http_server: builtin
 store: sqlite
 store_timeout: 2s
 probe_interval: 1h

@@ -52,6 +52,8 @@ type topLevel struct {
 	TrustedProxies []string `yaml:"trusted_proxies" env:"TRUSTED_PROXIES"`
 	// Connections of trusted_proxies begin with the PROXY protocol (version 1 or 2), which says whose they are; those without it are closed. Other peers' are taken as they are.
 	ProxyProtocol *bool `yaml:"proxy_protocol" env:"PROXY_PROTOCOL"`
+	// The HTTP server for the `listen` address. `builtin` uses oncegate's faster server for ordinary HTTP/1.1 requests and Go's net/http for all others. `standard` uses net/http for every request; choose it if you suspect a problem in the built-in server. Connection limits, timeouts and graceful shutdown apply to both. Changing it requires a restart.
+	HTTPServer *string `yaml:"http_server" env:"HTTP_SERVER"`
 	// How many verified deliveries may be in flight at once; one more is answered `overload`. As many again (64 at least) may be on their way in: beyond that, the one that came first is given up (`unread`).
 	MaxInFlight *int `yaml:"max_in_flight" env:"MAX_IN_FLIGHT" was:"max_in_hand"`
 	// How many bytes of bodies, and of answers above 8 KiB, may be in flight at once. Unless it is set, it is no more than a quarter of the memory limit (the control group's, or ten ninths of GOMEMLIMIT), as long as the largest delivery fits. A quarter of it is for what is still being read and verified (more where `max_body` needs it): where that is full, what has held most for longest is given up (`unread`).

@@ -10,6 +10,7 @@ import (
 	"oncegate/keyextract"
 	"oncegate/provider"
 	"oncegate/transport/clientip"
+	"oncegate/transport/httpserver"
 	"oncegate/transport/routing"
 	"oncegate/verify"
 )
@@ -25,6 +26,7 @@ type Config struct {
 	PublicURL             *url.URL // scheme and host only; nil where none is configured
 	TrustedProxies        []netip.Prefix
 	ProxyProtocol         bool // connections of trusted proxies begin with it
+	HTTPServer            httpserver.Implementation
 	StoreTimeout          time.Duration
 	DrainDelay            time.Duration // new connections are still served this long after SIGTERM
 	DrainTimeout          time.Duration // then what is in flight has this long to finish

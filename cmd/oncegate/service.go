@@ -263,7 +263,9 @@ func (s *service) listenAndServe(connections int) {
 	if s.current.Load().ProxyProtocol {
 		public = httpserver.WithProxyProtocol(public, func() []netip.Prefix { return s.current.Load().TrustedProxies })
 	}
-	s.public = httpserver.New(public, httpserver.Options{Handler: s.handler, MaxConnections: connections, Log: s.log})
+	s.public = httpserver.New(public, httpserver.Options{
+		Handler: s.handler, MaxConnections: connections, Log: s.log, Implementation: s.current.Load().HTTPServer,
+	})
 	s.serving.Go(func() {
 		if err := s.public.Serve(); err != nil {
 			s.broken <- fmt.Errorf("public listener: %w", err)

@@ -64,6 +64,10 @@ func (c *conn) serve() {
 	c.response.header = http.Header{}
 	defer c.close()
 	for timeout, posted := headTimeout, false; c.await(timeout, posted); timeout = idleTimeout {
+		if c.server.implementation == Standard {
+			c.handOver()
+			return
+		}
 		req := *c.blank
 		size, plain := parseHead(&req, c.unread)
 		if !plain {

@@ -12,6 +12,8 @@
 // there is one question to defend, and a fuzz test asks it: does net/http read alike what
 // is taken for plain here?
 //
+// With the [Standard] implementation, net/http serves every request, plain or not.
+//
 // # What a handler can tell
 //
 // The same http.Handler serves both. Of a plain request

@@ -30,7 +30,12 @@ func listen(t testing.TB) net.Listener {
 func newRig(t testing.TB, h http.HandlerFunc) *rig { return newRigOn(t, listen(t), 256, h) }
 
 func newRigOn(t testing.TB, l net.Listener, slots int, h http.HandlerFunc) *rig {
-	s := New(l, Options{Handler: h, MaxConnections: slots, Log: slog.New(slog.DiscardHandler)})
+	return newRigWith(t, l, Options{Handler: h, MaxConnections: slots})
+}
+
+func newRigWith(t testing.TB, l net.Listener, o Options) *rig {
+	o.Log = slog.New(slog.DiscardHandler)
+	s := New(l, o)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve() }()
 	t.Cleanup(func() {

@@ -26,12 +26,25 @@ const (
 	idleTimeout = 11 * time.Minute
 )
 
+// An Implementation selects the code that parses requests and writes responses.
+// Connection limits, timeouts and shutdown work the same way with both.
+type Implementation string
+
+const (
+	// Builtin serves plain HTTP/1.1 requests in this package and passes all others to net/http.
+	Builtin Implementation = "builtin"
+	// Standard passes every connection to net/http as soon as its first bytes arrive.
+	Standard Implementation = "standard"
+)
+
 // Options is what a Server works with.
 type Options struct {
 	Handler http.Handler
 	// MaxConnections bounds the connections, as [connlimit.Listener] does it.
 	MaxConnections int
 	Log            *slog.Logger
+	// Implementation defaults to Builtin.
+	Implementation Implementation
 }
 
 // A Server serves one listener. Its methods may be called concurrently.
@@ -41,6 +54,8 @@ type Server struct {
 	listener *connlimit.Listener
 	fallback http.Server
 	handover *handover
+
+	implementation Implementation
 
 	draining atomic.Bool
 	sweeping atomic.Bool // a sweep is due
@@ -56,6 +71,8 @@ func New(l net.Listener, o Options) *Server {
 	s := &Server{
 		handler: o.Handler, log: o.Log, conns: map[*conn]struct{}{}, handover: newHandover(l.Addr()),
 		listener: connlimit.New(l, connlimit.Options{Max: o.MaxConnections, HeadTimeout: headTimeout, Linger: true}),
+
+		implementation: o.Implementation,
 	}
 	s.fallback = http.Server{
 		Handler:           http.HandlerFunc(s.serveHandedOver),

@@ -23,6 +23,12 @@ func readsAll(w http.ResponseWriter, r *http.Request) {
 // TestStrangers: whoever takes all slots and does not do his part makes room
 // for who does.
 func TestStrangers(t *testing.T) {
+	for _, implementation := range []Implementation{Builtin, Standard} {
+		t.Run(string(implementation), func(t *testing.T) { testStrangers(t, implementation) })
+	}
+}
+
+func testStrangers(t *testing.T, implementation Implementation) {
 	const request, post = "GET / HTTP/1.1\r\nHost: h\r\n\r\n", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 100000\r\n\r\n"
 	const slots = 4
 	proxied := func(l net.Listener) net.Listener {
@@ -51,7 +57,7 @@ func TestStrangers(t *testing.T) {
 	} {
 		t.Run("S09 "+c.name, func(t *testing.T) {
 			t.Parallel()
-			r := newRigOn(t, c.wrap(listen(t)), slots, readsAll)
+			r := newRigWith(t, c.wrap(listen(t)), Options{Handler: http.HandlerFunc(readsAll), MaxConnections: slots, Implementation: implementation})
 			start := time.Now()
 			for range 3 * slots {
 				v := testenv.Dial(t, r.addr)
