@@ -4,35 +4,34 @@ import (
 	"container/list"
 	"context"
 	"log/slog"
-	"slices"
 	"time"
+
+	"oncegate/queue/internal/circuit"
 )
 
-const (
-	// opensAfter is how many different messages fail, with no success between, before the
-	// fault is taken to be the app's or the store's.
-	opensAfter = 5
-	// A probe that is sent spends a try, or becomes a person's work; one that is not costs nothing.
-	firstProbe, lastUnsentProbe, lastProbe = 100 * time.Millisecond, 2 * time.Second, 30 * time.Second
+// lastProbe is the longest delay between probes.
+const lastProbe = 30 * time.Second
+
+// A probe that reaches the app uses up a retry or may need an operator's attention. A probe
+// that is not sent costs nothing, so it is repeated more often.
+var (
+	sentBackoff   = circuit.Exponential(100*time.Millisecond, lastProbe)
+	unsentBackoff = circuit.Exponential(100*time.Millisecond, 2*time.Second)
 )
 
-// A breaker keeps an outage from making dead letters of a whole queue. While it is open one
-// message at a time is tried, ever more rarely. That is one which has not failed yet if
-// there is any, here or at the broker, so that poisoned messages can't keep it open; else
-// they take turns.
+// A breaker makes a consumer's goroutines wait while the queue is paused or its
+// [circuit.Breaker] is open, and chooses the probes. It prefers a message that has not failed
+// yet, even one that is still at the broker, so that poison messages cannot keep the circuit
+// open. If there is no such message, the failed ones take turns.
 type breaker struct {
 	log *slog.Logger
 
-	monitor  // guards what follows
-	paused   bool
-	failing  []string      // the places of different messages, since the last success
-	untried  int           // messages whose turn it is, and that have spent no try
-	retries  list.List     // of messages that wait for a further try, the longest first
-	interval time.Duration // between probes
-	probeAt  time.Time
+	monitor                         // guards the fields below
+	circuit circuit.Breaker[string] // identifies messages by their Place
+	paused  bool
+	untried int       // messages that are ready and have not been tried yet
+	retries list.List // messages waiting for a retry, longest waiting first
 }
-
-func (b *breaker) open() bool { return len(b.failing) == opensAfter }
 
 // A pass lets one try through, unless it says that the message is overdue.
 type pass struct{ probe, overdue bool }
@@ -49,13 +48,13 @@ func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pa
 		defer b.retries.Remove(place)
 	}
 	for ctx.Err() == nil {
-		switch left, untilPark := time.Until(b.probeAt), time.Until(parkAt); {
+		switch left, untilPark := b.circuit.UntilProbe(), time.Until(parkAt); {
 		case b.paused:
 			b.wait(ctx, 0)
-		case !b.open():
+		case !b.circuit.IsOpen():
 			return pass{}, true
 		case left <= 0 && (untried || b.untried == 0 && b.retries.Front() == place):
-			b.probeAt = time.Now().Add(lastProbe) // should this one hang
+			b.circuit.ProbeAfter(lastProbe) // in case this probe hangs
 			return pass{probe: true}, true
 		case parkAt.IsZero():
 			b.wait(ctx, left)
@@ -74,7 +73,7 @@ func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pa
 func (b *breaker) honours(p pass) bool {
 	b.Lock()
 	defer b.Unlock()
-	return !b.paused && (p.probe || !b.open())
+	return !b.paused && (p.probe || !b.circuit.IsOpen())
 }
 
 // wanted waits until messages are wanted, and returns how many of a batch.
@@ -83,7 +82,7 @@ func (b *breaker) wanted(ctx context.Context, batch int) (int, error) {
 	defer b.Unlock()
 	for ctx.Err() == nil {
 		switch {
-		case !b.paused && !b.open():
+		case !b.paused && !b.circuit.IsOpen():
 			return batch, nil
 		case b.paused, b.untried > 0:
 			b.wait(ctx, 0)
@@ -107,41 +106,35 @@ func (b *breaker) countUntried(n int) {
 func (b *breaker) succeeded() {
 	b.Lock()
 	defer b.Unlock()
-	if b.open() {
+	if b.circuit.IsOpen() {
 		b.log.Info("the breaker has closed")
 		b.broadcast()
 	}
-	b.failing, b.interval = nil, 0
+	b.circuit.Success()
 }
 
 // failed counts a message's first failure, and each of a probe.
 func (b *breaker) failed(p pass, place string, r Result) {
 	b.Lock()
 	defer b.Unlock()
-	switch {
-	case b.open() && p.probe:
-	case b.open(), place != "" && slices.Contains(b.failing, place):
+	backoff := sentBackoff
+	if r.Verdict == Unsent || r.Verdict == Refused {
+		backoff = unsentBackoff
+	}
+	wasOpen := b.circuit.IsOpen()
+	if !b.circuit.Failure(place, p.probe, backoff) {
 		return
-	default:
-		b.failing = append(b.failing, place)
-		if !b.open() {
-			return
-		}
+	}
+	if !wasOpen {
 		b.log.Warn("the breaker is open: one message at a time is tried until one succeeds", "reason", r.Reason)
 	}
-	longest := lastProbe
-	if r.Verdict == Unsent || r.Verdict == Refused {
-		longest = lastUnsentProbe
-	}
-	b.interval = min(max(2*b.interval, firstProbe), longest)
-	b.probeAt = time.Now().Add(b.interval)
 	b.broadcast()
 }
 
 func (b *breaker) tryNow() {
 	b.Lock()
 	defer b.Unlock()
-	b.probeAt = time.Time{}
+	b.circuit.ProbeAfter(0)
 	b.broadcast()
 }
 
@@ -155,5 +148,5 @@ func (b *breaker) pause(paused bool) {
 func (b *breaker) state() (paused, open bool) {
 	b.Lock()
 	defer b.Unlock()
-	return b.paused, b.open()
+	return b.paused, b.circuit.IsOpen()
 }

@@ -9,6 +9,7 @@ import (
 
 	"oncegate/lock/memlock"
 	"oncegate/queue/inbox"
+	"oncegate/queue/internal/circuit"
 	"oncegate/telemetry/fleet"
 )
 
@@ -211,7 +212,7 @@ func TestAMomentWithoutTheAppDoesNotLiftParkAfter(t *testing.T) {
 }
 
 func TestWhatWasTriedIsParkedThoughTheAppHasGone(t *testing.T) {
-	for _, messages := range []int64{1, opensAfter} {
+	for _, messages := range []int64{1, circuit.Threshold} {
 		inRig(t, func(r *rig) {
 			r.answer = inTurn(Deferred, Unsent)
 			for i := range messages {
@@ -235,7 +236,7 @@ func TestAnOpenBreakerReceivesNothing(t *testing.T) {
 			r.runFor(time.Second)
 		}
 		// One receive was waiting when it opened.
-		if s := r.runFor(time.Minute); s.InFlight != opensAfter+1 {
+		if s := r.runFor(time.Minute); s.InFlight != circuit.Threshold+1 {
 			t.Errorf("%+v", s)
 		}
 	})

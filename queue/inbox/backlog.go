@@ -92,7 +92,7 @@ func (in *Inbox) Status() map[string]telemetry.Inbox {
 			Backlog: backlogs[scope], Routed: true, MaxEvents: s.MaxEvents, MaxBytes: s.MaxBytes,
 			Paused: d.paused.Load(), Draining: d.draining.Load(),
 			// With nothing to probe by, it would look open until the next event.
-			BreakerOpen: d.breaker.isOpen() && backlogs[scope].Events > backlogs[scope].Dead,
+			BreakerOpen: d.breaker.IsOpen() && backlogs[scope].Events > backlogs[scope].Dead,
 			Workers:     int64(len(d.working)), OutOfOrder: d.outOfOrder.Load(),
 		}
 		d.mu.Unlock()

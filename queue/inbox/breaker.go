@@ -1,75 +1,58 @@
 package inbox
 
 import (
-	"slices"
 	"time"
 
 	"oncegate/engine"
 	"oncegate/lock"
+	"oncegate/queue/internal/circuit"
 	"oncegate/telemetry/outcome"
 )
 
-const (
-	// opensAfter is how many different events fail, and none succeeds, until it is taken for
-	// the app's fault.
-	opensAfter = 5
-	// The pause between probes doubles. It gets longer where they end unknown, for each of
-	// those may become a person's work.
-	firstPause, maxPause, maxDoubtfulPause = time.Second, 4 * time.Second, 30 * time.Second
-	// After a 4xx it grows by this alone: there are apps that refuse every type of event but a few.
-	refusalPause = 5 * time.Millisecond
+// The delay between probes depends on how the last one failed.
+var (
+	// Each unknown outcome may need an operator's attention, so these probes become rare.
+	unknownBackoff = circuit.Exponential(time.Second, 30*time.Second)
+	outageBackoff  = circuit.Exponential(time.Second, 4*time.Second)
+	// Some healthy apps respond with a 4xx to all but a few event types, so these stay frequent.
+	rejectionBackoff = circuit.Linear(5*time.Millisecond, 4*time.Second)
 )
 
-// A breaker is a circuit breaker. While it is open one event at a time is tried, as a probe,
-// and all others keep their tries. A probe that fails is due later, so the next is another
-// event. Its dispatcher's mutex guards it; the zero value is closed.
+// A breaker adds the inbox's choice of probes to a [circuit.Breaker]. An event that fails as a
+// probe becomes due later, so the next probe is a different event. The dispatcher's mutex
+// guards the breaker.
 type breaker struct {
-	failed  []lock.Key // since the last success
-	pause   time.Duration
-	until   time.Time // of the next probe
-	probing bool
-	probes  int
-	newest  lock.Key // the last event that was stored; zero: it has been a probe
+	circuit.Breaker[lock.Key]
+	probing bool     // a probe is in flight
+	probes  int      // probes scheduled since the breaker opened
+	newest  lock.Key // the most recently stored event; zero once it has been a probe
 }
 
-func (b *breaker) isOpen() bool { return len(b.failed) == opensAfter }
-
-// wait is how long nothing may begin.
-func (b *breaker) wait() time.Duration { return time.Until(b.until) }
-
-// choose makes the newest event every other probe: a thousand bad ones at the front of the
-// backlog would else keep the breaker open before an app that is well.
+// choose returns the newest event for every second probe. Otherwise many bad events at the
+// front of the backlog would keep the breaker open although the app is healthy.
 func (b *breaker) choose() (k lock.Key, ok bool) {
-	if b.isOpen() && b.probes%2 == 1 {
+	if b.IsOpen() && b.probes%2 == 1 {
 		k, b.newest = b.newest, k
 	}
 	return k, k != lock.Key{}
 }
 
-// note takes in an attempt at an event that stood as r before.
+// note records the result of an attempt. r is the event's record from before the attempt.
 func (b *breaker) note(r *lock.Record, result *engine.Result, probe bool) {
+	backoff := rejectionBackoff
 	switch {
 	case result.Outcome == outcome.Fresh:
-		*b = breaker{}
+		b.Success()
+		b.probing, b.probes, b.newest = false, 0, lock.Key{}
 		return
-	case !result.AppDown() && r.Tries > 0: // is known to fail, and says nothing of the app
-		return
-	case b.isOpen() && !probe: // began before
-		return
-	case !b.isOpen() && !slices.Contains(b.failed, r.Key):
-		b.failed = append(b.failed, r.Key)
-	}
-	if !b.isOpen() {
-		return
-	}
-	switch {
+	case !result.AppDown() && r.Tries > 0:
+		return // This event has failed before, so its rejection is no sign of an outage.
 	case result.State == lock.StateUnknown:
-		b.pause = min(max(2*b.pause, firstPause), maxDoubtfulPause)
+		backoff = unknownBackoff
 	case result.AppDown():
-		b.pause = min(max(2*b.pause, firstPause), maxPause)
-	default:
-		b.pause = min(b.pause+refusalPause, maxPause)
+		backoff = outageBackoff
 	}
-	b.until = time.Now().Add(b.pause)
-	b.probes++
+	if b.Failure(r.Key, probe, backoff) {
+		b.probes++
+	}
 }

@@ -101,7 +101,7 @@ func (d *dispatcher) take() (*job, time.Duration) {
 	if s == nil || d.paused.Load() || d.in.ctx.Err() != nil || len(d.working) >= s.Concurrency || d.breaker.probing {
 		return nil, pollEvery
 	}
-	if wait := max(time.Until(d.notBefore), d.breaker.wait()); wait > 0 {
+	if wait := max(time.Until(d.notBefore), d.breaker.UntilProbe()); wait > 0 {
 		return nil, wait
 	}
 	untilPoll := pollEvery - time.Since(d.polled)
@@ -114,7 +114,7 @@ func (d *dispatcher) take() (*job, time.Duration) {
 		}
 		d.taken++
 		if !d.working[r.Key] {
-			d.working[r.Key], d.breaker.probing = true, d.breaker.isOpen()
+			d.working[r.Key], d.breaker.probing = true, d.breaker.IsOpen()
 			d.notBefore = time.Now().Add(s.Interval - min(time.Since(d.notBefore), rateSlack))
 			return &job{s, r, d.breaker.probing}, 0
 		}

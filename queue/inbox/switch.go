@@ -70,7 +70,7 @@ func (d *dispatcher) readSwitches() error {
 	defer d.mu.Unlock()
 	d.polled = d.polled.Add(time.Since(start)) // else a slow store's candidates would always be too old to begin
 	if on[TryNow] != nil {
-		d.breaker.until = time.Time{}
+		d.breaker.ProbeAfter(0)
 	}
 	return nil
 }

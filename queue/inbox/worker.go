@@ -102,7 +102,7 @@ func (d *dispatcher) follow(s *Scope, e *lock.DueEvent, result *engine.Result) e
 
 // noteAttempt has the mutex.
 func (d *dispatcher) noteAttempt(e *lock.DueEvent, result *engine.Result, probe bool) {
-	log, was := d.in.o.Log, d.breaker.isOpen()
+	log, was := d.in.o.Log, d.breaker.IsOpen()
 	if e.OutOfOrder {
 		d.outOfOrder.Add(1)
 	}
@@ -111,9 +111,9 @@ func (d *dispatcher) noteAttempt(e *lock.DueEvent, result *engine.Result, probe 
 	}
 	d.breaker.note(&e.Record, result, probe)
 	switch {
-	case d.breaker.isOpen() && !was:
+	case d.breaker.IsOpen() && !was:
 		log.Warn("the inbox's breaker is open: events wait, and one at a time is tried until the app takes it", "scope", d.name)
-	case was && !d.breaker.isOpen():
+	case was && !d.breaker.IsOpen():
 		log.Info("the inbox's breaker is closed", "scope", d.name)
 	}
 }
