@@ -20,7 +20,7 @@
 # make build        bin/oncegate
 # make dist         what is released, into dist: see docs/install.md
 # make dist-check   a release for every system, and its arm64 binary under qemu (Debian's qemu-user): ten minutes
-# make upgrade      from the last release to this tree and back, on every store, while events come: two minutes
+# make upgrade      from the release UPGRADE_FROM to this tree and back, on every store, while events come: two minutes
 
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
@@ -252,10 +252,10 @@ dist: $(TOOLS)/.sbom
 dist-check: test-servers
 	cd e2e && $(GO) test -count=1 -v -timeout 1h -run '^TestVPS$$/^dist$$' . -release.whole
 
-# Until there is a tag, the first commit with today's tables. The short form, from this
-# tree to itself on SQLite, is among the other tests.
-UPGRADE_FROM ?= $(shell git describe --tags --abbrev=0 --match 'v[0-9]*' 2>/dev/null || echo 8f12830)
+# UPGRADE_FROM is the tag of the release to upgrade from. A short form of this test,
+# from this tree to itself on SQLite, runs with the other tests.
 upgrade: test-servers
+	@test -n "$(UPGRADE_FROM)" || { echo "set UPGRADE_FROM to a release tag, for example: make upgrade UPGRADE_FROM=v1.0.0" >&2; exit 1; }
 	cd e2e && $(GO) test -count=1 -v -timeout 1h -run '^TestUpgradeAndBack$$' . -upgrade.from=$(UPGRADE_FROM)
 
 # What writes SBOMs has a module file of its own, so that it and the linters

@@ -44,10 +44,6 @@ func (l *loader) applyEnvironment() {
 	fill(&top, &l.top)
 	l.top = top
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
-		if now := renamedVariables[name]; now != "" {
-			l.faults = append(l.faults, strictyaml.Fault{Field: name, Msg: "is called " + now + " now"})
-			continue
-		}
 		if !l.isSet(name) && name != configVariable && !slices.Contains(clientVariables, name) && !kubernetesMade(name) {
 			l.warnings = append(l.warnings, "the environment variable "+name+" has the prefix of oncegate's own, but names no field; it does nothing")
 		}
@@ -69,11 +65,6 @@ func (l *loader) checkEnvFile() {
 
 // clientVariables are read by clients of the claims API, or set by `oncegate once`.
 var clientVariables = []string{envPrefix + "CLAIMS_TOKEN", envPrefix + "EVENT", envPrefix + "ATTEMPT"}
-
-var renamedVariables = map[string]string{
-	envPrefix + "MAX_IN_HAND":       envPrefix + "MAX_IN_FLIGHT",
-	envPrefix + "MAX_IN_HAND_BYTES": envPrefix + "MAX_IN_FLIGHT_BYTES",
-}
 
 func (l *loader) isSet(variable string) bool {
 	for _, by := range l.set {

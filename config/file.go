@@ -55,9 +55,9 @@ type topLevel struct {
 	// The HTTP server for the `listen` address. `builtin` uses oncegate's faster server for ordinary HTTP/1.1 requests and Go's net/http for all others. `standard` uses net/http for every request; choose it if you suspect a problem in the built-in server. Connection limits, timeouts and graceful shutdown apply to both. Changing it requires a restart.
 	HTTPServer *string `yaml:"http_server" env:"HTTP_SERVER"`
 	// How many verified deliveries may be in flight at once; one more is answered `overload`. As many again (64 at least) may be on their way in: beyond that, the one that came first is given up (`unread`).
-	MaxInFlight *int `yaml:"max_in_flight" env:"MAX_IN_FLIGHT" was:"max_in_hand"`
+	MaxInFlight *int `yaml:"max_in_flight" env:"MAX_IN_FLIGHT"`
 	// How many bytes of bodies, and of answers above 8 KiB, may be in flight at once. Unless it is set, it is no more than a quarter of the memory limit (the control group's, or ten ninths of GOMEMLIMIT), as long as the largest delivery fits. A quarter of it is for what is still being read and verified (more where `max_body` needs it): where that is full, what has held most for longest is given up (`unread`).
-	MaxInFlightBytes *strictyaml.Size `yaml:"max_in_flight_bytes" env:"MAX_IN_FLIGHT_BYTES" was:"max_in_hand_bytes"`
+	MaxInFlightBytes *strictyaml.Size `yaml:"max_in_flight_bytes" env:"MAX_IN_FLIGHT_BYTES"`
 	// How long the client of what passes through (no delivery) may send nothing of its body; then it is answered 408, and the app's connection ends. 0: any time.
 	ClientBodyTimeout *time.Duration `yaml:"client_body_timeout" env:"CLIENT_BODY_TIMEOUT"`
 	// How many bytes a second such a body must bring in the long run: a second without them uses up one of client_body_timeout, more than them restores it. 0: any byte restores all of it.
@@ -221,9 +221,9 @@ type routeSpec struct {
 	// The HTTP status (400 to 599) for a result word, where the sender understands another better: {busy: 409}.
 	Statuses map[string]int `yaml:"statuses"`
 	// How long the sender waits for an answer. Without it the preset's; 0 or neither: not known.
-	SenderTimeout *time.Duration `yaml:"sender_timeout" was:"patience"`
+	SenderTimeout *time.Duration `yaml:"sender_timeout"`
 	// How long after the first try the sender's last one comes. Without it the preset's; 0: the sender never retries.
-	RetriesFor *time.Duration `yaml:"retry_window" was:"retries_for"`
+	RetriesFor *time.Duration `yaml:"retry_window"`
 	// Events are about payments: check warns of what could run one twice, and mode: when-verified holds only where the route says it. Without it the preset's.
 	Payments *bool `yaml:"payments"`
 	// The key lies within what is signed. Without it the preset's, or what the scheme shows; say it where that shows nothing, as a verifier of one's own.

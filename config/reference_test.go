@@ -115,7 +115,7 @@ func referenceTable(t *testing.T, file, name string, defaults *yaml.Node) string
 	}
 	last, lastDoc := "", ""
 	for _, f := range fields {
-		if f.Tag == nil || len(f.Names) == 0 || f.Names[0].Name == "_" {
+		if f.Tag == nil || len(f.Names) == 0 {
 			continue
 		}
 		field := reflect.StructTag(strings.Trim(f.Tag.Value, "`")).Get("yaml")

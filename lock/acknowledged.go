@@ -45,7 +45,7 @@ func (r *Record) Normalize() {
 		return
 	}
 	switch r.State {
-	case StateDone: // a record like any other, which older releases replay
+	case StateDone: // a record like any other
 		r.Mark &^= inboxMarks
 		r.Due, r.Group, r.Tries, r.ReadyAt, r.FailedAt = 0, "", 0, 0, 0
 		return

@@ -148,7 +148,7 @@ func readSaved(text []byte) (*pendingWrite, error) {
 // that the first renewal is due at once.
 func (d *pendingWrite) hold(s *writeForm) error {
 	if s.Held == nil {
-		return nil // an undo, or what was given back, or written by a version that did not say
+		return nil // an undo, or a claim that was given back
 	}
 	if d.undo != nil || s.Lease <= 0 || s.Held.Key != d.key {
 		return errNoWrite

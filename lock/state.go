@@ -102,8 +102,7 @@ const (
 	oneDecision   Mark = 1 << 5
 )
 
-// These stand on an event for as long as it is the inbox's. Releases without an inbox don't
-// know them, and so leave it alone.
+// These marks are set while an event is in the inbox.
 const (
 	// MarkAcknowledged: see Record.Acknowledged.
 	MarkAcknowledged Mark = 1 << (8 + iota)

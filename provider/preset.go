@@ -78,7 +78,7 @@ type Preset struct {
 	// Handshakes are requests of the provider's that are no events.
 	Handshakes []Handshake `yaml:"handshakes"`
 	// SenderTimeout is how long the provider waits for an answer.
-	SenderTimeout time.Duration `yaml:"sender_timeout" was:"patience"`
+	SenderTimeout time.Duration `yaml:"sender_timeout"`
 	// Retries says what it does when it gets no success.
 	Retries Retries `yaml:"retries"`
 	// Success lists what the provider takes as accepted: "2xx", "200".

@@ -9,8 +9,6 @@ import (
 // one of the fields up to Any says which scheme it is; the others say how that
 // scheme is dressed. A route's Specs must all hold.
 type Spec struct {
-	_ struct{} `gone:"ips" because:"addresses are not looked at; a firewall, or allow and deny in the web server before oncegate, says who may connect"`
-
 	// Says that deliveries are not verified at all. It stands alone.
 	None bool `yaml:"none"`
 	// A keyed hash over the signed text: md5, sha1, sha256, sha384 or sha512.

@@ -124,7 +124,7 @@ func Examine(ctx context.Context, o Options) Report {
 	r.files(o)
 	r.journal(o)
 	r.store(ctx, o)
-	r.fleet(ctx, o)
+	r.inboxes(ctx, o)
 	r.upstreams(ctx, o)
 	r.senders(o.Config)
 	r.limits(o)

@@ -7,22 +7,6 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-func TestOlderReplicasAreNamed(t *testing.T) {
-	status := &admin.Status{Replicas: []fleet.Replica{
-		{Host: "new", State: fleet.ReplicaUp, Features: []string{fleet.FeatureTurns, fleet.FeatureInbox}},
-		{Host: "gone", State: fleet.ReplicaStopped}, {Host: "old", State: fleet.ReplicaUp},
-	}}
-	var plain, turns, inbox Report
-	plain.replicas(load(t, "", ""), status)
-	turns.replicas(load(t, "objects: {order: {}}\n", "    turn: {of: order, key: {json: /order}}\n"), status)
-	inbox.replicas(load(t, "", "    mode: inbox\n"), status)
-	want(t, turns, "replica", Warning, "takes no turns")
-	want(t, inbox, "replica", Warning, "has no inbox")
-	if len(plain) != 0 || len(turns) != 1 || turns[0].Where != "old" {
-		t.Error(plain, turns)
-	}
-}
-
 func TestInbox(t *testing.T) {
 	routed, note := []string{"stripe"}, &fleet.Note{Who: "alice"}
 	for _, c := range []struct {

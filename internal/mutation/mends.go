@@ -15,8 +15,6 @@ var Mends = []Mend{
 		`time.Since(began) > Interval`, `time.Since(began) < 0`}}}},
 	{"./telemetry/fleet", "TestSealedRevocation", Mutation{"sealed: a revocation counts as absent", []Edit{{"telemetry/fleet/note.go",
 		`*r = true`, `*r = false`}}}},
-	{"./lock/mysqllock", "TestTableIsHalfMadeAgain", Mutation{"mysql: an old mark stands for a missing index", []Edit{{"lock/mysqllock/migrate.go",
-		` FORCE INDEX (claims_due)`, ``}}}},
 	{"./lock/redislock", "TestClusterBehindOneAddress", Mutation{"redis: who has not written sees an empty inbox", []Edit{{"lock/redislock/due.go",
 		`s.slotted.Load() || s.probed.Load()`, `true`}}}},
 	{"./lock/redislock", "TestInboxInAMovingSlot", Mutation{"redis: a record that has not moved yet counts as evicted", []Edit{{"lock/redislock/due.go",

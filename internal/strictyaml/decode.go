@@ -76,14 +76,6 @@ func (d *decoder) structure(n *yaml.Node, v reflect.Value, field string) {
 	d.pairs(n, field, func(key, value *yaml.Node) {
 		target, ok := fields[key.Value]
 		if !ok {
-			if now := renamed(v.Type(), key.Value); now != "" {
-				d.fault(key, join(field, key.Value), "is called %s now", now)
-				return
-			}
-			if why := gone(v.Type(), key.Value); why != "" {
-				d.fault(key, join(field, key.Value), "is no setting any more: %s", why)
-				return
-			}
 			d.unknownKey(key, field, names)
 			return
 		}
@@ -106,34 +98,6 @@ func collectFields(v reflect.Value, fields map[string]reflect.Value, names []str
 		}
 	}
 	return names
-}
-
-// renamed returns what the field of a struct is called whose tag says that it was
-// called so; empty: none was.
-func renamed(t reflect.Type, was string) string {
-	for i := range t.NumField() {
-		f := t.Field(i)
-		name, option, _ := strings.Cut(f.Tag.Get("yaml"), ",")
-		if option == "inline" {
-			if now := renamed(f.Type, was); now != "" {
-				return now
-			}
-		} else if f.Tag.Get("was") == was && was != "" {
-			return name
-		}
-	}
-	return ""
-}
-
-// gone returns why a struct has a field no longer, as the tags of a blank field say;
-// empty: it never had it.
-func gone(t reflect.Type, was string) string {
-	for i := range t.NumField() {
-		if f := t.Field(i); f.Tag.Get("gone") == was && was != "" {
-			return f.Tag.Get("because")
-		}
-	}
-	return ""
 }
 
 func (d *decoder) mapping(n *yaml.Node, v reflect.Value, field string) {

@@ -31,8 +31,7 @@ type document struct {
 	Small    int8            `yaml:"small"`
 	Rate     float64         `yaml:"rate"`
 	Lease    time.Duration   `yaml:"lease"`
-	MaxBody  Size            `yaml:"max_body" was:"largest"`
-	_        struct{}        `gone:"tries" because:"the sender counts them"`
+	MaxBody  Size            `yaml:"max_body"`
 	Secrets  []string        `yaml:"secrets"`
 	Key      []item          `yaml:"key"`
 	Tags     map[string]item `yaml:"tags"`
@@ -95,8 +94,6 @@ func TestFaults(t *testing.T) {
 		{"unknown key, near", "nam: x", `line 1: nam: is no field here; did you mean name?`},
 		{"unknown key, dash", "max-body: 1", `line 1: max-body: is no field here; did you mean max_body?`},
 		{"unknown key, inner", "inner:\n  jsn: /x", `line 2: inner.jsn: is no field here; did you mean json?`},
-		{"a key that was renamed", "largest: 1", `line 1: largest: is called max_body now`},
-		{"a key that is gone", "tries: 5", `line 1: tries: is no setting any more: the sender counts them`},
 		{"unknown key, far", "inner: {zzzzzzzz: 1}", `line 1: inner.zzzzzzzz: is no field here; known here: json, optional`},
 		{"unknown key that may be a secret", "inner: {json:s3cr3t}", `line 1: inner: has an unknown key (not shown: it looks like no name); known here: json, optional`},
 		{"duplicate key", "name: a\nflag: true\nname: b", `line 3: name: is given twice, first on line 1; remove one`},

@@ -24,10 +24,8 @@ func numberOf(err error) uint16 {
 
 const (
 	nullRefused     = 1048
-	indexExists     = 1061
 	syntaxError     = 1064
 	noTable         = 1146
-	noIndex         = 1176
 	unknownVariable = 1193
 	outOfRange      = 1690
 )

@@ -18,10 +18,10 @@ import (
 var migrations embed.FS
 
 // newest is the number of the newest migration.
-const newest = 3
+const newest = 1
 
 // Migrate brings the tables up to date, whatever Options say. It needs the
-// rights CREATE and INDEX; Store's other methods need no more than SELECT, INSERT,
+// CREATE privilege; Store's other methods need no more than SELECT, INSERT,
 // UPDATE and DELETE.
 func (s *Store) Migrate(ctx context.Context) error {
 	done, err := s.calls.Begin()
@@ -51,14 +51,12 @@ func (t tables) Version(ctx context.Context) (version int, err error) {
 		return 0, err
 	}
 	var one int
-	err = t.db.QueryRowContext(ctx, "SELECT 1 FROM oncegate_claims FORCE INDEX (claims_due) LIMIT 1").Scan(&one)
+	err = t.db.QueryRowContext(ctx, "SELECT 1 FROM oncegate_claims LIMIT 1").Scan(&one)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		err = nil
 	case gone(err):
 		version, err = 0, nil // somebody has dropped it
-	case numberOf(err) == noIndex: // whatever the marks say: they may be those of a table that was dropped
-		version, err = min(version, schema.First), nil
 	}
 	return version, err
 }
@@ -71,7 +69,7 @@ func (t tables) Apply(ctx context.Context, n int, script string) error {
 		script,
 		fmt.Sprintf("INSERT IGNORE INTO oncegate_migrations (version) VALUES (%d)", n),
 	} {
-		if _, err := t.db.ExecContext(ctx, statement); err != nil && numberOf(err) != indexExists {
+		if _, err := t.db.ExecContext(ctx, statement); err != nil {
 			return err
 		}
 	}

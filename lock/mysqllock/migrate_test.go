@@ -29,7 +29,7 @@ func TestMigrate(t *testing.T) {
 		wg.Wait()
 		var n int
 		err := raw(t, server.DSN(database)).QueryRow("SELECT count(*) FROM oncegate_migrations").Scan(&n)
-		if err != nil || n != 2 {
+		if err != nil || n != 1 {
 			t.Errorf("%d migrations were made; %v", n, err)
 		}
 	})

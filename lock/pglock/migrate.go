@@ -19,7 +19,7 @@ import (
 var migrations embed.FS
 
 // newest is the number of the newest migration.
-const newest = 3
+const newest = 1
 
 // Migrate brings the tables up to date, whatever Options say. It needs the
 // right to make tables, and the schema where that is missing; Store's other

@@ -29,7 +29,7 @@ func TestMigrate(t *testing.T) {
 		wg.Wait()
 		var n int
 		err := session(t, p.URL(database)).QueryRow(t.Context(), "SELECT count(*) FROM once.oncegate_migrations").Scan(&n)
-		if err != nil || n != 2 {
+		if err != nil || n != 1 {
 			t.Errorf("%d migrations were made; %v", n, err)
 		}
 	})

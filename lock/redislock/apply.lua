@@ -16,7 +16,7 @@
 --
 -- Nothing is undone after an error, so no record may cause one.
 local call, sub, byte = redis.call, string.sub, string.byte
-local FORMAT, HEAD, RUNNING, RELEASED, UNKNOWN = 2, 55, 1, 3, 4
+local FORMAT, HEAD, RUNNING, RELEASED, UNKNOWN = 1, 55, 1, 3, 4
 local t = call('TIME')
 local now = t[1] * 1000000 + t[2]
 local moment = struct.pack('<d', now)

@@ -20,7 +20,7 @@ import (
 // Moments and the retention are microseconds, as doubles, which are exact until the year
 // 2255. Numbers are little-endian. All durations count from when the record was written.
 const (
-	format     = 2
+	format     = 1
 	momentSize = 8
 	stampSize  = 1 + 3*momentSize
 	atState    = stampSize + len(lock.Version{})
@@ -74,7 +74,7 @@ func decode(k *lock.Key, value string, now int64) (r lock.Record, over bool, err
 		sum := sha256.Sum256([]byte(value))
 		return lock.Record{Key: *k, State: lock.StateNewer, Version: lock.Version(sum[:])}, false, nil
 	case value[0] != format || len(value) < atRest:
-		return r, false, fmt.Errorf("a key holds what another program has written, or a build from before the first release: "+
+		return r, false, fmt.Errorf("a key holds what another program has written: "+
 			"remove the keys with oncegate's prefix, or take another database: %w", lock.ErrUnfit)
 	}
 	b := []byte(value)

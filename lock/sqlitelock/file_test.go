@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -26,8 +25,7 @@ func TestFile(t *testing.T) {
 		{"a folder that comes later is found", folderLater},
 		{"another program's database is unfit", anothersDatabase},
 		{"what is no database is unfit", noDatabase},
-		{"an old schema is left alone where one must not migrate", noMigrate},
-		{"a table from before the first release is refused until it is dropped", olderSchema},
+		{"tables are not created when migration is disabled", noMigrate},
 		{"a newer schema is used", newerSchema},
 		{"a writer elsewhere makes a call wait no longer than its context", lockedElsewhere},
 		{"B32 an insert elsewhere that is committed, or not", conflict},
@@ -132,22 +130,6 @@ func noMigrate(t *testing.T, path string) {
 	if err := apply(s, locktest.Begin("e")); err != nil {
 		t.Fatal(err)
 	}
-}
-
-func olderSchema(t *testing.T, path string) {
-	db := raw(t, path)
-	defer db.Close()
-	if _, err := db.Exec("CREATE TABLE claims (token); PRAGMA application_id = 0x6f6e6365; PRAGMA user_version = 1"); err != nil {
-		t.Fatal(err)
-	}
-	s := open(t, path, sqlitelock.Options{})
-	if _, err := s.Check(t.Context()); !errors.Is(err, lock.ErrUnfit) || !strings.Contains(err.Error(), "drop it") {
-		t.Fatal(err)
-	}
-	if _, err := db.Exec("DROP TABLE claims"); err != nil {
-		t.Fatal(err)
-	}
-	locktest.MustApply(t, s, locktest.Begin("e"))
 }
 
 func newerSchema(t *testing.T, path string) {

@@ -19,7 +19,7 @@ var migrations embed.FS
 
 const (
 	// newest is the number of the newest migration.
-	newest = 3
+	newest = 1
 	// applicationID marks a file as ours.
 	applicationID = 0x6f6e6365
 )

@@ -62,7 +62,6 @@ type Member struct {
 func NewMember(r Registry, o MemberOptions) *Member {
 	return &Member{registry: r, timed: Registry{timedStore{r.Store}, r.Namespace}, o: o, self: Replica{
 		ID: strings.ToLower(rand.Text()[:10]), Host: o.Host, Version: o.Version, State: ReplicaUp, Started: time.Now().UTC(),
-		Features: []string{FeatureTurns, FeatureInbox},
 	}}
 }
 

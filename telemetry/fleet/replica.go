@@ -10,13 +10,12 @@ import (
 
 // A Replica is one process, as it last described itself.
 type Replica struct {
-	ID       string    `json:"id"`                 // random, and new with each start
-	Host     string    `json:"host"`               // its host's name, or its pod's
-	Version  string    `json:"version"`            // oncegate's
-	State    string    `json:"state"`              // up; stopped, in good order; or missing: silent for 30 s without having stopped
-	Started  time.Time `json:"started"`            // when it started
-	LastSeen time.Time `json:"last_seen"`          // when it last wrote this
-	Features []string  `json:"features,omitempty"` // what its release can do that older ones can't: turns, inbox
+	ID       string    `json:"id"`        // random, and new with each start
+	Host     string    `json:"host"`      // its host's name, or its pod's
+	Version  string    `json:"version"`   // oncegate's
+	State    string    `json:"state"`     // up; stopped, in good order; or missing: silent for 30 s without having stopped
+	Started  time.Time `json:"started"`   // when it started
+	LastSeen time.Time `json:"last_seen"` // when it last wrote this
 	Load
 	Reloads []time.Time `json:"reloads,omitempty"` // when it took over a new configuration: the last eight times
 
@@ -39,12 +38,6 @@ type Workers struct {
 	Busy        int64 `json:"busy"`         // how many are at work
 	BreakerOpen bool  `json:"breaker_open"` // everything fails, so they try one event at a time
 }
-
-// What a release can do that the first could not.
-const (
-	FeatureTurns = "turns"
-	FeatureInbox = "inbox"
-)
 
 // The states of a replica.
 const (

@@ -19,9 +19,8 @@ type Database interface {
 	Apply(ctx context.Context, n int, script string) error
 }
 
-// First is the number of the migration that makes the table. No migration leads from the
-// layout before it, which was never released.
-const First = 2
+// First is the number of the initial migration, which creates the claims table.
+const First = 1
 
 // Migrate makes the migrations up to the newest, which lie in migrations/, in their
 // order. A schema of a newer release is left as it is. Where allowed is false and one
@@ -31,14 +30,10 @@ func Migrate(ctx context.Context, d Database, scripts embed.FS, newest int, allo
 	if err != nil || version >= newest {
 		return err
 	}
-	if 0 < version && version < First {
-		return fmt.Errorf("the table of claims was made by a build from before the first release, and can't be migrated: "+
-			"drop it (SQLite: move the file away), which forgets its claims, and start again: %w", lock.ErrUnfit)
-	}
 	if !allowed {
 		return fmt.Errorf("the tables are at %d and must be at %d: run `oncegate migrate`: %w", version, newest, lock.ErrUnfit)
 	}
-	for n := max(version+1, First); n <= newest; n++ {
+	for n := version + 1; n <= newest; n++ {
 		script, err := scripts.ReadFile(fmt.Sprintf("migrations/%d.sql", n))
 		if err != nil {
 			return err

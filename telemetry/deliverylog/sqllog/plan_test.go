@@ -1,7 +1,6 @@
 package sqllog
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -34,16 +33,6 @@ func TestEventIsFoundByItsIndex(t *testing.T) {
 		Scan(&number, &number, &number, &plan)
 	if err != nil || !strings.Contains(plan, "oncegate_evidence_key") {
 		t.Errorf("%s, %v", plan, err)
-	}
-}
-
-func TestOlderTableIsRefused(t *testing.T) {
-	s := inFile(t)
-	if _, err := s.db.Exec("CREATE TABLE oncegate_evidence (id, namespace)"); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Migrate(t.Context()); !errors.Is(err, errOlderTable) {
-		t.Error(err)
 	}
 }
 

@@ -50,9 +50,6 @@ func (s *Store) findOrMake(ctx context.Context, allowed bool) error {
 	}
 	// Looked for first: who may not make tables may still use this one.
 	if err := cmp.Or(s.probe(ctx, "digest_prefix FROM @"), s.probe(ctx, "hash FROM #")); err != nil {
-		if s.probe(ctx, "id FROM @") == nil && s.probe(ctx, "digest_prefix FROM @") != nil { // not one that was made just now
-			return failed("open", errOlderTable)
-		}
 		if !allowed {
 			return failed("look for the table; `oncegate migrate` makes it", err)
 		}
@@ -62,9 +59,6 @@ func (s *Store) findOrMake(ctx context.Context, allowed bool) error {
 	}
 	return nil
 }
-
-var errOlderTable = errors.New("the table oncegate_evidence was made by a build from before the first release: " +
-	"drop it (SQLite: remove the file), and it is made anew")
 
 // probe fails unless a table is there, with a column.
 func (s *Store) probe(ctx context.Context, column string) error {

@@ -34,3 +34,7 @@ CREATE TABLE :claims (
 CREATE INDEX ON :claims (opened_at);
 
 CREATE INDEX ON :claims (namespace, scope, digest) WHERE waiting;
+
+-- Only acknowledged events that are not done yet have a due time, so this index
+-- does not prevent HOT updates of other claims.
+CREATE INDEX oncegate_claims_due ON :claims (namespace, scope, due_at) WHERE due_at IS NOT NULL;

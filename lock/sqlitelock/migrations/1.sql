@@ -31,3 +31,6 @@ CREATE UNIQUE INDEX claims_key ON claims (namespace, scope, digest);
 CREATE INDEX claims_open ON claims (state, namespace, scope, digest) WHERE state <> 2 AND state <> 0;
 
 CREATE INDEX claims_expiry ON claims (namespace, expires_at) WHERE expires_at IS NOT NULL;
+
+-- Only acknowledged events that are not done yet have a due time.
+CREATE INDEX claims_due ON claims (namespace, scope, due_at) WHERE due_at IS NOT NULL;
