@@ -2,6 +2,7 @@ package connlimit
 
 import (
 	"bytes"
+	"container/list"
 	"errors"
 	"math"
 	"net"
@@ -10,8 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"oncegate/transport/internal/list"
 )
 
 // A Conn is a connection with a slot.
@@ -24,7 +23,7 @@ type Conn struct {
 	// guarded by the Listener's mutex
 	phase   phase
 	since   time.Duration // on the clock of now
-	element list.Element[Conn]
+	element *list.Element
 	evicted bool // for another
 	cut     bool // in the middle of its request or answer
 

@@ -26,8 +26,8 @@ const (
 // and one that is idle only where there is none, since a request may just be coming
 // there. None of them is in the app. To be called with the mutex.
 func (l *Listener) victim(at time.Duration) *Conn {
-	lingered, still := l.queues[lingering].Front(), l.queues[idle].Front()
-	waited := longest(at, l.queues[inHead].Front(), l.slowest(at))
+	lingered, still := l.first(lingering), l.first(idle)
+	waited := longest(at, l.first(inHead), l.slowest(at))
 	for _, limit := range []time.Duration{longWait, l.Grace} {
 		for _, c := range []*Conn{lingered, waited} {
 			if c != nil && c.kept(at) >= limit {
@@ -39,6 +39,16 @@ func (l *Listener) victim(at time.Duration) *Conn {
 		return still
 	}
 	return nil
+}
+
+// first returns the connection at the front of a phase's queue, or nil if the queue is empty.
+func (l *Listener) first(p phase) *Conn {
+	e := l.queues[p].Front()
+	if e == nil {
+		return nil
+	}
+	c, _ := e.Value.(*Conn)
+	return c
 }
 
 // EvictStalled closes one of those whose requests have begun and whose clients keep them
@@ -72,9 +82,8 @@ func longest(at time.Duration, conns ...*Conn) *Conn {
 func (l *Listener) slowest(at time.Duration) (worst *Conn) {
 	q := &l.queues[working]
 	for range min(looks, q.Len()) {
-		c := q.Front()
-		q.Remove(&c.element)
-		q.PushBack(c, &c.element)
+		c := l.first(working)
+		q.MoveToBack(c.element)
 		if c.in.waits() || c.out.waits() {
 			worst = longest(at, c, worst)
 		}

@@ -131,7 +131,7 @@ func TestVictim(t *testing.T) {
 			l := New(nil, Options{Max: 0, Linger: true})
 			for to, g := range []*Conn{inHead: {since: c.head}, idle: {since: c.still}, working: c.slow, lingering: {since: c.lingered}} {
 				g.phase = phase(to)
-				l.queues[to].PushBack(g, &g.element)
+				g.element = l.queues[to].PushBack(g)
 			}
 			got := phases // nobody
 			if g := l.victim(at); g != nil {
@@ -150,7 +150,7 @@ func TestVictimAmongThoseAtWork(t *testing.T) {
 		l := New(nil, Options{Max: 0, Linger: true})
 		for range 2 * looks {
 			g := &Conn{phase: working}
-			l.queues[working].PushBack(g, &g.element)
+			g.element = l.queues[working].PushBack(g)
 		}
 		if g := l.victim(at); g != nil {
 			t.Errorf("got %+v", g)
@@ -160,11 +160,11 @@ func TestVictimAmongThoseAtWork(t *testing.T) {
 		l := New(nil, Options{Max: 0, Linger: true})
 		for range 3 * looks {
 			g := &Conn{phase: working}
-			l.queues[working].PushBack(g, &g.element)
+			g.element = l.queues[working].PushBack(g)
 		}
 		slow := waits(at-9*s, 0)
 		slow.phase = working
-		l.queues[working].PushBack(slow, &slow.element)
+		slow.element = l.queues[working].PushBack(slow)
 		for range 4 {
 			if l.victim(at) == slow {
 				return

@@ -5,13 +5,12 @@ package connlimit
 
 import (
 	"cmp"
+	"container/list"
 	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"oncegate/transport/internal/list"
 )
 
 // Options are a Listener's bounds.
@@ -42,9 +41,9 @@ type Listener struct {
 	closeOnce sync.Once
 	closed    chan struct{}
 
-	mu      sync.Mutex              // guards what follows
-	queues  [phases]list.List[Conn] // in the order of coming; those that work are looked at in turn
-	waiting bool                    // for a slot
+	mu      sync.Mutex        // guards what follows
+	queues  [phases]list.List // in the order of coming; those that work are looked at in turn
+	waiting bool              // for a slot
 
 	// hurried says that no connection is read any more when it is to end.
 	hurried atomic.Bool
@@ -202,10 +201,10 @@ func (l *Listener) dismiss(c *Conn) {
 // enqueue puts a connection into another queue.
 func (l *Listener) enqueue(c *Conn, to phase) {
 	if c.phase < phases {
-		l.queues[c.phase].Remove(&c.element)
+		l.queues[c.phase].Remove(c.element)
 	}
 	c.phase, c.since = to, now()
 	if to < phases {
-		l.queues[to].PushBack(c, &c.element)
+		c.element = l.queues[to].PushBack(c)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,8 +42,9 @@ func (c *Listener) wantIdle(t *testing.T, v *testenv.Client) {
 	last := func() string {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if all := slices.Collect(c.queues[idle].All()); len(all) > 0 {
-			return all[len(all)-1].RemoteAddr().String()
+		if e := c.queues[idle].Back(); e != nil {
+			conn, _ := e.Value.(*Conn)
+			return conn.RemoteAddr().String()
 		}
 		return ""
 	}

@@ -3,11 +3,10 @@
 package inflight
 
 import (
+	"container/list"
 	"errors"
 	"sync"
 	"time"
-
-	"oncegate/transport/internal/list"
 )
 
 var (
@@ -48,7 +47,7 @@ type Limiter struct {
 	most   int64
 	shares [shares]holding
 
-	unread list.List[Slot] // oldest first, but for those that were dropped
+	unread list.List // oldest first, but for those that were dropped
 	// leaving are bytes of those, which they give back in a moment.
 	leaving int64
 	freed   chan struct{} // closed when something is given back; nil: nobody waits
@@ -109,11 +108,12 @@ func (l *Limiter) Enter(s *Slot) {
 	defer l.mu.Unlock()
 	own := &l.shares[Unread]
 	for own.deliveries > 0 && own.deliveries >= own.mostDeliveries {
-		l.drop(l.unread.Front())
+		oldest, _ := l.unread.Front().Value.(*Slot)
+		l.drop(oldest)
 	}
 	s.limiter, s.in, s.reading, s.share = l, true, true, Unread
 	own.deliveries++
-	l.unread.PushBack(s, &s.element)
+	s.element = l.unread.PushBack(s)
 }
 
 // Admit takes in what was verified long ago, if there is room.
@@ -132,7 +132,7 @@ func (l *Limiter) Admit(s *Slot, bytes int64) bool {
 
 // drop makes an unread delivery end: its reading fails, its questions are given up.
 func (l *Limiter) drop(s *Slot) {
-	l.unread.Remove(&s.element)
+	l.unread.Remove(s.element)
 	l.shares[Unread].deliveries--
 	s.dropped = true
 	l.leaving += s.bytes
@@ -163,7 +163,8 @@ func (own *holding) fits(mine, n, leaving int64) bool {
 // costliest returns the unread delivery that has held most for longest.
 func (l *Limiter) costliest(now time.Time) (worst *Slot) {
 	var cost float64
-	for s := range l.unread.All() {
+	for e := l.unread.Front(); e != nil; e = e.Next() {
+		s, _ := e.Value.(*Slot)
 		if c := float64(s.bytes) * float64(now.Sub(s.arrived)+time.Millisecond); worst == nil || c > cost {
 			worst, cost = s, c
 		}

@@ -1,11 +1,10 @@
 package inflight
 
 import (
+	"container/list"
 	"context"
 	"net/http"
 	"time"
-
-	"oncegate/transport/internal/list"
 )
 
 // A Slot is one delivery's place in flight. It is entered once and left once.
@@ -21,7 +20,7 @@ type Slot struct {
 	bytes   int64
 	reading bool // its connection's deadline is the limiter's to set
 	dropped bool
-	element list.Element[Slot]
+	element *list.Element
 }
 
 // Bind says what a Slot that has not entered yet is of: when the delivery arrived,
@@ -66,7 +65,7 @@ func (s *Slot) Move(to Share) bool {
 		s.dropped = false
 		l.leaving -= s.bytes
 	} else {
-		l.unread.Remove(&s.element)
+		l.unread.Remove(s.element)
 		l.shares[Unread].deliveries--
 	}
 	l.shares[Unread].bytes -= s.bytes
@@ -167,7 +166,7 @@ func (s *Slot) Leave() {
 	if !s.dropped {
 		l.shares[s.share].deliveries--
 		if s.share == Unread {
-			l.unread.Remove(&s.element)
+			l.unread.Remove(s.element)
 		}
 	}
 	l.wake()
