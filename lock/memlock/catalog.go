@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/order"
+	"oncegate/lock/internal/recordsort"
 )
 
 // List implements lock.Catalog.
@@ -35,7 +35,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 		}
 	}
 	if f.Newest {
-		records = order.Newest(records, limit)
+		records = recordsort.Newest(records, limit)
 	}
 	return records, nil
 }

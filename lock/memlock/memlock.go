@@ -22,14 +22,14 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/calls"
-	"oncegate/lock/internal/moments"
+	"oncegate/lock/internal/callguard"
+	"oncegate/lock/internal/timestamps"
 )
 
 // A Store keeps records in memory.
 type Store struct {
 	data  *data
-	calls calls.Calls
+	calls callguard.Calls
 }
 
 // data is what siblings share.
@@ -42,7 +42,7 @@ type data struct {
 // An entry is one record. The durations in its record mean nothing.
 type entry struct {
 	record lock.Record
-	at     moments.Moments
+	at     timestamps.Moments
 }
 
 // New returns an empty store.
@@ -99,7 +99,7 @@ func (d *data) apply(c *lock.Change, now int64) lock.Record {
 	if old.record.Version != c.Expect {
 		return old.publish(now)
 	}
-	e := entry{record: own(c.Next), at: moments.Of(c, old.at, now)}
+	e := entry{record: own(c.Next), at: timestamps.Of(c, old.at, now)}
 	d.records[c.Next.Key] = e
 	return e.publish(now)
 }

@@ -9,8 +9,8 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/internal/columns"
-	"oncegate/lock/internal/moments"
-	"oncegate/lock/internal/order"
+	"oncegate/lock/internal/recordsort"
+	"oncegate/lock/internal/timestamps"
 )
 
 // rounds bounds how often the changes of a batch are made again because others
@@ -40,7 +40,7 @@ func (s *Store) apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	if len(batch) == 0 {
 		return nil, nil
 	}
-	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), open: order.Of(batch)}
+	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), open: recordsort.Of(batch)}
 	for round := 0; len(a.open) > 0; round++ {
 		if round == rounds {
 			for _, i := range a.open {
@@ -79,7 +79,7 @@ func (a *batchWrite) round(ctx context.Context, round int) error {
 	}
 	var stand []columns.Row
 	err = a.s.write(ctx, "apply", func() (err error) {
-		stand, err = a.s.rows(ctx, order.Keys(a.batch, refused))
+		stand, err = a.s.rows(ctx, recordsort.Keys(a.batch, refused))
 		return err
 	})
 	if err != nil {
@@ -114,7 +114,7 @@ func (a *batchWrite) insertAll(ctx context.Context) (refused []int, err error) {
 	q := a.newStatement()
 	for _, i := range a.open {
 		c := &a.batch[i]
-		a.results[i].Standing = q.row("INSERT", c, moments.Moments{}, 0).Applied(c)
+		a.results[i].Standing = q.row("INSERT", c, timestamps.Moments{}, 0).Applied(c)
 	}
 	return nil, a.s.exec(ctx, a.s.db, q)
 }
@@ -158,7 +158,7 @@ func (a *batchWrite) change(ctx context.Context) (refused []int, err error) {
 type lockedRow struct {
 	version lock.Version
 	over    bool
-	at      moments.Moments // First, Last and Expires
+	at      timestamps.Moments // First, Last and Expires
 }
 
 // admits reports whether what c expects holds.
@@ -176,14 +176,14 @@ func (h *lockedRow) admits(c *lock.Change) bool {
 // server's time, where there is any such row.
 func (a *batchWrite) lock(ctx context.Context, tx *sql.Tx) (stand map[lock.Key]lockedRow, at int64, err error) {
 	rows, err := tx.QueryContext(ctx, `SELECT `+columns.Key+`, version, role, state, mark, coalesce(expires_at, 0), first_seen, last_seen, `+
-		now+` FROM `+byKey+` WHERE `+whereKeys(order.Keys(a.batch, a.open))+` FOR UPDATE`)
+		now+` FROM `+byKey+` WHERE `+whereKeys(recordsort.Keys(a.batch, a.open))+` FOR UPDATE`)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer rows.Close()
 	stand = make(map[lock.Key]lockedRow, len(a.open))
 	var r lock.Record
-	var m moments.Moments
+	var m timestamps.Moments
 	var role, state, mark int64
 	var digest, version sql.RawBytes
 	for rows.Next() {

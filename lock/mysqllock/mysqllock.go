@@ -44,7 +44,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/calls"
+	"oncegate/lock/internal/callguard"
 )
 
 // Options say where the server is and how to speak with it.
@@ -73,7 +73,7 @@ type Store struct {
 
 	options Options
 	db      *sql.DB
-	calls   calls.Wrapper
+	calls   callguard.Wrapper
 	learned *serverInfo
 }
 
@@ -95,7 +95,7 @@ func Open(o Options) (*Store, error) {
 		options: o,
 		learned: learned,
 		db:      sql.OpenDB(connector),
-		calls:   calls.Wrapper{Failed: failed, Gone: gone},
+		calls:   callguard.Wrapper{Failed: failed, Gone: gone},
 	}
 	s.calls.Pool(o.Pool)
 	s.calls.Prepare = func(ctx context.Context) error { return s.migrate(ctx, !o.NoMigrate) }

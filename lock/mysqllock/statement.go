@@ -8,7 +8,7 @@ import (
 	"oncegate/internal/mysqltext"
 	"oncegate/lock"
 	"oncegate/lock/internal/columns"
-	"oncegate/lock/internal/moments"
+	"oncegate/lock/internal/timestamps"
 )
 
 // A statement is SQL with its values written out, and a columns.Writer.
@@ -48,13 +48,13 @@ func whereKeys(keys []lock.Key) string {
 
 // row adds, to an INSERT or a REPLACE, the row that c makes over one with the old moments.
 // At is the server's time as it has said it in this transaction; 0: it has not.
-func (q *statement) row(verb string, c *lock.Change, old moments.Moments, at int64) moments.Moments {
+func (q *statement) row(verb string, c *lock.Change, old timestamps.Moments, at int64) timestamps.Moments {
 	if q.Len() == 0 {
 		q.Add(verb + " INTO oncegate_claims (" + columns.Plain + ", written_at, lease_until, runs_until, due_at, expires_at, first_seen, last_seen) VALUES (")
 	} else {
 		q.Add(",(")
 	}
-	r, m := &c.Next, moments.Of(c, old, at)
+	r, m := &c.Next, timestamps.Of(c, old, at)
 	columns.WriteKey(q, &r.Key)
 	q.Blob(r.Version[:])
 	kept := at == 0 && c.Expect != lock.None // see upsertAll

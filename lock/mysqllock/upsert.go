@@ -9,7 +9,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/internal/columns"
-	"oncegate/lock/internal/moments"
+	"oncegate/lock/internal/timestamps"
 )
 
 // The clauses that follow an upsert's rows. A row that expects a version has 0 for the moments
@@ -40,7 +40,7 @@ var errAnswer = fmt.Errorf("the server's answer does not fit the statement: %w",
 func (a *batchWrite) upsertAll(ctx context.Context) (refused []int, err error) {
 	q := a.newStatement()
 	for _, i := range a.open {
-		q.row("INSERT", &a.batch[i], moments.Moments{}, 0)
+		q.row("INSERT", &a.batch[i], timestamps.Moments{}, 0)
 	}
 	q.Add(beforeVersions)
 	for _, i := range a.open {
@@ -67,7 +67,7 @@ func (a *batchWrite) upsert(ctx context.Context, q *statement) error {
 	}
 	defer rows.Close()
 	var version, sum sql.RawBytes
-	var at moments.Moments
+	var at timestamps.Moments
 	open := a.open
 	for ; rows.Next(); open = open[1:] {
 		if err := rows.Scan(&version, &at.First, &at.Last, &at.Written, &sum); err != nil {

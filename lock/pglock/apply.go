@@ -10,7 +10,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/internal/columns"
-	"oncegate/lock/internal/order"
+	"oncegate/lock/internal/recordsort"
 )
 
 // rounds bounds how often a change is made again because nobody can say what
@@ -32,7 +32,7 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	if len(batch) == 0 {
 		return nil, nil
 	}
-	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), open: order.Of(batch)}
+	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), open: recordsort.Of(batch)}
 	for round := 0; round < rounds && len(a.open) > 0; round++ {
 		if err := s.write(ctx, "apply", func(c *pgx.Conn) error { return a.round(ctx, c) }); err != nil {
 			return nil, err
@@ -61,7 +61,7 @@ func (a *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
 
 // look finds what stands for the open changes. Those stay open whose expectation holds.
 func (a *batchWrite) look(ctx context.Context, c *pgx.Conn) error {
-	rows, err := a.s.rows(ctx, c, order.Keys(a.batch, a.open))
+	rows, err := a.s.rows(ctx, c, recordsort.Keys(a.batch, a.open))
 	if err != nil {
 		return err
 	}

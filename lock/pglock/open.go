@@ -10,7 +10,7 @@ import (
 
 	"oncegate/lock"
 	"oncegate/lock/internal/columns"
-	"oncegate/lock/internal/order"
+	"oncegate/lock/internal/recordsort"
 )
 
 const (
@@ -70,7 +70,7 @@ func (s *Store) listOpen(ctx context.Context, f *lock.Filter, after lock.Cursor,
 		}
 		records = append(records, found...)
 		if f.Newest {
-			records = order.Newest(records, limit)
+			records = recordsort.Newest(records, limit)
 		} else if len(records) >= limit {
 			return records[:limit], nil
 		}

@@ -42,7 +42,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/calls"
+	"oncegate/lock/internal/callguard"
 )
 
 // Options say where the server is and how to speak with it.
@@ -83,7 +83,7 @@ type Store struct {
 	options Options
 	pool    *pgxpool.Pool
 	sql     statements
-	calls   calls.Wrapper
+	calls   callguard.Wrapper
 	bare    atomic.Bool // statements are not prepared
 
 	arguments sync.Pool // of *arguments
@@ -116,7 +116,7 @@ func Open(o Options) (*Store, error) {
 	s := &Store{
 		options: o,
 		sql:     statementsFor(o.Schema),
-		calls:   calls.Wrapper{Failed: failed, Gone: gone},
+		calls:   callguard.Wrapper{Failed: failed, Gone: gone},
 		purges:  map[string]purge{},
 		opens:   map[string]openSet{},
 	}

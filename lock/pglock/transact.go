@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/moments"
+	"oncegate/lock/internal/timestamps"
 )
 
 var (
@@ -50,7 +50,7 @@ func (a *batchWrite) transact(ctx context.Context, c *pgx.Conn) error {
 	}
 	tag, committed := rows.Close()
 	if committed == nil && text == a.s.sql.begin && tag.RowsAffected() == 1 { // returning its row would cost the server 6 % more
-		a.results[a.open[0]].Standing = moments.Moments{}.Applied(&a.batch[a.open[0]])
+		a.results[a.open[0]].Standing = timestamps.Moments{}.Applied(&a.batch[a.open[0]])
 	}
 	return cmp.Or(committed, err)
 }
@@ -89,6 +89,6 @@ func (a *batchWrite) applied(row [][]byte) error {
 		at[i] = int64(binary.BigEndian.Uint64(value))
 	}
 	i := a.open[n]
-	a.results[i].Standing = moments.Moments{First: at[0], Last: at[1], Written: at[2]}.Applied(&a.batch[i])
+	a.results[i].Standing = timestamps.Moments{First: at[0], Last: at[1], Written: at[2]}.Applied(&a.batch[i])
 	return nil
 }

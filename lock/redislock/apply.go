@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/moments"
+	"oncegate/lock/internal/timestamps"
 )
 
 // perRun bounds the changes of one run, during which the server serves nobody else.
@@ -124,7 +124,7 @@ func changed(reply string, batch []lock.Change, places []int, results []lock.Res
 		case len(reply) > 0 && reply[0] == 'F':
 			results[i].Err, reply = errFull, reply[1:]
 		case len(reply) > 0 && reply[0] == 'B':
-			*r, reply = moments.Moments{}.Applied(c), reply[1:]
+			*r, reply = timestamps.Moments{}.Applied(c), reply[1:]
 		case len(reply) > stampSize && reply[0] == 'C':
 			*r, reply = stamp(reply[1:]).Applied(c), reply[1+stampSize:]
 		case len(reply) > 4 && reply[0] == 'R':

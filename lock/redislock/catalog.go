@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/order"
+	"oncegate/lock/internal/recordsort"
 )
 
 const (
@@ -47,7 +47,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 			}
 			switch {
 			case f.Newest && len(records) > 2*limit:
-				records = order.Newest(records, limit)
+				records = recordsort.Newest(records, limit)
 			case !f.Newest && len(records) == limit:
 				return records, nil
 			}
@@ -59,7 +59,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 		after = lock.Cursor{Scope: last.Scope, Digest: last.Digest}
 	}
 	if f.Newest {
-		records = order.Newest(records, limit)
+		records = recordsort.Newest(records, limit)
 	}
 	return records, nil
 }

@@ -41,7 +41,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/calls"
+	"oncegate/lock/internal/callguard"
 )
 
 // Options say where the server is and how to speak with it.
@@ -78,7 +78,7 @@ type Options struct {
 type Store struct {
 	options Options
 	client  redis.UniversalClient
-	calls   calls.Wrapper
+	calls   callguard.Wrapper
 	waitAOF atomic.Int32 // what is known of the server's WAITAOF
 	bulk    atomic.Int64 // the largest value that the server takes; 0: that is not known
 	slotted atomic.Bool  // a script may touch the keys of one slot only
@@ -99,7 +99,7 @@ func Open(o Options) (*Store, error) {
 	if o.Prefix == "" {
 		o.Prefix = "oncegate:"
 	}
-	s := &Store{options: o, calls: calls.Wrapper{Failed: failed}, applyScript: newScript(applyText), readScript: newScript(readText), dueScript: newScript(dueText)}
+	s := &Store{options: o, calls: callguard.Wrapper{Failed: failed}, applyScript: newScript(applyText), readScript: newScript(readText), dueScript: newScript(dueText)}
 	s.calls.Pool(o.Pool)
 	client, err := NewClient(&s.options)
 	if err != nil {

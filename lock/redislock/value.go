@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/moments"
+	"oncegate/lock/internal/timestamps"
 )
 
 // A record is one string:
@@ -58,8 +58,8 @@ func moment(s string) int64 {
 }
 
 // stamp reads the one that s begins with.
-func stamp(s string) moments.Moments {
-	return moments.Moments{First: moment(s[1:]), Last: moment(s[1+momentSize:]), Written: moment(s[1+2*momentSize:])}
+func stamp(s string) timestamps.Moments {
+	return timestamps.Moments{First: moment(s[1:]), Last: moment(s[1+momentSize:]), Written: moment(s[1+2*momentSize:])}
 }
 
 // decode returns the record in a value at the server's time, and whether it is past its
@@ -87,7 +87,7 @@ func decode(k *lock.Key, value string, now int64) (r lock.Record, over bool, err
 		return lock.Record{}, false, err
 	}
 	written := stamp(value)
-	at := moments.Of(&lock.Change{Expect: r.Version, Next: r}, written, written.Written)
+	at := timestamps.Of(&lock.Change{Expect: r.Version, Next: r}, written, written.Written)
 	at.Publish(&r, now)
 	r.Clock = time.Duration(now) * time.Microsecond
 	return r, known && at.Over(now), nil

@@ -10,7 +10,7 @@ import (
 	"oncegate/internal/sqliteconn"
 	"oncegate/lock"
 	"oncegate/lock/internal/columns"
-	"oncegate/lock/internal/moments"
+	"oncegate/lock/internal/timestamps"
 )
 
 // OR FAIL spares a statement a journal of its own: after any error the transaction is rolled
@@ -110,8 +110,8 @@ func (w *writer) apply(c *lock.Change, now int64) (lock.Record, error) {
 }
 
 // insert and update change no row where what they expect doesn't hold.
-func (w *writer) insert(c *lock.Change, now int64) (at moments.Moments, changed int, err error) {
-	at = moments.Of(c, at, now)
+func (w *writer) insert(c *lock.Change, now int64) (at timestamps.Moments, changed int, err error) {
+	at = timestamps.Of(c, at, now)
 	columns.WriteKey(w.insertRecord, &c.Next.Key)
 	w.bind(w.insertRecord, &c.Next, at)
 	changed, err = w.insertRecord.Exec()
@@ -126,10 +126,10 @@ func (w *writer) insert(c *lock.Change, now int64) (at moments.Moments, changed 
 type place struct {
 	version lock.Version
 	rowid   int64
-	at      moments.Moments
+	at      timestamps.Moments
 }
 
-func (w *writer) update(c *lock.Change, now int64) (at moments.Moments, changed int, err error) {
+func (w *writer) update(c *lock.Change, now int64) (at timestamps.Moments, changed int, err error) {
 	if hint := &w.recent[c.Expect[0]]; hint.version == c.Expect {
 		if at, changed, err = w.updateAt(hint, c, now); changed > 0 || err != nil {
 			return at, changed, err
@@ -147,8 +147,8 @@ func (w *writer) update(c *lock.Change, now int64) (at moments.Moments, changed 
 	return w.updateAt(&p, c, now)
 }
 
-func (w *writer) updateAt(p *place, c *lock.Change, now int64) (at moments.Moments, changed int, err error) {
-	at = moments.Of(c, p.at, now)
+func (w *writer) updateAt(p *place, c *lock.Change, now int64) (at timestamps.Moments, changed int, err error) {
+	at = timestamps.Of(c, p.at, now)
 	w.bind(w.updateRecord, &c.Next, at)
 	w.updateRecord.Int(p.rowid)
 	w.updateRecord.Int(p.at.First)
@@ -165,7 +165,7 @@ func bindExpected(s *sqliteconn.Stmt, c *lock.Change, now int64) {
 }
 
 // bind binds the columns that are written.
-func (w *writer) bind(s *sqliteconn.Stmt, r *lock.Record, at moments.Moments) {
+func (w *writer) bind(s *sqliteconn.Stmt, r *lock.Record, at timestamps.Moments) {
 	s.Blob(r.Version[:])
 	w.encoder.WriteContent(s, r)
 	for _, moment := range [...]int64{at.Lease, at.Runs, at.Due, at.Expires, at.First, at.Last, at.Written} {

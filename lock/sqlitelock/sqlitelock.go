@@ -31,7 +31,7 @@ import (
 	"sync/atomic"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/calls"
+	"oncegate/lock/internal/callguard"
 )
 
 // Options are the choices one has. The zero value is right for most.
@@ -47,7 +47,7 @@ type Options struct {
 type Store struct {
 	path    string
 	options Options
-	calls   calls.Calls
+	calls   callguard.Calls
 	jobs    chan *job     // to the writer
 	stopped chan struct{} // closed when the writer has ended
 	first   atomic.Pointer[files]

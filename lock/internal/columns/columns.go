@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"oncegate/lock"
-	"oncegate/lock/internal/moments"
+	"oncegate/lock/internal/timestamps"
 )
 
 // The names of the columns. The version, by which a change is judged, stands between Key
@@ -102,7 +102,7 @@ func Scan(from interface{ Scan(...any) error }) (Row, error) {
 		r                           lock.Record
 		digest, version, tags, rest []byte
 		role, state, mark, now      int64
-		at                          moments.Moments
+		at                          timestamps.Moments
 	}
 	r, at := &v.r, &v.at
 	err := from.Scan(&r.Namespace, &r.Scope, &v.digest, &v.version, &v.role, &v.state, &v.mark, &r.Text, &r.Reason, &v.tags, &v.rest,

@@ -1,7 +1,7 @@
-// Package order puts the changes of a batch in the one order in which all
+// Package recordsort puts the changes of a batch in the one order in which all
 // transactions lock their rows, so that none wait for each other; and records in
 // the order in which they were written.
-package order
+package recordsort
 
 import (
 	"bytes"

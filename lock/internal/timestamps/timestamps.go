@@ -1,6 +1,6 @@
-// Package moments turns the durations that cross a store's interface into readings of
+// Package timestamps turns the durations that cross a store's interface into readings of
 // the store's clock, and back.
-package moments
+package timestamps
 
 import (
 	"time"

@@ -1,7 +1,7 @@
-// Package calls is what each call of a store on a server goes through: Close waits for
+// Package callguard is what each call of a store on a server goes through: Close waits for
 // it, its tables are there, reads and writes leave each other room, and a connection that turns
 // out to be lost costs it no more than a second try.
-package calls
+package callguard
 
 import (
 	"context"
