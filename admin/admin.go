@@ -1,10 +1,10 @@
-// Package admin is what operators can ask and decide, whichever way they
-// come: by the command line straight on the store, or by the API or the page of a
-// running oncegate.
+// Package admin implements the queries and decisions available to operators. The command
+// line, the HTTP API (package api), the web interface (package dashboard) and the health
+// checks (package doctor) all use a [Service] for them.
 //
-//	desk := &operate.Desk{Store: store, Catalog: store, Evidence: evidence, Namespace: "shop", Scopes: scopes}
-//	page, err := desk.Find(ctx, operate.Query{Tag: "order=4471"})
-//	history, err := desk.Show(ctx, page.Claims[0].Scope, page.Claims[0].Digest, false)
+//	service := &admin.Service{Store: store, Catalog: store, Evidence: evidence, Namespace: "shop", Scopes: scopes}
+//	page, err := service.Find(ctx, admin.Query{Tag: "order=4471"})
+//	history, err := service.Show(ctx, page.Claims[0].Scope, page.Claims[0].Digest, false)
 //
 // Everything that goes in and out is a plain value with JSON names: the same in
 // the API, with --json, and in this package. Moments are counted back by this
@@ -30,9 +30,9 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// A Desk answers operators. Its fields do not change; its methods may be called
+// A Service serves operators' requests. Its fields do not change; its methods may be called
 // concurrently.
-type Desk struct {
+type Service struct {
 	Store    lock.Store
 	Catalog  lock.Catalog
 	Evidence deliverylog.Store // nil: none is kept
@@ -43,7 +43,7 @@ type Desk struct {
 	// Config returns the configuration that stands. Nil: there are no routes.
 	Config func() *config.Config
 	// Self describes this replica, and Fit says whether it uses its store. Both are nil
-	// where the desk is a command's.
+	// where the service is a command's.
 	Self func() fleet.Replica
 	Fit  func() bool
 	// Hours, if not nil, reads the fleet's counts with this replica's latest.
@@ -103,8 +103,8 @@ var (
 
 // scope returns the scope called name; a zero one where the configuration knows
 // none, whose claims can still be decided on.
-func (d *Desk) scope(name string) Scope {
-	for _, s := range d.Scopes() {
+func (svc *Service) scope(name string) Scope {
+	for _, s := range svc.Scopes() {
 		if s.Name == name {
 			return s
 		}
@@ -113,11 +113,11 @@ func (d *Desk) scope(name string) Scope {
 }
 
 // read reads the claims that an operator names.
-func (d *Desk) read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+func (svc *Service) read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
 	for _, key := range keys {
 		if lock.Internal(key.Scope) || !plainText(key.Scope) {
 			return nil, ErrNotFound
 		}
 	}
-	return d.Store.Read(ctx, keys)
+	return svc.Store.Read(ctx, keys)
 }

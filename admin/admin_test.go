@@ -18,8 +18,8 @@ import (
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
-// newDesk returns a desk on an empty store, and what puts a claim there.
-func newDesk(t *testing.T) (*admin.Desk, *memlock.Store, func(scope, text string, s lock.State, more ...func(*lock.Record))) {
+// newDesk returns a service on an empty store, and what puts a claim there.
+func newDesk(t *testing.T) (*admin.Service, *memlock.Store, func(scope, text string, s lock.State, more ...func(*lock.Record))) {
 	t.Helper()
 	store := memlock.New()
 	ev, err := sqllog.SQLite(filepath.Join(t.TempDir(), "evidence.db"), sqllog.Options{})
@@ -27,7 +27,7 @@ func newDesk(t *testing.T) (*admin.Desk, *memlock.Store, func(scope, text string
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ev.Close() })
-	d := &admin.Desk{
+	d := &admin.Service{
 		Store: store, Catalog: store, Evidence: ev, Namespace: "shop",
 		Scopes: func() []admin.Scope {
 			return []admin.Scope{{Name: "github", Retention: time.Hour, RetryWindow: time.Minute}, {Name: "stripe", Retention: time.Hour, RetryWindow: time.Hour}}
@@ -122,7 +122,7 @@ func TestFindRefusesBadQueries(t *testing.T) {
 	}
 }
 
-func testPageByPageThereIsEachOnce(t *testing.T, put func(scope string, text string, s lock.State, more ...func(*lock.Record)), store *memlock.Store, d *admin.Desk) {
+func testPageByPageThereIsEachOnce(t *testing.T, put func(scope string, text string, s lock.State, more ...func(*lock.Record)), store *memlock.Store, d *admin.Service) {
 	for i := range 1200 {
 		put("stripe", fmt.Sprint("evt_many", i), lock.StateReleased)
 	}
@@ -254,7 +254,7 @@ func TestDecide(t *testing.T) {
 	wantBadDecisionsRefused(t, d, refs)
 }
 
-func wantBadDecisionsRefused(t *testing.T, d *admin.Desk, refs []admin.Ref) {
+func wantBadDecisionsRefused(t *testing.T, d *admin.Service, refs []admin.Ref) {
 	t.Helper()
 	for name, change := range map[string]func(*admin.Decision){
 		"nobody":              func(d *admin.Decision) { d.Who = " " },

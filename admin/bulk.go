@@ -19,7 +19,7 @@ const MostFailures = 3
 // rerunEach reopens and forwards one request after the other, so that the claims it does not
 // come to stay as they are. Events that came in one request go together: each alone would
 // bring the others to the app again, or be held for them.
-func (d *Desk) rerunEach(ctx context.Context, req *Decision, decisions []decision.Decision) []Outcome {
+func (svc *Service) rerunEach(ctx context.Context, req *Decision, decisions []decision.Decision) []Outcome {
 	outcomes := make([]Outcome, len(decisions))
 	left := make(map[lock.Key]int, len(decisions)) // where the undecided stand in both slices
 	for i := range decisions {
@@ -36,7 +36,7 @@ func (d *Desk) rerunEach(ctx context.Context, req *Decision, decisions []decisio
 		if o.Code != "" {
 			continue
 		}
-		request, events, err := d.keptRequest(ctx, one)
+		request, events, err := svc.keptRequest(ctx, one)
 		if err != nil {
 			o.Code, o.Error = codeOf(err), err.Error()
 			continue
@@ -51,7 +51,7 @@ func (d *Desk) rerunEach(ctx context.Context, req *Decision, decisions []decisio
 		if req.Rate > 0 {
 			next = time.Now().Add(Seconds(1 / req.Rate))
 		}
-		d.rerun(ctx, req, request, together, theirs)
+		svc.rerun(ctx, req, request, together, theirs)
 		if slices.ContainsFunc(theirs, (*Outcome).Failed) {
 			failures++
 		}
@@ -79,13 +79,13 @@ func awaitRerun(ctx context.Context, w *decision.Decision, failures int, next ti
 // keptRequest returns a claim's request and the events in it, or says, before anything is
 // changed, why it can't be forwarded. Whether there is one, and all else, is for the decision
 // to find.
-func (d *Desk) keptRequest(ctx context.Context, w *decision.Decision) (request []byte, events []lock.Key, _ error) {
-	records, err := d.Store.Read(ctx, []lock.Key{w.Key})
+func (svc *Service) keptRequest(ctx context.Context, w *decision.Decision) (request []byte, events []lock.Key, _ error) {
+	records, err := svc.Store.Read(ctx, []lock.Key{w.Key})
 	if err != nil || records[0].Request == nil || records[0].Version != w.Version {
 		return nil, nil, err
 	}
 	if request, err = lock.Unseal(records[0].Request); err == nil {
-		if events, err = d.Forwardable(w.Key, request); err != nil {
+		if events, err = svc.Forwardable(w.Key, request); err != nil {
 			err = fmt.Errorf("rerun: %w: %w", decision.ErrRefused, err)
 		}
 	}
@@ -97,11 +97,11 @@ func (d *Desk) keptRequest(ctx context.Context, w *decision.Decision) (request [
 
 // rerun reopens events of one request, and forwards that once, whether or not the operator
 // still waits. Its time is the route's upstream_timeout.
-func (d *Desk) rerun(ctx context.Context, req *Decision, request []byte, decisions []decision.Decision, outcomes []*Outcome) {
+func (svc *Service) rerun(ctx context.Context, req *Decision, request []byte, decisions []decision.Decision, outcomes []*Outcome) {
 	forward := sync.OnceValues(func() (Run, error) {
-		return d.Rerun(context.WithoutCancel(ctx), decisions[0].Key.Scope, request)
+		return svc.Rerun(context.WithoutCancel(ctx), decisions[0].Key.Scope, request)
 	})
-	for i, result := range decision.Decide(ctx, d.Store, decisions) {
+	for i, result := range decision.Decide(ctx, svc.Store, decisions) {
 		o := outcomes[i]
 		*o = outcomeOf(&decisions[i], &result)
 		if !o.Stands() {
@@ -114,7 +114,7 @@ func (d *Desk) rerun(ctx context.Context, req *Decision, request []byte, decisio
 				o.Run = &run
 			}
 		}
-		d.followUp(ctx, req, &decisions[i], o)
+		svc.followUp(ctx, req, &decisions[i], o)
 	}
 }
 
@@ -130,7 +130,7 @@ func (o *Outcome) Failed() bool { return o.Code == "failed" || o.Run != nil && !
 
 // Claims returns claims as they are now, in the order of refs, for a last look before a
 // decision. Its error is ErrQuery or the store's.
-func (d *Desk) Claims(ctx context.Context, refs []Ref) ([]Claim, error) {
+func (svc *Service) Claims(ctx context.Context, refs []Ref) ([]Claim, error) {
 	if len(refs) > MostDecided {
 		return nil, malformed("the decision", "it must be about 1 to %d claims", MostDecided)
 	}
@@ -138,17 +138,17 @@ func (d *Desk) Claims(ctx context.Context, refs []Ref) ([]Claim, error) {
 	for some := range slices.Chunk(refs, 64) {
 		keys := make([]lock.Key, len(some))
 		for i, ref := range some {
-			keys[i] = lock.Key{Namespace: d.Namespace, Scope: ref.Scope, Digest: ref.Digest}
+			keys[i] = lock.Key{Namespace: svc.Namespace, Scope: ref.Scope, Digest: ref.Digest}
 		}
-		records, err := d.read(ctx, keys)
+		records, err := svc.read(ctx, keys)
 		if err != nil {
 			return nil, err
 		}
 		for i := range records {
 			records[i].Key = keys[i] // which one that is absent lacks
-			claims = append(claims, d.claim(&records[i], time.Now()))
+			claims = append(claims, svc.claim(&records[i], time.Now()))
 		}
 	}
-	_ = d.addEvidence(ctx, claims, true) // one can decide without it; a listing says why it is missing
-	return claims, d.addTaken(ctx, claims)
+	_ = svc.addEvidence(ctx, claims, true) // one can decide without it; a listing says why it is missing
+	return claims, svc.addTaken(ctx, claims)
 }

@@ -21,7 +21,7 @@ const (
 // window asks evidence for the last entries within the query's times, which its index of
 // times answers alone.
 func (s *selection) window(limit int) deliverylog.Query {
-	q := deliverylog.Query{Namespace: s.desk.Namespace, Limit: limit}
+	q := deliverylog.Query{Namespace: s.service.Namespace, Limit: limit}
 	if s.q.SeenWithin > 0 {
 		q.Since = time.Now().Add(-s.q.SeenWithin)
 	}
@@ -39,7 +39,7 @@ func (p position) moment() time.Time { return time.Unix(0, -int64(p.Rank)).UTC()
 
 // byTime is the search for what no index has. It moves s.after on as it goes.
 func (s *selection) byTime(ctx context.Context) (Page, error) {
-	if s.desk.Evidence == nil {
+	if s.service.Evidence == nil {
 		return Page{}, malformed("the search", "no evidence is kept here; `oncegate claims ls` goes through the claims themselves")
 	}
 	page := Page{Claims: []Claim{}}
@@ -67,7 +67,7 @@ func (s *selection) step(ctx context.Context) (entries []deliverylog.Entry, more
 	if s.after != nil {
 		q.Until = s.after.moment()
 	}
-	entries, err = s.desk.Evidence.Find(ctx, q)
+	entries, err = s.service.Evidence.Find(ctx, q)
 	slices.SortFunc(entries, func(a, b deliverylog.Entry) int { return entryPosition(&a).compare(entryPosition(&b)) })
 	more = len(entries) == stepEntries
 	if more {
@@ -98,7 +98,7 @@ func (s *selection) fill(ctx context.Context, page *Page, entries []deliverylog.
 		for i := range some {
 			keys[i] = some[i].Key
 		}
-		records, err := s.desk.Store.Read(ctx, keys)
+		records, err := s.service.Store.Read(ctx, keys)
 		if err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func (s *selection) fill(ctx context.Context, page *Page, entries []deliverylog.
 				r = absent(keys[i], some[i:i+1])
 			}
 			if known && s.selects(&r) && !slices.ContainsFunc(page.Claims, func(c Claim) bool { return c.Digest == r.Digest && c.Scope == r.Scope }) {
-				page.Claims = append(page.Claims, s.desk.claim(&r, time.Now()))
+				page.Claims = append(page.Claims, s.service.claim(&r, time.Now()))
 			}
 			if len(page.Claims) == s.q.Limit {
 				s.after = new(entryPosition(&some[i]))

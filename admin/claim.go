@@ -81,8 +81,8 @@ type Claim struct {
 func (c *Claim) Ref() Ref { return Ref{c.Scope, c.Digest, c.Version} }
 
 // claim returns the record as operators see it, with what its scope says of it.
-func (d *Desk) claim(r *lock.Record, now time.Time) Claim {
-	c, s := claimOf(r, now), d.scope(r.Scope)
+func (svc *Service) claim(r *lock.Record, now time.Time) Claim {
+	c, s := claimOf(r, now), svc.scope(r.Scope)
 	c.OnUnknown, c.WaitingFor = s.policy(), s.waitingFor(r)
 	if s.hasDeadline(r) {
 		c.GivesUpAt = new(c.FirstSeen.Add(s.RetryWindow))
@@ -90,7 +90,7 @@ func (d *Desk) claim(r *lock.Record, now time.Time) Claim {
 	if c.WaitingFor == WaitsForWorker {
 		c.DueAt = new(moment(now, -r.Due))
 	}
-	if routes := d.routesOf(r.Scope); len(routes) > 0 {
+	if routes := svc.routesOf(r.Scope); len(routes) > 0 {
 		c.Provider, c.DashboardURL = routes[0].Provider, dashboardURL(routes[0].DashboardURL, &c)
 	}
 	for _, verb := range decision.Verbs() {

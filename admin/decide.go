@@ -52,37 +52,37 @@ const afterwards = 10 * time.Second
 
 // Decide writes a decision, and says what came of it for each claim, in their
 // order. With an error, ErrQuery, ErrNoForwarding or the store's, nothing was written.
-func (d *Desk) Decide(ctx context.Context, req Decision) ([]Outcome, error) {
-	verb, err := d.check(&req)
+func (svc *Service) Decide(ctx context.Context, req Decision) ([]Outcome, error) {
+	verb, err := svc.check(&req)
 	if err != nil {
 		return nil, err
 	}
 	words := make([]decision.Decision, len(req.Claims))
 	for i, ref := range req.Claims {
 		words[i] = decision.Decision{
-			Verb: verb, Key: lock.Key{Namespace: d.Namespace, Scope: ref.Scope, Digest: ref.Digest}, Version: ref.Version,
-			Who: req.Who, Why: req.Reason, Now: req.Now, Retention: d.retention(ref.Scope),
+			Verb: verb, Key: lock.Key{Namespace: svc.Namespace, Scope: ref.Scope, Digest: ref.Digest}, Version: ref.Version,
+			Who: req.Who, Why: req.Reason, Now: req.Now, Retention: svc.retention(ref.Scope),
 		}
 		if verb == decision.Done {
 			words[i].Answer = &lock.Answer{Status: req.Status, Body: req.Body}
 		}
 	}
 	if verb == decision.Rerun {
-		return d.rerunEach(ctx, &req, words), nil
+		return svc.rerunEach(ctx, &req, words), nil
 	}
-	texts, err := d.texts(ctx, words)
+	texts, err := svc.texts(ctx, words)
 	if err != nil {
 		return nil, err
 	}
 	outcomes := make([]Outcome, len(words))
-	for i, result := range decision.Decide(ctx, d.Store, words) {
+	for i, result := range decision.Decide(ctx, svc.Store, words) {
 		o := &outcomes[i]
 		*o = outcomeOf(&words[i], &result)
 		if o.Stands() {
-			d.followUp(ctx, &req, &words[i], o)
+			svc.followUp(ctx, &req, &words[i], o)
 		}
 		if text := texts[words[i].Key]; text != "" && o.Stands() {
-			if err := d.forgetGuards(context.WithoutCancel(ctx), words[i].Key, text); err != nil {
+			if err := svc.forgetGuards(context.WithoutCancel(ctx), words[i].Key, text); err != nil {
 				o.Error = strings.TrimPrefix(o.Error+"; forgotten, but its guard could not be removed: "+err.Error(), "; ")
 			}
 		}
@@ -91,7 +91,7 @@ func (d *Desk) Decide(ctx context.Context, req Decision) ([]Outcome, error) {
 }
 
 // check completes a decision, and finds what is wrong with it.
-func (d *Desk) check(req *Decision) (decision.Verb, error) {
+func (svc *Service) check(req *Decision) (decision.Verb, error) {
 	verbs := decision.Verbs()
 	i := slices.IndexFunc(verbs, func(v decision.Verb) bool { return v.String() == req.Verb })
 	wrong := func(what string) error { return fmt.Errorf("the decision is %w: %s", ErrQuery, what) }
@@ -127,7 +127,7 @@ func (d *Desk) check(req *Decision) (decision.Verb, error) {
 		return 0, wrong("a rate is for rerun only, and at least 0.01")
 	case req.Now && verbs[i] != decision.Reopen && verbs[i] != decision.Rerun:
 		return 0, wrong("now is for reopen and rerun only")
-	case verbs[i] == decision.Rerun && d.Rerun == nil:
+	case verbs[i] == decision.Rerun && svc.Rerun == nil:
 		return 0, ErrNoForwarding
 	}
 	return verbs[i], nil
@@ -135,8 +135,8 @@ func (d *Desk) check(req *Decision) (decision.Verb, error) {
 
 // retention is the scope's; of one that the configuration does not know, long
 // enough for every sender.
-func (d *Desk) retention(scope string) time.Duration {
-	if s := d.scope(scope); s.Retention > 0 {
+func (svc *Service) retention(scope string) time.Duration {
+	if s := svc.scope(scope); s.Retention > 0 {
 		return s.Retention
 	}
 	return 35 * 24 * time.Hour
@@ -158,36 +158,36 @@ func outcomeOf(w *decision.Decision, t *decision.Result) Outcome {
 }
 
 // followUp does what is owed where a decision stands, whether or not the operator still waits.
-func (d *Desk) followUp(ctx context.Context, req *Decision, w *decision.Decision, o *Outcome) {
+func (svc *Service) followUp(ctx context.Context, req *Decision, w *decision.Decision, o *Outcome) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterwards)
 	defer cancel()
 	if w.Verb == decision.Erase {
-		if err := d.eraseEvidence(ctx, w.Key); err != nil {
+		if err := svc.eraseEvidence(ctx, w.Key); err != nil {
 			o.Code, o.Error = codeOf(err), "the claim's bodies are erased, but not the app's answers in evidence; say it again: "+err.Error()
 		}
 	}
-	if err := d.keep(ctx, w.Verb, req, w.Key, o); err != nil {
+	if err := svc.keep(ctx, w.Verb, req, w.Key, o); err != nil {
 		o.Error = strings.TrimPrefix(o.Error+"; decided, but its evidence could not be written: "+err.Error(), "; ")
 	}
-	if d.Decided != nil {
-		d.Decided(w.Verb, *req, *o)
+	if svc.Decided != nil {
+		svc.Decided(w.Verb, *req, *o)
 	}
 }
 
 // keep writes the decision's evidence. What is forgotten leaves no more than
 // that it was.
-func (d *Desk) keep(ctx context.Context, verb decision.Verb, req *Decision, key lock.Key, o *Outcome) error {
-	if d.Evidence == nil {
+func (svc *Service) keep(ctx context.Context, verb decision.Verb, req *Decision, key lock.Key, o *Outcome) error {
+	if svc.Evidence == nil {
 		return nil
 	}
 	text := o.Key
 	if verb == decision.Forget {
 		text = ""
-		if err := d.Evidence.Forget(ctx, key); err != nil {
+		if err := svc.Evidence.Forget(ctx, key); err != nil {
 			return err
 		}
 	}
-	return d.Evidence.Write(ctx, []deliverylog.Entry{deliverylog.Decided(deliverylog.Entry{
+	return svc.Evidence.Write(ctx, []deliverylog.Entry{deliverylog.Decided(deliverylog.Entry{
 		Key: key, Route: key.Scope, Result: verb.String(),
 		Facts: deliverylog.Facts{Text: text, Who: req.Who, Why: req.Reason, State: o.State},
 	})})

@@ -22,18 +22,18 @@ const (
 	TakenFor = time.Hour
 )
 
-func (d *Desk) entries(ctx context.Context, scope string, digest lock.Digest) ([]deliverylog.Entry, error) {
-	return d.Evidence.Find(ctx, deliverylog.Query{Namespace: d.Namespace, Scope: scope, Digest: digest, Limit: MostTimeline})
+func (svc *Service) entries(ctx context.Context, scope string, digest lock.Digest) ([]deliverylog.Entry, error) {
+	return svc.Evidence.Find(ctx, deliverylog.Query{Namespace: svc.Namespace, Scope: scope, Digest: digest, Limit: MostTimeline})
 }
 
 // addEvidence adds what only evidence knows, until that fails.
-func (d *Desk) addEvidence(ctx context.Context, claims []Claim, body bool) error {
-	if d.Evidence == nil {
+func (svc *Service) addEvidence(ctx context.Context, claims []Claim, body bool) error {
+	if svc.Evidence == nil {
 		return nil
 	}
 	for i := range claims {
 		one, cancel := context.WithTimeout(ctx, evidenceTime)
-		entries, err := d.entries(one, claims[i].Scope, claims[i].Digest)
+		entries, err := svc.entries(one, claims[i].Scope, claims[i].Digest)
 		cancel()
 		if err != nil {
 			return err
@@ -85,20 +85,22 @@ func excerpt(body string) string {
 	return string(text[:min(len(text), excerptLength)])
 }
 
-// Shared is where the replicas of the desk's namespace meet.
-func (d *Desk) Shared() fleet.Registry { return fleet.Registry{Store: d.Store, Namespace: d.Namespace} }
+// Shared is where the replicas of the service's namespace meet.
+func (svc *Service) Shared() fleet.Registry {
+	return fleet.Registry{Store: svc.Store, Namespace: svc.Namespace}
+}
 
 func subject(scope string, digest lock.Digest) string { return scope + "/" + digest.String() }
 
 // addTaken adds who is looking into the claims that are not at rest.
-func (d *Desk) addTaken(ctx context.Context, claims []Claim) error {
+func (svc *Service) addTaken(ctx context.Context, claims []Claim) error {
 	var subjects []string
 	for i := range claims {
 		if c := &claims[i]; c.WaitingFor != "" {
 			subjects = append(subjects, subject(c.Scope, c.Digest))
 		}
 	}
-	notes, err := d.Shared().Notes(ctx, fleet.Taken, subjects)
+	notes, err := svc.Shared().Notes(ctx, fleet.Taken, subjects)
 	for i := range claims {
 		claims[i].Taken = notes[subject(claims[i].Scope, claims[i].Digest)]
 	}
@@ -107,13 +109,13 @@ func (d *Desk) addTaken(ctx context.Context, claims []Claim) error {
 
 // Take marks an event as one that somebody is looking into, or takes the mark away. It is a
 // courtesy among operators, changes no claim, and keeps nobody from deciding.
-func (d *Desk) Take(ctx context.Context, scope string, digest lock.Digest, who string, taken bool) error {
-	if _, err := d.Show(ctx, scope, digest, false); err != nil {
+func (svc *Service) Take(ctx context.Context, scope string, digest lock.Digest, who string, taken bool) error {
+	if _, err := svc.Show(ctx, scope, digest, false); err != nil {
 		return err
 	}
 	lasts := TakenFor
 	if !taken {
 		lasts = 0
 	}
-	return d.Shared().SetNote(ctx, fleet.Taken, subject(scope, digest), who, "", lasts)
+	return svc.Shared().SetNote(ctx, fleet.Taken, subject(scope, digest), who, "", lasts)
 }

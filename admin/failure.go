@@ -8,7 +8,7 @@ import (
 	"oncegate/lock"
 )
 
-// A Failure is how the API and the page answer one of a Desk's errors.
+// A Failure is how the API and the page answer one of a Service's errors.
 type Failure struct {
 	Err    error
 	Status int

@@ -36,20 +36,20 @@ const (
 
 // Find returns the claims that a query selects. Its error is ErrQuery, which also
 // says that a scope or a tag is none that there is, or the store's.
-func (d *Desk) Find(ctx context.Context, q Query) (Page, error) {
-	page, err := d.find(ctx, q)
+func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
+	page, err := svc.find(ctx, q)
 	if err == nil && len(page.Claims) == 0 && q.Tag != "" && !q.ByTime {
 		q.Tag = respelled(q.Tag)
-		page, err = d.find(ctx, q)
+		page, err = svc.find(ctx, q)
 	}
 	if err == nil && len(page.Claims) == 0 && q.After == "" {
-		err = d.nothing(&q)
+		err = svc.nothing(&q)
 	}
 	return page, err
 }
 
-func (d *Desk) find(ctx context.Context, q Query) (Page, error) {
-	s, err := d.newSelection(q)
+func (svc *Service) find(ctx context.Context, q Query) (Page, error) {
+	s, err := svc.newSelection(q)
 	if err != nil {
 		return Page{}, err
 	}
@@ -61,10 +61,10 @@ func (d *Desk) find(ctx context.Context, q Query) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	if err := d.addEvidence(ctx, page.Claims, q.Body); err != nil { // the claims are what counts
+	if err := svc.addEvidence(ctx, page.Claims, q.Body); err != nil { // the claims are what counts
 		page.EvidenceError = err.Error()
 	}
-	return page, d.addTaken(ctx, page.Claims)
+	return page, svc.addTaken(ctx, page.Claims)
 }
 
 // gather makes a page by the shortest way to what is asked for.
@@ -85,7 +85,7 @@ func (s *selection) gather(ctx context.Context) (_ Page, err error) {
 // byKey reads the claims that a whole key may stand for, which is quick however many there
 // are, and finds what was forgotten too.
 func (s *selection) byKey(ctx context.Context) error {
-	err := s.read(ctx, s.desk.keys(s.q.Scope, s.q.Key), nil)
+	err := s.read(ctx, s.service.keys(s.q.Scope, s.q.Key), nil)
 	exact := func(c candidate) bool { return c.record.Digest == lock.KeyOf("", "", s.q.Key).Digest }
 	if slices.ContainsFunc(s.kept, exact) { // then a number's is another event
 		s.kept = slices.DeleteFunc(s.kept, func(c candidate) bool { return !exact(c) })
@@ -94,7 +94,7 @@ func (s *selection) byKey(ctx context.Context) error {
 }
 
 func (s *selection) byResult(ctx context.Context) error {
-	if s.desk.Evidence == nil {
+	if s.service.Evidence == nil {
 		return malformed("result", "no evidence is kept here")
 	}
 	q := deliverylog.Query{Scope: s.q.Scope, Result: s.q.Result, Limit: MostListed}
@@ -108,7 +108,7 @@ func (s *selection) byResult(ctx context.Context) error {
 func (s *selection) quickly(ctx context.Context) error {
 	queries := []deliverylog.Query{s.window(recentEntries)}
 	if text := s.q.Text; text != "" {
-		keys := s.desk.keys(s.q.Scope, text)
+		keys := s.service.keys(s.q.Scope, text)
 		if err := s.read(ctx, keys, nil); err != nil {
 			return err
 		}
@@ -134,11 +134,11 @@ func (s *selection) quickly(ctx context.Context) error {
 
 // byEvidence reads the claims that entries name, the newest first.
 func (s *selection) byEvidence(ctx context.Context, q deliverylog.Query) error {
-	if s.desk.Evidence == nil {
+	if s.service.Evidence == nil {
 		return nil
 	}
-	q.Namespace = s.desk.Namespace
-	entries, err := s.desk.Evidence.Find(ctx, q)
+	q.Namespace = s.service.Namespace
+	entries, err := s.service.Evidence.Find(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func (s *selection) read(ctx context.Context, keys []lock.Key, known map[lock.Ke
 	observed := func(e deliverylog.Entry) bool { return e.Result == string(outcome.Observed) }
 	taken := 0
 	for some := range slices.Chunk(keys, 64) {
-		records, err := s.desk.Store.Read(ctx, some)
+		records, err := s.service.Store.Read(ctx, some)
 		if err != nil {
 			return err
 		}
@@ -210,7 +210,7 @@ type listing struct {
 func (s *selection) filter(state lock.State) listing {
 	q := &s.q
 	f := lock.Filter{
-		Namespace: s.desk.Namespace, Scope: q.Scope, State: state, TextPart: q.Part, Tag: q.Tag, Why: q.Why,
+		Namespace: s.service.Namespace, Scope: q.Scope, State: state, TextPart: q.Part, Tag: q.Tag, Why: q.Why,
 		SeenWithin: q.SeenWithin, NotSeenFor: q.NotSeenFor, Recent: q.Quick,
 	}
 	if state == lock.StateNewer {
@@ -247,7 +247,7 @@ func (s *selection) walk(ctx context.Context, l listing) error {
 		after = s.after.Cursor
 	}
 	for {
-		found, err := s.desk.Catalog.List(ctx, l.Filter, after, listPage)
+		found, err := s.service.Catalog.List(ctx, l.Filter, after, listPage)
 		if err != nil {
 			return err
 		}
@@ -269,7 +269,7 @@ func (s *selection) walk(ctx context.Context, l listing) error {
 func (s *selection) newest(ctx context.Context, l listing) error {
 	l.Newest = true
 	for limit := s.q.Limit + 256; ; limit = min(4*limit, mostNewest) {
-		found, err := s.desk.Catalog.List(ctx, l.Filter, lock.Cursor{}, limit)
+		found, err := s.service.Catalog.List(ctx, l.Filter, lock.Cursor{}, limit)
 		if err != nil {
 			return err
 		}

@@ -12,17 +12,17 @@ import (
 
 // texts are the event keys of the claims that words are about, as they are before
 // a decision takes them away. Without guards nothing else holds them.
-func (d *Desk) texts(ctx context.Context, words []decision.Decision) (map[lock.Key]string, error) {
+func (svc *Service) texts(ctx context.Context, words []decision.Decision) (map[lock.Key]string, error) {
 	var keys []lock.Key
 	for i := range words {
-		if w := &words[i]; w.Verb == decision.Forget && d.scope(w.Key.Scope).Guarded {
+		if w := &words[i]; w.Verb == decision.Forget && svc.scope(w.Key.Scope).Guarded {
 			keys = append(keys, w.Key)
 		}
 	}
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	records, err := d.Store.Read(ctx, keys)
+	records, err := svc.Store.Read(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -36,11 +36,11 @@ func (d *Desk) texts(ctx context.Context, words []decision.Decision) (map[lock.K
 }
 
 // eraseEvidence removes the app's answers from an event's entries, and all that can't be read.
-func (d *Desk) eraseEvidence(ctx context.Context, key lock.Key) error {
-	if d.Evidence == nil {
+func (svc *Service) eraseEvidence(ctx context.Context, key lock.Key) error {
+	if svc.Evidence == nil {
 		return nil
 	}
-	entries, err := d.Evidence.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: MostListed})
+	entries, err := svc.Evidence.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: MostListed})
 	if err != nil {
 		return err
 	}
@@ -50,10 +50,10 @@ func (d *Desk) eraseEvidence(ctx context.Context, key lock.Key) error {
 			*a = deliverylog.Answer{Size: a.Size}
 		}
 	}
-	if err := d.Evidence.Write(ctx, entries); err != nil {
+	if err := svc.Evidence.Write(ctx, entries); err != nil {
 		return err
 	}
-	return d.Evidence.Scrub(ctx)
+	return svc.Evidence.Scrub(ctx)
 }
 
 // guardTime bounds the search for an event's second keys, for which a store may have
@@ -62,12 +62,12 @@ const guardTime = time.Minute
 
 // forgetGuards removes the second keys of an event that was forgotten, which hold
 // its event key.
-func (d *Desk) forgetGuards(ctx context.Context, key lock.Key, text string) error {
+func (svc *Service) forgetGuards(ctx context.Context, key lock.Key, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, guardTime)
 	defer cancel()
 	filter := lock.Filter{Namespace: key.Namespace, Scope: key.Scope, TextPart: text}
 	for after := (lock.Cursor{}); ; {
-		found, err := d.Catalog.List(ctx, filter, after, listPage)
+		found, err := svc.Catalog.List(ctx, filter, after, listPage)
 		if err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ func (d *Desk) forgetGuards(ctx context.Context, key lock.Key, text string) erro
 			// A store removes what its retention is over for.
 			next := *r
 			next.Version, next.Text, next.Retain = lock.NewVersion(), "", time.Millisecond
-			results, err := d.Store.Apply(ctx, []lock.Change{{Expect: r.Version, Next: next, Scrub: true}})
+			results, err := svc.Store.Apply(ctx, []lock.Change{{Expect: r.Version, Next: next, Scrub: true}})
 			if err != nil {
 				return err
 			}

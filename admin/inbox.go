@@ -39,11 +39,11 @@ type Inbox struct {
 const longBacklog = 10_000
 
 // longBacklogs returns the last count, where that is known to be long.
-func (d *Desk) longBacklogs() lock.Backlogs {
-	if d.Counted == nil {
+func (svc *Service) longBacklogs() lock.Backlogs {
+	if svc.Counted == nil {
 		return nil
 	}
-	counted, sum := d.Counted(), int64(0)
+	counted, sum := svc.Counted(), int64(0)
 	for _, b := range counted {
 		sum += b.Events
 		if sum > longBacklog {
@@ -54,15 +54,15 @@ func (d *Desk) longBacklogs() lock.Backlogs {
 }
 
 // Inboxes returns, by name, the scopes that are inboxes or hold events. Its error is the store's.
-func (d *Desk) Inboxes(ctx context.Context) (_ []Inbox, err error) {
-	backlogs := d.longBacklogs()
+func (svc *Service) Inboxes(ctx context.Context) (_ []Inbox, err error) {
+	backlogs := svc.longBacklogs()
 	if backlogs == nil {
-		if backlogs, err = d.Catalog.Backlogs(ctx, d.Namespace); err != nil {
+		if backlogs, err = svc.Catalog.Backlogs(ctx, svc.Namespace); err != nil {
 			return nil, err
 		}
 	}
 	scopes, all := slices.Collect(maps.Keys(backlogs)), []Inbox{}
-	for _, r := range d.Settings().Routes {
+	for _, r := range svc.Settings().Routes {
 		if r.Inbox.On {
 			scopes = append(scopes, r.Scope)
 		}
@@ -71,19 +71,19 @@ func (d *Desk) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 		return all, nil
 	}
 	slices.Sort(scopes)
-	replicas := d.Status(ctx).Up()
+	replicas := svc.Status(ctx).Up()
 	for _, scope := range slices.Compact(scopes) {
-		on, err := inbox.Switches(ctx, d.Shared(), scope)
+		on, err := inbox.Switches(ctx, svc.Shared(), scope)
 		if err != nil {
 			return nil, err
 		}
-		in := d.inboxOf(scope, backlogs[scope], replicas)
+		in := svc.inboxOf(scope, backlogs[scope], replicas)
 		in.Paused = on[inbox.Pause]
-		if !d.drainLoses(scope) { // else it is older than the route's settings, and ignored
+		if !svc.drainLoses(scope) { // else it is older than the route's settings, and ignored
 			in.Draining = on[inbox.Drain]
 		}
 		if in.Accepted > 0 && in.Events <= longBacklog {
-			if in.Unreached, err = d.unreached(ctx, scope); err != nil {
+			if in.Unreached, err = svc.unreached(ctx, scope); err != nil {
 				return nil, err
 			}
 		}
@@ -92,26 +92,26 @@ func (d *Desk) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 	return all, nil
 }
 
-func (d *Desk) drainLoses(scope string) bool {
-	return slices.ContainsFunc(d.routesOf(scope), (*config.Route).DrainLoses)
+func (svc *Service) drainLoses(scope string) bool {
+	return slices.ContainsFunc(svc.routesOf(scope), (*config.Route).DrainLoses)
 }
 
 // unreached finds an app that is gone behind a quiet inbox: a few events open no breaker, are
 // never overdue, and spend no try.
-func (d *Desk) unreached(ctx context.Context, scope string) (longest float64, _ error) {
-	records, err := d.Catalog.List(ctx, lock.Filter{Namespace: d.Namespace, Scope: scope, State: lock.StateAccepted, Why: lock.ReasonUnsent}, lock.Cursor{}, 64)
+func (svc *Service) unreached(ctx context.Context, scope string) (longest float64, _ error) {
+	records, err := svc.Catalog.List(ctx, lock.Filter{Namespace: svc.Namespace, Scope: scope, State: lock.StateAccepted, Why: lock.ReasonUnsent}, lock.Cursor{}, 64)
 	for i := range records {
 		longest = max(longest, *seconds(records[i].FirstSeen - records[i].ReadyAt))
 	}
 	return longest, err
 }
 
-func (d *Desk) inboxOf(scope string, b lock.Backlog, replicas []fleet.Replica) Inbox {
+func (svc *Service) inboxOf(scope string, b lock.Backlog, replicas []fleet.Replica) Inbox {
 	in := Inbox{
 		Scope: scope, Events: b.Events, Accepted: b.Accepted, Running: b.Events - b.Accepted - b.Unknown - b.Dead,
 		Unknown: b.Unknown, Dead: b.Dead, Bytes: b.Bytes, Overdue: *seconds(b.Overdue),
 	}
-	for i, r := range d.routesOf(scope) {
+	for i, r := range svc.routesOf(scope) {
 		in.Routes = append(in.Routes, r.Name)
 		if i == 0 { // as the workers have it
 			in.MaxEvents, in.MaxBytes = r.Inbox.MaxEvents, r.Inbox.MaxBytes

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
@@ -24,7 +24,7 @@ func acknowledged(r *lock.Record) {
 func inDoubt(r *lock.Record) { r.Mark |= lock.MarkDoubt }
 
 // say decides about one event as it stands.
-func say(t *testing.T, d *admin.Desk, verb, key string) (admin.Outcome, admin.Claim) {
+func say(t *testing.T, d *admin.Service, verb, key string) (admin.Outcome, admin.Claim) {
 	t.Helper()
 	q := admin.Query{Key: key, Limit: 1, Body: true}
 	outcomes, err := d.Decide(t.Context(), admin.Decision{Verb: verb, Who: "alice", Reason: "r", Claims: []admin.Ref{find(t, d, q).Claims[0].Ref()}})
@@ -121,7 +121,7 @@ func TestOneEventBeforeAnAppThatIsGoneWakesSomebody(t *testing.T) {
 	for _, wakes := range []bool{false, true} {
 		store.Advance(10 * time.Minute)
 		all, err := d.Inboxes(t.Context())
-		if text := wording.Attention(&admin.Totals{}, wording.Troubles(all, nil), ""); err != nil || strings.Contains(text, "does not reach the app") != wakes {
+		if text := display.Attention(&admin.Totals{}, display.Troubles(all, nil), ""); err != nil || strings.Contains(text, "does not reach the app") != wakes {
 			t.Errorf("%q, %v", text, err)
 		}
 	}

@@ -22,16 +22,16 @@ type LogEntry struct {
 
 // Decisions returns the last decisions that evidence has, the newest first; those of the
 // last while alone, unless that is 0. Its error is ErrQuery or the store's.
-func (d *Desk) Decisions(ctx context.Context, within time.Duration, limit int) ([]LogEntry, error) {
+func (svc *Service) Decisions(ctx context.Context, within time.Duration, limit int) ([]LogEntry, error) {
 	log := []LogEntry{}
-	if err := (&Query{Limit: limit}).check(); err != nil || d.Evidence == nil {
+	if err := (&Query{Limit: limit}).check(); err != nil || svc.Evidence == nil {
 		return log, err
 	}
-	q := deliverylog.Query{Namespace: d.Namespace, Decisions: true, Limit: limit}
+	q := deliverylog.Query{Namespace: svc.Namespace, Decisions: true, Limit: limit}
 	if within > 0 {
 		q.Since = time.Now().Add(-within)
 	}
-	entries, err := d.Evidence.Find(ctx, q)
+	entries, err := svc.Evidence.Find(ctx, q)
 	for _, e := range slices.Backward(entries) {
 		log = append(log, LogEntry{At: e.First, Verb: e.Result, Who: e.Who, Reason: e.Why, Route: e.Route, Digest: e.Key.Digest, Key: e.Text})
 	}

@@ -24,16 +24,16 @@ const (
 
 // Objects returns the object with a name or, without one, those for which most events wait;
 // in a long backlog by a sample. Its error is the store's.
-func (d *Desk) Objects(ctx context.Context, name string) (_ []Object, err error) {
+func (svc *Service) Objects(ctx context.Context, name string) (_ []Object, err error) {
 	names, head, all := []string{name}, headOfOne, []Object{}
 	if name == "" {
-		if names, err = d.busiestObjects(ctx); err != nil {
+		if names, err = svc.busiestObjects(ctx); err != nil {
 			return nil, err
 		}
 		head = headOfEach
 	}
 	for _, name := range names {
-		keys, err := lock.Queued(ctx, d.Store, d.Namespace, name)
+		keys, err := lock.Queued(ctx, svc.Store, svc.Namespace, name)
 		if err != nil {
 			return nil, err
 		}
@@ -41,7 +41,7 @@ func (d *Desk) Objects(ctx context.Context, name string) (_ []Object, err error)
 		for _, k := range keys[:min(len(keys), head)] {
 			refs = append(refs, Ref{Scope: k.Scope, Digest: k.Digest})
 		}
-		claims, err := d.Claims(ctx, refs)
+		claims, err := svc.Claims(ctx, refs)
 		if err != nil {
 			return nil, err
 		}
@@ -53,8 +53,8 @@ func (d *Desk) Objects(ctx context.Context, name string) (_ []Object, err error)
 	return all, nil
 }
 
-func (d *Desk) busiestObjects(ctx context.Context) ([]string, error) {
-	records, err := d.Catalog.List(ctx, lock.Filter{Namespace: d.Namespace, State: lock.StateAccepted}, lock.Cursor{}, listPage)
+func (svc *Service) busiestObjects(ctx context.Context) ([]string, error) {
+	records, err := svc.Catalog.List(ctx, lock.Filter{Namespace: svc.Namespace, State: lock.StateAccepted}, lock.Cursor{}, listPage)
 	events := map[string]int{}
 	for i := range records {
 		events[records[i].Group]++

@@ -176,8 +176,8 @@ func has(r *lock.Record, key string) bool {
 }
 
 // tagNames are those that the routes of a scope make, or of all.
-func (d *Desk) tagNames(scope string) (names []string) {
-	for _, s := range d.Scopes() {
+func (svc *Service) tagNames(scope string) (names []string) {
+	for _, s := range svc.Scopes() {
 		if scope == "" || scope == s.Name {
 			names = append(names, s.Tags...)
 		}
@@ -187,11 +187,11 @@ func (d *Desk) tagNames(scope string) (names []string) {
 }
 
 // textTags are the tags that a query's Text may stand for.
-func (d *Desk) textTags(q *Query) (tags []string) {
+func (svc *Service) textTags(q *Query) (tags []string) {
 	if strings.Contains(q.Text, "=") {
 		return []string{q.Text, respelled(q.Text)}
 	}
-	for _, name := range d.tagNames(q.Scope) {
+	for _, name := range svc.tagNames(q.Scope) {
 		tags = append(tags, name+"="+q.Text)
 		if name == outcome.TagOrder {
 			tags = append(tags, respelled(name+"="+q.Text))
@@ -213,15 +213,15 @@ func respelled(tag string) string {
 // nothing says why a query that selects nothing can't select anything: it names
 // a scope or a tag that no route has. What an earlier configuration had is found
 // all the same, where it is still there.
-func (d *Desk) nothing(q *Query) error {
+func (svc *Service) nothing(q *Query) error {
 	var names []string
-	for _, s := range d.Scopes() {
+	for _, s := range svc.Scopes() {
 		names = append(names, s.Name)
 	}
 	if q.Scope != "" && !slices.Contains(names, q.Scope) {
 		return malformed("scope", "no route has that one, and no claim is kept under it; there %s", are(names))
 	}
-	tags := d.tagNames(q.Scope)
+	tags := svc.tagNames(q.Scope)
 	if name, _, _ := strings.Cut(q.Tag, "="); q.Tag != "" && !slices.Contains(tags, name) {
 		return malformed("tag", "no route makes one of that name, and no claim has it; there %s; the setting tags of a route adds one", are(tags))
 	}

@@ -23,14 +23,14 @@ type Consumer struct {
 }
 
 // Queues returns them in the configuration's order. Its error is the store's.
-func (d *Desk) Queues(ctx context.Context) ([]QueueStatus, error) {
-	all, configured := []QueueStatus{}, d.Settings().Queues
+func (svc *Service) Queues(ctx context.Context) ([]QueueStatus, error) {
+	all, configured := []QueueStatus{}, svc.Settings().Queues
 	if len(configured) == 0 {
 		return all, nil
 	}
-	replicas := d.Status(ctx).Up()
+	replicas := svc.Status(ctx).Up()
 	for _, c := range configured {
-		on, err := inbox.Switches(ctx, d.Shared(), c.Scope)
+		on, err := inbox.Switches(ctx, svc.Shared(), c.Scope)
 		if err != nil {
 			return nil, err
 		}

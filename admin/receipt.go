@@ -42,12 +42,12 @@ var (
 
 // Receipt signs what is known of an event. Its error is ErrNoReceiptKey, ErrNotFound or the
 // store's: a timeline that can't be read is not signed as an empty one.
-func (d *Desk) Receipt(ctx context.Context, scope string, digest lock.Digest) (*SignedReceipt, error) {
-	c := d.Settings()
+func (svc *Service) Receipt(ctx context.Context, scope string, digest lock.Digest) (*SignedReceipt, error) {
+	c := svc.Settings()
 	if c.ReceiptKey == nil {
 		return nil, ErrNoReceiptKey
 	}
-	history, err := d.Show(ctx, scope, digest, false)
+	history, err := svc.Show(ctx, scope, digest, false)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (d *Desk) Receipt(ctx context.Context, scope string, digest lock.Digest) (*
 		return nil, fmt.Errorf("%w: %s", lock.ErrUnavailable, history.EvidenceError)
 	}
 	history.Changes, history.Questions, history.Claim.Taken = nil, nil, nil // no outsider's business
-	payload, err := json.Marshal(Receipt{time.Now().UTC(), c.Store.Kind, d.EvidencePlace(), history})
+	payload, err := json.Marshal(Receipt{time.Now().UTC(), c.Store.Kind, svc.EvidencePlace(), history})
 	if err != nil {
 		return nil, err
 	}

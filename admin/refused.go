@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"oncegate/admin/capture"
+	"oncegate/delivery/requestdump"
 	"oncegate/proxy"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
@@ -54,13 +54,13 @@ const mostSamples = 8
 
 // Refusals returns what was refused in the last day, or would have been, the commonest
 // first. Its error is the store's.
-func (d *Desk) Refusals(ctx context.Context) ([]Refusal, error) {
-	report, err := d.Report(ctx, 24*time.Hour, 0)
+func (svc *Service) Refusals(ctx context.Context) ([]Refusal, error) {
+	report, err := svc.Report(ctx, 24*time.Hour, 0)
 	if err != nil {
 		return nil, err
 	}
 	var samples []deliverylog.RefusalSample
-	for _, r := range d.Status(ctx).Replicas {
+	for _, r := range svc.Status(ctx).Replicas {
 		samples = append(samples, r.Refused...)
 	}
 	slices.SortStableFunc(samples, func(a, b deliverylog.RefusalSample) int { return b.At.Compare(a.At) })
@@ -101,14 +101,14 @@ type Explanation struct {
 
 // Explain judges a captured request (raw HTTP, a curl command, the first of a HAR file)
 // without store, app or network. Its error is ErrQuery.
-func (d *Desk) Explain(ctx context.Context, route string, captured []byte) (*Explanation, error) {
-	configured, err := d.route(route)
+func (svc *Service) Explain(ctx context.Context, route string, captured []byte) (*Explanation, error) {
+	configured, err := svc.route(route)
 	if err != nil {
 		return nil, err
 	}
-	requests, err := capture.Read(captured, capture.Options{})
+	requests, err := requestdump.Read(captured, requestdump.Options{})
 	if err != nil || len(requests) == 0 {
-		return nil, malformed("the request", "%v", cmp.Or(err, capture.ErrFormat))
+		return nil, malformed("the request", "%v", cmp.Or(err, requestdump.ErrFormat))
 	}
 	r, delivery := *configured, requests[0].Delivery
 	if r.Verifier, err = r.Verifier.Offline(); err != nil {

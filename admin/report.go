@@ -57,7 +57,7 @@ type Figure struct {
 
 // Report reports on the last while, from the full hour before; in buckets of so many hours,
 // unless that is 0. It reads one record an hour. Its error is ErrQuery or the store's.
-func (d *Desk) Report(ctx context.Context, within, bucket time.Duration) (*Report, error) {
+func (svc *Service) Report(ctx context.Context, within, bucket time.Duration) (*Report, error) {
 	switch {
 	case within <= 0 || within > fleet.Retention:
 		return nil, malformed("within", "it must be a time of up to 35d, which is how long counts are kept")
@@ -65,21 +65,21 @@ func (d *Desk) Report(ctx context.Context, within, bucket time.Duration) (*Repor
 		return nil, malformed("bucket", "it must be whole hours")
 	}
 	now := time.Now().UTC()
-	read := d.Shared().Hours
-	if d.Hours != nil {
-		read = d.Hours
+	read := svc.Shared().Hours
+	if svc.Hours != nil {
+		read = svc.Hours
 	}
 	hours, err := read(ctx, now.Add(-within), now)
 	if err != nil {
 		return nil, err
 	}
-	names := d.RouteNames()
+	names := svc.RouteNames()
 	for _, h := range hours {
 		names = slices.AppendSeq(names, maps.Keys(h.Routes))
 		slices.Sort(names)
 		names = slices.Compact(names)
 	}
-	report := &Report{Namespace: d.Namespace, From: hours[0].Start, To: now, Routes: []RouteReport{}}
+	report := &Report{Namespace: svc.Namespace, From: hours[0].Start, To: now, Routes: []RouteReport{}}
 	var total fleet.Counts
 	for _, name := range names {
 		counts := sumHours(hours, name)

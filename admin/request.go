@@ -21,8 +21,8 @@ type Request struct {
 
 // Request returns the request that an event's claim keeps. Its error is ErrNoRequest, with
 // the reason, or the store's.
-func (d *Desk) Request(ctx context.Context, scope string, digest lock.Digest) (*Request, error) {
-	records, err := d.read(ctx, []lock.Key{{Namespace: d.Namespace, Scope: scope, Digest: digest}})
+func (svc *Service) Request(ctx context.Context, scope string, digest lock.Digest) (*Request, error) {
+	records, err := svc.read(ctx, []lock.Key{{Namespace: svc.Namespace, Scope: scope, Digest: digest}})
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (d *Desk) Request(ctx context.Context, scope string, digest lock.Digest) (*
 	if err != nil {
 		return nil, fmt.Errorf("%w: the encryption key that it was stored under is missing", ErrNoRequest)
 	}
-	shown, err := storedrequest.Redacted(d.routesOf(scope), kept)
+	shown, err := storedrequest.Redacted(svc.routesOf(scope), kept)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoRequest, err)
 	}

@@ -35,7 +35,7 @@ func TestSlowRerun(t *testing.T) {
 		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
 			t.Fatal(err)
 		}
-		d := &admin.Desk{
+		d := &admin.Service{
 			Store: store, Catalog: store, Evidence: kept, Namespace: "shop", Scopes: func() []admin.Scope { return nil },
 			Forwardable: func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil },
 			Rerun: func(ctx context.Context, _ string, _ []byte) (admin.Run, error) {
@@ -70,7 +70,7 @@ func TestForgetWhileStalled(t *testing.T) {
 		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
 			t.Fatal(err)
 		}
-		d := &admin.Desk{Store: store, Catalog: stalledCatalog{store}, Namespace: "shop", Scopes: func() []admin.Scope {
+		d := &admin.Service{Store: store, Catalog: stalledCatalog{store}, Namespace: "shop", Scopes: func() []admin.Scope {
 			return []admin.Scope{{Name: "stripe", Retention: time.Hour, Guarded: true}}
 		}}
 		ref := admin.Ref{Scope: "stripe", Digest: r.Digest, Version: r.Version}

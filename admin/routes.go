@@ -33,16 +33,16 @@ type Route struct {
 }
 
 // Settings returns the configuration that stands.
-func (d *Desk) Settings() *config.Config {
-	if d.Config == nil {
+func (svc *Service) Settings() *config.Config {
+	if svc.Config == nil {
 		return &config.Config{}
 	}
-	return d.Config()
+	return svc.Config()
 }
 
 // PageURL is where people open the page.
-func (d *Desk) PageURL(context.Context) (string, error) {
-	c := d.Settings()
+func (svc *Service) PageURL(context.Context) (string, error) {
+	c := svc.Settings()
 	if c.AdminURL != nil {
 		return c.AdminURL.String(), nil
 	}
@@ -58,24 +58,24 @@ func LocalURL(address string) string {
 }
 
 // RouteNames returns the names of the routes, in the configuration's order.
-func (d *Desk) RouteNames() (names []string) {
-	for _, r := range d.Settings().Routes {
+func (svc *Service) RouteNames() (names []string) {
+	for _, r := range svc.Settings().Routes {
 		names = append(names, r.Name)
 	}
 	return names
 }
 
-func (d *Desk) route(name string) (*config.Route, error) {
-	routes := d.Settings().Routes
+func (svc *Service) route(name string) (*config.Route, error) {
+	routes := svc.Settings().Routes
 	if i := slices.IndexFunc(routes, func(r *config.Route) bool { return r.Name == name }); i >= 0 {
 		return routes[i], nil
 	}
-	return nil, malformed("route", "none has that name; there %s", are(d.RouteNames()))
+	return nil, malformed("route", "none has that name; there %s", are(svc.RouteNames()))
 }
 
 // scopeOf returns the scope of the route or the queue with a name; else the name.
-func (d *Desk) scopeOf(name string) string {
-	for _, r := range d.Settings().RoutesAndQueues() {
+func (svc *Service) scopeOf(name string) string {
+	for _, r := range svc.Settings().RoutesAndQueues() {
 		if r.Name == name {
 			return r.Scope
 		}
@@ -83,8 +83,8 @@ func (d *Desk) scopeOf(name string) string {
 	return name
 }
 
-func (d *Desk) routesOf(scope string) (routes []*config.Route) {
-	for _, r := range d.Settings().RoutesAndQueues() {
+func (svc *Service) routesOf(scope string) (routes []*config.Route) {
+	for _, r := range svc.Settings().RoutesAndQueues() {
 		if r.Scope == scope {
 			routes = append(routes, r)
 		}
@@ -94,17 +94,17 @@ func (d *Desk) routesOf(scope string) (routes []*config.Route) {
 
 // Routes returns the routes there are. Its error is the store's, which knows what is
 // switched off.
-func (d *Desk) Routes(ctx context.Context) ([]Route, error) {
-	off, err := d.Shared().Notes(ctx, fleet.Off, d.RouteNames())
+func (svc *Service) Routes(ctx context.Context) ([]Route, error) {
+	off, err := svc.Shared().Notes(ctx, fleet.Off, svc.RouteNames())
 	if err != nil {
 		return nil, err
 	}
 	routes := []Route{}
-	for _, r := range d.Settings().Routes {
+	for _, r := range svc.Settings().Routes {
 		routes = append(routes, Route{
 			Name: r.Name, Path: r.Path, Provider: r.Provider, Scope: r.Scope, Mode: r.ModeName(), Off: off[r.Name],
 			Verified: r.Verifier != nil, OnUnknown: r.OnUnknown, OnStoreOutage: r.OnStoreOutage, Record: r.Record,
-			AppLimit: r.AppLimit.Seconds(), RetryWindow: r.RetryWindow().Seconds(), Retention: r.Retention.Seconds(), Tags: d.tagNames(r.Scope),
+			AppLimit: r.AppLimit.Seconds(), RetryWindow: r.RetryWindow().Seconds(), Retention: r.Retention.Seconds(), Tags: svc.tagNames(r.Scope),
 		})
 	}
 	return routes, nil
@@ -120,8 +120,8 @@ type JobScope struct {
 }
 
 // JobScopes returns those there are.
-func (d *Desk) JobScopes() (scopes []JobScope) {
-	claims := &d.Settings().Claims
+func (svc *Service) JobScopes() (scopes []JobScope) {
+	claims := &svc.Settings().Claims
 	for _, s := range claims.Scopes {
 		scopes = append(scopes, JobScope{s.Name, s.OnUnknown, s.Policy.AppLimit.Seconds(), s.Policy.Retention.Seconds(), claims.Paused})
 	}
@@ -142,8 +142,8 @@ const (
 
 // Switch makes all replicas treat a route as if its mode were off, or no longer: this one
 // at once, the others within fleet.Interval. Its error is ErrQuery or the store's.
-func (d *Desk) Switch(ctx context.Context, name, who string, s Switch) error {
-	route, err := d.route(name)
+func (svc *Service) Switch(ctx context.Context, name, who string, s Switch) error {
+	route, err := svc.route(name)
 	switch {
 	case err != nil:
 		return err
@@ -152,7 +152,7 @@ func (d *Desk) Switch(ctx context.Context, name, who string, s Switch) error {
 	case s.OffFor != 0 && !(s.OffFor >= 1 && s.OffFor <= mostOff.Seconds()):
 		return malformed("the switch", "a route is switched off for a second to a day; for longer, say mode: off in the configuration")
 	}
-	if err := d.Shared().SetNote(ctx, fleet.Off, name, who, s.Reason, Seconds(s.OffFor)); err != nil {
+	if err := svc.Shared().SetNote(ctx, fleet.Off, name, who, s.Reason, Seconds(s.OffFor)); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterwards)
@@ -161,20 +161,20 @@ func (d *Desk) Switch(ctx context.Context, name, who string, s Switch) error {
 	if s.OffFor > 0 {
 		verb = "off"
 	}
-	err = d.logSwitch(ctx, route.Scope, name, verb, who, s.Reason)
-	if d.Switched != nil {
-		d.Switched(ctx, name, who, s, err)
+	err = svc.logSwitch(ctx, route.Scope, name, verb, who, s.Reason)
+	if svc.Switched != nil {
+		svc.Switched(ctx, name, who, s, err)
 	}
 	return nil
 }
 
 // logSwitch keeps a decision that is about no one event.
-func (d *Desk) logSwitch(ctx context.Context, scope, name, verb, who, reason string) error {
-	if d.Evidence == nil {
+func (svc *Service) logSwitch(ctx context.Context, scope, name, verb, who, reason string) error {
+	if svc.Evidence == nil {
 		return nil
 	}
-	return d.Evidence.Write(ctx, []deliverylog.Entry{deliverylog.Decided(deliverylog.Entry{
-		Key: lock.Key{Namespace: d.Namespace, Scope: scope}, Route: name, Result: verb, Facts: deliverylog.Facts{Who: who, Why: reason},
+	return svc.Evidence.Write(ctx, []deliverylog.Entry{deliverylog.Decided(deliverylog.Entry{
+		Key: lock.Key{Namespace: svc.Namespace, Scope: scope}, Route: name, Result: verb, Facts: deliverylog.Facts{Who: who, Why: reason},
 	})})
 }
 

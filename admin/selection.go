@@ -49,7 +49,7 @@ type candidate struct {
 // A selection makes one page of any number of records, which come in any order. It holds
 // two pages' worth at most.
 type selection struct {
-	desk     *Desk
+	service  *Service
 	q        Query
 	states   []lock.State
 	textTags []string
@@ -61,25 +61,25 @@ type selection struct {
 	totals *Totals // nil: nothing is summed up
 }
 
-func (d *Desk) newSelection(q Query) (s *selection, err error) {
+func (svc *Service) newSelection(q Query) (s *selection, err error) {
 	if err := q.check(); err != nil {
 		return nil, err
 	}
 	if q.Route != "" {
 		// Metrics name queues, and scopes of the claims API, as they do routes.
-		q.Scope = d.scopeOf(q.Route)
-		if _, err := d.route(q.Route); err != nil && d.scope(q.Scope).orphaned {
+		q.Scope = svc.scopeOf(q.Route)
+		if _, err := svc.route(q.Route); err != nil && svc.scope(q.Scope).orphaned {
 			return nil, err
 		}
 	}
-	s = &selection{desk: d, q: q, textTags: d.textTags(&q), scopes: map[string]*Scope{}}
+	s = &selection{service: svc, q: q, textTags: svc.textTags(&q), scopes: map[string]*Scope{}}
 	if s.states, err = q.states(); err != nil {
 		return nil, err
 	}
 	indexed := s.states != nil && !slices.ContainsFunc(s.states, func(state lock.State) bool {
 		return state != lock.StateAccepted && !slices.Contains(openStates, state)
 	})
-	many := slices.Contains(s.states, lock.StateAccepted) && !q.Held && d.longBacklogs() != nil
+	many := slices.Contains(s.states, lock.StateAccepted) && !q.Held && svc.longBacklogs() != nil
 	s.paged = q.Result == "" && q.Key == "" && !q.ByTime && (indexed || !q.Quick)
 	switch {
 	case q.ByTime && !q.Totals:
@@ -108,7 +108,7 @@ func (d *Desk) newSelection(q Query) (s *selection, err error) {
 
 func (s *selection) scope(name string) *Scope {
 	if s.scopes[name] == nil {
-		s.scopes[name] = new(s.desk.scope(name))
+		s.scopes[name] = new(s.service.scope(name))
 	}
 	return s.scopes[name]
 }
@@ -192,7 +192,7 @@ func (s *selection) page() Page {
 	s.trim()
 	page := Page{Claims: []Claim{}, More: len(s.kept) > s.q.Limit, Totals: s.totals}
 	for _, c := range s.kept[:min(len(s.kept), s.q.Limit)] {
-		page.Claims = append(page.Claims, s.desk.claim(c.record, c.read))
+		page.Claims = append(page.Claims, s.service.claim(c.record, c.read))
 	}
 	if page.More && s.paged {
 		page.Next = s.kept[s.q.Limit-1].at.encode()

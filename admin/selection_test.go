@@ -13,7 +13,7 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-func find(t *testing.T, d *admin.Desk, q admin.Query) admin.Page {
+func find(t *testing.T, d *admin.Service, q admin.Query) admin.Page {
 	t.Helper()
 	page, err := d.Find(t.Context(), q)
 	if err != nil {

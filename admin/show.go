@@ -41,8 +41,8 @@ const MostTimeline = 1000
 
 // Show returns what is known of an event, its bodies where body says so. Its error
 // is ErrNotFound or the store's.
-func (d *Desk) Show(ctx context.Context, scope string, digest lock.Digest, body bool) (*History, error) {
-	histories, err := d.histories(ctx, []lock.Key{{Namespace: d.Namespace, Scope: scope, Digest: digest}}, body)
+func (svc *Service) Show(ctx context.Context, scope string, digest lock.Digest, body bool) (*History, error) {
+	histories, err := svc.histories(ctx, []lock.Key{{Namespace: svc.Namespace, Scope: scope, Digest: digest}}, body)
 	if err != nil {
 		return nil, err
 	}
@@ -51,31 +51,31 @@ func (d *Desk) Show(ctx context.Context, scope string, digest lock.Digest, body 
 
 // ShowKey is Show for an event key, which each scope may know; and for
 // scope:key, as Oncegate-Event and the logs write it.
-func (d *Desk) ShowKey(ctx context.Context, scope, text string, body bool) ([]*History, error) {
-	keys := d.keys(scope, text)
+func (svc *Service) ShowKey(ctx context.Context, scope, text string, body bool) ([]*History, error) {
+	keys := svc.keys(scope, text)
 	if len(keys) == 0 {
 		return nil, ErrNotFound
 	}
-	return d.histories(ctx, keys, body)
+	return svc.histories(ctx, keys, body)
 }
 
 // keys are those that an event key may stand for: one in each scope, or in the one
 // that is named, and that of a number beside it.
-func (d *Desk) keys(scope, text string) (keys []lock.Key) {
-	for _, s := range d.Scopes() {
+func (svc *Service) keys(scope, text string) (keys []lock.Key) {
+	for _, s := range svc.Scopes() {
 		if scope == "" || s.Name == scope {
-			keys = append(keys, lock.KeyOf(d.Namespace, s.Name, text))
+			keys = append(keys, lock.KeyOf(svc.Namespace, s.Name, text))
 			if number := numbered(text); number != text {
-				keys = append(keys, lock.KeyOf(d.Namespace, s.Name, number))
+				keys = append(keys, lock.KeyOf(svc.Namespace, s.Name, number))
 			}
 		}
 	}
 	before, after, cut := strings.Cut(text, ":")
 	switch {
 	case scope != "" && len(keys) == 0:
-		keys = append(keys, lock.KeyOf(d.Namespace, scope, text))
+		keys = append(keys, lock.KeyOf(svc.Namespace, scope, text))
 	case scope == "" && cut && plainText(before):
-		keys = append(keys, lock.KeyOf(d.Namespace, before, after))
+		keys = append(keys, lock.KeyOf(svc.Namespace, before, after))
 	}
 	return keys
 }
@@ -89,13 +89,13 @@ func numbered(text string) string {
 }
 
 // histories returns what is known of the events with these keys, at least one.
-func (d *Desk) histories(ctx context.Context, keys []lock.Key, body bool) (histories []*History, err error) {
-	records, err := d.read(ctx, keys)
+func (svc *Service) histories(ctx context.Context, keys []lock.Key, body bool) (histories []*History, err error) {
+	records, err := svc.read(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
 	for i := range keys {
-		history, err := d.history(ctx, keys[i], &records[i], body)
+		history, err := svc.history(ctx, keys[i], &records[i], body)
 		if err != nil {
 			return nil, err
 		}
@@ -106,7 +106,7 @@ func (d *Desk) histories(ctx context.Context, keys []lock.Key, body bool) (histo
 	if len(histories) == 0 {
 		return nil, ErrNotFound
 	}
-	replicas := d.Status(ctx).Replicas
+	replicas := svc.Status(ctx).Replicas
 	for _, h := range histories {
 		h.Changes = changes(replicas, &h.Claim)
 	}
@@ -115,15 +115,15 @@ func (d *Desk) histories(ctx context.Context, keys []lock.Key, body bool) (histo
 
 // history puts together what claim and evidence say of an event, either of which may
 // be missing.
-func (d *Desk) history(ctx context.Context, key lock.Key, r *lock.Record, body bool) (*History, error) {
+func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, body bool) (*History, error) {
 	answer, err := answerOf(r, body)
 	if err != nil {
 		return nil, err
 	}
 	history := &History{Answer: answer, Timeline: []Moment{}}
 	var entries []deliverylog.Entry
-	if d.Evidence != nil {
-		entries, err = d.entries(ctx, key.Scope, key.Digest)
+	if svc.Evidence != nil {
+		entries, err = svc.entries(ctx, key.Scope, key.Digest)
 		history.Evidence = err == nil
 		if err != nil { // without it the claim still is what counts
 			history.EvidenceError = err.Error()
@@ -135,12 +135,12 @@ func (d *Desk) history(ctx context.Context, key lock.Key, r *lock.Record, body b
 	if !r.Exists() {
 		*r = absent(key, entries)
 	}
-	for _, route := range d.routesOf(key.Scope) {
+	for _, route := range svc.routesOf(key.Scope) {
 		history.Questions = append(history.Questions, witnessQuestions(route)...)
 	}
-	claims := []Claim{d.claim(r, time.Now())}
+	claims := []Claim{svc.claim(r, time.Now())}
 	claims[0].learn(entries, body)
-	err = d.addTaken(ctx, claims)
+	err = svc.addTaken(ctx, claims)
 	history.Claim = claims[0]
 	return history, err
 }

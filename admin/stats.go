@@ -30,8 +30,8 @@ type RouteFigure struct {
 
 // Stats returns figures of the deliveries that came within the last while; all
 // that evidence has, where within is 0.
-func (d *Desk) Stats(ctx context.Context, within time.Duration) (*Stats, error) {
-	counts, err := d.Catalog.Count(ctx, d.Namespace)
+func (svc *Service) Stats(ctx context.Context, within time.Duration) (*Stats, error) {
+	counts, err := svc.Catalog.Count(ctx, svc.Namespace)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (d *Desk) Stats(ctx context.Context, within time.Duration) (*Stats, error) 
 		}
 		s.Claims[at.Scope][at.State.String()] = n
 	}
-	if d.Evidence == nil {
+	if svc.Evidence == nil {
 		return s, nil
 	}
 	since := time.UnixMicro(0)
@@ -53,7 +53,7 @@ func (d *Desk) Stats(ctx context.Context, within time.Duration) (*Stats, error) 
 		since = time.Now().Add(-within).UTC()
 		s.Since = &since
 	}
-	figures, err := d.Evidence.Figures(ctx, d.Namespace, since)
+	figures, err := svc.Evidence.Figures(ctx, svc.Namespace, since)
 	s.Evidence = err == nil
 	if err != nil { // the claims can be counted all the same
 		s.EvidenceError = err.Error()

@@ -27,12 +27,12 @@ const (
 	EvidenceNone   = "none"
 )
 
-// EvidencePlace says whose deliveries and decisions this desk's evidence knows.
-func (d *Desk) EvidencePlace() string {
+// EvidencePlace says whose deliveries and decisions this service's evidence knows.
+func (svc *Service) EvidencePlace() string {
 	switch {
-	case d.Evidence == nil:
+	case svc.Evidence == nil:
 		return EvidenceNone
-	case d.Settings().Store.Kind == "redis":
+	case svc.Settings().Store.Kind == "redis":
 		return EvidenceLocal
 	}
 	return EvidenceShared
@@ -42,22 +42,22 @@ func (d *Desk) EvidencePlace() string {
 const statusTime = 5 * time.Second
 
 // Status says how things are, also while the store is away.
-func (d *Desk) Status(ctx context.Context) *Status {
+func (svc *Service) Status(ctx context.Context) *Status {
 	ctx, cancel := context.WithTimeout(ctx, statusTime)
 	defer cancel()
-	store, start := d.Settings().Store, time.Now()
-	replicas, err := d.Shared().Replicas(ctx)
+	store, start := svc.Settings().Store, time.Now()
+	replicas, err := svc.Shared().Replicas(ctx)
 	s := &Status{
-		Namespace: d.Namespace, Store: store.Kind, AcceptedWeak: store.AcceptWeak, Evidence: d.EvidencePlace(),
+		Namespace: svc.Namespace, Store: store.Kind, AcceptedWeak: store.AcceptWeak, Evidence: svc.EvidencePlace(),
 		RoundTrip: time.Since(start).Seconds(), Replicas: append([]fleet.Replica{}, replicas...),
 	}
 	if err != nil {
 		s.StoreError = err.Error()
-	} else if d.Fit != nil && !d.Fit() {
+	} else if svc.Fit != nil && !svc.Fit() {
 		s.StoreError = "the store answers, and would not keep what it promises; `oncegate doctor` says why"
 	}
-	if d.Self != nil {
-		self := d.Self()
+	if svc.Self != nil {
+		self := svc.Self()
 		s.Replica = self.ID
 		if i := slices.IndexFunc(s.Replicas, func(r fleet.Replica) bool { return r.ID == self.ID }); i >= 0 {
 			s.Replicas[i] = self

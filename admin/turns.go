@@ -30,13 +30,13 @@ type Turns struct {
 
 // Turns returns the turns that are taken on the kinds of object that the configuration
 // names: those with this key alone, unless it is empty. Its error is ErrQuery or the store's.
-func (d *Desk) Turns(ctx context.Context, key string) (Turns, error) {
+func (svc *Service) Turns(ctx context.Context, key string) (Turns, error) {
 	all, now := Turns{Turns: []Turn{}}, time.Now().UTC()
 	if !plainText(key) {
 		return all, malformed("key", "it must be text")
 	}
-	for _, kind := range d.Settings().Objects {
-		records, err := d.turnRecords(ctx, lock.TurnScope+kind.Name, key)
+	for _, kind := range svc.Settings().Objects {
+		records, err := svc.turnRecords(ctx, lock.TurnScope+kind.Name, key)
 		if err != nil {
 			return all, err
 		}
@@ -51,11 +51,11 @@ func (d *Desk) Turns(ctx context.Context, key string) (Turns, error) {
 	return all, nil
 }
 
-func (d *Desk) turnRecords(ctx context.Context, scope, key string) ([]lock.Record, error) {
+func (svc *Service) turnRecords(ctx context.Context, scope, key string) ([]lock.Record, error) {
 	if key != "" {
-		return d.Store.Read(ctx, []lock.Key{lock.KeyOf(d.Namespace, scope, key)})
+		return svc.Store.Read(ctx, []lock.Key{lock.KeyOf(svc.Namespace, scope, key)})
 	}
-	return d.Catalog.List(ctx, lock.Filter{Namespace: d.Namespace, Scope: scope}, lock.Cursor{}, MostListed)
+	return svc.Catalog.List(ctx, lock.Filter{Namespace: svc.Namespace, Scope: scope}, lock.Cursor{}, MostListed)
 }
 
 // A TurnDecision ends a turn as it was shown.
@@ -74,23 +74,23 @@ type TurnOutcome struct {
 
 // FreeTurn lets the next event of an object run, beside the holder if that still works. Its
 // error is ErrQuery, the store's, or that of evidence.
-func (d *Desk) FreeTurn(ctx context.Context, t TurnDecision) (o TurnOutcome, err error) {
+func (svc *Service) FreeTurn(ctx context.Context, t TurnDecision) (o TurnOutcome, err error) {
 	switch {
 	case strings.TrimSpace(t.Who) == "" || strings.TrimSpace(t.Reason) == "" || len(t.Who)+len(t.Reason) > mostReason:
 		return o, malformed("the decision", "say who decides and why, in at most %d bytes", mostReason)
 	case t.Version == lock.None || !plainText(t.Of) || len(t.Of) > 64:
 		return o, malformed("the decision", "name the turn and its version as they were listed")
 	}
-	key := lock.KeyOf(d.Namespace, lock.TurnScope+t.Of, t.Key)
-	o.Freed, err = lock.FreeTurn(ctx, d.Store, key, t.Version)
-	if !o.Freed || d.Evidence == nil {
+	key := lock.KeyOf(svc.Namespace, lock.TurnScope+t.Of, t.Key)
+	o.Freed, err = lock.FreeTurn(ctx, svc.Store, key, t.Version)
+	if !o.Freed || svc.Evidence == nil {
 		return o, err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterwards)
 	defer cancel()
 	key.Digest = lock.Digest{} // it is no claim's
 	entry := deliverylog.Entry{Key: key, Route: t.Of, Result: "free", Facts: deliverylog.Facts{Text: t.Key, Who: t.Who, Why: t.Reason}}
-	if err := d.Evidence.Write(ctx, []deliverylog.Entry{deliverylog.Decided(entry)}); err != nil {
+	if err := svc.Evidence.Write(ctx, []deliverylog.Entry{deliverylog.Decided(entry)}); err != nil {
 		return o, fmt.Errorf("the turn is free, but evidence of that could not be written: %w", err)
 	}
 	return o, nil

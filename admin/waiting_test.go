@@ -132,7 +132,7 @@ func testNumberIsFoundWithItsSignAndWithout(t *testing.T, find func(q admin.Quer
 	}
 }
 
-func testUnknownTagOrScope(t *testing.T, d *admin.Desk, find func(q admin.Query) admin.Page) {
+func testUnknownTagOrScope(t *testing.T, d *admin.Service, find func(q admin.Query) admin.Page) {
 	for _, c := range []struct {
 		q    admin.Query
 		want string

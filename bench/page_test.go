@@ -95,7 +95,7 @@ func TestFirstScreen(t *testing.T) {
 			o.fill(t, *scale)
 			token := session.Token{Name: "bench", Secret: secret}
 			server := httptest.NewServer(dashboard.New(dashboard.Options{
-				Desk: deskWithHeld(t, o, 33), Tokens: func() []session.Token { return []session.Token{token} }, Log: slog.Default(),
+				Service: deskWithHeld(t, o, 33), Tokens: func() []session.Token { return []session.Token{token} }, Log: slog.Default(),
 			}))
 			defer server.Close()
 			for _, path := range []string{"/", "/waiting", "/search?state=unknown,dead,accepted"} {
@@ -110,7 +110,7 @@ func TestFirstScreen(t *testing.T) {
 	}
 }
 
-func deskWithHeld(t *testing.T, o *openedStore, n int) *admin.Desk {
+func deskWithHeld(t *testing.T, o *openedStore, n int) *admin.Service {
 	var held []lock.Change
 	for i := range n {
 		text := fmt.Sprint("evt_held", i)
@@ -127,7 +127,7 @@ func deskWithHeld(t *testing.T, o *openedStore, n int) *admin.Desk {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { kept.Close() })
-	return &admin.Desk{Store: o.store, Catalog: o.catalog, Evidence: kept, Namespace: namespace, Scopes: func() []admin.Scope {
+	return &admin.Service{Store: o.store, Catalog: o.catalog, Evidence: kept, Namespace: namespace, Scopes: func() []admin.Scope {
 		return []admin.Scope{{Name: scope, RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
 	}}
 }

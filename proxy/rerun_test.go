@@ -34,7 +34,7 @@ func TestRerunOfABatch(t *testing.T) {
 // rerunAll has an operator rerun every claim, of which there must be n.
 func (r *rig) rerunAll(n int) []admin.Outcome {
 	r.t.Helper()
-	desk := &admin.Desk{
+	desk := &admin.Service{
 		Store: r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.engine.CanRerun,
 		Rerun: func(ctx context.Context, scope string, request []byte) (admin.Run, error) {
 			out, err := r.engine.Rerun(ctx, scope, request)

@@ -2,7 +2,7 @@
 // screens at all other paths. It has the API's client too.
 //
 //	tokens, err := admin.OwnToken("/var/lib/oncegate")
-//	server := admin.New(admin.Options{Desk: desk, Tokens: tokens, Hosts: hosts, Log: log})
+//	server := api.New(api.Options{Service: service, Tokens: tokens, Hosts: hosts, Log: log})
 //	err = server.Serve(listener)
 //
 // # What it takes
@@ -51,7 +51,7 @@ var openAPI []byte
 
 // Options say what New needs.
 type Options struct {
-	Desk *admin.Desk
+	Service *admin.Service
 	// Tokens returns the tokens that stand now.
 	Tokens func() []Token
 	// Refused returns samples of what was refused.
@@ -97,7 +97,7 @@ func New(o Options) *Server {
 			problem(w, http.StatusNotFound, "not_found", "There is nothing here; /v1/openapi.json says what there is.")
 		}
 	})
-	mux.Handle("/", dashboard.New(dashboard.Options{Desk: o.Desk, Tokens: o.Tokens, WrongToken: s.wrongToken, Log: o.Log}))
+	mux.Handle("/", dashboard.New(dashboard.Options{Service: o.Service, Tokens: o.Tokens, WrongToken: s.wrongToken, Log: o.Log}))
 	s.http = http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: 5 * time.Second,
@@ -218,7 +218,7 @@ func (s *Server) named(host string) bool {
 	if host == "localhost" || slices.Contains(s.o.Hosts, host) {
 		return true
 	}
-	if u := s.o.Desk.Settings().AdminURL; u != nil && strings.EqualFold(u.Hostname(), host) {
+	if u := s.o.Service.Settings().AdminURL; u != nil && strings.EqualFold(u.Hostname(), host) {
 		return true
 	}
 	_, err := netip.ParseAddr(host)

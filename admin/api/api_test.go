@@ -37,11 +37,11 @@ const (
 // A rig is an API over a store with a done, an unknown and a released claim.
 type rig struct {
 	*httptest.Server
-	desk   *admin.Desk
-	log    *bytes.Buffer
-	keys   map[string]lock.Key
-	mu     sync.Mutex
-	stated []string // verbs that were decided
+	service *admin.Service
+	log     *bytes.Buffer
+	keys    map[string]lock.Key
+	mu      sync.Mutex
+	stated  []string // verbs that were decided
 }
 
 func newRig(t *testing.T) *rig {
@@ -57,7 +57,7 @@ func newRig(t *testing.T) *rig {
 		Routes: []*config.Route{{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce}}, ReceiptKey: ed25519.NewKeyFromSeed(make([]byte, 32)),
 		AdminURL: &url.URL{Scheme: "https", Host: "page.example"},
 	}
-	r.desk = &admin.Desk{
+	r.service = &admin.Service{
 		Store: store, Catalog: store, Evidence: ev, Namespace: "shop",
 		Config: func() *config.Config { return settings },
 		Scopes: func() []admin.Scope {
@@ -71,7 +71,7 @@ func newRig(t *testing.T) *rig {
 	}
 	r.fill(t, store, ev)
 	s := New(Options{
-		Desk: r.desk, Hosts: []string{"ops.example"}, Log: slog.New(slog.NewTextHandler(r.log, nil)),
+		Service: r.service, Hosts: []string{"ops.example"}, Log: slog.New(slog.NewTextHandler(r.log, nil)),
 		Tokens: func() []Token {
 			return []Token{{Name: "admin", Secret: adminToken}, {Name: "eye", Secret: lookToken, ReadOnly: true}}
 		},
@@ -236,7 +236,7 @@ func conforms(t *testing.T, what string, schema json.RawMessage, text string) {
 	}
 }
 
-// A client gets what the desk says, values and errors.
+// A client gets what the service says, values and errors.
 func TestClient(t *testing.T) {
 	r := newRig(t)
 	c := r.client(t)

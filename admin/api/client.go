@@ -17,7 +17,7 @@ import (
 	"oncegate/lock"
 )
 
-// A Client asks a running oncegate what a Desk is asked. Its methods may be
+// A Client asks a running oncegate what a Service is asked. Its methods may be
 // called concurrently.
 type Client struct {
 	// URL is the listener's, such as http://127.0.0.1:9181.
@@ -34,7 +34,7 @@ type APIError struct {
 
 func (e *APIError) Error() string { return fmt.Sprintf("the API answered %d: %s", e.Status, e.Detail) }
 
-// Is lets callers ask what they would ask of a Desk's error.
+// Is lets callers ask what they would ask of a Service's error.
 func (e *APIError) Is(target error) bool {
 	return e.Code != "failed" && e.Code == admin.FailureOf(target).Code
 }
@@ -97,44 +97,44 @@ func pathOf(scope string, digest lock.Digest) string {
 	return "/v1/claims/" + url.PathEscape(scope) + "/" + digest.String()
 }
 
-// Find is Desk.Find.
+// Find is Service.Find.
 func (c *Client) Find(ctx context.Context, q admin.Query) (admin.Page, error) {
 	return ask[admin.Page](ctx, c, "/v1/claims", (&input{Query: q}).claimParameters()...)
 }
 
-// Show is Desk.Show.
+// Show is Service.Show.
 func (c *Client) Show(ctx context.Context, scope string, digest lock.Digest, body bool) (*admin.History, error) {
 	return ask[*admin.History](ctx, c, pathOf(scope, digest), parameter{name: "body", value: &body})
 }
 
-// ShowKey is Desk.ShowKey.
+// ShowKey is Service.ShowKey.
 func (c *Client) ShowKey(ctx context.Context, scope, key string, body bool) ([]*admin.History, error) {
 	events, err := ask[Events](ctx, c, "/v1/events",
 		parameter{name: "scope", value: &scope}, parameter{name: "key", value: &key}, parameter{name: "body", value: &body})
 	return events.Events, err
 }
 
-// Request is Desk.Request.
+// Request is Service.Request.
 func (c *Client) Request(ctx context.Context, scope string, digest lock.Digest) (*admin.Request, error) {
 	return ask[*admin.Request](ctx, c, pathOf(scope, digest)+"/request")
 }
 
-// Receipt is Desk.Receipt.
+// Receipt is Service.Receipt.
 func (c *Client) Receipt(ctx context.Context, scope string, digest lock.Digest) (*admin.SignedReceipt, error) {
 	return ask[*admin.SignedReceipt](ctx, c, pathOf(scope, digest)+"/receipt")
 }
 
-// Stats is Desk.Stats.
+// Stats is Service.Stats.
 func (c *Client) Stats(ctx context.Context, within time.Duration) (*admin.Stats, error) {
 	return ask[*admin.Stats](ctx, c, "/v1/stats", parameter{name: "within", value: &within})
 }
 
-// Report is Desk.Report.
+// Report is Service.Report.
 func (c *Client) Report(ctx context.Context, within, bucket time.Duration) (*admin.Report, error) {
 	return ask[*admin.Report](ctx, c, "/v1/report", parameter{name: "within", value: &within}, parameter{name: "bucket", value: &bucket})
 }
 
-// PageURL is Desk.PageURL. Where none is configured it is the client's own.
+// PageURL is Service.PageURL. Where none is configured it is the client's own.
 func (c *Client) PageURL(ctx context.Context) (string, error) {
 	identity, err := ask[Identity](ctx, c, "/v1/whoami")
 	return cmp.Or(identity.PageURL, c.origin()), err
@@ -142,7 +142,7 @@ func (c *Client) PageURL(ctx context.Context) (string, error) {
 
 func (c *Client) origin() string { return c.URL.Scheme + "://" + c.URL.Host }
 
-// Decide is Desk.Decide.
+// Decide is Service.Decide.
 func (c *Client) Decide(ctx context.Context, d admin.Decision) ([]admin.Outcome, error) {
 	var outcomes Outcomes
 	err := c.call(ctx, http.MethodPost, "/v1/decisions", nil, d, &outcomes)

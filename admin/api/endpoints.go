@@ -48,46 +48,46 @@ func (s *Server) endpoints(in *input) []endpoint {
 const claimPath = "/v1/claims/{scope}/{digest}"
 
 func (s *Server) aboutEvents(in *input) []endpoint {
-	desk := s.o.Desk
+	service := s.o.Service
 	return []endpoint{
 		get("/v1/claims", "Find claims.", func(ctx context.Context) (admin.Page, error) {
-			return desk.Find(ctx, in.Query)
+			return service.Find(ctx, in.Query)
 		}, in.claimParameters()...),
 		get(claimPath, "All that is known of one event.", func(ctx context.Context) (*admin.History, error) {
-			return desk.Show(ctx, in.Scope, in.digest, in.Body)
+			return service.Show(ctx, in.Scope, in.digest, in.Body)
 		}, in.bodyParameter()),
 		get(claimPath+"/request", "An event's kept request, redacted.", func(ctx context.Context) (*admin.Request, error) {
-			return desk.Request(ctx, in.Scope, in.digest)
+			return service.Request(ctx, in.Scope, in.digest)
 		}),
 		get(claimPath+"/receipt", "What is known of an event, signed.", func(ctx context.Context) (*admin.SignedReceipt, error) {
-			return desk.Receipt(ctx, in.Scope, in.digest)
+			return service.Receipt(ctx, in.Scope, in.digest)
 		}),
 		get("/v1/events", "All that is known of the events with one key.", func(ctx context.Context) (Events, error) {
 			if in.Key == "" {
 				return Events{}, wrong("key", "must be given: the event's key")
 			}
-			histories, err := desk.ShowKey(ctx, in.Scope, in.Key, in.Body)
+			histories, err := service.ShowKey(ctx, in.Scope, in.Key, in.Body)
 			return Events{histories}, err
 		}, parameter{"key", &in.Key, "The event key, or scope:key. Required."}, parameter{"scope", &in.Scope, "Only in this scope."}, in.bodyParameter()),
 		get("/v1/decisions", "Who decided what, and why.", func(ctx context.Context) (Decisions, error) {
-			log, err := desk.Decisions(ctx, in.within, in.Limit)
+			log, err := service.Decisions(ctx, in.within, in.Limit)
 			return Decisions{log}, err
 		}, in.withinParameter("all that evidence has"), in.limitParameter()),
 	}
 }
 
 func (s *Server) aboutTraffic(in *input) []endpoint {
-	desk := s.o.Desk
+	service := s.o.Service
 	return []endpoint{
 		get("/v1/routes", "The routes, their modes and policies.", s.routes),
 		get("/v1/report", "Deliveries of all replicas by route, in sum and over time.", func(ctx context.Context) (*admin.Report, error) {
-			return desk.Report(ctx, cmp.Or(in.within, 24*time.Hour), in.bucket)
+			return service.Report(ctx, cmp.Or(in.within, 24*time.Hour), in.bucket)
 		}, in.withinParameter("24h"), parameter{"bucket", &in.bucket, "Also in buckets of so many hours, as in 1h or 1d."}),
 		get("/v1/stats", "Count evidence and claims. It reads the whole store; /v1/report does not.", func(ctx context.Context) (*admin.Stats, error) {
-			return desk.Stats(ctx, in.within)
+			return service.Stats(ctx, in.within)
 		}, in.withinParameter("all that evidence has")),
 		get("/v1/refused", "What was refused, and what enforcing would have refused.", func(ctx context.Context) (r Refusals, _ error) {
-			groups, err := desk.Refusals(ctx)
+			groups, err := service.Refusals(ctx)
 			if err != nil { // then this replica's samples are wanted all the more
 				r.StoreError = err.Error()
 			}
@@ -95,24 +95,24 @@ func (s *Server) aboutTraffic(in *input) []endpoint {
 			return r, nil
 		}),
 		post("/v1/routes/{route}/explain", "What a route would make of a request. Nothing is forwarded.", func(ctx context.Context, c Capture) (*admin.Explanation, error) {
-			return desk.Explain(ctx, in.route, []byte(c.Request))
+			return service.Explain(ctx, in.route, []byte(c.Request))
 		}),
 	}
 }
 
 func (s *Server) routes(ctx context.Context) (Routes, error) {
-	routes, err := s.o.Desk.Routes(ctx)
-	return Routes{routes, s.o.Desk.JobScopes()}, err
+	routes, err := s.o.Service.Routes(ctx)
+	return Routes{routes, s.o.Service.JobScopes()}, err
 }
 
 func (s *Server) aboutItself(in *input) []endpoint {
 	return []endpoint{
 		get("/v1/status", "The store and the replicas. It answers while the store is away.", func(ctx context.Context) (*admin.Status, error) {
-			return s.o.Desk.Status(ctx), nil
+			return s.o.Service.Status(ctx), nil
 		}),
 		get("/v1/whoami", "Whose the token is.", func(context.Context) (Identity, error) {
-			identity := Identity{Name: in.token.Name, ReadOnly: in.token.ReadOnly, Namespace: s.o.Desk.Namespace}
-			if u := s.o.Desk.Settings().AdminURL; u != nil {
+			identity := Identity{Name: in.token.Name, ReadOnly: in.token.ReadOnly, Namespace: s.o.Service.Namespace}
+			if u := s.o.Service.Settings().AdminURL; u != nil {
 				identity.PageURL = u.String()
 			}
 			return identity, nil
@@ -125,11 +125,11 @@ func (s *Server) aboutItself(in *input) []endpoint {
 }
 
 func (s *Server) deciding(in *input) []endpoint {
-	desk := s.o.Desk
+	service := s.o.Service
 	return []endpoint{
 		post("/v1/decisions", "Decide about claims, each as it was shown.", func(ctx context.Context, d admin.Decision) (Outcomes, error) {
 			d.Who = in.token.Who(d.Who)
-			outcomes, err := desk.Decide(ctx, d)
+			outcomes, err := service.Decide(ctx, d)
 			return Outcomes{outcomes}, err
 		}),
 		post(claimPath+"/taken", "Tell the others, for an hour, who is looking into an event.", func(ctx context.Context, m Mark) (Mark, error) {
@@ -137,10 +137,10 @@ func (s *Server) deciding(in *input) []endpoint {
 				return m, wrong("who", "must fit in 64 bytes")
 			}
 			m.Who = in.token.Who(m.Who)
-			return m, desk.Take(ctx, in.Scope, in.digest, m.Who, m.Taken)
+			return m, service.Take(ctx, in.Scope, in.digest, m.Who, m.Taken)
 		}),
 		post("/v1/routes/{route}/switch", "Switch a route off for a time, on all replicas, or on again.", func(ctx context.Context, to admin.Switch) (Routes, error) {
-			if err := desk.Switch(ctx, in.route, in.token.Name, to); err != nil {
+			if err := service.Switch(ctx, in.route, in.token.Name, to); err != nil {
 				return Routes{}, err
 			}
 			return s.routes(ctx)

@@ -17,9 +17,9 @@ import (
 // and what is refused has a code of the file's.
 func FuzzAPI(f *testing.F) {
 	store := memlock.New()
-	desk := &admin.Desk{Store: store, Catalog: store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }}
+	service := &admin.Service{Store: store, Catalog: store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }}
 	s := New(Options{
-		Desk: desk, Log: slog.New(slog.DiscardHandler), Refused: func() []deliverylog.RefusalSample { return nil },
+		Service: service, Log: slog.New(slog.DiscardHandler), Refused: func() []deliverylog.RefusalSample { return nil },
 		Tokens: func() []Token { return []Token{{Name: "admin", Secret: adminToken}} },
 	})
 	for _, seed := range [][3]string{

@@ -56,7 +56,7 @@ func TestOpenAPIIsTheCode(t *testing.T) {
 func TestOpenAPI(t *testing.T) {
 	r := newRig(t)
 	ref := func(key string) string {
-		h, err := r.desk.ShowKey(t.Context(), "stripe", key, false)
+		h, err := r.service.ShowKey(t.Context(), "stripe", key, false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -26,8 +26,8 @@ func (c *countingCatalog) List(ctx context.Context, f lock.Filter, after lock.Cu
 func TestTenScreensCostTheStoreWhatOneDoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, asOf := newRig(t), regexp.MustCompile(`as-of" datetime="(.*?)"`)
-		catalog := &countingCatalog{Catalog: r.desk.Catalog}
-		r.desk.Catalog, r.replica = catalog, r.start()
+		catalog := &countingCatalog{Catalog: r.service.Catalog}
+		r.service.Catalog, r.replica = catalog, r.start()
 		var shown [10]string
 		round := func() (lists int, last string) {
 			catalog.lists = 0
@@ -61,7 +61,7 @@ func TestLogoutsDoNotFillTheStore(t *testing.T) {
 	for range 520 {
 		logout(looker)
 	}
-	if kept, err := r.desk.Catalog.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 1000); err != nil || len(kept) != 512 {
+	if kept, err := r.service.Catalog.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 1000); err != nil || len(kept) != 512 {
 		t.Errorf("%d records, %v", len(kept), err)
 	}
 	if w := r.send(logout(operator).Cookie(), "/", nil); w.Code != 401 {

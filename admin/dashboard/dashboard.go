@@ -1,7 +1,7 @@
 // Package dashboard is the operators' page: what waits for a person, what happened, and what
-// would happen. It shows what an operate.Desk says, in package wording's sentences.
+// would happen. It shows what an admin.Service says, in package wording's sentences.
 //
-//	handler := page.New(page.Options{Desk: desk, Tokens: tokens, WrongToken: note, Log: log})
+//	handler := dashboard.New(dashboard.Options{Service: service, Tokens: tokens, WrongToken: note, Log: log})
 //
 // # Screens
 //
@@ -37,7 +37,7 @@ import (
 
 // Options say what New needs. All are required.
 type Options struct {
-	Desk *admin.Desk
+	Service *admin.Service
 	// Tokens returns the tokens that stand now.
 	Tokens func() []session.Token
 	// WrongToken is told from where a login with a wrong token came.
@@ -91,7 +91,7 @@ type screen func(context.Context, *visit) (*view, error)
 func New(o Options) http.Handler {
 	h := &handler{
 		Options: o, lookRoom: make(chan struct{}, maxAtOnce), decisionRoom: make(chan struct{}, maxAtOnce),
-		sessions: &session.Manager{Tokens: o.Tokens, Shared: o.Desk.Shared(), Longest: func() time.Duration { return o.Desk.Settings().AdminSession }},
+		sessions: &session.Manager{Tokens: o.Tokens, Shared: o.Service.Shared(), Longest: func() time.Duration { return o.Service.Settings().AdminSession }},
 	}
 	mux := http.NewServeMux()
 	on := func(pattern string, a access, s screen) {

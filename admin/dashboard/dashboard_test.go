@@ -31,7 +31,7 @@ var (
 
 type rig struct {
 	testing.TB
-	desk    *admin.Desk
+	service *admin.Service
 	replica http.Handler // nil: each request gets one that has just started
 }
 
@@ -40,7 +40,7 @@ func newRig(t testing.TB) *rig {
 	settings := &config.Config{AdminSession: time.Hour, Routes: []*config.Route{{
 		Name: "stripe", Scope: "stripe", Witness: &config.RouteWitness{Rules: []witness.Spec{{SQL: "SELECT 1 FROM paid"}, {HTTP: "http://u:HIDDEN@app/paid?k=HIDDEN"}}},
 	}}}
-	return &rig{TB: t, desk: &admin.Desk{
+	return &rig{TB: t, service: &admin.Service{
 		Store: store, Catalog: store, Namespace: "shop", Config: func() *config.Config { return settings },
 		Scopes: func() []admin.Scope {
 			return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
@@ -51,14 +51,14 @@ func newRig(t testing.TB) *rig {
 // put writes a claim over what stands, and returns it as forms name it.
 func (r *rig) put(key string, record lock.Record) string {
 	record.Key, record.Text, record.Version = lock.KeyOf("shop", "stripe", key), key, lock.NewVersion()
-	if _, err := r.desk.Store.Apply(r.Context(), []lock.Change{{Expect: r.claim(key).Version, Next: record}}); err != nil {
+	if _, err := r.service.Store.Apply(r.Context(), []lock.Change{{Expect: r.claim(key).Version, Next: record}}); err != nil {
 		r.Fatal(err)
 	}
 	return refOf(r.claim(key))
 }
 
 func (r *rig) claim(key string) *admin.Claim {
-	claims, err := r.desk.Claims(r.Context(), []admin.Ref{{Scope: "stripe", Digest: lock.KeyOf("", "", key).Digest}})
+	claims, err := r.service.Claims(r.Context(), []admin.Ref{{Scope: "stripe", Digest: lock.KeyOf("", "", key).Digest}})
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func (r *rig) send(cookie, target string, form url.Values, header ...string) *ht
 
 func (r *rig) start() http.Handler {
 	return New(Options{
-		Desk: r.desk, WrongToken: func(string) {}, Log: slog.New(slog.DiscardHandler),
+		Service: r.service, WrongToken: func(string) {}, Log: slog.New(slog.DiscardHandler),
 		Tokens: func() []session.Token { return []session.Token{{Name: "admin"}, operator, looker} },
 	})
 }
@@ -218,7 +218,7 @@ var screens = []string{"/", "/waiting", "/search", "/event", "/routes", "/inbox"
 func TestNoScreenReadsTheWholeStore(t *testing.T) {
 	r := newRig(t)
 	r.put("evt_1", lock.Record{State: lock.StateUnknown})
-	r.desk.Catalog = indexesOnly{r.desk.Catalog, t}
+	r.service.Catalog = indexesOnly{r.service.Catalog, t}
 	for _, query := range []string{"all=1", "by_time=1", "state=done", "state=newer&sort=oldest", "result=fresh", "from=9d&why=answered"} {
 		r.send(session.New(operator, "", time.Hour).Cookie(), "/search?"+query, nil)
 		r.send(session.New(operator, "", time.Hour).Cookie(), "/waiting?"+query, nil)
@@ -242,7 +242,7 @@ func TestWitnessStandsBesideTheButtons(t *testing.T) {
 
 func TestScopesOfTheClaimsAPIStandBesideRoutes(t *testing.T) {
 	r := newRig(t)
-	claims := &r.desk.Settings().Claims
+	claims := &r.service.Settings().Claims
 	claims.Scopes, claims.Paused = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "witness"}}, true
 	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>witness", "/search?scope=jobs%2FApp%5CEnrol")
 	r.shows("/", "No job begins")

@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/lock"
 	"oncegate/telemetry/money"
 )
 
 // A choice is a verb, and how many of some claims it fits.
 type choice struct {
-	wording.Verb
+	display.Verb
 	Fits, Early int    // Early: only if one insists
 	WhyNot      string // of one that it does not fit
 }
@@ -29,7 +29,7 @@ func allInInbox(claims []admin.Claim) bool {
 }
 
 func choices(claims ...admin.Claim) (all []choice) {
-	for _, verb := range wording.Verbs(allInInbox(claims)) {
+	for _, verb := range display.Verbs(allInInbox(claims)) {
 		ch := choice{Verb: verb}
 		for i := range claims {
 			switch c := &claims[i]; {
@@ -37,7 +37,7 @@ func choices(claims ...admin.Claim) (all []choice) {
 				ch.Fits++
 			case slices.Contains(c.AllowedNow, verb.Name):
 				ch.Early++
-				ch.WhyNot = "the app may be working on it for another " + wording.Span(wording.MayRunFor(c))
+				ch.WhyNot = "the app may be working on it for another " + display.Span(display.MayRunFor(c))
 			default:
 				ch.WhyNot = c.NotAllowed[verb.Name]
 			}
@@ -79,18 +79,18 @@ type proposal struct {
 func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, err error) {
 	p = &proposal{Form: form, Kinds: map[string]int{}, Answers: map[string]int{}}
 	if form.Has("matching") {
-		err = p.find(ctx, h.Desk, form.Get("matching"))
+		err = p.find(ctx, h.Service, form.Get("matching"))
 		if shown, err := time.Parse(time.RFC3339, form.Get("shown")); err == nil {
 			p.leaveOutSince(shown)
 		}
 	} else {
-		err = p.read(ctx, h.Desk, form["claim"])
+		err = p.read(ctx, h.Service, form["claim"])
 	}
 	p.Choices, p.InInbox = choices(p.Claims...), allInInbox(p.Claims)
 	for i := range p.Claims {
 		c := &p.Claims[i]
-		kind := strings.TrimSuffix(c.State+": "+wording.Cause(c.State, c.Why), ": ")
-		if doubt := wording.Doubt(c); doubt != "" {
+		kind := strings.TrimSuffix(c.State+": "+display.Cause(c.State, c.Why), ": ")
+		if doubt := display.Doubt(c); doubt != "" {
 			kind += ", and " + doubt
 		}
 		if c.InInbox {
@@ -109,14 +109,14 @@ func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, er
 		if c.State == lock.StateDone.String() {
 			p.Done++
 		}
-		if wording.GivenUp(c) {
+		if display.GivenUp(c) {
 			p.GivenUp++
 		}
 	}
 	return p, err
 }
 
-func (p *proposal) find(ctx context.Context, desk *admin.Desk, listURL string) error {
+func (p *proposal) find(ctx context.Context, service *admin.Service, listURL string) error {
 	u, err := url.Parse(listURL)
 	if err != nil {
 		return fmt.Errorf("the filter is %w", admin.ErrQuery)
@@ -126,7 +126,7 @@ func (p *proposal) find(ctx context.Context, desk *admin.Desk, listURL string) e
 		return err
 	}
 	q.Limit, q.After = admin.MostDecided, ""
-	page, err := desk.Find(ctx, q)
+	page, err := service.Find(ctx, q)
 	p.Claims, p.More = page.Claims, page.More
 	return err
 }
@@ -147,7 +147,7 @@ func (p *proposal) leaveOutSince(shown time.Time) {
 	})
 }
 
-func (p *proposal) read(ctx context.Context, desk *admin.Desk, shown []string) error {
+func (p *proposal) read(ctx context.Context, service *admin.Service, shown []string) error {
 	refs := make([]admin.Ref, len(shown))
 	for i, text := range shown {
 		fields := strings.Fields(text)
@@ -156,7 +156,7 @@ func (p *proposal) read(ctx context.Context, desk *admin.Desk, shown []string) e
 		}
 		refs[i].Scope = fields[2]
 	}
-	claims, err := desk.Claims(ctx, refs)
+	claims, err := service.Claims(ctx, refs)
 	for i := range claims {
 		if refOf(&claims[i]) == shown[i] {
 			p.Claims = append(p.Claims, claims[i])
@@ -168,7 +168,7 @@ func (p *proposal) read(ctx context.Context, desk *admin.Desk, shown []string) e
 }
 
 func (p *proposal) view() *view {
-	shown := &view{Template: "preview", Title: "Decide on " + wording.Count(len(p.Claims), "event", "events"), Data: p}
+	shown := &view{Template: "preview", Title: "Decide on " + display.Count(len(p.Claims), "event", "events"), Data: p}
 	switch {
 	case len(p.Claims)+len(p.Changed) == 0:
 		return notice(http.StatusBadRequest, "No event is selected", "Go back, and tick at least one.")
@@ -218,7 +218,7 @@ func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 	if p.Problem != "" {
 		return p.view(), nil
 	}
-	outcomes, err := h.Desk.Decide(ctx, d)
+	outcomes, err := h.Service.Decide(ctx, d)
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +232,7 @@ func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 		}
 	}
 	all := len(outcomes) + len(p.Changed)
-	return &view{Template: "decided", Title: fmt.Sprintf("%s: %d of %d succeeded", wording.Capital(d.Verb), len(good), all), Data: struct {
+	return &view{Template: "decided", Title: fmt.Sprintf("%s: %d of %d succeeded", display.Capital(d.Verb), len(good), all), Data: struct {
 		Outcomes []admin.Outcome
 		Changed  []admin.Claim
 		All      bool

@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/lock"
 )
 
@@ -39,12 +39,12 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	history, err := h.Desk.Show(ctx, scope, digest, true)
+	history, err := h.Service.Show(ctx, scope, digest, true)
 	if err != nil {
 		return nil, err
 	}
-	e := &event{History: history, Choices: choices(history.Claim), Place: h.Desk.EvidencePlace(), Signs: h.Desk.Settings().ReceiptKey != nil}
-	if e.Request, err = h.Desk.Request(ctx, scope, digest); errors.Is(err, admin.ErrNoRequest) {
+	e := &event{History: history, Choices: choices(history.Claim), Place: h.Service.EvidencePlace(), Signs: h.Service.Settings().ReceiptKey != nil}
+	if e.Request, err = h.Service.Request(ctx, scope, digest); errors.Is(err, admin.ErrNoRequest) {
 		e.NoRequest = err.Error()
 	} else if err != nil {
 		return nil, err
@@ -54,13 +54,13 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 			e.LastAnswer = m
 		}
 	}
-	return &view{Template: "event", Title: "Event " + wording.RowOf(&history.Claim).Key, Live: true, Revision: revision(history.Claim), Data: e}, nil
+	return &view{Template: "event", Title: "Event " + display.RowOf(&history.Claim).Key, Live: true, Revision: revision(history.Claim), Data: e}, nil
 }
 
 func (h *handler) take(ctx context.Context, v *visit) (*view, error) {
 	scope, digest, err := v.claim()
 	if err == nil {
-		err = h.Desk.Take(ctx, scope, digest, v.who(), v.PostForm.Has("taken"))
+		err = h.Service.Take(ctx, scope, digest, v.who(), v.PostForm.Has("taken"))
 	}
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (h *handler) receipt(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := h.Desk.Receipt(ctx, scope, digest)
+	receipt, err := h.Service.Receipt(ctx, scope, digest)
 	if err != nil {
 		return nil, err
 	}

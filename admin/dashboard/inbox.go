@@ -11,8 +11,8 @@ import (
 
 // screens are those that the header links to: not those of what is not in use.
 func (h *handler) screens() []string {
-	c, names := h.Desk.Settings(), []string{"now", "waiting", "search", "routes"}
-	if slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Inbox.On }) || h.Desk.Counted != nil && len(h.Desk.Counted()) > 0 {
+	c, names := h.Service.Settings(), []string{"now", "waiting", "search", "routes"}
+	if slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Inbox.On }) || h.Service.Counted != nil && len(h.Service.Counted()) > 0 {
 		names = append(names, "inbox")
 	}
 	if len(c.Objects) > 0 {
@@ -41,18 +41,18 @@ func queueControls(of *view, q *admin.QueueStatus) controls {
 }
 
 func (h *handler) inbox(ctx context.Context, _ *visit) (*view, error) {
-	inboxes, err := h.Desk.Inboxes(ctx)
+	inboxes, err := h.Service.Inboxes(ctx)
 	return &view{Template: "inbox", Title: "Inbox", Live: true, Data: inboxes}, err
 }
 
 func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
-	queues, err := h.Desk.Queues(ctx)
+	queues, err := h.Service.Queues(ctx)
 	return &view{Template: "queues", Title: "Queues", Live: true, Data: queues}, err
 }
 
 func (h *handler) control(ctx context.Context, v *visit) (*view, error) {
 	form := v.PostForm
-	if _, err := h.Desk.Control(ctx, admin.Control{Name: form.Get("name"), Verb: form.Get("verb"), Who: v.who(), Reason: form.Get("reason")}); err != nil {
+	if _, err := h.Service.Control(ctx, admin.Control{Name: form.Get("name"), Verb: form.Get("verb"), Who: v.who(), Reason: form.Get("reason")}); err != nil {
 		return nil, err
 	}
 	return v.redirect(localPath(form.Get("back")))

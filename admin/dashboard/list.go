@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/internal/strictyaml"
 	"oncegate/lock"
 )
@@ -68,9 +68,9 @@ func (h *handler) list(ctx context.Context, v *visit) (*list, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := h.Desk.Find(ctx, q)
+	page, err := h.Service.Find(ctx, q)
 	scopes := menu{Name: "scope", Label: "Route"}
-	for _, s := range h.Desk.Scopes() {
+	for _, s := range h.Service.Scopes() {
 		scopes.Options = append(scopes.Options, s.Name)
 	}
 	l := &list{
@@ -92,7 +92,7 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 	if l.Totals == nil {
 		return nil, fmt.Errorf("the filter is %w: what is done waits for nobody, and results are for Search", admin.ErrQuery)
 	}
-	title := wording.Headline(&l.Totals.Sum)
+	title := display.Headline(&l.Totals.Sum)
 	if l.Narrow && l.Totals.Count == 0 {
 		title = "Nothing of this kind waits"
 	}

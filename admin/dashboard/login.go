@@ -58,7 +58,7 @@ func (h *handler) loginForm(ctx context.Context, v *visit) (*view, error) {
 	if !v.Form.Has("ticket") {
 		return loginView("/", ""), nil
 	}
-	s, err := h.sessions.Redeem(ctx, v.Form.Get("ticket"), h.Desk.Settings().AdminSession)
+	s, err := h.sessions.Redeem(ctx, v.Form.Get("ticket"), h.Service.Settings().AdminSession)
 	if errors.Is(err, session.ErrEnded) {
 		return loginView("/", "This link was used, or is too old. `oncegate page` makes another."), nil
 	}
@@ -71,7 +71,7 @@ func (h *handler) login(_ context.Context, v *visit) (*view, error) {
 		h.WrongToken(v.RemoteAddr)
 		return loginView(v.PostForm.Get("next"), "This replica knows no such token."), nil
 	}
-	return h.begin(v, session.New(token, v.PostForm.Get("name"), h.Desk.Settings().AdminSession))
+	return h.begin(v, session.New(token, v.PostForm.Get("name"), h.Service.Settings().AdminSession))
 }
 
 func (h *handler) begin(v *visit, s *session.Session) (*view, error) {
@@ -103,7 +103,7 @@ func (h *handler) logout(ctx context.Context, v *visit) (*view, error) {
 
 // setCookie sets it Lax, not Strict: an alert's link has to lead into the page.
 func (h *handler) setCookie(v *visit, value string, lasts time.Duration) {
-	named := h.Desk.Settings().AdminURL
+	named := h.Service.Settings().AdminURL
 	http.SetCookie(v.w, &http.Cookie{
 		Name: cookieName, Value: value, Path: "/", MaxAge: int(lasts.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
 		Secure: v.Header.Get("X-Forwarded-Proto") == "https" || named != nil && named.Scheme == "https" && strings.EqualFold(named.Host, v.Host),

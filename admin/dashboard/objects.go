@@ -20,11 +20,11 @@ type objects struct {
 
 func (h *handler) objects(ctx context.Context, v *visit) (_ *view, err error) {
 	o := &objects{Name: strings.TrimSpace(v.Form.Get("name"))}
-	if o.Objects, err = h.Desk.Objects(ctx, o.Name); err != nil {
+	if o.Objects, err = h.Service.Objects(ctx, o.Name); err != nil {
 		return nil, err
 	}
 	kind, key, _ := strings.Cut(o.Name, ":")
-	o.Unlisted = key == "" && h.Desk.Settings().Store.Kind == "redis"
+	o.Unlisted = key == "" && h.Service.Settings().Store.Kind == "redis"
 	if !o.Unlisted {
 		o.Turns, err = h.turns(ctx, kind, key)
 	}
@@ -33,7 +33,7 @@ func (h *handler) objects(ctx context.Context, v *visit) (_ *view, err error) {
 }
 
 func (h *handler) turns(ctx context.Context, kind, key string) ([]admin.Turn, error) {
-	found, err := h.Desk.Turns(ctx, key)
+	found, err := h.Service.Turns(ctx, key)
 	return slices.DeleteFunc(found.Turns, func(t admin.Turn) bool { return kind != "" && t.Of != kind }), err
 }
 
@@ -44,7 +44,7 @@ func (h *handler) freeTurn(ctx context.Context, v *visit) (*view, error) {
 	turns, err := h.turns(ctx, form.Get("of"), form.Get("key"))
 	if err == nil && len(turns) == 1 && fmt.Sprintf("%.8x", turns[0].Token) == form.Get("holder") {
 		t := &turns[0]
-		outcome, err = h.Desk.FreeTurn(ctx, admin.TurnDecision{Of: t.Of, Key: t.Key, Version: t.Version, Who: v.who(), Reason: form.Get("reason")})
+		outcome, err = h.Service.FreeTurn(ctx, admin.TurnDecision{Of: t.Of, Key: t.Key, Version: t.Version, Who: v.who(), Reason: form.Get("reason")})
 	}
 	if err != nil || !outcome.Freed {
 		return notice(http.StatusConflict, "Nothing was changed", "The turn has ended or changed since you looked."), err

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/internal/strictyaml"
 	"oncegate/telemetry/fleet"
 )
@@ -19,11 +19,11 @@ import (
 const day = 24 * time.Hour
 
 func (h *handler) now(ctx context.Context, _ *visit) (*view, error) {
-	held, err := h.Desk.Find(ctx, admin.Query{Held: true, Limit: 1})
+	held, err := h.Service.Find(ctx, admin.Query{Held: true, Limit: 1})
 	if err != nil {
 		return nil, err
 	}
-	report, err := h.Desk.Report(ctx, day, time.Hour)
+	report, err := h.Service.Report(ctx, day, time.Hour)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func (h *handler) now(ctx context.Context, _ *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &view{Template: "now", Title: wording.Headline(&held.Totals.Sum), Live: true, Data: &struct {
+	return &view{Template: "now", Title: display.Headline(&held.Totals.Sum), Live: true, Data: &struct {
 		Totals   *admin.Totals
 		Warnings []warning
 		Report   *admin.Report
@@ -43,19 +43,19 @@ func (h *handler) now(ctx context.Context, _ *visit) (*view, error) {
 type warning struct{ Text, URL string }
 
 func (h *handler) warnings(ctx context.Context) ([]warning, error) {
-	routes, routesErr := h.Desk.Routes(ctx)
-	inboxes, inboxesErr := h.Desk.Inboxes(ctx)
-	queues, queuesErr := h.Desk.Queues(ctx)
-	all := statusWarnings(h.Desk.Status(ctx))
-	for _, t := range wording.Troubles(inboxes, queues) {
+	routes, routesErr := h.Service.Routes(ctx)
+	inboxes, inboxesErr := h.Service.Inboxes(ctx)
+	queues, queuesErr := h.Service.Queues(ctx)
+	all := statusWarnings(h.Service.Status(ctx))
+	for _, t := range display.Troubles(inboxes, queues) {
 		all = append(all, warning{t.Text, t.Screen})
 	}
 	for _, r := range routes {
 		if r.Off != nil {
-			all = append(all, warning{fmt.Sprintf("Route %s is switched off by %s, until %s", r.Name, r.Off.Who, wording.UTC(r.Off.Until)), "/routes#" + r.Name})
+			all = append(all, warning{fmt.Sprintf("Route %s is switched off by %s, until %s", r.Name, r.Off.Who, display.UTC(r.Off.Until)), "/routes#" + r.Name})
 		}
 	}
-	if h.Desk.Settings().Claims.Paused {
+	if h.Service.Settings().Claims.Paused {
 		all = append(all, warning{"No job begins: claims_paused is set", "/routes"})
 	}
 	return all, cmp.Or(routesErr, inboxesErr, queuesErr)
@@ -63,7 +63,7 @@ func (h *handler) warnings(ctx context.Context) ([]warning, error) {
 
 func statusWarnings(s *admin.Status) (all []warning) {
 	if s.StoreError != "" {
-		all = append(all, warning{wording.Capital(s.StoreError), "/status"})
+		all = append(all, warning{display.Capital(s.StoreError), "/status"})
 	}
 	missing, pending := 0, 0
 	for _, r := range s.Replicas {
@@ -74,16 +74,16 @@ func statusWarnings(s *admin.Status) (all []warning) {
 		}
 	}
 	if missing > 0 {
-		all = append(all, warning{wording.Count(missing, "replica", "replicas") + " went missing in the last hour", "/status"})
+		all = append(all, warning{display.Count(missing, "replica", "replicas") + " went missing in the last hour", "/status"})
 	}
 	if pending > 0 {
-		all = append(all, warning{wording.Count(pending, "write waits", "writes wait") + " for the store", "/status"})
+		all = append(all, warning{display.Count(pending, "write waits", "writes wait") + " for the store", "/status"})
 	}
 	return all
 }
 
 func (h *handler) status(ctx context.Context, _ *visit) (*view, error) {
-	s := h.Desk.Status(ctx)
+	s := h.Service.Status(ctx)
 	order := []string{fleet.ReplicaMissing, fleet.ReplicaUp, fleet.ReplicaStopped}
 	slices.SortStableFunc(s.Replicas, func(a, b fleet.Replica) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
 	shown := &view{Template: "status", Title: "Store and replicas", Live: true, Data: s}
@@ -94,11 +94,11 @@ func (h *handler) status(ctx context.Context, _ *visit) (*view, error) {
 }
 
 func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
-	routes, err := h.Desk.Routes(ctx)
+	routes, err := h.Service.Routes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	report, err := h.Desk.Report(ctx, day, time.Hour)
+	report, err := h.Service.Report(ctx, day, time.Hour)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
 		Routes  []admin.Route
 		Scopes  []admin.JobScope
 		Traffic map[string]*traffic
-	}{routes, h.Desk.JobScopes(), byName}}, nil
+	}{routes, h.Service.JobScopes(), byName}}, nil
 }
 
 // switchRoute asks a second time before it switches a route off.
@@ -131,27 +131,27 @@ func (h *handler) switchRoute(ctx context.Context, v *visit) (*view, error) {
 			Route string
 		}{to, route}}, nil
 	}
-	if err := h.Desk.Switch(ctx, route, v.who(), to); err != nil {
+	if err := h.Service.Switch(ctx, route, v.who(), to); err != nil {
 		return nil, err
 	}
 	return v.redirect("/routes")
 }
 
 func (h *handler) refused(ctx context.Context, v *visit) (*view, error) {
-	groups, err := h.Desk.Refusals(ctx)
+	groups, err := h.Service.Refusals(ctx)
 	route := v.Form.Get("route")
 	groups = slices.DeleteFunc(groups, func(g admin.Refusal) bool { return route != "" && g.Route != route })
 	return &view{Template: "refused", Title: "Refused", Live: true, Data: struct {
 		Groups []admin.Refusal
 		Route  string
 		Routes []string
-	}{groups, route, h.Desk.RouteNames()}}, err
+	}{groups, route, h.Service.RouteNames()}}, err
 }
 
 func (h *handler) explain(ctx context.Context, v *visit) (*view, error) {
 	// Browsers send each line end of a text area as CRLF, and signed bodies have LF.
 	pasted := strings.ReplaceAll(v.PostForm.Get("request"), "\r\n", "\n")
-	explanation, err := h.Desk.Explain(ctx, v.PostForm.Get("route"), []byte(pasted))
+	explanation, err := h.Service.Explain(ctx, v.PostForm.Get("route"), []byte(pasted))
 	return &view{Template: "explain", Title: "What the route makes of it", Data: explanation}, err
 }
 
@@ -160,12 +160,12 @@ func (h *handler) decisions(ctx context.Context, v *visit) (*view, error) {
 	if v.Form.Has("all") {
 		limit = admin.MostListed
 	}
-	log, err := h.Desk.Decisions(ctx, 0, limit)
+	log, err := h.Service.Decisions(ctx, 0, limit)
 	return &view{Template: "decisions", Title: "Decisions", Live: true, Data: struct {
 		Log      []admin.LogEntry
 		More     bool
 		Evidence string
-	}{log, len(log) == limit && limit < admin.MostListed, h.Desk.EvidencePlace()}}, err
+	}{log, len(log) == limit && limit < admin.MostListed, h.Service.EvidencePlace()}}, err
 }
 
 func (h *handler) report(ctx context.Context, v *visit) (*view, error) {
@@ -174,7 +174,7 @@ func (h *handler) report(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, fmt.Errorf("within is %w: it %w", admin.ErrQuery, err)
 	}
-	report, err := h.Desk.Report(ctx, within, 0)
+	report, err := h.Service.Report(ctx, within, 0)
 	return &view{Template: "report", Title: "Report", Data: struct {
 		Report *admin.Report
 		Within string

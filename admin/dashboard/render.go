@@ -17,7 +17,7 @@ import (
 	"unicode"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/telemetry/money"
 )
 
@@ -53,18 +53,18 @@ const (
 
 var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
-		"advice": wording.Advice, "byDeadline": wording.ByDeadline, "capital": wording.Capital, "cause": wording.Cause,
-		"command": wording.Command, "count": wording.Count, "deadline": wording.Deadline, "givenUp": wording.GivenUp,
-		"headline": wording.Headline, "lines": wording.Lines, "noEvidence": wording.NoEvidence, "outcome": wording.Outcome,
-		"outlook": wording.Outlook, "period": wording.Period, "relative": wording.Relative, "remarks": wording.Remarks,
-		"row": wording.RowOf, "sections": wording.Sections, "shortened": wording.Shortened, "stakes": wording.Stakes,
-		"doubt": wording.Doubt, "kind": wording.Kind, "timeline": wording.Timeline, "verdict": wording.Verdict,
-		"inboxLines": wording.InboxLines, "inboxState": wording.InboxState, "inboxTroubles": wording.InboxTroubles, "queueTroubles": wording.QueueTroubles,
+		"advice": display.Advice, "byDeadline": display.ByDeadline, "capital": display.Capital, "cause": display.Cause,
+		"command": display.Command, "count": display.Count, "deadline": display.Deadline, "givenUp": display.GivenUp,
+		"headline": display.Headline, "lines": display.Lines, "noEvidence": display.NoEvidence, "outcome": display.Outcome,
+		"outlook": display.Outlook, "period": display.Period, "relative": display.Relative, "remarks": display.Remarks,
+		"row": display.RowOf, "sections": display.Sections, "shortened": display.Shortened, "stakes": display.Stakes,
+		"doubt": display.Doubt, "kind": display.Kind, "timeline": display.Timeline, "verdict": display.Verdict,
+		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "inboxTroubles": display.InboxTroubles, "queueTroubles": display.QueueTroubles,
 
 		"asset": assetURL, "body": bodyText, "eventURL": eventURL, "link": link, "relink": relink, "ref": refOf,
 		"number": money.Grouped, "money": money.Sums.String, "join": strings.Join, "words": strings.Fields, "get": url.Values.Get,
 		"inboxControls": inboxControls, "queueControls": queueControls, "succeeded": (*admin.Outcome).Succeeded,
-		"span":      func(seconds float64) string { return wording.Span(admin.Seconds(seconds)) },
+		"span":      func(seconds float64) string { return display.Span(admin.Seconds(seconds)) },
 		"millis":    func(micros int64) string { return money.Grouped((micros+500)/1000) + " ms" },
 		"mebibytes": func(n int64) string { return money.Grouped((n + 1<<20 - 1) >> 20) },
 		"iso":       func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") },
@@ -75,7 +75,7 @@ var templates = sync.OnceValue(func() *template.Template {
 
 func (h *handler) render(v *visit, shown *view) {
 	if s := v.session; s != nil {
-		shown.Namespace, shown.Who, shown.CSRF, shown.MayDecide = h.Desk.Namespace, v.who(), s.CSRF(), !s.Token.ReadOnly
+		shown.Namespace, shown.Who, shown.CSRF, shown.MayDecide = h.Service.Namespace, v.who(), s.CSRF(), !s.Token.ReadOnly
 		shown.Screens = h.screens()
 	}
 	shown.Now = time.Now()

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/config"
 )
 
@@ -17,8 +17,8 @@ func (r *Report) inboxes(ctx context.Context, o Options) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 6*o.Timeout) // a backlog is counted
 	defer cancel()
-	desk := &admin.Desk{Store: o.Store, Catalog: o.Store, Namespace: o.Config.Namespace, Config: func() *config.Config { return o.Config }}
-	inboxes, err := desk.Inboxes(ctx)
+	service := &admin.Service{Store: o.Store, Catalog: o.Store, Namespace: o.Config.Namespace, Config: func() *config.Config { return o.Config }}
+	inboxes, err := service.Inboxes(ctx)
 	if err != nil {
 		r.add("inbox", "-", Skipped, "it can't be counted: "+err.Error(), "")
 	}
@@ -28,7 +28,7 @@ func (r *Report) inboxes(ctx context.Context, o Options) {
 }
 
 func (r *Report) inbox(in *admin.Inbox) {
-	troubles := wording.InboxTroubles(in)
+	troubles := display.InboxTroubles(in)
 	for _, t := range troubles {
 		verdict := Warning
 		if t.Urgent {
@@ -37,8 +37,8 @@ func (r *Report) inbox(in *admin.Inbox) {
 		r.add("inbox", in.Scope, verdict, t.Text, t.Advice)
 	}
 	if in.Dead > 0 {
-		r.add("inbox", in.Scope, Warning, wording.Count(int(in.Dead), "event is", "events are")+" dead: acknowledged, and given up", "oncegate claims ls --state dead")
+		r.add("inbox", in.Scope, Warning, display.Count(int(in.Dead), "event is", "events are")+" dead: acknowledged, and given up", "oncegate claims ls --state dead")
 	} else if troubles == nil {
-		r.add("inbox", in.Scope, OK, fmt.Sprintf("%s stored and not done; %d %% full", wording.Count(int(in.Events), "event is", "events are"), in.Full), "")
+		r.add("inbox", in.Scope, OK, fmt.Sprintf("%s stored and not done; %d %% full", display.Count(int(in.Events), "event is", "events are"), in.Full), "")
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 )
 
 func (p *program) attentionCommand() *cobra.Command {
@@ -71,7 +71,7 @@ func (p *program) attention(ctx context.Context, flags *deskFlags) (message stri
 		if err := cmp.Or(inboxesErr, queuesErr); err != nil {
 			return err
 		}
-		message = wording.Attention(held.Totals, wording.Troubles(inboxes, queues), pageURL)
+		message = display.Attention(held.Totals, display.Troubles(inboxes, queues), pageURL)
 		if flags.asJSON {
 			return json.NewEncoder(p.stdout).Encode(struct {
 				*admin.Totals
@@ -89,7 +89,7 @@ func (p *program) notify(ctx context.Context, command, message string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	subject, _, _ := strings.Cut(message, "\n")
-	asJSON, _ := json.Marshal(map[string]string{"text": wording.Shortened(message, 4000)}) // a string always marshals
+	asJSON, _ := json.Marshal(map[string]string{"text": display.Shortened(message, 4000)}) // a string always marshals
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
 	cmd.Env = slices.Concat(p.env, []string{"SUBJECT=" + subject, "JSON=" + string(asJSON)})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = strings.NewReader(message), p.stderr, p.stderr, time.Second

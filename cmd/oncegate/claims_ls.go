@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 )
 
 type listFlags struct {
@@ -58,7 +58,7 @@ func (p *program) listClaims(ctx context.Context, flags *listFlags) error {
 		err = p.printClaims(page.Claims)
 	}
 	if err == nil && q.Held && !flags.asJSON && page.Totals != nil && page.Totals.Count > 0 {
-		fmt.Fprintf(p.stderr, "%s. %s\n", wording.Headline(&page.Totals.Sum), wording.Stakes(&page.Totals.Sum))
+		fmt.Fprintf(p.stderr, "%s. %s\n", display.Headline(&page.Totals.Sum), display.Stakes(&page.Totals.Sum))
 	}
 	if err == nil && page.More {
 		fmt.Fprintln(p.stderr, "there are more; --limit lists up to", admin.MostListed)

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/lock"
 )
 
@@ -99,8 +99,8 @@ func (p *program) printKeptRequest(r *admin.Request) error {
 
 func (p *program) printHistory(history *admin.History) error {
 	c := &history.Claim
-	fmt.Fprintf(p.stdout, "event %s of %s: %s\n", orDash(printable(c.Key)), c.Scope, wording.Verdict(c))
-	for _, sentence := range append(wording.Outlook(c), wording.Open(c), "") {
+	fmt.Fprintf(p.stdout, "event %s of %s: %s\n", orDash(printable(c.Key)), c.Scope, display.Verdict(c))
+	for _, sentence := range append(display.Outlook(c), display.Open(c), "") {
 		fmt.Fprintln(p.stdout, printable(sentence))
 	}
 	table := tabwriter.NewWriter(p.stdout, 2, 0, 2, ' ', 0)

@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/telemetry/outcome"
 )
 
@@ -31,8 +31,8 @@ func (p *program) printClaims(claims []admin.Claim) error {
 	fmt.Fprintln(table, "SCOPE\tEVENT KEY\tSTATE\tWHY\tWAITS FOR\tSENDER TRIES\tATTEMPT\tDELIVERIES\tAPP MAY RUN\tANSWER\tREQUEST\tAMOUNT\tLAST CHANGE\tTAGS")
 	for i := range claims {
 		c := &claims[i]
-		row := wording.RowOf(c)
-		if wording.EarlierDoubt(c) {
+		row := display.RowOf(c)
+		if display.EarlierDoubt(c) {
 			row.Why = strings.TrimPrefix(row.Why+"+doubt", "-+")
 		}
 		fmt.Fprintln(table, strings.Join([]string{

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/lock"
 	"oncegate/lock/decision"
 )
@@ -184,7 +184,7 @@ func (r *decisionRun) mix(claims []admin.Claim) (mix []string) {
 	for i := range claims {
 		c := &claims[i]
 		kind := strings.TrimSuffix(c.State+", "+c.Why, ", ")
-		if doubt := wording.Doubt(c); doubt != "" {
+		if doubt := display.Doubt(c); doubt != "" {
 			kind += ", " + doubt + " (--doubt " + doubtFilter(c) + ")"
 		}
 		counts[kind]++
@@ -264,7 +264,7 @@ func (r *decisionRun) send(ctx context.Context, d desk, claims []admin.Claim) ([
 		if !outcomes[i].Succeeded() {
 			r.failed++
 		}
-		if err := r.say(wording.Outcome(&outcomes[i]), claims[i]); err != nil {
+		if err := r.say(display.Outcome(&outcomes[i]), claims[i]); err != nil {
 			return nil, err
 		}
 	}

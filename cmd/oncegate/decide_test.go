@@ -103,7 +103,7 @@ func TestEarlierDoubtIsAnotherKind(t *testing.T) {
 }
 
 // releasedClaims is a desk with n released claims, each of which keeps a request with its body.
-func releasedClaims(t *testing.T, n int, body func(i int) string) *admin.Desk {
+func releasedClaims(t *testing.T, n int, body func(i int) string) *admin.Service {
 	store := memlock.New()
 	for i := range n {
 		kept := storedrequest.Marshal(&delivery.Delivery{Method: http.MethodPost, Target: "/", Body: []byte(body(i))})
@@ -120,9 +120,9 @@ func releasedClaims(t *testing.T, n int, body func(i int) string) *admin.Desk {
 }
 
 // rerunAll has a command rerun all that is released, by the API of a desk.
-func rerunAll(ctx context.Context, d *admin.Desk, flags ...string) (code int, output string) {
+func rerunAll(ctx context.Context, d *admin.Service, flags ...string) (code int, output string) {
 	tokens := []api.Token{{Name: "admin", Secret: "the-token-of-this-test"}}
-	api := httptest.NewServer(api.New(api.Options{Desk: d, Tokens: func() []api.Token { return tokens }, Log: slog.New(slog.DiscardHandler)}))
+	api := httptest.NewServer(api.New(api.Options{Service: d, Tokens: func() []api.Token { return tokens }, Log: slog.New(slog.DiscardHandler)}))
 	defer api.Close()
 	var out strings.Builder
 	args := append([]string{"claims", "rerun", "--state=released", "--reason=r", "--yes", "--all", "--admin", api.URL}, flags...)

@@ -70,11 +70,11 @@ func (p *program) withDesk(ctx context.Context, f *deskFlags, do func(context.Co
 		}
 		return do(ctx, client)
 	}
-	return p.withOwnDesk(ctx, &f.configFlags, func(ctx context.Context, d *admin.Desk) error { return do(ctx, d) })
+	return p.withOwnDesk(ctx, &f.configFlags, func(ctx context.Context, d *admin.Service) error { return do(ctx, d) })
 }
 
 // withOwnDesk lets do ask the store itself.
-func (p *program) withOwnDesk(ctx context.Context, f *configFlags, do func(context.Context, *admin.Desk) error) error {
+func (p *program) withOwnDesk(ctx context.Context, f *configFlags, do func(context.Context, *admin.Service) error) error {
 	c, err := config.Load(p.find(f.options(p.env)))
 	if err != nil {
 		return fmt.Errorf("%w; %w", err, errAskRunning)

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/admin/capture"
 	"oncegate/config"
 	"oncegate/delivery"
+	"oncegate/delivery/requestdump"
 	"oncegate/proxy"
 	"oncegate/transport/routing"
 	"oncegate/verify"
@@ -118,7 +118,7 @@ func offline(r *config.Route) (*config.Route, error) {
 	return &same, nil
 }
 
-func (p *program) readCapture(file string) ([]capture.Request, error) {
+func (p *program) readCapture(file string) ([]requestdump.Request, error) {
 	text, err := p.readFile(file)
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (p *program) readCapture(file string) ([]capture.Request, error) {
 	if file != "-" {
 		folder = filepath.Dir(file)
 	}
-	requests, err := capture.Read(text, capture.Options{ReadFile: func(name string) ([]byte, error) {
+	requests, err := requestdump.Read(text, requestdump.Options{ReadFile: func(name string) ([]byte, error) {
 		if !filepath.IsAbs(name) {
 			name = filepath.Join(folder, name)
 		}
@@ -140,10 +140,10 @@ func (p *program) readCapture(file string) ([]capture.Request, error) {
 }
 
 // choose takes the request that is asked about out of a HAR's many.
-func choose(c *config.Config, flags *explainFlags, requests []capture.Request) (capture.Request, error) {
+func choose(c *config.Config, flags *explainFlags, requests []requestdump.Request) (requestdump.Request, error) {
 	if flags.entry != 0 {
 		if flags.entry < 0 || flags.entry > len(requests) {
-			return capture.Request{}, &usageError{fmt.Errorf("--entry must be between 1 and %d, which is how many requests there are", len(requests))}
+			return requestdump.Request{}, &usageError{fmt.Errorf("--entry must be between 1 and %d, which is how many requests there are", len(requests))}
 		}
 		return requests[flags.entry-1], nil
 	}
@@ -158,7 +158,7 @@ func choose(c *config.Config, flags *explainFlags, requests []capture.Request) (
 		}
 	}
 	if len(fits) != 1 {
-		return capture.Request{}, &usageError{fmt.Errorf("of %d requests %d are on a route; --entry says which one, from 1 on", len(requests), len(fits))}
+		return requestdump.Request{}, &usageError{fmt.Errorf("of %d requests %d are on a route; --entry says which one, from 1 on", len(requests), len(fits))}
 	}
 	return requests[fits[0]], nil
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"oncegate/admin/capture"
 	"oncegate/config"
+	"oncegate/delivery/requestdump"
 	"oncegate/proxy"
 	"oncegate/telemetry/outcome"
 	"oncegate/verify"
@@ -21,7 +21,7 @@ type explainer struct {
 	out     io.Writer
 	config  *config.Config
 	route   *config.Route
-	request capture.Request
+	request requestdump.Request
 	proxy.DryRun
 }
 

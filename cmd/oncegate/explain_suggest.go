@@ -10,8 +10,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"oncegate/admin/capture"
 	"oncegate/delivery"
+	"oncegate/delivery/requestdump"
 	"oncegate/keyextract/suggest"
 )
 
@@ -85,13 +85,13 @@ func (p *program) readCaptures(paths []string) (all []suggest.Capture, err error
 
 // readCaptureOrBody also takes a file NAME.json that holds a body alone, as
 // providers' dashboards show them.
-func (p *program) readCaptureOrBody(file string) ([]capture.Request, error) {
+func (p *program) readCaptureOrBody(file string) ([]requestdump.Request, error) {
 	requests, err := p.readCapture(file)
-	if !errors.Is(err, capture.ErrFormat) || filepath.Ext(file) != ".json" {
+	if !errors.Is(err, requestdump.ErrFormat) || filepath.Ext(file) != ".json" {
 		return requests, err
 	}
 	body, err := p.readFile(file)
-	return []capture.Request{{Delivery: &delivery.Delivery{Header: http.Header{}, Body: body}}}, err
+	return []requestdump.Request{{Delivery: &delivery.Delivery{Header: http.Header{}, Body: body}}}, err
 }
 
 func filesIn(paths []string) (files []string, err error) {

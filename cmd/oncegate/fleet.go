@@ -30,7 +30,7 @@ func (s *service) record(o *outcome.Outcome) {
 	s.fleet.counter.Count(o)
 }
 
-func (s *service) joinFleet(desk *admin.Desk) {
+func (s *service) joinFleet(desk *admin.Service) {
 	host, _ := os.Hostname() // without one it has a name below
 	s.fleet.Member = fleet.NewMember(desk.Shared(), fleet.MemberOptions{
 		Host: cmp.Or(host, "unnamed"), Version: s.version, Counter: &s.fleet.counter, Log: s.log,

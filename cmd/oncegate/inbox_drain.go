@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 )
 
 func (p *program) inboxDrainCommand() *cobra.Command {
@@ -57,7 +57,7 @@ func (p *program) awaitEmpty(ctx context.Context, flags *deskFlags, scope string
 		case left.Events == left.Dead || left.Draining == nil || time.Now().After(deadline):
 			return fmt.Errorf("the inbox is %s, and not empty: %d accepted, %d running, %d unknown, %d dead; `oncegate claims due` tries accepted "+
 				"events before their time, and `oncegate claims ls --held` lists those that wait for you",
-				wording.InboxState(&left), left.Accepted, left.Running, left.Unknown, left.Dead)
+				display.InboxState(&left), left.Accepted, left.Running, left.Unknown, left.Dead)
 		}
 		select {
 		case <-time.After(min(max(time.Second, 4*time.Since(began)), time.Until(deadline))): // counting a long backlog slows its delivery

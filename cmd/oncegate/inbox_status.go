@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 )
 
 func (p *program) inboxStatusCommand() *cobra.Command {
@@ -45,8 +45,8 @@ func (p *program) printInboxes(inboxes []admin.Inbox, queues []admin.QueueStatus
 		fmt.Fprintln(table, "no route is of mode: inbox, and nothing is stored")
 	}
 	for i := range inboxes {
-		head, row := "INBOX\tSTATE", inboxes[i].Scope+"\t"+wording.InboxState(&inboxes[i])
-		for _, l := range wording.InboxLines(&inboxes[i]) {
+		head, row := "INBOX\tSTATE", inboxes[i].Scope+"\t"+display.InboxState(&inboxes[i])
+		for _, l := range display.InboxLines(&inboxes[i]) {
 			head, row = head+"\t"+strings.ToUpper(l.Label), row+"\t"+l.Count
 		}
 		if i == 0 {
@@ -66,7 +66,7 @@ func (p *program) printInboxes(inboxes []admin.Inbox, queues []admin.QueueStatus
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\n", q.Name, printable(c.Host), c.State, lag, c.InFlight, c.Done, c.Parked, c.Dead, orDash(printable(c.Error)))
 		}
 	}
-	for _, t := range wording.Troubles(inboxes, queues) {
+	for _, t := range display.Troubles(inboxes, queues) {
 		fmt.Fprintf(table, "\n%s.\n  %s.\n", printable(t.Text), t.Advice)
 	}
 	return table.Flush()

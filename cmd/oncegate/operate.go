@@ -18,8 +18,8 @@ import (
 )
 
 // newDesk answers operators straight from a store.
-func newDesk(store lock.Store, catalog lock.Catalog, kept deliverylog.Store, current func() *config.Config) *admin.Desk {
-	return &admin.Desk{
+func newDesk(store lock.Store, catalog lock.Catalog, kept deliverylog.Store, current func() *config.Config) *admin.Service {
+	return &admin.Service{
 		Store: store, Catalog: catalog, Evidence: kept, Namespace: current().Namespace, Config: current,
 		Scopes: func() []admin.Scope { return scopesOf(current()) },
 	}
@@ -73,7 +73,7 @@ func (s *service) openAdmin(c *config.Config) {
 		s.log.Error("there is no operators' token of the state folder's; admin_tokens alone let operators in", "error", err)
 	}
 	s.admin = api.New(api.Options{
-		Desk: desk, Tokens: func() []api.Token { return tokensOf(s.current.Load(), own) },
+		Service: desk, Tokens: func() []api.Token { return tokensOf(s.current.Load(), own) },
 		Refused: s.recorder.Refused, Hosts: hostsOf(c.Admin), Log: s.log,
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 )
 
 func (p *program) receiptVerifyCommand() *cobra.Command {
@@ -50,7 +50,7 @@ prints it; it ends with 1 where it was not. It needs neither configuration nor s
 func (p *program) printReceipt(r *admin.Receipt) error {
 	c := &r.Event.Claim
 	fmt.Fprintf(p.stdout, "The signature holds. At %s the %s store of %s said:\n\n", r.IssuedAt.Format(time.RFC3339), r.Store, c.Namespace)
-	fmt.Fprintf(p.stdout, "event %s of %s: %s\n\n", orDash(printable(c.Key)), c.Scope, wording.Verdict(c))
+	fmt.Fprintf(p.stdout, "event %s of %s: %s\n\n", orDash(printable(c.Key)), c.Scope, display.Verdict(c))
 	for _, fact := range [][2]string{
 		{"first delivery", c.FirstSeen.Format(time.RFC3339)}, {"last change", c.Changed.Format(time.RFC3339)}, {"reason", c.Reason},
 		{"deliveries", number(c.Deliveries)}, {"attempts", number(c.Attempt)}, {"stored answer", number(c.AnswerStatus)},

@@ -11,7 +11,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/dashboard"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/internal/strictyaml"
 )
 
@@ -58,8 +58,8 @@ currency. It counts as the metrics do, from a full hour on, five seconds behind.
 }
 
 func printFigures(w io.Writer, r *admin.Report) error {
-	text := wording.Period(r) + "\n"
-	for _, section := range wording.Sections(r) {
+	text := display.Period(r) + "\n"
+	for _, section := range display.Sections(r) {
 		text += "\n" + section.Title + "\n"
 		for _, l := range section.Lines {
 			if l.Money != "" {

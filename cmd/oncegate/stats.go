@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/internal/strictyaml"
 	"oncegate/lock"
 )
@@ -56,7 +56,7 @@ written a second behind.`,
 
 func printStats(w io.Writer, s *admin.Stats) error {
 	if !s.Evidence {
-		fmt.Fprintln(w, wording.NoEvidence(s.EvidenceError))
+		fmt.Fprintln(w, display.NoEvidence(s.EvidenceError))
 	} else {
 		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "ROUTE\tPROVIDER\tDELIVERIES\tFIRST\tDUPLICATES\tLATE\tDUPLICATE RATIO")

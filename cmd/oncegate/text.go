@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode"
 
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/config"
 )
 
@@ -42,14 +42,14 @@ func printable(s string) string {
 	}, s)
 }
 
-func shortened(s string, limit int) string { return wording.Shortened(s, limit) }
+func shortened(s string, limit int) string { return display.Shortened(s, limit) }
 
 // since writes a moment as people say it.
 func since(at time.Time) string { return ago(time.Since(at)) }
 
 func ago(age time.Duration) string { return span(age) + " ago" }
 
-func span(d time.Duration) string { return wording.Span(d) }
+func span(d time.Duration) string { return display.Span(d) }
 
 // count writes a number of things.
 func count(n int, thing string) string {

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/wording"
+	"oncegate/admin/display"
 	"oncegate/telemetry/deliverylog"
 )
 
 // printTimeline prints the deliveries and decisions, one line each.
 func printTimeline(w io.Writer, history *admin.History) error {
 	if !history.Evidence {
-		_, err := fmt.Fprintf(w, "\n  %s\n", wording.NoEvidence(history.EvidenceError))
+		_, err := fmt.Fprintf(w, "\n  %s\n", display.NoEvidence(history.EvidenceError))
 		return err
 	}
 	if len(history.Timeline) == 0 {
@@ -25,8 +25,8 @@ func printTimeline(w io.Writer, history *admin.History) error {
 	fmt.Fprintln(w)
 	table := tabwriter.NewWriter(w, 2, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "  TIME (UTC)\tCOUNT\tRESULT\tSTATUS\tATTEMPT\tTOOK\tFROM\tMORE")
-	for _, m := range wording.Timeline(history) {
-		at, remarks := m.At.UTC().Format("2006-01-02 15:04:05.000"), orDash(printable(wording.Remarks(&m)))
+	for _, m := range display.Timeline(history) {
+		at, remarks := m.At.UTC().Format("2006-01-02 15:04:05.000"), orDash(printable(display.Remarks(&m)))
 		if m.Kind != "delivery" {
 			fmt.Fprintf(table, "  %s\t%s\t%s\t\t\t\t\t%s\n", at, number(m.Count), printable(m.Result), remarks)
 			continue

@@ -44,7 +44,7 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	flags := configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
 	look, cancel := context.WithTimeout(ctx, commandTime)
 	defer cancel()
-	err := p.withOwnDesk(look, &flags, func(look context.Context, d *admin.Desk) error {
+	err := p.withOwnDesk(look, &flags, func(look context.Context, d *admin.Service) error {
 		inboxes, err := d.Inboxes(look)
 		looked = err == nil
 		if !looked {
@@ -76,7 +76,7 @@ func (p *program) undo(ctx context.Context, force bool) error {
 
 // endDrains spares the next oncegate on this store those of this one, also of routes that are no
 // inboxes any more.
-func endDrains(ctx context.Context, d *admin.Desk) error {
+func endDrains(ctx context.Context, d *admin.Service) error {
 	for _, r := range d.Settings().Routes {
 		on, err := inbox.Switches(ctx, d.Shared(), r.Scope)
 		if on[inbox.Drain] != nil {

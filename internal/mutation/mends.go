@@ -608,7 +608,7 @@ var Mends = []Mend{
 		`"0-.,$€£ "`, `"0"`}}}},
 	{"./proxy", "TestRerunOfABatch", Mutation{"a batch is run again for each of its events", []Edit{{"admin/bulk.go",
 		`range events {`, `range events[:0] {`}}}},
-	{"./admin/capture", "TestRead", Mutation{"a pasted command is nested without an end", []Edit{{"admin/capture/words.go",
+	{"./delivery/requestdump", "TestRead", Mutation{"a pasted command is nested without an end", []Edit{{"delivery/requestdump/words.go",
 		`shallow{strings.NewReader(text)}`, `strings.NewReader(text)`}}}},
 	{"./config", "TestStarvingScopes", Mutation{"an observed route hides a shared scope", []Edit{{"config/scopes.go",
 		"if r.Mode == ModeEnforce {\n\t\t\t\tfirst", "if false {\n\t\t\t\tfirst"}}}},

@@ -1,4 +1,4 @@
-package capture_test
+package requestdump_test
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/admin/capture"
+	"oncegate/delivery/requestdump"
 )
 
 func files(name string) ([]byte, error) {
@@ -21,7 +21,7 @@ func files(name string) ([]byte, error) {
 }
 
 // show writes a request in one line, with the headers that were asked for.
-func show(r capture.Request) string {
+func show(r requestdump.Request) string {
 	d := r.Delivery
 	text := fmt.Sprintf("%s %s @%s %q", d.Method, d.Target, d.Host, d.Body)
 	for _, name := range slices.Sorted(maps.Keys(d.Header)) {
@@ -60,7 +60,7 @@ func TestRead(t *testing.T) {
 		{"curl, no body", "curl 'http://h/x?challenge=1'", `GET /x?challenge=1 @h ""`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			requests, err := capture.Read([]byte(c.text), capture.Options{ReadFile: files})
+			requests, err := requestdump.Read([]byte(c.text), requestdump.Options{ReadFile: files})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -103,17 +103,17 @@ func TestReadFindsNoRequest(t *testing.T) {
 	} {
 		t.Run("no request: "+name, func(t *testing.T) { testNoRequest(t, text) })
 	}
-	if _, err := capture.Read([]byte("curl h -d @other.json"), capture.Options{ReadFile: files}); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := requestdump.Read([]byte("curl h -d @other.json"), requestdump.Options{ReadFile: files}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a file that isn't there: %v", err)
 	}
-	if _, err := capture.Read([]byte("curl h -d @body.json"), capture.Options{}); !errors.Is(err, capture.ErrFormat) {
+	if _, err := requestdump.Read([]byte("curl h -d @body.json"), requestdump.Options{}); !errors.Is(err, requestdump.ErrFormat) {
 		t.Errorf("a file that may not be read: %v", err)
 	}
 }
 
 func testNoRequest(t *testing.T, text string) {
-	requests, err := capture.Read([]byte(text), capture.Options{ReadFile: files})
-	if !errors.Is(err, capture.ErrFormat) {
+	requests, err := requestdump.Read([]byte(text), requestdump.Options{ReadFile: files})
+	if !errors.Is(err, requestdump.ErrFormat) {
 		t.Errorf("%v, %v", requests, err)
 	}
 }
@@ -129,8 +129,8 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		began := time.Now()
-		requests, err := capture.Read(text, capture.Options{})
-		if err != nil && !errors.Is(err, capture.ErrFormat) {
+		requests, err := requestdump.Read(text, requestdump.Options{})
+		if err != nil && !errors.Is(err, requestdump.ErrFormat) {
 			t.Fatalf("%v", err)
 		}
 		for _, r := range requests {

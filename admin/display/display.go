@@ -1,8 +1,8 @@
-// Package wording says what package operate knows in English. The terminal, the page and
-// the mail take their sentences and their columns from here, so that they can't disagree.
+// Package display formats the results of package admin as English sentences and table
+// columns. The command line, the dashboard and email reports share it, so that they agree.
 //
-// All of it is plain text that may hold what a sender chose: whoever shows it escapes it.
-package wording
+// All output is plain text that may contain data chosen by a sender. Callers must escape it.
+package display
 
 import (
 	"fmt"

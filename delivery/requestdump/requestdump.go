@@ -1,7 +1,7 @@
-// Package capture reads a request that somebody kept: as raw HTTP, as a curl
-// command, or in a HAR file, as browsers and webhook inspectors write them.
+// Package requestdump parses a saved HTTP request. It accepts raw HTTP, a curl command, or a
+// HAR file as written by browsers and webhook inspectors.
 //
-//	requests, err := capture.Read(text, capture.Options{})
+//	requests, err := requestdump.Read(text, requestdump.Options{})
 //	...
 //	requests[0].Delivery // not yet with a time of arrival
 //
@@ -9,7 +9,7 @@
 // and tools write bodies anew. Where a form is known to lose bytes, a Request
 // says so in its Doubts, since a signature may then not fit although the
 // delivery was genuine.
-package capture
+package requestdump
 
 import (
 	"bytes"
