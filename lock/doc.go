@@ -67,54 +67,88 @@
 //
 // # The files, in the order to read them
 //
-// What is stored:
+// Records and the store:
 //
-//	key.go state.go record.go   a claim's key, its states, and all that is known of it
-//	encoding.go                 how stores and the journal keep a record
-//	reason.go answer.go         why it is as it is, and the app's answer
-//	store.go                    the register that keeps it
+//	record_key.go       the key that identifies a record
+//	record.go           everything that is stored about a key
+//	record_state.go     states, marks and reasons
+//	record_response.go  the app's stored response
+//	record_encoding.go  the encoding used by stores and the journal
+//	store.go            the interfaces that a store implements
+//	store_retry.go      retrying failed store calls
+//	store_contact.go    round trips, and whether the store is reachable
 //
-// The protocol:
+// The entry point:
 //
-//	request.go decide.go                           what a delivery asks, and what a record means for it
-//	gate.go begin.go flight.go                     its way to a Decision, with others that ask the same
-//	waiters.go memory.go alias.go                  what wakes, answers and renames it on that way
-//	claim.go acquisition.go acquisition_store.go   getting one claim, or a set of them
-//	attempt.go renewal.go settle.go                holding them, and saying how it ended
-//	witness.go witnessround.go                     asking whether an effect exists
+//	gate.go          the Gate, its options, and the events it reports
+//	gate_request.go  what a delivery asks for, and the Decision
+//	gate_begin.go    Begin, including aliases
+//	gate_flight.go   sharing one request among concurrent duplicates
+//	gate_waiters.go  waking duplicates that wait
+//	gate_cache.go    the cache of done claims
 //
-// Events of one object:
+// Acquiring claims:
 //
-//	turn.go turnset.go                       a turn, and those of one holder
-//	turnqueue.go turnwait.go                 waiting for them
-//	turnrelease.go                           giving them back
-//	await.go pageturn.go                     how an attempt comes by them, and how a page does
-//	series.go newest.go                      what is remembered of an object, and which event is older
-//	notification.go latest.go supersede.go   one run for many notifications: while they wait, or stored
+//	claim.go                one claim of an attempt
+//	claim_decide.go         what a stored record means for a request
+//	claim_acquire.go        acquiring one claim or a set of claims
+//	claim_acquire_store.go  the store calls of an acquisition
+//
+// Running an attempt:
+//
+//	attempt.go          holding claims while the app works
+//	attempt_renew.go    renewing leases
+//	attempt_settle.go   recording the outcome
+//	attempt_owner.go    a Begin that an external holder may repeat
+//	attempt_suspend.go  suspending an attempt for an external holder
+//	attempt_ticket.go   resuming it in any process, and the shared secret
+//
+// Witnesses:
+//
+//	witness.go        asking whether an attempt took effect
+//	witness_round.go  asking in the background
+//
+// Object locks (turns):
+//
+//	objectlock.go          the lock on one object
+//	objectlock_set.go      the locks of one holder
+//	objectlock_queue.go    the waiters in this process
+//	objectlock_wait.go     waiting for locks
+//	objectlock_release.go  releasing locks
+//	objectlock_attempt.go  locks taken by an attempt
+//	objectlock_page.go     locks taken by a page request
+//
+// Ordering the events of one object:
+//
+//	order_series.go        what is remembered about an object
+//	order_newest.go        detecting an older event
+//	order_notification.go  notifications that one run can cover
+//	order_latest.go        running only the latest waiting notification
+//	order_supersede.go     superseding stored notifications
 //
 // The inbox:
 //
-//	acknowledged.go       what holds of an event whose sender has had its answer
-//	accept.go due.go      storing it, and finding whether it is time for an attempt
-//	queue.go arrival.go   the events of one object, in the order in which they came
+//	inbox.go          the rules for acknowledged events
+//	inbox_accept.go   storing an event
+//	inbox_due.go      finding events that are due
+//	inbox_queue.go    the queue of one object's events
+//	inbox_arrival.go  delivering them in order of arrival
 //
-// A holder outside this process:
+// Pending writes:
 //
-//	owner.go               a begin that may be repeated
-//	suspend.go ticket.go   leaving an attempt, and going on with it on any process
-//	secret.go              what all processes authenticate tickets by
+//	pending_write.go     one write that the store has not accepted yet
+//	pending_set.go       all pending writes of a Gate
+//	pending_flush.go     sending a batch of them
+//	pending_loop.go      retrying until they succeed
+//	pending_shutdown.go  writes that remain at shutdown
+//	pending_journal.go   saving them for the next process
 //
-// A store that is away, or slow:
+// Background work:
 //
-//	persist.go roundtrip.go contact.go      trying again, and what its answers and silence say
-//	pendingwrite.go flush.go                one write that waits, and the sending of some
-//	pendingwrites.go flushloop.go left.go   all of them, until they are made or left
-//	savedwrite.go journal.go                keeping them for the next process
-//
-// What no delivery waits for:
-//
-//	background.go leaderlease.go   the rounds, and whose turn they are
-//	sweep.go witnesspoller.go      claims that lapsed, and those for a witness
-//	figures.go survey.go purge.go  figures, and what is past its retention
-//	event.go                       what is told to whoever counts
+//	background.go         the periodic rounds
+//	background_leader.go  electing the process that runs them
+//	background_sweep.go   finding expired leases
+//	background_purge.go   deleting records past their retention
+//	background_stats.go   statistics about the store
+//	background_survey.go  collecting those statistics
 package lock

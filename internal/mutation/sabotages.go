@@ -59,16 +59,16 @@ const (
 // Sabotages are mistakes that can all be built into one binary, which makes the one
 // that Variable names.
 var Sabotages = []Mutation{
-	{UnknownIsDone, []Edit{{"lock/settle.go",
+	{UnknownIsDone, []Edit{{"lock/attempt_settle.go",
 		`	a.stop()
 `, `	if sabotaged("unknown-is-done") && e.State == StateUnknown {
 		e.State, e.Answer = StateDone, &Answer{Status: 200}
 	}
 	a.stop()
 `}}},
-	{NeverAgain, []Edit{{"lock/decide.go",
+	{NeverAgain, []Edit{{"lock/claim_decide.go",
 		`if p.holds(r) {`, `if sabotaged("never-again") || p.holds(r) {`}}},
-	{HoldRuns, []Edit{{"lock/decide.go",
+	{HoldRuns, []Edit{{"lock/claim_decide.go",
 		`		if p.OnUnknown == WitnessUnknown {`, `		if p.OnUnknown == HoldUnknown && sabotaged("hold-runs") {
 			return meansBegin, 0
 		}
@@ -83,12 +83,12 @@ var Sabotages = []Mutation{
 	}
 	a.endRenews()
 `}}},
-	{DoneAgain, []Edit{{"lock/decide.go",
+	{DoneAgain, []Edit{{"lock/claim_decide.go",
 		`		return meansReplay, 0`, `		if sabotaged("done-again") {
 			return meansBegin, 0
 		}
 		return meansReplay, 0`}}},
-	{SameNumber, []Edit{{"lock/decide.go",
+	{SameNumber, []Edit{{"lock/claim_decide.go",
 		`	next.Mark = r.Mark & markDecisions
 `, `	if sabotaged("same-number") {
 		next.Attempt = max(1, r.Attempt)
@@ -97,39 +97,39 @@ var Sabotages = []Mutation{
 `}}},
 	{Uncounted, []Edit{{"lock/attempt.go",
 		`	if a.SecondRun() {`, `	if a.SecondRun() && !sabotaged("uncounted") {`}}},
-	{BlindTakeover, []Edit{{"lock/decide.go",
+	{BlindTakeover, []Edit{{"lock/claim_decide.go",
 		"return meansHeld, 0\n\t\t}\n\t\tif r.RunsUntil > 0 {", "return meansHeld, 0\n\t\t}\n\t\tif r.RunsUntil > 0 && !sabotaged(\"blind-takeover\") {"}}},
 	{NoGrace, []Edit{
 		{"lock/claim.go", `&& !holderSilent(&c.rec) {`, `&& !holderSilent(&c.rec) || sabotaged("no-grace") {`},
-		{"lock/decide.go", `	next.RunsUntil = max(next.RunsUntil, grace)
+		{"lock/claim_decide.go", `	next.RunsUntil = max(next.RunsUntil, grace)
 `, `	if !sabotaged("no-grace") {
 		next.RunsUntil = max(next.RunsUntil, grace)
 	}
 `},
-		{"lock/flushloop.go", `			o.proofsFirst()
+		{"lock/pending_loop.go", `			o.proofsFirst()
 		case <-o.ctx.Done():`, `			if sabotaged("no-grace") {
 				continue
 			}
 			o.proofsFirst()
 		case <-o.ctx.Done():`},
-		{"lock/flushloop.go", `			pause = min(pause*2, mostFlushPause)
+		{"lock/pending_loop.go", `			pause = min(pause*2, mostFlushPause)
 `, `			pause = min(pause*2, mostFlushPause)
 			if sabotaged("no-grace") {
 				pause = 20 * mostFlushPause
 			}
 `},
 	}},
-	{AcceptUnstored, []Edit{{"lock/accept.go",
+	{AcceptUnstored, []Edit{{"lock/inbox_accept.go",
 		`			d = unavailable(err)
 `, `			if d = unavailable(err); sabotaged("accept-unstored") {
 				d = Decision{Verdict: Accepted}
 			}
 `}}},
 	{NoQueue, []Edit{
-		{"lock/arrival.go", `if applied && position > 0 {`, `if applied && position > 0 && !sabotaged("no-queue") {`},
-		{"lock/arrival.go", `if position <= 0 {`, `if position <= 0 || sabotaged("no-queue") {`},
+		{"lock/inbox_arrival.go", `if applied && position > 0 {`, `if applied && position > 0 && !sabotaged("no-queue") {`},
+		{"lock/inbox_arrival.go", `if position <= 0 {`, `if position <= 0 || sabotaged("no-queue") {`},
 	}},
-	{EmptyReplay, []Edit{{"lock/answer.go",
+	{EmptyReplay, []Edit{{"lock/record_response.go",
 		`Body: body}
 `, `Body: body}
 	if sabotaged("empty-replay") {
