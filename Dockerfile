@@ -7,8 +7,6 @@
 # the builder is told one time for all files (buildah's --timestamp, BuildKit's
 # SOURCE_DATE_EPOCH with rewrite-timestamp). It runs on the builder's own
 # platform and cross-compiles: --platform linux/amd64,linux/arm64.
-#
-# With --target oncegate-consume it is the same with the clients of Kafka, SQS and RabbitMQ.
 
 ARG GO_IMAGE=golang:1.26
 FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS files
@@ -23,13 +21,7 @@ WORKDIR /src
 COPY . .
 RUN GOOS=$TARGETOS GOARCH=$TARGETARCH sh scripts/build /out/oncegate
 
-FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS build-consume
-ARG TARGETOS TARGETARCH VERSION GOPROXY
-WORKDIR /src
-COPY . .
-RUN GOOS=$TARGETOS GOARCH=$TARGETARCH sh scripts/build /out/oncegate brokers
-
-FROM scratch AS runtime
+FROM scratch
 ARG VERSION
 ARG REVISION
 LABEL org.opencontainers.image.title="oncegate" \
@@ -41,6 +33,7 @@ COPY --from=files /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certifica
 # For the images of Laravel's workers to copy.
 COPY --from=files /out/php /usr/share/oncegate
 COPY --from=files --chown=65532:65532 /out/state /var/lib/oncegate
+COPY --from=build /out/oncegate /usr/bin/oncegate
 # 127.0.0.1 would be out of reach for everybody else. The operators' listener
 # stays there. There is no /tmp: SQLite, which sorts what is large in a file, does
 # it in the one folder that can be written to.
@@ -56,10 +49,3 @@ EXPOSE 8080 9180
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s CMD ["/usr/bin/oncegate", "healthcheck"]
 ENTRYPOINT ["/usr/bin/oncegate"]
 CMD ["serve", "--config", "/etc/oncegate/oncegate.yaml"]
-
-FROM runtime AS oncegate-consume
-COPY --from=build-consume /out/oncegate /usr/bin/oncegate
-
-# The last is the default.
-FROM runtime AS oncegate
-COPY --from=build /out/oncegate /usr/bin/oncegate

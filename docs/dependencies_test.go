@@ -117,7 +117,7 @@ func importedModules(t *testing.T) map[string]bool {
 			Main bool
 		}
 	}
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-tags=brokers", "-deps", "-json=ImportPath,Imports,Module", "./cmd/oncegate")
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-deps", "-json=ImportPath,Imports,Module", "./cmd/oncegate")
 	cmd.Dir = ".."
 	cmd.Env = append(os.Environ(), "GOOS=linux")
 	cmd.Stderr = os.Stderr

@@ -44,9 +44,6 @@ func dist(t *testing.T, from, version string, settings []string, prepare ...stri
 	cmd.Dir = tree
 	// As Go does where nobody told it otherwise.
 	cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=auto", "VERSION=v"+version, "SOURCE_DATE_EPOCH=1700000000", "MAKEFLAGS=")
-	if !*wholeRelease {
-		cmd.Env = append(cmd.Env, "BROKERS=no")
-	}
 	cmd.Env = append(cmd.Env, settings...)
 	run(t, cmd)
 	return tree + "/dist"

@@ -1,5 +1,3 @@
-//go:build brokers
-
 package main
 
 import (
@@ -10,7 +8,7 @@ import (
 	"oncegate/queue/consume/sqssource"
 )
 
-// brokers are those of oncegate-consume.
+// brokers returns the driver for each kind of broker, by its name in the configuration.
 func brokers() map[string]consume.Driver {
 	return map[string]consume.Driver{
 		"kafka": kafkasource.Driver(), "sqs": sqssource.Driver(), "redis": redissource.Driver(), "rabbitmq": amqpsource.Driver(),

@@ -14,8 +14,7 @@ func (p *program) consumeCommand() *cobra.Command {
 claim, POST, settle, and only then commit, acknowledge or delete. It is serve without
 the public listener; serve consumes too, unless it is told --no-queues.
 
-Redis Streams are built in. Kafka, SQS and RabbitMQ take oncegate-consume, which is
-this program with their clients. See docs/consume.md.`,
+It supports Kafka, SQS, RabbitMQ and Redis Streams. See docs/consume.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.serve(cmd.Context(), p.find(flags.options(p.env)), role)

@@ -11,21 +11,10 @@ import (
 	"oncegate/queue/consume"
 )
 
-func lackingClient(c *config.Config) error {
-	for _, q := range c.Queues {
-		if _, ok := brokers()[q.Provider]; !ok {
-			return fmt.Errorf("queue %s: this build has no client for %s: run oncegate-consume in its place (docs/consume.md), or beside serve --no-queues", q.Name, q.Provider)
-		}
-	}
-	return nil
-}
-
 // checkQueues may ask each broker what a consumer asks it before it receives.
 func checkQueues(ctx context.Context, c *config.Config, askBrokers bool) (warnings []string, unfit error) {
-	if err := lackingClient(c); err != nil && !askBrokers {
-		return []string{err.Error()}, nil
-	} else if err != nil || !askBrokers {
-		return nil, err
+	if !askBrokers {
+		return nil, nil
 	}
 	for _, q := range c.Queues {
 		ctx, cancel := context.WithTimeout(ctx, consume.BrokerTimeout)

@@ -29,7 +29,7 @@ func (r role) queuesOf(c *config.Config) ([]*config.Queue, error) {
 	case r.noSenders && len(c.Queues) == 0:
 		return nil, errors.New("the configuration has no queues; docs/consume.md shows how to name one")
 	}
-	return c.Queues, lackingClient(c)
+	return c.Queues, nil
 }
 
 // An idleListener is the public listener of a process that has none.

@@ -28,8 +28,6 @@ type Binary struct {
 	Mutations []mutation.Mutation
 	// Tree is another tree to build it from.
 	Tree string
-	// Tags are build tags, with commas between them.
-	Tags string
 
 	once sync.Once
 	dir  string
@@ -77,7 +75,7 @@ func (b *Binary) build() (err error) {
 	if err != nil {
 		return fmt.Errorf("go list -m oncegate: %w", err)
 	}
-	cmd := exec.Command("go", "build", "-tags="+b.Tags, "-ldflags=-s -w", "-o", b.dir+"/oncegate", "./cmd/oncegate")
+	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", b.dir+"/oncegate", "./cmd/oncegate")
 	cmd.Dir = cmp.Or(b.Tree, strings.TrimSpace(string(root)))
 	if b.Mutations != nil {
 		overlay, err := mutation.Overlay(cmd.Dir, b.dir, b.Mutations...)

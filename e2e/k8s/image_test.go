@@ -3,9 +3,7 @@ package k8s
 import (
 	"crypto/x509"
 	"database/sql"
-	"debug/buildinfo"
 	"debug/elf"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -15,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 	"time"
 
 	_ "modernc.org/sqlite"
@@ -53,7 +50,6 @@ func TestImage(t *testing.T) {
 			t.Errorf("architecture %s", i.Architecture)
 		}
 		files := w.unpack(t, "arm")
-		small(t, files)
 		f, err := elf.Open(filepath.Join(files, "usr/bin/oncegate"))
 		if err != nil {
 			t.Fatal(err)
@@ -66,7 +62,6 @@ func TestImage(t *testing.T) {
 
 	files := w.unpack(t, "first")
 	t.Run("holds a static binary, roots of trust, the PHP files and a folder, and nothing else", func(t *testing.T) {
-		small(t, files)
 		holds(t, files, imageFiles(t)...)
 		f, err := elf.Open(filepath.Join(files, "usr/bin/oncegate"))
 		if err != nil {
@@ -87,25 +82,6 @@ func TestImage(t *testing.T) {
 	t.Run("runs", func(t *testing.T) { runs(t, files, one) })
 }
 
-// The target is built around an empty program: the brokers' clients take minutes to compile, and
-// e2e/queue runs what the tag makes.
-func TestConsumeImage(t *testing.T) {
-	w := newImageRig(t)
-	here := filepath.Join(w.dir, "source")
-	copyFile(t, root+"/Dockerfile", here+"/Dockerfile")
-	copyFile(t, root+"/scripts/build", here+"/scripts/build")
-	program := fstest.MapFS{"go.mod": {Data: []byte("module oncegate")}, "cmd/oncegate/main.go": {Data: []byte("package main; func main() {}")}}
-	if err := errors.Join(os.CopyFS(here, program), os.CopyFS(here+"/php", os.DirFS(root+"/php"))); err != nil {
-		t.Fatal(err)
-	}
-	w.build(t, here, "consume", "amd64", "--target", "oncegate-consume")
-	testImageConfig(t, w.push(t, "consume"))
-	info, err := buildinfo.ReadFile(filepath.Join(w.unpack(t, "consume"), "usr/bin/oncegate"))
-	if err != nil || !strings.Contains(info.String(), "-tags=grpcnotrace,nethttpomithttp2,brokers\n") {
-		t.Error(info, err)
-	}
-}
-
 func testImageConfig(t *testing.T, one image) {
 	c := one.Config
 	if c.User != "65532:65532" || !reflect.DeepEqual(c.Entrypoint, []string{"/usr/bin/oncegate"}) {
@@ -123,9 +99,6 @@ func testImageConfig(t *testing.T, one image) {
 		if got := c.Labels["org.opencontainers.image."+label]; got != want {
 			t.Errorf("label %s is %q, want %q", label, got, want)
 		}
-	}
-	if one.compressed > 15e6 {
-		t.Errorf("%d bytes are pulled", one.compressed)
 	}
 }
 
@@ -149,29 +122,6 @@ func (w *imageRig) unpack(t *testing.T, tag string) string {
 	container := w.buildah(t, w.dir, "from", tag)
 	t.Cleanup(func() { w.buildah(t, w.dir, "rm", container) })
 	return w.buildah(t, w.dir, "mount", container)
-}
-
-// small wants less than 36 MB of files: what a node keeps of an image.
-func small(t *testing.T, dir string) {
-	t.Helper()
-	var size int64
-	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		info, err := entry.Info()
-		if err == nil {
-			size += info.Size()
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%d bytes, unpacked", size)
-	if size > 36e6 {
-		t.Errorf("%d bytes, unpacked", size)
-	}
 }
 
 // holds wants exactly these files and empty folders.

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	binary  = harness.Binary{Tags: "brokers"}
+	binary  harness.Binary
 	servers testenv.Set
 )
 
