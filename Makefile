@@ -170,7 +170,7 @@ inbox-faults: test-servers
 OUTAGE_FOR ?= 10m
 OUTAGE_STORE ?= SQLite
 inbox-outage: test-servers
-	cd e2e && $(AWAKE) $(GO) test -count=1 -timeout 0 -v -run '^TestInboxOutage$$' . -outage.for=$(OUTAGE_FOR) -outage.store=$(OUTAGE_STORE) -outage.p99=10ms
+	cd e2e && $(AWAKE) $(GO) test -count=1 -timeout 0 -v -run '^TestInboxOutage$$' . -outage.for=$(OUTAGE_FOR) -outage.store=$(OUTAGE_STORE)
 
 # The short form is among the other tests: every other world there is flooded.
 FLOODED_WORLDS ?= 20

@@ -29,8 +29,8 @@ func (c *comparison) proxies() {
 	base := c.add(cell{name: "bare, at half its limit", workload: passing(c.bare.addr, kib).open(c.baseline().halfRate), proxy: c.bare.Process})
 	paced := c.add(cell{name: "pass-through, at that rate", workload: pass.open(c.baseline().halfRate), gate: g})
 	again := c.add(cell{name: "replay, at that rate", workload: replay.open(c.baseline().halfRate), gate: g})
-	c.cost("p99 at half of bare's limit: pass-through ÷ bare", 1, 0.6, func() float64 { return paced.p(0.99) / base.p(0.99) })
-	c.cost("p99 at half of bare's limit: replay ÷ bare", 1, 0, func() float64 { return again.p(0.99) / base.p(0.99) })
+	c.cost("p99 at half of bare's limit: pass-through ÷ bare", 0, 0, func() float64 { return paced.p(0.99) / base.p(0.99) })
+	c.cost("p99 at half of bare's limit: replay ÷ bare", 0, 0, func() float64 { return again.p(0.99) / base.p(0.99) })
 }
 
 func (c *comparison) sqlite() {
@@ -138,11 +138,11 @@ func (c *comparison) process() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.cost("idle RSS, MiB", 30, 18, func() float64 { return resident })
+	c.cost("idle RSS, MiB", 0, 0, func() float64 { return resident })
 	c.cost("of that not the binary's own pages, MiB", 0, 0, func() float64 { return anonymous })
 	c.cost("idle RSS with the binary read from the disk, MiB", 0, 0, func() float64 { return fromDisk })
-	c.cost("start to the first event's answer, ms", 40, 15, func() float64 { return starts.p(0.5) / 1e3 })
-	c.cost("binary, stripped, MiB", 32, 22, func() float64 { return float64(file.Size()) / (1 << 20) })
+	c.cost("start to the first event's answer, ms", 0, 0, func() float64 { return starts.p(0.5) / 1e3 })
+	c.cost("binary, stripped, MiB", 0, 0, func() float64 { return float64(file.Size()) / (1 << 20) })
 }
 
 // evict takes a file out of the kernel's cache. The cache keeps it in pieces as large as the

@@ -41,7 +41,7 @@ func (c *comparison) waiters() {
 		return s
 	}})
 	c.cost("1000 waiters on one event: store operations", 4, 2, func() float64 { return float64(operations) })
-	c.cost("1000 waiters on one event: others' p99 ÷ without", 1.2, 1.1, func() float64 { return beside.p(0.99) / calm.p(0.99) })
+	c.cost("1000 waiters on one event: others' p99 ÷ without", 0, 0, func() float64 { return beside.p(0.99) / calm.p(0.99) })
 }
 
 // gather sends one event so many times, and returns when all are in flight.

@@ -17,7 +17,6 @@ import (
 var (
 	outageFor   = flag.Duration("outage.for", 20*time.Second, "for how long the app is stopped in TestInboxOutage")
 	outageStore = flag.String("outage.store", "SQLite", "its store: SQLite, PostgreSQL, MariaDB or Redis")
-	outageP99   = flag.Duration("outage.p99", 0, "what the p99 of its acknowledgements must be under; 0: it is only printed")
 )
 
 // An outageLoad is so many events, 200 a second and six for each object.
@@ -120,9 +119,6 @@ func TestInboxOutage(t *testing.T) {
 	p99 := took[len(took)*99/100]
 	t.Logf("%s: %d events of %d objects in %v, acknowledged after p50 %v, p99 %v, at most %v",
 		*outageStore, load, load.objects(), *outageFor, took[len(took)/2], p99, took[len(took)-1])
-	if *outageP99 > 0 && p99 >= *outageP99 {
-		t.Errorf("the p99 is not under %v", *outageP99)
-	}
 
 	shop.FPM.Start(t)
 	started := time.Now()

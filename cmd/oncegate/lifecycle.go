@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -64,9 +63,6 @@ func (p *program) serve(ctx context.Context, o config.Options, role role) error 
 	}
 	if err := s.start(ctx, c); err != nil {
 		return err
-	}
-	if !isSet(p.env, "GOGC") {
-		keepHeadroom(s.shutdown, debug.SetMemoryLimit(-1))
 	}
 	s.watch(o, reload)
 	if err := p.announce(s, c); err != nil {

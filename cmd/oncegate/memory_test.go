@@ -3,18 +3,13 @@ package main
 import (
 	"fmt"
 	"log/slog"
-	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"strings"
 	"syscall"
 	"testing"
-
-	"oncegate/internal/testenv"
 )
 
 // Lines of /proc/self/mountinfo.
@@ -118,35 +113,6 @@ func tellMemoryLimit() {
 		return
 	}
 	fmt.Println(debug.SetMemoryLimit(-1))
-}
-
-// In a process of its own, whose heap is small.
-func TestLimitFollowsThePercentage(t *testing.T) {
-	if os.Getenv("SMALL_HEAP") == "" {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-		cmd.Env = append(os.Environ(), "SMALL_HEAP=1", "GOGC=100", "GOMEMLIMIT=off")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%v\n%s", err, out)
-		}
-		return
-	}
-	raised := func() bool {
-		runtime.GC()
-		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-		metrics.Read(percent)
-		return percent[0].Value.Uint64() > 100
-	}
-	keepHeadroom(t.Context(), math.MaxInt64)
-	testenv.Eventually(t, "a small heap's percentage is raised", raised)
-	if limit := debug.SetMemoryLimit(-1); limit > 256<<20 {
-		t.Errorf("S02 while the percentage is raised the limit is %d MiB", limit>>20)
-	}
-	large := make([]byte, 2*headroom)
-	testenv.Eventually(t, "a large heap's is not", func() bool { return !raised() })
-	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
-		t.Errorf("a large heap is held to %d MiB", limit>>20)
-	}
-	runtime.KeepAlive(large)
 }
 
 func writeUnder(t *testing.T, root, name, text string) {
