@@ -22,7 +22,6 @@ func Failures() []Failure {
 		{ErrNotFound, http.StatusNotFound, "not_found"},
 		{ErrNoRequest, http.StatusNotFound, "no_request"},
 		{ErrNoForwarding, http.StatusConflict, "no_forwarding"},
-		{ErrNoReceiptKey, http.StatusConflict, "no_receipt_key"},
 		{lock.ErrUnfit, http.StatusServiceUnavailable, "unfit"},
 		{lock.ErrUnavailable, http.StatusServiceUnavailable, "unavailable"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout"},

@@ -86,8 +86,6 @@ type topLevel struct {
 	AdminTokens map[string]tokenSpec `yaml:"admin_tokens"`
 	// Keys under which stored answers, kept requests and evidence are encrypted. The first one encrypts, all of them decrypt (see below).
 	EncryptionKeys []keySpec `yaml:"encryption_keys"`
-	// The Ed25519 private key that signs receipts, in PEM, as `openssl genpkey -algorithm ed25519` makes it: file:/path.
-	ReceiptKey *string `yaml:"receipt_key" env:"RECEIPT_KEY"`
 	// A folder of provider files, NAME.yaml each, which routes name as they do the built-in presets (docs/provider-files.md). A relative path counts from this file.
 	ProvidersDir *string `yaml:"providers_dir" env:"PROVIDERS_DIR"`
 	// Provider files within this one, by name. They can have no anchors here, and ${NAME} in them is no variable.

@@ -1,15 +1,12 @@
 package config
 
 import (
-	"crypto/ed25519"
-	"crypto/x509"
-	"encoding/pem"
 	"slices"
 	"strings"
 	"time"
 )
 
-// compilePage reads what the operators' page and receipts need.
+// compilePage reads the dashboard's settings.
 func (l *loader) compilePage(c *Config) {
 	var ok bool
 	if c.AdminURL, ok = ParseOrigin(value(l.top.AdminURL)); !ok && l.top.AdminURL != nil {
@@ -17,27 +14,6 @@ func (l *loader) compilePage(c *Config) {
 	}
 	c.AdminSession = value(l.top.AdminSession)
 	between(l, "admin_session", l.top.AdminSession, time.Second, 30*day)
-	if l.top.ReceiptKey != nil {
-		c.ReceiptKey = l.receiptKey(*l.top.ReceiptKey)
-	}
-}
-
-func (l *loader) receiptKey(text string) ed25519.PrivateKey {
-	if strings.HasPrefix(text, "/") {
-		text = "file:" + text
-	}
-	text = l.secret("receipt_key", text)
-	if text == "" {
-		return nil // which has its fault
-	}
-	if block, _ := pem.Decode([]byte(text)); block != nil {
-		parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-		if key, ok := parsed.(ed25519.PrivateKey); err == nil && ok {
-			return key
-		}
-	}
-	l.fault("receipt_key", "must be file:/path of an Ed25519 private key in PEM; `openssl genpkey -algorithm ed25519` makes one")
-	return nil
 }
 
 func (l *loader) dashboardURL(r *Route, text *string) string {

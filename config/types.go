@@ -1,7 +1,6 @@
 package config
 
 import (
-	"crypto/ed25519"
 	"net/netip"
 	"net/url"
 	"time"
@@ -42,7 +41,6 @@ type Config struct {
 	AdminTokens        []AdminToken  // in the order of their names
 	AdminURL           *url.URL      // scheme and host only; nil where none is configured
 	AdminSession       time.Duration
-	ReceiptKey         ed25519.PrivateKey `json:"-"` // never printed; nil: none
 	// EncryptionKeys: the first one encrypts. None: nothing is encrypted.
 	EncryptionKeys []EncryptionKey
 	LogLevel       string // debug, info, warn, error

@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"crypto/ed25519"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -54,7 +53,7 @@ func newRig(t *testing.T) *rig {
 	t.Cleanup(func() { _ = ev.Close() })
 	r := &rig{log: &bytes.Buffer{}, keys: map[string]lock.Key{}}
 	settings := &config.Config{
-		Routes: []*config.Route{{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce}}, ReceiptKey: ed25519.NewKeyFromSeed(make([]byte, 32)),
+		Routes:   []*config.Route{{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce}},
 		AdminURL: &url.URL{Scheme: "https", Host: "page.example"},
 	}
 	r.service = &admin.Service{

@@ -119,11 +119,6 @@ func (c *Client) Request(ctx context.Context, scope string, digest lock.Digest) 
 	return ask[*admin.Request](ctx, c, pathOf(scope, digest)+"/request")
 }
 
-// Receipt is Service.Receipt.
-func (c *Client) Receipt(ctx context.Context, scope string, digest lock.Digest) (*admin.SignedReceipt, error) {
-	return ask[*admin.SignedReceipt](ctx, c, pathOf(scope, digest)+"/receipt")
-}
-
 // Stats is Service.Stats.
 func (c *Client) Stats(ctx context.Context, within time.Duration) (*admin.Stats, error) {
 	return ask[*admin.Stats](ctx, c, "/v1/stats", parameter{name: "within", value: &within})

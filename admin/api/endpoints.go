@@ -59,9 +59,6 @@ func (s *Server) aboutEvents(in *input) []endpoint {
 		get(claimPath+"/request", "An event's kept request, redacted.", func(ctx context.Context) (*admin.Request, error) {
 			return service.Request(ctx, in.Scope, in.digest)
 		}),
-		get(claimPath+"/receipt", "What is known of an event, signed.", func(ctx context.Context) (*admin.SignedReceipt, error) {
-			return service.Receipt(ctx, in.Scope, in.digest)
-		}),
 		get("/v1/events", "All that is known of the events with one key.", func(ctx context.Context) (Events, error) {
 			if in.Key == "" {
 				return Events{}, wrong("key", "must be given: the event's key")

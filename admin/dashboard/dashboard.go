@@ -105,7 +105,6 @@ func New(o Options) http.Handler {
 	on("GET /waiting", looking, h.waiting)
 	on("GET /search", looking, h.search)
 	on("GET /event", looking, h.event)
-	on("GET /receipt", looking, h.receipt)
 	on("GET /routes", looking, h.routes)
 	on("GET /inbox", looking, h.inbox)
 	on("GET /objects", looking, h.objects)

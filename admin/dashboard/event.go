@@ -3,8 +3,6 @@ package dashboard
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
@@ -31,7 +29,6 @@ type event struct {
 	NoRequest  string
 	LastAnswer *admin.Moment // the app's, where the claim stores none
 	Place      string        // of evidence
-	Signs      bool
 }
 
 func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
@@ -43,7 +40,7 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &event{History: history, Choices: choices(history.Claim), Place: h.Service.EvidencePlace(), Signs: h.Service.Settings().ReceiptKey != nil}
+	e := &event{History: history, Choices: choices(history.Claim), Place: h.Service.EvidencePlace()}
 	if e.Request, err = h.Service.Request(ctx, scope, digest); errors.Is(err, admin.ErrNoRequest) {
 		e.NoRequest = err.Error()
 	} else if err != nil {
@@ -66,19 +63,4 @@ func (h *handler) take(ctx context.Context, v *visit) (*view, error) {
 		return nil, err
 	}
 	return v.redirect(eventURL("/event", scope, digest))
-}
-
-func (h *handler) receipt(ctx context.Context, v *visit) (*view, error) {
-	scope, digest, err := v.claim()
-	if err != nil {
-		return nil, err
-	}
-	receipt, err := h.Service.Receipt(ctx, scope, digest)
-	if err != nil {
-		return nil, err
-	}
-	v.w.Header().Set("Content-Type", "application/jose")
-	v.w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="receipt-%x.jws"`, digest[:6]))
-	_, _ = io.WriteString(v.w, receipt.JWS+"\n") // who asked may be gone
-	return nil, nil
 }

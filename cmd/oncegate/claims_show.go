@@ -17,8 +17,8 @@ import (
 
 type showFlags struct {
 	deskFlags
-	scope                 string
-	body, request, signed bool
+	scope         string
+	body, request bool
 }
 
 func (p *program) claimsShowCommand() *cobra.Command {
@@ -38,21 +38,14 @@ known of it. Bodies are part of it with --body and --request only.`,
 	cmd.Flags().StringVar(&flags.scope, "scope", "", "the claim's `scope`, where several routes know the key")
 	cmd.Flags().BoolVar(&flags.body, "body", false, "the bodies of answers too, as far as they are kept")
 	cmd.Flags().BoolVar(&flags.request, "request", false, "the kept request too, without its credentials and signatures")
-	cmd.Flags().BoolVar(&flags.signed, "signed", false, "print a receipt instead, signed with receipt_key; see oncegate receipt verify")
 	return cmd
 }
 
 func (p *program) showClaim(ctx context.Context, flags *showFlags, key string) error {
-	if flags.signed && (flags.body || flags.request || flags.asJSON) {
-		return &usageError{errors.New("--signed has a form of its own, without bodies: leave out --body, --request and --json")}
-	}
 	return p.withDesk(ctx, &flags.deskFlags, func(ctx context.Context, d desk) error {
 		histories, err := d.ShowKey(ctx, flags.scope, key, flags.body)
-		switch {
-		case err != nil:
+		if err != nil {
 			return fmt.Errorf("event %s: %w; `oncegate claims ls --part TEXT` looks for a part of a key", printable(key), ofDesk(err))
-		case flags.signed && len(histories) > 1:
-			return &usageError{fmt.Errorf("%d scopes know this key; say which with --scope", len(histories))}
 		}
 		for i, history := range histories {
 			if i > 0 && !flags.asJSON {
@@ -66,13 +59,6 @@ func (p *program) showClaim(ctx context.Context, flags *showFlags, key string) e
 
 func (p *program) showEvent(ctx context.Context, d desk, flags *showFlags, history *admin.History) (err error) {
 	c := &history.Claim
-	if flags.signed {
-		receipt, err := d.Receipt(ctx, c.Scope, c.Digest)
-		if err == nil {
-			_, err = fmt.Fprintln(p.stdout, receipt.JWS)
-		}
-		return err
-	}
 	shown := struct {
 		*admin.History
 		Request *admin.Request `json:"request,omitempty"`

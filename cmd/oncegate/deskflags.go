@@ -29,7 +29,6 @@ type desk interface {
 	Stats(ctx context.Context, within time.Duration) (*admin.Stats, error)
 	Report(ctx context.Context, within, bucket time.Duration) (*admin.Report, error)
 	Request(ctx context.Context, scope string, digest lock.Digest) (*admin.Request, error)
-	Receipt(ctx context.Context, scope string, digest lock.Digest) (*admin.SignedReceipt, error)
 	Inboxes(ctx context.Context) ([]admin.Inbox, error)
 	Queues(ctx context.Context) ([]admin.QueueStatus, error)
 	Control(ctx context.Context, c admin.Control) (scope string, err error)

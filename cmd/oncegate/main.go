@@ -81,7 +81,7 @@ func (p *program) root() *cobra.Command {
 		p.serveCommand(), p.demoCommand(), p.checkCommand(), p.sendCommand(), p.explainCommand(), p.providersCommand(),
 		p.consumeCommand(), p.onceCommand(), p.claimsCommand(), p.statsCommand(), p.pruneCommand(), p.doctorCommand(), p.migrateCommand(), p.healthcheckCommand(), p.versionCommand(),
 	)
-	root.AddCommand(p.pageCommand(), p.inboxCommand(), p.attentionCommand(), p.reportCommand(), p.receiptCommand())
+	root.AddCommand(p.pageCommand(), p.inboxCommand(), p.attentionCommand(), p.reportCommand())
 	return root
 }
 
