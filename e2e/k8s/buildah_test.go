@@ -159,9 +159,8 @@ type image struct {
 		Labels                map[string]string
 		Healthcheck           struct{ Test []string }
 	}
-	// Layers are their digests, compressed is what they weigh.
-	layers     []string
-	compressed int64
+	// Layers are the layers' digests.
+	layers []string
 }
 
 // push writes an image out and reads what it consists of.
@@ -181,7 +180,6 @@ func (w *imageRig) push(t *testing.T, tag string) (i image) {
 	readJSON(t, filepath.Join(out, strings.TrimPrefix(manifest.Config.Digest, "sha256:")), &i)
 	for _, layer := range manifest.Layers {
 		i.layers = append(i.layers, layer.Digest)
-		i.compressed += layer.Size
 	}
 	return i
 }
