@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"oncegate/cmd/oncegate/internal/cli"
 	"oncegate/internal/testenv"
 )
 
@@ -36,7 +37,7 @@ func TestLogFormat(t *testing.T) {
 			health := port()
 			ended := make(chan int, 1)
 			go func() {
-				ended <- run(ctx, []string{
+				ended <- cli.Run(ctx, []string{
 					"serve", "--upstream", "http://127.0.0.1:8000", "--route", "stripe=/stripe/webhook",
 					"--state-dir", t.TempDir(), "--listen", port(), "--health", health,
 				}, env, strings.NewReader(""), write, &stated)

@@ -20,7 +20,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"oncegate/cmd/oncegate/internal/demoshop"
+	"oncegate/cmd/oncegate/internal/cli"
+	"oncegate/cmd/oncegate/internal/demo/demoshop"
 	"oncegate/internal/testenv"
 )
 
@@ -61,7 +62,7 @@ func raceInServeAlone() error {
 }
 
 func TestMain(m *testing.M) {
-	testscript.Main(suite{m}, map[string]func(){"oncegate": main, "memorylimit": tellMemoryLimit})
+	testscript.Main(suite{m}, map[string]func(){"oncegate": main})
 }
 
 // TestScripts runs the scripts in testdata/script, each in a folder of its own,
@@ -219,14 +220,6 @@ func get(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 }
 
-// runHere runs a command within the test, for what needs no process of its own.
-func runHere(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
-	t.Helper()
-	var out, errOut strings.Builder
-	code = run(t.Context(), args, env, strings.NewReader(""), &out, &errOut)
-	return code, out.String(), errOut.String()
-}
-
 // binary is this package's command as a program: testscript puts it on the path.
 func binary(t *testing.T) string {
 	t.Helper()
@@ -243,3 +236,32 @@ func writeFile(t *testing.T, name, text string) {
 		t.Fatal(err)
 	}
 }
+
+// followPage runs the first block of a page that has a text in it, as it stands there.
+func followPage(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: follow PAGE TEXT")
+	}
+	page := ts.ReadFile(filepath.Join(ts.Getenv("DOCS"), args[0]))
+	for _, block := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(page, -1) {
+		if strings.Contains(block[1], args[1]) {
+			ts.Check(ts.Exec("bash", "-euo", "pipefail", "-c", block[1]))
+			return
+		}
+	}
+	ts.Fatalf("%s has no block with %q", args[0], args[1])
+}
+
+// runHere runs a command within the test, for what needs no process of its own.
+func runHere(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
+	t.Helper()
+	var out, errOut strings.Builder
+	code = cli.Run(t.Context(), args, env, strings.NewReader(""), &out, &errOut)
+	return code, out.String(), errOut.String()
+}
+
+// Exit codes, as documented in docs/cli.md.
+const (
+	exitDone   = 0
+	exitFailed = 1
+)

@@ -19,7 +19,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/api"
-	"oncegate/cmd/oncegate/internal/demoshop"
+	"oncegate/cmd/oncegate/internal/demo/demoshop"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 )

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/cmd/oncegate/internal/sender"
 	"oncegate/internal/testenv"
 )
 
@@ -42,7 +43,7 @@ func deliverSigned(t *testing.T, addr, body string) {
 		m := hmac.New(sha256.New, []byte("whsec_of_these_tests_only"))
 		fmt.Fprintf(m, "%d.%s", now, body)
 		req.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%x", now, m.Sum(nil)))
-		response, err := newClient(testenv.WaitLimit).Do(req)
+		response, err := sender.NewClient(testenv.WaitLimit).Do(req)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"oncegate/cmd/oncegate/internal/cli"
 )
 
 // TestProviderFilesPage writes the files of docs/provider-files.md, runs its commands,
@@ -37,7 +39,7 @@ func TestProviderFilesPage(t *testing.T) {
 			var piped string
 			for one := range strings.SplitSeq(command[1], " | ") {
 				var out, errOut strings.Builder
-				if code := run(t.Context(), strings.Fields(one)[1:], env, strings.NewReader(piped), &out, &errOut); code != 0 {
+				if code := cli.Run(t.Context(), strings.Fields(one)[1:], env, strings.NewReader(piped), &out, &errOut); code != 0 {
 					t.Fatalf("exit code %d\n%s%s", code, &out, &errOut)
 				}
 				piped = out.String()

@@ -19,10 +19,11 @@ import (
 	"testing"
 	"time"
 
+	"oncegate/cmd/oncegate/internal/sender"
+	"oncegate/cmd/oncegate/internal/stores"
 	"oncegate/config"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/telemetry"
 )
 
 // A slowApp answers when it is let, and tells what has reached it.
@@ -162,20 +163,20 @@ func (s *rig) config(t *testing.T) *config.Config {
 
 // delivers sends one signed delivery of an event, and returns its answer when
 // that is there.
-func (s *rig) delivers(t *testing.T, event string) <-chan answer {
+func (s *rig) delivers(t *testing.T, event string) <-chan sender.Response {
 	t.Helper()
 	target := &url.URL{Scheme: "http", Host: s.url, Path: "/stripe/webhook"}
 	route := s.config(t).Routes[0]
-	sampler, err := newSampler(route, route.Preset.Sample, target, event)
+	samples, err := sender.NewSampler(route, route.Preset.Sample, target, event)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, err := sampler.signed(0, time.Now())
+	d, err := samples.Signed(0, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := make(chan answer, 1)
-	go func() { got <- deliver(context.Background(), newClient(testenv.WaitLimit), target, d) }()
+	got := make(chan sender.Response, 1)
+	go func() { got <- sender.Deliver(context.Background(), sender.NewClient(testenv.WaitLimit), target, d) }()
 	return got
 }
 
@@ -183,7 +184,7 @@ func (s *rig) gets(t *testing.T, path string) <-chan int {
 	t.Helper()
 	got := make(chan int, 1)
 	go func() {
-		response, err := newClient(testenv.WaitLimit).Get("http://" + s.url + path)
+		response, err := sender.NewClient(testenv.WaitLimit).Get("http://" + s.url + path)
 		if err != nil {
 			got <- 0
 			return
@@ -212,7 +213,7 @@ func (s *rig) logsAgain(t *testing.T, text string, times int) {
 
 func (s *rig) probe(t *testing.T, path string) (int, string) {
 	t.Helper()
-	response, err := newClient(testenv.WaitLimit).Get("http://" + s.health + path)
+	response, err := sender.NewClient(testenv.WaitLimit).Get("http://" + s.health + path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +229,7 @@ func (s *rig) probe(t *testing.T, path string) (int, string) {
 func (s *rig) standing(t *testing.T, event string) (r lock.Record) {
 	t.Helper()
 	c := s.config(t)
-	err := withStore(t.Context(), c, func(ctx context.Context, store backend) error {
+	err := stores.WithExisting(t.Context(), c, func(ctx context.Context, store stores.Backend) error {
 		records, err := store.Read(ctx, []lock.Key{lock.KeyOf(c.Namespace, "stripe", event)})
 		if err == nil {
 			r = records[0]
@@ -280,7 +281,7 @@ func TestDrains(t *testing.T) {
 	late := s.gets(t, "/late") // a new connection
 	testenv.Eventually(t, "it is at the app", func() bool { return len(app.arrived) > 0 })
 	close(app.answer)
-	if a := <-delivery; a.status != 200 || a.result != "fresh" {
+	if a := <-delivery; a.Status != 200 || a.Result != "fresh" {
 		t.Errorf("delivery in flight: %+v", a)
 	}
 	if got := <-page; got != 200 {
@@ -307,7 +308,7 @@ func TestDrainDeadline(t *testing.T) {
 	<-app.arrived
 	<-app.arrived
 	s.signal(t, syscall.SIGTERM)
-	if a := <-delivery; a.status < 500 || a.result != "unknown" {
+	if a := <-delivery; a.Status < 500 || a.Result != "unknown" {
 		t.Errorf("delivery that was cut: %+v", a)
 	}
 	if code := s.code(t); code != exitDone {
@@ -380,7 +381,7 @@ func TestLogReaderGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, event := range []string{"evt_1", "evt_2", "evt_3"} {
-		if a := <-s.delivers(t, event); a.status != 200 || a.result != "fresh" {
+		if a := <-s.delivers(t, event); a.Status != 200 || a.Result != "fresh" {
 			t.Errorf("%s: %+v", event, a)
 		}
 	}
@@ -401,7 +402,7 @@ func TestTwoSignalsAtOnce(t *testing.T) {
 	s.signal(t, syscall.SIGTERM)
 	s.logs(t, "stopping")
 	close(app.answer)
-	if a := <-delivery; a.status != 200 || a.result != "fresh" {
+	if a := <-delivery; a.Status != 200 || a.Result != "fresh" {
 		t.Errorf("B67 delivery in flight: %+v", a)
 	}
 	if code := s.code(t); code != exitDone {
@@ -415,14 +416,14 @@ func TestReload(t *testing.T) {
 	app := newSlowApp(t)
 	close(app.answer)
 	s := serveProcess(t, app.URL, "")
-	if a := <-s.delivers(t, "evt_1"); a.result != "fresh" {
+	if a := <-s.delivers(t, "evt_1"); a.Result != "fresh" {
 		t.Fatalf("%+v", a)
 	}
 
 	writeFile(t, s.file, s.text(app.URL, "mode: observe"))
 	s.signal(t, syscall.SIGHUP)
 	s.logs(t, "the configuration was reloaded")
-	if a := <-s.delivers(t, "evt_1"); a.result != "observed" {
+	if a := <-s.delivers(t, "evt_1"); a.Result != "observed" {
 		t.Errorf("after a reload: %+v", a)
 	}
 
@@ -433,7 +434,7 @@ func TestReload(t *testing.T) {
 	writeFile(t, s.file, broken)
 	s.logs(t, "a change of namespace takes a restart")
 	writeFile(t, s.file, s.text(app.URL, "mode: observe"))
-	if a := <-s.delivers(t, "evt_1"); a.result != "observed" {
+	if a := <-s.delivers(t, "evt_1"); a.Result != "observed" {
 		t.Errorf("a configuration that was refused has changed something: %+v", a)
 	}
 	s.signal(t, syscall.SIGTERM)
@@ -458,7 +459,7 @@ func TestReloadKeepsClaims(t *testing.T) {
 			writeFile(t, s.file, strings.Replace(s.text(app.URL, ""), "stripe: {path: /stripe/webhook", step.route, 1))
 			s.logs(t, step.logged)
 		}
-		if a := <-s.delivers(t, "evt_1"); a.result != step.result {
+		if a := <-s.delivers(t, "evt_1"); a.Result != step.result {
 			t.Fatalf("%s: %+v", step.route, a)
 		}
 	}
@@ -478,48 +479,6 @@ func TestRefusedReloadWarnsOfTheRestart(t *testing.T) {
 	}
 }
 
-func TestRefusedScopeHidesNoOtherRoute(t *testing.T) {
-	t.Parallel()
-	with := func(first, second string) *config.Config {
-		const route = "provider: stripe, secrets: whsec_of_these_tests_only"
-		file := t.TempDir() + "/oncegate.yaml"
-		writeFile(t, file, "upstream: http://127.0.0.1:1\nstate_dir: /x\nroutes:\n"+
-			"  a: {path: /a, "+first+route+"}\n  b: {path: /b, "+second+route+"}\n")
-		c, err := config.Load(config.Options{Path: file})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return c
-	}
-	for second, want := range map[string]string{"on_mismatch: run, ": "[b] events", "scope: d, ": "under scope d"} {
-		got := fmt.Sprintln(keepsClaims(with("", ""), with("scope: c, ", second), nil))
-		if !strings.Contains(got, "under scope c") || !strings.Contains(got, want) {
-			t.Errorf("%s%s", second, got)
-		}
-	}
-}
-
-func TestScopesThatMayChange(t *testing.T) {
-	with := func(scope string, mode config.Mode) *config.Config {
-		return &config.Config{Routes: []*config.Route{{Name: "shop", Scope: scope, Mode: mode}}}
-	}
-	waiting := lock.Backlog{Events: 1}
-	for _, c := range []struct {
-		name    string
-		was     config.Mode
-		inbox   telemetry.Inbox // of the new scope
-		refused bool
-	}{
-		{"nothing was claimed", config.ModeObserve, telemetry.Inbox{}, false},
-		{"events wait for a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting}, false},
-		{"events wait, and have one", config.ModeEnforce, telemetry.Inbox{Backlog: waiting, Routed: true}, true},
-	} {
-		if _, err := keepsClaims(with("a", c.was), with("b", config.ModeEnforce), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.refused {
-			t.Errorf("%s: %v", c.name, err)
-		}
-	}
-}
-
 func TestSecretRolledInAFile(t *testing.T) {
 	t.Parallel()
 	t.Run("N44 a secret that is rolled in its file holds without a signal", func(t *testing.T) {
@@ -532,16 +491,16 @@ func TestSecretRolledInAFile(t *testing.T) {
 		writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
 		writeFile(t, s.file, strings.Replace(s.text(app.URL, ""), "whsec_of_these_tests_only", "file:"+secret, 1))
 		s.start(t)
-		if a := <-s.delivers(t, "evt_1"); a.result != "fresh" {
+		if a := <-s.delivers(t, "evt_1"); a.Result != "fresh" {
 			t.Fatalf("%+v", a)
 		}
 		writeFile(t, secret, "whsec_bGFrZSBhbm90aGVyIHNlY3JldCBvZiBuaW5l\n")
 		s.logs(t, "the configuration was reloaded")
-		if a := <-s.delivers(t, "evt_2"); a.result != "fresh" { // signed with the new one
+		if a := <-s.delivers(t, "evt_2"); a.Result != "fresh" { // signed with the new one
 			t.Errorf("%+v", a)
 		}
 		writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
-		if a := <-s.delivers(t, "evt_1"); a.status != 401 && a.result != "replay" { // before or after the next reload
+		if a := <-s.delivers(t, "evt_1"); a.Status != 401 && a.Result != "replay" { // before or after the next reload
 			t.Errorf("%+v", a)
 		}
 	})

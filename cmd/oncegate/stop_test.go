@@ -11,8 +11,9 @@ import (
 	"testing"
 	"time"
 
-	_ "modernc.org/sqlite" // the store's file is locked by somebody else
+	_ "modernc.org/sqlite"
 
+	"oncegate/cmd/oncegate/internal/sender"
 	"oncegate/internal/testenv"
 	"oncegate/lock"
 )
@@ -46,7 +47,7 @@ func sendUntilArrived[T any](t *testing.T, arrived <-chan T, delivery func() *ht
 	status := make(chan int, 1)
 	testenv.Eventually(t, "the delivery to reach the app", func() bool {
 		go func() {
-			response, err := newClient(testenv.WaitLimit).Do(delivery())
+			response, err := sender.NewClient(testenv.WaitLimit).Do(delivery())
 			if err != nil {
 				status <- 0
 				return

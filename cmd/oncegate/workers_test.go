@@ -16,7 +16,7 @@ func TestInboxWithoutItsRoute(t *testing.T) {
 	t.Parallel()
 	const app, settings = "http://127.0.0.1:1", "mode: inbox\nstore_timeout: 25s\ndrain_delay: 0s"
 	s := serveProcess(t, app, settings)
-	if got := <-s.delivers(t, "evt_1"); got.status != 200 {
+	if got := <-s.delivers(t, "evt_1"); got.Status != 200 {
 		t.Fatalf("without an app: %+v", got)
 	}
 	writeFile(t, s.file, strings.Replace(s.text(app, settings), "  stripe:", "  renamed:", 1))

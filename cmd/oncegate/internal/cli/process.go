@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/mattn/go-isatty"
+)
+
+// variable returns a variable of the environment; empty where there is none.
+func (p *program) variable(name string) (value string) {
+	for _, entry := range p.env {
+		if v, ok := strings.CutPrefix(entry, name+"="); ok {
+			value = v
+		}
+	}
+	return value
+}
+
+// unescaped returns what lies under a plainWriter: a command's output is its own.
+func unescaped(w io.Writer) io.Writer {
+	if plain, ok := w.(*plainWriter); ok {
+		return plain.w
+	}
+	return w
+}
+
+func isTerminal(w io.Writer) bool {
+	f, ok := unescaped(w).(*os.File)
+	return ok && isatty.IsTerminal(f.Fd())
+}
+
+// maxRequestFile bounds a file with a request or a body.
+const maxRequestFile = 64 << 20
+
+// readFile reads a file that the command line names; - is standard input.
+func (p *program) readFile(file string) ([]byte, error) {
+	in := p.stdin
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	text, err := io.ReadAll(io.LimitReader(in, maxRequestFile+1))
+	if err == nil && len(text) > maxRequestFile {
+		err = fmt.Errorf("%s is larger than %d bytes", printable(file), maxRequestFile)
+	}
+	return text, err
+}
+
+// fpmPools is where Debian and Ubuntu keep PHP-FPM's pools.
+const fpmPools = "/etc/php/*/fpm/pool.d/*.conf"
+
+// globs finds the files that patterns name. A name that is no pattern and leads
+// nowhere is a mistake; a pattern that does is not.
+func globs(flag string, patterns []string) (names []string, err error) {
+	for _, pattern := range patterns {
+		found, err := filepath.Glob(pattern)
+		if err == nil && found == nil && !strings.ContainsAny(pattern, "*?[") {
+			_, err = os.Stat(pattern)
+		}
+		if err != nil {
+			return nil, &usageError{fmt.Errorf("%s: %w", flag, err)}
+		}
+		names = append(names, found...)
+	}
+	return names, nil
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/telemetry"
+)
+
+func TestRefusedScopeHidesNoOtherRoute(t *testing.T) {
+	t.Parallel()
+	with := func(first, second string) *config.Config {
+		const route = "provider: stripe, secrets: whsec_of_these_tests_only"
+		file := t.TempDir() + "/oncegate.yaml"
+		writeFile(t, file, "upstream: http://127.0.0.1:1\nstate_dir: /x\nroutes:\n"+
+			"  a: {path: /a, "+first+route+"}\n  b: {path: /b, "+second+route+"}\n")
+		c, err := config.Load(config.Options{Path: file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	for second, want := range map[string]string{"on_mismatch: run, ": "[b] events", "scope: d, ": "under scope d"} {
+		got := fmt.Sprintln(keepsClaims(with("", ""), with("scope: c, ", second), nil))
+		if !strings.Contains(got, "under scope c") || !strings.Contains(got, want) {
+			t.Errorf("%s%s", second, got)
+		}
+	}
+}
+
+func TestScopesThatMayChange(t *testing.T) {
+	with := func(scope string, mode config.Mode) *config.Config {
+		return &config.Config{Routes: []*config.Route{{Name: "shop", Scope: scope, Mode: mode}}}
+	}
+	waiting := lock.Backlog{Events: 1}
+	for _, c := range []struct {
+		name    string
+		was     config.Mode
+		inbox   telemetry.Inbox // of the new scope
+		refused bool
+	}{
+		{"nothing was claimed", config.ModeObserve, telemetry.Inbox{}, false},
+		{"events wait for a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting}, false},
+		{"events wait, and have one", config.ModeEnforce, telemetry.Inbox{Backlog: waiting, Routed: true}, true},
+	} {
+		if _, err := keepsClaims(with("a", c.was), with("b", config.ModeEnforce), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.refused {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}

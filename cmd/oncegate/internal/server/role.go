@@ -1,0 +1,43 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"oncegate/config"
+)
+
+// A Role selects the parts of the configuration that a process serves.
+// The zero Role serves everything.
+type Role struct {
+	NoSenders, NoQueues bool
+	// DropRoutes makes dead what the inbox holds for routes that are gone.
+	DropRoutes bool
+}
+
+// queuesOf returns the queues that a process of this role consumes.
+func (r Role) queuesOf(c *config.Config) ([]*config.Queue, error) {
+	switch {
+	case r.NoQueues:
+		return nil, nil
+	case r.NoSenders && len(c.Queues) == 0:
+		return nil, errors.New("the configuration has no queues; docs/consume.md shows how to name one")
+	}
+	return c.Queues, nil
+}
+
+// An idleListener is the public listener of a process that has none.
+type idleListener struct {
+	closed <-chan struct{}
+	close  func()
+}
+
+func newIdleListener() idleListener {
+	ctx, cancel := context.WithCancel(context.Background())
+	return idleListener{ctx.Done(), cancel}
+}
+
+func (l idleListener) Accept() (net.Conn, error) { <-l.closed; return nil, net.ErrClosed }
+func (l idleListener) Close() error              { l.close(); return nil }
+func (l idleListener) Addr() net.Addr            { return &net.UnixAddr{Name: "no public address"} }

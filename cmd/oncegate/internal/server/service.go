@@ -1,0 +1,282 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"oncegate/admin/api"
+	"oncegate/cmd/oncegate/internal/stores"
+	"oncegate/config"
+	"oncegate/engine"
+	"oncegate/lock"
+	"oncegate/lock/batcher"
+	"oncegate/lock/journal"
+	"oncegate/lock/storecheck"
+	"oncegate/proxy"
+	"oncegate/queue/claimsapi"
+	"oncegate/queue/consume"
+	"oncegate/queue/inbox"
+	"oncegate/telemetry"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/deliverylog/sqllog"
+	"oncegate/telemetry/fleet"
+	"oncegate/transport/health"
+	"oncegate/transport/httpserver"
+)
+
+// A service is oncegate at work: its store, its Gate, its listeners. serve and
+// demo both run one. It is started once and stopped once.
+type service struct {
+	version string
+	log     *slog.Logger
+	level   slog.LevelVar
+	// logLost counts lines that were lost; nil where none can be.
+	logLost func() int64
+	// ownLimit says that the memory's limit is oncegate's own choice.
+	ownLimit bool
+	Role
+
+	current atomic.Pointer[config.Config]
+	tel     *telemetry.Telemetry
+	store   *storecheck.Store
+	journal *journal.Journal // nil where there can be none
+	gate    *lock.Gate
+	inbox   *inbox.Inbox
+	engine  *engine.Engine
+	handler *proxy.Handler
+	claims  *claimsapi.Server
+	queues  *consume.Consumers
+	health  *health.Server
+	admin   *api.Server
+	fleet   membership
+	// evidence is nil where none is kept.
+	evidence *sqllog.Store
+	recorder *deliverylog.Recorder
+	public   *httpserver.Server
+	figures  storeFigures
+	// background is replaced by a reload, and else touched by stop alone.
+	background *lock.Background
+
+	publicListener, healthListener, adminListener net.Listener
+	// broken gets the error of a listener that ended by itself.
+	broken chan error
+	// work is what goes on beside traffic; life ends it.
+	work     sync.WaitGroup
+	shutdown context.Context
+	endWork  context.CancelFunc
+	serving  sync.WaitGroup
+}
+
+// doneMemory bounds the memory of done claims, in bytes.
+const doneMemory = 16 << 20
+
+// start starts everything. With an error nothing is left running.
+func (s *service) start(ctx context.Context, c *config.Config) (err error) {
+	var undo []func() error
+	defer func() {
+		if err != nil {
+			for i := len(undo) - 1; i >= 0; i-- {
+				err = errors.Join(err, undo[i]())
+			}
+		}
+	}()
+	queues, err := s.queuesOf(c)
+	if err != nil {
+		return err
+	}
+	s.current.Store(c)
+	s.broken = make(chan error, 3)
+	s.shutdown, s.endWork = context.WithCancel(context.Background())
+
+	// Addresses first: that one is taken is the commonest mistake, and must not
+	// depend on the store.
+	for _, at := range []struct {
+		field, address string
+		listener       *net.Listener
+	}{{"listen", c.Listen, &s.publicListener}, {"health", c.Health, &s.healthListener}, {"admin", c.Admin, &s.adminListener}} {
+		if *at.listener == nil {
+			if *at.listener, err = listen(at.field, at.address); err != nil {
+				return err
+			}
+		}
+		undo = append(undo, (*at.listener).Close)
+	}
+
+	if err := s.openEvidence(c); err != nil {
+		return err
+	}
+	undo = append(undo, s.closeEvidence)
+	if s.tel, err = telemetry.New(ctx, telemetry.Options{Log: s.log, Version: s.version, Evidence: s.record}); err != nil {
+		return err
+	}
+	undo = append(undo, s.export)
+	if err := s.openStore(ctx, c); err != nil {
+		return err
+	}
+	undo = append(undo, s.store.Close)
+	s.openJournal(c)
+	undo = append(undo, s.closeJournal)
+	if s.gate, err = s.newGate(c); err != nil {
+		return err
+	}
+	undo = append(undo, func() error { return s.gate.Close(context.WithoutCancel(ctx)) })
+	s.inbox = inbox.New(inbox.Options{Gate: s.gate, Store: s.store, Namespace: c.Namespace, Log: s.log})
+	undo = append(undo, func() error { s.inbox.Stop(); return nil })
+	budget := s.budgetConnections(c)
+	if err := budget.bound(s.publicListener); err != nil {
+		return fmt.Errorf("listen: %w", err)
+	}
+	s.engine, err = engine.New(engine.Options{Config: c, Gate: s.gate, Inbox: s.inbox, Telemetry: s.tel, Log: s.log, SocketBuffer: budget.socketBuffer})
+	if err != nil {
+		return err
+	}
+	undo = append(undo, s.engine.Close)
+	s.inbox.Attach(s.engine)
+	s.handler = proxy.New(proxy.Options{Engine: s.engine, Log: s.log, Connections: budget.connections, Relieve: s.relieve})
+	if err := s.startClaims(c); err != nil {
+		return err
+	}
+	undo = append(undo, s.closeClaims)
+	s.queues = &consume.Consumers{Drivers: Brokers(), Handler: consume.NewHandler(s.engine), Log: s.log, Shared: fleet.Registry{Store: s.store, Namespace: c.Namespace}}
+	if err := errors.Join(s.observe(), s.tel.ObserveQueues(s.queues.Metrics)); err != nil {
+		return err
+	}
+	if err := s.startWorkers(ctx, c); err != nil {
+		return err
+	}
+	if err := s.startProbes(); err != nil {
+		return err
+	}
+	s.startBackground(c)
+	s.openAdmin(c)
+	s.queues.Reload(queues)
+	s.listenAndServe(budget.connections)
+	return nil
+}
+
+// newGate returns the Gate, with its journal where there is one.
+func (s *service) newGate(c *config.Config) (*lock.Gate, error) {
+	o := lock.Options{StoreTimeout: c.StoreTimeout, Memory: doneMemory, Observe: s.claimEvent}
+	if s.journal != nil {
+		o.Journal = s.journal
+	}
+	ring, err := stores.Keyring(c)
+	if err != nil {
+		return nil, err
+	}
+	if ring != nil {
+		o.Seal = ring.SealRecord
+	}
+	if c.Store.Kind == "sqlite" {
+		return lock.NewGate(batcher.NewSerial(s.store, c.StoreTimeout), o), nil
+	}
+	return lock.NewGate(batcher.New(s.store, c.StoreTimeout), o), nil
+}
+
+func listen(field, address string) (net.Listener, error) {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		flag := ""
+		if field != "admin" {
+			flag = "--" + field + ", or with "
+		}
+		return nil, fmt.Errorf("%s: %w; name another address with %s%s in the file or ONCEGATE_%s", field, err, flag, field, strings.ToUpper(field))
+	}
+	return l, nil
+}
+
+func (s *service) openStore(ctx context.Context, c *config.Config) error {
+	backend, err := stores.Open(c)
+	if err != nil {
+		return err
+	}
+	s.store, err = storecheck.Open(ctx, backend, storecheck.Options{Accept: c.Store.AcceptWeak, Local: c.Store.Kind == "sqlite", Timeout: c.StoreTimeout, Log: s.log})
+	if err != nil {
+		return errors.Join(fmt.Errorf("store %s: %w", c.Store, err), backend.Close())
+	}
+	return nil
+}
+
+// claimEvent takes in what the claim protocol did beside the answers.
+func (s *service) claimEvent(e lock.Event) {
+	s.tel.Claim(e)
+	switch e.Kind {
+	case lock.EventWitness:
+		s.recorder.Witnessed(e.Key, e.Text, e.WitnessResult, e.Err)
+	case lock.EventStoreError:
+		if p, ok := errors.AsType[*batcher.PanicError](e.Err); ok {
+			s.log.Error("panic: a programming error of oncegate's cut a round trip to the store off; please report it", "stack", p.Stack)
+		}
+	case lock.EventForgotten:
+		s.log.Error("the store has lost what it had taken: it was emptied, or another answers; what was claimed is forgotten there, and events that come again run again",
+			"scope", e.Scope, "digest", e.Key.Digest.String())
+	case lock.EventLightened:
+		s.log.Warn("the store takes nothing so large: a claim is kept without its request, or, as done, without its answer's body; see what doctor says of the store",
+			"scope", e.Scope, "digest", e.Key.Digest.String())
+	}
+}
+
+// observe lets the metrics look at what can only be looked at.
+func (s *service) observe() error {
+	return s.tel.Observe(telemetry.Gauges{
+		InFlight:      func() int64 { n, _ := s.engine.InFlight(); return n + s.claims.InFlight() },
+		InFlightBytes: func() int64 { _, n := s.engine.InFlight(); return n },
+		Unread:        func() int64 { n, _ := s.engine.Unread(); return n },
+		UnreadBytes:   func() int64 { _, n := s.engine.Unread(); return n },
+		Pending:       func() int64 { return int64(s.gate.Pending()) },
+		StoreUp:       s.store.Up,
+		StoreFit:      s.store.Fit,
+		StoreUnknown:  func() int64 { return int64(s.store.Unknown()) },
+		Figures:       s.figures.last,
+		Dropped:       s.recorder.Dropped,
+		LogLost:       s.logLost,
+
+		EvidencePurged: s.recorder.Purged,
+	})
+}
+
+func (s *service) storeState() health.StoreState {
+	switch s.store.State() {
+	case storecheck.Reachable:
+		return health.StoreReachable
+	case storecheck.Unreachable:
+		return health.StoreUnreachable
+	}
+	return health.StoreUnasked
+}
+
+func (s *service) listenAndServe(connections int) {
+	s.health = health.New(health.Options{Metrics: s.tel.Metrics(), Store: s.storeState, Reached: s.store.Reached, Version: s.version, Log: s.log})
+	s.serving.Go(func() {
+		if err := s.health.Serve(s.healthListener); err != nil {
+			s.broken <- fmt.Errorf("health listener: %w", err)
+		}
+	})
+	s.serveAdmin()
+	public := s.publicListener
+	if s.current.Load().ProxyProtocol {
+		public = httpserver.WithProxyProtocol(public, func() []netip.Prefix { return s.current.Load().TrustedProxies })
+	}
+	s.public = httpserver.New(public, httpserver.Options{
+		Handler: s.handler, MaxConnections: connections, Log: s.log, Implementation: s.current.Load().HTTPServer,
+	})
+	s.serving.Go(func() {
+		if err := s.public.Serve(); err != nil {
+			s.broken <- fmt.Errorf("public listener: %w", err)
+		}
+	})
+	s.health.Ready()
+}
+
+// relieve is for the handler, which works once there is a server.
+func (s *service) relieve() bool { return s.public.EvictStalled() }
+
+func (s *service) publicAddr() string { return s.publicListener.Addr().String() }
+func (s *service) healthAddr() string { return s.healthListener.Addr().String() }
