@@ -17,7 +17,7 @@ import (
 	"oncegate/admin"
 	"oncegate/admin/api"
 	"oncegate/admin/dashboard"
-	"oncegate/admin/internal/session"
+	"oncegate/admin/session"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog/sqllog"
 )

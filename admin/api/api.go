@@ -41,7 +41,7 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/dashboard"
-	"oncegate/admin/internal/session"
+	"oncegate/admin/session"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/transport/connlimit"
 )

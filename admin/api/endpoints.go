@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/internal/session"
+	"oncegate/admin/session"
 )
 
 // An endpoint is one thing that can be asked.

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"oncegate/admin/internal/session"
+	"oncegate/admin/session"
 )
 
 // A Token lets its holder ask, and decide where it is not read-only.

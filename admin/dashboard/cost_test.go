@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"oncegate/admin/internal/session"
+	"oncegate/admin/session"
 	"oncegate/lock"
 )
 

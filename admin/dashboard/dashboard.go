@@ -32,7 +32,7 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/internal/session"
+	"oncegate/admin/session"
 )
 
 // Options say what New needs. All are required.

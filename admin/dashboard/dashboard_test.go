@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/internal/session"
+	"oncegate/admin/session"
 	"oncegate/config"
 	"oncegate/lock"
 	"oncegate/lock/memlock"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"oncegate/admin/internal/session"
+	"oncegate/admin/session"
 )
 
 const cookieName = "oncegate_session"
