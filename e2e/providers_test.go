@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"oncegate/cmd/oncegate/internal/providercheck"
+	"oncegate/admin/providercheck"
 	"oncegate/config"
 	"oncegate/delivery"
 	"oncegate/e2e/harness"

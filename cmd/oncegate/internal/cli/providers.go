@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"oncegate/cmd/oncegate/internal/providercheck"
+	"oncegate/admin/providercheck"
 	"oncegate/config"
 	"oncegate/provider"
 )
