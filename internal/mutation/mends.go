@@ -362,7 +362,7 @@ var Mends = []Mend{
 	{"./lock/journal", "TestFile", Mutation{"the journal believes a wrong checksum", []Edit{{"lock/journal/scan.go",
 		`if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(b[4:]) {`, `if crc32.Checksum(payload, castagnoli) == 0 {`}}}},
 	{"./queue/inbox", "TestScheduleEndsInDead", Mutation{"inbox: what is acknowledged is released", []Edit{{"lock/inbox.go",
-		`} else if r.State = StateAccepted; !r.Scheduled() {`, `} else if !r.Scheduled() {`}}}},
+		`r.State = StateAccepted`, ``}}}},
 	{"./queue/inbox", "TestLapsedHolder", Mutation{"inbox: an accept leaves a lapsed holder its token", []Edit{{"lock/inbox_accept.go",
 		`next.Token = NewToken()`, ``}}}},
 	{"./queue/inbox", "TestSwitchToInbox", Mutation{"inbox: what runs for another sender is acknowledged", []Edit{{"lock/inbox_accept.go",

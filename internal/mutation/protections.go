@@ -130,8 +130,8 @@ var Protections = []Mutation{
 	{"a no counts while the app may be running", []Edit{{"lock/witness.go",
 		`if r.RunsUntil > 0 {`, `if false {`}}},
 	{"a no counts for any version", []Edit{{"lock/witness.go",
-		`if _, s.err = g.apply(ctx, []Change{{Expect: r.Version,`, `now, _ := g.read(ctx, []Key{r.Key})
-	if _, s.err = g.apply(ctx, []Change{{Expect: now[0].Version,`}}},
+		`_, s.err = g.apply(ctx, []Change{{Expect: r.Version,`, `now, _ := g.read(ctx, []Key{r.Key})
+	_, s.err = g.apply(ctx, []Change{{Expect: now[0].Version,`}}},
 	{"a failed request is an answer", []Edit{{"lock/witness.go",
 		`t = WitnessNothing`, `_ = WitnessNothing`}}},
 	{"the sweep does not sweep", []Edit{{"lock/background_sweep.go",
