@@ -90,7 +90,7 @@ var Mends = []Mend{
 	{"./queue/claimsapi", "TestOnceBesideANew", Mutation{"once beside a new oncegate retries nothing", []Edit{{"queue/runonce/runonce.go",
 		`claim.Result != claims.Settling`, `true`}}}},
 	{"./queue/claimsapi", "TestLateSidecarCostsNoWait", Mutation{"a begin that nobody got loses its wait", []Edit{{"claims/client.go",
-		`if !reached {`, `; false {`}}}},
+		`if !reached {`, `if false {`}}}},
 	{"./queue/claimsapi", "TestRepeatedBeginWaits", Mutation{"a repeated begin waits anew", []Edit{{"claims/client.go",
 		`repetition(message, time.Since(start))`, `repetition(message, 0*time.Since(start))`}}}},
 	{"./queue/claimsapi", "TestSameTokenDoesNotWait", Mutation{"an owner waits for its own ending", []Edit{{"lock/attempt_owner.go",
