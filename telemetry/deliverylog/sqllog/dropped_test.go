@@ -96,6 +96,7 @@ func testTableIsMadeAgain(t *testing.T, of func(*testing.T) sharedDatabase) {
 		Namespace: "shop", Store: in.open(sqllog.Options{}), Retention: time.Hour, Log: slog.New(slog.NewTextHandler(log, nil)),
 	})
 	defer r.Close(t.Context())
+	started := r.Purged() // Until the first purge, Purged returns the start time.
 	look := in.open(sqllog.Options{})
 	comes := func(key string) {
 		r.Record(&outcome.Outcome{Scope: "acme", Key: key, Route: "acme", Result: "fresh", Status: 200, At: time.Now()})
@@ -114,7 +115,7 @@ func testTableIsMadeAgain(t *testing.T, of func(*testing.T) sharedDatabase) {
 	}
 	comes("evt_1")
 	arrives("evt_1")
-	testenv.Eventually(t, "the first purge, which would meet the loss before a write does", func() bool { return !r.Purged().IsZero() })
+	testenv.Eventually(t, "the first purge, which would meet the loss before a write does", func() bool { return r.Purged().After(started) })
 	in.drop()
 	comes("evt_2")
 	for end := time.Now().Add(30 * time.Second); !strings.Contains(log.String(), "evidence is written again"); time.Sleep(20 * time.Millisecond) {
