@@ -185,7 +185,7 @@ func (g *generator) schema(t reflect.Type) object {
 	switch reflect.Zero(t).Interface().(type) {
 	case time.Time, moment:
 		return object{"type": "string", "format": "date-time"}
-	case string, time.Duration:
+	case time.Duration:
 		return object{"type": "string"}
 	case lock.Digest, lock.Version:
 		return object{"type": "string", "pattern": fmt.Sprintf("^[0-9a-f]{%d}$", 2*t.Len())}
@@ -201,6 +201,8 @@ func (g *generator) schema(t reflect.Type) object {
 		return object{"type": "number"}
 	}
 	switch t.Kind() {
+	case reflect.String:
+		return object{"type": "string"}
 	case reflect.Pointer:
 		return g.schema(t.Elem())
 	case reflect.Slice:
