@@ -88,10 +88,12 @@ func (d *dispatcher) follow(s *Scope, e *lock.DueEvent, result *engine.Result) e
 	case takenElsewhere(result):
 		return nil
 	case !result.Attempted() && !endedUnsent:
-		if d.in.ctx.Err() != nil {
+		select {
+		case <-d.in.ctx.Done():
 			return nil // leave the event due, so that another replica takes it at once
+		default:
+			return gate.Postpone(e.Record.Key, max(result.RetryAfter, pollEvery))
 		}
-		return gate.Postpone(e.Record.Key, max(result.RetryAfter, pollEvery))
 	}
 	next, due, err := gate.Advance(e, s.Policy)
 	if to, _ := d.in.lookUp(next.Scope); due && to != nil {

@@ -64,8 +64,8 @@ func TestOnlyFailedProbesExtendTheDelay(t *testing.T) {
 		if b.Failure(6, false, doubling) {
 			t.Error("an attempt that began before the breaker opened scheduled a probe")
 		}
-		for _, want := range []time.Duration{1, 2, 4, 5, 5} {
-			wantDelay(t, &b, want*time.Second)
+		for _, seconds := range []int{1, 2, 4, 5, 5} {
+			wantDelay(t, &b, time.Duration(seconds)*time.Second)
 			if !b.Failure(1, true, doubling) {
 				t.Error("a failed probe did not schedule the next one")
 			}
