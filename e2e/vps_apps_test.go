@@ -60,7 +60,8 @@ func followReadme(t *testing.T, m *vps.Machine) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	here := strings.NewReplacer("go run ./cmd/", "", "go build -o oncegate ./cmd/oncegate", "ln -s /usr/bin/oncegate", "whsec_...", harness.Secret)
+	// This test is itself part of "make test", so it skips that command.
+	here := strings.NewReplacer("make test", "true", "go run ./cmd/", "", "go build -o oncegate ./cmd/oncegate", "ln -s /usr/bin/oncegate", "whsec_...", harness.Secret)
 	const secret = "export STRIPE_WEBHOOK_SECRET=" + harness.Secret + "\n"
 	for _, block := range regexp.MustCompile("(?ms)^```(sh|yaml)\n(.*?)^```").FindAllStringSubmatch(here.Replace(string(text)), -1) {
 		switch script := block[2]; {
