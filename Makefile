@@ -18,7 +18,7 @@
 # make mutants      every mutation of every preset's samples, over HTTP: a minute
 # make providers-audit  the presets against the newest versions of the providers' SDKs: some minutes, and the network
 # make build        bin/oncegate
-# make dist         what is released, into dist: see docs/install.md
+# make dist         what is released, into dist: see docs/guides/install.md
 # make dist-check   a release for every system, and its arm64 binary under qemu (Debian's qemu-user): ten minutes
 # make upgrade      from the release UPGRADE_FROM to this tree and back, on every store, while events come: two minutes
 
@@ -197,7 +197,7 @@ mysql: test-servers
 		-skip '^Test(Galera.*|OneStatement|WaitingIsIndexed|Background|StepBackInTimeReadsNoMoreThanItReturns)$$'
 	cd e2e && $(TEST) -count=1 ./faults -run '^Test(Inbox)?Histories$$' -store mariadb
 
-# The times that docs/kubernetes.md speaks of, and requests of 3 s. One kind of
+# The times that docs/guides/kubernetes.md speaks of, and requests of 3 s. One kind of
 # sidecar after the other.
 rollouts:
 	cd e2e && $(GO) test -count=1 -timeout 30m -parallel 1 -v -run '^TestPodRollout$$' . -pod.real -pod.rollouts=10 -pod.rate=100

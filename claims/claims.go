@@ -19,7 +19,7 @@
 //		message.Nack(claim.RetryAfter.Duration())
 //	}
 //
-// The types are the API's messages; docs/queues.md describes it.
+// The types are the API's messages; docs/guides/jobs.md describes it.
 package claims
 
 import (
@@ -181,7 +181,7 @@ type Status struct {
 	Scopes map[string]Scope `json:"scopes"`
 }
 
-// A Scope is what a client needs to know of one; see docs/config.md.
+// A Scope is what a client needs to know of one; see docs/reference/configuration.md.
 type Scope struct {
 	AppLimit          Seconds  `json:"app_limit"`
 	Wait              Seconds  `json:"wait"`

@@ -136,7 +136,7 @@ func (l *loader) checkRoute(c *Config, field string, r *Route, stated policy) {
 		l.warn(field+"on_unknown", "retry runs an event again when the answer to its last attempt was lost; %s is about payments, so let a witness tell whether the effect exists (on_unknown: witness), or a person (on_unknown: hold)", cmp.Or(r.Provider, "the route"))
 	}
 	if r.Batches && !r.SplitBatches && r.Mode == ModeEnforce && r.OnUnknown != UnknownRetry && sound("on_unknown", "mode", "each", "batch", "key") {
-		l.warn(field+"on_unknown", "%s keeps the app from an event in doubt, and not from one that is done: batch: whole brings that again beside new ones, under the number 0 in Oncegate-Attempt; have the app leave these alone, or note each event in its own transaction (docs/crash-window.md), or say batch: split if it checks no signature over the whole", r.OnUnknown)
+		l.warn(field+"on_unknown", "%s keeps the app from an event in doubt, and not from one that is done: batch: whole brings that again beside new ones, under the number 0 in Oncegate-Attempt; have the app leave these alone, or note each event in its own transaction (docs/guides/crash-window.md), or say batch: split if it checks no signature over the whole", r.OnUnknown)
 	}
 	if r.Payments && r.Mode == ModeEnforce && !r.RunsLatest() && !r.KeySigned && !r.HasGuard && sound("provider", "mode", "key", "guard", "verify") {
 		l.warn(field+"provider", "the event's ID lies outside what %s signs: whoever holds one delivery can make others of it, each of them a new event; have the app ask %[1]s for the event before it moves money", cmp.Or(value(r.Preset).Title, "the sender"))

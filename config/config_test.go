@@ -16,7 +16,7 @@ import (
 	"oncegate/transport/routing"
 )
 
-var update = flag.Bool("update", false, "write what the scripts and docs/config.md should hold")
+var update = flag.Bool("update", false, "write what the scripts and docs/reference/configuration.md should hold")
 
 // TestScripts loads each configuration in testdata. An archive holds the files
 // of one folder ($DIR in all of them), and optionally "env" (one NAME=value a

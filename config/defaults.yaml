@@ -1,5 +1,5 @@
 # What holds where nothing else is said. Read by the same decoder as a
-# configuration file, and printed in docs/config.md.
+# configuration file, and printed in docs/reference/configuration.md.
 version: 1
 listen: 127.0.0.1:8080
 health: 127.0.0.1:9180

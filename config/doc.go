@@ -27,7 +27,7 @@
 // # Adding a field
 //
 // Add it to the struct in file.go with its tags and a comment: the comment is
-// its row in docs/config.md, and a test holds the two together. Its built-in
+// its row in docs/reference/configuration.md, and a test holds the two together. Its built-in
 // value, if it has one, goes into defaults.yaml. Checks on the field alone
 // belong into check.go's table of its level; checks between fields beside them.
 package config

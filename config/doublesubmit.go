@@ -74,7 +74,7 @@ func (l *loader) compileDoubleSubmit(field string, spec routeSpec, preset *provi
 	if spec.Caller != nil {
 		l.setCaller(field+".caller", *spec.Caller, r.DoubleSubmit)
 	}
-	l.warn(field+".provider", "Set-Cookie is never stored: a second click gets the first one's cookies only while it waits for it in the same process; a later one, and one on another replica, get the answer without them (docs/double-submit.md)")
+	l.warn(field+".provider", "Set-Cookie is never stored: a second click gets the first one's cookies only while it waits for it in the same process; a later one, and one on another replica, get the answer without them (docs/guides/double-submit.md)")
 }
 
 func (l *loader) setCaller(field string, caller keyextract.Part, form *DoubleSubmit) {

@@ -12,7 +12,7 @@ import (
 )
 
 // topLevel is what a file says, as written. A nil field was not written. The
-// comments here and below are the rows of docs/config.md.
+// comments here and below are the rows of docs/reference/configuration.md.
 type topLevel struct {
 	// The format of this file; always 1.
 	Version *int `yaml:"version"`
@@ -42,7 +42,7 @@ type topLevel struct {
 	Namespace *string `yaml:"namespace" env:"NAMESPACE"`
 	// What senders were told, without a path: https://shop.example. Needed by signatures that take in the URL, and by the probe.
 	PublicURL *string `yaml:"public_url" env:"PUBLIC_URL"`
-	// How often each route is probed through public_url, by http and https, to see that its deliveries still come to oncegate (docs/paths.md). 0: never.
+	// How often each route is probed through public_url, by http and https, to see that its deliveries still come to oncegate (docs/reference/url-matching.md). 0: never.
 	ProbeInterval *time.Duration `yaml:"probe_interval" env:"PROBE_INTERVAL"`
 	// Further addresses that are probed, one or a list: the site's other names, the server behind a CDN, a Service. Either oncegate must answer there, or no handler.
 	ProbeURLs []string `yaml:"probe_urls" env:"PROBE_URLS"`
@@ -86,13 +86,13 @@ type topLevel struct {
 	AdminTokens map[string]tokenSpec `yaml:"admin_tokens"`
 	// Keys under which stored answers, kept requests and evidence are encrypted. The first one encrypts, all of them decrypt (see below).
 	EncryptionKeys []keySpec `yaml:"encryption_keys"`
-	// A folder of provider files, NAME.yaml each, which routes name as they do the built-in presets (docs/provider-files.md). A relative path counts from this file.
+	// A folder of provider files, NAME.yaml each, which routes name as they do the built-in presets (docs/reference/provider-files.md). A relative path counts from this file.
 	ProvidersDir *string `yaml:"providers_dir" env:"PROVIDERS_DIR"`
 	// Provider files within this one, by name. They can have no anchors here, and ${NAME} in them is no variable.
 	Presets map[string]yaml.Node `yaml:"presets"`
 	// The routes, by name (see below). A name is at most 64 letters, digits, - and _.
 	Routes map[string]routeSpec `yaml:"routes"`
-	// Settings of the kinds of object that routes and pages take turns on, by name (docs/order.md).
+	// Settings of the kinds of object that routes and pages take turns on, by name (docs/guides/ordering.md).
 	Objects map[string]objectSpec `yaml:"objects"`
 	// Pages of the app that take turns with deliveries, by name: where a customer returns to after paying.
 	Pages map[string]pageSpec `yaml:"pages"`
@@ -116,7 +116,7 @@ type topLevel struct {
 
 // policy is what both the top level and a route may say.
 type policy struct {
-	// What is done with deliveries: enforce; inbox (stored, answered at once, and delivered later: docs/inbox.md); when-verified (the same, but what has no signature or no key is forwarded unclaimed; with a preset about payments only where the route itself says it); observe (forwarded each time, and only counted); off (as if there were no route). A preset that is not safe to enforce makes enforce into observe, unless the route itself says enforce.
+	// What is done with deliveries: enforce; inbox (stored, answered at once, and delivered later: docs/guides/inbox.md); when-verified (the same, but what has no signature or no key is forwarded unclaimed; with a preset about payments only where the route itself says it); observe (forwarded each time, and only counted); off (as if there were no route). A preset that is not safe to enforce makes enforce into observe, unless the route itself says enforce.
 	Mode *string `yaml:"mode" env:"MODE"`
 	// A delivery without a usable event key: refuse, or forward it unclaimed.
 	OnMissingKey *string `yaml:"on_missing_key" env:"ON_MISSING_KEY"`
@@ -156,7 +156,7 @@ type policy struct {
 
 // routeSpec is what a file says about one route.
 type routeSpec struct {
-	// The path at which deliveries arrive. Every form of it that some app would take for the same path is the route too (docs/paths.md). Required, unless path_prefix stands in its place. `path: /` with a `match` on the query is about every path.
+	// The path at which deliveries arrive. Every form of it that some app would take for the same path is the route too (docs/reference/url-matching.md). Required, unless path_prefix stands in its place. `path: /` with a `match` on the query is about every path.
 	Path *string `yaml:"path"`
 	// What the paths begin with, where the app's router passes further segments to one handler: /stripe/webhook takes /stripe/webhook/x too. In place of path.
 	PathPrefix *string `yaml:"path_prefix"`
@@ -198,7 +198,7 @@ type routeSpec struct {
 	Fields *keyextract.Fields `yaml:"fields"`
 	// Requests of the provider's that are no events: forwarded each time, never claimed. In place of the preset's.
 	Handshakes []provider.Handshake `yaml:"handshakes"`
-	// Which object an event is about: of one object's events one runs at a time (docs/order.md). The first rule that names one counts; where none does, the event runs without a turn, and is counted.
+	// Which object an event is about: of one object's events one runs at a time (docs/guides/ordering.md). The first rule that names one counts; where none does, the event runs without a turn, and is counted.
 	Turn []turnSpec `yaml:"turn"`
 	// Which events are held back, and for how long. The first rule whose condition holds counts.
 	Delay []delaySpec `yaml:"delay"`
@@ -311,6 +311,6 @@ type storeSpec struct {
 	Migrate *string `yaml:"migrate" env:"STORE_MIGRATE"`
 	// How many Redis replicas must have a change before it counts; on their disks where the server has WAITAOF. Where they don't follow in time, deliveries are refused. 0: none.
 	Replicas *int `yaml:"replicas" env:"STORE_REPLICAS"`
-	// Weaknesses that are accepted, by name; docs/stores.md lists them.
+	// Weaknesses that are accepted, by name; docs/reference/stores.md lists them.
 	AcceptWeak []string `yaml:"accept_weak" env:"STORE_ACCEPT_WEAK"`
 }

@@ -44,7 +44,7 @@ const maxPauses = 64
 func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	in := &r.Inbox
 	if spec.Order != nil && *spec.Order != "arrival" {
-		l.fault(field+".order", "must be arrival; docs/order.md has the other kinds of order")
+		l.fault(field+".order", "must be arrival; docs/guides/ordering.md has the other kinds of order")
 	}
 	between(l, field+".stuck_for", spec.StuckFor, time.Millisecond, 300*day)
 	between(l, field+".concurrency", spec.Concurrency, 1, 1024)

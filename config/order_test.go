@@ -106,7 +106,7 @@ func TestObjectsOfADelivery(t *testing.T) {
 }
 
 func TestOrderPagesLoad(t *testing.T) {
-	for _, name := range []string{"order.md", "delay.md", "newest-by.md", "run-latest.md"} {
+	for _, name := range []string{"guides/ordering.md"} {
 		t.Run(name, func(t *testing.T) { loadOrderPage(t, name) })
 	}
 }

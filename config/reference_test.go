@@ -16,14 +16,14 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// TestReference holds the tables of docs/config.md to the structs' comments and to
+// TestReference holds the tables of docs/reference/configuration.md to the structs' comments and to
 // defaults.yaml. With -update it writes them.
 func TestReference(t *testing.T) {
 	defaults, faults := strictyaml.Parse(defaultsYAML)
 	if faults != nil {
 		t.Fatal(faults)
 	}
-	holdReference(t, "../docs/config.md", []referenceSource{
+	holdReference(t, "../docs/reference/configuration.md", []referenceSource{
 		{"top level", "file.go", "topLevel"}, {"both", "file.go", "policy"}, {"route", "file.go", "routeSpec"},
 		{"store", "file.go", "storeSpec"}, {"admin token", "file.go", "tokenSpec"}, {"encryption key", "file.go", "keySpec"},
 		{"witness", "../witness/spec.go", "Spec"}, {"witness_db", "file.go", "witnessDBSpec"}, {"witness_answer", "file.go", "witnessAnswerSpec"},
@@ -41,7 +41,7 @@ func TestReference(t *testing.T) {
 		{"body_hash", "../verify/spec.go", "BodyHash"}, {"keys", "../verify/spec.go", "Keys"}, {"claims", "../verify/spec.go", "Claims"},
 	}, defaults)
 	const preset = "../provider/preset.go"
-	holdReference(t, "../docs/provider-files.md", []referenceSource{
+	holdReference(t, "../docs/reference/provider-files.md", []referenceSource{
 		{"preset", preset, "Preset"}, {"retries", preset, "Retries"}, {"secret", preset, "Secret"}, {"checked", preset, "Review"},
 		{"param", preset, "Param"}, {"sample", preset, "Sample"}, {"probe", preset, "Probe"}, {"vector", preset, "Vector"},
 	}, defaults)

@@ -7,17 +7,17 @@ import (
 	"testing"
 )
 
-// TestShopExample: the whole example of docs/providers.md has no fault, and is
+// TestShopExample: the whole example of docs/reference/providers.md has no fault, and is
 // what its comments say.
 func TestShopExample(t *testing.T) {
-	page, err := os.ReadFile("../docs/providers.md")
+	page, err := os.ReadFile("../docs/reference/providers.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, found := strings.Cut(string(page), "<!-- example: shop -->\n```yaml\n")
 	text, _, closed := strings.Cut(rest, "```\n<!-- end -->")
 	if !found || !closed {
-		t.Fatal("docs/providers.md has no example")
+		t.Fatal("docs/reference/providers.md has no example")
 	}
 	file := filepath.Join(t.TempDir(), "oncegate.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -152,7 +152,7 @@ func importedModules(t *testing.T) map[string]bool {
 // listedModules are those in the first column of the table in a section.
 func listedModules(t *testing.T, section string) []string {
 	t.Helper()
-	page, err := os.ReadFile("dependencies.md")
+	page, err := os.ReadFile("internals/dependencies.md")
 	if err != nil {
 		t.Fatal(err)
 	}

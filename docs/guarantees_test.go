@@ -27,7 +27,7 @@ func TestGuaranteesAreTested(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"guarantees.md", "kubernetes.md", "crash-window.md"} {
+	for _, name := range []string{"reference/guarantees.md", "guides/kubernetes.md", "guides/crash-window.md"} {
 		page, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

@@ -79,7 +79,7 @@ func TestWeaknessesAreListed(t *testing.T) {
 
 func storesPage(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("stores.md")
+	page, err := os.ReadFile("reference/stores.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 // TestCases holds the list of field failures in testing.md to the tests that
 // name them.
 func TestCases(t *testing.T) {
-	page, err := os.ReadFile("testing.md")
+	page, err := os.ReadFile("internals/testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// A crashRig is a shop that closes the crash window (docs/crash-window.md), a gate before it
+// A crashRig is a shop that closes the crash window (docs/guides/crash-window.md), a gate before it
 // that asks the shop's own table, and a wire between them that can be cut.
 type crashRig struct {
 	shop *harness.Shop

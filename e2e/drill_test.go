@@ -15,7 +15,7 @@ import (
 )
 
 // drillFolder makes a folder with the configuration of a staging shop, and the two
-// commands that docs/drill.md names.
+// commands that docs/guides/drill.md names.
 func drillFolder(t *testing.T, shop *harness.Shop, top, route string) string {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -48,7 +48,7 @@ func wantLines(t *testing.T, out string, patterns ...string) {
 
 func TestDrill(t *testing.T) {
 	t.Parallel()
-	page := readGuide(t, "../docs/drill.md")
+	page := readGuide(t, "../docs/guides/drill.md")
 	shop := harness.NewShop(t, harness.ShopOptions{Work: time.Millisecond, Children: 2})
 	wantLines(t, typed(t, drillFolder(t, shop, "", ""), page[0].script), "oncegate: .*`staging: true`", "exit 1")
 	if n := shop.Entries(t); n != 0 {
@@ -106,7 +106,7 @@ func TestDrillWithEffectsAndKills(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			shop := harness.NewShop(t, harness.ShopOptions{Work: time.Millisecond, Children: 2})
 			bash(t, shop.Root, `sed -i 's/usleep(.*/sleep([1 => 2, 11 => 600][Payment::count()] ?? 0);/' app/Http/Controllers/StripeWebhookController.php`)
-			out := typed(t, drillFolder(t, shop, "staging: true", "app_limit: 1s\n    mode: "+mode), readGuide(t, "../docs/drill.md")[1].script)
+			out := typed(t, drillFolder(t, shop, "staging: true", "app_limit: 1s\n    mode: "+mode), readGuide(t, "../docs/guides/drill.md")[1].script)
 			wantLines(t, out, "warning +handler alone .*effects: 2 of 1", "ok +duplicates .*effects: 1 of 1", "fault +cut answer .*effects: 2 of 1",
 				"fault +killed worker .*TWICE", "fault +app_limit", "exit 1")
 		})

@@ -18,7 +18,7 @@ import (
 	"oncegate/transport/routing"
 )
 
-var updatePaths = flag.Bool("update-paths", false, "write the table of frameworks in docs/paths.md anew")
+var updatePaths = flag.Bool("update-paths", false, "write the table of frameworks in docs/reference/url-matching.md anew")
 
 // A framework is one whose router is asked here which spellings it takes.
 type framework struct {
@@ -75,7 +75,7 @@ func (f framework) site(root, socket string) func(listen, _ string) string {
 }
 
 // TestFrameworks asks real frameworks which spellings reach a handler, and holds
-// each that does to be the route. docs/paths.md has what came of it.
+// each that does to be the route. docs/reference/url-matching.md has what came of it.
 func TestFrameworks(t *testing.T) {
 	root := t.TempDir()
 	if err := os.CopyFS(root, os.DirFS("frameworks")); err != nil {
@@ -247,7 +247,7 @@ func makeReadable(t *testing.T, root string) {
 // holdTable holds the page's table to what was seen.
 func holdTable(t *testing.T, want string) {
 	t.Helper()
-	const file, begin, end = "../docs/paths.md", "<!-- generated: frameworks -->\n", "<!-- end -->"
+	const file, begin, end = "../docs/reference/url-matching.md", "<!-- generated: frameworks -->\n", "<!-- end -->"
 	page, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -255,13 +255,13 @@ func holdTable(t *testing.T, want string) {
 	before, rest, ok := strings.Cut(string(page), begin)
 	old, after, closed := strings.Cut(rest, end)
 	if !ok || !closed {
-		t.Fatal("docs/paths.md has no place for the table")
+		t.Fatal("docs/reference/url-matching.md has no place for the table")
 	}
 	if *updatePaths {
 		if err := os.WriteFile(file, []byte(before+begin+want+end+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if old != want && !t.Failed() {
-		t.Errorf("docs/paths.md differs from what the frameworks do; run go test . -run TestFrameworks -update-paths\n%s", want)
+		t.Errorf("docs/reference/url-matching.md differs from what the frameworks do; run go test . -run TestFrameworks -update-paths\n%s", want)
 	}
 }

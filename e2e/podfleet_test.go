@@ -19,7 +19,7 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// Connections that PgBouncer keeps to the server, as docs/kubernetes.md says, and
+// Connections that PgBouncer keeps to the server, as docs/guides/kubernetes.md says, and
 // the least that a pod can have; it has one more where it hears of the others'
 // claims.
 const bouncerPool, podPool = 20, 2
@@ -185,7 +185,7 @@ func (f *fleet) connect(t *testing.T) {
 	})
 }
 
-// What docs/kubernetes.md reckons with for one pod, as its command runs.
+// What docs/guides/kubernetes.md reckons with for one pod, as its command runs.
 func TestPodConnections(t *testing.T) {
 	const atMost = 4 + 1 + 2 // for claims, for notifications, for evidence
 	server := servers.Postgres(t)

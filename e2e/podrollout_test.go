@@ -19,7 +19,7 @@ import (
 var (
 	rollouts    = flag.Int("pod.rollouts", 3, "how many rollouts there are")
 	rolloutRate = flag.Int("pod.rate", 40, "how many events are sent a second, and as many pages are asked for")
-	rolloutReal = flag.Bool("pod.real", false, "requests that take the app 3 s, a PostgreSQL server, and the times that docs/kubernetes.md speaks of")
+	rolloutReal = flag.Bool("pod.real", false, "requests that take the app 3 s, a PostgreSQL server, and the times that docs/guides/kubernetes.md speaks of")
 )
 
 func rolloutTimes() podTimes {

@@ -102,7 +102,7 @@ func TestReconcile(t *testing.T) {
 	observer := binary.Serve(t, c)
 	send(observer, events[0], "observed")
 	send(gate, events[1], "fresh")
-	page, api := readGuide(t, "../docs/reconcile.md"), stripeAPI(t, events)
+	page, api := readGuide(t, "../docs/guides/reconcile.md"), stripeAPI(t, events)
 	reconcile := func(block int, more string) string {
 		return typed(t, filepath.Dir(gate.File), "export STRIPE_RECONCILE_KEY=rk_live_...\n"+strings.TrimSpace(page[block].script)+" --api "+api+" "+more)
 	}

@@ -15,7 +15,7 @@ func succeeds(t *testing.T, m *vps.Machine, script string) {
 	eventually(t, script, func() bool { _, err := m.Try(t, script); return err == nil })
 }
 
-// followOtherApps does what docs/other-apps.md says in front of each kind of app, and
+// followOtherApps does what docs/guides/other-apps.md says in front of each kind of app, and
 // what the README says in front of the last.
 func followOtherApps(t *testing.T, dist string) {
 	m := vps.Boot(t)
@@ -29,7 +29,7 @@ command -v node > node-path; cp -r "$1"/* "$2"`, apps, m.Path("/srv"))
 	m.Write(t, shopSite, `server { listen 443 ssl; ssl_certificate /etc/ssl/shop.pem; ssl_certificate_key /etc/ssl/shop.pem;
 location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 	m.Run(t, "echo 127.0.0.1 shop.example >> /etc/hosts; cd /etc/nginx/sites-enabled; rm *; ln -s "+shopSite+"; systemctl start nginx")
-	page := readGuide(t, "../docs/other-apps.md")
+	page := readGuide(t, "../docs/guides/other-apps.md")
 	m.Run(t, "dpkg -i oncegate_*.deb\n"+strings.ReplaceAll(page[0].script, "whsec_...", harness.Secret))
 	succeeds(t, m, "oncegate healthcheck")
 	m.Run(t, page[2].script+"systemctl restart nginx") // which, unlike a reload, is over when it returns
@@ -54,7 +54,7 @@ location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 }
 
 // followReadme runs the README's commands, with the released binary for the one that Go
-// would build. Its first is that of docs/init.md.
+// would build. Its first is that of docs/guides/laravel.md.
 func followReadme(t *testing.T, m *vps.Machine) {
 	text, err := os.ReadFile("../README.md")
 	if err != nil {
@@ -65,7 +65,7 @@ func followReadme(t *testing.T, m *vps.Machine) {
 	const secret = "export STRIPE_WEBHOOK_SECRET=" + harness.Secret + "\n"
 	for _, block := range regexp.MustCompile("(?ms)^```(sh|yaml)\n(.*?)^```").FindAllStringSubmatch(here.Replace(string(text)), -1) {
 		switch script := block[2]; {
-		case script == readGuide(t, "../docs/init.md")[0].script:
+		case script == readGuide(t, "../docs/guides/laravel.md")[0].script:
 		case block[1] == "yaml":
 			m.Write(t, "/root/oncegate.yaml", script)
 			m.Run(t, secret+"./oncegate check")

@@ -7,10 +7,10 @@ import (
 	"oncegate/e2e/vps"
 )
 
-// claimsSocket sets the claims API up as docs/queues.md says, where the package runs.
+// claimsSocket sets the claims API up as docs/guides/jobs.md says, where the package runs.
 func claimsSocket(t *testing.T, m *vps.Machine) {
 	m.Run(t, `printf '%s\n' 'scopes: {cron: {app_limit: 1h}}' 'claims_users: {www-data: cron}' >> /etc/oncegate/oncegate.yaml`)
-	join, start, _ := strings.Cut(bash(t, ".", "grep -A1 ^usermod ../docs/queues.md"), "\n")
+	join, start, _ := strings.Cut(bash(t, ".", "grep -A1 ^usermod ../docs/guides/jobs.md"), "\n")
 	m.Run(t, start)
 	const once = "cd / && runuser -u www-data -- oncegate once --scope cron --key k "
 	if out, _ := m.Try(t, once+"--timeout 1s echo ran"); !strings.Contains(out, "permission denied") {

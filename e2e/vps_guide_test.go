@@ -10,7 +10,7 @@ import (
 	"oncegate/e2e/vps"
 )
 
-const guideFile = "../docs/laravel-vps.md"
+const guideFile = "../docs/guides/manual-setup.md"
 
 // A command block of the guide, as it stands there.
 type guideBlock struct {
@@ -44,7 +44,7 @@ func readGuide(t *testing.T, file string) (blocks []guideBlock) {
 	return blocks
 }
 
-// followGuide does what docs/laravel-vps.md says, command by command as they are
+// followGuide does what docs/guides/manual-setup.md says, command by command as they are
 // written, and looks after each block at what the shop has come to.
 func followGuide(t *testing.T, dist string) {
 	s := newVPSShop(t)

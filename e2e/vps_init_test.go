@@ -10,7 +10,7 @@ import (
 // snapshot prints all that init may touch.
 const snapshot = `find /etc/nginx /etc/php/*/fpm/pool.d /etc/systemd/system ! -name '*.wants' -printf '%p %m %u %l\n' -type f -exec md5sum {} + | sort`
 
-// followInit does what docs/init.md says, on a site whose first server block is a redirect,
+// followInit does what docs/guides/laravel.md says, on a site whose first server block is a redirect,
 // and which would take a 502 to the app.
 func followInit(t *testing.T, dist string) {
 	s := newVPSShop(t)
@@ -29,7 +29,7 @@ sed -i 's|error_page 404|error_page 502 =200 /index.php; &|; 1i server { listen 
 	t.Run("what is wrong already", s.initFindsFaults)
 	t.Run("a step that fails has all put back", func(t *testing.T) { s.initFails(t, untouched) })
 	t.Run("WordPress and plain PHP", func(t *testing.T) { s.initOthers(t); untouched(t, 0) })
-	follow(t, s.Machine, "../docs/init.md", map[string]func(*testing.T, int){
+	follow(t, s.Machine, "../docs/guides/laravel.md", map[string]func(*testing.T, int){
 		"Look":    untouched,
 		"Observe": func(t *testing.T, _ int) { s.waitNginx(t, true); s.twice(t, "observed", "observed", 2) },
 		"Enforce": func(t *testing.T, _ int) {

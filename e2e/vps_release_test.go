@@ -83,7 +83,7 @@ func checkOtherMachines(t *testing.T, dist string) {
 func checkPages(t *testing.T, dist string) {
 	pages := bash(t, t.TempDir(), `dpkg-deb --extract "$1" . && cd usr/share/doc/oncegate
 test -s deploy/grafana/oncegate.json
-grep -qF '](../deploy/prometheus/oncegate.rules.yml)' docs/runbook.md
+grep -qF '](../deploy/prometheus/oncegate.rules.yml)' docs/guides/runbook.md
 find "$PWD" -name '*.md'`, dist+"/oncegate_1.0.0_"+runtime.GOARCH+".deb")
 	link := regexp.MustCompile(`\]\(([\w./-]+)[#)]`)
 	for page := range strings.FieldsSeq(pages) {
@@ -109,7 +109,7 @@ func refuses(t *testing.T, m *vps.Machine, script string, texts ...string) {
 	wantTexts(t, out, texts...)
 }
 
-// followInstall does what docs/install.md says, after a release that was tampered with.
+// followInstall does what docs/guides/install.md says, after a release that was tampered with.
 func followInstall(t *testing.T, unsigned, signed string) {
 	m := vps.Boot(t)
 	certificate, key := selfSigned(t, "releases.example")
@@ -131,7 +131,7 @@ cp -r /srv/release forged`)
 	installed := func(t *testing.T, _ int) {
 		wantTexts(t, m.Run(t, "oncegate version"), "oncegate 1.1.0")
 	}
-	follow(t, m, "../docs/install.md", map[string]func(*testing.T, int){
+	follow(t, m, "../docs/guides/install.md", map[string]func(*testing.T, int){
 		"By the script": func(t *testing.T, n int) { installed(t, n); m.Run(t, "dpkg --purge oncegate") },
 		"By apt":        installed,
 		"Taking it out": func(t *testing.T, _ int) { refuses(t, m, "find /etc /usr/bin /usr/share/keyrings | grep oncegate") },

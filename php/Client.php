@@ -26,7 +26,7 @@ final class Refused extends \RuntimeException
  *     in_array($claim['result'], ['run', 'done']) ? $message->ack() : $message->nack();
  *
  * Claims live by the Client's connection: keep it until they are settled. A call is repeated
- * until it is answered, or throws Unavailable. Fields and replies are those of docs/queues.md.
+ * until it is answered, or throws Unavailable. Fields and replies are those of docs/guides/jobs.md.
  */
 final class Client
 {

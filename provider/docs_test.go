@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestPage holds the list in docs/providers.md to the presets.
+// TestPage holds the list in docs/reference/providers.md to the presets.
 func TestPage(t *testing.T) {
-	holdPage(t, "../docs/providers.md", list(all(t)))
+	holdPage(t, "../docs/reference/providers.md", list(all(t)))
 }
 
 func holdPage(t *testing.T, page, want string) {

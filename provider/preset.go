@@ -70,7 +70,7 @@ type Preset struct {
 	// CallerRequired says that the route has to name the caller.
 	CallerRequired bool `yaml:"caller_required"`
 	// Window says that deliveries are the app's own forms, and how long a second one is
-	// the same (docs/double-submit.md).
+	// the same (docs/guides/double-submit.md).
 	Window time.Duration `yaml:"window"`
 	// DigestTarget says that the payload's digest takes in method and target.
 	DigestTarget bool `yaml:"digest_target"`

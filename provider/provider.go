@@ -11,7 +11,7 @@
 // # What a file says
 //
 // Preset describes the fields, schema.json is their JSON Schema, and
-// docs/provider-files.md shows how to write one. A preset names its sources and what
+// docs/reference/provider-files.md shows how to write one. A preset names its sources and what
 // is not confirmed. Oracle says whose SDK or published signature its scheme was
 // held against; what has none says nothing there.
 //

@@ -14,17 +14,17 @@ import (
 	"oncegate/keyextract"
 )
 
-// mandrillRoute is that of docs/providers.md.
+// mandrillRoute is that of docs/reference/providers.md.
 func mandrillRoute(t *testing.T, batch string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/providers.md")
+	page, err := os.ReadFile("../docs/reference/providers.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, found := strings.Cut(string(page), "```yaml\npublic_url: https://shop.example\nroutes:\n  mandrill:\n")
 	text, _, closed := strings.Cut(rest, "```\n")
 	if !found || !closed || !strings.Contains(text, "batch: split") {
-		t.Fatal("docs/providers.md has no route for Mandrill")
+		t.Fatal("docs/reference/providers.md has no route for Mandrill")
 	}
 	text = strings.NewReplacer("${MANDRILL_WEBHOOK_KEY}", "mandrill-key-0123456789", "batch: split", "wait: 20s\n    batch: "+batch).Replace(text)
 	return "public_url: https://shop.example\nroutes:\n  mandrill:\n" + text

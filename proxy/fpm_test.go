@@ -122,7 +122,7 @@ func testMaintenancePageThatSays200IsTakenForSuccess(t *testing.T, root string, 
 	if s := r.expect(r.acme(`{"id":"maintained"}`), 200, "replay"); s.body != "Be right back." {
 		t.Errorf("got %q", s.body)
 	}
-	runbook, err := os.ReadFile("../docs/runbook.md")
+	runbook, err := os.ReadFile("../docs/guides/runbook.md")
 	if err != nil || !strings.Contains(string(runbook), "artisan down --status=200") {
 		t.Errorf("the runbook has no line on it (%v)", err)
 	}

@@ -13,17 +13,17 @@ import (
 	"oncegate/verify/signing"
 )
 
-// TestTheShop runs the whole example of docs/providers.md: each of its senders
+// TestTheShop runs the whole example of docs/reference/providers.md: each of its senders
 // delivers an event twice, and the app sees it once.
 func TestTheShop(t *testing.T) {
-	page, err := os.ReadFile("../docs/providers.md")
+	page, err := os.ReadFile("../docs/reference/providers.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, _ := strings.Cut(string(page), "<!-- example: shop -->\n```yaml\n")
 	text, _, found := strings.Cut(rest, "```\n<!-- end -->")
 	if !found {
-		t.Fatal("docs/providers.md has no example")
+		t.Fatal("docs/reference/providers.md has no example")
 	}
 	r := newRig(t, newApp(t), newMem(), stripeRoute)
 	file := filepath.Join(t.TempDir(), "oncegate.yaml")

@@ -22,7 +22,7 @@ import (
 	"oncegate/witness"
 )
 
-// What a browser makes of the page is tested in e2e/page. Here is what no browser would send.
+// What a browser makes of the page is tested in e2e/dashboard. Here is what no browser would send.
 
 var (
 	operator = session.Token{Name: "ops", Secret: "0123456789abcdef0123456789abcdef"}

@@ -151,7 +151,7 @@ func (r *Report) nginxPast(name string, data []byte) {
 			directive = "backup"
 		}
 		r.add("nginx", name, Warning, directive+" takes another way when oncegate gives no answer, which a sender can bring about: its request reaches the app without having been verified",
-			"take it out, unless that way leads to another oncegate; docs/laravel-vps.md says how to lead nginx past it by hand")
+			"take it out, unless that way leads to another oncegate; docs/guides/manual-setup.md says how to lead nginx past it by hand")
 	}
 }
 

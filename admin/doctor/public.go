@@ -82,9 +82,9 @@ func judgeProbe(at probe.Origin, r probe.Result, own bool) (v Verdict, advice st
 	case r.By == probe.Unsure:
 		return Warning, "see in the app's log whether the route's handler answered; if so, let the web server send this spelling to oncegate"
 	case r.Sure:
-		return Fault, "let the web server send the path to oncegate, in every server block and spelling; docs/laravel-vps.md has nginx's lines for it"
+		return Fault, "let the web server send the path to oncegate, in every server block and spelling; docs/guides/manual-setup.md has nginx's lines for it"
 	case r.Ours:
-		return Fault, "if the app runs the route's handler for it, send it to oncegate, which knows it; docs/paths.md has the frameworks that do"
+		return Fault, "if the app runs the route's handler for it, send it to oncegate, which knows it; docs/reference/url-matching.md has the frameworks that do"
 	}
-	return Warning, "if the app runs the route's handler for it, say path_ignore_case: true for another case, path_prefix in the place of path for further segments; docs/paths.md has the frameworks that do"
+	return Warning, "if the app runs the route's handler for it, say path_ignore_case: true for another case, path_prefix in the place of path for further segments; docs/reference/url-matching.md has the frameworks that do"
 }

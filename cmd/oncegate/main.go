@@ -1,5 +1,5 @@
 // Command oncegate is a sidecar reverse proxy that makes each webhook take effect once.
-// Run `oncegate help` for a list of commands, or see docs/cli.md.
+// Run `oncegate help` for a list of commands, or see docs/reference/cli.md.
 //
 // The commands are in internal/cli, and the server that they start is in internal/server.
 package main

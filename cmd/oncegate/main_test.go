@@ -70,7 +70,7 @@ func TestMain(m *testing.M) {
 // was asked that path, and free addresses in $LISTEN, $HEALTH and $ADMIN, and a free port in $STORE. They have
 // these commands beside testscript's own:
 //
-//	example NAME FILE             writes that example of docs/providers.md to a file
+//	example NAME FILE             writes that example of docs/reference/providers.md to a file
 //	follow PAGE TEXT              runs the page's block of commands that has this text
 //	exits CODE oncegate ARGS...   runs it and sees its exit code
 //	ready                         waits until $HEALTH says that it is ready
@@ -123,12 +123,12 @@ func example(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: example NAME FILE")
 	}
-	page, err := os.ReadFile(filepath.Join(ts.Getenv("DOCS"), "providers.md"))
+	page, err := os.ReadFile(filepath.Join(ts.Getenv("DOCS"), "reference/providers.md"))
 	ts.Check(err)
 	_, rest, _ := strings.Cut(string(page), "<!-- example: "+args[0]+" -->\n```yaml\n")
 	text, _, found := strings.Cut(rest, "```\n<!-- end -->")
 	if !found {
-		ts.Fatalf("docs/providers.md has no example %s", args[0])
+		ts.Fatalf("docs/reference/providers.md has no example %s", args[0])
 	}
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(text), 0o600))
 }
@@ -260,7 +260,7 @@ func runHere(t *testing.T, env []string, args ...string) (code int, stdout, stde
 	return code, out.String(), errOut.String()
 }
 
-// Exit codes, as documented in docs/cli.md.
+// Exit codes, as documented in docs/reference/cli.md.
 const (
 	exitDone   = 0
 	exitFailed = 1

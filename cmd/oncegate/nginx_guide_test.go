@@ -18,7 +18,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A guideRig is what docs/laravel-vps.md sets up on one server: its nginx lines and
+// A guideRig is what docs/guides/manual-setup.md sets up on one server: its nginx lines and
 // oncegate, before PHP-FPM, whose app notes each request that reaches it.
 type guideRig struct {
 	nginx *testenv.NginxServer
@@ -50,7 +50,7 @@ func (g *guideRig) here(root, socket string) *strings.Replacer {
 
 func newGuided(t *testing.T) *guideRig {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/laravel-vps.md")
+	text, err := os.ReadFile("../../docs/guides/manual-setup.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,10 +9,10 @@ import (
 	"oncegate/cmd/oncegate/internal/cli"
 )
 
-// TestProviderFilesPage writes the files of docs/provider-files.md, runs its commands,
+// TestProviderFilesPage writes the files of docs/reference/provider-files.md, runs its commands,
 // and wants each line that it shows.
 func TestProviderFilesPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/provider-files.md")
+	page, err := os.ReadFile("../../docs/reference/provider-files.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 	"oncegate/lock"
 )
 
-const runbook = "../../docs/runbook.md"
+const runbook = "../../docs/guides/runbook.md"
 
 // A page's command and the section that it stands in.
 type command struct{ section, text string }

@@ -1,6 +1,6 @@
 // Package order reads from a delivery what its route's settings about order make of it:
 // which objects it is about, how long it is held back, and how new it is. It asks no
-// store; package lock acts on what is read here. See docs/order.md.
+// store; package lock acts on what is read here. See docs/guides/ordering.md.
 package order
 
 import (

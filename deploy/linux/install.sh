@@ -61,7 +61,7 @@ main() {
 		fetch_checked "oncegate_[^/ ]+_$arch.deb"
 		dpkg -i "$work/$file"
 		echo "Next, which changes nothing yet: oncegate init --laravel /path/to/your/app"
-		echo "Or --wordpress, or --php. For other apps: /usr/share/doc/oncegate/docs/other-apps.md"
+		echo "Or --wordpress, or --php. For other apps: /usr/share/doc/oncegate/docs/guides/other-apps.md"
 	else
 		fetch_checked "oncegate-$(uname -s | tr '[:upper:]' '[:lower:]')-$arch"
 		bin=${PREFIX:-/usr/local}/bin

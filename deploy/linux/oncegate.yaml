@@ -1,4 +1,4 @@
-# An example of /etc/oncegate/oncegate.yaml. /usr/share/doc/oncegate/docs/laravel-vps.md
+# An example of /etc/oncegate/oncegate.yaml. /usr/share/doc/oncegate/docs/guides/manual-setup.md
 # explains each line; `oncegate check` says what is wrong with it.
 version: 1
 state_dir: /var/lib/oncegate

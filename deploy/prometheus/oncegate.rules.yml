@@ -1,5 +1,5 @@
 # Alerts for oncegate. Each one's runbook_url leads to what it means and what to
-# do: docs/runbook.md. `severity: page` is for what can't wait until the morning:
+# do: docs/guides/runbook.md. `severity: page` is for what can't wait until the morning:
 # events are being refused, lost, or possibly run twice.
 #
 # The links lead to the Debian package's copy of the runbook. To lead them to a copy
@@ -7,7 +7,7 @@
 #
 #   global: {external_labels: {oncegate_docs: https://git.example/oncegate/blob/main/docs}}
 #
-# Each one's page_url leads to its screen of oncegate's page (docs/page.md), through a
+# Each one's page_url leads to its screen of oncegate's page (docs/guides/dashboard.md), through a
 # tunnel to 127.0.0.1:9181, or at the external label oncegate_page: your admin_url.
 #
 # Load it with rule_files in prometheus.yml. A replica is told apart by
@@ -30,7 +30,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "No oncegate{{ with $labels.job }} of {{ . }}{{ end }} is scraped any more."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegategone'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegategone'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateBypassed
@@ -38,7 +38,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Requests for {{ $labels.route }} go round oncegate: duplicates reach the app."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatebypassed'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatebypassed'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateProbeUnanswered
@@ -47,7 +47,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The public address of {{ $labels.route }} does not answer oncegate's probes: a way round would not be noticed."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateprobeunanswered'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateprobeunanswered'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateStoreOut
@@ -63,7 +63,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} can't reach its store, can't write to it, or must not use it: webhooks are refused, or forwarded without a claim."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatestoreout'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatestoreout'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateUnknownOld
@@ -74,7 +74,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "An event of {{ $labels.scope }} has been unknown for half an hour or longer: it may have had its effect, or not."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateunknownold'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunknownold'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/search?state=unknown&sort=deadline&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateUnfinished
@@ -83,7 +83,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} events of {{ $labels.scope }} are not done, and their sender has given up: nobody will send them again."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateunfinished'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunfinished'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/waiting?scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegatePossibleSecondRun
@@ -93,7 +93,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "An event of {{ $labels.scope }} was tried again after an attempt whose outcome is not known: look whether it took effect twice."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatepossiblesecondrun'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatepossiblesecondrun'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/report?within=24h'
 
       - alert: OncegateAppFailing
@@ -104,7 +104,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "More than a fifth of the attempts on {{ $labels.route }} fail in the app, or don't reach it."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateappfailing'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateappfailing'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/search?state=unknown,released&route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnverified
@@ -118,7 +118,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Most deliveries on {{ $labels.route }} have a signature that does not hold: the secret may have been changed."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateunverified'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunverified'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnkeyed
@@ -127,7 +127,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Verified deliveries on {{ $labels.route }} have no usable event key: the provider may have changed its format."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateunkeyed'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunkeyed'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateMismatch
@@ -137,7 +137,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Deliveries on {{ $labels.route }} had a known event key and another payload: is it the event's ID? They were refused, or answered with the earlier event's answer."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatemismatch'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatemismatch'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateOlderHeld
@@ -145,7 +145,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "An event on {{ $labels.route }} is older than one that took effect, and waits for a person."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateolderheld'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateolderheld'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/waiting?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateOverload
@@ -154,7 +154,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Deliveries on {{ $labels.route }} are refused, since too much is in flight."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateoverload'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateoverload'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
 
       # Anybody can cause this one, so it wakes nobody.
@@ -164,7 +164,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Deliveries on {{ $labels.route }} are refused unread, since more comes than can be verified."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateunread'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunread'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnclaimed
@@ -174,7 +174,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Deliveries on {{ $labels.route }} were forwarded without a claim: they may have run twice."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateunclaimed'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunclaimed'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateSilence
@@ -185,7 +185,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "No delivery of the provider's has come on {{ $labels.route }} for a day: the provider may have switched the endpoint off."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatesilence'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatesilence'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateLateDuplicates
@@ -195,7 +195,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Events on {{ $labels.route }} come again more than a day after they first came."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatelateduplicates'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatelateduplicates'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateSlowApp
@@ -203,7 +203,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The app answers on {{ $labels.route }} when the sender has stopped waiting: that makes duplicates."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateslowapp'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateslowapp'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateInboxFilling
@@ -214,7 +214,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The inbox of {{ $labels.scope }} is {{ $value | humanizePercentage }} full; then new events are refused."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateinboxfilling'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxfilling'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateInboxMostlyDead
@@ -223,7 +223,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Dead events take more than half of the inbox of {{ $labels.scope }}, and don't go by themselves."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateinboxmostlydead'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxmostlydead'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/waiting?state=dead&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateInboxDead
@@ -232,7 +232,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} events of {{ $labels.scope }} were given up, and their sender takes them for delivered."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateinboxdead'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxdead'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/waiting?state=dead&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateInboxBehind
@@ -243,7 +243,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "An event of {{ $labels.scope }} has waited for a worker for {{ $value | humanizeDuration }}."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateinboxbehind'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxbehind'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateInboxBreakerOpen
@@ -255,7 +255,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The app takes no event of {{ $labels.scope }}; they wait in the inbox."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateinboxbreakeropen'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxbreakeropen'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateInboxPaused
@@ -264,7 +264,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The inbox of {{ $labels.scope }} has been paused, or set to drain, for an hour."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateinboxpaused'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxpaused'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateInboxUnrouted
@@ -273,7 +273,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} acknowledged events are in a scope that no route has: nothing delivers them."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateinboxunrouted'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxunrouted'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateOutOfOrder
@@ -283,7 +283,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Events of {{ or $labels.scope $labels.object }} ran before or beside an earlier one of their object."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateoutoforder'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateoutoforder'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/objects'
 
       - alert: OncegateOrderUnreadable
@@ -291,7 +291,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The rules about order don't fit deliveries on {{ $labels.route }}: {{ $labels.result }}."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateorderunreadable'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateorderunreadable'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateJournalDeep
@@ -300,7 +300,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} pending writes: keep its state folder."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatejournaldeep'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatejournaldeep'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateJournalBroken
@@ -311,7 +311,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} can't keep its pending writes on disk: it must not be stopped."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatejournalbroken'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatejournalbroken'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateLapses
@@ -322,7 +322,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Attempts on {{ $labels.scope }} lost their lease: a process died, stood still, or lost the store."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatelapses'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatelapses'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/search?state=unknown&why=lapsed'
 
       - alert: OncegateStoreSlow
@@ -332,7 +332,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "One in a hundred round trips to the store ({{ $labels.op }}) takes more than half a second."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatestoreslow'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatestoreslow'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateBackgroundFailing
@@ -341,7 +341,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} can't sweep, purge or count: lapsed attempts stay running, and the store grows."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatebackgroundfailing'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatebackgroundfailing'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegatePurgeStalled
@@ -354,7 +354,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }} does not remove what is past its retention, or not as fast as it comes: its store grows."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatepurgestalled'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatepurgestalled'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateWitnessSilent
@@ -364,7 +364,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The witness of {{ $labels.scope }} gives no answer: unknown events wait for it."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatewitnesssilent'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatewitnesssilent'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/search?state=unknown&sort=deadline&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateReloadFailed
@@ -372,7 +372,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} did not take over a new configuration, and runs by the one before."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatereloadfailed'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatereloadfailed'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateEvidenceDropped
@@ -380,7 +380,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} did not write the evidence of {{ $value }} deliveries."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegateevidencedropped'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateevidencedropped'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateQueueStalled
@@ -393,7 +393,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Queue {{ $labels.queue }} is not consumed, or not by every replica."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatequeuestalled'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatequeuestalled'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/queues'
 
       - alert: OncegateQueueBehind
@@ -404,7 +404,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Queue {{ $labels.queue }} has {{ $value }} messages waiting, more than it finishes in half an hour."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatequeuebehind'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatequeuebehind'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/queues'
 
       - alert: OncegateQueueDeadLetters
@@ -414,5 +414,5 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Messages of queue {{ $labels.queue }} have gone to its dead letters."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/runbook.md#oncegatequeuedeadletters'
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatequeuedeadletters'
           page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/queues'

@@ -152,7 +152,7 @@ func resultWords(t *testing.T) string {
 
 // Every alert leads to a section of the runbook, and every section to an alert.
 func TestRunbook(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs/runbook.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs/guides/runbook.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func TestRunbook(t *testing.T) {
 	for _, g := range alertRules(t).Groups {
 		for _, r := range g.Rules {
 			if !sections[r.Alert] {
-				t.Errorf("%s has no section in docs/runbook.md", r.Alert)
+				t.Errorf("%s has no section in docs/guides/runbook.md", r.Alert)
 			}
 			delete(sections, r.Alert)
 			if s := r.Labels["severity"]; s != "page" && s != "ticket" {
@@ -175,7 +175,7 @@ func TestRunbook(t *testing.T) {
 		}
 	}
 	for left := range sections {
-		t.Errorf("docs/runbook.md has a section %s, and there is no such alert", left)
+		t.Errorf("docs/guides/runbook.md has a section %s, and there is no such alert", left)
 	}
 }
 

@@ -34,7 +34,7 @@ func TestLinksAreAbsolute(t *testing.T) {
 				if got := rule.ActiveAlerts()[0].Annotations.Get("page_url"); !strings.HasPrefix(got, "http://127.0.0.1:9181/") {
 					t.Errorf("%s leads to no screen of the page: %q", r.Alert, got)
 				}
-				if got, want := rule.ActiveAlerts()[0].Annotations.Get("runbook_url"), base+"/runbook.md#"+strings.ToLower(r.Alert); got != want {
+				if got, want := rule.ActiveAlerts()[0].Annotations.Get("runbook_url"), base+"/guides/runbook.md#"+strings.ToLower(r.Alert); got != want {
 					t.Errorf("%s leads to %s, want %s", r.Alert, got, want)
 				}
 			}

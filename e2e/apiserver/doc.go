@@ -1,4 +1,4 @@
-// Package apiserver holds deploy/k8s and docs/kubernetes.md to a real API server:
+// Package apiserver holds deploy/k8s and docs/guides/kubernetes.md to a real API server:
 // etcd, kube-apiserver, the controllers that make pods of Deployments and
 // endpoints of Services, and kubectl, built from their own modules (kubernetes.mod
 // pins them). There is no scheduler and no kubelet: the tests put pods on a node

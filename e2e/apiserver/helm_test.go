@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// U05: the commands of docs/helm.md, by Helm itself.
+// U05: the commands of docs/guides/helm.md, by Helm itself.
 func TestHelm(t *testing.T) {
 	c := newCluster(t)
 	c.node(t)
@@ -22,7 +22,7 @@ func TestHelm(t *testing.T) {
 	c.kubectl(t, dir, `rm chart/templates/kustomization.yaml; sed -i /oncegate/d chart/templates/*
 echo '{apiVersion: v2, name: storefront, version: 1.0.0}' > chart/Chart.yaml
 kubectl create serviceaccount storefront`)
-	text, err := os.ReadFile("../../docs/helm.md")
+	text, err := os.ReadFile("../../docs/guides/helm.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A shop with traffic gets oncegate as docs/kubernetes.md says, command by command,
+// A shop with traffic gets oncegate as docs/guides/kubernetes.md says, command by command,
 // and loses it again; at no moment does its Service lead nowhere.
 func TestPage(t *testing.T) {
 	c := newCluster(t)
@@ -79,7 +79,7 @@ func commands(t *testing.T) (commands []string) {
 
 func page(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/kubernetes.md")
+	text, err := os.ReadFile("../../docs/guides/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

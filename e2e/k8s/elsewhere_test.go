@@ -65,7 +65,7 @@ func TestOtherShop(t *testing.T) {
 // pageYAML is the kustomization that the page shows for such a shop.
 func pageYAML(t *testing.T) []byte {
 	t.Helper()
-	page, err := os.ReadFile(root + "/docs/kubernetes.md")
+	page, err := os.ReadFile(root + "/docs/guides/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A platform engineer follows docs/kubernetes.md with a shop that exists, and
+// A platform engineer follows docs/guides/kubernetes.md with a shop that exists, and
 // each command does what the page says.
 func TestPage(t *testing.T) {
 	c := cluster{t.TempDir()}
@@ -108,7 +108,7 @@ func (c cluster) rollOut(t *testing.T) (forwarded func() int) {
 // blocks returns the page's commands.
 func blocks(t *testing.T) (blocks []string) {
 	t.Helper()
-	page, err := os.ReadFile(root + "/docs/kubernetes.md")
+	page, err := os.ReadFile(root + "/docs/guides/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

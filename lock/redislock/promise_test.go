@@ -96,7 +96,7 @@ func TestFullInboxIsWorkedOff(t *testing.T) {
 
 // B63: a claim is made on a primary whose replica hears nothing of it. The primary
 // dies, and the replica takes its place: it knows of nothing, so another begins the
-// event. That is said in docs/stores.md. What the first holder writes then is
+// event. That is said in docs/reference/stores.md. What the first holder writes then is
 // refused, and the second's record stands.
 func TestFailoverForgets(t *testing.T) {
 	primary := testenv.Redis(t, "repl-diskless-sync-delay 0")

@@ -16,7 +16,7 @@ func (p *program) consumeCommand() *cobra.Command {
 claim, POST, settle, and only then commit, acknowledge or delete. It is serve without
 the public listener; serve consumes too, unless it is told --no-queues.
 
-It supports Kafka, SQS, RabbitMQ and Redis Streams. See docs/consume.md.`,
+It supports Kafka, SQS, RabbitMQ and Redis Streams. See docs/guides/message-brokers.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.serve(cmd.Context(), p.find(flags.options(p.env)), role)

@@ -19,7 +19,7 @@ func TestWhatCanBeRunAgain(t *testing.T) {
 		}
 		samples = append(samples, found...)
 	}
-	for _, path := range append(samples, "../../../../README.md", "../../../../docs/laravel-vps.md", "../../../../docs/kubernetes.md") {
+	for _, path := range append(samples, "../../../../README.md", "../../../../docs/guides/manual-setup.md", "../../../../docs/guides/kubernetes.md") {
 		t.Run("U16 "+strings.TrimPrefix(path, "../../../../"), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			if err != nil {

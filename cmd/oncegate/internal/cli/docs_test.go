@@ -17,11 +17,11 @@ import (
 	"oncegate/lock"
 )
 
-var update = flag.Bool("update", false, "write docs/cli.md anew")
+var update = flag.Bool("update", false, "write docs/reference/cli.md anew")
 
-const cliPage = "../../../../docs/cli.md"
+const cliPage = "../../../../docs/reference/cli.md"
 
-// docs/cli.md is what the program says of itself: its commands, their flags, and
+// docs/reference/cli.md is what the program says of itself: its commands, their flags, and
 // the exit codes. `go test ./cmd/oncegate/internal/cli -update` writes it anew.
 func TestPageSaysWhatTheProgramSays(t *testing.T) {
 	want := pageText()
@@ -36,7 +36,7 @@ func TestPageSaysWhatTheProgramSays(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Error("docs/cli.md is not what the program says; write it anew: go test ./cmd/oncegate/internal/cli -update")
+		t.Error("docs/reference/cli.md is not what the program says; write it anew: go test ./cmd/oncegate/internal/cli -update")
 	}
 }
 

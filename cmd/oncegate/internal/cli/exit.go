@@ -20,7 +20,7 @@ const (
 	exitNotFound    = 6
 )
 
-// exits says what each code means, for docs/cli.md and for people.
+// exits says what each code means, for docs/reference/cli.md and for people.
 var exits = []struct {
 	code    int
 	meaning string

@@ -16,7 +16,7 @@ func (p *program) injectCommand() *cobra.Command {
 		Long: `inject copies manifests from standard input to standard output. Workloads that are
 named, or have the label oncegate: sidecar, get the sidecar. A Service's port is
 turned to it only if it leads to the app's port, in pods that all have it.
-docs/helm.md has the commands.`,
+docs/guides/helm.md has the commands.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if o.Image == "" || o.AppPort <= 0 && !o.PodsOnly {

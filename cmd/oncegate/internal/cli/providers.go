@@ -177,5 +177,5 @@ func findProvider(catalog provider.Catalog, name string) (*provider.Preset, erro
 	case similar != nil:
 		return nil, fmt.Errorf("provider %q: %w; did you mean %s?", name, errNotFound, strings.Join(similar, " or "))
 	}
-	return nil, fmt.Errorf("provider %q: %w; `oncegate providers` lists them, docs/provider-files.md says how to add one", name, errNotFound)
+	return nil, fmt.Errorf("provider %q: %w; `oncegate providers` lists them, docs/reference/provider-files.md says how to add one", name, errNotFound)
 }

@@ -40,7 +40,7 @@ and sent through the running oncegate, under its own key, the oldest first.
 
 An event that may have reached the app without a claim is in doubt, and is delivered
 only when --include names it. The provider is only read, with a key of its own:
-STRIPE_RECONCILE_KEY in the environment, or --key-file. docs/reconcile.md has its
+STRIPE_RECONCILE_KEY in the environment, or --key-file. docs/guides/reconcile.md has its
 rights. It ends with 1 while an event is neither done nor on its way.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return p.reconcile(cmd.Context(), &f, args[0]) },

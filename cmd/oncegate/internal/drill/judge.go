@@ -56,7 +56,7 @@ func (d *drill) judgeHandler(r result) verdict {
 func (d *drill) judgeOnce(r result) verdict {
 	seen := d.counts(r) + " (on_unknown: " + string(d.Route.OnUnknown) + ")"
 	const sameOrder = "if each event needs an order of its own, write @id@ for it in --body"
-	remedy := "say on_unknown: hold, or give the route a witness (docs/crash-window.md)"
+	remedy := "say on_unknown: hold, or give the route a witness (docs/guides/crash-window.md)"
 	if d.Route.Witness != nil {
 		remedy = "the witness does not find what the handler has written: put its question right"
 	}

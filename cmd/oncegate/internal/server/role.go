@@ -22,7 +22,7 @@ func (r Role) queuesOf(c *config.Config) ([]*config.Queue, error) {
 	case r.NoQueues:
 		return nil, nil
 	case r.NoSenders && len(c.Queues) == 0:
-		return nil, errors.New("the configuration has no queues; docs/consume.md shows how to name one")
+		return nil, errors.New("the configuration has no queues; docs/guides/message-brokers.md shows how to name one")
 	}
 	return c.Queues, nil
 }

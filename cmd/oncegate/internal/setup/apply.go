@@ -18,7 +18,7 @@ import (
 // it the webhooks. With an error, files and services are put back as they were.
 func (p *Plan) Apply(ctx context.Context) error {
 	if err := run(ctx, "systemctl", "list-unit-files", "--no-legend", "oncegate.service"); err != nil {
-		return fmt.Errorf("nothing was changed: --apply needs systemd and oncegate's Debian package (docs/install.md): %w", err)
+		return fmt.Errorf("nothing was changed: --apply needs systemd and oncegate's Debian package (docs/guides/install.md): %w", err)
 	}
 	all, err := p.withRecord()
 	if err != nil {

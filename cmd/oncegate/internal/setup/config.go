@@ -139,7 +139,7 @@ func list(items []string) string { return `["` + strings.Join(items, `", "`) + `
 
 func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
 	text := "# Written by oncegate init. After an edit: oncegate init --apply\n" +
-		"# Every setting: /usr/share/doc/oncegate/docs/config.md\nversion: 1\n" +
+		"# Every setting: /usr/share/doc/oncegate/docs/reference/configuration.md\nversion: 1\n" +
 		setting("mode: "+string(mode), "observe counts duplicates, enforce stops them, off passes all") +
 		setting("listen: "+p.Listen, "where nginx sends the webhooks") +
 		setting("trusted_proxies: 127.0.0.1", "nginx") +
@@ -164,7 +164,7 @@ func (p *Plan) route(h phpapp.Webhook, before string) string {
 	preset, err := provider.Get(h.Provider)
 	if err != nil || strings.ContainsAny(h.Path, `{$"\`) || strings.ContainsFunc(h.Path, unprintable) {
 		p.note(doctor.Warning, "webhook", h.Path, "is left out: its provider or its exact path is not known ("+h.Source+")",
-			"--route PROVIDER=PATH names both; docs/config.md shows a route for a sender that `oncegate providers` lacks")
+			"--route PROVIDER=PATH names both; docs/reference/configuration.md shows a route for a sender that `oncegate providers` lacks")
 		return ""
 	}
 	name, secrets := p.routeName(h), phpapp.SecretVariables(h.Provider, p.env)

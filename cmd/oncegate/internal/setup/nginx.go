@@ -133,11 +133,11 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.0fs", d.Seconds()) 
 func (p *Plan) innerServer() (string, error) {
 	for _, server := range p.site.servers {
 		if found := p.site.byConnection(server); len(found) > 0 {
-			return "", fmt.Errorf("%s: this rule asks about the sender's connection ($realip_remote_addr, $scheme or the like, perhaps through map, geo or set), and would not hold behind oncegate; docs/laravel-vps.md has the way by hand", found[0].Where())
+			return "", fmt.Errorf("%s: this rule asks about the sender's connection ($realip_remote_addr, $scheme or the like, perhaps through map, geo or set), and would not hold behind oncegate; docs/guides/manual-setup.md has the way by hand", found[0].Where())
 		}
 		for _, d := range server.Block.All() {
 			if strings.HasSuffix(d.Name, "_by_lua_block") || strings.Contains(strings.Join(d.Args, " "), "$ssl_client") {
-				return "", fmt.Errorf("%s: Lua and rules about client certificates would not hold behind oncegate; docs/laravel-vps.md has the way by hand", d.Where())
+				return "", fmt.Errorf("%s: Lua and rules about client certificates would not hold behind oncegate; docs/guides/manual-setup.md has the way by hand", d.Where())
 			}
 		}
 	}

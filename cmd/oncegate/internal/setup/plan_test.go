@@ -183,7 +183,7 @@ func TestBareUnitAllowsTheDrain(t *testing.T) {
 	r := newRig(t, mainSite+toPHP+"}")
 	p, _ := r.plan(t, "current", Options{AppLimit: time.Hour}) // the longest that init writes
 	r.keep(t, p)
-	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../../../docs/laravel-vps.md", `(?s)version: 1\n.*?routes:\n`) +
+	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../../../docs/guides/manual-setup.md", `(?s)version: 1\n.*?routes:\n`) +
 		"  stripe: {path: /hook, provider: stripe, secrets: whsec_of_these_tests_only}\n"} {
 		r.write(t, "etc/oncegate.yaml", text)
 		_, err := config.Load(config.Options{Path: r.configFile(), EnvFile: r.envFile(), Env: []string{killed}})

@@ -27,7 +27,7 @@ type site struct {
 func (h Host) findSite(dir, host string) (s site, err error) {
 	conf, err := nginxconf.Load(h.Nginx)
 	if err != nil {
-		return s, fmt.Errorf("nginx's configuration: %w; --nginx names its main file, and docs/other-apps.md has the way without nginx", err)
+		return s, fmt.Errorf("nginx's configuration: %w; --nginx names its main file, and docs/guides/other-apps.md has the way without nginx", err)
 	}
 	for _, s.http = range conf.Named("http") {
 		for _, server := range s.http.Block.Named("server") {

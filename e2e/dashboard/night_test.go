@@ -66,7 +66,7 @@ func (n *nightRig) charges(number int) int {
 	return strings.Count(string(text), fmt.Sprintln(number))
 }
 
-// The steps are those of docs/runbook.md, on a phone. The command line only compares.
+// The steps are those of docs/guides/runbook.md, on a phone. The command line only compares.
 func TestNight(t *testing.T) {
 	t.Parallel()
 	n := newNightRig(t)

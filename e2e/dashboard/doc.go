@@ -3,5 +3,5 @@
 //
 //	go test . -run TestNight -screenshots ../../docs/page
 //
-// takes the pictures of docs/page.md anew.
+// takes the pictures of docs/guides/dashboard.md anew.
 package page

@@ -1,4 +1,4 @@
-module oncegate/e2e/page
+module oncegate/e2e/dashboard
 
 go 1.26.0
 
