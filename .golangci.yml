@@ -1,5 +1,8 @@
 version: "2"
 
+run:
+  build-tags: [integration]
+
 linters:
   default: none
   enable:
@@ -31,8 +34,7 @@ linters:
     - wastedassign
 
   settings:
-    # All but what is a matter of taste: comments' wording, and quick fixes that
-    # make no difference.
+    # Enable all checks except those for naming, comment format and cosmetic rewrites.
     staticcheck:
       checks: [all, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -QF1001, -QF1002, -QF1008]
 
@@ -40,60 +42,37 @@ linters:
       require-explanation: true
       require-specific: true
 
-    # The packages' arrows point only downwards.
+    # These rules supplement the layer check in docs/layers_test.go.
     depguard:
       rules:
         lock:
           files: ["**/lock/*.go", "!$test"]
           deny:
-            - {pkg: net/http, desc: lock knows nothing of HTTP}
-            - {pkg: database/sql, desc: lock knows no store}
-            - {pkg: oncegate/lock/, desc: lock knows no store}
-            - {pkg: oncegate/proxy, desc: arrows point downwards}
-            - {pkg: oncegate/verify, desc: lock takes keys as they are}
-            - {pkg: oncegate/keyextract, desc: lock takes keys as they are}
-            - {pkg: oncegate/provider, desc: lock knows no provider}
-            - {pkg: oncegate/config, desc: lock knows no configuration}
+            - {pkg: net/http, desc: lock must not depend on HTTP}
+            - {pkg: database/sql, desc: lock must not depend on a particular store}
+            - {pkg: oncegate/lock/, desc: lock must not depend on a particular store}
+            - {pkg: oncegate/verify, desc: lock must not parse requests}
+            - {pkg: oncegate/keyextract, desc: lock must not parse requests}
         stores:
           files: ["**/lock/*lock/*.go", "!$test"]
           deny:
-            - {pkg: net/http, desc: a store knows nothing of HTTP}
-            - {pkg: oncegate/proxy, desc: arrows point downwards}
-            - {pkg: oncegate/verify, desc: a store takes keys as they are}
-            - {pkg: oncegate/keyextract, desc: a store takes keys as they are}
-            - {pkg: oncegate/provider, desc: a store knows no provider}
-            - {pkg: oncegate/config, desc: a store knows no configuration}
-        verify:
-          files: ["**/verify/*.go", "!$test"]
-          deny:
-            - {pkg: oncegate/lock, desc: verify knows no stores}
-            - {pkg: oncegate/keyextract, desc: verify and keyextract don't know each other}
-            - {pkg: oncegate/proxy, desc: arrows point downwards}
-            - {pkg: oncegate/provider, desc: arrows point downwards}
-            - {pkg: oncegate/config, desc: arrows point downwards}
-        keyextract:
-          files: ["**/keyextract/*.go", "!$test"]
-          deny:
-            - {pkg: oncegate/lock$, desc: keyextract knows no stores}
-            - {pkg: oncegate/verify, desc: verify and keyextract don't know each other}
-            - {pkg: oncegate/proxy, desc: arrows point downwards}
-            - {pkg: oncegate/provider, desc: arrows point downwards}
-            - {pkg: oncegate/config, desc: arrows point downwards}
+            - {pkg: net/http, desc: stores must not depend on HTTP}
+            - {pkg: oncegate/verify, desc: stores must not parse requests}
+            - {pkg: oncegate/keyextract, desc: stores must not parse requests}
         product:
           files: ["!$test", "!**/internal/testenv/*.go", "!**/locktest/*.go", "!**/e2e/**"]
           deny:
             - {pkg: testing$, desc: tests only}
             - {pkg: oncegate/internal/testenv, desc: tests only}
-            - {pkg: log$, desc: log/slog}
+            - {pkg: log$, desc: use log/slog}
 
   exclusions:
-    # Close after a read, and printing to a terminal, have no one to tell.
+    # Allow ignoring the errors from Close and from printing.
     presets: [std-error-handling]
     rules:
-      # A test's app writes to whoever still listens, and means one error value
-      # when it compares with one.
+      # Test handlers ignore write errors, and tests compare exact error values.
       - path: _test\.go$
         linters: [bodyclose, errcheck, errorlint]
-      # A client hands its answers on to who closes them.
+      # The client returns responses that its callers close.
       - path: transport/forward/
         linters: [bodyclose]

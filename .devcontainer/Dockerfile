@@ -1,0 +1,12 @@
+# Debian 12 with Go, Node.js and the servers that "make test" needs.
+# The build context is the scripts directory.
+FROM node:20-bookworm
+
+COPY --from=golang:1.26-bookworm /usr/local/go /usr/local/go
+ENV PATH=/usr/local/go/bin:$PATH
+
+COPY test-servers /usr/local/bin/test-servers
+RUN test-servers
+
+# The mounted repository belongs to the host's user, but the tests run as root.
+RUN git config --system --add safe.directory '*'

@@ -1,0 +1,41 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  check:
+    name: make ${{ matrix.target }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-unit, lint]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make ${{ matrix.target }}
+
+  test:
+    name: make test
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+      # The tests use Debian 12's packages, so they run in the dev container's image.
+      - run: docker build --tag oncegate-dev --file .devcontainer/Dockerfile scripts
+      - run: >-
+          docker run --rm --init --privileged --shm-size 6g --volume /tmp
+          --volume "$PWD:/src" --workdir /src oncegate-dev make test
