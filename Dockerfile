@@ -1,12 +1,10 @@
-# The image: one static binary, the roots of trust, one folder to write to.
+# The image contains a static binary, CA certificates, the PHP files and a state directory.
 #
-#   docker build --build-arg GO_IMAGE=golang@sha256:... --build-arg VERSION=1.2.3 .
+#   docker build --build-arg VERSION=1.2.3 .
 #
-# GO_IMAGE is any image that holds the Go that go.mod names, a shell, and the
-# roots of trust; name it by digest, and two builds give the same bytes where
-# the builder is told one time for all files (buildah's --timestamp, BuildKit's
-# SOURCE_DATE_EPOCH with rewrite-timestamp). It runs on the builder's own
-# platform and cross-compiles: --platform linux/amd64,linux/arm64.
+# GO_IMAGE must provide Go, a shell and CA certificates. For a reproducible build, pin it
+# by digest and fix the file times (buildah's --timestamp, or BuildKit's SOURCE_DATE_EPOCH
+# with rewrite-timestamp). To cross-compile, pass --platform linux/amd64,linux/arm64.
 
 ARG GO_IMAGE=golang:1.26
 FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS files
@@ -15,7 +13,7 @@ RUN mkdir /out && mkdir -m 700 /out/state && cp -R /src/php /out/php && chmod -R
 
 FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS build
 ARG TARGETOS TARGETARCH VERSION
-# Where modules come from; without it, what Go does by itself.
+# Set GOPROXY to download modules from a mirror.
 ARG GOPROXY
 WORKDIR /src
 COPY . .
@@ -30,13 +28,13 @@ LABEL org.opencontainers.image.title="oncegate" \
 	org.opencontainers.image.version="$VERSION" \
 	org.opencontainers.image.revision="$REVISION"
 COPY --from=files /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
-# For the images of Laravel's workers to copy.
+# Images that run Laravel queue workers copy the wrapper from here.
 COPY --from=files /out/php /usr/share/oncegate
 COPY --from=files --chown=65532:65532 /out/state /var/lib/oncegate
 COPY --from=build /out/oncegate /usr/bin/oncegate
-# 127.0.0.1 would be out of reach for everybody else. The operators' listener
-# stays there. There is no /tmp: SQLite, which sorts what is large in a file, does
-# it in the one folder that can be written to.
+# The proxy and health listeners accept connections from outside the container. The admin
+# listener stays on 127.0.0.1. The image has no /tmp, so SQLite writes its temporary files to
+# the state directory.
 ENV PATH=/usr/bin \
 	ONCEGATE_LISTEN=:8080 \
 	ONCEGATE_HEALTH=:9180 \
@@ -45,7 +43,7 @@ ENV PATH=/usr/bin \
 USER 65532:65532
 VOLUME /var/lib/oncegate
 EXPOSE 8080 9180
-# Kubernetes has probes of its own and does not look at this.
+# Kubernetes ignores HEALTHCHECK and uses the pod's probes.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s CMD ["/usr/bin/oncegate", "healthcheck"]
 ENTRYPOINT ["/usr/bin/oncegate"]
 CMD ["serve", "--config", "/etc/oncegate/oncegate.yaml"]

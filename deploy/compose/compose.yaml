@@ -1,7 +1,5 @@
-# oncegate in front of an app, with docker compose: the app has no port of its own
-# on the host, and oncegate has one. Beside this file: oncegate.yaml, and
-# stripe.secret, which holds the signing secret and which oncegate (user 65532) can
-# read.
+# Runs oncegate in front of an app. Only oncegate publishes a port. Put the signing secret
+# in a file named stripe.secret next to this one, make it readable by user 65532, and run:
 #
 #   docker compose up
 services:
@@ -18,14 +16,14 @@ services:
     - ./oncegate.yaml:/etc/oncegate/oncegate.yaml:ro
     - oncegate-state:/var/lib/oncegate
     secrets: [stripe]
-    # So Compose stops oncegate first, and attempts end before the app does.
+    # This makes Compose stop oncegate first, so that running requests can finish.
     depends_on: [app]
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     mem_limit: 256m
     restart: unless-stopped
-    # drain_timeout, store_timeout and 10s.
+    # Allow for drain_timeout plus store_timeout plus 10s.
     stop_grace_period: 40s
     environment:
       ONCEGATE_KILLED_AFTER: 40s

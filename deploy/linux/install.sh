@@ -1,12 +1,12 @@
 #!/bin/sh
-# Installs a release of oncegate: on Debian and Ubuntu the package, elsewhere, or where
-# PREFIX is set, the binary into $PREFIX/bin (default /usr/local).
+# Installs an oncegate release. On Debian and Ubuntu it installs the package. On other
+# systems, or if PREFIX is set, it copies the binary to $PREFIX/bin (default: /usr/local).
 #
 #   sh install.sh BASE [KEY]
 #
-# BASE is the URL or the folder that holds the release's files. Nothing is installed
-# unless it fits SHA256SUMS, and that is signed by the key in this script, or by the one
-# in the file KEY. A script without a key installs from a folder only.
+# BASE is the URL or directory of the release. The script checks the files against
+# SHA256SUMS, and checks the signature of SHA256SUMS with its embedded key or the file KEY.
+# An unsigned release can only be installed from a directory.
 set -eu
 
 key='@KEY@'
@@ -32,25 +32,26 @@ check_signature() {
 		echo "this release is not signed: only its checksums are checked"
 		return
 	else
-		fail "this release is not signed, so it is not taken from the network: copy its folder here"
+		fail "this release is not signed; copy it to a local directory to install it"
 	fi
 	command -v gpgv >/dev/null || fail "gpgv, a part of GnuPG, is needed to check the signature"
 	fetch SHA256SUMS.sig
-	gpgv --keyring "$work/key.gpg" "$work/SHA256SUMS.sig" "$work/SHA256SUMS" || fail "the signature of SHA256SUMS does not hold"
+	gpgv --keyring "$work/key.gpg" "$work/SHA256SUMS.sig" "$work/SHA256SUMS" || fail "the signature of SHA256SUMS is invalid"
 }
 
-# fetch_checked PATTERN gets the file that SHA256SUMS lists under such a name, and sets $file.
+# fetch_checked PATTERN downloads and verifies the first file in SHA256SUMS whose name
+# matches PATTERN. It sets $file to that name.
 fetch_checked() {
 	listed=$(grep -E -m 1 "^[0-9a-f]{64}  $1\$" "$work/SHA256SUMS") || fail "the release has nothing for $(uname -sm)"
 	file=${listed##* }
 	fetch "$file"
 	sum=$(cd "$work" && if command -v sha256sum >/dev/null; then sha256sum "$file"; else shasum -a 256 "$file"; fi)
-	[ "$sum" = "$listed" ] || fail "$file does not have its checksum"
+	[ "$sum" = "$listed" ] || fail "$file does not match its checksum"
 }
 
-# In a function, so that half a script does nothing.
+# The work is in a function so that a partly downloaded script does nothing.
 main() {
-	[ $# -ge 1 ] || fail "say where the release is: sh install.sh URL, or a folder"
+	[ $# -ge 1 ] || fail "usage: sh install.sh URL_OR_DIRECTORY [KEY]"
 	base=${1%/}
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
@@ -60,8 +61,8 @@ main() {
 	if [ -z "${PREFIX:-}" ] && [ -e /etc/debian_version ]; then
 		fetch_checked "oncegate_[^/ ]+_$arch.deb"
 		dpkg -i "$work/$file"
-		echo "Next, which changes nothing yet: oncegate init --laravel /path/to/your/app"
-		echo "Or --wordpress, or --php. For other apps: /usr/share/doc/oncegate/docs/guides/other-apps.md"
+		echo "Next, preview the setup with: oncegate init --laravel /path/to/your/app"
+		echo "Use --wordpress or --php for other PHP apps, or see /usr/share/doc/oncegate/docs/guides/other-apps.md"
 	else
 		fetch_checked "oncegate-$(uname -s | tr '[:upper:]' '[:lower:]')-$arch"
 		bin=${PREFIX:-/usr/local}/bin

@@ -1,4 +1,4 @@
-# registry.example stands for your own registry.
+# Replace registry.example with your own registry.
 image: registry.example/shop:42
 oncegate:
   image: registry.example/oncegate:1.0.0
@@ -12,4 +12,4 @@ oncegate:
         provider: stripe
         secrets: file:/run/secrets/oncegate/stripe
         on_unknown: hold
-        record: full     # keep requests, so that a done event can be run again; they hold personal data
+        record: full     # keep the requests of done events for retries; they may contain personal data

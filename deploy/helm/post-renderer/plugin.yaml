@@ -1,4 +1,4 @@
-# Helm 4 takes post-renderers as plugins. This one runs the oncegate on the PATH.
+# Helm 4 requires post-renderers to be plugins. This plugin runs oncegate from the PATH.
 apiVersion: v1
 type: postrenderer/v1
 name: oncegate

@@ -1,5 +1,5 @@
-# After `sidecar`: one Service for the operators' page and API of all pods. Namespaces
-# with the label oncegate: operators may reach it.
+# Adds a Service for the dashboard and the admin API, reachable from namespaces labelled
+# "oncegate: operators". List this component after `sidecar`.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -1,6 +1,5 @@
-# After `sidecar`: tells oncegate the Deployment's own
-# terminationGracePeriodSeconds, so that it refuses to start with a drain_delay
-# and a drain_timeout that don't fit in it.
+# Passes the Deployment's terminationGracePeriodSeconds to oncegate, which checks at startup
+# that its shutdown fits in that time. List this component after `sidecar`.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 replacements:

@@ -1,8 +1,9 @@
-# After `sidecar`: the journal on a volume that all pods share, so that what the store
-# did not take when a pod ended is written by the others, or by the next. A workload
-# that has an fsGroup of its own is refused, since another one would take the app's
-# volumes from it; take `journal/volume` alone, and give that fsGroup to every labelled
-# workload.
+# Puts the journal on a shared volume. If a pod stops during a store outage, another pod can
+# then save its results. List this component after `sidecar`.
+#
+# The build fails if a workload already has an fsGroup, because replacing it could lock the
+# app out of its volumes. In that case use `journal/volume` instead, and give every labelled
+# workload the same fsGroup.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components: [volume]
@@ -10,7 +11,7 @@ patches:
 - target: {kind: Deployment|StatefulSet|Job, labelSelector: oncegate=sidecar}
   patch: |
     - {op: test, path: /spec/template/spec/securityContext/fsGroup, value: null}
-# So that oncegate's user may write to the volume.
+# The fsGroup lets oncegate's user write to the volume.
 - target: {kind: Deployment|StatefulSet|Job, labelSelector: oncegate=sidecar}
   patch: |
     apiVersion: apps/v1

@@ -1,5 +1,5 @@
-# As `sidecar`, for clusters before 1.29. `admin`, `deadline`, `journal` and `sqlite`
-# patch a native sidecar, and don't fit it.
+# Use this component instead of `sidecar` on clusters older than 1.29. It cannot be combined
+# with `admin`, `deadline`, `journal` or `sqlite`.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components: [pods, ../service, ../policy]

@@ -1,4 +1,4 @@
-# For clusters with the Prometheus operator, which read no annotations.
+# Adds a PodMonitor for the Prometheus operator, which ignores scrape annotations.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

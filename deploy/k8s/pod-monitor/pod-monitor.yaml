@@ -3,8 +3,8 @@ kind: PodMonitor
 metadata:
   name: oncegate
 spec:
-  # It finds the pods of all apps of a namespace. The alerts tell apps apart by job:
-  # a pod's label `app` where it has one, else all are one job.
+  # This selects every sidecar in the namespace. The alerts distinguish apps by job, which is
+  # taken from the pod's "app" label.
   jobLabel: app
   selector:
     matchLabels: {oncegate: sidecar}

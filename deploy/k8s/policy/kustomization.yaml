@@ -1,5 +1,5 @@
-# The last step: closes all ports of pods that have oncegate but oncegate's own. A
-# port that others need is opened by a policy of yours, since policies add up.
+# Blocks all ports except oncegate's on pods that have the sidecar. Apply it last. To open
+# another port, add your own NetworkPolicy.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

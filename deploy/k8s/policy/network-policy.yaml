@@ -1,5 +1,5 @@
-# Nobody but oncegate, which shares the pod's loopback, reaches the app's own
-# port. Probes come from the node, which no policy keeps out.
+# Prevents other pods from bypassing oncegate. The sidecar reaches the app over loopback, and
+# probes come from the node, so the policy affects neither.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,5 +1,5 @@
-# For a Prometheus that finds pods by annotations. A pod has one set of them: where
-# the app's metrics need it, use `pod-monitor`.
+# Adds Prometheus scrape annotations. If the app already uses them for its own metrics, use
+# `pod-monitor` instead.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,7 +1,6 @@
-# The second step, once the pods have oncegate: the first port of each Service with the
-# label oncegate: sidecar leads to it, and from there to the app's own port in the pod.
-# A number, unlike a port's name, leads into every pod that the Service selects, a
-# worker's too: so it selects only those that have oncegate.
+# Points the first port of each Service labelled "oncegate: sidecar" at oncegate. Apply it
+# after all pods have the sidecar. It also narrows the selector, because a numeric targetPort
+# would otherwise send traffic to pods without the sidecar, such as workers.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,7 +1,6 @@
-# After `sidecar`: claims in a file on a volume, for one replica. A Deployment that
-# has an fsGroup of its own is refused, since another one would take the app's
-# volumes from it; it gets `sqlite/volume` alone, and its own fsGroup does for
-# oncegate too.
+# Keeps claims in SQLite on a volume, for a single replica. List this component after
+# `sidecar`. The build fails if the Deployment already has an fsGroup, because replacing it
+# could lock the app out of its volumes. In that case use `sqlite/volume` instead.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components: [volume]
@@ -9,7 +8,7 @@ patches:
 - target: {kind: Deployment, labelSelector: oncegate=sidecar}
   patch: |
     - {op: test, path: /spec/template/spec/securityContext/fsGroup, value: null}
-# So that oncegate's user may write to the volume.
+# The fsGroup lets oncegate's user write to the volume.
 - target: {kind: Deployment, labelSelector: oncegate=sidecar}
   patch: |
     apiVersion: apps/v1

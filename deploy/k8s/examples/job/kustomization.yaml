@@ -1,6 +1,5 @@
-# A Job whose app takes deliveries while it runs: it asks the provider for events
-# that were missed, and posts them to itself through oncegate, so that none runs
-# twice. oncegate ends when the app has ended.
+# A Job that fetches missed events from the provider and posts them to its own app through
+# oncegate, so that none runs twice. The sidecar stops when the app exits.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,4 @@
-# The storage class must offer volumes that several nodes write to, and lock files on
-# them (NFS 4 does).
+# The storage class must support ReadWriteMany and file locks, as NFS 4 does.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

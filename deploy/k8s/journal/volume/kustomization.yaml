@@ -1,5 +1,5 @@
-# Every labelled Deployment, StatefulSet and Job needs the same fsGroup, or a volume that
-# oncegate's user may write to: a pod that can't write there runs without a journal.
+# Give every labelled workload the same fsGroup, or make the volume writable by oncegate's
+# user. A pod that cannot write to the volume runs without a journal.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

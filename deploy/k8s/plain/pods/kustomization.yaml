@@ -1,6 +1,6 @@
-# An ordinary container. Nothing holds the app back until oncegate is ready, and both
-# get SIGTERM at once, so the app must wait before it stops (a preStop of at least
-# oncegate's drain_delay). A Job would not end, and gets none.
+# Adds oncegate as an ordinary container. It starts and receives SIGTERM at the same time as
+# the app, so the app needs a preStop sleep of at least drain_delay. Jobs are not patched,
+# because the container would keep them from completing.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,4 +1,4 @@
-# The target's kind and name stand in for these.
+# The kind and name are placeholders. The patch applies to each selected workload.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -16,16 +16,16 @@ spec:
         - {name: oncegate, containerPort: 9179}
         - {name: oncegate-health, containerPort: 9180}
         env:
-        # Not 8080, where many an app listens.
+        # Avoid the default port 8080, which the app may be using.
         - {name: ONCEGATE_LISTEN, value: ":9179"}
         - name: ONCEGATE_STORE
           valueFrom: {secretKeyRef: {name: oncegate, key: store}}
-        # Each pod would have a file of its own.
+        # Reject a SQLite store, which pods cannot share.
         - {name: ONCEGATE_SEVERAL_HOSTS, value: "true"}
-        # Kubernetes' own default; patch it where the pod has another.
+        # Change this if the pod sets terminationGracePeriodSeconds.
         - {name: ONCEGATE_KILLED_AFTER, value: 30s}
-        # The signal comes to all containers at once, and before every node knows
-        # that this pod takes no more connections.
+        # Keep accepting connections after SIGTERM, until all nodes have stopped routing
+        # traffic to this pod.
         - {name: ONCEGATE_DRAIN_DELAY, value: 5s}
         - {name: ONCEGATE_DRAIN_TIMEOUT, value: 13s}
         startupProbe:
@@ -56,7 +56,7 @@ spec:
         - {name: oncegate-config, mountPath: /etc/oncegate, readOnly: true}
         - {name: oncegate-secrets, mountPath: /run/secrets/oncegate, readOnly: true}
         - {name: oncegate-state, mountPath: /var/lib/oncegate}
-        # Kubernetes mounts no token where something is mounted already; the app keeps its own.
+        # This empty volume keeps the service account token out of the sidecar.
         - {name: oncegate-no-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       volumes:
       - name: oncegate-no-token
@@ -65,7 +65,7 @@ spec:
         configMap: {name: oncegate}
       - name: oncegate-secrets
         secret: {secretName: oncegate}
-      # The journal, and with Redis up to 512 MiB of evidence and its log: they
-      # outlive a container, not its pod, which is evicted for more.
+      # Contains the journal and, with a Redis store, up to 512 MiB of delivery log.
+      # It survives a container restart, but is deleted with the pod.
       - name: oncegate-state
         emptyDir: {sizeLimit: 1Gi}

@@ -1,4 +1,4 @@
-# The target's kind and name stand in for these.
+# The kind and name are placeholders. The patch applies to each selected workload.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -17,17 +17,17 @@ spec:
         - {name: oncegate, containerPort: 9179}
         - {name: oncegate-health, containerPort: 9180}
         env:
-        # Not 8080, where many an app listens.
+        # Avoid the default port 8080, which the app may be using.
         - {name: ONCEGATE_LISTEN, value: ":9179"}
         - name: ONCEGATE_STORE
           valueFrom: {secretKeyRef: {name: oncegate, key: store}}
-        # Each pod would have a file of its own.
+        # Reject a SQLite store, which pods cannot share.
         - {name: ONCEGATE_SEVERAL_HOSTS, value: "true"}
-        # Kubernetes' own default; `deadline` copies a Deployment's.
+        # The default grace period. The `deadline` component copies a custom one.
         - {name: ONCEGATE_KILLED_AFTER, value: 30s}
-        # When the signal comes the app has ended, so little is in flight.
+        # A native sidecar receives SIGTERM after the app has exited.
         - {name: ONCEGATE_DRAIN_TIMEOUT, value: 18s}
-        # The app's containers start when this has passed once.
+        # The app's containers start after this probe succeeds.
         startupProbe:
           httpGet: {path: /livez, port: 9180}
           periodSeconds: 1
@@ -56,7 +56,7 @@ spec:
         - {name: oncegate-config, mountPath: /etc/oncegate, readOnly: true}
         - {name: oncegate-secrets, mountPath: /run/secrets/oncegate, readOnly: true}
         - {name: oncegate-state, mountPath: /var/lib/oncegate}
-        # Kubernetes mounts no token where something is mounted already; the app keeps its own.
+        # This empty volume keeps the service account token out of the sidecar.
         - {name: oncegate-no-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       volumes:
       - name: oncegate-no-token
@@ -65,7 +65,7 @@ spec:
         configMap: {name: oncegate}
       - name: oncegate-secrets
         secret: {secretName: oncegate}
-      # The journal, and with Redis up to 512 MiB of evidence and its log: they
-      # outlive a container, not its pod, which is evicted for more.
+      # Contains the journal and, with a Redis store, up to 512 MiB of delivery log.
+      # It survives a container restart, but is deleted with the pod.
       - name: oncegate-state
         emptyDir: {sizeLimit: 1Gi}

@@ -1,7 +1,6 @@
-# A Deployment that asks for more than one replica is refused by kustomize (it must
-# say replicas: 1), and a second pod, however it came to be, can't mount a
-# ReadWriteOncePod volume. The pod needs an fsGroup, so that oncegate's user may
-# write to the volume.
+# The build fails unless the Deployment sets "replicas: 1". The volume is ReadWriteOncePod,
+# so a second pod cannot mount it. The pod needs an fsGroup so that oncegate can write to the
+# volume.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

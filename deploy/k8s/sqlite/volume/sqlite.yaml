@@ -3,7 +3,7 @@ kind: Deployment
 metadata:
   name: any
 spec:
-  # The old pod must leave the volume before the new one can have it.
+  # The old pod must release the volume before the new pod can mount it.
   strategy: {type: Recreate, rollingUpdate: null}
   template:
     spec:

@@ -1,5 +1,5 @@
-# oncegate speaks HTTP to the ingress and FastCGI to PHP-FPM. The ingress must be
-# told so: its annotation for FastCGI goes.
+# oncegate accepts HTTP from the ingress and uses FastCGI to reach PHP-FPM. Remove the
+# FastCGI annotation from the Ingress.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,4 @@
-# An API on PHP-FPM, without a web server in its pod: an ingress speaks FastCGI to
-# it.
+# An API on PHP-FPM with no web server in its pod. The ingress connects with FastCGI.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -23,7 +23,7 @@ spec:
         - {name: http, containerPort: 8080}
         readinessProbe:
           httpGet: {path: /up, port: http}
-        # New requests come for a moment after the pod was told to end.
+        # Requests keep arriving for a few seconds after the pod starts terminating.
         lifecycle:
           preStop: {exec: {command: [sleep, "5"]}}
         securityContext: &restricted
@@ -42,7 +42,7 @@ spec:
         volumeMounts:
         - {name: public, mountPath: /shared}
       initContainers:
-      # nginx serves the files of the same release.
+      # Copy the app's static files to a volume that nginx serves.
       - name: public
         image: registry.example/shop:42
         command: [cp, -r, /app/public/., /shared]

@@ -1,5 +1,5 @@
-# A Laravel shop as it is: nginx and PHP-FPM in one pod. Nothing here knows of
-# oncegate but two labels.
+# A Laravel shop before oncegate is added, with nginx and PHP-FPM in one pod. The only
+# preparation is the "oncegate: sidecar" label on the Deployment and the Service.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,4 @@
-# As with PostgreSQL; the Secret's key store holds a URL that begins with
-# rediss://.
+# To use Redis, put a rediss:// URL in the Secret's "store" key.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

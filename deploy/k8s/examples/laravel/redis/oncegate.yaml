@@ -7,6 +7,6 @@ routes:
     path: /stripe/webhook
     provider: stripe
     secrets: file:/run/secrets/oncegate/stripe
-    tags: {order: {json: /data/object/metadata/order_id}}     # what your app calls an order: oncegate claims ls --tag order=4471
-    on_unknown: hold     # when an answer was lost: a person decides, with oncegate claims
-    # record: full     # keep requests, so that a done event can be run again (oncegate claims rerun); they hold personal data
+    tags: {order: {json: /data/object/metadata/order_id}}     # search with: oncegate events list --tag order=4471
+    on_unknown: hold     # if an outcome is unknown, wait for an operator's decision
+    # record: full     # keep the requests of done events for retries; they may contain personal data

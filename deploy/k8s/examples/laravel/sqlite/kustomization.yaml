@@ -1,4 +1,4 @@
-# One replica, and claims on a volume: no server beside the app's own.
+# A single replica that keeps its claims in SQLite on a volume.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-# A shop with the three replicas that `before` has is refused.
+# The sqlite component requires exactly one replica.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../../before]
