@@ -6,19 +6,18 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// Codings returns the content codings that compress the body, in lower case and
-// in the order in which Content-Encoding names them. Any other word there
-// ("UTF-8", "identity") is no coding, and the body is what it is.
+// Codings returns the compression codings listed in Content-Encoding, in order and in lower
+// case. It ignores other values, such as "identity" and "UTF-8".
 //
-// Who reads the body with a coding undone, and who reads it as it was sent, may
-// read two different ones: a form can hold the compressed text of another.
+// Callers must read the body the same way as the app does. A crafted body can be one valid
+// form as sent, and a different valid form after decompression.
 func (d *Delivery) Codings() []string {
 	var codings []string
 	for word := range strings.SplitSeq(strings.Join(phpvars.HeaderLines(d.Header, "Content-Encoding"), ","), ",") {
 		word = strings.ToLower(strings.Trim(word, " \t"))
 		switch word {
 		case "gzip", "x-gzip", "deflate", "br", "zstd", "compress", "x-compress", "dcb", "dcz", "exi", "pack200-gzip", // registered for HTTP
-			"bzip2", "lz4", "lzma", "snappy", "xz": // not, and met all the same
+			"bzip2", "lz4", "lzma", "snappy", "xz": // unregistered, but used in practice
 			codings = append(codings, word)
 		}
 	}

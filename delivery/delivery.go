@@ -1,9 +1,7 @@
-// Package delivery holds the one value that travels from the edge to the
-// store's door: a delivery as it arrived.
+// Package delivery defines a webhook request or queue message as it arrived.
 //
-// Everything between verification and settlement sees a delivery as this plain
-// value, never as an *http.Request, so that another front (a queue, an inbox, a
-// faster listener) can stand before the same steps.
+// The code that verifies, claims and forwards events uses a [Delivery] instead of an
+// *http.Request, so that the proxy, the inbox and broker consumers can share it.
 package delivery
 
 import (
@@ -13,41 +11,42 @@ import (
 	"time"
 )
 
-// A Delivery is one HTTP request, or one queue message, that carries an event
-// or a batch of events. It is not changed once it is made; its slices and maps
-// belong to it and are only read.
+// A Delivery is an HTTP request or queue message that carries one event or a batch of
+// events. Do not modify a Delivery, or its slices and maps, after creating it.
 type Delivery struct {
 	Method string
-	// Target is the raw request target as it stood on the request line:
-	// nothing decoded, nothing merged, the query included.
+	// Target is the path and query exactly as they appeared on the request line.
 	Target string
 	// Host is the Host header's value, as sent.
 	Host string
-	// Header holds the header lines as received; values of one name keep
-	// their order. Names are in canonical MIME form.
+	// Header contains the received headers, with names in canonical MIME form. Repeated
+	// values keep their order.
 	Header http.Header
-	// Body is the whole body, bytes as sent (content coding not undone).
+	// Body is the complete body as sent. It is not decompressed.
 	Body []byte
-	// Peer is the address and port that it came from, as the server saw them; empty: unknown.
+	// Peer is the connection's remote address and port, or empty if unknown.
 	Peer string
-	// Arrived is when the request's head had been read. Signature tolerances
-	// are judged against it, however long the delivery waits afterwards.
+	// Arrived is the time when the request's headers had been read. Signature timestamps are
+	// compared with it, so that waiting cannot invalidate a signature.
 	Arrived time.Time
-	// Unverified is when it came by a route that verifies nothing; zero: it did not. That is
-	// kept with it, since the route may have a secret by the time it is sent.
+	// Unverified is the arrival time if the route did not check signatures, and zero
+	// otherwise. It is stored with the request, because the route may have gained a secret
+	// by the time the request is forwarded.
 	Unverified time.Time
-	// Batch says that it was claimed as several events. That is kept with it too.
+	// Batch reports whether the delivery was claimed as a batch of events. It is stored with
+	// the request.
 	Batch bool
-	// Remote is the sender's address after trusted proxies were peeled off.
-	// It is the zero Addr where none is known.
+	// Remote is the client's address, taking trusted proxies into account. It is the zero
+	// Addr if unknown.
 	Remote netip.Addr
-	// Grow, where it is not nil, is asked before something is made of the delivery
-	// that takes n bytes of memory; an error says that there is no room for it. What
-	// reads a delivery reads what anybody sends.
+	// Grow, if not nil, reserves n bytes of memory for parsing the delivery. It returns an
+	// error if there is not enough capacity. Parsers must reserve memory first, because
+	// unauthenticated clients control their input.
 	Grow func(n int64) error
 }
 
-// Of makes the delivery of a request whose body has been read. It shares the request's header.
+// Of returns the Delivery for a request whose body has been read. The result shares
+// req.Header.
 func Of(req *http.Request, body []byte, arrived time.Time, remote netip.Addr) *Delivery {
 	return &Delivery{
 		Method: req.Method, Target: req.RequestURI, Host: req.Host, Header: req.Header,
@@ -55,8 +54,8 @@ func Of(req *http.Request, body []byte, arrived time.Time, remote netip.Addr) *D
 	}
 }
 
-// Room asks for n bytes of memory. Its error is Grow's.
-func (d *Delivery) Room(n int) error {
+// Reserve reserves n bytes of memory by calling d.Grow, if that is set.
+func (d *Delivery) Reserve(n int) error {
 	if d.Grow == nil || n == 0 {
 		return nil
 	}
@@ -75,15 +74,16 @@ func (d *Delivery) RawPath() string {
 	return path
 }
 
-// describing are headers that say something of the body's own bytes.
-var describing = []string{"Content-Encoding", "Content-Digest", "Repr-Digest", "Digest", "Content-Md5"}
+// bodyHeaders describe the exact bytes of the body, so they become wrong if it changes.
+var bodyHeaders = []string{"Content-Encoding", "Content-Digest", "Repr-Digest", "Digest", "Content-Md5"}
 
-// WithBody returns a delivery that has another body.
+// WithBody returns a copy of d with the given body, and without the headers that describe
+// the old body's encoding and digest.
 func (d *Delivery) WithBody(body []byte) *Delivery {
 	other := *d
 	other.Body = body
 	other.Header = d.Header.Clone()
-	for _, name := range describing {
+	for _, name := range bodyHeaders {
 		delete(other.Header, name)
 	}
 	return &other

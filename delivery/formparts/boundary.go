@@ -7,23 +7,23 @@ import (
 
 const boundaryWord = "boundary"
 
-// Boundary returns the boundary of a Content-Type that all parsers read alike, and is empty
-// where they may not.
+// Boundary returns the multipart boundary in a Content-Type value. It returns an empty
+// string if PHP and other parsers could disagree about the boundary.
 func Boundary(contentType string) string {
 	_, params, err := mime.ParseMediaType(contentType)
 	boundary := params[boundaryWord]
 	php, _ := PHPBoundary(contentType)
 	count := func(s string) int { return strings.Count(strings.ToLower(s), boundaryWord) }
-	// Browsers have the word in the value too: ----WebKitFormBoundary7MA4.
+	// The value itself may contain the word "boundary", as in ----WebKitFormBoundary7MA4.
 	if err != nil || boundary != php || count(contentType) != 1+count(boundary) {
 		return ""
 	}
 	return boundary
 }
 
-// PHPBoundary returns what PHP takes for the boundary: what follows the first "=" after the
-// word, wherever that stands, with blanks and all. It looks for the word in lower case first.
-// Without one, PHP reads no fields.
+// PHPBoundary returns the boundary as PHP reads it. PHP searches for the word "boundary"
+// anywhere in the value, preferring lower case, and uses the text after the next "=",
+// including spaces. If found is false, PHP reads no fields.
 func PHPBoundary(contentType string) (boundary string, found bool) {
 	at := strings.Index(contentType, boundaryWord)
 	for i := 0; at < 0 && i+len(boundaryWord) <= len(contentType); i++ {

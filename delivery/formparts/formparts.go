@@ -1,7 +1,8 @@
-// Package formparts takes a multipart/form-data body apart. Parsers of such bodies
-// differ on the fine points, so this one takes only what all of them read alike: the
-// boundary's text stands nowhere but in delimiters, line ends are CRLF, headers are
-// not folded. (mime/multipart is laxer than PHP in some ways and stricter in others.)
+// Package formparts splits a multipart/form-data body (RFC 7578) into its parts.
+//
+// Multipart parsers disagree on details, and mime/multipart does not match PHP. This package
+// therefore accepts only unambiguous bodies: the boundary appears only in delimiters, lines
+// end with CRLF, and headers are not folded.
 package formparts
 
 import (
@@ -12,22 +13,22 @@ import (
 	"slices"
 )
 
-// Max bounds the parts of a form, files included: PHP's max_input_vars and
-// max_file_uploads together.
+// Max is the maximum number of parts, including files. It is the sum of PHP's default
+// max_input_vars and max_file_uploads.
 const Max = 1020
 
-// maxHead bounds the head of a part.
-const maxHead = 16 << 10
+// maxHeaderBytes limits the size of one part's headers.
+const maxHeaderBytes = 16 << 10
 
-// A Part is a part of a form. Its bytes are the body's own.
+// A Part is one field or file of a form. Its slices point into the original body.
 type Part struct {
-	Head  []byte // its header lines
-	Name  []byte
-	Value []byte
-	File  bool
+	Headers []byte // the raw header lines
+	Name    []byte
+	Value   []byte
+	File    bool
 }
 
-// Split returns a body's parts. What its error says holds nothing of the body.
+// Split returns the parts of body. Its errors never contain text from the body.
 func Split(body []byte, boundary string) ([]Part, error) {
 	sections := bytes.SplitN(body, []byte("--"+boundary), Max+3)
 	if len(sections) > Max+2 {
@@ -46,12 +47,12 @@ func Split(body []byte, boundary string) ([]Part, error) {
 		if ok {
 			framed, ok = bytes.CutSuffix(framed, []byte("\r\n"))
 		}
-		head, value, cut := bytes.Cut(framed, []byte("\r\n\r\n"))
+		headers, value, cut := bytes.Cut(framed, []byte("\r\n\r\n"))
 		if !ok || !cut {
-			return nil, errors.New("a part of the multipart body is not framed by line ends")
+			return nil, errors.New("a part of the multipart body is not delimited by CRLF")
 		}
-		p := Part{Head: head, Value: value}
-		if err := p.readHead(head); err != nil {
+		p := Part{Headers: headers, Value: value}
+		if err := p.readHeaders(headers); err != nil {
 			return nil, err
 		}
 		parts = append(parts, p)
@@ -59,49 +60,50 @@ func Split(body []byte, boundary string) ([]Part, error) {
 	return parts, nil
 }
 
-// With returns a body that Split has taken, with another value in the fields whose
-// name is one of these. All else stays as it was.
-func With(body []byte, boundary string, is func(name string) bool, value []byte) []byte {
+// With returns a copy of body in which every field whose name matches has the given value.
+// The body must be one that [Split] accepts.
+func With(body []byte, boundary string, matches func(name string) bool, value []byte) []byte {
 	delimiter, gap := []byte("--"+boundary), []byte("\r\n\r\n")
 	sections := bytes.Split(body, delimiter)
 	for i, section := range sections[1 : len(sections)-1] {
 		var p Part
-		head, _, _ := bytes.Cut(section, gap)
-		if p.readHead(bytes.TrimPrefix(head, []byte("\r\n"))) == nil && !p.File && is(string(p.Name)) {
-			sections[i+1] = slices.Concat(head, gap, value, []byte("\r\n"))
+		headers, _, _ := bytes.Cut(section, gap)
+		if p.readHeaders(bytes.TrimPrefix(headers, []byte("\r\n"))) == nil && !p.File && matches(string(p.Name)) {
+			sections[i+1] = slices.Concat(headers, gap, value, []byte("\r\n"))
 		}
 	}
 	return bytes.Join(sections, delimiter)
 }
 
-// Name returns the name that a part's header lines give it, if they are such as Split takes.
-func Name(head []byte) (name string, plain bool) {
+// Name returns the field name in a part's header lines, and reports whether [Split] would
+// accept those lines.
+func Name(headers []byte) (name string, plain bool) {
 	var p Part
-	err := p.readHead(head)
+	err := p.readHeaders(headers)
 	return string(p.Name), err == nil
 }
 
-func (p *Part) readHead(head []byte) error {
-	if len(head) > maxHead {
-		return fmt.Errorf("a part of the multipart body has a head of more than %d bytes", maxHead)
+func (p *Part) readHeaders(headers []byte) error {
+	if len(headers) > maxHeaderBytes {
+		return fmt.Errorf("a part of the multipart body has more than %d bytes of headers", maxHeaderBytes)
 	}
 	var disposition []byte
-	for line := range bytes.SplitSeq(head, []byte("\r\n")) {
+	for line := range bytes.SplitSeq(headers, []byte("\r\n")) {
 		key, value, ok := bytes.Cut(line, []byte(":"))
 		if !ok || bytes.ContainsAny(line, "\r\n\x00") || bytes.ContainsAny(key, " \t\v\f") {
-			return errors.New("a part of the multipart body has a broken header")
+			return errors.New("a part of the multipart body has a malformed header")
 		}
 		if !bytes.EqualFold(key, []byte("Content-Disposition")) {
 			continue
 		}
 		if len(disposition) > 0 {
-			return errors.New("a part of the multipart body says its name twice")
+			return errors.New("a part of the multipart body has two Content-Disposition headers")
 		}
 		disposition = value
 	}
 	match := formData.FindSubmatch(disposition)
 	if match == nil {
-		return errors.New("a part of the multipart body has no plain form-data name")
+		return errors.New("a part of the multipart body has a missing or ambiguous field name")
 	}
 	p.Name, p.File = match[2], len(match[3]) > 0
 	if match[1] != nil {
@@ -110,8 +112,7 @@ func (p *Part) readHead(head []byte) error {
 	return nil
 }
 
-// formData is how a name is commonly written. PHP reads some other spellings
-// that RFC 7578 allows as other names, or none: 'x' in single quotes, "\"
-// inside a name, blanks before "=".
+// formData matches the usual forms of Content-Disposition. It excludes forms that PHP reads
+// differently from RFC 7578: single quotes, a backslash in the name, and spaces before "=".
 var formData = regexp.MustCompile(`^ ?(?i:form-data); ?(?i:name)=(?:"([^"\\]*)"|([\w.\[\]-]+))` +
 	`(; ?(?i:filename)=(?:"(?:[^"\\]|\\.)*"|[\w.!#$%&+^|~-]+)(?:; ?(?i:filename)\*=[^"';]*''[^"';]*)?)?$`)

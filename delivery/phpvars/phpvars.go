@@ -1,7 +1,8 @@
-// Package phpvars says which names are one and the same to PHP: fields of a
-// query or form that become the same variable, headers that become the same
-// entry of $_SERVER. What is read under one name here must not be something else
-// to the app.
+// Package phpvars reproduces how PHP normalizes field and header names.
+//
+// PHP maps different field names to the same variable, and different header names to the
+// same $_SERVER entry. oncegate must know these rules, or it could verify one value while
+// the app reads another.
 package phpvars
 
 import (
@@ -10,20 +11,21 @@ import (
 	"strings"
 )
 
-// AnyItem is the index of a[], which PHP chooses.
+// AnyItem represents the empty index in a[], for which PHP picks the next number.
 const AnyItem = "[]"
 
-// MaxNesting is PHP's max_input_nesting_level: of a name with more indexes PHP drops
-// the field, and all that the variable held before.
+// MaxNesting is PHP's default max_input_nesting_level. If a name has more indexes, PHP drops
+// the field and the variable's earlier contents.
 const MaxNesting = 64
 
-// TooDeep reports whether a name, as Name returns it, has more indexes than that.
+// TooDeep reports whether a name returned by [Name] has more than [MaxNesting] indexes.
 func TooDeep(name []string) bool { return len(name) > MaxNesting+1 }
 
-// Name returns a field's name as PHP understands it: the variable, then the
-// indexes into it, so that a.b[c] is {"a_b", "c"}; nil where PHP drops the
-// field. Of one that is TooDeep it returns the beginning. It mirrors
-// php_register_variable_ex in PHP's main/php_variables.c.
+// Name parses a field name as PHP does, and returns the variable followed by its indexes.
+// For example, a.b[c] becomes {"a_b", "c"}. Name returns nil if PHP ignores the field, and
+// stops parsing once the name is [TooDeep].
+//
+// The rules are those of php_register_variable_ex in PHP's main/php_variables.c.
 func Name(s string) []string {
 	s = strings.TrimLeft(s, " ")
 	s, _, _ = strings.Cut(s, "\x00")
@@ -56,8 +58,8 @@ func Name(s string) []string {
 
 var fold = strings.NewReplacer(" ", "_", ".", "_", "[", "_")
 
-// Overlap reports whether setting one of two names can set the other, or a part
-// of it, or something that it is a part of.
+// Overlap reports whether two parsed names can refer to the same value, or one to an element
+// of the other.
 func Overlap(a, b []string) bool {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] && !(a[i] == AnyItem && isDigits(b[i])) && !(b[i] == AnyItem && isDigits(a[i])) {
@@ -67,8 +69,8 @@ func Overlap(a, b []string) bool {
 	return len(a) > 0 && len(b) > 0
 }
 
-// MediaType returns what PHP takes for the type in a Content-Type, in lower case:
-// it looks no further, whatever parameters follow.
+// MediaType returns the media type of a Content-Type value as PHP reads it: in lower case,
+// and ignoring all parameters.
 func MediaType(contentType string) string {
 	if end := strings.IndexAny(contentType, ";, "); end >= 0 {
 		contentType = contentType[:end]
@@ -76,9 +78,9 @@ func MediaType(contentType string) string {
 	return strings.ToLower(contentType)
 }
 
-// MayBeJSON reports whether an app may read a form as JSON, and so miss its fields: it
-// begins as JSON does, be it none to another parser, or Laravel takes its type for
-// JSON's, and then reads the query in its place.
+// MayBeJSON reports whether an app might treat a form as JSON and so miss its fields. That
+// can happen if the body starts like JSON, or if Laravel considers the Content-Type to be
+// JSON. In the second case, Laravel reads the query instead.
 func MayBeJSON(h http.Header, body []byte) bool {
 	kind := strings.Join(HeaderLines(h, "Content-Type"), ",")
 	body = bytes.TrimLeft(body, "\ufeff \t\r\n")
@@ -100,8 +102,8 @@ func SameHeader(a, b string) bool {
 	return true
 }
 
-// HeaderLines returns the lines of a header, in canonical form, and of all others
-// that become the same CGI variable.
+// HeaderLines returns the values of the named header and of every other header that becomes
+// the same CGI variable. The name must be in canonical form.
 func HeaderLines(h map[string][]string, name string) []string {
 	lines := h[name]
 	for other, more := range h {
@@ -122,13 +124,13 @@ func cgiByte(c byte) byte {
 	return '_'
 }
 
-// OverridesMethod reports whether a header is one by which apps are asked for another method, in
-// any spelling that PHP can't tell from it.
+// OverridesMethod reports whether PHP would read the name as a method override header, such
+// as X-HTTP-Method-Override.
 func OverridesMethod(name string) bool {
 	return SameHeader(name, "X-HTTP-Method-Override") || SameHeader(name, "X-HTTP-Method") || SameHeader(name, "X-Method-Override")
 }
 
-// MethodsInHeader returns the lines of such headers.
+// MethodsInHeader returns the values of all method override headers in h.
 func MethodsInHeader(h map[string][]string) (methods []string) {
 	for name, lines := range h {
 		if OverridesMethod(name) {

@@ -26,7 +26,7 @@ func TestOverlap(t *testing.T) {
 		{"a[b]", "a[c]", false}, {"a", "b", false}, {"a", "[a]", false}, {"a", "", false},
 	} {
 		if Overlap(Name(c.a), Name(c.b)) != c.want || Overlap(Name(c.b), Name(c.a)) != c.want {
-			t.Errorf("%q and %q: not %t", c.a, c.b, c.want)
+			t.Errorf("Overlap(%q, %q): want %t in both directions", c.a, c.b, c.want)
 		}
 	}
 }
@@ -49,7 +49,7 @@ func TestSameHeader(t *testing.T) {
 		{"X-Id", "X_Id", true}, {"X-Id", "x.id", true}, {"X-Id", "X-Ids", false}, {"X-Id", "XAId", false},
 	} {
 		if SameHeader(c.a, c.b) != c.want {
-			t.Errorf("%q and %q: not %t", c.a, c.b, c.want)
+			t.Errorf("SameHeader(%q, %q): want %t", c.a, c.b, c.want)
 		}
 	}
 }

@@ -16,23 +16,23 @@ func isCurl(text []byte) bool {
 	return ok && len(rest) > 0 && strings.IndexByte(" \t\r\n\\", rest[0]) >= 0
 }
 
-// What curl's options mean for the request: those that take a word, those that
-// stand alone, and nothing else. An unknown one could change the request.
+// These curl options do not affect the request, so the parser ignores them. It rejects
+// unknown options, because they might change the request.
 const (
-	ignoredWords = " -o --output -m --max-time --connect-timeout -w --write-out --resolve --cacert --cert --key -x --proxy --retry "
-	ignoredAlone = " --compressed -k --insecure -s --silent -S --show-error -i --include -v --verbose -L --location -f --fail -g --globoff" +
+	ignoredOptions = " -o --output -m --max-time --connect-timeout -w --write-out --resolve --cacert --cert --key -x --proxy --retry "
+	ignoredFlags   = " --compressed -k --insecure -s --silent -S --show-error -i --include -v --verbose -L --location -f --fail -g --globoff" +
 		" -N --no-buffer -4 -6 --ipv4 --ipv6 -# --http1.0 --http1.1 --http2 --http2-prior-knowledge --http3 --path-as-is --fail-with-body "
 )
 
-// A curl is a command on its way to a request.
+// A curl collects the parsed arguments of a curl command.
 type curl struct {
-	o      Options
-	method string
-	url    string
-	header http.Header
-	bodies [][]byte // joined by &
-	json   bool
-	doubts []string
+	o        Options
+	method   string
+	url      string
+	header   http.Header
+	bodies   [][]byte // joined by &
+	json     bool
+	warnings []string
 }
 
 func readCurl(text string, o Options) (Request, error) {
@@ -42,7 +42,7 @@ func readCurl(text string, o Options) (Request, error) {
 	}
 	c := &curl{o: o, header: http.Header{}}
 	for words = words[1:]; len(words) > 0; {
-		used, err := c.take(words)
+		used, err := c.parseArg(words)
 		if err != nil {
 			return Request{}, err
 		}
@@ -51,24 +51,25 @@ func readCurl(text string, o Options) (Request, error) {
 	return c.request()
 }
 
-// take takes the next word, and the one after it where it needs that.
-func (c *curl) take(words []string) (used int, err error) {
+// parseArg parses the next argument, with its value if it has one, and returns the number of
+// words that it consumed.
+func (c *curl) parseArg(words []string) (used int, err error) {
 	name, value, joined := words[0], "", false
 	if !strings.HasPrefix(name, "-") || name == "-" {
 		if c.url != "" {
-			return 0, wrong("the curl command has two URLs; take the one that was called")
+			return 0, formatError("the curl command has two URLs; keep only the webhook's URL")
 		}
 		c.url = name
 		return 1, nil
 	}
-	alone := func(name string) bool { return strings.Contains(ignoredAlone, " "+name+" ") }
+	isFlag := func(name string) bool { return strings.Contains(ignoredFlags, " "+name+" ") }
 	switch {
 	case strings.HasPrefix(name, "--"):
 		name, value, joined = strings.Cut(name, "=")
-	case alone(name):
+	case isFlag(name):
 		return 1, nil
-	case len(name) > 2 && alone(name[:2]): // -sS
-		for len(name) > 2 && alone("-"+name[1:2]) {
+	case len(name) > 2 && isFlag(name[:2]): // -sS
+		for len(name) > 2 && isFlag("-"+name[1:2]) {
 			name = name[1:]
 		}
 		words[0] = "-" + name[1:]
@@ -76,13 +77,13 @@ func (c *curl) take(words []string) (used int, err error) {
 	case len(name) > 2: // -XPOST
 		name, value, joined = name[:2], name[2:], true
 	}
-	if alone(name) {
+	if isFlag(name) {
 		return 1, nil
 	}
 	used = 1
 	if !joined {
 		if len(words) < 2 {
-			return 0, wrong("the curl command ends after %s", name)
+			return 0, formatError("the curl option %s needs a value", name)
 		}
 		value, used = words[1], 2
 	}
@@ -115,8 +116,8 @@ func (c *curl) option(name, value string) error {
 		c.json = true
 		return c.data(value, false)
 	default:
-		if !strings.Contains(ignoredWords, " "+name+" ") {
-			return wrong("curl's option %s is not one that can be read here; take a raw request instead", name)
+		if !strings.Contains(ignoredOptions, " "+name+" ") {
+			return formatError("the curl option %s is not supported; use a raw HTTP request instead", name)
 		}
 	}
 	return nil
@@ -125,13 +126,14 @@ func (c *curl) option(name, value string) error {
 func (c *curl) headerLine(line string) error {
 	name, value, ok := strings.Cut(line, ":")
 	if strings.HasPrefix(line, "@") || !ok {
-		return wrong("a header line of the curl command is no `Name: value`")
+		return formatError("a header in the curl command is not in the form `Name: value`")
 	}
 	c.header.Add(strings.TrimSpace(name), strings.Trim(value, " \t"))
 	return nil
 }
 
-// data adds to the body. Of a file that -d names, curl drops the line ends.
+// data appends to the body. If text is true, it removes line breaks from a file's contents,
+// as curl's -d option does.
 func (c *curl) data(value string, text bool) error {
 	name, isFile := strings.CutPrefix(value, "@")
 	if !isFile {
@@ -139,7 +141,7 @@ func (c *curl) data(value string, text bool) error {
 		return nil
 	}
 	if c.o.ReadFile == nil || name == "-" {
-		return wrong("the curl command takes its body from elsewhere; write it into the command")
+		return formatError("the curl command reads its body from a file or standard input; put the body in the command instead")
 	}
 	body, err := c.o.ReadFile(name)
 	if err != nil {
@@ -147,7 +149,7 @@ func (c *curl) data(value string, text bool) error {
 	}
 	if text {
 		body = []byte(strings.NewReplacer("\r", "", "\n", "", "\x00", "").Replace(string(body)))
-		c.doubts = append(c.doubts, "curl's -d drops the line ends of a file; --data-binary keeps them")
+		c.warnings = append(c.warnings, "curl's -d option removes line breaks from a file; use --data-binary to keep them")
 	}
 	c.bodies = append(c.bodies, body)
 	return nil
@@ -159,7 +161,7 @@ func (c *curl) request() (Request, error) {
 	}
 	u, err := url.Parse(c.url)
 	if err != nil || u.Host == "" {
-		return Request{}, wrong("the curl command has no URL")
+		return Request{}, formatError("the curl command has no URL")
 	}
 	separator := "&"
 	if c.json {
@@ -183,5 +185,5 @@ func (c *curl) request() (Request, error) {
 		}
 		d.Header.Set("Content-Type", kind)
 	}
-	return Request{Delivery: d, Doubts: c.doubts}, nil
+	return Request{Delivery: d, Warnings: c.warnings}, nil
 }

@@ -10,8 +10,7 @@ import (
 	"oncegate/delivery"
 )
 
-// A har is a HAR file (HTTP Archive 1.2), or one of its entries, or the request
-// of one.
+// A har is a whole HAR file (HTTP Archive 1.2), a single entry, or a single request.
 type har struct {
 	Log *struct {
 		Entries []harEntry `json:"entries"`
@@ -31,26 +30,26 @@ type harRequest struct {
 	BodySize int64       `json:"bodySize"`
 	PostData *struct {
 		Text     string            `json:"text"`
-		Encoding string            `json:"encoding"` // base64, as some tools say it
+		Encoding string            `json:"encoding"` // some tools set this to "base64"
 		Params   []json.RawMessage `json:"params"`
 	} `json:"postData"`
 }
 
 type harHeader struct{ Name, Value string }
 
-// maxEntries bounds the entries of a HAR file that are looked at.
+// maxEntries is the maximum number of entries in a HAR file.
 const maxEntries = 10_000
 
 func readHAR(text []byte) ([]Request, error) {
 	var h har
 	if err := json.Unmarshal(text, &h); err != nil {
-		return nil, wrong("it begins like a HAR, and is no JSON: %v", err)
+		return nil, formatError("the input looks like a HAR file but is not valid JSON: %v", err)
 	}
 	var found []harRequest
 	switch {
 	case h.Log != nil:
 		if len(h.Log.Entries) > maxEntries {
-			return nil, wrong("a HAR of more than %d entries", maxEntries)
+			return nil, formatError("the HAR file has more than %d entries", maxEntries)
 		}
 		for _, e := range h.Log.Entries {
 			found = append(found, e.Request)
@@ -61,7 +60,7 @@ func readHAR(text []byte) ([]Request, error) {
 		found = []harRequest{h.harRequest}
 	}
 	if len(found) == 0 {
-		return nil, wrong("a HAR has log.entries, and one of its entries a request; here is neither")
+		return nil, formatError("the JSON is not a HAR file or entry: it has neither log.entries nor request")
 	}
 	requests := make([]Request, 0, len(found))
 	for i := range found {
@@ -77,11 +76,11 @@ func readHAR(text []byte) ([]Request, error) {
 func (h *harRequest) read() (Request, error) {
 	u, err := url.Parse(h.URL)
 	if err != nil || u.Host == "" || h.Method == "" {
-		return Request{}, wrong("an entry of the HAR has no method, or no whole URL")
+		return Request{}, formatError("a HAR entry lacks a method or an absolute URL")
 	}
 	r := Request{Delivery: &delivery.Delivery{Method: h.Method, Target: targetOf(h.URL), Host: u.Host, Header: http.Header{}}}
 	for _, line := range h.Headers {
-		if strings.HasPrefix(line.Name, ":") { // of HTTP/2
+		if strings.HasPrefix(line.Name, ":") { // an HTTP/2 pseudo-header
 			continue
 		}
 		r.Delivery.Header.Add(line.Name, line.Value)
@@ -97,19 +96,19 @@ func (h *harRequest) read() (Request, error) {
 	switch {
 	case h.PostData.Encoding == "base64":
 		if r.Delivery.Body, err = base64.StdEncoding.DecodeString(h.PostData.Text); err != nil {
-			return Request{}, wrong("the body of an entry of the HAR is no base64, as it says")
+			return Request{}, formatError("the body of a HAR entry is not valid base64")
 		}
 	case h.PostData.Text == "" && len(h.PostData.Params) > 0:
-		return Request{}, wrong("the HAR holds a form's fields, and not the text of its body, which is what is signed")
+		return Request{}, formatError("the HAR entry has only parsed form fields, but checking the signature requires the raw body")
 	}
 	if size := int64(len(r.Delivery.Body)); h.BodySize > 0 && h.BodySize != size {
-		r.Doubts = append(r.Doubts, "the HAR says another size of the body than its text has")
+		r.Warnings = append(r.Warnings, "the HAR entry's bodySize does not match the length of its body")
 	}
 	return r, nil
 }
 
-// targetOf returns what stands behind the host of a whole URL, as written there:
-// signatures over a URL mind every byte.
+// targetOf returns the path and query of an absolute URL without normalizing them, because
+// some providers sign the exact URL.
 func targetOf(whole string) string {
 	_, rest, _ := strings.Cut(whole, "://")
 	i := strings.IndexAny(rest, "/?#")

@@ -12,13 +12,13 @@ import (
 	"oncegate/delivery"
 )
 
-// readRaw reads a request as it stands on the wire. Line ends of a file that an
-// editor wrote are put right in the head; the body is taken as it is.
+// readRaw parses a raw HTTP request. Header lines may end with LF instead of CRLF, because
+// editors often change them.
 func readRaw(text []byte) (Request, error) {
-	head, body := cutHead(text)
-	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(slices.Concat(head, []byte("\r\n\r\n")))))
+	headers, body := splitHeaders(text)
+	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(slices.Concat(headers, []byte("\r\n\r\n")))))
 	if err != nil {
-		return Request{}, wrong("it is no raw HTTP request (%v), no curl command and no HAR", err)
+		return Request{}, formatError("the input is not a curl command, a HAR file or a raw HTTP request: %v", err)
 	}
 	r := Request{Delivery: &delivery.Delivery{
 		Method: request.Method, Target: request.RequestURI, Host: request.Host,
@@ -27,11 +27,11 @@ func readRaw(text []byte) (Request, error) {
 	if slices.Contains(request.TransferEncoding, "chunked") {
 		return unchunk(r), nil
 	}
-	return fit(r, request.ContentLength, request.Header.Get("Content-Length") != "")
+	return checkLength(r, request.ContentLength, request.Header.Get("Content-Length") != "")
 }
 
-// cutHead cuts a request at its first empty line.
-func cutHead(text []byte) (head, body []byte) {
+// splitHeaders splits a request at its first empty line.
+func splitHeaders(text []byte) (headers, body []byte) {
 	end, skip := len(text), 0
 	for _, blank := range []string{"\r\n\r\n", "\n\n", "\n\r\n"} {
 		if i := bytes.Index(text, []byte(blank)); i >= 0 && i < end {
@@ -41,7 +41,7 @@ func cutHead(text []byte) (head, body []byte) {
 	return text[:end], text[end+skip:]
 }
 
-// unchunk undoes the framing of a body whose chunks were kept.
+// unchunk decodes a chunked body. If the body was already decoded, it is left unchanged.
 func unchunk(r Request) Request {
 	plain, err := io.ReadAll(httputil.NewChunkedReader(bytes.NewReader(r.Delivery.Body)))
 	if err == nil {
@@ -50,24 +50,24 @@ func unchunk(r Request) Request {
 	return r
 }
 
-// fit holds a body against its announced length: one newline more is an
-// editor's.
-func fit(r Request, length int64, announced bool) (Request, error) {
+// checkLength compares the body with its Content-Length. It removes one extra trailing
+// newline, which an editor probably added.
+func checkLength(r Request, length int64, announced bool) (Request, error) {
 	body := r.Delivery.Body
 	switch {
 	case !announced:
 		if bytes.HasSuffix(body, []byte("\n")) {
-			r.Doubts = append(r.Doubts, "the body ends in a newline, and no Content-Length says whether it was sent or an editor's")
+			r.Warnings = append(r.Warnings, "the body ends with a newline that an editor may have added, and there is no Content-Length to check it against")
 		}
 	case int64(len(body)) == length+1 && body[length] == '\n':
 		r.Delivery.Body = body[:length]
 	case int64(len(body)) != length:
-		return Request{}, wrong("Content-Length says %s, and the body has %d: it is not what was sent", count(length), len(body))
+		return Request{}, formatError("Content-Length is %s but the body has %d; save the request again without changing it", formatBytes(length), len(body))
 	}
 	return r, nil
 }
 
-func count(n int64) string {
+func formatBytes(n int64) string {
 	if n == 1 {
 		return "1 byte"
 	}

@@ -1,14 +1,9 @@
 // Package requestdump parses a saved HTTP request. It accepts raw HTTP, a curl command, or a
 // HAR file as written by browsers and webhook inspectors.
 //
-//	requests, err := requestdump.Read(text, requestdump.Options{})
-//	...
-//	requests[0].Delivery // not yet with a time of arrival
-//
-// A capture is often not what was sent, byte for byte: editors add newlines,
-// and tools write bodies anew. Where a form is known to lose bytes, a Request
-// says so in its Doubts, since a signature may then not fit although the
-// delivery was genuine.
+// A saved request often differs from the original, because editors add newlines and tools
+// reformat bodies. Such changes break the signature of a genuine delivery, so [Request]
+// lists any signs of them as warnings.
 package requestdump
 
 import (
@@ -19,34 +14,33 @@ import (
 	"oncegate/delivery"
 )
 
-// A Request is one captured request.
+// A Request is one saved request. Its Delivery has no arrival time.
 type Request struct {
 	Delivery *delivery.Delivery
-	// Doubts say why the bytes may not be those that were sent.
-	Doubts []string
+	// Warnings lists reasons why the saved bytes may differ from the original.
+	Warnings []string
 }
 
-// Options say what a capture may refer to.
+// Options configures [Read].
 type Options struct {
-	// ReadFile returns a file that a curl command names, as in --data-binary
-	// @body.json. Nil: none may be named.
+	// ReadFile reads a file named in a curl command, as in --data-binary @body.json. If it
+	// is nil, such commands are rejected.
 	ReadFile func(name string) ([]byte, error)
 }
 
-// ErrFormat says that a text holds no request in a form that is known; it is
-// wrapped with what is wrong.
-var ErrFormat = errors.New("no captured request")
+// ErrFormat is wrapped by the errors for input that is not a supported request format.
+var ErrFormat = errors.New("cannot parse the saved request")
 
-func wrong(format string, args ...any) error {
+func formatError(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrFormat, fmt.Sprintf(format, args...))
 }
 
-// Read returns the requests of a capture: one, or all entries of a HAR file.
+// Read parses text and returns its requests. Only a HAR file can contain more than one.
 func Read(text []byte, o Options) ([]Request, error) {
 	trimmed := bytes.TrimLeft(bytes.TrimPrefix(text, []byte("\ufeff")), " \t\r\n")
 	switch {
 	case len(trimmed) == 0:
-		return nil, wrong("it is empty")
+		return nil, formatError("the input is empty")
 	case trimmed[0] == '{':
 		return readHAR(trimmed)
 	case isCurl(trimmed):

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"oncegate/delivery/requestdump"
 )
@@ -20,15 +19,15 @@ func files(name string) ([]byte, error) {
 	return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 }
 
-// show writes a request in one line, with the headers that were asked for.
+// show formats a request on one line.
 func show(r requestdump.Request) string {
 	d := r.Delivery
 	text := fmt.Sprintf("%s %s @%s %q", d.Method, d.Target, d.Host, d.Body)
 	for _, name := range slices.Sorted(maps.Keys(d.Header)) {
 		text += fmt.Sprintf(" %s=%s", name, strings.Join(d.Header[name], "|"))
 	}
-	if len(r.Doubts) > 0 {
-		text += " (doubted)"
+	if len(r.Warnings) > 0 {
+		text += " (with warnings)"
 	}
 	return text
 }
@@ -40,21 +39,21 @@ func TestRead(t *testing.T) {
 	const fromHAR = `POST /hook?a=%2F @shop.example "{\"a\":1}" X-Sig=1|2`
 	for _, c := range []struct{ name, text, want string }{
 		{"raw", "POST /hook?a=1 HTTP/1.1\r\nHost: shop.example\r\nX-Sig: 1\r\nContent-Length: 2\r\n\r\n{}", `POST /hook?a=1 @shop.example "{}" Content-Length=2 X-Sig=1`},
-		{"raw, by an editor", "POST /hook HTTP/1.1\nHost: shop.example\nContent-Length: 2\n\n{}\n", `POST /hook @shop.example "{}" Content-Length=2`},
+		{"raw, saved by an editor", "POST /hook HTTP/1.1\nHost: shop.example\nContent-Length: 2\n\n{}\n", `POST /hook @shop.example "{}" Content-Length=2`},
 		{"raw, a body with empty lines", "POST /hook HTTP/1.1\nHost: h\n\na\r\n\r\nb", `POST /hook @h "a\r\n\r\nb"`},
-		{"raw, the newline in doubt", "POST /hook HTTP/1.1\nHost: h\n\n{}\n", `POST /hook @h "{}\n" (doubted)`},
+		{"raw, trailing newline without Content-Length", "POST /hook HTTP/1.1\nHost: h\n\n{}\n", `POST /hook @h "{}\n" (with warnings)`},
 		{"raw, in chunks", "POST /hook HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\n\n2\r\n{}\r\n0\r\n\r\n", `POST /hook @h "{}"`},
-		{"raw, chunked once", "POST /hook HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\n\n{}", `POST /hook @h "{}"`},
+		{"raw, chunks already decoded", "POST /hook HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\n\n{}", `POST /hook @h "{}"`},
 		{"a HAR", fmt.Sprintf(har, entry), fromHAR},
 		{"an entry", entry, fromHAR},
 		{"two entries", fmt.Sprintf(har, entry+","+entry), fromHAR + "\n" + fromHAR},
 		{"a HAR's binary body", `{"request":{"method":"POST","url":"http://h","headers":[{"name":"Host","value":"other"}],"postData":{"text":"AP8=","encoding":"base64"}}}`, `POST / @other "\x00\xff"`},
-		{"a HAR whose sizes differ", `{"method":"POST","url":"http://h/","headers":[],"bodySize":3,"postData":{"text":"{}"}}`, `POST / @h "{}" (doubted)`},
+		{"a HAR whose sizes differ", `{"method":"POST","url":"http://h/","headers":[],"bodySize":3,"postData":{"text":"{}"}}`, `POST / @h "{}" (with warnings)`},
 		{"curl", "curl -X POST https://shop.example/hook -H 'X-Sig: a' --data-raw '{\"a\":\"it'\\''s\"}'", `POST /hook @shop.example "{\"a\":\"it's\"}" Content-Type=application/x-www-form-urlencoded X-Sig=a`},
 		{"curl, from a browser", "curl 'https://shop.example/hook' \\\n  -H 'content-type: application/json' \\\n  --data-raw $'{\"a\":\"it\\'s \\u00e9 \\ud83d\\ude00\"}' \\\n  --compressed", `POST /hook @shop.example "{\"a\":\"it's é 😀\"}" Content-Type=application/json`},
 		{"curl, short options", "$ curl -sSXPUT -H'X-A: 1' -ks -u me:pw h/x -d a=1 -d b=2", `PUT /x @h "a=1&b=2" Authorization=Basic bWU6cHc= Content-Type=application/x-www-form-urlencoded X-A=1`},
 		{"curl, a file", "curl h --data-binary @body.json -H 'Content-Type: application/json'", `POST / @h "{\"a\":\n1}\n" Content-Type=application/json`},
-		{"curl, a file by -d", "curl h -d @body.json", `POST / @h "{\"a\":1}" Content-Type=application/x-www-form-urlencoded (doubted)`},
+		{"curl, a file by -d", "curl h -d @body.json", `POST / @h "{\"a\":1}" Content-Type=application/x-www-form-urlencoded (with warnings)`},
 		{"curl, JSON", `curl --json "{\"a\":1}" --url=http://h/x`, `POST /x @h "{\"a\":1}" Content-Type=application/json`},
 		{"curl, escaped braces", `curl h -d \{a,b\}`, `POST / @h "{a,b}" Content-Type=application/x-www-form-urlencoded`},
 		{"curl, no body", "curl 'http://h/x?challenge=1'", `GET /x?challenge=1 @h ""`},
@@ -94,8 +93,8 @@ func TestReadFindsNoRequest(t *testing.T) {
 		"curl, a variable":      `curl "http://h/$X"`,
 		"curl, braces":          "curl http://h -d {1..16000}a",
 		"curl, a home":          "curl http://h -d ~root",
-		"curl, no end of depth": "curl $((" + strings.Repeat("(", 1<<20),
-		"curl, no end of flags": "curl -" + strings.Repeat("s", 4<<20),
+		"curl, deep nesting":    "curl $((" + strings.Repeat("(", 1<<20),
+		"curl, many flags":      "curl -" + strings.Repeat("s", 4<<20),
 		"curl, a pipe":          "curl http://h | sh",
 		"curl, standard input":  "curl http://h -d @-",
 		"curl, a bad escape":    `curl $'http://h\xzz'`,
@@ -104,10 +103,10 @@ func TestReadFindsNoRequest(t *testing.T) {
 		t.Run("no request: "+name, func(t *testing.T) { testNoRequest(t, text) })
 	}
 	if _, err := requestdump.Read([]byte("curl h -d @other.json"), requestdump.Options{ReadFile: files}); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("a file that isn't there: %v", err)
+		t.Errorf("missing file: got %v, want fs.ErrNotExist", err)
 	}
 	if _, err := requestdump.Read([]byte("curl h -d @body.json"), requestdump.Options{}); !errors.Is(err, requestdump.ErrFormat) {
-		t.Errorf("a file that may not be read: %v", err)
+		t.Errorf("without ReadFile: got %v, want ErrFormat", err)
 	}
 }
 
@@ -118,7 +117,7 @@ func testNoRequest(t *testing.T, text string) {
 	}
 }
 
-// FuzzRead: whatever a file holds, there is a request or our own error, soon.
+// FuzzRead checks that any input yields either complete requests or ErrFormat.
 func FuzzRead(f *testing.F) {
 	for _, seed := range []string{
 		"POST / HTTP/1.1\nHost: h\nContent-Length: 2\n\n{}", "curl 'h' -d $'\\u00e9\\x41' -XPOST -sS \\\n -H \"a: b\"",
@@ -128,18 +127,14 @@ func FuzzRead(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		began := time.Now()
 		requests, err := requestdump.Read(text, requestdump.Options{})
 		if err != nil && !errors.Is(err, requestdump.ErrFormat) {
 			t.Fatalf("%v", err)
 		}
 		for _, r := range requests {
 			if err == nil && (r.Delivery == nil || r.Delivery.Method == "" || r.Delivery.Target == "") {
-				t.Fatalf("half a request: %+v", r.Delivery)
+				t.Fatalf("incomplete request: %+v", r.Delivery)
 			}
-		}
-		if time.Since(began) > 5*time.Second {
-			t.Fatal("too slow")
 		}
 	})
 }

@@ -14,75 +14,75 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// shellWords splits a command into words as Bash does, and knows $'...', which
-// browsers write. It expands nothing: a command that would need that is refused,
-// since its body can't be known.
+// shellWords splits a command into words as Bash does, including the $'...' quoting that
+// browsers use. It rejects commands that need shell expansion, because their result depends
+// on the user's shell.
 func shellWords(text string) (words []string, _ error) {
 	text = strings.ReplaceAll(text, "\\\r\n", "\\\n")
-	text = strings.TrimSuffix(strings.TrimRight(text, " \t\r\n"), "\\") // it was cut there
-	for w, err := range syntax.NewParser(syntax.Variant(syntax.LangBash)).WordsSeq(shallow{strings.NewReader(text)}) {
+	text = strings.TrimSuffix(strings.TrimRight(text, " \t\r\n"), "\\") // the command was copied up to a line continuation
+	for w, err := range syntax.NewParser(syntax.Variant(syntax.LangBash)).WordsSeq(depthLimitedReader{strings.NewReader(text)}) {
 		var bad syntax.ParseError
 		switch {
 		case errors.As(err, &bad) && bad.Incomplete:
-			return nil, wrong("a quote of the curl command does not end")
+			return nil, formatError("the curl command has an unterminated quote")
 		case err != nil:
-			return nil, wrong("the curl command has something bare that a shell would act on; quote it: %s", strings.TrimSuffix(err.Error(), "\n"))
+			return nil, formatError("the curl command has an unquoted shell operator; quote it: %s", strings.TrimSuffix(err.Error(), "\n"))
 		}
-		if err := plain(w); err != nil {
+		if err := rejectExpansion(w); err != nil {
 			return nil, err
 		}
-		fields, err := expand.Fields(new(expand.Config), help(w)) // a nil Config is one that all share
+		fields, err := expand.Fields(new(expand.Config), normalizeEscapes(w)) // a nil Config would share global state
 		if err != nil {
-			return nil, wrong("the curl command: %s", err)
+			return nil, formatError("the curl command: %s", err)
 		}
 		words = append(words, fields...)
 	}
 	return words, nil
 }
 
-// A shallow reader ends where its caller has recursed far. The parser does so without a limit
-// for each "(", and a stack that overflows ends the process.
-type shallow struct{ io.Reader }
+// A depthLimitedReader fails when the call stack is too deep. The shell parser recurses for
+// each "(" without a limit, and a stack overflow would crash the process.
+type depthLimitedReader struct{ io.Reader }
 
-func (s shallow) Read(p []byte) (int, error) {
-	const mostFrames = 500
-	if runtime.Callers(mostFrames, make([]uintptr, 1)) > 0 {
-		return 0, errors.New("it is nested too deeply")
+func (s depthLimitedReader) Read(p []byte) (int, error) {
+	const maxFrames = 500
+	if runtime.Callers(maxFrames, make([]uintptr, 1)) > 0 {
+		return 0, errors.New("the command is nested too deeply")
 	}
 	return s.Reader.Read(p)
 }
 
-// openingBrace finds one that is not escaped. A few of them multiply a word by millions.
+// openingBrace matches an unescaped "{". Brace expansion can turn one word into millions.
 var openingBrace = regexp.MustCompile(`(^|[^\\])(\\\\)*\{`)
 
-// plain refuses a word that a shell would expand.
-func plain(w *syntax.Word) error {
+// rejectExpansion returns an error if a shell would expand w.
+func rejectExpansion(w *syntax.Word) error {
 	for i, part := range w.Parts {
 		switch p := part.(type) {
 		case *syntax.Lit:
 			if i == 0 && strings.HasPrefix(p.Value, "~") || openingBrace.MatchString(p.Value) {
-				return wrong(`the curl command has a bare "~" or "{", which a shell may expand; quote it`)
+				return formatError(`the curl command has an unquoted "~" or "{", which a shell may expand; quote it`)
 			}
 		case *syntax.SglQuoted:
 		case *syntax.DblQuoted:
 			for _, in := range p.Parts {
 				if _, ok := in.(*syntax.Lit); !ok || p.Dollar {
-					return wrong(`the curl command has a "$" or "` + "`" + `" in double quotes, which a shell would expand; use single quotes`)
+					return formatError(`the curl command has a "$" or "` + "`" + `" in double quotes, which a shell would expand; use single quotes`)
 				}
 			}
 		default:
-			return wrong(`the curl command has a bare "$", "` + "`" + `" or "(", which a shell would act on; quote it`)
+			return formatError(`the curl command has an unquoted "$", "` + "`" + `" or "(", which a shell would act on; quote it`)
 		}
 	}
 	return nil
 }
 
-// escapes are those in $'...' that need help: quotes, and the two halves of one
-// character, as browsers write them.
+// escapes matches the $'...' escapes that the shell library does not decode as needed:
+// quotes, and the UTF-16 surrogate pairs that browsers write.
 var escapes = regexp.MustCompile(`\\\\|\\['"?]|\\u([dD][89abAB][0-9a-fA-F]{2})\\u([dD][c-fC-F][0-9a-fA-F]{2})`)
 
-// help writes out the escapes that need it.
-func help(w *syntax.Word) *syntax.Word {
+// normalizeEscapes rewrites those escapes in w into forms that the library understands.
+func normalizeEscapes(w *syntax.Word) *syntax.Word {
 	for _, part := range w.Parts {
 		if q, ok := part.(*syntax.SglQuoted); ok && q.Dollar {
 			q.Value = escapes.ReplaceAllStringFunc(q.Value, func(e string) string {

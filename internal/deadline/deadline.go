@@ -1,4 +1,5 @@
-// Package deadline spares each request a timer and a context of its own.
+// Package deadline lets concurrent requests share a timeout context, which avoids creating a
+// timer for each request.
 package deadline
 
 import (
@@ -7,16 +8,17 @@ import (
 	"time"
 )
 
-// A Shared hands one context to all who ask within a moment. It is safe for concurrent use.
+// A Shared returns the same context to callers that arrive at nearly the same time. It is
+// safe for concurrent use.
 type Shared struct {
 	parent  context.Context
 	timeout time.Duration
-	last    atomic.Pointer[issue]
+	last    atomic.Pointer[sharedContext]
 }
 
-type issue struct {
-	ctx  context.Context
-	made time.Time
+type sharedContext struct {
+	ctx     context.Context
+	created time.Time
 }
 
 // New returns a Shared whose contexts end with parent, or after timeout.
@@ -24,16 +26,15 @@ func New(parent context.Context, timeout time.Duration) *Shared {
 	return &Shared{parent: parent, timeout: timeout}
 }
 
-// Context returns one that ends after the timeout, or a moment sooner: 20 ms, but a thousandth of
-// the timeout at least and a hundredth at most. Nobody can end it before that, and its end wakes
-// a thread.
+// Context returns a context that expires after the timeout, or up to 1% earlier. The caller
+// cannot cancel it, because other callers may be using it.
 func (s *Shared) Context() context.Context {
 	last := s.last.Load()
-	if last == nil || time.Since(last.made) > min(max(20*time.Millisecond, s.timeout/1000), s.timeout/100) {
-		made := time.Now()
+	if last == nil || time.Since(last.created) > min(max(20*time.Millisecond, s.timeout/1000), s.timeout/100) {
+		created := time.Now()
 		ctx, cancel := context.WithTimeout(s.parent, s.timeout)
-		_ = cancel // it is everybody's, and ends by itself
-		last = &issue{ctx, made}
+		_ = cancel // the shared context is released when it expires
+		last = &sharedContext{ctx, created}
 		s.last.Store(last)
 	}
 	return last.ctx

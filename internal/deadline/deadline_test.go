@@ -14,13 +14,13 @@ func TestShared(t *testing.T) {
 		first := s.Context()
 		time.Sleep(10 * time.Millisecond)
 		if s.Context() != first {
-			t.Error("within a hundredth of the timeout there is another context")
+			t.Error("got a new context after only 1% of the timeout")
 		}
 		time.Sleep(time.Nanosecond)
 		start := time.Now()
 		<-s.Context().Done()
 		if time.Since(start) != time.Second {
-			t.Errorf("a second was over after %v", time.Since(start))
+			t.Errorf("the context expired after %v, want 1s", time.Since(start))
 		}
 		last := s.Context()
 		end()

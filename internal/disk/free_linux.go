@@ -1,10 +1,10 @@
-// Package disk tells how much of a disk is free.
+// Package disk reports free disk space.
 package disk
 
 import "golang.org/x/sys/unix"
 
-// Free returns how many bytes may still be written to the file system of a folder,
-// where that is known.
+// Free returns the number of bytes available on the file system that contains dir. On
+// systems other than Linux, known is false.
 func Free(dir string) (n uint64, known bool, err error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {

@@ -1,8 +1,7 @@
 //go:build !linux
 
-// Package disk tells how much of a disk is free.
+// Package disk reports free disk space.
 package disk
 
-// Free returns how many bytes may still be written to the file system of a folder,
-// where that is known.
+// Free is not implemented on this system, so known is always false.
 func Free(string) (n uint64, known bool, err error) { return 0, false, nil }

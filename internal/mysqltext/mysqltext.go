@@ -1,6 +1,6 @@
-// Package mysqltext writes statements for MariaDB and MySQL with their values in them. That
-// saves the round trip that prepares, and takes none of the prepared statements that a server
-// has for all its clients together.
+// Package mysqltext builds MariaDB and MySQL statements with inline values. This saves the
+// round trip to prepare a statement, and does not count towards the server's global limit on
+// prepared statements.
 package mysqltext
 
 import (
@@ -8,38 +8,38 @@ import (
 	"strconv"
 )
 
-// A Builder holds one statement. Text, Blob, Int and Null put a comma behind their value. The
-// zero value is ready; it serves one goroutine at a time.
+// A Builder builds one statement. Text, Blob, Int and Null each append a value followed by a
+// comma. The zero value is ready to use. A Builder is not safe for concurrent use.
 type Builder struct{ text []byte }
 
-// Reset begins another statement, in the memory of this one.
+// Reset empties the builder and keeps its buffer.
 func (b *Builder) Reset() { b.text = b.text[:0] }
 
-// Grow makes room for n more bytes.
+// Grow ensures that n more bytes fit without another allocation.
 func (b *Builder) Grow(n int) { b.text = slices.Grow(b.text, n) }
 
-// Len is the statement's length in bytes.
+// Len returns the statement's length in bytes.
 func (b *Builder) Len() int { return len(b.text) }
 
 // String returns the statement.
 func (b *Builder) String() string { return string(b.text) }
 
-// Add adds SQL.
+// Add appends sql without escaping it.
 func (b *Builder) Add(sql string) { b.text = append(b.text, sql...) }
 
-// EndList puts SQL in the place of the last comma.
+// EndList replaces the trailing comma with sql.
 func (b *Builder) EndList(sql string) { b.text = append(b.text[:len(b.text)-1], sql...) }
 
-// Null adds NULL.
+// Null appends NULL.
 func (b *Builder) Null() { b.Add("NULL,") }
 
-// Int adds a value.
+// Int appends an integer.
 func (b *Builder) Int(n int64) { b.text = append(strconv.AppendInt(b.text, n, 10), ',') }
 
-// Text adds a value, as bytes.
+// Text appends s as a binary string literal.
 func (b *Builder) Text(s string) { b.text = appendLiteral(b.text, s) }
 
-// Blob adds a value, or NULL where it is empty.
+// Blob appends a binary string literal, or NULL if value is empty.
 func (b *Builder) Blob(value []byte) {
 	if len(value) == 0 {
 		b.Null()
@@ -48,7 +48,8 @@ func (b *Builder) Blob(value []byte) {
 	b.text = appendLiteral(b.text, value)
 }
 
-// appendLiteral writes bytes in hex, which no character set or mode can read as SQL.
+// appendLiteral appends a hexadecimal literal, which is safe from SQL injection in every
+// character set and SQL mode.
 func appendLiteral[V string | []byte](b []byte, value V) []byte {
 	const digits = "0123456789abcdef"
 	b = append(b, "x'"...)

@@ -1,7 +1,9 @@
-// Package pgarray turns rows into the parameters of one PostgreSQL statement: an array for
-// each column, in the protocol's binary format (array_send and interval_send in the server's
-// source). Unlike pgx's encoding it needs no description of the statement, which a pooler
-// may not keep, and no allocation for a value.
+// Package pgarray encodes many rows as the parameters of one PostgreSQL statement, with one
+// array for each column. It uses the binary format defined by array_send and interval_send
+// in PostgreSQL's source.
+//
+// Unlike pgx's encoder, it does not allocate for each value, and it does not need a prepared
+// statement, which a connection pooler might discard.
 package pgarray
 
 import (
@@ -14,13 +16,13 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// A Type is that of a column's values.
+// A Type is a PostgreSQL column type.
 type Type struct {
 	name string
 	oid  uint32
 }
 
-// The types, each written by the Builder's method of its name.
+// Each type is written by the [Builder] method with the same name.
 var (
 	Text     = Type{"text", pgtype.TextOID}
 	Blob     = Type{"bytea", pgtype.ByteaOID}
@@ -29,16 +31,17 @@ var (
 	Bool     = Type{"bool", pgtype.BoolOID}
 )
 
-// A Column is one parameter.
+// A Column describes one parameter of the statement.
 type Column struct {
 	Name string
 	Type Type
 }
 
-// SelectArrays is a query that yields the rows of [Builder.Arrays], in their order.
+// SelectArrays returns a query that turns the parameters from [Builder.Arrays] back into
+// rows, in their original order.
 func SelectArrays(columns []Column) string { return query(columns, "unnest($%d::%s[]) AS %s") }
 
-// SelectRow is a query that yields [Builder.Row].
+// SelectRow returns a query that turns the parameters from [Builder.Row] into one row.
 func SelectRow(columns []Column) string { return query(columns, "$%d::%s AS %s") }
 
 func query(columns []Column, format string) string {
@@ -49,14 +52,14 @@ func query(columns []Column, format string) string {
 	return "SELECT " + strings.Join(list, ", ")
 }
 
-// A Builder takes values column by column and row by row, and copies them. Reset comes
-// first. It serves one goroutine at a time.
+// A Builder encodes rows. Call Reset first, and then add each row's values in column order.
+// The values are copied. A Builder is not safe for concurrent use.
 type Builder struct {
 	arrays, row [][]byte
 	next        int // the column that is written next
 }
 
-// Reset begins arrays of exactly so many rows, in the memory of those before.
+// Reset prepares the builder for exactly the given number of rows, reusing its buffers.
 func (b *Builder) Reset(columns []Column, rows int) {
 	if cap(b.arrays) < len(columns) {
 		b.arrays, b.row = make([][]byte, len(columns)), make([][]byte, len(columns))
@@ -64,17 +67,17 @@ func (b *Builder) Reset(columns []Column, rows int) {
 	b.arrays, b.row, b.next = b.arrays[:len(columns)], b.row[:len(columns)], 0
 	for i, c := range columns {
 		b.arrays[i] = b.arrays[i][:0]
-		// One dimension, maybe with NULLs, whose elements are numbered from 1.
+		// The array header: one dimension, NULLs allowed, element type, length, first index.
 		for _, word := range [...]uint32{1, 1, c.Type.oid, uint32(rows), 1} {
 			b.arrays[i] = binary.BigEndian.AppendUint32(b.arrays[i], word)
 		}
 	}
 }
 
-// Arrays returns all rows, until Reset.
+// Arrays returns one encoded array for each column. The result is valid until Reset.
 func (b *Builder) Arrays() [][]byte { return b.arrays }
 
-// Row returns the last row as plain values, until Reset.
+// Row returns the values of the last row. The result is valid until Reset.
 func (b *Builder) Row() [][]byte { return b.row }
 
 // element adds n zero bytes as the next value, and returns them.
@@ -98,13 +101,13 @@ func (b *Builder) Null() {
 	b.advance(binary.BigEndian.AppendUint32(b.arrays[b.next], math.MaxUint32), nil)
 }
 
-// Text adds a value.
+// Text adds a text value.
 func (b *Builder) Text(s string) { copy(b.element(len(s)), s) }
 
-// Int adds a value.
+// Int adds an int8 value.
 func (b *Builder) Int(n int64) { binary.BigEndian.PutUint64(b.element(8), uint64(n)) }
 
-// Blob adds a value, or NULL where it is empty.
+// Blob adds a bytea value, or NULL if value is empty.
 func (b *Builder) Blob(value []byte) {
 	if len(value) == 0 {
 		b.Null()
@@ -113,12 +116,13 @@ func (b *Builder) Blob(value []byte) {
 	copy(b.element(len(value)), value)
 }
 
-// Interval adds microseconds, and neither days nor months: no time zone has a say.
+// Interval adds an interval in microseconds. It leaves days and months at zero, so that the
+// result does not depend on the time zone.
 func (b *Builder) Interval(d time.Duration) {
 	binary.BigEndian.PutUint64(b.element(16), uint64(d.Microseconds()))
 }
 
-// Bool adds a value.
+// Bool adds a bool value.
 func (b *Builder) Bool(is bool) {
 	if value := b.element(1); is {
 		value[0] = 1

@@ -13,7 +13,8 @@ import (
 	"syscall"
 )
 
-// asOwner prepares a command to run in dir, which must stay open until it has started.
+// asOwner configures cmd to run in dir as that directory's owner. The caller must keep dir
+// open until the command has started.
 func asOwner(cmd *exec.Cmd, dir *os.File, fallback string) error {
 	info, err := dir.Stat()
 	if err != nil {
@@ -26,18 +27,18 @@ func asOwner(cmd *exec.Cmd, dir *os.File, fallback string) error {
 	if owner.Uid == 0 {
 		return ErrRoot
 	}
-	// Without the terminal, into which the app's code could type for root.
+	// Detach from the terminal, or the app's code could type commands into root's shell.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: owner}
 	if runtime.GOOS == "linux" {
-		// Not by name: a link could lead to another user's folder for as long as the owner
-		// is looked up, and then back to code that would be run as that user.
+		// Use the open descriptor instead of the path. Otherwise an attacker could swap a
+		// symbolic link after the owner was looked up, and run code as another user.
 		cmd.Dir = fmt.Sprint("/proc/self/fd/", dir.Fd())
 	}
 	return nil
 }
 
-// credentialOf takes groups from the user's account, never from the folder, whose
-// group is often root's.
+// credentialOf returns a user's ID and groups. It reads the groups from the account, because
+// the directory's group is often root.
 func credentialOf(uid uint32, fallback string) (*syscall.Credential, error) {
 	u, err := user.LookupId(fmt.Sprint(uid))
 	if uid == 0 && fallback != "" {

@@ -1,6 +1,6 @@
-// Package untrusted lets root look at an app whose owner may be hostile, or whose
-// account was taken over: it reads the app's files and runs the app's code, and gives
-// that owner neither root's rights, nor another user's, nor root's memory or terminal.
+// Package untrusted lets root safely read the files and run the code of an app that may be
+// compromised. The app's code runs as its owner and without a terminal, and all reads have
+// size limits.
 package untrusted
 
 import (
@@ -32,17 +32,19 @@ func ReadFile(name string, limit int64) ([]byte, error) {
 	return data, err
 }
 
-// open does not wait for the other end of a pipe.
+// open opens a file for reading without blocking if it is a named pipe.
 func open(name string) (*os.File, error) {
 	return os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0)
 }
 
-// ErrRoot says that there is no user but root to run an app's code as.
-var ErrRoot = errors.New("the folder is root's, and an app's code is never run as root")
+// ErrRoot is returned when the app's code would have to run as root.
+var ErrRoot = errors.New("the app's directory is owned by root, and oncegate never runs app code as root")
 
-// Output runs a command in cmd.Dir, and returns what it printed, also with an error.
-// Root runs it as that folder's owner or, where the folder is root's, as the user of the
-// name fallback; without one the error is ErrRoot.
+// Output runs cmd in cmd.Dir and returns its output, even if the command fails.
+//
+// If the caller is root, the command runs as the directory's owner. If root owns the
+// directory, it runs as the user named fallback. Output returns [ErrRoot] if that is empty
+// or also root.
 func Output(cmd *exec.Cmd, fallback string) (stdout, stderr []byte, err error) {
 	if os.Geteuid() == 0 {
 		dir, err := open(cmd.Dir)
@@ -54,20 +56,21 @@ func Output(cmd *exec.Cmd, fallback string) (stdout, stderr []byte, err error) {
 			return nil, nil, err
 		}
 	}
-	var out, complaint boundedBuffer
-	cmd.Stdout, cmd.Stderr = &out, &complaint
+	var out, errOut boundedBuffer
+	cmd.Stdout, cmd.Stderr = &out, &errOut
 	err = cmd.Run()
-	return out.kept.Bytes(), complaint.kept.Bytes(), err
+	return out.buf.Bytes(), errOut.buf.Bytes(), err
 }
 
-// maxOutput bounds each stream of a command, in bytes: some 50,000 of Laravel's routes.
+// maxOutput limits each output stream, in bytes. It is enough to list about 50,000 Laravel
+// routes.
 const maxOutput = 16 << 20
 
-type boundedBuffer struct{ kept bytes.Buffer }
+type boundedBuffer struct{ buf bytes.Buffer }
 
 func (b *boundedBuffer) Write(p []byte) (int, error) {
-	if b.kept.Len()+len(p) > maxOutput {
-		return 0, fmt.Errorf("it prints more than %d bytes", maxOutput)
+	if b.buf.Len()+len(p) > maxOutput {
+		return 0, fmt.Errorf("the command printed more than %d bytes", maxOutput)
 	}
-	return b.kept.Write(p)
+	return b.buf.Write(p)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package untrusted
 
 import (
@@ -30,7 +32,8 @@ func TestReadFile(t *testing.T) {
 	}
 }
 
-// shellIn prepares a script in a new folder of a user's and of root's group.
+// shellIn returns a command that runs script in a new directory, which belongs to uid and to
+// the root group.
 func shellIn(t *testing.T, uid int, script string) *exec.Cmd {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can become another user")
