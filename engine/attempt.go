@@ -12,7 +12,7 @@ import (
 	"oncegate/transport/inflight"
 )
 
-var errThrottled = fmt.Errorf("%w at the app", inflight.ErrOverload)
+var errThrottled = fmt.Errorf("%w: waiting to send to the app", inflight.ErrOverload)
 
 // run carries out an attempt. The attempt is always settled when run returns.
 func (j *job) run(ctx context.Context, a *lock.Attempt) Result {
@@ -20,13 +20,13 @@ func (j *job) run(ctx context.Context, a *lock.Attempt) Result {
 		return result
 	}
 	if !j.Throttle.Acquire(ctx) {
-		a.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonWaiting})
+		a.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonWaiting})
 		return rejectFinal(errThrottled)
 	}
 
 	exchangeCtx, cancel := untilLeaseLost(detach(ctx, j.Route.claimed), a)
 	rep, settled := j.forwardAndSettle(exchangeCtx, a)
-	rep.Settled, rep.cancel = settled == lock.SettleStands, cancel
+	rep.Settled, rep.cancel = settled == lock.SettleSaved, cancel
 
 	switch {
 	case settled == lock.SettleFenced && !rep.succeeded():
@@ -37,7 +37,7 @@ func (j *job) run(ctx context.Context, a *lock.Attempt) Result {
 	}
 	rep.close()
 	if !rep.sent && a.Lost().Err() != nil {
-		return Reject(fmt.Errorf("%w: the lease was over before the first byte: %w", problem.ErrStore, rep.err))
+		return Reject(fmt.Errorf("%w: the lease expired before the request was sent: %w", problem.ErrStore, rep.err))
 	}
 	return Reject(rep.err)
 }
@@ -56,8 +56,8 @@ func untilLeaseLost(ctx context.Context, a *lock.Attempt) (context.Context, func
 // forwardAndSettle sends the delivery once and writes the outcome to the claim.
 func (j *job) forwardAndSettle(ctx context.Context, a *lock.Attempt) (rep reply, settled lock.SettleResult) {
 	// Settle even after a panic. Otherwise the lease would be renewed forever.
-	ending := lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonBroken}
-	defer func() { settled = j.settle(a, ending) }()
+	settleAs := lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonBroken}
+	defer func() { settled = j.settle(a, settleAs) }()
 
 	d, header := j.outgoing(a)
 	for _, name := range j.flags {
@@ -67,41 +67,41 @@ func (j *job) forwardAndSettle(ctx context.Context, a *lock.Attempt) (rep reply,
 	if rep.succeeded() && rep.Rest == nil {
 		j.Throttle.Release()
 	}
-	ending = j.Route.ending(&rep, a.Context().Err() != nil)
-	if ending.State != lock.StateDone {
-		j.Route.scheduleRetry(&ending, &rep)
+	settleAs = j.Route.outcomeOf(&rep, a.Context().Err() != nil)
+	if settleAs.State != lock.StateDone {
+		j.Route.scheduleRetry(&settleAs, &rep)
 	}
 	return rep, settled
 }
 
-func (j *job) settle(a *lock.Attempt, ending lock.Ending) lock.SettleResult {
+func (j *job) settle(a *lock.Attempt, settleAs lock.Outcome) lock.SettleResult {
 	start := time.Now()
-	settled := a.Settle(ending)
+	settled := a.Settle(settleAs)
 	j.Report.Settle = time.Since(start)
-	if ending.State != lock.StateDone {
-		j.Report.State = ending.State
-		if settled == lock.SettleStands {
-			j.Report.State = j.stateAfter(a, ending)
+	if settleAs.State != lock.StateDone {
+		j.Report.State = settleAs.State
+		if settled == lock.SettleSaved {
+			j.Report.State = j.stateAfter(a, settleAs)
 		}
 	}
 	return settled
 }
 
-// ending maps the end of an exchange to the new state of its claims.
-func (r *Route) ending(rep *reply, shuttingDown bool) lock.Ending {
+// outcomeOf maps the result of an exchange to the new state of its claims.
+func (r *Route) outcomeOf(rep *reply, shuttingDown bool) lock.Outcome {
 	switch {
 	case !rep.sent:
-		return lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent}
+		return lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent}
 	case rep.err != nil:
-		return lock.Ending{State: lock.StateUnknown, Reason: unknownReason(rep.err, shuttingDown)}
+		return lock.Outcome{State: lock.StateUnknown, Reason: unknownReason(rep.err, shuttingDown)}
 	case rep.succeeded() && rep.Rest != nil:
-		return lock.Ending{State: lock.StateDone, Reason: lock.ReasonOversized, Answer: rep.ForReplay(r.ReplayHeaders)}
+		return lock.Outcome{State: lock.StateDone, Reason: lock.ReasonOversized, Response: rep.ForReplay(r.ReplayHeaders)}
 	case rep.succeeded():
-		return lock.Ending{State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: rep.ForReplay(r.ReplayHeaders)}
+		return lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: rep.ForReplay(r.ReplayHeaders)}
 	case rep.unknownStatus:
-		return lock.Ending{State: lock.StateUnknown, Reason: problem.ReasonOf(rep.Status), Answered: !problem.FromGateway(rep.Status)}
+		return lock.Outcome{State: lock.StateUnknown, Reason: problem.ReasonOf(rep.Status), Responded: !problem.FromGateway(rep.Status)}
 	}
-	return lock.Ending{State: lock.StateReleased, Reason: lock.ReasonAnswered, TurnedAway: r.Public && problem.DeniesAccess(rep.Status)}
+	return lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonResponded, Unauthenticated: r.Public && problem.DeniesAccess(rep.Status)}
 }
 
 func unknownReason(err error, shuttingDown bool) string {
@@ -121,7 +121,7 @@ func unknownReason(err error, shuttingDown bool) string {
 const maxRetryAfter = time.Hour
 
 // scheduleRetry sets whether and when the inbox tries the event again.
-func (r *Route) scheduleRetry(e *lock.Ending, rep *reply) {
+func (r *Route) scheduleRetry(e *lock.Outcome, rep *reply) {
 	app, failed := errors.AsType[*forward.Error](rep.err)
 	e.GiveUp = r.Inbox.GiveUpOn.Has(rep.Status) && rep.err == nil || failed && app.Kind == forward.Invalid
 	e.RetryAfter = min(rep.RetryAfter(), maxRetryAfter)

@@ -50,7 +50,7 @@ func (j *job) outgoing(a *lock.Attempt) (*delivery.Delivery, http.Header) {
 		// An error is not expected, because the keys were extracted by the same rules.
 		split, err := j.Route.Rules.Only(j.Document, fresh)
 		if err == nil && split.Cut {
-			j.Slot.Hold(int64(len(split.Body)))
+			j.Slot.ForceGrow(int64(len(split.Body)))
 			j.Report.LeftOut = done
 			d := j.Delivery.WithBody(split.Body)
 			return d, batchHeader(d, scope, split.Keys, attempts)

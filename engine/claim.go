@@ -20,14 +20,14 @@ import (
 func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Result) {
 	req := j.Route.claimRequest(j.Delivery, j.Values)
 	if j.Order != nil {
-		req.Turns, req.Delay = j.Order.Turns(), j.Order.Delay
+		req.ObjectLocks, req.Delay = j.Order.Turns(), j.Order.Delay
 	}
 	j.claimRequest = req
 
 	start := time.Now()
 	d := ask(req)
 	if d.Record.Text != "" && len(j.Values.Keys) == 1 {
-		j.Values.Keys[0] = d.Record.Text // a guard may have matched another event
+		j.Values.Keys[0] = d.Record.Text // the guard is a second key, which may belong to an earlier event
 	}
 	j.noteDecision(&d, time.Since(start))
 
@@ -38,7 +38,7 @@ func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Resu
 		return nil, j.replay(&d)
 	case lock.Accepted:
 		duplicate := d.Stored == 0 || len(req.Items) == 1 && d.Record.Deliveries > 1
-		return nil, Result{Outcome: outcome.Accepted, Stored: d.Answer, Replayed: duplicate}
+		return nil, Result{Outcome: outcome.Accepted, Stored: d.Response, Replayed: duplicate}
 	}
 	result := Reject(problem.DecisionError(&d, req))
 	result.RetryAfter, result.Final = d.RetryAfter, d.Record.Exists()
@@ -47,15 +47,15 @@ func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Resu
 
 // replay returns the stored response, if there is capacity for it.
 func (j *job) replay(d *lock.Decision) Result {
-	if size := int64(len(d.Answer.Body)); size > smallResponse {
+	if size := int64(len(d.Response.Body)); size > smallResponse {
 		if err := j.Slot.Grow(size); err != nil {
 			return rejectFinal(err) // the event is done, so it must not be forwarded
 		}
 	}
 	if d.Waited {
-		return Replay(outcome.Waited, d.Answer)
+		return Replay(outcome.Waited, d.Response)
 	}
-	return Replay(outcome.Replay, d.Answer)
+	return Replay(outcome.Replay, d.Response)
 }
 
 // follow handles a delivery whose claim was taken over by another attempt. It waits
@@ -98,7 +98,7 @@ func (r *Route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 		Wait:    r.remainingWait(d),
 		// A claim that becomes unknown stores its request, so that it can be run again.
 		Request: func() []byte { return storedrequest.Marshal(d) },
-		Unkept:  tooLargeToStore(d, len(v.Keys)) || r.KeepsNoRequest(),
+		NoStore: tooLargeToStore(d, len(v.Keys)) || r.KeepsNoRequest(),
 	}
 	for i, key := range v.Keys {
 		item := lock.Item{Key: r.ClaimKey(key), Text: key}
@@ -108,7 +108,7 @@ func (r *Route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 		req.Items = append(req.Items, item)
 	}
 	if v.Guard != "" {
-		req.Guard = lock.Item{Key: r.ClaimKey(guardPrefix + v.Guard), Text: v.Guard}
+		req.Alias = lock.Item{Key: r.ClaimKey(guardPrefix + v.Guard), Text: v.Guard}
 	}
 	return req
 }
@@ -136,7 +136,7 @@ func (r *Route) PayloadDigest(d *delivery.Delivery) (sum lock.Digest) {
 	writeFramed([]byte(d.Method), []byte(d.Target))
 	parts := multipartParts(d)
 	for _, part := range parts {
-		writeFramed(part.Head, part.Value)
+		writeFramed(part.Headers, part.Value)
 	}
 	if parts == nil {
 		h.Write(d.Body)

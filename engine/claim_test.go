@@ -26,7 +26,7 @@ func TestKeptOfABatch(t *testing.T) {
 		t.Run("B13 "+name, func(t *testing.T) {
 			d := &delivery.Delivery{Body: make([]byte, c.size), Arrived: time.Now()}
 			ask := r.claimRequest(d, keyextract.Values{Keys: make([]string, c.events)})
-			if kept := !ask.Unkept; kept != c.kept {
+			if kept := !ask.NoStore; kept != c.kept {
 				t.Errorf("kept: %v, want %v", kept, c.kept)
 			}
 		})

@@ -73,7 +73,7 @@ const outOfOrderHeader = "Oncegate-Out-Of-Order"
 
 func (due Due) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	// The retry schedule decides the event's next state, so report what was stored.
-	j.stateAfter = func(a *lock.Attempt, _ lock.Ending) lock.State { return a.State() }
+	j.stateAfter = func(a *lock.Attempt, _ lock.Outcome) lock.State { return a.State() }
 	if due.Event.OutOfOrder {
 		j.flags = append(j.flags, outOfOrderHeader)
 	}
@@ -87,7 +87,7 @@ func (due Due) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 func (due Due) begin(ctx context.Context, j *job, req *lock.Request) lock.Decision {
 	req.Due, req.Policy, req.Wait, req.Delay = due.Event, j.Route.WorkerPolicy, 0, 0
 	d := j.engine.gate.Begin(ctx, req)
-	d.Answer = j.Route.Inbox.Accept
+	d.Response = j.Route.Inbox.Accept
 	return d
 }
 
@@ -128,10 +128,10 @@ func (j *job) begin(ctx context.Context, req *lock.Request, draining bool) lock.
 
 // store puts the delivery in the inbox. A full or draining inbox accepts only duplicates.
 func (j *job) store(ctx context.Context, req *lock.Request, draining bool) lock.Decision {
-	if req.Unkept {
+	if req.NoStore {
 		// The route no longer stores requests, but an inbox event cannot do without one.
 		req = new(*req)
-		req.Unkept = false
+		req.NoStore = false
 	}
 	o := lock.AcceptOptions{Full: draining || j.engine.inbox.Full(j.Route.Scope)}
 	if v := j.Order; v != nil {
@@ -141,7 +141,7 @@ func (j *job) store(ctx context.Context, req *lock.Request, draining bool) lock.
 		}
 	}
 	d := j.engine.accept(ctx, req, o)
-	d.Answer = j.Route.Inbox.Accept
+	d.Response = j.Route.Inbox.Accept
 	if o.Full && d.Verdict == lock.Unavailable {
 		d.RetryAfter = retryWhenFull
 	}

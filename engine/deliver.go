@@ -64,12 +64,12 @@ type job struct {
 	// flags are the names of headers that the app receives with the value "true".
 	flags []string
 	// stateAfter returns the state to report once an unsuccessful attempt is settled.
-	stateAfter func(*lock.Attempt, lock.Ending) lock.State
+	stateAfter func(*lock.Attempt, lock.Outcome) lock.State
 }
 
-// endingState is the default for job.stateAfter. It does not read the attempt's record,
+// outcomeState is the default for job.stateAfter. It does not read the attempt's record,
 // which a waiting duplicate may already have taken over.
-func endingState(_ *lock.Attempt, e lock.Ending) lock.State { return e.State }
+func outcomeState(_ *lock.Attempt, e lock.Outcome) lock.State { return e.State }
 
 // Deliver claims the request's events, forwards the delivery to the app at most once,
 // and settles the claim. Cancelling ctx ends any waiting, but not an exchange with the
@@ -80,7 +80,7 @@ func (e *Engine) Deliver(ctx context.Context, req *Request) Result {
 	if req.Throttle == nil {
 		req.Throttle = noThrottle{}
 	}
-	j := &job{Request: req, engine: e, stateAfter: endingState}
+	j := &job{Request: req, engine: e, stateAfter: outcomeState}
 	attempt, result := req.Claim.claim(ctx, j)
 	if attempt != nil {
 		result = j.run(ctx, attempt)

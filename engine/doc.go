@@ -36,6 +36,6 @@
 //	latest.go       routes with "run: latest"
 //	message.go      headers and memory for broker messages and stored requests
 //	park.go         storing broker messages in the inbox
-//	rerun.go        sending a stored request again for an operator
+//	resend.go       sending a stored request again for an operator
 //	report.go       what is recorded in the delivery log
 package engine

@@ -61,7 +61,7 @@ type Engine struct {
 	// capacity that HTTP senders need.
 	limiter, background inflight.Limiter
 	disk                forward.Disk
-	reruns              sync.WaitGroup
+	resends             sync.WaitGroup
 
 	// unclaimed is the parent context of exchanges that have no claim.
 	unclaimed       context.Context
@@ -106,7 +106,7 @@ func (e *Engine) Reload(c *config.Config) error {
 	}
 	e.limiter.Limit(c.MaxInFlight, c.MaxInFlightBytes, t.Needs)
 	// The concurrency settings already limit the number of background deliveries.
-	e.background.Limit(math.MaxInt32, c.MaxInFlightBytes, inflight.Needs{Claims: true})
+	e.background.Limit(math.MaxInt32, c.MaxInFlightBytes, inflight.Needs{Verified: true})
 	e.disk.Limit(c.ClientBodyTempPath, c.ClientBodyTempSize, diskHeadroom)
 	e.tel.SetRoutes(telemetryUpstream(c.Upstream), telemetryRoutes(c))
 	e.tel.SetOrder(orderedRoutes(c), c.ObjectNames())
@@ -138,7 +138,8 @@ func (e *Engine) Telemetry() *telemetry.Telemetry { return e.tel }
 // Limiter returns the limiter in which HTTP deliveries reserve capacity.
 func (e *Engine) Limiter() *inflight.Limiter { return &e.limiter }
 
-// InFlight returns the number of HTTP deliveries and reruns in flight, and the bytes they use.
+// InFlight returns the number of HTTP deliveries and manual retries in flight, and the bytes
+// they use.
 func (e *Engine) InFlight() (deliveries, bytes int64) {
 	all, _ := e.limiter.InFlight()
 	return all.Deliveries, all.Bytes
@@ -151,7 +152,7 @@ func (e *Engine) Unread() (deliveries, bytes int64) {
 }
 
 // OnDisk returns the number of bytes of request bodies that are spooled to disk.
-func (e *Engine) OnDisk() int64 { return e.disk.Held() }
+func (e *Engine) OnDisk() int64 { return e.disk.Reserved() }
 
 // Witnessed returns the policies that have a witness, by scope.
 func (e *Engine) Witnessed() map[string]*lock.Policy {
@@ -168,11 +169,11 @@ func (e *Engine) Witnessed() map[string]*lock.Policy {
 // claim. Call it when the drain timeout expires. The Gate cancels claimed attempts.
 func (e *Engine) CancelUnclaimed() { e.cancelUnclaimed() }
 
-// Close waits for running reruns, then closes the connections to apps and witnesses.
-// Call it after the Gate is closed and all other callers of Deliver have returned.
+// Close waits for calls to Resend, then closes the connections to apps and witnesses. Call
+// it after the Gate is closed and all other callers of Deliver have returned.
 func (e *Engine) Close() error {
 	e.cancelUnclaimed()
-	e.reruns.Wait()
+	e.resends.Wait()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var errs []error

@@ -37,10 +37,10 @@ func (j *job) runLatest(ctx context.Context) Result {
 	n := j.notification(j.series())
 	n.Delay = delay
 	var own *Result // set if this notification is the one that runs
-	shared, err := j.engine.gate.RunLatest(n, func(start func() error) lock.Ending {
-		result, ending := j.sendNotification(ctx, start)
+	shared, err := j.engine.gate.RunLatest(n, func(start func() error) lock.Outcome {
+		result, settleAs := j.sendNotification(ctx, start)
 		own = &result
-		return ending
+		return settleAs
 	})
 	switch {
 	case own != nil:
@@ -75,26 +75,26 @@ func (j *job) series() string {
 
 func (j *job) notification(series string) *lock.Notification {
 	r := j.Route
-	return &lock.Notification{Series: r.seriesKey(j.Order, series), Scope: r.Scope, Turns: j.Order.Turns(), Policy: r.Policy}
+	return &lock.Notification{Series: r.seriesKey(j.Order, series), Scope: r.Scope, ObjectLocks: j.Order.Turns(), Policy: r.Policy}
 }
 
-// sendNotification returns the Result for the notification's own sender, and an ending
-// with the response for the rest of its series.
-func (j *job) sendNotification(ctx context.Context, start func() error) (Result, lock.Ending) {
+// sendNotification returns the Result for the notification's own sender, and an outcome with
+// the response for the rest of its series.
+func (j *job) sendNotification(ctx context.Context, start func() error) (Result, lock.Outcome) {
 	r := j.Route
 	rep := j.send(detach(ctx, r.unclaimed), j.Delivery, forward.EndToEnd(j.Delivery.Header), 0, func() error { return problem.GateError(start()) })
-	ending := r.ending(&rep, j.engine.unclaimed.Err() != nil)
+	settleAs := r.outcomeOf(&rep, j.engine.unclaimed.Err() != nil)
 	if rep.err != nil {
 		row := problem.Of(rep.err)
-		ending.Answer = &lock.Answer{Status: row.StatusOn(r.Route), Stub: true}
-		return Reject(rep.err), ending
+		settleAs.Response = &lock.Response{Status: row.StatusOn(r.Route), Stub: true}
+		return Reject(rep.err), settleAs
 	}
 	// Do not share an error page, which may contain secrets, or a large body, which
 	// every new notification would write to the store again.
 	if !rep.succeeded() || len(rep.Body) > smallResponse {
-		ending.Answer = rep.withoutBody(true, r.ReplayHeaders)
+		settleAs.Response = rep.withoutBody(true, r.ReplayHeaders)
 	}
-	return rep.result(), ending
+	return rep.result(), settleAs
 }
 
 // announce prepares a notification for the inbox by giving it a unique event key of the
@@ -118,8 +118,8 @@ func (j *job) announce(draining bool) (_ Result, ok bool) {
 	return Result{}, true
 }
 
-// checkSuperseded returns an ending if a later notification replaces this stored one.
-func (j *job) checkSuperseded(a *lock.Attempt) (*lock.Ending, error) {
+// checkSuperseded returns an outcome if a later notification replaces this stored one.
+func (j *job) checkSuperseded(a *lock.Attempt) (*lock.Outcome, error) {
 	series := path.Base(path.Dir(j.Values.Keys[0]))
 	if superseded, err := a.Superseded(j.Route.seriesKey(j.Order, series)); err != nil || !superseded {
 		return nil, err

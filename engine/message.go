@@ -17,7 +17,7 @@ import (
 )
 
 // errNeverFits means that waiting for other deliveries to release capacity would not help.
-var errNeverFits = fmt.Errorf("%w: to read it takes more than max_in_flight_bytes", forward.ErrTooLarge)
+var errNeverFits = fmt.Errorf("%w: processing it needs more memory than max_in_flight_bytes allows", forward.ErrTooLarge)
 
 // ReserveBackground reserves size bytes for a broker message or a stored request, and
 // sets d.Grow to reserve more. The caller must leave the returned slot.
@@ -34,7 +34,7 @@ func (e *Engine) ReserveBackground(t *Table, d *delivery.Delivery, size int64) (
 		return nil, inflight.ErrOverload
 	}
 	d.Grow = func(n int64) error {
-		if slot.Held()+n > limit {
+		if slot.Reserved()+n > limit {
 			return errNeverFits
 		}
 		return slot.Grow(n)
@@ -44,7 +44,7 @@ func (e *Engine) ReserveBackground(t *Table, d *delivery.Delivery, size int64) (
 
 // FitsLater reports whether err is caused by a temporary lack of capacity.
 func FitsLater(err error) bool {
-	noCapacity := errors.Is(err, inflight.ErrOverload) || errors.Is(err, keyextract.ErrNoRoom)
+	noCapacity := errors.Is(err, inflight.ErrOverload) || errors.Is(err, keyextract.ErrNoCapacity)
 	return noCapacity && !errors.Is(err, errNeverFits)
 }
 

@@ -23,26 +23,26 @@ func (j *job) awaitOrder(ctx context.Context, a *lock.Attempt) (_ Result, ok boo
 	}
 	j.countMissingLocks()
 	began := time.Now()
-	ending, err := j.checkOrder(a)
+	settleAs, err := j.checkOrder(a)
 	j.Report.Waited += time.Since(began)
-	if ending == nil && err == nil {
+	if settleAs == nil && err == nil {
 		return Result{}, true
 	}
-	if ending == nil {
-		ending = &lock.Ending{State: lock.StateReleased, Reason: lock.ReasonWaiting}
+	if settleAs == nil {
+		settleAs = &lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonWaiting}
 	}
 
 	began = time.Now()
-	settled := a.Settle(*ending)
+	settled := a.Settle(*settleAs)
 	j.Report.Attempt = 0
-	if ending.Reason != lock.ReasonWaiting { // an attempt that only waited is not counted
+	if settleAs.Reason != lock.ReasonWaiting { // an attempt that only waited is not counted
 		j.Report.Attempt, j.Report.Settle = a.Number(), time.Since(began)
 	}
 	switch {
 	case settled == lock.SettleFenced:
 		return j.follow(ctx), false
 	case err == nil:
-		return Replay(outcome.Superseded, ending.Answer), false
+		return Replay(outcome.Superseded, settleAs.Response), false
 	}
 	j.Report.State = a.State()
 	result := Reject(problem.GateError(err))
@@ -51,9 +51,9 @@ func (j *job) awaitOrder(ctx context.Context, a *lock.Attempt) (_ Result, ok boo
 	return result, false
 }
 
-// checkOrder waits for the attempt's object locks. It returns an ending if a newer event
+// checkOrder waits for the attempt's object locks. It returns an outcome if a newer event
 // replaces this one, and an error if the delivery must be rejected.
-func (j *job) checkOrder(a *lock.Attempt) (*lock.Ending, error) {
+func (j *job) checkOrder(a *lock.Attempt) (*lock.Outcome, error) {
 	r, v := j.Route, j.Order
 	if err := a.Await(); err != nil || len(v.Objects) == 0 {
 		return nil, err
@@ -80,16 +80,16 @@ func (j *job) checkOrder(a *lock.Attempt) (*lock.Ending, error) {
 		return nil, nil
 	case policy == order.Hold:
 		j.engine.tel.Ordered(r.Name, telemetry.OrderOlderHeld)
-		return &lock.Ending{State: lock.StateReleased, Reason: lock.ReasonOlder, GiveUp: true}, problem.ErrOlder
+		return &lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonOlder, GiveUp: true}, problem.ErrOlder
 	}
 	j.engine.tel.Ordered(r.Name, telemetry.OrderOlderDiscarded)
 	return r.doneWithoutApp(lock.ReasonOlder), nil
 }
 
-// doneWithoutApp returns an ending that marks an event done, with the response that the
+// doneWithoutApp returns an outcome that marks an event done, with the response that the
 // provider treats as a success.
-func (r *Route) doneWithoutApp(reason string) *lock.Ending {
-	return &lock.Ending{State: lock.StateDone, Reason: reason, Answer: r.Inbox.Accept}
+func (r *Route) doneWithoutApp(reason string) *lock.Outcome {
+	return &lock.Outcome{State: lock.StateDone, Reason: reason, Response: r.Inbox.Accept}
 }
 
 // seriesKey identifies a series of events of the delivery's first object. It includes the

@@ -53,7 +53,7 @@ func (r *Route) IsPlaceholder(key string) bool {
 	return r.Queue != nil && strings.HasPrefix(key, placeholderPrefix)
 }
 
-// Rekey handles a rejected message that an operator has reopened. Instead of sending the
+// Rekey handles a rejected message that an operator has retried. Instead of sending the
 // message, it stores it under the key that the key rule yields now (Superseded). If the
 // message still has no usable key, it becomes a dead letter again (Held).
 type Rekey struct{ Event *lock.DueEvent }
@@ -72,32 +72,32 @@ func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 		return nil, Result{Outcome: outcome.Busy, Err: problem.ErrBusy, RetryAfter: placeholder.RetryAfter}
 	}
 
-	var ending lock.Ending
+	var settleAs lock.Outcome
 	if err == nil {
 		// If we crash after this write, the placeholder becomes unknown, and its next try
 		// finds the event already stored.
-		ending, err = j.storeRekeyed(ctx, r.claimRequest(j.Delivery, values))
+		settleAs, err = j.storeRekeyed(ctx, r.claimRequest(j.Delivery, values))
 	}
 	if err != nil {
-		j.engine.log.Error("a reopened message is refused again, and dead; mend the queue's key, or discard it", "queue", r.Name, "digest", k.Event.Record.Digest.String(), "error", err.Error())
-		placeholder.Attempt.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnreadable, GiveUp: true})
+		j.engine.log.Error("retried message still has no usable key; fix the queue's key rule or discard the dead letter", "queue", r.Name, "digest", k.Event.Record.Digest.String(), "error", err.Error())
+		placeholder.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnreadable, GiveUp: true})
 		j.Report.State = lock.StateDead
 		return nil, Result{Outcome: outcome.Held, Err: err}
 	}
-	placeholder.Attempt.Settle(ending)
+	placeholder.Attempt.Settle(settleAs)
 	return nil, Replay(outcome.Superseded, r.Inbox.Accept)
 }
 
-// storeRekeyed stores a message under its real key, and returns the ending for its
+// storeRekeyed stores a message under its real key, and returns the outcome for its
 // placeholder. It returns an error if the key belongs to a different payload.
-func (j *job) storeRekeyed(ctx context.Context, req *lock.Request) (lock.Ending, error) {
+func (j *job) storeRekeyed(ctx context.Context, req *lock.Request) (lock.Outcome, error) {
 	req.Wait = 0
 	d := j.engine.accept(ctx, req, lock.AcceptOptions{})
 	switch d.Verdict {
 	case lock.Accepted, lock.Replay:
 		return *j.Route.doneWithoutApp(lock.ReasonMerged), nil
 	case lock.Mismatch:
-		return lock.Ending{}, problem.DecisionError(&d, req)
+		return lock.Outcome{}, problem.DecisionError(&d, req)
 	}
-	return lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent}, nil
+	return lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent}, nil
 }

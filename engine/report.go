@@ -37,7 +37,7 @@ func (req *Request) Note(result Result) {
 
 // NoteTruncated adds an error from [Response.CopyRest] to the report.
 func (req *Request) NoteTruncated(err error) {
-	req.Report.Error, req.Report.Detail = problem.ClassOf(err), "the app's answer broke off after it was settled"
+	req.Report.Error, req.Report.Detail = problem.ClassOf(err), "the app's response was truncated after the outcome was recorded"
 }
 
 // Finish ends a delivery that has no sender to respond to. It completes the report,
@@ -83,7 +83,7 @@ func (r *Route) NoteMismatch(report *outcome.Outcome, v lock.Verdict) {
 	decided := v == lock.Run || v == lock.Replay
 	report.Mismatch = v == lock.Mismatch || decided && report.Differs && !r.PayloadsVary
 	if report.Mismatch {
-		report.Detail = "same key, other payload: is this the event's ID?"
+		report.Detail = "same event key with a different payload; check that the key rule selects a unique event ID"
 	}
 }
 
@@ -99,14 +99,14 @@ func (j *job) noteReply(rep *reply) {
 	j.Report.AppStatus, j.Report.AppSize = rep.Status, len(rep.Body)
 	if r.DoubleSubmit != nil {
 		// A visitor's page must not be kept beyond the double-submit window.
-		j.Report.AppAnswer = &lock.Answer{Status: rep.Status}
+		j.Report.AppAnswer = &lock.Response{Status: rep.Status}
 		return
 	}
 	stored := rep.succeeded() && rep.Rest == nil
 	a := rep.withoutBody(rep.succeeded() && !stored, nil)
-	slices.SortStableFunc(a.Header, func(x, y lock.Line) int { return strings.Compare(x.Name, y.Name) })
+	slices.SortStableFunc(a.Header, func(x, y lock.HeaderField) int { return strings.Compare(x.Name, y.Name) })
 	remaining := maxLoggedBytes
-	a.Header = slices.DeleteFunc(a.Header, func(l lock.Line) bool {
+	a.Header = slices.DeleteFunc(a.Header, func(l lock.HeaderField) bool {
 		remaining -= len(l.Name) + len(l.Value)
 		return remaining < 0
 	})

@@ -23,7 +23,7 @@ type Result struct {
 	Response *Response
 	// Stored is a response that did not come from the app just now: the response to an
 	// earlier delivery, or the route's acknowledgement.
-	Stored *lock.Answer
+	Stored *lock.Response
 	// Err is the reason why the delivery was rejected, or why the app did not respond.
 	Err error
 
@@ -55,7 +55,7 @@ func rejectFinal(err error) Result {
 }
 
 // Replay returns the Result for a delivery that gets a stored response.
-func Replay(o outcome.Result, stored *lock.Answer) Result {
+func Replay(o outcome.Result, stored *lock.Response) Result {
 	return Result{Outcome: o, Stored: stored, Replayed: true}
 }
 
@@ -157,7 +157,7 @@ func (r *Response) RetryAfter() time.Duration {
 // ForReplay returns the response in the form in which it is stored. extraHeaders names
 // headers to keep in addition to the standard ones. If the body is too large to store,
 // the result is a stub, which has no body.
-func (r *Response) ForReplay(extraHeaders []string) *lock.Answer {
+func (r *Response) ForReplay(extraHeaders []string) *lock.Response {
 	if r.Rest != nil {
 		return r.withoutBody(true, extraHeaders)
 	}
@@ -181,18 +181,18 @@ var replayHeaders = map[string]bool{
 }
 
 // withoutBody returns the status and the headers that are stored for replay.
-func (r *Response) withoutBody(stub bool, extraHeaders []string) *lock.Answer {
-	a := &lock.Answer{Status: r.Status, Stub: stub}
+func (r *Response) withoutBody(stub bool, extraHeaders []string) *lock.Response {
+	a := &lock.Response{Status: r.Status, Stub: stub}
 	for name, values := range r.Header {
 		standard := replayHeaders[name] || strings.HasPrefix(name, "Content-") && name != "Content-Length"
 		if !standard && !slices.Contains(extraHeaders, name) || stub && DescribesBody(name) {
 			continue
 		}
 		if a.Header == nil {
-			a.Header = make([]lock.Line, 0, 4)
+			a.Header = make([]lock.HeaderField, 0, 4)
 		}
 		for _, v := range values {
-			a.Header = append(a.Header, lock.Line{Name: name, Value: v})
+			a.Header = append(a.Header, lock.HeaderField{Name: name, Value: v})
 		}
 	}
 	return a

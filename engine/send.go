@@ -45,7 +45,7 @@ func detach(caller context.Context, until *deadline.Shared) context.Context {
 }
 
 // errUnauthorized indicates a bug in a caller of Deliver.
-var errUnauthorized = errors.New("a delivery that nobody vouches for was about to be forwarded")
+var errUnauthorized = errors.New("internal error: attempt to forward an unauthenticated delivery")
 
 // send forwards d to the app once, and reads as much of the response as can be stored.
 // If start is not nil, it is called just before the first byte is written. An error
@@ -53,7 +53,7 @@ var errUnauthorized = errors.New("a delivery that nobody vouches for was about t
 func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header, attempt int, start func() error) (rep reply) {
 	r := j.Route
 	// Over FastCGI the app sees the client's address directly, so oncegate is not a hop.
-	clientip.Report(header, r.proxies.Trusted, d.Peer, d.Host, r.Upstream.Scheme != "fcgi")
+	clientip.SetForwarded(header, r.proxies.Trusted, d.Peer, d.Host, r.Upstream.Scheme != "fcgi")
 	ctx, span := j.engine.tel.StartClient(ctx, r.Name, d.Method, attempt)
 	span.Inject(header)
 	began := time.Now()
@@ -69,7 +69,7 @@ func (j *job) send(ctx context.Context, d *delivery.Delivery, header http.Header
 	}
 
 	prevented := false
-	remote, https := r.proxies.AsSent(d.Peer, d.Header)
+	remote, https := r.proxies.Origin(d.Peer, d.Header)
 	response, err := r.App.Forward(ctx, &forward.Request{
 		Method: d.Method, Target: d.Target, Host: d.Host, Remote: remote, HTTPS: https, Header: header, Body: d.Body,
 		BeforeFirstByte: func() error {
@@ -109,13 +109,13 @@ func (j *job) reserveResponse(length int64) int64 {
 	if size > smallResponse && j.Slot.Grow(size) == nil {
 		return limit
 	}
-	j.Slot.Hold(min(size, smallResponse))
+	j.Slot.ForceGrow(min(size, smallResponse))
 	return min(limit, smallResponse)
 }
 
 // readUpTo reads a response body. If the body is longer than limit, rest is the unread
 // remainder, which the caller must close.
-func readUpTo(response *forward.Answer, limit int64) (read []byte, rest io.ReadCloser, err error) {
+func readUpTo(response *forward.Response, limit int64) (read []byte, rest io.ReadCloser, err error) {
 	body := response.Body
 	read, err = forward.ReadAll(io.LimitReader(body, limit+1), min(response.Length, limit+1))
 	if err == nil && int64(len(read)) > limit {

@@ -82,7 +82,7 @@ func (e *Engine) addApp(t *Table, u config.Upstream) error {
 	if e.apps[u] == nil {
 		app, err := forward.New(forward.Upstream{
 			Scheme: u.Scheme, Address: u.Address, Host: u.Host, Root: u.Root, IdleTimeout: u.IdleTimeout,
-		}, forward.Options{Log: e.log, Room: &e.limiter, Disk: &e.disk, SocketBuffer: e.socketBuffer})
+		}, forward.Options{Log: e.log, Memory: &e.limiter, Disk: &e.disk, SocketBuffer: e.socketBuffer})
 		if err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 	// If several routes share a scope, the first one sets the retry schedule.
 	first := t.All[slices.IndexFunc(t.All, func(other *Route) bool { return other.Scope == r.Scope })]
 	r.WorkerPolicy = new(*r.Policy)
-	r.WorkerPolicy.Schedule, r.WorkerPolicy.RefuseMismatch = &first.Inbox.Schedule, false
+	r.WorkerPolicy.Schedule, r.WorkerPolicy.RejectMismatch = &first.Inbox.Schedule, false
 	return r, nil
 }
 
@@ -124,7 +124,7 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 func policyOf(r *config.Route, w lock.Witness) *lock.Policy {
 	p := &lock.Policy{
 		Lease: r.Lease, AppLimit: r.AppLimit, Retention: r.Retention, Attempts: r.Attempts,
-		RefuseMismatch: r.OnMismatch == config.MismatchReject, RefuseUndone: r.RefuseUndone,
+		RejectMismatch: r.OnMismatch == config.MismatchReject, RejectUnfinishedMismatch: r.RefuseUndone,
 		KeepRequest: r.Record == config.RecordUnsettled || r.Record == config.RecordFull,
 		KeepDone:    storedrequest.KeepDone(r),
 	}
@@ -133,7 +133,7 @@ func policyOf(r *config.Route, w lock.Witness) *lock.Policy {
 		p.OnUnknown = lock.HoldUnknown
 	case config.UnknownWitness:
 		p.OnUnknown, p.Witness = lock.WitnessUnknown, w
-		p.WitnessAnswer = &lock.Answer{Status: r.Witness.Status, Body: []byte(r.Witness.Body)}
+		p.WitnessResponse = &lock.Response{Status: r.Witness.Status, Body: []byte(r.Witness.Body)}
 	}
 	return p
 }
@@ -148,7 +148,7 @@ func PatternOf(c *config.Config, r *config.Route) routing.Pattern {
 	overHTTP := func(up config.Upstream) bool { return up.Scheme != "" && up.Scheme != "fcgi" }
 	mayStrip := overHTTP(c.Upstream) || slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return overHTTP(r.Upstream) })
 	p := r.Pattern
-	p.Uncut = !mayStrip || r.Mode != config.ModeEnforce || r.Verifier == nil || r.WhenVerified
+	p.NoBaseStripping = !mayStrip || r.Mode != config.ModeEnforce || r.Verifier == nil || r.WhenVerified
 	return p
 }
 
@@ -158,9 +158,9 @@ func needsOf(c *config.Config) (need inflight.Needs) {
 		need.Spare = need.Spare || r.Upstream.Scheme == "fcgi" || r.Mode == config.ModeObserve
 		if r.Mode == config.ModeEnforce {
 			need.Largest = max(need.Largest, r.MaxBody)
-			need.Claims = need.Claims || r.Verifier != nil
-			need.Open = need.Open || r.Verifier == nil || r.WhenVerified
-			need.Aside = need.Aside || r.OnOverload == config.FallbackForward
+			need.Verified = need.Verified || r.Verifier != nil
+			need.Unsigned = need.Unsigned || r.Verifier == nil || r.WhenVerified
+			need.Overflow = need.Overflow || r.OnOverload == config.FallbackForward
 		}
 	}
 	return need

@@ -11,23 +11,23 @@ import (
 	"oncegate/transport/routing"
 )
 
-// A requestHead is what is known about a request before its body is read.
-type requestHead struct {
+// A requestMeta is what is known about a request before its body is read.
+type requestMeta struct {
 	method, target string
 	header         http.Header
 	length         int64 // of the body, or -1 if unknown
 }
 
-func headOf(req *http.Request) requestHead {
-	return requestHead{req.Method, req.RequestURI, req.Header, req.ContentLength}
+func metaOf(req *http.Request) requestMeta {
+	return requestMeta{req.Method, req.RequestURI, req.Header, req.ContentLength}
 }
 
-func headOfDelivery(d *delivery.Delivery) requestHead {
-	return requestHead{d.Method, d.Target, d.Header, int64(len(d.Body))}
+func metaOfDelivery(d *delivery.Delivery) requestMeta {
+	return requestMeta{d.Method, d.Target, d.Header, int64(len(d.Body))}
 }
 
-// checkHead rejects a request that cannot be a valid delivery, so that its body need not be read.
-func checkHead(r *config.Route, h requestHead) error {
+// checkMeta rejects a request that cannot be a valid delivery, so that its body need not be read.
+func checkMeta(r *config.Route, h requestMeta) error {
 	switch {
 	case !routing.ValidTarget(h.method, h.target):
 		return problem.ErrTarget
@@ -42,7 +42,7 @@ func checkHead(r *config.Route, h requestHead) error {
 	case r.WhenVerified:
 		return nil
 	}
-	err := r.Verifier.Plausible(h.header)
+	err := r.Verifier.Precheck(h.header)
 	if err != nil && allowsUnsignedHandshake(r, h.method) && h.length <= maxUnsignedHandshake {
 		return nil
 	}
@@ -61,11 +61,11 @@ const maxUnsignedHandshake = 64 << 10
 
 // bodyLimit returns the largest allowed body, and the error for a larger one. A request
 // without a signature can only be a handshake, so its error is the missing signature.
-func bodyLimit(r *config.Route, h requestHead) (int64, error) {
+func bodyLimit(r *config.Route, h requestMeta) (int64, error) {
 	if r.Verifier == nil || r.WhenVerified || !allowsUnsignedHandshake(r, h.method) {
 		return r.MaxBody, problem.ErrTooLarge
 	}
-	if err := r.Verifier.Plausible(h.header); err != nil {
+	if err := r.Verifier.Precheck(h.header); err != nil {
 		return min(r.MaxBody, maxUnsignedHandshake), err
 	}
 	return r.MaxBody, problem.ErrTooLarge

@@ -32,12 +32,12 @@ func failures() []failure {
 	gone := func(*testing.T) string { return "http://127.0.0.1:1" }
 	abort := func(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) }
 	return []failure{
-		{name: "500", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) }, status: 500, result: "failed", state: lock.StateUnknown, reason: lock.ReasonAnswered},
-		{name: "501", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(501) }, status: 501, result: "failed", state: lock.StateUnknown, reason: lock.ReasonAnswered},
+		{name: "500", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) }, status: 500, result: "failed", state: lock.StateUnknown, reason: lock.ReasonResponded},
+		{name: "501", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(501) }, status: 501, result: "failed", state: lock.StateUnknown, reason: lock.ReasonResponded},
 		{name: "502", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(502) }, status: 502, result: "failed", state: lock.StateUnknown, reason: lock.ReasonBroken, runsOn: true},
-		{name: "503", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, status: 503, result: "failed", state: lock.StateReleased, reason: lock.ReasonAnswered},
+		{name: "503", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, status: 503, result: "failed", state: lock.StateReleased, reason: lock.ReasonResponded},
 		{name: "504", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(504) }, status: 504, result: "failed", state: lock.StateUnknown, reason: lock.ReasonTimeout, runsOn: true},
-		{name: "404", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) }, status: 404, result: "failed", state: lock.StateReleased, reason: lock.ReasonAnswered},
+		{name: "404", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) }, status: 404, result: "failed", state: lock.StateReleased, reason: lock.ReasonResponded},
 		{name: "connection refused", url: gone, status: 502, result: "unreached", state: lock.StateReleased, reason: lock.ReasonUnsent},
 		{name: "no such name", url: func(*testing.T) string { return "http://nowhere.invalid:80" }, status: 502, result: "unreached", state: lock.StateReleased, reason: lock.ReasonUnsent},
 		{name: "no TLS there", url: func(t *testing.T) string {
@@ -177,8 +177,8 @@ func TestAnswersOfTheApp(t *testing.T) {
 				raw := newRawApp(t, func(c *wire) { c.request(); c.say(answer) })
 				r := startRig(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
 				r.expect(r.acme(`{"id":"evt_1"}`), 502, "unknown")
-				if c := r.claim("acme"); c.State != lock.StateUnknown || c.Reason != lock.ReasonBroken || c.AnswerStatus != 0 {
-					t.Errorf("%.40q: the claim is %s (%s), its answer %d", answer, c.State, c.Reason, c.AnswerStatus)
+				if c := r.claim("acme"); c.State != lock.StateUnknown || c.Reason != lock.ReasonBroken || c.ResponseStatus != 0 {
+					t.Errorf("%.40q: the claim is %s (%s), its answer %d", answer, c.State, c.Reason, c.ResponseStatus)
 				}
 				if s := r.send(r.post("/pass", "{}")); s.err == nil && s.status != 502 {
 					t.Errorf("%.40q: passing through, it was taken for complete: %d %q", answer, s.status, s.body)

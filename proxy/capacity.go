@@ -51,17 +51,17 @@ func (x *exchange) unlessEvicted(err error) error {
 // it returns ErrOverload, but may still reserve capacity for forwarding without a claim.
 func (x *exchange) reserve() error {
 	signed := x.inspection.auth == authSignature
-	share := inflight.Open
+	share := inflight.Unsigned
 	if signed {
-		share = inflight.Claims
+		share = inflight.Verified
 	}
 	if x.slot.Move(share) {
 		return nil
 	}
 	// If any route verifies signatures, the overflow share is only for signed deliveries.
-	mayOverflow := signed || !x.table.Needs.Claims
+	mayOverflow := signed || !x.table.Needs.Verified
 	if x.route.OnOverload == config.FallbackForward && mayOverflow {
-		x.slot.Move(inflight.Aside)
+		x.slot.Move(inflight.Overflow)
 	}
 	return inflight.ErrOverload
 }

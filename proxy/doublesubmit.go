@@ -22,7 +22,7 @@ import (
 
 // isSubmission reports whether a request on the path of one of the app's own forms can be
 // claimed. Such a route verifies nothing, so other requests pass through to the app.
-func isSubmission(r *config.Route, h requestHead) bool {
+func isSubmission(r *config.Route, h requestMeta) bool {
 	if !slices.Contains(r.Methods, h.method) || h.length > r.MaxBody {
 		return false
 	}
@@ -45,8 +45,8 @@ func (x *exchange) identifyForm(ctx context.Context) inspection {
 		return first
 	}
 	x.forgetParsed()
-	if x.slot.Move(inflight.Open) {
-		if second := x.identify(ctx); !errors.Is(second.err, keyextract.ErrNoRoom) {
+	if x.slot.Move(inflight.Unsigned) {
+		if second := x.identify(ctx); !errors.Is(second.err, keyextract.ErrNoCapacity) {
 			return second
 		}
 	}
@@ -57,7 +57,7 @@ func (x *exchange) identifyForm(ctx context.Context) inspection {
 func (x *exchange) deliverForm(ctx context.Context) engine.Result {
 	in := &x.inspection
 	var noCapacity error
-	if !x.slot.Seated() && !errors.Is(in.err, inflight.ErrUnread) {
+	if !x.slot.Admitted() && !errors.Is(in.err, inflight.ErrUnread) {
 		noCapacity = x.reserve()
 	}
 	if err := x.screenUnsigned(ctx); err != nil {
@@ -83,8 +83,8 @@ type submission struct {
 	done    chan struct{}
 
 	// These fields are valid once done is closed. A response is nil if it cannot be shared.
-	forSameCookies  *lock.Answer
-	forOtherCookies *lock.Answer
+	forSameCookies  *lock.Response
+	forOtherCookies *lock.Response
 	attempt         int
 	unknown         *engine.Result // set if the app received the form but did not respond
 }
@@ -178,6 +178,6 @@ func (s *submission) share(x *exchange, result engine.Result) {
 	case problem.ServerError(response.Status):
 		// The form may have taken effect, so it must not run again. Share only the status,
 		// because a debug page can show the first request's cookies.
-		s.forOtherCookies = &lock.Answer{Status: response.Status, Stub: true}
+		s.forOtherCookies = &lock.Response{Status: response.Status, Stub: true}
 	}
 }

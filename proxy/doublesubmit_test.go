@@ -67,7 +67,7 @@ func TestDoubleSubmit(t *testing.T) {
 	wantOrder(t, "one on another replica", <-elsewhere, 302, "/orders/1", false)
 	wantOrder(t, "a later one", r.send(r.click("sid=anns-session", "card=4242-4242")), 302, "/orders/1", false)
 	c := r.claim("checkout")
-	if strings.Contains(c.Text+string(c.AnswerHeader)+r.log.String(), "-session") || c.Request != nil || c.Payload != [32]byte{} {
+	if strings.Contains(c.Text+string(c.ResponseHeader)+r.log.String(), "-session") || c.Request != nil || c.Payload != [32]byte{} {
 		t.Errorf("a session, the request or its plain digest is kept: %+v", c)
 	}
 	wantOrder(t, "another visitor", r.send(r.click("sid=bobs-session", "card=4242-4242")), 302, "/orders/2", true)

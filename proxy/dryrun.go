@@ -23,9 +23,9 @@ type DryRun struct {
 	// Trace describes the verification. It is nil if the route verifies nothing, or if the
 	// delivery is an unsigned handshake.
 	Trace *explain.Trace
-	// Unjudged is true if verification needs a remote service that was not contacted. The
+	// VerifySkipped is true if verification needs a remote service that was not contacted. The
 	// other fields then assume that the delivery is genuine.
-	Unjudged bool
+	VerifySkipped bool
 	// Handshake is the handshake's name, if the delivery is one.
 	Handshake string
 	// Found is what the route's selectors found, for at most MaxExplained items of a batch.
@@ -45,7 +45,7 @@ const MaxExplained = 20
 
 // Explain inspects a delivery and describes each step. The route's Verifier may fetch keys.
 func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run DryRun) {
-	run.Passes = r.Mode == config.ModeOff || !isDelivery(r, headOfDelivery(d))
+	run.Passes = r.Mode == config.ModeOff || !isDelivery(r, metaOfDelivery(d))
 	if run.Passes {
 		return run
 	}
@@ -81,7 +81,7 @@ func (t tracer) Verify(ctx context.Context, d *delivery.Delivery) error {
 		t.run.Trace = &trace
 	}
 	if errors.Is(trace.Err, verify.ErrOffline) {
-		t.run.Unjudged = true
+		t.run.VerifySkipped = true
 		return nil
 	}
 	return trace.Err

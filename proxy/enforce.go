@@ -97,7 +97,7 @@ func (x *exchange) admit(ctx context.Context) error {
 	if x.route.Verifier == nil && !x.countUnauthenticated(ctx) {
 		return inflight.ErrOverload
 	}
-	return checkHead(x.route.Route, headOf(x.req))
+	return checkMeta(x.route.Route, metaOf(x.req))
 }
 
 // verify returns an error unless the delivery may reach the app.
@@ -175,7 +175,7 @@ func (x *exchange) deliverHandshake(ctx context.Context) engine.Result {
 // fallBack forwards a rejected delivery without a claim, if the route's policy asks for
 // that and the delivery has capacity. Otherwise it returns result unchanged.
 func (x *exchange) fallBack(ctx context.Context, result engine.Result) engine.Result {
-	if result.Err == nil || result.Final || !x.slot.Seated() {
+	if result.Err == nil || result.Final || !x.slot.Admitted() {
 		return result
 	}
 	if row := problem.Of(result.Err); !row.ForwardsOn(x.route.Route) {

@@ -277,7 +277,7 @@ func testIsNeverForwardedWithoutClaim(t *testing.T) {
 	for name, trouble := range map[string]func(*testing.T, *rig, *faultyStore){
 		"the store is out": func(_ *testing.T, _ *rig, s *faultyStore) { s.fail(refused) },
 		"the store is unfit": func(_ *testing.T, _ *rig, s *faultyStore) {
-			s.fail(func(context.Context, []lock.Change) error { return lock.ErrUnfit })
+			s.fail(func(context.Context, []lock.Change) error { return lock.ErrUnusable })
 		},
 		"it goes out before the first byte": func(_ *testing.T, r *rig, s *faultyStore) {
 			r.handler.WrapApps(func(a forward.App) forward.App { return slowApp{a} })
@@ -400,14 +400,14 @@ func handlerOf(b testing.TB, c *config.Config, o telemetry.Options) (h *proxy.Ha
 	if err != nil {
 		b.Fatal(err)
 	}
-	gate := lock.NewGate(batcher.New(memlock.New(), 2*time.Second), lock.Options{Memory: 1 << 20})
+	gate := lock.NewGate(batcher.New(memlock.New(), 2*time.Second), lock.Options{CacheSize: 1 << 20})
 	e, err := engine.New(engine.Options{Config: c, Gate: gate, Telemetry: tel, Log: o.Log})
 	if err != nil {
 		b.Fatal(err)
 	}
 	h = proxy.New(proxy.Options{Engine: e, Log: o.Log})
 	return h, func() {
-		h.Cut()
+		h.Abort()
 		if err := gate.Close(context.Background()); err != nil {
 			b.Error(err)
 		}

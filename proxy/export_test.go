@@ -14,8 +14,8 @@ func (h *Handler) SetTimes(body, response time.Duration) {
 // SetPageTime shortens how long a client may stall while it reads a page.
 func (h *Handler) SetPageTime(d time.Duration) { h.pageTimeout = d }
 
-// SetConnections replaces Options.Connections and Options.Relieve.
-func (h *Handler) SetConnections(n int, relieve func() bool) { h.unauthenticated.Admit(n, relieve) }
+// SetConnections replaces Options.Connections and Options.EvictStalled.
+func (h *Handler) SetConnections(n int, relieve func() bool) { h.unauthenticated.Limit(n, relieve) }
 
 // Strangers returns the number of unauthenticated clients in flight.
 func (h *Handler) Strangers() int { return h.unauthenticated.Len() }

@@ -79,7 +79,7 @@ func TestFormBatches(t *testing.T) {
 		}
 	})
 	t.Run("N09 what is left is what was there", func(t *testing.T) {
-		rules, err := keyextract.Compile(keyextract.Spec{Each: "form:mandrill_events", Key: []keyextract.Part{{JSON: "/_id"}}})
+		rules, err := keyextract.Compile(keyextract.Spec{Each: "form:mandrill_events", Key: []keyextract.Selector{{JSON: "/_id"}}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -27,9 +27,9 @@ type Options struct {
 	Log    *slog.Logger
 	// Connections is the server's limit on open connections. Zero means no limit.
 	Connections int
-	// Relieve closes a connection whose client has stalled, and reports whether there
+	// EvictStalled closes a connection whose client has stalled, and reports whether there
 	// was one. It may be nil.
-	Relieve func() bool
+	EvictStalled func() bool
 }
 
 // A Handler serves the public listener. It is safe for concurrent use.
@@ -39,7 +39,7 @@ type Handler struct {
 	log    *slog.Logger
 
 	limiter         *inflight.Limiter
-	unauthenticated inflight.Strangers
+	unauthenticated inflight.UnauthenticatedLimiter
 	sightings       sightings
 	submissions     submissions
 	pageLocks       passthrough.PageLocks
@@ -72,7 +72,7 @@ func New(o Options) *Handler {
 		bodyTimeout: 30 * time.Second, responseTimeout: 30 * time.Second, pageTimeout: 2 * time.Minute,
 		proxies: make(map[config.Upstream]*passthrough.ReverseProxy),
 	}
-	h.unauthenticated.Admit(o.Connections, o.Relieve)
+	h.unauthenticated.Limit(o.Connections, o.EvictStalled)
 	e.Subscribe(h.setTable)
 	return h
 }
@@ -114,8 +114,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	case r.Mode == config.ModeOff:
 		h.passThrough(w, req, t, r.Upstream)
 	case probe.Is(req):
-		probe.Answer(w, req, r.Namespace, r.Route)
-	case !isDelivery(r.Route, headOf(req)):
+		probe.Respond(w, req, r.Namespace, r.Route)
+	case !isDelivery(r.Route, metaOf(req)):
 		// An upgraded connection could carry deliveries that bypass the route.
 		req.Header.Del("Upgrade")
 		h.passThrough(w, req, t, r.Upstream)
@@ -160,7 +160,7 @@ func (h *Handler) passThrough(w http.ResponseWriter, req *http.Request, t *table
 var errNoUpstream = &forward.Error{Kind: forward.Unreached, Err: errors.New("no upstream is configured for this path")}
 
 func (h *Handler) logFailedExchange(req *http.Request, err error) {
-	h.log.Warn("the app gave no complete answer", "method", methodLabel(req.Method), "error", err.Error())
+	h.log.Warn("no complete response from the app", "method", methodLabel(req.Method), "error", err.Error())
 }
 
 // methodLabel keeps arbitrary method names out of the log.
@@ -172,9 +172,9 @@ func methodLabel(m string) string {
 	return "_OTHER"
 }
 
-// Cut closes upgraded connections and cancels deliveries that were forwarded without a
+// Abort closes upgraded connections and cancels deliveries that were forwarded without a
 // claim. Call it when the drain timeout expires. The Gate cancels claimed attempts.
-func (h *Handler) Cut() {
+func (h *Handler) Abort() {
 	h.engine.CancelUnclaimed()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -186,6 +186,6 @@ func (h *Handler) Cut() {
 // Close calls Cut and waits for the remaining deliveries. Call it after closing the Gate
 // and the server, and before closing the Engine.
 func (h *Handler) Close() {
-	h.Cut()
+	h.Abort()
 	h.deliveries.Wait()
 }

@@ -98,7 +98,7 @@ func testWebSocketGoesThroughWholeHandler(t *testing.T, route string) {
 	if n, _ := r.engine.InFlight(); n != 0 {
 		t.Errorf("%d deliveries are in flight", n)
 	}
-	r.handler.Cut()
+	r.handler.Abort()
 	if _, err := io.ReadAll(c.in); err != nil && !strings.Contains(err.Error(), "reset") {
 		t.Errorf("when it was cut: %v", err)
 	}

@@ -51,7 +51,7 @@ type verifier interface {
 // that the verifier may fetch keys. An enforced route runs the same three steps separately,
 // so that it can read the body and reserve capacity between them.
 func inspect(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier) inspection {
-	if err := checkHead(r, headOfDelivery(d)); err != nil {
+	if err := checkMeta(r, metaOfDelivery(d)); err != nil {
 		return inspection{doc: keyextract.Parse(d), err: err}
 	}
 	return identify(ctx, r, d, v, authenticate(ctx, r, d, v))
@@ -124,8 +124,8 @@ func matchHandshake(r *config.Route, d *delivery.Delivery, doc *keyextract.Docum
 		if unsigned && (hs.When.ReadsJSON() && doc.IsForm() || len(d.Codings()) > 0) {
 			continue
 		}
-		matches, err := hs.When.Holds(doc)
-		if errors.Is(err, keyextract.ErrNoRoom) {
+		matches, err := hs.When.Matches(doc)
+		if errors.Is(err, keyextract.ErrNoCapacity) {
 			return "", err
 		}
 		if err == nil && matches && !(unsigned && doc.IsForm() && hiddenField.Match(d.Body)) {
@@ -158,7 +158,7 @@ func methodsInBody(d *delivery.Delivery) []string {
 
 // mayChangeMethod reports whether the app might treat the delivery as having another method.
 func mayChangeMethod(d *delivery.Delivery) bool {
-	return d.Method == http.MethodGet && len(d.Body) > 0 || len(methodOverrides(headOfDelivery(d))) > 0
+	return d.Method == http.MethodGet && len(d.Body) > 0 || len(methodOverrides(metaOfDelivery(d))) > 0
 }
 
 // checkHopHeaders rejects a delivery whose signature or key depends on a header that its
@@ -166,7 +166,7 @@ func mayChangeMethod(d *delivery.Delivery) bool {
 // verified and claimed.
 func checkHopHeaders(ctx context.Context, r *config.Route, d *delivery.Delivery, v verifier, values keyextract.Values) error {
 	present := func(name string) bool { _, ok := d.Header[name]; return ok }
-	if !slices.ContainsFunc(forward.Named(d.Header), present) {
+	if !slices.ContainsFunc(forward.ConnectionOptions(d.Header), present) {
 		return nil
 	}
 	stripped := *d

@@ -27,7 +27,7 @@ func (r *rig) mollie(order int, payment string) *http.Request {
 func (r *rig) numbered(n int) {
 	r.t.Helper()
 	eventually(r.t, func() bool {
-		records, _ := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Role: lock.RoleTurn}, lock.Cursor{}, 100)
+		records, _ := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Role: lock.RoleObject}, lock.Cursor{}, 100)
 		sum := 0
 		for _, record := range records {
 			var series struct{ Arrived int }

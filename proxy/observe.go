@@ -38,7 +38,7 @@ func (x *exchange) observe(ctx context.Context) {
 	}
 	defer func() { // also runs if a broken response aborts the handler
 		whole, ok := seen.end()
-		err := checkHead(x.route.Route, headOf(x.req))
+		err := checkMeta(x.route.Route, metaOf(x.req))
 		if err == nil && seen.tooLarge() {
 			err = problem.ErrTooLarge
 		}
@@ -48,7 +48,7 @@ func (x *exchange) observe(ctx context.Context) {
 		case ok:
 			x.inspectObserved(ctx, whole)
 		default:
-			out.Detail = "the body was not seen whole"
+			out.Detail = "not inspected: the body was incomplete or could not be buffered"
 		}
 		seen.release()
 	}()
@@ -83,13 +83,13 @@ func (x *exchange) inspectObserved(ctx context.Context, body []byte) {
 	d := delivery.Of(x.req, body, x.arrived, x.remote)
 	var taken int64
 	d.Grow = func(n int64) error {
-		if !h.limiter.Take(n) {
+		if !h.limiter.Reserve(n) {
 			return errNoSpare
 		}
 		taken += n
 		return nil
 	}
-	defer func() { h.limiter.GiveBack(taken) }()
+	defer func() { h.limiter.Release(taken) }()
 	in := inspect(context.WithoutCancel(ctx), r.Route, d, r.Verifier)
 	out.Verified = in.auth == authSignature
 	if in.err != nil {
@@ -132,7 +132,7 @@ func (s *sightings) compare(out *outcome.Outcome, r *engine.Route, values keyext
 }
 
 // errNoSpare means that an observed delivery could not be inspected with the spare capacity.
-var errNoSpare = errors.New("no room to spare for a look at it")
+var errNoSpare = errors.New("not inspected: not enough spare memory")
 
 // noteRejection reports why an enforced route would have rejected the delivery.
 func noteRejection(out *outcome.Outcome, r *engine.Route, err error) {
@@ -187,7 +187,7 @@ func (w *observedBody) grow(size int) bool {
 		return true
 	}
 	size = max(size, 2*cap(w.body), initialBuffer)
-	if !w.limiter.Take(int64(size - cap(w.body))) {
+	if !w.limiter.Reserve(int64(size - cap(w.body))) {
 		return false
 	}
 	w.reserved += int64(size - cap(w.body))
@@ -196,7 +196,7 @@ func (w *observedBody) grow(size int) bool {
 }
 
 func (w *observedBody) discard() {
-	w.limiter.GiveBack(w.reserved)
+	w.limiter.Release(w.reserved)
 	w.stopped, w.body, w.reserved = true, nil, 0
 }
 

@@ -280,7 +280,7 @@ func TestStopping(t *testing.T) {
 		arrived, _ := r.app.hold(t)
 		first := r.later(r.acme(`{}`))
 		inApp := <-arrived
-		r.handler.Cut()
+		r.handler.Abort()
 		<-inApp.Context().Done()
 		if a := <-first; a.status != 502 || a.result != "unknown" {
 			t.Errorf("got %d %q", a.status, a.result)

@@ -32,7 +32,7 @@ func TestInboxTakesTurns(t *testing.T) {
 		t.Errorf("%s runs beside another of its object", next)
 	}
 	release()
-	one.endsBecause(lock.ReasonAnswered, 13)
+	one.endsBecause(lock.ReasonResponded, 13)
 	one.hits(13)
 }
 
@@ -45,7 +45,7 @@ func TestInboxTellsOlder(t *testing.T) {
 				r.expect(r.shopifyOrder("orders/updated", at), 200, "accepted")
 			}
 			r.inbox.Start()
-			r.endsBecause(lock.ReasonAnswered, 2)
+			r.endsBecause(lock.ReasonResponded, 2)
 			if got := r.endsBecause(lock.ReasonOlder, 1)[0]; got.State != state || !strings.HasSuffix(got.Text, "04Z") {
 				t.Errorf("%s is %s", got.Text, got.State)
 			}
@@ -62,7 +62,7 @@ func TestInboxRunsLatest(t *testing.T) {
 		}
 		r.inbox.Start()
 		r.endsBecause(lock.ReasonMerged, 3)
-		r.endsBecause(lock.ReasonAnswered, 1)
+		r.endsBecause(lock.ReasonResponded, 1)
 		r.hits(1)
 		if !strings.Contains(r.app.last(t).body, "completed") {
 			t.Errorf("the app got %s", r.app.last(t).body)
@@ -78,7 +78,7 @@ func TestDrainingInboxKeepsNoSenderForItsDelay(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.inbox.Start()
-	r.endsBecause(lock.ReasonAnswered, 1)
+	r.endsBecause(lock.ReasonResponded, 1)
 	r.expect(r.wooOrder("order.updated", "late"), 503, "overload")
 	r.expect(r.wooOrder("order.updated", "now"), 200, "fresh")
 	r.numbered(2)

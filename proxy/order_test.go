@@ -107,7 +107,7 @@ func TestStripeCheckout(t *testing.T) {
 }
 
 func (r *rig) turns(kind string) int {
-	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Scope: lock.TurnScope + kind}, lock.Cursor{}, 1000)
+	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Scope: lock.ObjectLockScope + kind}, lock.Cursor{}, 1000)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -221,7 +221,7 @@ func TestOlderIsDiscardedThoughReopened(t *testing.T) {
 	r := newRig(t, newApp(t), newMem(), shopifyOrders("discard"))
 	r.app.say(500, "")
 	r.expect(r.shopifyOrder("orders/updated", "10:00:04Z"), 500, "failed")
-	failed := r.because(lock.ReasonAnswered)[0]
+	failed := r.because(lock.ReasonResponded)[0]
 	r.app.say(200, "")
 	r.expect(r.shopifyOrder("orders/updated", "10:00:05Z"), 200, "fresh")
 	reopen := decision.Decision{Verb: decision.Reopen, Key: failed.Key, Version: failed.Version, Who: "root", Why: "bug mended", Retention: time.Hour}
@@ -234,7 +234,7 @@ func TestOlderIsDiscardedThoughReopened(t *testing.T) {
 
 // because returns the claims that are in their state for a reason.
 func (r *rig) because(why string) []lock.Record {
-	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Why: why}, lock.Cursor{}, 1000)
+	list, err := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Reason: why}, lock.Cursor{}, 1000)
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -228,7 +228,7 @@ func testStoreGoesOutBetweenClaimAndFirstByte(t *testing.T) {
 // A slowApp is not connected to, with a claim, before the lease's end has ended the exchange.
 type slowApp struct{ forward.App }
 
-func (s slowApp) Forward(ctx context.Context, r *forward.Request) (*forward.Answer, error) {
+func (s slowApp) Forward(ctx context.Context, r *forward.Request) (*forward.Response, error) {
 	if r.Header["Oncegate-Attempt"] != nil {
 		<-ctx.Done()
 	}
@@ -241,8 +241,8 @@ type unreadableStore struct{ store }
 func (s *unreadableStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	results, err := s.store.Apply(ctx, batch)
 	for i := range results {
-		if results[i].Standing.State == lock.StateDone && results[i].Standing.Version != batch[i].Next.Version {
-			results[i].Standing.AnswerHeader = []byte{99}
+		if results[i].Current.State == lock.StateDone && results[i].Current.Version != batch[i].Next.Version {
+			results[i].Current.ResponseHeader = []byte{99}
 		}
 	}
 	return results, err

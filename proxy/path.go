@@ -46,7 +46,7 @@ func (t *table) routeOf(req *http.Request) (r *engine.Route, ok bool, err error)
 func (t *table) ambiguous(r *engine.Route, req *http.Request, target string) bool {
 	verifies := func(r *engine.Route) bool { return requiresSignature(r, req) }
 	open := isOpen(r, req)
-	return t.Routes.Ambiguous(routingRequest(req, target)) || open && t.Routes.Rival(routingRequest(req, target), verifies)
+	return t.Routes.Ambiguous(routingRequest(req, target)) || open && t.Routes.MayReachOther(routingRequest(req, target), verifies)
 }
 
 // mayBeMounted reports whether a request may stay on r although its path matches other once

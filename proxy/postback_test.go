@@ -16,7 +16,7 @@ func TestPayPalIPN(t *testing.T) {
 	paypal := newApp(t)
 	r := newRig(t, newApp(t), newMem(), `
 routes:
-  paypal-ipn: {path: /, match: {query: wc-api, equals: WC_Gateway_Paypal}, verify: {postback: {url: "`+paypal.URL+`/cgi-bin/webscr", answer: VERIFIED}}, key: [{form: txn_id}, {form: payment_status}]}
+  paypal-ipn: {path: /, match: {query: wc-api, equals: WC_Gateway_Paypal}, verify: {postback: {url: "`+paypal.URL+`/cgi-bin/webscr", valid_response: VERIFIED}}, key: [{form: txn_id}, {form: payment_status}]}
   stripe: {path: /, match: {query: wc-api, equals: wc_stripe}, provider: stripe, secrets: `+secret+`}
 `)
 	const payment = "txn_id=61E67681CH3238416&first_name=J%F6rg+K&payment_status="

@@ -16,9 +16,9 @@ const initialBuffer = 8 << 10
 func (x *exchange) read() error {
 	x.setBodyDeadline()
 	x.h.limiter.Enter(&x.slot)
-	limit, tooLarge := bodyLimit(x.route.Route, headOf(x.req))
+	limit, tooLarge := bodyLimit(x.route.Route, metaOf(x.req))
 	body, err := readBody(x.req.Body, x.req.ContentLength, limit, tooLarge, &x.slot)
-	x.slot.Read()
+	x.slot.FinishRead()
 	if err != nil {
 		return x.unlessEvicted(err)
 	}
@@ -27,7 +27,7 @@ func (x *exchange) read() error {
 	if x.route.Verifier == nil {
 		d.Unverified = d.Arrived
 	}
-	x.request.Delivery, x.bodyBytes = d, x.slot.Held()
+	x.request.Delivery, x.bodyBytes = d, x.slot.Reserved()
 	return nil
 }
 

@@ -36,7 +36,7 @@ func (r *rig) rerunAll(n int) []admin.Outcome {
 	r.t.Helper()
 	desk := &admin.Service{
 		Store: r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.engine.CanRerun,
-		Rerun: func(ctx context.Context, scope string, request []byte) (admin.Run, error) {
+		Resend: func(ctx context.Context, scope string, request []byte) (admin.Run, error) {
 			out, err := r.engine.Rerun(ctx, scope, request)
 			return admin.Run{Result: string(out.Result)}, err
 		},
@@ -45,9 +45,9 @@ func (r *rig) rerunAll(n int) []admin.Outcome {
 	if err != nil || len(records) != n {
 		r.t.Fatalf("%d claims, %v", len(records), err)
 	}
-	all := admin.Decision{Verb: "rerun", Who: "alice", Reason: "the app was in maintenance"}
+	all := admin.Decision{Action: "rerun", Who: "alice", Reason: "the app was in maintenance"}
 	for _, c := range records {
-		all.Claims = append(all.Claims, admin.Ref{Scope: c.Scope, Digest: c.Digest, Version: c.Version})
+		all.Events = append(all.Events, admin.Ref{Scope: c.Scope, Digest: c.Digest, Version: c.Version})
 	}
 	outcomes, err := desk.Decide(r.t.Context(), all)
 	if err != nil {

@@ -52,7 +52,7 @@ func TestReplayedHeaders(t *testing.T) {
 			}
 			claim := r.claim("acme")
 			whole, err := r.store.Read(context.Background(), []lock.Key{claim.Key})
-			if err != nil || bytes.Contains(slices.Concat(whole[0].AnswerHeader, whole[0].AnswerBody, whole[0].Request), []byte(canary)) {
+			if err != nil || bytes.Contains(slices.Concat(whole[0].ResponseHeader, whole[0].ResponseBody, whole[0].Request), []byte(canary)) {
 				t.Errorf("the store holds what must not be stored (%v)", err)
 			}
 			names := map[string]bool{}

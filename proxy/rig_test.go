@@ -83,7 +83,7 @@ func startRig(t testing.TB, url string, s store, yaml string) *rig {
 	r.front = proxy.StartServer(t, r.handler, r.log)
 	t.Cleanup(func() {
 		r.inbox.Stop()
-		r.handler.Cut()
+		r.handler.Abort()
 		r.front.Close()
 		_ = r.gate.Close(context.Background()) // a test may leave the store out of reach
 		r.inbox.Wait()

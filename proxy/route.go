@@ -15,7 +15,7 @@ import (
 //
 // A request with a body or a method override always counts, because some handlers accept
 // any method. HEAD counts where GET does, because PHP frameworks run the GET handler for it.
-func isDelivery(r *config.Route, h requestHead) bool {
+func isDelivery(r *config.Route, h requestMeta) bool {
 	if r.DoubleSubmit != nil && r.Verifier == nil {
 		return isSubmission(r, h)
 	}
@@ -33,7 +33,7 @@ func isDelivery(r *config.Route, h requestHead) bool {
 
 // methodOverrides returns the methods that the headers or the query ask the app to use
 // instead of the request's own.
-func methodOverrides(h requestHead) []string {
+func methodOverrides(h requestMeta) []string {
 	return append(phpvars.MethodsInHeader(h.header), routing.MethodsInQuery(h.target)...)
 }
 
@@ -44,7 +44,7 @@ func enforced(r *engine.Route) bool {
 
 // requiresSignature reports whether the route verifies requests like req.
 func requiresSignature(r *engine.Route, req *http.Request) bool {
-	return enforced(r) && r.Verifier != nil && !r.WhenVerified && isDelivery(r.Route, headOf(req))
+	return enforced(r) && r.Verifier != nil && !r.WhenVerified && isDelivery(r.Route, metaOf(req))
 }
 
 // isOpen reports whether the route may let an unauthenticated request like req through.

@@ -36,5 +36,5 @@ func ReasonOf(status int) string {
 	case http.StatusGatewayTimeout:
 		return lock.ReasonTimeout
 	}
-	return lock.ReasonAnswered
+	return lock.ReasonResponded
 }

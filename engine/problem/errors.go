@@ -10,17 +10,17 @@ import (
 // Errors in the request itself.
 var (
 	// ErrMethod means that the route does not allow the method.
-	ErrMethod = errors.New("the route takes no such method")
+	ErrMethod = errors.New("method not allowed on this route")
 	// ErrTooLarge means that the body exceeds the route's max_body.
 	ErrTooLarge = errors.New("the body is larger than the route's max_body")
 	// ErrIncomplete means that the body ended early, arrived too slowly or was unreadable.
-	ErrIncomplete = errors.New("the body is not complete")
+	ErrIncomplete = errors.New("the request body is incomplete")
 	// ErrHopNamed means that the Connection header names a header that the signature or key needs.
-	ErrHopNamed = errors.New("the Connection header names a header that belongs to the delivery")
+	ErrHopNamed = errors.New("the Connection header would remove a header that the signature or event key needs")
 	// ErrTarget means that the request target is invalid or ambiguous.
-	ErrTarget = errors.New("the request target can't be passed on")
+	ErrTarget = errors.New("the request URL is invalid or ambiguous")
 	// ErrUnsigned means that a delivery on a when-verified route has no signature.
-	ErrUnsigned = errors.New("the delivery bears no signature")
+	ErrUnsigned = errors.New("the delivery has no signature")
 )
 
 // Reasons why the Gate does not let a delivery run.
@@ -34,11 +34,11 @@ var (
 	// ErrOlder means that a newer event of the same object has taken effect.
 	ErrOlder = errors.New("a newer event of the same object has taken effect")
 	// ErrMismatch means that the event key was first used with a different payload.
-	ErrMismatch = errors.New("the event key was used with another payload")
+	ErrMismatch = errors.New("the event key was already used with a different payload")
 	// ErrStopping means that oncegate is shutting down and starts no more attempts.
 	ErrStopping = errors.New("oncegate is stopping")
 	// ErrStore means that the claim store failed. It is returned together with the cause.
-	ErrStore = errors.New("the store of claims")
+	ErrStore = errors.New("store error")
 )
 
 // DecisionError returns the error for a decision other than Run or Replay.
@@ -51,7 +51,7 @@ func DecisionError(d *lock.Decision, req *lock.Request) error {
 	case lock.Held:
 		return ErrHeld
 	case lock.Mismatch:
-		return fmt.Errorf("%w: sha256 %s, here %s", ErrMismatch, d.Record.Payload, req.Payload)
+		return fmt.Errorf("%w: stored sha256 %s, received %s", ErrMismatch, d.Record.Payload, req.Payload)
 	case lock.Closing:
 		return ErrStopping
 	}
@@ -61,7 +61,7 @@ func DecisionError(d *lock.Decision, req *lock.Request) error {
 // GateError wraps an error from the Gate in ErrStore, unless it has a row of its own.
 func GateError(err error) error {
 	switch {
-	case err == nil, errors.Is(err, lock.ErrFenced), errors.Is(err, lock.ErrNoTurn), errors.Is(err, lock.ErrClosing), errors.Is(err, ErrOlder):
+	case err == nil, errors.Is(err, lock.ErrFenced), errors.Is(err, lock.ErrObjectLocked), errors.Is(err, lock.ErrClosing), errors.Is(err, ErrOlder):
 		return err
 	}
 	return fmt.Errorf("%w: %w", ErrStore, err)

@@ -55,33 +55,33 @@ func Of(err error) Row {
 	)
 	switch {
 	case errors.Is(err, ErrMethod):
-		return Row{outcome.Malformed, 405, false, request, "This route takes no such method.", nil}
+		return Row{outcome.Malformed, 405, false, request, "This route does not allow the request method.", nil}
 	case errors.Is(err, ErrTooLarge):
-		return Row{outcome.Malformed, 413, false, request, "The delivery is larger than this route takes.", nil}
+		return Row{outcome.Malformed, 413, false, request, "The request body exceeds this route's size limit.", nil}
 	case errors.Is(err, lock.ErrTooLarge):
-		return Row{outcome.Malformed, 413, false, request, "The event is larger than the store of claims takes.", nil}
+		return Row{outcome.Malformed, 413, false, request, "The event is too large to store.", nil}
 	case errors.Is(err, forward.ErrTooLarge):
-		return Row{outcome.Malformed, 413, false, request, "The body is larger than is taken here.", nil}
+		return Row{outcome.Malformed, 413, false, request, "The request body is too large.", nil}
 	case errors.Is(err, clientconn.ErrSlow):
-		return Row{outcome.Malformed, 408, false, request, "The body did not come in time.", nil}
+		return Row{outcome.Malformed, 408, false, request, "The request body arrived too slowly.", nil}
 	case errors.Is(err, ErrIncomplete), errors.Is(err, ErrHopNamed), errors.Is(err, ErrTarget), errors.Is(err, forward.ErrRequestBody):
 		return Row{outcome.Malformed, 400, false, request, "The request is malformed or incomplete.", nil}
 	case errors.Is(err, inflight.ErrUnread):
-		return Row{outcome.Unread, 503, true, "", "There is no room to read and verify this delivery.", nil}
-	case errors.Is(err, inflight.ErrOverload), errors.Is(err, keyextract.ErrNoRoom):
-		return Row{outcome.Overload, 503, true, "", "Too much is in flight.", onOverload}
-	case errors.Is(err, forward.ErrNoRoom):
-		return Row{outcome.Overload, 503, true, "", "Too much is in flight.", nil}
+		return Row{outcome.Unread, 503, true, "", "The server is too busy to read and verify this delivery.", nil}
+	case errors.Is(err, inflight.ErrOverload), errors.Is(err, keyextract.ErrNoCapacity):
+		return Row{outcome.Overload, 503, true, "", "The server is overloaded.", onOverload}
+	case errors.Is(err, forward.ErrNoCapacity):
+		return Row{outcome.Overload, 503, true, "", "The server is overloaded.", nil}
 	case errors.Is(err, forward.ErrDisk):
-		return Row{outcome.Overload, 503, true, "", "The body can't be kept on disk.", nil}
+		return Row{outcome.Overload, 503, true, "", "The request body could not be buffered on disk.", nil}
 	case errors.Is(err, lock.ErrFull):
-		return Row{outcome.Overload, 503, true, "", "The inbox takes no more events now.", nil}
+		return Row{outcome.Overload, 503, true, "", "The inbox is not accepting new events at the moment.", nil}
 	case errors.Is(err, ErrStopping), errors.Is(err, lock.ErrClosing):
 		return Row{outcome.Overload, 503, true, "", "oncegate is stopping.", onOverload}
 	case errors.Is(err, ErrBusy):
-		return Row{outcome.Busy, 503, true, "", "Another delivery of this event is being worked on.", nil}
-	case errors.Is(err, lock.ErrNoTurn):
-		return Row{outcome.Busy, 503, true, "", "Another event of the same object is being worked on.", nil}
+		return Row{outcome.Busy, 503, true, "", "Another delivery of this event is being processed.", nil}
+	case errors.Is(err, lock.ErrObjectLocked):
+		return Row{outcome.Busy, 503, true, "", "Another event for the same object is being processed.", nil}
 	case errors.Is(err, ErrOlder):
 		return Row{outcome.Held, 503, true, "", "A newer event of the same object has taken effect; an operator must decide.", nil}
 	case errors.Is(err, ErrSettling):
@@ -89,26 +89,26 @@ func Of(err error) Row {
 	case errors.Is(err, ErrHeld):
 		return Row{outcome.Held, 503, true, "", "The last attempt's outcome is not known; an operator must decide.", nil}
 	case errors.Is(err, ErrMismatch):
-		return Row{outcome.Mismatch, 409, false, request, "This event key was used with another payload.", nil}
-	case errors.Is(err, lock.ErrSealed):
+		return Row{outcome.Mismatch, 409, false, request, "This event key was already used with a different payload.", nil}
+	case errors.Is(err, lock.ErrUnreadable):
 		// The event is done, so forwarding it would run it again.
-		return Row{outcome.Unavailable, 503, true, store, "The stored answer can't be read.", nil}
-	case errors.Is(err, lock.ErrProven):
-		return Row{outcome.Unavailable, 503, true, store, "The event is done; the store does not confirm that yet.", nil}
-	case errors.Is(err, ErrStore), errors.Is(err, lock.ErrUnavailable), errors.Is(err, lock.ErrUnfit):
-		return Row{outcome.Unavailable, 503, true, store, "The store of claims did not answer in time.", onStoreOutage}
+		return Row{outcome.Unavailable, 503, true, store, "The stored response could not be read.", nil}
+	case errors.Is(err, lock.ErrAlreadyDone):
+		return Row{outcome.Unavailable, 503, true, store, "The event was processed, but its result has not been saved yet.", nil}
+	case errors.Is(err, ErrStore), errors.Is(err, lock.ErrUnavailable), errors.Is(err, lock.ErrUnusable):
+		return Row{outcome.Unavailable, 503, true, store, "The event store is unavailable.", onStoreOutage}
 	case errors.Is(err, lock.ErrFenced):
 		return Row{outcome.Busy, 503, true, "", "Another delivery of this event took over.", nil}
 	case errors.Is(err, ErrUnsigned):
-		return Row{outcome.Unverified, 401, false, request, "The delivery bears no signature.", whenVerified}
+		return Row{outcome.Unverified, 401, false, request, "The delivery has no signature.", whenVerified}
 	case errors.As(err, &signature) && signature.Kind == verify.Unavailable:
-		return Row{outcome.Unavailable, 503, true, request, "What the signature is checked with is out of reach.", nil}
+		return Row{outcome.Unavailable, 503, true, request, "The service needed to verify the signature is unavailable.", nil}
 	case errors.As(err, &signature):
-		return Row{outcome.Unverified, 401, false, request, "The delivery's signature does not hold.", nil}
+		return Row{outcome.Unverified, 401, false, request, "The delivery's signature is invalid.", nil}
 	case errors.As(err, &key) && key.Kind == keyextract.Missing:
 		return Row{outcome.Unkeyed, 422, false, request, "The delivery has no usable event key.", onMissingKey}
 	case errors.As(err, &key):
-		return Row{outcome.Malformed, 400, false, request, "The delivery can't be read in one certain way.", onUnreadableKey}
+		return Row{outcome.Malformed, 400, false, request, "The delivery's content is malformed or ambiguous.", onUnreadableKey}
 	case errors.As(err, &app):
 		return appRow(app)
 	}
@@ -119,18 +119,18 @@ func Of(err error) Row {
 func appRow(err *forward.Error) Row {
 	switch err.Kind {
 	case forward.Invalid:
-		return Row{outcome.Malformed, 400, false, outcome.ErrorRequest, "The request can't be written as HTTP.", nil}
+		return Row{outcome.Malformed, 400, false, outcome.ErrorRequest, "The request is not valid HTTP and cannot be forwarded.", nil}
 	case forward.Unreached:
 		return Row{outcome.Unreached, 502, true, unreachedClass(err), "The app can't be reached.", nil}
 	case forward.Timeout:
-		return Row{outcome.Unknown, 504, true, outcome.ErrorTimeout, "The app did not answer in time.", nil}
+		return Row{outcome.Unknown, 504, true, outcome.ErrorTimeout, "The app did not respond in time.", nil}
 	case forward.Upgraded:
-		return Row{outcome.Unknown, 502, true, outcome.ErrorUpgraded, "The app switched protocols unasked.", nil}
+		return Row{outcome.Unknown, 502, true, outcome.ErrorUpgraded, "The app unexpectedly switched protocols.", nil}
 	}
 	if errors.Is(err, context.Canceled) {
-		return Row{outcome.Unknown, 502, true, outcome.ErrorCanceled, "The exchange was cut; the app had not answered.", nil}
+		return Row{outcome.Unknown, 502, true, outcome.ErrorCanceled, "The request was canceled before the app responded.", nil}
 	}
-	return Row{outcome.Unknown, 502, true, outcome.ErrorBroken, "The app ended the connection without a complete answer.", nil}
+	return Row{outcome.Unknown, 502, true, outcome.ErrorBroken, "The app closed the connection without a complete response.", nil}
 }
 
 // unreachedClass classifies a failure to connect to the app.

@@ -51,7 +51,7 @@ var answers = []struct {
 	{"inflight.ErrOverload", inflight.ErrOverload, "overload", 503, true, "", "on_overload"},
 	{"inflight.ErrUnread", inflight.ErrUnread, "unread", 503, true, "", ""},
 	{"problem.ErrBusy", ErrBusy, "busy", 503, true, "", ""},
-	{"lock.ErrNoTurn", lock.ErrNoTurn, "busy", 503, true, "", ""},
+	{"lock.ErrNoTurn", lock.ErrObjectLocked, "busy", 503, true, "", ""},
 	{"problem.ErrOlder", ErrOlder, "held", 503, true, "", ""},
 	{"problem.ErrSettling", ErrSettling, "settling", 503, true, "", ""},
 	{"problem.ErrHeld", ErrHeld, "held", 503, true, "", ""},
@@ -60,10 +60,10 @@ var answers = []struct {
 	{"lock.ErrClosing", lock.ErrClosing, "overload", 503, true, "", "on_overload"},
 	{"problem.ErrStore", ErrStore, "unavailable", 503, true, "store", "on_store_outage"},
 	{"lock.ErrUnavailable", lock.ErrUnavailable, "unavailable", 503, true, "store", "on_store_outage"},
-	{"lock.ErrUnfit", lock.ErrUnfit, "unavailable", 503, true, "store", "on_store_outage"},
-	{"lock.ErrProven", lock.ErrProven, "unavailable", 503, true, "store", ""},
+	{"lock.ErrUnfit", lock.ErrUnusable, "unavailable", 503, true, "store", "on_store_outage"},
+	{"lock.ErrProven", lock.ErrAlreadyDone, "unavailable", 503, true, "store", ""},
 	{"lock.ErrFull", lock.ErrFull, "overload", 503, true, "", ""},
-	{"lock.ErrSealed", lock.ErrSealed, "unavailable", 503, true, "store", ""},
+	{"lock.ErrSealed", lock.ErrUnreadable, "unavailable", 503, true, "store", ""},
 	{"lock.ErrFenced", lock.ErrFenced, "busy", 503, true, "", ""},
 	{"verify.Missing", &verify.Error{Kind: verify.Missing}, "unverified", 401, false, "request", ""},
 	{"verify.Malformed", &verify.Error{Kind: verify.Malformed}, "unverified", 401, false, "request", ""},
@@ -71,13 +71,13 @@ var answers = []struct {
 	{"verify.Stale", &verify.Error{Kind: verify.Stale}, "unverified", 401, false, "request", ""},
 	{"verify.Unavailable", &verify.Error{Kind: verify.Unavailable}, "unavailable", 503, true, "request", ""},
 	{"keyextract.ErrMissing", &keyextract.Error{Kind: keyextract.Missing}, "unkeyed", 422, false, "request", "on_missing_key"},
-	{"keyextract.ErrNoRoom", &keyextract.Error{Kind: keyextract.NoRoom}, "overload", 503, true, "", "on_overload"},
+	{"keyextract.ErrNoRoom", &keyextract.Error{Kind: keyextract.NoCapacity}, "overload", 503, true, "", "on_overload"},
 	{"keyextract.ErrMalformed", &keyextract.Error{Kind: keyextract.Malformed}, "malformed", 400, false, "request", ""},
 	{"forward.ErrRequestBody", forward.ErrRequestBody, "malformed", 400, false, "request", ""},
 	{"forward.ErrTooLarge", &forward.Error{Kind: forward.Invalid, Err: forward.ErrTooLarge}, "malformed", 413, false, "request", ""},
 	{"forward.ErrDisk", &forward.Error{Kind: forward.Invalid, Err: forward.ErrDisk}, "overload", 503, true, "", ""},
 	{"clientconn.ErrSlow", &forward.Error{Kind: forward.Broken, Err: fmt.Errorf("%w: %w", forward.ErrRequestBody, clientconn.ErrSlow)}, "malformed", 408, false, "request", ""},
-	{"forward.ErrNoRoom", &forward.Error{Kind: forward.Invalid, Err: forward.ErrNoRoom}, "overload", 503, true, "", ""},
+	{"forward.ErrNoRoom", &forward.Error{Kind: forward.Invalid, Err: forward.ErrNoCapacity}, "overload", 503, true, "", ""},
 	{"forward.Invalid", &forward.Error{Kind: forward.Invalid}, "malformed", 400, false, "request", ""},
 	{"forward.Unreached", &forward.Error{Kind: forward.Unreached}, "unreached", 502, true, "refused", ""},
 	{"forward.Broken", &forward.Error{Kind: forward.Broken}, "unknown", 502, true, "broken", ""},
@@ -92,7 +92,7 @@ var answers = []struct {
 	{"", &forward.Error{Kind: forward.Unreached, Err: &tls.CertificateVerificationError{}}, "unreached", 502, true, "tls", ""},
 	{"", &forward.Error{Kind: forward.Unreached, Err: tls.AlertError(40)}, "unreached", 502, true, "tls", ""},
 	{"", &forward.Error{Kind: forward.Unreached, Err: tls.RecordHeaderError{}}, "unreached", 502, true, "tls", ""},
-	{"", fmt.Errorf("%w: %w", ErrStore, lock.ErrSealed), "unavailable", 503, true, "store", ""},
+	{"", fmt.Errorf("%w: %w", ErrStore, lock.ErrUnreadable), "unavailable", 503, true, "store", ""},
 	{"", fmt.Errorf("%w: %w", ErrStore, context.DeadlineExceeded), "unavailable", 503, true, "store", "on_store_outage"},
 	{"", errors.New("something that nobody thought of"), "unavailable", 503, true, "request", ""},
 }
@@ -146,11 +146,11 @@ func TestVerdicts(t *testing.T) {
 		lock.Busy: ErrBusy, lock.Settling: ErrSettling, lock.Held: ErrHeld, lock.Mismatch: ErrMismatch,
 		lock.Closing: ErrStopping, lock.Unavailable: ErrStore,
 	} {
-		err := DecisionError(&lock.Decision{Verdict: verdict, Err: lock.ErrUnfit}, ask)
+		err := DecisionError(&lock.Decision{Verdict: verdict, Err: lock.ErrUnusable}, ask)
 		if !errors.Is(err, want) {
 			t.Errorf("verdict %d is %v", verdict, err)
 		}
-		if verdict == lock.Unavailable && !errors.Is(err, lock.ErrUnfit) {
+		if verdict == lock.Unavailable && !errors.Is(err, lock.ErrUnusable) {
 			t.Errorf("the cause is lost: %v", err)
 		}
 	}

@@ -63,11 +63,11 @@ const redactedText = "[redacted]"
 // headers and query fields whose names suggest credentials.
 func Redacted(routes []*config.Route, stored []byte) (*delivery.Delivery, error) {
 	if len(routes) == 0 {
-		return nil, errors.New("no route has its scope any more, so nothing says what in it is secret")
+		return nil, errors.New("cannot redact the stored request because no route uses its scope any more")
 	}
 	k, body, err := decode(stored)
 	if err != nil {
-		return nil, errors.New("it can't be read")
+		return nil, errors.New("the stored request cannot be decoded")
 	}
 	d := &delivery.Delivery{Method: k.Method, Target: k.Target, Host: k.Host, Header: k.Header, Body: body, Arrived: time.Now()}
 	var signatures []string

@@ -1,6 +1,6 @@
 // Package storedrequest defines how a delivery is stored with its claim, for the inbox, a
-// witness or a rerun. Until the claim is done, the request is stored whole so that it can be
-// sent. What remains afterwards, and what operators see, is redacted.
+// witness or a manual retry. Until the claim is done, the complete request is stored so that
+// it can be sent. It is redacted afterwards, and whenever it is shown to an operator.
 package storedrequest
 
 import (
@@ -20,7 +20,7 @@ import (
 )
 
 // ErrUnsendable means that a stored request cannot be sent with the current configuration.
-var ErrUnsendable = errors.New("the kept request can't be sent")
+var ErrUnsendable = errors.New("cannot send the stored request")
 
 // An envelope is the JSON part of a stored request. A line feed and the body follow it.
 type envelope struct {
@@ -78,7 +78,7 @@ func (k envelope) isUTF8() bool {
 func decode(stored []byte) (k envelope, body []byte, err error) {
 	head, body, ok := bytes.Cut(stored, []byte("\n"))
 	if !ok || json.Unmarshal(head, &k) != nil {
-		return k, nil, fmt.Errorf("%w: it can't be read", ErrUnsendable)
+		return k, nil, fmt.Errorf("%w: it cannot be decoded", ErrUnsendable)
 	}
 	if k.Bytes {
 		k = k.each(func(s string) string {
@@ -113,9 +113,9 @@ func Parse(stored []byte) (*delivery.Delivery, error) {
 	case err != nil:
 		return nil, err
 	case k.Method == "" || k.Target == "":
-		return nil, fmt.Errorf("%w: it can't be read", ErrUnsendable)
+		return nil, fmt.Errorf("%w: it cannot be decoded", ErrUnsendable)
 	case k.Partial:
-		return nil, fmt.Errorf("%w: its body was not kept (record: headers)", ErrUnsendable)
+		return nil, fmt.Errorf("%w: its body was not stored (record: headers)", ErrUnsendable)
 	}
 	if k.Header == nil {
 		k.Header = http.Header{}
@@ -133,10 +133,10 @@ func SignAgain(v *verify.Verifier, d *delivery.Delivery) error {
 	if v == nil {
 		return nil
 	}
-	if came := *d; !d.Unverified.IsZero() { // otherwise signing could turn a forgery into a genuine request
-		came.Arrived = d.Unverified
-		if err := v.Verify(context.Background(), &came); err != nil {
-			return fmt.Errorf("%w: it came when its route verified nothing: %w", ErrUnsendable, err)
+	if original := *d; !d.Unverified.IsZero() { // otherwise signing could turn a forgery into a genuine request
+		original.Arrived = d.Unverified
+		if err := v.Verify(context.Background(), &original); err != nil {
+			return fmt.Errorf("%w: it arrived while its route had no verification, and fails verification now: %w", ErrUnsendable, err)
 		}
 	}
 	v.Restore(d)

@@ -83,7 +83,7 @@ func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, he
 				counts[series{route.Name, r.By}]++
 				if r.By != Oncegate && r.By != Nobody && ctx.Err() == nil {
 					healthy = healthy && r.By == Unsure // Unsure triggers no alert
-					m.Log.Warn("a probe did not come to oncegate", "route", route.Name, "url", at.String()+r.Target, "detail", r.String())
+					m.Log.Warn("probe did not reach oncegate", "route", route.Name, "url", at.String()+r.Target, "detail", r.String())
 				}
 			}
 		}
@@ -92,8 +92,8 @@ func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, he
 }
 
 // common excludes URL variants that a firewall would treat as an attack if they came every hour.
-func common(s routing.Spelling) bool {
-	return s.Sure && !strings.Contains(s.Target, "/.") && !strings.Contains(s.Target, "%")
+func common(s routing.Variant) bool {
+	return s.Common && !strings.Contains(s.Target, "/.") && !strings.Contains(s.Target, "%")
 }
 
 // Report calls f with the number of probes in the last round, for every route and responder.

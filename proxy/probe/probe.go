@@ -8,7 +8,7 @@
 // name. A cache, an app that echoes headers or another app's oncegate therefore cannot
 // be mistaken for this one. No secret is involved: probes find mistakes, not attackers.
 //
-// [Is] and [Answer] implement the server side. [Prober.Survey] probes every URL variant
+// [Is] and [Respond] implement the server side. [Prober.Survey] probes every URL variant
 // of a route once, and a [Monitor] probes the common ones periodically. [Ping] checks
 // only that an address leads to oncegate.
 package probe
@@ -33,9 +33,9 @@ func Is(req *http.Request) bool {
 	return req.ContentLength == 0 && req.Header[header] != nil
 }
 
-// Answer responds to a probe. The status is not a 2xx, which would acknowledge an event, and
+// Respond responds to a probe. The status is not a 2xx, which would acknowledge an event, and
 // not one that web servers replace with an error page or count as a failure.
-func Answer(w http.ResponseWriter, req *http.Request, namespace string, route *config.Route) {
+func Respond(w http.ResponseWriter, req *http.Request, namespace string, route *config.Route) {
 	w.Header().Set(header, proof(req.Header.Get(header), namespace, route.Name)+" "+string(route.Mode))
 	Pong(w)
 }

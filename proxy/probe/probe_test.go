@@ -74,9 +74,9 @@ func TestWhoAnswers(t *testing.T) {
 		site              site
 		public, elsewhere Responder
 	}{
-		"oncegate":               {func(w http.ResponseWriter, r *http.Request) { Answer(w, r, c.Namespace, route) }, Oncegate, Oncegate},
-		"another app's oncegate": {func(w http.ResponseWriter, r *http.Request) { Answer(w, r, "staging", route) }, Other, Nobody},
-		"a cache":                {func(w http.ResponseWriter, _ *http.Request) { Answer(w, &http.Request{}, c.Namespace, route) }, Other, Nobody},
+		"oncegate":               {func(w http.ResponseWriter, r *http.Request) { Respond(w, r, c.Namespace, route) }, Oncegate, Oncegate},
+		"another app's oncegate": {func(w http.ResponseWriter, r *http.Request) { Respond(w, r, "staging", route) }, Other, Nobody},
+		"a cache":                {func(w http.ResponseWriter, _ *http.Request) { Respond(w, &http.Request{}, c.Namespace, route) }, Other, Nobody},
 		"an echo":                {func(w http.ResponseWriter, r *http.Request) { w.Header()[header] = r.Header[header]; app(w, r) }, Other, Other},
 		"S03 a handler's 403":    {app, Other, Other},
 		"403 for everything":     {status(403), Other, Nobody},
@@ -184,7 +184,7 @@ func TestMonitor(t *testing.T) {
 					if changed.Load() && strings.HasPrefix(r.URL.String(), round) {
 						app(w, r)
 					} else if r.URL.Scheme == "https" {
-						Answer(w, r, c.Namespace, c.Routes[0])
+						Respond(w, r, c.Namespace, c.Routes[0])
 					}
 				})
 				m := &Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.DiscardHandler)}
@@ -214,7 +214,7 @@ func TestMonitor(t *testing.T) {
 
 func TestMonitorIsUnsure(t *testing.T) {
 	c := load(t, "")
-	web := under("index.php", under("webhook", redirect("/"), http.NotFound), func(w http.ResponseWriter, r *http.Request) { Answer(w, r, c.Namespace, c.Routes[0]) })
+	web := under("index.php", under("webhook", redirect("/"), http.NotFound), func(w http.ResponseWriter, r *http.Request) { Respond(w, r, c.Namespace, c.Routes[0]) })
 	var log strings.Builder
 	m := &Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.NewTextHandler(&log, nil))}
 	counts, well := m.round(t.Context(), c)

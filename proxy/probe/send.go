@@ -44,23 +44,23 @@ type Reply struct {
 func (r Reply) String() string {
 	switch {
 	case r.By == Oncegate:
-		return "answered by oncegate"
+		return "reached oncegate"
 	case os.IsTimeout(r.Err):
-		return "no answer in time"
+		return "timed out"
 	case r.Err != nil:
-		return "no answer: " + r.Err.Error()
+		return "no response: " + r.Err.Error()
 	case r.Mode != "":
-		return "answered by another route, or by another app's oncegate"
+		return "reached a different route or another app's oncegate"
 	case r.By == Unsure:
-		return fmt.Sprintf("answered %d, unlike a path that has no handler", r.Status)
+		return fmt.Sprintf("status %d, which differs from the response for a nonexistent path", r.Status)
 	case r.By == Nobody && r.Status/100 == 3:
-		return fmt.Sprintf("answered %d, a redirect", r.Status)
+		return fmt.Sprintf("status %d, a redirect", r.Status)
 	case r.By == Nobody:
-		return fmt.Sprintf("answered %d, like a path that has no handler", r.Status)
+		return fmt.Sprintf("status %d, the same as for a nonexistent path", r.Status)
 	case r.Server != "":
-		return fmt.Sprintf("answered %d by %q or the app behind it, not by oncegate", r.Status, r.Server)
+		return fmt.Sprintf("status %d from %q or the app behind it, not from oncegate", r.Status, r.Server)
 	}
-	return fmt.Sprintf("answered %d, and not by oncegate", r.Status)
+	return fmt.Sprintf("status %d, not from oncegate", r.Status)
 }
 
 // NewClient returns a client for probes. It follows no redirects. It does not reuse
@@ -84,7 +84,7 @@ type Prober struct {
 // treat any POST as an event, so a probe that might bypass oncegate must not be a POST.
 func (p Prober) methods() []string {
 	switch {
-	case p.takesUnsigned():
+	case p.acceptsUnsigned():
 		return append([]string{http.MethodOptions}, p.Route.Methods...)
 	case slices.Contains(p.Route.Methods, http.MethodPost):
 		return append([]string{http.MethodPost}, p.Route.Methods...)
@@ -92,7 +92,7 @@ func (p Prober) methods() []string {
 	return p.Route.Methods
 }
 
-func (p Prober) takesUnsigned() bool { return p.Route.Verifier == nil || p.Route.WhenVerified }
+func (p Prober) acceptsUnsigned() bool { return p.Route.Verifier == nil || p.Route.WhenVerified }
 
 // Send sends one probe to a raw target at an origin (scheme and host). It does not
 // distinguish Nobody from Other.

@@ -38,7 +38,7 @@ func Origins(public *url.URL, further []*url.URL) (all []Origin) {
 
 // A Result is the reply for one URL variant of a route's path.
 type Result struct {
-	routing.Spelling
+	routing.Variant
 	Reply
 }
 
@@ -46,24 +46,24 @@ type Result struct {
 // if the first probe gets no response or bypasses oncegate. It returns nothing if the app
 // could mistake every possible probe for an event.
 func (p Prober) Survey(ctx context.Context, at Origin) []Result {
-	return p.survey(ctx, at, func(routing.Spelling) bool { return true })
+	return p.survey(ctx, at, func(routing.Variant) bool { return true })
 }
 
-func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Spelling) bool) []Result {
-	if p.takesUnsigned() && p.Route.Pattern.Method(p.methods()) != http.MethodOptions {
+func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Variant) bool) []Result {
+	if p.acceptsUnsigned() && p.Route.Pattern.Method(p.methods()) != http.MethodOptions {
 		return nil
 	}
-	own := Result{Spelling: routing.Spelling{Target: p.Route.Pattern.Target(), Ours: true, Sure: true}}
+	own := Result{Variant: routing.Variant{Target: p.Route.Pattern.Target(), Matched: true, Common: true}}
 	if at.Public {
 		own.Reply = p.Send(ctx, at.URL, own.Target)
 	} else {
-		own.Reply = p.try(ctx, at, own.Spelling)
+		own.Reply = p.try(ctx, at, own.Variant)
 	}
 	results := []Result{own}
 	if own.By == None || own.By == Other {
 		return results
 	}
-	for _, s := range p.Route.Pattern.Spellings(p.methods()) {
+	for _, s := range p.Route.Pattern.Variants(p.methods()) {
 		if s.Target != own.Target && wanted(s) {
 			results = append(results, Result{s, p.try(ctx, at, s)})
 		}
@@ -74,12 +74,12 @@ func (p Prober) survey(ctx context.Context, at Origin, wanted func(routing.Spell
 // try probes a URL variant that may not lead to a handler. The status alone is ambiguous: a
 // 400, 403, 302 or 404 can come from the web server or from the handler. So try compares the
 // response with that for a path that does not exist.
-func (p Prober) try(ctx context.Context, at Origin, s routing.Spelling) Reply {
+func (p Prober) try(ctx context.Context, at Origin, s routing.Variant) Reply {
 	r := p.Send(ctx, at.URL, s.Target)
 	if r.By != Other {
 		return r
 	}
-	if r.location.Host != "" && p.Route.Pattern.Takes(p.methods(), r.location.RequestURI()) {
+	if r.location.Host != "" && p.Route.Pattern.Matches(p.methods(), r.location.RequestURI()) {
 		r.By = Nobody // a redirect to another URL variant, or to https
 		return r
 	}
@@ -98,7 +98,7 @@ func (p Prober) try(ctx context.Context, at Origin, s routing.Spelling) Reply {
 
 // routed asks the app's router with OPTIONS. It reports whether the router allows one of the
 // route's methods for the URL variant, but not for a path that does not exist.
-func (p Prober) routed(ctx context.Context, at Origin, s routing.Spelling) bool {
+func (p Prober) routed(ctx context.Context, at Origin, s routing.Variant) bool {
 	r := p.send(ctx, http.MethodOptions, at.URL, s.Target)
 	if r.allow == "" {
 		return false
@@ -112,7 +112,7 @@ func (p Prober) routed(ctx context.Context, at Origin, s routing.Spelling) bool 
 const nobody = "oncegate-control"
 
 // control returns a path that does not exist, in the same URL variant as s.
-func (p Prober) control(s routing.Spelling) string {
+func (p Prober) control(s routing.Variant) string {
 	if own := p.Route.Pattern.Target(); strings.EqualFold(s.Target, own) {
 		s.Target = own // finds the name even if the variant changes its case
 	}

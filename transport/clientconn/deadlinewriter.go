@@ -1,6 +1,6 @@
-// Package clientconn is what a server does for the client at the other end of a connection,
-// and what it asks of it: time to take an answer and to send a body, an end that is
-// seen as such, and no half answer that looks whole.
+// Package clientconn helps HTTP handlers manage the client's connection. It limits how long
+// a client may take to send a body or read a response. It also closes connections so that
+// the client can tell a complete response from a truncated one.
 package clientconn
 
 import (
@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// A DeadlineWriter is a ResponseWriter that gives the client a time to take what is
-// written: one that takes nothing of its answer must not stay in flight, nor keep a worker of the app
-// that can't write on. The server ends the deadline with the request.
+// A DeadlineWriter is a ResponseWriter that sets a deadline for each write. Without it, a
+// client that stops reading would tie up capacity and one of the app's workers. The server
+// clears the deadline when the request ends.
 type DeadlineWriter struct {
 	http.ResponseWriter
 	Control *http.ResponseController
-	Timeout time.Duration // with each write
+	Timeout time.Duration // per write
 }
 
-// NewDeadlineWriter gives w's client so long with each write.
+// NewDeadlineWriter wraps w so that each write must finish within timeout.
 func NewDeadlineWriter(w http.ResponseWriter, timeout time.Duration) *DeadlineWriter {
 	return &DeadlineWriter{w, http.NewResponseController(w), timeout}
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying writer, for http.ResponseController.
 func (w *DeadlineWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func (w *DeadlineWriter) Write(b []byte) (int, error) {
@@ -30,9 +30,9 @@ func (w *DeadlineWriter) Write(b []byte) (int, error) {
 	return w.ResponseWriter.Write(b)
 }
 
-// Renew begins anew. To be called at the end too: the server still has something
-// to write, and the last write may be long ago.
+// Renew extends the write deadline. Call it before the handler returns, because the server
+// still has to flush its buffer and the last deadline may have passed.
 func (w *DeadlineWriter) Renew() {
-	// An error says that this connection has no deadlines.
+	// An error means that the connection does not support deadlines.
 	_ = w.Control.SetWriteDeadline(time.Now().Add(w.Timeout))
 }

@@ -10,21 +10,20 @@ import (
 	"time"
 )
 
-// lingerTime is how long the rest of a request is read after its answer. A sender
-// that stalls holds up a shutdown for as long.
+// lingerTime limits how long the rest of a request is read after the response. A stalled
+// client can delay shutdown by this long.
 const lingerTime = 10 * time.Second
 
-// Linger reads what is still to come of a request whose whole answer is written,
-// and throws it away. Ending the connection at once would reset it under a sender
-// that is still writing, and most senders never see the answer then (RFC 9112,
-// section 9.6): nginx makes a 502 of it, whatever was said here.
+// Linger reads and discards the rest of a request after the response has been written.
+// Closing the connection immediately would reset it while the client is still writing, and
+// most clients would lose the response (RFC 9112, section 9.6). nginx, for example, would
+// report a 502.
 func Linger(w http.ResponseWriter, rest io.Reader) {
 	control := http.NewResponseController(w)
 	if control.SetReadDeadline(time.Now().Add(lingerTime)) != nil || control.Flush() != nil {
-		return // the server's own way of ending it holds
+		return // let the server close the connection
 	}
-	// However it ends, the connection ends after it: at once where its time is over,
-	// and else by the server, which may read on until the sender ends it too.
+	// After a timeout, close the connection here so that the server does not linger again.
 	if _, err := io.Copy(io.Discard, rest); errors.Is(err, os.ErrDeadlineExceeded) {
 		if conn, _, err := control.Hijack(); err == nil {
 			conn.Close()
@@ -32,16 +31,16 @@ func Linger(w http.ResponseWriter, rest io.Reader) {
 	}
 }
 
-// A SharedBody may be read by the app's side, which may not have noticed yet that
-// nobody waits for it, and by Linger.
+// A SharedBody is a request body that is safe for concurrent reads. Linger may start reading
+// it while the upload to the app is still running.
 type SharedBody struct {
 	ended atomic.Bool
 
-	mu   sync.Mutex // guards reading
+	mu   sync.Mutex // serializes reads
 	body io.Reader
 }
 
-// NewSharedBody shares a request's body.
+// NewSharedBody wraps a request body.
 func NewSharedBody(body io.Reader) *SharedBody { return &SharedBody{body: body} }
 
 func (b *SharedBody) Read(p []byte) (int, error) {
@@ -54,20 +53,18 @@ func (b *SharedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Unfinished reports whether there is a body, and it has not been read to its end.
+// Unfinished reports whether b is non-nil and has not reached EOF.
 func (b *SharedBody) Unfinished() bool { return b != nil && !b.ended.Load() }
 
-// Reset ends a connection so that its client can't take it for the end of the
-// answer, which in HTTP/1.0 is nothing but the connection's: nginx, which speaks
-// HTTP/1.0 to what is behind it unless told otherwise, would pass half an answer
-// on as a whole one.
+// Reset aborts the client's connection with a TCP reset. In HTTP/1.0, which nginx uses for
+// upstreams by default, a normal close would make a truncated response look complete.
 func Reset(w http.ResponseWriter) {
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		return // then the server closes it
+		return // the server will close the connection
 	}
 	if tcp, ok := conn.(interface{ SetLinger(sec int) error }); ok {
-		_ = tcp.SetLinger(0) // closed all the same
+		_ = tcp.SetLinger(0) // if this fails, close normally
 	}
 	conn.Close()
 }

@@ -12,59 +12,60 @@ import (
 	"oncegate/transport/forward"
 )
 
-// ErrSlow: nothing of the body came for too long, or too little.
-var ErrSlow = errors.New("the body came too slowly")
+// ErrSlow means that the request body stalled or arrived below the minimum rate.
+var ErrSlow = errors.New("request body arrived too slowly")
 
-// A PacedBody is the body of a request that passes through, whose client has to get on
-// with it: one that stalls must not keep the app's worker, nor what is held of it
-// here. The client may be waited for as long as its Pace says; waiting uses
-// that up, and what comes restores it, by the Pace's rate: so it is nginx's
-// limit between two reads, and bytes that drip in don't begin it anew.
+// A PacedBody is a request body that fails if the client sends it too slowly. This stops a
+// stalled client from tying up memory and one of the app's workers.
+//
+// The client starts with a time budget of Pace.Timeout. Waiting for data uses up the budget,
+// and every Pace.MinRate bytes restore one second of it. Unlike a timeout between reads,
+// this cannot be defeated by sending one byte at a time.
 type PacedBody struct {
 	io.ReadCloser
-	control *http.ResponseController
-	limit   time.Duration
-	rate    int64 // bytes a second; 0: any byte restores all
-	left    time.Duration
-	most    int64 // bytes that may come; 0: any number
-	came    int64
+	control  *http.ResponseController
+	limit    time.Duration
+	rate     int64 // see Pace.MinRate
+	left     time.Duration
+	maxBytes int64 // see Pace.MaxBytes
+	received int64
 
-	mu   sync.Mutex // guards what follows
-	over bool
-	slow bool      // it was given up for that
-	due  time.Time // when what is being read is given up; zero: nothing is
+	mu    sync.Mutex // guards the fields below
+	ended bool
+	slow  bool      // a read has failed with ErrSlow
+	due   time.Time // deadline of the current read; zero between reads
 }
 
-// A Pace is how a client has to get on with a body.
+// A Pace sets the limits of a [PacedBody].
 type Pace struct {
-	Timeout time.Duration // that it may be waited for; 0: for ever
-	MinRate int64         // bytes a second that restore it; 0: any byte restores all
-	Most    int64         // bytes that may come; 0: any number
+	Timeout  time.Duration // the time budget; 0 means no limit
+	MinRate  int64         // bytes per second; if 0, any byte restores the whole budget
+	MaxBytes int64         // 0 means no limit
 }
 
-// NewPacedBody makes the body of a request a PacedBody. Nil, which does nothing: it
-// has none.
+// NewPacedBody replaces r.Body with a PacedBody and returns it. If r has no body, it returns
+// nil, on which TooLarge, End and Stalled may still be called.
 func NewPacedBody(w http.ResponseWriter, r *http.Request, p Pace) *PacedBody {
 	if r.ContentLength == 0 {
 		return nil
 	}
 	b := &PacedBody{
 		ReadCloser: r.Body, control: http.NewResponseController(w),
-		limit: p.Timeout, rate: p.MinRate, left: p.Timeout, most: p.Most,
+		limit: p.Timeout, rate: p.MinRate, left: p.Timeout, maxBytes: p.MaxBytes,
 	}
 	r.Body = b
 	return b
 }
 
-// Arrived reports whether the server says that all of the body came with the head.
+// Arrived reports whether the server received the whole body together with the headers.
 func (b *PacedBody) Arrived() bool {
 	body, ok := b.ReadCloser.(interface{ Arrived() bool })
 	return ok && body.Arrived()
 }
 
-// TooLarge reports whether a body is announced that is larger than may come.
+// TooLarge reports whether the request's Content-Length exceeds the size limit.
 func (b *PacedBody) TooLarge(r *http.Request) bool {
-	return b != nil && b.most > 0 && r.ContentLength > b.most
+	return b != nil && b.maxBytes > 0 && r.ContentLength > b.maxBytes
 }
 
 func (b *PacedBody) Read(p []byte) (int, error) {
@@ -72,7 +73,7 @@ func (b *PacedBody) Read(p []byte) (int, error) {
 		return b.count(b.ReadCloser.Read(p))
 	}
 	start := time.Now()
-	b.until(start.Add(b.left))
+	b.setDeadline(start.Add(b.left))
 	n, err := b.count(b.ReadCloser.Read(p))
 	if err == nil {
 		b.progressed()
@@ -86,67 +87,66 @@ func (b *PacedBody) Read(p []byte) (int, error) {
 	}
 	switch {
 	case errors.Is(err, io.EOF):
-		// From here on the server watches whether the client leaves.
-		b.until(time.Time{})
-	case errors.Is(err, os.ErrDeadlineExceeded) && b.giveUp():
+		// The server now reads the connection to detect a disconnect, so clear the deadline.
+		b.setDeadline(time.Time{})
+	case errors.Is(err, os.ErrDeadlineExceeded) && b.markSlow():
 		err = fmt.Errorf("%w: %w", ErrSlow, err)
 	}
 	return n, err
 }
 
-// count ends a body that is too large.
+// count adds up the bytes read and fails once they exceed the size limit.
 func (b *PacedBody) count(n int, err error) (int, error) {
-	b.came += int64(n)
-	if b.most > 0 && b.came > b.most {
+	b.received += int64(n)
+	if b.maxBytes > 0 && b.received > b.maxBytes {
 		return 0, forward.ErrTooLarge
 	}
 	return n, err
 }
 
-// until sets the connection's deadline, while it is this body's to set. An error
-// says that the connection has none.
-func (b *PacedBody) until(t time.Time) {
+// setDeadline sets the connection's read deadline, unless End has been called.
+func (b *PacedBody) setDeadline(t time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.over {
+	if !b.ended {
 		b.due = t
 		_ = b.control.SetReadDeadline(t)
 	}
 }
 
-// progressed notes that nothing is waited for until the next read.
+// progressed records that no read is waiting for the client.
 func (b *PacedBody) progressed() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.due = time.Time{}
 }
 
-// End leaves the connection's deadline to others. What is left of a body that has
-// not ended can be waited for only until the last one set.
+// End stops b from changing the connection's read deadline. The last deadline still applies
+// to any unread part of the body.
 func (b *PacedBody) End() {
 	if b == nil {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.over = true
+	b.ended = true
 }
 
-// giveUp notes that the deadline was this body's, and is over.
-func (b *PacedBody) giveUp() bool {
+// markSlow records a read timeout and reports whether b's own deadline caused it.
+func (b *PacedBody) markSlow() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.slow = b.slow || !b.over
+	b.slow = b.slow || !b.ended
 	return b.slow
 }
 
-// Stalled reports whether the body was given up since it came too slowly, or is just
-// about to be: the server ends the request's context before the read has returned.
+// Stalled reports whether a read has failed with ErrSlow or is about to. The second case
+// matters because the server cancels the request's context before the read returns.
 func (b *PacedBody) Stalled() bool {
 	if b == nil {
 		return false
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.slow || !b.over && !b.due.IsZero() && !time.Now().Before(b.due)
+	return b.slow || !b.ended && !b.due.IsZero() && !time.Now().Before(b.due)
 }

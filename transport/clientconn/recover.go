@@ -9,20 +9,20 @@ import (
 	"runtime/debug"
 )
 
-// Recover says that a request was cut off by a programming error, and cuts it
-// off: the sender gets no whole answer, and comes again. To be deferred by itself. What the panic
-// says is left out unless it is the runtime's, since it may hold what was sent.
+// Recover logs a panic and aborts the response, so that the sender retries. It must be
+// deferred directly. Only runtime errors are logged with their text, because other panic
+// values may contain request data.
 func Recover(log *slog.Logger, w http.ResponseWriter, req *http.Request) {
-	what := recover()
-	if what == nil {
+	recovered := recover()
+	if recovered == nil {
 		return
 	}
-	if err, ok := what.(error); !ok || !errors.Is(err, http.ErrAbortHandler) {
-		text := fmt.Sprintf("%T", what)
-		if err, ok := what.(runtime.Error); ok {
+	if err, ok := recovered.(error); !ok || !errors.Is(err, http.ErrAbortHandler) {
+		text := fmt.Sprintf("%T", recovered)
+		if err, ok := recovered.(runtime.Error); ok {
 			text = err.Error()
 		}
-		log.Error("panic: a programming error of oncegate's cut a request off; please report it", "error", text, "stack", string(debug.Stack()))
+		log.Error("panic while serving a request; please report this bug", "error", text, "stack", string(debug.Stack()))
 	}
 	if !req.ProtoAtLeast(1, 1) {
 		Reset(w)

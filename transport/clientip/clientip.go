@@ -1,5 +1,5 @@
-// Package clientip says who sent a request, as far as the proxies in front of oncegate
-// can be believed, and makes what goes to the app say it.
+// Package clientip determines a client's address behind trusted proxies, and sets the
+// forwarding headers of requests to the app.
 package clientip
 
 import (
@@ -11,30 +11,30 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// Of returns the sender's address: the peer's, or, where that is a trusted
-// proxy, the last address in X-Forwarded-For that is none.
+// Of returns the client's address. If the peer is a trusted proxy, this is the last
+// untrusted address in X-Forwarded-For. Otherwise it is the peer's address.
 func Of(trusted []netip.Prefix, peerAddr string, h http.Header) netip.Addr {
 	peer, err := netip.ParseAddrPort(peerAddr)
 	if err != nil {
-		return netip.Addr{} // a unix socket has none
+		return netip.Addr{} // a Unix socket has no IP address
 	}
-	return peel(trusted, peer.Addr().Unmap(), h["X-Forwarded-For"])
+	return lastUntrusted(trusted, peer.Addr().Unmap(), h["X-Forwarded-For"])
 }
 
-// Proxies are those in front of oncegate, as far as they are known.
+// Proxies describes the proxies in front of oncegate.
 type Proxies struct {
 	Trusted []netip.Prefix
-	// HTTPS: what the app's senders ask for is HTTPS, for all that is known.
+	// HTTPS is true if clients are assumed to use HTTPS when no proxy reports the scheme.
 	HTTPS bool
-	// Spoken: they speak the PROXY protocol, so that a peer may be a client itself.
-	Spoken bool
+	// ProxyProtocol is true if the proxies use the PROXY protocol. The peer address is then
+	// already the client's address.
+	ProxyProtocol bool
 }
 
-// AsSent returns what a request looked like to its sender, for an app that is told
-// in so many words (FastCGI): the address and port it came from, and whether it
-// came over HTTPS. A trusted proxy says both; where it says nothing of the scheme,
-// or nobody is said to be one, p.HTTPS does.
-func (p Proxies) AsSent(peerAddr string, h http.Header) (addr string, https bool) {
+// Origin returns the client's address as host:port, and whether the client used HTTPS.
+// FastCGI needs both. If the peer is a trusted proxy, the values come from its X-Forwarded-*
+// headers. The scheme defaults to p.HTTPS.
+func (p Proxies) Origin(peerAddr string, h http.Header) (addr string, https bool) {
 	https = p.HTTPS
 	if len(p.Trusted) == 0 {
 		return peerAddr, https
@@ -45,16 +45,16 @@ func (p Proxies) AsSent(peerAddr string, h http.Header) (addr string, https bool
 	}
 	at := peer.Addr().Unmap().WithZone("")
 	if !contain(p.Trusted, at) {
-		// The sender itself, and there is no TLS here; but what speaks the PROXY
-		// protocol may have ended it.
-		return peerAddr, https && p.Spoken
+		// The peer is the client. This listener has no TLS, so the client can only have used
+		// HTTPS through a load balancer that uses the PROXY protocol.
+		return peerAddr, https && p.ProxyProtocol
 	}
 	addr = peerAddr
-	if client := peel(p.Trusted, at, h["X-Forwarded-For"]); client != at {
-		addr = netip.AddrPortFrom(client, 0).String() // its port is not said
+	if client := lastUntrusted(p.Trusted, at, h["X-Forwarded-For"]); client != at {
+		addr = netip.AddrPortFrom(client, 0).String() // the client's port is unknown
 	}
-	if stated := h["X-Forwarded-Proto"]; len(stated) > 0 {
-		first, _, _ := strings.Cut(stated[0], ",") // as Symfony reads it
+	if values := h["X-Forwarded-Proto"]; len(values) > 0 {
+		first, _, _ := strings.Cut(values[0], ",") // Symfony also uses the first value
 		https = strings.EqualFold(strings.TrimSpace(first), "https")
 	}
 	return addr, https
@@ -64,10 +64,10 @@ func contain(prefixes []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// peel walks X-Forwarded-For from its end, as far as the addresses are those of
-// trusted proxies, and returns the first that is not. An entry that is no
-// address ends the walk: what stands before it is hearsay.
-func peel(trusted []netip.Prefix, peer netip.Addr, lines []string) netip.Addr {
+// lastUntrusted scans X-Forwarded-For from right to left and returns the first address that
+// is not a trusted proxy. It stops at an invalid entry, because nothing to the left of that
+// can be trusted.
+func lastUntrusted(trusted []netip.Prefix, peer netip.Addr, lines []string) netip.Addr {
 	if len(lines) == 0 || !contain(trusted, peer) {
 		return peer
 	}
@@ -77,7 +77,7 @@ func peel(trusted []netip.Prefix, peer netip.Addr, lines []string) netip.Addr {
 		hop := strings.TrimSpace(hops[i])
 		next, err := netip.ParseAddr(hop)
 		if err != nil {
-			withPort, err := netip.ParseAddrPort(hop) // as Azure's Application Gateway writes it
+			withPort, err := netip.ParseAddrPort(hop) // Azure Application Gateway adds the port
 			next = withPort.Addr()
 			if err != nil {
 				break
@@ -88,17 +88,16 @@ func peel(trusted []netip.Prefix, peer netip.Addr, lines []string) netip.Addr {
 	return addr
 }
 
-// Report makes the header lines of a request that goes to the app say who sent it, as
-// far as that is known: h is the app's own copy, host what it was asked for.
+// SetForwarded updates the forwarding headers in h, the headers of a request to the app.
+// host is the host that the client requested.
 //
-// What a trusted proxy says of its client stands, and it alone: oncegate is in that
-// proxy's place then, so that an app which trusts one hop finds the client as it did
-// before. Any other peer's address is appended to X-Forwarded-For. And where it is
-// known who the proxies are, the peer is the client, and what it says of another
-// one, of its scheme and of the host it asked is not handed on.
+// X-Forwarded-For from a trusted proxy is left unchanged, so an app that trusts one hop
+// still finds the client. Any other peer's address is appended to it. If trusted is not
+// empty, forwarding headers from untrusted peers are removed or corrected first.
 //
-// Over FastCGI there is no hop: PHP sees the peer in REMOTE_ADDR.
-func Report(h http.Header, trusted []netip.Prefix, peerAddr, host string, hop bool) {
+// Nothing is appended if hop is false. Use that for FastCGI, where PHP sees the peer in
+// REMOTE_ADDR.
+func SetForwarded(h http.Header, trusted []netip.Prefix, peerAddr, host string, hop bool) {
 	for name := range h {
 		if isLookalike(name) {
 			delete(h, name)
@@ -106,12 +105,12 @@ func Report(h http.Header, trusted []netip.Prefix, peerAddr, host string, hop bo
 	}
 	peer, err := netip.ParseAddrPort(peerAddr)
 	if err != nil {
-		return // a unix socket has none
+		return // a Unix socket has no IP address
 	}
 	addr := peer.Addr().Unmap().WithZone("")
 	known := contain(trusted, addr)
 	if !known && len(trusted) > 0 {
-		disbelieve(h, host, addr)
+		sanitize(h, host, addr)
 	}
 	before := h["X-Forwarded-For"]
 	if known && len(before) > 0 || !hop {
@@ -120,8 +119,8 @@ func Report(h http.Header, trusted []netip.Prefix, peerAddr, host string, hop bo
 	h["X-Forwarded-For"] = []string{strings.Join(append(before[:len(before):len(before)], addr.String()), ", ")}
 }
 
-// disbelieve takes out of h what only a proxy can know.
-func disbelieve(h http.Header, host string, peer netip.Addr) {
+// sanitize removes or corrects the headers that only a trusted proxy may set.
+func sanitize(h http.Header, host string, peer netip.Addr) {
 	for name := range h {
 		switch {
 		case phpvars.SameHeader(name, "X-Forwarded-Proto"):
@@ -130,24 +129,25 @@ func disbelieve(h http.Header, host string, peer netip.Addr) {
 			h[name] = []string{host}
 		case phpvars.SameHeader(name, "X-Real-IP"):
 			h[name] = []string{peer.String()}
-		case isHearsay(name):
+		case isForwardingHeader(name):
 			delete(h, name)
 		}
 	}
 }
 
-// isLookalike reports whether a name is one of a proxy's only to a server that folds names, as
-// X_Forwarded_For is. A proxy hands that on as its client sent it, so nobody is believed.
+// isLookalike reports whether name, such as X_Forwarded_For, becomes a forwarding header
+// after CGI normalization. Proxies pass such headers on from their clients unchecked, so
+// they are never trusted.
 func isLookalike(name string) bool {
-	odd := false
-	for i := 0; i < len(name) && !odd; i++ {
+	unusual := false
+	for i := 0; i < len(name) && !unusual; i++ {
 		c := name[i]
-		odd = !('a' <= c|0x20 && c|0x20 <= 'z' || c == '-' || '0' <= c && c <= '9')
+		unusual = !('a' <= c|0x20 && c|0x20 <= 'z' || c == '-' || '0' <= c && c <= '9')
 	}
-	return odd && (isHearsay(name) || phpvars.SameHeader(name, "X-Real-IP"))
+	return unusual && (isForwardingHeader(name) || phpvars.SameHeader(name, "X-Real-IP"))
 }
 
-func isHearsay(name string) bool {
+func isForwardingHeader(name string) bool {
 	const prefix = "X-Forwarded-"
 	if len(name) > len(prefix) && phpvars.SameHeader(name[:len(prefix)], prefix) {
 		return true

@@ -13,59 +13,60 @@ import (
 	"time"
 )
 
-// A Conn is a connection with a slot.
+// A Conn is a connection that occupies one of a Listener's slots.
 type Conn struct {
 	net.Conn
 	listener *Listener
 	once     sync.Once
 	unread   []byte // see Unread
 
-	// guarded by the Listener's mutex
-	phase   phase
-	since   time.Duration // on the clock of now
-	element *list.Element
-	evicted bool // for another
-	cut     bool // in the middle of its request or answer
+	// These fields are guarded by listener.mu.
+	phase       phase
+	since       time.Duration // when the phase began; see now
+	element     *list.Element
+	evicted     bool // closed to free its slot
+	interrupted bool // evicted during a request or response
 
-	// lines of the head that is being read, as far as it has come; noHead while
-	// none is. http.Server says that a connection is active when it has the head.
+	// lines counts the header lines read so far. It is notReadingHeader once the server has
+	// all the headers.
 	lines atomic.Int64
-	// between says that http.Server takes it for idle, early that a byte of the next
-	// head came before it was; deadlines are how many were set since.
-	between, early atomic.Bool
-	deadlines      atomic.Int64
-	in, out        stall
+	// betweenRequests is true while the server considers the connection idle. early is true
+	// if the next request's first byte arrived before that. deadlines counts the calls to
+	// SetReadDeadline since the connection became idle.
+	betweenRequests, early atomic.Bool
+	deadlines              atomic.Int64
+	in, out                stall
 
 	active, wrote, ended, closing atomic.Bool // see lingers
 }
 
-// A line of a head takes some 120 bytes beside its own, which may be four; Apache
-// takes a hundred lines. What stands after the head's end in what was read with
-// it is counted too, and does no harm: then nothing more is read for the head.
+// A four-byte header line costs about 120 bytes of memory, so the number of lines is
+// limited. The count may include body lines that arrive with the end of the headers. That is
+// harmless, because the limit is only checked before reading more headers.
 const (
-	headLines = 256
-	noHead    = math.MinInt64
+	maxHeaderLines   = 256
+	notReadingHeader = math.MinInt64
 )
 
-var errHeadLines = errors.New("the head has too many lines")
+var errHeaderLines = errors.New("request has too many header lines")
 
-// Read implements net.Conn, and bounds the lines of a head.
+// Read implements net.Conn. It fails if a request has too many header lines.
 func (c *Conn) Read(b []byte) (int, error) {
-	// A server reads one byte at a time where it wants nothing of the client and only
-	// watches whether it leaves.
+	// The server uses one-byte reads to detect disconnects. They do not count as waiting for
+	// the client.
 	return c.accountedRead(b, len(b) == 1)
 }
 
-func (c *Conn) accountedRead(b []byte, watches bool) (int, error) {
+func (c *Conn) accountedRead(b []byte, disconnectCheck bool) (int, error) {
 	before := c.lines.Load()
-	if before > headLines {
-		return 0, errHeadLines
+	if before > maxHeaderLines {
+		return 0, errHeaderLines
 	}
-	if !watches {
+	if !disconnectCheck {
 		c.in.open()
 	}
 	n, err := c.read(b)
-	if !watches {
+	if !disconnectCheck {
 		c.in.close(n)
 	}
 	if before >= 0 {
@@ -73,10 +74,10 @@ func (c *Conn) accountedRead(b []byte, watches bool) (int, error) {
 	}
 	switch {
 	case n == 0:
-	case watches:
+	case disconnectCheck:
 		c.early.Store(true)
 	case before >= 0:
-		c.beginHead(n)
+		c.beginHeader(n)
 	}
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		c.ended.Store(true)
@@ -84,7 +85,7 @@ func (c *Conn) accountedRead(b []byte, watches bool) (int, error) {
 	return n, err
 }
 
-// ReadBody is Read for who waits for a request's body, even for its last byte.
+// ReadBody is like Read, but even a one-byte read counts as waiting for the client.
 func (c *Conn) ReadBody(b []byte) (int, error) { return c.accountedRead(b, false) }
 
 func (c *Conn) read(b []byte) (int, error) {
@@ -99,30 +100,30 @@ func (c *Conn) read(b []byte) (int, error) {
 	return n, nil
 }
 
-// Unread puts a copy of b before what is still to be read, for a server that takes the
-// connection over. Nobody may be reading meanwhile.
+// Unread pushes a copy of b back, so that the next Read returns it. It must not be called
+// concurrently with Read.
 func (c *Conn) Unread(b []byte) { c.unread = slices.Concat(b, c.unread) }
 
-// beginHead notes that a head has begun on an idle connection. http.Server does
-// when it has four bytes, however long the rest of them takes.
-func (c *Conn) beginHead(n int) {
+// beginHeader starts the header timeout when the first n bytes of a request arrive on an
+// idle connection. http.Server would not start it until it has four bytes.
+func (c *Conn) beginHeader(n int) {
 	const enough = 4
-	if n < enough && c.between.Load() && c.listener.move(c, inHead) {
-		_ = c.Conn.SetReadDeadline(time.Now().Add(c.listener.HeadTimeout))
+	if n < enough && c.betweenRequests.Load() && c.listener.move(c, inHeader) {
+		_ = c.Conn.SetReadDeadline(time.Now().Add(c.listener.HeaderTimeout))
 	}
 }
 
-// SetReadDeadline implements net.Conn. Of an idle connection http.Server sets it
-// twice: when it has become idle, and when the next head has begun.
+// SetReadDeadline implements net.Conn. http.Server calls it twice between requests: when the
+// connection becomes idle, and when the next request begins.
 func (c *Conn) SetReadDeadline(t time.Time) error {
-	if c.between.Load() {
+	if c.betweenRequests.Load() {
 		switch c.deadlines.Add(1) {
 		case 1:
-			if limit := time.Now().Add(c.listener.HeadTimeout); c.early.Load() && limit.Before(t) {
+			if limit := time.Now().Add(c.listener.HeaderTimeout); c.early.Load() && limit.Before(t) {
 				t = limit
 			}
 		case 2:
-			c.listener.move(c, inHead)
+			c.listener.move(c, inHeader)
 		}
 	}
 	return c.Conn.SetReadDeadline(t)
@@ -137,7 +138,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Close implements net.Conn, and gives the slot back.
+// Close implements net.Conn. It frees the connection's slot.
 func (c *Conn) Close() error {
 	if !c.closing.Swap(true) && c.lingers() {
 		c.linger()
@@ -154,17 +155,17 @@ func (c *Conn) end() error {
 	return err
 }
 
-// evict closes a connection that was dismissed. What one has not taken of its answer is
-// thrown away: the kernel would keep it for minutes.
+// evict closes a connection that markEvicted has marked. It discards the unsent part of an
+// interrupted response, which the kernel would otherwise keep for minutes.
 func (c *Conn) evict() {
 	c.closing.Store(true)
-	if c.cut {
+	if c.interrupted {
 		_ = c.SetLinger(0)
 	}
 	_ = c.end()
 }
 
-// SetLinger is net.TCPConn's: proxy resets a connection with it.
+// SetLinger calls [net.TCPConn.SetLinger], so that a handler can reset the connection.
 func (c *Conn) SetLinger(sec int) error {
 	if tcp, ok := c.Conn.(interface{ SetLinger(sec int) error }); ok {
 		return tcp.SetLinger(sec)
@@ -172,15 +173,15 @@ func (c *Conn) SetLinger(sec int) error {
 	return net.ErrClosed
 }
 
-// A stall says how long a client has been waited for in one direction, less what it
-// has had to do there at a decent pace.
+// A stall measures how long reads or writes have waited for the client, minus the time that
+// the transferred bytes would take at minRate.
 type stall struct {
-	since, pending atomic.Int64 // nanoseconds; since is 0 while nothing is waited for
+	since, pending atomic.Int64 // nanoseconds; since is 0 when not waiting
 }
 
 var clock = time.Now()
 
-// now is a clock whose zero is before everything.
+// now returns a monotonic time that is always positive.
 func now() time.Duration { return time.Since(clock) + 1 }
 
 func (t *stall) open() { t.since.Store(int64(now())) }

@@ -6,37 +6,35 @@ import (
 	"time"
 )
 
-// A stranger may take every slot with what costs him nothing: heads, bodies and
-// readers of answers that come to no end. So whoever needs a slot gets that of a
-// connection that waits for its client, and of those that of the one which has waited
-// longest: an honest client is quick to do its part.
+// An attacker can cheaply fill every slot by sending or reading very slowly. A new
+// connection therefore evicts one that has been waiting for its client, starting with the
+// longest wait. Legitimate clients rarely keep the server waiting.
 const (
-	// longWait is how long one that was refused may be read on before it goes first.
+	// Connections that have waited for longWait are evicted before those that have only
+	// exceeded the grace period.
 	longWait = time.Second
-	// minRate is how many bytes a second a client has to move so that its body or its
-	// answer counts as under way.
+	// minRate is the rate in bytes per second below which a transfer counts as stalled.
 	minRate = 1 << 10
-	// looks is how many of those that work are looked at for one slot; the others'
-	// turn comes with the next.
-	looks = 64
+	// scanLimit is the number of active connections examined for one eviction. The next
+	// eviction continues with the others.
+	scanLimit = 64
 )
 
-// victim returns who is to make room: one that was refused and is only read on, or
-// whose request or answer its client keeps waiting, for long or at least for a while;
-// and one that is idle only where there is none, since a request may just be coming
-// there. None of them is in the app. To be called with the mutex.
+// victim returns the connection to evict, or nil. It prefers lingering and stalled
+// connections to idle ones, because a request may be on its way over an idle connection. It
+// never picks one that is only waiting for the app. The caller must hold l.mu.
 func (l *Listener) victim(at time.Duration) *Conn {
-	lingered, still := l.first(lingering), l.first(idle)
-	waited := longest(at, l.first(inHead), l.slowest(at))
+	lingered, oldestIdle := l.first(lingering), l.first(idle)
+	waited := longest(at, l.first(inHeader), l.slowest(at))
 	for _, limit := range []time.Duration{longWait, l.Grace} {
 		for _, c := range []*Conn{lingered, waited} {
-			if c != nil && c.kept(at) >= limit {
+			if c != nil && c.waitTime(at) >= limit {
 				return c
 			}
 		}
 	}
-	if still != nil && still.kept(at) >= l.Grace {
-		return still
+	if oldestIdle != nil && oldestIdle.waitTime(at) >= l.Grace {
+		return oldestIdle
 	}
 	return nil
 }
@@ -51,15 +49,15 @@ func (l *Listener) first(p phase) *Conn {
 	return c
 }
 
-// EvictStalled closes one of those whose requests have begun and whose clients keep them
-// waiting, and reports whether there was one.
+// EvictStalled closes one connection whose client has stalled during a request or response.
+// It reports whether it found one.
 func (l *Listener) EvictStalled() bool {
 	l.mu.Lock()
 	at := now()
 	c := l.slowest(at)
-	found := c != nil && c.kept(at) >= l.Grace
+	found := c != nil && c.waitTime(at) >= l.Grace
 	if found {
-		l.dismiss(c)
+		l.markEvicted(c)
 	}
 	l.mu.Unlock()
 	if found {
@@ -68,20 +66,21 @@ func (l *Listener) EvictStalled() bool {
 	return found
 }
 
-// longest returns which of the connections has been waited for longest, if there is any.
+// longest returns the connection that has waited longest for its client. It ignores nil
+// arguments.
 func longest(at time.Duration, conns ...*Conn) *Conn {
 	conns = slices.DeleteFunc(conns, func(c *Conn) bool { return c == nil })
 	if len(conns) == 0 {
 		return nil
 	}
-	return slices.MaxFunc(conns, func(a, b *Conn) int { return cmp.Compare(a.kept(at), b.kept(at)) })
+	return slices.MaxFunc(conns, func(a, b *Conn) int { return cmp.Compare(a.waitTime(at), b.waitTime(at)) })
 }
 
-// slowest returns, of some that work, the one which keeps waiting longest, if any
-// does.
+// slowest examines up to scanLimit active connections and returns the most stalled one, or
+// nil.
 func (l *Listener) slowest(at time.Duration) (worst *Conn) {
 	q := &l.queues[working]
-	for range min(looks, q.Len()) {
+	for range min(scanLimit, q.Len()) {
 		c := l.first(working)
 		q.MoveToBack(c.element)
 		if c.in.waits() || c.out.waits() {
@@ -91,8 +90,8 @@ func (l *Listener) slowest(at time.Duration) (worst *Conn) {
 	return worst
 }
 
-// kept is how long a connection's client has been waited for.
-func (c *Conn) kept(at time.Duration) time.Duration {
+// waitTime returns how long the connection has been waiting for its client.
+func (c *Conn) waitTime(at time.Duration) time.Duration {
 	if c.phase == working {
 		return max(c.in.outstanding(at), c.out.outstanding(at))
 	}

@@ -66,14 +66,14 @@ func TestAtWork(t *testing.T) {
 	testenv.Eventually(t, "all are at work", func() bool { return y.working.Load() >= rigSlots })
 	late := testenv.Dial(t, y.Addr().String())
 	late.Get("/")
-	for range 2 * looks { // as often as somebody may look for a slot
-		y.makeRoom()
+	for range 2 * scanLimit { // as often as somebody may look for a slot
+		y.freeSlot()
 	}
 	close(y.let)
 	for _, v := range busy {
-		v.Answer(t)
+		v.ReadResponse(t)
 	}
-	late.Answer(t)
+	late.ReadResponse(t)
 }
 
 // TestEvictStalled: who keeps his request waiting is closed, and nobody else.
@@ -85,7 +85,7 @@ func TestEvictStalled(t *testing.T) {
 	_, _ = io.WriteString(new, "P")
 	_, _ = io.WriteString(slow, "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\nb")
 	testenv.Eventually(t, "one is evicted", y.EvictStalled)
-	if _, err := slow.Answers.ReadByte(); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+	if _, err := slow.Reader.ReadByte(); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("S09 who keeps his body waiting was not closed: %v", err)
 	}
 	y.mu.Lock()
@@ -94,9 +94,9 @@ func TestEvictStalled(t *testing.T) {
 	}
 	y.mu.Unlock()
 	close(y.let)
-	busy.Answer(t)
+	busy.ReadResponse(t)
 	_, _ = io.WriteString(new, "OST / HTTP/1.1\r\nHost: h\r\n\r\n")
-	new.Answer(t)
+	new.ReadResponse(t)
 }
 
 // waits is a connection that has kept its reader waiting.
@@ -113,23 +113,23 @@ func TestVictim(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		// since when they are so
-		lingered, head, still time.Duration
-		slow                  *Conn
-		want                  phase
+		lingered, header, oldestIdle time.Duration
+		slow                         *Conn
+		want                         phase
 	}{
 		{"who was refused, though others are older", at - s, at - 9*s, at - 99*s, waits(at-9*s, 0), lingering},
-		{"the slower one of head and body: head", at - s/2, at - 9*s, at - 99*s, waits(at-8*s, 0), inHead},
+		{"the slower one of head and body: head", at - s/2, at - 9*s, at - 99*s, waits(at-8*s, 0), inHeader},
 		{"the slower one of head and body: body", at - s/2, at - 8*s, at - 99*s, waits(at-9*s, 0), working},
 		{"a body that comes, but byte by byte", at - s/2, at - 8*s, at - 99*s, waits(at-1, 9*s), working},
 		{"who was refused, while none is slow", at - s/9, at - s/2, at - 99*s, waits(at-s/2, 0), lingering},
-		{"one that keeps waiting a little, rather than one that is idle", at, at - s/9, at - 99*s, waits(at-s/9, 0), inHead},
+		{"one that keeps waiting a little, rather than one that is idle", at, at - s/9, at - 99*s, waits(at-s/9, 0), inHeader},
 		{"one that is idle, while none keeps waiting", at - s/11, at - s/12, at - s/9, waits(at-s/13, 0), idle},
 		{"nobody where all are quicker", at - s/11, at - s/12, at - s/13, waits(at-s/14, 0), phases},
 		{"not one that is worked on", at - s/11, at - s/12, at - s/2, &Conn{}, idle},
 	} {
 		t.Run("S09 "+c.name, func(t *testing.T) {
 			l := New(nil, Options{Max: 0, Linger: true})
-			for to, g := range []*Conn{inHead: {since: c.head}, idle: {since: c.still}, working: c.slow, lingering: {since: c.lingered}} {
+			for to, g := range []*Conn{inHeader: {since: c.header}, idle: {since: c.oldestIdle}, working: c.slow, lingering: {since: c.lingered}} {
 				g.phase = phase(to)
 				g.element = l.queues[to].PushBack(g)
 			}
@@ -148,7 +148,7 @@ func TestVictimAmongThoseAtWork(t *testing.T) {
 	const s, at = time.Second, 100 * time.Second
 	t.Run("S09 nobody of those that work", func(t *testing.T) {
 		l := New(nil, Options{Max: 0, Linger: true})
-		for range 2 * looks {
+		for range 2 * scanLimit {
 			g := &Conn{phase: working}
 			g.element = l.queues[working].PushBack(g)
 		}
@@ -158,7 +158,7 @@ func TestVictimAmongThoseAtWork(t *testing.T) {
 	})
 	t.Run("S09 the slow ones behind many that work", func(t *testing.T) {
 		l := New(nil, Options{Max: 0, Linger: true})
-		for range 3 * looks {
+		for range 3 * scanLimit {
 			g := &Conn{phase: working}
 			g.element = l.queues[working].PushBack(g)
 		}

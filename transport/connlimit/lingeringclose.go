@@ -5,22 +5,19 @@ import (
 	"time"
 )
 
-// lingerTime is how long what still comes of a request is read after its answer.
+// lingerTime limits how long the rest of a request is read after the response.
 const lingerTime = 10 * time.Second
 
-// lingers reports whether a connection that http.Server ends is to be read on
-// first. Some requests http.Server answers itself: a head that is malformed or too
-// large, a coding or an expectation that it doesn't know. It closes the connection
-// right after that, which resets it under a sender that is still writing: that one
-// sees no answer, and a proxy takes it for a server that broke down, and may try
-// another.
+// lingers reports whether Close must first read the rest of the request. http.Server rejects
+// some requests itself, such as those with malformed headers, and then closes the
+// connection. A client that is still writing would get a reset instead of the response, and
+// a proxy might retry the request on another server.
 func (c *Conn) lingers() bool {
-	return c.listener.Linger && c.active.Load() && c.wrote.Load() && !c.ended.Load() && !c.listener.hurried.Load()
+	return c.listener.Linger && c.active.Load() && c.wrote.Load() && !c.ended.Load() && !c.listener.noLinger.Load()
 }
 
-// linger says that nothing more comes, and throws away what the other side still
-// writes, until it ends too or its time is over. Who needs the slot closes it
-// meanwhile, and so does a second Close.
+// linger closes the write side and discards input until the client disconnects or lingerTime
+// passes. An eviction or a second Close interrupts it.
 func (c *Conn) linger() {
 	tcp, ok := c.Conn.(interface{ CloseWrite() error })
 	if !ok || !c.listener.move(c, lingering) {
@@ -29,9 +26,9 @@ func (c *Conn) linger() {
 	if tcp.CloseWrite() != nil || c.Conn.SetReadDeadline(time.Now().Add(lingerTime)) != nil {
 		return
 	}
-	// However it ends, the connection ends after it.
+	// Errors do not matter, because the connection is closed next.
 	_, _ = io.Copy(io.Discard, c.Conn)
 }
 
-// StopLingering lets connections end without being read on.
-func (l *Listener) StopLingering() { l.hurried.Store(true) }
+// StopLingering makes later calls to Conn.Close close the connection immediately.
+func (l *Listener) StopLingering() { l.noLinger.Store(true) }

@@ -1,6 +1,6 @@
-// Package connlimit bounds the connections of an HTTP/1 listener in a way that strangers
-// can't turn against honest clients: where all slots are taken, a connection that keeps
-// the server waiting is closed for the one that comes.
+// Package connlimit limits the number of connections on an HTTP/1 listener. At the limit, it
+// closes a stalled connection to admit a new one, so that slow attackers cannot lock out
+// legitimate clients.
 package connlimit
 
 import (
@@ -13,71 +13,68 @@ import (
 	"time"
 )
 
-// Options are a Listener's bounds.
+// Options configures a Listener.
 type Options struct {
-	// Max is how many connections there are at a time.
+	// Max is the maximum number of open connections.
 	Max int
-	// Grace is how long any client is waited for before it may be closed for another:
-	// what has come of a request may not have been read yet, where the machine is busy.
-	// Zero: 100 ms.
+	// Grace is how long a connection may wait for its client before it can be evicted. On a
+	// busy machine, data may have arrived without being read yet. The default is 100 ms.
 	Grace time.Duration
-	// HeadTimeout is the server's ReadHeaderTimeout, which is made to count from a head's
-	// first byte. Zero: 10 s.
-	HeadTimeout time.Duration
-	// Linger has a connection that ends in the middle of a request read on, so that its
-	// client sees the answer.
+	// HeaderTimeout must equal the server's ReadHeaderTimeout. The Listener applies it from
+	// the first byte of a request. The default is 10 s.
+	HeaderTimeout time.Duration
+	// Linger makes Conn.Close read the rest of an unfinished request, so that the client
+	// receives the response.
 	Linger bool
 }
 
-// A Listener is one whose connections are so many at most. Where all slots
-// are taken, one that waits for its client is closed (victim says which); while none
-// does, and the app is at work for all of them, a new one waits for a slot. It
-// learns from http.Server's ConnState how each stands. It is safe for concurrent use.
+// A Listener limits the number of open connections. At the limit, it evicts a connection
+// that is waiting for its client. If all connections are waiting for the app, Accept blocks.
+// A Listener is safe for concurrent use.
 type Listener struct {
 	net.Listener
 	Options
-	slots chan struct{} // holds as many as there are connections
+	slots chan struct{} // one element per open connection
 
 	closeOnce sync.Once
 	closed    chan struct{}
 
-	mu      sync.Mutex        // guards what follows
-	queues  [phases]list.List // in the order of coming; those that work are looked at in turn
-	waiting bool              // for a slot
+	mu      sync.Mutex        // guards the fields below
+	queues  [phases]list.List // oldest first, except that slowest rotates the working queue
+	waiting bool              // Accept is waiting for a slot
 
-	// hurried says that no connection is read any more when it is to end.
-	hurried atomic.Bool
+	// noLinger is set by StopLingering.
+	noLinger atomic.Bool
 }
 
-// A phase is what a connection is at.
+// A phase is the state of a connection.
 type phase int
 
 const (
-	inHead    phase = iota // of a request, of which at most a part has come
+	inHeader  phase = iota // waiting for request headers
 	idle                   // between two requests
-	working                // on a request whose head has come
-	lingering              // only read on, after a refusal
+	working                // handling a request
+	lingering              // discarding input before closing
 	phases
-	untracked // in no queue: handed on, or to be closed
+	untracked // hijacked or closing; not in any queue
 )
 
-// New bounds the connections of l, which it takes over. The server that serves them must
-// call ConnState.
+// New returns a Listener that wraps and owns l. The server must report state changes to
+// [Listener.ConnState].
 func New(l net.Listener, o Options) *Listener {
-	o.Grace, o.HeadTimeout = cmp.Or(o.Grace, 100*time.Millisecond), cmp.Or(o.HeadTimeout, 10*time.Second)
+	o.Grace, o.HeaderTimeout = cmp.Or(o.Grace, 100*time.Millisecond), cmp.Or(o.HeaderTimeout, 10*time.Second)
 	return &Listener{Listener: l, Options: o, slots: make(chan struct{}, o.Max), closed: make(chan struct{})}
 }
 
-// Serve has a server serve at most so many connections of l. It sets the server's
-// ConnState, and returns what http.Server.Serve does.
+// Serve sets server.ConnState and calls server.Serve with a Listener that wraps l.
 func Serve(server *http.Server, l net.Listener, o Options) error {
-	o.HeadTimeout = server.ReadHeaderTimeout
+	o.HeaderTimeout = server.ReadHeaderTimeout
 	limited := New(l, o)
 	server.ConnState = limited.ConnState
 	return server.Serve(limited)
 }
 
-// Accept implements net.Listener. What it returns is a *Conn.
+// Accept implements net.Listener. It returns a *Conn.
 func (l *Listener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
@@ -89,8 +86,8 @@ func (l *Listener) Accept() (net.Conn, error) {
 	default:
 	}
 	for {
-		l.makeRoom()
-		again := time.NewTimer(l.Grace / 5) // some may have begun to wait for their clients by then
+		l.freeSlot()
+		again := time.NewTimer(l.Grace / 5) // a connection may have stalled by then
 		select {
 		case l.slots <- struct{}{}:
 			again.Stop()
@@ -104,22 +101,22 @@ func (l *Listener) Accept() (net.Conn, error) {
 	}
 }
 
-// track makes a Conn of a connection that has a slot.
+// track wraps a connection for which Accept has acquired a slot.
 func (l *Listener) track(conn net.Conn) *Conn {
 	c := &Conn{Conn: conn, listener: l, phase: untracked}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.waiting = false
-	l.enqueue(c, inHead)
+	l.enqueue(c, inHeader)
 	return c
 }
 
-// makeRoom closes a connection, or else the next that becomes idle.
-func (l *Listener) makeRoom() {
+// freeSlot evicts a connection. If none qualifies, the next one to become idle is evicted.
+func (l *Listener) freeSlot() {
 	l.mu.Lock()
 	c := l.victim(now())
 	if c != nil {
-		l.dismiss(c)
+		l.markEvicted(c)
 	}
 	l.waiting = c == nil
 	l.mu.Unlock()
@@ -128,7 +125,7 @@ func (l *Listener) makeRoom() {
 	}
 }
 
-// Close implements net.Listener. The server closes it too, when Accept ends.
+// Close implements net.Listener. It may be called more than once.
 func (l *Listener) Close() (err error) {
 	l.closeOnce.Do(func() {
 		close(l.closed)
@@ -137,36 +134,36 @@ func (l *Listener) Close() (err error) {
 	return err
 }
 
-// ConnState is http.Server's ConnState.
+// ConnState is the hook for [http.Server.ConnState].
 func (l *Listener) ConnState(conn net.Conn, state http.ConnState) {
 	c, ok := conn.(*Conn)
 	if !ok {
 		return
 	}
 	c.active.Store(state == http.StateActive)
-	c.between.Store(state == http.StateIdle)
+	c.betweenRequests.Store(state == http.StateIdle)
 	var to phase
 	switch state {
 	case http.StateNew:
 		c.lines.Store(0)
 		c.wrote.Store(false)
-		to = inHead
+		to = inHeader
 	case http.StateIdle:
 		c.lines.Store(0)
 		c.wrote.Store(false)
 		c.deadlines.Store(0)
 		to = idle
 		if c.early.Load() {
-			to = inHead
+			to = inHeader
 		}
 	case http.StateActive:
-		c.lines.Store(noHead)
+		c.lines.Store(notReadingHeader)
 		c.early.Store(false)
 		c.in.reset()
 		c.out.reset()
 		to = working
 	default:
-		c.lines.Store(noHead)
+		c.lines.Store(notReadingHeader)
 		to = untracked
 	}
 	if !l.move(c, to) {
@@ -174,8 +171,8 @@ func (l *Listener) ConnState(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// move notes how a connection stands now, and reports whether it may: one that becomes
-// idle may not while somebody waits for a slot.
+// move changes a connection's phase. If the connection would become idle or linger while
+// Accept is waiting for a slot, move returns false and the caller must close it.
 func (l *Listener) move(c *Conn, to phase) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -184,21 +181,21 @@ func (l *Listener) move(c *Conn, to phase) bool {
 	}
 	if l.waiting && (to == idle || to == lingering) {
 		l.waiting = false
-		l.dismiss(c)
-		c.cut = false // its answer is whole, and may still be on its way
+		l.markEvicted(c)
+		c.interrupted = false // let the kernel finish sending the complete response
 		return false
 	}
 	l.enqueue(c, to)
 	return true
 }
 
-// dismiss takes a connection's slot from it, which whoever calls this is to evict.
-func (l *Listener) dismiss(c *Conn) {
-	c.evicted, c.cut = true, c.phase == working
+// markEvicted stops tracking c. The caller must hold l.mu, and must close c after unlocking.
+func (l *Listener) markEvicted(c *Conn) {
+	c.evicted, c.interrupted = true, c.phase == working
 	l.enqueue(c, untracked)
 }
 
-// enqueue puts a connection into another queue.
+// enqueue moves c to the queue of another phase.
 func (l *Listener) enqueue(c *Conn, to phase) {
 	if c.phase < phases {
 		l.queues[c.phase].Remove(c.element)

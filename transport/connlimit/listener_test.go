@@ -77,7 +77,7 @@ func TestListener(t *testing.T) {
 		for range 5 {
 			v := testenv.Dial(t, l.Addr().String())
 			v.Get("/")
-			v.Answer(t)
+			v.ReadResponse(t)
 			l.wantIdle(t, v)
 			all = append(all, v)
 		}
@@ -86,7 +86,7 @@ func TestListener(t *testing.T) {
 		}
 		for _, v := range all[3:] {
 			v.Get("/")
-			v.Answer(t)
+			v.ReadResponse(t)
 		}
 	})
 	t.Run("who works is left alone, and who comes waits", testWhoComesWaits)
@@ -102,10 +102,10 @@ func TestListener(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Error(err)
 		}
-		_, _ = late.Answers.Peek(1) // closed or reset, but over
+		_, _ = late.Reader.Peek(1) // closed or reset, but over
 		close(let)
 		for _, v := range busy {
-			v.Answer(t)
+			v.ReadResponse(t)
 		}
 	})
 }
@@ -122,36 +122,36 @@ func testWhoComesWaits(t *testing.T) {
 	if err := late.SetReadDeadline(time.Now().Add(100 * time.Millisecond)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := late.Answers.Peek(1); err == nil {
+	if _, err := late.Reader.Peek(1); err == nil {
 		t.Error("a third connection was served beside two")
 	}
 	if err := late.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	late.Answers.Reset(late)
+	late.Reader.Reset(late)
 	close(let)
 	for _, v := range busy {
-		v.Answer(t)
+		v.ReadResponse(t)
 	}
-	late.Answer(t)
+	late.ReadResponse(t)
 }
 
-// TestHeadLines: what a head may take of the memory is not only its bytes.
-func TestHeadLines(t *testing.T) {
+// TestHeaderLines: what a head may take of the memory is not only its bytes.
+func TestHeaderLines(t *testing.T) {
 	l, _ := serveTwo(t)
-	head := func(lines int) string {
+	header := func(lines int) string {
 		return "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 20000\r\n" + strings.Repeat("X:\r\n", lines-3) + "\r\n"
 	}
 	body := strings.Repeat("\n", 20000)
 	many := testenv.Dial(t, l.Addr().String())
 	for range 3 {
-		_, _ = io.WriteString(many, head(headLines)+body)
-		many.Answer(t)
+		_, _ = io.WriteString(many, header(maxHeaderLines)+body)
+		many.ReadResponse(t)
 	}
 	for name, v := range map[string]*testenv.Client{"a second head": many, "a first head": testenv.Dial(t, l.Addr().String())} {
 		// That there are too many is seen when more is to be read.
-		_, _ = io.WriteString(v, head(headLines+4<<10))
-		r, err := http.ReadResponse(v.Answers, nil)
+		_, _ = io.WriteString(v, header(maxHeaderLines+4<<10))
+		r, err := http.ReadResponse(v.Reader, nil)
 		if errors.Is(err, os.ErrDeadlineExceeded) || err == nil && r.StatusCode != 400 {
 			t.Errorf("%s of too many lines was taken: %v", name, err)
 		}
@@ -176,7 +176,7 @@ func TestMakingRoomKeepsTheAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	written, _ := c.Write(make([]byte, 16<<20)) // as much as the kernel takes
-	l.makeRoom()
+	l.freeSlot()
 	l.ConnState(c, http.StateIdle)
 	if read, err := io.Copy(io.Discard, client); read != int64(written) || err != nil {
 		t.Errorf("%d of %d bytes came: %v", read, written, err)

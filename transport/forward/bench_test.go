@@ -95,10 +95,10 @@ func BenchmarkFastCGI(b *testing.B) {
 	}
 	defer app.Close()
 	for b.Loop() {
-		answer, err := app.Forward(b.Context(), post("{}"))
+		response, err := app.Forward(b.Context(), post("{}"))
 		if err != nil {
 			b.Fatal(err)
 		}
-		io.Copy(io.Discard, answer.Body)
+		io.Copy(io.Discard, response.Body)
 	}
 }

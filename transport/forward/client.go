@@ -12,17 +12,16 @@ import (
 
 // A client sends requests to one upstream.
 type client struct {
-	protocol protocol
-	dialer   dialer
-	host     string // what is asked for where the sender named no host
-	pool     *pool
-	maxHead  int
-	// spool, if positive, is how much of a body is kept in memory, where each is read
-	// whole before the app is asked: the protocol must say its length, the app takes
-	// half of one for a whole one, and a worker waits for one that comes slowly.
+	protocol  protocol
+	dialer    dialer
+	host      string // Host header for requests that have none
+	pool      *pool
+	maxHeader int
+	// If spool is positive, each request body is read completely before it is sent, and up
+	// to spool bytes of it are kept in memory. See Options.MaxSpool.
 	spool   int64
-	room    Room  // nil: no bound for all of them together
-	disk    *Disk // nil: there is none
+	budget  MemoryBudget // may be nil
+	disk    *Disk        // may be nil
 	uploads sync.WaitGroup
 }
 
@@ -34,7 +33,7 @@ func (cl *client) Close() error {
 }
 
 // Forward implements Forwarder.
-func (cl *client) Forward(ctx context.Context, r *Request) (*Answer, error) {
+func (cl *client) Forward(ctx context.Context, r *Request) (*Response, error) {
 	x, resp, err := cl.start(ctx, cl.outgoing(r))
 	if err != nil {
 		return nil, err
@@ -44,24 +43,24 @@ func (cl *client) Forward(ctx context.Context, r *Request) (*Answer, error) {
 		x.finish()
 	}
 	StripHop(resp.Header)
-	return &Answer{Status: resp.StatusCode, Header: resp.Header, Length: resp.ContentLength, Body: x}, nil
+	return &Response{Status: resp.StatusCode, Header: resp.Header, Length: resp.ContentLength, Body: x}, nil
 }
 
 // Stream implements Streamer.
 func (cl *client) Stream(ctx context.Context, r *StreamRequest) (*http.Response, error) {
 	o := cl.outgoing(&r.Request)
-	o.through, o.interim = true, r.Interim
+	o.passThrough, o.interim = true, r.Interim
 	if r.Upload != nil {
-		o.takeUpload(r)
+		o.setUpload(r)
 	}
 	if cl.spool > 0 && o.stream != nil {
-		defer cl.giveBack(o)
-		if err := cl.readAhead(o); err != nil {
+		defer cl.release(o)
+		if err := cl.bufferBody(o); err != nil {
 			return nil, invalid(err)
 		}
 	}
 	x, resp, err := cl.start(ctx, o)
-	if o.stream != nil { // it was never begun
+	if o.stream != nil { // the upload never started
 		o.stream.body.Close()
 	}
 	if err != nil {
@@ -79,7 +78,8 @@ func (cl *client) Stream(ctx context.Context, r *StreamRequest) (*http.Response,
 	return resp, nil
 }
 
-// Readable reports whether an answer that Stream returned can be read without waiting.
+// Readable reports whether the body of a response from Stream has buffered data or has
+// ended.
 func Readable(resp *http.Response) bool {
 	x, ok := resp.Body.(*exchange)
 	return ok && (x.err != nil || x.in.Buffered() > 0)
@@ -88,25 +88,24 @@ func Readable(resp *http.Response) bool {
 func (cl *client) outgoing(r *Request) *outgoingRequest {
 	return &outgoingRequest{
 		method: r.Method, target: r.Target, host: cmp.Or(r.Host, cl.host), header: r.Header, remote: r.Remote, https: r.HTTPS,
-		whole: r.Body, length: int64(len(r.Body)), before: r.BeforeFirstByte,
+		buffered: r.Body, length: int64(len(r.Body)), before: r.BeforeFirstByte,
 	}
 }
 
-// takeUpload prepares the streaming of a body, trailers and all.
-func (o *outgoingRequest) takeUpload(r *StreamRequest) {
+// setUpload prepares o to stream the body and trailers of r.
+func (o *outgoingRequest) setUpload(r *StreamRequest) {
 	u := newUpload(io.NopCloser(r.Upload), r.Length)
 	if r.Length < 0 && r.Trailer != nil {
-		u.announce(r.Trailer())
+		u.declareTrailers(r.Trailer())
 		u.trailer = r.Trailer
 	}
 	if strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
-		u.gate = make(chan struct{}, 1)
+		u.proceed = make(chan struct{}, 1)
 	}
 	o.stream, o.length = u, r.Length
 }
 
-// memory is a body in memory as an upload wants it.
-func memory(b []byte) io.ReadCloser { return io.NopCloser(bytes.NewReader(b)) }
+func memoryBody(b []byte) io.ReadCloser { return io.NopCloser(bytes.NewReader(b)) }
 
-// heads holds the buffers in which requests are put together.
-var heads = sync.Pool{New: func() any { b := make([]byte, 0, 4<<10); return &b }}
+// requestBuffers is a pool of buffers for encoding requests.
+var requestBuffers = sync.Pool{New: func() any { b := make([]byte, 0, 4<<10); return &b }}

@@ -12,15 +12,15 @@ import (
 	"time"
 )
 
-// A wire is the socket under a connection. It knows whether anything was
-// written since the exchange began, which is what Error.Sent rests on; under
-// TLS, a library above it could not say.
-type wire struct {
+// A trackedSocket records whether any byte has been written during the current exchange.
+// Error.Sent relies on this. It sits below TLS, which does not report partial writes
+// reliably.
+type trackedSocket struct {
 	net.Conn
 	sent atomic.Bool
 }
 
-func (w *wire) Write(p []byte) (int, error) {
+func (w *trackedSocket) Write(p []byte) (int, error) {
 	n, err := w.Conn.Write(p)
 	if n > 0 {
 		w.sent.Store(true)
@@ -30,17 +30,17 @@ func (w *wire) Write(p []byte) (int, error) {
 
 // A conn is one connection to the app. One exchange owns it at a time.
 type conn struct {
-	wire   *wire
-	stream net.Conn        // the wire, or TLS over it
-	raw    syscall.RawConn // for looking at a kept connection; nil: it can't be looked at
+	socket *trackedSocket
+	stream net.Conn        // the socket, or a TLS connection over it
+	raw    syscall.RawConn // used to peek at an idle connection; nil if unsupported
 	in     *bufio.Reader
-	limit  int // what may still be read, in bytes; negative: no limit
+	limit  int // remaining header bytes allowed; negative means no limit
 	reused bool
-	idle   time.Time // since when it is unused
+	idle   time.Time // when the connection was returned to the pool
 }
 
-func newConn(socket, stream net.Conn, w *wire) *conn {
-	c := &conn{wire: w, stream: stream, limit: -1}
+func newConn(socket, stream net.Conn, w *trackedSocket) *conn {
+	c := &conn{socket: w, stream: stream, limit: -1}
 	if s, ok := socket.(syscall.Conn); ok {
 		if raw, err := s.SyscallConn(); err == nil {
 			c.raw = raw
@@ -50,14 +50,13 @@ func newConn(socket, stream net.Conn, w *wire) *conn {
 	return c
 }
 
-// Read reads from the app, within the limit that holds for the head of an
-// answer.
+// Read reads from the app and enforces the size limit for response headers.
 func (c *conn) Read(p []byte) (int, error) {
 	if c.limit < 0 {
 		return c.stream.Read(p)
 	}
 	if c.limit == 0 {
-		return 0, errHeadTooLarge
+		return 0, errHeaderTooLarge
 	}
 	if len(p) > c.limit {
 		p = p[:c.limit]
@@ -67,15 +66,15 @@ func (c *conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// quiet reports whether a kept connection is open and silent. A close by the app, or bytes that
-// nobody asked for (half an answer to somebody else, say), make it unusable.
-func (c *conn) quiet() bool {
-	return c.raw != nil && c.in.Buffered() == 0 && openAndEmpty(c.raw) && !c.readAhead()
+// reusable reports whether an idle connection is still open and has no unread data. Such
+// data could be the remainder of the response to another request.
+func (c *conn) reusable() bool {
+	return c.raw != nil && c.in.Buffered() == 0 && openAndEmpty(c.raw) && !c.tlsHasBuffered()
 }
 
-// readAhead reports whether TLS holds bytes that it has taken from the socket. A read that is
-// over before it begins finds just those, and does the stream no harm.
-func (c *conn) readAhead() bool {
+// tlsHasBuffered reports whether the TLS layer has buffered unread data. A read with an
+// expired deadline returns only such data and leaves the connection usable.
+func (c *conn) tlsHasBuffered() bool {
 	stream, ok := c.stream.(*tls.Conn)
 	if !ok {
 		return false
@@ -87,17 +86,17 @@ func (c *conn) readAhead() bool {
 	return !errors.Is(err, os.ErrDeadlineExceeded) || stream.SetReadDeadline(time.Time{}) != nil
 }
 
-// cut closes the socket under the stream: at once, without TLS's goodbye, and
-// from any goroutine. Whoever reads or writes gets an error.
-func (c *conn) cut() { c.wire.Conn.Close() }
+// abort closes the socket without a TLS shutdown, which makes pending reads and writes fail.
+// It may be called from any goroutine.
+func (c *conn) abort() { c.socket.Conn.Close() }
 
 // A dialer makes connections to one upstream.
 type dialer struct {
 	network, address string
 	timeout          time.Duration
-	buffer           int           // of a socket; 0: the kernel's own choice
-	tls              *tls.Config   // nil: none
-	looking          chan struct{} // holds who looks for a place in a full queue; room for one
+	buffer           int           // socket buffer size in bytes; 0 uses the kernel's default
+	tls              *tls.Config   // nil disables TLS
+	retrySlot        chan struct{} // semaphore that lets one goroutine at a time retry; see connect
 }
 
 func (d *dialer) dial(ctx context.Context) (*conn, error) {
@@ -108,13 +107,13 @@ func (d *dialer) dial(ctx context.Context) (*conn, error) {
 		return nil, err
 	}
 	if tcp, ok := socket.(*net.TCPConn); ok && d.buffer > 0 {
-		// What is in flight must still fit: see inline.
-		if err := errors.Join(tcp.SetReadBuffer(d.buffer), tcp.SetWriteBuffer(max(d.buffer, inline))); err != nil {
+		// The write buffer must hold at least maxInline bytes.
+		if err := errors.Join(tcp.SetReadBuffer(d.buffer), tcp.SetWriteBuffer(max(d.buffer, maxInline))); err != nil {
 			socket.Close()
 			return nil, err
 		}
 	}
-	w := &wire{Conn: socket}
+	w := &trackedSocket{Conn: socket}
 	if d.tls == nil {
 		return newConn(socket, w, w), nil
 	}
@@ -123,17 +122,17 @@ func (d *dialer) dial(ctx context.Context) (*conn, error) {
 		socket.Close()
 		return nil, err
 	}
-	w.sent.Store(false) // of the request, nothing was
+	w.sent.Store(false) // the handshake is not part of the request
 	return newConn(socket, stream, w), nil
 }
 
-// fullTime is between two looks at a socket whose queue is full.
-const fullTime = 5 * time.Millisecond
+// backlogRetryInterval is the delay between attempts to connect to a socket with a full
+// backlog.
+const backlogRetryInterval = 5 * time.Millisecond
 
-// connect waits for a place in the app's queue, as TCP does it: a Unix socket
-// whose queue is full refuses at once (EAGAIN), which is what a burst makes of
-// PHP-FPM's. One at a time looks again, and the rest wait for their turn: a
-// thousand that look would take the processor from the app.
+// connect dials the app and retries while its listen backlog is full. Unlike TCP, a Unix
+// socket fails immediately with EAGAIN in that case, which happens to PHP-FPM during bursts.
+// Only one goroutine retries at a time, so that polling does not take CPU time from the app.
 func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
 	var nd net.Dialer
 	socket, full := nd.DialContext(ctx, d.network, d.address)
@@ -141,12 +140,12 @@ func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
 		return socket, full
 	}
 	select {
-	case d.looking <- struct{}{}:
-		defer func() { <-d.looking }()
+	case d.retrySlot <- struct{}{}:
+		defer func() { <-d.retrySlot }()
 	case <-ctx.Done():
 		return nil, full
 	}
-	pause := time.NewTicker(fullTime)
+	pause := time.NewTicker(backlogRetryInterval)
 	defer pause.Stop()
 	for {
 		socket, err := nd.DialContext(ctx, d.network, d.address)

@@ -8,76 +8,77 @@ import (
 	"oncegate/internal/disk"
 )
 
-// A Disk is where bodies wait that are too large for memory, until they are whole
-// and the app is asked. Their files have no name: they are gone with the process,
-// however that ends. It bounds them together, and leaves the disk room for what is
-// worth more. It is safe for concurrent use; the zero Disk takes nothing.
+// A Disk buffers request bodies that are too large for memory. It limits their total size
+// and keeps a minimum of disk space free. Files are unlinked when they are created, so they
+// disappear even after a crash.
+//
+// A Disk is safe for concurrent use. It rejects all bodies until Limit is called.
 type Disk struct {
-	mu   sync.Mutex // guards what follows
-	dir  string
-	most int64
-	free uint64
-	held int64
+	mu       sync.Mutex // guards the fields below
+	dir      string
+	maxBytes int64
+	free     uint64
+	reserved int64
 }
 
-// Limit says in which folder files are made from now on, how many bytes all of
-// them may have, and how many they leave free.
-func (d *Disk) Limit(dir string, most int64, free uint64) {
+// Limit sets the directory for new files, the maximum total size of all files, and the disk
+// space to keep free. Sizes are in bytes.
+func (d *Disk) Limit(dir string, maxBytes int64, free uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.dir, d.most, d.free = dir, most, free
+	d.dir, d.maxBytes, d.free = dir, maxBytes, free
 }
 
-// Held returns how many bytes are taken.
-func (d *Disk) Held() int64 {
+// Reserved returns the number of bytes currently reserved.
+func (d *Disk) Reserved() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.held
+	return d.reserved
 }
 
-// piece is how much is taken at a time.
-const piece = 256 << 10
+// diskStep is the number of bytes reserved at a time.
+const diskStep = 256 << 10
 
-// take takes a piece for a file that has so much already.
-func (d *Disk) take(has int64) (err error) {
+// reserve reserves diskStep more bytes for a file that already has current bytes reserved.
+func (d *Disk) reserve(current int64) (err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
-	case has+piece > d.most: // it would fit never
+	case current+diskStep > d.maxBytes: // too large even without other files
 		return ErrTooLarge
-	case d.held+piece > d.most:
-		return ErrNoRoom
+	case d.reserved+diskStep > d.maxBytes:
+		return ErrNoCapacity
 	}
 	switch free, known, err := disk.Free(d.dir); {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrDisk, err)
-	case known && free < d.free+piece:
-		return fmt.Errorf("%w: less than %d MiB of the disk of %s is free", ErrDisk, d.free>>20, d.dir)
+	case known && free < d.free+diskStep:
+		return fmt.Errorf("%w: less than %d MiB is free in %s", ErrDisk, d.free>>20, d.dir)
 	}
-	d.held += piece
+	d.reserved += diskStep
 	return nil
 }
 
-func (d *Disk) giveBack(n int64) {
+func (d *Disk) release(n int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.held -= n
+	d.reserved -= n
 }
 
-// A spooledBody is a body on a Disk.
+// A spooledBody is a request body in a temporary file.
 type spooledBody struct {
 	*os.File
-	disk  *Disk
-	taken int64
-	size  int64
+	disk     *Disk
+	reserved int64
+	size     int64
 }
 
-// create makes an empty file for a body of a length; -1: not known.
+// create creates a file for a body of the given length, which is -1 if unknown.
 func (d *Disk) create(length int64) (*spooledBody, error) {
 	d.mu.Lock()
-	dir, most := d.dir, d.most
+	dir, maxBytes := d.dir, d.maxBytes
 	d.mu.Unlock()
-	if length > most {
+	if length > maxBytes {
 		return nil, ErrTooLarge
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -96,11 +97,11 @@ func (d *Disk) create(length int64) (*spooledBody, error) {
 
 // Write implements io.Writer.
 func (l *spooledBody) Write(p []byte) (int, error) {
-	for l.size+int64(len(p)) > l.taken {
-		if err := l.disk.take(l.taken); err != nil {
+	for l.size+int64(len(p)) > l.reserved {
+		if err := l.disk.reserve(l.reserved); err != nil {
 			return 0, err
 		}
-		l.taken += piece
+		l.reserved += diskStep
 	}
 	n, err := l.File.Write(p)
 	l.size += int64(n)
@@ -110,10 +111,10 @@ func (l *spooledBody) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// Close implements io.Closer, and gives the room back.
+// Close closes the file and releases its reserved space.
 func (l *spooledBody) Close() error {
 	err := l.File.Close()
-	l.disk.giveBack(l.taken)
-	l.taken = 0
+	l.disk.release(l.reserved)
+	l.reserved = 0
 	return err
 }

@@ -6,26 +6,27 @@ import (
 	"fmt"
 )
 
-// A Kind says how an exchange failed.
+// A Kind classifies a failed exchange.
 type Kind string
 
 const (
-	// Invalid: the request can't be written as HTTP. Nothing was sent.
+	// Invalid means that the request could not be encoded or buffered. Nothing was sent.
 	Invalid Kind = "invalid"
-	// Unreached: there is no connection to the app (refused, DNS, TLS, too slow
-	// to connect), or the request's time was over before the first byte.
-	// Nothing was sent.
+	// Unreached means that connecting to the app failed, or that the context ended before
+	// the first byte was written. Nothing was sent.
 	Unreached Kind = "unreached"
-	// Broken: something was sent, and no complete answer came.
+	// Broken means that at least part of the request was sent, but no complete response
+	// arrived.
 	Broken Kind = "broken"
-	// Timeout: something was sent, and the context's deadline passed.
+	// Timeout means that the context's deadline passed after sending began.
 	Timeout Kind = "timeout"
-	// Upgraded: the app answered 101, to a request that asked for no upgrade.
+	// Upgraded means that the app responded with 101 to a request that did not ask for an
+	// upgrade.
 	Upgraded Kind = "upgraded"
 )
 
-// An Error tells how an exchange with the app failed. It never holds a header's
-// value or a byte of a body.
+// An Error describes a failed exchange with the app. It never contains header values or body
+// data.
 type Error struct {
 	Kind Kind
 	Err  error
@@ -37,38 +38,36 @@ func (e *Error) Error() string { return fmt.Sprintf("app %s: %v", e.Kind, e.Err)
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Sent reports whether any byte of the request was written, or may have been.
-// False is certain: the app has seen nothing.
+// Sent reports whether any part of the request may have been written. If it returns false,
+// the app has certainly not seen the request.
 func (e *Error) Sent() bool { return e.sent }
 
 var (
-	// ErrRequestBody is wrapped where a streamed request's own body could not
-	// be read to its end: the fault is the client's, not the app's.
-	ErrRequestBody = errors.New("the request's body could not be read")
+	// ErrRequestBody means that a streamed body could not be read from the client.
+	ErrRequestBody = errors.New("could not read the request body")
 
-	// ErrTooLarge is wrapped where a body is larger than may be kept for an app
-	// that must be told its length.
-	ErrTooLarge = errors.New("the body is larger than is taken")
+	// ErrTooLarge means that a request body exceeds the size limit.
+	ErrTooLarge = errors.New("request body is too large")
 
-	// ErrNoRoom is wrapped where such a body finds no room among others.
-	ErrNoRoom = errors.New("there is no room to read the body ahead")
+	// ErrNoCapacity means that other requests are using the space needed to buffer the body.
+	ErrNoCapacity = errors.New("no capacity left to buffer the request body")
 
-	// ErrDisk is wrapped where such a body can't be written to disk.
-	ErrDisk = errors.New("the body can't be kept on disk")
+	// ErrDisk means that a request body could not be written to disk.
+	ErrDisk = errors.New("could not buffer the request body on disk")
 
-	errNotHTTP      = errors.New("the answer is not HTTP")
-	errHeadTooLarge = errors.New("the answer's head is too large")
-	errInterim      = errors.New("too many 1xx answers")
-	errStatus       = errors.New("a status below 100")
-	errSwitched     = errors.New("the app switched protocols unasked")
-	errBodyClosed   = errors.New("read on a closed answer body")
+	errNotHTTP        = errors.New("response is not valid HTTP")
+	errHeaderTooLarge = errors.New("response headers are too large")
+	errInterim        = errors.New("too many 1xx responses")
+	errStatus         = errors.New("response has an invalid status code")
+	errSwitched       = errors.New("unexpected 101 Switching Protocols response")
+	errBodyClosed     = errors.New("read on closed response body")
 )
 
 func invalid(err error) *Error   { return &Error{Kind: Invalid, Err: err} }
 func unreached(err error) *Error { return &Error{Kind: Unreached, Err: err} }
 
-// failure makes the error of an exchange that had a connection. A context that
-// ended explains whatever the socket said afterwards.
+// failure classifies an error on an established connection. If ctx has ended, its cause
+// replaces err, which is then only a result of closing the socket.
 func failure(ctx context.Context, sent bool, err error) *Error {
 	if ended := ctx.Err(); ended != nil {
 		err = context.Cause(ctx)

@@ -9,68 +9,68 @@ import (
 	"time"
 )
 
-// inline is the most that is written before anything is read. It fits into the
-// buffers of a socket, so that the write ends whatever the app does.
-const inline = 64 << 10
+// maxInline is the size of the largest request that is written completely before the
+// response is read. It fits in the socket's buffer, so the write finishes even if the app
+// does not read.
+const maxInline = 64 << 10
 
-// moment is how long a look at a kept connection holds good: no longer than a goroutine may
-// wait between any look and its write.
-const moment = 20 * time.Microsecond
+// If BeforeFirstByte takes longer than recheckAfter, a reused connection is checked again.
+// Shorter delays are no worse than normal scheduling delays.
+const recheckAfter = 20 * time.Microsecond
 
-// An outgoingRequest is one request on its way, whichever face it came in by.
+// An outgoingRequest is the internal form of a Request or StreamRequest.
 type outgoingRequest struct {
 	method, target, host string
 	header               http.Header
-	remote               string // the sender, host:port; empty: not known
-	https                bool   // how it spoke
+	remote               string // the client's host:port, or empty if unknown
+	https                bool   // the client used HTTPS
 
-	whole  []byte // the body, where it is in memory
-	stream *upload
-	length int64 // of the body; -1: not known, so chunked
+	buffered []byte // the body, if it is in memory
+	stream   *upload
+	length   int64 // body length, or -1 to send it chunked
 
-	spooled int64 // taken of the client's room
+	spooled int64 // bytes reserved from the MemoryBudget
 
-	before  func() error
-	interim func(code int, h http.Header) // nil: 1xx answers are dropped
-	through bool                          // not a route: Te, Expect and Upgrade are passed on
+	before      func() error
+	interim     func(code int, h http.Header) // if nil, 1xx responses are discarded
+	passThrough bool                          // also send Connection, Te, Expect and Upgrade
 }
 
-// A protocol says how a request and an answer look on the wire.
+// A protocol encodes requests and decodes responses.
 type protocol interface {
-	// appendRequest appends all of the request that goes out with the first
-	// write. It takes in o.whole, and makes it nil, where all fits into inline.
+	// appendRequest appends the data for the first write. If the request fits in maxInline
+	// bytes, it includes the body and sets o.buffered to nil.
 	appendRequest(b []byte, o *outgoingRequest) ([]byte, error)
-	// writeBody writes a body that did not go out with the first write.
+	// writeBody writes a body that was not included in the first write.
 	writeBody(w io.Writer, u *upload) error
-	// readAnswer reads the answer's head. The body of what it returns ends with
-	// io.EOF only where the answer is complete, and is http.NoBody where none
-	// can come and the connection is at rest.
-	readAnswer(x *exchange, o *outgoingRequest) (*http.Response, error)
+	// readResponse reads the response headers. The body returns io.EOF only if the response
+	// is complete. It is http.NoBody if nothing more needs to be read.
+	readResponse(x *exchange, o *outgoingRequest) (*http.Response, error)
 }
 
-// An exchange is one request and its answer on one connection. It is also the
-// answer's body.
+// An exchange is one request and its response on one connection. It also serves as the
+// response body.
 type exchange struct {
-	client *client
-	ctx    context.Context
-	conn   *conn
-	upload *upload     // nil: the request was written before the answer was read
-	unhook func() bool // ends the watch on ctx
-	wrote  error       // why the request could not be written whole
-	body   io.Reader
-	in     *bufio.Reader // what that reads from
-	close  bool          // the connection ends with this answer
-	err    error         // set once the body has ended
+	client   *client
+	ctx      context.Context
+	conn     *conn
+	upload   *upload     // nil if the request was sent in a single write
+	unhook   func() bool // stops ctx from aborting the connection
+	writeErr error       // error from the first write
+	body     io.Reader
+	in       *bufio.Reader // the buffer underneath body
+	close    bool          // the connection must not be reused
+	err      error         // set once the body has ended
 }
 
-// start writes the request on a kept or a new connection, and reads the head of
-// the answer. It returns an error that BeforeFirstByte returned as it is.
+// start sends the request and reads the response headers. An error from BeforeFirstByte is
+// returned unchanged.
 func (cl *client) start(ctx context.Context, o *outgoingRequest) (*exchange, *http.Response, error) {
 	x, err := cl.write(ctx, o)
 	if err != nil {
 		return nil, nil, err
 	}
-	resp, err := cl.protocol.readAnswer(x, o)
+	resp, err := cl.protocol.readResponse(x, o)
 	if err != nil {
 		return nil, nil, x.fail(err)
 	}
@@ -78,29 +78,29 @@ func (cl *client) start(ctx context.Context, o *outgoingRequest) (*exchange, *ht
 	return x, resp, nil
 }
 
-// write puts the request together and sends it. The buffer is free again before
-// the app has begun to think.
+// write encodes and sends the request. It is separate from start so that the buffer returns
+// to the pool while the app is working.
 func (cl *client) write(ctx context.Context, o *outgoingRequest) (*exchange, error) {
-	buf := heads.Get().(*[]byte)
-	defer heads.Put(buf)
-	head, err := cl.protocol.appendRequest((*buf)[:0], o)
+	buf := requestBuffers.Get().(*[]byte)
+	defer requestBuffers.Put(buf)
+	header, err := cl.protocol.appendRequest((*buf)[:0], o)
 	if err != nil {
 		return nil, invalid(err)
 	}
-	if cap(head) <= 2*inline {
-		*buf = head
+	if cap(header) <= 2*maxInline {
+		*buf = header
 	}
-	return cl.send(ctx, o, head)
+	return cl.send(ctx, o, header)
 }
 
-// send gets a connection and writes head to it. A kept connection on which not
-// even the first byte could be written is replaced, once.
-func (cl *client) send(ctx context.Context, o *outgoingRequest, head []byte) (*exchange, error) {
+// send gets a connection and writes data to it. If a reused connection fails before any byte
+// is written, send tries once more on a new connection.
+func (cl *client) send(ctx context.Context, o *outgoingRequest, header []byte) (*exchange, error) {
 	c := cl.pool.get()
 	for {
 		if err := ctx.Err(); err != nil {
 			if c != nil {
-				c.cut()
+				c.abort()
 			}
 			return nil, unreached(context.Cause(ctx))
 		}
@@ -113,41 +113,41 @@ func (cl *client) send(ctx context.Context, o *outgoingRequest, head []byte) (*e
 		if o.before != nil {
 			start := time.Now()
 			if err := o.before(); err != nil {
-				cl.pool.put(c) // as good as it was
+				cl.pool.put(c) // nothing was written, so it can be reused
 				return nil, err
 			}
-			if c.reused && time.Since(start) > moment && !c.quiet() {
-				c.cut()
+			if c.reused && time.Since(start) > recheckAfter && !c.reusable() {
+				c.abort()
 				c = nil
 				continue
 			}
 		}
-		x := &exchange{client: cl, ctx: ctx, conn: c, in: c.in, unhook: context.AfterFunc(ctx, c.cut)}
-		c.limit = cl.maxHead
-		_, x.wrote = c.stream.Write(head)
-		if x.wrote == nil {
+		x := &exchange{client: cl, ctx: ctx, conn: c, in: c.in, unhook: context.AfterFunc(ctx, c.abort)}
+		c.limit = cl.maxHeader
+		_, x.writeErr = c.stream.Write(header)
+		if x.writeErr == nil {
 			x.sendBody(o)
 			return x, nil
 		}
-		if c.wire.sent.Load() {
-			// Part of it is out. The app may have answered all the same (413,
-			// say, and closed): readAnswer finds out.
+		if c.socket.sent.Load() {
+			// The write failed partway. The app may still have responded, for example with
+			// 413, so let readResponse try.
 			return x, nil
 		}
 		x.unhook()
-		c.cut()
+		c.abort()
 		if !c.reused || ctx.Err() != nil {
-			return nil, failure(ctx, false, x.wrote)
+			return nil, failure(ctx, false, x.writeErr)
 		}
 		c = nil
 	}
 }
 
-// sendBody starts writing what doesn't go out with the head.
+// sendBody starts uploading the body, unless the first write included it.
 func (x *exchange) sendBody(o *outgoingRequest) {
 	u := o.stream
-	if u == nil && len(o.whole) > 0 {
-		u = newUpload(memory(o.whole), int64(len(o.whole)))
+	if u == nil && len(o.buffered) > 0 {
+		u = newUpload(memoryBody(o.buffered), int64(len(o.buffered)))
 	}
 	if u == nil {
 		return
@@ -157,8 +157,7 @@ func (x *exchange) sendBody(o *outgoingRequest) {
 	x.client.uploads.Go(func() { u.run(x.client.protocol, x.conn) })
 }
 
-// Read reads the answer's body. Its end is io.EOF only where the framing says
-// that this is the end.
+// Read reads the response body. It returns io.EOF only if the response is complete.
 func (x *exchange) Read(p []byte) (int, error) {
 	if x.err != nil {
 		return 0, x.err
@@ -175,7 +174,8 @@ func (x *exchange) Read(p []byte) (int, error) {
 	return n, x.err
 }
 
-// Close gives the body up. A body that has not ended takes its connection along.
+// Close closes the response body. If the body has not been read to the end, it also closes
+// the connection.
 func (x *exchange) Close() error {
 	if x.err == nil {
 		x.err = errBodyClosed
@@ -184,12 +184,12 @@ func (x *exchange) Close() error {
 	return nil
 }
 
-// finish ends an exchange whose answer is complete, and keeps the connection if
-// it is at rest: everything written, everything read, nobody cutting it.
+// finish ends an exchange after a complete response. It reuses the connection only if the
+// whole request was written, no extra data arrived, and the context has not ended.
 func (x *exchange) finish() {
 	c := x.conn
 	watched := x.unhook()
-	whole := x.wrote == nil && (x.upload == nil || x.upload.finished())
+	whole := x.writeErr == nil && (x.upload == nil || x.upload.finished())
 	if watched && whole && !x.close && c.in.Buffered() == 0 {
 		x.client.pool.put(c)
 		return
@@ -197,22 +197,22 @@ func (x *exchange) finish() {
 	x.drop()
 }
 
-// drop closes the connection, and tells the upload, if any, to end.
+// drop closes the connection and stops the upload, if any.
 func (x *exchange) drop() {
 	x.unhook()
-	x.conn.cut()
+	x.conn.abort()
 	if x.upload != nil {
 		close(x.upload.quit)
 	}
 }
 
-// fail drops the exchange and makes its error. What kept the request from being
-// written explains more than the silence that followed.
+// fail drops the exchange and returns its error. It prefers an error from sending the
+// request, because that usually explains why no response arrived.
 func (x *exchange) fail(err error) *Error {
 	x.drop()
-	sent := x.conn.wire.sent.Load()
-	if x.wrote != nil {
-		err = x.wrote
+	sent := x.conn.socket.sent.Load()
+	if x.writeErr != nil {
+		err = x.writeErr
 	}
 	if u := x.upload; u != nil {
 		select {
@@ -229,4 +229,4 @@ func (x *exchange) fail(err error) *Error {
 	return failure(x.ctx, sent, err)
 }
 
-func (o *outgoingRequest) upgrades() bool { return o.through && len(o.header["Upgrade"]) > 0 }
+func (o *outgoingRequest) upgrades() bool { return o.passThrough && len(o.header["Upgrade"]) > 0 }

@@ -17,11 +17,11 @@ const frontController = "/index.php"
 
 var errParam = errors.New("a header is too large for FastCGI")
 
-// params collects FCGI_PARAMS records. PHP-FPM reads each record by itself, so a
-// pair is never split between two.
+// params builds FCGI_PARAMS records. PHP-FPM parses each record separately, so a name-value
+// pair is never split across records.
 type params struct {
 	b     []byte
-	start int // of the record being filled
+	start int // offset of the current record in b
 	err   error
 }
 
@@ -31,7 +31,7 @@ func (p *params) add(name, value string) {
 		p.err = errParam
 		return
 	}
-	if len(p.b)-p.start-recordHead+size > maxRecord {
+	if len(p.b)-p.start-recordHeader+size > maxRecord {
 		p.close()
 		p.open()
 	}
@@ -43,11 +43,11 @@ func (p *params) add(name, value string) {
 
 func (p *params) open() {
 	p.start = len(p.b)
-	p.b = appendRecordHead(p.b, typeParams, 0)
+	p.b = appendRecordHeader(p.b, typeParams, 0)
 }
 
 func (p *params) close() {
-	binary.BigEndian.PutUint16(p.b[p.start+4:], uint16(len(p.b)-p.start-recordHead))
+	binary.BigEndian.PutUint16(p.b[p.start+4:], uint16(len(p.b)-p.start-recordHeader))
 }
 
 func pairSize(s string) int {
@@ -64,9 +64,8 @@ func appendSize(b []byte, n int) []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(n)|1<<31)
 }
 
-// appendParams appends what nginx's fastcgi_params would say, with the front
-// controller as the script of every request. SERVER_PORT is Host's or the
-// scheme's, and SERVER_ADDR is the loopback's.
+// appendParams appends the same variables as nginx's fastcgi_params file, with the front
+// controller as the script. SERVER_PORT comes from the Host header or the scheme.
 func (f *fastCGI) appendParams(b []byte, o *outgoingRequest) ([]byte, error) {
 	if !httpguts.ValidHeaderFieldName(o.method) {
 		return b, errMethod
@@ -79,7 +78,7 @@ func (f *fastCGI) appendParams(b []byte, o *outgoingRequest) ([]byte, error) {
 	}
 	root := f.root
 	if real, err := filepath.EvalSymlinks(root); err == nil {
-		root = real // a release switched by symlink must not run the old one's code
+		root = real // otherwise OPcache may run old code after a symlink deployment
 	}
 	p := &params{b: b}
 	p.open()
@@ -121,13 +120,13 @@ func (f *fastCGI) appendParams(b []byte, o *outgoingRequest) ([]byte, error) {
 	if p.err != nil {
 		return b, p.err
 	}
-	return appendRecordHead(p.b, typeParams, 0), nil
+	return appendRecordHeader(p.b, typeParams, 0), nil
 }
 
-// addHeader adds the header lines as HTTP_*. Names with anything but letters,
-// digits and hyphens are left out, as nginx does by default: '_' and '-' become
-// the same. So is Proxy, which would become HTTP_PROXY, a setting of many HTTP
-// clients (httpoxy, CVE-2016-5385).
+// addHeader adds the request headers as HTTP_* variables. Like nginx, it skips names with
+// characters other than letters, digits and hyphens, because they could collide with other
+// names. It also skips Proxy, because many HTTP clients read HTTP_PROXY as a setting
+// (httpoxy, CVE-2016-5385).
 func (p *params) addHeader(o *outgoingRequest) error {
 	for name, values := range o.header {
 		canonical := textproto.CanonicalMIMEHeaderKey(name)
@@ -142,7 +141,7 @@ func (p *params) addHeader(o *outgoingRequest) error {
 		}
 		for _, value := range values {
 			if !httpguts.ValidHeaderFieldValue(value) {
-				return fmt.Errorf("the value of header %q holds control characters", name)
+				return fmt.Errorf("header %q contains control characters", name)
 			}
 		}
 		separator := ", "
@@ -168,17 +167,16 @@ func cgiName(name string) string {
 	return "HTTP_" + strings.ReplaceAll(strings.ToUpper(name), "-", "_")
 }
 
-// lengthText is the body's length as CGI says it: nothing where there is no body
-// and nobody said so.
+// lengthText returns the value of CONTENT_LENGTH, which is empty for a request such as a
+// plain GET.
 func (o *outgoingRequest) lengthText() string {
-	if o.length == 0 && !o.saysEmpty() {
+	if o.length == 0 && !o.needsZeroLength() {
 		return ""
 	}
 	return strconv.FormatInt(o.length, 10)
 }
 
-// requestURI is the target without the scheme and host of an absolute one, as
-// nginx passes it; every other byte stays.
+// requestURI removes the scheme and host from an absolute target, as nginx does.
 func requestURI(target string) string {
 	if strings.HasPrefix(target, "/") {
 		return target
@@ -199,7 +197,7 @@ func queryOf(uri string) string {
 	return query
 }
 
-// splitPort splits host:port; a host without a port gets the given one.
+// splitPort splits host:port. It returns the given port if hostport has none.
 func splitPort(hostport, port string) (string, string) {
 	if host, p, err := net.SplitHostPort(hostport); err == nil {
 		return host, p

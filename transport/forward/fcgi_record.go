@@ -11,9 +11,9 @@ import (
 
 // Records of the FastCGI 1.0 specification, section 3.3.
 const (
-	fcgiVersion = 1
-	recordHead  = 8
-	maxRecord   = 65535
+	fcgiVersion  = 1
+	recordHeader = 8
+	maxRecord    = 65535
 
 	typeBegin  = 1
 	typeEnd    = 3
@@ -26,36 +26,35 @@ const (
 	requestID     = 1 // one request at a time
 )
 
-func appendRecordHead(b []byte, kind byte, n int) []byte {
+func appendRecordHeader(b []byte, kind byte, n int) []byte {
 	return append(b, fcgiVersion, kind, 0, requestID, byte(n>>8), byte(n), 0, 0)
 }
 
 func appendBegin(b []byte) []byte {
-	return append(appendRecordHead(b, typeBegin, 8), 0, roleResponder, 0, 0, 0, 0, 0, 0)
+	return append(appendRecordHeader(b, typeBegin, 8), 0, roleResponder, 0, 0, 0, 0, 0, 0)
 }
 
 var (
-	errRecord  = errors.New("not a FastCGI record of this request")
-	errRefused = errors.New("the FastCGI app refused the request")
+	errRecord   = errors.New("invalid or unexpected FastCGI record")
+	errRejected = errors.New("the FastCGI server rejected the request")
 )
 
-// maxLogged bounds one line of the app's error stream in the log, in bytes.
+// maxLogged is the maximum number of bytes logged from one FCGI_STDERR record.
 const maxLogged = 4 << 10
 
-// records is the app's output stream, taken out of the records it comes in. It
-// ends with io.EOF only when the app has said that the request is complete. The
-// error stream goes to the log.
-type records struct {
-	c    *conn
-	log  *slog.Logger
-	left int // of the output record being read
-	pad  int // bytes after it
-	over bool
+// A recordReader reads the app's output from FCGI_STDOUT records and logs FCGI_STDERR
+// records. It returns io.EOF only after a successful FCGI_END_REQUEST.
+type recordReader struct {
+	c     *conn
+	log   *slog.Logger
+	left  int // unread bytes in the current output record
+	pad   int // padding after the current record
+	ended bool
 }
 
-func (r *records) Read(p []byte) (int, error) {
+func (r *recordReader) Read(p []byte) (int, error) {
 	for r.left == 0 {
-		if r.over {
+		if r.ended {
 			return 0, io.EOF
 		}
 		if err := r.next(); err != nil {
@@ -70,35 +69,35 @@ func (r *records) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// next reads up to the next piece of output, or the end.
-func (r *records) next() error {
+// next reads the next record header, and handles the record unless it contains output.
+func (r *recordReader) next() error {
 	if _, err := r.c.in.Discard(r.pad); err != nil {
 		return unexpected(err)
 	}
 	r.pad = 0
-	var head [recordHead]byte
-	if _, err := io.ReadFull(r.c.in, head[:]); err != nil {
+	var header [recordHeader]byte
+	if _, err := io.ReadFull(r.c.in, header[:]); err != nil {
 		return unexpected(err)
 	}
-	if head[0] != fcgiVersion || binary.BigEndian.Uint16(head[2:]) != requestID {
+	if header[0] != fcgiVersion || binary.BigEndian.Uint16(header[2:]) != requestID {
 		return errRecord
 	}
-	n := int(binary.BigEndian.Uint16(head[4:]))
-	r.pad = int(head[6])
-	switch head[1] {
+	n := int(binary.BigEndian.Uint16(header[4:]))
+	r.pad = int(header[6])
+	switch header[1] {
 	case typeStdout:
 		r.left = n
 		return nil
 	case typeStderr:
-		return r.logs(n)
+		return r.logStderr(n)
 	case typeEnd:
 		return r.end(n)
 	}
 	return errRecord
 }
 
-// logs writes a piece of the error stream to the log.
-func (r *records) logs(n int) error {
+// logStderr logs an FCGI_STDERR record of n bytes.
+func (r *recordReader) logStderr(n int) error {
 	line := make([]byte, min(n, maxLogged))
 	if _, err := io.ReadFull(r.c.in, line); err != nil {
 		return unexpected(err)
@@ -107,7 +106,7 @@ func (r *records) logs(n int) error {
 		return unexpected(err)
 	}
 	if r.c.limit >= 0 {
-		r.c.limit += n // which was no part of the head
+		r.c.limit += n // error output does not count toward the header limit
 	}
 	if len(line) > 0 {
 		r.log.Warn("app wrote to its error stream", slog.String("text", strings.TrimRight(string(line), "\r\n")))
@@ -115,9 +114,9 @@ func (r *records) logs(n int) error {
 	return nil
 }
 
-// end reads FCGI_END_REQUEST. Its app status is PHP's exit code, which says
-// nothing about the answer; nginx ignores it too.
-func (r *records) end(n int) error {
+// end reads FCGI_END_REQUEST. Like nginx, it ignores the application status, which is only
+// PHP's exit code.
+func (r *recordReader) end(n int) error {
 	var body [8]byte
 	if n != len(body) {
 		return errRecord
@@ -130,9 +129,9 @@ func (r *records) end(n int) error {
 	}
 	r.pad = 0
 	if status := body[4]; status != 0 { // 0: FCGI_REQUEST_COMPLETE
-		return fmt.Errorf("%w: protocol status %d", errRefused, status)
+		return fmt.Errorf("%w: protocol status %d", errRejected, status)
 	}
-	r.over = true
+	r.ended = true
 	return nil
 }
 

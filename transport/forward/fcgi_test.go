@@ -103,8 +103,8 @@ func TestFastCGILooksLikeNginx(t *testing.T) {
 		"GET / HTTP/1.1\nHost: shop.example\nX-Long: " + strings.Repeat("v", 300),
 	} {
 		t.Run(strings.ReplaceAll(raw[:min(len(raw), 60)], "\n", " "), func(t *testing.T) {
-			head, body, _ := strings.Cut(raw, "\n\n")
-			lines := strings.Split(head, "\n")
+			header, body, _ := strings.Cut(raw, "\n\n")
+			lines := strings.Split(header, "\n")
 			first := strings.Fields(lines[0])
 			r := &forward.Request{Method: first[0], Target: first[1], Header: http.Header{}, Body: []byte(body), Remote: "127.0.0.1:1234"}
 			for _, line := range lines[1:] {
@@ -115,9 +115,9 @@ func TestFastCGILooksLikeNginx(t *testing.T) {
 					r.Header.Add(name, value)
 				}
 			}
-			want := throughNginx(t, nginx.Addr, strings.ReplaceAll(head, "\n", "\r\n")+"\r\nConnection: close\r\n\r\n"+body)
-			_, answer := mustRead(t, cl, r)
-			got := parseSaw(t, answer)
+			want := throughNginx(t, nginx.Addr, strings.ReplaceAll(header, "\n", "\r\n")+"\r\nConnection: close\r\n\r\n"+body)
+			_, response := mustRead(t, cl, r)
+			got := parseSaw(t, response)
 			for _, name := range differ {
 				delete(want.Server, name)
 				delete(got.Server, name)
@@ -159,11 +159,11 @@ func throughNginx(t *testing.T, addr, raw string) phpRequest {
 	return parseSaw(t, string(b[i:j+1]))
 }
 
-func parseSaw(t *testing.T, answer string) phpRequest {
+func parseSaw(t *testing.T, response string) phpRequest {
 	t.Helper()
 	var saw phpRequest
-	if err := json.Unmarshal([]byte(answer), &saw); err != nil {
-		t.Fatalf("%v in %q", err, answer)
+	if err := json.Unmarshal([]byte(response), &saw); err != nil {
+		t.Fatalf("%v in %q", err, response)
 	}
 	return saw
 }
@@ -177,8 +177,8 @@ func TestFastCGINames(t *testing.T) {
 		"Proxy": {"http://evil"}, "X_Under": {"1"}, "X.dot": {"1"}, "Oncegate_event": {"evil"}, "Oncegate-Event": {"stripe:evt_1"}, "X-Ok": {"1", "2"},
 		"Connection": {"X"}, "Transfer-Encoding": {"chunked"}, "Content-Length": {"999"}, "Content-Type": {"text/plain"}, "Script-Filename": {"/etc/passwd"},
 	}
-	_, answer := mustRead(t, cl, r)
-	saw := parseSaw(t, answer)
+	_, response := mustRead(t, cl, r)
+	saw := parseSaw(t, response)
 	for name, want := range map[string]any{
 		"HTTP_PROXY": nil, "HTTP_X_UNDER": nil, "HTTP_X_DOT": nil, "HTTP_ONCEGATE_EVENT": "stripe:evt_1", "HTTP_X_OK": "1, 2", "HTTP_CONNECTION": nil, "HTTP_TRANSFER_ENCODING": nil,
 		"CONTENT_LENGTH": "2", "HTTP_CONTENT_LENGTH": "2", "SCRIPT_FILENAME": root + "/index.php", "SCRIPT_NAME": "/index.php", "REQUEST_URI": r.Target, "HTTP_SCRIPT_FILENAME": "/etc/passwd",
@@ -198,14 +198,14 @@ func TestFastCGINames(t *testing.T) {
 		for i := range 40 {
 			r.Header.Set(fmt.Sprintf("X-Big-%d", i), strings.Repeat("x", 5000))
 		}
-		_, answer := mustRead(t, cl, r)
-		if saw := parseSaw(t, answer); len(fmt.Sprint(saw.Server["HTTP_X_BIG_39"])) != 5000 || string(saw.Body) != "abc" {
+		_, response := mustRead(t, cl, r)
+		if saw := parseSaw(t, response); len(fmt.Sprint(saw.Server["HTTP_X_BIG_39"])) != 5000 || string(saw.Body) != "abc" {
 			t.Fatal("headers or body were lost")
 		}
 	})
 }
 
-func TestFastCGIAnswers(t *testing.T) {
+func TestFastCGIResponses(t *testing.T) {
 	root, fpm := startPHP(t, 2)
 	tests := []struct {
 		what, body string
@@ -317,8 +317,8 @@ func TestFastCGIRoot(t *testing.T) {
 			if err := os.Symlink(release, dir+"/current"); err != nil {
 				t.Fatal(err)
 			}
-			_, answer := mustRead(t, cl, post(""))
-			if saw := parseSaw(t, answer); saw.Dir != dir+"/"+release || saw.Server["DOCUMENT_ROOT"] != saw.Dir {
+			_, response := mustRead(t, cl, post(""))
+			if saw := parseSaw(t, response); saw.Dir != dir+"/"+release || saw.Server["DOCUMENT_ROOT"] != saw.Dir {
 				t.Fatalf("ran %s, want release %s", saw.Dir, release)
 			}
 		}
@@ -421,15 +421,15 @@ func TestFastCGISentOnce(t *testing.T) {
 // readFastCGI reads records up to the end of the body.
 func readFastCGI(r io.Reader) bool {
 	for {
-		var head [8]byte
-		if _, err := io.ReadFull(r, head[:]); err != nil {
+		var header [8]byte
+		if _, err := io.ReadFull(r, header[:]); err != nil {
 			return false
 		}
-		n := int64(head[4])<<8 + int64(head[5]) + int64(head[6])
+		n := int64(header[4])<<8 + int64(header[5]) + int64(header[6])
 		if _, err := io.CopyN(io.Discard, r, n); err != nil {
 			return false
 		}
-		if head[1] == 5 && n == 0 {
+		if header[1] == 5 && n == 0 {
 			return true
 		}
 	}

@@ -1,30 +1,23 @@
-// Package forward brings requests to the app, and the app's answers back.
+// Package forward is the HTTP and FastCGI client that sends requests to the app.
 //
-// # Exactly one send
+// # Requests are never retried
 //
-// A claim says who may run an event; this package sees to it that "run" means
-// one request on the wire. Go's http.Transport sends some requests again when a
-// reused connection breaks: those with a safe method, and those with an
-// Idempotency-Key header whose body can be rewound or is empty. A webhook is
-// just such a request, and an app that read it, took the money and died would
-// take the money twice. Here nothing is ever sent again: once a byte of a
-// request has been written to a connection, that request is over when the
-// connection is. What may be replaced, once, is a kept connection that turns out
-// closed before the first byte.
+// Go's http.Transport resends some requests when a reused connection breaks, including those
+// with an Idempotency-Key header. If the app had charged a card before the connection broke,
+// it would charge the card again. This package never resends a request once any byte of it
+// has been written. It only replaces an idle connection that turns out to be closed before
+// the first byte.
 //
-// # Two faces of one client
+// # Interfaces
 //
-// [Forwarder] is the seam for routes: a request with its whole body in memory,
-// an answer with its head read and its body streamed, and errors that say
-// whether anything was sent. [Streamer] is for all other traffic,
-// streamed both ways. Both write the request as it came: the target and the Host
-// byte for byte, no header of our own, exact framing.
+// Use [Forwarder] for deliveries, whose bodies are in memory, and [Streamer] for all other
+// traffic. Both send the request target and Host unchanged, and add only framing headers.
 //
 // # Errors
 //
-// Every error of Forward, and of reading an answer's body, is an [*Error], but
-// for one that BeforeFirstByte returned, which comes back as it is. The question
-// that decides whether a claim may be given back is [Error.Sent].
+// Errors from Forward and from reading a response body have type [*Error], except that an
+// error from BeforeFirstByte is returned unchanged. Use [Error.Sent] to decide whether a
+// claim can safely be released.
 package forward
 
 import (
@@ -37,138 +30,130 @@ import (
 	"time"
 )
 
-// A Forwarder sends a request to the app exactly once.
+// A Forwarder sends a request to the app at most once.
 //
-// Forward returns as soon as the head of the answer has been read. The context
-// governs the whole exchange, the reading of the answer's body included: when it
-// ends, the connection is closed. The caller must read the body to its end or
-// close it. A Forwarder may be used by many goroutines; an answer's body by one.
-// Nobody retries: neither the Forwarder nor, without a decision about the
-// claim, its caller.
+// Forward returns after reading the response headers. The caller must read the body to the
+// end or close it. If ctx ends before then, the connection is closed. The caller must not
+// retry without first settling the claim.
+//
+// A Forwarder is safe for concurrent use, but a response body is not.
 type Forwarder interface {
-	Forward(ctx context.Context, r *Request) (*Answer, error)
+	Forward(ctx context.Context, r *Request) (*Response, error)
 }
 
-// A Request is what is sent to the app. The Forwarder only reads it, and keeps
-// nothing of it after the answer's body has ended.
+// A Request is a request to the app. The Forwarder does not modify it, and does not retain
+// it after the response body has ended.
 type Request struct {
 	Method string
 	// Target is written on the request line byte for byte.
 	Target string
-	// Host is the value of the Host header, byte for byte. Empty, as HTTP/1.0
-	// allows it: the upstream's own, without which nginx and others refuse
-	// HTTP/1.1.
+	// Host is the value of the Host header. If it is empty, which HTTP/1.0 allows, the
+	// upstream's address is used, because HTTP/1.1 requires a host.
 	Host string
-	// Header holds the lines to send. Host, the framing (Content-Length,
-	// Transfer-Encoding, Trailer), hop-by-hop headers and Expect are not taken
-	// from it.
+	// Header contains the headers to send. Host, Expect, hop-by-hop headers and framing
+	// headers (Content-Length, Transfer-Encoding, Trailer) are ignored.
 	Header http.Header
-	// Body is the whole body. Its length is said exactly; a body is never sent
-	// chunked.
+	// Body is the complete body. It is sent with a Content-Length, never chunked.
 	Body []byte
-	// Remote is the peer's address as host:port, for FastCGI's REMOTE_ADDR. Over
-	// HTTP nobody is told.
+	// Remote is the client's address as host:port. It is used only for FastCGI.
 	Remote string
-	// HTTPS says that the sender spoke HTTPS, for FastCGI's HTTPS.
+	// HTTPS is true if the client used HTTPS. It is used only for FastCGI.
 	HTTPS bool
-	// BeforeFirstByte, if set, is called when a connection is there and the
-	// first byte is about to be written: the last moment to find out that the
-	// lease is over. An error ends the exchange with nothing sent, and Forward
-	// returns that error itself. It is called again if the connection had to be
+	// BeforeFirstByte, if not nil, is called after connecting and just before the first
+	// write. This is the last chance to check the lease. If it returns an error, nothing is
+	// sent and Forward returns that error. It is called again if the connection has to be
 	// replaced.
 	BeforeFirstByte func() error
 }
 
-// An Answer is what the app said.
-type Answer struct {
+// A Response is the app's response to a Request.
+type Response struct {
 	Status int
-	// Header holds the answer's lines without hop-by-hop headers. It belongs to
-	// the caller.
+	// Header excludes hop-by-hop headers. The caller may modify it.
 	Header http.Header
-	// Length is the body's length as announced, or -1 where it was not.
+	// Length is the declared length of the body in bytes, or -1 if it is unknown.
 	Length int64
-	// Body is never nil. It ends with io.EOF only if the answer is complete by
-	// its own framing; otherwise with an *Error. Trailers are dropped.
+	// Body is never nil. It returns io.EOF if the response is complete, and an *Error if it
+	// is truncated. Trailers are discarded.
 	Body io.ReadCloser
 }
 
-// A Streamer passes on a request that is not a delivery, exactly once, as a Forwarder does.
-// The answer has its hop-by-hop headers, and its trailers once its body has ended; the body
-// of a 101 is a *Tunnel.
+// A Streamer is like a Forwarder, but it also streams the request body. The response keeps
+// its hop-by-hop headers, and has its trailers once the body has been read. The body of a
+// 101 response is a *Tunnel.
 type Streamer interface {
 	Stream(ctx context.Context, r *StreamRequest) (*http.Response, error)
 }
 
-// A StreamRequest is a Request whose body may still be coming. Te, Expect, Connection and
-// Upgrade are taken from its Header.
+// A StreamRequest is a Request whose body may still be arriving. Its Te, Expect, Connection
+// and Upgrade headers are sent to the app.
 type StreamRequest struct {
 	Request
-	// Upload, if not nil, is the body. It is read on a goroutine of its own, which may
-	// outlast the answer by one read.
+	// Upload, if not nil, is the body. It is read in a separate goroutine, whose last read
+	// may finish after the response has ended.
 	Upload io.Reader
-	// Length is Upload's, in bytes; -1: not known, so chunked.
+	// Length is the length of Upload in bytes. If it is -1, the body is sent chunked.
 	Length int64
-	// Trailer, if not nil, is asked for the names of a chunked Upload's trailers before it
-	// is read, and for the trailers afterwards.
+	// Trailer, if not nil, returns the trailers of a chunked Upload. It is called before the
+	// upload for their names, and afterwards for their values.
 	Trailer func() http.Header
-	// Interim, if not nil, gets 1xx answers, before Stream returns.
+	// Interim, if not nil, is called for each 1xx response before Stream returns.
 	Interim func(status int, header http.Header)
 }
 
-// An App is an upstream with both its faces.
+// An App is a client for one upstream.
 type App interface {
 	Forwarder
 	Streamer
-	// Close closes the connections that are kept and waits for uploads that
-	// are still under way; those end when their requests' contexts or bodies
-	// do.
+	// Close closes idle connections and waits for running uploads. An upload stops when its
+	// context or its body ends.
 	Close() error
 }
 
-// An Upstream says where the app is.
+// An Upstream is the location of an app.
 type Upstream struct {
 	// Scheme is http, https, unix (HTTP over a unix socket) or fcgi.
 	Scheme string
-	// Address is host:port, or a socket's path. An fcgi address is a socket
-	// where it begins with a slash.
+	// Address is host:port or the path of a Unix socket. For fcgi, a leading slash marks a
+	// path.
 	Address string
-	// Host is the name that the app's certificate must carry. Empty: the host
-	// of Address. The Host header is always the sender's.
+	// Host is the name expected in the app's TLS certificate. It defaults to the host in
+	// Address, and does not affect the Host header.
 	Host string
 	// Root is the document root of an fcgi upstream.
 	Root string
-	// IdleTimeout bounds how long an unused connection is kept. Zero: none is;
-	// nor is any to an fcgi upstream.
+	// IdleTimeout is how long an idle connection is kept. Zero disables connection reuse.
+	// FastCGI connections are never reused.
 	IdleTimeout time.Duration
 }
 
-// Options holds what an upstream needs besides its address. The zero value is
-// ready to use.
+// Options configures an App. The zero value is valid.
 type Options struct {
-	// DialTimeout bounds connecting, TLS included. Zero: 5 s.
+	// DialTimeout limits the time to connect, including the TLS handshake. The default is 5
+	// s.
 	DialTimeout time.Duration
-	// MaxIdle bounds the connections that are kept unused. Zero: 256.
+	// MaxIdle is the maximum number of idle connections. The default is 256.
 	MaxIdle int
-	// MaxHead bounds the head of an answer, in bytes; those of 1xx answers
-	// count in. Zero: 256 KiB.
-	MaxHead int
-	// MaxSpool bounds what is kept in memory of a body on its way to an fcgi
-	// upstream, in bytes; the rest is kept on Disk. PHP-FPM must be told the length,
-	// runs a request whose body breaks off, and is held up by one that comes slowly:
-	// it is asked when the body is here. Zero: 1 MiB.
+	// MaxHeader is the maximum size of the response headers in bytes, including those of
+	// discarded 1xx responses. The default is 256 KiB.
+	MaxHeader int
+	// MaxSpool is the size in bytes of the largest FastCGI request body that is buffered in
+	// memory. Larger bodies go to Disk. The default is 1 MiB.
+	//
+	// FastCGI bodies are always buffered, because PHP-FPM needs the length in advance, runs
+	// requests with truncated bodies, and blocks a worker during a slow upload.
 	MaxSpool int64
-	// Room, if set, bounds what is kept of all such bodies in memory. What finds no
-	// room goes to Disk.
-	Room Room
-	// SocketBuffer bounds what waits in a TCP socket for being read, in bytes. Zero:
-	// the kernel's own choice.
+	// Memory, if not nil, limits the total memory used by buffered bodies. Bodies that do
+	// not fit go to Disk.
+	Memory MemoryBudget
+	// SocketBuffer is the TCP socket buffer size in bytes. Zero uses the kernel's default.
 	SocketBuffer int
-	// Disk, if set, takes such bodies as are too large for memory. Without it, or
-	// without room there, they end with ErrTooLarge or ErrNoRoom.
+	// Disk buffers bodies that do not fit in memory. If it is nil or full, such requests
+	// fail with ErrTooLarge or ErrNoCapacity.
 	Disk *Disk
-	// TLS, if set, is used for https; its ServerName is set here.
+	// TLS, if not nil, configures https connections. Its ServerName is ignored.
 	TLS *tls.Config
-	// Log receives what a FastCGI app writes to its error stream. Nil: dropped.
+	// Log, if not nil, receives a FastCGI app's error output.
 	Log *slog.Logger
 }
 
@@ -179,8 +164,8 @@ func (o Options) withDefaults() Options {
 	if o.MaxIdle == 0 {
 		o.MaxIdle = 256
 	}
-	if o.MaxHead == 0 {
-		o.MaxHead = 256 << 10
+	if o.MaxHeader == 0 {
+		o.MaxHeader = 256 << 10
 	}
 	if o.MaxSpool == 0 {
 		o.MaxSpool = 1 << 20
@@ -191,8 +176,8 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// New returns the upstream's client. It connects to nothing yet: an app that is
-// not there is an error of each request, not of the start.
+// New returns a client for the upstream. It does not connect, so it succeeds even if the app
+// is down.
 func New(u Upstream, o Options) (App, error) {
 	o = o.withDefaults()
 	switch u.Scheme {

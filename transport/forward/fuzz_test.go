@@ -14,10 +14,10 @@ import (
 // A cannedConn is a socket on which everything was said already.
 type cannedConn struct {
 	net.Conn
-	stated io.Reader
+	declared io.Reader
 }
 
-func (c cannedConn) Read(p []byte) (int, error)       { return c.stated.Read(p) }
+func (c cannedConn) Read(p []byte) (int, error)       { return c.declared.Read(p) }
 func (c cannedConn) Write(p []byte) (int, error)      { return len(p), nil }
 func (c cannedConn) Close() error                     { return nil }
 func (c cannedConn) SetDeadline(time.Time) error      { return nil }
@@ -28,7 +28,7 @@ func (c cannedConn) SetWriteDeadline(time.Time) error { return nil }
 
 // Whatever an app says, it ends: with a whole answer, or with one of our errors
 // that says that something was sent.
-func FuzzAnswer(f *testing.F) {
+func FuzzResponse(f *testing.F) {
 	for _, s := range []string{
 		"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok",
 		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nX: y\r\n\r\n",
@@ -37,7 +37,7 @@ func FuzzAnswer(f *testing.F) {
 		f.Add(false, []byte(s))
 	}
 	out := func(kind byte, s string) string {
-		return string(appendRecordHead(nil, kind, len(s))) + s
+		return string(appendRecordHeader(nil, kind, len(s))) + s
 	}
 	end := out(typeEnd, "\x00\x00\x00\x00\x00\x00\x00\x00")
 	for _, s := range []string{
@@ -46,12 +46,12 @@ func FuzzAnswer(f *testing.F) {
 	} {
 		f.Add(true, []byte(s))
 	}
-	f.Fuzz(func(t *testing.T, cgi bool, stated []byte) {
-		cl := &client{protocol: http1{}, maxHead: 4 << 10, pool: newPool(1, time.Minute)}
+	f.Fuzz(func(t *testing.T, cgi bool, declared []byte) {
+		cl := &client{protocol: http1{}, maxHeader: 4 << 10, pool: newPool(1, time.Minute)}
 		if cgi {
 			cl.protocol = &fastCGI{root: "/srv", log: slog.New(slog.DiscardHandler)}
 		}
-		w := &wire{Conn: cannedConn{stated: bytes.NewReader(stated)}}
+		w := &trackedSocket{Conn: cannedConn{declared: bytes.NewReader(declared)}}
 		c := newConn(w.Conn, w, w)
 		x, err := exchangeOn(cl, c)
 		if err == nil {
@@ -69,17 +69,17 @@ func FuzzAnswer(f *testing.F) {
 // exchangeOn is client.start on a connection that is there already.
 func exchangeOn(cl *client, c *conn) (*exchange, error) {
 	o := &outgoingRequest{method: "POST", target: "/", host: "h"}
-	head, err := cl.protocol.appendRequest(nil, o)
+	header, err := cl.protocol.appendRequest(nil, o)
 	if err != nil {
 		return nil, err
 	}
 	ctx := context.Background()
-	x := &exchange{client: cl, ctx: ctx, conn: c, unhook: context.AfterFunc(ctx, c.cut)}
-	c.limit = cl.maxHead
-	if _, err := c.stream.Write(head); err != nil {
+	x := &exchange{client: cl, ctx: ctx, conn: c, unhook: context.AfterFunc(ctx, c.abort)}
+	c.limit = cl.maxHeader
+	if _, err := c.stream.Write(header); err != nil {
 		return nil, err
 	}
-	resp, err := cl.protocol.readAnswer(x, o)
+	resp, err := cl.protocol.readResponse(x, o)
 	if err != nil {
 		return nil, x.fail(err)
 	}

@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// isHop reports whether a header, named in canonical form, belongs to one
-// connection and not to the message (RFC 9110, section 7.6.1).
+// isHop reports whether a canonical header name is hop-by-hop (RFC 9110, section 7.6.1).
 func isHop(name string) bool {
 	switch name {
 	case "Connection", "Proxy-Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization",
@@ -17,10 +16,9 @@ func isHop(name string) bool {
 	return false
 }
 
-// Named returns the headers, in canonical form, that h's Connection lines name:
-// all lines, however many, an empty first one too. The pipeline refuses a
-// delivery that names what its verification or its key rests on.
-func Named(h http.Header) []string {
+// ConnectionOptions returns the canonical header names listed in all of h's Connection
+// headers.
+func ConnectionOptions(h http.Header) []string {
 	var named []string
 	for _, line := range h["Connection"] {
 		for option := range strings.SplitSeq(line, ",") {
@@ -33,10 +31,10 @@ func Named(h http.Header) []string {
 	return named
 }
 
-// StripHop removes hop-by-hop headers from h, those that Connection names
-// included, and returns the names that Connection gave.
+// StripHop removes hop-by-hop headers from h, including those listed in Connection. It
+// returns the listed names.
 func StripHop(h http.Header) (named []string) {
-	named = Named(h)
+	named = ConnectionOptions(h)
 	for _, name := range named {
 		delete(h, name)
 	}
@@ -48,10 +46,9 @@ func StripHop(h http.Header) (named []string) {
 	return named
 }
 
-// EndToEnd returns a copy of a request's headers as the app is to get them:
-// without hop-by-hop headers and without reserved names. The values are shared
-// with h. What is added to the copy afterwards reaches the app, whatever a
-// Connection line named.
+// EndToEnd returns a shallow copy of h without hop-by-hop and [Reserved] headers. The copy
+// has no Connection header, so a client cannot use it to remove headers that are added
+// later.
 func EndToEnd(h http.Header) http.Header {
 	out := make(http.Header, len(h)+2)
 	for name, values := range h {
@@ -59,15 +56,14 @@ func EndToEnd(h http.Header) http.Header {
 			out[name] = values
 		}
 	}
-	for _, name := range Named(h) {
+	for _, name := range ConnectionOptions(h) {
 		delete(out, name)
 	}
 	return out
 }
 
-// Reserved reports whether a header's name is oncegate's own (Oncegate-...), or
-// becomes the same as one of those in the app: PHP, nginx, Apache and CGI in
-// general fold '-' and '.' and other signs into '_', and ignore case.
+// Reserved reports whether a header name starts with "Oncegate-", or with a variant such as
+// "oncegate_". PHP and other CGI servers cannot tell these apart.
 func Reserved(name string) bool {
 	const prefix = "oncegate"
 	if len(name) <= len(prefix) || !strings.EqualFold(name[:len(prefix)], prefix) {
@@ -77,7 +73,7 @@ func Reserved(name string) bool {
 	return !('0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z')
 }
 
-// StripReserved removes the names of [Reserved] from h.
+// StripReserved removes all [Reserved] headers from h.
 func StripReserved(h http.Header) {
 	for name := range h {
 		if Reserved(name) {

@@ -13,11 +13,11 @@ type http1 struct{}
 
 func newHTTP(u Upstream, o Options) (*client, error) {
 	cl := &client{
-		protocol: http1{},
-		dialer:   dialer{network: "tcp", address: u.Address, timeout: o.DialTimeout, buffer: o.SocketBuffer, looking: make(chan struct{}, 1)},
-		host:     u.Address,
-		pool:     newPool(o.MaxIdle, u.IdleTimeout),
-		maxHead:  o.MaxHead,
+		protocol:  http1{},
+		dialer:    dialer{network: "tcp", address: u.Address, timeout: o.DialTimeout, buffer: o.SocketBuffer, retrySlot: make(chan struct{}, 1)},
+		host:      u.Address,
+		pool:      newPool(o.MaxIdle, u.IdleTimeout),
+		maxHeader: o.MaxHeader,
 	}
 	switch u.Scheme {
 	case "unix":
@@ -44,64 +44,64 @@ func newHTTP(u Upstream, o Options) (*client, error) {
 }
 
 func (http1) appendRequest(b []byte, o *outgoingRequest) ([]byte, error) {
-	b, err := o.appendHead(b)
-	if err == nil && len(b)+len(o.whole) <= inline {
-		b = append(b, o.whole...)
-		o.whole = nil
+	b, err := o.appendHeader(b)
+	if err == nil && len(b)+len(o.buffered) <= maxInline {
+		b = append(b, o.buffered...)
+		o.buffered = nil
 	}
 	return b, err
 }
 
 func (http1) writeBody(w io.Writer, u *upload) error {
 	if u.length >= 0 {
-		return u.copy(w, plain)
+		return u.copy(w, frameNone)
 	}
-	if err := u.copy(w, chunk); err != nil {
+	if err := u.copy(w, frameChunk); err != nil {
 		return err
 	}
 	return u.endChunked(w)
 }
 
-// maxInterim bounds the 1xx answers that are dropped for one request: a sign of
-// life every few seconds from an app that takes its time, not a flood.
+// maxInterim is the maximum number of 1xx responses discarded for one request. It allows a
+// slow app to report progress every few seconds.
 const maxInterim = 128
 
-// readAnswer reads up to the answer's head, past 1xx answers.
-func (http1) readAnswer(x *exchange, o *outgoingRequest) (*http.Response, error) {
+// readResponse reads the headers of the final response, after any 1xx responses.
+func (http1) readResponse(x *exchange, o *outgoingRequest) (*http.Response, error) {
 	c := x.conn
 	for n := 0; ; n++ {
-		resp, err := readHead(c.in, o.method)
+		resp, err := readHeader(c.in, o.method)
 		if err != nil {
 			if c.limit == 0 {
-				err = errHeadTooLarge
+				err = errHeaderTooLarge
 			}
 			return nil, err
 		}
 		switch status := resp.StatusCode; {
 		case status >= 200 || status == http.StatusSwitchingProtocols && o.upgrades():
 			c.limit = -1
-			resp.Close = resp.Close || mayGoOn(o.method, resp)
+			resp.Close = resp.Close || mayHaveStrayBody(o.method, resp)
 			return resp, nil
 		case status == http.StatusSwitchingProtocols:
 			return nil, errSwitched
 		case status < 100:
 			return nil, errStatus
 		case status == http.StatusContinue && x.upload != nil:
-			x.upload.admit()
+			x.upload.signalContinue()
 		}
 		if o.interim != nil {
 			o.interim(resp.StatusCode, resp.Header)
-			c.limit = x.client.maxHead
+			c.limit = x.client.maxHeader
 		} else if n == maxInterim {
 			return nil, errInterim
 		}
 	}
 }
 
-// mayGoOn reports whether an answer that has no body may come with one all the
-// same: a head that speaks of it where none may be (RFC 9110, section 8.6), and
-// whatever answers HEAD. Bytes that come late would be taken for the next answer.
-func mayGoOn(method string, resp *http.Response) bool {
+// mayHaveStrayBody reports whether a buggy app might send a body with a response that must
+// not have one (RFC 9110, section 8.6). The connection cannot be reused then, because the
+// body would be read as the next response.
+func mayHaveStrayBody(method string, resp *http.Response) bool {
 	switch {
 	case method == http.MethodHead:
 		return true

@@ -129,7 +129,7 @@ func testThisSideClosesFirst(t *testing.T) {
 }
 
 func testUnsolicitedBytes(t *testing.T) {
-	stated := make(chan bool, 1)
+	declared := make(chan bool, 1)
 	app := startRaw(t, func(c *rawConn) {
 		for {
 			if _, more := c.request(); !more {
@@ -137,7 +137,7 @@ func testUnsolicitedBytes(t *testing.T) {
 			}
 			c.say(ok)
 			c.say("HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nforged")
-			stated <- true
+			declared <- true
 		}
 	})
 	cl := client(t, app, forward.Options{})
@@ -145,7 +145,7 @@ func testUnsolicitedBytes(t *testing.T) {
 		if _, body := mustRead(t, cl, post("")); body != "ok" {
 			t.Fatalf("got %q", body)
 		}
-		<-stated
+		<-declared
 	}
 }
 
@@ -175,10 +175,10 @@ func testUnsolicitedBytesInTLS(t *testing.T) {
 func TestBeforeFirstByte(t *testing.T) {
 	app := startRaw(t, always(ok))
 	cl := client(t, app, forward.Options{})
-	over := errors.New("the lease is over")
+	ended := errors.New("the lease is over")
 	r := post("{}")
-	r.BeforeFirstByte = func() error { return over }
-	if _, _, err := read(t, cl, r); err != over {
+	r.BeforeFirstByte = func() error { return ended }
+	if _, _, err := read(t, cl, r); err != ended {
 		t.Fatalf("got %v, want the error itself", err)
 	}
 	if n := len(app.seen()); n != 0 {

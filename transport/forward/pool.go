@@ -5,20 +5,19 @@ import (
 	"time"
 )
 
-// A pool keeps connections between exchanges, the last used on top: those at the
-// bottom grow old and go.
+// A pool is a stack of idle connections. The most recently used one is reused first, so that
+// surplus connections expire.
 type pool struct {
 	max     int
 	timeout time.Duration
 
-	mu     sync.Mutex // guards all below
+	mu     sync.Mutex // guards the fields below
 	idle   []*conn
-	sweep  *time.Timer // nil: none is due
+	sweep  *time.Timer // nil if no expiry is scheduled
 	closed bool
 }
 
-// newPool makes a pool that keeps connections for as long as timeout, and none
-// where that is 0.
+// newPool returns a pool of up to max idle connections. A timeout of 0 disables pooling.
 func newPool(max int, timeout time.Duration) *pool {
 	if timeout == 0 {
 		max = 0
@@ -26,18 +25,18 @@ func newPool(max int, timeout time.Duration) *pool {
 	return &pool{max: max, timeout: timeout}
 }
 
-// get returns a kept connection that is open and silent, or nil. Those that are
-// not are closed: nothing was written to them.
+// get returns a reusable connection, or nil. It closes any unusable connections that it
+// finds.
 func (p *pool) get() *conn {
 	for {
 		c := p.pop()
 		if c == nil {
 			return nil
 		}
-		if time.Since(c.idle) < p.timeout && c.quiet() {
+		if time.Since(c.idle) < p.timeout && c.reusable() {
 			return c
 		}
-		c.cut()
+		c.abort()
 	}
 }
 
@@ -54,15 +53,15 @@ func (p *pool) pop() *conn {
 	return c
 }
 
-// put keeps a connection, or closes it where enough are kept already.
+// put adds c to the pool, or closes it if the pool is full.
 func (p *pool) put(c *conn) {
 	c.idle = time.Now()
 	c.reused = true
-	c.wire.sent.Store(false)
+	c.socket.sent.Store(false)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed || len(p.idle) >= p.max {
-		c.cut()
+		c.abort()
 		return
 	}
 	p.idle = append(p.idle, c)
@@ -71,13 +70,13 @@ func (p *pool) put(c *conn) {
 	}
 }
 
-// expire closes what has been unused for too long, and sees to the next time.
+// expire closes connections that have been idle too long, and schedules the next expiry.
 func (p *pool) expire() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	old := 0
 	for old < len(p.idle) && time.Since(p.idle[old].idle) >= p.timeout {
-		p.idle[old].cut()
+		p.idle[old].abort()
 		old++
 	}
 	kept := copy(p.idle, p.idle[old:])
@@ -94,7 +93,7 @@ func (p *pool) close() {
 	defer p.mu.Unlock()
 	p.closed = true
 	for _, c := range p.idle {
-		c.cut()
+		c.abort()
 	}
 	p.idle = nil
 	if p.sweep != nil {

@@ -109,13 +109,13 @@ func (a *rawApp) connections() int {
 const ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
 // always answers every request alike.
-func always(answer string) func(*rawConn) {
+func always(response string) func(*rawConn) {
 	return func(c *rawConn) {
 		for {
 			if _, more := c.request(); !more {
 				return
 			}
-			c.say(answer)
+			c.say(response)
 		}
 	}
 }
@@ -148,7 +148,7 @@ func post(body string, header ...string) *forward.Request {
 }
 
 // read forwards r and reads the whole answer.
-func read(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.Answer, string, error) {
+func read(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.Response, string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -161,7 +161,7 @@ func read(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.Answ
 	return a, string(b), err
 }
 
-func mustRead(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.Answer, string) {
+func mustRead(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.Response, string) {
 	t.Helper()
 	a, body, err := read(t, cl, r)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// ReadAll is io.ReadAll in one allocation, where the size is known (not negative).
+// ReadAll is like io.ReadAll, but preallocates size bytes. A negative size means unknown.
 func ReadAll(r io.Reader, size int64) ([]byte, error) {
 	if size < 0 {
 		return io.ReadAll(r)

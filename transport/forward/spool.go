@@ -6,33 +6,32 @@ import (
 	"io"
 )
 
-// A Room bounds what many exchanges hold in memory together. It is safe for
-// concurrent use.
-type Room interface {
-	// Take takes n more bytes, if there are so many.
-	Take(n int64) bool
-	// GiveBack gives back n bytes that were taken.
-	GiveBack(n int64)
+// A MemoryBudget limits the total memory used by buffered request bodies. Implementations
+// must be safe for concurrent use.
+type MemoryBudget interface {
+	// Reserve reserves n bytes and reports whether they were available.
+	Reserve(n int64) bool
+	// Release releases n reserved bytes.
+	Release(n int64)
 }
 
-// firstSpool is what is taken at first for a body that is read ahead; then each
-// time as much as it has.
+// firstSpool is the initial size of a body's buffer, which doubles as needed.
 const firstSpool = 8 << 10
 
-// readAhead reads a body to its end, into memory or, where that has no room for
-// it, to disk. What it takes of the room is o's to give back.
-func (cl *client) readAhead(o *outgoingRequest) error {
+// bufferBody reads the whole request body into memory or, if it does not fit, onto disk. The
+// caller must call cl.release afterwards.
+func (cl *client) bufferBody(o *outgoingRequest) error {
 	body, length := o.stream.body, o.length
 	o.stream = nil
 	defer body.Close()
-	whole, ended, err := cl.readWhole(o, body)
+	data, ended, err := cl.readIntoMemory(o, body)
 	if err != nil {
 		return err
 	}
-	size := int64(len(whole))
+	size := int64(len(data))
 	if ended {
-		o.whole = whole
-	} else if size, err = cl.layDown(o, whole, body); err != nil {
+		o.buffered = data
+	} else if size, err = cl.spillToDisk(o, data, body); err != nil {
 		return err
 	}
 	if length >= 0 && size != length {
@@ -46,44 +45,44 @@ func (cl *client) readAhead(o *outgoingRequest) error {
 	return nil
 }
 
-// readWhole reads as much of a body into memory as there is room for, and reports
-// whether that was its end.
-func (cl *client) readWhole(o *outgoingRequest, body io.Reader) (whole []byte, ended bool, err error) {
+// readIntoMemory reads as much of the body as fits in memory, and reports whether it reached
+// the end.
+func (cl *client) readIntoMemory(o *outgoingRequest, body io.Reader) (data []byte, ended bool, err error) {
 	if o.length > cl.spool {
 		return nil, false, nil
 	}
 	for {
-		if len(whole) == cap(whole) {
-			size := min(max(2*int64(cap(whole)), firstSpool), cl.spool+1)
-			if size == int64(cap(whole)) {
-				return whole, false, nil
+		if len(data) == cap(data) {
+			size := min(max(2*int64(cap(data)), firstSpool), cl.spool+1)
+			if size == int64(cap(data)) {
+				return data, false, nil
 			}
-			if more := size - int64(cap(whole)); cl.room != nil {
-				if !cl.room.Take(more) {
-					return whole, false, nil
+			if more := size - int64(cap(data)); cl.budget != nil {
+				if !cl.budget.Reserve(more) {
+					return data, false, nil
 				}
 				o.spooled += more
 			}
-			whole = append(make([]byte, 0, size), whole...)
+			data = append(make([]byte, 0, size), data...)
 		}
-		n, err := body.Read(whole[len(whole):cap(whole)])
-		whole = whole[:len(whole)+n]
+		n, err := body.Read(data[len(data):cap(data)])
+		data = data[:len(data)+n]
 		if err == io.EOF {
-			return whole, true, nil
+			return data, true, nil
 		}
 		if err != nil {
-			return whole, false, fmt.Errorf("%w: %w", ErrRequestBody, err)
+			return data, false, fmt.Errorf("%w: %w", ErrRequestBody, err)
 		}
 	}
 }
 
-// layDown writes a body to disk, of which so much has come already, and makes a
-// stream of it.
-func (cl *client) layDown(o *outgoingRequest, begin []byte, body io.Reader) (size int64, err error) {
-	size = max(int64(len(begin)), o.length)
+// spillToDisk writes prefix and the rest of the body to a temporary file, and makes o upload
+// that file.
+func (cl *client) spillToDisk(o *outgoingRequest, prefix []byte, body io.Reader) (size int64, err error) {
+	size = max(int64(len(prefix)), o.length)
 	defer func() {
 		if errors.Is(err, ErrTooLarge) && size <= cl.spool {
-			err = ErrNoRoom // memory has, at another time
+			err = ErrNoCapacity // the body will fit in memory when the load drops
 		}
 	}()
 	if cl.disk == nil {
@@ -99,10 +98,10 @@ func (cl *client) layDown(o *outgoingRequest, begin []byte, body io.Reader) (siz
 			l.Close()
 		}
 	}()
-	if _, err := l.Write(begin); err != nil {
+	if _, err := l.Write(prefix); err != nil {
 		return size, err
 	}
-	cl.giveBack(o)
+	cl.release(o)
 	if err := l.fill(body); err != nil {
 		return size, err
 	}
@@ -113,7 +112,7 @@ func (cl *client) layDown(o *outgoingRequest, begin []byte, body io.Reader) (siz
 	return l.size, nil
 }
 
-// fill appends a body to its end.
+// fill copies body to the file.
 func (l *spooledBody) fill(body io.Reader) error {
 	pooled := buffers.Get().(*[]byte)
 	defer buffers.Put(pooled)
@@ -134,10 +133,10 @@ func (l *spooledBody) fill(body io.Reader) error {
 	}
 }
 
-// giveBack gives back what was taken of the room.
-func (cl *client) giveBack(o *outgoingRequest) {
+// release releases the memory reserved for o.
+func (cl *client) release(o *outgoingRequest) {
 	if o.spooled > 0 {
-		cl.room.GiveBack(o.spooled)
+		cl.budget.Release(o.spooled)
 		o.spooled = 0
 	}
 }

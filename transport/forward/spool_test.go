@@ -35,35 +35,35 @@ func TestFastCGISpool(t *testing.T) {
 			t.Run(fmt.Sprintf("N82 %s: by way of the disk; chunked: %v", name, chunked), func(t *testing.T) { testSpooledBody(t, fpm, root, size, chunked) })
 		}
 	}
-	t.Run("N82 an answer that comes before the body was taken", func(t *testing.T) { testAnswerThatComesBeforeBodyWasTaken(t, fpm, root) })
+	t.Run("N82 an answer that comes before the body was taken", func(t *testing.T) { testResponseThatComesBeforeBodyWasTaken(t, fpm, root) })
 	for _, c := range []struct {
-		name string
-		size int
-		most int64
-		free uint64
-		dir  string
-		room int64
-		want error
+		name     string
+		size     int
+		maxBytes int64
+		free     uint64
+		dir      string
+		room     int64
+		want     error
 	}{
-		{name: "more than all of it", size: 3 << 20, most: 2 << 20, want: forward.ErrTooLarge},
-		{name: "none, and memory is full", size: 100 << 10, want: forward.ErrNoRoom},
+		{name: "more than all of it", size: 3 << 20, maxBytes: 2 << 20, want: forward.ErrTooLarge},
+		{name: "none, and memory is full", size: 100 << 10, want: forward.ErrNoCapacity},
 		{name: "none, and memory is too small", size: 2 << 20, room: 4 << 20, want: forward.ErrTooLarge},
-		{name: "little is left of the disk", size: 2 << 20, most: 4 << 20, free: 1 << 62, want: forward.ErrDisk},
-		{name: "its folder can't be made", size: 2 << 20, most: 4 << 20, dir: "/dev/null/x", want: forward.ErrDisk},
+		{name: "little is left of the disk", size: 2 << 20, maxBytes: 4 << 20, free: 1 << 62, want: forward.ErrDisk},
+		{name: "its folder can't be made", size: 2 << 20, maxBytes: 4 << 20, dir: "/dev/null/x", want: forward.ErrDisk},
 	} {
 		t.Run("N82 no place: "+c.name, func(t *testing.T) {
-			disk, dir := newDisk(t, c.most, c.free)
+			disk, dir := newDisk(t, c.maxBytes, c.free)
 			if c.dir != "" {
-				disk.Limit(c.dir, c.most, c.free)
+				disk.Limit(c.dir, c.maxBytes, c.free)
 			}
-			cl := php(t, fpm.Socket, root, forward.Options{Room: &room{left: c.room}, Disk: disk})
+			cl := php(t, fpm.Socket, root, forward.Options{Memory: &room{left: c.room}, Disk: disk})
 			for _, length := range []int64{int64(c.size), -1} {
 				req := httptest.NewRequest("POST", "/hook?do=echo", strings.NewReader(strings.Repeat("b", c.size)))
 				req.ContentLength = length
 				_, err := stream(cl, req)
 				var known *forward.Error
-				if !errors.As(err, &known) || known.Sent() || !errors.Is(err, c.want) || disk.Held() != 0 {
-					t.Errorf("of %d bytes: got %v; %d bytes are held", length, err, disk.Held())
+				if !errors.As(err, &known) || known.Sent() || !errors.Is(err, c.want) || disk.Reserved() != 0 {
+					t.Errorf("of %d bytes: got %v; %d bytes are held", length, err, disk.Reserved())
 				}
 			}
 			if names, err := os.ReadDir(dir); err != nil || len(names) > 0 {
@@ -81,8 +81,8 @@ func testTruncatedSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root stri
 		req.ContentLength = length
 		_, err := stream(cl, req)
 		var known *forward.Error
-		if !errors.As(err, &known) || known.Sent() || !errors.Is(err, forward.ErrRequestBody) || disk.Held() != 0 {
-			t.Errorf("of %d bytes: got %v; %d bytes are held", length, err, disk.Held())
+		if !errors.As(err, &known) || known.Sent() || !errors.Is(err, forward.ErrRequestBody) || disk.Reserved() != 0 {
+			t.Errorf("of %d bytes: got %v; %d bytes are held", length, err, disk.Reserved())
 		}
 	}
 }
@@ -90,7 +90,7 @@ func testTruncatedSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root stri
 func testSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root string, size int, chunked bool) {
 	room := &room{left: 20 << 10}
 	disk, dir := newDisk(t, 4<<20, 0)
-	cl := php(t, fpm.Socket, root, forward.Options{Room: room, Disk: disk})
+	cl := php(t, fpm.Socket, root, forward.Options{Memory: room, Disk: disk})
 	for range 3 {
 		body := strings.Repeat("0123456789abcde\n", size/16)
 		req := httptest.NewRequest("POST", "/hook?do=echo", &watchedReader{Reader: strings.NewReader(body), at: func() {
@@ -112,12 +112,12 @@ func testSpooledBody(t *testing.T, fpm *testenv.PHPFPMServer, root string, size 
 			t.Errorf("PHP got %d bytes of %d, %v", len(got), size, err)
 		}
 	}
-	if room.left != 20<<10 || disk.Held() != 0 {
-		t.Errorf("%d bytes of the room are left, %d of the disk are held", room.left, disk.Held())
+	if room.left != 20<<10 || disk.Reserved() != 0 {
+		t.Errorf("%d bytes of the room are left, %d of the disk are held", room.left, disk.Reserved())
 	}
 }
 
-func testAnswerThatComesBeforeBodyWasTaken(t *testing.T, fpm *testenv.PHPFPMServer, root string) {
+func testResponseThatComesBeforeBodyWasTaken(t *testing.T, fpm *testenv.PHPFPMServer, root string) {
 	disk, _ := newDisk(t, 4<<20, 0)
 	cl := php(t, fpm.Socket, root, forward.Options{Disk: disk})
 	req := httptest.NewRequest("POST", "/hook?do=unread", strings.NewReader(strings.Repeat("b", 3<<20)))
@@ -130,14 +130,14 @@ func testAnswerThatComesBeforeBodyWasTaken(t *testing.T, fpm *testenv.PHPFPMServ
 		t.Errorf("got %q, %v", got, err)
 	}
 	cl.Close()
-	if disk.Held() != 0 {
-		t.Errorf("%d bytes are held", disk.Held())
+	if disk.Reserved() != 0 {
+		t.Errorf("%d bytes are held", disk.Reserved())
 	}
 }
 
-func newDisk(t *testing.T, most int64, free uint64) (d *forward.Disk, dir string) {
+func newDisk(t *testing.T, maxBytes int64, free uint64) (d *forward.Disk, dir string) {
 	d, dir = new(forward.Disk), t.TempDir()
-	d.Limit(dir, most, free)
+	d.Limit(dir, maxBytes, free)
 	return d, dir
 }
 
@@ -158,7 +158,7 @@ func (f failingReader) Read([]byte) (int, error) { return 0, f.error }
 
 type room struct{ left int64 }
 
-func (r *room) Take(n int64) bool {
+func (r *room) Reserve(n int64) bool {
 	if n > r.left {
 		return false
 	}
@@ -166,4 +166,4 @@ func (r *room) Take(n int64) bool {
 	return true
 }
 
-func (r *room) GiveBack(n int64) { r.left += n }
+func (r *room) Release(n int64) { r.left += n }

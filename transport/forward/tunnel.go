@@ -5,9 +5,8 @@ import (
 	"sync"
 )
 
-// A Tunnel is the connection after a 101, as the body of that answer: from here
-// on it carries another protocol, both ways, until one side closes it or the
-// request's context ends.
+// A Tunnel is the body of a 101 response. It carries the new protocol in both directions
+// until either side closes it or the request's context ends.
 type Tunnel struct {
 	x    *exchange
 	once sync.Once
@@ -16,10 +15,10 @@ type Tunnel struct {
 func (t *Tunnel) Read(p []byte) (int, error)  { return t.x.conn.in.Read(p) }
 func (t *Tunnel) Write(p []byte) (int, error) { return t.x.conn.stream.Write(p) }
 
-// CloseWrite passes on that one side has nothing more to say.
+// CloseWrite closes the write side of the connection to the app.
 func (t *Tunnel) CloseWrite() error {
 	stream := t.x.conn.stream
-	if w, ok := stream.(*wire); ok {
+	if w, ok := stream.(*trackedSocket); ok {
 		stream = w.Conn
 	}
 	if half, ok := stream.(interface{ CloseWrite() error }); ok {
@@ -28,7 +27,7 @@ func (t *Tunnel) CloseWrite() error {
 	return net.ErrClosed
 }
 
-// Close ends it, from any goroutine.
+// Close closes the tunnel. It may be called from any goroutine.
 func (t *Tunnel) Close() error {
 	t.once.Do(t.x.drop)
 	return nil

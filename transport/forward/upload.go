@@ -13,28 +13,27 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// An upload is the body of a request that is written while the answer may
-// already be coming: one that is streamed, or one too large for the socket's
-// buffers, where an app that answers before it has read everything would
-// otherwise wait for us, and we for it.
+// An upload writes a streamed or large request body while the response is being read.
+// Writing it first could deadlock with an app that responds before it has read the whole
+// body.
 type upload struct {
 	body    io.ReadCloser
-	length  int64 // -1: chunked
+	length  int64 // -1 if chunked
 	trailer func() http.Header
-	names   []string // of the trailers, as announced
+	names   []string // declared trailer names
 
-	gate chan struct{} // gets a value when the app wants the body; nil: it wants it at once
-	quit chan struct{} // closed when nobody waits for the body any more
-	done chan struct{} // closed when the goroutine is over
-	err  error         // to be read after done
+	proceed chan struct{} // signals 100 Continue; nil if the upload does not wait for it
+	quit    chan struct{} // closed when the exchange is dropped
+	done    chan struct{} // closed when the upload has ended
+	err     error         // valid after done is closed
 }
 
 func newUpload(body io.ReadCloser, length int64) *upload {
 	return &upload{body: body, length: length, quit: make(chan struct{}), done: make(chan struct{})}
 }
 
-// announce takes down the names of the trailers that may be announced.
-func (u *upload) announce(h http.Header) {
+// declareTrailers records the valid trailer names in h.
+func (u *upload) declareTrailers(h http.Header) {
 	for name := range h {
 		if httpguts.ValidTrailerHeader(name) {
 			u.names = append(u.names, name)
@@ -43,17 +42,16 @@ func (u *upload) announce(h http.Header) {
 	slices.Sort(u.names)
 }
 
-// admit lets a body go that waited for the app's 100.
-func (u *upload) admit() {
+// signalContinue starts an upload that is waiting for 100 Continue.
+func (u *upload) signalContinue() {
 	select {
-	case u.gate <- struct{}{}:
-	default: // nobody waits, or it was said before
+	case u.proceed <- struct{}{}:
+	default: // not waiting, or already signalled
 	}
 }
 
-// finishTime is how long an answer that is complete waits for its request to be
-// seen as written: an app can be quicker than the goroutine that gave it the last
-// byte is to say so.
+// finishTime is how long to wait for the upload after the response has ended. A fast app can
+// respond before the upload goroutine has recorded its last write.
 const finishTime = 20 * time.Millisecond
 
 // finished reports whether the whole body was written.
@@ -73,27 +71,28 @@ func (u *upload) finished() bool {
 	}
 }
 
-// run writes the body to c. If the body can't be read, it closes the connection:
-// the app must see that the request is incomplete, and who waits for an answer
-// must wake, and find the reason.
+// run writes the body to c. If reading the body fails, it closes the connection. That tells
+// the app that the request is incomplete, and wakes the goroutine that is waiting for the
+// response.
 func (u *upload) run(pr protocol, c *conn) {
 	u.err = errBodyUnwanted
-	if u.gate == nil || u.wanted() {
+	if u.proceed == nil || u.awaitContinue() {
 		u.err = pr.writeBody(c.stream, u)
 	}
 	u.body.Close()
 	close(u.done)
 	if errors.Is(u.err, ErrRequestBody) {
-		c.cut()
+		c.abort()
 	}
 }
 
-// wanted waits for the app's word, or long enough.
-func (u *upload) wanted() bool {
+// awaitContinue waits up to expectTime for 100 Continue. It returns false if the exchange is
+// dropped first.
+func (u *upload) awaitContinue() bool {
 	timer := time.NewTimer(expectTime)
 	defer timer.Stop()
 	select {
-	case <-u.gate:
+	case <-u.proceed:
 		return true
 	case <-timer.C:
 		return true
@@ -102,28 +101,27 @@ func (u *upload) wanted() bool {
 	}
 }
 
-// expectTime is how long a body with Expect: 100-continue waits for the app's
-// word, which an app need not give.
+// expectTime is how long to wait for 100 Continue, which some apps never send.
 const expectTime = time.Second
 
-var errBodyUnwanted = errors.New("the app answered without wanting the body")
+var errBodyUnwanted = errors.New("the app responded before the request body was sent")
 
-// What a copied piece of a body may have around it.
+// The copy buffer reserves this many bytes before and after the data, for framing.
 const (
-	front = 16
-	back  = 2
+	framePrefix = 16
+	frameSuffix = 2
 )
 
-// copy writes the body to w piece by piece, each with one write. frame is given
-// the buffer whose n bytes from front on hold the piece, and returns the part of
-// that buffer to write.
+// copy writes the body to w, with one write for each read. frame receives a buffer with n
+// bytes of data at offset framePrefix. It adds framing in place and returns the slice to
+// write.
 func (u *upload) copy(w io.Writer, frame func(buf []byte, n int) []byte) error {
 	pooled := buffers.Get().(*[]byte)
 	defer buffers.Put(pooled)
 	buf := *pooled
 	left := u.length
 	for left != 0 {
-		p := buf[front : len(buf)-back]
+		p := buf[framePrefix : len(buf)-frameSuffix]
 		if left > 0 && int64(len(p)) > left {
 			p = p[:left]
 		}
@@ -146,28 +144,28 @@ func (u *upload) copy(w io.Writer, frame func(buf []byte, n int) []byte) error {
 			return nil
 		}
 	}
-	// The source has not said yet that this is its end.
+	// Check that the body ends at its declared length.
 	if n, err := u.body.Read(buf[:1]); n > 0 || err != nil && err != io.EOF {
-		return fmt.Errorf("%w: it goes on beyond its length", ErrRequestBody)
+		return fmt.Errorf("%w: the body is longer than its declared length", ErrRequestBody)
 	}
 	return nil
 }
 
-// plain is the frame of a piece that needs none.
-func plain(buf []byte, n int) []byte { return buf[front : front+n] }
+// frameNone adds no framing. See upload.copy.
+func frameNone(buf []byte, n int) []byte { return buf[framePrefix : framePrefix+n] }
 
-// chunk is the frame of a piece in chunked coding.
-func chunk(buf []byte, n int) []byte {
-	var size [front]byte
-	head := append(strconv.AppendInt(size[:0], int64(n), 16), "\r\n"...)
-	start := front - len(head)
-	copy(buf[start:], head)
-	copy(buf[front+n:], "\r\n")
-	return buf[start : front+n+back]
+// frameChunk adds the framing of chunked encoding. See upload.copy.
+func frameChunk(buf []byte, n int) []byte {
+	var size [framePrefix]byte
+	header := append(strconv.AppendInt(size[:0], int64(n), 16), "\r\n"...)
+	start := framePrefix - len(header)
+	copy(buf[start:], header)
+	copy(buf[framePrefix+n:], "\r\n")
+	return buf[start : framePrefix+n+frameSuffix]
 }
 
-// endChunked writes the last chunk, and the trailers as they are known now, but
-// for what must not be one (RFC 9110, section 6.5.1).
+// endChunked writes the last chunk and the trailers. It skips fields that are not allowed in
+// trailers (RFC 9110, section 6.5.1).
 func (u *upload) endChunked(w io.Writer) error {
 	end := []byte("0\r\n")
 	if u.trailer != nil {
@@ -184,5 +182,5 @@ func (u *upload) endChunked(w io.Writer) error {
 	return err
 }
 
-// buffers is what bodies are copied through.
+// buffers is a pool of buffers for copying bodies.
 var buffers = sync.Pool{New: func() any { b := make([]byte, 32<<10); return &b }}

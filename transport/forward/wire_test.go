@@ -77,13 +77,13 @@ func TestRequestOnTheWire(t *testing.T) {
 }
 
 // answering starts an app that gives one answer to all, and may close after it.
-func answering(t *testing.T, answer string, closes bool) *rawApp {
+func answering(t *testing.T, response string, closes bool) *rawApp {
 	return startRaw(t, func(c *rawConn) {
 		for {
 			if _, more := c.request(); !more {
 				return
 			}
-			c.say(answer)
+			c.say(response)
 			if closes {
 				return
 			}
@@ -91,16 +91,16 @@ func answering(t *testing.T, answer string, closes bool) *rawApp {
 	})
 }
 
-func TestAnswers(t *testing.T) {
+func TestResponses(t *testing.T) {
 	const chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-T\r\n\r\n"
 	big := strings.Repeat("y", 1<<20)
 	tests := []struct {
-		name, answer string
-		close        bool // the app closes after it
-		status       int
-		body         string
-		broken       bool
-		reused       bool
+		name, response string
+		close          bool // the app closes after it
+		status         int
+		body           string
+		broken         bool
+		reused         bool
 	}{
 		{"a length", ok, false, 200, "ok", false, true},
 		{"B43 a length, and less than that", "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n" + strings.Repeat("x", 40), true, 200, strings.Repeat("x", 40), true, false},
@@ -125,7 +125,7 @@ func TestAnswers(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			app := answering(t, tt.answer, tt.close)
+			app := answering(t, tt.response, tt.close)
 			cl := client(t, app, forward.Options{})
 			for range 2 {
 				a, body, err := read(t, cl, post("{}"))
@@ -144,7 +144,7 @@ func TestAnswers(t *testing.T) {
 		})
 	}
 	t.Run("HEAD has no body", testHEADHasNoBody)
-	t.Run("B45 hop-by-hop headers of an answer stay here", testHopByHopHeadersOfAnswerStayHere)
+	t.Run("B45 hop-by-hop headers of an answer stay here", testHopByHopHeadersOfResponseStayHere)
 	t.Run("a body given up takes its connection along", testBodyGivenUpTakesItsConnectionAlong)
 }
 
@@ -164,7 +164,7 @@ func testHEADHasNoBody(t *testing.T) {
 	}
 }
 
-func testHopByHopHeadersOfAnswerStayHere(t *testing.T) {
+func testHopByHopHeadersOfResponseStayHere(t *testing.T) {
 	app := startRaw(t, always("HTTP/1.1 200 OK\r\nConnection: X-A\r\nX-A: 1\r\nX-B: 1\r\nX-B: 2\r\nKeep-Alive: timeout=5\r\nContent-Length: 0\r\n\r\n"))
 	a, _ := mustRead(t, client(t, app, forward.Options{}), post(""))
 	if len(a.Header) != 2 || !slices.Equal(a.Header["X-B"], []string{"1", "2"}) {
@@ -190,7 +190,7 @@ func testBodyGivenUpTakesItsConnectionAlong(t *testing.T) {
 }
 
 // The app answers before it has read the request.
-func TestEarlyAnswer(t *testing.T) {
+func TestEarlyResponse(t *testing.T) {
 	const refusal = "HTTP/1.1 413 Content Too Large\r\nContent-Length: 3\r\n\r\nbig"
 	large := strings.Repeat("x", 8<<20)
 	tests := []struct {
@@ -321,7 +321,7 @@ func TestHeaderNames(t *testing.T) {
 			"Connection": {"", "close, X-Forwarded-For", "Oncegate-Attempt,stripe-signature , Content-Length"}, "X-Forwarded-For": {"1.2.3.4"}, "Stripe-Signature": {"s"},
 			"Content-Length": {"3"}, "Oncegate-Attempt": {"9"}, "Oncegate_event": {"x"}, "Upgrade": {"h2c"}, "X-Kept": {"1"},
 		}
-		if got := strings.Join(forward.Named(h), " "); got != "Close X-Forwarded-For Oncegate-Attempt Stripe-Signature Content-Length" {
+		if got := strings.Join(forward.ConnectionOptions(h), " "); got != "Close X-Forwarded-For Oncegate-Attempt Stripe-Signature Content-Length" {
 			t.Fatalf("named: %s", got)
 		}
 		out := forward.EndToEnd(h)

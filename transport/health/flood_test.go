@@ -11,9 +11,9 @@ import (
 
 // B69 a flood holds up no probe.
 func TestFlood(t *testing.T) {
-	s, url, _ := start(t, func() StoreState { return StoreUnasked })
+	s, url, _ := start(t, func() StoreState { return StoreUnchecked })
 	s.Ready()
-	for range 2 * mostConnections {
+	for range 2 * maxConnections {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
 		if err != nil {
 			t.Fatal(err)

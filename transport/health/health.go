@@ -1,26 +1,21 @@
-// Package health answers whether oncegate lives and is ready, and serves its
-// metrics, on a listener of its own.
+// Package health serves health checks and metrics on a separate listener, without
+// authentication.
 //
-//	GET /livez    200 as long as the process can answer at all
-//	GET /readyz   200 between Ready and Drain, once the store was reached, else 503
-//	GET /metrics  the metrics
+//	GET /livez    always 200
+//	GET /readyz   200 between Ready and Drain if the store has been reached, otherwise 503
+//	GET /metrics  Prometheus metrics
 //
-// The listener shares nothing with traffic: no limit on what is in flight, no
-// route, no store. Probes are answered while the public listener is full, and
-// while somebody floods this one, whose stalled connections make room.
+// The listener shares no limits with the public listener and never queries the store, so it
+// responds even under overload.
 //
-// A store that goes out of reach changes neither status: traffic that needs no
-// claim still passes, and taking every replica out at once, or starting them
-// anew, would turn the store's outage into the app's. It is a field in the body
-// of /readyz:
+// A store outage does not fail the checks. Restarting or removing every replica would also
+// stop the traffic that does not need the store. Instead, /readyz reports the outage in its
+// body:
 //
 //	{"status":"ready","store":"unreachable","version":"1.2.3"}
 //
-// A process that has never found its store fit for use is "starting": more
-// likely than an outage its configuration is wrong, and it must not take the
-// place of one that works.
-//
-// Nothing here is secret, and nothing asks for a token.
+// A process that has never reached a usable store stays "starting". It is probably
+// misconfigured, and must not replace a working replica.
 package health
 
 import (
@@ -36,36 +31,35 @@ import (
 	"oncegate/transport/connlimit"
 )
 
-// A StoreState is what is known of the store without asking it.
+// A StoreState is the last known state of the store.
 type StoreState string
 
-// The states of the store, as the body of /readyz names them.
+// Store states reported by /readyz.
 const (
 	StoreReachable   StoreState = "reachable"
 	StoreUnreachable StoreState = "unreachable"
-	StoreUnasked     StoreState = "unasked" // nothing has been asked of it yet
+	StoreUnchecked   StoreState = "unchecked" // the store has not been queried yet
 )
 
-// Options say what New needs; all but Version are required.
+// Options configures a Server. All fields except Version are required.
 type Options struct {
 	Metrics http.Handler
-	// Store returns at once, from memory.
+	// Store returns the last known state of the store. It must not block.
 	Store func() StoreState
-	// Reached says whether the store was ever found fit for use; it returns at
-	// once, from memory.
+	// Reached reports whether the store has ever been usable. It must not block.
 	Reached func() bool
 	Version string
 	Log     *slog.Logger
 }
 
-// A Server is the health listener's. Its methods may be called concurrently.
+// A Server serves the health endpoints. It is safe for concurrent use.
 type Server struct {
 	http  http.Server
-	phase atomic.Value // of a string: what /readyz says
+	phase atomic.Value // starting, ready or draining
 	o     Options
 }
 
-// The phases of a process, as the body of /readyz names them.
+// Process states reported by /readyz.
 const (
 	starting = "starting"
 	ready    = "ready"
@@ -92,34 +86,32 @@ func New(o Options) *Server {
 	return s
 }
 
-// A probe has a second, and may stand in the kernel's queue behind a flood: connections
-// make room sooner here than on other listeners.
+// A Kubernetes probe times out after one second and may be queued behind a flood of
+// connections, so this listener evicts sooner than the others.
 const (
-	mostConnections = 256 // some 4 MB
-	evictionGrace   = 20 * time.Millisecond
+	maxConnections = 256 // about 4 MB
+	evictionGrace  = 20 * time.Millisecond
 )
 
-// Serve answers on l until Shutdown, and then returns nil.
+// Serve serves requests on l. It returns nil after Shutdown.
 func (s *Server) Serve(l net.Listener) error {
-	if err := connlimit.Serve(&s.http, l, connlimit.Options{Max: mostConnections, Grace: evictionGrace}); !errors.Is(err, http.ErrServerClosed) {
+	if err := connlimit.Serve(&s.http, l, connlimit.Options{Max: maxConnections, Grace: evictionGrace}); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
 }
 
-// Shutdown ends Serve. It is the last thing to be ended, so that probes are
-// answered while traffic drains.
+// Shutdown stops the server. Call it last, so that health checks work while traffic drains.
 func (s *Server) Shutdown(ctx context.Context) error { return s.http.Shutdown(ctx) }
 
-// Ready says that the public listener is up: /readyz answers 200 as soon as the
-// store was reached. After Drain it says nothing.
+// Ready records that the public listener is up. It has no effect after Drain.
 func (s *Server) Ready() { s.phase.CompareAndSwap(starting, ready) }
 
-// Drain says that the process has been told to stop.
+// Drain makes /readyz fail because the process is shutting down.
 func (s *Server) Drain() { s.phase.Store(draining) }
 
 func (s *Server) live(w http.ResponseWriter, _ *http.Request) {
-	s.answer(w, http.StatusOK, map[string]string{"status": "live", "version": s.o.Version})
+	s.respond(w, http.StatusOK, map[string]string{"status": "live", "version": s.o.Version})
 }
 
 func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
@@ -131,14 +123,14 @@ func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
 	if phase != ready {
 		status = http.StatusServiceUnavailable
 	}
-	s.answer(w, status, map[string]string{"status": phase, "store": string(s.o.Store()), "version": s.o.Version})
+	s.respond(w, status, map[string]string{"status": phase, "store": string(s.o.Store()), "version": s.o.Version})
 }
 
-func (s *Server) answer(w http.ResponseWriter, status int, body map[string]string) {
+func (s *Server) respond(w http.ResponseWriter, status int, body map[string]string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
 	if err := json.NewEncoder(w).Encode(body); err != nil {
-		s.o.Log.Debug("probe went away", "error", err)
+		s.o.Log.Debug("could not write health check response", "error", err)
 	}
 }

@@ -62,7 +62,7 @@ func get(t *testing.T, method, url string) (int, string) {
 }
 
 func TestPhases(t *testing.T) {
-	s, url, _ := start(t, func() StoreState { return StoreUnasked })
+	s, url, _ := start(t, func() StoreState { return StoreUnchecked })
 	check := func(want int, status string) {
 		t.Helper()
 		code, body := get(t, "GET", url+"/readyz")
@@ -70,7 +70,7 @@ func TestPhases(t *testing.T) {
 		if err := json.Unmarshal([]byte(body), &stated); err != nil {
 			t.Fatal(err)
 		}
-		if code != want || stated["status"] != status || stated["store"] != "unasked" || stated["version"] != "1.2.3" {
+		if code != want || stated["status"] != status || stated["store"] != "unchecked" || stated["version"] != "1.2.3" {
 			t.Errorf("readyz: %d %s", code, body)
 		}
 		if code, body := get(t, "GET", url+"/livez"); code != 200 || !strings.Contains(body, `"live"`) {

@@ -8,24 +8,24 @@ import (
 	"time"
 )
 
-// A body is a plain request's. Whoever passes it on may still be reading when the handler
-// has returned, and must then get nothing of the next request.
+// A body is the body of a plain request. An upload goroutine may still read it after the
+// handler has returned, and must never receive data from the next request.
 type body struct {
 	arrived bool
 
-	mu       sync.Mutex // guards what follows; held through a read
-	conn     *conn      // nil: the request is over
-	buffered []byte     // what came with the head, in the connection's buffer
-	left     int64      // what is still to come after that
+	mu       sync.Mutex // guards the fields below; held during reads
+	conn     *conn      // nil after the request has ended
+	buffered []byte     // the part that arrived with the headers; aliases the connection's buffer
+	left     int64      // bytes still to be read from the socket
 }
 
-// attachBody gives a request its body; nil where it has none.
+// attachBody sets req.Body and returns it. It returns nil if the request has no body.
 func (c *conn) attachBody(req *http.Request) *body {
 	n := min(req.ContentLength, int64(len(c.unread)))
 	if n == req.ContentLength {
 		c.bodyReceived()
 	} else {
-		_ = c.socket.SetReadDeadline(time.Time{}) // a closed socket fails the read too
+		_ = c.socket.SetReadDeadline(time.Time{}) // if the socket is closed, the read reports it
 	}
 	if req.ContentLength == 0 {
 		return nil
@@ -35,10 +35,11 @@ func (c *conn) attachBody(req *http.Request) *body {
 	return b
 }
 
-// Arrived reports whether all of the body came with the head, so that no read waits.
+// Arrived reports whether the whole body arrived with the headers, so that Read never
+// blocks.
 func (b *body) Arrived() bool { return b.arrived }
 
-// Read implements io.Reader. The last bytes come with io.EOF.
+// Read implements io.Reader. It returns io.EOF together with the last bytes.
 func (b *body) Read(p []byte) (n int, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -58,7 +59,7 @@ func (b *body) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// receive reads from the socket, and never beyond the body.
+// receive reads from the socket, up to the end of the body.
 func (b *body) receive(p []byte) (int, error) {
 	n, err := b.conn.socket.ReadBody(p[:min(int64(len(p)), b.left)])
 	b.left -= int64(n)
@@ -74,10 +75,10 @@ func (b *body) receive(p []byte) (int, error) {
 	return n, err
 }
 
-// Close implements io.Closer. What is left of a body is the connection's business.
+// Close does nothing. The connection handles any unread data.
 func (*body) Close() error { return nil }
 
-// detach ends all reading. A read that waits must have been interrupted.
+// detach makes further reads fail. The caller must first interrupt any blocked read.
 func (b *body) detach() {
 	if b != nil {
 		b.mu.Lock()

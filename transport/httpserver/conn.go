@@ -12,20 +12,21 @@ import (
 	"oncegate/transport/connlimit"
 )
 
-// A phase is what a connection is at.
+// A phase is the state of a connection.
 type phase uint8
 
 const (
 	idle      phase = iota // no request is being served
-	receiving              // a part of the body is still to come, and the handler reads it
-	received               // nobody reads
-	overdue                // nor did anybody when the last sweep came by
-	watched                // the watch reads
+	receiving              // the request body is still arriving
+	received               // the whole request has arrived
+	overdue                // one sweep has seen the connection in the received phase
+	watched                // watchClient is reading the socket
 	ending                 // the handler has returned
-	released               // closed while idle, or somebody else's
+	released               // closed while idle, hijacked, or handed over to net/http
 )
 
-// buffers are a connection's. A head that does not fit is not plain.
+// buffers are the buffers of one connection. A request whose headers do not fit goes to
+// net/http.
 type buffers struct {
 	in  [8 << 10]byte
 	out *bufio.Writer
@@ -33,21 +34,21 @@ type buffers struct {
 
 var bufferPool = sync.Pool{New: func() any { return &buffers{out: bufio.NewWriterSize(nil, 4<<10)} }}
 
-// A conn is a connection all of whose requests were plain so far.
+// A conn is a connection that has carried only plain requests so far.
 type conn struct {
 	server *Server
 	socket *connlimit.Conn
-	blank  *http.Request // what all its requests have in common
+	blank  *http.Request // template for the connection's requests
 	cancel context.CancelFunc
 
 	*buffers
-	unread   []byte // what has come and belongs to no request yet
+	unread   []byte // data that has been received but not yet parsed
 	response response
 	armed    time.Time // the socket's write deadline
 
-	mu    sync.Mutex // guards what follows, and the read deadline during a request
+	mu    sync.Mutex // guards the fields below, and the read deadline during a request
 	phase phase
-	watch chan []byte // gets what the watch has read, when it ends
+	watch chan []byte // receives any data that watchClient has read
 }
 
 func newConn(s *Server, socket *connlimit.Conn) *conn {
@@ -63,13 +64,13 @@ func (c *conn) serve() {
 	c.out.Reset(socketWriter{c})
 	c.response.header = http.Header{}
 	defer c.close()
-	for timeout, posted := headTimeout, false; c.await(timeout, posted); timeout = idleTimeout {
+	for timeout, posted := headerTimeout, false; c.await(timeout, posted); timeout = idleTimeout {
 		if c.server.implementation == Standard {
 			c.handOver()
 			return
 		}
 		req := *c.blank
-		size, plain := parseHead(&req, c.unread)
+		size, plain := parseHeader(&req, c.unread)
 		if !plain {
 			c.handOver()
 			return
@@ -81,10 +82,10 @@ func (c *conn) serve() {
 	}
 }
 
-// await waits for the first bytes of a request, and reports whether they came. After a POST
-// old clients send the end of a line (RFC 9112, section 2.2).
+// await waits for the first bytes of a request and reports whether they arrived. It skips
+// the extra CRLF that old clients send after a POST (RFC 9112, section 2.2).
 func (c *conn) await(timeout time.Duration, posted bool) bool {
-	spare := 4 // bytes of line ends, in however many reads; as net/http
+	spare := 4 // skip at most this many bytes, like net/http
 	for {
 		for ; posted && spare > 0 && len(c.unread) > 0 && isLineEnd(c.unread[0]); spare-- {
 			c.unread = c.unread[1:]
@@ -105,7 +106,7 @@ func (c *conn) await(timeout time.Duration, posted bool) bool {
 
 func isLineEnd(b byte) bool { return b == '\r' || b == '\n' }
 
-// exchange has a request answered, and reports whether another may follow.
+// exchange serves one request and reports whether the connection can be reused.
 func (c *conn) exchange(req *http.Request) (keep bool) {
 	if !c.advance(idle, receiving) {
 		return false
@@ -128,20 +129,20 @@ func (c *conn) exchange(req *http.Request) (keep bool) {
 	return c.advance(ending, idle)
 }
 
-// handle calls the handler, and reports whether it returned. A panic breaks the answer off;
-// what it says is not logged, since it may hold what was sent.
+// handle calls the handler and returns false if it panics. The panic value is not logged,
+// because it may contain request data.
 func (c *conn) handle(w http.ResponseWriter, req *http.Request) (returned bool) {
 	defer func() {
-		what := recover()
-		if err, _ := what.(error); what != nil && !errors.Is(err, http.ErrAbortHandler) {
-			c.server.log.Error("panic: a request was cut off", "stack", string(debug.Stack()))
+		recovered := recover()
+		if err, _ := recovered.(error); recovered != nil && !errors.Is(err, http.ErrAbortHandler) {
+			c.server.log.Error("panic while serving a request", "stack", string(debug.Stack()))
 		}
 	}()
 	c.server.handler.ServeHTTP(w, req)
 	return true
 }
 
-// advance moves from one phase to another, and reports whether it was at the first.
+// advance is a compare-and-swap on the connection's phase.
 func (c *conn) advance(from, to phase) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -156,7 +157,7 @@ func (c *conn) at(p phase) bool { return c.advance(p, p) }
 
 func (c *conn) handOver() {
 	if c.advance(idle, released) {
-		_ = c.socket.SetWriteDeadline(time.Time{}) // that it is closed net/http finds out
+		_ = c.socket.SetWriteDeadline(time.Time{}) // net/http will notice if the socket is closed
 		c.socket.Unread(c.unread)
 		c.server.handover.give(c.socket)
 	}
@@ -168,7 +169,7 @@ func (c *conn) closeIfIdle() {
 	}
 }
 
-// close gives back what the connection holds, and closes it unless it is somebody else's.
+// close frees the connection's resources, and closes the socket unless it has been released.
 func (c *conn) close() {
 	c.cancel()
 	c.out.Reset(nil)

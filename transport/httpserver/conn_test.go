@@ -56,7 +56,7 @@ func TestUnreadBody(t *testing.T) {
 		c := testenv.Dial(t, r.addr)
 		head, body, _ := strings.Cut(whole, "\r\n\r\n")
 		io.WriteString(c, head+"\r\n\r\n")
-		if answer, _ := c.Answer(t); !answer.Close {
+		if answer, _ := c.ReadResponse(t); !answer.Close {
 			t.Error("the answer does not say that it is the last")
 		}
 		io.WriteString(c, body)
@@ -136,7 +136,7 @@ func TestShutdown(t *testing.T) {
 	})
 	kept, busy := testenv.Dial(t, r.addr), testenv.Dial(t, r.addr)
 	kept.Get("/")
-	kept.Answer(t)
+	kept.ReadResponse(t)
 	r.awaitPhase(t, idle)
 	busy.Get("/slow")
 	r.awaitPhase(t, watched)
@@ -147,7 +147,7 @@ func TestShutdown(t *testing.T) {
 		t.Error("B67 it has not waited for the request in flight")
 	}
 	close(answer)
-	if last, _ := busy.Answer(t); !last.Close {
+	if last, _ := busy.ReadResponse(t); !last.Close {
 		t.Error("the answer does not say that it is the last")
 	}
 	busy.Close()

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// A handover is the listener from which net/http accepts connections that have begun here.
+// A handover is an in-memory listener that passes connections to net/http.
 type handover struct {
 	addr   net.Addr
 	conns  chan net.Conn
@@ -17,7 +17,7 @@ func newHandover(addr net.Addr) *handover {
 	return &handover{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-// give gives a connection away, or closes it where net/http has shut down.
+// give passes c to net/http, or closes it if net/http has shut down.
 func (h *handover) give(c net.Conn) {
 	select {
 	case h.conns <- c:

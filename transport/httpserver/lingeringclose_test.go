@@ -31,7 +31,7 @@ func TestRefusalsOfTheServer(t *testing.T) {
 		{"a method that is no token", "P(T / HTTP/1.1", "Host: h\r\n", 400},
 		{"a target that is none", "PUT /%zz HTTP/1.1", "Host: h\r\n", 400},
 		{"two lengths", "PUT / HTTP/1.1", "Host: h\r\nContent-Length: 1\r\n", 400},
-		{"too many bytes", "PUT / HTTP/1.1", "Host: h\r\nX: " + strings.Repeat("x", 2*maxHeadBytes) + "\r\n", 431},
+		{"too many bytes", "PUT / HTTP/1.1", "Host: h\r\nX: " + strings.Repeat("x", 2*maxHeaderBytes) + "\r\n", 431},
 		{"too many lines", "PUT / HTTP/1.1", "Host: h\r\n" + strings.Repeat("X: "+strings.Repeat("x", 100)+"\r\n", 512), 400},
 		{"a coding that is unknown", "PUT / HTTP/1.1", "Host: h\r\nTransfer-Encoding: gzip\r\n", 501},
 		{"another version", "PUT / HTTP/3.0", "Host: h\r\n", 505},
@@ -44,7 +44,7 @@ func TestRefusalsOfTheServer(t *testing.T) {
 			if err != nil {
 				t.Errorf("the sender was cut off: %v", err)
 			}
-			r, err := http.ReadResponse(v.Answers, nil)
+			r, err := http.ReadResponse(v.Reader, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -63,12 +63,12 @@ func testWhoIsReadOnCountsAsIdle(t *testing.T, server *rig, slots int) {
 	for range slots { // each stays open until the test ends
 		v := testenv.Dial(t, server.addr)
 		fmt.Fprint(v, "PUT / HTTP/1.1\r\nHost: a\"b\r\nContent-Length: 9\r\n\r\n")
-		v.Answer(t)
+		v.ReadResponse(t)
 	}
 	before := time.Now()
 	v := testenv.Dial(t, server.addr)
 	v.Get("/")
-	v.Answer(t)
+	v.ReadResponse(t)
 	if took := time.Since(before); took > 5*time.Second {
 		t.Errorf("a place was free after %v", took)
 	}

@@ -8,14 +8,13 @@ import (
 	"github.com/pires/go-proxyproto"
 )
 
-// WithProxyProtocol reads from the connections of trusted proxies, before anything
-// else, whose connection each is (PROXY protocol, version 1 or 2), and takes none
-// of theirs without it. Others' connections are their own: what they say there is no
-// HTTP.
+// WithProxyProtocol wraps l so that connections from trusted proxies must start with a PROXY
+// protocol header (version 1 or 2). If any other peer sends such a header, it is treated as
+// invalid HTTP.
 func WithProxyProtocol(l net.Listener, trusted func() []netip.Prefix) net.Listener {
 	return &proxiedListener{&proxyproto.Listener{
 		Listener:          l,
-		ReadHeaderTimeout: headTimeout,
+		ReadHeaderTimeout: headerTimeout,
 		ConnPolicy: func(o proxyproto.ConnPolicyOptions) (proxyproto.Policy, error) {
 			if isTrusted(trusted(), o.Upstream) {
 				return proxyproto.REQUIRE, nil
@@ -41,10 +40,10 @@ func (p *proxiedListener) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// A proxiedConn is a connection that a proxy tells of.
+// A proxiedConn is a connection that starts with a PROXY protocol header.
 type proxiedConn struct{ *proxyproto.Conn }
 
-// SetLinger is net.TCPConn's.
+// SetLinger calls [net.TCPConn.SetLinger].
 func (c proxiedConn) SetLinger(sec int) error {
 	if tcp, ok := c.TCPConn(); ok {
 		return tcp.SetLinger(sec)
@@ -52,7 +51,7 @@ func (c proxiedConn) SetLinger(sec int) error {
 	return net.ErrClosed
 }
 
-// CloseWrite is net.TCPConn's.
+// CloseWrite calls [net.TCPConn.CloseWrite].
 func (c proxiedConn) CloseWrite() error {
 	if tcp, ok := c.TCPConn(); ok {
 		return tcp.CloseWrite()

@@ -11,13 +11,13 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// maxLines bounds the header lines of a plain request.
+// maxLines is the maximum number of header lines in a plain request.
 const maxLines = 100
 
-// parseHead reads the head that b begins with into req, and returns its size. It reports
-// false for whatever is not the whole head of a plain request; req is of no use then.
-// Nothing of b is kept.
-func parseHead(req *http.Request, b []byte) (size int, plain bool) {
+// parseHeader parses the request line and headers at the start of b into req, and returns
+// their size. If they are incomplete or the request is not plain, it returns false and req
+// must be discarded. It does not retain b.
+func parseHeader(req *http.Request, b []byte) (size int, plain bool) {
 	end := bytes.Index(b, []byte("\r\n\r\n"))
 	if end < 0 {
 		return 0, false
@@ -26,8 +26,8 @@ func parseHead(req *http.Request, b []byte) (size int, plain bool) {
 	return end + 4, parseRequestLine(req, first) && parseLines(req, lines) && parseFraming(req)
 }
 
-// parseRequestLine takes the common methods with a target in origin form (RFC 9112, section
-// 3.2.1).
+// parseRequestLine accepts the common methods with a target in origin form (RFC 9112,
+// section 3.2.1).
 func parseRequestLine(req *http.Request, line string) bool {
 	method, rest, _ := strings.Cut(line, " ")
 	target, version, _ := strings.Cut(rest, " ")
@@ -49,7 +49,7 @@ func parseRequestLine(req *http.Request, line string) bool {
 	return err == nil
 }
 
-// isBarePath reports whether a target has nothing to be decoded or cut off.
+// isBarePath reports whether target is a simple path that needs no URL parsing.
 func isBarePath(target string) bool {
 	for _, c := range []byte(target) {
 		if !('a' <= c|0x20 && c|0x20 <= 'z' || '-' <= c && c <= '9' || c == '_') {
@@ -59,15 +59,15 @@ func isBarePath(target string) bool {
 	return true
 }
 
-// parseLines takes lines of a token, a colon and a value without control characters, which
-// rules out folded ones and any other end of a line than CRLF.
+// parseLines accepts only well-formed "name: value" lines that end in CRLF. It does not
+// accept folded lines.
 func parseLines(req *http.Request, lines string) bool {
 	n := strings.Count(lines, "\n")
 	if n > maxLines {
 		return false
 	}
 	req.Header = make(http.Header, n)
-	values := make([]string, n) // one allocation for all
+	values := make([]string, n) // one allocation for all values
 	for i := range n {
 		var line string
 		line, lines, _ = strings.Cut(lines, "\n")
@@ -93,26 +93,26 @@ func parseLines(req *http.Request, lines string) bool {
 			req.Header[name] = values[i : i+1 : i+1]
 		}
 	}
-	// Of Pragma by itself net/http makes a Cache-Control.
+	// net/http may derive Cache-Control from Pragma, so leave such requests to it.
 	rewritten := req.Header["Pragma"] != nil && req.Header["Cache-Control"] == nil
 	return req.Host != "" && httpguts.ValidHostHeader(req.Host) && !rewritten
 }
 
-// parseFraming takes one length in decimal digits, or none; and of Connection its two
-// common values.
+// parseFraming accepts at most one decimal Content-Length, and only "close" or "keep-alive"
+// in Connection.
 func parseFraming(req *http.Request) bool {
 	for _, option := range req.Header["Connection"] {
-		if len(option) == len("close") && strings.EqualFold(option, "close") { // in ASCII
+		if len(option) == len("close") && strings.EqualFold(option, "close") { // the length check rules out Unicode case folding
 			req.Close = true
 		} else if !strings.EqualFold(option, "keep-alive") {
 			return false
 		}
 	}
-	stated := req.Header["Content-Length"]
-	if len(stated) != 1 {
-		return len(stated) == 0
+	declared := req.Header["Content-Length"]
+	if len(declared) != 1 {
+		return len(declared) == 0
 	}
-	length, err := strconv.ParseUint(stated[0], 10, 63)
+	length, err := strconv.ParseUint(declared[0], 10, 63)
 	req.ContentLength = int64(length)
 	return err == nil
 }

@@ -38,10 +38,10 @@ var oddHeads = []string{
 
 func TestWhatIsPlain(t *testing.T) {
 	for _, head := range slices.Concat(plainHeads, oddHeads) {
-		if _, plain := parseHead(new(http.Request), []byte(head+"\r\n")); plain != slices.Contains(plainHeads, head) {
+		if _, plain := parseHeader(new(http.Request), []byte(head+"\r\n")); plain != slices.Contains(plainHeads, head) {
 			t.Errorf("S17 %q: plain is %v", head, plain)
 		}
-		if _, plain := parseHead(new(http.Request), []byte(head+"\r")); plain {
+		if _, plain := parseHeader(new(http.Request), []byte(head+"\r")); plain {
 			t.Errorf("%q is taken before its end", head)
 		}
 	}
@@ -97,7 +97,7 @@ func FuzzPlain(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var req http.Request
-		size, plain := parseHead(&req, b)
+		size, plain := parseHeader(&req, b)
 		if !plain {
 			return
 		}

@@ -17,20 +17,20 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// A response is the http.ResponseWriter of a plain request. Errors of the buffer that it
-// writes to stay, so that the last write or flush tells of all.
+// A response is the http.ResponseWriter for a plain request. It ignores most write errors,
+// because bufio.Writer returns them again on the final flush.
 type response struct {
 	conn     *conn
 	header   http.Header
-	deadline time.Time // of writes
+	deadline time.Time // write deadline
 	head     bool      // the request's method is HEAD
-	last     bool      // the connection ends with it
+	last     bool      // close the connection after this response
 	hijacked bool
 
-	status  int // 0: the head is not written yet
+	status  int // 0 until the headers are written
 	chunked bool
-	left    int64    // of the body, where it is not chunked
-	trailer []string // the lines that announced trailers
+	left    int64    // remaining bytes of the Content-Length
+	trailer []string // values of the Trailer header
 }
 
 // Header implements http.ResponseWriter.
@@ -58,7 +58,7 @@ func (w *response) WriteHeader(status int) {
 		w.frame()
 	}
 	b = appendLines(b, w.header)
-	if _, stated := w.header["Date"]; !stated && w.status != 0 {
+	if _, declared := w.header["Date"]; !declared && w.status != 0 {
 		b = append(b, dateLine()...)
 	}
 	_, _ = w.conn.out.Write(append(b, "\r\n"...))
@@ -71,8 +71,8 @@ func hasBody(status int) bool {
 	return status >= http.StatusOK && status != http.StatusNoContent && status != http.StatusNotModified
 }
 
-// frame decides where the answer ends (RFC 9112, section 6.3) and whether the connection
-// does, and has the header say both.
+// frame chooses the response's framing (RFC 9112, section 6.3) and whether to close the
+// connection, and sets the headers accordingly.
 func (w *response) frame() {
 	h := w.header
 	w.last = w.last || w.conn.server.draining.Load() || w.conn.at(receiving) ||
@@ -81,13 +81,13 @@ func (w *response) frame() {
 		h["Connection"] = []string{"close"}
 	}
 	if w.status == http.StatusNotModified {
-		delete(h, "Content-Type") // as net/http
+		delete(h, "Content-Type") // like net/http
 	}
 	if w.head || !hasBody(w.status) {
 		return
 	}
-	if stated := h["Content-Length"]; len(stated) == 1 {
-		if length, err := strconv.ParseUint(stated[0], 10, 63); err == nil {
+	if declared := h["Content-Length"]; len(declared) == 1 {
+		if length, err := strconv.ParseUint(declared[0], 10, 63); err == nil {
 			w.left = int64(length)
 			return
 		}
@@ -99,8 +99,8 @@ func (w *response) frame() {
 
 var withoutLineEnds = strings.NewReplacer("\r", " ", "\n", " ")
 
-// appendLines appends header lines, sorted, so that equal answers are equal bytes. Nothing
-// in a name or a value can begin another line.
+// appendLines appends the headers in sorted order. To prevent header injection, it skips
+// invalid names and replaces line breaks in values.
 func appendLines(b []byte, h http.Header) []byte {
 	names := make([]string, 0, 24)
 	for name := range h {
@@ -118,7 +118,7 @@ func appendLines(b []byte, h http.Header) []byte {
 	return b
 }
 
-// A date is the Date line of one second.
+// A date caches the Date header line for one second.
 type date struct {
 	second int64
 	line   string
@@ -159,7 +159,7 @@ func (w *response) Write(p []byte) (int, error) {
 	return out.Write(p)
 }
 
-// finish ends the answer, and reports whether the connection is fit for another.
+// finish completes the response and reports whether the connection can be reused.
 func (w *response) finish() bool {
 	if w.hijacked {
 		return false
@@ -172,7 +172,8 @@ func (w *response) finish() bool {
 	return out.Flush() == nil && w.left == 0 && !w.last
 }
 
-// trailers are those that were announced, and those under http.TrailerPrefix.
+// trailers returns the headers that were declared as trailers or start with
+// http.TrailerPrefix.
 func (w *response) trailers() http.Header {
 	trailers := http.Header{}
 	for name, values := range w.header {
@@ -184,17 +185,17 @@ func (w *response) trailers() http.Header {
 	return trailers
 }
 
-// FlushError is for http.ResponseController.
+// FlushError supports [http.ResponseController.Flush].
 func (w *response) FlushError() error {
 	w.WriteHeader(http.StatusOK)
 	return w.conn.out.Flush()
 }
 
-// EnableFullDuplex is for http.ResponseController. It always is.
+// EnableFullDuplex does nothing, because full duplex is always enabled.
 func (*response) EnableFullDuplex() error { return nil }
 
-// SetReadDeadline is for http.ResponseController. It may be called from any goroutine, and
-// does nothing once the body has come.
+// SetReadDeadline sets the deadline for reading the body. It may be called from any
+// goroutine, and does nothing once the body has arrived.
 func (w *response) SetReadDeadline(t time.Time) error {
 	c := w.conn
 	c.mu.Lock()
@@ -205,13 +206,14 @@ func (w *response) SetReadDeadline(t time.Time) error {
 	return c.socket.SetReadDeadline(t)
 }
 
-// SetWriteDeadline is for http.ResponseController. It holds from the next write on.
+// SetWriteDeadline sets the deadline for future writes.
 func (w *response) SetWriteDeadline(t time.Time) error {
 	w.deadline = t
 	return nil
 }
 
-// Hijack implements http.Hijacker. What has come of the request's body is left out.
+// Hijack implements http.Hijacker. The reader omits any part of the request body that has
+// already arrived.
 func (w *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	c := w.conn
 	c.stopReading()
@@ -228,7 +230,7 @@ func (w *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return c.socket, bufio.NewReadWriter(bufio.NewReader(in), bufio.NewWriter(c.socket)), nil
 }
 
-// A socketWriter writes to a connection within its answer's deadline.
+// A socketWriter writes to the socket with the current response's deadline.
 type socketWriter struct{ *conn }
 
 func (w socketWriter) Write(p []byte) (n int, err error) {
@@ -241,8 +243,8 @@ func (w socketWriter) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// arm sets the socket's write deadline, unless the one that it has is hardly sooner: moving a
-// timer may wake a thread.
+// arm sets the socket's write deadline. It skips extensions of less than about 3%, because
+// resetting a timer may wake a thread.
 func (w socketWriter) arm(deadline time.Time) error {
 	if later := deadline.Sub(w.armed); later == 0 || 0 < later && later < time.Until(deadline)/32 {
 		return nil

@@ -34,7 +34,7 @@ func transcript(t *testing.T, addr, method string) string {
 	fmt.Fprintf(c, "%s / HTTP/1.1\r\nHost: h\r\n\r\n%[1]s / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n", method)
 	var text strings.Builder
 	for {
-		r, err := http.ReadResponse(c.Answers, &http.Request{Method: method})
+		r, err := http.ReadResponse(c.Reader, &http.Request{Method: method})
 		if err != nil {
 			return text.String() + err.Error()
 		}

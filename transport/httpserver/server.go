@@ -13,16 +13,15 @@ import (
 	"oncegate/transport/connlimit"
 )
 
-// There is no limit on how long a request or an answer may take: what passes through may
-// stream for hours.
+// There is no overall request timeout, because pass-through traffic may stream for hours.
 const (
-	// headTimeout is from a new connection to its first byte, and from a request's first
-	// byte to the end of its head.
-	headTimeout  = 10 * time.Second
-	maxHeadBytes = 64 << 10
-	// Longer than load balancers keep their connections (Google's: 10 minutes), so that it
-	// is they that close one. The other way round, a request meets the close on its way and
-	// is lost. Where slots are scarce, idle connections make room.
+	// headerTimeout limits both the wait for a new connection's first byte and the time to
+	// receive a request's headers.
+	headerTimeout  = 10 * time.Second
+	maxHeaderBytes = 64 << 10
+	// idleTimeout is longer than that of load balancers (Google's is 10 minutes), so that
+	// they close idle connections first. Otherwise a request could race with our close and
+	// be lost.
 	idleTimeout = 11 * time.Minute
 )
 
@@ -37,10 +36,10 @@ const (
 	Standard Implementation = "standard"
 )
 
-// Options is what a Server works with.
+// Options configures a Server.
 type Options struct {
 	Handler http.Handler
-	// MaxConnections bounds the connections, as [connlimit.Listener] does it.
+	// MaxConnections limits the number of open connections. See [connlimit.Listener].
 	MaxConnections int
 	Log            *slog.Logger
 	// Implementation defaults to Builtin.
@@ -58,53 +57,54 @@ type Server struct {
 	implementation Implementation
 
 	draining atomic.Bool
-	sweeping atomic.Bool // a sweep is due
+	sweeping atomic.Bool // a sweep is scheduled
 	serving  sync.WaitGroup
 
-	mu     sync.Mutex // guards what follows; taken before any conn.mu
+	mu     sync.Mutex // guards the fields below; lock before any conn.mu
 	conns  map[*conn]struct{}
 	closed bool
 }
 
-// New returns a Server, which takes l over.
+// New returns a Server that owns l.
 func New(l net.Listener, o Options) *Server {
 	s := &Server{
 		handler: o.Handler, log: o.Log, conns: map[*conn]struct{}{}, handover: newHandover(l.Addr()),
-		listener: connlimit.New(l, connlimit.Options{Max: o.MaxConnections, HeadTimeout: headTimeout, Linger: true}),
+		listener: connlimit.New(l, connlimit.Options{Max: o.MaxConnections, HeaderTimeout: headerTimeout, Linger: true}),
 
 		implementation: o.Implementation,
 	}
 	s.fallback = http.Server{
 		Handler:           http.HandlerFunc(s.serveHandedOver),
 		ConnState:         s.listener.ConnState,
-		ReadHeaderTimeout: headTimeout,
+		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeadBytes,
+		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug),
 		Protocols:         new(http.Protocols),
 
-		DisableGeneralOptionsHandler: true, // "OPTIONS *" is the app's to answer
+		DisableGeneralOptionsHandler: true, // pass "OPTIONS *" to the app
 	}
 	s.fallback.Protocols.SetHTTP1(true)
 	return s
 }
 
-// Serve serves until Shutdown or Close, and returns nil when the handlers of plain requests
-// have returned. An error says at once that the listener broke.
+// Serve accepts connections until Shutdown or Close is called. It then waits for the
+// handlers of plain requests and returns nil. If the listener fails, it returns the error
+// immediately.
 func (s *Server) Serve() error {
-	// It ends with the handover, whose only error is that it was closed.
+	// The only possible error is that the handover listener was closed.
 	s.serving.Go(func() { _ = s.fallback.Serve(s.handover) })
 	for {
 		accepted, err := s.listener.Accept()
-		var passing interface{ Temporary() bool }
+		var temporary interface{ Temporary() bool }
 		switch {
 		case err == nil:
 			s.start(accepted.(*connlimit.Conn))
 		case s.isClosed():
 			s.serving.Wait()
 			return nil
-		case errors.As(err, &passing) && passing.Temporary(): // out of descriptors, say
-			s.log.Debug("a connection could not be accepted", "error", err)
+		case errors.As(err, &temporary) && temporary.Temporary(): // for example, out of file descriptors
+			s.log.Debug("could not accept connection", "error", err)
 			time.Sleep(pollInterval)
 		default:
 			return err
@@ -135,20 +135,19 @@ func (s *Server) start(socket *connlimit.Conn) {
 	})
 }
 
-// EvictStalled closes a connection whose client keeps its request or its answer waiting,
-// and reports whether there was one.
+// EvictStalled calls [connlimit.Listener.EvictStalled].
 func (s *Server) EvictStalled() bool { return s.listener.EvictStalled() }
 
-// Drain has each connection end with its next answer. A client that keeps connections then
-// comes by a new one, or to another replica; when the time comes to close those that are
-// idle, few are left on which a request may be on its way, to be lost.
+// Drain makes each connection close after its next response. This leaves few idle
+// connections for Shutdown to close, and so few chances to lose a request that is already on
+// its way.
 func (s *Server) Drain() { s.draining.Store(true) }
 
 const pollInterval = 10 * time.Millisecond
 
-// Shutdown takes no more connections, closes idle ones, and waits for the others to end.
-// Where ctx is over before, it returns ctx's error. Upgraded connections are their
-// handlers' to end.
+// Shutdown stops accepting connections, closes idle ones and waits for the rest. If ctx ends
+// first, it returns the context's error. Handlers must close upgraded connections
+// themselves.
 func (s *Server) Shutdown(ctx context.Context) error {
 	if err := s.closeListener(); err != nil {
 		return err
@@ -169,7 +168,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// Close closes the listener and all connections but upgraded ones, at once.
+// Close immediately closes the listener and all connections except upgraded ones.
 func (s *Server) Close() error {
 	err := s.closeListener()
 	s.listener.StopLingering()
@@ -188,7 +187,7 @@ func (s *Server) closeListener() error {
 	return s.listener.Close()
 }
 
-// each calls f with the connections that were not handed over, and counts them.
+// each calls f for every connection that has not been handed over, and returns their number.
 func (s *Server) each(f func(*conn)) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -25,7 +25,7 @@ func TestStandardTimesOutIncompleteHeaders(t *testing.T) {
 	silent, slow := testenv.Dial(t, r.addr), testenv.Dial(t, r.addr)
 	io.WriteString(slow, "GET / HTTP/1.1\r\nHost: h\r\n")
 	for name, c := range map[string]*testenv.Client{"silent": silent, "slow": slow} {
-		c.SetReadDeadline(time.Now().Add(3 * headTimeout))
+		c.SetReadDeadline(time.Now().Add(3 * headerTimeout))
 		if _, err := io.ReadAll(c); err != nil {
 			t.Errorf("the server did not close the %s connection: %v", name, err)
 		}
@@ -43,7 +43,7 @@ func TestStandardShutdownWaitsForRequests(t *testing.T) {
 	})
 	unused, kept, busy := testenv.Dial(t, r.addr), testenv.Dial(t, r.addr), testenv.Dial(t, r.addr)
 	kept.Get("/")
-	kept.Answer(t)
+	kept.ReadResponse(t)
 	busy.Get("/slow")
 	<-started
 
@@ -55,7 +55,7 @@ func TestStandardShutdownWaitsForRequests(t *testing.T) {
 		t.Error("Shutdown returned while a request was in flight")
 	}
 	close(release)
-	if response, body := busy.Answer(t); !response.Close || body != "done" {
+	if response, body := busy.ReadResponse(t); !response.Close || body != "done" {
 		t.Errorf("got body %q and Close %v, want a complete response that closes the connection", body, response.Close)
 	}
 	busy.Close()

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// That a client has left is known only to who reads its connection. net/http starts a
-// goroutine for that with each request. Here one sweep does it for those that are still
-// unanswered after one or two of its intervals, so that quick ones cost nothing.
+// Detecting a disconnect requires reading from the socket. net/http starts a goroutine for
+// this on every request. Here a periodic sweep starts one only for requests that are still
+// running after one to two intervals.
 const sweepInterval = 40 * time.Millisecond
 
-// bodyReceived notes that the handler will read nothing more from the socket.
+// bodyReceived records that the whole request has been read from the socket.
 func (c *conn) bodyReceived() {
 	if c.advance(receiving, received) {
 		c.server.scheduleSweep()
@@ -36,12 +36,13 @@ func (c *conn) sweep() {
 		c.server.scheduleSweep()
 	case overdue:
 		c.phase, c.watch = watched, make(chan []byte, 1)
-		_ = c.socket.SetReadDeadline(time.Time{}) // a closed socket fails the read too
+		_ = c.socket.SetReadDeadline(time.Time{}) // if the socket is closed, the read reports it
 		go c.watchClient(c.watch)
 	}
 }
 
-// watchClient waits until the client leaves, begins its next request, or is answered.
+// watchClient cancels the connection's context if the client disconnects. It returns early
+// if more data arrives or stopReading interrupts it.
 func (c *conn) watchClient(read chan<- []byte) {
 	next := make([]byte, 1)
 	n, err := c.socket.Read(next)
@@ -51,8 +52,8 @@ func (c *conn) watchClient(read chan<- []byte) {
 	read <- next[:n]
 }
 
-// stopReading interrupts whoever reads the socket for the request, and reports whether all
-// of the request has come.
+// stopReading interrupts any pending read, and reports whether the whole request has
+// arrived.
 func (c *conn) stopReading() (whole bool) {
 	c.mu.Lock()
 	was, watch := c.phase, c.watch
@@ -61,7 +62,7 @@ func (c *conn) stopReading() (whole bool) {
 	}
 	c.mu.Unlock()
 	if was == receiving || was == watched {
-		_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // nobody waits on a closed socket
+		_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed, which also ends reads
 	}
 	if was == watched {
 		c.unread = append(c.unread, <-watch...)

@@ -1,5 +1,5 @@
-// Package inflight bounds what a server has in flight at a time: deliveries, the bytes
-// that they hold, and who may be at the app without a signature.
+// Package inflight limits the number of deliveries in flight, the memory that they use, and
+// the number of unauthenticated requests to the app.
 package inflight
 
 import (
@@ -10,66 +10,66 @@ import (
 )
 
 var (
-	// ErrOverload: as many deliveries, or bytes of them, are in flight as may be.
-	ErrOverload = errors.New("too much in flight")
-	// ErrUnread: there is no room to read and verify the body; or it was dropped,
-	// since it held much for long, for another. It is forwarded on no account.
-	ErrUnread = errors.New("no room to read and verify the delivery")
+	// ErrOverload means that the limit on deliveries or bytes in flight has been reached.
+	ErrOverload = errors.New("too many deliveries or bytes in flight")
+	// ErrUnread means that there was no capacity to read and verify a delivery, or that it
+	// was dropped to free capacity. Such a delivery must never be forwarded.
+	ErrUnread = errors.New("no capacity left to read and verify the delivery")
 )
 
-// A Share is a part of what may be in flight, with bounds of its own: what one of
-// them holds is not taken from the others.
+// A Share is a part of the total capacity with its own limits, so that one kind of traffic
+// cannot starve another.
 type Share int
 
 const (
-	// Unread deliveries are being read and verified. Whoever they are from, one
-	// that holds much for long makes room for another.
+	// Unread is for deliveries that are being read and verified. They can be dropped to free
+	// capacity.
 	Unread Share = iota
-	// Claims are verified deliveries.
-	Claims
-	// Aside are verified ones for which Claims has no room: forwarded all the same,
-	// without a claim, where their route says so.
-	Aside
-	// Open are deliveries that go on without a signature, since their route asks
-	// for none, or of a handshake none.
-	Open
-	// Spare is for bodies that are no delivery's, or only watched.
+	// Verified is for deliveries with a valid signature.
+	Verified
+	// Overflow is for verified deliveries that do not fit in Verified, on routes that then
+	// forward them without a claim.
+	Overflow
+	// Unsigned is for deliveries and handshakes that do not need a signature.
+	Unsigned
+	// Spare is for buffered pass-through bodies and for routes in observe mode.
 	Spare
 	shares
 )
 
-// A Limiter counts the deliveries in flight, and the bytes of their bodies, of what is
-// read out of them, and of their answers, against limits: that on all of them, and
-// each share's. The zero Limiter takes nothing. It is safe for concurrent use.
+// A Limiter limits the deliveries in flight and the memory used by their bodies, parsed
+// values and responses. It enforces a total limit and a limit for each share. Call Limit
+// before using it. A Limiter is safe for concurrent use.
 type Limiter struct {
-	mu     sync.Mutex // guards what follows
-	total  int64      // bytes
-	most   int64
-	shares [shares]holding
+	mu       sync.Mutex // guards the fields below
+	total    int64      // bytes
+	maxBytes int64
+	shares   [shares]usage
 
-	unread list.List // oldest first, but for those that were dropped
-	// leaving are bytes of those, which they give back in a moment.
+	unread list.List // slots in the Unread share, oldest first, excluding dropped ones
+	// leaving counts the bytes that dropped deliveries are about to release.
 	leaving int64
-	freed   chan struct{} // closed when something is given back; nil: nobody waits
+	freed   chan struct{} // closed to wake waiters; nil if there are none
 }
 
-// A holding is what a share holds, and may hold. One delivery alone may hold more
-// bytes: it would fit never else.
-type holding struct {
-	deliveries, mostDeliveries int
-	bytes, mostBytes           int64
+// A usage tracks one share and its limits. A delivery that is alone in the share may exceed
+// maxBytes, because it could otherwise never be admitted.
+type usage struct {
+	deliveries, maxDeliveries int
+	bytes, maxBytes           int64
 }
 
-// leastUnread is how many may be read at once, however few may be in flight.
-const leastUnread = 64
+// minUnread is the lowest limit on the number of deliveries being read at once.
+const minUnread = 64
 
-// Limit sets the limits. Each share that is needed has a part; Claims has the rest.
+// Limit sets the total limits and divides them among the needed shares. Verified gets the
+// remainder.
 func (l *Limiter) Limit(deliveries int, bytes int64, need Needs) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.most = bytes
+	l.maxBytes = bytes
 	set := func(s Share, deliveries int, bytes int64) {
-		l.shares[s].mostDeliveries, l.shares[s].mostBytes = deliveries, bytes
+		l.shares[s].maxDeliveries, l.shares[s].maxBytes = deliveries, bytes
 	}
 	rest := bytes
 	part := func(s Share, needed bool, deliveries int, bytes int64) {
@@ -79,35 +79,35 @@ func (l *Limiter) Limit(deliveries int, bytes int64, need Needs) {
 		set(s, deliveries, bytes)
 		rest -= bytes
 	}
-	part(Unread, true, max(deliveries, leastUnread), bytes/4)
-	// The largest body has to be read, while there is room for it in all.
-	l.shares[Unread].mostBytes = max(bytes/4, need.Largest)
-	part(Aside, need.Aside, max(deliveries/4, 1), bytes/8)
+	part(Unread, true, max(deliveries, minUnread), bytes/4)
+	// Allow the largest permitted body to be read, as long as the total limit is respected.
+	l.shares[Unread].maxBytes = max(bytes/4, need.Largest)
+	part(Overflow, need.Overflow, max(deliveries/4, 1), bytes/8)
 	part(Spare, need.Spare, 0, bytes/4)
 	switch {
-	case !need.Claims: // there is nobody to keep anything for
-		part(Open, need.Open, deliveries, rest)
-	case need.Open:
-		part(Open, true, max(deliveries/2, 1), bytes/8)
-	default: // handshakes at most
-		part(Open, true, max(deliveries/16, 1), bytes/16)
+	case !need.Verified: // no route verifies signatures
+		part(Unsigned, need.Unsigned, deliveries, rest)
+	case need.Unsigned:
+		part(Unsigned, true, max(deliveries/2, 1), bytes/8)
+	default: // only handshakes are unsigned
+		part(Unsigned, true, max(deliveries/16, 1), bytes/16)
 	}
-	set(Claims, deliveries, rest)
+	set(Verified, deliveries, rest)
 }
 
-// Needs says which shares a configuration can use.
+// Needs lists the shares that a configuration uses.
 type Needs struct {
-	Claims, Aside, Open, Spare bool
-	Largest                    int64 // body, in bytes
+	Verified, Overflow, Unsigned, Spare bool
+	Largest                             int64 // maximum body size in bytes
 }
 
-// Enter takes a delivery in, unread. Where as many as may be are, that which came
-// first is dropped.
+// Enter adds a delivery to the Unread share. If the share is full, it drops the oldest
+// delivery.
 func (l *Limiter) Enter(s *Slot) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	own := &l.shares[Unread]
-	for own.deliveries > 0 && own.deliveries >= own.mostDeliveries {
+	for own.deliveries > 0 && own.deliveries >= own.maxDeliveries {
 		oldest, _ := l.unread.Front().Value.(*Slot)
 		l.drop(oldest)
 	}
@@ -116,21 +116,22 @@ func (l *Limiter) Enter(s *Slot) {
 	s.element = l.unread.PushBack(s)
 }
 
-// Admit takes in what was verified long ago, if there is room.
+// Admit adds an already verified delivery of the given size, such as an inbox event. It
+// reports whether there was capacity.
 func (l *Limiter) Admit(s *Slot, bytes int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	own := &l.shares[Claims]
-	if own.deliveries >= own.mostDeliveries || l.total+bytes > l.most || !own.fits(0, bytes, 0) {
+	own := &l.shares[Verified]
+	if own.deliveries >= own.maxDeliveries || l.total+bytes > l.maxBytes || !own.fits(0, bytes, 0) {
 		return false
 	}
-	s.limiter, s.in, s.share = l, true, Claims
+	s.limiter, s.in, s.share = l, true, Verified
 	own.deliveries++
 	l.add(s, bytes)
 	return true
 }
 
-// drop makes an unread delivery end: its reading fails, its questions are given up.
+// drop aborts an unread delivery by interrupting its read and cancelling its verification.
 func (l *Limiter) drop(s *Slot) {
 	l.unread.Remove(s.element)
 	l.shares[Unread].deliveries--
@@ -139,28 +140,28 @@ func (l *Limiter) drop(s *Slot) {
 	if s.cancel != nil {
 		s.cancel()
 	}
-	l.wake() // it may be waiting for room
+	l.wake() // the delivery may be waiting in Grow
 	if s.reading {
-		// An error says that this connection has no deadlines; then its own ends it.
+		// If the connection does not support deadlines, the read has to end by itself.
 		_ = s.control.SetReadDeadline(time.Unix(1, 0))
 	}
 }
 
-// fits reports whether there is room for n more bytes of a delivery once so many
-// others are given back.
+// fits reports whether s could grow by n bytes after dropped deliveries have released
+// leaving bytes.
 func (l *Limiter) fits(s *Slot, n, leaving int64) bool {
 	own := &l.shares[s.share]
 	if s.share == Unread {
-		return l.total-leaving+n <= l.most && own.fits(s.bytes, n, leaving)
+		return l.total-leaving+n <= l.maxBytes && own.fits(s.bytes, n, leaving)
 	}
-	return l.total-leaving+n <= l.most && own.fits(s.bytes, n, 0)
+	return l.total-leaving+n <= l.maxBytes && own.fits(s.bytes, n, 0)
 }
 
-func (own *holding) fits(mine, n, leaving int64) bool {
-	return own.bytes-leaving+n <= own.mostBytes || own.bytes-leaving == mine
+func (own *usage) fits(mine, n, leaving int64) bool {
+	return own.bytes-leaving+n <= own.maxBytes || own.bytes-leaving == mine
 }
 
-// costliest returns the unread delivery that has held most for longest.
+// costliest returns the unread delivery with the largest product of size and age.
 func (l *Limiter) costliest(now time.Time) (worst *Slot) {
 	var cost float64
 	for e := l.unread.Front(); e != nil; e = e.Next() {
@@ -172,7 +173,7 @@ func (l *Limiter) costliest(now time.Time) (worst *Slot) {
 	return worst
 }
 
-// await waits, without the mutex, until something is given back or dropped.
+// await unlocks l.mu and waits for wake. It returns false if limit fires first.
 func (l *Limiter) await(limit <-chan time.Time) bool {
 	if l.freed == nil {
 		l.freed = make(chan struct{})
@@ -204,13 +205,13 @@ func (l *Limiter) add(s *Slot, n int64) {
 	}
 }
 
-// Take takes n bytes for a body that is no delivery's, or is only watched, if there
-// is room to spare. It implements forward.Room.
-func (l *Limiter) Take(n int64) bool {
+// Reserve reserves n bytes of the Spare share and reports whether they were available. It
+// implements forward.MemoryBudget.
+func (l *Limiter) Reserve(n int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	own := &l.shares[Spare]
-	if own.bytes+n > own.mostBytes || l.total+n > l.most {
+	if own.bytes+n > own.maxBytes || l.total+n > l.maxBytes {
 		return false
 	}
 	own.bytes += n
@@ -218,8 +219,8 @@ func (l *Limiter) Take(n int64) bool {
 	return true
 }
 
-// GiveBack gives back what Take took.
-func (l *Limiter) GiveBack(n int64) {
+// Release releases n bytes reserved by Reserve.
+func (l *Limiter) Release(n int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.shares[Spare].bytes -= n
@@ -227,10 +228,10 @@ func (l *Limiter) GiveBack(n int64) {
 	l.wake()
 }
 
-// A Count is a number of deliveries, and what they hold in bytes.
+// A Count is a number of deliveries and the bytes reserved for them.
 type Count struct{ Deliveries, Bytes int64 }
 
-// InFlight counts what is in flight, and what of that is unread.
+// InFlight returns the total usage and that of the Unread share.
 func (l *Limiter) InFlight() (all, unread Count) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

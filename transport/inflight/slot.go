@@ -7,32 +7,31 @@ import (
 	"time"
 )
 
-// A Slot is one delivery's place in flight. It is entered once and left once.
+// A Slot is the capacity reserved for one delivery. It cannot be reused after Leave.
 type Slot struct {
 	limiter *Limiter
 	arrived time.Time
-	cancel  context.CancelFunc // what goes on before it is verified
+	cancel  context.CancelFunc // cancels verification
 	control *http.ResponseController
 
-	// guarded by the limiter's mutex
+	// These fields are guarded by limiter.mu.
 	in      bool
 	share   Share
 	bytes   int64
-	reading bool // its connection's deadline is the limiter's to set
+	reading bool // the limiter may set the connection's read deadline
 	dropped bool
 	element *list.Element
 }
 
-// Bind says what a Slot that has not entered yet is of: when the delivery arrived,
-// its connection, and how what is done for it before it is verified is ended. Both are
-// the Limiter's to use until the delivery has another share. cancel may be nil where
-// nothing but its body and room is waited for.
+// Bind tells the Limiter when the delivery arrived and how to drop it: cancel aborts
+// verification, and control interrupts reading. Call it before Enter. cancel may be nil if
+// verification never blocks.
 func (s *Slot) Bind(cancel context.CancelFunc, control *http.ResponseController, arrived time.Time) {
 	s.arrived, s.cancel, s.control = arrived, cancel, control
 }
 
-// Read ends the reading, after which the connection's deadline is the server's.
-func (s *Slot) Read() {
+// FinishRead clears the read deadline and stops the Limiter from changing it.
+func (s *Slot) FinishRead() {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()
 	s.reading = false
@@ -41,7 +40,7 @@ func (s *Slot) Read() {
 	}
 }
 
-// Dropped reports whether a delivery was dropped for another.
+// Dropped reports whether the delivery was dropped to free capacity.
 func (s *Slot) Dropped() bool {
 	if s.limiter == nil {
 		return false
@@ -51,17 +50,17 @@ func (s *Slot) Dropped() bool {
 	return s.dropped
 }
 
-// Move takes a delivery, with its bytes, from the unread to another share, if that
-// has room.
+// Move moves the delivery and its bytes from Unread to another share. It reports whether
+// that share had capacity.
 func (s *Slot) Move(to Share) bool {
 	l := s.limiter
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	own := &l.shares[to]
-	if own.deliveries >= own.mostDeliveries || own.bytes > 0 && own.bytes+s.bytes > own.mostBytes {
+	if own.deliveries >= own.maxDeliveries || own.bytes > 0 && own.bytes+s.bytes > own.maxBytes {
 		return false
 	}
-	if s.dropped { // too late
+	if s.dropped { // verification finished anyway, so undo the drop
 		s.dropped = false
 		l.leaving -= s.bytes
 	} else {
@@ -76,12 +75,13 @@ func (s *Slot) Move(to Share) bool {
 	return true
 }
 
-// leavingTime is how long those that were dropped are waited for: they leave at once, unless the machine is
-// very busy.
+// leavingTime limits the wait for dropped deliveries to release their memory. They normally
+// do so immediately.
 const leavingTime = time.Second
 
-// Grow takes n more bytes. Where there is no room, unread deliveries are dropped,
-// first the one that has held most for longest; which may be this one.
+// Grow reserves n more bytes. If necessary, it drops other unread deliveries, starting with
+// the largest product of size and age. If it fails, it returns ErrUnread for an unread
+// delivery and ErrOverload otherwise.
 func (s *Slot) Grow(n int64) error {
 	l := s.limiter
 	l.mu.Lock()
@@ -97,12 +97,12 @@ func (s *Slot) Grow(n int64) error {
 				limit = time.After(leavingTime)
 			}
 			if !l.await(limit) {
-				return s.noRoom()
+				return s.capacityError()
 			}
 		default:
 			victim := l.costliest(time.Now())
 			if victim == nil || victim == s || s.share != Unread && !l.shares[s.share].fits(s.bytes, n, 0) {
-				return s.noRoom()
+				return s.capacityError()
 			}
 			l.drop(victim)
 		}
@@ -110,35 +110,35 @@ func (s *Slot) Grow(n int64) error {
 	return ErrUnread
 }
 
-func (s *Slot) noRoom() error {
+func (s *Slot) capacityError() error {
 	if s.share == Unread {
 		return ErrUnread
 	}
 	return ErrOverload
 }
 
-// Hold counts n more bytes, room or not.
-func (s *Slot) Hold(n int64) {
+// ForceGrow reserves n more bytes, even if that exceeds the limits.
+func (s *Slot) ForceGrow(n int64) {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()
 	s.limiter.add(s, n)
 }
 
-// Seated reports whether the delivery is unread no more.
-func (s *Slot) Seated() bool {
+// Admitted reports whether the delivery has left the Unread share.
+func (s *Slot) Admitted() bool {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()
 	return s.share != Unread
 }
 
-// Held returns how many bytes the delivery takes.
-func (s *Slot) Held() int64 {
+// Reserved returns the number of bytes reserved for the delivery.
+func (s *Slot) Reserved() int64 {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()
 	return s.bytes
 }
 
-// Shrink gives back all but so many bytes.
+// Shrink reduces the reservation to at most the given number of bytes.
 func (s *Slot) Shrink(to int64) {
 	l := s.limiter
 	l.mu.Lock()
@@ -150,11 +150,11 @@ func (s *Slot) Shrink(to int64) {
 	l.wake()
 }
 
-// Leave gives the delivery and its bytes back, the first time.
+// Leave releases the slot and its bytes. Further calls do nothing.
 func (s *Slot) Leave() {
 	l := s.limiter
 	if l == nil {
-		return // it never came in
+		return // the slot was never entered
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

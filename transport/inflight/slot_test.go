@@ -11,7 +11,7 @@ import (
 func TestDroppedSlotStopsWaitingForRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l Limiter
-		l.Limit(1, 400, Needs{Claims: true}) // of which the unread have a quarter
+		l.Limit(1, 400, Needs{Verified: true}) // of which the unread have a quarter
 		enter := func() *Slot {
 			s := new(Slot)
 			s.Bind(nil, http.NewResponseController(nil), time.Now())
@@ -19,7 +19,7 @@ func TestDroppedSlotStopsWaitingForRoom(t *testing.T) {
 			return s
 		}
 		holder, waiter := enter(), enter()
-		holder.Hold(100)
+		holder.ForceGrow(100)
 		grown := make(chan error)
 		go func() { grown <- waiter.Grow(1) }()
 		synctest.Wait()

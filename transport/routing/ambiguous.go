@@ -7,13 +7,13 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// Ambiguous reports whether a request is on one route to some apps and on another to
-// others. It could be let in by the rules of the one, and run the handler of the other.
+// Ambiguous reports whether different apps would assign the request to different routes.
+// Such a request could pass one route's verification and then run another route's handler.
 func (t *Table[R]) Ambiguous(r Request) bool {
 	q := lookup{Request: r}
 	q.path, q.query = cutTarget(r.Target)
 	_, isPlain := plain(q.path)
-	byQuery := q.query != "" && len(t.synth) > 0
+	byQuery := q.query != "" && len(t.impliedFields) > 0
 	if isPlain && !byQuery {
 		return false
 	}
@@ -22,64 +22,71 @@ func (t *Table[R]) Ambiguous(r Request) bool {
 	if p, ok := unresolved(unescapeAll(q.path)); ok && other(t.find(&lookup{Request: r, path: p})) {
 		return true
 	}
-	// WordPress and its like believe the query before the path.
-	e := fitting(&lookup{Request: r, path: "/", query: q.query}, t.sites)
-	return other(e) && slices.ContainsFunc(e.Match, func(c Condition) bool { return slices.Contains(pathSays, c.Query) })
+	// WordPress and similar apps give the query precedence over the path.
+	e := bestMatch(&lookup{Request: r, path: "/", query: q.query}, t.siteWide)
+	return other(e) && slices.ContainsFunc(e.Match, func(c Condition) bool { return slices.Contains(pathFields, c.Query) })
 }
 
-// Rival reports whether a request that is on a route may run the handler of another, of those
-// that on reports. It is asked where the route lets strangers through, and finds more than
-// Ambiguous: for a sender's own request to be refused is the lesser harm there.
-func (t *Table[R]) Rival(r Request, on func(R) bool) bool {
+// MayReachOther reports whether a request that matches one route could run the handler of
+// another route for which protected returns true.
+//
+// It is stricter than Ambiguous, and is meant for routes that accept unauthenticated
+// requests. On those routes, rejecting a legitimate request does less harm than allowing a
+// bypass.
+func (t *Table[R]) MayReachOther(r Request, protected func(R) bool) bool {
 	q := lookup{Request: r}
 	q.path, q.query = cutTarget(r.Target)
 	first, byPath := q, q
 	byPath.byPath = true
 	found := t.find(&first)
-	rival := func(e *entry[R]) bool { return found != nil && e != nil && e.number != found.number && on(e.route) }
+	rival := func(e *entry[R]) bool {
+		return found != nil && e != nil && e.number != found.number && protected(e.route)
+	}
 	if found != nil && t.rivalByPath(q, found, rival) {
 		return true
 	}
-	if q.query == "" && len(t.synth) == 0 {
+	if q.query == "" && len(t.impliedFields) == 0 {
 		return false
 	}
-	all := readings(q.path)
-	if rival(t.find(&byPath)) || q.query != "" && t.lookInQuery(&q, all[0], rival) != nil {
+	all := interpretations(q.path)
+	if rival(t.find(&byPath)) || q.query != "" && t.findInQuery(&q, all[0], rival) != nil {
 		return true
 	}
-	q.noteSayings(t.synth, all)
+	q.addImpliedFields(t.impliedFields, all)
 	return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
-		return rival(e) && q.fit(e.Match) > unfit && !t.excepts(&q, found.number, e) && e.isAt(r)
+		return rival(e) && q.score(e.Match) > noMatch && !t.isException(&q, found.number, e) && e.matchesPath(r)
 	})
 }
 
-// rivalByPath reports whether a rival, if it stood alone, would take a reading of the path that
-// is not plainly the found entry's. That was found first, which says nothing about the app.
+// rivalByPath reports whether any interpretation of the path matches a rival entry without
+// clearly belonging to found. The order in which the table finds entries may differ from the
+// app's.
 func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) bool) bool {
 	one, isPlain := plain(q.path)
-	if _, served := underServedFolder(one); isPlain && (one == found.Path || found.Prefix && !served && !strings.Contains(one, ".")) {
+	if _, served := cutDocumentRoot(one); isPlain && (one == found.Path || found.Prefix && !served && !strings.Contains(one, ".")) {
 		return false
 	}
-	var all, cuts []string
+	var all, stripped []string
 	for _, e := range t.entries {
-		// Between those at one path, and for those of any, conditions decide.
-		if !rival(e) || e.site() && (!e.Prefix || found.site()) || e.Path == found.Path && e.Prefix == found.Prefix {
+		// If the entries share a path or match every path, the caller compares their
+		// conditions instead.
+		if !rival(e) || e.siteWide() && (!e.Prefix || found.siteWide()) || e.Path == found.Path && e.Prefix == found.Prefix {
 			continue
 		}
 		if isPlain && !found.Prefix && found.owns(one, &e.Pattern) {
-			continue // a page that looks cut may have a route of its own
+			continue // the path is clearly found's own, even if Symfony could strip a prefix from it
 		}
 		if all == nil {
-			all, cuts = slices.Compact(readings(q.path)), t.cuts(q.path)
+			all, stripped = slices.Compact(interpretations(q.path)), t.strippedPaths(q.path)
 		}
 		q.only = &e.Pattern
 		for _, p := range all {
-			if (t.look(&q, p) != nil || t.beginning(&q, p) != nil || fitting(&q, t.sites) != nil) && !found.owns(p, q.only) {
+			if (t.findPath(&q, p) != nil || t.findByPrefix(&q, p) != nil || bestMatch(&q, t.siteWide) != nil) && !found.owns(p, q.only) {
 				return true
 			}
 		}
-		for i, p := range cuts {
-			if t.behindCut(&q, cuts[i:i+1]) != nil && !found.owns(p, q.only) {
+		for i, p := range stripped {
+			if t.findStripped(&q, stripped[i:i+1]) != nil && !found.owns(p, q.only) {
 				return true
 			}
 		}
@@ -87,19 +94,20 @@ func (t *Table[R]) rivalByPath(q lookup, found *entry[R], rival func(*entry[R]) 
 	return false
 }
 
-// owns reports whether a path that another pattern takes too is plainly this one's: as it stands,
-// or with a front controller or a served folder that is no part of what the other takes.
+// owns reports whether a path that also matches other clearly belongs to p. It ignores
+// index.php and document root directories, unless they are inside the part that other
+// matches.
 func (p *Pattern) owns(path string, other *Pattern) bool {
 	own, wider := p.Path, other.Path
 	if p.IgnoreCase {
 		path, own, wider = strings.ToLower(path), strings.ToLower(own), strings.ToLower(wider)
 	}
 	folder, rest, ok := strings.Cut(path, "/"+controller+"/")
-	if ok && path != own && (folder == "" || !begins(strings.ToLower(folder), strings.ToLower(wider))) {
+	if ok && path != own && (folder == "" || !matchesPrefix(strings.ToLower(folder), strings.ToLower(wider))) {
 		path = folder + "/" + rest
 	}
 	if !strings.HasPrefix(path, wider) && !strings.HasPrefix(path, own) {
-		path, _ = underServedFolder(path)
+		path, _ = cutDocumentRoot(path)
 	}
 	if !p.Prefix {
 		return path == own || slices.Contains(aliases(own), path)
@@ -108,29 +116,32 @@ func (p *Pattern) owns(path string, other *Pattern) bool {
 	if !ok || !other.Prefix || !strings.HasPrefix(own, wider) {
 		return false
 	}
-	// A script may be a front controller, and run what follows it: that must not name the other's end.
+	// A script may be a front controller that routes by the rest of the path, so the rest
+	// must not contain the last segment of other's path.
 	end := scriptEnd(rest, 0)
 	name := wider[strings.LastIndexByte(strings.TrimSuffix(wider, "/"), '/')+1:]
 	return end < 0 || end == len(rest)-1 || !strings.Contains(strings.ToLower(rest[strings.IndexByte(rest, '.'):]), strings.ToLower(name))
 }
 
-// excepts reports whether a route is an exception to a wider entry that fits too: the request
-// says one thing only, and that entry takes what the route asks for.
-func (t *Table[R]) excepts(q *lookup, route int, wider *entry[R]) bool {
-	takes := func(c *Condition) bool {
+// isException reports whether a route is a deliberate exception to a wider entry. This
+// requires that the wider entry accepts the route's query values, and that the request has
+// only one value for each of those fields.
+func (t *Table[R]) isException(q *lookup, route int, wider *entry[R]) bool {
+	accepts := func(c *Condition) bool {
 		return slices.ContainsFunc(t.entries, func(e *entry[R]) bool {
 			return e.number == route && slices.ContainsFunc(e.Match, func(own Condition) bool {
-				return own.Query == c.Query && slices.ContainsFunc(own.In, func(v string) bool { return c.fitValue(v) > unfit })
+				return own.Query == c.Query && slices.ContainsFunc(own.In, func(v string) bool { return c.scoreValue(v) > noMatch })
 			})
 		})
 	}
-	return !slices.ContainsFunc(wider.Match, func(c Condition) bool { return c.Query != "" && !(takes(&c) && q.saysOneThing(c.Query)) })
+	return !slices.ContainsFunc(wider.Match, func(c Condition) bool { return c.Query != "" && !(accepts(&c) && q.hasSingleValue(c.Query)) })
 }
 
-// saysOneThing reports whether all that path and query say of a field is the same, and certain.
-func (q *lookup) saysOneThing(name string) bool {
+// hasSingleValue reports whether all values of a field in the path and query normalize to
+// the same value.
+func (q *lookup) hasSingleValue(name string) bool {
 	var values []string
-	for _, field := range q.stated {
+	for _, field := range q.implied {
 		if field[0] == name {
 			values = append(values, field[1])
 		}
@@ -141,20 +152,20 @@ func (q *lookup) saysOneThing(name string) bool {
 		}
 	}
 	return !slices.ContainsFunc(values, func(value string) bool {
-		first, _ := skeleton(values[0])
-		bones, sure := skeleton(value)
-		return !sure || bones != first
+		first, _ := normalizeValue(values[0])
+		normalized, sure := normalizeValue(value)
+		return !sure || normalized != first
 	})
 }
 
-// MethodsInQuery returns the methods that a target's query asks for in the place of the request's
-// own, which WordPress's REST API believes of a GET too.
+// MethodsInQuery returns the _method overrides in a target's query. WordPress's REST API
+// honours them even on a GET.
 func MethodsInQuery(target string) []string {
 	_, query := cutTarget(target)
 	return MethodsInForm(query)
 }
 
-// MethodsInForm returns those that urlencoded fields ask for.
+// MethodsInForm returns the _method overrides in a URL-encoded form.
 func MethodsInForm(fields string) (methods []string) {
 	for field := range fieldsOf(fields) {
 		name, value, _ := strings.Cut(field, "=")

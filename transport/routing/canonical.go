@@ -6,11 +6,9 @@ import (
 	"strings"
 )
 
-// Canonical returns the path that a raw request target stands for by what every
-// web server does to it: a scheme and a host are dropped, a query and a fragment
-// are dropped (nginx and Symfony both cut at a raw '#'), one layer of
-// percent-encoding is decoded, what follows a NUL is dropped, slashes are merged,
-// dots resolved, and trailing slashes dropped.
+// Canonical normalizes a raw request target as web servers do, and returns its path. It
+// removes the scheme, host, query and fragment, decodes percent-encoding once, and truncates
+// at a NUL. It then merges slashes, resolves dot segments and removes trailing slashes.
 func Canonical(target string) string {
 	p, _ := cutTarget(target)
 	return cleanOnce(p)
@@ -22,9 +20,8 @@ func cleanOnce(p string) string {
 	return path.Clean("/" + p)
 }
 
-// cutTarget returns the part of a target that is a path, still encoded, and
-// what follows its first question mark. A target without a slash in front is taken
-// as an absolute one if it has a scheme, as PHP does it.
+// cutTarget splits a target into its path and query, without decoding them. Like PHP, it
+// treats any target with a scheme as absolute.
 func cutTarget(target string) (p, query string) {
 	if !strings.HasPrefix(target, "/") {
 		if scheme, rest, ok := strings.Cut(target, ":"); ok && !strings.ContainsAny(scheme, "/?#") {
@@ -40,7 +37,7 @@ func cutTarget(target string) (p, query string) {
 	i := strings.IndexByte(target, '?')
 	j := strings.IndexByte(target, '#')
 	if i >= 0 {
-		query = target[i+1:] // also behind a fragment: some cut there, some don't
+		query = target[i+1:] // even after a '#', which some servers do not treat specially
 	}
 	if j >= 0 && (i < 0 || j < i) {
 		i = j
@@ -51,9 +48,8 @@ func cutTarget(target string) (p, query string) {
 	return target, query
 }
 
-// plain returns a path without its trailing slashes, if that is all there is to
-// change in it in any reading. Most paths are such, so this is what a request that
-// is no delivery pays.
+// plain reports whether p needs no normalization except removing trailing slashes, and
+// returns it without them. This is the fast path for most requests.
 func plain(p string) (string, bool) {
 	if !strings.HasPrefix(p, "/") {
 		return "", false
@@ -63,7 +59,7 @@ func plain(p string) (string, bool) {
 	}
 	for i := range len(p) {
 		switch c := p[i]; {
-		case !asIs[c]:
+		case !literalBytes[c]:
 			return "", false
 		case c == '/' && i+1 < len(p) && (p[i+1] == '/' || p[i+1] == '.'):
 			return "", false
@@ -74,16 +70,16 @@ func plain(p string) (string, bool) {
 	return p, true
 }
 
-// asIs are the bytes that mean themselves to everybody.
-var asIs = func() (ok [256]bool) {
+// literalBytes are the bytes that no known server rewrites in a path.
+var literalBytes = func() (ok [256]bool) {
 	for c := range ok {
 		ok[c] = c > ' ' && c < 0x7f && !strings.ContainsRune(`%;\+?#`, rune(c))
 	}
 	return ok
 }()
 
-// unescapeOnce decodes percent-encoding as PHP's rawurldecode does: what is not
-// an escape stays as it is.
+// unescapeOnce decodes percent-encoding like PHP's rawurldecode, leaving invalid escapes
+// unchanged.
 func unescapeOnce(s string) string {
 	if !strings.Contains(s, "%") {
 		return s
@@ -116,9 +112,9 @@ func unhex(c byte) (byte, bool) {
 	return 0, false
 }
 
-// ValidTarget reports whether a target has one of the forms that a server is asked
-// with (RFC 9112, section 3.2): origin, absolute, asterisk. Others, CONNECT's
-// among them, could mean something to an app that they don't mean here.
+// ValidTarget reports whether a target is in origin, absolute or asterisk form (RFC 9112,
+// section 3.2). An app might interpret other forms, including that of CONNECT, differently
+// from this package.
 func ValidTarget(method, target string) bool {
 	if method == http.MethodConnect {
 		return false

@@ -1,24 +1,21 @@
-// Package routing finds the route that a request is on, however its target is
-// written.
+// Package routing matches requests to routes, including the many variants of a URL that
+// reach the same handler.
 //
-// # Too much is better than too little
+// # URL variants
 //
-// An app runs one handler for many spellings of a path: that is the work of a
-// web server's normalization, of PHP's script names, and of each framework's
-// router. What oncegate did not recognize would pass it by and run unverified;
-// what it takes for a route too much is verified, and refused where it is no
-// delivery. So [Table] takes every spelling that some server or framework is known
-// to take, whichever of them the app stands on: none needs to be named. What would
-// take more than spellings, and could be another handler's, must be said: other
-// case ([Pattern].IgnoreCase), further segments ([Pattern].Prefix), and handlers
-// that the query chooses ([Pattern].Match).
+// Web servers, PHP and frameworks all normalize paths. For example, /index.php/hook and
+// //hook/ may both run the handler for /hook. A variant that oncegate missed would bypass
+// verification, so [Table] matches every variant that any known server or framework accepts.
 //
-// It has a price. A signed delivery in a spelling that the app does not take goes
-// to another page, whose 2xx makes its event done. And a route that lets strangers
-// through must not take what may be another's: see [Table.Rival].
+// Broader rules could capture other handlers, so they must be enabled in the [Pattern]:
+// ignoring case, matching a prefix, and selecting the handler by a query field.
 //
-// # What it costs
+// Generous matching has two costs. If a signed delivery uses a variant that the app does not
+// accept, another page may return 2xx and mark the event as done. Also, a route that accepts
+// unauthenticated requests must not capture those of another route. See
+// [Table.MayReachOther].
 //
-// A target that is written plainly, as nearly all are, is looked up in a map, and
-// nothing is allocated. Everything else is for the few.
+// # Performance
+//
+// A path that needs no normalization is looked up in a map without allocating.
 package routing

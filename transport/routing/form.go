@@ -13,24 +13,25 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// ErrForm ends a body that chooses a handler which is a route's.
-var ErrForm = errors.New("a field of the form chooses a handler that is a route's")
+// ErrForm means that a form field may select the handler of a protected route.
+var ErrForm = errors.New("a form field may select the handler of a protected route")
 
-// Guard returns the body of a request that is on no route. It ends with ErrForm before a form's field goes out of it
-// that makes the request a route's: WordPress, PrestaShop and Craft read from a
-// form too which handler is meant, and nobody may be led past a route so. Only
-// routes that on reports are guarded. A body that can't choose any is returned as
-// it is. The beginning of others is read at once, and where that says enough
-// ErrForm is returned in the body's place; then nothing is held back but the field
-// that is being read.
-func (t *Table[R]) Guard(r Request, body io.ReadCloser, on func(R) bool) (io.ReadCloser, error) {
-	if !t.matched || body == nil || body == http.NoBody || !isForm(r.Header) {
+// Guard wraps the body of a request that matches no route, to prevent a bypass through form
+// fields. WordPress, PrestaShop and Craft can select a handler by a form field as well as by
+// the query.
+//
+// The body fails with ErrForm before it yields a field that selects a route for which
+// protected returns true. Guard checks the first 64 KiB immediately and may return ErrForm
+// itself. After that, only the current field is buffered. A body that cannot select a route
+// is returned unchanged.
+func (t *Table[R]) Guard(r Request, body io.ReadCloser, protected func(R) bool) (io.ReadCloser, error) {
+	if !t.usesQuery || body == nil || body == http.NoBody || !isForm(r.Header) {
 		return body, nil
 	}
 	g := &guardedBody{ReadCloser: body, q: lookup{Request: r}}
 	g.q.path, g.q.query = cutTarget(r.Target)
 	for _, e := range t.entries {
-		if on(e.route) && slices.ContainsFunc(e.Match, func(c Condition) bool { return c.Query != "" }) && e.isAt(r) {
+		if protected(e.route) && slices.ContainsFunc(e.Match, func(c Condition) bool { return c.Query != "" }) && e.matchesPath(r) {
 			g.watched = append(g.watched, e.Match)
 		}
 	}
@@ -39,7 +40,7 @@ func (t *Table[R]) Guard(r Request, body io.ReadCloser, on func(R) bool) (io.Rea
 	}
 	types := phpvars.HeaderLines(r.Header, "Content-Type")
 	if slices.ContainsFunc(types, func(other string) bool { return other != types[0] }) {
-		return nil, ErrForm // which of them the app goes by is its server's choice
+		return nil, ErrForm // we cannot know which Content-Type the app will use
 	}
 	g.scan, g.safe = g.urlencoded, urlencodedBlock
 	if phpvars.MediaType(strings.TrimLeft(types[0], " \t")) == "multipart/form-data" {
@@ -49,13 +50,13 @@ func (t *Table[R]) Guard(r Request, body io.ReadCloser, on func(R) bool) (io.Rea
 		}
 		g.scan, g.safe, g.delimiter = g.multipart, multipartBlock, []byte("--"+boundary)
 	}
-	g.q.noteSayings(t.synth, readings(g.q.path))
-	return g, g.prime()
+	g.q.addImpliedFields(t.impliedFields, interpretations(g.q.path))
+	return g, g.precheck()
 }
 
-// isAt reports whether a request has an entry's path, whatever its conditions.
-func (e *entry[R]) isAt(r Request) bool {
-	if e.site() {
+// matchesPath reports whether r matches the entry's path, ignoring its conditions.
+func (e *entry[R]) matchesPath(r Request) bool {
+	if e.siteWide() {
 		return true
 	}
 	var t Table[bool]
@@ -64,38 +65,37 @@ func (e *entry[R]) isAt(r Request) bool {
 	return ok
 }
 
-// maxField bounds what is held back of a form: a field's name, or the value of a field
-// that chooses handlers.
+// maxField is the maximum number of bytes buffered for a field that may select a handler.
 const maxField = 8 << 10
 
-// PHP reads a form in blocks, and runs a request whose body breaks off with what it has. A sender
-// who leaves can so cut a field anywhere but in the first block: beyond that, a field is judged
-// by its beginnings too.
+// PHP reads forms in blocks of these sizes, and runs a request even if its body is
+// truncated. By disconnecting, an attacker can therefore truncate any field after the first
+// block. The prefixes of those fields must be checked too.
 const (
 	urlencodedBlock = 16 << 10
 	multipartBlock  = 5 << 10
 )
 
-// A guardedBody is a form's body on its way to the app.
+// A guardedBody checks a form while streaming it to the app.
 type guardedBody struct {
 	io.ReadCloser
 	q         lookup
 	watched   [][]Condition
-	delimiter []byte // of a multipart body
+	delimiter []byte // multipart boundary, with its leading "--"
 
-	scan  func(end bool) error // moves what may go out from held to ready
+	scan  func(end bool) error // moves checked data from held to ready
 	in    []byte
-	held  []byte // the end of in
-	ready []byte // to go out
-	sent  int    // of it
-	safe  int    // how much of the first block is yet to be released
+	held  []byte // unchecked data; a suffix of in
+	ready []byte // checked data
+	sent  int    // bytes of ready that Read has returned
+	safe  int    // bytes left in PHP's first block
 	err   error
 	chunk [4 << 10]byte
-	pass  bool // the urlencoded field that is being read is no business of ours
+	pass  bool // the current URL-encoded field is not watched
 }
 
 func (g *guardedBody) Read(p []byte) (int, error) {
-	if errors.Is(g.err, ErrForm) { // the rest is for nobody
+	if errors.Is(g.err, ErrForm) { // let the caller drain the body, but return only zeros
 		n, err := g.ReadCloser.Read(p)
 		clear(p[:n])
 		return n, err
@@ -114,14 +114,13 @@ func (g *guardedBody) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// primed is how much of a form is looked at before the app hears of it. Most forms
-// are no larger.
-const primed = 64 << 10
+// precheckSize is how much of a form is checked before the app is contacted. Most forms are
+// smaller.
+const precheckSize = 64 << 10
 
-// prime reads a form's beginning, or all of it, and reports whether it chooses a
-// route's handler.
-func (g *guardedBody) prime() error {
-	for len(g.ready) < primed && g.err == nil {
+// precheck reads the start of the form and returns ErrForm if it selects a protected route.
+func (g *guardedBody) precheck() error {
+	for len(g.ready) < precheckSize && g.err == nil {
 		g.fill()
 	}
 	if errors.Is(g.err, ErrForm) {
@@ -130,7 +129,7 @@ func (g *guardedBody) prime() error {
 	return nil
 }
 
-// fill reads a little more, and looks at it.
+// fill reads and checks the next chunk.
 func (g *guardedBody) fill() {
 	n, err := g.ReadCloser.Read(g.chunk[:])
 	g.in = append(append(g.in[:0], g.held...), g.chunk[:n]...)
@@ -142,14 +141,14 @@ func (g *guardedBody) fill() {
 	g.err = err
 }
 
-// release lets the first n bytes that are held go out.
+// release moves n bytes from held to ready.
 func (g *guardedBody) release(n int) {
 	g.ready = append(g.ready, g.held[:n]...)
 	g.held = g.held[n:]
 	g.safe = max(g.safe-n, 0)
 }
 
-// urlencoded looks at fields as they end.
+// urlencoded checks the buffered fields of a URL-encoded form.
 func (g *guardedBody) urlencoded(end bool) error {
 	for len(g.held) > 0 {
 		i := bytes.IndexByte(g.held, '&')
@@ -161,13 +160,13 @@ func (g *guardedBody) urlencoded(end bool) error {
 		field := strings.TrimSuffix(string(g.held[:n]), "&")
 		switch {
 		case g.pass:
-		case g.strange(field, whole):
+		case g.irrelevant(field, whole):
 			g.pass = true
 		case !whole && len(g.held) <= maxField:
 			return nil
 		default:
 			name, value, _ := strings.Cut(field, "=")
-			if !whole || g.chooses(decodeField(name), value, true, len(field) > g.safe) {
+			if !whole || g.selectsRoute(decodeField(name), value, true, len(field) > g.safe) {
 				return ErrForm
 			}
 		}
@@ -179,11 +178,11 @@ func (g *guardedBody) urlencoded(end bool) error {
 	return nil
 }
 
-// strange reports whether a field, of which the beginning at least is known, is
-// certain to have none of the names.
-func (g *guardedBody) strange(field string, whole bool) bool {
+// irrelevant reports whether a field certainly has none of the watched names. If whole is
+// false, only the start of the field has arrived.
+func (g *guardedBody) irrelevant(field string, whole bool) bool {
 	name, _, named := strings.Cut(field, "=")
-	cut := len(name) > g.safe
+	truncatable := len(name) > g.safe
 	name = strings.TrimLeft(decodeField(name), " ")
 	for _, all := range g.watched {
 		for _, c := range all {
@@ -191,13 +190,13 @@ func (g *guardedBody) strange(field string, whole bool) bool {
 				continue
 			}
 			if named || whole {
-				if names(name, c.Query) || cut && c.fitsCutName(name) {
+				if refersTo(name, c.Query) || truncatable && c.matchesTruncatedName(name) {
 					return false
 				}
 				continue
 			}
-			n := min(len(cutEscape.ReplaceAllString(name, "")), len(c.Query))
-			if alike(name[:n], c.Query[:n]) {
+			n := min(len(partialEscape.ReplaceAllString(name, "")), len(c.Query))
+			if equalIgnoringPunctuation(name[:n], c.Query[:n]) {
 				return false
 			}
 		}
@@ -205,19 +204,19 @@ func (g *guardedBody) strange(field string, whole bool) bool {
 	return true
 }
 
-// cutEscape is an escape of which the end has not come yet.
-var cutEscape = regexp.MustCompile(`%[0-9a-fA-F]?$`)
+// partialEscape matches an incomplete percent escape at the end of a string.
+var partialEscape = regexp.MustCompile(`%[0-9a-fA-F]?$`)
 
-// names reports whether a decoded name, without blanks in front, is that of a
-// field, or of a part of it, to PHP.
-func names(name, field string) bool {
-	if len(name) < len(field) || !alike(name[:len(field)], field) {
+// refersTo reports whether PHP would store name in field or in one of its elements. name
+// must be decoded and have no leading spaces.
+func refersTo(name, field string) bool {
+	if len(name) < len(field) || !equalIgnoringPunctuation(name[:len(field)], field) {
 		return false
 	}
 	return name == field || phpvars.Overlap(phpvars.Name(name), phpvars.Name(field))
 }
 
-func alike(a, b string) bool {
+func equalIgnoringPunctuation(a, b string) bool {
 	for i := range len(a) {
 		if a[i] != b[i] && (isAlnum(a[i]) || isAlnum(b[i])) {
 			return false
@@ -226,30 +225,31 @@ func alike(a, b string) bool {
 	return true
 }
 
-// fitsCutName reports whether a beginning of a name fits, which is a field without a value.
-func (c *Condition) fitsCutName(name string) bool {
-	return len(c.In) == 0 && len(name) >= len(c.Query) && alike(name[:len(c.Query)], c.Query)
+// matchesTruncatedName reports whether truncating name could produce an empty field that
+// satisfies c.
+func (c *Condition) matchesTruncatedName(name string) bool {
+	return len(c.In) == 0 && len(name) >= len(c.Query) && equalIgnoringPunctuation(name[:len(c.Query)], c.Query)
 }
 
-// cutValue returns that of a condition's values which a beginning of a value may be taken for,
-// or else the value.
-func (c *Condition) cutValue(value string, escapes bool) string {
-	bones, sure := skeleton(value)
+// truncatedValue returns one of c's values that truncating value could produce. If there is
+// none, it returns value.
+func (c *Condition) truncatedValue(value string, escapes bool) string {
+	normalized, sure := normalizeValue(value)
 	for _, in := range c.In {
-		want, known := skeleton(in)
+		want, known := normalizeValue(in)
 		if escapes {
-			want = strings.TrimRight(want, "234567") // apps leave a 4 of half a %41
+			want = strings.TrimRight(want, "234567") // if %41 is truncated to %4, apps sanitize it to 4
 		}
-		if sure && known && strings.HasPrefix(bones, want) {
+		if sure && known && strings.HasPrefix(normalized, want) {
 			return in
 		}
 	}
 	return value
 }
 
-// chooses notes a field, and reports whether the request is a route's with it or, if it can be
-// cut, with a beginning of it.
-func (g *guardedBody) chooses(name, value string, escaped, cut bool) bool {
+// selectsRoute records a field and reports whether the request now matches a protected
+// route. If truncatable is true, it also considers prefixes of the field.
+func (g *guardedBody) selectsRoute(name, value string, escaped, truncatable bool) bool {
 	name, escapes := strings.TrimLeft(name, " "), escaped && strings.Contains(value, "%")
 	if escaped {
 		value = decodeField(value)
@@ -258,15 +258,15 @@ func (g *guardedBody) chooses(name, value string, escaped, cut bool) bool {
 		for _, c := range all {
 			switch {
 			case c.Query == "":
-			case cut && (names(name, c.Query) || c.fitsCutName(name)):
-				g.q.stated = append(g.q.stated, [2]string{c.Query, c.cutValue(value, escapes)})
-			case names(name, c.Query):
-				g.q.stated = append(g.q.stated, [2]string{c.Query, value})
+			case truncatable && (refersTo(name, c.Query) || c.matchesTruncatedName(name)):
+				g.q.implied = append(g.q.implied, [2]string{c.Query, c.truncatedValue(value, escapes)})
+			case refersTo(name, c.Query):
+				g.q.implied = append(g.q.implied, [2]string{c.Query, value})
 			}
 		}
 	}
-	if len(g.q.stated) > 64 { // a form that names it so often means no good
+	if len(g.q.implied) > 64 { // no legitimate form repeats these fields so often
 		return true
 	}
-	return slices.ContainsFunc(g.watched, func(all []Condition) bool { return g.q.fit(all) > unfit })
+	return slices.ContainsFunc(g.watched, func(all []Condition) bool { return g.q.score(all) > noMatch })
 }

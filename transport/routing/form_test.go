@@ -134,7 +134,7 @@ func TestFormsThatAreCut(t *testing.T) {
 	const head = "\r\n--xyz\r\nContent-Disposition: form-data; name="
 	for _, c := range []struct {
 		target, contentType, kept, lost string
-		chooses                         bool
+		selectsRoute                    bool
 	}{
 		{"/", form, "&wc-api=WC_Gateway_Paypal", "_Express", true},
 		{"/", form, "&rest_route=%2Facme%2Fv1%2Fhook", "%2Fsettings", true},
@@ -150,7 +150,7 @@ func TestFormsThatAreCut(t *testing.T) {
 		{"/any", mixed, head + "\"listener", "s\"\r\n\r\n1\r\n--xyz--", false}, // PHP drops half a line
 	} {
 		block := map[string]int{form: 16384, mixed: 5120}[c.contentType]
-		for size, refused := range map[int]bool{block - len(c.lost): false, block: c.chooses, 13 * block: c.chooses} {
+		for size, refused := range map[int]bool{block - len(c.lost): false, block: c.selectsRoute, 13 * block: c.selectsRoute} {
 			body := strings.Repeat("x", size-len(c.kept)) + c.kept + c.lost
 			for name, way := range chunked {
 				got, err := guard(c.target, c.contentType, body, way)

@@ -8,60 +8,62 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// A Condition is asked of a request beside its path.
+// A Condition is a requirement on a request's query, headers or method.
 type Condition struct {
-	// Query, Header: the field or the header that is asked for. Exactly one of
-	// Query, Header and Methods is set.
+	// Query and Header name a required query field or header. Exactly one of Query, Header
+	// and Methods must be set.
 	Query, Header string
-	// In are the values that it may have. Empty: any.
+	// In lists the accepted values. If it is empty, any value is accepted.
 	In      []string
 	Methods []string
 
-	prefix bool // a field's value need only begin with one of In
+	prefix bool // the values in In are prefixes
 }
 
-// How well a condition fits: not at all; by what some app might make of the
-// request; as PHP reads it.
+// These scores rank how well a request satisfies a condition. possibleMatch means that some
+// app might interpret the request in a way that satisfies it.
 const (
-	unfit = iota
-	mayFit
-	fits
+	noMatch = iota
+	possibleMatch
+	exactMatch
 )
 
-// A lookup is a request while its route is looked for.
+// A lookup holds the state of one route search.
 type lookup struct {
 	Request
 	path, query string
-	stated      [][2]string // fields that the path says, by name
-	byPath      bool        // paths that stand in the query don't count
-	only        *Pattern    // nil, or the one entry that counts
-	cut         bool        // the path is one of cuts
+	implied     [][2]string // name-value pairs implied by the path or found in the form
+	byPath      bool        // ignore paths inside the query
+	only        *Pattern    // if not nil, ignore all other patterns
+	stripped    bool        // the path came from strippedPaths
 
-	// What is asked anew for each path in the query is found out once.
-	known     map[*Condition]int // by inRequest; nil: nothing is remembered
-	canonical string             // of the target; empty: not yet
+	// These caches avoid repeating work for each path in the query.
+	known     map[*Condition]int // results of inRequest; nil disables the cache
+	canonical string             // canonical path of the target, computed on first use
 }
 
-func (q *lookup) skips(p *Pattern) bool { return q.only != nil && q.only != p || q.cut && p.Uncut }
+func (q *lookup) skips(p *Pattern) bool {
+	return q.only != nil && q.only != p || q.stripped && p.NoBaseStripping
+}
 
-// fit returns how well all conditions fit: as well as the worst of them.
-func (q *lookup) fit(all []Condition) int {
-	worst := fits
+// score returns the lowest score of the conditions.
+func (q *lookup) score(all []Condition) int {
+	worst := exactMatch
 	for i := range all {
-		worst = min(worst, q.one(&all[i]))
+		worst = min(worst, q.scoreOne(&all[i]))
 	}
 	return worst
 }
 
-func (q *lookup) one(c *Condition) int {
-	fit, known := q.known[c]
+func (q *lookup) scoreOne(c *Condition) int {
+	score, known := q.known[c]
 	if !known {
-		fit = q.inRequest(c)
+		score = q.inRequest(c)
 		if q.known != nil {
-			q.known[c] = fit
+			q.known[c] = score
 		}
 	}
-	return max(fit, c.inStated(q.stated))
+	return max(score, c.inImplied(q.implied))
 }
 
 func (q *lookup) inRequest(c *Condition) int {
@@ -72,19 +74,19 @@ func (q *lookup) inRequest(c *Condition) int {
 		return c.inHeader(q.Header)
 	}
 	if slices.Contains(c.Methods, q.Method) {
-		return fits
+		return exactMatch
 	}
 	if overridden(q) {
-		return mayFit
+		return possibleMatch
 	}
-	return unfit
+	return noMatch
 }
 
-// inQuery judges a query: each field of the name, however it is written. PHP takes
-// the last one, others the first.
+// inQuery scores a query. It checks every occurrence of the field, because PHP uses the last
+// one and other platforms use the first.
 func (c *Condition) inQuery(query string) (best int) {
-	if query == "" || !mayName(query, c.Query) {
-		return unfit
+	if query == "" || !mayContainField(query, c.Query) {
+		return noMatch
 	}
 	for field := range fieldsOf(query) {
 		name, value, _ := strings.Cut(field, "=")
@@ -93,28 +95,27 @@ func (c *Condition) inQuery(query string) (best int) {
 	return best
 }
 
-// better is how well what was seen fits, with one more field.
+// better updates the score best with one more query field.
 func (c *Condition) better(best int, name, value string) int {
 	name, value = decodeField(name), decodeField(value)
 	vars, want := phpvars.Name(name), phpvars.Name(c.Query)
 	if name != c.Query && !phpvars.Overlap(vars, want) {
 		return best
 	}
-	fit := c.fitValue(value)
-	if fit == fits && len(vars) > len(want) {
-		fit = mayFit // of a list
+	score := c.scoreValue(value)
+	if score == exactMatch && len(vars) > len(want) {
+		score = possibleMatch // the field is an array element
 	}
-	if fit == unfit {
-		return min(best, mayFit)
+	if score == noMatch {
+		return min(best, possibleMatch)
 	}
-	return fit
+	return score
 }
 
 func decodeField(s string) string { return unescapeOnce(strings.ReplaceAll(s, "+", " ")) }
 
-// mayName reports whether a field of this name can stand in a query, without
-// decoding it.
-func mayName(query, name string) bool {
+// mayContainField is a quick check for whether a raw query could contain the named field.
+func mayContainField(query, name string) bool {
 	if strings.IndexByte(query, '%') >= 0 {
 		return true
 	}
@@ -130,23 +131,23 @@ func mayName(query, name string) bool {
 	return strings.Contains(query, core)
 }
 
-// inPath judges what a rewriting rule could make a part of the query of: a path in
-// which separators are encoded.
+// inPath scores the text after an encoded '?' or '&' in a path, which a rewrite rule may
+// turn into a query.
 func (c *Condition) inPath(p string) int {
 	if strings.IndexByte(p, '%') < 0 {
-		return unfit
+		return noMatch
 	}
 	p = unescapeAll(p)
 	if i := strings.IndexAny(p, "?&"); i >= 0 {
-		return min(c.inQuery(p[i+1:]), mayFit)
+		return min(c.inQuery(p[i+1:]), possibleMatch)
 	}
-	return unfit
+	return noMatch
 }
 
-func (c *Condition) inStated(stated [][2]string) (best int) {
-	for _, field := range stated {
+func (c *Condition) inImplied(implied [][2]string) (best int) {
+	for _, field := range implied {
 		if field[0] == c.Query {
-			best = max(best, c.fitValue(field[1]))
+			best = max(best, c.scoreValue(field[1]))
 		}
 	}
 	return best
@@ -160,41 +161,41 @@ func (c *Condition) inHeader(h http.Header) (best int) {
 		for _, value := range values {
 			value = strings.TrimSpace(value)
 			if len(c.In) == 0 || slices.Contains(c.In, value) {
-				best = fits
+				best = exactMatch
 			} else if slices.ContainsFunc(c.In, func(in string) bool { return strings.EqualFold(in, value) }) {
-				best = max(best, mayFit)
+				best = max(best, possibleMatch)
 			}
 		}
 	}
 	return best
 }
 
-// fitValue judges the value of a field by which a handler is chosen. Apps clean it
-// before they look it up (WordPress's sanitize_key, OpenCart's preg_replace,
-// strip_tags), each in its own way: what letters, digits and slashes are left of
-// it counts. What might be cut out of it entirely fits.
-func (c *Condition) fitValue(value string) int {
+// scoreValue scores the value of a field that selects a handler. Apps sanitize such values
+// in different ways, for example with WordPress's sanitize_key, so normalized values are
+// compared. A value that cannot be normalized safely is a possible match.
+func (c *Condition) scoreValue(value string) int {
 	if len(c.In) == 0 || slices.Contains(c.In, value) {
-		return fits
+		return exactMatch
 	}
-	bones, sure := skeleton(value)
+	normalized, sure := normalizeValue(value)
 	if !sure {
-		return mayFit
+		return possibleMatch
 	}
 	for _, in := range c.In {
-		want, _ := skeleton(in)
-		below := strings.HasPrefix(bones, want+"/") && (c.prefix || c.Query == "route")
-		begins := c.prefix && strings.HasPrefix(bones, want) && (want == "" || !strings.HasSuffix(in, "/"))
-		if bones == want || below || begins {
-			return mayFit
+		want, _ := normalizeValue(in)
+		below := strings.HasPrefix(normalized, want+"/") && (c.prefix || c.Query == "route")
+		begins := c.prefix && strings.HasPrefix(normalized, want) && (want == "" || !strings.HasSuffix(in, "/"))
+		if normalized == want || below || begins {
+			return possibleMatch
 		}
 	}
-	return unfit
+	return noMatch
 }
 
-// skeleton is what every app leaves of a value; sure is false where some app may
-// take more out of it than its signs: tags, octets, what is no ASCII.
-func skeleton(value string) (bones string, sure bool) {
+// normalizeValue reduces a value to lower-case letters, digits and slashes. sure is false if
+// the value contains tags, escapes, control characters or non-ASCII text, because an app may
+// then remove letters too.
+func normalizeValue(value string) (normalized string, sure bool) {
 	b := make([]byte, 0, len(value))
 	for i := range len(value) {
 		switch c := value[i]; {
@@ -220,8 +221,8 @@ func lower(c byte) byte {
 	return c
 }
 
-// overridden reports whether an app may take a request for one of another method:
-// by a header, by a field of the query or of a form.
+// overridden reports whether the request may override its method through a header, query
+// field or form field.
 func overridden(q *lookup) bool {
 	for name := range q.Header {
 		if folded := strings.ToLower(name); strings.Contains(folded, "method") && !strings.HasPrefix(folded, "access-control-") {
@@ -234,7 +235,7 @@ func overridden(q *lookup) bool {
 	return q.Method == http.MethodPost && isForm(q.Header)
 }
 
-// isForm reports whether PHP reads a request's body into variables.
+// isForm reports whether PHP would parse the request body as a form.
 func isForm(h http.Header) bool {
 	for name, values := range h {
 		if phpvars.SameHeader(name, "Content-Type") {
@@ -249,7 +250,8 @@ func isForm(h http.Header) bool {
 	return false
 }
 
-// Exclusive reports whether no request can fit the conditions of both.
+// Exclusive reports whether a and b require different values for the same field, header or
+// method.
 func Exclusive(a, b []Condition) bool {
 	for i := range a {
 		for j := range b {
@@ -264,16 +266,16 @@ func Exclusive(a, b []Condition) bool {
 func excludes(a, b *Condition) bool {
 	switch {
 	case a.Query != "":
-		return a.Query == b.Query && apart(a.In, b.In, func(v string) string { bones, _ := skeleton(v); return bones })
+		return a.Query == b.Query && disjoint(a.In, b.In, func(v string) string { normalized, _ := normalizeValue(v); return normalized })
 	case a.Header != "":
-		return b.Header != "" && phpvars.SameHeader(a.Header, b.Header) && apart(a.In, b.In, strings.ToLower)
+		return b.Header != "" && phpvars.SameHeader(a.Header, b.Header) && disjoint(a.In, b.In, strings.ToLower)
 	}
-	return apart(a.Methods, b.Methods, strings.ToUpper)
+	return disjoint(a.Methods, b.Methods, strings.ToUpper)
 }
 
-// apart reports whether two lists of values have none in common. An empty one has
-// them all.
-func apart(a, b []string, same func(string) string) bool {
+// disjoint reports whether two lists have no value in common. An empty list stands for all
+// values.
+func disjoint(a, b []string, same func(string) string) bool {
 	for _, v := range a {
 		for _, w := range b {
 			if same(v) == same(w) {

@@ -7,11 +7,12 @@ import (
 	"oncegate/delivery/formparts"
 )
 
-// maxHead bounds the head of a part. PHP cuts a line at 5 KiB, and takes the rest for the next.
-const maxHead = 4 << 10
+// maxHeader limits the size of a part's headers. It is below 5 KiB, where PHP splits a long
+// line in two.
+const maxHeader = 4 << 10
 
-// multipart looks at what follows each delimiter, wherever that stands: PHP finds one behind a
-// line that it has cut, and after the last.
+// multipart checks the data after every delimiter, wherever it occurs. PHP also recognizes
+// delimiters inside long lines and after the closing delimiter.
 func (g *guardedBody) multipart(end bool) error {
 	for {
 		at := bytes.Index(g.held, g.delimiter)
@@ -32,13 +33,14 @@ func (g *guardedBody) multipart(end bool) error {
 	}
 }
 
-// part returns how much may go out of a part that is held from its delimiter on: its head, and
-// its value if its field is watched. It is 0 while that is not whole.
+// part checks the part at the start of g.held and returns the number of bytes to release.
+// These are its headers, plus its value if the field is watched. It returns 0 if it needs
+// more data.
 func (g *guardedBody) part(end bool) (int, error) {
-	size, whole := headSize(g.held)
+	size, whole := headerSize(g.held)
 	head := g.held[:size]
 	switch {
-	case size > maxHead, bytes.IndexByte(head, 0) >= 0: // at which PHP ends a line, or the head
+	case size > maxHeader, bytes.IndexByte(head, 0) >= 0: // PHP ends a line or the headers at a NUL
 		return 0, ErrForm
 	case !whole && !end:
 		return 0, nil
@@ -59,16 +61,17 @@ func (g *guardedBody) part(end bool) (int, error) {
 		return 0, ErrForm
 	case !delimited && !end:
 		return 0, nil
-	case delimited && !ended, !delimited && len(value) > 0: // PHP reads more than this, or less
+	case delimited && !ended, !delimited && len(value) > 0: // PHP would see a different value
 		return 0, ErrForm
-	case g.chooses(name, strings.TrimSuffix(string(text), "\r"), false, size+len(value) > g.safe):
+	case g.selectsRoute(name, strings.TrimSuffix(string(text), "\r"), false, size+len(value) > g.safe):
 		return 0, ErrForm
 	}
 	return size + len(value), nil
 }
 
-// headSize returns how many bytes the lines have up to and with the first empty one, or all.
-func headSize(b []byte) (size int, whole bool) {
+// headerSize returns the length of b up to and including its first empty line. If there is
+// none, it returns len(b) and false.
+func headerSize(b []byte) (size int, whole bool) {
 	for line := range bytes.Lines(b) {
 		size += len(line)
 		if string(line) == "\n" || string(line) == "\r\n" {
@@ -78,7 +81,8 @@ func headSize(b []byte) (size int, whole bool) {
 	return size, false
 }
 
-// unfolded joins lines as PHP does: one goes on with the last unless it begins a header.
+// unfolded joins header lines as PHP does: any line that does not start a header continues
+// the previous one.
 func unfolded(head string) string {
 	var b strings.Builder
 	for line := range strings.Lines(head) {
@@ -91,18 +95,18 @@ func unfolded(head string) string {
 }
 
 func (g *guardedBody) watches(name string) bool {
-	return g.anyWatched(func(c Condition) bool { return names(strings.TrimLeft(name, " "), c.Query) })
+	return g.anyWatched(func(c Condition) bool { return refersTo(strings.TrimLeft(name, " "), c.Query) })
 }
 
-// mentioned reports whether the name of a watched field stands as a word in a head that is not
-// plain. Which name PHP makes of such a head is not asked. Where the head can be cut between
-// its lines, it is enough that a word begins with a name that needs no value.
-func (g *guardedBody) mentioned(head string, cut bool) bool {
+// mentioned reports whether a watched field name appears as a word in a part's irregular
+// headers. This avoids having to predict how PHP parses them. If the headers can be
+// truncated and the condition accepts any value, the start of a word is enough.
+func (g *guardedBody) mentioned(head string, truncatable bool) bool {
 	head = " " + strings.ReplaceAll(head, `\`, "") + " "
 	return g.anyWatched(func(c Condition) bool {
-		field, open := c.Query, cut && len(c.In) == 0
+		field, open := c.Query, truncatable && len(c.In) == 0
 		for i := 1; i+len(field) < len(head); i++ {
-			if !isAlnum(head[i-1]) && (open || !isAlnum(head[i+len(field)])) && alike(head[i:i+len(field)], field) {
+			if !isAlnum(head[i-1]) && (open || !isAlnum(head[i+len(field)])) && equalIgnoringPunctuation(head[i:i+len(field)], field) {
 				return true
 			}
 		}

@@ -7,19 +7,18 @@ import (
 	"strings"
 )
 
-// queryPaths are the names of a query's fields by which front controllers are
-// given a path; a path of one segment is taken from these alone.
+// queryPaths are the query fields from which front controllers read a path. A value with a
+// single segment counts as a path only in these fields.
 var queryPaths = []string{"", "q", "s", "r", "p", "route", "url", "_url", "uri", "path", "kohana_uri", "rest_route", "request", "_route_"}
 
-// shortTarget is up to how many bytes one is read again for each of its fields.
+// Lookups cache condition scores for targets longer than shortTarget bytes.
 const shortTarget = 128
 
-// lookInQuery finds the route of a path that stands in the query, as
-// CodeIgniter (/?/stripe/webhook), Yii (?r=), ThinkPHP (?s=), Drupal (?q=) and
-// OpenCart (?route=) read it.
-func (t *Table[R]) lookInQuery(q *lookup, p string, wanted func(*entry[R]) bool) *entry[R] {
-	front := p == "/" || t.single && isFront(p)
-	if !(t.single && front) && !saysPath(q.query) {
+// findInQuery finds the route for a path inside the query, as used by CodeIgniter
+// (/?/stripe/webhook), Yii (?r=), ThinkPHP (?s=), Drupal (?q=) and OpenCart (?route=).
+func (t *Table[R]) findInQuery(q *lookup, p string, wanted func(*entry[R]) bool) *entry[R] {
+	front := p == "/" || t.single && isFrontController(p)
+	if !(t.single && front) && !mayContainPath(q.query) {
 		return nil
 	}
 	if len(q.Target) > shortTarget {
@@ -31,14 +30,14 @@ func (t *Table[R]) lookInQuery(q *lookup, p string, wanted func(*entry[R]) bool)
 			if text == "" {
 				continue
 			}
-			c := neat(unescapeAll(strings.ReplaceAll(text, "+", " ")))
+			c := normalizeFully(unescapeAll(strings.ReplaceAll(text, "+", " ")))
 			if c == "/" || strings.Count(c, "/") < 2 && !(front && (i == 1 || slices.Contains(queryPaths, name))) {
 				continue
 			}
-			if e := t.look(q, c); e != nil && wanted(e) {
+			if e := t.findPath(q, c); e != nil && wanted(e) {
 				return e
 			}
-			if e := t.beginning(q, c); e != nil && wanted(e) {
+			if e := t.findByPrefix(q, c); e != nil && wanted(e) {
 				return e
 			}
 		}
@@ -46,15 +45,15 @@ func (t *Table[R]) lookInQuery(q *lookup, p string, wanted func(*entry[R]) bool)
 	return nil
 }
 
-// isFront reports whether a path is a front controller's.
-func isFront(p string) bool {
+// isFrontController reports whether p is a directory index or a script in the root.
+func isFrontController(p string) bool {
 	bare, _ := withoutExtension(p)
 	_, index := folderOfIndex(bare)
 	return index || scriptEnd(p, 0) == len(p) && path.Dir(p) == "/"
 }
 
-// saysPath reports whether a path of more than one segment may stand in a query.
-func saysPath(query string) bool {
+// mayContainPath reports whether a raw query may contain a slash in any encoding.
+func mayContainPath(query string) bool {
 	for i := range len(query) {
 		switch query[i] {
 		case '/', '\\':
@@ -68,7 +67,8 @@ func saysPath(query string) bool {
 	return false
 }
 
-// fieldsOf cuts a query into its fields. Some cut at semicolons too.
+// fieldsOf yields the fields of a query. Some apps also split at semicolons, so it yields
+// those pieces too.
 func fieldsOf(query string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for query != "" {

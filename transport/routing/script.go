@@ -5,13 +5,12 @@ import (
 	"strings"
 )
 
-// scriptExtensions end the names of what a web server runs; after one, a path may
-// go on (PATH_INFO). PHP's are found wherever they stand, since Symfony adds the
-// slash by itself: /index.phpstripe/webhook reaches /stripe/webhook.
+// scriptExtensions are the extensions of scripts, after which a path may continue
+// (PATH_INFO). ".php" must be first. It needs no slash after it, because Symfony routes
+// /index.phpstripe/webhook to /stripe/webhook.
 var scriptExtensions = []string{".php", ".phtml", ".phar", ".cgi", ".fcgi", ".pl", ".aspx", ".ashx", ".asp", ".jsp", ".cfm"}
 
-// scriptEnd returns where the first script's name in p ends, at or after from; -1
-// where there is none.
+// scriptEnd returns the index in p just after the first script name in p[from:], or -1.
 func scriptEnd(p string, from int) int {
 	for i := from; i < len(p); i++ {
 		if p[i] != '.' {
@@ -33,7 +32,7 @@ func scriptEnd(p string, from int) int {
 	return -1
 }
 
-// withoutExtension takes the last segment's last extension off.
+// withoutExtension removes one extension from the last segment.
 func withoutExtension(p string) (string, bool) {
 	slash := strings.LastIndexByte(p, '/')
 	dot := strings.LastIndexByte(p, '.')
@@ -46,8 +45,8 @@ func withoutExtension(p string) (string, bool) {
 	return p[:dot], true
 }
 
-// folderOfIndex returns the folder that a path without its extension is the index
-// of.
+// folderOfIndex returns the directory of an index path such as /shop/index. p must have no
+// extension.
 func folderOfIndex(p string) (string, bool) {
 	dir, name := path.Split(p)
 	if strings.EqualFold(name, "index") || strings.EqualFold(name, "default") {
@@ -56,9 +55,9 @@ func folderOfIndex(p string) (string, bool) {
 	return "/", false
 }
 
-// isRootFront reports whether a path without its extension is a front controller in
-// the root, by one of the names that are in use beside index.
-func isRootFront(p string) bool {
+// isRootFrontController reports whether p is a common front controller other than /index,
+// such as /app. p must have no extension.
+func isRootFrontController(p string) bool {
 	name, _, _ := strings.Cut(p[1:], "_") // app_dev
 	switch name {
 	case "app", "server", "front", "main", "router":
@@ -67,24 +66,25 @@ func isRootFront(p string) bool {
 	return false
 }
 
-// WithoutScriptName returns the target that Gunicorn makes of one, for the value of a header
-// SCRIPT_NAME. Old versions cut where the value first stands, new ones at the beginning alone.
+// WithoutScriptName returns the target that Gunicorn derives when the SCRIPT_NAME header is
+// name. It follows old versions, which split at the first occurrence of name. New versions
+// only remove a prefix.
 func WithoutScriptName(target, name string) (string, bool) {
 	p, query := cutTarget(target)
 	_, rest, ok := strings.Cut(p, name)
 	return "/" + strings.TrimPrefix(rest, "/") + "?" + query, ok
 }
 
-// servedFolders are those whose names stand in the app's own paths, or don't,
-// depending on which folder is served: the project's or its public one.
-var servedFolders = []string{"/public", "/web", "/webroot", "/pub", "/www", "/htdocs", "/public_html", "/html"}
+// documentRoots are common names of a project's public directory. They appear in URLs if the
+// web server serves the project's root instead.
+var documentRoots = []string{"/public", "/web", "/webroot", "/pub", "/www", "/htdocs", "/public_html", "/html"}
 
-// underServedFolder takes such a folder off.
-func underServedFolder(p string) (string, bool) {
+// cutDocumentRoot removes one of documentRoots from the start of p.
+func cutDocumentRoot(p string) (string, bool) {
 	if len(p) < 2 || p[1] != 'p' && p[1] != 'w' && p[1] != 'h' {
 		return p, false
 	}
-	for _, folder := range servedFolders {
+	for _, folder := range documentRoots {
 		if rest, ok := strings.CutPrefix(p, folder); ok && strings.HasPrefix(rest, "/") {
 			return rest, true
 		}

@@ -7,63 +7,63 @@ import (
 	"strings"
 )
 
-// A Pattern says which requests are a route's.
+// A Pattern describes the requests that belong to a route.
 type Pattern struct {
-	// Path is the path, in the form that Canonical returns, or what paths begin
-	// with where Prefix is set.
+	// Path is in the form that Canonical returns. If Prefix is true, it is a path prefix.
 	Path   string
 	Prefix bool
-	// IgnoreCase: the app's router does.
+	// IgnoreCase makes the path case-insensitive.
 	IgnoreCase bool
-	// Uncut: it is not looked for behind the bytes that Symfony cuts off, where pages may have it by chance.
-	Uncut bool
-	// Match are the conditions that must hold besides; all of them.
+	// NoBaseStripping disables matching of paths from which Symfony may strip a base URL of
+	// unknown length. Ordinary pages can match that way by accident.
+	NoBaseStripping bool
+	// Match lists further conditions, all of which must be met.
 	Match []Condition
 
-	folder string // of a twin: what stands before the part of its route's path that the query says
+	folder string // the app's directory, in patterns returned by queryEquivalents
 }
 
-// site reports whether a pattern is not about the path: an app that reads from the
-// query which handler is meant reads it on every path.
-func (p *Pattern) site() bool {
+// siteWide reports whether the pattern matches every path. An app that selects its handler
+// by a query field does so on any path.
+func (p *Pattern) siteWide() bool {
 	return p.Path == "/" && (p.Prefix || slices.ContainsFunc(p.Match, func(c Condition) bool { return c.Query != "" }))
 }
 
-// A Request is what is known of a request before its body is read.
+// A Request contains the parts of an HTTP request that are used for routing.
 type Request struct {
 	Method, Target string
 	Header         http.Header
 }
 
-// A Table finds the route of a request. Once filled it does not change, and may be
-// used concurrently.
+// A Table finds the route of a request. It is safe for concurrent use once all routes have
+// been added.
 type Table[R any] struct {
-	routes  []R
-	entries []*entry[R]
-	exact   map[string][]*entry[R] // by path
-	also    map[string][]*entry[R] // by what a path that is a script, or odd, is too
-	folded  map[string][]*entry[R] // by path in lower case: those that ignore it
-	prefix  []*entry[R]            // the longest first
-	sites   []*entry[R]            // those that take any path; they are not in prefix
-	longest int                    // of the paths
-	single  bool                   // a path of one segment is among them
-	synth   []string               // names in conditions that a path can say too
-	matched bool                   // a condition about the query is among them
+	routes        []R
+	entries       []*entry[R]
+	exact         map[string][]*entry[R] // by path
+	byAlias       map[string][]*entry[R] // by alternative path; see aliases
+	folded        map[string][]*entry[R] // case-insensitive entries, by lower-case path
+	prefix        []*entry[R]            // longest first
+	siteWide      []*entry[R]            // entries that match every path; not included in prefix
+	longest       int                    // length of the longest path
+	single        bool                   // some path has only one segment
+	impliedFields []string               // the pathFields that conditions use
+	usesQuery     bool                   // some condition refers to the query
 }
 
 type entry[R any] struct {
 	Pattern
 	route  R
-	number int // of the route; its twins have the same
+	number int // identifies the route, which may have several entries
 }
 
-// Add adds a route, and what the app takes for its pattern besides.
+// Add adds a route under its pattern and under equivalent query patterns.
 func (t *Table[R]) Add(p Pattern, route R) {
 	if t.exact == nil {
-		t.exact, t.also, t.folded = map[string][]*entry[R]{}, map[string][]*entry[R]{}, map[string][]*entry[R]{}
+		t.exact, t.byAlias, t.folded = map[string][]*entry[R]{}, map[string][]*entry[R]{}, map[string][]*entry[R]{}
 	}
 	t.routes = append(t.routes, route)
-	for _, p := range append([]Pattern{p}, twins(p)...) {
+	for _, p := range append([]Pattern{p}, queryEquivalents(p)...) {
 		t.add(&entry[R]{p, route, len(t.routes)})
 	}
 }
@@ -71,15 +71,15 @@ func (t *Table[R]) Add(p Pattern, route R) {
 func (t *Table[R]) add(e *entry[R]) {
 	t.entries = append(t.entries, e)
 	for _, c := range e.Match {
-		t.matched = t.matched || c.Query != ""
-		if slices.Contains(pathSays, c.Query) && !slices.Contains(t.synth, c.Query) {
-			t.synth = append(t.synth, c.Query)
+		t.usesQuery = t.usesQuery || c.Query != ""
+		if slices.Contains(pathFields, c.Query) && !slices.Contains(t.impliedFields, c.Query) {
+			t.impliedFields = append(t.impliedFields, c.Query)
 		}
 	}
 	t.single = t.single || strings.Count(strings.TrimSuffix(e.Path, "/"), "/") == 1
 	t.longest = max(t.longest, len(e.Path))
-	if e.site() {
-		t.sites = append(t.sites, e)
+	if e.siteWide() {
+		t.siteWide = append(t.siteWide, e)
 	} else if e.Prefix {
 		t.prefix = append(t.prefix, e)
 		slices.SortStableFunc(t.prefix, func(a, b *entry[R]) int { return len(b.Path) - len(a.Path) })
@@ -89,7 +89,7 @@ func (t *Table[R]) add(e *entry[R]) {
 	}
 	t.exact[e.Path] = append(t.exact[e.Path], e)
 	for _, also := range aliases(e.Path) {
-		t.also[also] = append(t.also[also], e)
+		t.byAlias[also] = append(t.byAlias[also], e)
 	}
 	if e.IgnoreCase {
 		for _, p := range append(aliases(e.Path), e.Path) {
@@ -99,8 +99,8 @@ func (t *Table[R]) add(e *entry[R]) {
 	}
 }
 
-// aliases are paths that lead to a route's own where that names a script, a
-// folder's index, a front controller, or what is odd in it.
+// aliases returns other paths that reach the handler at p. For example, /pay/index.php is
+// also reached by /pay/index and /pay.
 func aliases(p string) (also []string) {
 	add := func(a string) {
 		if a != p && a != "/" && !slices.Contains(also, a) {
@@ -120,14 +120,14 @@ func aliases(p string) (also []string) {
 			add(path.Clean(folder + rest))
 		}
 	}
-	add(neat(p))
+	add(normalizeFully(p))
 	return also
 }
 
-// All are the routes, in the order in which they were added.
+// All returns the routes in the order in which they were added.
 func (t *Table[R]) All() []R { return t.routes }
 
-// Find returns the route that a request is on.
+// Find returns the route that matches r.
 func (t *Table[R]) Find(r Request) (route R, ok bool) {
 	q := lookup{Request: r}
 	q.path, q.query = cutTarget(r.Target)
@@ -141,157 +141,155 @@ func (t *Table[R]) find(q *lookup) *entry[R] {
 	one, isPlain := plain(q.path)
 	var all []string
 	if !isPlain {
-		all = readings(q.path)
+		all = interpretations(q.path)
 		one = all[0]
 		all = all[1:]
 	}
-	e := t.look(q, one)
+	e := t.findPath(q, one)
 	for i := 0; e == nil && i < len(all); i++ {
-		e = t.look(q, all[i])
+		e = t.findPath(q, all[i])
 	}
 	if e == nil && q.query != "" && !q.byPath {
-		e = t.lookInQuery(q, one, func(*entry[R]) bool { return true })
+		e = t.findInQuery(q, one, func(*entry[R]) bool { return true })
 	}
 	if e != nil {
 		return e
 	}
-	if len(t.synth) > 0 {
-		q.noteSayings(t.synth, append([]string{one}, all...))
+	if len(t.impliedFields) > 0 {
+		q.addImpliedFields(t.impliedFields, append([]string{one}, all...))
 	}
-	e = t.beginning(q, one)
+	e = t.findByPrefix(q, one)
 	if e == nil {
-		e = fitting(q, t.sites)
+		e = bestMatch(q, t.siteWide)
 	}
 	for i := 0; e == nil && i < len(all); i++ {
-		e = t.beginning(q, all[i])
+		e = t.findByPrefix(q, all[i])
 	}
 	if e == nil {
-		e = t.behindCut(q, t.cuts(q.path))
+		e = t.findStripped(q, t.strippedPaths(q.path))
 	}
 	return e
 }
 
-// look finds the route of a path, in every form in which a script, an extension or
-// a served folder can stand in it.
-func (t *Table[R]) look(q *lookup, p string) *entry[R] {
-	if e := t.at(q, p); e != nil {
+// findPath finds the route for p, allowing for an added script name, extension or document
+// root.
+func (t *Table[R]) findPath(q *lookup, p string) *entry[R] {
+	if e := t.findExact(q, p); e != nil {
 		return e
 	}
 	dotted := strings.IndexByte(p, '.') >= 0
 	if dotted {
-		if e := t.ending(q, p); e != nil {
+		if e := t.findWithoutExtension(q, p); e != nil {
 			return e
 		}
 		if end := scriptEnd(p, 0); end > 0 && end < len(p) {
-			e := t.behind(q, p, end)
-			if rest, ok := underServedFolder(p); ok && e == nil {
-				e = t.behind(q, rest, end-len(p)+len(rest))
+			e := t.findAfterScript(q, p, end)
+			if rest, ok := cutDocumentRoot(p); ok && e == nil {
+				e = t.findAfterScript(q, rest, end-len(p)+len(rest))
 			}
 			return e
 		}
-	} else if e := t.index(q, p); e != nil {
+	} else if e := t.findByIndex(q, p); e != nil {
 		return e
 	}
-	rest, ok := underServedFolder(p)
+	rest, ok := cutDocumentRoot(p)
 	if !ok {
 		return nil
 	}
-	if e := t.at(q, rest); e != nil || !dotted {
+	if e := t.findExact(q, rest); e != nil || !dotted {
 		return e
 	}
-	return t.ending(q, rest)
+	return t.findWithoutExtension(q, rest)
 }
 
-// at returns the route at a path as it stands.
-func (t *Table[R]) at(q *lookup, p string) *entry[R] {
-	if e := fitting(q, t.exact[p]); e != nil {
+// findExact looks p up without further normalization.
+func (t *Table[R]) findExact(q *lookup, p string) *entry[R] {
+	if e := bestMatch(q, t.exact[p]); e != nil {
 		return e
 	}
-	if len(t.also) > 0 {
-		if e := fitting(q, t.also[p]); e != nil {
+	if len(t.byAlias) > 0 {
+		if e := bestMatch(q, t.byAlias[p]); e != nil {
 			return e
 		}
 	}
 	if len(t.folded) > 0 {
-		return fitting(q, t.folded[strings.ToLower(p)])
+		return bestMatch(q, t.folded[strings.ToLower(p)])
 	}
 	return nil
 }
 
-// fitting returns the one of the entries whose conditions hold, and of several the
-// one that fits best.
-func fitting[R any](q *lookup, entries []*entry[R]) (best *entry[R]) {
-	most := 0
+// bestMatch returns the entry whose conditions match best, or nil if none match.
+func bestMatch[R any](q *lookup, entries []*entry[R]) (best *entry[R]) {
+	bestScore := 0
 	for _, e := range entries {
-		best, most = better(q, best, most, e)
+		best, bestScore = better(q, best, bestScore, e)
 	}
 	return best
 }
 
-// ending finds the route of a path whose last segment has extensions, which servers
-// and routers drop (/hook.php, Rails' /hook.json), or is its folder's index.
-func (t *Table[R]) ending(q *lookup, p string) *entry[R] {
+// findWithoutExtension finds the route for p after removing extensions, as in /hook.php or
+// Rails's /hook.json, or an index file name.
+func (t *Table[R]) findWithoutExtension(q *lookup, p string) *entry[R] {
 	for range 4 {
 		bare, ok := withoutExtension(p)
 		if !ok {
 			break
 		}
-		if e := t.at(q, bare); e != nil {
+		if e := t.findExact(q, bare); e != nil {
 			return e
 		}
 		p = bare
 	}
-	return t.index(q, p)
+	return t.findByIndex(q, p)
 }
 
-// index finds the route of a folder by its index.
-func (t *Table[R]) index(q *lookup, p string) *entry[R] {
+// findByIndex finds the route of the directory whose index file is p.
+func (t *Table[R]) findByIndex(q *lookup, p string) *entry[R] {
 	dir, ok := folderOfIndex(p)
-	if !ok && !isRootFront(p) {
+	if !ok && !isRootFrontController(p) {
 		return nil
 	}
-	return t.at(q, dir)
+	return t.findExact(q, dir)
 }
 
-// behind finds the route of a path that goes on after a script's name: the script's
-// own route; what follows a front controller, in a folder or not; or, in an app
-// that has a folder /shop, /shop/hook for /shop/index.php/hook.
-func (t *Table[R]) behind(q *lookup, p string, end int) *entry[R] {
+// findAfterScript finds the route for a path that continues after a script name, which ends
+// at p[end]. For /shop/index.php/hook, it tries the script itself, /shop/hook and /hook.
+func (t *Table[R]) findAfterScript(q *lookup, p string, end int) *entry[R] {
 	last := end
 	for next := end; next > 0 && next < len(p); next = scriptEnd(p, next) {
 		last = next
 	}
-	// A digit after .php may be the path's first: /index.php3ds/hook.
+	// A digit after .php may start the path, as in /index.php3ds/hook.
 	digits := len(strings.TrimRight(p[:end], "3456789"))
 	for _, end := range slices.Compact([]int{end, last, digits}) {
 		if p[end] == '/' {
-			if e := t.at(q, p[:end]); e != nil {
+			if e := t.findExact(q, p[:end]); e != nil {
 				return e
 			}
-			if e := t.ending(q, p[:end]); e != nil {
+			if e := t.findWithoutExtension(q, p[:end]); e != nil {
 				return e
 			}
 		}
 		rest := path.Clean("/" + strings.TrimLeft(p[end:], "/"))
 		for _, c := range []string{path.Clean(path.Dir(p[:end]) + rest), rest} {
-			if e := t.at(q, c); e != nil {
+			if e := t.findExact(q, c); e != nil {
 				return e
 			}
-			if e := t.ending(q, c); e != nil {
+			if e := t.findWithoutExtension(q, c); e != nil {
 				return e
 			}
-			if e := t.beginning(q, c); e != nil {
+			if e := t.findByPrefix(q, c); e != nil {
 				return e
 			}
 		}
 	}
-	return t.cut(q, p, last)
+	return t.findWithoutBase(q, p, last)
 }
 
-// beginning finds the route of a path by what it begins with.
-func (t *Table[R]) beginning(q *lookup, p string) (best *entry[R]) {
+// findByPrefix finds the route with the longest prefix that matches p.
+func (t *Table[R]) findByPrefix(q *lookup, p string) (best *entry[R]) {
 	lower := ""
-	most := 0
+	bestScore := 0
 	for _, e := range t.prefix {
 		if best != nil && len(e.Path) < len(best.Path) {
 			break
@@ -299,32 +297,33 @@ func (t *Table[R]) beginning(q *lookup, p string) (best *entry[R]) {
 		if q.skips(&e.Pattern) {
 			continue
 		}
-		is, p := e.Path, p
+		routePath, p := e.Path, p
 		if e.IgnoreCase {
 			if lower == "" {
 				lower = strings.ToLower(p)
 			}
-			is, p = strings.ToLower(is), lower
+			routePath, p = strings.ToLower(routePath), lower
 		}
-		if begins(p, is) {
-			best, most = better(q, best, most, e)
+		if matchesPrefix(p, routePath) {
+			best, bestScore = better(q, best, bestScore, e)
 		}
 	}
 	return best
 }
 
-// better returns which fits better, the best so far or another entry, and how well.
-func better[R any](q *lookup, best *entry[R], most int, e *entry[R]) (*entry[R], int) {
+// better returns whichever of best and e matches better, and its score.
+func better[R any](q *lookup, best *entry[R], bestScore int, e *entry[R]) (*entry[R], int) {
 	if q.skips(&e.Pattern) {
-		return best, most
+		return best, bestScore
 	}
-	if fit := q.fit(e.Match); fit > most || best != nil && fit == most && e.depthIn(q) > best.depthIn(q) {
-		return e, fit
+	if score := q.score(e.Match); score > bestScore || best != nil && score == bestScore && e.depthIn(q) > best.depthIn(q) {
+		return e, score
 	}
-	return best, most
+	return best, bestScore
 }
 
-// depthIn ranks the twins of apps that share a host: the request's own folder is the deepest.
+// depthIn breaks ties between apps on the same host. The deepest directory that contains the
+// request ranks highest.
 func (p *Pattern) depthIn(q *lookup) int {
 	if p.folder == "" {
 		return 0
@@ -338,18 +337,18 @@ func (p *Pattern) depthIn(q *lookup) int {
 	return len(p.folder)
 }
 
-// begins reports whether a path begins with a prefix, or is the folder that it
-// names, a script of that name too.
-func begins(p, prefix string) bool {
+// matchesPrefix reports whether p starts with prefix. The prefix /hooks/ also matches /hooks
+// and /hooks.php.
+func matchesPrefix(p, prefix string) bool {
 	if strings.HasPrefix(p, prefix) {
 		return true
 	}
-	if rest, ok := underServedFolder(p); ok && strings.HasPrefix(rest, prefix) {
+	if rest, ok := cutDocumentRoot(p); ok && strings.HasPrefix(rest, prefix) {
 		return true
 	}
 	folder := strings.TrimSuffix(prefix, "/")
 	if !strings.HasPrefix(p, folder) {
-		return false // and a long path is not read for each prefix
+		return false // avoids scanning a long path once for every prefix
 	}
 	bare, _ := withoutExtension(p)
 	return p == folder || bare == folder

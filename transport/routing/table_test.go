@@ -62,8 +62,8 @@ func TestCanonical(t *testing.T) {
 	}
 }
 
-// TestSpellings: each of these reaches the handler of /stripe/webhook in some app.
-func TestSpellings(t *testing.T) {
+// TestVariants: each of these reaches the handler of /stripe/webhook in some app.
+func TestVariants(t *testing.T) {
 	const hook = "/stripe/webhook"
 	table, prefix := paths(hook), tableOf(Pattern{Path: "/stripe/", Prefix: true})
 	for id, targets := range map[string][]string{
@@ -211,8 +211,8 @@ var spell = []func(p string, n int) string{
 	func(p string, _ int) string { return strings.ReplaceAll(p, "webhook", "webhook.json") },
 }
 
-// TestSpellingsUponSpellings writes a path anew several times over.
-func TestSpellingsUponSpellings(t *testing.T) {
+// TestVariantsUponVariants writes a path anew several times over.
+func TestVariantsUponVariants(t *testing.T) {
 	const hook = "/stripe/webhook"
 	table, random := paths(hook, "/other", "/stripe/other.php"), rand.New(rand.NewPCG(1, 2))
 	for range 20_000 {
@@ -240,7 +240,7 @@ func TestFindIsLinear(t *testing.T) {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			table.Find(r)
-			table.Rival(r, func(string) bool { return true })
+			table.MayReachOther(r, func(string) bool { return true })
 			runtime.ReadMemStats(&after)
 			return float64(after.TotalAlloc - before.TotalAlloc)
 		}
@@ -263,7 +263,7 @@ func TestRivalCostsNothing(t *testing.T) {
 	table := tableOf(Pattern{Path: "/hooks/open"}, Pattern{Path: "/hooks/", Prefix: true}, Pattern{Path: "/", Prefix: true})
 	for _, target := range []string{"/hooks/open", "/products/42", "/assets/app.4f2e.css"} {
 		r := Request{Method: "GET", Target: target}
-		if n := testing.AllocsPerRun(100, func() { table.Rival(r, func(string) bool { return r.Target == "/hooks/open" }) }); n != 0 {
+		if n := testing.AllocsPerRun(100, func() { table.MayReachOther(r, func(string) bool { return r.Target == "/hooks/open" }) }); n != 0 {
 			t.Errorf("%s: %v allocations", target, n)
 		}
 	}

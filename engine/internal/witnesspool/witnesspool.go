@@ -80,19 +80,19 @@ func (p *Pool) open(r *config.Route) (*sharedWitness, error) {
 func (w routeWitness) Ask(ctx context.Context, q lock.Question) (lock.WitnessResult, error) {
 	d, err := storedrequest.Parse(q.Request)
 	if err != nil {
-		return lock.WitnessNothing, err
+		return lock.WitnessInconclusive, err
 	}
 	doc := keyextract.Parse(d)
 	if w.batches != nil {
 		if doc, err = singleEvent(d, doc, w.batches, q.Text); err != nil {
-			return lock.WitnessNothing, err
+			return lock.WitnessInconclusive, err
 		}
 	}
 	answer, err := w.rules.Ask(ctx, doc)
 	return witnessResults[answer], err
 }
 
-var errNotInBatch = errors.New("the kept batch does not hold the event, by the key rule as it is now")
+var errNotInBatch = errors.New("the route's current key rule does not find this event in the stored batch")
 
 // singleEvent returns the batch with only the event that has the given key.
 func singleEvent(d *delivery.Delivery, doc *keyextract.Document, rules *keyextract.Rules, key string) (*keyextract.Document, error) {
@@ -111,7 +111,7 @@ func singleEvent(d *delivery.Delivery, doc *keyextract.Document, rules *keyextra
 }
 
 var witnessResults = map[witness.Answer]lock.WitnessResult{
-	witness.Unknown: lock.WitnessNothing,
+	witness.Unknown: lock.WitnessInconclusive,
 	witness.Yes:     lock.WitnessYes,
 	witness.No:      lock.WitnessNo,
 	witness.Retry:   lock.WitnessRetry,

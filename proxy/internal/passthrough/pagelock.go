@@ -37,18 +37,18 @@ func (p *PageLocks) Await(req *http.Request, c *config.Config) *PageLock {
 	if err != nil || len(v.Objects) == 0 {
 		return nil
 	}
-	turns := v.Turns()
-	visit := visit{turns[0].Kind, turns[0].Object, d.Remote}
+	locks := v.Turns()
+	visit := visit{locks[0].Kind, locks[0].Object, d.Remote}
 	if !p.visits.enter(visit, c.PagesInFlight) {
-		p.Telemetry.Claim(lock.Event{Kind: lock.EventPageTurn, Scope: visit.kind, TurnResult: lock.TurnSkipped})
+		p.Telemetry.Claim(lock.Event{Kind: lock.EventPageLock, Scope: visit.kind, ObjectLockResult: lock.ObjectLockSkipped})
 		return nil
 	}
-	t := &PageLock{end: p.Gate.AwaitPage(req.Context(), c.Namespace, page.Name, turns), leave: sync.OnceFunc(func() { p.visits.leave(visit) })}
-	t.limit = time.AfterFunc(lock.MaxPageTurn, t.leave)
+	t := &PageLock{end: p.Gate.AwaitPage(req.Context(), c.Namespace, page.Name, locks), leave: sync.OnceFunc(func() { p.visits.leave(visit) })}
+	t.limit = time.AfterFunc(lock.MaxPageLock, t.leave)
 	return t
 }
 
-// A PageLock is a request's object lock. It lasts at most lock.MaxPageTurn, and is not safe
+// A PageLock is a request's object lock. It lasts at most lock.MaxPageLock, and is not safe
 // for concurrent use.
 type PageLock struct {
 	end, leave func() // release the lock, and end the visit

@@ -29,7 +29,7 @@ import (
 // Host and headers, streams bodies in both directions with their original framing, and
 // supports trailers, 1xx responses and WebSockets.
 //
-// It adds the peer's address to X-Forwarded-For (see clientip.Report). It removes hop-by-hop
+// It adds the peer's address to X-Forwarded-For (see clientip.SetForwarded). It removes hop-by-hop
 // headers, oncegate's reserved headers, and all upgrades except WebSocket, because an h2c
 // connection would bypass every route. It is safe for concurrent use.
 type ReverseProxy struct {
@@ -62,9 +62,9 @@ func (p *ReverseProxy) CloseTunnels() { p.closeTunnels() }
 
 // Pace returns the limits on the size and speed of request bodies.
 func (p *ReverseProxy) Pace(c *config.Config) clientconn.Pace {
-	pace := clientconn.Pace{Timeout: c.ClientBodyTimeout, MinRate: c.ClientBodyMinRate, Most: c.ClientMaxBodySize}
-	if pace.Most == config.Unsaid {
-		pace.Most = p.options.MaxBody
+	pace := clientconn.Pace{Timeout: c.ClientBodyTimeout, MinRate: c.ClientBodyMinRate, MaxBytes: c.ClientMaxBodySize}
+	if pace.MaxBytes == config.Unsaid {
+		pace.MaxBytes = p.options.MaxBody
 	}
 	return pace
 }
@@ -114,8 +114,8 @@ func (p *ReverseProxy) outbound(w http.ResponseWriter, r *http.Request, c *confi
 	if websocket(r.Header) {
 		header["Connection"], header["Upgrade"] = []string{"Upgrade"}, r.Header["Upgrade"]
 	}
-	clientip.Report(header, c.TrustedProxies, r.RemoteAddr, r.Host, p.options.Hop)
-	remote, https := c.Proxies().AsSent(r.RemoteAddr, r.Header)
+	clientip.SetForwarded(header, c.TrustedProxies, r.RemoteAddr, r.Host, p.options.Hop)
+	remote, https := c.Proxies().Origin(r.RemoteAddr, r.Header)
 	return &forward.StreamRequest{
 		Request: forward.Request{Method: r.Method, Target: r.RequestURI, Host: r.Host, Header: header, Remote: remote, HTTPS: https},
 		Interim: func(status int, header http.Header) {
@@ -213,7 +213,7 @@ func websocket(h http.Header) bool {
 		httpguts.HeaderValuesContainsToken(h["Connection"], "upgrade")
 }
 
-var errOtherProtocol = errors.New("the app switched to another protocol than WebSocket")
+var errOtherProtocol = errors.New("the app switched to a protocol other than WebSocket")
 
 // tunnel relays the app's 101 response, then copies bytes in both directions until the app
 // closes. If it returns an error, nothing has been written to the client.

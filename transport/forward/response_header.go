@@ -12,11 +12,11 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// readHead reads the head of an HTTP/1 answer. What it takes for the answer's
-// status and framing is as strict as net/http; what else stands there is as
-// nginx takes it: an odd line is dropped, and costs no more than the connection.
-func readHead(in *bufio.Reader, method string) (*http.Response, error) {
-	text, err := readBlock(in, math.MaxInt) // the connection has its limit
+// readHeader reads the status line and headers of an HTTP/1 response. It is strict about the
+// status and the framing. Like nginx, it skips other malformed lines, but the connection is
+// then not reused.
+func readHeader(in *bufio.Reader, method string) (*http.Response, error) {
+	text, err := readBlock(in, math.MaxInt) // conn.Read enforces the size limit
 	if err != nil {
 		return nil, err
 	}
@@ -25,22 +25,22 @@ func readHead(in *bufio.Reader, method string) (*http.Response, error) {
 	if err := readStatus(resp, strings.TrimSuffix(first, "\r")); err != nil {
 		return nil, err
 	}
-	odd := false
+	malformed := false
 	resp.Header, err = parseLines(rest, func(line string) error {
-		odd = true
-		return oddOfHTTP(resp.StatusCode, line)
+		malformed = true
+		return checkMalformedLine(resp.StatusCode, line)
 	})
 	if err != nil {
 		return nil, err
 	}
-	resp.Close = closes(resp) || odd
+	resp.Close = closes(resp) || malformed
 	if err := frame(resp, method, in); err != nil {
 		return nil, err
 	}
 	return resp, nil
 }
 
-// readStatus reads a status line.
+// readStatus parses a status line into resp.
 func readStatus(resp *http.Response, line string) error {
 	proto, status, ok := strings.Cut(line, " ")
 	if !ok {
@@ -56,8 +56,8 @@ func readStatus(resp *http.Response, line string) error {
 	return nil
 }
 
-// leadingStatus reads the three digits that a status begins with. After them
-// comes nothing, a blank, or, as IIS says it, a dot.
+// leadingStatus parses the three-digit code at the start of s. The code may be followed by a
+// space, or by a dot as in IIS's "404.1".
 func leadingStatus(s string) (int, bool) {
 	if len(s) < 3 || len(s) > 3 && s[3] != ' ' && s[3] != '.' {
 		return 0, false
@@ -66,33 +66,33 @@ func leadingStatus(s string) (int, bool) {
 	return int(n), err == nil
 }
 
-// oddOfHTTP refuses an odd line that could say where the answer ends, or that is
-// another status line, and says something else.
-func oddOfHTTP(status int, line string) error {
+// checkMalformedLine returns an error if a malformed header line could be read as a framing
+// header or as a conflicting status line.
+func checkMalformedLine(status int, line string) error {
 	if strings.EqualFold(line, "Content-Length") || strings.EqualFold(line, "Transfer-Encoding") {
-		return nil // it says nothing
+		return nil // a name without a value is harmless
 	}
 	var other http.Response
-	if readStatus(&other, line) == nil && other.StatusCode != status || reads(line, "content-length", "transfer-encoding") {
+	if readStatus(&other, line) == nil && other.StatusCode != status || resembles(line, "content-length", "transfer-encoding") {
 		return errAmbiguous
 	}
 	return nil
 }
 
-// closes reports whether the app ends the connection with this answer.
+// closes reports whether the app closes the connection after this response.
 func closes(resp *http.Response) bool {
-	stated := resp.Header["Connection"]
+	declared := resp.Header["Connection"]
 	switch {
 	case resp.ProtoMajor < 1:
 		return true
 	case resp.ProtoMajor == 1 && resp.ProtoMinor == 0:
-		return httpguts.HeaderValuesContainsToken(stated, "close") || !httpguts.HeaderValuesContainsToken(stated, "keep-alive")
+		return httpguts.HeaderValuesContainsToken(declared, "close") || !httpguts.HeaderValuesContainsToken(declared, "keep-alive")
 	}
-	return httpguts.HeaderValuesContainsToken(stated, "close")
+	return httpguts.HeaderValuesContainsToken(declared, "close")
 }
 
-// frame finds out where the answer ends (RFC 9112, section 6.3), and leaves in
-// the header a Content-Length only where it is the body's.
+// frame sets resp.Body according to the response's framing (RFC 9112, section 6.3). It
+// removes a Content-Length header that is invalid or overridden by chunked encoding.
 func frame(resp *http.Response, method string, in *bufio.Reader) error {
 	chunked, err := isChunked(resp)
 	if err != nil {
@@ -104,7 +104,7 @@ func frame(resp *http.Response, method string, in *bufio.Reader) error {
 	}
 	if chunked {
 		resp.TransferEncoding = []string{"chunked"}
-		announce(resp)
+		declareTrailers(resp)
 	}
 	resp.ContentLength = length
 	switch status := resp.StatusCode; {
@@ -126,43 +126,42 @@ func frame(resp *http.Response, method string, in *bufio.Reader) error {
 	return nil
 }
 
-// isChunked reports whether the answer is in chunks, and takes Transfer-Encoding
-// out of its header. HTTP/1.0 has no chunks, and yet apps say so and send them:
-// nginx takes them too. Whether they all mean it is too doubtful to keep the
-// connection.
+// isChunked reports whether the response is chunked, and removes its Transfer-Encoding
+// header. Some apps send chunks in HTTP/1.0, which does not define them. Like nginx,
+// isChunked accepts this, but the connection is not reused.
 func isChunked(resp *http.Response) (bool, error) {
-	stated := resp.Header["Transfer-Encoding"]
+	declared := resp.Header["Transfer-Encoding"]
 	delete(resp.Header, "Transfer-Encoding")
 	old := !resp.ProtoAtLeast(1, 1)
 	switch {
-	case len(stated) == 0:
+	case len(declared) == 0:
 		return false, nil
-	case len(stated) == 1 && strings.EqualFold(stated[0], "chunked"):
+	case len(declared) == 1 && strings.EqualFold(declared[0], "chunked"):
 		resp.Close = resp.Close || old
 		return true, nil
-	case len(stated) == 1 && (stated[0] == "" || strings.EqualFold(stated[0], "identity")):
+	case len(declared) == 1 && (declared[0] == "" || strings.EqualFold(declared[0], "identity")):
 		return false, nil
-	case old && !strings.Contains(strings.ToLower(strings.Join(stated, ",")), "chunked"):
+	case old && !strings.Contains(strings.ToLower(strings.Join(declared, ",")), "chunked"):
 		return false, nil
 	}
 	return false, errAmbiguous
 }
 
-// lengthOf returns the length that is announced, or -1. One that is no number is
-// none, and is taken out: the answer ends with its connection, as for nginx.
+// lengthOf returns the Content-Length, or -1 if there is none. It removes an invalid value,
+// so that the body extends to the end of the connection, as in nginx.
 func lengthOf(h http.Header) (int64, error) {
-	stated := h["Content-Length"]
-	if len(stated) == 0 {
+	declared := h["Content-Length"]
+	if len(declared) == 0 {
 		return -1, nil
 	}
-	for _, other := range stated[1:] {
-		if other != stated[0] {
+	for _, other := range declared[1:] {
+		if other != declared[0] {
 			return 0, errAmbiguous
 		}
 	}
-	if n, err := strconv.ParseUint(stated[0], 10, 63); err == nil {
-		if len(stated) > 1 {
-			h["Content-Length"] = stated[:1]
+	if n, err := strconv.ParseUint(declared[0], 10, 63); err == nil {
+		if len(declared) > 1 {
+			h["Content-Length"] = declared[:1]
 		}
 		return int64(n), nil
 	}
@@ -170,8 +169,7 @@ func lengthOf(h http.Header) (int64, error) {
 	return -1, nil
 }
 
-// A lengthBody is a body whose length is known. It says its end with its last
-// byte.
+// A lengthBody is a body of known length. Read returns io.EOF together with the last bytes.
 type lengthBody struct {
 	in   io.Reader
 	left int64
@@ -197,8 +195,8 @@ func (b *lengthBody) Read(p []byte) (int, error) {
 
 func (*lengthBody) Close() error { return nil }
 
-// announce puts the trailers' names where http.Response has them.
-func announce(resp *http.Response) {
+// declareTrailers moves the names in the Trailer header to resp.Trailer.
+func declareTrailers(resp *http.Response) {
 	for _, line := range resp.Header["Trailer"] {
 		for name := range strings.SplitSeq(line, ",") {
 			name = textproto.CanonicalMIMEHeaderKey(textproto.TrimString(name))

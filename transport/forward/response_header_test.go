@@ -14,9 +14,9 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// FuzzHead holds the head reader to net/http's: what that takes reads alike, but
+// FuzzHeader holds the head reader to net/http's: what that takes reads alike, but
 // for what is named here.
-func FuzzHead(f *testing.F) {
+func FuzzHeader(f *testing.F) {
 	for _, s := range []string{
 		"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "HTTP/1.0 200 OK\nConnection: keep-alive\nContent-Length: 0\n\n", "HTTP/1.1 204 x\r\nContent-Length: 5\r\n\r\n",
 		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X\r\n\r\n2\r\nok\r\n0\r\nX: y\r\n\r\n", "HTTP/1.1 200\r\nA: b\r\n c\r\n\td \r\n \r\nA:e\r\n\r\n",
@@ -26,18 +26,18 @@ func FuzzHead(f *testing.F) {
 		f.Add(false, []byte(s))
 		f.Add(true, []byte(s))
 	}
-	f.Fuzz(func(t *testing.T, head bool, stated []byte) {
+	f.Fuzz(func(t *testing.T, header bool, declared []byte) {
 		method := "POST"
-		if head {
+		if header {
 			method = "HEAD"
 		}
-		theirs := bufio.NewReader(bytes.NewReader(stated))
+		theirs := bufio.NewReader(bytes.NewReader(declared))
 		want, err := http.ReadResponse(theirs, &http.Request{Method: method})
-		if err != nil || want.StatusCode < 100 || strings.Contains(strings.ToLower(string(stated)), "pragma") { // to which it adds a line
+		if err != nil || want.StatusCode < 100 || strings.Contains(strings.ToLower(string(declared)), "pragma") { // to which it adds a line
 			return
 		}
-		ours := bufio.NewReader(bytes.NewReader(stated))
-		got, err := readHead(ours, method)
+		ours := bufio.NewReader(bytes.NewReader(declared))
+		got, err := readHeader(ours, method)
 		switch {
 		case errors.Is(err, errAmbiguous): // "Content-Length : 5", which it reads past
 			return

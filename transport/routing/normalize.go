@@ -9,25 +9,25 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// readings returns what a path that is not plain may stand for: what every server
-// makes of it first.
-func readings(p string) []string {
+// interpretations returns the paths that servers and frameworks may normalize p to. The
+// canonical path is first.
+func interpretations(p string) []string {
 	all := []string{cleanOnce(p)}
 	decoded := unescapeAll(p)
 	if c, _, _ := strings.Cut(decoded, "\x00"); c != "" {
 		all = append(all, path.Clean("/"+c))
 	}
-	all = append(all, neat(decoded))
-	// What parses the target as a URL, as PHP's parse_url and WHATWG's do, takes
-	// what follows two slashes for a host.
+	all = append(all, normalizeFully(decoded))
+	// URL parsers, such as PHP's parse_url, treat the text after two leading slashes as a
+	// host.
 	slashed := strings.ReplaceAll(decoded, `\`, "/")
 	if rest := strings.TrimLeft(slashed, "/"); len(slashed)-len(rest) > 1 {
 		if i := strings.IndexByte(rest, '/'); i > 0 {
-			all = append(all, path.Clean(rest[i:]), neat(rest[i:]))
+			all = append(all, path.Clean(rest[i:]), normalizeFully(rest[i:]))
 		}
 	}
 	if cut := strings.IndexAny(decoded, "?#"); cut >= 0 {
-		all = append(all, neat(decoded[:cut])) // decoded before it was parsed
+		all = append(all, normalizeFully(decoded[:cut])) // for apps that decode before parsing
 	}
 	if p, ok := unresolved(decoded); ok {
 		all = append(all, p)
@@ -35,20 +35,20 @@ func readings(p string) []string {
 	return all
 }
 
-// unresolved returns a path with two dots as a framework's router reads it, to which they
-// are a name like any other: /hooks/.. fits Laravel's hooks/{tenant}.
+// unresolved returns p as seen by a router that treats ".." as an ordinary segment. For
+// example, /hooks/.. matches Laravel's hooks/{tenant}. It returns false if p has no "..".
 func unresolved(p string) (string, bool) {
 	if !strings.Contains(p, "..") {
 		return "", false
 	}
-	return neat(strings.ReplaceAll(p, "..", "__")), true
+	return normalizeFully(strings.ReplaceAll(p, "..", "__")), true
 }
 
-// maxLayers bounds the layers of percent-encoding that are taken off: a server in
-// front, WordPress and an app's own decoding are three.
+// maxLayers is the maximum number of times that a path is decoded. A web server, WordPress
+// and a plugin together may decode it three times.
 const maxLayers = 6
 
-// unescapeAll decodes percent-encoding until there is none, %uXXXX (IIS) too.
+// unescapeAll repeatedly decodes percent-encoding, including IIS's %uXXXX form.
 func unescapeAll(s string) string {
 	for range maxLayers {
 		next := unescapeOnce(unescapeU(s))
@@ -90,15 +90,16 @@ func codeUnit(s string) (r rune, ok bool) {
 	return r, true
 }
 
-// neat brings a decoded path to what is left of it when everything is taken away
-// that some server or framework takes away: backslashes are slashes (IIS, WHATWG),
-// what follows a semicolon belongs to its segment's parameters (Java's servlets),
-// blanks, control characters and dots at a segment's edges are none (PHP's trim, a
-// regular expression's $, Windows), and letters are what they look like to who
-// folds them.
-func neat(p string) string {
+// normalizeFully applies every known normalization to a decoded path:
+//
+//   - Backslashes become slashes (IIS, WHATWG URL parsers).
+//   - Segment parameters after a semicolon are removed (Java servlets).
+//   - Spaces and control characters around a segment, and dots after it, are removed (PHP's
+//     trim, Windows).
+//   - Unicode lookalikes become ASCII.
+func normalizeFully(p string) string {
 	p, _, _ = strings.Cut(p, "\x00")
-	p = strings.ReplaceAll(lookalike(p), `\`, "/")
+	p = strings.ReplaceAll(foldUnicode(p), `\`, "/")
 	segments := strings.Split(p, "/")
 	for i, s := range segments {
 		s, _, _ = strings.Cut(s, ";")
@@ -116,14 +117,13 @@ func isEdge(r rune) bool {
 	return r <= ' ' || r == '+' || r == 0x7f || unicode.IsSpace(r) || unicode.IsControl(r) || r == utf8.RuneError
 }
 
-// lookalike makes ASCII of what is longer than it need be (overlong UTF-8), of
-// compatibility forms such as fullwidth letters and slashes, and of letters with
-// marks; invisible characters are dropped.
-func lookalike(s string) string {
+// foldUnicode converts overlong UTF-8, compatibility forms such as fullwidth letters, and
+// accented letters to ASCII. It removes invisible characters.
+func foldUnicode(s string) string {
 	if isASCII(s) {
 		return s
 	}
-	s = norm.NFKD.String(shortest(s))
+	s = norm.NFKD.String(fixOverlong(s))
 	return strings.Map(func(r rune) rune {
 		switch {
 		case unicode.Is(unicode.Mn, r), unicode.Is(unicode.Cf, r):
@@ -146,8 +146,8 @@ func isASCII(s string) bool {
 	return true
 }
 
-// shortest writes overlong UTF-8 as it should have been written.
-func shortest(s string) string {
+// fixOverlong replaces overlong UTF-8 sequences with their shortest form.
+func fixOverlong(s string) string {
 	b := make([]byte, 0, len(s))
 	for i := 0; i < len(s); {
 		if r, size := utf8.DecodeRuneInString(s[i:]); r != utf8.RuneError || size > 1 {
@@ -167,7 +167,7 @@ func shortest(s string) string {
 	return string(b)
 }
 
-// overlong decodes a sequence of two to four bytes for what is below 0x800.
+// overlong decodes an overlong UTF-8 sequence at the start of s. size is 0 if there is none.
 func overlong(s string) (r rune, size int) {
 	switch c := s[0]; {
 	case c == 0xc0 || c == 0xc1:

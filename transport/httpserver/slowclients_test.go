@@ -74,10 +74,10 @@ func testStrangers(t *testing.T, implementation Implementation) {
 				v := testenv.Dial(t, r.addr)
 				_, _ = io.WriteString(v, c.hello)
 				v.Get("/")
-				v.Answer(t)
+				v.ReadResponse(t)
 				v.Close()
 			}
-			if time.Since(start) > headTimeout {
+			if time.Since(start) > headerTimeout {
 				t.Error("there was no room until the strangers' time was over")
 			}
 		})

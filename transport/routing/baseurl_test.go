@@ -44,7 +44,7 @@ func eachPath(p string, n int, f func(string)) {
 // TestOpenRouteOpensNoOther: what a signed route takes alone is still its own beside an open one, or
 // refused, or plainly the open one's. And alone it takes all that Symfony runs its handler for.
 func TestOpenRouteOpensNoOther(t *testing.T) {
-	takes := func(p Pattern, path string) bool {
+	accepts := func(p Pattern, path string) bool {
 		return path == p.Path || p.Prefix && strings.HasPrefix(path, p.Path)
 	}
 	hooks := Pattern{Path: "/hooks/", Prefix: true}
@@ -58,18 +58,18 @@ func TestOpenRouteOpensNoOther(t *testing.T) {
 		eachPath("", 5, func(target string) {
 			r, run := Request{Method: "POST", Target: target}, symfonyPath(target)
 			if alone.on(target) == "" {
-				if takes(c.signed, run) {
+				if accepts(c.signed, run) {
 					t.Fatalf("%s is %s to Symfony, and on no route", target, run)
 				}
 				return
 			}
-			if both.on(target) == c.signed.Path || both.Ambiguous(r) || both.Rival(r, func(string) bool { return true }) {
+			if both.on(target) == c.signed.Path || both.Ambiguous(r) || both.MayReachOther(r, func(string) bool { return true }) {
 				return
 			}
 			p := strings.Replace(Canonical(target), "/index.php/", "/", 1)
 			written := strings.HasSuffix(p, c.open.Path) || c.open.Prefix && strings.Contains(p+"/"+target, c.open.Path)
-			signed := func(p string) bool { return takes(c.signed, p) && !takes(c.open, p) && !takes(c.open, p+"/") }
-			if signed(run) || signed(Canonical(target)) || !written && !takes(c.open, run) {
+			signed := func(p string) bool { return accepts(c.signed, p) && !accepts(c.open, p) && !accepts(c.open, p+"/") }
+			if signed(run) || signed(Canonical(target)) || !written && !accepts(c.open, run) {
 				t.Fatalf("%s passes %s by, for %s", target, c.signed.Path, c.open.Path)
 			}
 		})
@@ -86,7 +86,7 @@ func TestRivalIsLinearInRoutes(t *testing.T) {
 		for range 5 { // the best of them, and each as long for few routes as for many: the machine may be busy
 			start := time.Now()
 			for range 100 / n {
-				table.Rival(r, func(string) bool { return true })
+				table.MayReachOther(r, func(string) bool { return true })
 			}
 			least = min(least, time.Since(start))
 		}

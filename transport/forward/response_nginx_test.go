@@ -16,18 +16,18 @@ import (
 	"oncegate/transport/forward"
 )
 
-// An oddAnswer is an answer as an app writes it, before it closes.
-type oddAnswer struct {
-	name, answer string
-	want         string // status and body as we take them; empty: no complete answer
-	unlike       string // why that isn't what nginx makes of it; empty: it is
-	header       string // a line that arrives; with '-' before it, one that doesn't
+// An oddResponse is an answer as an app writes it, before it closes.
+type oddResponse struct {
+	name, response string
+	want           string // status and body as we take them; empty: no complete answer
+	unlike         string // why that isn't what nginx makes of it; empty: it is
+	header         string // a line that arrives; with '-' before it, one that doesn't
 }
 
 const chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 
 // Heads that are odd, and what becomes of them; nginx 1.22 is asked too.
-var oddHTTP = []oddAnswer{
+var oddHTTP = []oddResponse{
 	{"a line without a colon", "HTTP/1.1 200 OK\r\ncharset=utf-8\r\nX-A: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "X-A: 1"},
 	{"words without a colon", "HTTP/1.1 200 OK\r\nWarning in line 3\r\nContent-Length: 2\r\n\r\nok", "200 ok", "status and length are sound; 502", ""},
 	{"a name with letters beyond ASCII", "HTTP/1.1 200 OK\r\nX-Café: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "-X-Café: 1"},
@@ -88,7 +88,7 @@ var oddHTTP = []oddAnswer{
 }
 
 // The same over FastCGI, where the record tells the end.
-var oddCGI = []oddAnswer{
+var oddCGI = []oddResponse{
 	{"a line without a colon", "charset=utf-8\r\nX-A: 1\r\n\r\nok", "200 ok", "", "X-A: 1"},
 	{"words without a colon", "Status: 201 Created\r\nWarning in line 3\r\n\r\nok", "201 ok", "the status is sound; 502", ""},
 	{"a name with letters beyond ASCII", "X-Café: 1\n\nok", "200 ok", "", "-X-Café: 1"},
@@ -125,10 +125,10 @@ var oddCGI = []oddAnswer{
 
 // An answer whose status and framing are sound is an answer. What we take, and
 // what not, is held to a real nginx; where they differ the table says why.
-func TestOddAnswers(t *testing.T) {
+func TestOddResponses(t *testing.T) {
 	http1 := startRaw(t, func(c *rawConn) {
 		request, _ := c.request()
-		c.say(oddHTTP[numberIn(request)].answer)
+		c.say(oddHTTP[numberIn(request)].response)
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -137,7 +137,7 @@ func TestOddAnswers(t *testing.T) {
 	cgi := startRawOn(t, l, func(c *rawConn) {
 		params, ok := readFastCGIParams(c.in)
 		if ok {
-			c.say(stdoutRecords(oddCGI[numberIn(params)].answer))
+			c.say(stdoutRecords(oddCGI[numberIn(params)].response))
 		}
 	})
 	nginx := testenv.Nginx(t, func(listen, _ string) string {
@@ -150,13 +150,13 @@ func TestOddAnswers(t *testing.T) {
 	for _, c := range []struct {
 		name, path string
 		app        forward.App
-		odd        []oddAnswer
+		malformed  []oddResponse
 	}{
 		{"HTTP", "/http/", clientOf(t, forward.Upstream{Scheme: "http", Address: http1.Addr().String()}, forward.Options{}), oddHTTP},
 		{"FastCGI", "/cgi/", clientOf(t, forward.Upstream{Scheme: "fcgi", Address: cgi.Addr().String(), Root: "/srv"}, forward.Options{}), oddCGI},
 	} {
-		for i, odd := range c.odd {
-			t.Run("N04 N22 "+c.name+", "+odd.name, func(t *testing.T) {
+		for i, malformed := range c.malformed {
+			t.Run("N04 N22 "+c.name+", "+malformed.name, func(t *testing.T) {
 				r := &forward.Request{Method: "GET", Target: c.path + strconv.Itoa(i), Host: "h"}
 				got := ""
 				a, body, err := read(t, c.app, r)
@@ -165,14 +165,14 @@ func TestOddAnswers(t *testing.T) {
 				} else {
 					wantError(t, err, forward.Broken, true)
 				}
-				if got != odd.want {
-					t.Fatalf("got %q (%v), want %q", got, err, odd.want)
+				if got != malformed.want {
+					t.Fatalf("got %q (%v), want %q", got, err, malformed.want)
 				}
 				theirs := askNginx(t, nginx.Addr, r.Target)
-				if same := theirs == got; same != (odd.unlike == "") {
-					t.Errorf("nginx made %q of it, we %q; the table says: %q", theirs, got, odd.unlike)
+				if same := theirs == got; same != (malformed.unlike == "") {
+					t.Errorf("nginx made %q of it, we %q; the table says: %q", theirs, got, malformed.unlike)
 				}
-				name, value, _ := strings.Cut(odd.header, ": ")
+				name, value, _ := strings.Cut(malformed.header, ": ")
 				if absent, ok := strings.CutPrefix(name, "-"); ok && len(a.Header[absent]) > 0 {
 					t.Errorf("%s is there: %q", absent, a.Header[absent])
 				} else if !ok && name != "" && (a.Header[name] == nil || a.Header[name][0] != value) {
@@ -208,18 +208,18 @@ func askNginx(t *testing.T, addr, target string) string {
 	defer c.Close()
 	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n", target)
 	in := bufio.NewReader(c)
-	var head strings.Builder
-	for !strings.HasSuffix(head.String(), "\r\n\r\n") {
+	var header strings.Builder
+	for !strings.HasSuffix(header.String(), "\r\n\r\n") {
 		line, err := in.ReadString('\n')
-		head.WriteString(line)
+		header.WriteString(line)
 		if err != nil {
 			return ""
 		}
 	}
-	if !strings.HasPrefix(head.String(), "HTTP/1.1 ") {
+	if !strings.HasPrefix(header.String(), "HTTP/1.1 ") {
 		return "HTTP/0.9"
 	}
-	lower := strings.ToLower(head.String())
+	lower := strings.ToLower(header.String())
 	body := io.Reader(in)
 	length := -1
 	if _, rest, ok := strings.Cut(lower, "\r\ncontent-length: "); ok {
@@ -240,18 +240,18 @@ func askNginx(t *testing.T, addr, target string) string {
 func readFastCGIParams(in *bufio.Reader) (string, bool) {
 	var params strings.Builder
 	for {
-		head := make([]byte, 8)
-		if _, err := io.ReadFull(in, head); err != nil {
+		header := make([]byte, 8)
+		if _, err := io.ReadFull(in, header); err != nil {
 			return "", false
 		}
-		content := make([]byte, int(binary.BigEndian.Uint16(head[4:]))+int(head[6]))
+		content := make([]byte, int(binary.BigEndian.Uint16(header[4:]))+int(header[6]))
 		if _, err := io.ReadFull(in, content); err != nil {
 			return "", false
 		}
 		switch {
-		case head[1] == 4:
+		case header[1] == 4:
 			params.Write(content)
-		case head[1] == 5 && len(content) == 0:
+		case header[1] == 5 && len(content) == 0:
 			return params.String(), true
 		}
 	}

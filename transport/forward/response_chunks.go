@@ -10,19 +10,19 @@ import (
 	"strconv"
 )
 
-// A chunkedBody is a body in chunks (RFC 9112, section 7.1). At its end the answer has its
-// trailers. As for nginx, and unlike for net/http, a line may end in LF alone, and anything may
-// follow a size and a blank: a 2xx that is refused here runs again.
+// A chunkedBody decodes a chunked body (RFC 9112, section 7.1) and sets resp.Trailer at the
+// end. Like nginx, and unlike net/http, it accepts bare LF line endings and any text after a
+// chunk size and a space. Rejecting such a 2xx response could make the event run again.
 type chunkedBody struct {
 	in   *bufio.Reader
 	resp *http.Response
-	open bool   // a chunk has begun, and the end of its line has not been read
-	left uint64 // of that chunk, in bytes
+	open bool   // the CRLF after the current chunk has not been read yet
+	left uint64 // unread bytes in the current chunk
 	err  error
 }
 
 func (b *chunkedBody) Read(p []byte) (n int, _ error) {
-	for b.err == nil && n < len(p) && (n == 0 || b.hasCome()) {
+	for b.err == nil && n < len(p) && (n == 0 || b.hasBuffered()) {
 		if b.left == 0 {
 			b.err = b.readLine()
 			continue
@@ -33,13 +33,14 @@ func (b *chunkedBody) Read(p []byte) (n int, _ error) {
 	return n, b.err
 }
 
-// hasCome reports whether what is to be read next takes no waiting.
-func (b *chunkedBody) hasCome() bool {
+// hasBuffered reports whether the next data or line can be read without blocking.
+func (b *chunkedBody) hasBuffered() bool {
 	buffered, _ := b.in.Peek(b.in.Buffered())
 	return b.left > 0 && len(buffered) > 0 || bytes.IndexByte(buffered, '\n') >= 0
 }
 
-// readLine reads what ends a chunk, or begins one. After the last it returns io.EOF.
+// readLine reads the line that starts or ends a chunk. It returns io.EOF after the last
+// chunk.
 func (b *chunkedBody) readLine() error {
 	line, err := b.in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
@@ -59,19 +60,19 @@ func (b *chunkedBody) readLine() error {
 		line = line[:end]
 	}
 	if b.left, err = strconv.ParseUint(string(line), 16, 64); err != nil {
-		return errNotHTTP // err quotes what the app wrote
+		return errNotHTTP // do not wrap err, which quotes the response
 	}
 	if b.left == 0 {
-		return b.trailers()
+		return b.readTrailers()
 	}
 	return nil
 }
 
-// maxTrailers bounds the trailers of an answer, in bytes.
+// maxTrailers is the maximum size of a response's trailers, in bytes.
 const maxTrailers = 64 << 10
 
-// trailers reads them. It returns io.EOF where they are whole.
-func (b *chunkedBody) trailers() error {
+// readTrailers reads the trailers into b.resp. It returns io.EOF on success.
+func (b *chunkedBody) readTrailers() error {
 	text, err := readBlock(b.in, maxTrailers)
 	if err != nil {
 		return err

@@ -12,14 +12,14 @@ import (
 )
 
 var (
-	errMethod = errors.New("the method is not a token")
-	errTarget = errors.New("the target is empty or holds spaces or control characters")
-	errHost   = errors.New("the host holds spaces or control characters")
+	errMethod = errors.New("invalid request method")
+	errTarget = errors.New("request target is empty or contains spaces or control characters")
+	errHost   = errors.New("host contains spaces or control characters")
 )
 
-// appendHead appends the request line and the header lines, the empty line
-// included. What could break the framing is refused, not repaired.
-func (o *outgoingRequest) appendHead(b []byte) ([]byte, error) {
+// appendHeader appends the request line, the headers and the final empty line. It rejects
+// values that could break the framing.
+func (o *outgoingRequest) appendHeader(b []byte) ([]byte, error) {
 	if !httpguts.ValidHeaderFieldName(o.method) {
 		return b, errMethod
 	}
@@ -37,14 +37,14 @@ func (o *outgoingRequest) appendHead(b []byte) ([]byte, error) {
 	b = append(b, "\r\n"...)
 	for name, values := range o.header {
 		if !httpguts.ValidHeaderFieldName(name) {
-			return b, fmt.Errorf("header name %q is not a token", name)
+			return b, fmt.Errorf("invalid header name %q", name)
 		}
 		if o.skips(textproto.CanonicalMIMEHeaderKey(name)) {
 			continue
 		}
 		for _, value := range values {
 			if !httpguts.ValidHeaderFieldValue(value) {
-				return b, fmt.Errorf("the value of header %q holds control characters", name)
+				return b, fmt.Errorf("header %q contains control characters", name)
 			}
 			b = append(b, name...)
 			b = append(b, ": "...)
@@ -55,15 +55,14 @@ func (o *outgoingRequest) appendHead(b []byte) ([]byte, error) {
 	return append(o.appendFraming(b), "\r\n"...), nil
 }
 
-// skips reports whether a header is not taken from the map: because the framing
-// says it, because it belonged to another connection, or, Expect on a route,
-// because the body is here already.
+// skips reports whether to omit a header from o.header. Host and framing headers are
+// generated separately. Deliveries omit Expect because their bodies have already arrived.
 func (o *outgoingRequest) skips(name string) bool {
 	switch name {
 	case "Host", "Content-Length", "Transfer-Encoding", "Trailer":
 		return true
 	case "Connection", "Upgrade", "Te", "Expect":
-		return !o.through
+		return !o.passThrough
 	}
 	return isHop(name)
 }
@@ -75,7 +74,7 @@ func (o *outgoingRequest) appendFraming(b []byte) []byte {
 		if len(o.stream.names) > 0 {
 			b = append(b, "Trailer: "+strings.Join(o.stream.names, ", ")+"\r\n"...)
 		}
-	case o.length > 0 || o.saysEmpty():
+	case o.length > 0 || o.needsZeroLength():
 		b = append(b, "Content-Length: "...)
 		b = strconv.AppendInt(b, o.length, 10)
 		b = append(b, "\r\n"...)
@@ -83,9 +82,9 @@ func (o *outgoingRequest) appendFraming(b []byte) []byte {
 	return b
 }
 
-// saysEmpty reports whether a body of no bytes is to be said to be one. Where
-// the method usually has a body it is; else only if the sender did.
-func (o *outgoingRequest) saysEmpty() bool {
+// needsZeroLength reports whether an empty body is sent with "Content-Length: 0". For
+// methods that usually have no body, it is sent only if the client sent it.
+func (o *outgoingRequest) needsZeroLength() bool {
 	switch o.method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace, http.MethodDelete:
 		return len(o.header["Content-Length"]) > 0
@@ -93,8 +92,8 @@ func (o *outgoingRequest) saysEmpty() bool {
 	return true
 }
 
-// visible reports whether s can stand on a request line: no spaces, no control
-// characters. Bytes above ASCII may.
+// visible reports whether s is free of spaces and control characters. Non-ASCII bytes are
+// allowed.
 func visible(s string) bool {
 	for i := range len(s) {
 		if s[i] <= ' ' || s[i] == 0x7f {

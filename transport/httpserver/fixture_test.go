@@ -78,7 +78,7 @@ func echo(w http.ResponseWriter, r *http.Request) {
 func wantAnswers(t *testing.T, c *testenv.Client, bodies ...string) {
 	t.Helper()
 	for _, want := range bodies {
-		if _, got := c.Answer(t); got != want {
+		if _, got := c.ReadResponse(t); got != want {
 			t.Errorf("got %.80q, want %.80q", got, want)
 		}
 	}

@@ -12,18 +12,17 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-var errAmbiguous = errors.New("the answer's head can be read in more than one way")
+var errAmbiguous = errors.New("response headers are ambiguous")
 
-// blocks holds the buffers that heads are read into.
+// blocks is a pool of buffers for readBlock.
 var blocks = sync.Pool{New: func() any { b := make([]byte, 0, 4<<10); return &b }}
 
-// readBlock reads lines up to and with the first empty one, and no further; at
-// most so many bytes.
-func readBlock(in *bufio.Reader, most int) (string, error) {
+// readBlock reads up to and including the first empty line. It fails after maxBytes bytes.
+func readBlock(in *bufio.Reader, maxBytes int) (string, error) {
 	pooled := blocks.Get().(*[]byte)
 	b := (*pooled)[:0]
 	defer func() {
-		if cap(b) <= 2*inline {
+		if cap(b) <= 2*maxInline {
 			*pooled = b
 		}
 		blocks.Put(pooled)
@@ -32,8 +31,8 @@ func readBlock(in *bufio.Reader, most int) (string, error) {
 		piece, err := in.ReadSlice('\n')
 		b = append(b, piece...)
 		switch {
-		case len(b) > most:
-			return "", errHeadTooLarge
+		case len(b) > maxBytes:
+			return "", errHeaderTooLarge
 		case errors.Is(err, bufio.ErrBufferFull):
 			continue
 		case err != nil:
@@ -43,36 +42,35 @@ func readBlock(in *bufio.Reader, most int) (string, error) {
 		case len(line) == 1, len(line) == 2 && line[0] == '\r':
 			return string(b), nil
 		case line[0] == '\r' && len(bytes.Trim(line, "\r\n")) == 0:
-			return "", errAmbiguous // some see the end here
+			return "", errAmbiguous // some parsers treat this line as empty
 		}
 		start = len(b)
 	}
 }
 
-// chomp takes the end off a line.
+// chomp removes a trailing LF or CRLF.
 func chomp(line string) string {
 	line = strings.TrimSuffix(line, "\n")
 	return strings.TrimSuffix(line, "\r")
 }
 
-// parseLines makes header lines of a block's text. What is none is dropped: odd
-// is asked first, since a line that others could take for one that decides must
-// not be, and its error ends the parsing. A value may hold any byte but NUL and
-// CR, as for nginx. Lines that begin with blanks go on with the one before.
-func parseLines(text string, odd func(line string) error) (http.Header, error) {
-	n := min(max(strings.Count(text, "\n")-1, 0), 1000) // less the empty one
+// parseLines parses a block of header lines and joins folded lines. As in nginx, a value may
+// contain any byte except NUL and CR. Each malformed line is passed to the malformed
+// function, which returns nil to skip it or an error to stop parsing.
+func parseLines(text string, malformed func(line string) error) (http.Header, error) {
+	n := min(max(strings.Count(text, "\n")-1, 0), 1000) // excluding the final empty line
 	h := make(http.Header, n)
 	values := make([]string, 0, n)
 	for text != "" {
 		var line string
 		line, text = cutLine(text)
 		if line == "" {
-			continue // the block's end
+			continue // the end of the block
 		}
 		name, value, colon := strings.Cut(line, ":")
 		value = textproto.TrimString(value)
 		if !colon || !httpguts.ValidHeaderFieldName(name) || strings.IndexByte(value, 0) >= 0 || strings.IndexByte(value, '\r') >= 0 {
-			if err := odd(line); err != nil {
+			if err := malformed(line); err != nil {
 				return nil, err
 			}
 			continue
@@ -88,7 +86,7 @@ func parseLines(text string, odd func(line string) error) (http.Header, error) {
 	return h, nil
 }
 
-// cutLine cuts the first line off a text, joined with those that go on with it.
+// cutLine returns the first line of text, joined with its continuation lines.
 func cutLine(text string) (line, rest string) {
 	line, rest, _ = strings.Cut(text, "\n")
 	line = strings.TrimSuffix(line, "\r")
@@ -105,23 +103,23 @@ func cutLine(text string) (line, rest string) {
 	return b.String(), rest
 }
 
-// reads reports whether a line that is none could be taken for one of the names
-// given, in lower case: with blanks or other signs about the name, without its
-// colon, or after a CR that ends a line for some.
-func reads(line string, names ...string) bool {
+// resembles reports whether a lenient parser could read a malformed line as one of the named
+// headers. The names must be lower case. It allows for stray characters around the name, a
+// missing colon, and a bare CR used as a line ending.
+func resembles(line string, names ...string) bool {
 	for piece := range strings.SplitSeq(line, "\r") {
-		head, _, _ := strings.Cut(piece, ":")
-		head = strings.ToLower(head)
-		first := strings.TrimLeft(head, " \t\x00")
-		if i := strings.IndexFunc(first, notOfName); i >= 0 {
+		header, _, _ := strings.Cut(piece, ":")
+		header = strings.ToLower(header)
+		first := strings.TrimLeft(header, " \t\x00")
+		if i := strings.IndexFunc(first, notNameChar); i >= 0 {
 			first = first[:i]
 		}
 		whole := strings.Map(func(r rune) rune {
-			if notOfName(r) {
+			if notNameChar(r) {
 				return -1
 			}
 			return r
-		}, head)
+		}, header)
 		for _, name := range names {
 			if first == name || whole == name {
 				return true
@@ -131,4 +129,4 @@ func reads(line string, names ...string) bool {
 	return false
 }
 
-func notOfName(r rune) bool { return (r < 'a' || r > 'z') && r != '-' }
+func notNameChar(r rune) bool { return (r < 'a' || r > 'z') && r != '-' }

@@ -8,29 +8,29 @@ import (
 )
 
 // Every spelling that is probed is the route, and can be sent as it is.
-func TestSpellingsAreTheRoute(t *testing.T) {
+func TestVariantsAreTheRoute(t *testing.T) {
 	wc := []Condition{{Query: "wc-api", In: []string{"WC_Gateway_Paypal"}}}
 	for _, p := range []Pattern{
 		{Path: "/"}, {Path: "/stripe/webhook"}, {Path: "/h"}, {Path: "/hook.php"}, {Path: "/hooks/acme/index.php"}, {Path: "/caf\u00e9/h"}, {Path: "/a b"}, {Path: "/a;b"}, {Path: "/.well-known/x"}, {Path: "/hooks/\u00e9"},
 		{Path: "/Stripe/w", IgnoreCase: true}, {Path: "/hooks/", Prefix: true}, {Path: "/hooks", Prefix: true, IgnoreCase: true}, {Path: "/", Prefix: true}, {Path: "/", Match: wc}, {Path: "/pay", Match: wc},
 		{Path: "/wc-api/WC_Gateway_Paypal"}, {Path: "/wp-json/acme/v1/hook"}, {Path: "/module/paypal/webhook"}, {Path: "/actions/pay/hook"}, {Path: "/m", Match: []Condition{{Methods: []string{"PUT"}}, {Header: "X-Topic", In: []string{"a"}}}},
 	} {
-		ours, near := []string{p.Target()}, []string(nil)
-		for _, s := range p.Spellings([]string{"POST", "PUT"}) {
+		matched, near := []string{p.Target()}, []string(nil)
+		for _, s := range p.Variants([]string{"POST", "PUT"}) {
 			switch {
-			case s.Ours:
-				ours = append(ours, s.Target)
-			case s.Sure:
+			case s.Matched:
+				matched = append(matched, s.Target)
+			case s.Common:
 				t.Errorf("%s is not the route of %s", s.Target, p.Path)
 			default:
 				near = append(near, s.Target)
 			}
 		}
-		if len(ours) < 4 || p.Path == "/stripe/webhook" && len(near) != 2 {
-			t.Errorf("%s: %q, and near: %q", p.Path, ours, near)
+		if len(matched) < 4 || p.Path == "/stripe/webhook" && len(near) != 2 {
+			t.Errorf("%s: %q, and near: %q", p.Path, matched, near)
 		}
-		holdSpellings(t, p, ours, true)
-		holdSpellings(t, p, near, false)
+		holdVariants(t, p, matched, true)
+		holdVariants(t, p, near, false)
 	}
 }
 
@@ -42,11 +42,11 @@ func requestFor(p *Pattern, target string) Request {
 	return r
 }
 
-func holdSpellings(t *testing.T, p Pattern, spelled []string, ours bool) {
+func holdVariants(t *testing.T, p Pattern, variant []string, matched bool) {
 	t.Helper()
 	table := tableOf(p)
-	for _, target := range spelled {
-		if _, ok := table.Find(requestFor(&p, target)); ok != ours {
+	for _, target := range variant {
+		if _, ok := table.Find(requestFor(&p, target)); ok != matched {
 			t.Errorf("%s is the route of %s: %v", target, p.Path, ok)
 		}
 		raw, _, _ := strings.Cut(target, "?")
@@ -60,8 +60,8 @@ func holdSpellings(t *testing.T, p Pattern, spelled []string, ours bool) {
 	}
 }
 
-// FuzzSpellings: whatever path a route may have, its spellings are made.
-func FuzzSpellings(f *testing.F) {
+// FuzzVariants: whatever path a route may have, its spellings are made.
+func FuzzVariants(f *testing.F) {
 	f.Add("/", "", false, false)
 	f.Add("/x", "wc-api", true, true)
 	f.Add("/\xff/%.php", "a", false, true)
@@ -73,7 +73,7 @@ func FuzzSpellings(f *testing.F) {
 		if query != "" {
 			p.Match = []Condition{{Query: query}}
 		}
-		for _, s := range append(p.Spellings([]string{"POST"}), Spelling{Target: p.Target()}) {
+		for _, s := range append(p.Variants([]string{"POST"}), Variant{Target: p.Target()}) {
 			if !strings.HasPrefix(s.Target, "/") {
 				t.Errorf("%q", s.Target)
 			}

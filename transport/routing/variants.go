@@ -8,27 +8,27 @@ import (
 	"strings"
 )
 
-// A Spelling is a raw target that some server or framework takes for a pattern's
-// own. It can be sent by net/http's client.
-type Spelling struct {
+// A Variant is a raw target that some server or framework treats as equivalent to a
+// pattern's path. It can be sent with net/http's client.
+type Variant struct {
 	Target string
-	// Ours: a Table that holds the pattern takes it for its route. What it does not
-	// is a lax router's, and the route's only if its settings say so.
-	Ours bool
-	// Sure: nearly every server takes it for the same path. Others reach the handler
-	// in some frameworks, and nobody in most.
-	Sure bool
-	// Control, where there is one, says the same of a path that nobody has.
+	// Matched is true if a Table matches the variant. Other variants, such as a different
+	// case, match only if the route's settings allow them.
+	Matched bool
+	// Common is true if nearly every server accepts the variant.
+	Common bool
+	// Control, if not empty, is a similar target that names no handler, for comparison.
 	Control string
 }
 
-// Spellings are the spellings that are known, for one of the methods.
-func (p *Pattern) Spellings(methods []string) (all []Spelling) {
-	sure := sureSpellings(escaped(strings.TrimSuffix(p.Path, "/")))
+// Variants returns the known variants of the pattern. methods are the route's methods and
+// must not be empty.
+func (p *Pattern) Variants(methods []string) (all []Variant) {
+	sure := commonVariants(escaped(strings.TrimSuffix(p.Path, "/")))
 	for _, target := range p.candidates() {
 		bare := strings.TrimSuffix(target, p.query(""))
-		s := Spelling{Target: target, Ours: p.Takes(methods, target), Sure: slices.Contains(sure, bare)}
-		if front, _, ok := strings.Cut(target, "?"); ok && !s.Sure && (front == "/" || front == "/index.php") {
+		s := Variant{Target: target, Matched: p.Matches(methods, target), Common: slices.Contains(sure, bare)}
+		if front, _, ok := strings.Cut(target, "?"); ok && !s.Common && (front == "/" || front == "/index.php") {
 			s.Control = front + "?oncegate-probe=oncegate-probe"
 		}
 		all = append(all, s)
@@ -36,23 +36,24 @@ func (p *Pattern) Spellings(methods []string) (all []Spelling) {
 	return all
 }
 
-// Takes reports whether a raw target is a spelling of the pattern's, for one of the methods.
-func (p *Pattern) Takes(methods []string, target string) bool {
+// Matches reports whether a raw target matches the pattern when it is sent with a suitable
+// method and headers.
+func (p *Pattern) Matches(methods []string, target string) bool {
 	var table Table[bool]
 	table.Add(*p, true)
 	r := Request{Method: p.Method(methods), Target: target, Header: http.Header{}}
 	for name, value := range p.Header() {
 		r.Header.Set(name, value)
 	}
-	_, ours := table.Find(r)
-	return ours
+	_, matched := table.Find(r)
+	return matched
 }
 
 func (p *Pattern) candidates() []string {
 	at := strings.TrimSuffix(p.Path, "/")
 	var all []string
-	for _, spelled := range spellingsOf(at) {
-		all = append(all, spelled+p.query(spelled))
+	for _, variant := range variantsOf(at) {
+		all = append(all, variant+p.query(variant))
 	}
 	if at != "" {
 		if p.query("") == "" {
@@ -60,8 +61,8 @@ func (p *Pattern) candidates() []string {
 		}
 		all = append(all, escaped(at)+"/oncegate-probe"+p.query(""), swapCase(escaped(at))+p.query(""))
 	}
-	for _, twin := range twins(*p) {
-		all = append(all, "/"+twin.query(""), "/index.php"+twin.query(""), "/oncegate-probe"+twin.query(""))
+	for _, equivalent := range queryEquivalents(*p) {
+		all = append(all, "/"+equivalent.query(""), "/index.php"+equivalent.query(""), "/oncegate-probe"+equivalent.query(""))
 	}
 	for _, c := range p.Match {
 		if p.Path != "/" {
@@ -79,9 +80,9 @@ func (p *Pattern) candidates() []string {
 	return slices.Compact(all)
 }
 
-// sureSpellings are the forms of an escaped path that nearly every server, and
-// PHP's index.php behind it, takes for the same.
-func sureSpellings(e string) []string {
+// commonVariants returns the variants of an escaped path that nearly every PHP setup
+// accepts.
+func commonVariants(e string) []string {
 	if e == "" {
 		return []string{"/", "//", "/index.php", "/."}
 	}
@@ -100,9 +101,9 @@ func sureSpellings(e string) []string {
 	return all
 }
 
-func spellingsOf(at string) []string {
+func variantsOf(at string) []string {
 	e := escaped(at)
-	all := sureSpellings(e)
+	all := commonVariants(e)
 	if at == "" {
 		return append(all, "/index.php/", "/app.php", "/x/..", "/%2e")
 	}
@@ -123,8 +124,8 @@ func spellingsOf(at string) []string {
 	return all
 }
 
-// encodeAt writes one letter or digit as an escape; nothing where none stands
-// there, or it is part of one.
+// encodeAt percent-encodes e[i]. It returns "" unless that byte is a letter or digit outside
+// an escape.
 func encodeAt(e string, i int) string {
 	if i >= len(e) || !isAlnum(e[i]) || i > 0 && e[i-1] == '%' || i > 1 && e[i-2] == '%' {
 		return ""
@@ -147,11 +148,10 @@ func swapCase(p string) string {
 	return string(b)
 }
 
-// query is the query that a pattern's conditions ask for, to stand behind a
-// target.
-func (p *Pattern) query(behind string) string {
+// query returns the query string to append to target to satisfy the pattern's conditions.
+func (p *Pattern) query(target string) string {
 	q, sep := "", "?"
-	if strings.Contains(behind, "?") {
+	if strings.Contains(target, "?") {
 		sep = "&"
 	}
 	for _, c := range p.Match {
@@ -168,7 +168,7 @@ func (p *Pattern) query(behind string) string {
 	return q
 }
 
-// Header are the header lines that a pattern's conditions ask for.
+// Header returns headers that satisfy the pattern's conditions.
 func (p *Pattern) Header() map[string]string {
 	h := map[string]string{}
 	for _, c := range p.Match {
@@ -182,15 +182,16 @@ func (p *Pattern) Header() map[string]string {
 	return h
 }
 
-// Target is a target that is the pattern's route, written as plainly as can be.
+// Target returns the simplest target that matches the pattern.
 func (p *Pattern) Target() string { return escaped(p.Path) + p.query("") }
 
-// Method is the first of the methods that the pattern's conditions leave.
-func (p *Pattern) Method(of []string) string {
+// Method returns the first of the methods that the pattern's conditions allow, or methods[0]
+// if they allow none.
+func (p *Pattern) Method(methods []string) string {
 	for _, c := range p.Match {
-		if i := slices.IndexFunc(of, func(m string) bool { return slices.Contains(c.Methods, m) }); c.Methods != nil && i >= 0 {
-			return of[i]
+		if i := slices.IndexFunc(methods, func(m string) bool { return slices.Contains(c.Methods, m) }); c.Methods != nil && i >= 0 {
+			return methods[i]
 		}
 	}
-	return of[0]
+	return methods[0]
 }

@@ -1,0 +1,109 @@
+package routing
+
+import "strings"
+
+// findWithoutBase finds the route for a path from which Symfony strips a base URL. The
+// script name ends at p[end].
+//
+// For an app in /shop, /shop/index.php/hook means /shop/hook. If the server rewrites all
+// paths to a front controller in a directory, Symfony strips that many bytes without
+// checking them, so /other/index.php/hook can mean /hook.
+func (t *Table[R]) findWithoutBase(q *lookup, p string, end int) (found *entry[R]) {
+	name := strings.LastIndexByte(p[:end], '/')
+	if index := strings.LastIndex(p[:end], "index."); index >= 0 {
+		name = index // the script name may have a prefix, as in /xindex.php
+	}
+	folder := strings.TrimSuffix(p[:name+1], "/")
+	if name >= 0 && p[name] != '/' {
+		folder = strings.TrimSuffix(p[:name], "/")
+	}
+	rest := strings.TrimSuffix("/"+strings.TrimPrefix(p[end:], "/"), "/")
+	best := ""
+	for _, e := range t.entries {
+		routePath := e.Path
+		if routePath == "/" || q.skips(&e.Pattern) {
+			continue
+		}
+		folder, rest, p, after := folder, rest, p, p[end:]
+		if e.IgnoreCase {
+			routePath, folder, rest, p, after = strings.ToLower(routePath), strings.ToLower(folder), strings.ToLower(rest), strings.ToLower(p), strings.ToLower(after)
+		}
+		fits := strings.HasSuffix(routePath, rest) && strings.HasSuffix(folder+rest, routePath) || strings.HasSuffix(after, routePath[1:]) && strings.HasSuffix(p, routePath[1:])
+		if e.Prefix {
+			fits = straddles(routePath, folder, rest)
+		}
+		if fits && len(routePath) > len(best) && q.score(e.Match) > 0 {
+			found, best = e, routePath
+		}
+	}
+	return found
+}
+
+// straddles reports whether prefix can be split into a suffix of folder and a prefix of
+// rest.
+func straddles(prefix, folder, rest string) bool {
+	for i := 1; i < len(prefix)-1; i++ {
+		if prefix[i] == '/' && strings.HasSuffix(folder, prefix[:i]) && matchesPrefix(rest, prefix[i:]) {
+			return true
+		}
+	}
+	return false
+}
+
+const (
+	controller       = "index.php"
+	publicController = "/public/" + controller
+	// maxController is the assumed maximum length of a front controller's path.
+	maxController = 64
+)
+
+// strippedPaths returns the paths that Symfony may route by if raw contains "index.php".
+// Symfony then strips the length of the front controller's path, which is unknown here, so
+// every length is tried. Results are truncated to the length needed for matching.
+//
+// Ordinary pages have index.php as a whole segment and could match a route by accident, as
+// in /index.php/webhooks/. For those, only the length of publicController is tried.
+func (t *Table[R]) strippedPaths(raw string) (all []string) {
+	names := strings.Count(unescapeOnce(raw), controller)
+	if names == 0 {
+		return nil
+	}
+	raw = strings.TrimRight(raw, "/")
+	if strings.HasSuffix(raw, "/"+controller) {
+		names--
+	}
+	minLen, maxLen := len("/"+controller), maxController
+	if names == strings.Count(raw, "/"+controller+"/") {
+		minLen, maxLen = len(publicController), len(publicController)
+	}
+	add := func(n int) {
+		rest := raw[min(len(raw), n):min(len(raw), n+len("%2F")*(t.longest+1))]
+		rest = strings.Trim(unescapeOnce(rest), "/")
+		if rest != "" {
+			all = append(all, "/"+rest)
+		}
+	}
+	if at := strings.Index(raw, publicController); at > 0 {
+		add(at + len(publicController))
+	}
+	for n := minLen; n <= maxLen; n++ {
+		add(n)
+	}
+	return all
+}
+
+// findStripped finds the route for any of the results of strippedPaths.
+func (t *Table[R]) findStripped(q *lookup, stripped []string) (e *entry[R]) {
+	if len(stripped) > 1 && len(q.Target) > shortTarget {
+		q.known = map[*Condition]int{}
+	}
+	q.stripped = true
+	for i := 0; e == nil && i < len(stripped); i++ {
+		e = t.findExact(q, stripped[i])
+		if e == nil {
+			e = t.findByPrefix(q, stripped[i])
+		}
+	}
+	q.stripped = false
+	return e
+}

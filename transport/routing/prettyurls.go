@@ -1,0 +1,97 @@
+package routing
+
+import "strings"
+
+// pathFields are the query fields that apps can also derive from the path. For example,
+// /wc-api/x implies wc-api=x.
+var pathFields = []string{"wc-api", "rest_route", "action", "fc", "module", "controller"}
+
+// addImpliedFields records the values that the interpretations of the path imply for the
+// named fields.
+func (q *lookup) addImpliedFields(names, paths []string) {
+	for _, name := range names {
+		for _, p := range paths {
+			q.addImplied(name, p)
+		}
+		if (name == "wc-api" || name == "rest_route") && q.unpredictablePath() {
+			q.implied = append(q.implied, [2]string{name, anyValue})
+		}
+	}
+}
+
+// If a path implies a field more than maxImplied times, the field is assumed to have any
+// value.
+const maxImplied = 4
+
+// anyValue matches every condition value, because normalizeValue cannot normalize it.
+const anyValue = "%"
+
+// unpredictablePath reports whether WordPress might find a handler that interpretations
+// misses. WordPress routes by the raw path, including fragments and dot segments. It removes
+// PATH_INFO wherever that occurs, and ends names at a newline or tag. Browsers never send
+// such paths.
+func (q *lookup) unpredictablePath() bool {
+	if raw, _, _ := strings.Cut(q.Target, "?"); strings.Contains(raw, "#") {
+		return true
+	}
+	p := unescapeAll(q.path)
+	return strings.Contains(p, "..") && strings.ContainsFunc(p, func(r rune) bool { return r < ' ' || r == '<' })
+}
+
+// addImplied records the values that p implies for one field. The marker may be anywhere in
+// p: WordPress accepts /shop/wc-api/X and /shopwc-api/X, and PrestaShop and Craft add a
+// language prefix.
+func (q *lookup) addImplied(name, p string) {
+	marker := map[string]string{
+		"wc-api": "wc-api/", "rest_route": "wp-json/", "action": "/actions/", "fc": "/module/", "module": "/module/", "controller": "/module/",
+	}[name]
+	for at, n := strings.Index(p, marker), 0; at >= 0; n++ {
+		if n == maxImplied {
+			q.implied = append(q.implied, [2]string{name, anyValue})
+			break
+		}
+		value := p[at+len(marker):]
+		switch name {
+		case "fc":
+			value = "module"
+		case "module":
+			value, _, _ = strings.Cut(value, "/")
+		case "controller":
+			_, value, _ = strings.Cut(value, "/")
+			value, _, _ = strings.Cut(value, "/")
+		}
+		q.implied = append(q.implied, [2]string{name, value})
+		next := strings.Index(p[at+1:], marker)
+		if next < 0 {
+			break
+		}
+		at += 1 + next
+	}
+}
+
+// queryEquivalents returns the query patterns that reach the same handler as a pretty URL,
+// such as /?wc-api=x for /wc-api/x. addImplied handles the opposite direction.
+func queryEquivalents(p Pattern) []Pattern {
+	is := func(name, value string) Condition {
+		return Condition{Query: name, In: []string{value}, prefix: p.Prefix}
+	}
+	siteWide := func(folder string, match ...Condition) []Pattern {
+		return []Pattern{{Path: "/", Match: append(match, p.Match...), folder: folder}}
+	}
+	if folder, rest, ok := strings.Cut(p.Path, "/wc-api/"); ok {
+		return siteWide(folder, is("wc-api", rest))
+	}
+	if folder, rest, ok := strings.Cut(p.Path, "/wp-json/"); ok {
+		return siteWide(folder, is("rest_route", "/"+rest))
+	}
+	if rest, ok := strings.CutPrefix(p.Path, "/actions/"); ok && rest != "" {
+		return siteWide("", is("action", rest))
+	}
+	if folder, rest, ok := strings.Cut(p.Path, "/module/"); ok {
+		module, controller, _ := strings.Cut(rest, "/")
+		if controller != "" || p.Prefix && module != "" {
+			return siteWide(folder, is("fc", "module"), Condition{Query: "module", In: []string{module}}, is("controller", controller))
+		}
+	}
+	return nil
+}
