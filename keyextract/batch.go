@@ -7,10 +7,10 @@ import (
 	"hash"
 )
 
-// maxItems bounds the items of a batch.
+// maxItems is the maximum number of items in a batch.
 const maxItems = 10_000
 
-// wildcard stands in Spec.Each for every item of an array on the way.
+// wildcard, in Spec.Each, matches every item of an array.
 const wildcard = "*"
 
 // items returns the items of a batch.
@@ -48,20 +48,20 @@ func (r *Rules) items(doc *Document) ([]item, *Error) {
 	return items, nil
 }
 
-// batchTree reads the JSON text that a batch stands in.
+// batchTree parses the JSON document that contains the batch.
 func (r *Rules) batchTree(doc *Document) (*jsonTree, *Error) {
 	if r.inForm == nil {
 		return doc.jsonBody()
 	}
 	tree, err := doc.formJSON(r.inForm.name, r.inForm.field)
 	if err == nil && tree == nil {
-		err = &Error{Kind: Missing, Detail: "absent or blank, or the body is no form"}
+		err = &Error{Kind: Missing, Detail: "the field is absent or blank, or the body is not a form"}
 	}
 	return tree, err
 }
 
-// itemsXML returns the indexes of a batch's elements: all at the path's end, the
-// way to which is one.
+// itemsXML returns the indexes of all elements at path. Only the last element of the path
+// may repeat.
 func itemsXML(elements []element, path []string) ([]int, *Error) {
 	last := len(path) - 1
 	parent, err := findXML(elements, -1, path[:last])
@@ -70,11 +70,11 @@ func itemsXML(elements []element, path []string) ([]int, *Error) {
 	}
 	var found []int
 	for i := range elements {
-		if parent == nowhere || elements[i].parent != parent || elements[i].name != path[last] {
+		if parent == notFound || elements[i].parent != parent || elements[i].name != path[last] {
 			continue
 		}
 		if len(found) == maxItems {
-			return nil, malformed("a batch of more than %d items", maxItems)
+			return nil, malformed("the batch has more than %d items", maxItems)
 		}
 		found = append(found, i)
 	}
@@ -84,8 +84,7 @@ func itemsXML(elements []element, path []string) ([]int, *Error) {
 	return found, nil
 }
 
-// items returns the indexes of a batch's items. each is a pointer, cut at its
-// wildcards.
+// items returns the token indexes of a batch's items. each is the result of cutAtWildcards.
 func (t *jsonTree) items(each [][]string) ([]int, *Error) {
 	arrays := []int{0}
 	for _, pointer := range each {
@@ -96,11 +95,11 @@ func (t *jsonTree) items(each [][]string) ([]int, *Error) {
 				return nil, err
 			}
 			if !ok || t.first(array) != '[' || t.tape[array].span == 1 {
-				return nil, &Error{Kind: Missing, Detail: "no array with items"}
+				return nil, &Error{Kind: Missing, Detail: "expected a non-empty array"}
 			}
 			for i, end := array+1, t.next(array); i < end; i = t.next(i) {
 				if len(found) == maxItems {
-					return nil, malformed("a batch of more than %d items", maxItems)
+					return nil, malformed("the batch has more than %d items", maxItems)
 				}
 				found = append(found, i)
 			}
@@ -110,8 +109,8 @@ func (t *jsonTree) items(each [][]string) ([]int, *Error) {
 	return arrays, nil
 }
 
-// cutAtWildcards splits a pointer into those that lead from one array's item to
-// the next array.
+// cutAtWildcards splits pointer at each wildcard. For example, /entry/*/changes becomes
+// [[entry] [changes]].
 func cutAtWildcards(pointer []string) [][]string {
 	each := [][]string{nil}
 	for _, name := range pointer {
@@ -130,7 +129,7 @@ type batch struct {
 	rules  *Rules
 	doc    *Document
 	items  []item
-	shared []Value // the parts of the key that are the same for every item
+	shared []Value // key values that are the same for every item
 }
 
 func (r *Rules) batch(doc *Document) (*batch, *Error) {
@@ -150,11 +149,11 @@ func (r *Rules) batch(doc *Document) (*batch, *Error) {
 	return b, nil
 }
 
-// key returns the key of the n-th item. Errors count items from 1 on.
+// key returns the key of the item at index n. Error messages number items from 1.
 func (b *batch) key(n int) (string, *Error) {
 	key, err := keyText(b.doc, b.items[n], b.rules.key, b.shared)
 	if err == nil && key == "" {
-		err = noPart("key")
+		err = allAbsentError("key")
 	}
 	if err != nil {
 		of := *err
@@ -164,8 +163,8 @@ func (b *batch) key(n int) (string, *Error) {
 	return key, nil
 }
 
-// sum is a digest of all that the item says: of its values and how they are
-// nested, but not of the space between them, nor of attributes in XML.
+// sum hashes the item's values and structure. It ignores whitespace between JSON tokens, and
+// XML attributes.
 func (it item) sum() (sum [32]byte) {
 	h := sha256.New()
 	if it.tree != nil {
@@ -177,7 +176,8 @@ func (it item) sum() (sum [32]byte) {
 	return sum
 }
 
-// write writes the value at i: each token with its span, which says where it ends.
+// write hashes the value at i. It includes each token's span to make the structure
+// unambiguous.
 func (t *jsonTree) write(h hash.Hash, i int) {
 	for end := t.next(i); i < end; i++ {
 		var head [5]byte
@@ -190,7 +190,7 @@ func (t *jsonTree) write(h hash.Hash, i int) {
 	}
 }
 
-// writeXML writes the element at an index and all within it.
+// writeXML hashes elements[at] and its descendants.
 func writeXML(h hash.Hash, elements []element, at int) {
 	for i := at; i < len(elements) && (i == at || elements[i].parent >= at); i++ {
 		e := &elements[i]

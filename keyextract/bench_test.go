@@ -31,9 +31,9 @@ func stripeBody() []byte {
 }
 
 var stripeSpec = keyextract.Spec{
-	Key:   []keyextract.Part{{JSON: "/account", Optional: true}, {JSON: "/id"}},
-	Tags:  map[string]keyextract.Part{"order": {JSON: "/data/object/metadata/order_id"}, "type": {JSON: "/type"}},
-	Named: map[string]keyextract.Part{"invoice": {JSON: "/data/object/id"}},
+	Key:   []keyextract.Selector{{JSON: "/account", Optional: true}, {JSON: "/id"}},
+	Tags:  map[string]keyextract.Selector{"order": {JSON: "/data/object/metadata/order_id"}, "type": {JSON: "/type"}},
+	Named: map[string]keyextract.Selector{"invoice": {JSON: "/data/object/id"}},
 }
 
 // BenchmarkExtract shows that more pointers cost next to nothing: the body is

@@ -19,7 +19,7 @@ import (
 	"oncegate/lock"
 )
 
-var byID = keyextract.Spec{Key: []keyextract.Part{{JSON: "/id"}}}
+var byID = keyextract.Spec{Key: []keyextract.Selector{{JSON: "/id"}}}
 
 func extract(t testing.TB, spec keyextract.Spec, d *delivery.Delivery) (keyextract.Values, error) {
 	t.Helper()
@@ -56,8 +56,8 @@ func TestBounds(t *testing.T) {
 		return "[" + b.String()[1:] + "]"
 	}
 	each := keyextract.Spec{Each: "#", Key: byID.Key}
-	xmlID := keyextract.Spec{Key: []keyextract.Part{{XML: "/a/id"}}}
-	formID := keyextract.Spec{Key: []keyextract.Part{{Form: "id"}}}
+	xmlID := keyextract.Spec{Key: []keyextract.Selector{{XML: "/a/id"}}}
+	formID := keyextract.Spec{Key: []keyextract.Selector{{Form: "id"}}}
 	part := "--X\r\nContent-Disposition: form-data; name=\"x\"\r\n\r\n1\r\n"
 	for _, c := range []struct {
 		name string
@@ -152,15 +152,15 @@ func TestContentCoding(t *testing.T) {
 func TestCodingThatNobodyUndoes(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind string
-		part keyextract.Part
+		part keyextract.Selector
 	}{
-		"json":      {"application/json", keyextract.Part{JSON: "/id"}},
-		"form":      {"application/x-www-form-urlencoded", keyextract.Part{Form: "id"}},
-		"multipart": {"multipart/form-data; boundary=X", keyextract.Part{Form: "id"}},
-		"xml":       {"text/xml", keyextract.Part{XML: "/a/id"}},
+		"json":      {"application/json", keyextract.Selector{JSON: "/id"}},
+		"form":      {"application/x-www-form-urlencoded", keyextract.Selector{Form: "id"}},
+		"multipart": {"multipart/form-data; boundary=X", keyextract.Selector{Form: "id"}},
+		"xml":       {"text/xml", keyextract.Selector{XML: "/a/id"}},
 	} {
 		t.Run("B14 "+name, func(t *testing.T) {
-			_, err := extract(t, keyextract.Spec{Key: []keyextract.Part{c.part}}, &delivery.Delivery{
+			_, err := extract(t, keyextract.Spec{Key: []keyextract.Selector{c.part}}, &delivery.Delivery{
 				Header: http.Header{"Content-Type": {c.kind}, "Content-Encoding": {"br"}},
 				Body:   []byte("\x0b\x06\x80{\"id\":\"evt_1\"}\x03"),
 			})
@@ -170,7 +170,7 @@ func TestCodingThatNobodyUndoes(t *testing.T) {
 		})
 	}
 	t.Run("a header is read all the same", func(t *testing.T) {
-		v, err := extract(t, keyextract.Spec{Key: []keyextract.Part{{Header: "X-Id"}}}, &delivery.Delivery{
+		v, err := extract(t, keyextract.Spec{Key: []keyextract.Selector{{Header: "X-Id"}}}, &delivery.Delivery{
 			Header: http.Header{"Content-Encoding": {"zstd"}, "X-Id": {"evt_1"}}, Body: []byte("\x28\xb5\x2f\xfd"),
 		})
 		if err != nil || v.Keys[0] != "evt_1" {

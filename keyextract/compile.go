@@ -11,7 +11,7 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// The words of Part.As.
+// Values of Selector.As.
 const (
 	asText     = "text"
 	asSFString = "sf-string"
@@ -20,26 +20,26 @@ const (
 	asFloat    = "float"
 )
 
-// Rules are a compiled Spec. They don't change and may be used concurrently.
+// Rules is a compiled Spec. It is immutable and safe for concurrent use.
 type Rules struct {
-	key []*part
-	// One of these first two is set where deliveries are batches.
+	key []*selector
+	// Either each or eachXML is set if deliveries are batches.
 	each    [][]string
 	eachXML []string
-	inForm  *part  // the field whose JSON text each points into; nil: the body's
-	label   string // of each
-	single  bool   // one object is a batch of one
-	guard   []*part
-	tags    []namedPart
-	named   []namedPart
+	inForm  *selector // form field that contains the batch, or nil for the body
+	label   string    // describes Spec.Each in errors; empty if deliveries are not batches
+	single  bool      // one object is a batch of one
+	guard   []*selector
+	tags    []namedSelector
+	named   []namedSelector
 }
 
-type namedPart struct {
-	name string
-	part *part
+type namedSelector struct {
+	name     string
+	selector *selector
 }
 
-// Compile checks a Spec and makes it ready. Its error is of type Faults.
+// Compile validates and compiles s. Any error is of type SpecErrors.
 func Compile(s Spec) (*Rules, error) {
 	c := &compiler{}
 	r := &Rules{}
@@ -55,134 +55,133 @@ func Compile(s Spec) (*Rules, error) {
 		}
 		r.single = s.Single
 		if s.Single && s.Each != "#" {
-			c.fault("single", "is for a body that is itself the batch: each is #")
+			c.errorf("allow_single_event", `requires each: "#"`)
 		}
 		if len(s.Key) == 0 {
-			c.fault("each", "there is no key to read from the items")
+			c.errorf("each", "requires a key to read from each item")
 		}
 	} else if s.Single {
-		c.fault("single", "is for batches: there is no each")
+		c.errorf("allow_single_event", `requires each: "#"`)
 	}
 	if len(s.Key) == 0 && len(s.Guard) > 0 {
-		c.fault("guard", "a guard is a second key; there is no first")
+		c.errorf("secondary_key", "requires key to be set as well")
 	}
 	if len(s.Key) == 0 && len(s.Tags) == 0 && len(s.Named) == 0 {
-		c.fault("key", "say at least one part")
+		c.errorf("key", "needs at least one selector, such as {json: /id}")
 	}
 	c.batch = s.Each != ""
-	r.key = c.parts("key", s.Key, true)
-	if c.batch && len(r.key) > 0 && !slices.ContainsFunc(r.key, (*part).readsItem) {
-		c.fault("key", "no part is read from the item: all items of a batch would have one key")
+	r.key = c.selectors("key", s.Key, true)
+	if c.batch && len(r.key) > 0 && !slices.ContainsFunc(r.key, (*selector).readsItem) {
+		c.errorf("key", "no selector reads from the item, so all items of a batch would have the same key")
 	}
-	c.different("key", r.key)
+	c.requireVarying("key", r.key)
 	c.batch = false
-	r.guard = c.parts("guard", s.Guard, true)
-	c.different("guard", r.guard)
+	r.guard = c.selectors("secondary_key", s.Guard, true)
+	c.requireVarying("secondary_key", r.guard)
 	if len(s.Tags) > maxTags {
-		c.fault("tags", "at most %d tags", maxTags)
+		c.errorf("tags", "at most %d tags are allowed", maxTags)
 	}
 	r.tags = c.named("tags", s.Tags)
 	r.named = c.named("named", s.Named)
-	if len(c.faults) > 0 {
-		return nil, c.faults
+	if len(c.errs) > 0 {
+		return nil, c.errs
 	}
 	return r, nil
 }
 
-// readsItem reports whether the part's value can differ between a batch's items.
-func (p *part) readsItem() bool {
-	return p.inItem || slices.ContainsFunc(p.first, (*part).readsItem) || p.when != nil && p.when.readsItem()
+// readsItem reports whether the selector's value can differ between a batch's items.
+func (p *selector) readsItem() bool {
+	return p.inItem || slices.ContainsFunc(p.first, (*selector).readsItem) || p.when != nil && p.when.readsItem()
 }
 
 type compiler struct {
-	faults Faults
-	batch  bool // json parts point into an item
-	// batchXML: the batch is XML, and xml parts do.
+	errs  SpecErrors
+	batch bool // selectors are relative to a batch item
+	// batchXML reports whether the batch is XML rather than JSON.
 	batchXML bool
-	// batchForm is the field that the batch stands in; empty: it is the body.
+	// batchForm is the form field that contains the batch, if any.
 	batchForm string
 }
 
-// eachForm compiles an each that is about the JSON text in a form's field: its name,
-// and where the text is no array, a colon and the pointer to one.
-func (c *compiler) eachForm(text string) (*part, [][]string) {
+// eachForm compiles the text after "form:" in Spec.Each, which is FIELD or FIELD:/POINTER.
+func (c *compiler) eachForm(text string) (*selector, [][]string) {
 	name, pointer := text, "#"
 	if at := strings.Index(text, ":/"); at >= 0 {
 		name, pointer = text[:at], text[at+1:]
 	}
 	c.batchForm = name
 	if name == "" {
-		c.fault("each", "names no field, as form:mandrill_events does")
+		c.errorf("each", "needs a field name, as in form:mandrill_events")
 		return nil, nil
 	}
-	return &part{name: name, field: c.fieldName("each", name)}, cutAtWildcards(c.pointer("each", pointer))
+	return &selector{name: name, field: c.fieldName("each", name)}, cutAtWildcards(c.pointer("each", pointer))
 }
 
-func (c *compiler) fault(field, format string, args ...any) {
-	c.faults = append(c.faults, Fault{field, fmt.Sprintf(format, args...)})
+func (c *compiler) errorf(field, format string, args ...any) {
+	c.errs = append(c.errs, SpecError{field, fmt.Sprintf(format, args...)})
 }
 
-func (c *compiler) named(field string, parts map[string]Part) []namedPart {
-	var out []namedPart
+func (c *compiler) named(field string, parts map[string]Selector) []namedSelector {
+	var out []namedSelector
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
 		at := field + "." + name
-		if !goodName.MatchString(name) {
-			c.fault(at, "a name is made of letters, digits, _ . and -, at most 64")
+		if !validName.MatchString(name) {
+			c.errorf(at, "the name must be 1 to 64 letters, digits, underscores, dots or hyphens")
 		}
-		out = append(out, namedPart{name, c.part(at, parts[name], false)})
+		out = append(out, namedSelector{name, c.selector(at, parts[name], false)})
 	}
 	return out
 }
 
-var goodName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,64}$`)
+var validName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,64}$`)
 
-func (c *compiler) parts(field string, parts []Part, mayBeOptional bool) []*part {
-	var out []*part
+func (c *compiler) selectors(field string, parts []Selector, mayBeOptional bool) []*selector {
+	var out []*selector
 	for i, p := range parts {
-		out = append(out, c.part(fmt.Sprintf("%s[%d]", field, i), p, mayBeOptional))
+		out = append(out, c.selector(fmt.Sprintf("%s[%d]", field, i), p, mayBeOptional))
 	}
 	return out
 }
 
-// different faults parts that are the same for every event.
-func (c *compiler) different(field string, parts []*part) {
-	if len(parts) > 0 && !slices.ContainsFunc(parts, func(p *part) bool { return !p.isFixed() }) {
-		c.fault(field, "const, method and path tell no event from another (nor does a first that may come to one): all would have one key")
+// requireVarying records an error if the selectors could yield the same key for every event.
+func (c *compiler) requireVarying(field string, parts []*selector) {
+	if len(parts) > 0 && !slices.ContainsFunc(parts, func(p *selector) bool { return !p.isFixed() }) {
+		c.errorf(field, "all events could get the same key; add a selector that does not use const, method or path")
 	}
 }
 
-func (c *compiler) part(field string, s Part, mayBeOptional bool) *part {
-	p := &part{optional: s.Optional, as: s.As}
+func (c *compiler) selector(field string, s Selector, mayBeOptional bool) *selector {
+	p := &selector{optional: s.Optional, as: s.As}
 	if s.Optional && !mayBeOptional {
-		c.fault(dotted(field, "optional"), "only a part of a key or guard can be optional")
+		c.errorf(dotted(field, "optional"), "is allowed only on the top-level selectors of a key")
 	}
 	whole := s.JSON
 	if c.batchXML {
 		whole = s.XML
 	}
 	if s.Root && (!c.batch || whole == "" || s.Form != "") {
-		c.fault(dotted(field, "root"), "only a json part (or xml, as the batch is) in the key of a batch (each) can be read from the root")
+		c.errorf(dotted(field, "root"), "is allowed only on a json or xml selector in the key of a batch of that format")
 	}
 	switch s.As {
 	case "", asText, asSHA256, asLower, asFloat:
 	case asSFString:
 		if s.Header == "" {
-			c.fault(dotted(field, "as"), "%s is for a header", asSFString)
+			c.errorf(dotted(field, "as"), "%s can only be used with header", asSFString)
 		}
 	default:
-		c.fault(dotted(field, "as"), "one of %s, %s, %s, %s, %s", asText, asSFString, asSHA256, asLower, asFloat)
+		c.errorf(dotted(field, "as"), "must be one of %s, %s, %s, %s, %s", asText, asSFString, asSHA256, asLower, asFloat)
 	}
-	places := s.places()
+	sources := s.sources()
 	switch {
-	case len(places) == 0:
-		c.fault(field, "say where the value stands: one of %s", allPlaces)
+	case len(sources) == 0:
+		c.errorf(field, "the selector has no source; set one of %s", allSources)
 		return p
-	case len(places) == 2 && s.JSON != "" && s.Form != "":
-	case len(places) > 1:
-		c.fault(field, "a value stands in one place (or in the json of a form field), not in: %s", strings.Join(places, ", "))
+	case len(sources) == 2 && s.JSON != "" && s.Form != "":
+	case len(sources) > 1:
+		c.errorf(field, "set only one source (or form with json); found: %s", strings.Join(sources, ", "))
 		return p
 	}
-	c.place(field, s, p)
+	c.source(field, s, p)
 	if s.JWS != "" {
 		c.jws(dotted(field, "jws"), s.JWS, p)
 	}
@@ -192,10 +191,10 @@ func (c *compiler) part(field string, s Part, mayBeOptional bool) *part {
 	return p
 }
 
-const allPlaces = "json, header, cookie, query, form, xml, path, method, const, digest, first"
+const allSources = "json, header, cookie, query, form, xml, path, method, const, digest, first"
 
-// places returns the names of the places that are set.
-func (s *Part) places() []string {
+// sources returns the YAML names of the source fields that are set.
+func (s *Selector) sources() []string {
 	var set []string
 	for _, f := range []struct {
 		name string
@@ -213,8 +212,8 @@ func (s *Part) places() []string {
 	return set
 }
 
-// place compiles the one place that is set.
-func (c *compiler) place(field string, s Part, p *part) {
+// source compiles the source field that is set in s.
+func (c *compiler) source(field string, s Selector, p *selector) {
 	switch {
 	case s.Form != "":
 		p.in, p.name, p.label = inForm, s.Form, "form "+s.Form
@@ -229,19 +228,19 @@ func (c *compiler) place(field string, s Part, p *part) {
 		p.inItem = c.batch && !s.Root
 		switch {
 		case c.batch && c.batchXML:
-			c.fault(dotted(field, "json"), "the batch is XML, as each says")
+			c.errorf(dotted(field, "json"), "cannot be used in an XML batch; use xml")
 		case c.batch && c.batchForm != "" && s.Root:
-			c.fault(dotted(field, "root"), "the body is a form: for what stands beside the batch say {form: %s, json: %s}", c.batchForm, s.JSON)
+			c.errorf(dotted(field, "root"), "cannot be used when the batch is in a form; use {form: %s, json: %s}", c.batchForm, s.JSON)
 		}
 	case s.Header != "":
 		p.in, p.name, p.label = inHeader, textproto.CanonicalMIMEHeaderKey(s.Header), "header "+s.Header
 		if !headerName.MatchString(s.Header) {
-			c.fault(dotted(field, "header"), "no header has such a name")
+			c.errorf(dotted(field, "header"), "is not a valid header name")
 		}
 	case s.Cookie != "":
 		p.in, p.name, p.label = inCookie, s.Cookie, "cookie "+s.Cookie
 		if !headerName.MatchString(s.Cookie) {
-			c.fault(dotted(field, "cookie"), "no cookie has such a name")
+			c.errorf(dotted(field, "cookie"), "is not a valid cookie name")
 		}
 	case s.Query != "":
 		p.in, p.label = inQuery, "query "+s.Query
@@ -258,7 +257,7 @@ func (c *compiler) place(field string, s Part, p *part) {
 	case s.Const != "":
 		p.in, p.name, p.label = isConst, s.Const, "const"
 		if textValue(s.Const).Kind == 0 {
-			c.fault(dotted(field, "const"), "a constant is more than blanks")
+			c.errorf(dotted(field, "const"), "must not be blank")
 		}
 	case s.Digest == DigestSubmission:
 		p.in, p.label, p.submission = isSubmission, "digest "+s.Digest, c.submission(s.Submission)
@@ -266,11 +265,11 @@ func (c *compiler) place(field string, s Part, p *part) {
 		p.in, p.label = isDigest, "digest "+s.Digest
 		p.inItem = c.batch && s.Digest == "item"
 		if s.Digest != "body" && !p.inItem {
-			c.fault(dotted(field, "digest"), "only the body can be digested, or in the key of a batch the item")
+			c.errorf(dotted(field, "digest"), "must be body, submission or, in the key of a batch, item")
 		}
 	default:
 		p.in, p.label = isFirst, "first"
-		p.first = c.parts(dotted(field, "first"), s.First, false)
+		p.first = c.selectors(dotted(field, "first"), s.First, false)
 	}
 }
 
@@ -282,14 +281,14 @@ var (
 func (c *compiler) pointer(field, s string) []string {
 	path, err := parsePointer(s)
 	if err != nil {
-		c.fault(field, "%v", err)
+		c.errorf(field, "%v", err)
 	}
 	return path
 }
 
 func (c *compiler) elements(field, s string) []string {
 	if len(s) > 4096 || !elementPath.MatchString(s) {
-		c.fault(field, "a path of element names without prefixes, as in /Envelope/Body/Id")
+		c.errorf(field, "must be a path of element names without namespace prefixes, such as /Envelope/Body/Id")
 	}
 	return strings.Split(strings.TrimPrefix(s, "/"), "/")
 }
@@ -297,7 +296,7 @@ func (c *compiler) elements(field, s string) []string {
 func (c *compiler) fieldName(field, s string) []string {
 	name := phpvars.Name(s)
 	if name == nil {
-		c.fault(field, "PHP drops a field of this name")
+		c.errorf(field, "is not a usable field name, because PHP would discard the field")
 	}
 	return name
 }
@@ -305,11 +304,11 @@ func (c *compiler) fieldName(field, s string) []string {
 func (c *compiler) pattern(field, s string) *regexp.Regexp {
 	re, err := regexp.Compile(s)
 	if err != nil {
-		c.fault(field, "%v", err)
+		c.errorf(field, "%v", err)
 		return nil
 	}
 	if re.NumSubexp() != 1 {
-		c.fault(field, "a regular expression with exactly one capturing group, as in ^/hooks/([^/]+)$")
+		c.errorf(field, "must have exactly one capturing group, as in ^/hooks/([^/]+)$")
 	}
 	return re
 }

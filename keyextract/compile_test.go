@@ -11,12 +11,12 @@ import (
 )
 
 func TestCompileReportsAllFaults(t *testing.T) {
-	many := map[string]keyextract.Part{}
+	many := map[string]keyextract.Selector{}
 	for i := range 17 {
-		many[fmt.Sprint("t", i)] = keyextract.Part{Const: "x"}
+		many[fmt.Sprint("t", i)] = keyextract.Selector{Const: "x"}
 	}
-	type parts = []keyextract.Part
-	type byName = map[string]keyextract.Part
+	type parts = []keyextract.Selector
+	type byName = map[string]keyextract.Selector
 	for _, c := range []struct {
 		name string
 		spec keyextract.Spec
@@ -26,7 +26,7 @@ func TestCompileReportsAllFaults(t *testing.T) {
 		{"B01 the same for every event", keyextract.Spec{
 			Key:   parts{{Const: "a"}, {Method: true}, {Path: "^(.*)$"}},
 			Guard: parts{{First: parts{{JSON: "/id"}, {Const: "none"}}}},
-		}, []string{"key", "guard"}},
+		}, []string{"key", "secondary_key"}},
 		{"no place", keyextract.Spec{Key: parts{{}}}, []string{"key[0]"}},
 		{"two places", keyextract.Spec{Key: parts{{JSON: "/a", Header: "X"}}}, []string{"key[0]"}},
 		{"form with header", keyextract.Spec{Key: parts{{Form: "a", Header: "X"}}}, []string{"key[0]"}},
@@ -44,18 +44,18 @@ func TestCompileReportsAllFaults(t *testing.T) {
 		{"batch", keyextract.Spec{Each: "items", Key: parts{{Header: "X-Id"}, {JSON: "/a", Root: true}}}, []string{"each", "key"}},
 		{"XML batch", keyextract.Spec{Each: "xml:items", Key: parts{{JSON: "/a"}}}, []string{"each", "key[0].json"}},
 		{"batch without a key", keyextract.Spec{Each: "/items", Tags: byName{"a": {JSON: "/a"}}}, []string{"each"}},
-		{"guard without a key", keyextract.Spec{Guard: parts{{Digest: "body"}}}, []string{"guard", "key"}},
+		{"guard without a key", keyextract.Spec{Guard: parts{{Digest: "body"}}}, []string{"secondary_key", "key"}},
 		{"tags", keyextract.Spec{Key: parts{{JSON: "/a"}}, Tags: many}, []string{"tags"}},
 		{"names", keyextract.Spec{Tags: byName{"a=b": {JSON: "/a"}}, Named: byName{"": {JSON: "x"}}}, []string{"tags.a=b", "named.", "named..json"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			rules, err := keyextract.Compile(c.spec)
-			var faults keyextract.Faults
-			if rules != nil || !errors.As(err, &faults) {
+			var errs keyextract.SpecErrors
+			if rules != nil || !errors.As(err, &errs) {
 				t.Fatalf("got %v, %v", rules, err)
 			}
 			var got []string
-			for _, f := range faults {
+			for _, f := range errs {
 				got = append(got, f.Field)
 			}
 			if fmt.Sprint(got) != fmt.Sprint(c.want) {
@@ -104,7 +104,7 @@ func TestConditions(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ok, err := m.Holds(keyextract.Parse(&delivery.Delivery{Target: "/?q=v", Body: []byte(c.body)}))
+			ok, err := m.Matches(keyextract.Parse(&delivery.Delivery{Target: "/?q=v", Body: []byte(c.body)}))
 			got := fmt.Sprint(ok)
 			if err != nil {
 				got = outcome(err)
@@ -134,7 +134,7 @@ func TestCompileConditionReportsAllFaults(t *testing.T) {
 		{"all beside a place", cond{JSON: "/a", All: []cond{{JSON: "/a", Equals: &x}}}, "all: stands alone, without a place"},
 		{"inside all", cond{All: []cond{{JSON: "a", Equals: &x}}}, `all[0].json: a JSON pointer begins with "/", as in /data/id ("#" is the whole document)`},
 		{"no pattern", cond{JSON: "/a", Matches: "[z-a]"}, "matches: error parsing regexp: invalid character class range: `z-a`"},
-		{"alone in no form", cond{JSON: "/a", Equals: &x, Alone: true}, "alone: is for a field of a form"},
+		{"alone in no form", cond{JSON: "/a", Equals: &x, OnlyField: true}, "alone: is for a field of a form"},
 		{"too deep", deep, strings.Repeat("all[0].", 8) + "all: nested too deep"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

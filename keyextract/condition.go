@@ -6,25 +6,23 @@ import (
 	"slices"
 )
 
-// A Match is a compiled Condition. It does not change and may be used
-// concurrently.
+// A Match is a compiled Condition. It is immutable and safe for concurrent use.
 type Match struct {
-	all     []*Match
-	part    *part
-	in      []string
-	equals  *string
-	present *bool
-	matches *regexp.Regexp
-	alone   bool
+	all       []*Match
+	selector  *selector
+	in        []string
+	equals    *string
+	present   *bool
+	matches   *regexp.Regexp
+	onlyField bool
 }
 
-// CompileCondition checks a Condition and makes it ready. Its error is of type
-// Faults.
+// CompileCondition validates and compiles s. Any error is of type SpecErrors.
 func CompileCondition(s Condition) (*Match, error) {
 	c := &compiler{}
 	m := c.condition("", s, 0)
-	if len(c.faults) > 0 {
-		return nil, c.faults
+	if len(c.errs) > 0 {
+		return nil, c.errs
 	}
 	return m, nil
 }
@@ -33,13 +31,13 @@ func CompileCondition(s Condition) (*Match, error) {
 const maxConditionDepth = 8
 
 func (c *compiler) condition(field string, s Condition, depth int) *Match {
-	p := s.part()
+	p := s.selector()
 	if len(s.All) > 0 {
-		if len(p.places()) > 0 || s.In != nil || s.Equals != nil || s.Present != nil || s.Matches != "" || s.Alone {
-			c.fault(dotted(field, "all"), "stands alone, without a place")
+		if len(p.sources()) > 0 || s.In != nil || s.Equals != nil || s.Present != nil || s.Matches != "" || s.OnlyField {
+			c.errorf(dotted(field, "all"), "cannot be combined with other settings; move them into the list")
 		}
 		if depth == maxConditionDepth {
-			c.fault(dotted(field, "all"), "nested too deep")
+			c.errorf(dotted(field, "all"), "is nested too deeply")
 			return nil
 		}
 		m := &Match{}
@@ -49,26 +47,26 @@ func (c *compiler) condition(field string, s Condition, depth int) *Match {
 		return m
 	}
 	if len(s.In) == 0 && s.Equals == nil && s.Present == nil && s.Matches == "" {
-		c.fault(dotted(field, "in"), "say what is asked of the value: in, equals, matches or present")
+		c.errorf(dotted(field, "in"), "the condition has no test; set in, equals, matches or present")
 	}
 	if s.Present != nil && !*s.Present && (len(s.In) > 0 || s.Equals != nil) {
-		c.fault(dotted(field, "present"), "what is not present can't equal anything")
+		c.errorf(dotted(field, "present"), "cannot be false when in or equals is set")
 	}
-	if s.Alone && s.Form == "" {
-		c.fault(dotted(field, "alone"), "is for a field of a form")
+	if s.OnlyField && s.Form == "" {
+		c.errorf(dotted(field, "only_field"), "can only be used with form")
 	}
-	m := &Match{part: c.part(field, p, false), in: s.In, equals: s.Equals, present: s.Present, alone: s.Alone}
+	m := &Match{selector: c.selector(field, p, false), in: s.In, equals: s.Equals, present: s.Present, onlyField: s.OnlyField}
 	if s.Matches != "" {
 		var err error
 		if m.matches, err = regexp.Compile(`^(?:` + s.Matches + `)$`); err != nil {
-			c.fault(dotted(field, "matches"), "%v", err)
+			c.errorf(dotted(field, "matches"), "%v", err)
 		}
 	}
 	return m
 }
 
-func (s *Condition) part() Part {
-	return Part{JSON: s.JSON, Header: s.Header, Query: s.Query, Form: s.Form,
+func (s *Condition) selector() Selector {
+	return Selector{JSON: s.JSON, Header: s.Header, Query: s.Query, Form: s.Form,
 		XML: s.XML, Path: s.Path, Method: s.Method, As: s.As}
 }
 
@@ -79,27 +77,26 @@ func dotted(field, name string) string {
 	return field + "." + name
 }
 
-// Holds reports whether the condition holds. Its error is an *Error of kind
-// Malformed: a place that can't be read in one certain way. Members of All after
-// the first that does not hold are not read.
-func (m *Match) Holds(doc *Document) (bool, error) {
-	ok, err := m.holdsIn(doc, item{})
+// Matches reports whether doc satisfies the condition. It returns an *Error if a value
+// cannot be read unambiguously. Evaluation of All stops at the first false condition.
+func (m *Match) Matches(doc *Document) (bool, error) {
+	ok, err := m.matchesItem(doc, item{})
 	if err != nil {
 		return false, err
 	}
 	return ok, nil
 }
 
-func (m *Match) holdsIn(doc *Document, from item) (bool, *Error) {
+func (m *Match) matchesItem(doc *Document, from item) (bool, *Error) {
 	for _, each := range m.all {
-		if ok, err := each.holdsIn(doc, from); err != nil || !ok {
+		if ok, err := each.matchesItem(doc, from); err != nil || !ok {
 			return false, err
 		}
 	}
-	if m.part == nil {
+	if m.selector == nil {
 		return true, nil
 	}
-	v, err := m.part.read(doc, from)
+	v, err := m.selector.read(doc, from)
 	if err != nil {
 		return false, err
 	}
@@ -112,7 +109,7 @@ func (m *Match) holdsIn(doc *Document, from item) (bool, *Error) {
 	if m.matches != nil && !(v.readable() && m.matches.MatchString(v.Text)) {
 		return false, nil
 	}
-	if m.alone {
+	if m.onlyField {
 		if fields, err := doc.formFields(); len(fields) != 1 {
 			return false, err
 		}
@@ -121,11 +118,10 @@ func (m *Match) holdsIn(doc *Document, from item) (bool, *Error) {
 }
 
 func (m *Match) readsItem() bool {
-	return m.part != nil && m.part.readsItem() || slices.ContainsFunc(m.all, (*Match).readsItem)
+	return m.selector != nil && m.selector.readsItem() || slices.ContainsFunc(m.all, (*Match).readsItem)
 }
 
-// ReadsJSON reports whether the condition, or one of those within, is asked of
-// the body as JSON.
+// ReadsJSON reports whether the condition or a nested condition parses the body as JSON.
 func (m *Match) ReadsJSON() bool {
-	return m.part != nil && m.part.in == inJSON || slices.ContainsFunc(m.all, (*Match).ReadsJSON)
+	return m.selector != nil && m.selector.in == inJSON || slices.ContainsFunc(m.all, (*Match).ReadsJSON)
 }

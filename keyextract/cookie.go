@@ -7,10 +7,11 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// readCookie returns the cookies that PHP takes for this name, or with a trailing * for
-// any that begins so. Browsers do send a name twice, for a host and for its domain, and
-// frameworks disagree on which one counts: so then the value is all of them, with their
-// names. It is empty where none has a value.
+// readCookie returns the value of the named cookie, or "" if it has none. Names are
+// normalized as in PHP, and a trailing * matches any suffix.
+//
+// Browsers can send the same name twice, and frameworks disagree on which value to use. If
+// several cookies match, readCookie therefore returns all of their name=value pairs.
 func readCookie(h http.Header, name string) string {
 	name, wild := strings.CutSuffix(name, "*")
 	want := cookieVariable(name)

@@ -1,87 +1,70 @@
-// Package keyextract reads the event key, and other named values, out of a
-// delivery.
+// Package keyextract extracts the event key, tags and other values from a delivery.
 //
-// A [Spec] says which values, in one small language of [Part]s. It is compiled
-// once, and then asked for each delivery:
+// A [Spec] describes the values with [Selector]s. Compile it once, then apply it to each
+// delivery:
 //
 //	rules, err := keyextract.Compile(keyextract.Spec{
-//		Key: []keyextract.Part{{JSON: "/account", Optional: true}, {JSON: "/id"}},
+//		Key: []keyextract.Selector{{JSON: "/account", Optional: true}, {JSON: "/id"}},
 //	})
 //	...
 //	values, err := rules.Extract(keyextract.Parse(delivery)) // values.Keys[0] == "acct_1/evt_1"
 //
-// A [Document] is read at most once, whatever number of rules and conditions
-// look at it: the body's JSON is tokenized in one pass into an index of 8 bytes
-// a token, from which all pointers are answered.
+// A [Document] parses the body only once, however many rules read it.
 //
-// # No key rather than a wrong one
+// # Missing keys
 //
-// A wrong key loses events, since two events that share a key count as one. So a
-// part that yields nothing, null, a boolean, an object, an array or nothing
-// but blanks (white space, control and format characters) yields no key: the
-// error is [ErrMissing]. An optional part may be absent, null or blank, but no
-// boolean, object or array. A delivery that two readers could read in two ways
-// is [ErrMalformed].
+// If two events share a key, the second is lost. The package therefore prefers no key to a
+// doubtful one. Extraction fails with [ErrMissing] if a selected value is absent, null,
+// blank, a boolean, an object or an array. A blank string has only whitespace, control and
+// format characters. An optional selector allows absent, null and blank values.
 //
-// # Key text
+// # Key format
 //
-// A key's text is visible ASCII, at most [MaxKeyText] bytes, and two different
-// lists of values never have the same one. Parts are joined by "/". A text is
-// written as it is, with "%", "/", a leading "#" and every byte that is not
-// visible ASCII percent-encoded; a number is "#" and its literal token, so that
-// 1, 1.0 and "1" are three keys, and no digit is ever lost. An optional part
-// that is absent is dropped at the front, and "%-" further in. Texts are
-// compared byte by byte: case, Unicode normalization and surrounding blanks
-// count.
+// A key is at most [MaxKeyText] bytes of visible ASCII. Its values are joined with "/" and
+// encoded so that different values never produce the same key:
 //
-// # What the app sees
+//   - In a string, "%", "/", a leading "#" and bytes outside visible ASCII are
+//     percent-encoded. Case, whitespace and Unicode form are preserved.
+//   - A JSON number is written as "#" and its literal text, so 1, 1.0 and "1" are three
+//     different keys.
+//   - An absent optional value is omitted at the start of the key, and written as "%-"
+//     elsewhere.
 //
-// The app behind is PHP, and the key must be what PHP finds at that place; where
-// that is not certain, the delivery is malformed.
+// # Ambiguous requests
 //
-//   - JSON: a member that stands twice on the way to the value is malformed, in
-//     whatever spelling (json_decode takes the last, others the first); elsewhere
-//     it is tolerated. Names match exactly. Nesting over 512, anything after
-//     the value, a byte order mark, or broken UTF-8 in the value or in names
-//     beside it is malformed; broken UTF-8 elsewhere is tolerated. A body of
-//     nothing but white space has no members: everything in it is absent.
-//   - Query and form: PHP folds a.b, "a b" and a_b into one variable, and a[b]
-//     is an item of a. Names are compared after that folding, and a field that
-//     sets the same variable again, whole or in part, is malformed; an array
-//     where one value is asked for is no value. At most 1000 fields. A form is
-//     what its Content-Type says; under another type every field is absent. The
-//     multipart form is read strictly, and files are no fields. A raw "#" in the
-//     target, where nginx ends the query, makes the query malformed.
-//   - Header: two lines of one header are malformed, and so is a name that
-//     becomes the same CGI variable (X_Id beside, or instead of, X-Id).
-//   - XML: an element that stands twice on the way is malformed, as are document
-//     types, unknown entities, encodings other than UTF-8, more than 256 levels
-//     or 100 000 elements. Text counts as it stands, blanks included.
-//   - A body under Content-Encoding gzip or deflate is decoded first: to at most
-//     32 MiB, and over 1 MiB to at most 100 times its size. Under another coding
-//     that compresses (br, zstd) it is malformed: PHP doesn't undo those, and no
-//     provider is known to send them. digest: body is of the bytes as sent.
+// The key must be the value that the app sees, so requests are parsed the way PHP parses
+// them. If parsers could disagree, extraction fails with [ErrMalformed]:
 //
-// What can't be read harms only those who ask for it: a rule that reads headers
-// alone does not mind what the body is.
+//   - JSON: a member on the pointer's path is duplicated, or the value or a neighbouring
+//     name is invalid UTF-8. A byte order mark, trailing data and more than 512 levels of
+//     nesting are also errors. In an empty body, every value is absent.
+//   - Queries and forms: several fields set the same PHP variable (a.b, "a b" and a_b are
+//     the same), except that a form may repeat an identical value. More than 1000 fields, a
+//     raw "#" in the URL, and a form that could also be JSON are errors too. If the
+//     Content-Type is not a form type, every form field is absent.
+//   - Headers: the header is repeated, or another header maps to the same CGI variable, as
+//     X_Id does for X-Id.
+//   - XML: an element on the path is duplicated. Document types, unknown entities, encodings
+//     other than UTF-8, and more than 256 levels or 100,000 elements are also errors.
+//   - Compression: the Content-Encoding is a format other than gzip or deflate, or the body
+//     expands beyond 32 MiB, or beyond both 1 MiB and 100 times its size.
+//
+// Only the parts of the request that a rule uses are parsed. A rule that reads only headers
+// accepts any body.
 //
 // # Batches
 //
-// With Spec.Each the body is a batch, of JSON or of XML, or a form with a field that
-// is one of JSON: JSON (or XML) parts of the
-// key then point into one item (Root: into the whole body), and each different
-// item gives one key. An empty batch, or one item without a key, leaves the whole delivery without a
-// key; more than 10 000 items are malformed. Guard, tags and named values are
-// read from the whole body.
+// If Spec.Each is set, the key's JSON or XML selectors are relative to each item, and each
+// item yields a key. Extraction fails if the batch is empty, has more than 10,000 items, or
+// has an item without a key. All other values are read from the whole body.
 //
-// # GitHub's form
+// # JSON in a form field
 //
-// A form field that holds JSON is read with Form and JSON together:
+// Some providers, such as GitHub, send JSON either as the body or in a form field. This rule
+// accepts both:
 //
 //	first: [{form: payload, json: /id}, {json: /id}]
 //
-// Put the form first: under another Content-Type it is absent, whereas a form's
-// body is malformed as JSON.
-// A field that is found in a body which begins as JSON does, or whose
-// Content-Type holds /json or +json, is malformed.
+// Put the form selector first. It finds nothing in a JSON body, whereas the JSON selector
+// would report a form as malformed.
 package keyextract

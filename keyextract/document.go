@@ -9,25 +9,25 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// A Document is a delivery made ready for reading. Each form of it (decoded
-// body, JSON, form, query, XML) is made when it is first asked for, and once.
-// It keeps the delivery and does not change it. One goroutine uses it at a time.
+// A Document wraps a delivery and caches its parsed forms: the decompressed body, JSON,
+// form, query and XML. Each is parsed on first use. A Document never modifies the delivery
+// and is not safe for concurrent use.
 type Document struct {
 	delivery *delivery.Delivery
 
-	plain    once[[]byte] // the body with its content coding undone
+	plain    once[[]byte] // decompressed body
 	json     once[*jsonTree]
 	form     once[[]field]
 	query    once[[]field]
 	xml      once[[]element]
-	embedded map[string]*once[*jsonTree] // by form field
-	payloads map[string]*once[*jsonTree] // by the pointer to their JWS
+	embedded map[string]*once[*jsonTree] // JSON in form fields, by field name
+	payloads map[string]*once[*jsonTree] // JWS payloads, by JSON pointer
 }
 
-// Parse makes a delivery ready for reading. It reads nothing yet.
+// Parse returns a Document for d. The actual parsing happens when a rule needs it.
 func Parse(d *delivery.Delivery) *Document { return &Document{delivery: d} }
 
-// once keeps what was made, or why it could not be.
+// once caches the result of a computation, including its error.
 type once[T any] struct {
 	made  bool
 	value T
@@ -42,10 +42,10 @@ func (o *once[T]) get(make func() (T, *Error)) (T, *Error) {
 	return o.value, o.err
 }
 
-// room asks for n bytes to make something of the delivery.
-func (doc *Document) room(n int) *Error {
-	if err := doc.delivery.Room(n); err != nil {
-		return &Error{Kind: NoRoom, Detail: err.Error(), Err: err}
+// reserve reserves n bytes of memory for parsing the delivery.
+func (doc *Document) reserve(n int) *Error {
+	if err := doc.delivery.Reserve(n); err != nil {
+		return &Error{Kind: NoCapacity, Detail: err.Error(), Err: err}
 	}
 	return nil
 }
@@ -78,24 +78,24 @@ func (doc *Document) xmlBody() ([]element, *Error) {
 
 func (doc *Document) queryFields() ([]field, *Error) {
 	return doc.query.get(func() ([]field, *Error) {
-		if err := doc.wholeTarget(); err != nil {
+		if err := doc.checkTarget(); err != nil {
 			return nil, err
 		}
 		return doc.parseURLEncoded(doc.delivery.RawQuery())
 	})
 }
 
-// wholeTarget refuses a target that goes on behind a raw "#": nginx, for one, ends
-// it there.
-func (doc *Document) wholeTarget() *Error {
+// checkTarget rejects a request target that contains a raw "#". Some servers, such as nginx,
+// ignore everything after it.
+func (doc *Document) checkTarget() *Error {
 	if strings.Contains(doc.delivery.Target, "#") {
-		return malformed("a raw # in the target")
+		return malformed("the URL contains an unescaped #")
 	}
 	return nil
 }
 
-// formFields reads the body as the form that its Content-Type says. Under any
-// other type the app has no fields either.
+// formFields parses the body as a form. Like PHP, it finds no fields if the Content-Type is
+// not a form type.
 func (doc *Document) formFields() ([]field, *Error) {
 	return doc.form.get(func() ([]field, *Error) {
 		lines := phpvars.HeaderLines(doc.delivery.Header, "Content-Type")
@@ -110,16 +110,16 @@ func (doc *Document) formFields() ([]field, *Error) {
 		if boundary != "" {
 			return doc.multipartFields(body, boundary)
 		}
-		if err := doc.room(len(body)); err != nil {
+		if err := doc.reserve(len(body)); err != nil {
 			return nil, err
 		}
 		return doc.parseURLEncoded(string(body))
 	})
 }
 
-// formField returns the one field with this name. One that is found in what may be
-// JSON is malformed: the Content-Type, which hardly anybody signs, would say which of
-// two events it is, and an app need not listen to it.
+// formField returns the value of the named field. It fails if the body could also be read as
+// JSON. Content-Type is rarely signed, so an attacker could otherwise make oncegate and the
+// app see different events.
 func (doc *Document) formField(name []string) (Value, *Error) {
 	fields, err := doc.formFields()
 	if err != nil {
@@ -127,20 +127,20 @@ func (doc *Document) formField(name []string) (Value, *Error) {
 	}
 	v, err := readField(fields, name, true)
 	if err == nil && v.Kind != 0 && phpvars.MayBeJSON(doc.delivery.Header, doc.plain.value) {
-		return Value{}, malformed("a form that is JSON, too")
+		return Value{}, malformed("the body could be read as both a form and JSON")
 	}
 	return v, err
 }
 
-// IsForm reports whether PHP reads fields from the body, or may.
+// IsForm reports whether PHP might parse the body as a form.
 func (doc *Document) IsForm() bool {
 	_, isForm, err := formType(phpvars.HeaderLines(doc.delivery.Header, "Content-Type"))
 	return isForm || err != nil
 }
 
-// formType reads the Content-Type of a form; the boundary is empty where it is
-// urlencoded. Like PHP it looks no further than the type to know that it is a
-// form, so that no spelling is a form to PHP and none to us.
+// formType parses Content-Type header lines. The boundary is empty for a URL-encoded form.
+// Like PHP, it recognizes a form by the media type alone, so that it never misses a body
+// that PHP treats as a form.
 func formType(lines []string) (boundary string, isForm bool, err *Error) {
 	var kind string
 	for _, line := range lines {
@@ -157,11 +157,11 @@ func formType(lines []string) (boundary string, isForm bool, err *Error) {
 	}
 	parsed, _, parseErr := mime.ParseMediaType(lines[0])
 	if len(lines) > 1 || parseErr != nil || parsed != kind {
-		return "", false, malformed("a form whose Content-Type is broken or stands twice")
+		return "", false, malformed("the form's Content-Type is invalid or repeated")
 	}
 	boundary = formparts.Boundary(lines[0])
 	if boundary == "" {
-		return "", false, malformed("a multipart form without one certain boundary")
+		return "", false, malformed("the multipart boundary is missing or ambiguous")
 	}
 	return boundary, true, nil
 }
@@ -171,8 +171,8 @@ const (
 	multipart  = "multipart/form-data"
 )
 
-// formJSON reads the JSON text in a form field; the tree is nil where the field
-// is absent or blank.
+// formJSON parses the JSON in a form field. It returns a nil tree if the field is absent or
+// blank.
 func (doc *Document) formJSON(field string, name []string) (*jsonTree, *Error) {
 	if doc.embedded == nil {
 		doc.embedded = make(map[string]*once[*jsonTree])
@@ -187,7 +187,7 @@ func (doc *Document) formJSON(field string, name []string) (*jsonTree, *Error) {
 		if err != nil || v.Kind != Text {
 			return nil, err
 		}
-		if err := doc.room(len(v.Text)); err != nil {
+		if err := doc.reserve(len(v.Text)); err != nil {
 			return nil, err
 		}
 		return doc.parseJSON([]byte(v.Text))

@@ -6,45 +6,42 @@ import (
 	"strings"
 )
 
-// An ErrorKind says in which way an extraction failed.
+// An ErrorKind classifies an extraction error.
 type ErrorKind uint8
 
 const (
-	// Missing: the delivery is in order, but there is no usable value where one
-	// is needed.
+	// Missing means that the delivery is well formed but lacks a required value.
 	Missing ErrorKind = iota + 1
-	// Malformed: the delivery, or what stands at the place, can't be read in
-	// one certain way.
+	// Malformed means that the delivery is invalid or ambiguous.
 	Malformed
-	// NoRoom: the delivery's Grow has no room for what reading it takes. The Error
-	// wraps what that says.
-	NoRoom
+	// NoCapacity means that memory for parsing the delivery could not be reserved.
+	NoCapacity
 )
 
-// ErrMissing, ErrMalformed and ErrNoRoom are what errors.Is finds in an *Error.
+// Use errors.Is with these values to test the Kind of an *Error.
 var (
-	ErrMissing   = errors.New("no usable value")
-	ErrMalformed = errors.New("malformed")
-	ErrNoRoom    = errors.New("no room to read it")
+	ErrMissing    = errors.New("no usable value")
+	ErrMalformed  = errors.New("malformed")
+	ErrNoCapacity = errors.New("not enough memory to parse the request")
 )
 
-// An Error is the only kind of error that Extract and Holds return. It never
-// holds any of the delivery's own bytes.
+// An Error is returned by [Rules.Extract] and [Match.Matches]. It never contains data from
+// the delivery, so it is safe to log.
 type Error struct {
 	Kind ErrorKind
-	// Place is the part as configured: "json /id".
-	Place string
-	// Detail says what was found there.
+	// Location identifies the selector, such as "json /id".
+	Location string
+	// Detail describes the problem.
 	Detail string
-	// Err is the cause, where there is one.
+	// Err is the underlying error, if any.
 	Err error
 }
 
 func (e *Error) Error() string {
-	return fmt.Sprintf("%s: %v: %s", e.Place, e.sentinel(), e.Detail)
+	return fmt.Sprintf("%s: %v: %s", e.Location, e.sentinel(), e.Detail)
 }
 
-// Is makes errors.Is find ErrMissing, ErrMalformed or ErrNoRoom.
+// Is reports whether target is the sentinel error for e.Kind.
 func (e *Error) Is(target error) bool { return target == e.sentinel() }
 
 // Unwrap returns the cause.
@@ -54,43 +51,42 @@ func (e *Error) sentinel() error {
 	switch e.Kind {
 	case Missing:
 		return ErrMissing
-	case NoRoom:
-		return ErrNoRoom
+	case NoCapacity:
+		return ErrNoCapacity
 	}
 	return ErrMalformed
 }
 
-// malformed makes an error whose place is still to be filled in.
+// malformed returns a Malformed error without a location.
 func malformed(format string, args ...any) *Error {
 	return &Error{Kind: Malformed, Detail: fmt.Sprintf(format, args...)}
 }
 
-// at returns the error with its place, if it has none yet.
-func (e *Error) at(place string) *Error {
-	if e.Place != "" {
+// at returns a copy of e with the given location, unless e already has one.
+func (e *Error) at(location string) *Error {
+	if e.Location != "" {
 		return e
 	}
 	at := *e
-	at.Place = place
+	at.Location = location
 	return &at
 }
 
-// A Fault is one thing that is wrong with a Spec or Condition.
-type Fault struct {
-	Field string // dotted, from the Spec or Condition on: "key[0].json"; may be ""
+// A SpecError describes one invalid field of a Spec or Condition.
+type SpecError struct {
+	Field string // path such as "key[0].json"; may be empty
 	Msg   string
 }
 
-// Faults are all that is wrong with a Spec or Condition, in the order of its
-// fields. It is the type of the errors that Compile and CompileCondition return.
-type Faults []Fault
+// SpecErrors lists all errors in a Spec or Condition, in field order.
+type SpecErrors []SpecError
 
-func (f Faults) Error() string {
+func (f SpecErrors) Error() string {
 	lines := make([]string, len(f))
-	for i, fault := range f {
-		lines[i] = fault.Msg
-		if fault.Field != "" {
-			lines[i] = fault.Field + ": " + fault.Msg
+	for i, specErr := range f {
+		lines[i] = specErr.Msg
+		if specErr.Field != "" {
+			lines[i] = specErr.Field + ": " + specErr.Msg
 		}
 	}
 	return strings.Join(lines, "\n")

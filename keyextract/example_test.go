@@ -9,8 +9,8 @@ import (
 
 func Example() {
 	rules, err := keyextract.Compile(keyextract.Spec{
-		Key:  []keyextract.Part{{JSON: "/account", Optional: true}, {JSON: "/id"}},
-		Tags: map[string]keyextract.Part{"order": {JSON: "/data/object/metadata/order_id"}},
+		Key:  []keyextract.Selector{{JSON: "/account", Optional: true}, {JSON: "/id"}},
+		Tags: map[string]keyextract.Selector{"order": {JSON: "/data/object/metadata/order_id"}},
 	})
 	if err != nil {
 		fmt.Println(err)

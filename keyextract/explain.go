@@ -1,39 +1,37 @@
 package keyextract
 
-// An Explanation is what the rules find in a delivery, for a person who wants to
-// know where a key comes from, or why there is none.
+// An Explanation shows where a delivery's key comes from, or why it has none.
 type Explanation struct {
-	// Found are the parts in the order of the rules, of a batch those of its first
-	// items.
+	// Found has one Finding per selector, in rule order. For a batch, the key's selectors
+	// are repeated for each inspected item.
 	Found []Finding
-	// Items is how many items the batch has. 0: it can't be taken apart, or
-	// deliveries are none.
+	// Items is the size of the batch. It is 0 if the delivery is not a batch or cannot be
+	// parsed.
 	Items int
-	// Keys are the keys of the items that were looked at, "" of one that has none.
+	// Keys has the key of each inspected item, or "" for an item without one.
 	Keys []string
 }
 
-// A Finding says of one part of the rules what stands at its place.
+// A Finding is the result of one selector.
 type Finding struct {
-	// Of is "key", "guard" or "tag " and its name.
+	// Of is "key", "guard" or "tag NAME".
 	Of string
-	// Item is the number, from 1 on, of the batch's item that it is a part of; 0:
-	// of the whole delivery.
+	// Item is the 1-based number of the batch item, or 0 for the whole delivery.
 	Item int
-	// Place is where the value was found, or was looked for: "json /id". Of a
-	// part that names several places it is the first that has one.
-	Place string
-	// Value is what stands there. Its Kind is 0 where there is nothing, null or
-	// blanks; an object or array has no Text.
+	// Location identifies the selector, such as "json /id". For a "first" selector, it is
+	// the alternative that was used.
+	Location string
+	// Value is the selected value. Its Kind is 0 if it is absent, null or blank. An object
+	// or array has no Text.
 	Value Value
-	// Err is why it can't be read; nil where it can.
+	// Err is set if the value could not be read.
 	Err *Error
 }
 
 // Usable reports whether the value can be part of a key.
 func (f *Finding) Usable() bool { return f.Err == nil && f.Value.usable() }
 
-// Describe says what there is instead of a usable value.
+// Describe explains why the value is not usable.
 func (f *Finding) Describe() string {
 	if f.Err != nil {
 		return f.Err.sentinel().Error() + ": " + f.Err.Detail
@@ -41,8 +39,8 @@ func (f *Finding) Describe() string {
 	return f.Value.describe()
 }
 
-// Explain says what each part of the rules finds. Of a batch it looks at so many
-// items. Values of parts with As: sha256 are digests here too.
+// Explain reports the result of each selector. It inspects at most limit items of a batch.
+// Values selected with "as: sha256" appear only as hashes.
 func (r *Rules) Explain(doc *Document, limit int) Explanation {
 	var e Explanation
 	if r.label == "" {
@@ -53,10 +51,10 @@ func (r *Rules) Explain(doc *Document, limit int) Explanation {
 		r.explainItems(&e, doc, limit)
 	}
 	for _, p := range r.guard {
-		e.Found = append(e.Found, p.explain("guard", doc, item{}))
+		e.Found = append(e.Found, p.explain("secondary_key", doc, item{}))
 	}
 	for _, tag := range r.tags {
-		e.Found = append(e.Found, tag.part.explain("tag "+tag.name, doc, item{}))
+		e.Found = append(e.Found, tag.selector.explain("tag "+tag.name, doc, item{}))
 	}
 	return e
 }
@@ -64,7 +62,7 @@ func (r *Rules) Explain(doc *Document, limit int) Explanation {
 func (r *Rules) explainItems(e *Explanation, doc *Document, limit int) {
 	items, err := r.items(doc)
 	if err != nil {
-		e.Found = append(e.Found, Finding{Of: "key", Place: r.label, Err: err})
+		e.Found = append(e.Found, Finding{Of: "key", Location: r.label, Err: err})
 		return
 	}
 	e.Items = len(items)
@@ -82,21 +80,21 @@ func (r *Rules) explainItems(e *Explanation, doc *Document, limit int) {
 	}
 }
 
-func (p *part) explain(of string, doc *Document, from item) Finding {
+func (p *selector) explain(of string, doc *Document, from item) Finding {
 	v, err := p.read(doc, from)
-	f := Finding{Of: of, Place: p.label, Value: v, Err: err}
+	f := Finding{Of: of, Location: p.label, Value: v, Err: err}
 	if p.in == isFirst {
-		f.Place = ""
+		f.Location = ""
 		for _, one := range p.first {
 			tried := one.explain(of, doc, from)
 			if tried.Err != nil || tried.Value.usable() {
-				f.Place = tried.Place
+				f.Location = tried.Location
 				break
 			}
-			if f.Place != "" {
-				f.Place += " or "
+			if f.Location != "" {
+				f.Location += " or "
 			}
-			f.Place += tried.Place
+			f.Location += tried.Location
 		}
 	}
 	return f

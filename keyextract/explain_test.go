@@ -12,14 +12,14 @@ import (
 
 func TestExplain(t *testing.T) {
 	one := keyextract.Spec{
-		Key: []keyextract.Part{
+		Key: []keyextract.Selector{
 			{JSON: "/account", Optional: true},
-			{First: []keyextract.Part{{Header: "X-Id"}, {JSON: "/id"}}},
+			{First: []keyextract.Selector{{Header: "X-Id"}, {JSON: "/id"}}},
 		},
-		Guard: []keyextract.Part{{Header: "X-Guard"}},
-		Tags:  map[string]keyextract.Part{"order": {JSON: "/order"}},
+		Guard: []keyextract.Selector{{Header: "X-Guard"}},
+		Tags:  map[string]keyextract.Selector{"order": {JSON: "/order"}},
 	}
-	batch := keyextract.Spec{Each: "/events", Key: []keyextract.Part{{JSON: "/tenant", Root: true}, {JSON: "/id"}}}
+	batch := keyextract.Spec{Each: "/events", Key: []keyextract.Selector{{JSON: "/tenant", Root: true}, {JSON: "/id"}}}
 	for _, c := range []struct {
 		name, body string
 		spec       keyextract.Spec
@@ -46,9 +46,9 @@ func TestExplain(t *testing.T) {
 					number = fmt.Sprintf("%d ", f.Item)
 				}
 				if f.Usable() {
-					got = append(got, fmt.Sprintf("%s%s %s = %s", number, f.Of, f.Place, f.Value.Text))
+					got = append(got, fmt.Sprintf("%s%s %s = %s", number, f.Of, f.Location, f.Value.Text))
 				} else {
-					got = append(got, fmt.Sprintf("%s%s %s: %s", number, f.Of, f.Place, f.Describe()))
+					got = append(got, fmt.Sprintf("%s%s %s: %s", number, f.Of, f.Location, f.Describe()))
 				}
 			}
 			if !slices.Equal(got, c.want) {
@@ -59,7 +59,7 @@ func TestExplain(t *testing.T) {
 }
 
 func TestExplainKeys(t *testing.T) {
-	rules := compile(t, keyextract.Spec{Each: "/events", Key: []keyextract.Part{{JSON: "/tenant", Root: true}, {JSON: "/id"}}})
+	rules := compile(t, keyextract.Spec{Each: "/events", Key: []keyextract.Selector{{JSON: "/tenant", Root: true}, {JSON: "/id"}}})
 	d := &delivery.Delivery{Body: []byte(`{"tenant":"t","events":[{"id":"a"},{},{"id":7},{"id":"d"}]}`)}
 	e := rules.Explain(keyextract.Parse(d), 3)
 	if want := []string{"t/a", "", "t/#7"}; e.Items != 4 || !slices.Equal(e.Keys, want) {

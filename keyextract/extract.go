@@ -2,9 +2,8 @@ package keyextract
 
 import "fmt"
 
-// Extract reads what the rules ask for. Its error is an *Error, and there is one
-// only where a key or the guard can't be read: tags and named values that can't
-// be read are left out.
+// Extract applies the rules to doc. It returns an *Error if a key or the guard cannot be
+// read. Tags and named values that cannot be read are omitted.
 func (r *Rules) Extract(doc *Document) (Values, error) {
 	var v Values
 	var err *Error
@@ -20,12 +19,12 @@ func (r *Rules) Extract(doc *Document) (Values, error) {
 		return Values{}, err
 	}
 	for _, tag := range r.tags {
-		if value, err := tag.part.read(doc, item{}); err == nil && value.readable() {
+		if value, err := tag.selector.read(doc, item{}); err == nil && value.readable() {
 			v.Tags = append(v.Tags, tag.name+"="+tagText(value.Text))
 		}
 	}
 	for _, n := range r.named {
-		if value, err := n.part.read(doc, item{}); err == nil && value.readable() {
+		if value, err := n.selector.read(doc, item{}); err == nil && value.readable() {
 			if v.Named == nil {
 				v.Named = make(map[string]Value, len(r.named))
 			}
@@ -35,7 +34,7 @@ func (r *Rules) Extract(doc *Document) (Values, error) {
 	return v, nil
 }
 
-// readable reports whether the value has a text.
+// readable reports whether v is a string, number or boolean.
 func (v Value) readable() bool { return v.usable() || v.Kind == Bool }
 
 func (r *Rules) keys(doc *Document) ([]string, *Error) {
@@ -47,7 +46,7 @@ func (r *Rules) keys(doc *Document) ([]string, *Error) {
 		return nil, err
 	}
 	if key == "" {
-		return nil, noPart("key")
+		return nil, allAbsentError("key")
 	}
 	return []string{key}, nil
 }
@@ -56,14 +55,13 @@ func (r *Rules) guardText(doc *Document) (string, *Error) {
 	return keyText(doc, item{}, r.guard, nil)
 }
 
-// batchKeys reads the keys of the different items. One item without a key
-// leaves the whole delivery without: it can't be taken apart.
+// batchKeys stores the distinct keys of a batch in v. It fails if any item has no key.
 func (r *Rules) batchKeys(doc *Document, v *Values) *Error {
 	batch, err := r.batch(doc)
 	if err != nil {
 		return err
 	}
-	if err := doc.room(len(batch.items) * eventCost); err != nil {
+	if err := doc.reserve(len(batch.items) * eventCost); err != nil {
 		return err
 	}
 	seen := make(map[string]int, len(batch.items))
@@ -76,11 +74,11 @@ func (r *Rules) batchKeys(doc *Document, v *Values) *Error {
 		}
 		sum := batch.items[n].sum()
 		if at, ok := seen[key]; ok {
-			v.Torn = v.Torn || sums[at] != sum
+			v.Conflicting = v.Conflicting || sums[at] != sum
 			items = append(items, at)
 			continue
 		}
-		if err := doc.room(len(key)); err != nil {
+		if err := doc.reserve(len(key)); err != nil {
 			return err
 		}
 		seen[key] = len(keys)
@@ -91,10 +89,10 @@ func (r *Rules) batchKeys(doc *Document, v *Values) *Error {
 	return nil
 }
 
-// eventCost is what an event takes beside the text of its key.
+// eventCost estimates the bytes of memory used per event, excluding its key.
 const eventCost = 256
 
-// Size returns how many bytes of memory the keys take, about.
+// Size estimates the memory used by the keys, in bytes.
 func (v *Values) Size() int {
 	size := len(v.Keys) * eventCost
 	for _, key := range v.Keys {
@@ -103,13 +101,13 @@ func (v *Values) Size() int {
 	return size
 }
 
-// keyText reads the parts of one key and joins them; the text is empty where all
-// are absent, and all may be, or all but those that are the same for each event. shared, where given, has the values of the parts
-// that are the same for every item.
-func keyText(doc *Document, from item, parts []*part, shared []Value) (string, *Error) {
+// keyText reads the selectors and joins their values into a key. It returns "" if no value
+// that identifies the event is present. If shared is not nil, it supplies the values that
+// are the same for every batch item.
+func keyText(doc *Document, from item, parts []*selector, shared []Value) (string, *Error) {
 	var few [4]Value
 	values := few[:0]
-	tells := false // something that differs from event to event is there
+	identifies := false // whether any value can differ between events
 	for i, p := range parts {
 		var v Value
 		if shared != nil && !p.readsItem() {
@@ -120,36 +118,36 @@ func keyText(doc *Document, from item, parts []*part, shared []Value) (string, *
 				return "", err
 			}
 		}
-		tells = tells || v.usable() && !p.isFixed()
+		identifies = identifies || v.usable() && !p.isFixed()
 		values = append(values, v)
 	}
-	if !tells {
+	if !identifies {
 		return "", nil
 	}
 	text := joinKey(values)
 	if len(text) > MaxKeyText {
-		return "", &Error{Kind: Malformed, Place: "key", Detail: fmt.Sprintf("longer than %d bytes", MaxKeyText)}
+		return "", &Error{Kind: Malformed, Location: "key", Detail: fmt.Sprintf("longer than %d bytes", MaxKeyText)}
 	}
 	return text, nil
 }
 
-// readForKey returns a text, a number or, where the part is optional, nothing.
-func (p *part) readForKey(doc *Document, from item) (Value, *Error) {
+// readForKey returns a string or number, or the zero Value if an optional value is absent.
+func (p *selector) readForKey(doc *Document, from item) (Value, *Error) {
 	v, err := p.read(doc, from)
 	if err != nil {
 		return Value{}, err
 	}
 	if !v.usable() && !(p.optional && v.Kind == 0) {
-		return Value{}, &Error{Kind: Missing, Place: p.label, Detail: v.describe()}
+		return Value{}, &Error{Kind: Missing, Location: p.label, Detail: v.describe()}
 	}
 	return v, nil
 }
 
-func noPart(place string) *Error {
-	return &Error{Kind: Missing, Place: place, Detail: "all parts are absent"}
+func allAbsentError(location string) *Error {
+	return &Error{Kind: Missing, Location: location, Detail: "all selected values are absent"}
 }
 
-// describe says, for an error, why the value can't be part of a key.
+// describe explains why v cannot be part of a key.
 func (v Value) describe() string {
 	switch v.Kind {
 	case Bool:

@@ -7,17 +7,17 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// maxFields is PHP's max_input_vars: of what follows the app sees nothing.
+// maxFields is PHP's default max_input_vars. PHP discards any further fields.
 const maxFields = 1000
 
-// A field is one name and value of a query or form. Its name is kept as PHP
-// understands it, so that all spellings of one variable are equal.
+// A field is a query parameter or form field. Its name is normalized as in PHP, so names
+// that set the same variable are equal.
 type field struct {
 	name  []string
 	value string
 }
 
-// What a field takes beside its text, and each index in its name.
+// Estimated memory overhead, in bytes, of a field and of each [index] in its name.
 const (
 	fieldCost = 128
 	indexCost = 32
@@ -30,7 +30,7 @@ func (doc *Document) parseURLEncoded(s string) ([]field, *Error) {
 	}
 	most := min(strings.Count(s, "&")+1, maxFields)
 	indexes := strings.Count(s, "[") + strings.Count(s, "%5")
-	if err := doc.room(len(s) + most*fieldCost + min(indexes, most*phpvars.MaxNesting)*indexCost); err != nil {
+	if err := doc.reserve(len(s) + most*fieldCost + min(indexes, most*phpvars.MaxNesting)*indexCost); err != nil {
 		return nil, err
 	}
 	var fields []field
@@ -55,9 +55,9 @@ func (doc *Document) parseURLEncoded(s string) ([]field, *Error) {
 	return fields, nil
 }
 
-// readField returns the value of the one field with this name. If it repeats, it may stand again
-// with the same value, as in a form that has @csrf twice.
-func readField(fields []field, name []string, repeats bool) (Value, *Error) {
+// readField returns the value of the named field. If allowRepeat is set, the field may be
+// repeated with the same value, as in a form that includes its CSRF token twice.
+func readField(fields []field, name []string, allowRepeat bool) (Value, *Error) {
 	var value Value
 	setters, inside := 0, 0 // fields that set the variable, or a part of it
 	for _, f := range fields {
@@ -65,13 +65,13 @@ func readField(fields []field, name []string, repeats bool) (Value, *Error) {
 		case !phpvars.Overlap(f.name, name):
 		case len(f.name) > len(name):
 			inside++
-		case repeats && setters > 0 && slices.Equal(f.name, name) && textValue(f.value) == value:
+		case allowRepeat && setters > 0 && slices.Equal(f.name, name) && textValue(f.value) == value:
 		default:
 			setters++
 			if slices.Equal(f.name, name) {
 				value = textValue(f.value)
 			} else if len(f.name) == len(name) {
-				return Value{}, malformed("an item without an index, which PHP may put in the same place")
+				return Value{}, malformed("an array field without an index ([]) could overwrite this field in PHP")
 			}
 		}
 	}
@@ -84,8 +84,7 @@ func readField(fields []field, name []string, repeats bool) (Value, *Error) {
 	return value, nil
 }
 
-// urlDecode decodes as PHP's urldecode does: a "%" that no two hex digits follow
-// stays.
+// urlDecode works like PHP's urldecode, which leaves invalid percent-escapes unchanged.
 func urlDecode(s string) string {
 	if !strings.ContainsAny(s, "%+") {
 		return s

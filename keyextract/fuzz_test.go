@@ -19,23 +19,23 @@ func everything(t testing.TB) []*keyextract.Rules {
 	t.Helper()
 	var all []*keyextract.Rules
 	for _, spec := range []keyextract.Spec{
-		{Key: []keyextract.Part{{JSON: "/id"}}},
-		{Key: []keyextract.Part{{JSON: "/a/0/b", Optional: true}, {JSON: "/id", As: "text"}}},
-		{Key: []keyextract.Part{{JSON: "/id"}, {JSON: "/t", Root: true}}, Each: "/a/*/b"},
-		{Key: []keyextract.Part{{JSON: "/id"}}, Each: "#"},
-		{Key: []keyextract.Part{{XML: "/id"}}, Each: "xml:/a/b"},
-		{Key: []keyextract.Part{{Form: "id"}}},
-		{Key: []keyextract.Part{{Form: "a[b]"}}},
-		{Key: []keyextract.Part{{Form: "payload", JSON: "/id"}}},
-		{Key: []keyextract.Part{{Query: "id"}}},
-		{Key: []keyextract.Part{{XML: "/a/id"}}},
-		{Key: []keyextract.Part{{Path: "^/([^/]*)/"}, {Header: "X-Id"}}},
-		{Key: []keyextract.Part{{Header: "X-Id", As: "sf-string"}}},
+		{Key: []keyextract.Selector{{JSON: "/id"}}},
+		{Key: []keyextract.Selector{{JSON: "/a/0/b", Optional: true}, {JSON: "/id", As: "text"}}},
+		{Key: []keyextract.Selector{{JSON: "/id"}, {JSON: "/t", Root: true}}, Each: "/a/*/b"},
+		{Key: []keyextract.Selector{{JSON: "/id"}}, Each: "#"},
+		{Key: []keyextract.Selector{{XML: "/id"}}, Each: "xml:/a/b"},
+		{Key: []keyextract.Selector{{Form: "id"}}},
+		{Key: []keyextract.Selector{{Form: "a[b]"}}},
+		{Key: []keyextract.Selector{{Form: "payload", JSON: "/id"}}},
+		{Key: []keyextract.Selector{{Query: "id"}}},
+		{Key: []keyextract.Selector{{XML: "/a/id"}}},
+		{Key: []keyextract.Selector{{Path: "^/([^/]*)/"}, {Header: "X-Id"}}},
+		{Key: []keyextract.Selector{{Header: "X-Id", As: "sf-string"}}},
 		{
-			Key:   []keyextract.Part{{First: []keyextract.Part{{Header: "X-Id"}, {Digest: "body"}}}},
-			Guard: []keyextract.Part{{JSON: "/id", Optional: true}},
-			Tags:  map[string]keyextract.Part{"x": {JSON: "/id"}, "y": {XML: "/a/id"}},
-			Named: map[string]keyextract.Part{"x": {JSON: "/id"}, "y": {Form: "id"}},
+			Key:   []keyextract.Selector{{First: []keyextract.Selector{{Header: "X-Id"}, {Digest: "body"}}}},
+			Guard: []keyextract.Selector{{JSON: "/id", Optional: true}},
+			Tags:  map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {XML: "/a/id"}},
+			Named: map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {Form: "id"}},
 		},
 	} {
 		rules, err := keyextract.Compile(spec)
@@ -96,7 +96,7 @@ func FuzzExtract(f *testing.F) {
 func checkError(t *testing.T, err error) {
 	t.Helper()
 	var e *keyextract.Error
-	if !errors.As(err, &e) || e.Place == "" || e.Detail == "" {
+	if !errors.As(err, &e) || e.Location == "" || e.Detail == "" {
 		t.Fatalf("error %#v", err)
 	}
 	if errors.Is(err, keyextract.ErrMissing) == errors.Is(err, keyextract.ErrMalformed) {
@@ -127,7 +127,7 @@ func FuzzJSONAgainstStdlib(f *testing.F) {
 	}
 	rules := map[string]*keyextract.Rules{}
 	for pointer := range pointers {
-		r, err := keyextract.Compile(keyextract.Spec{Named: map[string]keyextract.Part{"v": {JSON: pointer}}})
+		r, err := keyextract.Compile(keyextract.Spec{Named: map[string]keyextract.Selector{"v": {JSON: pointer}}})
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -163,7 +163,7 @@ func decodeStrict(body []byte) (root any, ok bool) {
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.UseNumber()
-	if repeats(dec) {
+	if allowRepeat(dec) {
 		return nil, false
 	}
 	dec = json.NewDecoder(bytes.NewReader(body))
@@ -171,8 +171,8 @@ func decodeStrict(body []byte) (root any, ok bool) {
 	return root, dec.Decode(&root) == nil
 }
 
-// repeats reads one value and reports whether an object in it has a member twice.
-func repeats(dec *json.Decoder) bool {
+// allowRepeat reads one value and reports whether an object in it has a member twice.
+func allowRepeat(dec *json.Decoder) bool {
 	tok, err := dec.Token()
 	if errors.Is(err, io.EOF) {
 		return false
@@ -184,12 +184,12 @@ func repeats(dec *json.Decoder) bool {
 			name, _ := dec.Token()
 			found = found || names[name.(string)]
 			names[name.(string)] = true
-			found = repeats(dec) || found
+			found = allowRepeat(dec) || found
 		}
 		dec.Token()
 	case json.Delim('['):
 		for dec.More() {
-			found = repeats(dec) || found
+			found = allowRepeat(dec) || found
 		}
 		dec.Token()
 	}

@@ -7,13 +7,13 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// readHeader returns the one line of a header. Lines whose names PHP can't tell
-// from this one (X_Id and X-Id are both HTTP_X_ID) count as the same header.
+// readHeader returns the value of a header that must not be repeated. It also rejects names
+// that PHP would confuse with it: X_Id and X-Id both become HTTP_X_ID.
 func readHeader(h http.Header, name string) (string, *Error) {
 	lines := h[name]
 	for other := range h {
 		if other != name && phpvars.SameHeader(other, name) {
-			return "", malformed("a header whose name differs only in punctuation stands beside or instead of it")
+			return "", malformed("the request has a header whose name differs from this one only in punctuation")
 		}
 	}
 	switch len(lines) {
@@ -22,12 +22,11 @@ func readHeader(h http.Header, name string) (string, *Error) {
 	case 1:
 		return strings.Trim(lines[0], " \t"), nil
 	}
-	return "", malformed("the header stands on %d lines", len(lines))
+	return "", malformed("the header appears %d times", len(lines))
 }
 
-// sfString reads a header that is a structured-field string (RFC 9651, section
-// 3.3.3), or the same text without its quotes: tokens and UUIDs as clients of
-// Idempotency-Key send them. Parameters are refused.
+// sfString parses a structured-field string (RFC 9651, section 3.3.3) without parameters. It
+// also accepts an unquoted token, which many clients send as Idempotency-Key.
 func sfString(s string) (string, *Error) {
 	if !strings.HasPrefix(s, `"`) {
 		for i := range len(s) {
@@ -42,20 +41,20 @@ func sfString(s string) (string, *Error) {
 		switch c := s[i]; {
 		case c == '"':
 			if i != len(s)-1 {
-				return "", malformed("something follows the quoted string")
+				return "", malformed("unexpected text after the quoted string")
 			}
 			return out.String(), nil
 		case c == '\\':
 			i++
 			if i == len(s) || s[i] != '"' && s[i] != '\\' {
-				return "", malformed(`in a quoted string "\" stands only before another or before a quote`)
+				return "", malformed("the quoted string contains an invalid backslash escape")
 			}
 			out.WriteByte(s[i])
 		case c < 0x20 || c > 0x7e:
-			return "", malformed("a quoted string holds a byte that is not printable ASCII")
+			return "", malformed("the quoted string contains a byte that is not printable ASCII")
 		default:
 			out.WriteByte(c)
 		}
 	}
-	return "", malformed("the quoted string has no end")
+	return "", malformed("the quoted string has no closing quote")
 }

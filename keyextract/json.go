@@ -10,36 +10,35 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// maxDepth is the nesting that PHP's json_decode accepts unless told otherwise;
-// what is nested deeper the app can't read.
+// maxDepth is the default nesting limit of PHP's json_decode.
 const maxDepth = 512
 
-// A jsonTree is a JSON text and an index of its tokens, made in one pass. Every
-// pointer is then answered from the index, however many there are.
+// A jsonTree is a JSON document with an index of its tokens. Pointers are resolved from the
+// index, so the document is scanned only once.
 type jsonTree struct {
 	src []byte
-	// tape holds the values and member names in the order of the text, a
-	// container directly before what it contains. 8 bytes per token.
+	// tape lists values and member names in document order. An object or array is directly
+	// followed by its contents.
 	tape []token
 }
 
-// A token is a value or a member name. What it is, its first byte tells.
+// A token is a value or a member name. Its first byte determines its type.
 type token struct {
-	start uint32 // in src
-	// span is the length in bytes of a scalar, and of a container the number of
-	// tokens from itself to its end.
+	start uint32 // offset in src
+	// span is the length of a scalar in bytes, or the number of tokens in an object or
+	// array, including itself.
 	span uint32
 }
 
-// maxTokens bounds what one text holds. No provider's comes near it.
+// maxTokens limits the tokens in one document. Real webhooks are far smaller.
 const maxTokens = 2_000_000
 
 // tokenCost is the size of a token in bytes.
 var tokenCost = int(reflect.TypeFor[token]().Size())
 
-// mayHold returns how many tokens a text holds, or more: each stands at the front of
-// all, or behind one of these.
-func mayHold(src []byte) (n int) {
+// estimateTokens returns an upper bound on the number of tokens in src. Every token except
+// the first follows a comma, colon or opening bracket.
+func estimateTokens(src []byte) (n int) {
 	n = 1
 	for _, c := range []byte(",:[{") {
 		n += bytes.Count(src, []byte{c})
@@ -47,22 +46,22 @@ func mayHold(src []byte) (n int) {
 	return n
 }
 
-// parseJSON makes the index. The tree keeps src, and does not change it.
+// parseJSON indexes src. The tree retains src but does not modify it.
 func (doc *Document) parseJSON(src []byte) (*jsonTree, *Error) {
 	if len(bytes.Trim(src, " \t\r\n")) == 0 {
-		return nil, &Error{Kind: Missing, Detail: "empty text where JSON is expected"}
+		return nil, &Error{Kind: Missing, Detail: "expected JSON, but the input is empty"}
 	}
 	if bytes.HasPrefix(src, []byte("\ufeff")) {
-		return nil, malformed("the JSON text begins with a byte order mark, which PHP's json_decode refuses")
+		return nil, malformed("the JSON text begins with a byte order mark, which PHP's json_decode rejects")
 	}
 	if uint64(len(src)) > math.MaxUint32 {
 		return nil, malformed("the JSON text is too long")
 	}
-	tokens := mayHold(src)
+	tokens := estimateTokens(src)
 	if tokens > maxTokens {
 		return nil, malformed("JSON with more than %d values", maxTokens)
 	}
-	if err := doc.room(tokens * tokenCost); err != nil {
+	if err := doc.reserve(tokens * tokenCost); err != nil {
 		return nil, err
 	}
 	t := &jsonTree{src: src, tape: make([]token, 0, tokens)}
@@ -74,13 +73,13 @@ func (doc *Document) parseJSON(src []byte) (*jsonTree, *Error) {
 
 func (t *jsonTree) first(i int) byte { return t.src[t.tape[i].start] }
 
-// raw returns a scalar's or name's text as it stands in the source.
+// raw returns the source text of the scalar or name at i.
 func (t *jsonTree) raw(i int) []byte {
 	k := t.tape[i]
 	return t.src[k.start : k.start+k.span]
 }
 
-// next returns the index of what follows the value at i.
+// next returns the index of the first token after the value at i.
 func (t *jsonTree) next(i int) int {
 	if c := t.first(i); c == '{' || c == '[' {
 		return i + int(t.tape[i].span)
@@ -88,8 +87,8 @@ func (t *jsonTree) next(i int) int {
 	return i + 1
 }
 
-// find follows a pointer from the value at i, and returns the index of what it
-// points to; ok is false where there is no such thing.
+// find resolves pointer relative to the value at i and returns the target's index. ok is
+// false if the target does not exist.
 func (t *jsonTree) find(i int, pointer []string) (at int, ok bool, err *Error) {
 	for _, name := range pointer {
 		switch t.first(i) {
@@ -107,8 +106,8 @@ func (t *jsonTree) find(i int, pointer []string) (at int, ok bool, err *Error) {
 	return i, true, nil
 }
 
-// member looks through all members of an object, so that a second one of the
-// same name, however it is spelled, is seen: parsers differ on which counts.
+// member finds the named member of an object. It scans all members to reject duplicates,
+// because parsers disagree on which duplicate wins.
 func (t *jsonTree) member(object int, name string) (at int, ok bool, err *Error) {
 	end := t.next(object)
 	for i := object + 1; i < end; i = t.next(i + 1) {
@@ -117,7 +116,7 @@ func (t *jsonTree) member(object int, name string) (at int, ok bool, err *Error)
 			return 0, false, err
 		}
 		if same && ok {
-			return 0, false, malformed("an object on the way has the member %q twice", name)
+			return 0, false, malformed("duplicate JSON member %q", name)
 		}
 		if same {
 			at, ok = i+1, true
@@ -132,10 +131,11 @@ func (t *jsonTree) isNamed(i int, name string) (bool, *Error) {
 	if bytes.IndexByte(inner, '\\') < 0 && utf8.Valid(inner) {
 		return string(inner) == name, nil
 	}
-	// A reader that drops or replaces what is broken may see any name here.
+	// Reject invalid names. A parser that drops or replaces invalid bytes could read one as
+	// the wanted name.
 	plain, err := jsontext.AppendUnquote(nil, raw)
 	if err != nil {
-		return false, malformed("a member name beside %q is no valid text", name)
+		return false, malformed("a member name next to %q is not valid Unicode", name)
 	}
 	return string(plain) == name, nil
 }
@@ -157,7 +157,6 @@ func (t *jsonTree) element(array int, name string) (at int, ok bool) {
 	return 0, false
 }
 
-// value reads the value at i.
 func (t *jsonTree) value(i int) (Value, *Error) {
 	switch t.first(i) {
 	case '{', '[':
@@ -173,7 +172,7 @@ func (t *jsonTree) value(i int) (Value, *Error) {
 		}
 		plain, err := jsontext.AppendUnquote(nil, raw)
 		if err != nil {
-			return Value{}, malformed("the text is no valid UTF-8 or has half a surrogate pair")
+			return Value{}, malformed("the string contains invalid UTF-8 or an unpaired surrogate")
 		}
 		return textValue(string(plain)), nil
 	default:

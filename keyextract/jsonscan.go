@@ -5,17 +5,16 @@ import (
 	"strings"
 )
 
-// A jsonScanner checks a text against JSON's grammar (RFC 8259) and puts its tokens on a tape,
-// in one pass. Names are compared, and the encoding of strings checked, only where a pointer
-// looks: elsewhere repeated names and broken UTF-8 are none of our business.
+// A jsonScanner validates JSON syntax (RFC 8259) and indexes the tokens in one pass.
+// Duplicate names and invalid UTF-8 are checked later, and only along the path of a pointer.
 type jsonScanner struct {
 	*jsonTree
-	at      int // in src
-	sound   int // the end of the last token that was one
-	tooDeep bool
+	at       int // offset in src
+	validEnd int // offset after the last valid token
+	tooDeep  bool
 }
 
-// scan fills the tape.
+// scan builds the token index.
 func (t *jsonTree) scan() *Error {
 	s := jsonScanner{jsonTree: t}
 	whole := s.scanValue(0)
@@ -24,14 +23,14 @@ func (t *jsonTree) scan() *Error {
 	case s.tooDeep:
 		return malformed("JSON nested deeper than %d", maxDepth)
 	case !whole:
-		return malformed("not JSON, or cut off, after byte %d", s.sound)
+		return malformed("invalid or truncated JSON after byte %d", s.validEnd)
 	case s.at < len(s.src):
-		return malformed("something follows the JSON value at byte %d", s.sound)
+		return malformed("unexpected data after the JSON value at byte %d", s.validEnd)
 	}
 	return nil
 }
 
-// peek skips white space, and returns the next byte; 0 at the end.
+// peek skips whitespace and returns the next byte, or 0 at the end of the input.
 func (s *jsonScanner) peek() byte {
 	for ; s.at < len(s.src); s.at++ {
 		if c := s.src[s.at]; c > ' ' || c != ' ' && c != '\n' && c != '\t' && c != '\r' {
@@ -71,7 +70,7 @@ func (s *jsonScanner) scanValue(depth int) (ok bool) {
 	}
 	if ok {
 		s.tape = append(s.tape, token{uint32(start), uint32(s.at - start)})
-		s.sound = s.at
+		s.validEnd = s.at
 	}
 	return ok
 }
@@ -84,7 +83,7 @@ func (s *jsonScanner) scanContainer(end byte, depth int) bool {
 	own := len(s.tape)
 	s.tape = append(s.tape, token{start: uint32(s.at)})
 	s.at++
-	s.sound = s.at
+	s.validEnd = s.at
 	for more := s.peek() != end; more; more = s.peek() == ',' && s.take(',') {
 		if end == '}' && !s.scanName() || !s.scanValue(depth+1) {
 			return false
@@ -93,7 +92,7 @@ func (s *jsonScanner) scanContainer(end byte, depth int) bool {
 	if !s.take(end) {
 		return false
 	}
-	s.tape[own].span, s.sound = uint32(len(s.tape)-own), s.at
+	s.tape[own].span, s.validEnd = uint32(len(s.tape)-own), s.at
 	return true
 }
 
@@ -120,7 +119,7 @@ func (s *jsonScanner) skipString() bool {
 	return false
 }
 
-// isEscape reports whether b begins with what may follow a backslash.
+// isEscape reports whether b, the text after a backslash, starts a valid escape.
 func isEscape(b []byte) bool {
 	if len(b) > 4 && b[0] == 'u' {
 		_, err := hex.Decode(make([]byte, 2), b[1:5])
@@ -147,7 +146,7 @@ func (s *jsonScanner) skipNumber() bool {
 	return true
 }
 
-// skipDigits reports whether there were any.
+// skipDigits skips digits and reports whether it found any.
 func (s *jsonScanner) skipDigits() bool {
 	start := s.at
 	for s.at < len(s.src) && '0' <= s.src[s.at] && s.src[s.at] <= '9' {

@@ -20,7 +20,7 @@ func FuzzScan(f *testing.F) {
 		if valid := json.Valid(src); valid != (err == nil) && len(tree.tape) < maxDepth {
 			t.Fatalf("%q: valid is %v, and here: %v", src, valid, err)
 		}
-		if len(tree.tape) > mayHold(src) || err == nil && tree.next(0) != len(tree.tape) {
+		if len(tree.tape) > estimateTokens(src) || err == nil && tree.next(0) != len(tree.tape) {
 			t.Fatalf("%q: the tape is %v", src, tree.tape)
 		}
 	})

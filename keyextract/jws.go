@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// jws compiles the place of the JWS through which a part's pointer leads.
-func (c *compiler) jws(field, pointer string, p *part) {
+// jws compiles Selector.JWS.
+func (c *compiler) jws(field, pointer string, p *selector) {
 	token := c.pointer(field, pointer)
 	if p.in != inJSON || p.inItem || len(token) >= len(p.path) || !slices.Equal(token, p.path[:len(token)]) {
-		c.fault(field, "is what the part's json pointer begins with, as in {jws: /token, json: /token/id}; not in a form or a batch's item")
+		c.errorf(field, "must be a prefix of the json pointer, as in {jws: /token, json: /token/id}, and cannot be used in a form or batch item")
 		return
 	}
 	p.in, p.name, p.tokenDepth = inJWS, pointer, len(token)
 }
 
-// findInJWS follows the part's pointer into the payload of a JWS. Where the payload
-// itself stands in its place, as in a sample that is not signed yet, that is read.
-func (p *part) findInJWS(doc *Document) (Value, *Error) {
+// findInJWS resolves the selector's pointer inside a JWS payload. It also accepts a plain
+// object instead of the JWS, as found in unsigned samples.
+func (p *selector) findInJWS(doc *Document) (Value, *Error) {
 	body, err := doc.jsonBody()
 	if err != nil {
 		return Value{}, absentIfEmpty(err)
@@ -45,18 +45,18 @@ func (p *part) findInJWS(doc *Document) (Value, *Error) {
 	return payload.lookUp(0, p.path[p.tokenDepth:])
 }
 
-// parsePayload reads the JSON in a compact JWS. Its signature is not looked at.
+// parsePayload parses the JSON payload of a compact JWS without verifying its signature.
 func (doc *Document) parsePayload(compact string) (*jsonTree, *Error) {
 	parts := strings.SplitN(compact, ".", 4)
 	if len(parts) != 3 {
-		return nil, malformed("no JWS of three parts")
+		return nil, malformed("the JWS does not have three parts")
 	}
-	if err := doc.room(2 * len(compact)); err != nil {
+	if err := doc.reserve(2 * len(compact)); err != nil {
 		return nil, err
 	}
 	payload, err := base64.RawURLEncoding.Strict().DecodeString(parts[1])
 	if err != nil {
-		return nil, malformed("a JWS whose payload is no base64url")
+		return nil, malformed("the JWS payload is not valid base64url")
 	}
 	return doc.parseJSON(payload)
 }

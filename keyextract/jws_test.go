@@ -15,16 +15,16 @@ func FuzzJWS(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, payload string) {
-		keys := func(part keyextract.Part, body string) []string {
-			rules, err := keyextract.Compile(keyextract.Spec{Key: []keyextract.Part{part}})
+		keys := func(part keyextract.Selector, body string) []string {
+			rules, err := keyextract.Compile(keyextract.Spec{Key: []keyextract.Selector{part}})
 			if err != nil {
 				t.Fatal(err)
 			}
 			values, _ := rules.Extract(keyextract.Parse(&delivery.Delivery{Body: []byte(body)})) // an error is no key
 			return values.Keys
 		}
-		got := keys(keyextract.Part{JWS: "/t", JSON: "/t/id"}, `{"t":"e30.`+base64.RawURLEncoding.EncodeToString([]byte(payload))+`.c2ln"}`)
-		if want := keys(keyextract.Part{JSON: "/id"}, payload); !slices.Equal(got, want) {
+		got := keys(keyextract.Selector{JWS: "/t", JSON: "/t/id"}, `{"t":"e30.`+base64.RawURLEncoding.EncodeToString([]byte(payload))+`.c2ln"}`)
+		if want := keys(keyextract.Selector{JSON: "/id"}, payload); !slices.Equal(got, want) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	})

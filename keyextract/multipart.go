@@ -19,14 +19,15 @@ func (doc *Document) multipartFields(body []byte, boundary string) ([]field, *Er
 		}
 		f := field{name: name}
 		if part.File {
-			// The app has it in another place, but some frameworks merge the two.
+			// PHP keeps files separate from fields, but some frameworks merge them, so a
+			// file conflicts with a field of the same name.
 			f.name = append(name, phpvars.AnyItem)
 		}
 		if phpvars.TooDeep(f.name) {
 			return nil, tooDeep()
 		}
 		if !part.File {
-			if err := doc.room(len(part.Value)); err != nil {
+			if err := doc.reserve(len(part.Value)); err != nil {
 				return nil, err
 			}
 			f.value = string(part.Value)

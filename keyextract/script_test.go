@@ -72,8 +72,8 @@ func compileYAML(t *testing.T, text []byte) *keyextract.Rules {
 		t.Fatal(err)
 	}
 	var spec keyextract.Spec
-	if faults := strictyaml.Decode(&node, &spec, strictyaml.Options{}); len(faults) > 0 {
-		t.Fatal(faults)
+	if errs := strictyaml.Decode(&node, &spec, strictyaml.Options{}); len(errs) > 0 {
+		t.Fatal(errs)
 	}
 	rules, err := keyextract.Compile(spec)
 	if err != nil {
@@ -119,7 +119,7 @@ func show(v keyextract.Values, err error) string {
 		}
 		var e *keyextract.Error
 		if errors.As(err, &e) {
-			return fmt.Sprintf("%s at %s: %s", kind, e.Place, e.Detail)
+			return fmt.Sprintf("%s at %s: %s", kind, e.Location, e.Detail)
 		}
 		return kind
 	}

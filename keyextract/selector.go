@@ -1,131 +1,215 @@
 package keyextract
 
 import (
-	"fmt"
+	"encoding/hex"
+	"net/url"
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 )
 
-// A Case is one rule of a Selector.
-type Case struct {
-	When *Condition // nil: always
-	Key  []Part
-	// Also goes on to the next case although this one gave a key.
-	Also bool
+// A source is the part of a request that a selector reads.
+type source uint8
+
+const (
+	inJSON source = iota + 1
+	inHeader
+	inCookie
+	inQuery
+	inForm
+	inFormJSON
+	inJWS
+	inXML
+	inPath
+	isMethod
+	isConst
+	isDigest
+	isSubmission
+	isFirst
+)
+
+// A selector is a compiled Selector.
+type selector struct {
+	in       source
+	label    string   // as configured, for errors: "json /id"
+	name     string   // header, field or constant
+	path     []string // JSON pointer, or element names
+	field    []string // a field's name as PHP understands it
+	pattern  *regexp.Regexp
+	first    []*selector
+	optional bool
+	inItem   bool // in a batch's item, not the whole body
+	as       string
+	when     *Match
+	// tokenDepth is the number of elements of path that locate the JWS.
+	tokenDepth int
+	submission *submission
 }
 
-// A Selector reads keys that many events may share, such as that of the order they are
-// about. Of its cases the first counts whose condition holds and whose key is there.
-//
-// Unlike an event key, such a key may be a constant or come from the path, and a number
-// in it is the same as its text: the 12 of a body is the 12 of a query. A Selector does
-// not change and may be used concurrently.
-type Selector struct {
-	batch *Rules // nil: deliveries are no batches
-	cases []selectorCase
+// An item is one event of a batch. The zero item means the whole body.
+type item struct {
+	tree     *jsonTree
+	elements []element // set for an XML batch
+	at       int
 }
 
-type selectorCase struct {
-	when *Match
-	key  []*part
-	also bool
-}
-
-// A Selection is a key, and the index of the case that gave it.
-type Selection struct {
-	Case int
-	Key  string // visible ASCII; of more than 256 bytes, their digest
-}
-
-const maxSelectedKey = 256
-
-// CompileSelector checks cases and makes them ready. Where events, which may be nil,
-// are rules for batches, conditions and keys point into each item. Its error is of type
-// Faults, whose fields begin with the case's index: "[0].key[1]".
-func CompileSelector(cases []Case, events *Rules) (*Selector, error) {
-	c, s := &compiler{}, &Selector{}
-	if events != nil && events.label != "" {
-		s.batch, c.batch, c.batchXML = events, true, events.eachXML != nil
-		if events.inForm != nil {
-			c.batchForm = events.inForm.name
+// read returns the selected value, or the zero Value if it is absent, null or blank.
+func (p *selector) read(doc *Document, from item) (Value, *Error) {
+	if p.when != nil {
+		if ok, err := p.when.matchesItem(doc, from); !ok {
+			return Value{}, err
 		}
 	}
-	for i, spec := range cases {
-		field := fmt.Sprintf("[%d]", i)
-		compiled := selectorCase{key: c.parts(field+".key", spec.Key, true), also: spec.Also}
-		if len(spec.Key) == 0 {
-			c.fault(field+".key", "is missing: say where the ID stands, as in key: {json: /data/object/id}")
-		}
-		if spec.When != nil {
-			compiled.when = c.condition(field+".when", *spec.When, 0)
-		}
-		s.cases = append(s.cases, compiled)
-	}
-	if len(c.faults) > 0 {
-		return nil, c.faults
-	}
-	return s, nil
-}
-
-// Select returns the different keys of a delivery, at most limit, in the order of items
-// and cases. What is missing or malformed gives none: its only error is ErrNoRoom.
-func (s *Selector) Select(doc *Document, limit int) ([]Selection, error) {
-	items := []item{{}}
-	if s.batch != nil {
-		var err *Error
-		if items, err = s.batch.items(doc); err != nil && err.Kind == NoRoom {
-			return nil, err
+	v, err := p.find(doc, from)
+	if err == nil && p.as == asSFString && v.Kind == Text {
+		var s string
+		if s, err = sfString(v.Text); err == nil {
+			v = textValue(s)
 		}
 	}
-	var found []Selection
-	for _, from := range items {
-		for i, c := range s.cases {
-			key, err := c.read(doc, from)
-			if err != nil && err.Kind == NoRoom {
-				return nil, err
-			}
-			if key == "" {
-				continue
-			}
-			if one := (Selection{i, key}); len(found) < limit && !slices.Contains(found, one) {
-				found = append(found, one)
-			}
-			if !c.also {
-				break
-			}
-		}
+	if err != nil {
+		return Value{}, err.at(p.label)
 	}
-	return found, nil
-}
-
-// read returns the case's key; "" where it gives none.
-func (c *selectorCase) read(doc *Document, from item) (string, *Error) {
-	if c.when != nil {
-		if ok, err := c.when.holdsIn(doc, from); !ok {
-			return "", err
-		}
-	}
-	values := make([]Value, len(c.key))
-	for i, p := range c.key {
-		v, err := p.readForKey(doc, from)
+	switch {
+	case p.as == asText && v.Kind == Number:
+		v.Kind = Text
+	case p.as == asFloat && v.Kind == Number:
+		n, err := strconv.ParseFloat(v.Text, 64)
 		if err != nil {
-			return "", err
+			return Value{}, malformed("the number is out of range for a 64-bit float").at(p.label)
 		}
-		if v.Kind == Number {
-			v.Kind = Text
+		v.Text = "0"
+		if n != 0 { // -0 is also written as "0"
+			v.Text = strconv.FormatFloat(n, 'f', -1, 64)
 		}
-		if p.readsCookie() && v.usable() {
-			v.Text = digestText([]byte(v.Text))
-		}
-		values[i] = v
+	case p.as == asLower && v.Kind == Text:
+		v.Text = strings.ToLower(v.Text)
+	case p.as == asSHA256 && v.usable():
+		v = Value{Kind: Text, Text: digestText(appendKeyText(nil, v))}
 	}
-	key := joinKey(values)
-	if len(key) > maxSelectedKey {
-		key = digestText([]byte(key))
-	}
-	return key, nil
+	return v, nil
 }
 
-// readsCookie reports whether the value may be a cookie's, which is never stored as it is.
-func (p *part) readsCookie() bool {
-	return p.in == inCookie || slices.ContainsFunc(p.first, (*part).readsCookie)
+func (p *selector) find(doc *Document, from item) (Value, *Error) {
+	d := doc.delivery
+	switch p.in {
+	case inJSON:
+		return p.findJSON(doc, from)
+	case inFormJSON:
+		tree, err := doc.formJSON(p.name, p.field)
+		if err != nil || tree == nil {
+			return Value{}, absentIfEmpty(err)
+		}
+		return tree.lookUp(0, p.path)
+	case inJWS:
+		return p.findInJWS(doc)
+	case inHeader:
+		s, err := readHeader(d.Header, p.name)
+		return textValue(s), err
+	case inCookie:
+		return textValue(readCookie(d.Header, p.name)), nil
+	case inQuery:
+		fields, err := doc.queryFields()
+		if err != nil {
+			return Value{}, err
+		}
+		return readField(fields, p.field, false)
+	case inForm:
+		return doc.formField(p.field)
+	case inXML:
+		if p.inItem {
+			return readXML(from.elements, from.at, p.path)
+		}
+		elements, err := doc.xmlBody()
+		if err != nil {
+			return Value{}, absentIfEmpty(err)
+		}
+		return readXML(elements, -1, p.path)
+	case inPath:
+		if err := doc.checkTarget(); err != nil {
+			return Value{}, err
+		}
+		return p.findPath(d.RawPath())
+	case isMethod:
+		return textValue(d.Method), nil
+	case isDigest:
+		if p.inItem {
+			sum := from.sum()
+			return Value{Kind: Text, Text: "item-" + hex.EncodeToString(sum[:])}, nil
+		}
+		return Value{Kind: Text, Text: digestText(d.Body)}, nil
+	case isSubmission:
+		return p.submission.digest(doc)
+	case isFirst:
+		return p.findFirst(doc, from)
+	default: // isConst
+		return Value{Kind: Text, Text: p.name}, nil
+	}
+}
+
+func (p *selector) findJSON(doc *Document, from item) (Value, *Error) {
+	if p.inItem {
+		return from.tree.lookUp(from.at, p.path)
+	}
+	tree, err := doc.jsonBody()
+	if err != nil {
+		return Value{}, absentIfEmpty(err)
+	}
+	return tree.lookUp(0, p.path)
+}
+
+func (t *jsonTree) lookUp(from int, pointer []string) (Value, *Error) {
+	i, ok, err := t.find(from, pointer)
+	if err != nil || !ok {
+		return Value{}, err
+	}
+	return t.value(i)
+}
+
+func (p *selector) findPath(raw string) (Value, *Error) {
+	groups := p.pattern.FindStringSubmatch(raw)
+	if groups == nil {
+		return Value{}, nil
+	}
+	plain, err := url.PathUnescape(groups[1])
+	if err != nil {
+		return Value{}, malformed("the path contains an invalid percent-escape")
+	}
+	return textValue(plain), nil
+}
+
+// findFirst returns the first string or number among the alternatives. Failing that, it
+// returns the first boolean or container, so that callers can distinguish an unusable value
+// from an absent one.
+func (p *selector) findFirst(doc *Document, from item) (Value, *Error) {
+	var other Value
+	for _, alternative := range p.first {
+		v, err := alternative.read(doc, from)
+		if err != nil || v.usable() {
+			return v, err
+		}
+		if other.Kind == 0 {
+			other = v
+		}
+	}
+	return other, nil
+}
+
+// isFixed reports whether the selector could yield the same value for every event of a
+// route.
+func (p *selector) isFixed() bool {
+	return p.in == isConst || p.in == isMethod || p.in == inPath || slices.ContainsFunc(p.first, (*selector).isFixed)
+}
+
+// usable reports whether the value can be part of a key.
+func (v Value) usable() bool { return v.Kind == Text || v.Kind == Number }
+
+// absentIfEmpty discards the error for an empty body, so that all its values count as
+// absent.
+func absentIfEmpty(err *Error) *Error {
+	if err != nil && err.Kind == Missing {
+		return nil
+	}
+	return err
 }

@@ -2,134 +2,138 @@ package keyextract
 
 import "strings"
 
-// A Part says where one value of a delivery stands. Exactly one place is set
-// (Form may stand together with JSON), and the other fields refine it.
-//
-// Places take a delivery as it arrived: names are matched exactly, but for the
-// foldings that PHP makes (see the package comment, "What the app sees").
-type Part struct {
-	// JSON is an RFC 6901 pointer into the body, read as JSON whatever its
-	// Content-Type says; "#" is the whole document. With Form it points into
-	// the JSON text that the form field holds. In the key of a batch it points
-	// into the item, unless Root is set.
+// A Selector picks one value from a request, such as a JSON field or a header. Exactly
+// one of the fields from JSON to First must be set, except that Form and JSON may be
+// combined. See "Ambiguous requests" in the package documentation for how names are
+// matched.
+type Selector struct {
+	// A JSON pointer (RFC 6901) into the body, which is parsed as JSON regardless of its
+	// Content-Type. `"#"` is the whole document. With `form`, it points into the JSON in
+	// that form field. In the key of a batch, it is relative to the item. Example: `json:
+	// /data/id`.
 	JSON string `yaml:"json"`
-	// Header is the name of a header; it may stand on one line only.
+	// The name of a header, which must not be repeated. Example: `header: X-Event-Id`.
 	Header string `yaml:"header"`
-	// Cookie is the name of a cookie; a trailing * stands for any ending. Several
-	// cookies that fit count together.
+	// The name of a cookie. A trailing `*` matches any suffix. If several cookies match,
+	// their values are combined. Example: `cookie: laravel_session`.
 	Cookie string `yaml:"cookie"`
-	// Query is the name of a field in the target's query.
+	// The name of a query parameter. Example: `query: event_id`.
 	Query string `yaml:"query"`
-	// Form is the name of a field in the body, which is urlencoded or
-	// multipart/form-data as its Content-Type says. Files are no fields.
+	// The name of a field in a URL-encoded or multipart form. File uploads cannot be
+	// selected. Example: `form: txn_id`.
 	Form string `yaml:"form"`
-	// XML is a path of element names into the body, from the root element on:
-	// /Envelope/Body/Id. Prefixes are ignored. In the key of an XML batch it leads
-	// on from the item, unless Root is set.
+	// A path of element names from the root of an XML body, without namespace prefixes. In
+	// the key of an XML batch, it is relative to the item. Example: `xml:
+	// /Envelope/Body/Id`.
 	XML string `yaml:"xml"`
-	// Path is a regular expression (RE2) over the raw path, with one capturing
-	// group; what the group caught is percent-decoded once. It is anchored
-	// only where it says so.
+	// An RE2 regular expression with one capturing group, matched against the raw URL path.
+	// The value is the captured text, percent-decoded. Example: `path: "^/hooks/([^/]+)$"`.
 	Path string `yaml:"path"`
-	// Method, where true, is the request's method.
+	// Selects the HTTP method. Example: `method: true`.
 	Method bool `yaml:"method"`
-	// Const is this text itself.
+	// A fixed value. Example: `const: refund`.
 	Const string `yaml:"const"`
-	// Digest is "body": "sha256-" and the hex SHA-256 of the body's bytes as
-	// they were sent. In the key of a batch, "item" is a digest of all that the item
-	// says. "submission" is one of a form's method, URL, fields and files, whatever its
-	// multipart boundary.
+	// Selects a SHA-256 hash. Example: `digest: body`.
+	//   - `body`: the hash of the body as it was sent.
+	//   - `item`: the hash of one item of a batch.
+	//   - `submission`: the hash of a form's method, URL, fields and files, ignoring the
+	//     multipart boundary.
 	Digest string `yaml:"digest"`
-	// First takes the first of these parts that yields a value. One that is
-	// malformed ends the search.
-	First []Part `yaml:"first"`
+	// Tries these selectors in order and uses the first value found. If one finds malformed
+	// input, the others are not tried. Example: `first: [{header: X-Event-Id}, {json:
+	// /id}]`.
+	First []Selector `yaml:"first"`
 
-	// JWS is a pointer to a compact JWS in the body, into whose payload JSON leads
-	// on: {jws: /token, json: /token/id}.
+	// A JSON pointer to a compact JWS in the body. The `json` pointer then continues into
+	// its payload. Default: none. Example: `{jws: /token, json: /token/id}`.
 	JWS string `yaml:"jws"`
-	// When makes the part count as absent unless this holds: for a value that tells
-	// only some kinds of event apart. In the key of a batch it is asked of the item.
+	// Treats the value as absent unless this condition is true. In the key of a batch, the
+	// condition applies to the item. Default: always read the value. Example: `when: {json:
+	// /type, equals: refund}`.
 	When *Condition `yaml:"when"`
-	// Optional lets a key do without the part, where the value is absent, null
-	// or blank. A boolean or a container in its place is still no key. Only for
-	// the parts of a key or guard.
+	// Allows the value to be absent, null or blank in a key. A boolean, object or array is
+	// still an error. Default: `false`. Example: `optional: true`.
 	Optional bool `yaml:"optional"`
-	// Root makes JSON (or XML) point into the whole body although the key is one of
-	// a batch's items.
+	// In the key of a batch, reads `json` or `xml` from the whole body instead of the item.
+	// Default: `false`. Example: `root: true`.
 	Root bool `yaml:"root"`
-	// As reads the value in another way:
-	//
-	//	text       a JSON number counts as text: 1 is the same as "1"
-	//	sf-string  a header that is a structured-field string (RFC 9651), or
-	//	           the same text without quotes, as many clients send it
-	//	lower      the text in lower case, where a signature leaves the case open
-	//	float      a JSON number by its value as a double, where a signature
-	//	           leaves the spelling open: 1.50 is the same as 1.5
-	//	sha256     "sha256-" and the hex SHA-256 of the value, so that the value
-	//	           itself (a credential) is not stored
+	// Converts the value. Default: no conversion. Example: `as: text`.
+	//   - `text`: treat a JSON number as a string, so that `1` equals `"1"`.
+	//   - `sf-string`: remove the quotes, if any, from a structured-field header (RFC 9651).
+	//   - `lower`: convert to lowercase.
+	//   - `float`: normalize a JSON number, so that `1.50` equals `1.5`.
+	//   - `sha256`: use the value's hash, so that a credential is not stored.
 	As string `yaml:"as"`
 
-	// Submission is set by whoever knows the route; no file writes it.
+	// Submission configures "digest: submission". It is derived from the route and cannot be
+	// set in YAML.
 	Submission *Submission
 }
 
-// A Condition asks something of one place of a delivery, or of several. The
-// place is written as in a Part. What is asked of it may stand together; all
-// must hold. Text and number are compared by their text, a boolean as "true" or
-// "false".
+// A Condition tests one value of a request, or combines other conditions with All. If
+// several tests are set, all must pass. Numbers and booleans are compared as text.
 type Condition struct {
-	JSON   string `yaml:"json"`
+	// A JSON pointer to the value to test. Example: `json: /type`.
+	JSON string `yaml:"json"`
+	// The header to test. Example: `header: X-Event-Type`.
 	Header string `yaml:"header"`
-	Query  string `yaml:"query"`
-	Form   string `yaml:"form"`
-	XML    string `yaml:"xml"`
-	Path   string `yaml:"path"`
-	Method bool   `yaml:"method"`
-	As     string `yaml:"as"`
+	// The query parameter to test. Example: `query: action`.
+	Query string `yaml:"query"`
+	// The form field to test. Example: `form: status`.
+	Form string `yaml:"form"`
+	// The path of the XML element to test. Example: `xml: /Event/Type`.
+	XML string `yaml:"xml"`
+	// A regular expression that captures the part of the URL path to test. Example: `path:
+	// "^/hooks/([^/]+)$"`.
+	Path string `yaml:"path"`
+	// Tests the HTTP method. Example: `method: true`.
+	Method bool `yaml:"method"`
+	// Converts the value first, as in a selector. Default: no conversion. Example: `as:
+	// lower`.
+	As string `yaml:"as"`
 
-	// In holds where the value is one of these.
+	// Requires one of these values. Example: `in: [paid, refunded]`.
 	In []string `yaml:"in"`
-	// Equals holds where the value is this.
+	// Requires this value. Example: `equals: ping`.
 	Equals *string `yaml:"equals"`
-	// Present holds where there is a value (true), or none, null or blanks
-	// (false). An object or array is a value here.
+	// If `true`, requires a value, which may be an object or array. If `false`, requires the
+	// value to be absent, null or blank. Example: `present: false`.
 	Present *bool `yaml:"present"`
-	// Matches holds where the whole value fits this regular expression.
+	// Requires the whole value to match this regular expression. Example: `matches:
+	// "[0-9]+"`.
 	Matches string `yaml:"matches"`
-	// Alone holds where the form has no other field.
-	Alone bool `yaml:"alone"`
-	// All holds where each of these holds. It stands alone.
+	// Requires the form to have no other field. Default: `false`. Example: `only_field:
+	// true`.
+	OnlyField bool `yaml:"only_field"`
+	// Requires all of these conditions. It cannot be combined with other settings. Example:
+	// `all: [{json: /type, equals: ping}, {json: /id, present: false}]`.
 	All []Condition `yaml:"all"`
 }
 
-// A Spec says what is read from a route's deliveries.
+// A Spec lists the values to extract from a route's deliveries.
 type Spec struct {
-	// Key is the event key's parts, in order. Without it no key is read, which
-	// only makes sense where Tags or Named are wanted alone.
-	Key []Part `yaml:"key"`
-	// Each, where set, says that the body is a batch: a JSON pointer to the
-	// array whose items are the events. A "*" in it stands for every item of an
-	// array on the way: /entry/*/changes. "#" is a body that is itself the array.
-	// "xml:" and a path of element names says that the body is XML, and that all
-	// elements at that path are the events: xml:/Envelope/Body/list/Event.
-	// "form:" and the name of a field says that the batch is the JSON text in that field
-	// of a form: form:mandrill_events. Where the text is an object, a colon and the pointer
-	// to its array follow: form:payload:/events.
+	// Key lists the selectors whose values form the event key. It may be empty if only Tags
+	// or Named are needed.
+	Key []Selector `yaml:"key"`
+	// Each marks the body as a batch and locates its events. It has one of these forms:
+	//   - "/events": a JSON pointer to an array. A "*" matches every item of an enclosing
+	//     array, as in "/entry/*/changes".
+	//   - "#": the body itself is the array.
+	//   - "xml:/Envelope/Body/Event": all XML elements at that path.
+	//   - "form:events" or "form:payload:/events": a JSON array inside a form field.
 	Each string `yaml:"each"`
-	// Single says that a body which is one object, where Each ("#") awaits an array
-	// of them, is a batch of that one.
-	Single bool `yaml:"single"`
-	// Guard is a second key, of which the whole delivery has one. Where it
-	// can't be read, the delivery has no usable key either, unless its parts
-	// are optional.
-	Guard []Part `yaml:"guard"`
-	// Tags are what an operator can search by, by name.
-	Tags map[string]Part `yaml:"tags"`
-	// Named are values for others, such as a witness, by name.
-	Named map[string]Part `yaml:"named"`
+	// Single treats a body that is a single object as a batch of one. Each must be "#".
+	Single bool `yaml:"allow_single_event"`
+	// Guard is a second key for the whole delivery. If it cannot be read, extraction fails,
+	// unless its selectors are optional.
+	Guard []Selector `yaml:"secondary_key"`
+	// Tags are named values that operators can search for.
+	Tags map[string]Selector `yaml:"tags"`
+	// Named are values for other components, such as the parameters of a witness query.
+	Named map[string]Selector `yaml:"named"`
 }
 
-// KeyNames says where the key's parts stand, in order, as errors name them.
+// KeyNames returns a label such as "json /id" for each selector of the key, in order.
 func (r *Rules) KeyNames() []string {
 	names := make([]string, len(r.key))
 	for i, p := range r.key {
@@ -145,7 +149,7 @@ func (r *Rules) KeyNames() []string {
 	return names
 }
 
-// TagNames returns the names of the tags that the rules take, in order.
+// TagNames returns the sorted names of the configured tags.
 func (r *Rules) TagNames() []string {
 	names := make([]string, len(r.tags))
 	for i, t := range r.tags {

@@ -8,40 +8,39 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// CanSplit says why a batch can't be cut down to some of its items by [Rules.Only];
-// nil: it can.
+// CanSplit returns nil if [Rules.Only] can remove items from a batch, or an error that
+// explains why it cannot.
 func (r *Rules) CanSplit() error {
 	switch {
 	case r.label == "":
-		return errors.New("deliveries are no batches: there is no each")
+		return errors.New("deliveries are not batches, because each is not set")
 	case r.eachXML != nil:
-		return errors.New("the batch is XML, of which only the whole is forwarded")
+		return errors.New("an XML batch can only be forwarded whole")
 	case len(r.each) > 1:
-		return errors.New("each goes through several arrays, and what stands around an inner one could be left without items")
-	case slices.ContainsFunc(r.key, (*part).digestsBody):
-		return errors.New("the body's digest is part of the key, so every batch that is cut anew is all new events")
+		return errors.New("each selects from nested arrays, and splitting could leave an inner array empty")
+	case slices.ContainsFunc(r.key, (*selector).digestsBody):
+		return errors.New("the key includes the body's digest, which changes when the batch is split")
 	}
 	return nil
 }
 
-func (p *part) digestsBody() bool {
-	return p.in == isDigest && !p.inItem || slices.ContainsFunc(p.first, (*part).digestsBody)
+func (p *selector) digestsBody() bool {
+	return p.in == isDigest && !p.inItem || slices.ContainsFunc(p.first, (*selector).digestsBody)
 }
 
-// A Portion is what is left of a batch.
+// A Portion is the result of filtering a batch.
 type Portion struct {
-	Cut  bool     // something was cut away
-	Body []byte   // nil where nothing was
-	Keys []string // of each item that is left, in their order
+	Cut  bool     // whether any item was removed
+	Body []byte   // the new body, or nil if no item was removed
+	Keys []string // the key of each remaining item, in order
 }
 
-// Only cuts a batch down to the items that have one of the
-// keys, those that are alike once: the text of the items and of all that stands around them is
-// the delivery's own, byte by byte, without its content coding. Where the batch
-// stands in a field of an urlencoded form, the field is encoded anew. Counts and the
-// like that the sender wrote around the items stay what they were.
+// Only filters a batch to the items with the given keys, and removes identical duplicates.
+// The new body is uncompressed. The remaining items and the text around the array, including
+// any item count, are copied byte for byte. If the batch is in a URL-encoded form field,
+// that field is encoded again.
 //
-// Where a batch can't be split, or can't be read, there is an error, as of Extract.
+// Only returns an error if the batch cannot be split or parsed.
 func (r *Rules) Only(doc *Document, keys []string) (left Portion, err error) {
 	if err := r.CanSplit(); err != nil {
 		return Portion{}, err
@@ -65,15 +64,15 @@ func (r *Rules) Only(doc *Document, keys []string) (left Portion, err error) {
 			continue
 		}
 		sum := it.sum()
-		if stated := key + " " + string(sum[:]); !seen[stated] {
-			seen[stated] = true
+		if id := key + " " + string(sum[:]); !seen[id] {
+			seen[id] = true
 			kept, left.Keys = append(kept, it.at), append(left.Keys, key)
 		}
 	}
 	if len(kept) == len(b.items) {
 		return left, nil
 	}
-	tree, array := b.items[0].tree, b.items[0].at-1 // a container stands directly before what it contains
+	tree, array := b.items[0].tree, b.items[0].at-1 // an array's token directly precedes its first item
 	begin, end := tree.extent(array)
 	src := tree.src
 	body := append(make([]byte, 0, len(src)), src[:begin+1]...)
@@ -94,7 +93,7 @@ func (r *Rules) Only(doc *Document, keys []string) (left Portion, err error) {
 	return left, nil
 }
 
-// extent returns where in the source the value at i begins and ends.
+// extent returns the start and end offsets of the value at i.
 func (t *jsonTree) extent(i int) (begin, end int) {
 	begin = int(t.tape[i].start)
 	if c := t.first(i); c != '{' && c != '[' {
@@ -102,7 +101,7 @@ func (t *jsonTree) extent(i int) (begin, end int) {
 	}
 	dec := jsontext.NewDecoder(bytes.NewBuffer(t.src[begin:]),
 		jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	// The text was read once before, and is JSON.
+	// SkipValue cannot fail, because the text has already been validated.
 	_ = dec.SkipValue()
 	return begin, begin + int(dec.InputOffset())
 }

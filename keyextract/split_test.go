@@ -27,7 +27,7 @@ func TestOnly(t *testing.T) {
 		{"broken text elsewhere", "#", "[{\"id\":\"a\"},{\"id\":\"b\",\"x\":\"\xff\"}]", "b", "[{\"id\":\"b\",\"x\":\"\xff\"}]"},
 	} {
 		t.Run("B13 "+c.name, func(t *testing.T) {
-			r := compile(t, keyextract.Spec{Each: c.each, Key: []keyextract.Part{{JSON: "/id"}}})
+			r := compile(t, keyextract.Spec{Each: c.each, Key: []keyextract.Selector{{JSON: "/id"}}})
 			left, err := r.Only(keyextract.Parse(&delivery.Delivery{Body: []byte(c.body)}), strings.Fields(c.keep))
 			if err != nil || string(left.Body) != c.want || left.Cut != (c.want != "") {
 				t.Errorf("got %+v %v, want %q", left, err, c.want)
@@ -41,7 +41,7 @@ func TestOnly(t *testing.T) {
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-		r := compile(t, keyextract.Spec{Each: "#", Key: []keyextract.Part{{JSON: "/id"}}})
+		r := compile(t, keyextract.Spec{Each: "#", Key: []keyextract.Selector{{JSON: "/id"}}})
 		left, err := r.Only(keyextract.Parse(&delivery.Delivery{Header: http.Header{"Content-Encoding": {"gzip"}}, Body: coded.Bytes()}), []string{"b"})
 		if string(left.Body) != `[{"id":"b"}]` {
 			t.Errorf("%+v, %v", left, err)
@@ -55,7 +55,7 @@ func TestOnly(t *testing.T) {
 			"--xx\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n1\r\n--xx\r\nContent-Disposition: form-data; name=\"events\"\r\n\r\n[{\"id\":\"b&=+ %\"}]\r\n--xx--\r\n"},
 	} {
 		t.Run("N09 a field of a form, "+c.name, func(t *testing.T) {
-			r := compile(t, keyextract.Spec{Each: "form:events", Key: []keyextract.Part{{JSON: "/id"}}})
+			r := compile(t, keyextract.Spec{Each: "form:events", Key: []keyextract.Selector{{JSON: "/id"}}})
 			parse := func(body string) *keyextract.Document {
 				return keyextract.Parse(&delivery.Delivery{Header: http.Header{"Content-Type": {c.kind}}, Body: []byte(body)})
 			}
@@ -72,11 +72,11 @@ func TestOnly(t *testing.T) {
 
 func TestWhatCannotBeSplit(t *testing.T) {
 	for name, spec := range map[string]keyextract.Spec{
-		"no batch":         {Key: []keyextract.Part{{JSON: "/id"}}},
-		"several arrays":   {Each: "/entry/*/changes", Key: []keyextract.Part{{JSON: "/id"}}},
-		"a form's several": {Each: "form:a:/entry/*/changes", Key: []keyextract.Part{{JSON: "/id"}}},
-		"XML":              {Each: "xml:/a/b", Key: []keyextract.Part{{XML: "/id"}}},
-		"the body's hash":  {Each: "#", Key: []keyextract.Part{{JSON: "/id"}, {First: []keyextract.Part{{Digest: "body"}}}}},
+		"no batch":         {Key: []keyextract.Selector{{JSON: "/id"}}},
+		"several arrays":   {Each: "/entry/*/changes", Key: []keyextract.Selector{{JSON: "/id"}}},
+		"a form's several": {Each: "form:a:/entry/*/changes", Key: []keyextract.Selector{{JSON: "/id"}}},
+		"XML":              {Each: "xml:/a/b", Key: []keyextract.Selector{{XML: "/id"}}},
+		"the body's hash":  {Each: "#", Key: []keyextract.Selector{{JSON: "/id"}, {First: []keyextract.Selector{{Digest: "body"}}}}},
 	} {
 		t.Run("can't be split: "+name, func(t *testing.T) {
 			r := compile(t, spec)
@@ -104,7 +104,7 @@ func FuzzOnly(f *testing.F) {
 	} {
 		f.Add([]byte(seed), uint64(5))
 	}
-	r := compile(f, keyextract.Spec{Each: "#", Key: []keyextract.Part{{JSON: "/id"}}})
+	r := compile(f, keyextract.Spec{Each: "#", Key: []keyextract.Selector{{JSON: "/id"}}})
 	f.Fuzz(func(t *testing.T, text []byte, choice uint64) {
 		before := slices.Clone(text)
 		parse := func(text []byte) *keyextract.Document { return keyextract.Parse(&delivery.Delivery{Body: text}) }
@@ -155,7 +155,7 @@ func FuzzOnlyForm(f *testing.F) {
 	} {
 		f.Add(seed, uint64(1))
 	}
-	r := compile(f, keyextract.Spec{Each: "form:events", Key: []keyextract.Part{{JSON: "/id"}}})
+	r := compile(f, keyextract.Spec{Each: "form:events", Key: []keyextract.Selector{{JSON: "/id"}}})
 	parse := func(body string) *keyextract.Document {
 		return keyextract.Parse(&delivery.Delivery{Header: http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, Body: []byte(body)})
 	}

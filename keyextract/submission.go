@@ -16,29 +16,32 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// DigestSubmission is the word of Part.Digest for all that makes a submitted form this
-// one and no other.
+// DigestSubmission is the Selector.Digest value that hashes a form submission.
 const DigestSubmission = "submission"
 
-// A Submission refines a part whose Digest is DigestSubmission.
+// A Submission configures a selector whose Digest is DigestSubmission.
 type Submission struct {
-	// Caller, if not nil, is digested along. It is a secret, so that who reads the key
-	// can't try out which password or card number the form held.
-	Caller *Part
+	// Caller, if not nil, selects a secret, such as a session cookie, to include in the
+	// hash. It stops someone who can read the key from guessing a password or card number in
+	// the form.
+	Caller *Selector
 	Fields Fields
 }
 
-// Fields says which fields tell one submission from another: of a form, or the
-// top-level members of a JSON object. The zero value is all of them.
+// Fields selects the form fields or top-level JSON members that distinguish submissions.
+// The zero value selects all of them.
 type Fields struct {
-	// Fields that may differ between two clicks, such as a token that a script makes anew. `a` covers `a[b]`.
+	// Fields to ignore because they may change between two clicks. `a` also matches `a[b]`.
+	// Default: none. Example: `except: [g-recaptcha-response]`.
 	Except []string `yaml:"except"`
-	// The only fields that count, in place of except. Of a body that has none of them, all counts.
+	// The only fields to compare, instead of `except`. If the body has none of them, the
+	// whole body is compared. Default: all fields. Example: `only: [cart_id]`.
 	Only []string `yaml:"only"`
 }
 
-// meaningHeaders make another request of the same form: by another method, of somebody
-// else, for another kind of answer, or (Laravel's Precognition) to be validated only.
+// meaningHeaders are the headers that change the meaning of an otherwise identical form: its
+// method, its user, the response format, or whether it is only validated (Laravel
+// Precognition).
 var meaningHeaders = []string{
 	"X-Http-Method-Override", "X-Http-Method", "X-Method-Override", "Authorization", "Idempotency-Key",
 	"Accept", "X-Requested-With", "Precognition", "Precognition-Validate-Only",
@@ -46,7 +49,7 @@ var meaningHeaders = []string{
 
 // A submission is a compiled Submission.
 type submission struct {
-	caller       *part
+	caller       *selector
 	except, only [][]string // names as PHP understands them
 }
 
@@ -56,7 +59,8 @@ func (c *compiler) submission(s *Submission) *submission {
 		return out
 	}
 	if s.Caller != nil {
-		out.caller = new(compiler).part("", *s.Caller, true) // its faults are those of the key's first part
+		// The caller is also the key's first selector, so its errors are reported there.
+		out.caller = new(compiler).selector("", *s.Caller, true)
 	}
 	for i, name := range s.Fields.Except {
 		out.except = append(out.except, c.fieldName(fmt.Sprintf("fields.except[%d]", i), name))
@@ -65,13 +69,13 @@ func (c *compiler) submission(s *Submission) *submission {
 		out.only = append(out.only, c.fieldName(fmt.Sprintf("fields.only[%d]", i), name))
 	}
 	if out.except != nil && out.only != nil {
-		c.fault("fields.only", "stands in the place of except; say one of them")
+		c.errorf("fields.only", "cannot be combined with except; set only one of them")
 	}
 	return out
 }
 
-// digest never finds a body malformed: one that can't be taken apart in one certain way
-// counts as it was sent, which at worst takes a second click for a first.
+// digest hashes the submission. If the body cannot be parsed unambiguously, it hashes the
+// raw bytes instead of failing. At worst, a double click then goes undetected.
 func (s *submission) digest(doc *Document) (Value, *Error) {
 	d, h := doc.delivery, sha256.New()
 	if s.caller != nil {
@@ -81,7 +85,7 @@ func (s *submission) digest(doc *Document) (Value, *Error) {
 		}
 		writeFramed(h, caller.Text)
 	}
-	// A cookie holds for every port of its host.
+	// Ignore the port, because cookies apply to every port of a host.
 	writeFramed(h, d.Method, (&url.URL{Host: d.Host}).Hostname(), d.Target)
 	for _, name := range meaningHeaders {
 		writeFramed(h, phpvars.HeaderLines(d.Header, name)...)
@@ -89,7 +93,7 @@ func (s *submission) digest(doc *Document) (Value, *Error) {
 	types := phpvars.HeaderLines(d.Header, "Content-Type")
 	fields := &fieldDigest{submission: s, hash: sha256.New()}
 	switch err := fields.read(doc, types); {
-	case err != nil && err.Kind == NoRoom:
+	case err != nil && err.Kind == NoCapacity:
 		return Value{}, err
 	case err == nil && (s.only == nil || fields.named):
 		writeFramed(h, "fields", phpvars.MediaType(strings.Join(types, ",")), string(fields.hash.Sum(nil)))
@@ -100,11 +104,11 @@ func (s *submission) digest(doc *Document) (Value, *Error) {
 	return Value{Kind: Text, Text: "submission-" + hex.EncodeToString(h.Sum(nil))}, nil
 }
 
-// A fieldDigest digests the fields that count, in their order.
+// A fieldDigest hashes the selected fields in the order in which they were sent.
 type fieldDigest struct {
 	*submission
 	hash  hash.Hash
-	named bool // one of only was there
+	named bool // the body contains a field listed in only
 }
 
 func (f *fieldDigest) read(doc *Document, types []string) *Error {
@@ -113,14 +117,14 @@ func (f *fieldDigest) read(doc *Document, types []string) *Error {
 	case err != nil:
 		return err
 	case len(doc.delivery.Codings()) > 0:
-		return malformed("a compressed body")
-	case boundary != "": // which a browser makes anew for each click
+		return malformed("the body is compressed")
+	case boundary != "": // browsers generate a new boundary for each click
 		return f.readMultipart(body, boundary)
 	case f.except == nil && f.only == nil:
 		f.hash.Write(body)
 		return nil
 	default:
-		if err := doc.room(3 * len(body)); err != nil { // for copies of the largest field
+		if err := doc.reserve(3 * len(body)); err != nil { // for copies of the largest field
 			return err
 		}
 		if isForm {
@@ -136,7 +140,7 @@ func (f *fieldDigest) readMultipart(body []byte, boundary string) *Error {
 		return malformed("%v", err)
 	}
 	for _, p := range parts {
-		f.add(string(p.Name), p.Head, p.Value)
+		f.add(string(p.Name), p.Headers, p.Value)
 	}
 	return nil
 }
@@ -155,21 +159,21 @@ func (f *fieldDigest) readURLEncoded(body []byte) *Error {
 func (f *fieldDigest) readJSON(body []byte) *Error {
 	in := json.NewDecoder(bytes.NewReader(body))
 	if first, _ := in.Token(); first != json.Delim('{') || !json.Valid(body) {
-		return malformed("no JSON object")
+		return malformed("the body is not a JSON object")
 	}
 	for n := 0; in.More(); n++ {
 		var value json.RawMessage
-		token, _ := in.Token() // beside an error there is no name
+		token, _ := in.Token() // on error, the type assertion below fails
 		name, ok := token.(string)
 		if !ok || in.Decode(&value) != nil || n == maxFields {
-			return malformed("no JSON object of at most %d members", maxFields)
+			return malformed("the JSON object is invalid or has more than %d members", maxFields)
 		}
 		f.add(name, []byte(name), value)
 	}
 	return nil
 }
 
-// add digests what stands for a field, if one of this name counts.
+// add hashes a field unless the except or only list excludes it.
 func (f *fieldDigest) add(name string, head, value []byte) {
 	variable := phpvars.Name(name)
 	covers := func(other []string) bool {
@@ -182,7 +186,8 @@ func (f *fieldDigest) add(name string, head, value []byte) {
 	}
 }
 
-// writeFramed writes a list so that no other list writes the same.
+// writeFramed writes list with length prefixes, so that different lists never produce the
+// same bytes.
 func writeFramed[T string | []byte](h hash.Hash, list ...T) {
 	h.Write(binary.AppendUvarint(nil, uint64(len(list))))
 	for _, text := range list {

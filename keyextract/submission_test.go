@@ -22,7 +22,7 @@ func submitted(contentType, body string, edits ...func(*delivery.Delivery)) *del
 
 func submissionKey(t *testing.T, fields Fields, d *delivery.Delivery) string {
 	t.Helper()
-	rules, err := Compile(Spec{Key: []Part{{Digest: DigestSubmission, Submission: &Submission{&Part{Cookie: "sid"}, fields}}}})
+	rules, err := Compile(Spec{Key: []Selector{{Digest: DigestSubmission, Submission: &Submission{&Selector{Cookie: "sid"}, fields}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

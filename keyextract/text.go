@@ -7,17 +7,17 @@ import (
 	"unicode"
 )
 
-// MaxKeyText bounds the text of an event key or guard, in bytes.
+// MaxKeyText is the maximum length of an event key or guard, in bytes.
 const MaxKeyText = 16 << 10
 
-// absent is how a part that is absent, but not at the front, is written. No text
-// gives this: its "%" would be written %25.
+// absent encodes an absent value that is not at the start of a key. It cannot collide with a
+// string, in which "%" is encoded as %25.
 const absent = "%-"
 
 const upperHex = "0123456789ABCDEF"
 
-// appendKeyText writes a text or number in a key. It is injective, uses visible
-// ASCII only, and never writes a "/".
+// appendKeyText appends the encoding of a string or number to dst. Different values have
+// different encodings, which consist of visible ASCII other than "/".
 func appendKeyText(dst []byte, v Value) []byte {
 	if v.Kind == Number {
 		return append(append(dst, '#'), v.Text...)
@@ -33,9 +33,8 @@ func appendKeyText(dst []byte, v Value) []byte {
 	return dst
 }
 
-// joinKey writes the values of a key's parts, which are texts, numbers, or
-// absent (the zero Value). Leading absent ones are dropped; the text is empty
-// where there are no others.
+// joinKey encodes values as a key. It omits leading absent (zero) values, and returns "" if
+// all are absent.
 func joinKey(values []Value) string {
 	size := 0
 	for _, v := range values {
@@ -58,7 +57,7 @@ func joinKey(values []Value) string {
 	return string(dst)
 }
 
-// textValue is the value of a text: none where there is nothing to see in it.
+// textValue returns s as a Value, or the zero Value if s has no visible characters.
 func textValue(s string) Value {
 	for _, r := range s {
 		if !unicode.IsSpace(r) && !unicode.IsControl(r) && !unicode.Is(unicode.Cf, r) {
@@ -73,14 +72,14 @@ func digestText(b []byte) string {
 	return "sha256-" + hex.EncodeToString(sum[:])
 }
 
-// maxTags and maxTagValue bound what is stored for searching.
+// Limits on the number of tags and on the bytes in each value.
 const (
 	maxTags     = 16
 	maxTagValue = 256
 )
 
-// tagText makes a value fit to be stored and shown as plain text: what is no
-// valid UTF-8 or not printable is replaced, what is too long is cut.
+// tagText replaces invalid and unprintable characters in s, and truncates it to maxTagValue
+// bytes.
 func tagText(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

@@ -1,40 +1,40 @@
 package keyextract
 
-// A Kind says what a Value was in the delivery.
+// A Kind is the type of a Value.
 type Kind uint8
 
-// What a Value can be. The zero Kind is no value at all.
+// The kinds of Value. The zero Kind means that the value is absent.
 const (
-	Text   Kind = iota + 1 // a JSON string, or text from any other place
+	Text   Kind = iota + 1 // a JSON string, or text from any other source
 	Number                 // a JSON number; its Text is the literal token
 	Bool                   // a JSON boolean; its Text is "true" or "false"
 
-	// container is an object, an array, an element that holds elements or a
-	// field that PHP makes an array: present, but no value.
+	// container is a JSON object or array, an XML element with children, or a PHP array
+	// field. It is present but has no text.
 	container
 )
 
-// A Value is what stands at one place of a delivery.
+// A Value is a value selected from a delivery.
 type Value struct {
 	Kind Kind
 	Text string
 }
 
-// Values are what Extract read.
+// Values is the result of [Rules.Extract].
 type Values struct {
-	// Keys are the event keys: visible ASCII, one per different item, in order
-	// of first occurrence; exactly one where the delivery is no batch.
+	// Keys lists the distinct event keys in order of first occurrence. There is only one
+	// unless the delivery is a batch.
 	Keys []string
-	// Sums are the digests of what a batch says of each of the Keys, in their order:
-	// of its item, however that is spaced. Where items of one key differ, it is that
-	// of the first, and Torn is set. Nil where the delivery is no batch.
-	Sums [][32]byte
-	Torn bool
-	// Items has, for each of a batch's items in its order, the index of its key in
-	// Keys. Nil where the delivery is no batch.
+	// Sums has the hash of the first batch item for each of Keys, or is nil if the delivery
+	// is not a batch. Conflicting reports whether two items have the same key but different
+	// content.
+	Sums        [][32]byte
+	Conflicting bool
+	// Items maps each batch item to the index of its key in Keys. It is nil if the delivery
+	// is not a batch.
 	Items []int
-	// Guard is the second key, or "" where none is configured or all of its
-	// parts are optional and absent.
+	// Guard is the second key. It is empty if none is configured or all of its values are
+	// optional and absent.
 	Guard string
 	// Tags are sorted "name=value" strings; those that had no value are left
 	// out.

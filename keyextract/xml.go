@@ -7,43 +7,42 @@ import (
 	"io"
 )
 
-// Bounds of an XML body. The nesting is libxml's own, which PHP uses.
+// Limits on an XML body. The depth limit matches libxml, which PHP uses.
 const (
 	maxXMLDepth    = 256
 	maxXMLElements = 100_000
-	maxXMLMarks    = 400_000 // "<", of which an element has two
-	maxXMLSigns    = 100_000 // "=", of which an attribute has one
+	maxXMLTags     = 400_000 // "<" characters, two per element
+	maxXMLAttrs    = 100_000 // "=" characters, one per attribute
 )
 
-// What an element and an attribute take while they are read, beside their text, and
-// how often that is held.
+// Memory estimates for parsing: the bytes per tag, the bytes per attribute, and the number
+// of copies of the text.
 const (
-	xmlMarkCost = 128
-	xmlSignCost = 400
+	xmlTagCost  = 128
+	xmlAttrCost = 400
 	xmlCopies   = 3
 )
 
-// An element is one element of an XML body: its local name, its own text, and
-// where it stands.
+// An element is a parsed XML element.
 type element struct {
-	name   string
-	parent int // -1 for the root
-	text   string
-	holds  bool // other elements
+	name        string
+	parent      int // -1 for the root
+	text        string
+	hasChildren bool
 }
 
-// parseXML reads an XML body in one pass. A document type is refused, and with
-// it every entity but the five that XML has itself: nothing is ever expanded.
+// parseXML parses an XML body. It rejects document types, so custom entities are never
+// expanded.
 func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	if len(bytes.TrimSpace(body)) == 0 {
-		return nil, &Error{Kind: Missing, Detail: "empty body where XML is expected"}
+		return nil, &Error{Kind: Missing, Detail: "expected XML, but the body is empty"}
 	}
-	marks, signs := bytes.Count(body, []byte("<")), bytes.Count(body, []byte("="))
-	if marks > maxXMLMarks || signs > maxXMLSigns {
-		return nil, malformed("XML with more than %d elements or %d attributes", maxXMLElements, maxXMLSigns)
+	tags, attrs := bytes.Count(body, []byte("<")), bytes.Count(body, []byte("="))
+	if tags > maxXMLTags || attrs > maxXMLAttrs {
+		return nil, malformed("XML with more than %d elements or %d attributes", maxXMLElements, maxXMLAttrs)
 	}
-	if err := doc.room(marks*xmlMarkCost + signs*xmlSignCost + xmlCopies*len(body)); err != nil {
+	if err := doc.reserve(tags*xmlTagCost + attrs*xmlAttrCost + xmlCopies*len(body)); err != nil {
 		return nil, err
 	}
 	dec := xml.NewDecoder(bytes.NewReader(body))
@@ -56,7 +55,7 @@ func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 			break
 		}
 		if err != nil {
-			return nil, malformed("not XML, or cut off, after byte %d", dec.InputOffset())
+			return nil, malformed("invalid or truncated XML after byte %d", dec.InputOffset())
 		}
 		depth := len(open)
 		switch tok := tok.(type) {
@@ -67,9 +66,9 @@ func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 			parent := -1
 			if depth > 0 {
 				parent = open[depth-1]
-				elements[parent].holds = true
+				elements[parent].hasChildren = true
 			} else if len(elements) > 0 {
-				return nil, malformed("XML with a second root element")
+				return nil, malformed("the XML has more than one root element")
 			}
 			open = append(open, len(elements))
 			texts = append(texts, nil)
@@ -84,34 +83,33 @@ func (doc *Document) parseXML(body []byte) ([]element, *Error) {
 				return nil, malformed("text outside the XML root element")
 			}
 		case xml.Directive:
-			return nil, malformed("XML with a document type")
+			return nil, malformed("XML document types are not allowed")
 		}
 	}
 	if len(elements) == 0 {
-		return nil, malformed("XML without an element")
+		return nil, malformed("the XML has no root element")
 	}
 	return elements, nil
 }
 
-// readXML returns the text of the one element at a path that leads from an
-// element on; from -1 on it begins with the root.
+// readXML returns the text of the element at path, relative to elements[from]. If from is
+// -1, path starts with the root element.
 func readXML(elements []element, from int, path []string) (Value, *Error) {
 	at, err := findXML(elements, from, path)
 	switch {
-	case err != nil || at == nowhere:
+	case err != nil || at == notFound:
 		return Value{}, err
-	case elements[at].holds:
+	case elements[at].hasChildren:
 		return Value{Kind: container}, nil
 	}
 	return textValue(elements[at].text), nil
 }
 
-// nowhere is the index of no element.
-const nowhere = -2
+// notFound is the index returned for an element that does not exist.
+const notFound = -2
 
-// findXML returns the index of the one element at a path. Elements come right
-// after their parents, so one look at each is enough, and the first whose parent
-// came before ends the search.
+// findXML returns the index of the single element at path. Descendants directly follow their
+// parent in elements, so the search stops at the first element outside the subtree.
 func findXML(elements []element, at int, path []string) (int, *Error) {
 	for depth, name := range path {
 		found := -1
@@ -120,12 +118,12 @@ func findXML(elements []element, at int, path []string) (int, *Error) {
 				continue
 			}
 			if found >= 0 {
-				return 0, malformed("the element %q of level %d stands twice", name, depth+1)
+				return 0, malformed("duplicate XML element %q at level %d", name, depth+1)
 			}
 			found = i
 		}
 		if found < 0 {
-			return nowhere, nil
+			return notFound, nil
 		}
 		at = found
 	}

@@ -16,7 +16,7 @@ import (
 
 // A leaf is a part of a key that stands somewhere in the sample.
 type leaf struct {
-	keyextract.Part
+	keyextract.Selector
 	optional bool
 }
 
@@ -30,7 +30,7 @@ func (b *rig) leaves(t *testing.T) (all [][]leaf) {
 	for _, p := range b.Key {
 		options := p.First
 		if len(options) == 0 {
-			options = []keyextract.Part{p}
+			options = []keyextract.Selector{p}
 		}
 		var found []leaf
 		for _, one := range options {
@@ -38,11 +38,11 @@ func (b *rig) leaves(t *testing.T) (all [][]leaf) {
 				found = append(found, leaf{one, p.Optional})
 				continue
 			}
-			spec := keyextract.Spec{Key: []keyextract.Part{one}, Each: b.Each}
+			spec := keyextract.Spec{Key: []keyextract.Selector{one}, Each: b.Each}
 			if one.Root { // alone it would be every item's
 				alone := one
 				alone.Root = false
-				spec = keyextract.Spec{Key: []keyextract.Part{alone}}
+				spec = keyextract.Spec{Key: []keyextract.Selector{alone}}
 			}
 			rules, err := keyextract.Compile(spec)
 			if err != nil {

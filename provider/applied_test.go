@@ -61,7 +61,7 @@ func withoutKey(b *rig) string {
 		return "reads no key"
 	case strings.HasPrefix(b.Each, "form:"):
 		return "a batch in a form, which package keyextract's scripts take apart"
-	case slices.ContainsFunc(b.Key, func(p keyextract.Part) bool { return p.Digest != "" && !p.Optional }):
+	case slices.ContainsFunc(b.Key, func(p keyextract.Selector) bool { return p.Digest != "" && !p.Optional }):
 		return "its key is a digest, which is never absent and has no parts"
 	}
 	return ""
@@ -72,7 +72,7 @@ func withoutJSON(b *rig) string {
 		return why
 	}
 	for _, p := range b.Key {
-		if p.JSON != "" || slices.ContainsFunc(p.First, func(one keyextract.Part) bool { return one.JSON != "" }) {
+		if p.JSON != "" || slices.ContainsFunc(p.First, func(one keyextract.Selector) bool { return one.JSON != "" }) {
 			return ""
 		}
 	}
@@ -123,7 +123,7 @@ func noSignatureHeader(b *rig) string {
 		return "no secret of the route's signs"
 	case len(s.Header) == 0 || s.JWT != "" || s.Token || s.Basic:
 		return "one value says who sends, or the signature stands in the body, once"
-	case s.Absent != nil && s.List == "", s.Envelope != nil:
+	case s.ForbiddenHeaders != nil && s.List == "", s.Envelope != nil:
 		return "only one signature can stand there"
 	}
 	return ""

@@ -92,13 +92,13 @@ func (b *rig) testOtherID(t *testing.T) {
 	if b.Mode == "observe" || b.Run == "latest" || b.Each != "" {
 		return // claims nothing, or is never refused for its body
 	}
-	changes := b.Sample.Retry != "" || slices.ContainsFunc(b.Differs, func(s string) bool { return strings.Contains(s, "body") })
+	changes := b.Sample.Retry != "" || slices.ContainsFunc(b.ChangesOnRetry, func(s string) bool { return strings.Contains(s, "body") })
 	switch {
 	case b.OnMismatch == "":
 		t.Error("the key isn't signed, and the preset doesn't say on_mismatch")
-	case b.OnMismatch == "refuse" && changes:
+	case b.OnMismatch == "reject" && changes:
 		t.Error("refuses another body, and the provider's own retries have one: the event would be lost")
-	case b.OnMismatch == "refuse" && !whole(b.Verify) && !b.CallerRequired:
+	case b.OnMismatch == "reject" && !whole(b.Verify) && !b.CallerRequired:
 		t.Error("refuses another body, and whoever passes may write any")
 	}
 }
@@ -117,8 +117,8 @@ func (b *rig) testParts(t *testing.T) {
 }
 
 // selects reports whether other parts of a key count only for some values of this one.
-func selects(key []keyextract.Part, l leaf) bool {
-	return slices.ContainsFunc(key, func(p keyextract.Part) bool {
+func selects(key []keyextract.Selector, l leaf) bool {
+	return slices.ContainsFunc(key, func(p keyextract.Selector) bool {
 		return p.When != nil && p.When.JSON == l.JSON || selects(p.First, l)
 	})
 }
@@ -165,7 +165,7 @@ func (b *rig) testForm(t *testing.T) {
 	c := *d
 	c.Header = d.Header.Clone()
 	c.Header.Set("Content-Type", "text/plain")
-	if onlyForm := !slices.ContainsFunc(b.Key, func(p keyextract.Part) bool { return p.Header != "" }); onlyForm && b.key(&c) != "" {
+	if onlyForm := !slices.ContainsFunc(b.Key, func(p keyextract.Selector) bool { return p.Header != "" }); onlyForm && b.key(&c) != "" {
 		t.Errorf("as plain text it has the key %q", b.key(&c))
 	}
 }
@@ -238,7 +238,7 @@ func (b *rig) testNoTime(t *testing.T) {
 		c := *d
 		c.Header = d.Header.Clone()
 		c.Header.Set(s.Time.Header, text)
-		if err := b.verifier.Plausible(c.Header); err == nil && len(b.Verify) == 1 && len(b.Verify[0].Any) == 0 {
+		if err := b.verifier.Precheck(c.Header); err == nil && len(b.Verify) == 1 && len(b.Verify[0].Any) == 0 {
 			t.Errorf("%q is plausible", text)
 		}
 		if b.verifier.Verify(context.Background(), &c) == nil {

@@ -59,7 +59,7 @@ func TestBorders(t *testing.T) {
 // joins reports whether a scheme joins fields of a form, without their lengths.
 func joins(specs []verify.Spec) bool {
 	return slices.ContainsFunc(specs, func(s verify.Spec) bool {
-		return s.Fields != nil && s.Fields.JSON == "" && s.Fields.Encode != "php" && !s.Fields.Nameless || strings.Count(s.Signed, "{form:") > 1 || joins(s.Any)
+		return s.Fields != nil && s.Fields.JSON == "" && s.Fields.Encode != "php" && !s.Fields.ValuesOnly || strings.Count(s.Signed, "{form:") > 1 || joins(s.Any)
 	})
 }
 
@@ -69,7 +69,7 @@ type pair struct{ name, value string }
 func moved(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
 	t.Helper()
 	fields := formFields(t, d)
-	say := func(fields []pair) {
+	describe := func(fields []pair) {
 		var texts []string
 		for _, f := range fields {
 			texts = append(texts, url.QueryEscape(f.name)+"="+url.QueryEscape(f.value))
@@ -78,7 +78,7 @@ func moved(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
 		c.Header, c.Body = d.Header.Clone(), []byte(strings.Join(texts, "&"))
 		all = append(all, &c)
 	}
-	with := func(i, n int, put ...pair) { say(slices.Replace(slices.Clone(fields), i, i+n, put...)) }
+	with := func(i, n int, put ...pair) { describe(slices.Replace(slices.Clone(fields), i, i+n, put...)) }
 	sorted := slices.Clone(fields)
 	slices.SortStableFunc(sorted, func(a, b pair) int { return strings.Compare(a.name, b.name) })
 	for _, fields = range [][]pair{fields, sorted} {
@@ -114,7 +114,7 @@ func moved(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
 			for _, f := range sorted[:min(i+1, len(sorted))] {
 				rest += f.name + f.value
 			}
-			say(append([]pair{{"", rest}}, sorted[min(i+1, len(sorted)):]...))
+			describe(append([]pair{{"", rest}}, sorted[min(i+1, len(sorted)):]...))
 			with(i, 1, pair{"", f.name + "=" + f.value}, pair{f.name + " ", f.value})
 			with(i, 0, pair{"", ""})
 		}

@@ -28,7 +28,7 @@ func TestSaysWhatItIs(t *testing.T) {
 		t.Run(p.Name, func(t *testing.T) {
 			observed, unverified := p.Mode == "observe", verify.Unverified(p.Verify)
 			for what, wrong := range map[string]bool{
-				"is lenient, and does not say why, or the other way round": (p.Mode != "enforce") != (p.ObserveWhy != ""),
+				"is lenient, and does not say why, or the other way round": (p.Mode != "enforce") != (p.ModeReason != ""),
 				"is enforced without a key":                                !observed && len(p.Key)+len(p.Object) == 0,
 				"is enforced without verification":                         !observed && unverified && !p.CallerRequired && (p.Run != "latest" || p.State),
 				"has a signed key and no signature":                        unverified && p.KeySigned,
@@ -123,10 +123,10 @@ func TestHandshakes(t *testing.T) {
 				if shape.Header == nil {
 					shape.Header = http.Header{}
 				}
-				if holds, err := match.Holds(keyextract.Parse(shape)); !holds || err != nil {
+				if holds, err := match.Matches(keyextract.Parse(shape)); !holds || err != nil {
 					t.Errorf("not recognised: %v", err)
 				}
-				if holds, err := match.Holds(keyextract.Parse(p.Delivery("/x"))); holds || err != nil {
+				if holds, err := match.Matches(keyextract.Parse(p.Delivery("/x"))); holds || err != nil {
 					t.Errorf("the event in the sample is taken for one: %v", err)
 				}
 				if b := newRig(t, p); b.verifier != nil && !h.Unsigned && b.verifier.Verify(context.Background(), shape) == nil {
@@ -150,7 +150,7 @@ func TestGitHub(t *testing.T) {
 		if err := b.verifier.Verify(context.Background(), &d2); err != nil || b.key(&d2) == b.key(d1) {
 			t.Errorf("the ID is outside the signature: %v", err)
 		}
-		if b.KeySigned || b.OnMismatch != "refuse" {
+		if b.KeySigned || b.OnMismatch != "reject" {
 			t.Error("the preset doesn't say so, or doesn't refuse another body under the same ID")
 		}
 		d2.Header.Del("X-GitHub-Delivery")

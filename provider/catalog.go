@@ -8,8 +8,8 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// A Catalog holds presets of one's own by name, and through its methods the built-in
-// ones, over which they take precedence. A nil Catalog is the built-in ones alone.
+// A Catalog maps names to custom presets. Its methods also find the built-in presets, but a
+// custom preset overrides a built-in one with the same name. A nil Catalog is valid.
 type Catalog map[string]*Preset
 
 // Get returns the preset of that name, or an error that wraps ErrUnknown.
@@ -28,7 +28,7 @@ func (c Catalog) Names() ([]string, error) {
 	return slices.Compact(names), err
 }
 
-// All returns every preset, by name.
+// All returns every preset, sorted by name.
 func (c Catalog) All() ([]*Preset, error) {
 	names, err := c.Names()
 	if err != nil {
@@ -43,9 +43,9 @@ func (c Catalog) All() ([]*Preset, error) {
 	return all, nil
 }
 
-// Similar returns those of the names that a text may have been meant for: the one
-// that differs in case and punctuation alone, else those that hold it, else the
-// nearest. Same reports the first of these cases.
+// Similar suggests names for the possibly misspelled text. If a name differs only in case
+// and punctuation, Similar returns it and sets same. Otherwise it returns the names that
+// contain text or, if none do, the closest name.
 func Similar(text string, names []string) (similar []string, same bool) {
 	plain := strings.NewReplacer("-", "", "_", "", ".", "", " ", "").Replace
 	wanted := plain(strings.ToLower(text))
@@ -63,7 +63,7 @@ func Similar(text string, names []string) (similar []string, same bool) {
 	return similar, false
 }
 
-// ValidName reports whether a preset can be called so.
+// ValidName reports whether name is a valid preset name.
 func ValidName(name string) bool {
 	return name != "" && len(name) <= 64 && name[0] != '-' && name[0] != '_' &&
 		strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_") == ""

@@ -85,7 +85,7 @@ func (b *rig) testKey(t *testing.T) {
 			empty := b.sample("")
 			empty.Target, empty.Body = "/", []byte(body)
 			empty.Header = http.Header{"Content-Type": {"application/json"}}
-			if key := b.key(empty); key != "" && !slices.ContainsFunc(b.Key, func(p keyextract.Part) bool { return p.Digest != "" }) {
+			if key := b.key(empty); key != "" && !slices.ContainsFunc(b.Key, func(p keyextract.Selector) bool { return p.Digest != "" }) {
 				t.Errorf("body %q has the key %q", body, key)
 			}
 		}
@@ -97,7 +97,7 @@ func (b *rig) testSigns(t *testing.T) {
 	if err := b.verifier.Verify(context.Background(), first); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.verifier.Plausible(first.Header); err != nil {
+	if err := b.verifier.Precheck(first.Header); err != nil {
 		t.Errorf("Plausible: %v", err)
 	}
 	// A retry is signed anew, an hour later, and is the same event.
@@ -105,7 +105,7 @@ func (b *rig) testSigns(t *testing.T) {
 	if err := b.verifier.Verify(context.Background(), again); err != nil {
 		t.Errorf("an hour later: %v", err)
 	}
-	if b.StableRetries == "yes" && b.key(again) != b.key(first) && !slices.ContainsFunc(b.Key, func(p keyextract.Part) bool { return p.Digest != "" }) {
+	if b.StableRetries == "yes" && b.key(again) != b.key(first) && !slices.ContainsFunc(b.Key, func(p keyextract.Selector) bool { return p.Digest != "" }) {
 		t.Errorf("an hour later the key is %q, before %q", b.key(again), b.key(first))
 	}
 	t.Run("redirected", func(t *testing.T) {
@@ -168,7 +168,7 @@ func (b *rig) testRotation(t *testing.T) {
 }
 
 func (b *rig) testTime(t *testing.T) {
-	if !b.verifier.Judges() || b.scheme().Token {
+	if !b.verifier.ChecksTimestamp() || b.scheme().Token {
 		return
 	}
 	d := b.sign(t, b.sample(""), now)

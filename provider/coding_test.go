@@ -138,7 +138,7 @@ func TestSlackAsForm(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if holds, _ := match.Holds(keyextract.Parse(d)); holds {
+				if holds, _ := match.Matches(keyextract.Parse(d)); holds {
 					t.Errorf("it is the handshake %s", h.Name)
 				}
 			}

@@ -18,13 +18,13 @@ import (
 	"oncegate/verify"
 )
 
-// Decode makes a preset of a provider file's top value, be it built in or one's own.
-// Name is what it is called unless it says so itself. The faults are all that is wrong
-// with it, each with line and field; beside any, the preset must not be used.
+// Decode decodes and validates the root node of a provider file. The preset is called name
+// unless the file sets its own. Decode returns every error with its line and field. If there
+// are any, the preset must not be used.
 func Decode(root *yaml.Node, name string) (*Preset, strictyaml.Faults) {
 	p := &Preset{Name: name, Methods: []string{"POST"}, Mode: "enforce", StableRetries: "unknown", StableResend: "unknown"}
-	if faults := strictyaml.Decode(root, p, strictyaml.Options{}); faults != nil {
-		return p, faults
+	if errs := strictyaml.Decode(root, p, strictyaml.Options{}); errs != nil {
+		return p, errs
 	}
 	p.Title = cmp.Or(p.Title, p.Name)
 	p.Sample = p.Sample.WithDefaults(p.Methods)
@@ -34,36 +34,36 @@ func Decode(root *yaml.Node, name string) (*Preset, strictyaml.Faults) {
 	c.params(p)
 	c.schemes(p)
 	c.rules(p)
-	c.faults.Sort()
-	return p, c.faults
+	c.errs.Sort()
+	return p, c.errs
 }
 
-// StatusWords returns the result words whose status a preset or a route may choose:
-// those of refusals.
-func StatusWords() []string {
+// ConfigurableResults returns the Oncegate-Result values whose HTTP status a preset or route
+// may override. All of them are rejections.
+func ConfigurableResults() []string {
 	return []string{"busy", "held", "malformed", "mismatch", "overload", "settling", "unavailable", "unkeyed", "unknown", "unreached", "unverified"}
 }
 
-// A checker gathers what is wrong with a preset whose types are right.
+// A checker collects the validation errors of a decoded preset.
 type checker struct {
-	root   *yaml.Node
-	faults strictyaml.Faults
+	root *yaml.Node
+	errs strictyaml.Faults
 }
 
-// require notes a fault unless something holds.
+// require records an error for field if the condition is false.
 func (c *checker) require(holds bool, field, msg string) {
 	if !holds {
-		c.faults = append(c.faults, strictyaml.Fault{Line: strictyaml.Line(c.root, field), Field: field, Msg: msg})
+		c.errs = append(c.errs, strictyaml.Fault{Line: strictyaml.Line(c.root, field), Field: field, Msg: msg})
 	}
 }
 
-// oneOf notes a fault where a text is given and is none of the words.
+// oneOf records an error if text is neither empty nor one of the allowed values.
 func (c *checker) oneOf(field, text string, words ...string) {
 	c.require(text == "" || slices.Contains(words, text), field, "must be one of "+strings.Join(words, ", "))
 }
 
 func (c *checker) facts(p *Preset) {
-	c.require(ValidName(p.Name), "name", "must be 1 to 64 small letters, digits, - and _")
+	c.require(ValidName(p.Name), "name", "must be 1 to 64 lowercase letters, digits, - or _")
 	c.oneOf("confidence", p.Confidence, "high", "medium", "low")
 	c.oneOf("stable_retries", p.StableRetries, "yes", "no", "unknown", "none")
 	c.oneOf("stable_resend", p.StableResend, "yes", "no", "unknown", "none")
@@ -75,27 +75,27 @@ func (c *checker) facts(p *Preset) {
 	c.require(p.Checked.Date == "" || noDay == nil || noMonth == nil, "checked.date", "must be a day or a month, as in 2026-12-24")
 	c.require(p.SenderTimeout >= 0 && p.SenderTimeout <= time.Hour, "sender_timeout", "must be between 0 and 1h")
 	c.require(p.Retries.For >= 0, "retries.for", "must not be negative")
-	c.require(!p.Retries.Never || p.Retries.For == 0, "retries.for", "has no meaning beside never")
+	c.require(!p.Retries.Never || p.Retries.For == 0, "retries.for", "cannot be combined with never")
 }
 
 func (c *checker) policies(p *Preset) {
 	c.oneOf("mode", p.Mode, "enforce", "when-verified", "observe")
-	c.require(p.Mode != "when-verified" || !p.Payments, "mode", "when-verified lets a stranger in; about payments only a route may say it")
-	c.require(p.Mode != "observe" || p.ObserveWhy != "", "observe_why", "is missing: say why it is not safe to enforce")
-	c.oneOf("on_missing_key", p.OnMissingKey, "refuse", "forward")
-	c.oneOf("on_mismatch", p.OnMismatch, "replay", "refuse", "run")
-	c.oneOf("on_store_outage", p.OnStoreOutage, "refuse", "forward")
-	c.oneOf("on_overload", p.OnOverload, "refuse", "forward")
+	c.require(p.Mode != "when-verified" || !p.Payments, "mode", "when-verified forwards unsigned requests; for a payment provider, it can only be set on the route")
+	c.require(p.Mode != "observe" || p.ModeReason != "", "mode_reason", "is required with mode: observe; explain why the provider cannot be enforced safely")
+	c.oneOf("on_missing_key", p.OnMissingKey, "reject", "forward")
+	c.oneOf("on_mismatch", p.OnMismatch, "replay", "reject", "run")
+	c.oneOf("on_store_outage", p.OnStoreOutage, "reject", "forward")
+	c.oneOf("on_overload", p.OnOverload, "reject", "forward")
 	c.oneOf("on_unknown", p.OnUnknown, "retry", "hold")
 	c.require(p.MaxBody >= 0 && p.MaxBody <= 1<<30, "max_body", "must be at most 1GiB")
 	for _, word := range slices.Sorted(maps.Keys(p.Statuses)) {
-		c.oneOf("statuses."+word, word, StatusWords()...)
-		c.require(p.Statuses[word] >= 400 && p.Statuses[word] <= 599, "statuses."+word, "must be between 400 and 599: a refusal must not look like a success")
+		c.oneOf("statuses."+word, word, ConfigurableResults()...)
+		c.require(p.Statuses[word] >= 400 && p.Statuses[word] <= 599, "statuses."+word, "must be between 400 and 599, so that a rejection does not look like a success")
 	}
-	c.require(len(p.Methods) > 0, "methods", "is empty: no delivery would be taken; remove it for POST")
+	c.require(len(p.Methods) > 0, "methods", "is empty; list at least one method, or remove the setting to use POST")
 	for i, method := range p.Methods {
 		token := method != "" && strings.Trim(method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == ""
-		c.require(token && method != "CONNECT" && method != "TRACE", fmt.Sprintf("methods[%d]", i), "must be a method in capitals that can carry an event, as POST is")
+		c.require(token && method != "CONNECT" && method != "TRACE", fmt.Sprintf("methods[%d]", i), "must be an uppercase HTTP method such as POST, other than CONNECT or TRACE")
 	}
 }
 
@@ -104,46 +104,47 @@ func (c *checker) params(p *Preset) {
 		param, at := p.Params[name], "params."+name
 		c.oneOf(at+".type", param.Type, "text", "url", "email", "uuid")
 		_, err := regexp.Compile(param.Pattern)
-		c.require(err == nil, at+".pattern", "is no regular expression")
-		c.require(param.Example+param.Default != "", at+".example", "is missing: samples are signed with it")
+		c.require(err == nil, at+".pattern", "is not a valid regular expression")
+		c.require(param.Example+param.Default != "", at+".example", "is missing; an example or default is needed to sign the samples")
 	}
 }
 
-// schemes compiles the signature schemes, to find what is wrong whatever the secret.
+// schemes validates the signature schemes. It compiles them with a placeholder secret and
+// ignores errors about that secret.
 func (c *checker) schemes(p *Preset) {
 	_, err := verify.Compile(p.Verify, verify.Options{
 		PublicURL: ExampleURL, Params: p.ExampleParams(),
 		Secrets: func() ([]string, error) { return []string{"example"}, nil },
 	})
-	faults, _ := errors.AsType[verify.Faults](err)
-	for _, f := range faults {
+	errs, _ := errors.AsType[verify.SpecErrors](err)
+	for _, f := range errs {
 		c.require(strings.HasSuffix(f.Field, ".secrets"), "verify"+f.Field, f.Msg)
 	}
 }
 
 func (c *checker) rules(p *Preset) {
 	c.oneOf("run", p.Run, "each", "latest")
-	c.require((p.Run == "latest") == (len(p.Object) > 0), "object", "and run: latest stand together, as in object: {form: id}")
-	c.require(len(p.Key) > 0 || p.Mode == "observe" || p.Run == "latest", "key", "is missing: say where the event's ID stands, as in key: {json: /id}, or use mode: observe")
+	c.require((p.Run == "latest") == (len(p.Object) > 0), "object", "must be set if and only if run is latest, for example object: {form: id}")
+	c.require(len(p.Key) > 0 || p.Mode == "observe" || p.Run == "latest", "key", "is missing; select the event's ID, for example key: {json: /id}, or set mode: observe")
 	if len(p.Key)+len(p.Tags) > 0 {
 		_, err := keyextract.Compile(p.KeySpec())
-		c.ruleFaults("", err)
+		c.addRuleErrors("", err)
 	}
 	for i, h := range p.Handshakes {
 		at := fmt.Sprintf("handshakes[%d]", i)
-		c.require(ValidName(strings.ToLower(h.Name)), at+".name", "must be a name of letters, digits, - and _")
+		c.require(ValidName(strings.ToLower(h.Name)), at+".name", "must contain only letters, digits, - and _")
 		if reflect.ValueOf(h.When).IsZero() {
 			c.require(false, at+".when", "is missing: without a condition every request would be a handshake")
 			continue
 		}
 		_, err := keyextract.CompileCondition(h.When)
-		c.ruleFaults(at+".when.", err)
+		c.addRuleErrors(at+".when.", err)
 	}
 }
 
-func (c *checker) ruleFaults(prefix string, err error) {
-	faults, _ := errors.AsType[keyextract.Faults](err)
-	for _, f := range faults {
+func (c *checker) addRuleErrors(prefix string, err error) {
+	errs, _ := errors.AsType[keyextract.SpecErrors](err)
+	for _, f := range errs {
 		c.require(false, strings.TrimSuffix(prefix+f.Field, "."), f.Msg)
 	}
 }

@@ -9,21 +9,21 @@ import (
 	"oncegate/verify"
 )
 
-// Facts returns the words of Review.Read.
+// Facts returns the valid values of Review.Read.
 func Facts() []string {
 	return []string{"signature", "key", "retries", "timeout", "statuses", "secret", "setup"}
 }
 
-// Recalled returns the Facts that no source gave.
-func (r Review) Recalled() []string {
+// Assumed returns the Facts that were not checked against a source.
+func (r Review) Assumed() []string {
 	return slices.DeleteFunc(Facts(), func(fact string) bool { return slices.Contains(r.Read, fact) })
 }
 
-// A Line is one thing that is known of a provider, for people to read.
+// A Line is one labelled line of a provider's description.
 type Line struct{ Label, Text string }
 
-// Describe says all that the preset knows, in the order in which one needs it. A
-// label stands again for each item of a list.
+// Describe returns a human-readable description of the preset, with setup information first.
+// Each item of a list gets its own Line with the same label.
 func (p *Preset) Describe() (lines []Line) {
 	add := func(label string, texts ...string) {
 		for _, text := range texts {
@@ -35,44 +35,44 @@ func (p *Preset) Describe() (lines []Line) {
 	yesNo := map[bool]string{true: "yes", false: "no"}
 	add("provider", p.Title)
 	add("documentation", p.Docs)
-	add("read from", p.File)
-	add("takes payments", yesNo[p.Payments])
+	add("file", p.File)
+	add("handles payments", yesNo[p.Payments])
 	add("mode", p.Mode)
-	add("not enforced because", p.ObserveWhy)
+	add("not enforced because", p.ModeReason)
 	add("secret", p.Secret.What)
-	add("secret is found", p.Secret.Where)
+	add("secret location", p.Secret.Where)
 	for _, name := range slices.Sorted(maps.Keys(p.Params)) {
-		add("param "+name, p.Params[name].About)
+		add("param "+name, p.Params[name].Description)
 	}
-	add("set at the provider", p.Setup...)
-	add("what goes wrong", p.Notes...)
-	add("signed by", p.SignedBy())
-	add("signature", eachScheme(p.Verify, signaturePlace)...)
-	add("what is signed", eachScheme(p.Verify, signedText)...)
-	add("event key", cmp.Or(strings.Join(p.KeyPlaces(), " + "), "none"))
-	add("a batch, of", p.Each)
+	add("setup", p.Setup...)
+	add("notes", p.Notes...)
+	add("signature scheme", p.SignedBy())
+	add("signature", eachScheme(p.Verify, signatureLocation)...)
+	add("signed content", eachScheme(p.Verify, signedText)...)
+	add("event key", cmp.Or(strings.Join(p.KeyLabels(), " + "), "none"))
+	add("batch items", p.Each)
 	add("run", p.Run)
 	add("key is signed", yesNo[p.KeySigned])
 	add("same key on retries", p.StableRetries)
 	add("same key on resends", p.StableResend)
-	add("differs in retries", p.Differs...)
-	add("waits for an answer", cmp.Or(p.WaitsFor(), "unknown"))
+	add("changes on retry", p.ChangesOnRetry...)
+	add("response timeout", cmp.Or(p.WaitsFor(), "unknown"))
 	add("retries", p.Retries.Schedule)
 	add("retries for", cmp.Or(p.RetriesFor(), "unknown"))
-	add("gives up after", strings.Join(p.Retries.Final, ", "))
+	add("does not retry after", strings.Join(p.Retries.Final, ", "))
 	add("disables the endpoint", cmp.Or(p.Retries.Disables, "unknown"))
-	add("takes as accepted", strings.Join(p.Success, ", "))
-	add("the app's answer", p.Answer)
+	add("success statuses", strings.Join(p.Success, ", "))
+	add("response body", p.Response)
 	for _, h := range p.Handshakes {
 		add("handshake", h.describe())
 	}
 	add("tags", strings.Join(slices.Sorted(maps.Keys(p.Tags)), ", "))
-	add("proven against", cmp.Or(p.Oracle, "-"))
+	add("tested against", cmp.Or(p.TestedAgainst, "-"))
 	add("confidence", p.Confidence)
-	add("last looked at", p.Checked.Date)
-	add("looked up", strings.Join(p.Checked.Read, ", "))
+	add("last checked", p.Checked.Date)
+	add("checked facts", strings.Join(p.Checked.Read, ", "))
 	add("sources", p.Sources...)
-	add("recalled or assumed", strings.Join(p.Checked.Recalled(), ", "))
+	add("assumed facts", strings.Join(p.Checked.Assumed(), ", "))
 	add("not confirmed", p.Unconfirmed...)
 	return lines
 }
@@ -88,7 +88,7 @@ func (h Handshake) describe() string {
 	return text
 }
 
-// SignedBy names the signature schemes, in a word each: "hmac-sha256 or ed25519".
+// SignedBy summarizes the signature schemes, for example "hmac-sha256 or ed25519".
 func (p *Preset) SignedBy() string {
 	all := make([]string, len(p.Verify))
 	for i := range p.Verify {
@@ -97,13 +97,13 @@ func (p *Preset) SignedBy() string {
 	return strings.Join(all, " and ")
 }
 
-// eachScheme returns what say says of the schemes and their alternatives, each text
-// once.
-func eachScheme(specs []verify.Spec, say func(*verify.Spec) string) (texts []string) {
+// eachScheme calls describe for each scheme and alternative, and returns the distinct
+// results.
+func eachScheme(specs []verify.Spec, describe func(*verify.Spec) string) (texts []string) {
 	for i := range specs {
-		more := eachScheme(specs[i].Any, say)
+		more := eachScheme(specs[i].Any, describe)
 		if more == nil {
-			more = []string{say(&specs[i])}
+			more = []string{describe(&specs[i])}
 		}
 		for _, text := range more {
 			if !slices.Contains(texts, text) {
@@ -133,14 +133,14 @@ func algorithm(s *verify.Spec) string {
 	case s.Basic:
 		return "basic"
 	case s.HTTP != "":
-		return "a verifier of one's own"
+		return "external verifier"
 	case s.Postback != nil:
-		return "posting back"
+		return "postback"
 	}
 	return "nothing"
 }
 
-func signaturePlace(s *verify.Spec) string {
+func signatureLocation(s *verify.Spec) string {
 	var at string
 	switch {
 	case s.Basic:
@@ -148,7 +148,7 @@ func signaturePlace(s *verify.Spec) string {
 	case len(s.Header) > 0:
 		at = "header " + strings.Join(s.Header, " or ")
 	case s.JSON != "":
-		at = "body member " + s.JSON
+		at = "JSON field " + s.JSON
 	case s.Form != "":
 		at = "form field " + s.Form
 	case s.Query != "":
@@ -168,19 +168,19 @@ func signedText(s *verify.Spec) string {
 	case s.None:
 		return "nothing"
 	case s.HTTP != "":
-		return "what that verifier looks at"
+		return "depends on the external verifier"
 	case s.Postback != nil:
 		return "nothing: the provider confirms the body"
 	case s.Token, s.Basic:
 		return "nothing: the secret itself is sent"
 	case s.JWT != "" && s.JSON != "":
-		return "a token that holds the event"
+		return "a token that contains the event"
 	case s.JWT != "" && s.Claims != nil && s.Claims.BodySHA256 != "":
-		return "a token that holds the body's SHA-256"
+		return "a token that contains the body's SHA-256"
 	case s.JWT != "" && s.Signed == "":
-		return "a token, and nothing outside it"
+		return "only the token, not the body"
 	case s.BodyHash != nil:
-		return s.Signed + ", which holds the body's hash"
+		return s.Signed + ", which contains the body's hash"
 	}
 	return strings.ReplaceAll(cmp.Or(s.Signed, "{body}"), "\n", `\n`)
 }

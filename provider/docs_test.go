@@ -36,7 +36,7 @@ func holdPage(t *testing.T, page, want string) {
 }
 
 func list(presets []*Preset) string {
-	proven := slices.DeleteFunc(slices.Clone(presets), func(p *Preset) bool { return p.Oracle == "" || strings.HasPrefix(p.Oracle, "like ") })
+	proven := slices.DeleteFunc(slices.Clone(presets), func(p *Preset) bool { return p.TestedAgainst == "" || strings.HasPrefix(p.TestedAgainst, "like ") })
 	return fmt.Sprintf("%d presets, %d of them proven against somebody else's signer, SDK or published signature.\n", len(presets), len(proven)) +
 		table("Keys and proofs", "provider | payments | key | same on retries, resends | proven against | looked at", presets, keyCells) +
 		table("Retries", "retry window | sender timeout | takes as accepted | gives up after | disables the endpoint", presets, retryCells) +
@@ -69,7 +69,7 @@ func keyCells(p *Preset) []string {
 		title += " (" + p.Mode + ")"
 	}
 	payments := map[bool]string{true: "yes"}[p.Payments]
-	return []string{title, payments, key, marked(p, "key", p.StableRetries+", "+p.StableResend), p.Oracle, p.Checked.Date}
+	return []string{title, payments, key, marked(p, "key", p.StableRetries+", "+p.StableResend), p.TestedAgainst, p.Checked.Date}
 }
 
 func retryCells(p *Preset) []string {
@@ -94,7 +94,7 @@ func marked(p *Preset, fact, text string) string {
 
 // keyParts are the places of the key's parts, as code.
 func keyParts(p *Preset) string {
-	parts := p.KeyPlaces()
+	parts := p.KeyLabels()
 	for i := range parts {
 		parts[i] = "`" + parts[i] + "`"
 	}

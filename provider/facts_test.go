@@ -75,7 +75,7 @@ func TestSamplesAreFull(t *testing.T) {
 			}
 			have := fields.Of(p.Delivery("/"))
 			for pointer := range strings.FieldsSeq(pointers) {
-				if !slices.ContainsFunc(have, func(f fields.Field) bool { return f.Part.JSON == pointer && f.Value != "" }) {
+				if !slices.ContainsFunc(have, func(f fields.Field) bool { return f.Selector.JSON == pointer && f.Value != "" }) {
 					t.Errorf("no %s", pointer)
 				}
 			}

@@ -23,7 +23,7 @@ func TestHandshakeHeaders(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if holds, _ := match.Holds(keyextract.Parse(d)); holds {
+				if holds, _ := match.Matches(keyextract.Parse(d)); holds {
 					t.Error("the event in the sample is one, with that header")
 				}
 			})

@@ -256,7 +256,7 @@ func TestMailgunForms(t *testing.T) {
 	} {
 		t.Run("N03 "+name, func(t *testing.T) {
 			d := b.by(c.body, map[string]string{"Content-Type": c.kind})
-			if err := b.verifier.Plausible(d.Header); err != nil {
+			if err := b.verifier.Precheck(d.Header); err != nil {
 				t.Errorf("Plausible: %v", err)
 			}
 			if b.genuine(d) != c.genuine || b.key(d) != c.key {

@@ -44,7 +44,7 @@ func TestUnsignedQuery(t *testing.T) {
 		}
 		for target, want := range map[string]bool{"/asana": true, "/asana?project=7": true, "/asana?events=1": false, "/asana?events[0][action]=deleted": false} {
 			d := &delivery.Delivery{Method: "POST", Target: target, Header: http.Header{"X-Hook-Secret": {"s"}}, Body: []byte(`{}`)}
-			if holds, _ := match.Holds(keyextract.Parse(d)); holds != want {
+			if holds, _ := match.Matches(keyextract.Parse(d)); holds != want {
 				t.Errorf("%s: a handshake: %t", target, holds)
 			}
 		}

@@ -8,246 +8,356 @@ import (
 	"oncegate/verify"
 )
 
-// A Preset is what one provider's file says. Presets are shared: they are only
-// read.
+// A Preset is a decoded provider file. Presets may be shared and must not be modified.
+// The field comments in this file are published in docs/reference/provider-files.md.
 type Preset struct {
-	// Name is what a route says under provider; the file is named after it.
+	// The name that routes use in `provider`. Default: the file name without its extension.
+	// Example: `name: acme`.
 	Name string `yaml:"name"`
-	// Title is the provider's own name for the product.
+	// The display name. Default: the value of `name`. Example: `title: Acme Parcels`.
 	Title string `yaml:"title"`
-	// Docs is the page where the provider describes its webhooks.
+	// The URL of the provider's webhook documentation. Optional. Example: `docs:
+	// https://acme.example/webhooks`.
 	Docs string `yaml:"docs"`
-	// Payments says that it takes payments or moves money, so that an event which
-	// runs twice may cost somebody money.
+	// Whether the provider moves money, so that running an event twice may be costly.
+	// Default: `false`. Example: `payments: true`.
 	Payments bool `yaml:"payments"`
-	// Confidence is high, medium or low: how sure the facts here are. Sources
-	// says where they come from, Unconfirmed what is still open.
-	Confidence  string   `yaml:"confidence"`
-	Sources     []string `yaml:"sources"`
+	// How reliable the facts in this file are. Optional. Example: `confidence: high`.
+	//   - `high`: the main facts are well supported.
+	//   - `medium`: some facts are uncertain.
+	//   - `low`: check the preset against real deliveries first.
+	Confidence string `yaml:"confidence"`
+	// The documents and code that this file is based on. Optional. Example: `sources:
+	// [https://acme.example/webhooks]`.
+	Sources []string `yaml:"sources"`
+	// Facts that could not be confirmed. Optional. Example: `unconfirmed: [the response
+	// timeout]`.
 	Unconfirmed []string `yaml:"unconfirmed"`
-	// Checked says when the sources were last read, and which facts they gave.
+	// When the sources were last checked, and for which facts. Optional. Example: `checked:
+	// {date: 2026-12-24, read: [signature]}`.
 	Checked Review `yaml:"checked"`
-	// Oracle says what proved the signature scheme: the module or package of
-	// an SDK, or where a vector was published. Empty: nothing but our own
-	// signer.
-	Oracle string `yaml:"oracle"`
-	// Mode is enforce; when-verified where not every delivery is signed; or observe
-	// where there is no safe key or nothing to verify. ObserveWhy says why it is not
-	// enforce.
-	Mode       string `yaml:"mode"`
-	ObserveWhy string `yaml:"observe_why"`
-	// Params are what a route must or may say beside its secrets.
+	// The SDK or published signature that the signature scheme was tested against. Omit it
+	// if only oncegate's own signer was used. Example: `tested_against:
+	// github.com/stripe/stripe-go/v82`.
+	TestedAgainst string `yaml:"tested_against"`
+	// The default mode of routes that use this provider. Default: `enforce`. Example: `mode:
+	// observe`.
+	//   - `enforce`: verify and deduplicate every delivery.
+	//   - `when-verified`: enforce signed deliveries and forward unsigned ones.
+	//   - `observe`: forward everything. Use it if there is no safe key or no signature.
+	Mode string `yaml:"mode"`
+	// Why the mode is not `enforce`. Required with `mode: observe`. Example: `mode_reason:
+	// deliveries have no event ID`.
+	ModeReason string `yaml:"mode_reason"`
+	// Values, other than secrets, that a route supplies to the signature scheme. Default:
+	// none. Example: `params: {account: {required: true, example: acct_1}}`.
 	Params map[string]Param `yaml:"params"`
-	// Methods are the methods that carry events; POST where none is written.
+	// The HTTP methods used for events. Default: `[POST]`. Example: `methods: [GET, POST]`.
 	Methods []string `yaml:"methods"`
 
-	// Verify lists the signature schemes, all of which must hold.
+	// The signature schemes, all of which must pass. Required. Example: `verify: {hmac:
+	// sha256, header: X-Signature}`.
 	Verify []verify.Spec `yaml:"verify"`
-	// Secret says what a route gives under secrets, and where it is found.
+	// Tells users which secret to configure. Optional. Example: `secret: {what: the signing
+	// secret, where: Settings > Webhooks}`.
 	Secret Secret `yaml:"secret"`
-	// Setup lists what is to be set at the provider.
+	// Instructions for setting up the webhook at the provider. Optional. Example: `setup:
+	// [Choose the JSON format.]`.
 	Setup []string `yaml:"setup"`
 
-	// Key with Each, Single, Guard and Tags is the key rule, as on a route.
-	Key    []keyextract.Part          `yaml:"key"`
-	Each   string                     `yaml:"each"`
-	Single bool                       `yaml:"single"`
-	Guard  []keyextract.Part          `yaml:"guard"`
-	Tags   map[string]keyextract.Part `yaml:"tags"`
-	// Run is latest where deliveries are notifications that have no key. Object then says what
-	// one is about, as a turn's key does, and State that its body holds that object's whole state.
-	Run    string            `yaml:"run"`
-	Object []keyextract.Part `yaml:"object"`
-	State  bool              `yaml:"state"`
-	// KeySigned says that the key lies inside the signed bytes. Where a file of one's own
-	// leaves it out, it is read from the scheme.
+	// The selectors whose values form the event key. Required, except with `mode: observe`
+	// or `run: latest`. Example: `key: {json: /id}`.
+	Key []keyextract.Selector `yaml:"key"`
+	// The location of the events, if a delivery is a batch. Default: one event per delivery.
+	// Example: `each: /events`.
+	Each string `yaml:"each"`
+	// With `each: "#"`, also accepts a single object instead of an array. Default: `false`.
+	// Example: `single: true`.
+	Single bool `yaml:"allow_single_event"`
+	// A second key that detects a captured delivery resent under a new ID. Use it if the
+	// event key is not signed. Default: none. Example: `{digest: body}`.
+	Guard []keyextract.Selector `yaml:"secondary_key"`
+	// Named values that operators can search for. Default: none. Example: `tags: {order:
+	// {json: /order_id}}`.
+	Tags map[string]keyextract.Selector `yaml:"tags"`
+	// Which deliveries to run. Default: `each`. Example: `run: latest`.
+	//   - `each`: run every event once.
+	//   - `latest`: deliveries only report that an object changed, so a later one can
+	//     replace an earlier one.
+	Run string `yaml:"run"`
+	// The selectors that identify the changed object. Required with `run: latest`. Example:
+	// `object: {form: id}`.
+	Object []keyextract.Selector `yaml:"object"`
+	// With `run: latest`, set to `true` if the body contains the object's full state.
+	// Default: `false`.
+	State bool `yaml:"full_state"`
+	// Whether the signature covers the whole event key. Default: inferred from `verify` for
+	// custom providers. Example: `key_signed: true`.
 	KeySigned bool `yaml:"key_signed"`
-	// StableRetries and StableResend say whether the key stays the same over
-	// automatic retries and over resends by hand: yes, no, unknown, or none
-	// where there are no retries or resends.
+	// Whether automatic retries keep the event key. Default: `unknown`. Example:
+	// `stable_retries: "yes"`.
+	//   - `yes`: the key stays the same.
+	//   - `no`: the key changes.
+	//   - `unknown`: this has not been confirmed.
+	//   - `none`: the provider does not retry.
 	StableRetries string `yaml:"stable_retries"`
-	StableResend  string `yaml:"stable_resend"`
-	// CallerRequired says that the route has to name the caller.
+	// Whether manual resends keep the event key. Accepts the same values as
+	// `stable_retries`. Default: `unknown`. Example: `stable_resend: none`.
+	StableResend string `yaml:"stable_resend"`
+	// Whether routes must set `caller`. Default: `false`. Example: `caller_required: true`.
 	CallerRequired bool `yaml:"caller_required"`
-	// Window says that deliveries are the app's own forms, and how long a second one is
-	// the same (docs/guides/double-submit.md).
+	// Marks deliveries as submissions of the app's own forms, and sets how long an identical
+	// submission counts as a duplicate. Default: off. Example: `10s`.
 	Window time.Duration `yaml:"window"`
-	// DigestTarget says that the payload's digest takes in method and target.
-	DigestTarget bool `yaml:"digest_target"`
+	// Set to `true` to include the method and URL when comparing the payloads of two
+	// deliveries. Default: `false`.
+	DigestTarget bool `yaml:"compare_method_and_url"`
 
-	// Handshakes are requests of the provider's that are no events.
+	// Requests that are not events, such as URL verification. Default: none. Example:
+	// `handshakes: [{name: ping, when: {json: /type, equals: ping}}]`.
 	Handshakes []Handshake `yaml:"handshakes"`
-	// SenderTimeout is how long the provider waits for an answer.
+	// How long the provider waits for a response. Default: unknown. Example:
+	// `sender_timeout: 10s`.
 	SenderTimeout time.Duration `yaml:"sender_timeout"`
-	// Retries says what it does when it gets no success.
+	// How the provider retries a failed delivery. Default: unknown. Example: `retries: {for:
+	// 3d}`.
 	Retries Retries `yaml:"retries"`
-	// Success lists what the provider takes as accepted: "2xx", "200".
+	// The statuses that the provider treats as success. Optional. Example: `success: [2xx]`.
 	Success []string `yaml:"success"`
-	// Statuses maps result words to the status that this provider understands.
+	// Overrides the HTTP status of oncegate's rejections, by `Oncegate-Result` value. Use it
+	// if the usual status would stop the provider's retries. Default: none. Example:
+	// `statuses: {malformed: 503}`.
 	Statuses map[string]int `yaml:"statuses"`
-	// OnMissingKey and OnMismatch, OnStoreOutage, OnOverload, OnUnknown and MaxBody are
-	// the route's policies, where the usual ones don't suit the provider.
-	OnMissingKey  string          `yaml:"on_missing_key"`
-	OnMismatch    string          `yaml:"on_mismatch"`
-	OnStoreOutage string          `yaml:"on_store_outage"`
-	OnOverload    string          `yaml:"on_overload"`
-	OnUnknown     string          `yaml:"on_unknown"`
-	MaxBody       strictyaml.Size `yaml:"max_body"`
-	// ReplayHeaders are headers of the app's answer that the provider wants in each.
+	// A default for the route setting of the same name. Optional. Example: `on_missing_key:
+	// forward`.
+	OnMissingKey string `yaml:"on_missing_key"`
+	// A default for the route setting of the same name. Optional. Example: `on_mismatch:
+	// run`.
+	OnMismatch string `yaml:"on_mismatch"`
+	// A default for the route setting of the same name. Optional. Example: `on_store_outage:
+	// forward`.
+	OnStoreOutage string `yaml:"on_store_outage"`
+	// A default for the route setting of the same name. Optional. Example: `on_overload:
+	// forward`.
+	OnOverload string `yaml:"on_overload"`
+	// A default for the route setting of the same name. Optional. Example: `on_unknown:
+	// hold`.
+	OnUnknown string `yaml:"on_unknown"`
+	// A default for the route setting of the same name. Optional. Example: `max_body:
+	// 25MiB`.
+	MaxBody strictyaml.Size `yaml:"max_body"`
+	// Additional response headers to store and replay, because the provider requires them.
+	// Default: none. Example: `replay_headers: [X-AdobeSign-ClientId]`.
 	ReplayHeaders []string `yaml:"replay_headers"`
-	// UnknownStatuses are the answers after which the outcome is unknown, where 202 is among them.
+	// The app's response statuses that mean an unknown outcome. A default for the route
+	// setting of the same name. Optional. Example: `unknown_statuses: ["202", "500"]`.
 	UnknownStatuses []string `yaml:"unknown_statuses"`
-	// Differs names what changes between two deliveries of one event.
-	Differs []string `yaml:"differs"`
-	// Answer says what the provider reads in the app's answer.
-	Answer string `yaml:"answer"`
-	// AnswerRead says that it acts on what the app says there, so that an inbox can't answer
-	// in the app's place.
-	AnswerRead bool `yaml:"answer_read"`
-	// TimeInBody says that the body holds the time of sending, and that receivers are told to
-	// refuse an old one.
+	// Describes what changes between two deliveries of the same event. Optional. Example:
+	// `changes_on_retry: [the attempt field]`.
+	ChangesOnRetry []string `yaml:"changes_on_retry"`
+	// Describes how the provider uses the app's response. Optional. Example: `response:
+	// ignored`.
+	Response string `yaml:"response"`
+	// Whether the provider acts on the content of the app's response, so that an inbox
+	// cannot respond for the app. Default: `false`. Example: `needs_app_response: true`.
+	NeedsAppResponse bool `yaml:"needs_app_response"`
+	// Whether the body contains a send time that apps are expected to check. Such an app may
+	// reject a delayed event. Default: `false`. Example: `time_in_body: true`.
 	TimeInBody bool `yaml:"time_in_body"`
-	// Accept is what an inbox answers, where 200 without a body does not do.
-	Accept *Acknowledgement `yaml:"accept"`
-	// Bare says that refusals have no body, since the provider takes none in any answer.
-	Bare bool `yaml:"bare"`
-	// Notes say what goes wrong most, the commonest first.
+	// The response that an inbox sends after storing an event. Default: status 200 with an
+	// empty body. Example: `{body: "[accepted]"}`.
+	Accept *InboxResponse `yaml:"inbox_response"`
+	// Set to `true` to send rejections without a body, for a provider that allows none.
+	// Default: `false`.
+	Bare bool `yaml:"empty_error_body"`
+	// Common problems, with the most frequent first. Optional. Example: `notes: [The sandbox
+	// has its own secret.]`.
 	Notes []string `yaml:"notes"`
-	// Sample is one delivery, not yet signed, as business looks. To the app behind
-	// a route it is business: send asks before it leaves the machine.
+	// A realistic unsigned delivery, which an app would treat as a real event. Required by
+	// `oncegate providers check`. Example: `sample: {body: '{"id":"evt_8Hc4m1"}'}`.
 	Sample Sample `yaml:"sample"`
-	// Probe is what send sends when nothing else is asked for: a delivery that no
-	// handler acts on.
+	// A harmless delivery that apps ignore. `oncegate send` sends it by default. Optional.
+	// Example: `probe: {body: '{"id":"evt_9000001","type":"oncegate.test"}'}`.
 	Probe Probe `yaml:"probe"`
-	// Vectors are deliveries that somebody else has signed, which `oncegate providers
-	// check` holds the scheme to.
+	// Test vectors: deliveries signed by the provider, which `oncegate providers check`
+	// verifies. Default: none.
 	Vectors []Vector `yaml:"vectors"`
 
-	// File is where a preset of one's own stands; empty for one that is built in.
+	// File is the path of a custom preset's file. It is empty for built-in presets.
 	File string
 }
 
 // A Vector is a signed delivery from a provider's documentation, SDK or sandbox.
 type Vector struct {
-	// Secret is what it was signed with, and never a live one; where keys are fetched,
-	// the public key in PEM.
+	// The signing secret or, if keys are normally fetched, the public key in PEM format.
+	// Never use a production secret. Required. Example: `secret: acme_docs_secret`.
 	Secret string `yaml:"secret"`
-	// Params take the place of the parameters' examples.
+	// Parameter values. Default: each parameter's `example`. Example: `params: {account:
+	// acct_1}`.
 	Params map[string]string `yaml:"params"`
-	// URL is where it was sent to, where that is signed.
+	// The URL of the delivery. Needed only if the URL is signed. Example: `url:
+	// https://example.com/hook`.
 	URL string `yaml:"url"`
-	// Method, Header and Body are the request, byte for byte.
-	Method string            `yaml:"method"`
+	// The HTTP method. Optional. Example: `method: POST`.
+	Method string `yaml:"method"`
+	// The request headers, including the signature. Example: `header: {X-Signature:
+	// 5f3a...}`.
 	Header map[string]string `yaml:"header"`
-	Body   string            `yaml:"body"`
-	// Key is the event key that must be found in it, if that is to be tried.
+	// The exact request body. Example: `body: '{"id":"evt_1"}'`.
+	Body string `yaml:"body"`
+	// The expected event key. Default: the key is not checked. Example: `key: evt_1`.
 	Key string `yaml:"key"`
 }
 
-// A Review is the last reading of a preset's sources.
+// A Review records the last check of a preset against its sources.
 type Review struct {
-	// Date is its day, 2026-12-24, or its month.
+	// The day or month of the check. Optional. Example: `date: 2026-12-24`.
 	Date string `yaml:"date"`
-	// Read lists the facts that the sources gave: signature, key, retries, timeout,
-	// statuses, secret, setup. Any other is recalled or assumed.
+	// The facts that the sources confirmed. All others are assumed. Default: none. Example:
+	// `read: [signature, key]`.
+	//   - `signature`: the signature scheme.
+	//   - `key`: the event key.
+	//   - `retries`: the retry schedule.
+	//   - `timeout`: the response timeout.
+	//   - `statuses`: how the provider treats each status.
+	//   - `secret`: where to find the secret.
+	//   - `setup`: the setup instructions.
 	Read []string `yaml:"read"`
 }
 
-// A Secret describes what a provider's deliveries are verified with.
+// A Secret tells users which secret verifies a provider's deliveries.
 type Secret struct {
-	// What says which of the provider's keys it is, and how it looks.
+	// Which of the provider's credentials to use. Optional. Example: `what: the endpoint's
+	// signing secret`.
 	What string `yaml:"what"`
-	// Where says where the provider shows it or takes it.
+	// Where to find or set the secret. Optional. Example: `where: Settings > Webhooks`.
 	Where string `yaml:"where"`
 }
 
-// A Param is a value that the provider's scheme needs from the route.
+// A Param declares a value that a route supplies to the provider's signature scheme.
 type Param struct {
-	// About says in one line what it is and where the provider shows it.
-	About string `yaml:"about"`
-	// Type is text, url, email or uuid.
+	// What the value is and where to find it. Optional. Example: `description: the webhook
+	// ID shown in the dashboard`.
+	Description string `yaml:"description"`
+	// The type of the value. Default: `text`. Example: `type: url`.
+	//   - `text`: any text.
+	//   - `url`: a URL.
+	//   - `email`: an email address.
+	//   - `uuid`: a UUID.
 	Type string `yaml:"type"`
-	// Pattern is a regular expression that the whole value must match.
+	// A regular expression that the whole value must match. Default: any value. Example:
+	// `pattern: "[0-9]+"`.
 	Pattern string `yaml:"pattern"`
-	// Required says that a route must give it, unless there is a Default.
-	Required bool   `yaml:"required"`
-	Default  string `yaml:"default"`
-	// Example is a value to sign samples with.
+	// Whether a route must set the value if there is no `default`. Default: `false`.
+	// Example: `required: true`.
+	Required bool `yaml:"required"`
+	// The value to use if the route sets none. Optional. Example: `default: Production`.
+	Default string `yaml:"default"`
+	// The value used to sign samples. Required unless `default` is set. Example: `example:
+	// acct_1`.
 	Example string `yaml:"example"`
-	// Warnings are what check says of values that are allowed and dangerous, by value.
+	// Maps risky values to the warning that `oncegate check` prints for them. Default: none.
+	// Example: `warnings: {"*": events from any account are accepted}`.
 	Warnings map[string]string `yaml:"warnings"`
 }
 
-// Retries says what the provider does when it gets no success.
+// Retries describes how the provider retries a failed delivery.
 type Retries struct {
-	// Never says that a failed delivery is not sent again.
+	// Whether the provider never retries. Default: `false`. Example: `never: true`.
 	Never bool `yaml:"never"`
-	// For is how long after the first try the last one comes.
+	// The time from the first delivery to the last retry. Default: unknown. Example: `for:
+	// 3d`.
 	For time.Duration `yaml:"for"`
-	// First is how long after the first try the second one comes, where that is more than a minute.
+	// The delay before the first retry. Set it only if it exceeds one minute. Example:
+	// `first: 5m`.
 	First time.Duration `yaml:"first"`
-	// Schedule is the provider's, in its own words.
+	// A description of the retry schedule. Optional. Example: `schedule: every hour for 3
+	// days`.
 	Schedule string `yaml:"schedule"`
-	// Final are statuses after which it gives up: "410", "4xx", "4xx but 429",
-	// "any answer".
+	// The statuses after which the provider stops retrying, in the form `410`, `4xx`, `4xx
+	// but 429`, `all but 5xx` or `any response`. Default: none. Example: `final: ["410"]`.
 	Final []string `yaml:"final"`
-	// Disables says when failures make it switch the endpoint off: a phrase, never
-	// or unknown.
+	// Describes when the provider disables a failing endpoint. Default: `unknown`. Example:
+	// `disables: after 3 days of failures`.
 	Disables string `yaml:"disables"`
 }
 
-// A Handshake is a request that is no event: it reaches the app every time and
-// is never claimed.
+// A Handshake describes a request that is not an event, such as URL verification. It is
+// forwarded to the app every time and is never claimed.
 type Handshake struct {
-	// What it is called in logs and evidence.
+	// The name shown in logs. Required. Example: `name: ping`.
 	Name string `yaml:"name"`
-	// The methods it comes with. Without them the route's own.
+	// The HTTP methods of the handshake. Default: the route's methods. Example: `methods:
+	// [GET]`.
 	Methods []string `yaml:"methods"`
-	// It carries no signature, and is let through wherever when holds: that has to rule out what the app would take for an event, in body and query.
+	// Forwards the handshake without verification. Anyone can then send it, so `when` must
+	// exclude every body and query that the app could treat as an event. Default: `false`.
+	// Example: `unsigned: true`.
 	Unsigned bool `yaml:"unsigned"`
-	// What it looks like.
+	// The condition that identifies the handshake. Required. Example: `when: {json: /type,
+	// equals: ping}`.
 	When keyextract.Condition `yaml:"when"`
 }
 
-// A Probe is a delivery that the app takes and does nothing about: of a type that
-// the provider doesn't have, or its own ping, with IDs that nobody has. Method,
-// and the headers that it doesn't name, are the sample's.
+// A Probe is a delivery that apps accept and ignore, such as a ping or an event of an
+// invented type with invented IDs. It inherits the sample's method and headers.
 type Probe struct {
-	// Ignored says in one line why no handler acts on it.
-	Ignored string `yaml:"ignored"`
-	// Target, Header and Body take the place of the sample's.
-	Target string            `yaml:"target"`
+	// Explains why apps ignore the probe. Example: `description: an event type that Acme
+	// does not use`.
+	Description string `yaml:"description"`
+	// The path and query. Default: the sample's target. Example: `target: /hook?type=test`.
+	Target string `yaml:"target"`
+	// Headers to add to or override in the sample. Default: none. Example: `header:
+	// {X-Event-Type: ping}`.
 	Header map[string]string `yaml:"header"`
-	Body   string            `yaml:"body"`
-	// Rename and RenameBase64 are as in Sample.
-	Rename       string `yaml:"rename"`
-	RenameBase64 bool   `yaml:"rename_base64"`
+	// The request body. Default: empty. Example: `body:
+	// '{"id":"evt_9000001","type":"oncegate.test"}'`.
+	Body string `yaml:"body"`
+	// The text to replace to create a new event. Default: the last value of the event key.
+	// Example: `event_id: evt_9000001`.
+	EventID string `yaml:"event_id"`
+	// Whether `event_id` appears base64-encoded, as in `sample`. Default: `false`. Example:
+	// `event_id_base64: true`.
+	EventIDBase64 bool `yaml:"event_id_base64"`
 }
 
-// A Sample is one delivery of the provider's, for send, demo and tests.
+// A Sample is an unsigned example delivery, used by tests and by the send and demo
+// commands.
 type Sample struct {
-	// Method, Target, Header and Body are the request, not yet signed: a POST of JSON
-	// unless they say otherwise. @signature@, @time@ and @bodyhash@ mark what the scheme
-	// puts into body or target.
-	Method string            `yaml:"method"`
-	Target string            `yaml:"target"`
+	// The HTTP method. Default: the first of `methods`. Example: `method: POST`.
+	Method string `yaml:"method"`
+	// The path and query. It may contain the same placeholders as `body`. Default: the
+	// route's path. Example: `target: /hook?hmac=@signature@`.
+	Target string `yaml:"target"`
+	// The request headers. Default: `Content-Type: application/json`. Example: `header:
+	// {X-Event-Type: paid}`.
 	Header map[string]string `yaml:"header"`
-	Body   string            `yaml:"body"`
-	// Retry is the same event as the provider sends it again, where the body
-	// changes, and RetryHeader the headers that do; Key is the event key of both.
-	Retry       string            `yaml:"retry"`
+	// The request body. Signing replaces the placeholders `@signature@`, `@time@` and
+	// `@bodyhash@`. Default: empty. Example: `body: '{"id":"evt_8Hc4m1"}'`.
+	Body string `yaml:"body"`
+	// The body of a retry of the same event. Default: the same as `body`. Example: `retry:
+	// '{"id":"evt_8Hc4m1","attempt":2}'`.
+	Retry string `yaml:"retry"`
+	// Headers that change on a retry. Default: none. Example: `retry_header: {X-Attempt:
+	// "2"}`.
 	RetryHeader map[string]string `yaml:"retry_header"`
-	Key         string            `yaml:"key"`
-	// Rename is the text in it that makes it this event and no other, where that
-	// is not the last part of the key. RenameBase64 says that it stands in base64,
-	// at a place and of a length that three bytes divide.
-	Rename       string `yaml:"rename"`
-	RenameBase64 bool   `yaml:"rename_base64"`
+	// The expected event key of the sample and its retry. Optional. Example: `key:
+	// evt_8Hc4m1`.
+	Key string `yaml:"key"`
+	// The text to replace to create a new event. Default: the last value of the event key.
+	// Example: `event_id: evt_8Hc4m1`.
+	EventID string `yaml:"event_id"`
+	// Whether `event_id` appears inside base64-encoded data. Its offset and length must be
+	// multiples of three bytes. Default: `false`. Example: `event_id_base64: true`.
+	EventIDBase64 bool `yaml:"event_id_base64"`
 }
 
-// An Acknowledgement is an answer that is given in the app's place.
-type Acknowledgement struct {
-	Status int               `yaml:"status"` // 0: 200
+// An InboxResponse is the response that an inbox sends after storing an event.
+type InboxResponse struct {
+	// The HTTP status, from 200 to 299. Default: `200`. Example: `status: 202`.
+	Status int `yaml:"status"`
+	// The response headers. Default: none. Example: `header: {Content-Type: text/plain}`.
 	Header map[string]string `yaml:"header"`
-	Body   string            `yaml:"body"`
+	// The response body. Default: empty. Example: `body: OK`.
+	Body string `yaml:"body"`
 }

@@ -81,17 +81,17 @@ func values(s Sample) (all []string) {
 func TestProbes(t *testing.T) {
 	for _, p := range all(t) {
 		t.Run("U01 "+p.Name, func(t *testing.T) {
-			probe := p.Harmless()
+			probe := p.ProbeSample()
 			whole := strings.Join(append(values(probe), probe.Body, probe.Target), "\n")
 			switch {
-			case p.Probe.Ignored == "" || probe.Body == "" || probe.Rename == "":
+			case p.Probe.Description == "" || probe.Body == "" || probe.EventID == "":
 				t.Fatal("says too little")
 			case pings[p.Name] != "" && !strings.Contains(whole, pings[p.Name]):
 				t.Errorf("is not the provider's ping %q", pings[p.Name])
-			case pings[p.Name] == "" && !strings.Contains(strings.ToLower(strings.ReplaceAll(whole, probe.Rename, probe.Rename[:strings.LastIndexByte(probe.Rename, '_')+1])), "oncegate"):
+			case pings[p.Name] == "" && !strings.Contains(strings.ToLower(strings.ReplaceAll(whole, probe.EventID, probe.EventID[:strings.LastIndexByte(probe.EventID, '_')+1])), "oncegate"):
 				t.Error("nothing but its ID says whose it is")
-			case p.Name != "braintree" && !random.MatchString(probe.Rename):
-				t.Errorf("the ID %q is so short that somebody may have what is made of it", probe.Rename)
+			case p.Name != "braintree" && !random.MatchString(probe.EventID):
+				t.Errorf("the ID %q is so short that somebody may have what is made of it", probe.EventID)
 			}
 			// Nothing that the business-like sample says stands in the probe.
 			for _, value := range values(p.Sample) {

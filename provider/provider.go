@@ -1,33 +1,25 @@
-// Package provider holds what is known of each provider: how it signs, where
-// its event key stands, how long it waits and retries, what it makes of an
-// answer. It is data, one YAML file a provider, embedded or one's own; [Decode]
-// reads both kinds, strictly, and a [Catalog] finds them by name.
+// Package provider describes webhook providers: their signature schemes, event keys,
+// timeouts and retry behaviour. Each provider is one YAML file, called a preset. [Decode]
+// parses a file, and a [Catalog] looks up built-in and custom presets by name.
 //
 //	preset, err := provider.Get("stripe")
 //	...
 //	verifier, err := verify.Compile(preset.Verify, options)
 //	rules, err := keyextract.Compile(preset.KeySpec())
 //
-// # What a file says
+// [Preset] documents the fields, schema.json is the JSON Schema for built-in presets, and
+// docs/reference/provider-files.md shows how to write a file.
 //
-// Preset describes the fields, schema.json is their JSON Schema, and
-// docs/reference/provider-files.md shows how to write one. A preset names its sources and what
-// is not confirmed. Oracle says whose SDK or published signature its scheme was
-// held against; what has none says nothing there.
+// # Default mode
 //
-// # Enforced or observed
+// A preset is enforced by default only if its deliveries can be verified and different
+// events never share a key. Notifications that need no key use "run: latest". Other presets
+// default to observe mode, because losing an event is worse than running it twice.
 //
-// A preset is enforced by default only where deliveries can be verified and
-// there is a key of which it is known that two different events never share it.
-// Notifications, which need none, say run: latest.
-// Otherwise its mode is observe, and ObserveWhy says why: losing an event
-// is worse than running one twice.
+// # Unsigned keys
 //
-// # The key and the signature
-//
-// KeySigned says whether the key lies wholly among the signed bytes. Where it
-// doesn't, a captured delivery can come again under another ID, and where the
-// same ID comes with another body, on_mismatch may refuse it.
+// Preset.KeySigned reports whether the signature covers the whole event key. If it does not,
+// an attacker who captures a delivery can resend it under a different ID.
 package provider
 
 import (
@@ -44,10 +36,10 @@ import (
 //go:embed presets/*.yaml
 var files embed.FS
 
-// ErrUnknown says that there is no preset of that name.
+// ErrUnknown is returned when no preset has the requested name.
 var ErrUnknown = errors.New("no such provider")
 
-// All returns every built-in preset, by name.
+// All returns every built-in preset, sorted by name.
 func All() ([]*Preset, error) { return Catalog(nil).All() }
 
 // Names returns the names of the built-in presets, sorted.
@@ -73,20 +65,20 @@ func Source(name string) ([]byte, error) {
 	return data, nil
 }
 
-// Get returns the built-in preset of that name. Its file, and no other, is parsed
-// anew: the caller may keep it.
+// Get returns the named built-in preset, or an error that wraps ErrUnknown. Each call parses
+// the file again, so the caller owns the result.
 func Get(name string) (*Preset, error) {
 	data, err := Source(name)
 	if err != nil {
 		return nil, err
 	}
 	var p *Preset
-	root, faults := strictyaml.ParseAliased(data)
-	if faults == nil {
-		p, faults = Decode(root, name)
+	root, errs := strictyaml.ParseAliased(data)
+	if errs == nil {
+		p, errs = Decode(root, name)
 	}
-	if faults != nil {
-		return nil, fmt.Errorf("preset %s: %w", name, faults.Err())
+	if errs != nil {
+		return nil, fmt.Errorf("preset %s: %w", name, errs.Err())
 	}
 	return p, nil
 }

@@ -9,7 +9,7 @@ import (
 	"oncegate/keyextract"
 )
 
-// ExampleURL is the public URL where a preset is tried without a configuration.
+// ExampleURL is the public URL used to test a preset without a configuration.
 const ExampleURL = "https://shop.example"
 
 // ExampleParams returns a value for each of the preset's parameters.
@@ -26,15 +26,15 @@ func (p *Preset) KeySpec() keyextract.Spec {
 	return keyextract.Spec{Key: p.Key, Each: p.Each, Single: p.Single, Guard: p.Guard, Tags: p.Tags}
 }
 
-// Harmless returns the probe as a sample.
-func (p *Preset) Harmless() Sample { return p.Probe.Over(p.Sample) }
+// ProbeSample returns the preset's probe as a Sample.
+func (p *Preset) ProbeSample() Sample { return p.Probe.AsSample(p.Sample) }
 
-// Delivery is that of the preset's sample.
+// Delivery returns the preset's sample as an unsigned delivery. See [Sample.Delivery].
 func (p *Preset) Delivery(target string) *delivery.Delivery { return p.Sample.Delivery(target) }
 
-// Over returns the probe as a sample, which has from s what the probe leaves open.
-// Of no probe it makes an empty one.
-func (p Probe) Over(s Sample) Sample {
+// AsSample converts the probe to a Sample, using the method, target and headers of s as
+// defaults. An empty probe yields an empty Sample.
+func (p Probe) AsSample(s Sample) Sample {
 	if p.Body == "" && p.Target == "" {
 		return Sample{}
 	}
@@ -42,7 +42,7 @@ func (p Probe) Over(s Sample) Sample {
 	maps.Copy(header, canonical(p.Header))
 	return Sample{
 		Method: s.Method, Target: cmp.Or(p.Target, s.Target), Header: header, Body: p.Body,
-		Rename: p.Rename, RenameBase64: p.RenameBase64,
+		EventID: p.EventID, EventIDBase64: p.EventIDBase64,
 	}
 }
 
@@ -57,8 +57,8 @@ func canonical(header map[string]string) map[string]string {
 // Empty reports whether there is no sample.
 func (s Sample) Empty() bool { return s.Body == "" && s.Target == "" }
 
-// WithDefaults returns the sample with the first of the methods, and as JSON, unless
-// it says otherwise.
+// WithDefaults returns a copy of s in which the method defaults to methods[0] and the
+// Content-Type defaults to application/json.
 func (s Sample) WithDefaults(methods []string) Sample {
 	if s.Method == "" && len(methods) > 0 {
 		s.Method = methods[0]
@@ -68,15 +68,15 @@ func (s Sample) WithDefaults(methods []string) Sample {
 	return s
 }
 
-// Again returns the sample as the provider sends it a second time.
-func (s Sample) Again() Sample {
+// Retried returns the sample as the provider would send it on a retry.
+func (s Sample) Retried() Sample {
 	s.Body, s.Header = cmp.Or(s.Retry, s.Body), canonical(s.Header)
 	maps.Copy(s.Header, canonical(s.RetryHeader))
 	return s
 }
 
-// Delivery returns the sample as a delivery that isn't signed yet; package signing
-// completes it. Where the sample names no target it is the one given.
+// Delivery returns the sample as an unsigned delivery, which signing.Complete can sign. It
+// uses target if the sample has no target of its own.
 func (s Sample) Delivery(target string) *delivery.Delivery {
 	d := &delivery.Delivery{Method: s.Method, Target: cmp.Or(s.Target, target), Header: http.Header{}, Body: []byte(s.Body)}
 	for name, value := range s.Header {

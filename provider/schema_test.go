@@ -111,10 +111,10 @@ var narrow = map[string]schema{
 	"Preset.mode":            {"enum": []any{"enforce", "when-verified", "observe"}},
 	"Preset.stable_retries":  {"enum": []any{"yes", "no", "unknown", "none"}},
 	"Preset.stable_resend":   {"enum": []any{"yes", "no", "unknown", "none"}},
-	"Preset.on_missing_key":  {"enum": []any{"refuse", "forward"}},
-	"Preset.on_mismatch":     {"enum": []any{"replay", "refuse", "run"}},
-	"Preset.on_store_outage": {"enum": []any{"refuse", "forward"}},
-	"Preset.on_overload":     {"enum": []any{"refuse", "forward"}},
+	"Preset.on_missing_key":  {"enum": []any{"reject", "forward"}},
+	"Preset.on_mismatch":     {"enum": []any{"replay", "reject", "run"}},
+	"Preset.on_store_outage": {"enum": []any{"reject", "forward"}},
+	"Preset.on_overload":     {"enum": []any{"reject", "forward"}},
 	"Preset.on_unknown":      {"enum": []any{"retry", "hold"}},
 	"Preset.statuses": {
 		"propertyNames":        schema{"enum": []any{"busy", "held", "malformed", "mismatch", "overload", "settling", "unavailable", "unkeyed", "unknown", "unreached", "unverified"}},
@@ -124,11 +124,11 @@ var narrow = map[string]schema{
 }
 
 var required = map[string][]any{
-	"Preset":    {"name", "title", "docs", "payments", "confidence", "sources", "checked", "setup", "notes", "verify", "stable_retries", "stable_resend", "retries", "success", "answer", "sample", "probe"},
-	"Param":     {"about", "type", "example"},
+	"Preset":    {"name", "title", "docs", "payments", "confidence", "sources", "checked", "setup", "notes", "verify", "stable_retries", "stable_resend", "retries", "success", "response", "sample", "probe"},
+	"Param":     {"description", "type", "example"},
 	"Handshake": {"name", "when"},
 	"Sample":    {"method", "header", "body"},
-	"Probe":     {"ignored", "body", "rename"},
+	"Probe":     {"description", "body", "event_id"},
 	"Retries":   {"schedule", "disables"},
 	"Review":    {"date"},
 	"Secret":    {"what"},

@@ -53,8 +53,8 @@ func TestVectorsAreNamed(t *testing.T) {
 		if p.Name == "payfast" { // package verify has the vector, which is of the fields alone
 			here = true
 		}
-		if says := strings.Contains(p.Oracle, "vector"); says != here {
-			t.Errorf("%s: the preset says %q, and there is a vector: %v", p.Name, p.Oracle, here)
+		if says := strings.Contains(p.TestedAgainst, "vector"); says != here {
+			t.Errorf("%s: the preset says %q, and there is a vector: %v", p.Name, p.TestedAgainst, here)
 		}
 	}
 }

@@ -9,48 +9,48 @@ import (
 	"strings"
 )
 
-// An anyScheme holds alternatives, one of which must hold.
+// An anyScheme passes if at least one of its alternatives passes.
 type anyScheme []scheme
 
 func (c *compiler) alternatives(field string, s *Spec) scheme {
 	var a anyScheme
-	before := len(c.faults)
+	before := len(c.errs)
 	for i := range s.Any {
 		at := fmt.Sprintf("%s.any[%d]", field, i)
 		if s.Any[i].None {
-			c.fault(at, "none is no alternative")
+			c.errorf(at, "none cannot be used as an alternative")
 			continue
 		}
-		// A route's secrets are for all alternatives; what one has of its own is for it.
+		// The route's secrets are shared by all alternatives, so each may skip those that it
+		// cannot decode. An alternative's own secrets must all be valid.
 		a = append(a, c.scheme(at, &s.Any[i], len(s.Any[i].Secrets) == 0))
 	}
-	if len(c.faults) > before {
+	if len(c.errs) > before {
 		return a
 	}
-	// A secret that none can use is a mistake; one that some can't is not.
+	// Each secret must be usable by at least one alternative.
 	secrets, err := c.secrets(s)()
-	if !c.note(field+".secrets", err) {
+	if !c.check(field+".secrets", err) {
 		return a
 	}
 	for i, text := range secrets {
-		if err := a.accepts(text); err != nil {
-			c.fault(field+".secrets", "secret %d of %d: %s", i+1, len(secrets), err)
+		if err := a.checkSecret(text); err != nil {
+			c.errorf(field+".secrets", "secret %d of %d: %s", i+1, len(secrets), err)
 		}
 	}
 	return a
 }
 
-// plausible returns nil where one alternative is plausible.
-func (a anyScheme) plausible(h http.Header) error {
-	return a.first(func(s scheme) error { return s.plausible(h) })
+func (a anyScheme) precheck(h http.Header) error {
+	return a.first(func(s scheme) error { return s.precheck(h) })
 }
 
 func (a anyScheme) verify(ctx context.Context, r *request) error {
 	return a.first(func(s scheme) error { return s.verify(ctx, r) })
 }
 
-// first returns nil at the first alternative that holds, else the error that
-// says most: of the alternative that came furthest.
+// first returns nil as soon as try succeeds for an alternative. Otherwise it returns the
+// error of the alternative that got furthest.
 func (a anyScheme) first(try func(scheme) error) error {
 	var best error
 	for _, s := range a {
@@ -58,41 +58,41 @@ func (a anyScheme) first(try func(scheme) error) error {
 		if err == nil {
 			return nil
 		}
-		if best == nil || tells(err) > tells(best) {
+		if best == nil || errorKind(err) > errorKind(best) {
 			best = err
 		}
 	}
 	return best
 }
 
-// tells ranks errors by how far verification came.
-func tells(err error) Kind {
+// errorKind returns the Kind of err. A higher Kind means that verification got further.
+func errorKind(err error) Kind {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Kind
 	}
 	return Malformed
 }
 
-func (a anyScheme) judges() bool {
+func (a anyScheme) checksTimestamp() bool {
 	for _, s := range a {
-		if s.judges() {
+		if s.checksTimestamp() {
 			return true
 		}
 	}
 	return false
 }
 
-func (a anyScheme) accepts(secret string) error {
+func (a anyScheme) checkSecret(secret string) error {
 	if strings.TrimSpace(secret) == "" {
 		return errBlank
 	}
 	var all []error
 	for _, s := range a {
-		err := s.accepts(secret)
+		err := s.checkSecret(secret)
 		if err == nil {
 			return nil
 		}
-		if !slices.ContainsFunc(all, func(stated error) bool { return stated.Error() == err.Error() }) {
+		if !slices.ContainsFunc(all, func(seen error) bool { return seen.Error() == err.Error() }) {
 			all = append(all, err)
 		}
 	}

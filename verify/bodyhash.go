@@ -7,8 +7,7 @@ import (
 	"hash"
 )
 
-// bodyHash is a compiled BodyHash: a hash of the body that stands in the query
-// (and so in the signed URL).
+// bodyHash is a compiled BodyHash.
 type bodyHash struct {
 	query string
 	new   func() hash.Hash
@@ -25,26 +24,26 @@ func compileBodyHash(b *BodyHash) (*bodyHash, error) {
 	return &bodyHash{b.Query, h}, err
 }
 
-// check refuses a delivery whose body is not the one that was hashed.
+// check returns an error unless the body matches the hash in the query.
 func (b *bodyHash) check(r *request) error {
 	if b == nil {
 		return nil
 	}
 	text, err := r.queryValue(b.query)
 	if errors.Is(err, errAbsent) {
-		return &Error{Kind: Missing, Place: "query " + b.query}
+		return &Error{Kind: Missing, Location: "query " + b.query}
 	}
 	if err != nil {
 		return err
 	}
 	want, err := hex.DecodeString(text)
 	if err != nil {
-		return &Error{Kind: Malformed, Place: "query " + b.query, Detail: "no hex"}
+		return &Error{Kind: Malformed, Location: "query " + b.query, Detail: "not valid hex"}
 	}
 	h := b.new()
 	h.Write(r.Body)
 	if !hmac.Equal(h.Sum(nil), want) {
-		return &Error{Kind: Mismatch, Place: "query " + b.query, Detail: "not the hash of this body"}
+		return &Error{Kind: Mismatch, Location: "query " + b.query, Detail: "does not match the hash of the body"}
 	}
 	return nil
 }

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// A budget bounds what is asked for because somebody named it who need not be a
-// provider: by each of two allowances so many at once, and then one at a time.
+// Each rate limiter allows a burst of fetchBurst requests, then one every fetchEvery.
 const (
 	fetchBurst  = 50
 	fetchEvery  = 200 * time.Millisecond
@@ -14,13 +13,13 @@ const (
 	maxSuspects = 4096
 )
 
-// Who has made something up is served by an allowance that is not that of others,
-// so that he can't spend what a provider needs which was never heard of before. He
-// is known by his address, as far as a network has it; behind a proxy that is not
-// trusted all are one.
+// A budget limits the outgoing requests that unauthenticated clients can trigger. A client
+// that caused a failed lookup becomes a suspect and uses a separate rate limiter, so that it
+// cannot block the provider's lookups. Clients are identified by network prefix. Behind an
+// untrusted proxy, they all share one prefix.
 type budget struct {
-	clean, suspicious allowance
-	suspects          map[netip.Prefix]time.Time // until when
+	clean, suspicious rateLimiter
+	suspects          map[netip.Prefix]time.Time // when each suspicion expires
 }
 
 func (b *budget) spend(now time.Time, from netip.Addr) bool {
@@ -34,31 +33,30 @@ func (b *budget) suspected(now time.Time, from netip.Addr) bool {
 	return now.Before(b.suspects[network(from)])
 }
 
-// suspect notes that what was asked for from an address is not there.
+// suspect marks the network of from as suspect after a failed lookup.
 func (b *budget) suspect(now time.Time, from netip.Addr) {
 	if b.suspects == nil || len(b.suspects) >= maxSuspects {
-		b.suspects = map[netip.Prefix]time.Time{} // the allowances hold all the same
+		b.suspects = map[netip.Prefix]time.Time{} // the rate limits still apply after this reset
 	}
 	b.suspects[network(from)] = now.Add(suspectFor)
 }
 
-// network is what one stranger may have all addresses of.
+// network returns the /24 or /48 prefix of a, since one attacker may control all of it.
 func network(a netip.Addr) netip.Prefix {
 	bits := 24
 	a = a.Unmap()
 	if a.Is6() {
 		bits = 48
 	}
-	// Without an address it is the zero prefix, which is all of those.
+	// All clients without an address share the zero prefix.
 	p, _ := a.Prefix(bits)
 	return p
 }
 
-// An allowance is spent up to this moment, which runs ahead of now by at most
-// fetchBurst times fetchEvery.
-type allowance time.Time
+// A rateLimiter is a token bucket, represented by the time at which it will be full again.
+type rateLimiter time.Time
 
-func (a *allowance) spend(now time.Time) bool {
+func (a *rateLimiter) spend(now time.Time) bool {
 	spent := time.Time(*a)
 	if spent.Before(now) {
 		spent = now
@@ -66,6 +64,6 @@ func (a *allowance) spend(now time.Time) bool {
 	if spent.Sub(now) >= fetchBurst*fetchEvery {
 		return false
 	}
-	*a = allowance(spent.Add(fetchEvery))
+	*a = rateLimiter(spent.Add(fetchEvery))
 	return true
 }

@@ -18,27 +18,27 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// Bounds on the work that a stranger's certificates can cause.
+// Limits on the work that an unauthenticated certificate chain can cause.
 const (
 	maxChain   = 4
 	maxRSABits = 4096
 )
 
-// A trustStore takes a token's key from the certificates in its header (x5c, RFC 7515,
-// section 4.1.6), where they lead to a pinned root. Revocation is not looked up.
+// A trustStore validates the certificate chain in a token's header (x5c, RFC 7515, section
+// 4.1.6) against pinned roots. It does not check revocation.
 type trustStore struct {
 	roots              []*x509.Certificate
-	fingerprints       [][sha256.Size]byte // of roots that come along in the chain
+	fingerprints       [][sha256.Size]byte // identify trusted roots included in the chain
 	leafOID, issuerOID string
 }
 
 func compileTrust(k *Keys) (*trustStore, error) {
 	if k.Certificate+k.URL+k.Prefix+k.Suffix != "" || len(k.Hosts)+len(k.Post) > 0 || k.OAuth != nil {
-		return nil, errors.New("keys.roots: nothing is fetched then; only leaf_oid and issuer_oid may stand beside it")
+		return nil, errors.New("keys.roots: can only be combined with leaf_oid and issuer_oid")
 	}
 	for _, oid := range []string{k.LeafOID, k.IssuerOID} {
 		if _, err := x509.ParseOID(oid); oid != "" && err != nil {
-			return nil, fmt.Errorf("keys: %q is no object identifier", oid)
+			return nil, fmt.Errorf("keys: %q is not a valid object identifier", oid)
 		}
 	}
 	t := &trustStore{leafOID: k.LeafOID, issuerOID: k.IssuerOID}
@@ -49,14 +49,14 @@ func compileTrust(k *Keys) (*trustStore, error) {
 		}
 		sum, err := hex.DecodeString(strings.ReplaceAll(text, ":", ""))
 		if err != nil || len(sum) != sha256.Size {
-			return nil, fmt.Errorf("keys.roots[%d]: is neither an authority's certificate in PEM nor a SHA-256 in hex", i)
+			return nil, fmt.Errorf("keys.roots[%d]: must be a CA certificate in PEM format or a SHA-256 fingerprint in hex", i)
 		}
 		t.fingerprints = append(t.fingerprints, [sha256.Size]byte(sum))
 	}
 	return t, nil
 }
 
-// parseAuthority reads the certificate of an authority, in PEM; nil where it is none.
+// parseAuthority parses a CA certificate in PEM format. It returns nil for anything else.
 func parseAuthority(text string) *x509.Certificate {
 	if block, _ := pem.Decode([]byte(text)); block != nil {
 		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && cert.IsCA {
@@ -66,12 +66,12 @@ func parseAuthority(text string) *x509.Certificate {
 	return nil
 }
 
-// key returns the key of a token's first certificate, where the chain holds at that
-// time.
+// key returns the public key of the token's leaf certificate if the chain is valid at the
+// given time.
 func (t *trustStore) key(compact string, at time.Time) (crypto.PublicKey, error) {
 	certs := parseChain(compact)
 	if len(certs) == 0 {
-		return nil, &Error{Kind: Malformed, Place: "token", Detail: "x5c is no chain of at most 4 usable certificates"}
+		return nil, &Error{Kind: Malformed, Location: "token", Detail: "x5c must contain 1 to 4 usable certificates"}
 	}
 	o := x509.VerifyOptions{
 		Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(),
@@ -89,18 +89,18 @@ func (t *trustStore) key(compact string, at time.Time) (crypto.PublicKey, error)
 	}
 	chains, err := certs[0].Verify(o)
 	if err != nil {
-		return nil, &Error{Kind: Mismatch, Place: "token", Detail: "its certificates lead to no pinned root, or are not valid at this time", Err: err}
+		return nil, &Error{Kind: Mismatch, Location: "token", Detail: "the certificate chain has no trusted root, or is not valid at this time", Err: err}
 	}
 	for _, chain := range chains {
 		if len(chain) > 1 && hasExtension(chain[0], t.leafOID) && hasExtension(chain[1], t.issuerOID) {
 			return certs[0].PublicKey, nil
 		}
 	}
-	return nil, &Error{Kind: Mismatch, Place: "token", Detail: "its certificates were issued for another purpose"}
+	return nil, &Error{Kind: Mismatch, Location: "token", Detail: "the certificates were issued for another purpose"}
 }
 
-// parseChain returns the certificates in a token's header: none where one of them is
-// beyond the bounds, or is none.
+// parseChain returns the certificates in a token's header, or nil if any is invalid or
+// exceeds the limits.
 func parseChain(compact string) (certs []*x509.Certificate) {
 	protected, _, _ := strings.Cut(compact, ".")
 	text, err := base64.RawURLEncoding.DecodeString(protected)

@@ -68,7 +68,7 @@ func chained(root *holder) verify.Spec {
 	return verify.Spec{
 		JWT: "ES256", JSON: "/token",
 		Keys:   &verify.Keys{Roots: []string{fmt.Sprintf("%x", sha256.Sum256(root.cert.Raw))}, IssuerOID: "1.2.3.1", LeafOID: "1.2.3.2"},
-		Claims: &verify.Claims{Timeless: true, Payload: map[string]string{"/*/app": "mine also-mine", "/*/stage?": "live"}},
+		Claims: &verify.Claims{NoExpiry: true, Payload: map[string]string{"/*/app": "mine also-mine", "/*/stage?": "live"}},
 	}
 }
 

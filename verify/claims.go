@@ -15,10 +15,10 @@ import (
 	"oncegate/delivery"
 )
 
-// setClaims takes the claims, with parameters filled in.
-func (t *jsonToken) setClaims(claims *Claims, params map[string]string) error {
+// setClaims validates and stores the required claims, expanding their parameters.
+func (t *jwtScheme) setClaims(claims *Claims, params map[string]string) error {
 	if claims == nil {
-		return errors.New("say what the token must claim")
+		return errors.New("is required with jwt; list the claims that the token must contain")
 	}
 	t.claims = *claims
 	var open error
@@ -42,12 +42,12 @@ func (t *jsonToken) setClaims(claims *Claims, params map[string]string) error {
 		t.claims.Equals[name] = fill(text)
 	}
 	if t.keys != nil && t.keys.post == nil && len(t.claims.Audience) == 0 {
-		// A public set of keys signs for everybody: without an audience anybody
-		// can have a token made for something else.
-		return errors.New("audience: is needed where the keys are public")
+		// A public key set signs tokens for all of the provider's customers. Without an
+		// audience check, any of their tokens would pass.
+		return errors.New("audience: is required when keys come from a public URL")
 	}
 	if t.trust != nil && len(claims.Audience)+len(claims.Equals)+len(claims.Payload) == 0 {
-		return errors.New("audience, equals or payload: must say whose events these are, since a root vouches for everybody's")
+		return errors.New("set audience, equals or payload to identify your account; otherwise any customer's events would be accepted")
 	}
 	if !slices.Contains([]string{"", "hex", "base64url"}, claims.Encoding) {
 		return fmt.Errorf("encoding: %q is neither hex nor base64url", claims.Encoding)
@@ -57,10 +57,10 @@ func (t *jsonToken) setClaims(claims *Claims, params map[string]string) error {
 	return errors.Join(open, err)
 }
 
-// check holds the claims of a genuine token against what they must be.
-func (t *jsonToken) check(r *request, std jwt.Claims, all map[string]any) error {
+// check validates the claims of a token whose signature has been verified.
+func (t *jwtScheme) check(r *request, std jwt.Claims, all map[string]any) error {
 	mismatch := func(claim string) error {
-		return &Error{Kind: Mismatch, Place: t.place.String(), Detail: "claim " + claim + " is not what it must be"}
+		return &Error{Kind: Mismatch, Location: t.location.String(), Detail: "claim " + claim + " does not have the expected value"}
 	}
 	if want := t.claims.Issuer; len(want) > 0 && !slices.Contains(want, std.Issuer) {
 		return mismatch("iss")
@@ -74,7 +74,7 @@ func (t *jsonToken) check(r *request, std jwt.Claims, all map[string]any) error 
 		}
 	}
 	for _, rule := range t.payload {
-		if !rule.holds(all) {
+		if !rule.matches(all) {
 			return mismatch(rule.path)
 		}
 	}
@@ -94,7 +94,7 @@ func (t *jsonToken) check(r *request, std jwt.Claims, all map[string]any) error 
 }
 
 // bindings returns the claims that tie a token to this delivery.
-func (t *jsonToken) bindings(d *delivery.Delivery) (map[string]string, error) {
+func (t *jwtScheme) bindings(d *delivery.Delivery) (map[string]string, error) {
 	digest := func(text []byte) string {
 		sum := sha256.Sum256(text)
 		if t.claims.Encoding == "base64url" {
@@ -107,19 +107,19 @@ func (t *jsonToken) bindings(d *delivery.Delivery) (map[string]string, error) {
 		claims[t.claims.BodySHA256] = digest(d.Body)
 	}
 	if t.url != nil {
-		urls, err := t.url.of(d.Target)
+		urls, err := t.url.candidates(d.Target)
 		if err != nil {
 			return nil, err
 		}
 		claims[t.claims.URL], claims[t.claims.URLSHA256] = urls[0], digest([]byte(urls[0]))
-		delete(claims, "") // the one that is not asked for
+		delete(claims, "") // if URL or URLSHA256 is unset, it added an entry named ""
 	}
 	return claims, nil
 }
 
-func (t *jsonToken) checkTime(arrived time.Time, std jwt.Claims) error {
+func (t *jwtScheme) checkTime(arrived time.Time, std jwt.Claims) error {
 	stale := func(detail string) error {
-		return &Error{Kind: Stale, Place: t.place.String(), Detail: detail}
+		return &Error{Kind: Stale, Location: t.location.String(), Detail: detail}
 	}
 	if std.Expiry != nil && arrived.After(std.Expiry.Time().Add(clockSkew)) {
 		return stale("the token had expired when it arrived")
@@ -129,13 +129,13 @@ func (t *jsonToken) checkTime(arrived time.Time, std jwt.Claims) error {
 	}
 	switch max := t.claims.MaxAge; {
 	case max > 0 && std.IssuedAt == nil:
-		return stale("the token doesn't say when it was made")
+		return stale("the token has no iat claim")
 	case max > 0:
 		if age := arrived.Sub(std.IssuedAt.Time()); age > max || age < -max {
-			return stale(fmt.Sprintf("the token was made more than %s before or after it arrived", max))
+			return stale(fmt.Sprintf("the token was issued more than %s before or after it arrived", max))
 		}
-	case std.Expiry == nil && !t.claims.Timeless:
-		return stale("the token never expires")
+	case std.Expiry == nil && !t.claims.NoExpiry:
+		return stale("the token has no exp claim")
 	}
 	return nil
 }

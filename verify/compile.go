@@ -7,17 +7,16 @@ import (
 	"strings"
 )
 
-// Faults are all that is wrong with a list of Specs. It is the type of
-// Compile's errors.
-type Faults []Fault
+// SpecErrors lists all errors in the Specs passed to Compile.
+type SpecErrors []SpecError
 
-// A Fault is one thing that is wrong with a Spec.
-type Fault struct {
-	Field string // dotted, from the list on: "[0].format"
-	Msg   string // never holds a secret
+// A SpecError describes one invalid field of a Spec.
+type SpecError struct {
+	Field string // path such as "[0].format"
+	Msg   string // never contains a secret
 }
 
-func (fs Faults) Error() string {
+func (fs SpecErrors) Error() string {
 	lines := make([]string, len(fs))
 	for i, f := range fs {
 		lines[i] = f.Field + ": " + f.Msg
@@ -25,94 +24,92 @@ func (fs Faults) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Unverified reports whether the specs say, in so many words, that deliveries
-// are not verified.
+// Unverified reports whether specs explicitly turn verification off.
 func Unverified(specs []Spec) bool { return len(specs) == 1 && specs[0].None }
 
-// Compile checks specs and makes a Verifier of them. It asks for the secrets
-// once: one that is missing, empty or can't be decoded is a fault that names
-// its number. Specs that are Unverified give a nil Verifier and no error. The
-// error is Faults.
+// Compile validates specs and returns a Verifier for them. It also checks that the secrets
+// are present and can be decoded. Any error is of type SpecErrors. If Unverified(specs) is
+// true, Compile returns nil, nil.
 func Compile(specs []Spec, o Options) (*Verifier, error) {
 	if Unverified(specs) {
 		return nil, nil
 	}
-	c := &compiler{o: o, fetch: o.Keys.of(o.Route, o.Transport)}
+	c := &compiler{o: o, fetch: o.Keys.forRoute(o.Route, o.Transport)}
 	v := &Verifier{specs: specs, options: o}
 	for i := range specs {
 		v.schemes = append(v.schemes, c.scheme(fmt.Sprintf("[%d]", i), &specs[i], false))
 	}
 	if len(specs) == 0 {
-		c.fault("", "nothing is verified; say how, or write none: true")
+		c.errorf("", "no signature scheme is set; add one, or set none: true to turn verification off")
 	}
-	if len(c.faults) > 0 {
-		return nil, c.faults
+	if len(c.errs) > 0 {
+		return nil, c.errs
 	}
 	return v, nil
 }
 
 type compiler struct {
-	o      Options
-	fetch  *fetcher
-	faults Faults
+	o     Options
+	fetch *fetcher
+	errs  SpecErrors
 }
 
-func (c *compiler) fault(field string, format string, args ...any) {
-	c.faults = append(c.faults, Fault{field, fmt.Sprintf(format, args...)})
+func (c *compiler) errorf(field string, format string, args ...any) {
+	c.errs = append(c.errs, SpecError{field, fmt.Sprintf(format, args...)})
 }
 
-// note turns an error into a fault and reports whether there was none.
-func (c *compiler) note(field string, err error) bool {
+// check records err, if any, and reports whether it was nil.
+func (c *compiler) check(field string, err error) bool {
 	if err != nil {
-		c.fault(field, "%s", err)
+		c.errorf(field, "%s", err)
 	}
 	return err == nil
 }
 
-// scheme compiles one spec; it is nil only beside a fault. Within alternatives a secret need not suit every
-// one of them.
+// scheme compiles one spec. It returns nil only after recording an error. If alternative is
+// set, the scheme skips secrets that it cannot decode.
 func (c *compiler) scheme(field string, s *Spec, alternative bool) scheme {
-	words := s.words()
-	if len(words) != 1 {
-		c.fault(field, "exactly one of hmac, hash, ed25519, ecdsa, rsa, jwt, token, basic, http, postback, any has to be set; set here: %s", strings.Join(words, ", "))
+	schemeNames := s.schemeNames()
+	if len(schemeNames) != 1 {
+		c.errorf(field, "set exactly one of hmac, hash, ed25519, ecdsa, rsa, jwt, token, basic, http, postback, any; found: %s", strings.Join(schemeNames, ", "))
 		return nil
 	}
-	for _, name := range s.idle(words[0]) {
-		c.fault(field+"."+name, "has no meaning with %s", words[0])
+	for _, name := range s.unsupportedSettings(schemeNames[0]) {
+		c.errorf(field+"."+name, "cannot be used with %s", schemeNames[0])
 	}
-	switch words[0] {
+	switch schemeNames[0] {
 	case "none":
-		c.fault(field, "none stands alone")
+		c.errorf(field, "none cannot be combined with other schemes")
 	case "any":
 		return c.alternatives(field, s)
 	case "token", "basic":
 		return c.shared(field, s, alternative)
 	case "http":
-		return c.forward(field, s)
+		return c.external(field, s)
 	case "postback":
 		return c.postback(field, s)
 	case "jwt":
 		return c.jwt(field, s, alternative)
 	default:
-		return c.signed(field, s, words[0], alternative)
+		return c.signed(field, s, schemeNames[0], alternative)
 	}
 	return nil
 }
 
-// words are the schemes that a spec names.
-func (s *Spec) words() []string {
-	var words []string
-	for word, set := range map[string]bool{
+// schemeNames returns the sorted names of the schemes that s selects.
+func (s *Spec) schemeNames() []string {
+	var schemeNames []string
+	for schemeName, set := range map[string]bool{
 		"none": s.None, "hmac": s.HMAC != "", "hash": s.Hash != "", "ed25519": s.Ed25519, "ecdsa": s.ECDSA != "",
 		"rsa": s.RSA != "", "jwt": s.JWT != "", "token": s.Token, "basic": s.Basic, "http": s.HTTP != "",
 		"postback": s.Postback != nil, "any": len(s.Any) > 0,
 	} {
 		if set {
-			words = append(words, word)
+			schemeNames = append(schemeNames, schemeName)
 		}
 	}
-	slices.Sort(words)
-	return words
+	slices.Sort(schemeNames)
+	return schemeNames
 }
 
 func (c *compiler) secrets(s *Spec) Secrets { return c.o.secretsOf(s) }
@@ -130,92 +127,93 @@ func (o *Options) secretsOf(s *Spec) Secrets {
 }
 
 // signed compiles a scheme that signs a text.
-func (c *compiler) signed(field string, s *Spec, word string, alternative bool) scheme {
-	out := &signedScheme{lower: s.Lower, fields: s.Fields, headers: s.Headers, within: s.Within, each: s.Each, absent: s.Absent, params: c.o.Params}
+func (c *compiler) signed(field string, s *Spec, schemeName string, alternative bool) scheme {
+	out := &signedScheme{lower: s.Lowercase, fields: s.Fields, headers: s.Headers, jsonInForm: s.JSONInForm, each: s.Each, absent: s.ForbiddenHeaders, params: c.o.Params}
 	out.self = Scheme{s, out, &c.o}
-	before := len(c.faults)
-	cryptography, size, err := c.engine(s, word, alternative)
+	before := len(c.errs)
+	cryptography, size, err := c.engine(s, schemeName, alternative)
 	if err != nil {
-		c.fault(field+"."+word, "%s", err)
+		c.errorf(field+"."+schemeName, "%s", err)
 		return out
 	}
 	out.engine = cryptography
-	if out.place, err = onePlace(s.Header, "", s.JSON, s.Form, s.Query); c.note(field, err) && out.place.kind == "" {
-		c.fault(field, "say where the signature stands: header, json, form or query")
+	if out.location, err = oneLocation(s.Header, "", s.JSON, s.Form, s.Query); c.check(field, err) && out.location.kind == "" {
+		c.errorf(field, "set header, json, form or query to locate the signature")
 	}
 	out.format, err = parseFormat(s.Format, s.List, size)
-	c.note(field+".format", err)
+	c.check(field+".format", err)
 	out.envelope, err = compileEnvelope(s)
-	c.note(field+".envelope", err)
+	c.check(field+".envelope", err)
 	text := s.Signed
 	if text == "" {
 		text = "{body}"
 	}
 	out.text, err = parseTemplate(text)
-	c.note(field+".signed", err)
+	c.check(field+".signed", err)
 	if s.Time != nil {
 		out.time, err = compileTime(s.Time)
-		c.note(field, err)
+		c.check(field, err)
 	}
 	out.bodyHash, err = compileBodyHash(s.BodyHash)
-	c.note(field, err)
+	c.check(field, err)
 	if s.Fields != nil {
-		c.note(field, s.Fields.check())
+		c.check(field, s.Fields.check())
 	}
 	out.pinned, err = compileEquals(s.Equals, c.o.Params)
-	c.note(field, err)
-	out.shaped, err = compileShapes(s.Shapes, s.Fields)
-	c.note(field, err)
-	if len(c.faults) > before {
+	c.check(field, err)
+	out.patterns, err = compilePatterns(s.Patterns, s.Fields)
+	c.check(field, err)
+	if len(c.errs) > before {
 		return out
 	}
 	if out.text.uses["url"] {
 		out.url, err = compileURL(c.o.PublicURL, s.Port, s.Decode)
-		c.note(field, err)
+		c.check(field, err)
 	}
-	c.note(field, checkCovered(s, out.text))
-	c.note(field, out.agrees(word == "hash", s))
-	c.note(field+".secrets", out.ready())
+	c.check(field, checkCovered(s, out.text))
+	c.check(field, out.validate(schemeName == "hash", s))
+	c.check(field+".secrets", out.ready())
 	return out
 }
 
-// agrees checks what the parts of a scheme need from each other.
-func (c *signedScheme) agrees(plain bool, s *Spec) error {
+// validate checks that the scheme's settings are consistent with each other.
+func (c *signedScheme) validate(plain bool, s *Spec) error {
 	inFormat, inText := c.format.carriesTime(), c.text.uses["time"]
 	switch {
 	case (inFormat || inText) && c.time == nil:
 		return errNoTime
-	case c.time != nil && c.time.place.kind == "" && !inFormat:
-		return errors.New("time: says no place, and the format holds no {time}")
-	case c.time != nil && c.time.place.kind != "" && inFormat:
-		return errors.New("time: stands in two places")
+	case c.time != nil && c.time.location.kind == "" && !inFormat:
+		return errors.New("time: set header, json, form or query, or add {time} to format")
+	case c.time != nil && c.time.location.kind != "" && inFormat:
+		return errors.New("time: cannot have its own location when format contains {time}")
 	case c.text.uses["fields"] && c.fields == nil:
-		return errors.New("{fields} is used, and fields: says nothing of them")
+		return errors.New("signed contains {fields}, but fields is not set")
 	case c.text.uses["secret"] && !plain && s.HMAC == "":
-		return errors.New("{secret} belongs to hash and hmac only")
+		return errors.New("{secret} can only be used with hash or hmac")
 	case plain && !c.text.uses["secret"]:
-		return errors.New("hash: without {secret} in the signed text anybody can make it")
+		return errors.New("hash: signed must contain {secret}; otherwise anyone could compute the signature")
 	case c.fields != nil && !c.text.uses["fields"]:
-		return errors.New("fields: is of no use without {fields} in the signed text")
+		return errors.New("fields: requires {fields} in signed")
 	case (s.Port != "" || s.Decode != "") && c.url == nil:
-		return errors.New("port, decode: are of no use without {url} in the signed text")
-	case c.each != "" && c.place.kind != "json":
-		return errors.New("each: the signature of an item stands in its JSON")
+		return errors.New("port and decode require {url} in signed")
+	case c.each != "" && c.location.kind != "json":
+		return errors.New("each: requires json to locate each item's signature")
 	}
 	for _, seg := range c.text.segments {
 		for _, p := range append(seg.group, seg) {
 			if p.kind == "param" && c.params[p.arg] == "" {
-				return fmt.Errorf("params.%s: is needed for the signed text", p.arg)
+				return fmt.Errorf("params.%s: is required by the signature scheme", p.arg)
 			}
 		}
 	}
 	return nil
 }
 
-// engine makes the cryptography and says how long a signature is.
-func (c *compiler) engine(s *Spec, word string, lenient bool) (engine, int, error) {
-	if word != "hmac" && word != "hash" {
-		return c.publicKey(s, word, lenient)
+// engine returns the scheme's cryptographic engine and its signature size in bytes, or 0 if
+// the size varies.
+func (c *compiler) engine(s *Spec, schemeName string, lenient bool) (engine, int, error) {
+	if schemeName != "hmac" && schemeName != "hash" {
+		return c.publicKey(s, schemeName, lenient)
 	}
 	h, err := newHash(s.HMAC + s.Hash)
 	if err != nil {
@@ -225,5 +223,5 @@ func (c *compiler) engine(s *Spec, word string, lenient bool) (engine, int, erro
 	if err != nil {
 		return nil, 0, err
 	}
-	return &keyedHash{h, word == "hash", &keyring[*hashKey]{source: c.secrets(s), decode: hashKeyOf(decode), lenient: lenient}}, h().Size(), nil
+	return &keyedHash{h, schemeName == "hash", &keyring[*hashKey]{source: c.secrets(s), decode: hashKeyOf(decode), lenient: lenient}}, h().Size(), nil
 }

@@ -10,11 +10,10 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// maxCovered bounds how many headers a signature may name.
+// maxCovered is the maximum number of headers that a signature may list.
 const maxCovered = 32
 
-// checkCovered says what is wrong with how a scheme signs the headers that its
-// signature names.
+// checkCovered validates the settings of a scheme whose signature lists the signed headers.
 func checkCovered(s *Spec, text *template) error {
 	inEnvelope := s.Envelope != nil && s.Envelope.Names != ""
 	named := inEnvelope || strings.Contains(s.Format, "{names}")
@@ -22,25 +21,25 @@ func checkCovered(s *Spec, text *template) error {
 	case h == nil && !named && !text.uses["headers"] && !text.uses["names"]:
 		return nil
 	case h == nil || !named || !text.uses["headers"]:
-		return errors.New("headers:, {headers} in the signed text, and {names} in the format (or envelope.names) need each other")
+		return errors.New("headers, {headers} in signed, and {names} in format (or envelope.names) must be used together")
 	case h.Separator == "" || !strings.Contains(h.Item, "{value}") || len(h.Covered) == 0:
-		return errors.New("headers: needs a separator, an item with {value}, and covered")
+		return errors.New("headers: set separator, covered, and an item that contains {value}")
 	case !text.uses["names"] && !strings.Contains(h.Item, "{name}"):
-		return errors.New("headers: the names are not signed, so one header could pass for another; use {names} or {name}")
+		return errors.New("headers: the names are not signed, so headers could be swapped; add {names} to signed or {name} to item")
 	}
 	return nil
 }
 
-// write writes the headers that the list names, in its order and spelling.
+// write writes the headers named in list, preserving the list's order and case.
 func (h *Headers) write(w io.Writer, header http.Header, list string) error {
 	names := strings.SplitN(list, h.Separator, maxCovered+1)
 	if len(names) > maxCovered {
-		return &Error{Kind: Malformed, Place: "signed headers", Detail: "more than 32"}
+		return &Error{Kind: Malformed, Location: "signed headers", Detail: "the signature lists more than 32 headers"}
 	}
 	for _, name := range h.Covered {
 		listed := slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) })
 		if !listed && len(phpvars.HeaderLines(header, http.CanonicalHeaderKey(name))) > 0 {
-			return &Error{Kind: Malformed, Place: "header " + name, Detail: "is not among those that the signature names"}
+			return &Error{Kind: Malformed, Location: "header " + name, Detail: "is not in the list of signed headers"}
 		}
 	}
 	if list == "" {
@@ -50,8 +49,9 @@ func (h *Headers) write(w io.Writer, header http.Header, list string) error {
 	join := ""
 	for _, name := range names {
 		value, err := oneHeader(header, name)
-		if err != nil { // whose text has the name, which the sender chose
-			return &Error{Kind: Malformed, Place: "signed headers", Detail: "one that the signature names is absent, too long, or stands twice"}
+		// Do not wrap err. It contains the header name, which the sender controls.
+		if err != nil {
+			return &Error{Kind: Malformed, Location: "signed headers", Detail: "a listed header is missing, too long or repeated"}
 		}
 		item := strings.ReplaceAll(before, "{name}", name) + value + strings.ReplaceAll(after, "{name}", name)
 		if _, err := io.WriteString(w, join+item); err != nil {

@@ -2,9 +2,9 @@ package verify
 
 import "slices"
 
-// Credentials returns the names of the headers that carry a secret as it is: a
-// token, a user and password, a JSON Web Token. Whoever reads one there can send
-// deliveries of their own, so that what is kept of a delivery goes without them.
+// Credentials returns the names of headers that carry a reusable credential, such as a
+// token, password or JWT. Callers must remove these headers before storing a delivery,
+// because anyone who reads them could forge deliveries.
 func (v *Verifier) Credentials() []string {
 	if v == nil {
 		return nil
@@ -14,15 +14,15 @@ func (v *Verifier) Credentials() []string {
 
 func credentials(schemes []scheme) (names []string) {
 	for _, s := range schemes {
-		var at place
+		var at location
 		switch s := s.(type) {
 		case *sharedSecret:
-			at = s.place
-		case *jsonToken:
-			at = s.place
+			at = s.location
+		case *jwtScheme:
+			at = s.location
 		case *signedScheme:
 			if len(s.text.uses) == 1 && s.text.uses["secret"] { // the same hash for every delivery
-				at = s.place
+				at = s.location
 			}
 		case anyScheme:
 			names = append(names, credentials(s)...)

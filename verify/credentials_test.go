@@ -18,7 +18,7 @@ func TestCredentials(t *testing.T) {
 		"in a list": {verify.Spec{Any: []verify.Spec{token, hub(), token}}, []string{"X-Gitlab-Token"}},
 		"query":     {verify.Spec{Token: true, Query: "code"}, nil},
 		"signature": {hub(), nil},
-		"jwt":       {verify.Spec{JWT: "HS256", Header: []string{"X-Token"}, Claims: &verify.Claims{Timeless: true}}, []string{"X-Token"}},
+		"jwt":       {verify.Spec{JWT: "HS256", Header: []string{"X-Token"}, Claims: &verify.Claims{NoExpiry: true}}, []string{"X-Token"}},
 	} {
 		t.Run("B38 "+name, func(t *testing.T) {
 			v := mustCompile(t, c.spec, verify.Options{Secrets: secrets("s3cret-of-some-length-for-hs256-keys")})

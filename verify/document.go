@@ -12,126 +12,125 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// Bounds on what is read out of a delivery that nobody vouches for yet.
+// Limits on parsing a delivery that has not been verified yet.
 const (
 	maxFields  = 1000    // form fields, query parameters
 	maxItems   = 10_000  // signed items of one body
-	maxMembers = 100_000 // of all objects in one JSON text
+	maxMembers = 100_000 // object members in one JSON document
 )
 
-// What it takes to know of each member's name that it is new in its object, beside
-// the names themselves, which are copied and copied again as they become more.
+// Memory estimates. Detecting duplicate JSON names costs memberCost bytes per member, plus
+// nameCopies copies of the text.
 const (
 	memberCost = 112
 	nameCopies = 4
-	// signedCost is how often a body's text is held where what is signed is made of
-	// its parts.
+	// signedCost is the number of copies of the body needed to build the signed text from
+	// its fields.
 	signedCost = 3
-	itemCost   = 256 // of each item that is signed
+	itemCost   = 256 // bytes per signed item
 )
 
-// A request is a delivery while it is being verified: what several schemes
-// read out of its body is read once. It belongs to one goroutine.
+// A request wraps a delivery during verification and caches its parsed body for all schemes.
+// It is not safe for concurrent use.
 type request struct {
 	*delivery.Delivery
-	watch func(Comparison) // nil unless somebody wants to know
+	watch func(Comparison) // optional callback; see Verifier.Watch
 
-	docs map[string]document // by the form field that holds it; "" is the body
+	docs map[string]document // by form field name, or "" for the body
 	form *formFields
 	errs map[string]error
 }
 
-// room asks for n bytes to read what stands at a place.
-func (r *request) room(at string, n int) error {
-	if err := r.Room(n); err != nil {
-		return &Error{Kind: Unavailable, Place: at, Detail: "there is no room to read it", Err: err}
+// reserve reserves n bytes of memory for parsing. at is the location to report on failure.
+func (r *request) reserve(at string, n int) error {
+	if err := r.Reserve(n); err != nil {
+		return &Error{Kind: Unavailable, Location: at, Detail: "not enough memory to parse the request", Err: err}
 	}
 	return nil
 }
 
-// A document is one JSON text, known to be valid and free of names that occur
-// twice in one object.
+// A document is valid JSON without duplicate member names.
 type document struct{ raw jsontext.Value }
 
-// json returns the body as JSON, or the text of a form field.
-func (r *request) json(within string) (document, error) {
-	if doc, ok := r.docs[within]; ok {
-		return doc, r.errs[within]
+// json parses the named form field as JSON, or the body if the name is empty.
+func (r *request) json(jsonInForm string) (document, error) {
+	if doc, ok := r.docs[jsonInForm]; ok {
+		return doc, r.errs[jsonInForm]
 	}
-	doc, err := r.parseJSON(within)
+	doc, err := r.parseJSON(jsonInForm)
 	if r.docs == nil {
 		r.docs, r.errs = map[string]document{}, map[string]error{}
 	}
-	r.docs[within], r.errs[within] = doc, err
+	r.docs[jsonInForm], r.errs[jsonInForm] = doc, err
 	return doc, err
 }
 
-// plainBody refuses to read single values of a compressed body. The event key is
-// read from what it becomes, and who signed some values of the one has signed
-// nothing of the other.
-func (r *request) plainBody() error {
+// requireUncompressed rejects a compressed body. The event key is read from the decompressed
+// body, so verifying values in the compressed bytes would not protect it.
+func (r *request) requireUncompressed() error {
 	if codings := r.Codings(); len(codings) > 0 {
-		return &Error{Kind: Malformed, Place: "header Content-Encoding", Detail: "no value is read from a compressed body (" + codings[0] + ")"}
+		return &Error{Kind: Malformed, Location: "header Content-Encoding", Detail: "cannot read signed values from a compressed body (" + codings[0] + ")"}
 	}
 	return nil
 }
 
-func (r *request) parseJSON(within string) (document, error) {
-	if err := r.plainBody(); err != nil {
+func (r *request) parseJSON(jsonInForm string) (document, error) {
+	if err := r.requireUncompressed(); err != nil {
 		return document{}, err
 	}
 	text, at := r.Body, "body"
-	if within != "" {
-		at = "form field " + within
-		value, err := r.formValue(within)
+	if jsonInForm != "" {
+		at = "form field " + jsonInForm
+		value, err := r.formValue(jsonInForm)
 		if err != nil {
 			return document{}, err
 		}
-		if err := r.room(at, len(value)); err != nil {
+		if err := r.reserve(at, len(value)); err != nil {
 			return document{}, err
 		}
 		text = []byte(value)
 	}
 	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
-	members := bytes.Count(text, []byte(":")) // or more
+	members := bytes.Count(text, []byte(":")) // an upper bound
 	if members > maxMembers {
-		return document{}, &Error{Kind: Malformed, Place: at, Detail: fmt.Sprintf("more than %d members", maxMembers)}
+		return document{}, &Error{Kind: Malformed, Location: at, Detail: fmt.Sprintf("more than %d members", maxMembers)}
 	}
-	if err := r.room(at, members*memberCost+nameCopies*len(text)); err != nil {
+	if err := r.reserve(at, members*memberCost+nameCopies*len(text)); err != nil {
 		return document{}, err
 	}
 	if !jsontext.Value(text).IsValid() {
-		return document{}, &Error{Kind: Malformed, Place: at, Detail: "no JSON, or a name stands twice in one object"}
+		return document{}, &Error{Kind: Malformed, Location: at, Detail: "invalid JSON or a duplicate member name"}
 	}
 	doc := document{raw: text}
-	if within == "" {
+	if jsonInForm == "" {
 		return doc, r.onlyJSON(doc)
 	}
 	return doc, nil
 }
 
-// onlyJSON refuses a body of which values are verified, if what is beside them makes the app read
-// others, or run another handler.
+// onlyJSON rejects a JSON body that the app could also parse as a form, or that overrides
+// the HTTP method. Either would let unsigned content change what the app does.
 func (r *request) onlyJSON(doc document) error {
 	for _, line := range phpvars.HeaderLines(r.Header, "Content-Type") {
 		kind := phpvars.MediaType(line)
 		if kind == "multipart/form-data" || kind == "application/x-www-form-urlencoded" && bytes.ContainsRune(doc.raw, '&') {
-			return &Error{Kind: Malformed, Place: "body", Detail: "JSON that is a form, too"}
+			return &Error{Kind: Malformed, Location: "body", Detail: "the body could be read as both JSON and a form"}
 		}
 	}
 	if _, found := doc.find("/" + methodField); found {
-		return errPosedMethod
+		return errMethodOverride
 	}
 	return nil
 }
 
-// methodField asks a framework for another method. To an OPTIONS it answers 200 by itself.
+// methodField overrides the HTTP method in many frameworks. With _method=OPTIONS, they
+// respond with 200 without running the handler.
 const methodField = "_method"
 
-var errPosedMethod = &Error{Kind: Malformed, Place: "body", Detail: "has " + methodField + ", by which the app would run another handler"}
+var errMethodOverride = &Error{Kind: Malformed, Location: "body", Detail: "contains " + methodField + ", which could make the app run a different handler"}
 
-// errAbsent says that a place holds nothing: absent or null.
-var errAbsent error = failure("absent")
+// errAbsent means that a value is absent or null.
+var errAbsent error = safeError("absent")
 
 // text returns the string, the number's literal or the boolean at the pointer.
 func (doc document) text(pointer string) (string, error) {
@@ -145,13 +144,13 @@ func (doc document) text(pointer string) (string, error) {
 	case '"':
 		b, err := jsontext.AppendUnquote(nil, raw)
 		if err != nil {
-			return "", &Error{Kind: Malformed, Place: "json " + pointer, Detail: "no valid string"}
+			return "", &Error{Kind: Malformed, Location: "json " + pointer, Detail: "not a valid JSON string"}
 		}
 		return string(b), nil
 	case '0', 't', 'f':
 		return string(raw), nil
 	}
-	return "", &Error{Kind: Malformed, Place: "json " + pointer, Detail: "an object or array where a value has to be"}
+	return "", &Error{Kind: Malformed, Location: "json " + pointer, Detail: "expected a scalar value, but found an object or array"}
 }
 
 // find returns the value that an RFC 6901 pointer names.
@@ -172,7 +171,7 @@ func (doc document) find(pointer string) (jsontext.Value, bool) {
 
 // child returns a member of an object or an item of an array.
 func child(raw jsontext.Value, step string) (jsontext.Value, bool) {
-	dec := inPlace(raw)
+	dec := inLocation(raw)
 	switch open, err := dec.ReadToken(); {
 	case err != nil:
 		return nil, false
@@ -209,9 +208,9 @@ func child(raw jsontext.Value, step string) (jsontext.Value, bool) {
 	return nil, false
 }
 
-// inPlace returns a decoder that reads a text where it lies, without a copy: what it
-// returns is part of it.
-func inPlace(text []byte) *jsontext.Decoder {
+// inLocation returns a decoder that reads text without copying it. The values that it returns
+// alias text.
+func inLocation(text []byte) *jsontext.Decoder {
 	return jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true))
 }
 
@@ -223,26 +222,26 @@ func isNamed(quoted []byte, name string) bool {
 	return err == nil && string(plain) == name
 }
 
-// items returns the items of the array at the pointer: at least one.
+// items returns the items of the array at pointer. An empty array is an error.
 func (doc document) items(pointer string) ([]document, error) {
 	raw, ok := doc.find(pointer)
 	if !ok || raw.Kind() != '[' {
-		return nil, &Error{Kind: Missing, Place: "json " + pointer, Detail: "no array of signed items"}
+		return nil, &Error{Kind: Missing, Location: "json " + pointer, Detail: "expected an array of signed items"}
 	}
-	dec := inPlace(raw)
+	dec := inLocation(raw)
 	if _, err := dec.ReadToken(); err != nil {
-		return nil, &Error{Kind: Malformed, Place: "json " + pointer, Err: err}
+		return nil, &Error{Kind: Malformed, Location: "json " + pointer, Err: err}
 	}
 	var items []document
 	for dec.PeekKind() != ']' {
 		value, err := dec.ReadValue()
 		if err != nil || len(items) == maxItems {
-			return nil, &Error{Kind: Malformed, Place: "json " + pointer, Detail: "no array of at most 10000 items", Err: err}
+			return nil, &Error{Kind: Malformed, Location: "json " + pointer, Detail: "the array is invalid or has more than 10000 items", Err: err}
 		}
 		items = append(items, document{raw: value})
 	}
 	if len(items) == 0 {
-		return nil, &Error{Kind: Missing, Place: "json " + pointer, Detail: "an empty array has no signature"}
+		return nil, &Error{Kind: Missing, Location: "json " + pointer, Detail: "an empty array has no signature"}
 	}
 	return items, nil
 }

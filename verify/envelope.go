@@ -19,15 +19,15 @@ const (
 	EnvelopeJWS    = "jws"
 )
 
-var errEnvelope error = failure("not wrapped as the scheme's envelope says")
+var errEnvelope error = safeError("the signature does not match the configured envelope")
 
 // An envelope is a compiled Envelope.
 type envelope struct {
 	Envelope
-	alg string // of a JWS
+	alg string // JWS algorithm name
 }
 
-// JWSAlgorithm returns the name that RFC 7518 has for an ecdsa or rsa scheme, or "".
+// JWSAlgorithm returns the RFC 7518 name of an ECDSA or RSA scheme, or "" if it has none.
 func (s *Spec) JWSAlgorithm() string {
 	switch {
 	case s.ECDSA == "sha256", s.ECDSA == "sha512":
@@ -44,38 +44,38 @@ func compileEnvelope(s *Spec) (*envelope, error) {
 	case e == nil:
 		return nil, nil
 	case e.Kind != EnvelopeBase64 && e.Kind != EnvelopeJSON && e.Kind != EnvelopeJWS:
-		return nil, fmt.Errorf("kind: %q is none of base64, json, jws", e.Kind)
+		return nil, fmt.Errorf("kind: %q is not one of base64, json, jws", e.Kind)
 	case (e.Kind == EnvelopeJSON) != (e.Signature != ""):
-		return nil, errors.New("signature: is needed with the kind json, and has no meaning with another")
+		return nil, errors.New("signature: is required with kind: json, and not allowed with other kinds")
 	case e.Kind == EnvelopeBase64 && (e.Names != "" || len(e.Equals) > 0):
-		return nil, errors.New("the kind base64 has no members")
+		return nil, errors.New("names and equals cannot be used with kind: base64")
 	case e.Kind == EnvelopeJWS && (s.JWSAlgorithm() == "" || s.Format != "" || s.List != ""):
-		return nil, errors.New("the kind jws needs ecdsa or rsa with sha256 or sha512, and neither format nor list")
+		return nil, errors.New("kind: jws requires ecdsa or rsa with sha256 or sha512, and cannot be used with format or list")
 	}
 	return &envelope{*e, s.JWSAlgorithm()}, nil
 }
 
-// open takes the signatures, and what comes with them, out of lines whose size is
-// bounded. A nil envelope leaves them to the format.
-func (e *envelope) open(lines []string, f *format) (presentation, error) {
+// open unwraps and parses the signatures in lines. If e is nil, it only applies f. The
+// caller must limit the size of lines.
+func (e *envelope) open(lines []string, f *format) (signatureSet, error) {
 	switch {
 	case e == nil:
 		return f.read(lines)
 	case len(lines) != 1 || strings.ContainsAny(lines[0], "\r\n"):
-		return presentation{}, errEnvelope
+		return signatureSet{}, errEnvelope
 	case e.Kind == EnvelopeJWS:
 		return e.openJWS(lines[0])
 	}
 	inside, err := base64.StdEncoding.Strict().DecodeString(lines[0])
 	if err != nil {
-		return presentation{}, errEnvelope
+		return signatureSet{}, errEnvelope
 	}
 	if e.Kind == EnvelopeBase64 {
 		return f.read([]string{string(inside)})
 	}
 	members, err := e.members(inside)
 	if err != nil {
-		return presentation{}, err
+		return signatureSet{}, err
 	}
 	g, err := f.read([]string{members[e.Signature]})
 	g.kid = members["kid"]
@@ -86,31 +86,31 @@ func (e *envelope) open(lines []string, f *format) (presentation, error) {
 }
 
 // openJWS reads a JWS whose payload is detached (RFC 7515, appendix F).
-func (e *envelope) openJWS(line string) (presentation, error) {
+func (e *envelope) openJWS(line string) (signatureSet, error) {
 	protected, text, _ := strings.Cut(line, "..")
 	header, headerErr := base64.RawURLEncoding.Strict().DecodeString(protected)
 	sig, sigErr := base64.RawURLEncoding.Strict().DecodeString(text)
 	if headerErr != nil || sigErr != nil || len(sig) == 0 {
-		return presentation{}, errEnvelope
+		return signatureSet{}, errEnvelope
 	}
 	members, err := e.members(header)
 	if _, critical := members["crit"]; err != nil || critical || members["alg"] != e.alg {
-		return presentation{}, errEnvelope
+		return signatureSet{}, errEnvelope
 	}
 	if size := ECDSASize(e.alg); size > 0 {
 		if len(sig) != 2*size {
-			return presentation{}, errEnvelope
+			return signatureSet{}, errEnvelope
 		}
 		sig, err = asn1.Marshal([]*big.Int{new(big.Int).SetBytes(sig[:size]), new(big.Int).SetBytes(sig[size:])})
 	}
-	return presentation{
+	return signatureSet{
 		signatures: [][]byte{sig}, texts: []string{text},
 		kid: members["kid"], names: members[e.Names], protected: protected,
 	}, err
 }
 
-// ECDSASize returns how many bytes each of a signature's two numbers has under a JWS
-// algorithm (RFC 7518, section 3.4); 0 where that is not ES256 or ES512.
+// ECDSASize returns the size in bytes of each of R and S in a JWS signature (RFC 7518,
+// section 3.4). It returns 0 unless alg is ES256 or ES512.
 func ECDSASize(alg string) int {
 	switch alg {
 	case "ES256":
@@ -121,7 +121,8 @@ func ECDSASize(alg string) int {
 	return 0
 }
 
-// members reads a JSON object. A member that is no string is the empty text.
+// members parses a JSON object and checks it against e.Equals. Values other than strings
+// become "".
 func (e *envelope) members(object []byte) (map[string]string, error) {
 	var all map[string]any
 	if nestedDeeper(object, maxDepth) || json.Unmarshal(object, &all) != nil {
@@ -139,8 +140,8 @@ func (e *envelope) members(object []byte) (map[string]string, error) {
 	return texts, nil
 }
 
-// signingInput turns what writes a JWS's payload into what writes the text that its
-// signature is over.
+// signingInput wraps payload to write the JWS signing input: the protected header, a dot and
+// the base64url payload.
 func signingInput(protected string, payload func(io.Writer, []byte) error) func(io.Writer, []byte) error {
 	return func(w io.Writer, secret []byte) error {
 		if _, err := io.WriteString(w, protected+"."); err != nil {

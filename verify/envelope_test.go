@@ -101,7 +101,7 @@ func TestTokenBindings(t *testing.T) {
 		return base64.URLEncoding.EncodeToString(sum[:])
 	}
 	const here = "https://shop.example/hook"
-	claims := &verify.Claims{Timeless: true, URL: "sub", URLSHA256: "u", BodySHA256: "b", Encoding: "base64url"}
+	claims := &verify.Claims{NoExpiry: true, URL: "sub", URLSHA256: "u", BodySHA256: "b", Encoding: "base64url"}
 	v := mustCompile(t, verify.Spec{JWT: "HS256", Header: []string{"Sig"}, Claims: claims}, verify.Options{Secrets: secrets(key), PublicURL: "https://shop.example"})
 	for _, c := range []struct{ name, sub, hashed, more, body, want string }{
 		{"genuine", here, here, `,"b":"` + digest("x") + `"`, "x", "ok"},

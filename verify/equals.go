@@ -11,19 +11,19 @@ import (
 	"strings"
 )
 
-// A pinList has places that must hold one of some values: what a signature alone
-// doesn't say, such as whose topic it was.
-type pinList []pin
+// equalsRules is a compiled Spec.Equals. It checks facts that a signature alone does not
+// prove, such as which account an event belongs to.
+type equalsRules []equalsRule
 
-type pin struct {
-	place  place
-	values []string
+type equalsRule struct {
+	location location
+	values   []string
 }
 
-func compileEquals(equals, params map[string]string) (pinList, error) {
-	var all pinList
+func compileEquals(equals, params map[string]string) (equalsRules, error) {
+	var all equalsRules
 	for _, name := range slices.Sorted(maps.Keys(equals)) {
-		at, err := parseValuePlace(name)
+		at, err := parseValueLocation(name)
 		if err != nil {
 			return nil, fmt.Errorf("equals: %w", err)
 		}
@@ -35,84 +35,84 @@ func compileEquals(equals, params map[string]string) (pinList, error) {
 		if len(values) == 0 || strings.Contains(text, "{param:") {
 			return nil, fmt.Errorf("equals: %s: a parameter is not set", name)
 		}
-		all = append(all, pin{at, values})
+		all = append(all, equalsRule{at, values})
 	}
 	return all, nil
 }
 
-// A shapeList has places whose value must look like something.
-type shapeList []shape
+// patternRules is a compiled Spec.Patterns.
+type patternRules []patternRule
 
-type shape struct {
-	place  place
-	form   *regexp.Regexp // the whole value
-	joined *regexp.Regexp // name and value, as {fields} joins them
+type patternRule struct {
+	location location
+	form     *regexp.Regexp // matches the whole value
+	joined   *regexp.Regexp // matches the name and value inside {fields}
 }
 
-func compileShapes(shapes map[string]string, f *Fields) (shapeList, error) {
-	var all shapeList
-	for _, name := range slices.Sorted(maps.Keys(shapes)) {
-		at, err := parseValuePlace(name)
+func compilePatterns(patterns map[string]string, f *Fields) (patternRules, error) {
+	var all patternRules
+	for _, name := range slices.Sorted(maps.Keys(patterns)) {
+		at, err := parseValueLocation(name)
 		if err != nil {
-			return nil, fmt.Errorf("shapes: %w", err)
+			return nil, fmt.Errorf("patterns: %w", err)
 		}
-		form, err := regexp.Compile(`^(?:` + shapes[name] + `)$`)
+		form, err := regexp.Compile(`^(?:` + patterns[name] + `)$`)
 		if err != nil {
-			return nil, fmt.Errorf("shapes: %s: %w", name, err)
+			return nil, fmt.Errorf("patterns: %s: %w", name, err)
 		}
-		s := shape{place: at, form: form}
+		s := patternRule{location: at, form: form}
 		if f != nil && at.kind == "form" {
-			s.joined = regexp.MustCompile(regexp.QuoteMeta(at.arg+f.Pair) + `(?:` + shapes[name] + `)`)
+			s.joined = regexp.MustCompile(regexp.QuoteMeta(at.arg+f.Pair) + `(?:` + patterns[name] + `)`)
 		}
 		all = append(all, s)
 	}
 	return all, nil
 }
 
-// check refuses a delivery in which a value can't be what its sender wrote there.
-func (all shapeList) check(s *scope) error {
+// check returns an error if a value does not match its pattern.
+func (all patternRules) check(s *scope) error {
 	for _, one := range all {
-		text, err := s.value(segment{kind: one.place.kind, arg: one.place.arg})
+		text, err := s.value(segment{kind: one.location.kind, arg: one.location.arg})
 		switch {
 		case errors.Is(err, errAbsent):
-			if err := one.absent(s); err != nil {
+			if err := one.checkAbsent(s); err != nil {
 				return err
 			}
 		case err != nil:
 			return err
 		case !one.form.MatchString(text):
-			return &Error{Kind: Malformed, Place: one.place.String(), Detail: "does not look like what its sender writes there, which the signature alone doesn't tell"}
+			return &Error{Kind: Malformed, Location: one.location.String(), Detail: "does not match the pattern required for this signed value"}
 		}
 	}
 	return nil
 }
 
-// absent refuses a form whose signed text holds the name and a value of a field
-// that is not there: its borders were moved.
-func (one *shape) absent(s *scope) error {
+// checkAbsent rejects a form that lacks the field although the signed text contains its name
+// and value. This happens if an attacker merges the field into a neighbouring one.
+func (one *patternRule) checkAbsent(s *scope) error {
 	if one.joined == nil {
 		return nil
 	}
 	var text bytes.Buffer
-	if err := s.r.room("form", signedCost*len(s.r.Body)); err != nil {
+	if err := s.r.reserve("form", signedCost*len(s.r.Body)); err != nil {
 		return err
 	}
 	err := s.fields.write(&text, s.r)
 	if err == nil && one.joined.Match(text.Bytes()) {
-		err = &Error{Kind: Malformed, Place: one.place.String(), Detail: "is no field, but stands in the text that is signed"}
+		err = &Error{Kind: Malformed, Location: one.location.String(), Detail: "is missing from the form but appears in the signed text"}
 	}
 	return err
 }
 
-// check refuses a delivery of which one place holds something else.
-func (all pinList) check(s *scope) error {
+// check returns an error if a value is not one of the allowed values.
+func (all equalsRules) check(s *scope) error {
 	for _, p := range all {
-		text, err := p.place.one(s)
+		text, err := p.location.one(s)
 		if err != nil {
 			return err
 		}
 		if !slices.ContainsFunc(p.values, func(v string) bool { return subtle.ConstantTimeCompare([]byte(v), []byte(text)) == 1 }) {
-			return &Error{Kind: Mismatch, Place: p.place.String(), Detail: "not what the route is set to"}
+			return &Error{Kind: Mismatch, Location: p.location.String(), Detail: "does not match the value configured for the route"}
 		}
 	}
 	return nil

@@ -5,29 +5,30 @@ import (
 	"fmt"
 )
 
-// placeSecrets is the Place of errors about the route's own secrets.
-const placeSecrets = "secrets"
+// locationSecrets is the Location of errors about the route's secrets.
+const locationSecrets = "secrets"
 
-// A Kind says why a delivery was refused.
+// A Kind classifies a verification error.
 type Kind uint8
 
 const (
-	// Missing: there is no signature where one has to be.
+	// Missing means that the signature or a signed value is absent.
 	Missing Kind = iota + 1
-	// Malformed: there is something, and it is no signature.
+	// Malformed means that the signature or a signed value cannot be parsed.
 	Malformed
-	// Mismatch: no signature fits any secret.
+	// Mismatch means that no signature matches any secret, or that a required value is
+	// wrong.
 	Mismatch
-	// Stale: the signature fits; its time is too far from the arrival.
+	// Stale means that the signature matches but its timestamp is outside the tolerance.
 	Stale
-	// Unavailable: it can't be told now, since a key or a verifier is out of
-	// reach.
+	// Unavailable means that verification is temporarily impossible, for example because a
+	// key cannot be fetched.
 	Unavailable
 )
 
 var kindNames = [...]string{Missing: "missing", Malformed: "malformed", Mismatch: "mismatch", Stale: "stale", Unavailable: "unavailable"}
 
-// String returns the kind's word.
+// String returns the kind's lowercase name.
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {
 		return kindNames[k]
@@ -35,32 +36,33 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind %d", uint8(k))
 }
 
-// A failure is a cause that may be shown: it holds nothing that a sender chose. Of
-// other causes, libraries', nobody knows that.
-type failure string
+// A safeError contains no text that the sender controls, so it is safe to log. Errors from
+// libraries give no such guarantee.
+type safeError string
 
-func (s failure) Error() string { return string(s) }
+func (s safeError) Error() string { return string(s) }
 
-// An Error says why a delivery was refused. Its text holds no secret, no computed
-// signature, and nothing that the sender chose; what Err says need not.
+// An Error explains why a delivery failed verification. Its message never contains a secret,
+// a computed signature or text that the sender controls. The message of Err may contain
+// them.
 type Error struct {
-	Kind   Kind
-	Place  string // where it was looked for: "header Stripe-Signature"
-	Detail string // what was wrong there
-	Err    error  // the cause, where there is one
+	Kind     Kind
+	Location string // such as "header Stripe-Signature"
+	Detail   string // description of the problem
+	Err      error  // underlying error, if any
 }
 
 func (e *Error) Error() string {
 	s := "signature " + e.Kind.String()
-	if e.Place != "" {
-		s += ": " + e.Place
+	if e.Location != "" {
+		s += ": " + e.Location
 	}
 	if e.Detail != "" {
 		s += ": " + e.Detail
 	}
-	if cause, ok := errors.AsType[failure](e.Err); ok {
+	if cause, ok := errors.AsType[safeError](e.Err); ok {
 		s += ": " + string(cause)
-	} else if e.Err != nil && e.Place == placeSecrets { // whoever runs oncegate chose these
+	} else if e.Err != nil && e.Location == locationSecrets { // these errors come from the configuration, not the sender
 		s += ": " + e.Err.Error()
 	}
 	return s

@@ -10,7 +10,7 @@ import (
 )
 
 // Nobody answers no request.
-type Nobody = nobody
+type Nobody = offlineTransport
 
 // A Web answers for hosts that don't exist here.
 type Web struct {
@@ -82,5 +82,5 @@ func URLsOf(public, port, decode, target string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return u.of(target)
+	return u.candidates(target)
 }

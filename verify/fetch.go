@@ -25,47 +25,46 @@ import (
 const (
 	maxKeyBytes    = 256 << 10
 	maxCached      = 64
-	freshFor       = 6 * time.Hour    // a key that was fetched is used so long
-	staleFor       = 24 * time.Hour   // or so long, while it can't be fetched anew
-	failedFor      = 10 * time.Second // a fetch that failed isn't tried again so soon
-	refreshAtLeast = time.Minute      // a key set isn't fetched anew more often
+	freshFor       = 6 * time.Hour    // how long a fetched key is used
+	staleFor       = 24 * time.Hour   // how long it is used if refreshing fails
+	failedFor      = 10 * time.Second // how long a failed fetch is cached
+	refreshAtLeast = time.Minute      // minimum interval between forced refreshes
 )
 
-// A fetcher gets keys over HTTPS from pinned hosts. It follows no redirect,
-// connects to no address that isn't public, and keeps what it got; what many
-// deliveries ask for at once is fetched once.
+// A fetcher downloads and caches public keys. It does not follow redirects or connect to
+// private addresses. Concurrent requests for the same key share one download.
 type fetcher struct {
 	client *http.Client
 	flight singleflight.Group
 	now    func() time.Time
 	token  accessToken
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	cache  map[fetchRequest]cacheEntry
 	budget budget
 }
 
 type cacheEntry struct {
-	body   []byte
-	err    error     // of the last try
-	at     time.Time // when it was got; zero: never
-	tried  time.Time // when it was last asked for
-	proved time.Time // when a signature last held by it
+	body     []byte
+	err      error     // error of the last fetch
+	at       time.Time // last successful fetch, or zero
+	tried    time.Time // last fetch
+	verified time.Time // last time the key verified a signature
 }
 
-// A KeyCache keeps the keys that were fetched for routes from one configuration to
-// the next, so that a reload forgets none. It is safe for concurrent use.
+// A KeyCache preserves fetched keys across configuration reloads. It is safe for concurrent
+// use.
 type KeyCache struct {
 	mu     sync.Mutex // guards routes
 	routes map[string]*fetcher
 }
 
-// NewKeyCache returns an empty one.
+// NewKeyCache returns an empty cache.
 func NewKeyCache() *KeyCache { return &KeyCache{routes: map[string]*fetcher{}} }
 
-// of returns what fetches for a route. Routes share nothing: what strangers make
-// up on one costs another nothing.
-func (c *KeyCache) of(route string, t http.RoundTripper) *fetcher {
+// forRoute returns the route's fetcher. Each route has its own, so that an attack on one
+// route cannot affect the others.
+func (c *KeyCache) forRoute(route string, t http.RoundTripper) *fetcher {
 	if c == nil {
 		return newFetcher(t)
 	}
@@ -90,11 +89,11 @@ func newFetcher(t http.RoundTripper) *fetcher {
 	return &fetcher{client: noRedirects(t), now: time.Now, cache: map[fetchRequest]cacheEntry{}}
 }
 
-// errPrivate says that a pinned host resolved to an address that is not public.
-var errPrivate error = failure("the host's address is not a public one")
+// errPrivate means that an allowed host resolved to a private address.
+var errPrivate error = safeError("the key server's address is not public")
 
-// publicOnly is asked with the address that is about to be connected to, after
-// names were resolved, so no answer of a name server gets round it.
+// publicOnly is a net.Dialer Control function that rejects private addresses. It runs after
+// name resolution, so DNS cannot be used to bypass it.
 func publicOnly(_, address string, _ syscall.RawConn) error {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -107,23 +106,23 @@ func publicOnly(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
-// sharedSpace is carriers' (RFC 6598).
+// sharedSpace is the carrier-grade NAT range (RFC 6598).
 var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
 
-// pins says which URLs may be fetched.
-type pins struct {
+// An allowlist restricts the URLs from which keys may be fetched.
+type allowlist struct {
 	hosts          []*regexp.Regexp
-	prefix, suffix string // of the path
+	prefix, suffix string // required start and end of the path
 }
 
-func compilePins(k *Keys) (*pins, error) {
-	p := &pins{prefix: k.Prefix, suffix: k.Suffix}
+func compileAllowlist(k *Keys) (*allowlist, error) {
+	p := &allowlist{prefix: k.Prefix, suffix: k.Suffix}
 	if len(k.Hosts) == 0 {
-		return nil, errors.New("keys.hosts: name the hosts that keys may come from")
+		return nil, errors.New("keys.hosts: list the hosts from which keys may be fetched")
 	}
 	for _, host := range k.Hosts {
 		if strings.HasPrefix(host, "*") || strings.ContainsAny(host, "/:@") || strings.Count(host, ".") < 1 {
-			return nil, fmt.Errorf("keys.hosts: %q is no host name with a fixed beginning", host)
+			return nil, fmt.Errorf("keys.hosts: %q must be a full host name that does not start with *", host)
 		}
 		expr := strings.ReplaceAll(regexp.QuoteMeta(strings.ToLower(host)), `\*`, `[a-z0-9-]+`)
 		p.hosts = append(p.hosts, regexp.MustCompile("^"+expr+"$"))
@@ -131,59 +130,62 @@ func compilePins(k *Keys) (*pins, error) {
 	return p, nil
 }
 
-// allow returns the URL in one certain spelling, or why it may not be fetched.
-func (p *pins) allow(text string) (string, error) {
+// allow returns the normalized URL, or an error if it may not be fetched.
+func (p *allowlist) allow(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || len(text) > 2048 {
-		return "", failure("is no URL")
+		return "", safeError("is not a valid URL")
 	}
 	switch {
 	case u.Scheme != "https", u.User != nil, u.Fragment != "", u.Opaque != "", u.RawQuery != "", u.Port() != "" && u.Port() != "443":
-		return "", failure("is no plain https URL")
+		return "", safeError("must be an https URL without credentials, query, fragment or custom port")
 	case strings.Contains(u.Path, "..") || strings.Contains(u.Path, "\\"):
-		return "", failure("has an odd path")
+		return "", safeError("has a path that is not in canonical form")
 	case !strings.HasPrefix(u.Path, p.prefix) || !strings.HasSuffix(u.Path, p.suffix):
-		return "", failure("has a path that keys may not come from")
+		return "", safeError("has a path that keys.prefix or keys.suffix does not allow")
 	}
 	for _, host := range p.hosts {
 		if host.MatchString(strings.ToLower(u.Hostname())) {
 			return "https://" + strings.ToLower(u.Hostname()) + u.EscapedPath(), nil
 		}
 	}
-	return "", failure("is on a host that keys may not come from")
+	return "", safeError("has a host that is not in keys.hosts")
 }
 
-// allowNamed is allow for a URL that a delivery names. Its path has one spelling too: each other
-// would be fetched, and kept in the place of a key that is good.
-func (p *pins) allowNamed(text string) (string, error) {
+// allowUntrusted is like allow, for a URL taken from a delivery. It also requires a
+// canonical path. Otherwise an attacker could fill the cache with variants of one URL and
+// evict valid keys.
+func (p *allowlist) allowUntrusted(text string) (string, error) {
 	allowed, err := p.allow(text)
 	if err != nil {
 		return "", err
 	}
 	u, err := url.Parse(allowed)
 	if err != nil || path.Clean(u.Path) != u.Path || strings.Contains(u.Path, ";") {
-		return "", failure("has an odd path")
+		return "", safeError("has a path that is not in canonical form")
 	}
 	u.RawPath = ""
 	return u.String(), nil
 }
 
-// A fetchRequest is a GET of a URL that pins allowed, or a POST of JSON to it.
+// A fetchRequest is a request to an allowed URL. It is a POST if post contains a JSON body,
+// and a GET otherwise.
 type fetchRequest struct {
 	url, post string
-	grant     grant // of the access token that goes with it
+	grant     grant // how to get the access token, if one is needed
 }
 
-// get returns the answer to a question, for a delivery from that address. newer
-// asks for it anew, but not more often than once a minute. It waits no longer than
-// fetchTimeout, nor than its context lasts, which does not end the fetch: that belongs
-// to all who wait for it.
-func (f *fetcher) get(ctx context.Context, q fetchRequest, newer bool, from netip.Addr) ([]byte, error) {
-	if got, ok := f.cached(q, newer); ok {
+// get returns the response body for q, from the cache if possible. from is the address of
+// the client that needs the key. refresh bypasses the cache, at most once a minute.
+//
+// Cancelling ctx stops the wait but not the fetch, which other deliveries may share. The
+// fetch ends after fetchTimeout.
+func (f *fetcher) get(ctx context.Context, q fetchRequest, refresh bool, from netip.Addr) ([]byte, error) {
+	if got, ok := f.cached(q, refresh); ok {
 		return got.body, got.err
 	}
 	fetching := f.flight.DoChan(q.url+" "+q.post, func() (any, error) {
-		if got, ok := f.cached(q, newer); ok {
+		if got, ok := f.cached(q, refresh); ok {
 			return got.body, got.err
 		}
 		if !f.mayFetch(q, from) {
@@ -192,7 +194,7 @@ func (f *fetcher) get(ctx context.Context, q fetchRequest, newer bool, from neti
 		own, cancel := context.WithTimeout(context.WithoutCancel(ctx), fetchTimeout)
 		defer cancel()
 		body, err := f.fetch(own, q)
-		return f.keep(q, body, err, from)
+		return f.store(q, body, err, from)
 	})
 	select {
 	case got := <-fetching:
@@ -200,16 +202,17 @@ func (f *fetcher) get(ctx context.Context, q fetchRequest, newer bool, from neti
 			return nil, got.Err
 		}
 		return got.Val.([]byte), nil
-	case <-ctx.Done(): // its room is needed for another, or its sender has left
+	case <-ctx.Done(): // the delivery was evicted or its sender disconnected
 		return nil, ctx.Err()
 	}
 }
 
-// errTooOften says that more keys are asked for than any provider has.
-var errTooOften error = failure("too many keys are being asked for")
+// errTooOften means that the rate limit for fetching unknown keys was exceeded.
+var errTooOften error = safeError("too many requests for unknown keys")
 
-// cached returns what is known and still good enough.
-func (f *fetcher) cached(q fetchRequest, newer bool) (cacheEntry, bool) {
+// cached returns the cache entry for q and reports whether it can be used without fetching
+// again.
+func (f *fetcher) cached(q fetchRequest, refresh bool) (cacheEntry, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	got, ok := f.cache[q]
@@ -224,29 +227,28 @@ func (f *fetcher) cached(q fetchRequest, newer bool) (cacheEntry, bool) {
 	case !ok:
 		return got, false
 	case got.worked() && age < freshFor:
-		return got, !newer || tried < refreshAtLeast
+		return got, !refresh || tried < refreshAtLeast
 	}
 	return got, tried < failedFor
 }
 
-// mayFetch reports whether a question may be put. One that was once answered well
-// needs nobody's leave: there are few of these, and each is put again only so
-// often. What strangers make up is bounded.
+// mayFetch reports whether the rate limit allows q. Requests that have succeeded before are
+// exempt, because they are few and the cache already limits their frequency.
 func (f *fetcher) mayFetch(q fetchRequest, from netip.Addr) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.cache[q].worked() || f.budget.spend(f.now(), from)
 }
 
-// keep remembers a result. Where a fetch fails, a key that was good is used for
-// another while, and the next try put off.
-func (f *fetcher) keep(q fetchRequest, body []byte, err error, from netip.Addr) ([]byte, error) {
+// store caches the result of a fetch. If the fetch failed, it returns the previous key for
+// up to staleFor.
+func (f *fetcher) store(q fetchRequest, body []byte, err error, from netip.Addr) ([]byte, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := f.now()
 	got, ok := f.cache[q]
 	if !ok && len(f.cache) >= maxCached {
-		f.forgetOne()
+		f.evictOne()
 	}
 	got.tried, got.err = now, err
 	if err == nil {
@@ -264,20 +266,19 @@ func (f *fetcher) keep(q fetchRequest, body []byte, err error, from netip.Addr) 
 	return nil, err
 }
 
-// prove notes that a signature held by a key: it is a provider's, and the last that
-// is forgotten.
-func (f *fetcher) prove(q fetchRequest) {
+// markVerified records that the key verified a signature. Such keys are evicted last.
+func (f *fetcher) markVerified(q fetchRequest) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if got, ok := f.cache[q]; ok {
-		got.proved = f.now()
+		got.verified = f.now()
 		f.cache[q] = got
 	}
 }
 
-// forgetOne makes room: of what strangers made up first, then of what is there but
-// never proved anything.
-func (f *fetcher) forgetOne() {
+// evictOne removes one cache entry. It prefers failed fetches, then keys that never verified
+// a signature.
+func (f *fetcher) evictOne() {
 	var worst fetchRequest
 	var rank cacheEntry
 	first := true
@@ -289,15 +290,15 @@ func (f *fetcher) forgetOne() {
 	delete(f.cache, worst)
 }
 
-// worked reports whether it was ever had.
+// worked reports whether the key was ever fetched successfully.
 func (a cacheEntry) worked() bool { return !a.at.IsZero() }
 
-// worse reports whether a is to be forgotten before b.
+// worse reports whether a should be evicted before b.
 func (a cacheEntry) worse(b cacheEntry) bool {
 	if a.worked() != b.worked() {
 		return b.worked()
 	}
-	return cmp.Or(a.proved.Compare(b.proved), a.tried.Compare(b.tried)) < 0
+	return cmp.Or(a.verified.Compare(b.verified), a.tried.Compare(b.tried)) < 0
 }
 
 func (f *fetcher) fetch(ctx context.Context, q fetchRequest) ([]byte, error) {
@@ -322,44 +323,44 @@ func (f *fetcher) fetch(ctx context.Context, q fetchRequest) ([]byte, error) {
 	return f.do(req)
 }
 
-// do returns the body of a 200.
+// do sends req and returns the response body. Any status other than 200 is an error.
 func (f *fetcher) do(req *http.Request) ([]byte, error) {
 	resp, err := f.client.Do(req)
 	if err != nil {
-		return nil, unreached(err)
+		return nil, connectionError(err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, failure(fmt.Sprintf("its host answered %d", resp.StatusCode))
+		return nil, safeError(fmt.Sprintf("the key server responded with status %d", resp.StatusCode))
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxKeyBytes+1))
 	if err != nil {
-		err = unreached(err)
+		err = connectionError(err)
 	}
 	if err == nil && len(body) > maxKeyBytes {
-		err = failure("its host answered more than 256 KiB")
+		err = safeError("the key server's response is larger than 256 KiB")
 	}
 	return body, err
 }
 
-// unreached says why a host gave no answer, without its name: who made a delivery
-// up chose that.
-func unreached(err error) error {
+// connectionError adds a description to err that is safe to log. The description omits the
+// host name, which the sender may control.
+func connectionError(err error) error {
 	var (
 		name    *net.DNSError
 		cert    *tls.CertificateVerificationError
 		timeout net.Error
-		why     = failure("its host was not reached")
+		why     = safeError("could not connect to the key server")
 	)
 	switch {
 	case errors.Is(err, errPrivate):
 		return errors.Join(errPrivate, err)
 	case errors.As(err, &name):
-		why = "its host's name has no address"
+		why = "could not resolve the key server's name"
 	case errors.As(err, &cert):
-		why = "its host's certificate does not hold"
+		why = "the key server's TLS certificate is invalid"
 	case errors.As(err, &timeout) && timeout.Timeout():
-		why = "its host did not answer in time"
+		why = "the key server did not respond in time"
 	}
 	return errors.Join(why, err)
 }

@@ -38,9 +38,9 @@ func TestFetcherCache(t *testing.T) {
 		q := fetchRequest{url: "https://keys.example/set"}
 		w := &Web{Pages: map[string]string{q.url: "one"}}
 		f := newFetcher(w)
-		get := func(newer bool, want string, requested int) {
+		get := func(refresh bool, want string, requested int) {
 			t.Helper()
-			body, err := f.get(context.Background(), q, newer, netip.Addr{})
+			body, err := f.get(context.Background(), q, refresh, netip.Addr{})
 			if string(body) != want || (err == nil) != (want != "") || len(w.Requested) != requested {
 				t.Errorf("got %q, %v after %d questions; want %q after %d", body, err, len(w.Requested), want, requested)
 			}
@@ -211,7 +211,7 @@ func TestStrangersAskForKeys(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w, f := newWeb()
 			gets(t, f, here)
-			f.prove(goodKey)
+			f.markVerified(goodKey)
 			for i := range 3 * maxCached {
 				q := fetchRequest{url: fmt.Sprintf("%sanother-region-%d", keyHost, i)}
 				w.Pages[q.url] = "another"
@@ -250,23 +250,23 @@ func testColdStart(t *testing.T, flood func(f *fetcher, requests int, every time
 func testOverReload(t *testing.T) {
 	w, _ := newWeb()
 	keys := NewKeyCache()
-	gets(t, keys.of("sns", w), here)
+	gets(t, keys.forRoute("sns", w), here)
 	w.Err = errors.New("down")
-	gets(t, keys.of("sns", w), here)
-	if keys.of("paypal", w) == keys.of("sns", w) {
+	gets(t, keys.forRoute("sns", w), here)
+	if keys.forRoute("paypal", w) == keys.forRoute("sns", w) {
 		t.Error("two routes share a budget")
 	}
 }
 
 // Each spelling would be fetched, and kept in the place of the key that is good.
 func TestKeyHasOneURL(t *testing.T) {
-	p, err := compilePins(&Keys{Hosts: []string{"api.example.com"}, Prefix: "/certs/"})
+	p, err := compileAllowlist(&Keys{Hosts: []string{"api.example.com"}, Prefix: "/certs/"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	const want = "https://api.example.com/certs/CERT-1"
 	for _, path := range []string{"%43ERT-1", "CERT%2d1", "/CERT-1", "./CERT-1", "CERT-1;a", "CERT-1/"} {
-		if got, err := p.allowNamed("https://api.example.com/certs/" + path); err == nil && got != want {
+		if got, err := p.allowUntrusted("https://api.example.com/certs/" + path); err == nil && got != want {
 			t.Errorf("%s is fetched as %s", path, got)
 		}
 	}

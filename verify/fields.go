@@ -10,22 +10,22 @@ import (
 	"strings"
 )
 
-// check says what is wrong with the configuration.
+// check validates f and compiles f.Names.
 func (f *Fields) check() error {
-	if !slices.Contains([]string{"", "received", "sorted", "folded"}, f.Order) {
-		return fmt.Errorf("fields.order: %q is none of received, sorted, folded", f.Order)
+	if !slices.Contains([]string{"", "received", "sorted", "sorted-ignore-case"}, f.Order) {
+		return fmt.Errorf("fields.order: %q is not one of received, sorted, sorted-ignore-case", f.Order)
 	}
 	if !slices.Contains([]string{"", "decoded", "form", "php"}, f.Encode) {
-		return fmt.Errorf("fields.encode: %q is none of decoded, form, php", f.Encode)
+		return fmt.Errorf("fields.encode: %q is not one of decoded, form, php", f.Encode)
 	}
 	if f.Encode == "php" && f.Pair+f.Join+f.Names != "" {
-		return errors.New("fields: pair, join and names have no meaning with encode: php")
+		return errors.New("fields: pair, join and names cannot be used with encode: php")
 	}
 	if f.JSON != "" && f.JSON != "#" && !strings.HasPrefix(f.JSON, "/") {
-		return fmt.Errorf("fields.json: %q is no JSON pointer", f.JSON)
+		return fmt.Errorf("fields.json: %q is not a JSON pointer", f.JSON)
 	}
-	if f.Nameless && f.Names == "" {
-		return errors.New("fields.nameless: needs names, or a value could stand under any")
+	if f.ValuesOnly && f.Names == "" {
+		return errors.New("fields.values_only: requires names; otherwise an attacker could rename fields")
 	}
 	if f.Names != "" {
 		var err error
@@ -36,8 +36,7 @@ func (f *Fields) check() error {
 	return nil
 }
 
-// write writes the form's fields as the scheme signs them. A body without
-// fields signs as nothing, so only an empty one may have none.
+// write writes the text of the {fields} placeholder.
 func (f *Fields) write(w io.Writer, r *request) error {
 	fields, err := f.read(r)
 	if err != nil {
@@ -46,15 +45,14 @@ func (f *Fields) write(w io.Writer, r *request) error {
 	if f.Until != "" {
 		if i := slices.IndexFunc(fields, func(fd field) bool { return fd.name == f.Until }); i >= 0 {
 			if i != len(fields)-1 {
-				// What follows is not signed, so nobody may rely on it.
-				return &Error{Kind: Malformed, Place: "form", Detail: "fields follow the signature"}
+				// Later fields would be unsigned, but the app might trust them.
+				return &Error{Kind: Malformed, Location: "form", Detail: "unsigned fields follow the signature"}
 			}
 			fields = fields[:i]
 		}
 	}
 	if f.Order == "sorted" {
-		// Equal names stand in the order of their values, and a field that
-		// stands twice with one value counts once.
+		// Sort fields with the same name by value, and drop exact duplicates.
 		fields = slices.Clone(fields)
 		slices.SortFunc(fields, func(a, b field) int {
 			if c := strings.Compare(a.name, b.name); c != 0 {
@@ -64,7 +62,7 @@ func (f *Fields) write(w io.Writer, r *request) error {
 		})
 		fields = slices.CompactFunc(fields, func(a, b field) bool { return a.name == b.name && a.value == b.value })
 	}
-	if f.Order == "folded" {
+	if f.Order == "sorted-ignore-case" {
 		fields = slices.SortedStableFunc(slices.Values(fields), compareFolded)
 	}
 	if f.Encode == "php" {
@@ -75,11 +73,12 @@ func (f *Fields) write(w io.Writer, r *request) error {
 		if slices.Contains(f.Except, fd.name) {
 			continue
 		}
-		if fd.name == "" || f.splits(fd.name) {
-			// It would sign as two fields do that others have: see Shapes for values.
-			return &Error{Kind: Malformed, Place: "form", Detail: "a field without a name, or whose name holds what joins fields in the signed text"}
+		if fd.name == "" || f.ambiguousName(fd.name) {
+			// Such a name could produce the same signed text as a different set of fields.
+			// Spec.Patterns prevents the same attack on values.
+			return &Error{Kind: Malformed, Location: "form", Detail: "a field name is empty, contains a separator, or does not match fields.names"}
 		}
-		if f.Nameless {
+		if f.ValuesOnly {
 			fd.name = ""
 		}
 		if _, err := io.WriteString(w, join+fd.name+f.Pair); err != nil {
@@ -93,7 +92,8 @@ func (f *Fields) write(w io.Writer, r *request) error {
 	return nil
 }
 
-// writeValue writes a value piece by piece: encoded it may be three times as long.
+// writeValue encodes value in chunks to limit memory use, since encoding can triple its
+// size.
 func (f *Fields) writeValue(w io.Writer, value string) error {
 	if f.Encode != "form" {
 		_, err := io.WriteString(w, value)
@@ -109,13 +109,11 @@ func (f *Fields) writeValue(w io.Writer, value string) error {
 	return nil
 }
 
-// splits reports whether a name holds what stands between names and values, or
-// between fields.
-func (f *Fields) splits(name string) bool {
+// ambiguousName reports whether name contains a separator or does not match f.Names.
+func (f *Fields) ambiguousName(name string) bool {
 	return f.Pair != "" && strings.Contains(name, f.Pair) || f.Join != "" && strings.Contains(name, f.Join) ||
 		f.names != nil && !f.names.MatchString(name)
 }
 
-// formEncode is PHP's urlencode: space is +, and of the marks only - _ . stand
-// as they are.
+// formEncode works like PHP's urlencode, which also escapes "~".
 func formEncode(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "~", "%7E") }

@@ -11,12 +11,11 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// A field is one field of a form or query, decoded, and the variable that PHP
-// makes of it.
+// A field is a decoded form field or query parameter, with the PHP variable that it sets.
 type field struct {
 	name, value string
 	variable    []string
-	file        bool // it has no value here, but frameworks merge files with fields
+	file        bool // an upload; tracked because frameworks merge files with fields
 }
 
 // formFields are a form's fields in the order in which they were sent.
@@ -25,7 +24,7 @@ type formFields struct {
 	err    error
 }
 
-// formValue returns the one value of a form field.
+// formValue returns the value of a form field that must not be repeated.
 func (r *request) formValue(name string) (string, error) {
 	fields, err := r.formFields()
 	if err != nil {
@@ -38,9 +37,9 @@ func (r *request) formValue(name string) (string, error) {
 	return value, err
 }
 
-var errFormIsJSON = &Error{Kind: Malformed, Place: "body", Detail: "a form that is JSON, too"}
+var errFormIsJSON = &Error{Kind: Malformed, Location: "body", Detail: "the body could be read as both a form and JSON"}
 
-// queryValue returns the one value of a parameter of the target's query.
+// queryValue returns the value of a query parameter that must not be repeated.
 func (r *request) queryValue(name string) (string, error) {
 	fields, err := splitForm(r.RawQuery(), "query")
 	if err != nil {
@@ -49,9 +48,8 @@ func (r *request) queryValue(name string) (string, error) {
 	return single(fields, name, "query parameter ")
 }
 
-// single returns the value of the one field of that name. Beside it, or instead of
-// it, there may be none that sets the same variable in PHP: the app would see
-// another value than the one that is signed.
+// single returns the value of the named field. It fails if another field sets the same PHP
+// variable, because the app could then see an unsigned value.
 func single(fields []field, name, kind string) (string, error) {
 	value, found := "", false
 	variable := phpvars.Name(name)
@@ -61,7 +59,7 @@ func single(fields []field, name, kind string) (string, error) {
 			continue
 		}
 		if found || !same {
-			return "", &Error{Kind: Malformed, Place: kind + name, Detail: "stands twice, or beside a field that is the same to PHP"}
+			return "", &Error{Kind: Malformed, Location: kind + name, Detail: "is repeated, or conflicts with a field that sets the same PHP variable"}
 		}
 		value, found = f.value, true
 	}
@@ -71,13 +69,12 @@ func single(fields []field, name, kind string) (string, error) {
 	return value, nil
 }
 
-// formFields returns the body's fields, urlencoded or multipart as its content
-// type says.
+// formFields parses the body as a URL-encoded or multipart form, and caches the result.
 func (r *request) formFields() ([]field, error) {
 	if r.form == nil {
 		fields, err := r.parseForm()
 		if slices.ContainsFunc(fields, func(f field) bool { return phpvars.Overlap(f.variable, []string{methodField}) }) {
-			fields, err = nil, errPosedMethod
+			fields, err = nil, errMethodOverride
 		}
 		r.form = &formFields{fields, err}
 	}
@@ -85,17 +82,17 @@ func (r *request) formFields() ([]field, error) {
 }
 
 func (r *request) parseForm() ([]field, error) {
-	if err := r.plainBody(); err != nil {
+	if err := r.requireUncompressed(); err != nil {
 		return nil, err
 	}
 	lines := phpvars.HeaderLines(r.Header, "Content-Type")
 	if len(lines) > 1 {
-		return nil, &Error{Kind: Malformed, Place: "header Content-Type", Detail: "stands twice"}
+		return nil, &Error{Kind: Malformed, Location: "header Content-Type", Detail: "is repeated"}
 	}
 	text := strings.Join(lines, "")
 	if phpvars.MediaType(text) == "application/x-www-form-urlencoded" {
-		// The text, and what is decoded of it.
-		if err := r.room("form", 2*len(r.Body)+fieldsCost(r.Body)); err != nil {
+		// Reserve memory for one raw copy and one decoded copy.
+		if err := r.reserve("form", 2*len(r.Body)+fieldsCost(r.Body)); err != nil {
 			return nil, err
 		}
 		return splitForm(string(r.Body), "form")
@@ -103,16 +100,16 @@ func (r *request) parseForm() ([]field, error) {
 	if boundary := formparts.Boundary(text); boundary != "" && phpvars.MediaType(text) == "multipart/form-data" {
 		return r.splitMultipart(boundary)
 	}
-	return nil, &Error{Kind: Malformed, Place: "body", Detail: "Content-Type is no form's"}
+	return nil, &Error{Kind: Malformed, Location: "body", Detail: "the Content-Type is not a form type"}
 }
 
-// What a field takes beside its text, and each index in its name.
+// Estimated memory overhead, in bytes, of a field and of each [index] in its name.
 const (
 	fieldCost = 128
 	indexCost = 32
 )
 
-// fieldsCost is what an urlencoded form's fields take beside their text, or more.
+// fieldsCost returns an upper bound on the memory overhead of a URL-encoded form's fields.
 func fieldsCost(text []byte) int {
 	fields := min(bytes.Count(text, []byte("&"))+1, maxFields)
 	indexes := bytes.Count(text, []byte("[")) + bytes.Count(text, []byte("%5"))
@@ -121,7 +118,7 @@ func fieldsCost(text []byte) int {
 
 func splitForm(text, at string) ([]field, error) {
 	if strings.Count(text, "&") >= maxFields {
-		return nil, &Error{Kind: Malformed, Place: at, Detail: "more than 1000 fields"}
+		return nil, &Error{Kind: Malformed, Location: at, Detail: "more than 1000 fields"}
 	}
 	var fields []field
 	for pair := range strings.SplitSeq(text, "&") {
@@ -132,11 +129,11 @@ func splitForm(text, at string) ([]field, error) {
 		n, err1 := url.QueryUnescape(name)
 		v, err2 := url.QueryUnescape(value)
 		if err := errors.Join(err1, err2); err != nil {
-			return nil, &Error{Kind: Malformed, Place: at, Detail: "not urlencoded"}
+			return nil, &Error{Kind: Malformed, Location: at, Detail: "invalid URL encoding"}
 		}
 		f := field{name: n, value: v, variable: phpvars.Name(n)}
 		if phpvars.TooDeep(f.variable) {
-			return nil, &Error{Kind: Malformed, Place: at, Detail: "a field's name has more than 64 indexes"}
+			return nil, &Error{Kind: Malformed, Location: at, Detail: "a field's name has more than 64 indexes"}
 		}
 		fields = append(fields, f)
 	}
@@ -145,7 +142,7 @@ func splitForm(text, at string) ([]field, error) {
 
 func (r *request) splitMultipart(boundary string) ([]field, error) {
 	malformed := func(detail string) ([]field, error) {
-		return nil, &Error{Kind: Malformed, Place: "body", Detail: "no multipart form: " + detail}
+		return nil, &Error{Kind: Malformed, Location: "body", Detail: "invalid multipart form: " + detail}
 	}
 	parts, err := formparts.Split(r.Body, boundary)
 	if err != nil {
@@ -159,7 +156,7 @@ func (r *request) splitMultipart(boundary string) ([]field, error) {
 		}
 		size += fieldCost + len(part.Value) + len(part.Name) + min(bytes.Count(part.Name, []byte("[")), phpvars.MaxNesting)*indexCost
 	}
-	if err := r.room("form", size); err != nil {
+	if err := r.reserve("form", size); err != nil {
 		return nil, err
 	}
 	var fields []field

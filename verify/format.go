@@ -8,18 +8,17 @@ import (
 	"strings"
 )
 
-// maxSignatures bounds how many signatures of one delivery are looked at, what
-// is ignored in their list included. A delivery that brings more is refused.
+// maxSignatures is the maximum number of items in a signature list, including ignored items.
 const maxSignatures = 64
 
-// A format is what a signature looks like on a header line, or elsewhere.
+// A format is a compiled Spec.Format.
 type format struct {
-	list  string // separates items; empty where there is no list
+	list  string // item separator, or empty if there is no list
 	items []pattern
-	size  int // of a signature in bytes; 0 where it varies
+	size  int // signature size in bytes, or 0 if it varies
 }
 
-// A pattern is one item of a format: literal text and placeholders in turn.
+// A pattern is one item of a format. It alternates between literal text and placeholders.
 type pattern []token
 
 type token struct {
@@ -51,7 +50,7 @@ func parseFormat(text, list string, size int) (*format, error) {
 		f.items = append(f.items, p)
 	}
 	if signatures != 1 {
-		return nil, fmt.Errorf("format %q: one of {hex}, {HEX}, {base64}, {base64url} has to occur once", text)
+		return nil, fmt.Errorf("format %q: must contain exactly one of {hex}, {HEX}, {base64}, {base64url}", text)
 	}
 	return f, nil
 }
@@ -67,7 +66,7 @@ func parsePattern(text string) (pattern, error) {
 			break
 		}
 		if literal == "" && len(p) > 0 {
-			return nil, errors.New("format: two placeholders side by side")
+			return nil, errors.New("format: placeholders must be separated by text")
 		}
 		kind, after, ok := strings.Cut(rest, "}")
 		tok := token{kind: kind}
@@ -83,28 +82,27 @@ func (t token) isSignature() bool {
 	return t.kind == "hex" || t.kind == "HEX" || t.kind == "base64" || t.kind == "base64url"
 }
 
-// A presentation is what a delivery brings along.
-type presentation struct {
+// A signatureSet contains a delivery's signatures and the metadata sent with them.
+type signatureSet struct {
 	signatures [][]byte
-	texts      []string // the same as they were written
+	texts      []string // the signatures before decoding
 	time       string   // {time} of the format
 	hasTime    bool
-	names      string // of the headers that are signed
-	kid        string // of the key, where an envelope names it
-	protected  string // the header of a JWS, as it was written
+	names      string // list of signed headers
+	kid        string // key ID from the envelope
+	protected  string // encoded JWS header
 }
 
-// These say why lines are refused as a whole.
 var (
-	errTooMany  error = failure("more than 64 signatures")
-	errTwoTimes error = failure("two times of signing")
-	errTwoLists error = failure("two lists of signed headers")
+	errTooMany  error = safeError("more than 64 signatures")
+	errTwoTimes error = safeError("more than one timestamp")
+	errTwoLists error = safeError("two lists of signed headers")
 )
 
-// read takes signatures out of lines. Items that fit no pattern are ignored:
-// versions that are not known, signatures that can't be decoded.
-func (f *format) read(lines []string) (presentation, error) {
-	var g presentation
+// read parses the signatures in lines. It ignores items that match no pattern, such as
+// unknown signature versions.
+func (f *format) read(lines []string) (signatureSet, error) {
+	var g signatureSet
 	seen := 0
 	for _, line := range lines {
 		seen++
@@ -112,7 +110,7 @@ func (f *format) read(lines []string) (presentation, error) {
 			seen += strings.Count(line, f.list)
 		}
 		if seen > maxSignatures {
-			return presentation{}, errTooMany
+			return signatureSet{}, errTooMany
 		}
 		for more := true; more; {
 			item := line
@@ -120,8 +118,9 @@ func (f *format) read(lines []string) (presentation, error) {
 			if more {
 				item, line, more = strings.Cut(line, f.list)
 			}
-			// Senders put a blank, or a comma where the list has blanks, behind
-			// an item. A signature that stands alone has one text: it may be a guard.
+			// Tolerate extra whitespace and commas in lists only. A single signature may be
+			// used to detect duplicates, so padding must not create a second valid form of
+			// it.
 			if f.list != "" {
 				item = strings.Trim(item, " \t")
 			}
@@ -129,14 +128,14 @@ func (f *format) read(lines []string) (presentation, error) {
 				item = strings.TrimSuffix(item, ",")
 			}
 			if err := f.item(item, &g); err != nil {
-				return presentation{}, err
+				return signatureSet{}, err
 			}
 		}
 	}
 	return g, nil
 }
 
-func (f *format) item(item string, g *presentation) error {
+func (f *format) item(item string, g *signatureSet) error {
 	for _, p := range f.items {
 		m, ok := p.match(item, f.size)
 		if !ok {
@@ -149,7 +148,7 @@ func (f *format) item(item string, g *presentation) error {
 			g.names = m.names
 		}
 		if m.hasTime {
-			// Where each signature brings its time, they may all bring the same.
+			// Each signature may include the timestamp, but the timestamps must be equal.
 			if g.hasTime && (m.signature == nil || m.time != g.time) {
 				return errTwoTimes
 			}
@@ -163,14 +162,14 @@ func (f *format) item(item string, g *presentation) error {
 	return nil
 }
 
-// itemParts are what stands in one item for its pattern's placeholders.
+// itemParts contains the placeholder values of one list item.
 type itemParts struct {
 	signature         []byte
 	text, time, names string
 	hasTime           bool
 }
 
-// match holds an item against the pattern.
+// match parses item and reports whether it matches p.
 func (p pattern) match(item string, size int) (itemParts, bool) {
 	var g itemParts
 	for i, tok := range p {
@@ -196,8 +195,8 @@ func (p pattern) match(item string, size int) (itemParts, bool) {
 		case "names":
 			g.names = text
 		case "time":
-			// What stands here is judged later. A list whose items have no
-			// names tells a time from a signature by its shape.
+			// The timestamp is validated later. In a list without labels, only an all-digit
+			// item can be the timestamp.
 			if len(p) == 1 && !digits(text) {
 				return itemParts{}, false
 			}
@@ -213,8 +212,8 @@ func (p pattern) match(item string, size int) (itemParts, bool) {
 	return g, item == ""
 }
 
-// decode reads a signature's text. Hex may be in either case; base64 has to be
-// written as an encoder writes it, so that one signature has one text.
+// decode decodes a signature. Hex may use either case. Base64 must be canonical, so that a
+// signature has only one encoding.
 func (t token) decode(text string) (sig []byte, ok bool) {
 	var err error
 	switch {
@@ -230,7 +229,7 @@ func (t token) decode(text string) (sig []byte, ok bool) {
 	return sig, err == nil
 }
 
-// carriesTime reports whether the signature says when it was made.
+// carriesTime reports whether the format contains {time}.
 func (f *format) carriesTime() bool {
 	for _, p := range f.items {
 		for _, tok := range p {
@@ -242,7 +241,7 @@ func (f *format) carriesTime() bool {
 	return false
 }
 
-// digits reports whether s is a decimal number and nothing else.
+// digits reports whether s consists of one or more decimal digits.
 func digits(s string) bool {
 	if s == "" {
 		return false

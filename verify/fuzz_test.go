@@ -37,14 +37,14 @@ func FuzzVerifyHeader(f *testing.F) {
 			d.Header.Add(name, signature)
 		}
 		for _, v := range all {
-			plausible := v.Plausible(d.Header)
+			precheck := v.Precheck(d.Header)
 			err := v.Verify(context.Background(), d)
 			if err == nil {
 				t.Errorf("accepted %q", signature)
 			}
 			outcome(t, err)
-			if plausible != nil && outcome(t, plausible) != outcome(t, err) {
-				t.Errorf("Plausible: %v; Verify: %v", plausible, err)
+			if precheck != nil && outcome(t, precheck) != outcome(t, err) {
+				t.Errorf("Plausible: %v; Verify: %v", precheck, err)
 			}
 		}
 	})

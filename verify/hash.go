@@ -13,8 +13,8 @@ import (
 	"sync"
 )
 
-// newHash returns the hash of that name. MD5 and SHA-1 are here since
-// providers use them, not since they should.
+// newHash returns the named hash function. MD5 and SHA-1 are weak, but some providers still
+// use them.
 func newHash(name string) (func() hash.Hash, error) {
 	switch name {
 	case "md5":
@@ -28,18 +28,18 @@ func newHash(name string) (func() hash.Hash, error) {
 	case "sha512":
 		return sha512.New, nil
 	}
-	return nil, fmt.Errorf("%q is none of md5, sha1, sha256, sha384, sha512", name)
+	return nil, fmt.Errorf("%q is not one of md5, sha1, sha256, sha384, sha512", name)
 }
 
-// keyedHash is HMAC, or (plain) a hash over a text that holds the secret.
+// keyedHash verifies an HMAC or, if plain is set, a hash of text that includes the secret.
 type keyedHash struct {
 	hash    func() hash.Hash
 	plain   bool
 	secrets *keyring[*hashKey]
 }
 
-// A hashKey is a secret, with the hashes that were made for it: an HMAC that is reset has the
-// blocks of its key behind it.
+// A hashKey is a secret with a pool of hashers. Reusing an HMAC avoids processing the key
+// again.
 type hashKey struct {
 	secret []byte
 	hashes sync.Pool
@@ -55,7 +55,7 @@ func hashKeyOf(decode func(string) ([]byte, error)) func(string) (*hashKey, erro
 func (k *keyedHash) check(_ context.Context, _ *scope, render func(io.Writer, []byte) error, signatures [][]byte) (bool, error) {
 	keys, err := k.secrets.get()
 	if err != nil {
-		return false, &Error{Kind: Unavailable, Place: placeSecrets, Err: err}
+		return false, &Error{Kind: Unavailable, Location: locationSecrets, Err: err}
 	}
 	for _, key := range keys {
 		sum, err := k.sum(key, render)
@@ -88,5 +88,5 @@ func (k *keyedHash) sum(key *hashKey, render func(io.Writer, []byte) error) ([]b
 	return w.Sum(nil), nil
 }
 
-func (k *keyedHash) accepts(secret string) error { _, err := k.secrets.decode(secret); return err }
-func (k *keyedHash) ready() error                { _, err := k.secrets.get(); return err }
+func (k *keyedHash) checkSecret(secret string) error { _, err := k.secrets.decode(secret); return err }
+func (k *keyedHash) ready() error                    { _, err := k.secrets.get(); return err }

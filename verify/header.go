@@ -8,34 +8,33 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// maxHeaderBytes bounds what is read of the header lines that carry
-// signatures, all lines of one scheme together.
+// maxHeaderBytes limits the total size of one scheme's signature headers.
 const maxHeaderBytes = 8 << 10
 
-// oneHeader returns the value of a header that may stand once only. What is
-// signed has to be one certain text, so two lines are refused, and with them a
-// name that is the same to PHP (X_Id beside X-Id).
+// oneHeader returns the value of a header that must not be repeated. It also rejects names
+// that PHP would confuse with it, such as X_Id for X-Id, because the app could then see an
+// unsigned value.
 func oneHeader(h http.Header, name string) (string, error) {
 	name = http.CanonicalHeaderKey(name)
 	lines := h[name]
 	for other := range h {
 		if other != name && phpvars.SameHeader(other, name) {
-			return "", &Error{Kind: Malformed, Place: "header " + name, Detail: "has beside it, or instead of it, one whose name differs only in punctuation"}
+			return "", &Error{Kind: Malformed, Location: "header " + name, Detail: "the request has a header whose name differs from this one only in punctuation"}
 		}
 	}
 	switch {
 	case len(lines) == 0 || len(lines) == 1 && lines[0] == "":
 		return "", errAbsent
 	case len(lines) > 1:
-		return "", &Error{Kind: Malformed, Place: "header " + name, Detail: "stands twice"}
+		return "", &Error{Kind: Malformed, Location: "header " + name, Detail: "is repeated"}
 	case len(lines[0]) > maxHeaderBytes:
-		return "", &Error{Kind: Malformed, Place: "header " + name, Detail: "longer than 8 KiB"}
+		return "", &Error{Kind: Malformed, Location: "header " + name, Detail: "longer than 8 KiB"}
 	}
 	return lines[0], nil
 }
 
-// headerLines returns the lines of all headers with these names, in the order
-// of the names. A name that ends in * stands for all that begin so.
+// headerLines returns the non-blank values of the named headers, in order. A trailing *
+// matches any suffix.
 func headerLines(h http.Header, names []string) ([]string, error) {
 	var lines []string
 	for _, name := range names {
@@ -61,14 +60,14 @@ func headerLines(h http.Header, names []string) ([]string, error) {
 		size += len(line)
 	}
 	if size > maxHeaderBytes {
-		return nil, &Error{Kind: Malformed, Place: "header " + names[0], Detail: "longer than 8 KiB"}
+		return nil, &Error{Kind: Malformed, Location: "header " + names[0], Detail: "longer than 8 KiB"}
 	}
 	return slices.DeleteFunc(lines, func(line string) bool { return strings.TrimSpace(line) == "" }), nil
 }
 
-// listedHeaders returns "name:value" for every header that the header `list`
-// names, joined by semicolons, names in lower case. The list names itself and
-// at most 64 headers.
+// listedHeaders builds the {listed:X} placeholder. The header called list names up to 64
+// headers, including itself. The result joins their "name:value" pairs with semicolons, with
+// names in lowercase.
 func listedHeaders(r *request, list string) (string, error) {
 	text, err := oneHeader(r.Header, list)
 	if err != nil {
@@ -76,7 +75,7 @@ func listedHeaders(r *request, list string) (string, error) {
 	}
 	names := strings.Split(text, ",")
 	if len(names) > 64 || !slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, list) }) {
-		return "", &Error{Kind: Malformed, Place: "header " + list, Detail: "more than 64 names, or its own is not among them"}
+		return "", &Error{Kind: Malformed, Location: "header " + list, Detail: "must list itself and at most 64 headers"}
 	}
 	var b strings.Builder
 	for i, name := range names {
@@ -92,13 +91,13 @@ func listedHeaders(r *request, list string) (string, error) {
 	return b.String(), nil
 }
 
-// forbiddenHeaders are headers that may not stand beside a signature.
+// forbiddenHeaders is a compiled Spec.ForbiddenHeaders.
 type forbiddenHeaders []string
 
 func (a forbiddenHeaders) check(h http.Header) error {
 	for _, name := range a {
 		if len(phpvars.HeaderLines(h, http.CanonicalHeaderKey(name))) > 0 {
-			return &Error{Kind: Malformed, Place: "header " + name, Detail: "has no place beside this signature"}
+			return &Error{Kind: Malformed, Location: "header " + name, Detail: "is not allowed with this signature scheme"}
 		}
 	}
 	return nil

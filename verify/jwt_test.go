@@ -86,7 +86,7 @@ func TestToken(t *testing.T) {
 }
 
 func TestTokenOverBody(t *testing.T) {
-	spec := verify.Spec{JWT: "HS256", Header: []string{"X-Webhook-Signature"}, Claims: &verify.Claims{Issuer: []string{"netlify"}, BodySHA256: "sha256", Timeless: true}}
+	spec := verify.Spec{JWT: "HS256", Header: []string{"X-Webhook-Signature"}, Claims: &verify.Claims{Issuer: []string{"netlify"}, BodySHA256: "sha256", NoExpiry: true}}
 	v := mustCompile(t, spec, verify.Options{Secrets: secrets("0123456789abcdef0123456789abcdef")})
 	d, err := signing.Complete(v, post("{}"), arrived)
 	if err != nil {
@@ -109,7 +109,7 @@ func TestTokenOfShortSecret(t *testing.T) {
 	mac := hmac.New(sha256.New, []byte("hunter2"))
 	mac.Write([]byte(text))
 	text += "." + encode(mac.Sum(nil))
-	spec := verify.Spec{JWT: "HS256", Header: []string{"X-Webhook-Signature"}, Claims: &verify.Claims{Issuer: []string{"netlify"}, BodySHA256: "sha256", Timeless: true}}
+	spec := verify.Spec{JWT: "HS256", Header: []string{"X-Webhook-Signature"}, Claims: &verify.Claims{Issuer: []string{"netlify"}, BodySHA256: "sha256", NoExpiry: true}}
 	for secret, want := range map[string]string{"hunter2": "ok", "hunter": "mismatch", "hunter22": "mismatch"} {
 		v := mustCompile(t, spec, verify.Options{Secrets: secrets(secret)})
 		if got := outcome(t, v.Verify(context.Background(), post("{}", "X-Webhook-Signature", text))); got != want {
@@ -131,12 +131,12 @@ func TestKeyFromAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := json.Marshal(map[string]any{"key": jose.JSONWebKey{Key: key.Public(), KeyID: "k1", Algorithm: "ES256"}})
+	response, err := json.Marshal(map[string]any{"key": jose.JSONWebKey{Key: key.Public(), KeyID: "k1", Algorithm: "ES256"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	const url = "https://production.plaid.com/webhook_verification_key/get"
-	w := &verify.Web{Pages: map[string]string{url: string(answer)}}
+	w := &verify.Web{Pages: map[string]string{url: string(response)}}
 	spec := verify.Spec{JWT: "ES256", Header: []string{"Plaid-Verification"}, Claims: &verify.Claims{BodySHA256: "request_body_sha256", MaxAge: 5 * time.Minute},
 		Keys: &verify.Keys{URL: url, Hosts: []string{"production.plaid.com"}, Post: map[string]string{"client_id": "{param:client_id}", "secret": "{secret}", "key_id": "{kid}"}}}
 	v := mustCompile(t, spec, verify.Options{Transport: w, Params: map[string]string{"client_id": "c1"}, Secrets: secrets("api-secret")})

@@ -11,11 +11,11 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// kidInURL is {kid} in a URL that pins allowed.
+// kidInURL is the {kid} placeholder after URL normalization.
 const kidInURL = "%7Bkid%7D"
 
-// fromAPI asks for one key by its ID.
-func (k *keySource) fromAPI(ctx context.Context, kid string, from netip.Addr) (keys []crypto.PublicKey, prove func(), err error) {
+// fromAPI fetches one key by its ID.
+func (k *keySource) fromAPI(ctx context.Context, kid string, from netip.Addr) (keys []crypto.PublicKey, markVerified func(), err error) {
 	q, err := k.apiRequest(kid)
 	if err != nil {
 		return nil, nil, err
@@ -24,18 +24,19 @@ func (k *keySource) fromAPI(ctx context.Context, kid string, from netip.Addr) (k
 	if err != nil {
 		return nil, nil, unavailable(err)
 	}
-	key, err := parseKeyAnswer(body)
+	key, err := parseKeyResponse(body)
 	if err != nil {
-		return nil, nil, unavailable(failure("the answer holds no key"))
+		return nil, nil, unavailable(safeError("the response contains no key"))
 	}
-	return usable([]jose.JSONWebKey{key}), func() { k.fetch.prove(q) }, nil
+	return usable([]jose.JSONWebKey{key}), func() { k.fetch.markVerified(q) }, nil
 }
 
 func (k *keySource) apiRequest(kid string) (fetchRequest, error) {
-	// A stranger chooses the ID, and must not choose where credentials go with it.
+	// The sender controls the key ID. Restrict it so that it cannot redirect our credentials
+	// to another path.
 	const plain = "-_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 	if strings.Contains(k.url, kidInURL) && strings.Trim(kid, plain) != "" {
-		return fetchRequest{}, &Error{Kind: Malformed, Place: "key", Detail: "its ID is not of letters, digits, - and _"}
+		return fetchRequest{}, &Error{Kind: Malformed, Location: "key", Detail: "the key ID may contain only letters, digits, - and _"}
 	}
 	q := fetchRequest{url: strings.ReplaceAll(k.url, kidInURL, kid), grant: k.grant}
 	if k.post == nil && k.grant.url == "" {
@@ -43,7 +44,7 @@ func (k *keySource) apiRequest(kid string) (fetchRequest, error) {
 	}
 	secrets, err := k.secrets()
 	if err != nil || len(secrets) == 0 {
-		return q, &Error{Kind: Unavailable, Place: placeSecrets, Err: errors.Join(errNoSecret, err)}
+		return q, &Error{Kind: Unavailable, Location: locationSecrets, Err: errors.Join(errNoSecret, err)}
 	}
 	if k.grant.url != "" {
 		q.grant.secret = secrets[0]
@@ -63,19 +64,20 @@ func (k *keySource) apiRequest(kid string) (fetchRequest, error) {
 	return q, nil
 }
 
-// parseKeyAnswer reads the member "key": a JWK, or PEM with or without its line ends.
-func parseKeyAnswer(body []byte) (key jose.JSONWebKey, err error) {
-	var answer struct {
+// parseKeyResponse parses the "key" member of body. It may be a JWK, or PEM with or without
+// line breaks.
+func parseKeyResponse(body []byte) (key jose.JSONWebKey, err error) {
+	var response struct {
 		Key json.RawMessage `json:"key"`
 	}
-	if err := json.Unmarshal(body, &answer); err != nil {
+	if err := json.Unmarshal(body, &response); err != nil {
 		return key, err
 	}
 	var text string
-	if json.Unmarshal(answer.Key, &text) == nil {
+	if json.Unmarshal(response.Key, &text) == nil {
 		key.Key, err = parsePEM([]byte(text))
 	} else {
-		err = key.UnmarshalJSON(answer.Key)
+		err = key.UnmarshalJSON(response.Key)
 	}
 	return key, err
 }

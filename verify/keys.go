@@ -12,38 +12,37 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// A keySource gets public keys from pinned hosts: a certificate whose URL the
-// delivery names, a set of keys at a fixed URL, or one key by its ID from an
-// API that wants credentials.
+// A keySource fetches public keys from allowed hosts. It uses a certificate URL in the
+// delivery, a key set at a fixed URL, or an API that returns a key by ID.
 type keySource struct {
-	fetch   *fetcher
-	pins    *pins
-	cert    place             // the place of the certificate's URL
-	url     string            // of the set of keys, or of the API
-	post    map[string]string // what the API is asked
-	grant   grant             // without its secret
-	params  map[string]string
-	secrets Secrets
+	fetch     *fetcher
+	allowlist *allowlist
+	cert      location          // location of the certificate URL
+	url       string            // URL of the key set or API
+	post      map[string]string // request body for the API
+	grant     grant             // the secret is added for each request
+	params    map[string]string
+	secrets   Secrets
 }
 
 func (c *compiler) keySource(spec *Spec) (*keySource, error) {
 	k := spec.Keys
 	switch {
 	case len(k.Roots) > 0 || k.LeafOID+k.IssuerOID != "":
-		return nil, errors.New("keys: roots belongs to jwt, and leaf_oid and issuer_oid to roots")
+		return nil, errors.New("keys: roots requires jwt, and leaf_oid and issuer_oid require roots")
 	case k.OAuth != nil && k.Post == nil && !strings.Contains(k.URL, "{kid}"):
-		return nil, errors.New("keys.oauth: is for an API: post, or {kid} in url")
+		return nil, errors.New("keys.oauth: requires post, or {kid} in url")
 	}
-	p, err := compilePins(k)
+	p, err := compileAllowlist(k)
 	if err != nil {
 		return nil, err
 	}
-	s := &keySource{fetch: c.fetch, pins: p, post: k.Post, params: c.o.Params, secrets: c.secrets(spec)}
+	s := &keySource{fetch: c.fetch, allowlist: p, post: k.Post, params: c.o.Params, secrets: c.secrets(spec)}
 	switch {
 	case (k.Certificate != "") == (k.URL != ""):
-		return nil, errors.New("keys: either certificate or url has to be set")
+		return nil, errors.New("keys: set exactly one of certificate and url")
 	case k.Certificate != "":
-		s.cert, err = parsePlace(k.Certificate)
+		s.cert, err = parseLocation(k.Certificate)
 		return s, err
 	}
 	if s.url, err = p.allow(expandParams(k.URL, c.o.Params)); err != nil {
@@ -53,9 +52,9 @@ func (c *compiler) keySource(spec *Spec) (*keySource, error) {
 	return s, err
 }
 
-// named returns the key that the delivery names, by certificate or by ID, and what
-// to call when a signature holds by it.
-func (k *keySource) named(ctx context.Context, s *scope) (keys []crypto.PublicKey, prove func(), err error) {
+// lookup returns the keys that the delivery refers to by certificate URL or key ID, and a
+// function to call if one of them verifies the signature.
+func (k *keySource) lookup(ctx context.Context, s *scope) (keys []crypto.PublicKey, markVerified func(), err error) {
 	if k.cert.kind == "" {
 		return k.byID(ctx, s.kid, s.r.Remote)
 	}
@@ -63,9 +62,9 @@ func (k *keySource) named(ctx context.Context, s *scope) (keys []crypto.PublicKe
 	if err != nil {
 		return nil, nil, err
 	}
-	url, err := k.pins.allowNamed(text)
+	url, err := k.allowlist.allowUntrusted(text)
 	if err != nil {
-		return nil, nil, &Error{Kind: Malformed, Place: k.cert.String(), Err: err}
+		return nil, nil, &Error{Kind: Malformed, Location: k.cert.String(), Err: err}
 	}
 	q := fetchRequest{url: url}
 	body, err := k.fetch.get(ctx, q, false, s.r.Remote)
@@ -74,36 +73,35 @@ func (k *keySource) named(ctx context.Context, s *scope) (keys []crypto.PublicKe
 	}
 	block, _ := pem.Decode(body)
 	if block == nil || block.Type != "CERTIFICATE" {
-		return nil, nil, unavailable(failure("no certificate stands there"))
+		return nil, nil, unavailable(safeError("the response is not a PEM certificate"))
 	}
 	cert, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
 		return nil, nil, unavailable(err)
 	}
 	if at := s.r.Arrived; at.Before(cert.NotBefore) || at.After(cert.NotAfter) {
-		return nil, nil, &Error{Kind: Mismatch, Place: k.cert.String(), Detail: "the certificate is not valid at this time"}
+		return nil, nil, &Error{Kind: Mismatch, Location: k.cert.String(), Detail: "the certificate is not valid at this time"}
 	}
-	return []crypto.PublicKey{cert.PublicKey}, func() { k.fetch.prove(q) }, nil
+	return []crypto.PublicKey{cert.PublicKey}, func() { k.fetch.markVerified(q) }, nil
 }
 
-// unavailable says that a key could not be had.
+// unavailable wraps an error from fetching a key.
 func unavailable(err error) error {
-	return &Error{Kind: Unavailable, Place: "key", Detail: "it could not be fetched", Err: err}
+	return &Error{Kind: Unavailable, Location: "key", Detail: "could not be fetched", Err: err}
 }
 
-// byID returns the keys with that ID. A set that doesn't know it is fetched
-// anew, since keys rotate.
-// It returns, too, what to call when a token holds by one.
-func (k *keySource) byID(ctx context.Context, kid string, from netip.Addr) (keys []crypto.PublicKey, prove func(), err error) {
+// byID returns the keys with the given ID, and a function to call if one of them verifies
+// the signature. If the cached key set lacks the ID, byID refreshes it, since keys rotate.
+func (k *keySource) byID(ctx context.Context, kid string, from netip.Addr) (keys []crypto.PublicKey, markVerified func(), err error) {
 	if kid == "" || len(kid) > 256 {
-		return nil, nil, &Error{Kind: Malformed, Place: "token", Detail: "names no key"}
+		return nil, nil, &Error{Kind: Malformed, Location: "token", Detail: "the key ID is missing or too long"}
 	}
 	if k.post != nil || strings.Contains(k.url, kidInURL) {
 		return k.fromAPI(ctx, kid, from)
 	}
 	q := fetchRequest{url: k.url}
-	for _, newer := range []bool{false, true} {
-		body, err := k.fetch.get(ctx, q, newer, from)
+	for _, refresh := range []bool{false, true} {
+		body, err := k.fetch.get(ctx, q, refresh, from)
 		if err != nil {
 			return nil, nil, unavailable(err)
 		}
@@ -112,10 +110,10 @@ func (k *keySource) byID(ctx context.Context, kid string, from netip.Addr) (keys
 			return nil, nil, unavailable(err)
 		}
 		if len(keys) > 0 {
-			return keys, func() { k.fetch.prove(q) }, nil
+			return keys, func() { k.fetch.markVerified(q) }, nil
 		}
 	}
-	return nil, nil, &Error{Kind: Mismatch, Place: "token", Detail: "names a key that is not in the set"}
+	return nil, nil, &Error{Kind: Mismatch, Location: "token", Detail: "the key ID is not in the provider's key set"}
 }
 
 func usable(set []jose.JSONWebKey) (keys []crypto.PublicKey) {
@@ -127,7 +125,7 @@ func usable(set []jose.JSONWebKey) (keys []crypto.PublicKey) {
 	return keys
 }
 
-// expandParams puts the values of parameters into a text.
+// expandParams replaces each {param:NAME} in text with its value.
 func expandParams(text string, params map[string]string) string {
 	for name, value := range params {
 		text = strings.ReplaceAll(text, "{param:"+name+"}", value)

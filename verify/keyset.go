@@ -8,14 +8,14 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// keysInSet returns the usable keys of a JSON Web Key Set that have an ID. Keys that
-// can't be read are passed over, as RFC 7517, section 5, has it.
+// keysInSet returns the usable keys with the given ID from a JSON Web Key Set. It skips
+// invalid keys, as RFC 7517, section 5 recommends.
 func keysInSet(body []byte, kid string) ([]crypto.PublicKey, error) {
 	var set struct {
 		Keys []map[string]any `json:"keys"`
 	}
 	if err := json.Unmarshal(body, &set); err != nil {
-		return nil, failure("no set of keys stands there")
+		return nil, safeError("the response is not a JSON Web Key Set")
 	}
 	var found []jose.JSONWebKey
 	for _, members := range set.Keys {
@@ -31,8 +31,8 @@ func keysInSet(body []byte, kid string) ([]crypto.PublicKey, error) {
 	return usable(found), nil
 }
 
-// padCoordinates gives a point the leading zeros that RFC 7518 asks for, and that some
-// leave out: the set in TrueLayer's own tests does.
+// padCoordinates adds the leading zeros that RFC 7518 requires in elliptic curve
+// coordinates. Some key sets omit them, such as the one in TrueLayer's tests.
 func padCoordinates(key map[string]any) {
 	curve, _ := key["crv"].(string)
 	size := map[string]int{"P-256": 32, "P-384": 48, "P-521": 66}[curve]

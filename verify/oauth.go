@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// A grant is a request for an access token by client credentials (RFC 6749, section
-// 4.4). The zero grant is none.
+// A grant is an OAuth client credentials request (RFC 6749, section 4.4). The zero value
+// means that no token is needed.
 type grant struct{ url, clientID, secret, scope string }
 
-func compileGrant(o *OAuth, p *pins, params map[string]string) (g grant, err error) {
+func compileGrant(o *OAuth, p *allowlist, params map[string]string) (g grant, err error) {
 	if o == nil {
 		return g, nil
 	}
@@ -30,17 +30,18 @@ func compileGrant(o *OAuth, p *pins, params map[string]string) (g grant, err err
 	return g, nil
 }
 
-// An accessToken is the result of a route's last grant. It is kept, a failure too:
-// providers grant few a day, and strangers make up key IDs.
+// An accessToken caches the result of a route's last token request, including a failure.
+// Providers limit token requests, and an attacker could otherwise use up the quota with
+// invented key IDs.
 type accessToken struct {
-	mu    sync.Mutex // guards what follows; held during a grant, which fetchTimeout ends
+	mu    sync.Mutex // guards the fields below; held during a token request, for at most fetchTimeout
 	grant grant
 	text  string
 	err   error
 	until time.Time
 }
 
-// bearer returns an access token that is still good.
+// bearer returns a valid access token, requesting a new one if necessary.
 func (f *fetcher) bearer(ctx context.Context, g grant) (string, error) {
 	t := &f.token
 	t.mu.Lock()
@@ -66,15 +67,15 @@ func (f *fetcher) requestToken(ctx context.Context, g grant) (text string, lifet
 	req.SetBasicAuth(url.QueryEscape(g.clientID), url.QueryEscape(g.secret))
 	body, err := f.do(req)
 	if err != nil {
-		why, _ := errors.AsType[failure](err)
-		return "", 0, errors.Join("no access token was granted for the client ID and the first secret: "+why, err)
+		why, _ := errors.AsType[safeError](err)
+		return "", 0, errors.Join("could not get an access token with the client ID and the route's first secret: "+why, err)
 	}
-	var answer struct {
+	var response struct {
 		Token   string `json:"access_token"`
 		Seconds int32  `json:"expires_in"`
 	}
-	if json.Unmarshal(body, &answer) != nil || answer.Token == "" {
-		return "", 0, failure("the answer holds no access token")
+	if json.Unmarshal(body, &response) != nil || response.Token == "" {
+		return "", 0, safeError("the response contains no access token")
 	}
-	return answer.Token, min(time.Duration(answer.Seconds)*time.Second, time.Hour), nil
+	return response.Token, min(time.Duration(response.Seconds)*time.Second, time.Hour), nil
 }

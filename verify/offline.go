@@ -2,20 +2,20 @@ package verify
 
 import "net/http"
 
-// ErrOffline is the cause of an error where the Verifier may ask nobody.
-var ErrOffline error = failure("verify: nobody is asked")
+// ErrOffline is the underlying error when an offline Verifier needs the network.
+var ErrOffline error = safeError("network requests are disabled")
 
-// Offline returns the same Verifier, but one that asks nobody for keys or for a
-// judgement: what it can't tell by itself is Unavailable, by ErrOffline.
+// Offline returns a copy of v that makes no network requests. If verification needs one, it
+// fails as Unavailable.
 func (v *Verifier) Offline() (*Verifier, error) {
 	if v == nil {
 		return nil, nil
 	}
 	o := v.options
-	o.Transport = nobody{}
+	o.Transport = offlineTransport{}
 	return Compile(v.specs, o)
 }
 
-type nobody struct{}
+type offlineTransport struct{}
 
-func (nobody) RoundTrip(*http.Request) (*http.Response, error) { return nil, ErrOffline }
+func (offlineTransport) RoundTrip(*http.Request) (*http.Response, error) { return nil, ErrOffline }

@@ -8,29 +8,29 @@ import (
 	"strings"
 )
 
-// Bounds on a token that stands in the body, and so holds the event itself.
+// Limits on a token in the body. Such a token contains the whole event.
 const (
 	maxTokenBytes  = 256 << 10
 	maxTokenHeader = 16 << 10
-	tokenCopies    = 8 // made while it is decoded and verified
+	tokenCopies    = 8 // copies made during decoding and verification
 )
 
-// text returns what stands at the token's place.
-func (t *jsonToken) text(r *request) (string, error) {
+// text returns the raw token from the request.
+func (t *jwtScheme) text(r *request) (string, error) {
 	s := &scope{r: r}
-	if t.place.kind == "header" {
-		return t.place.one(s)
+	if t.location.kind == "header" {
+		return t.location.one(s)
 	}
-	text, err := nonEmpty(s.json(t.place.arg))
+	text, err := nonEmpty(s.json(t.location.arg))
 	switch {
 	case errors.Is(err, errAbsent):
-		return "", &Error{Kind: Missing, Place: t.place.String()}
+		return "", &Error{Kind: Missing, Location: t.location.String()}
 	case err != nil:
 		return "", err
 	case len(text) > maxTokenBytes || strings.IndexByte(text, '.') > maxTokenHeader:
-		return "", &Error{Kind: Malformed, Place: t.place.String(), Detail: "longer than 256 KiB, or its header than 16 KiB"}
+		return "", &Error{Kind: Malformed, Location: t.location.String(), Detail: "the token exceeds 256 KiB, or its header exceeds 16 KiB"}
 	}
-	return text, r.room(t.place.String(), tokenCopies*len(text))
+	return text, r.reserve(t.location.String(), tokenCopies*len(text))
 }
 
 // A payloadRule is one entry of Claims.Payload.
@@ -53,8 +53,8 @@ func compilePayload(rules, params map[string]string) (all []payloadRule, err err
 	return all, nil
 }
 
-func (p payloadRule) holds(payload map[string]any) bool {
-	objects, name := Holders(payload, p.path)
+func (p payloadRule) matches(payload map[string]any) bool {
+	objects, name := ClaimParents(payload, p.path)
 	for _, object := range objects {
 		if text, _ := object[name].(string); !slices.Contains(p.values, text) {
 			return false
@@ -63,9 +63,9 @@ func (p payloadRule) holds(payload map[string]any) bool {
 	return len(objects) > 0 || strings.HasSuffix(p.path, "?")
 }
 
-// Holders returns the objects within a token's payload that have the member which a
-// path of Claims.Payload names, and that member's name.
-func Holders(payload map[string]any, path string) (objects []map[string]any, name string) {
+// ClaimParents resolves a Claims.Payload path in a token's payload. It returns the objects
+// that contain the path's last member, and the name of that member.
+func ClaimParents(payload map[string]any, path string) (objects []map[string]any, name string) {
 	steps := strings.Split(strings.TrimSuffix(strings.TrimPrefix(path, "/"), "?"), "/")
 	objects, name = []map[string]any{payload}, steps[len(steps)-1]
 	for _, step := range steps[:len(steps)-1] {

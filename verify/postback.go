@@ -18,27 +18,33 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// A Postback has the provider confirm that a form is its own, by being sent it back.
-// Its defaults are those of PayPal's Instant Payment Notification
+// A Postback verifies a form by sending it back to the provider. The defaults suit
+// PayPal's Instant Payment Notification
 // (https://developer.paypal.com/api/nvp-soap/ipn/IPNImplementation/).
 type Postback struct {
-	// Where the body is posted: https, or http on this machine. Redirects are not followed. Required.
+	// The URL to post the body to. It must use HTTPS, except on localhost. Redirects are not
+	// followed. Required. Example: `url: https://ipnpb.paypal.com/cgi-bin/webscr`.
 	URL string `yaml:"url"`
-	// What is put before the body. Without it `cmd=_notify-validate&`.
+	// Text to insert before the body. Default: `cmd=_notify-validate&`. Example: `prefix:
+	// ""`.
 	Prefix *string `yaml:"prefix"`
-	// The body of a 200 that says "genuine". Without it VERIFIED.
-	Answer string `yaml:"answer"`
-	// The body of a 200 that says "forged", which is refused with 401. Without it INVALID. After any other answer, or none in 10s, the delivery is refused with 503, so that it comes again.
-	Forged string `yaml:"forged"`
+	// The body of the 200 response that confirms a delivery. Default: `VERIFIED`. Example:
+	// `valid_response: VALID`.
+	ValidResponse string `yaml:"valid_response"`
+	// The body of the 200 response that reports a forgery, which oncegate rejects with 401.
+	// If the provider sends neither response within 10 seconds, oncegate responds with 503
+	// so that the sender retries. Default: `INVALID`. Example: `invalid_response: FAILED`.
+	InvalidResponse string `yaml:"invalid_response"`
 }
 
-// Anybody can make oncegate post back, so each part of it is bounded.
+// Any unauthenticated client can trigger a postback, so its time, size and concurrency are
+// limited.
 const (
-	postbackTimeout   = 10 * time.Second // the wait for a slot included
-	maxPostback       = 64 << 10
-	maxPostbackAnswer = 1 << 10
-	// So many are under way at a time, for each route. Suspects have slots of their
-	// own, so that they take none from the provider.
+	postbackTimeout     = 10 * time.Second // includes the wait for a slot
+	maxPostback         = 64 << 10
+	maxPostbackResponse = 1 << 10
+	// Concurrent postbacks per route. Clients that recently sent a forgery use separate
+	// slots, so that they cannot crowd out the provider.
 	postbackSlots, suspectSlots = 16, 2
 )
 
@@ -46,7 +52,7 @@ const formMediaType = "application/x-www-form-urlencoded"
 
 type postback struct {
 	url, prefix, genuine, forged string
-	pinned                       pinList
+	pinned                       equalsRules
 	client                       *http.Client
 	slots, suspectSlots          chan struct{}
 
@@ -58,69 +64,73 @@ func (c *compiler) postback(field string, s *Spec) scheme {
 	p := &postback{
 		url:     expandParams(s.Postback.URL, c.o.Params),
 		prefix:  *cmp.Or(s.Postback.Prefix, new("cmd=_notify-validate&")),
-		genuine: cmp.Or(s.Postback.Answer, "VERIFIED"), forged: cmp.Or(s.Postback.Forged, "INVALID"),
+		genuine: cmp.Or(s.Postback.ValidResponse, "VERIFIED"), forged: cmp.Or(s.Postback.InvalidResponse, "INVALID"),
 		client: noRedirects(c.o.Transport),
 		slots:  make(chan struct{}, postbackSlots), suspectSlots: make(chan struct{}, suspectSlots),
 	}
 	if !tamperProof(p.url) {
-		c.fault(field+".postback.url", "has to be an https URL, or http on this machine: whoever can answer in its place can make events")
+		c.errorf(field+".postback.url", "must be an https URL, or an http URL on localhost; otherwise an attacker could forge the confirmation")
 	}
 	if p.genuine == p.forged {
-		c.fault(field+".postback.answer", "is also what says forged")
+		c.errorf(field+".postback.valid_response", "must differ from invalid_response")
 	}
 	var err error
 	p.pinned, err = compileEquals(s.Equals, c.o.Params)
-	c.note(field, err)
+	c.check(field, err)
 	return p
 }
 
-// tamperProof reports whether nobody on the way to a URL can answer for it.
+// tamperProof reports whether address uses HTTPS or the loopback interface.
 func tamperProof(address string) bool {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" {
 		return false
 	}
-	ip, _ := netip.ParseAddr(u.Hostname()) // that of a name is no loopback
+	ip, _ := netip.ParseAddr(u.Hostname()) // a host name yields the zero Addr, which is not a loopback address
 	return u.Scheme == "https" || u.Scheme == "http" && (ip.IsLoopback() || u.Hostname() == "localhost")
 }
 
-// plausible wants the body to be to the app what it will be to the provider.
-func (p *postback) plausible(h http.Header) error {
+// precheck requires a plain URL-encoded form, so that the app and the provider parse the
+// body in the same way.
+func (p *postback) precheck(h http.Header) error {
 	types := phpvars.HeaderLines(h, "Content-Type")
 	if len(types) != 1 || phpvars.MediaType(types[0]) != formMediaType || phpvars.MayBeJSON(h, nil) || len(headerOnly(h).Codings()) > 0 {
-		return &Error{Kind: Malformed, Place: "postback", Detail: "the body is no plain urlencoded form"}
+		return &Error{Kind: Malformed, Location: "postback", Detail: "the body is not an uncompressed URL-encoded form"}
 	}
 	return nil
 }
 
 func (p *postback) verify(ctx context.Context, r *request) error {
-	if err := p.plausible(r.Header); err != nil {
+	if err := p.precheck(r.Header); err != nil {
 		return err
 	}
 	if len(r.Body) == 0 || len(r.Body) > maxPostback {
-		return &Error{Kind: Malformed, Place: "postback", Detail: "the body is empty, or larger than 64 KiB"}
+		return &Error{Kind: Malformed, Location: "postback", Detail: "the body is empty, or larger than 64 KiB"}
 	}
 	if err := p.pinned.check(&scope{r: r}); err != nil {
 		return err
 	}
-	answer, err := p.post(ctx, r)
-	if answer == p.forged || ctx.Err() != nil { // who hangs up first would never be found out
+	response, err := p.post(ctx, r)
+	// A client that disconnects early is also suspect. Otherwise a forger could avoid
+	// detection by always disconnecting.
+	if response == p.forged || ctx.Err() != nil {
 		p.mu.Lock()
 		p.budget.suspect(time.Now(), r.Remote)
 		p.mu.Unlock()
 	}
 	switch {
 	case err != nil:
-		return &Error{Kind: Unavailable, Place: "postback", Err: err}
-	case answer == p.genuine:
+		return &Error{Kind: Unavailable, Location: "postback", Err: err}
+	case response == p.genuine:
 		return nil
-	case answer == p.forged:
-		return &Error{Kind: Mismatch, Place: "postback", Detail: "the provider answered " + p.forged}
+	case response == p.forged:
+		return &Error{Kind: Mismatch, Location: "postback", Detail: "the provider responded with " + p.forged}
 	}
-	return &Error{Kind: Unavailable, Place: "postback", Detail: "the provider answered neither " + p.genuine + " nor " + p.forged}
+	return &Error{Kind: Unavailable, Location: "postback", Detail: "the provider responded with neither " + p.genuine + " nor " + p.forged}
 }
 
-// slotsFor returns the slots of a sender; nil for a suspect beyond their allowance.
+// slotsFor returns the semaphore for a client, or nil if the client is a suspect and
+// suspects have exceeded their rate limit.
 func (p *postback) slotsFor(from netip.Addr) chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -133,10 +143,10 @@ func (p *postback) slotsFor(from netip.Addr) chan struct{} {
 	return nil
 }
 
-const errPostbacks = failure("too many deliveries wait to be posted back")
+const errPostbacks = safeError("too many postbacks are waiting")
 
-// post makes the one request, and returns the body of its 200. Of the delivery the body
-// alone leaves. Its error is a failure.
+// post sends the delivery's body, without its headers, to the provider and returns the body
+// of the 200 response. The error is safe to log.
 func (p *postback) post(ctx context.Context, r *request) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, postbackTimeout)
 	defer cancel()
@@ -152,7 +162,7 @@ func (p *postback) post(ctx context.Context, r *request) (string, error) {
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url, bytes.NewReader(slices.Concat([]byte(p.prefix), r.Body)))
 	if err != nil {
-		return "", failure("no request can be made")
+		return "", safeError("could not create the request")
 	}
 	req.Header = http.Header{"Content-Type": {formMediaType}, "User-Agent": {"oncegate"}}
 	resp, err := p.client.Do(req)
@@ -160,23 +170,23 @@ func (p *postback) post(ctx context.Context, r *request) (string, error) {
 		return "", withoutURL(err)
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxPostbackAnswer+1))
+	response, err := io.ReadAll(io.LimitReader(resp.Body, maxPostbackResponse+1))
 	switch {
 	case resp.StatusCode != http.StatusOK:
-		return "", failure(fmt.Sprintf("the provider answered %d", resp.StatusCode))
-	case err != nil || len(answer) > maxPostbackAnswer:
-		return "", failure("the provider's answer broke off, or is too long")
+		return "", safeError(fmt.Sprintf("the provider responded with status %d", resp.StatusCode))
+	case err != nil || len(response) > maxPostbackResponse:
+		return "", safeError("the provider's response was incomplete or too long")
 	}
-	return strings.TrimSpace(string(answer)), nil
+	return strings.TrimSpace(string(response)), nil
 }
 
-// withoutURL is a client's error without its URL, which may hold credentials.
-func withoutURL(err error) failure {
+// withoutURL removes the URL, which may contain credentials, from an HTTP client error.
+func withoutURL(err error) safeError {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		err = e.Err
 	}
-	return failure(err.Error())
+	return safeError(err.Error())
 }
 
-func (p *postback) judges() bool         { return false }
-func (p *postback) accepts(string) error { return nil }
+func (p *postback) checksTimestamp() bool    { return false }
+func (p *postback) checkSecret(string) error { return nil }

@@ -48,7 +48,7 @@ func notification(from, body string) *delivery.Delivery {
 // expect wants a kind of error; 0: none.
 func (r *postbackRig) expect(t *testing.T, d *delivery.Delivery, want Kind) {
 	t.Helper()
-	if err := r.Verify(t.Context(), d); (err == nil) != (want == 0) || err != nil && tells(err) != want {
+	if err := r.Verify(t.Context(), d); (err == nil) != (want == 0) || err != nil && errorKind(err) != want {
 		t.Errorf("%.40s: %v, want %s", d.Body, err, want)
 	}
 }

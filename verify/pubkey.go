@@ -17,19 +17,19 @@ import (
 	"strings"
 )
 
-// A publicKeyScheme is a scheme of public keys.
+// A publicKeyScheme verifies Ed25519, ECDSA or RSA signatures.
 type publicKeyScheme struct {
-	word    string // ed25519, ecdsa, rsa
-	hash    crypto.Hash
-	secrets *keyring[crypto.PublicKey]
-	keys    *keySource // nil: the keys are the route's secrets
+	schemeName string // ed25519, ecdsa, rsa
+	hash       crypto.Hash
+	secrets    *keyring[crypto.PublicKey]
+	keys       *keySource // nil if the route's secrets are the keys
 }
 
-func (c *compiler) publicKey(s *Spec, word string, lenient bool) (engine, int, error) {
-	a := &publicKeyScheme{word: word}
+func (c *compiler) publicKey(s *Spec, schemeName string, lenient bool) (engine, int, error) {
+	a := &publicKeyScheme{schemeName: schemeName}
 	size := 0
 	switch name := s.ECDSA + s.RSA; {
-	case word == "ed25519":
+	case schemeName == "ed25519":
 		size = ed25519.SignatureSize
 	case name == "sha256":
 		a.hash = crypto.SHA256
@@ -38,17 +38,17 @@ func (c *compiler) publicKey(s *Spec, word string, lenient bool) (engine, int, e
 	case name == "sha1":
 		a.hash = crypto.SHA1
 	default:
-		return nil, 0, fmt.Errorf("%q is none of sha1, sha256, sha512", name)
+		return nil, 0, fmt.Errorf("%q is not one of sha1, sha256, sha512", name)
 	}
 	if s.Keys != nil {
 		var err error
 		a.keys, err = c.keySource(s)
 		if err == nil && a.keys.url != "" && (s.Envelope == nil || s.Envelope.Kind == EnvelopeBase64) {
-			err = errors.New("keys.url: needs an envelope that names the key; else say keys.certificate")
+			err = errors.New("keys.url: requires a json or jws envelope with the key ID; otherwise use keys.certificate")
 		}
 		return a, size, err
 	}
-	decode, err := publicKeyDecoder(s.Encoding, word)
+	decode, err := publicKeyDecoder(s.Encoding, schemeName)
 	a.secrets = &keyring[crypto.PublicKey]{source: c.secrets(s), decode: decode, lenient: lenient}
 	return a, size, err
 }
@@ -56,17 +56,17 @@ func (c *compiler) publicKey(s *Spec, word string, lenient bool) (engine, int, e
 func (a *publicKeyScheme) check(ctx context.Context, s *scope, render func(io.Writer, []byte) error, signatures [][]byte) (bool, error) {
 	var keys []crypto.PublicKey
 	var err error
-	prove := func() {}
+	markVerified := func() {}
 	if a.keys != nil {
-		keys, prove, err = a.keys.named(ctx, s)
+		keys, markVerified, err = a.keys.lookup(ctx, s)
 	} else if keys, err = a.secrets.get(); err != nil {
-		err = &Error{Kind: Unavailable, Place: placeSecrets, Err: err}
+		err = &Error{Kind: Unavailable, Location: locationSecrets, Err: err}
 	}
 	if err != nil {
 		return false, err
 	}
 	if a.hash == 0 {
-		if err := s.r.room("body", len(s.r.Body)); err != nil {
+		if err := s.r.reserve("body", len(s.r.Body)); err != nil {
 			return false, err
 		}
 	}
@@ -79,8 +79,8 @@ func (a *publicKeyScheme) check(ctx context.Context, s *scope, render func(io.Wr
 	}
 	for _, key := range keys {
 		for _, sig := range signatures {
-			if a.fits(key, digest, sig) {
-				prove()
+			if a.matches(key, digest, sig) {
+				markVerified()
 				return true, nil
 			}
 		}
@@ -88,7 +88,7 @@ func (a *publicKeyScheme) check(ctx context.Context, s *scope, render func(io.Wr
 	return false, nil
 }
 
-// digest returns what is signed: a hash of the text, or for ed25519 the text.
+// digest returns the hash of the signed text or, for Ed25519, the text itself.
 func (a *publicKeyScheme) digest(render func(io.Writer, []byte) error) ([]byte, error) {
 	if a.hash == 0 {
 		var b bytes.Buffer
@@ -102,19 +102,19 @@ func (a *publicKeyScheme) digest(render func(io.Writer, []byte) error) ([]byte, 
 	return h.Sum(nil), nil
 }
 
-func (a *publicKeyScheme) fits(key crypto.PublicKey, digest, sig []byte) bool {
+func (a *publicKeyScheme) matches(key crypto.PublicKey, digest, sig []byte) bool {
 	switch k := key.(type) {
 	case ed25519.PublicKey:
-		return a.word == "ed25519" && ed25519.Verify(k, digest, sig)
+		return a.schemeName == "ed25519" && ed25519.Verify(k, digest, sig)
 	case *ecdsa.PublicKey:
-		return a.word == "ecdsa" && ecdsa.VerifyASN1(k, digest, sig)
+		return a.schemeName == "ecdsa" && ecdsa.VerifyASN1(k, digest, sig)
 	case *rsa.PublicKey:
-		return a.word == "rsa" && rsa.VerifyPKCS1v15(k, a.hash, digest, sig) == nil
+		return a.schemeName == "rsa" && rsa.VerifyPKCS1v15(k, a.hash, digest, sig) == nil
 	}
 	return false
 }
 
-func (a *publicKeyScheme) accepts(secret string) error {
+func (a *publicKeyScheme) checkSecret(secret string) error {
 	if a.secrets == nil {
 		return errors.New("keys are fetched, and no secret is needed")
 	}
@@ -130,9 +130,9 @@ func (a *publicKeyScheme) ready() error {
 	return err
 }
 
-// publicKeyDecoder reads a key for one scheme: PEM of any usual kind, or the
-// encoding's bytes as DER or, for ed25519, as they are.
-func publicKeyDecoder(encoding, word string) (func(string) (crypto.PublicKey, error), error) {
+// publicKeyDecoder returns a function that parses a key for the named scheme. The key is
+// either PEM, or DER or raw Ed25519 bytes in the given encoding.
+func publicKeyDecoder(encoding, schemeName string) (func(string) (crypto.PublicKey, error), error) {
 	var raw func(string) ([]byte, error)
 	switch encoding {
 	case "", "base64":
@@ -141,14 +141,14 @@ func publicKeyDecoder(encoding, word string) (func(string) (crypto.PublicKey, er
 		raw = func(s string) ([]byte, error) {
 			b, err := hex.DecodeString(s)
 			if err != nil {
-				return nil, errors.New("is no hex")
+				return nil, errors.New("is not valid hex")
 			}
 			return b, nil
 		}
 	case "whpk":
 		raw = decodeWhpk
 	default:
-		return nil, fmt.Errorf("encoding: %q is none of hex, base64, whpk for a public key", encoding)
+		return nil, fmt.Errorf("encoding: %q is not one of hex, base64, whpk for a public key", encoding)
 	}
 	return func(text string) (key crypto.PublicKey, err error) {
 		text = strings.TrimSpace(text)
@@ -160,11 +160,11 @@ func publicKeyDecoder(encoding, word string) (func(string) (crypto.PublicKey, er
 		default:
 			var b []byte
 			if b, err = raw(text); err == nil {
-				key, err = parseRaw(b, word)
+				key, err = parseRaw(b, schemeName)
 			}
 		}
-		if err == nil && kindOf(key) != word {
-			err = fmt.Errorf("is no %s key", word)
+		if err == nil && kindOf(key) != schemeName {
+			err = fmt.Errorf("is not a usable %s key", schemeName)
 		}
 		return key, err
 	}, nil
@@ -178,31 +178,31 @@ func decodeWhpk(s string) ([]byte, error) {
 			return decodeBase64(text)
 		}
 	}
-	return nil, errors.New("begins neither with whpk_ nor with whsk_")
+	return nil, errors.New("must begin with whpk_ or whsk_")
 }
 
-func parseRaw(b []byte, word string) (crypto.PublicKey, error) {
+func parseRaw(b []byte, schemeName string) (crypto.PublicKey, error) {
 	switch {
-	case word == "ed25519" && len(b) == ed25519.PublicKeySize:
+	case schemeName == "ed25519" && len(b) == ed25519.PublicKeySize:
 		return ed25519.PublicKey(b), nil
-	case word == "ed25519" && len(b) == ed25519.PrivateKeySize:
+	case schemeName == "ed25519" && len(b) == ed25519.PrivateKeySize:
 		return ed25519.NewKeyFromSeed(b[:ed25519.SeedSize]).Public(), nil
 	}
 	public, err := x509.ParsePKIXPublicKey(b)
 	if err != nil {
-		return nil, errors.New("is no public key in DER")
+		return nil, errors.New("is not a DER public key")
 	}
 	return public, nil
 }
 
 func parsePEM(text []byte) (crypto.PublicKey, error) {
-	if !bytes.ContainsRune(text, '\n') { // as some APIs give it out
+	if !bytes.ContainsRune(text, '\n') { // some APIs omit the line breaks
 		text = bytes.Replace(text, []byte("KEY-----"), []byte("KEY-----\n"), 1)
 		text = bytes.Replace(text, []byte("-----END"), []byte("\n-----END"), 1)
 	}
 	block, rest := pem.Decode(text)
 	if block == nil || len(bytes.TrimSpace(rest)) > 0 {
-		return nil, errors.New("is not one PEM block")
+		return nil, errors.New("must contain exactly one PEM block")
 	}
 	switch block.Type {
 	case "PUBLIC KEY":
@@ -221,11 +221,10 @@ func parsePEM(text []byte) (crypto.PublicKey, error) {
 			return signer.Public(), nil
 		}
 	}
-	return nil, errors.New("is no PUBLIC KEY, CERTIFICATE or PRIVATE KEY in PEM")
+	return nil, errors.New("is not a valid PUBLIC KEY, CERTIFICATE or PRIVATE KEY in PEM format")
 }
 
-// kindOf names the scheme that a key belongs to. Keys too weak to prove
-// anything belong to none.
+// kindOf returns the scheme name for key, or "" if the key is unsupported or too weak.
 func kindOf(key crypto.PublicKey) string {
 	switch k := key.(type) {
 	case ed25519.PublicKey:
@@ -244,10 +243,9 @@ func kindOf(key crypto.PublicKey) string {
 	return ""
 }
 
-// smallOrder reports whether a key is one of the few points whose multiples are a
-// handful: all zeros, say, as it stands in many an example. Signatures of it can be
-// made without a private key. Here one is made: that with the identity and the
-// number 0 fits each message whose hash is a multiple of the order, 8 at most.
+// smallOrder reports whether key is a small-order point, such as the all-zero key found in
+// many examples. Anyone can forge signatures for such a key. The function tries a forgery (R
+// = identity, S = 0), which succeeds for about one in eight messages or more.
 func smallOrder(key ed25519.PublicKey) bool {
 	sig := make([]byte, ed25519.SignatureSize)
 	sig[0] = 1

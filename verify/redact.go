@@ -14,13 +14,13 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// A secret shorter than this is taken out where it belongs, and is not looked for
-// elsewhere, where it would be a part of other words.
+// minRedacted is the minimum length of a secret that Redact searches for everywhere. Shorter
+// secrets could match ordinary text, so they are removed only from their configured
+// location.
 const minRedacted = 8
 
-// Redact takes out of a delivery whatever text is a secret as it is (a token, a
-// user and password), wherever it stands, so that the rest may be kept. What
-// carries one as a header is named by Credentials, and left to the caller.
+// Redact removes plaintext secrets, such as tokens and passwords, from d so that it can be
+// stored. The caller must also remove the headers listed by Credentials.
 func (v *Verifier) Redact(d *delivery.Delivery) {
 	if v == nil {
 		return
@@ -41,54 +41,55 @@ func (v *Verifier) Redact(d *delivery.Delivery) {
 	}
 }
 
-// Tokens returns the secrets that arrive as they are.
+// Tokens returns the secrets that senders transmit in plaintext.
 func (v *Verifier) Tokens() (texts []string) {
 	if v == nil {
 		return nil
 	}
 	for _, s := range tokens(v.schemes) {
-		if raw, err := s.secrets.source(); err == nil { // else there is nothing to know
+		if raw, err := s.secrets.source(); err == nil { // skip secrets that cannot be loaded
 			texts = append(texts, raw...)
 		}
 	}
 	return texts
 }
 
-// Restore puts a secret back where Redact took it out, for the app.
+// Restore puts the route's first secret back into the query or body field that Redact
+// cleared, so that the app accepts a stored request.
 func (v *Verifier) Restore(d *delivery.Delivery) {
 	if v == nil {
 		return
 	}
 	for _, s := range tokens(v.schemes) {
-		text, err := s.place.one(&scope{r: &request{Delivery: d}, within: s.within})
+		text, err := s.location.one(&scope{r: &request{Delivery: d}, jsonInForm: s.jsonInForm})
 		if raw, secret := s.secrets.source(); text == "" && err != nil && secret == nil && len(raw) > 0 {
 			s.put(d, s.before+raw[0]+s.after)
 		}
 	}
 }
 
-// Bears reports whether a delivery holds, right or wrong, the secrets that it has
-// to hold outside its headers.
-func (v *Verifier) Bears(d *delivery.Delivery) bool {
+// HasTokens reports whether d has a value for each token required in the query or body. It
+// does not check that the values are correct.
+func (v *Verifier) HasTokens(d *delivery.Delivery) bool {
 	if v == nil {
 		return true
 	}
 	for _, s := range v.schemes {
-		if !bears(s, d) {
+		if !hasToken(s, d) {
 			return false
 		}
 	}
 	return true
 }
 
-func bears(s scheme, d *delivery.Delivery) bool {
+func hasToken(s scheme, d *delivery.Delivery) bool {
 	switch s := s.(type) {
 	case *sharedSecret:
-		_, err := s.place.one(&scope{r: &request{Delivery: d}, within: s.within})
-		return s.place.kind == "header" || err == nil
+		_, err := s.location.one(&scope{r: &request{Delivery: d}, jsonInForm: s.jsonInForm})
+		return s.location.kind == "header" || err == nil
 	case anyScheme:
 		for _, one := range s {
-			if bears(one, d) {
+			if hasToken(one, d) {
 				return true
 			}
 		}
@@ -97,7 +98,7 @@ func bears(s scheme, d *delivery.Delivery) bool {
 	return true
 }
 
-// tokens lists the schemes of secrets that arrive as they are.
+// tokens returns the token and Basic schemes, including alternatives.
 func tokens(schemes []scheme) (all []*sharedSecret) {
 	for _, s := range schemes {
 		switch s := s.(type) {
@@ -110,9 +111,9 @@ func tokens(schemes []scheme) (all []*sharedSecret) {
 	return all
 }
 
-// put makes text what stands at the scheme's place, where something does.
+// put replaces the token in d's query or body with text, if the field exists.
 func (t *sharedSecret) put(d *delivery.Delivery, text string) {
-	switch at := t.place; at.kind {
+	switch at := t.location; at.kind {
 	case "query":
 		if path, query, ok := strings.Cut(d.Target, "?"); ok {
 			d.Target = path + "?" + putField(query, at.arg, text)
@@ -120,8 +121,8 @@ func (t *sharedSecret) put(d *delivery.Delivery, text string) {
 	case "form":
 		d.Body = putForm(d, at.arg, text)
 	case "json":
-		if t.within != "" {
-			d.Body = putForm(d, t.within, "") // with all that it holds
+		if t.jsonInForm != "" {
+			d.Body = putForm(d, t.jsonInForm, "") // clear the whole field that contains the JSON
 			return
 		}
 		d.Body = putJSON(d.Body, at.arg, text)
@@ -141,13 +142,13 @@ func putForm(d *delivery.Delivery, name, text string) []byte {
 	body := d.Body
 	for _, f := range fields {
 		if f.value != "" && sameField(f.name, name) {
-			body = bytes.ReplaceAll(body, []byte(f.value), nil) // multipart writes it as it is
+			body = bytes.ReplaceAll(body, []byte(f.value), nil) // multipart values are not encoded
 		}
 	}
 	return body
 }
 
-// putField makes text the value of a field in what is urlencoded.
+// putField replaces the value of the named field in a URL-encoded string.
 func putField(encoded, name, text string) string {
 	pairs := strings.Split(encoded, "&")
 	for i, pair := range pairs {
@@ -163,7 +164,8 @@ func sameField(a, b string) bool {
 	return a == b || phpvars.Overlap(phpvars.Name(a), phpvars.Name(b))
 }
 
-// putJSON makes text the value at a pointer. What is no JSON stays as it is.
+// putJSON replaces the value at pointer with the string text. Invalid JSON is copied
+// unchanged.
 func putJSON(body []byte, pointer, text string) []byte {
 	quoted, err := json.Marshal(text)
 	if err != nil {
@@ -199,7 +201,7 @@ func putJSON(body []byte, pointer, text string) []byte {
 	}
 }
 
-// erase takes a text out, in each form in which it is usually written.
+// erase removes text and its common encodings from d's target, body and headers.
 func erase(d *delivery.Delivery, text string) {
 	if len(text) < minRedacted {
 		return

@@ -11,18 +11,17 @@ import (
 	"oncegate/delivery"
 )
 
-// A Scheme is one of a Verifier's schemes as it was compiled: what those need to
-// know who make what it verifies, or say why it doesn't.
+// A Scheme exposes one compiled scheme of a Verifier to the signing and explain packages.
 type Scheme struct {
 	Spec    *Spec
 	scheme  scheme
 	options *Options
 }
 
-// Source returns what the Verifier was compiled from.
+// Source returns the arguments that were passed to Compile.
 func (v *Verifier) Source() ([]Spec, Options) { return slices.Clone(v.specs), v.options }
 
-// Schemes returns the schemes that must all hold.
+// Schemes returns the top-level schemes, all of which must pass.
 func (v *Verifier) Schemes() []Scheme {
 	all := make([]Scheme, len(v.schemes))
 	for i, s := range v.schemes {
@@ -31,7 +30,7 @@ func (v *Verifier) Schemes() []Scheme {
 	return all
 }
 
-// Alternatives returns the schemes of which one must hold; none: it is no choice.
+// Alternatives returns the alternatives of an "any" scheme. It is empty for other schemes.
 func (s Scheme) Alternatives() []Scheme {
 	choice, _ := s.scheme.(anyScheme)
 	all := make([]Scheme, len(choice))
@@ -41,24 +40,24 @@ func (s Scheme) Alternatives() []Scheme {
 	return all
 }
 
-// Plausible is a Verifier's, of the one scheme.
-func (s Scheme) Plausible(h http.Header) error { return s.scheme.plausible(h) }
+// Precheck is like [Verifier.Precheck] for this scheme only.
+func (s Scheme) Precheck(h http.Header) error { return s.scheme.precheck(h) }
 
-// Judges is a Verifier's, of the one scheme.
-func (s Scheme) Judges() bool { return s.scheme.judges() }
+// ChecksTimestamp is like [Verifier.ChecksTimestamp] for this scheme only.
+func (s Scheme) ChecksTimestamp() bool { return s.scheme.checksTimestamp() }
 
-// Watch is a Verifier's, of the one scheme.
+// Watch is like [Verifier.Watch] for this scheme only.
 func (s Scheme) Watch(ctx context.Context, d *delivery.Delivery, watch func(Comparison)) error {
 	return s.scheme.verify(ctx, &request{Delivery: d, watch: watch})
 }
 
-// Secrets returns the texts of the secrets that suit the scheme.
+// Secrets returns the configured secrets that this scheme can decode.
 func (s Scheme) Secrets() ([]string, error) {
 	all, err := s.options.secretsOf(s.Spec)()
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(text string) bool { return s.scheme.accepts(text) != nil }), nil
+	return slices.DeleteFunc(slices.Clone(all), func(text string) bool { return s.scheme.checkSecret(text) != nil }), nil
 }
 
 // Key decodes the text of a secret for a keyed hash.
@@ -70,44 +69,44 @@ func (s Scheme) Key(secret string) ([]byte, error) {
 	return decode(secret)
 }
 
-// Param returns a text with the values of the route's parameters in it.
+// Param replaces each {param:NAME} in text with the route's value.
 func (s Scheme) Param(text string) string { return expandParams(text, s.options.Params) }
 
-// Bindings returns the claims that tie a JSON Web Token to a delivery: its URL, the
-// hash of its body. Another scheme has none.
+// Bindings returns the claims that tie a JWT to d's URL and body. It returns nil for other
+// schemes.
 func (s Scheme) Bindings(d *delivery.Delivery) (map[string]string, error) {
-	if t, ok := s.scheme.(*jsonToken); ok {
+	if t, ok := s.scheme.(*jwtScheme); ok {
 		return t.bindings(d)
 	}
 	return nil, nil
 }
 
-// A Message is the text that one signature is over.
+// A Message is the text that one signature covers.
 type Message struct {
 	of    *signedScheme
 	scope *scope
 }
 
-// Write writes the text. A secret that is part of it is written as given here.
+// Write writes the signed text to w, using secret for the {secret} placeholder.
 func (m Message) Write(w io.Writer, secret []byte) error { return m.of.render(m.scope)(w, secret) }
 
-// Naming returns the message of a signature that brings this list of signed headers.
-func (m Message) Naming(names string) Message {
+// WithHeaderNames returns a copy of m that uses names as the list of signed headers.
+func (m Message) WithHeaderNames(names string) Message {
 	s := *m.scope
 	s.names = names
 	return Message{m.of, &s}
 }
 
-// At returns the message of a signature that is made at the time that is written so.
+// At returns a copy of m that uses the given timestamp.
 func (m Message) At(time string) Message {
 	s := *m.scope
 	s.time = time
 	return Message{m.of, &s}
 }
 
-// Messages returns what a scheme that signs a text signs of a delivery, which was
-// signed at the time that is written so: one text, or one for each item. They read
-// the delivery as it is when they are written.
+// Messages returns the signed text of d for the given timestamp, or one text per item if
+// items are signed separately. It returns nil for schemes without a signed text. The
+// messages read d when they are written, so they reflect later changes to it.
 func (s Scheme) Messages(d *delivery.Delivery, time string) ([]Message, error) {
 	of, ok := s.scheme.(*signedScheme)
 	if !ok {
@@ -121,7 +120,7 @@ func (s Scheme) Messages(d *delivery.Delivery, time string) ([]Message, error) {
 	for i, scope := range scopes {
 		scope.time = time
 		if of.url != nil {
-			urls, err := of.url.of(d.Target)
+			urls, err := of.url.candidates(d.Target)
 			if err != nil {
 				return nil, err
 			}
@@ -132,45 +131,44 @@ func (s Scheme) Messages(d *delivery.Delivery, time string) ([]Message, error) {
 	return all, nil
 }
 
-// A Comparison is one look at whether signatures fit.
+// A Comparison describes one signature check.
 type Comparison struct {
 	Scheme  Scheme
 	Message Message
-	// Item is the number, from 1 on, of the item that is signed; 0: the delivery.
+	// Item is the 1-based number of the signed item, or 0 for the whole delivery.
 	Item int
-	// Place is where the signatures were found, and Given what they are, as written
-	// there.
-	Place string
-	Given []string
-	// URL is the URL that went into the signed text, if one did.
+	// Location is where the signatures were found, and Given lists them as they were sent.
+	Location string
+	Given    []string
+	// URL is the URL in the signed text, if any.
 	URL string
-	// Time is the time of signing, as written; At the same, read.
+	// Time is the timestamp as it was sent, and At is its parsed value.
 	Time string
 	At   time.Time
-	// Err says why nothing was compared: the key was not at hand.
-	Err  error
-	Fits bool
+	// Err is set if no comparison was possible, for example because the key was unavailable.
+	Err     error
+	Matches bool
 }
 
-// Watch is Verify, and tells watch of each comparison on the way.
+// Watch is like Verify, but also calls watch for each signature comparison.
 func (v *Verifier) Watch(ctx context.Context, d *delivery.Delivery, watch func(Comparison)) error {
 	return v.verify(ctx, &request{Delivery: d, watch: watch})
 }
 
-// tell says what a comparison has shown; err is what kept it from comparing.
-func (c *signedScheme) tell(s *scope, g presentation, fits bool, err error) {
+// report passes the result of a comparison to the request's watch callback.
+func (c *signedScheme) report(s *scope, g signatureSet, matches bool, err error) {
 	comparison := Comparison{
-		Scheme: c.self, Message: Message{c, s}, Item: s.item, Place: c.place.String(), Given: g.texts,
-		URL: s.url, Time: s.time, Fits: fits, Err: err,
+		Scheme: c.self, Message: Message{c, s}, Item: s.item, Location: c.location.String(), Given: g.texts,
+		URL: s.url, Time: s.time, Matches: matches, Err: err,
 	}
 	if c.time != nil {
-		comparison.At, _ = c.time.parse(s.time) // read before, without a fault
+		comparison.At, _ = c.time.parse(s.time) // already validated
 	}
 	s.r.watch(comparison)
 }
 
-// EditJSON returns the delivery's body with what edit makes of the JSON at the place
-// of the scheme's signature.
+// EditJSON returns a copy of d's body with edit applied to the JSON value at the signature's
+// location.
 func (s Scheme) EditJSON(d *delivery.Delivery, edit func(value []byte) ([]byte, error)) ([]byte, error) {
 	doc, err := (&request{Delivery: d}).json("")
 	if err != nil {
@@ -178,7 +176,7 @@ func (s Scheme) EditJSON(d *delivery.Delivery, edit func(value []byte) ([]byte, 
 	}
 	value, ok := doc.find(s.Spec.JSON)
 	if !ok {
-		return nil, &Error{Kind: Missing, Place: "json " + s.Spec.JSON}
+		return nil, &Error{Kind: Missing, Location: "json " + s.Spec.JSON}
 	}
 	edited, err := edit(value)
 	return bytes.Replace(d.Body, value, edited, 1), err

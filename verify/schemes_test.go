@@ -19,18 +19,18 @@ func TestShared(t *testing.T) {
 	bearer := verify.Spec{Token: true, Header: []string{"Authorization"}, Format: "Bearer {token}"}
 	query := verify.Spec{Token: true, Query: "key"}
 	for _, c := range []struct {
-		name      string
-		spec      verify.Spec
-		target    string
-		header    string
-		want      string
-		plausible bool
+		name     string
+		spec     verify.Spec
+		target   string
+		header   string
+		want     string
+		precheck bool
 	}{
 		{"token", bearer, "/", "Bearer s3cret", "ok", true},
 		{"second token", bearer, "/", "Bearer other", "ok", true},
 		{"wrong token", bearer, "/", "Bearer s3cres", "mismatch", false},
 		{"no prefix", bearer, "/", "s3cret", "malformed", false},
-		{"beside what must be absent", verify.Spec{Token: true, Header: []string{"Authorization"}, Absent: []string{"Authorization"}}, "/", "s3cret", "malformed", false},
+		{"beside what must be absent", verify.Spec{Token: true, Header: []string{"Authorization"}, ForbiddenHeaders: []string{"Authorization"}}, "/", "s3cret", "malformed", false},
 		{"empty token", bearer, "/", "Bearer ", "mismatch", false},
 		{"nothing", bearer, "/", "", "missing", false},
 		{"basic", verify.Spec{Basic: true, Secrets: []string{"user:pass:word"}}, "/", "Basic dXNlcjpwYXNzOndvcmQ=", "ok", true},
@@ -47,7 +47,7 @@ func TestShared(t *testing.T) {
 			if got := outcome(t, v.Verify(context.Background(), d)); got != c.want {
 				t.Errorf("%s, want %s", got, c.want)
 			}
-			if got := v.Plausible(d.Header); (got == nil) != c.plausible {
+			if got := v.Precheck(d.Header); (got == nil) != c.precheck {
 				t.Errorf("Plausible: %v", got)
 			}
 			h, err := signing.Sign(v, d, arrived)
@@ -98,7 +98,7 @@ func TestForwardStaysAPOST(t *testing.T) {
 
 func TestAbsent(t *testing.T) {
 	second := hub()
-	second.Absent = []string{"svix-id"}
+	second.ForbiddenHeaders = []string{"svix-id"}
 	v := mustCompile(t, verify.Spec{Any: []verify.Spec{standard(), second}}, verify.Options{Secrets: secrets("whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3")})
 	sig := "sha256=" + hex.EncodeToString(mac("whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3", "{}"))
 	if err := v.Verify(context.Background(), post("{}", "X-Hub-Signature-256", sig)); err != nil {

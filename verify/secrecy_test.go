@@ -91,7 +91,7 @@ func testCertificate(t *testing.T, named verify.Spec, w *verify.Web, canary stri
 }
 
 func testToken(t *testing.T, canary string) {
-	v := mustCompile(t, verify.Spec{JWT: "HS256", Header: []string{"X-Token"}, Claims: &verify.Claims{Timeless: true}}, verify.Options{Secrets: secrets("s3cret-of-some-length-for-hs256-keys")})
+	v := mustCompile(t, verify.Spec{JWT: "HS256", Header: []string{"X-Token"}, Claims: &verify.Claims{NoExpiry: true}}, verify.Options{Secrets: secrets("s3cret-of-some-length-for-hs256-keys")})
 	for _, text := range []string{canary, canary + "." + canary + "." + canary, "eyJhbGciOiJjYW5hcnkifQ.e30.AAAA"} {
 		err := v.Verify(t.Context(), &delivery.Delivery{Header: http.Header{"X-Token": {text}}})
 		if err == nil || strings.Contains(err.Error(), canary) {

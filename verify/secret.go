@@ -13,24 +13,23 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// A keyring turns secret texts into keys and keeps the keys until the texts
-// change. Its errors name the secret by its number, never by its text.
+// A keyring decodes secrets into keys and caches them until the secrets change. Its errors
+// identify a secret by position and never include its value.
 type keyring[K any] struct {
 	source Secrets
 	decode func(text string) (K, error)
-	// lenient leaves out texts that can't be decoded: they belong to another
-	// alternative of the same route.
+	// lenient skips secrets that cannot be decoded, since they may belong to another
+	// alternative.
 	lenient bool
 
-	mu   sync.Mutex // guards what follows
+	mu   sync.Mutex // guards the fields below
 	raw  []string
 	keys []K
 }
 
-// errNoSecret says that a scheme was configured without a secret.
 var errNoSecret = errors.New("no secret is configured")
 
-// get returns the keys of the secrets as they are now.
+// get returns the keys for the current secrets.
 func (k *keyring[K]) get() ([]K, error) {
 	raw, err := k.source()
 	if err != nil {
@@ -45,27 +44,27 @@ func (k *keyring[K]) get() ([]K, error) {
 		return nil, errNoSecret
 	}
 	var keys []K
-	var faults []error
+	var errs []error
 	for i, text := range raw {
 		key, err := k.decode(text)
 		switch {
 		case err == nil:
 			keys = append(keys, key)
 		case !k.lenient || strings.TrimSpace(text) == "":
-			faults = append(faults, fmt.Errorf("secret %d of %d: %w", i+1, len(raw), err))
+			errs = append(errs, fmt.Errorf("secret %d of %d: %w", i+1, len(raw), err))
 		}
 	}
-	if err := errors.Join(faults...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
 	k.raw, k.keys = slices.Clone(raw), keys
 	return keys, nil
 }
 
-// errBlank says that a secret is empty, or nothing but blanks.
+// errBlank means that a secret is empty or contains only whitespace.
 var errBlank = errors.New("is empty")
 
-// hmacKey decodes the secret of a keyed hash.
+// hmacKey returns a function that decodes secrets in the given encoding.
 func hmacKey(encoding string) (func(string) ([]byte, error), error) {
 	var decode func(string) ([]byte, error)
 	switch encoding {
@@ -77,7 +76,7 @@ func hmacKey(encoding string) (func(string) ([]byte, error), error) {
 		decode = func(s string) ([]byte, error) {
 			b, err := hex.DecodeString(s)
 			if err != nil {
-				return nil, errors.New("is no hex")
+				return nil, errors.New("is not valid hex")
 			}
 			return b, nil
 		}
@@ -94,7 +93,7 @@ func hmacKey(encoding string) (func(string) ([]byte, error), error) {
 			return sum[:], nil
 		}
 	default:
-		return nil, fmt.Errorf("encoding: %q is none of text, hex, base64, whsec, nfkd, sha1", encoding)
+		return nil, fmt.Errorf("encoding: %q is not one of text, hex, base64, whsec, nfkd, sha1", encoding)
 	}
 	return func(text string) ([]byte, error) {
 		if strings.TrimSpace(text) == "" {
@@ -112,7 +111,7 @@ func hmacKey(encoding string) (func(string) ([]byte, error), error) {
 func decodeBase64(s string) ([]byte, error) {
 	b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(s, "="))
 	if err != nil {
-		return nil, errors.New("is no base64")
+		return nil, errors.New("is not valid base64")
 	}
 	return b, nil
 }

@@ -11,38 +11,38 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// Bounds on JSON that is written anew. Sorting moves a byte once for each object
-// around it.
+// Limits for {sorted_json}. The cost of sorting grows with size times nesting depth.
 const (
 	maxSortedBytes = 1 << 20
 	maxDepth       = 32
 )
 
-// writeSortedJSON writes the document as RFC 8785 has it, which is what JavaScript's
-// JSON.stringify makes of objects whose members were sorted by name.
+// writeSortedJSON writes the document in RFC 8785 canonical form, which matches JavaScript's
+// JSON.stringify with members sorted by name.
 func (s *scope) writeSortedJSON(w io.Writer) error {
-	doc, err := s.r.json(s.within)
+	doc, err := s.r.json(s.jsonInForm)
 	if err != nil {
 		return err
 	}
 	if len(doc.raw) > maxSortedBytes || nestedDeeper(doc.raw, maxDepth) {
-		return &Error{Kind: Malformed, Place: "body", Detail: "more than 1 MiB or 32 levels of JSON are not sorted"}
+		return &Error{Kind: Malformed, Location: "body", Detail: "cannot sort JSON that exceeds 1 MiB or 32 levels"}
 	}
-	const growth = 5 // "1e20," is written out
-	if err := s.r.room("body", signedCost*growth*len(doc.raw)); err != nil {
+	const growth = 5 // worst case: 1e20 expands to 21 digits
+	if err := s.r.reserve("body", signedCost*growth*len(doc.raw)); err != nil {
 		return err
 	}
 	sorted := doc.raw.Clone()
 	if err := sorted.Canonicalize(); err != nil {
-		return &Error{Kind: Malformed, Place: "body", Detail: "no JSON that can be sorted", Err: err}
+		return &Error{Kind: Malformed, Location: "body", Detail: "cannot convert the JSON to canonical form", Err: err}
 	}
 	_, err = w.Write(sorted)
 	return err
 }
 
-// nestedDeeper reports whether a text, as far as it is JSON, has more levels.
+// nestedDeeper reports whether the JSON in text exceeds the given depth before any syntax
+// error.
 func nestedDeeper(text []byte, levels int) bool {
-	dec := inPlace(text)
+	dec := inLocation(text)
 	for dec.StackDepth() <= levels {
 		if _, err := dec.ReadToken(); err != nil {
 			return false
@@ -51,7 +51,7 @@ func nestedDeeper(text []byte, levels int) bool {
 	return true
 }
 
-// writePHP writes fields as PHP's serialize writes an array of strings by name.
+// writePHP writes fields as an associative array in the format of PHP's serialize.
 func (f *Fields) writePHP(w io.Writer, fields []field) error {
 	fields = slices.DeleteFunc(slices.Clone(fields), func(fd field) bool { return slices.Contains(f.Except, fd.name) })
 	if _, err := fmt.Fprintf(w, "a:%d:{", len(fields)); err != nil {
@@ -66,7 +66,7 @@ func (f *Fields) writePHP(w io.Writer, fields []field) error {
 	return err
 }
 
-// read returns what counts as fields: the form's, or the members of a JSON object.
+// read returns the form's fields or, if f.JSON is set, the members of that object.
 func (f *Fields) read(r *request) ([]field, error) {
 	if f.JSON == "" {
 		return f.readForm(r)
@@ -77,19 +77,20 @@ func (f *Fields) read(r *request) ([]field, error) {
 	}
 	object, ok := doc.find(f.JSON)
 	if !ok || object.Kind() != '{' {
-		return nil, &Error{Kind: Missing, Place: "json " + f.JSON, Detail: "no object of signed members"}
+		return nil, &Error{Kind: Missing, Location: "json " + f.JSON, Detail: "expected an object of signed members"}
 	}
-	if err := r.room("json "+f.JSON, signedCost*len(object)); err != nil {
+	if err := r.reserve("json "+f.JSON, signedCost*len(object)); err != nil {
 		return nil, err
 	}
 	fields, ok := plainMembers(object, f.Except)
 	if !ok {
-		return nil, &Error{Kind: Malformed, Place: "json " + f.JSON, Detail: "no object of at most 1000 plain values"}
+		return nil, &Error{Kind: Malformed, Location: "json " + f.JSON, Detail: "expected an object with at most 1000 scalar values"}
 	}
 	return fields, nil
 }
 
-// readForm returns the fields of a form in which the app finds these and nothing else.
+// readForm returns the form's fields. It rejects a form that could be read as JSON or that
+// has an unexpected file, because the app would see unsigned data.
 func (f *Fields) readForm(r *request) ([]field, error) {
 	fields, err := r.formFields()
 	if err == nil && phpvars.MayBeJSON(r.Header, r.Body) {
@@ -97,16 +98,16 @@ func (f *Fields) readForm(r *request) ([]field, error) {
 	}
 	for _, fd := range fields {
 		if fd.file && !slices.Contains(f.Except, fd.name) {
-			return nil, &Error{Kind: Malformed, Place: "form", Detail: "holds a file, which is not signed; if its sender attaches it, name it under fields.except"}
+			return nil, &Error{Kind: Malformed, Location: "form", Detail: "contains an unsigned file; if the provider sends this file, add its field to fields.except"}
 		}
 	}
 	return fields, err
 }
 
-// plainMembers returns the members of an object, but for some. None of the others may be
-// an object or an array.
+// plainMembers returns the members of object that are not in except. ok is false if any of
+// them is an object or array.
 func plainMembers(object jsontext.Value, except []string) (fields []field, ok bool) {
-	dec := inPlace(object)
+	dec := inLocation(object)
 	if _, err := dec.ReadToken(); err != nil {
 		return nil, false
 	}
@@ -147,8 +148,8 @@ func compareFolded(a, b field) int {
 	return len(a.name) - len(b.name)
 }
 
-// amount returns the number at one pointer with as many decimals as the currency at
-// another has. Nothing is rounded: the app would see digits that are not signed.
+// amount builds the {amount:/x,/currency} placeholder. It rejects extra decimal places
+// instead of rounding, because the app would otherwise see unsigned digits.
 func (s *scope) amount(pointers string) (string, error) {
 	numberAt, currencyAt, _ := strings.Cut(pointers, ",")
 	number, err := s.json(numberAt)
@@ -163,7 +164,7 @@ func (s *scope) amount(pointers string) (string, error) {
 	fraction = strings.TrimRight(fraction, "0")
 	places := minorUnits(currency)
 	if !digits(whole) || !digits("0"+fraction) || len(fraction) > places {
-		return "", &Error{Kind: Malformed, Place: "json " + numberAt, Detail: "no amount in its currency"}
+		return "", &Error{Kind: Malformed, Location: "json " + numberAt, Detail: "not a valid amount for its currency"}
 	}
 	if places == 0 {
 		return whole, nil

@@ -33,7 +33,7 @@ func rendered(v *verify.Verifier, d *delivery.Delivery) (string, error) {
 func TestSerialized(t *testing.T) {
 	sorted, amount := over("{sorted_json}", nil), over("{amount:/a,/c}", nil)
 	php := over("{fields}", &verify.Fields{Order: "sorted", Encode: "php", Except: []string{"sig"}})
-	members := over("{fields}", &verify.Fields{JSON: "/d", Order: "folded", Pair: "=", Join: ","})
+	members := over("{fields}", &verify.Fields{JSON: "/d", Order: "sorted-ignore-case", Pair: "=", Join: ","})
 	for _, c := range []struct {
 		name       string
 		v          *verify.Verifier
@@ -68,7 +68,7 @@ func TestSerialized(t *testing.T) {
 
 // FuzzSortedJSON: to another reader, what is signed says what the body says.
 func FuzzSortedJSON(f *testing.F) {
-	v, members := over("{sorted_json}", nil), over("{fields}", &verify.Fields{JSON: "#", Order: "folded"})
+	v, members := over("{sorted_json}", nil), over("{fields}", &verify.Fields{JSON: "#", Order: "sorted-ignore-case"})
 	f.Add(`{"b":[1.0,{"z":"\ud83d\ude00","a":-0}],"a":1e21}`)
 	f.Add(`{"b":null,"A":true}`)
 	f.Fuzz(func(t *testing.T, body string) {

@@ -10,33 +10,32 @@ import (
 	"strings"
 )
 
-// A sharedSecret is a secret that arrives as it is: a token in a header, in the query
-// or in the body, or a user and password. It says who sends and nothing about
-// what is sent.
+// A sharedSecret verifies a plaintext token or Basic credentials. It authenticates the
+// sender but does not protect the body.
 type sharedSecret struct {
-	place   place
-	before  string // literal text around the token
-	after   string
-	basic   bool
-	within  string
-	absent  forbiddenHeaders
-	secrets *keyring[[sha256.Size]byte]
+	location   location
+	before     string // literal text around the token
+	after      string
+	basic      bool
+	jsonInForm string
+	absent     forbiddenHeaders
+	secrets    *keyring[[sha256.Size]byte]
 }
 
 func (c *compiler) shared(field string, s *Spec, lenient bool) scheme {
-	out := &sharedSecret{basic: s.Basic, within: s.Within, absent: s.Absent}
+	out := &sharedSecret{basic: s.Basic, jsonInForm: s.JSONInForm, absent: s.ForbiddenHeaders}
 	var err error
 	headers := s.Header
 	if s.Basic {
 		headers = []string{"Authorization"}
 	}
-	if out.place, err = onePlace(headers, "", s.JSON, s.Form, s.Query); c.note(field, err) && out.place.kind == "" {
-		c.fault(field, "say where the token stands: header, json, form or query")
+	if out.location, err = oneLocation(headers, "", s.JSON, s.Form, s.Query); c.check(field, err) && out.location.kind == "" {
+		c.errorf(field, "set header, json, form or query to locate the token")
 	}
 	if s.Format != "" && s.Token {
 		var ok bool
 		if out.before, out.after, ok = strings.Cut(s.Format, "{token}"); !ok {
-			c.fault(field+".format", "holds no {token}")
+			c.errorf(field+".format", "must contain {token}")
 		}
 	}
 	decode := func(text string) (sum [sha256.Size]byte, err error) {
@@ -44,18 +43,18 @@ func (c *compiler) shared(field string, s *Spec, lenient bool) scheme {
 		case strings.TrimSpace(text) == "", s.Basic && strings.Trim(text, ": \t\r\n") == "":
 			return sum, errBlank
 		case s.Basic && !strings.Contains(text, ":"):
-			return sum, errors.New(`has to be "user:password"`)
+			return sum, errors.New(`must have the form "user:password"`)
 		}
 		return sha256.Sum256([]byte(text)), nil
 	}
 	out.secrets = &keyring[[sha256.Size]byte]{source: c.secrets(s), decode: decode, lenient: lenient}
 	_, err = out.secrets.get()
-	c.note(field+".secrets", err)
+	c.check(field+".secrets", err)
 	return out
 }
 
-func (t *sharedSecret) plausible(h http.Header) error {
-	if t.place.kind != "header" {
+func (t *sharedSecret) precheck(h http.Header) error {
+	if t.location.kind != "header" {
 		return nil
 	}
 	return t.verify(context.Background(), &request{Delivery: headerOnly(h)})
@@ -65,7 +64,7 @@ func (t *sharedSecret) verify(_ context.Context, r *request) error {
 	if err := t.absent.check(r.Header); err != nil {
 		return err
 	}
-	text, err := t.place.one(&scope{r: r, within: t.within})
+	text, err := t.location.one(&scope{r: r, jsonInForm: t.jsonInForm})
 	if err != nil {
 		return err
 	}
@@ -75,22 +74,22 @@ func (t *sharedSecret) verify(_ context.Context, r *request) error {
 	}
 	keys, err := t.secrets.get()
 	if err != nil {
-		return &Error{Kind: Unavailable, Place: placeSecrets, Err: err}
+		return &Error{Kind: Unavailable, Location: locationSecrets, Err: err}
 	}
-	// Sums are compared, so that the time says nothing of the length either.
-	sum, fits := sha256.Sum256([]byte(given)), 0
+	// Compare hashes, so that timing does not reveal the secret's length either.
+	sum, matches := sha256.Sum256([]byte(given)), 0
 	for _, key := range keys {
-		fits |= subtle.ConstantTimeCompare(sum[:], key[:])
+		matches |= subtle.ConstantTimeCompare(sum[:], key[:])
 	}
-	if fits != 1 {
-		return &Error{Kind: Mismatch, Place: t.place.String(), Detail: "not the shared secret"}
+	if matches != 1 {
+		return &Error{Kind: Mismatch, Location: t.location.String(), Detail: "does not match the shared secret"}
 	}
 	return nil
 }
 
-// unwrap takes the secret out of what surrounds it.
+// unwrap extracts the secret from Basic credentials or from the configured format.
 func (t *sharedSecret) unwrap(text string) (string, error) {
-	malformed := &Error{Kind: Malformed, Place: t.place.String(), Detail: "not of the known form"}
+	malformed := &Error{Kind: Malformed, Location: t.location.String(), Detail: "does not have the expected format"}
 	if t.basic {
 		scheme, rest, _ := strings.Cut(text, " ")
 		if !strings.EqualFold(scheme, "Basic") {
@@ -108,5 +107,8 @@ func (t *sharedSecret) unwrap(text string) (string, error) {
 	return text[len(t.before) : len(text)-len(t.after)], nil
 }
 
-func (t *sharedSecret) judges() bool                { return false }
-func (t *sharedSecret) accepts(secret string) error { _, err := t.secrets.decode(secret); return err }
+func (t *sharedSecret) checksTimestamp() bool { return false }
+func (t *sharedSecret) checkSecret(secret string) error {
+	_, err := t.secrets.decode(secret)
+	return err
+}

@@ -10,53 +10,52 @@ import (
 	"strings"
 )
 
-// An engine is the cryptography of a scheme that signs a text.
+// An engine performs the cryptographic check for a signedScheme.
 type engine interface {
-	// check reports whether one of the signatures fits one of the keys. render
-	// writes the signed text; a scheme that puts the secret into it gets it
-	// from the engine.
+	// check reports whether any signature matches any key. It calls render to write the
+	// signed text, passing the secret for the {secret} placeholder.
 	check(ctx context.Context, s *scope, render func(w io.Writer, secret []byte) error, signatures [][]byte) (bool, error)
-	// accepts says what is wrong with a secret text.
-	accepts(secret string) error
-	// ready says what is wrong with the secrets as they are now.
+	// checkSecret returns an error if the engine cannot use secret.
+	checkSecret(secret string) error
+	// ready returns an error if the current secrets cannot be loaded or decoded.
 	ready() error
 }
 
-// A signedScheme is a scheme that signs a text: where its signatures stand, what they
-// look like, and what the text is. The cryptography is its engine's.
+// A signedScheme parses a delivery's signatures, builds the signed text, and passes both to
+// its engine.
 type signedScheme struct {
 	engine
-	self     Scheme
-	place    place
-	format   *format
-	envelope *envelope
-	headers  *Headers
-	text     *template
-	lower    bool
-	fields   *Fields
-	within   string
-	each     string
-	absent   forbiddenHeaders
-	bodyHash *bodyHash
-	pinned   pinList
-	shaped   shapeList
-	time     *timing
-	url      *publicURL
-	params   map[string]string
+	self       Scheme
+	location   location
+	format     *format
+	envelope   *envelope
+	headers    *Headers
+	text       *template
+	lower      bool
+	fields     *Fields
+	jsonInForm string
+	each       string
+	absent     forbiddenHeaders
+	bodyHash   *bodyHash
+	pinned     equalsRules
+	patterns   patternRules
+	time       *timing
+	url        *publicURL
+	params     map[string]string
 }
 
-func (c *signedScheme) plausible(h http.Header) error {
+func (c *signedScheme) precheck(h http.Header) error {
 	if err := c.absent.check(h); err != nil {
 		return err
 	}
 	s := c.scope(&request{Delivery: headerOnly(h)})
-	if c.place.kind == "header" {
+	if c.location.kind == "header" {
 		if _, err := c.read(s); err != nil {
 			return err
 		}
 	}
-	if c.time != nil && c.time.place.kind == "header" {
-		text, err := c.time.place.one(s)
+	if c.time != nil && c.time.location.kind == "header" {
+		text, err := c.time.location.one(s)
 		if err != nil {
 			return err
 		}
@@ -68,39 +67,39 @@ func (c *signedScheme) plausible(h http.Header) error {
 }
 
 func (c *signedScheme) scope(r *request) *scope {
-	return &scope{r: r, within: c.within, params: c.params, fields: c.fields, headers: c.headers}
+	return &scope{r: r, jsonInForm: c.jsonInForm, params: c.params, fields: c.fields, headers: c.headers}
 }
 
-// read takes the signatures from their place: at least one.
-func (c *signedScheme) read(s *scope) (presentation, error) {
-	lines, err := c.place.lines(s)
+// read parses the delivery's signatures. It returns an error if there are none.
+func (c *signedScheme) read(s *scope) (signatureSet, error) {
+	lines, err := c.location.lines(s)
 	if err != nil {
-		return presentation{}, err
+		return signatureSet{}, err
 	}
 	g, err := c.envelope.open(lines, c.format)
 	if err != nil {
-		return presentation{}, &Error{Kind: Malformed, Place: c.place.String(), Err: err}
+		return signatureSet{}, &Error{Kind: Malformed, Location: c.location.String(), Err: err}
 	}
 	if len(g.signatures) == 0 {
-		return presentation{}, &Error{Kind: Malformed, Place: c.place.String(), Detail: "no signature of the known form"}
+		return signatureSet{}, &Error{Kind: Malformed, Location: c.location.String(), Detail: "no signature has the expected format"}
 	}
 	if c.format.carriesTime() {
 		if !g.hasTime {
-			return presentation{}, &Error{Kind: Malformed, Place: c.place.String(), Detail: "no time of signing"}
+			return signatureSet{}, &Error{Kind: Malformed, Location: c.location.String(), Detail: "the timestamp is missing"}
 		}
 		if _, err := c.time.parse(g.time); err != nil {
-			return presentation{}, err
+			return signatureSet{}, err
 		}
 	}
 	return g, nil
 }
 
 func (c *signedScheme) verify(ctx context.Context, r *request) error {
-	timeApart := c.time != nil && c.time.place.kind != ""
+	timeApart := c.time != nil && c.time.location.kind != ""
 	if !timeApart && c.bodyHash == nil && len(c.pinned) == 0 && len(c.absent) == 0 && c.each == "" {
-		return c.verifyOne(ctx, c.scope(r)) // which begins with all that plausible would look at
+		return c.verifyOne(ctx, c.scope(r)) // verifyOne covers the precheck in this case
 	}
-	if err := c.plausible(r.Header); err != nil {
+	if err := c.precheck(r.Header); err != nil {
 		return err
 	}
 	if err := c.bodyHash.check(r); err != nil {
@@ -115,14 +114,14 @@ func (c *signedScheme) verify(ctx context.Context, r *request) error {
 	}
 	for _, s := range scopes {
 		if err := c.verifyOne(ctx, s); err != nil {
-			return s.ofItem(err)
+			return s.itemError(err)
 		}
 	}
 	return nil
 }
 
-// ofItem says in the error which item it is about.
-func (s *scope) ofItem(err error) error {
+// itemError adds the current item's number to err.
+func (s *scope) itemError(err error) error {
 	e, ok := errors.AsType[*Error](err)
 	if !ok || s.item == 0 {
 		return err
@@ -132,12 +131,13 @@ func (s *scope) ofItem(err error) error {
 	return &of
 }
 
-// scopes returns what is signed: the delivery as a whole, or each item.
+// scopes returns one scope for the whole delivery, or one per item if items are signed
+// separately.
 func (c *signedScheme) scopes(r *request) ([]*scope, error) {
 	if c.each == "" {
 		return []*scope{c.scope(r)}, nil
 	}
-	doc, err := r.json(c.within)
+	doc, err := r.json(c.jsonInForm)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (c *signedScheme) scopes(r *request) ([]*scope, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.room("json "+c.each, len(items)*itemCost); err != nil {
+	if err := r.reserve("json "+c.each, len(items)*itemCost); err != nil {
 		return nil, err
 	}
 	scopes := make([]*scope, len(items))
@@ -162,7 +162,7 @@ func (c *signedScheme) verifyOne(ctx context.Context, s *scope) error {
 		return err
 	}
 	s.kid, s.names, s.protected = g.kid, g.names, g.protected
-	if err := c.shaped.check(s); err != nil {
+	if err := c.patterns.check(s); err != nil {
 		return err
 	}
 	if s.time, err = c.timeText(s, g); err != nil {
@@ -170,43 +170,43 @@ func (c *signedScheme) verifyOne(ctx context.Context, s *scope) error {
 	}
 	urls := []string{""}
 	if c.url != nil {
-		if urls, err = c.url.of(s.r.Target); err != nil {
+		if urls, err = c.url.candidates(s.r.Target); err != nil {
 			return err
 		}
 	}
-	fits := false
+	matches := false
 	for _, s.url = range urls {
 		ok, err := c.check(ctx, s, c.render(s), g.signatures)
 		if s.r.watch != nil {
-			c.tell(s, g, ok, err)
+			c.report(s, g, ok, err)
 		}
 		if err != nil {
 			return err
 		}
-		fits = ok
-		if fits {
+		matches = ok
+		if matches {
 			break
 		}
 	}
-	if !fits {
-		return &Error{Kind: Mismatch, Place: c.place.String(), Detail: "no signature fits"}
+	if !matches {
+		return &Error{Kind: Mismatch, Location: c.location.String(), Detail: "no signature matches"}
 	}
 	if c.time != nil {
-		// After the signature, so that Stale says: genuine, but out of time.
-		return c.time.judge(s.time, s.r.Arrived)
+		// Check the timestamp last, so that Stale implies a valid signature.
+		return c.time.check(s.time, s.r.Arrived)
 	}
 	return nil
 }
 
-// timeText returns the time of signing as it was written.
-func (c *signedScheme) timeText(s *scope, g presentation) (string, error) {
+// timeText returns the timestamp as it was sent.
+func (c *signedScheme) timeText(s *scope, g signatureSet) (string, error) {
 	switch {
 	case c.time == nil:
 		return "", nil
-	case c.time.place.kind == "":
+	case c.time.location.kind == "":
 		return g.time, nil
 	}
-	text, err := c.time.place.one(s)
+	text, err := c.time.location.one(s)
 	if err != nil {
 		return "", err
 	}
@@ -222,7 +222,7 @@ func (c *signedScheme) render(s *scope) func(io.Writer, []byte) error {
 		if !c.lower {
 			return c.text.render(w, s)
 		}
-		if err := s.r.room("body", signedCost*len(s.r.Body)); err != nil {
+		if err := s.r.reserve("body", signedCost*len(s.r.Body)); err != nil {
 			return err
 		}
 		var b bytes.Buffer
@@ -234,7 +234,6 @@ func (c *signedScheme) render(s *scope) func(io.Writer, []byte) error {
 	}
 }
 
-func (c *signedScheme) judges() bool { return c.time != nil && c.time.tolerance > 0 }
+func (c *signedScheme) checksTimestamp() bool { return c.time != nil && c.time.tolerance > 0 }
 
-// errNoTime says that a format or a template wants a time that nothing gives.
-var errNoTime error = failure("{time} is used, and no time: says where it stands")
+var errNoTime error = safeError("{time} is used, but time is not set; add a setting such as time: {unit: s}")

@@ -10,22 +10,21 @@ import (
 	"strings"
 )
 
-// A template is the text that a scheme signs, with placeholders in braces.
-// A group in square brackets is left out where one of its placeholders has no
-// value.
+// A template is a compiled Spec.Signed. A group in square brackets is omitted if any of its
+// placeholders has no value.
 type template struct {
 	segments []segment
 	uses     map[string]bool // the kinds of placeholder that occur
 }
 
 type segment struct {
-	kind     string // "" is literal text, "group" a group
+	kind     string // placeholder name, "group", or "" for literal text
 	arg      string
-	optional bool // an absent value is the empty text
+	optional bool // treat an absent value as ""
 	group    []segment
 }
 
-// placeholders are the kinds there are, and whether they take an argument.
+// placeholders maps each placeholder name to whether it takes an argument.
 var placeholders = map[string]bool{
 	"body": false, "method": false, "target": false, "path": false, "url": false,
 	"time": false, "secret": false, "secret_form": false, "crc32": false, "fields": false,
@@ -69,7 +68,7 @@ func (t *template) parse(text string, inGroup bool) (segments []segment, rest st
 			segments, text = append(segments, s), after
 		case '[':
 			if inGroup {
-				return nil, "", errors.New("a group within a group")
+				return nil, "", errors.New("groups in square brackets cannot be nested")
 			}
 			group, after, err := t.parse(text[1:], true)
 			if err != nil {
@@ -99,9 +98,9 @@ func (t *template) placeholder(inside string) (segment, error) {
 	case !known:
 		return segment{}, fmt.Errorf("unknown placeholder {%s}", inside)
 	case takes != hasArg || takes && arg == "":
-		return segment{}, fmt.Errorf("placeholder {%s}: an argument is missing or too many", inside)
+		return segment{}, fmt.Errorf("placeholder {%s}: missing or unexpected argument", inside)
 	case kind == "json" && arg != "#" && !strings.HasPrefix(arg, "/"):
-		return segment{}, fmt.Errorf("placeholder {%s}: no JSON pointer", inside)
+		return segment{}, fmt.Errorf("placeholder {%s}: the argument is not a JSON pointer", inside)
 	case kind == "amount" && !(strings.HasPrefix(arg, "/") && strings.Contains(arg, ",/")):
 		return segment{}, fmt.Errorf("placeholder {%s}: needs two JSON pointers, as in {amount:/amount,/currency}", inside)
 	}
@@ -109,21 +108,20 @@ func (t *template) placeholder(inside string) (segment, error) {
 	return segment{kind: kind, arg: arg, optional: optional}, nil
 }
 
-// A scope is what the placeholders of one rendering stand for, beside the
-// request itself.
+// A scope supplies the placeholder values for rendering one signed text.
 type scope struct {
-	r       *request
-	doc     *document // the item that is signed; nil: the body
-	item    int       // its number, from 1 on
-	within  string
-	url     string
-	time    string
-	secret  []byte
-	params  map[string]string
-	fields  *Fields
-	headers *Headers
+	r          *request
+	doc        *document // the signed item, or nil for the whole body
+	item       int       // 1-based item number
+	jsonInForm string
+	url        string
+	time       string
+	secret     []byte
+	params     map[string]string
+	fields     *Fields
+	headers    *Headers
 
-	kid, names, protected string // as given with the signature
+	kid, names, protected string // copied from the signatureSet
 }
 
 // render writes the signed text. An absent value is an *Error of kind Missing.
@@ -159,10 +157,10 @@ func renderGroup(w io.Writer, group []segment, s *scope) error {
 	return nil
 }
 
-// missing names the placeholder whose value is absent.
+// missing converts errAbsent to an *Error that names the placeholder.
 func missing(seg segment, err error) error {
 	if errors.Is(err, errAbsent) {
-		return &Error{Kind: Missing, Place: seg.kind + " " + seg.arg, Detail: "needed for the signed text"}
+		return &Error{Kind: Missing, Location: seg.kind + " " + seg.arg, Detail: "this value is required to verify the signature"}
 	}
 	return err
 }
@@ -195,7 +193,7 @@ func (s *scope) value(seg segment) (string, error) {
 	case "", "const":
 		return seg.arg, nil
 	case "body":
-		if err := s.r.room("body", len(s.r.Body)); err != nil {
+		if err := s.r.reserve("body", len(s.r.Body)); err != nil {
 			return "", err
 		}
 		return string(s.r.Body), nil
@@ -238,7 +236,7 @@ func (s *scope) value(seg segment) (string, error) {
 	case "param":
 		return s.params[seg.arg], nil
 	}
-	return "", fmt.Errorf("placeholder of kind %q", seg.kind)
+	return "", fmt.Errorf("unknown placeholder %q", seg.kind)
 }
 
 // json reads from the item that is signed, or from the whole document.
@@ -246,7 +244,7 @@ func (s *scope) json(pointer string) (string, error) {
 	if s.doc != nil {
 		return s.doc.text(pointer)
 	}
-	doc, err := s.r.json(s.within)
+	doc, err := s.r.json(s.jsonInForm)
 	if err != nil {
 		return "", err
 	}

@@ -2,10 +2,10 @@ package verify
 
 import "slices"
 
-// WithTestKey returns the same specs with one key, in PEM, in place of each that
-// they would fetch, and whether there was any such: for a test route, on which
-// nobody but the holder of that key can make deliveries. It is the caller's to
-// say so loudly. An authority's certificate takes the place of pinned roots.
+// WithTestKey returns a copy of specs that uses the given PEM key instead of fetching keys,
+// and reports whether any scheme changed. If key is a CA certificate, it replaces the pinned
+// roots. The provider's real deliveries then fail verification, so the caller must warn the
+// user.
 func WithTestKey(specs []Spec, key string) (with []Spec, used bool) {
 	with = slices.Clone(specs)
 	for i := range with {

@@ -11,31 +11,30 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// Unsigned reports whether a delivery has nothing at any place where one of the
-// schemes looks for a signature. That is more than an error of the kind Missing
-// says, which a signature without its time gets too. Where it can't be told (the
-// body is unreadable, a verifier of one's own decides) a delivery counts as signed.
+// Unsigned reports whether d has no signature at any location that the schemes use. This is
+// stricter than a Missing error, which also occurs if only the timestamp is absent. If in
+// doubt, as with an unreadable body or an external verifier, Unsigned returns false.
 func (v *Verifier) Unsigned(d *delivery.Delivery) bool {
-	return v != nil && !(&request{Delivery: d}).bearsAny(v.specs)
+	return v != nil && !(&request{Delivery: d}).hasSignature(v.specs)
 }
 
-// bearsAny reports whether a signature of one of the schemes may be there.
-func (r *request) bearsAny(specs []Spec) bool {
+// hasSignature reports whether r might contain a signature for any of specs.
+func (r *request) hasSignature(specs []Spec) bool {
 	return slices.ContainsFunc(specs, func(s Spec) bool {
 		switch {
 		case len(s.Any) > 0:
-			return r.bearsAny(s.Any)
+			return r.hasSignature(s.Any)
 		case s.Basic:
-			return r.bearsHeader("Authorization")
+			return r.hasHeader("Authorization")
 		case len(s.Header) > 0:
-			return slices.ContainsFunc(s.Header, r.bearsHeader)
+			return slices.ContainsFunc(s.Header, r.hasHeader)
 		}
-		return r.bearsValue(&s)
+		return r.hasSignatureField(&s)
 	})
 }
 
-// bearsHeader reports whether the app would see such a header, be it empty.
-func (r *request) bearsHeader(name string) bool {
+// hasHeader reports whether the app would see the named header, even with an empty value.
+func (r *request) hasHeader(name string) bool {
 	name, wild := strings.CutSuffix(name, "*")
 	for have := range r.Header {
 		if wild {
@@ -48,27 +47,29 @@ func (r *request) bearsHeader(name string) bool {
 	return false
 }
 
-// bearsValue is bearsAny for one scheme whose signature stands in body or target.
-func (r *request) bearsValue(s *Spec) bool {
-	at, err := onePlace(nil, "", s.JSON, s.Form, s.Query)
+// hasSignatureField is like hasSignature for one scheme whose signature is in the body or
+// query.
+func (r *request) hasSignatureField(s *Spec) bool {
+	at, err := oneLocation(nil, "", s.JSON, s.Form, s.Query)
 	if err != nil || at.kind == "" {
 		return true
 	}
-	if at.kind != "query" && !r.mayBe(s.Form+s.Within != "") {
+	if at.kind != "query" && !r.mayParseAs(s.Form+s.JSONInForm != "") {
 		return false
 	}
-	scopes, err := (&signedScheme{within: s.Within, each: s.Each}).scopes(r)
+	scopes, err := (&signedScheme{jsonInForm: s.JSONInForm, each: s.Each}).scopes(r)
 	if err != nil {
-		return tells(err) != Missing && !errors.Is(err, errAbsent)
+		return errorKind(err) != Missing && !errors.Is(err, errAbsent)
 	}
 	return slices.ContainsFunc(scopes, func(item *scope) bool {
 		_, err := at.lines(item)
-		return err == nil || tells(err) != Missing
+		return err == nil || errorKind(err) != Missing
 	})
 }
 
-// mayBe reports whether somebody could take the body for a form, or else for JSON.
-func (r *request) mayBe(form bool) bool {
+// mayParseAs reports whether an app might parse the body as a form or, if form is false, as
+// JSON.
+func (r *request) mayParseAs(form bool) bool {
 	if form {
 		return strings.Contains(strings.ToLower(strings.Join(phpvars.HeaderLines(r.Header, "Content-Type"), "")), "form")
 	}

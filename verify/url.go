@@ -9,30 +9,30 @@ import (
 	"strings"
 )
 
-// A publicURL knows the URL that a sender was told, which is not the one that
-// arrives behind a load balancer.
+// A publicURL reconstructs the URL that the provider signed, which may differ from the one
+// received behind a load balancer.
 type publicURL struct {
-	variants []string // of the part before the target; the first as configured
-	escapes  []string // percent-escapes that the sender undoes before it signs
+	variants []string // base URLs to try, starting with the configured one
+	escapes  []string // percent-escapes that the sender decodes before signing
 }
 
 var escapeShape = regexp.MustCompile(`^%[0-9A-F]{2}$`)
 
 func compileURL(text, port, decode string) (*publicURL, error) {
 	if text == "" {
-		return nil, errors.New("this scheme signs the URL: set public_url to the scheme and host that the sender was told")
+		return nil, errors.New("this scheme signs the URL: set public_url to the scheme and host registered with the provider")
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return nil, errors.New("public_url: has to be like https://shop.example, without query or user")
+		return nil, errors.New("public_url: must be a URL such as https://shop.example, without a query or credentials")
 	}
 	if port != "" && port != "either" {
-		return nil, fmt.Errorf("port: %q is not either", port)
+		return nil, fmt.Errorf(`port: %q is invalid; the only supported value is "either"`, port)
 	}
 	p := &publicURL{escapes: strings.Fields(decode)}
 	for _, esc := range p.escapes {
 		if !escapeShape.MatchString(esc) {
-			return nil, fmt.Errorf("decode: %q is no percent-escape", esc)
+			return nil, fmt.Errorf("decode: %q is not an uppercase percent-escape", esc)
 		}
 	}
 	path := strings.TrimSuffix(u.EscapedPath(), "/")
@@ -52,10 +52,10 @@ func compileURL(text, port, decode string) (*publicURL, error) {
 	return p, nil
 }
 
-// of returns the URLs under which the target may have been signed.
-func (p *publicURL) of(target string) ([]string, error) {
+// candidates returns the full URLs that the provider may have signed for target.
+func (p *publicURL) candidates(target string) ([]string, error) {
 	if !strings.HasPrefix(target, "/") {
-		return nil, &Error{Kind: Malformed, Place: "target", Detail: "doesn't begin with a slash"}
+		return nil, &Error{Kind: Malformed, Location: "target", Detail: "doesn't begin with a slash"}
 	}
 	urls := make([]string, len(p.variants))
 	for i, v := range p.variants {
@@ -67,7 +67,7 @@ func (p *publicURL) of(target string) ([]string, error) {
 	return urls, nil
 }
 
-// decodeEscapes undoes the listed percent-escapes, in either case.
+// decodeEscapes decodes the listed percent-escapes, whether uppercase or lowercase.
 func decodeEscapes(text string, list []string) string {
 	pairs := make([]string, 0, 4*len(list))
 	for _, esc := range list {

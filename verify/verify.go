@@ -9,73 +9,73 @@ import (
 	"oncegate/delivery"
 )
 
-// Secrets returns the raw secret texts, whose one trailing newline (of a
-// mounted file) is already gone. It is asked for each delivery, so that secrets
-// can change under a running process.
+// Secrets returns the current secrets, without the trailing newline of a secret file. It is
+// called for each delivery, so secrets can be rotated without a restart.
 type Secrets func() ([]string, error)
 
-// Options is what schemes need beside their Specs.
+// Options contains the route settings that schemes need.
 type Options struct {
-	// Secrets are the route's; a Spec may have its own.
+	// Secrets supplies the route's secrets. Spec.Secrets overrides it.
 	Secrets Secrets
-	// PublicURL is what senders were told, up to the target:
-	// "https://shop.example", or with the path that a proxy in front strips.
+	// PublicURL is the base URL registered with the provider, such as
+	// "https://shop.example". It includes any path prefix that a front proxy removes.
 	PublicURL string
 	// Params are the values of the preset's parameters, for {param:name}.
 	Params map[string]string
-	// Transport fetches keys and asks verifiers of one's own, in tests. Nil is
-	// one that doesn't fetch keys from private addresses.
+	// Transport overrides the transport for outgoing requests, for tests. The default does
+	// not fetch keys from private addresses.
 	Transport http.RoundTripper
-	// Keys outlives the Verifier; nil: what it fetches is forgotten with it. Route
-	// says there whose keys they are.
+	// Keys, if not nil, caches fetched keys under the name Route, so that they outlive the
+	// Verifier.
 	Keys  *KeyCache
 	Route string
 }
 
 // A scheme is one compiled Spec.
 type scheme interface {
-	// plausible says what the headers alone give away.
-	plausible(h http.Header) error
+	// precheck returns an error if the headers alone show that verification will fail.
+	precheck(h http.Header) error
 	verify(ctx context.Context, r *request) error
-	// judges reports whether the scheme refuses what was signed long ago.
-	judges() bool
-	// accepts says what is wrong with a secret of the route's.
-	accepts(secret string) error
+	// checksTimestamp reports whether the scheme rejects old signatures.
+	checksTimestamp() bool
+	// checkSecret returns an error if the scheme cannot use secret.
+	checkSecret(secret string) error
 }
 
-// A Verifier checks deliveries by schemes that must all hold. It may be used
-// by many goroutines at once. A nil Verifier refuses everything: a route that
-// isn't verified doesn't ask.
+// A Verifier checks deliveries against schemes that must all pass. It is safe for concurrent
+// use. A nil Verifier rejects every delivery, so routes without verification must not call
+// it.
 type Verifier struct {
 	schemes []scheme
-	specs   []Spec // what it was compiled from
+	specs   []Spec // as passed to Compile
 	options Options
 }
 
-var errNothing = &Error{Kind: Unavailable, Detail: "nothing says how to verify"}
+var errNoScheme = &Error{Kind: Unavailable, Detail: "no signature scheme is configured"}
 
-// Plausible looks at the headers alone, before the body is read. Its error is
-// an *Error; nil means that reading the body is worth while, and no more.
-func (v *Verifier) Plausible(h http.Header) error {
+// Precheck returns an *Error if the headers alone show that verification will fail, so that
+// the caller can avoid reading the body. If it returns nil, the caller must still call
+// Verify.
+func (v *Verifier) Precheck(h http.Header) error {
 	if v == nil {
-		return errNothing
+		return errNoScheme
 	}
 	for _, s := range v.schemes {
-		if err := s.plausible(h); err != nil {
+		if err := s.precheck(h); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Verify checks a delivery: nil means that every scheme holds. Its error is an
-// *Error. ctx bounds what is asked of others (keys, a verifier of one's own).
+// Verify returns nil if d passes every scheme, and an *Error otherwise. ctx limits the wait
+// for key servers and external verifiers.
 func (v *Verifier) Verify(ctx context.Context, d *delivery.Delivery) error {
 	return v.verify(ctx, &request{Delivery: d})
 }
 
-// Local reports whether Verify is sure to wait for nobody, so that its context does not matter:
-// every scheme hashes with a secret that is held here.
+// Local reports whether every scheme is an HMAC or hash. If so, Verify never uses the
+// network or its context.
 func (v *Verifier) Local() bool {
 	for _, s := range v.schemes {
 		signed, ok := s.(*signedScheme)
@@ -91,7 +91,7 @@ func (v *Verifier) Local() bool {
 
 func (v *Verifier) verify(ctx context.Context, r *request) error {
 	if v == nil || len(v.schemes) == 0 {
-		return errNothing
+		return errNoScheme
 	}
 	for _, s := range v.schemes {
 		if err := s.verify(ctx, r); err != nil {
@@ -101,21 +101,21 @@ func (v *Verifier) verify(ctx context.Context, r *request) error {
 	return nil
 }
 
-// Judges reports whether a delivery that is kept and sent later has to be
-// signed anew, since the app checks the time of signing too.
-func (v *Verifier) Judges() bool {
+// ChecksTimestamp reports whether any scheme rejects old signatures. If so, a stored request
+// must be re-signed, because the app probably checks the timestamp too.
+func (v *Verifier) ChecksTimestamp() bool {
 	if v == nil {
 		return false
 	}
 	for _, s := range v.schemes {
-		if s.judges() {
+		if s.checksTimestamp() {
 			return true
 		}
 	}
 	return false
 }
 
-// asError wraps what is not an *Error already.
+// asError converts err to an *Error.
 func asError(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
@@ -123,7 +123,7 @@ func asError(err error) error {
 	return &Error{Kind: Malformed, Err: err}
 }
 
-// headerOnly makes a delivery of which only the headers are known.
+// headerOnly returns a delivery that has only headers.
 func headerOnly(h http.Header) *delivery.Delivery {
 	return &delivery.Delivery{Header: h, Arrived: time.Time{}}
 }

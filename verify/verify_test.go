@@ -137,7 +137,7 @@ func wantVerdicts(t *testing.T, v *verify.Verifier, d *delivery.Delivery, want s
 	if want == "mismatch" || want == "stale" {
 		want = "ok"
 	}
-	if got := outcome(t, v.Plausible(d.Header)); got != want {
+	if got := outcome(t, v.Precheck(d.Header)); got != want {
 		t.Errorf("Plausible: %s, want %s", got, want)
 	}
 }
@@ -208,7 +208,7 @@ func TestRawBytes(t *testing.T) {
 	}
 	for _, header := range []string{"sha256=", "sha1=757107ea", "757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17"} {
 		t.Run("B18 "+header, func(t *testing.T) {
-			if got := outcome(t, v.Plausible(http.Header{"X-Hub-Signature-256": {header}})); got != "malformed" {
+			if got := outcome(t, v.Precheck(http.Header{"X-Hub-Signature-256": {header}})); got != "malformed" {
 				t.Errorf("%s, want malformed", got)
 			}
 		})
@@ -276,7 +276,7 @@ func testNilRefuses(t *testing.T) {
 	if v != nil || err != nil {
 		t.Fatal(v, err)
 	}
-	if v.Verify(context.Background(), post("{}")) == nil || v.Plausible(http.Header{}) == nil {
+	if v.Verify(context.Background(), post("{}")) == nil || v.Precheck(http.Header{}) == nil {
 		t.Error("a nil Verifier accepts")
 	}
 }
@@ -315,15 +315,15 @@ func TestSpecFaults(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			v, err := verify.Compile([]verify.Spec{s}, verify.Options{Secrets: secrets("s3cret")})
-			if _, ok := errors.AsType[verify.Faults](err); !ok || v != nil {
+			if _, ok := errors.AsType[verify.SpecErrors](err); !ok || v != nil {
 				t.Errorf("Compile: %v, %v", v, err)
 			}
 		})
 	}
 	t.Run("all faults at once", func(t *testing.T) {
 		_, err := verify.Compile([]verify.Spec{{HMAC: "crc", Header: []string{"H"}}, {None: true}, {}}, verify.Options{Secrets: secrets("s")})
-		if faults, _ := errors.AsType[verify.Faults](err); len(faults) != 3 {
-			t.Errorf("%d faults: %v", len(faults), err)
+		if errs, _ := errors.AsType[verify.SpecErrors](err); len(errs) != 3 {
+			t.Errorf("%d faults: %v", len(errs), err)
 		}
 	})
 }
@@ -348,7 +348,7 @@ func TestSignThenVerify(t *testing.T) {
 			if err := v.Verify(context.Background(), d); err != nil {
 				t.Error(err)
 			}
-			if name != "hub" && !v.Judges() {
+			if name != "hub" && !v.ChecksTimestamp() {
 				t.Error("a time is judged")
 			}
 		})
@@ -358,8 +358,8 @@ func TestSignThenVerify(t *testing.T) {
 // A sample holds the headers of every alternative; the one that signs it leaves out
 // those that may not stand beside it.
 func TestCompleteLeavesOut(t *testing.T) {
-	token := verify.Spec{Token: true, Header: []string{"X-Token"}, Absent: []string{"webhook-id"}}
-	hmac := verify.Spec{HMAC: "sha1", Header: []string{"X-Hub-Signature"}, Absent: []string{"webhook-id"}}
+	token := verify.Spec{Token: true, Header: []string{"X-Token"}, ForbiddenHeaders: []string{"webhook-id"}}
+	hmac := verify.Spec{HMAC: "sha1", Header: []string{"X-Hub-Signature"}, ForbiddenHeaders: []string{"webhook-id"}}
 	for name, s := range map[string]verify.Spec{"token": token, "signature": hmac} {
 		v := mustCompile(t, verify.Spec{Any: []verify.Spec{standard(), s}}, verify.Options{Secrets: secrets("no base64!")})
 		d, err := signing.Complete(v, post("{}", "webhook-id", "msg_1"), arrived)

@@ -1,9 +1,9 @@
-// Package fields lists every value of a delivery: headers, query parameters, form
-// fields, the leaves of JSON (that in a form field too) and of XML. Each can be
-// changed in a copy of the delivery, of which all other bytes stay as they were.
+// Package fields lists the values in a delivery: headers, query parameters, form fields, and
+// JSON and XML leaves. It can edit one value in a copy of the delivery while preserving all
+// other bytes.
 //
-// It is for commands that look at samples and captures. It is lenient where package
-// keyextract is strict, and has no part in what a route decides.
+// The package serves commands that analyse samples and captured requests. It is more lenient
+// than package keyextract and is never used on live traffic.
 package fields
 
 import (
@@ -22,49 +22,49 @@ import (
 // An Edit is a way to change a field.
 type Edit string
 
-// The edits.
+// The supported edits.
 const (
-	Altered     Edit = "altered"
-	Dropped     Edit = "dropped"
-	DoubledLast Edit = "doubled, another value last"
-	DoubledHead Edit = "doubled, another value first"
+	Altered      Edit = "altered"
+	Dropped      Edit = "dropped"
+	DoubledLast  Edit = "repeated with a different value last"
+	DoubledFirst Edit = "repeated with a different value first"
 )
 
 // A Field is one value of a delivery.
 type Field struct {
-	// Part says where it stands, as a key rule would.
-	Part keyextract.Part
-	// Value is its text, decoded; empty for JSON's null.
+	// Selector selects this field in a key rule.
+	Selector keyextract.Selector
+	// Value is the decoded text. It is empty for a JSON null.
 	Value string
-	// Boolean: it is JSON's true or false, which can be no part of a key.
+	// Boolean reports whether the value is a JSON boolean, which cannot be part of a key.
 	Boolean bool
-	// Edited returns a copy of the delivery with the field changed; nil where that
-	// edit can't be made.
+	// Edited returns a copy of the delivery with the edit applied, or nil if this field does
+	// not support the edit.
 	Edited func(Edit) *delivery.Delivery
 }
 
-// Name says where a part stands: "header X-Id", "json /id", "form payload json /id".
-func Name(p keyextract.Part) string {
+// Name returns a label for p, such as "header X-Id" or "form payload json /id".
+func Name(p keyextract.Selector) string {
 	var words []string
-	for _, place := range Places(p) {
+	for _, place := range Sources(p) {
 		words = append(words, place[:]...)
 	}
 	return strings.Join(words, " ")
 }
 
-// Places returns the kinds of place that a part names, each with its argument.
-func Places(p keyextract.Part) [][2]string {
+// Sources returns the sources set in p as pairs, such as {"json", "/id"}.
+func Sources(p keyextract.Selector) [][2]string {
 	all := [][2]string{{"header", p.Header}, {"query", p.Query}, {"form", p.Form}, {"json", p.JSON}, {"xml", p.XML}, {"digest", p.Digest}}
 	return slices.DeleteFunc(all, func(place [2]string) bool { return place[1] == "" })
 }
 
-// Of returns a delivery's fields: those of the body, of the query, then the headers.
-// A body that is no JSON, XML or form has none.
+// Of returns the fields of d's body, query and headers, in that order. It skips a body that
+// is not JSON, XML or a form.
 func Of(d *delivery.Delivery) []Field {
 	all := ofBody(d)
 	if path, query, ok := strings.Cut(d.Target, "?"); ok {
 		for _, s := range formSpans(query) {
-			all = append(all, s.field(keyextract.Part{Query: s.name}, func(query string) *delivery.Delivery {
+			all = append(all, s.field(keyextract.Selector{Query: s.name}, func(query string) *delivery.Delivery {
 				c := Clone(d)
 				c.Target = path + "?" + query
 				return c
@@ -93,7 +93,7 @@ func WithBody(d *delivery.Delivery, body string) *delivery.Delivery {
 
 func ofHeader(d *delivery.Delivery, name string) Field {
 	value := strings.Join(d.Header[name], ", ")
-	return Field{Part: keyextract.Part{Header: name}, Value: value, Edited: func(e Edit) *delivery.Delivery {
+	return Field{Selector: keyextract.Selector{Header: name}, Value: value, Edited: func(e Edit) *delivery.Delivery {
 		c := Clone(d)
 		switch e {
 		case Altered:
@@ -102,7 +102,7 @@ func ofHeader(d *delivery.Delivery, name string) Field {
 			delete(c.Header, name)
 		case DoubledLast:
 			c.Header[name] = []string{value, Other(value)}
-		case DoubledHead:
+		case DoubledFirst:
 			c.Header[name] = []string{Other(value), value}
 		}
 		return c
@@ -116,10 +116,10 @@ func ofBody(d *delivery.Delivery) (all []Field) {
 	if all != nil {
 		return all
 	}
-	switch kind, params, _ := mime.ParseMediaType(d.Header.Get("Content-Type")); { // what can't be read is of no kind
+	switch kind, params, _ := mime.ParseMediaType(d.Header.Get("Content-Type")); { // an invalid Content-Type yields an empty kind
 	case kind == "application/x-www-form-urlencoded":
 		for _, s := range formSpans(body) {
-			all = append(all, s.field(keyextract.Part{Form: s.name}, with))
+			all = append(all, s.field(keyextract.Selector{Form: s.name}, with))
 			all = append(all, ofJSON(s.name, s.value, func(text string) *delivery.Delivery {
 				return with(s.before + s.open + url.QueryEscape(text) + s.after)
 			})...)
@@ -128,16 +128,17 @@ func ofBody(d *delivery.Delivery) (all []Field) {
 		all = ofMultipart(d, params["boundary"])
 	case bytes.HasPrefix(bytes.TrimSpace(d.Body), []byte("<")):
 		for _, s := range xmlSpans(body) {
-			all = append(all, s.field(keyextract.Part{XML: s.name}, with))
+			all = append(all, s.field(keyextract.Selector{XML: s.name}, with))
 		}
 	}
 	return all
 }
 
-// ofJSON returns the leaves of a text, which is the body or stands in that form field.
+// ofJSON returns the leaves of the JSON document text. form names the field that contains
+// the document, or is empty for the body.
 func ofJSON(form, text string, with func(string) *delivery.Delivery) (all []Field) {
 	for _, s := range jsonSpans(text) {
-		f := s.field(keyextract.Part{Form: form, JSON: s.name}, with)
+		f := s.field(keyextract.Selector{Form: form, JSON: s.name}, with)
 		f.Boolean = s.raw == "true" || s.raw == "false"
 		all = append(all, f)
 	}
@@ -145,13 +146,13 @@ func ofJSON(form, text string, with func(string) *delivery.Delivery) (all []Fiel
 }
 
 func ofMultipart(d *delivery.Delivery, boundary string) (all []Field) {
-	parts, _ := formparts.Split(d.Body, boundary) // what can't be read has none
+	parts, _ := formparts.Split(d.Body, boundary) // an invalid body has no parts
 	for _, part := range slices.DeleteFunc(parts, func(p formparts.Part) bool { return p.File }) {
 		name, value := string(part.Name), string(part.Value)
 		with := func(text string) *delivery.Delivery {
 			return WithBody(d, string(formparts.With(d.Body, boundary, func(n string) bool { return n == name }, []byte(text))))
 		}
-		all = append(all, Field{Part: keyextract.Part{Form: name}, Value: value, Edited: func(e Edit) *delivery.Delivery {
+		all = append(all, Field{Selector: keyextract.Selector{Form: name}, Value: value, Edited: func(e Edit) *delivery.Delivery {
 			if e != Altered {
 				return nil
 			}
@@ -162,8 +163,8 @@ func ofMultipart(d *delivery.Delivery, boundary string) (all []Field) {
 	return all
 }
 
-// Other returns another text of the same form: a digit or a letter from its middle on
-// is another, so that a number stays one, and so do hex and base64.
+// Other returns text with one digit or letter changed, so that a number, hex or base64
+// string remains valid. If text has no digit or letter, Other appends "1".
 func Other(text string) string {
 	b := []byte(text)
 	for n := range b {

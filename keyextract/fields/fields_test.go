@@ -24,7 +24,7 @@ func TestEdits(t *testing.T) {
 		{"", "<a><e/><n:b>1</n:b></a>", "xml /a/b", "<a><e/><n:b>2</n:b></a>", "<a><e/></a>", "<a><e/><n:b>1</n:b><n:b>2</n:b></a>"},
 	} {
 		all := Of(post(c.kind, c.body))
-		i := slices.IndexFunc(all, func(f Field) bool { return Name(f.Part) == c.field })
+		i := slices.IndexFunc(all, func(f Field) bool { return Name(f.Selector) == c.field })
 		if i < 0 {
 			t.Fatalf("%s has no %s", c.body, c.field)
 		}
@@ -44,10 +44,10 @@ func FuzzOf(f *testing.F) {
 	f.Add("multipart/form-data; boundary=xx", "--xx\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n[1]\r\n--xx--\r\n")
 	f.Fuzz(func(t *testing.T, kind, body string) {
 		for _, field := range ofBody(post(kind, body)) {
-			for _, edit := range []Edit{Altered, Dropped, DoubledLast, DoubledHead} {
-				isJSON := field.Part.JSON != "" && field.Part.Form == ""
+			for _, edit := range []Edit{Altered, Dropped, DoubledLast, DoubledFirst} {
+				isJSON := field.Selector.JSON != "" && field.Selector.Form == ""
 				if d := field.Edited(edit); d != nil && (string(d.Body) == body || isJSON && !json.Valid(d.Body)) {
-					t.Errorf("%s %s: %q", Name(field.Part), edit, d.Body)
+					t.Errorf("%s %s: %q", Name(field.Selector), edit, d.Body)
 				}
 			}
 		}

@@ -12,21 +12,21 @@ import (
 	"oncegate/keyextract"
 )
 
-// maxSpans bounds the fields that are taken of one text, and maxName their names.
+// maxSpans limits the number of fields per document, and maxName the length of their names.
 const maxSpans, maxName = 10_000, 1 << 10
 
-// A span is a value within a text, which is before + open + raw + end + after.
+// A span locates a value in a document. The document is before + open + raw + end + after.
 type span struct {
 	name, value   string // decoded
 	before, after string
-	open, end     string // what goes with the value: its name, its tags
-	raw, other    string // the value as it is written, and another one
-	separator     string // between two of its kind
+	open, end     string // syntax around the value, such as its name or XML tags
+	raw, other    string // the encoded value, and a different encoded value
+	separator     string // text between two fields
 }
 
-// field makes a Field of the span; with puts the whole text back into a delivery.
-func (s span) field(at keyextract.Part, with func(string) *delivery.Delivery) Field {
-	return Field{Part: at, Value: s.value, Edited: func(e Edit) *delivery.Delivery { return with(s.edited(e)) }}
+// field converts s to a Field. with builds a delivery from the edited document.
+func (s span) field(at keyextract.Selector, with func(string) *delivery.Delivery) Field {
+	return Field{Selector: at, Value: s.value, Edited: func(e Edit) *delivery.Delivery { return with(s.edited(e)) }}
 }
 
 func (s span) edited(e Edit) string {
@@ -36,16 +36,16 @@ func (s span) edited(e Edit) string {
 		return s.before + other + s.after
 	case DoubledLast:
 		return s.before + same + s.separator + other + s.after
-	case DoubledHead:
+	case DoubledFirst:
 		return s.before + other + s.separator + same + s.after
 	}
-	if after, ok := strings.CutPrefix(strings.TrimLeft(s.after, blanks), s.separator); ok {
+	if after, ok := strings.CutPrefix(strings.TrimLeft(s.after, whitespace), s.separator); ok {
 		return s.before + after
 	}
-	return strings.TrimSuffix(strings.TrimRight(s.before, blanks), s.separator) + s.after
+	return strings.TrimSuffix(strings.TrimRight(s.before, whitespace), s.separator) + s.after
 }
 
-const blanks = " \t\r\n"
+const whitespace = " \t\r\n"
 
 // formSpans returns the fields of a query or an urlencoded form.
 func formSpans(text string) (spans []span) {
@@ -65,21 +65,21 @@ func formSpans(text string) (spans []span) {
 	return spans
 }
 
-// jsonSpans returns the leaves of an object or an array; of anything else, none.
+// jsonSpans returns the leaves of a JSON object or array, or nil for any other text.
 func jsonSpans(text string) (spans []span) {
 	if v := jsontext.Value(text); v.Kind() != '{' && v.Kind() != '[' || !v.IsValid() {
 		return nil
 	}
 	dec := jsontext.NewDecoder(strings.NewReader(text))
 	for member := 0; len(spans) < maxSpans; {
-		start := len(text) - len(strings.TrimLeft(text[dec.InputOffset():], blanks+",:"))
+		start := len(text) - len(strings.TrimLeft(text[dec.InputOffset():], whitespace+",:"))
 		within, tokens := dec.StackIndex(dec.StackDepth())
 		isName := within == '{' && tokens%2 == 0
 		if isName || within == '[' {
 			member = start
 		}
 		token, err := dec.ReadToken()
-		if err != nil { // its end
+		if err != nil { // end of input
 			break
 		}
 		if isName || strings.ContainsRune("{}[]", rune(token.Kind())) {
@@ -97,7 +97,7 @@ func jsonSpans(text string) (spans []span) {
 	return spans
 }
 
-// jsonValues returns a token's text, and another token as it is written.
+// jsonValues returns the text of t and the JSON encoding of a different value.
 func jsonValues(t jsontext.Token) (value, other string) {
 	value = t.String()
 	switch t.Kind() {
@@ -111,17 +111,17 @@ func jsonValues(t jsontext.Token) (value, other string) {
 		first := strings.IndexAny(value, "0123456789")
 		return value, value[:first] + Other(value[first:first+1]) + value[first+1:]
 	}
-	quoted, _ := jsontext.AppendQuote(nil, Other(value)) // it was valid UTF-8, and is
+	quoted, _ := jsontext.AppendQuote(nil, Other(value)) // cannot fail: Other preserves valid UTF-8
 	return value, string(quoted)
 }
 
-// xmlSpans returns the elements that hold text alone, as far as the text is XML.
+// xmlSpans returns the elements that contain only text. It stops at the first syntax error.
 func xmlSpans(text string) (spans []span) {
 	dec := xml.NewDecoder(strings.NewReader(text))
 	var (
 		path         string
 		value        strings.Builder
-		start, inner int64 // of the last element that was opened; inner is 0 once one was closed
+		start, inner int64 // offsets of the last start tag and its content; inner is 0 after an end tag
 	)
 	for len(spans) < maxSpans && len(path) <= maxName {
 		at := dec.InputOffset()

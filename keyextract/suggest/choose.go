@@ -6,47 +6,47 @@ import (
 	"strings"
 )
 
-// guessEvents takes sightings for one event that differ in nothing but what belongs
-// to a try.
+// guessEvents groups observations into one event if they differ only in fields that change
+// on a retry.
 func (s *survey) guessEvents() {
-	for i, one := range s.sightings {
+	for i, one := range s.observations {
 		one.event = one.name
-		if first := slices.IndexFunc(s.sightings[:i], func(other *sighting) bool { return s.sameEvent(one, other) }); first >= 0 {
-			one.event = s.sightings[first].event
+		if first := slices.IndexFunc(s.observations[:i], func(other *observation) bool { return s.sameEvent(one, other) }); first >= 0 {
+			one.event = s.observations[first].event
 		}
 	}
 }
 
-func (s *survey) sameEvent(a, b *sighting) bool {
+func (s *survey) sameEvent(a, b *observation) bool {
 	differ, agree := map[role]bool{}, map[role]bool{}
 	readable := false
 	for name, f := range s.fields {
-		inBody := f.Part.Header+f.Part.Query == ""
+		inBody := f.Selector.Header+f.Selector.Query == ""
 		readable = readable || inBody && f.role != digest
 		switch {
 		case a.values[name] == b.values[name]:
 			agree[f.role] = agree[f.role] || inBody && a.values[name] != ""
-		case inBody || f.role != content: // unknown headers come and go
+		case inBody || f.role != content: // ignore unrecognized headers, which often vary
 			differ[f.role] = true
 		}
 	}
 	switch {
-	case differ[eventID], differ[kind], differ[thingID], differ[digest] && !readable:
+	case differ[eventID], differ[kind], differ[objectID], differ[digest] && !readable:
 		return false
-	case agree[eventID]: // an id beside it is the delivery's
+	case agree[eventID]: // any other ID must then identify the delivery
 		return true
 	}
-	return !differ[plainID] && !differ[moment] && !differ[content] && !differ[boolean]
+	return !differ[plainID] && !differ[eventTime] && !differ[content] && !differ[boolean]
 }
 
-// A key has at most maxParts, out of the maxCandidates likeliest fields.
+// A proposed key combines at most maxParts of the maxCandidates most likely fields.
 const maxParts, maxCandidates = 4, 24
 
-// choose returns the cheapest fields that together are the same within each event and
-// differ between events; nil: there are none. All are sorted by cost.
+// choose returns the lowest-cost combination of fields that is stable within each event and
+// differs between events, or nil if there is none. all must be sorted by cost.
 func (s *survey) choose(all []*Field) (best []*Field) {
 	stable := slices.DeleteFunc(slices.Clone(all), func(f *Field) bool { return f.Split != nil || f.role >= boolean })
-	// An ID that never changes is an account's or an endpoint's, if there is one that does.
+	// If some ID varies, the constant IDs probably identify an account or endpoint.
 	if slices.ContainsFunc(stable, func(f *Field) bool { return f.role.identifies() && f.varies }) {
 		stable = slices.DeleteFunc(stable, func(f *Field) bool { return f.role.identifies() && !f.varies })
 	}
@@ -55,7 +55,7 @@ func (s *survey) choose(all []*Field) (best []*Field) {
 	least := math.MaxInt
 	var extend func(key, rest []*Field, cost int)
 	extend = func(key, rest []*Field, cost int) {
-		if total := cost + anonymity(key); total < least && s.fits(key) {
+		if total := cost + missingIDCost(key); total < least && s.fits(key) {
 			best, least = slices.Clone(key), total
 		}
 		for i, f := range rest {
@@ -65,8 +65,8 @@ func (s *survey) choose(all []*Field) (best []*Field) {
 		}
 	}
 	extend(nil, stable, 0)
-	// More happens to a thing than these captures show.
-	if i := slices.IndexFunc(stable, is(kind)); i >= 0 && slices.ContainsFunc(best, is(thingID)) && !slices.ContainsFunc(best, is(kind)) {
+	// An object can have more kinds of event than the captures show, so add the event type.
+	if i := slices.IndexFunc(stable, is(kind)); i >= 0 && slices.ContainsFunc(best, is(objectID)) && !slices.ContainsFunc(best, is(kind)) {
 		best = slices.Insert(best, 0, stable[i])
 	}
 	return best
@@ -74,15 +74,15 @@ func (s *survey) choose(all []*Field) (best []*Field) {
 
 func (s *survey) fits(key []*Field) bool {
 	shared, _ := s.try(key...)
-	return shared == nil && slices.ContainsFunc(key, func(f *Field) bool { return !f.Part.Optional })
+	return shared == nil && slices.ContainsFunc(key, func(f *Field) bool { return !f.Selector.Optional })
 }
 
-// anonymity is what it costs that a key holds no ID: then it fits by chance.
-func anonymity(key []*Field) int {
+// missingIDCost penalizes a key without an ID, which may match the captures only by chance.
+func missingIDCost(key []*Field) int {
 	if slices.ContainsFunc(key, func(f *Field) bool { return f.role.identifies() || f.role == digest }) {
 		return 0
 	}
-	if slices.ContainsFunc(key, is(content)) { // which may be an ID under a name that is not known here
+	if slices.ContainsFunc(key, is(content)) { // may be an ID with an unrecognized name
 		return int(content)
 	}
 	return int(digest)
@@ -90,32 +90,32 @@ func anonymity(key []*Field) int {
 
 func is(r role) func(*Field) bool { return func(f *Field) bool { return f.role == r } }
 
-// doubts says what the captures can't show of a key.
-func doubts(key []*Field, events, sightings int, guessed bool) (all []string) {
+// warnings lists the risks of a key that the captures cannot rule out.
+func warnings(key []*Field, events, observations int, guessed bool) (all []string) {
 	if events < 2 {
-		all = append(all, "all captures are of one event, so nothing shows that the key differs between events; capture others")
+		all = append(all, "all captures belong to one event; capture other events to check that their keys differ")
 	}
-	if events == sightings {
-		all = append(all, "no capture is a retry, so nothing shows that the key stays the same; answer a delivery with 500 and capture the next")
+	if events == observations {
+		all = append(all, "no capture is a retry; to check that the key stays the same, respond to a delivery with 500 and capture the retry")
 	}
 	for _, f := range key {
 		switch f.role {
-		case thingID:
-			all = append(all, f.name+" seems to name a thing, not an event: if the same can happen to it twice (two refunds), two events would share the key")
+		case objectID:
+			all = append(all, f.name+" seems to identify an object, not an event; two similar events for one object (such as two refunds) would share the key")
 		case plainID:
-			all = append(all, f.name+" must be the event's ID, not that of an order or the like: capture two events about one thing")
-		case deliveryID, stamp:
-			all = append(all, f.name+" is new for each try with some providers: then one event would have two keys")
+			all = append(all, f.name+" must identify the event, not an object such as an order; capture two events for one object to check")
+		case deliveryID, timestamp:
+			all = append(all, f.name+" changes on each retry with some providers; in that case one event would have two keys")
 		case content:
-			all = append(all, f.name+" is no ID by its name, and may tell these events apart by chance")
+			all = append(all, f.name+" is not named like an ID, and may differ between these events only by chance")
 		case digest:
-			all = append(all, f.name+" makes one event of two that are equal in every byte")
+			all = append(all, f.name+" treats two events with identical content as duplicates")
 		}
 		if guessed && f.role.identifies() && f.Shared != nil {
-			all = append(all, strings.Join(f.Shared, " and ")+" agree in "+f.name+" and were taken for two events; if they are one, it would have two keys")
+			all = append(all, strings.Join(f.Shared, " and ")+" have the same "+f.name+" but were treated as two events; if they are one event, it would have two keys")
 		}
-		if f.Part.Header != "" {
-			all = append(all, f.name+" may lie outside the signature; `oncegate providers check` tells")
+		if f.Selector.Header != "" {
+			all = append(all, f.name+" may not be signed; run `oncegate providers check` to find out")
 		}
 	}
 	return all

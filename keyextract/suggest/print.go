@@ -17,7 +17,7 @@ func (p Proposal) Rule() string {
 	b.WriteString("key:\n")
 	for _, part := range p.Key {
 		var pairs []string
-		for _, place := range fields.Places(part) {
+		for _, place := range fields.Sources(part) {
 			pairs = append(pairs, place[0]+": "+scalar(place[1]))
 		}
 		if part.Optional {
@@ -28,7 +28,7 @@ func (p Proposal) Rule() string {
 	return b.String()
 }
 
-// scalar quotes a name unless YAML takes it as it is.
+// scalar quotes name if YAML requires it.
 func scalar(name string) string {
 	if strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789/_.-") != "" {
 		return strconv.QuoteToASCII(name)
@@ -36,26 +36,26 @@ func scalar(name string) string {
 	return name
 }
 
-// Name says where the field stands.
+// Name returns the field's label, such as "json /id".
 func (f Field) Name() string { return f.name }
 
-// Verdict says what would come of the field as the whole key.
+// Verdict describes what would happen if this field alone were the key.
 func (f Field) Verdict() string {
-	var faults []string
+	var problems []string
 	if f.Split != nil {
-		faults = append(faults, "one event would have two keys: "+strings.Join(f.Split, ", "))
+		problems = append(problems, "one event would have two keys: "+strings.Join(f.Split, ", "))
 	}
 	if f.Shared != nil {
-		faults = append(faults, "two events would share the key: "+strings.Join(f.Shared, ", "))
+		problems = append(problems, "two events would share the key: "+strings.Join(f.Shared, ", "))
 	}
-	if f.Part.Optional {
-		faults = append(faults, "absent from some")
+	if f.Selector.Optional {
+		problems = append(problems, "absent from some captures")
 	}
 	switch {
-	case faults != nil:
-		return strings.Join(faults, "; ")
-	case f.role == perTry:
-		return "differs between events, but by its name belongs to the try"
+	case problems != nil:
+		return strings.Join(problems, "; ")
+	case f.role == perAttempt:
+		return "differs between events, but its name suggests that it changes on retries"
 	}
 	return "stable over retries, differs between events"
 }

@@ -1,10 +1,10 @@
 // Package suggest proposes a key rule from captured deliveries.
 //
-// A key must be the same in all deliveries of one event, and differ between any two
-// events. Of few captures that is true of many fields by chance, an amount for one. So
-// the captures rule fields out, and among those that remain their names decide.
+// A key must be the same in all deliveries of an event and differ between events. With few
+// captures, many fields, such as an amount, meet that test by chance. The package therefore
+// uses the captures to rule fields out, and ranks the rest by name.
 //
-// Nothing in a Proposal is a value of a capture: it names fields and captures.
+// A Proposal contains only the names of fields and captures, never captured values.
 package suggest
 
 import (
@@ -22,18 +22,19 @@ import (
 // A Capture is one delivery.
 type Capture struct {
 	Name string
-	// Event is the same for the deliveries of one event. Where no capture has one, it
-	// is guessed which belong together.
+	// Event groups the deliveries of one event. If it is empty in all captures, Propose
+	// guesses the groups.
 	Event    string
 	Delivery *delivery.Delivery
 }
 
-// A Field is what the captures show of one place.
+// A Field summarizes one field across all captures.
 type Field struct {
-	// Part is the place; Optional where some captures have nothing there.
-	Part keyextract.Part
-	// Shared names two captures of different events that agree in it, and Split two
-	// of one event that don't; nil where there are none.
+	// Selector selects the field. It is optional if some captures lack the field.
+	Selector keyextract.Selector
+	// Shared names two captures of different events that have the same value. Split names
+	// two captures of one event that have different values. Each is nil if there is no such
+	// pair.
 	Shared, Split []string
 
 	name   string
@@ -41,41 +42,42 @@ type Field struct {
 	varies bool
 }
 
-// A Proposal is what the captures suggest.
+// A Proposal is a suggested key rule with its supporting analysis.
 type Proposal struct {
-	// Events are the captures' names, by event. Guessed says that nobody said so.
+	// Events lists the capture names, grouped by event. Guessed reports whether the groups
+	// were guessed.
 	Events  [][]string
 	Guessed bool
-	// Fields are all that are not the same throughout, the likeliest part of a key first.
+	// Fields lists the fields that vary, with the best key candidate first.
 	Fields []Field
-	// Each points to the array of events, where the deliveries are batches.
+	// Each locates the array of events if the deliveries are batches.
 	Each string
-	// Key is the rule; nil where no rule fits the captures.
-	Key []keyextract.Part
-	// Doubts are what a person has to look at.
-	Doubts []string
+	// Key is the suggested rule, or nil if no rule fits the captures.
+	Key []keyextract.Selector
+	// Warnings lists the risks that the user should check.
+	Warnings []string
 }
 
-// A sighting is an event as one delivery shows it.
-type sighting struct {
+// An observation is one occurrence of an event in a capture.
+type observation struct {
 	name, event string
 	values      map[string]string // by the field's name
 }
 
-// A survey is the sightings of all captures.
+// A survey collects the observations of all captures.
 type survey struct {
-	sightings []*sighting
-	fields    map[string]*Field
+	observations []*observation
+	fields       map[string]*Field
 }
 
-// Propose compares the captures.
+// Propose compares the captures and suggests a key rule.
 func Propose(captures []Capture) Proposal {
 	p := Proposal{Each: batchOf(captures)}
 	s := &survey{fields: map[string]*Field{}}
 	for _, c := range captures {
 		s.add(c, p.Each)
 	}
-	p.Guessed = !slices.ContainsFunc(s.sightings, func(one *sighting) bool { return one.event != "" })
+	p.Guessed = !slices.ContainsFunc(s.observations, func(one *observation) bool { return one.event != "" })
 	if p.Guessed {
 		s.guessEvents()
 	}
@@ -83,8 +85,8 @@ func Propose(captures []Capture) Proposal {
 	var all []*Field
 	for _, name := range slices.Sorted(maps.Keys(s.fields)) {
 		f := s.fields[name]
-		f.Part.Optional = slices.ContainsFunc(s.sightings, func(one *sighting) bool { return one.values[name] == "" })
-		f.varies = slices.ContainsFunc(s.sightings, func(one *sighting) bool { return one.values[name] != s.sightings[0].values[name] })
+		f.Selector.Optional = slices.ContainsFunc(s.observations, func(one *observation) bool { return one.values[name] == "" })
+		f.varies = slices.ContainsFunc(s.observations, func(one *observation) bool { return one.values[name] != s.observations[0].values[name] })
 		f.Shared, f.Split = s.try(f)
 		all = append(all, f)
 	}
@@ -96,60 +98,60 @@ func Propose(captures []Capture) Proposal {
 	}
 	key := s.choose(all)
 	for _, f := range key {
-		p.Key = append(p.Key, f.Part)
+		p.Key = append(p.Key, f.Selector)
 	}
-	p.Doubts = doubts(key, len(p.Events), len(s.sightings), p.Guessed)
+	p.Warnings = warnings(key, len(p.Events), len(s.observations), p.Guessed)
 	for _, f := range all {
-		if f.role == plainID && f.Part.Header == "" && f.Split != nil {
-			p.Doubts = append(p.Doubts, strings.Join(f.Split, " and ")+" differ in "+f.name+" and would share the key; if they are two events, one would be lost")
+		if f.role == plainID && f.Selector.Header == "" && f.Split != nil {
+			p.Warnings = append(p.Warnings, strings.Join(f.Split, " and ")+" differ in "+f.name+" and would share the key; if they are two events, one would be lost")
 		}
 	}
 	return p
 }
 
-// add takes in a capture: as one sighting, or as one for each item of a batch.
+// add records one observation for c, or one for each item if c is a batch.
 func (s *survey) add(c Capture, each string) {
 	if each == "" {
-		one := s.sight(c.Name, c.Event)
+		one := s.observe(c.Name, c.Event)
 		for _, f := range fields.Of(c.Delivery) {
-			s.note(one, f)
+			s.record(one, f)
 		}
 		sum := sha256.Sum256(c.Delivery.Body)
-		s.note(one, fields.Field{Part: keyextract.Part{Digest: "body"}, Value: string(sum[:])})
+		s.record(one, fields.Field{Selector: keyextract.Selector{Digest: "body"}, Value: string(sum[:])})
 		return
 	}
-	items := map[int]*sighting{}
+	items := map[int]*observation{}
 	for _, f := range fields.Of(c.Delivery) {
-		if array, n, rest := cutItem(f.Part); array == each {
+		if array, n, rest := cutItem(f.Selector); array == each {
 			if items[n] == nil {
-				items[n] = s.sight(c.Name+" item "+strconv.Itoa(n+1), "")
+				items[n] = s.observe(c.Name+" item "+strconv.Itoa(n+1), "")
 			}
-			f.Part = keyextract.Part{JSON: rest}
-			s.note(items[n], f)
+			f.Selector = keyextract.Selector{JSON: rest}
+			s.record(items[n], f)
 		}
 	}
 }
 
-func (s *survey) sight(name, event string) *sighting {
-	one := &sighting{name, event, map[string]string{}}
-	s.sightings = append(s.sightings, one)
+func (s *survey) observe(name, event string) *observation {
+	one := &observation{name, event, map[string]string{}}
+	s.observations = append(s.observations, one)
 	return one
 }
 
-func (s *survey) note(in *sighting, f fields.Field) {
-	name, role := fields.Name(f.Part), roleOf(f)
+func (s *survey) record(in *observation, f fields.Field) {
+	name, role := fields.Name(f.Selector), roleOf(f)
 	if role == transport || strings.TrimSpace(f.Value) == "" {
 		return
 	}
 	if s.fields[name] == nil || f.Boolean {
-		s.fields[name] = &Field{Part: f.Part, name: name, role: role}
+		s.fields[name] = &Field{Selector: f.Selector, name: name, role: role}
 	}
 	in.values[name] = f.Value
 }
 
 func (s *survey) events() (events [][]string) {
 	index := map[string]int{}
-	for _, one := range s.sightings {
+	for _, one := range s.observations {
 		if one.event == "" {
 			one.event = one.name
 		}
@@ -161,17 +163,17 @@ func (s *survey) events() (events [][]string) {
 	return events
 }
 
-// try takes fields for the key, and returns the first two sightings that would be
-// taken for one event wrongly, and the first two that would be taken for two.
+// try evaluates a candidate key. It returns the first pair of observations that the key
+// would wrongly merge, and the first pair that it would wrongly separate.
 func (s *survey) try(key ...*Field) (shared, split []string) {
-	text := func(one *sighting) (text string) {
+	text := func(one *observation) (text string) {
 		for _, f := range key {
 			text += strconv.Quote(one.values[f.name])
 		}
 		return text
 	}
-	byKey, byEvent := map[string]*sighting{}, map[string]*sighting{}
-	for _, one := range s.sightings {
+	byKey, byEvent := map[string]*observation{}, map[string]*observation{}
+	for _, one := range s.observations {
 		k := text(one)
 		if other := byKey[k]; shared == nil && other != nil && other.event != one.event {
 			shared = []string{other.name, one.name}
@@ -184,9 +186,9 @@ func (s *survey) try(key ...*Field) (shared, split []string) {
 	return shared, split
 }
 
-// cutItem takes apart a pointer that leads through an array, which it names as each
-// does. Array is empty where it leads through none.
-func cutItem(p keyextract.Part) (array string, n int, rest string) {
+// cutItem splits p's pointer at its first array index. It returns the array in the syntax of
+// Spec.Each, the index, and the rest of the pointer. array is empty if there is no index.
+func cutItem(p keyextract.Selector) (array string, n int, rest string) {
 	steps := strings.Split(p.JSON, "/")
 	for i, step := range steps[:len(steps)-1] {
 		n, err := strconv.Atoi(step)
@@ -205,18 +207,19 @@ func cutItem(p keyextract.Part) (array string, n int, rest string) {
 	return "", 0, ""
 }
 
-// batchOf returns the array of events that all captures have; empty: there is none.
+// batchOf returns the location of the event array that all captures share, or "" if there is
+// none.
 func batchOf(captures []Capture) (each string) {
 	for _, c := range captures {
 		all := fields.Of(c.Delivery)
 		i := slices.IndexFunc(all, func(f fields.Field) bool {
-			array, _, _ := cutItem(f.Part)
+			array, _, _ := cutItem(f.Selector)
 			return array == "#" || strings.Count(array, "/") <= 2 && words(array).end("events notifications records batch notificationitems")
 		})
 		if i < 0 {
 			return ""
 		}
-		array, _, _ := cutItem(all[i].Part)
+		array, _, _ := cutItem(all[i].Selector)
 		if each != "" && each != array {
 			return ""
 		}

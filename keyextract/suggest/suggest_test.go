@@ -113,7 +113,7 @@ func TestDoubtOfAnotherID(t *testing.T) {
 		`{"id":1,"event":{"id":"a"}}` + "\n" + `{"id":2,"event":{"id":"a"}}`: true,
 		`{"id":1,"event_id":"a"}` + "\n" + `{"id":1,"event_id":"a"}`:         false,
 	} {
-		if all := fmt.Sprint(Propose(captures(text)).Doubts); strings.Contains(all, "1 and 2 differ in json /id") != doubted {
+		if all := fmt.Sprint(Propose(captures(text)).Warnings); strings.Contains(all, "1 and 2 differ in json /id") != doubted {
 			t.Errorf("%s: %s", text, all)
 		}
 	}
@@ -123,10 +123,10 @@ func TestDoubtOfAnotherID(t *testing.T) {
 func keysBy(t *testing.T, rule string, all []Capture) map[string]bool {
 	t.Helper()
 	var spec keyextract.Spec
-	root, faults := strictyaml.Parse([]byte(rule))
-	faults = append(faults, strictyaml.Decode(root, &spec, strictyaml.Options{})...)
-	if faults != nil {
-		t.Fatal(faults)
+	root, problems := strictyaml.Parse([]byte(rule))
+	problems = append(problems, strictyaml.Decode(root, &spec, strictyaml.Options{})...)
+	if problems != nil {
+		t.Fatal(problems)
 	}
 	rules, err := keyextract.Compile(spec)
 	if err != nil {
@@ -153,7 +153,7 @@ func FuzzPropose(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		p := Propose(captures(text))
 		for _, field := range p.Fields {
-			if field.Split != nil && strings.Contains(fmt.Sprintf("%#v", p.Key), fmt.Sprintf("%#v", field.Part)) {
+			if field.Split != nil && strings.Contains(fmt.Sprintf("%#v", p.Key), fmt.Sprintf("%#v", field.Selector)) {
 				t.Errorf("%s: %s", field.Name(), field.Verdict())
 			}
 		}

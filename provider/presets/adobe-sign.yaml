@@ -36,8 +36,8 @@ retries:
   disables: after 72 h of failures, where nothing succeeded for 7 days
 success: [2xx]
 replay_headers: X-AdobeSign-ClientId
-answer: has to echo the client ID, in X-AdobeSign-ClientId or as xAdobeSignClientId in JSON
-answer_read: true
+response: has to echo the client ID, in X-AdobeSign-ClientId or as xAdobeSignClientId in JSON
+needs_app_response: true
 notes:
   - A 2xx without the client ID is a failure to Adobe. The app has to give it; replays repeat it.
   - X-AdobeSign-ClientId is no secret, and proves nothing.
@@ -53,8 +53,8 @@ sample:
   key: CBJCHBCAABAA7xK2mQ9pLw4Rt/d20d758a-f8b2-41f3-8f34-0b5c7e9a1d62
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which Adobe does not have
+  description: an event of the type or status ONCEGATE_TEST, which Adobe does not have
   header:
     X-AdobeSign-ClientId: oncegate
   body: '{"webhookNotificationId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","event":"ONCEGATE_TEST"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Adyen platforms, transfers and management
 docs: https://docs.adyen.com/platforms/set-up-webhooks
 payments: true
 confidence: medium
-oracle: "npm @adyen/api-library"
+tested_against: "npm @adyen/api-library"
 sources:
   - github.com/Adyen/adyen-java-api-library
   - https://docs.adyen.com/platforms/set-up-webhooks
@@ -56,8 +56,8 @@ retries:
   schedule: as for payments
   disables: unknown; a failing webhook is queued
 success: [2xx]
-answer: a decision for relayed authorisations; else ignored
-answer_read: true
+response: a decision for relayed authorisations; else ignored
+needs_app_response: true
 notes:
   - Webhooks about payments (notificationItems) are signed in another way; they need a route with adyen.
   - data.id is the resource, and the same for each of its changes.
@@ -67,9 +67,9 @@ sample:
   header: {Content-Type: application/json}
   body: '{"type":"balancePlatform.transfer.updated","environment":"test","data":{"id":"1W1UG35U8A9J5ZLG","sequenceNumber":2,"status":"booked","accountHolder":{"id":"AH00000000000000000000001"},"amount":{"currency":"EUR","value":2500},"balanceAccount":{"id":"BA00000000000000000000001"},"balancePlatform":"ShopPlatform","balances":[{"currency":"EUR","balance":-2500,"received":0,"reserved":0}],"category":"bank","creationDate":"2024-01-01T10:00:00Z","direction":"outgoing","events":[{"id":"EVJN00000000000000000000000002","bookingDate":"2024-01-01T10:00:00Z","status":"booked","type":"accounting"}],"reason":"approved","reference":"payout-1001","type":"bankTransfer"}}'
   key: "balancePlatform.transfer.updated/1W1UG35U8A9J5ZLG/#2"
-  rename: 1W1UG35U8A9J5ZLG
+  event_id: 1W1UG35U8A9J5ZLG
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Adyen does not have'
+  description: 'an event of the type oncegate.test, which Adyen does not have'
   body: '{"type":"oncegate.test","environment":"test","data":{"id":"oncegate_900000000000001","sequenceNumber":1}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

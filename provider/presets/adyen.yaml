@@ -3,7 +3,7 @@ title: Adyen payments
 docs: https://docs.adyen.com/development-resources/webhooks/
 payments: true
 confidence: high
-oracle: "npm @adyen/api-library"
+tested_against: "npm @adyen/api-library"
 sources:
   - github.com/Adyen/adyen-go-api-library src/hmacvalidator
   - https://docs.adyen.com/development-resources/webhooks/handle-webhook-events
@@ -21,7 +21,7 @@ verify:
   format: "{base64}"
   signed: "{json:/NotificationRequestItem/pspReference?}:{json:/NotificationRequestItem/originalReference?}:{json:/NotificationRequestItem/merchantAccountCode?}:{json:/NotificationRequestItem/merchantReference?}:{json:/NotificationRequestItem/amount/value?}:{json:/NotificationRequestItem/amount/currency?}:{json:/NotificationRequestItem/eventCode?}:{json:/NotificationRequestItem/success?}"
   # A merchant's reference may hold a colon; then no other value may.
-  shapes:
+  patterns:
     "json:/NotificationRequestItem/pspReference": "[^:]*"
     "json:/NotificationRequestItem/originalReference": "[^:]*"
     "json:/NotificationRequestItem/merchantAccountCode": "[^:]*"
@@ -59,10 +59,10 @@ retries:
   schedule: "3 at once, then 2, 5, 10, 15, 30 min, 1, 2, 4, 8 h and on, for 30 days"
   disables: unknown; a failing webhook is queued
 success: [2xx]
-differs:
+changes_on_retry:
   - members that are not signed
-answer: older set-ups want the text "[accepted]"
-accept: {header: {Content-Type: text/plain}, body: '[accepted]'}
+response: older set-ups want the text "[accepted]"
+inbox_response: {header: {Content-Type: text/plain}, body: '[accepted]'}
 notes:
   - Webhooks with the method HTTP POST (a form) or SOAP are refused; choose JSON. Those signed in the header HmacSignature need adyen-platform.
   - Eight members are signed. eventDate, reason, live and the rest of additionalData are not.
@@ -75,6 +75,6 @@ sample:
   key: "ShopCOM/AUTHORISATION/true/7914073381342284"
 
 probe:
-  ignored: 'a notification with the eventCode ONCEGATE_TEST, which Adyen does not have; success is false'
+  description: 'a notification with the eventCode ONCEGATE_TEST, which Adyen does not have; success is false'
   body: '{"live":"false","notificationItems":[{"NotificationRequestItem":{"additionalData":{"hmacSignature":"@signature@"},"amount":{"currency":"EUR","value":0},"eventCode":"ONCEGATE_TEST","eventDate":"2026-01-01T00:00:00+00:00","merchantAccountCode":"oncegate-test","merchantReference":"oncegate_900000000000001","pspReference":"oncegate_900000000000001","reason":"","success":"false"}}]}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -43,7 +43,7 @@ retries:
   schedule: 14 tries, doubling from 30 s
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - msg.id is the tracking's, and repeats.
   - Events of Shipping and Returns without event_id are verified, and forwarded unclaimed.
@@ -55,6 +55,6 @@ sample:
   key: bca2a741-8613-4694-bfe0-2ceb4016ee9f
 
 probe:
-  ignored: an event of the type or status oncegate_test, which AfterShip does not have
+  description: an event of the type or status oncegate_test, which AfterShip does not have
   body: '{"event_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","event":"oncegate_test","msg":{}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -11,7 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, key, secret]
 mode: observe
-observe_why: a ping only says that something has changed, and the app fetches what; there is no event to claim
+mode_reason: a ping only says that something has changed, and the app fetches what; there is no event to claim
 
 verify:
   hmac: sha256
@@ -36,7 +36,7 @@ retries:
   schedule: 13 more, exponential
   disables: when all tries have failed
 success: ["200", "204"]
-answer: ignored
+response: ignored
 notes:
   - "Two pings that run at once fetch the same changes: the app has to guard its cursor."
 
@@ -44,9 +44,9 @@ sample:
   method: POST
   header: {Content-Type: application/json}
   body: '{"base":{"id":"appK7x2Qm9Lw4RtBn"},"webhook":{"id":"achP3v8Yd5Zc1FsHj"},"timestamp":"2026-03-04T05:06:07.663Z"}'
-  rename: P3v8Yd5Zc1FsHj
+  event_id: P3v8Yd5Zc1FsHj
 
 probe:
-  ignored: a ping of a base and a webhook that nobody has
+  description: a ping of a base and a webhook that nobody has
   body: '{"base":{"id":"oncegate-test"},"webhook":{"id":"oncegate_900000000000001"},"timestamp":"2026-01-01T00:00:00Z"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

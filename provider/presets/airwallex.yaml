@@ -39,7 +39,7 @@ retries:
   schedule: exponential, for about 3 days
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Only 200 counts as success.
   - Each notification URL has a secret of its own.
@@ -51,6 +51,6 @@ sample:
   key: acct_Xk3mP9qLRt2vB7wN/evt_100_2026030405060712_8321220011893766
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Airwallex does not have
+  description: an event of the type or status oncegate.test, which Airwallex does not have
   body: '{"id":"oncegate_900000000000001","name":"oncegate.test","data":{}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Amazon SNS
 docs: https://docs.aws.amazon.com/sns/latest/dg/sns-verify-signature-of-message.html
 payments: false
 confidence: high
-oracle: "npm sns-validator"
+tested_against: "npm sns-validator"
 sources: [github.com/aws/aws-php-sns-message-validator src/MessageValidator.php, https://docs.aws.amazon.com/sns/latest/dg/sns-message-delivery-retries.html]
 checked:
   date: "2026-11"
@@ -12,7 +12,7 @@ unconfirmed:
   - whether 429 is tried again
 
 params:
-  topic_arn: {about: "the topic's ARN, or several separated by blanks: anybody's topic is signed by Amazon", type: text, pattern: "arn:aws[a-z-]*:sns:[^ ]+( arn:aws[a-z-]*:sns:[^ ]+)*", required: true, example: "arn:aws:sns:us-west-2:123456789012:MyTopic"}
+  topic_arn: {description: "the topic's ARN, or several separated by blanks: anybody's topic is signed by Amazon", type: text, pattern: "arn:aws[a-z-]*:sns:[^ ]+( arn:aws[a-z-]*:sns:[^ ]+)*", required: true, example: "arn:aws:sns:us-west-2:123456789012:MyTopic"}
 
 # Hosts by the beginnings of regions: sns.s3.amazonaws.com is not Amazon SNS but
 # whoever has the bucket "sns".
@@ -25,7 +25,7 @@ verify:
       signed: "Message\n{json:/Message}\nMessageId\n{json:/MessageId}\n[Subject\n{json:/Subject}\n][SubscribeURL\n{json:/SubscribeURL}\n]Timestamp\n{json:/Timestamp}\n[Token\n{json:/Token}\n]TopicArn\n{json:/TopicArn}\nType\n{json:/Type}\n"
       keys: {certificate: "json:/SigningCertURL", hosts: [sns.af-*.amazonaws.com, sns.ap-*.amazonaws.com, sns.ca-*.amazonaws.com, sns.eu-*.amazonaws.com, sns.il-*.amazonaws.com, sns.me-*.amazonaws.com, sns.mx-*.amazonaws.com, sns.sa-*.amazonaws.com, sns.us-*.amazonaws.com, sns.cn-*.amazonaws.com.cn], suffix: .pem}
       equals: {"json:/TopicArn": "{param:topic_arn}", "json:/SignatureVersion": "2"}
-      shapes: {"json:/MessageId": "[^\\n]*", "json:/Subject": "[^\\n]*", "json:/SubscribeURL": "[^\\n]*", "json:/Timestamp": "[^\\n]*", "json:/Token": "[^\\n]*", "json:/TopicArn": "[^\\n]*", "json:/Type": "[^\\n]*"}
+      patterns: {"json:/MessageId": "[^\\n]*", "json:/Subject": "[^\\n]*", "json:/SubscribeURL": "[^\\n]*", "json:/Timestamp": "[^\\n]*", "json:/Token": "[^\\n]*", "json:/TopicArn": "[^\\n]*", "json:/Type": "[^\\n]*"}
     - <<: *version2
       rsa: sha1
       equals: {"json:/TopicArn": "{param:topic_arn}", "json:/SignatureVersion": "1"}
@@ -57,7 +57,7 @@ retries:
 success: [2xx, 4xx]
 # SNS takes every 4xx for delivered.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: ignored
+response: ignored
 notes:
   - A confirmation of a subscription is let through for these topics alone.
   - With raw message delivery there is no envelope and no signature.
@@ -70,6 +70,6 @@ sample:
   key: arn:aws:sns:us-west-2:123456789012:MyTopic/22b80b92-fdea-4c2c-8f9d-bdfb0c7bf324
 
 probe:
-  ignored: 'a message that says only that it is a test'
+  description: 'a message that says only that it is a test'
   body: '{"Type":"Notification","MessageId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","TopicArn":"arn:aws:sns:us-west-2:123456789012:MyTopic","Subject":"oncegate test","Message":"{\"type\":\"oncegate.test\"}","Timestamp":"2026-01-01T00:00:00.000Z","SignatureVersion":"2","Signature":"@signature@","SigningCertURL":"https://sns.us-west-2.amazonaws.com/SimpleNotificationService-oncegate.pem"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Apple App Store Server Notifications V2
 docs: https://developer.apple.com/documentation/appstoreservernotifications/app-store-server-notifications-v2
 payments: true
 confidence: high
-oracle: "npm @apple/app-store-server-library"
+tested_against: "npm @apple/app-store-server-library"
 sources:
   - github.com/apple/app-store-server-library-node jws_verification.ts
   - https://developer.apple.com/tutorials/data/documentation/appstoreservernotifications/responding-to-app-store-server-notifications
@@ -16,13 +16,13 @@ unconfirmed:
 
 params:
   bundle_id:
-    about: the app's bundle ID; several are separated by blanks
+    description: the app's bundle ID; several are separated by blanks
     type: text
     pattern: "[A-Za-z0-9.-]+( [A-Za-z0-9.-]+)*"
     required: true
     example: com.example.shop
   environment:
-    about: Production, Sandbox, or both with a blank between
+    description: Production, Sandbox, or both with a blank between
     type: text
     pattern: (Production|Sandbox)( (Production|Sandbox))?
     default: Production Sandbox
@@ -36,7 +36,7 @@ verify:
     leaf_oid: 1.2.840.113635.100.6.11.1     # the App Store's own: developers have certificates under this root too
     issuer_oid: 1.2.840.113635.100.6.2.1
   claims:
-    timeless: true
+    no_expiry: true
     payload:                                # in data, summary, appData or externalPurchaseToken
       "/*/bundleId": "{param:bundle_id}"
       "/*/environment?": "{param:environment}"
@@ -65,7 +65,7 @@ retries:
   schedule: 5 more, 1, 12, 24, 48 and 72 h after the one before; the sandbox sends once
   disables: unknown
 success: ["200", "201", "202", "203", "204", "205", "206"]
-answer: ignored
+response: ignored
 notes:
   - Sandbox purchases cost nothing and are signed alike. Set the parameter environment to Production unless the app
     tells them apart.
@@ -81,6 +81,6 @@ sample:
   key: Production/7e3fb20b-4cdb-47cc-936d-99d65f608138
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which Apple does not have
+  description: an event of the type or status ONCEGATE_TEST, which Apple does not have
   body: '{"signedPayload":{"notificationType":"ONCEGATE_TEST","notificationUUID":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","version":"2.0","signedDate":1767225600000,"data":{"bundleId":"oncegate.test"}}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

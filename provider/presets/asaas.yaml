@@ -37,7 +37,7 @@ retries:
   schedule: 15 tries in about 13 h; then the queue is paused, and keeps its events for 14 days
   disables: after 15 failures in a row, until the queue is started again by hand
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Sent in sequence, one event that fails or is held keeps back all behind it.
   - Only 200 counts as success.
@@ -50,6 +50,6 @@ sample:
   key: evt_6d1f4b8a92c73e05a1b7c9d24e8f3a60&912604377
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which Asaas does not have
+  description: an event of the type or status ONCEGATE_TEST, which Asaas does not have
   body: '{"id":"oncegate_900000000000001","event":"ONCEGATE_TEST"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

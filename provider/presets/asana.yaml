@@ -38,7 +38,7 @@ retries:
   schedule: falling off for 24 h; then the webhook is deleted
   disables: deletes the webhook after 24 h of failures
 success: [2xx]
-answer: the handshake's answer has to carry X-Hook-Secret back
+response: the handshake's answer has to carry X-Hook-Secret back
 
 notes:
   - The secret arrives with the handshake, and the app learns it there; oncegate has to be given the same one.
@@ -48,9 +48,9 @@ sample:
   method: POST
   header: {Content-Type: application/json}
   body: '{"events":[{"action":"changed","resource":{"gid":"1200000000001337","resource_type":"task","resource_subtype":"default_task"},"created_at":"2024-01-01T10:00:00.123Z","change":{"field":"name","action":"changed"},"user":{"gid":"1200000000000042","resource_type":"user"},"parent":null}]}'
-  rename: "1200000000001337"
+  event_id: "1200000000001337"
 
 probe:
-  ignored: 'an event with the action oncegate_test, which Asana does not have'
+  description: 'an event with the action oncegate_test, which Asana does not have'
   body: '{"events":[{"action":"oncegate_test","resource":{"gid":"900000000000001","resource_type":"oncegate_test"},"created_at":"2026-01-01T00:00:00.000Z"}]}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

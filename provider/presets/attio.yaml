@@ -35,7 +35,7 @@ retries:
   schedule: up to 10 more, exponential
   disables: marks the webhook as degraded after the last retry
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - Two changes of one record come in the same bytes; only the header tells them apart.
 
@@ -48,8 +48,8 @@ sample:
   key: 7f4c2b91-e8a3-4d50-96b7-1c3e5a8d0f26
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Attio does not have
+  description: an event of the type or status oncegate.test, which Attio does not have
   header:
     Idempotency-Key: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
   body: '{"webhook_id":"oncegate-test","events":[{"event_type":"oncegate.test","id":{}}]}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

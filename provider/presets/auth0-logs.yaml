@@ -11,7 +11,7 @@ unconfirmed:
   - the ID's place and stability
   - the retry rule
 mode: when-verified
-observe_why: the token is optional, and in the default content format, JSON Lines, no key is found
+mode_reason: the token is optional, and in the default content format, JSON Lines, no key is found
 
 verify:
   token: true
@@ -23,7 +23,7 @@ setup:
   - Create a Custom Webhook stream with an authorization token, and the content format JSON Array or JSON Object.
 
 each: "#"
-single: true
+allow_single_event: true
 key:
   - {json: /log_id}
 key_signed: false
@@ -36,7 +36,7 @@ retries:
   schedule: not published
   disables: pauses a stream that keeps failing
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - Several records as JSON Lines are forwarded unclaimed, each time.
 
@@ -47,6 +47,6 @@ sample:
   key: "90020170608162344519000000000000000000000000000001"
 
 probe:
-  ignored: 'a log entry of the type oncegate_test, which Auth0 does not have'
+  description: 'a log entry of the type oncegate_test, which Auth0 does not have'
   body: '[{"log_id":"oncegate_900000000000001","data":{"type":"oncegate_test","client_id":"oncegate-test"}}]'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -10,7 +10,7 @@ checked:
 unconfirmed:
   - whether the signature key is used as text (so here) or as hex; receivers differ, and a secret fits either
   - the retry rule
-oracle: "published vector (independent)"
+tested_against: "published vector (independent)"
 
 verify:
   any:
@@ -38,7 +38,7 @@ retries:
   schedule: "3 every 3 min, 3 every 8 h, 4 every 48 h"
   disables: after the last retry
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Without a signature key there is no signature at all.
   - payload.id is the transaction; it is no key.
@@ -50,6 +50,6 @@ sample:
   key: d0e8e7fe-c3e7-4add-a480-27bc5ce28a18
 
 probe:
-  ignored: 'an event of the type net.authorize.oncegate.test, which Authorize.net does not have'
+  description: 'an event of the type net.authorize.oncegate.test, which Authorize.net does not have'
   body: '{"notificationId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","eventType":"net.authorize.oncegate.test","eventDate":"2026-01-01T00:00:00.0000000Z","webhookId":"00000000-0000-0000-0000-000000000000","payload":{"entityName":"oncegate_test","id":"0"}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -18,7 +18,7 @@ setup:
   - Create an event subscription of the type Web Hook with ?token=SECRET behind the URL. The app has to answer the validation event.
 
 each: "#"
-single: true                      # a CloudEvent comes in no array, unless batching is on
+allow_single_event: true                      # a CloudEvent comes in no array, unless batching is on
 key:
   - first: [{json: /topic}, {json: /source}]
   - {json: /id}
@@ -37,7 +37,7 @@ retries:
   disables: unknown
 success: ["200", "201", "202", "203", "204"]
 statuses: {malformed: 503, unverified: 503}
-answer: read for SubscriptionValidation only
+response: read for SubscriptionValidation only
 notes:
   - The secret in the URL says who sends; nothing is signed.
   - The CloudEvents schema asks with OPTIONS first, which passes through.
@@ -50,6 +50,6 @@ sample:
   key: "%2Fsubscriptions%2F319a9601-1ec0-0000-aebc-8fe82724c81e%2Ftopics%2Ft/93902694-901e-008f-6f95-7153a806873c"
 
 probe:
-  ignored: 'an event of the type Oncegate.Test of a topic that nobody has'
+  description: 'an event of the type Oncegate.Test of a topic that nobody has'
   body: '[{"topic":"/oncegate/test","subject":"oncegate-test","eventType":"Oncegate.Test","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","data":{},"dataVersion":"1","eventTime":"2026-01-01T00:00:00.000000Z"}]'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

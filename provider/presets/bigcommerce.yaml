@@ -3,7 +3,7 @@ title: BigCommerce
 docs: https://developer.bigcommerce.com/docs/integrations/webhooks
 payments: false
 confidence: medium
-oracle: github.com/standard-webhooks/standard-webhooks/libraries
+tested_against: github.com/standard-webhooks/standard-webhooks/libraries
 sources: [github.com/bigcommerce/docs docs/integrations/webhooks]
 checked:
   date: "2026-11"
@@ -41,9 +41,9 @@ retries:
   schedule: "60, 180, 300, 600, 900, 1800, 3600, 7200, 21600, 50400, 86400 s"
   disables: after 48 h of failures, or 90 days without events
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored; no body and few headers are advised
+response: ignored; no body and few headers are advised
 notes:
   - 'Stores of before 2025 may sign nothing, and are refused. "mode: when-verified" on the route lets them in unclaimed; or give the hook a header of your own, and the route a token scheme and a key.'
   - Under 90 % successes in two minutes blocks the whole domain for three, so a duplicate that waits is better than one that is refused.
@@ -55,8 +55,8 @@ sample:
   key: 0c6b5b1d-7f6e-4d8a-9b1e-3a2f1c0d9e8b
 
 probe:
-  ignored: 'an event of the scope store/oncegate/test, which BigCommerce does not have'
+  description: 'an event of the scope store/oncegate/test, which BigCommerce does not have'
   header:
     webhook-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"scope":"store/oncegate/test","store_id":"0","data":{"type":"oncegate_test","id":0},"hash":"0000000000000000000000000000000000000000","created_at":1767225600,"producer":"stores/oncegate-test"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

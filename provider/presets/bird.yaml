@@ -38,7 +38,7 @@ retries:
   schedule: not known
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - "The URL is signed: public_url has to be the one that Bird calls."
   - Accounts on the older platform need the preset messagebird.
@@ -48,9 +48,9 @@ sample:
   header: {Content-Type: application/json}
   body: '{"service":"channels","event":"sms.outbound","payload":{"id":"9b4e7c15-2d8a-4f63-a0b7-c35e1f8d6a92","direction":"outgoing","status":"delivered","body":{"type":"text","text":{"text":"Your order is on its way"}},"updatedAt":"2026-03-04T05:06:07.214Z"}}'
   key: sms.outbound/9b4e7c15-2d8a-4f63-a0b7-c35e1f8d6a92/sha256-4a3af60885df36066224a23095970c325b83069a0c4a8ef6eff58db9e02e3e63
-  rename: c35e1f8d6a92
+  event_id: c35e1f8d6a92
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Bird does not have
+  description: an event of the type or status oncegate.test, which Bird does not have
   body: '{"service":"oncegate","event":"oncegate.test","payload":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Bitbucket Cloud
 docs: https://support.atlassian.com/bitbucket-cloud/docs/manage-webhooks/
 payments: false
 confidence: low
-oracle: "published vector"
+tested_against: "published vector"
 sources: [https://support.atlassian.com/bitbucket-cloud/docs/manage-webhooks/, https://support.atlassian.com/bitbucket-cloud/docs/event-payloads/]
 checked:
   date: "2026-11"
@@ -28,7 +28,7 @@ key:
 key_signed: false
 stable_retries: unknown
 stable_resend: unknown
-on_mismatch: refuse           # the body is signed and sent again as it was; the ID is not signed
+on_mismatch: reject           # the body is signed and sent again as it was; the ID is not signed
 tags:
   event: {header: X-Event-Key}
 
@@ -38,9 +38,9 @@ retries:
   schedule: about 2 more tries
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - X-Attempt-Number
-answer: ignored
+response: ignored
 notes:
   - The ID is a header and headers are not signed.
   - A hash of the body is no key, since the same change can be pushed twice.
@@ -56,10 +56,10 @@ sample:
   key: 7a4c1f7e-0a3a-4f0b-8d7d-1d0c7f0c3c51/57e7a4a5-3a0c-4f7f-8c31-1f4c34d0e0a5
 
 probe:
-  ignored: 'an event with the key oncegate:test, which Bitbucket does not have'
+  description: 'an event with the key oncegate:test, which Bitbucket does not have'
   header:
     X-Event-Key: 'oncegate:test'
     X-Hook-UUID: '00000000-0000-0000-0000-000000000000'
     X-Request-UUID: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"oncegate":"test","repository":{"full_name":"oncegate-test/none"}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

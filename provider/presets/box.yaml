@@ -3,7 +3,7 @@ title: Box webhooks v2
 docs: https://developer.box.com/guides/webhooks/v2/
 payments: false
 confidence: medium
-oracle: "npm box-node-sdk"
+tested_against: "npm box-node-sdk"
 sources:
   - github.com/box/box-node-sdk src/managers/webhooks.ts
   - https://developer.box.com/guides/webhooks/v2/signatures-v2/
@@ -45,9 +45,9 @@ retries:
   schedule: up to 10 more, exponential from 5 min
   disables: may delete the webhook 30 days after its last success
 success: [2xx]
-differs:
+changes_on_retry:
   - box-delivery-timestamp and both signatures
-answer: ignored
+response: ignored
 notes:
   - Webhooks on folders within each other each send the same change; these are several events.
 
@@ -62,8 +62,8 @@ sample:
   key: 53/eb0c4e06-751f-442c-86f8-fd5bb404dbec
 
 probe:
-  ignored: 'an event with the trigger ONCEGATE.TEST, which Box does not have'
+  description: 'an event with the trigger ONCEGATE.TEST, which Box does not have'
   header:
     box-delivery-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"type":"webhook_event","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","webhook":{"id":"0","type":"webhook"},"trigger":"ONCEGATE.TEST","source":{"id":"0","type":"oncegate_test"}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

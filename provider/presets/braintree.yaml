@@ -3,7 +3,7 @@ title: Braintree
 docs: https://developer.paypal.com/braintree/docs/guides/webhooks/parse
 payments: true
 confidence: high
-oracle: "npm braintree"
+tested_against: "npm braintree"
 sources: [github.com/braintree-go/braintree-go webhook_notification.go]
 checked:
   date: "2026-12"
@@ -42,7 +42,7 @@ retries:
   schedule: hourly
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - Sandbox and production have different keys.
   - There is no event ID; the key is the payload's digest, so a retry that differed in one byte would run again.
@@ -51,11 +51,11 @@ sample:
   method: POST
   header: {Content-Type: application/x-www-form-urlencoded}
   body: bt_signature=@signature@&bt_payload=PG5vdGlmaWNhdGlvbj48dGltZXN0YW1wIHR5cGU9ImRhdGV0aW1lIj4yMDI0LTAxLTAxVDEwOjAwOjAwWjwvdGltZXN0YW1wPjxraW5kPnN1YnNjcmlwdGlvbl9jaGFyZ2VkX3N1Y2Nlc3NmdWxseTwva2luZD48c3ViamVjdD48c3Vic2NyaXB0aW9uPiA8aWQ%2Bc2FtcGxlMDAwMDAwMDAwMTIzPC9pZD48cGxhbi1pZD5jb3Vyc2U8L3BsYW4taWQ%2BPHByaWNlPjI1LjAwPC9wcmljZT48c3RhdHVzPkFjdGl2ZTwvc3RhdHVzPjxuZXh0LWJpbGxpbmctZGF0ZSB0eXBlPSJkYXRlIj4yMDI0LTAyLTAxPC9uZXh0LWJpbGxpbmctZGF0ZT48dHJhbnNhY3Rpb25zIHR5cGU9ImFycmF5Ij48dHJhbnNhY3Rpb24%2BPGlkPjh4NGsybTlxPC9pZD48dHlwZT5zYWxlPC90eXBlPjxzdGF0dXM%2Bc3VibWl0dGVkX2Zvcl9zZXR0bGVtZW50PC9zdGF0dXM%2BPGFtb3VudD4yNS4wMDwvYW1vdW50PjxjdXJyZW5jeS1pc28tY29kZT5VU0Q8L2N1cnJlbmN5LWlzby1jb2RlPjwvdHJhbnNhY3Rpb24%2BPC90cmFuc2FjdGlvbnM%2BPGFkZC1vbnMgdHlwZT0iYXJyYXkiPjwvYWRkLW9ucz48ZGlzY291bnRzIHR5cGU9ImFycmF5Ij48L2Rpc2NvdW50cz48L3N1YnNjcmlwdGlvbj48L3N1YmplY3Q%2BPC9ub3RpZmljYXRpb24%2B%0A
-  rename: sample000000000123
-  rename_base64: true
+  event_id: sample000000000123
+  event_id_base64: true
 
 probe:
-  ignored: 'Braintree''s own check, which its libraries know as such'
+  description: 'Braintree''s own check, which its libraries know as such'
   body: 'bt_signature=@signature@&bt_payload=PG5vdGlmaWNhdGlvbj48a2luZD5jaGVjazwva2luZD48dGltZXN0YW1wIHR5cGU9ImRhdGV0aW1lIj4yMDI2LTAxLTAxVDAwOjAwOjAwWjwvdGltZXN0YW1wPjxzdWJqZWN0PjxjaGVjayB0eXBlPSJib29sZWFuIj50cnVlPC9jaGVjaz48L3N1YmplY3Q%2BICA8IS0tb25jZWdhdGUwMDAwMDAwMDAwMDAwMDAwLS0%2BPC9ub3RpZmljYXRpb24%2BCg=='
-  rename: 'oncegate0000000000000000'
-  rename_base64: true
+  event_id: 'oncegate0000000000000000'
+  event_id_base64: true

@@ -29,7 +29,7 @@ setup:
   - Add a webhook with the route's public URL and authentication by token.
 
 each: "#"
-single: true                      # unless the webhook is batched
+allow_single_event: true                      # unless the webhook is batched
 key:
   - {json: /event}
   - {json: /email, as: sha256, optional: true}
@@ -60,7 +60,7 @@ statuses:
   unknown: 429
   unreached: 429
   unverified: 429
-answer: ignored
+response: ignored
 notes:
   - Brevo drops an event after any 5xx, and after any 4xx but 429. So oncegate refuses with 429, and the app should too.
   - id is the webhook's, and message-id is shared by all events of a message.
@@ -71,9 +71,9 @@ sample:
   header: {Content-Type: application/json}
   body: '[{"event":"delivered","email":"buyer@example.com","id":1204377,"message-id":"<202603040506.71829304651@relay.example>","ts_event":1772600767,"ts_epoch":1772600767412,"subject":"Your order"}]'
   key: delivered/sha256-6a6c26195c3682faa816966af789717c3bfa834eee6c599d667d2b3429c27cfd/#1772600767412/%-/<202603040506.71829304651@relay.example>
-  rename: "71829304651"
+  event_id: "71829304651"
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Brevo does not have
+  description: an event of the type or status oncegate_test, which Brevo does not have
   body: '{"event":"oncegate_test","ts_epoch":1767225600000,"message-id":"oncegate_900000000000001"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

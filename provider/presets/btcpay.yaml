@@ -42,9 +42,9 @@ retries:
 success: [2xx]
 # A wrong secret, once put right, should cost no event.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-differs:
+changes_on_retry:
   - body members deliveryId and isRedelivery, and with them the signature
-answer: ignored
+response: ignored
 notes:
   - deliveryId is new with each try; originalDeliveryId stays.
   - While one event fails, the webhook's later ones wait, for up to an hour.
@@ -57,6 +57,6 @@ sample:
   key: Fpuu6SqcR5RUF1o3eVjrpTKmNNmZWBd5/PENf2czGBzTepjzSJdt6Nz
 
 probe:
-  ignored: an event of the type or status OncegateTest, which BTCPay does not have
+  description: an event of the type or status OncegateTest, which BTCPay does not have
   body: '{"deliveryId":"oncegate_900000000000001","originalDeliveryId":"oncegate_900000000000001","isRedelivery":false,"type":"OncegateTest","timestamp":1767225600,"storeId":"oncegate-test"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Calendly
 docs: https://developer.calendly.com/api-docs/4c305798a61d3-webhook-signatures
 payments: false
 confidence: medium
-oracle: "published vector (independent)"
+tested_against: "published vector (independent)"
 sources:
   - https://developer.calendly.com/api-docs/4c305798a61d3-webhook-signatures
   - https://developer.calendly.com/api-docs/overview/webhooks/webhook-timeouts
@@ -42,9 +42,9 @@ retries:
   schedule: exponential for 24 h; then the subscription is disabled
   disables: after 24 h of failures; it has to be made anew
 success: [2xx]
-differs:
+changes_on_retry:
   - Calendly-Webhook-Signature
-answer: ignored
+response: ignored
 notes:
   - A subscription that was made without a signing key sends no signature.
 
@@ -54,6 +54,6 @@ sample:
   body: '{"event":"invitee.created","created_at":"2024-01-01T10:00:00.000000Z","created_by":"https://api.calendly.com/users/AAAA","payload":{"uri":"https://api.calendly.com/scheduled_events/BBBB/invitees/CCCC","email":"test@example.com","name":"Jane Doe","status":"active","timezone":"Europe/Berlin","rescheduled":false,"old_invitee":null,"new_invitee":null,"payment":null,"questions_and_answers":[],"tracking":{"utm_source":null,"utm_campaign":null},"cancel_url":"https://calendly.com/cancellations/CCCC","reschedule_url":"https://calendly.com/reschedulings/CCCC","scheduled_event":{"uri":"https://api.calendly.com/scheduled_events/BBBB","name":"First call","status":"active","start_time":"2024-01-08T09:00:00.000000Z","end_time":"2024-01-08T09:30:00.000000Z","event_type":"https://api.calendly.com/event_types/DDDD","location":{"type":"physical","location":"Office"}}}}'
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Calendly does not have'
+  description: 'an event of the type oncegate.test, which Calendly does not have'
   body: '{"event":"oncegate.test","created_at":"2026-01-01T00:00:00.000000Z","created_by":"https://api.calendly.com/users/ONCEGATE-TEST","payload":{"uri":"https://api.calendly.com/oncegate/oncegate_900000000000001"}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: Cashfree Payments
 docs: https://www.cashfree.com/docs/payments/online/webhooks/signature-verification
 payments: true
 confidence: high
-oracle: "npm cashfree-pg"
+tested_against: "npm cashfree-pg"
 sources:
   - github.com/cashfree/cashfree-pg-sdk-go configuration.go
   - https://www.cashfree.com/docs/api-reference/webhooks/reliability-and-operations
@@ -55,9 +55,9 @@ retries:
   schedule: after 2, 10 and 30 min, unless another policy is set
   disables: unknown
 success: ["200"]
-differs:
+changes_on_retry:
   - x-webhook-attempt, x-webhook-timestamp and x-webhook-signature
-answer: ignored
+response: ignored
 notes:
   - order_id repeats for each try to pay, and for refunds; it is no key.
   - The dot between time and body on Cashfree's page is PHP's operator; nothing stands between them.
@@ -70,6 +70,6 @@ sample:
   key: PAYMENT_SUCCESS_WEBHOOK/SUCCESS/5114910564323
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which Cashfree does not have
+  description: an event of the type or status ONCEGATE_TEST, which Cashfree does not have
   body: '{"data":{"id":"oncegate_900000000000001"},"event_time":"2026-01-01T00:00:00Z","type":"ONCEGATE_TEST"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

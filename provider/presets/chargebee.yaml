@@ -3,7 +3,7 @@ title: Chargebee
 docs: https://www.chargebee.com/docs/billing/2.0/site-configuration/webhook_settings
 payments: true
 confidence: high
-oracle: "npm chargebee"
+tested_against: "npm chargebee"
 sources:
   - github.com/chargebee/chargebee-go webhook/auth.go
   - https://apidocs.chargebee.com/docs/api/events
@@ -38,7 +38,7 @@ retries:
   schedule: "2, 6, 30 min, 1, 5 h, 1, 2 days"
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - User and password say who sends; nothing is signed.
 
@@ -49,6 +49,6 @@ sample:
   key: ev_16BHbhF4s42tO2lK
 
 probe:
-  ignored: 'an event of the type oncegate_test, which Chargebee does not have'
+  description: 'an event of the type oncegate_test, which Chargebee does not have'
   body: '{"id":"ev_oncegate_900000000000001","occurred_at":1767225600,"source":"oncegate_test","object":"event","api_version":"v2","event_type":"oncegate_test","content":{}}'
-  rename: 'ev_oncegate_900000000000001'
+  event_id: 'ev_oncegate_900000000000001'

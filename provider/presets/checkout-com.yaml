@@ -9,7 +9,7 @@ checked:
   read: [signature, retries, timeout, statuses]
 unconfirmed:
   - the wording on the ID's stability
-oracle: "published vector (independent)"
+tested_against: "published vector (independent)"
 
 verify:
   hmac: sha256
@@ -36,7 +36,7 @@ retries:
   schedule: "5, 10, 15, 30 min, 1, 4, 12, 12 h"
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - Without a signature key there is no Cko-Signature.
   - data.id is the payment, and the same for its approval, capture and refund.
@@ -48,6 +48,6 @@ sample:
   key: evt_ewzytrdo7n6udniblrzute5an4
 
 probe:
-  ignored: 'an event of the type oncegate_test, which Checkout.com does not have'
+  description: 'an event of the type oncegate_test, which Checkout.com does not have'
   body: '{"id":"evt_oncegate_900000000000001","type":"oncegate_test","created_on":"2026-01-01T00:00:00Z","data":{"id":"oncegate_900000000000001"}}'
-  rename: 'evt_oncegate_900000000000001'
+  event_id: 'evt_oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: CircleCI
 docs: https://circleci.com/docs/webhooks/
 payments: false
 confidence: high
-oracle: "published vectors"
+tested_against: "published vectors"
 sources: [github.com/circleci/circleci-docs jekyll/_cci2/webhooks.adoc]
 checked:
   date: "2026-11"
@@ -37,7 +37,7 @@ retries:
   schedule: not published
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - A webhook without a secret token bears no signature.
 
@@ -48,6 +48,6 @@ sample:
   key: 3888f21b-eaa7-38e3-8f3d-75a63bba8895
 
 probe:
-  ignored: 'an event of the type oncegate-test, which CircleCI does not have'
+  description: 'an event of the type oncegate-test, which CircleCI does not have'
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"oncegate-test","happened_at":"2026-01-01T00:00:00.000Z"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

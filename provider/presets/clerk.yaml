@@ -3,7 +3,7 @@ title: Clerk
 docs: https://clerk.com/docs/guides/development/webhooks/overview
 payments: false
 confidence: high
-oracle: "npm @clerk/backend"
+tested_against: "npm @clerk/backend"
 sources:
   - https://clerk.com/docs/guides/development/webhooks/overview
   - https://docs.svix.com/retries
@@ -41,9 +41,9 @@ retries:
   schedule: "0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h"
   disables: after 5 days of failures
 success: [2xx]
-differs:
+changes_on_retry:
   - svix-timestamp and svix-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - data.id is the user or session, not the event; as a key it would drop every later change of it.
 
@@ -54,8 +54,8 @@ sample:
   key: msg_2abcDEFghiJKLmnoPQRstuVWX
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Clerk does not have'
+  description: 'an event of the type oncegate.test, which Clerk does not have'
   header:
     svix-id: 'msg_oncegate_900000000000001'
   body: '{"data":{"id":"oncegate_test","object":"oncegate_test"},"object":"event","type":"oncegate.test"}'
-  rename: 'msg_oncegate_900000000000001'
+  event_id: 'msg_oncegate_900000000000001'

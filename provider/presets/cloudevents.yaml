@@ -36,7 +36,7 @@ retries:
   disables: at a 410
 success: [2xx]
 statuses: {busy: 429}
-answer: ignored
+response: ignored
 notes:
   - An ID is unique within its source only; both make the key. The type is no part of it.
   - One producer should keep to one mode; a source with escaped characters gives another key in binary mode than in structured.
@@ -50,6 +50,6 @@ sample:
   key: shop/1234-1234-1234
 
 probe:
-  ignored: 'an event of the type oncegate.test'
+  description: 'an event of the type oncegate.test'
   body: '{"specversion":"1.0","type":"oncegate.test","source":"oncegate","id":"oncegate_900000000000001","time":"2026-01-01T00:00:00Z","data":{}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

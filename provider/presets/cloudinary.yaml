@@ -3,7 +3,7 @@ title: Cloudinary
 docs: https://cloudinary.com/documentation/notification_signatures
 payments: false
 confidence: medium
-oracle: "npm cloudinary"
+tested_against: "npm cloudinary"
 sources:
   - github.com/cloudinary/cloudinary_npm lib/utils/index.js
   - https://cloudinary.com/documentation/notification_signatures
@@ -52,7 +52,7 @@ retries:
   schedule: 3 more, after 3, 6 and 9 min
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - With several API keys, the one that signs need not be the one that the app uses.
   - Notifications with neither an ID nor a time are forwarded unclaimed.
@@ -62,9 +62,9 @@ sample:
   header: {Content-Type: application/json}
   body: '{"notification_type":"upload","timestamp":"2026-03-04T05:06:07+00:00","request_id":"71763d4cacf19521f5691a02c8b143b1","asset_id":"ede59e6d3befdc65a8adc2f381c0f96f","public_id":"shoes","version":1772600767,"format":"jpg","resource_type":"image","bytes":120253}'
   key: upload/71763d4cacf19521f5691a02c8b143b1/sha256-f187e157316e18883fca6af27167958bfccb6f358bea1bd0958e35ef3d872208
-  rename: 71763d4cacf19521f5691a02c8b143b1
+  event_id: 71763d4cacf19521f5691a02c8b143b1
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Cloudinary does not have
+  description: an event of the type or status oncegate_test, which Cloudinary does not have
   body: '{"notification_type":"oncegate_test","request_id":"oncegate_900000000000001"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Coinbase Business
 docs: https://docs.cdp.coinbase.com/webhooks/verify-signatures
 payments: true
 confidence: medium
-oracle: "npm hook0-client"
+tested_against: "npm hook0-client"
 sources:
   - https://docs.cdp.coinbase.com/webhooks/verify-signatures
   - https://docs.cdp.coinbase.com/data/webhooks/verify-signatures
@@ -23,7 +23,7 @@ verify:
   signed: "{time}.{names}.{headers}.{body}"
   time: {unit: s, tolerance: 5m}
   headers: {separator: " ", item: "{value}", join: ".", covered: [content-type, x-event-id, x-event-type, x-hook0-id]}
-  shapes:                         # dots join the values, and stand in the event's type too
+  patterns:                         # dots join the values, and stand in the event's type too
     "header:Content-Type": "[^.]+"
     "header:X-Event-Id": "[^.]+"
     "header:X-Hook0-Id": "[^.]+"
@@ -47,9 +47,9 @@ retries:
   schedule: not known
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - X-Hook0-Signature
-answer: ignored
+response: ignored
 notes:
   - The body's id is the checkout's, and repeats for its refunds.
   - The signature v0 leaves the ID out, and is not accepted.
@@ -67,9 +67,9 @@ sample:
   key: b1f0c7de-62a4-4c0e-9d55-0f3a8e2b7c19
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Coinbase does not have
+  description: an event of the type or status oncegate.test, which Coinbase does not have
   header:
     X-Event-Id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     X-Event-Type: oncegate.test
   body: '{"id":"oncegate-test","eventType":"oncegate.test"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

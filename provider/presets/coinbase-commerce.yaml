@@ -3,7 +3,7 @@ title: Coinbase Commerce
 docs: https://docs.cdp.coinbase.com/commerce/docs/webhooks
 payments: true
 confidence: high
-oracle: "npm coinbase-commerce-node"
+tested_against: "npm coinbase-commerce-node"
 sources: [github.com/coinbase/coinbase-commerce-node lib/Webhook.js, https://docs.cdp.coinbase.com/commerce/docs/webhooks-fields]
 checked:
   date: "2026-11"
@@ -35,9 +35,9 @@ retries:
   schedule: exponential for 3 days
   disables: unknown
 success: ["200"]
-differs:
+changes_on_retry:
   - body members attempt_number and scheduled_for, and with them the signature
-answer: ignored
+response: ignored
 notes:
   - Coinbase Business took Commerce's place in 2026-03. Its deliveries bear X-Hook0-Signature and are refused here; they need coinbase-business.
   - The outer id is the delivery's, not the event's.
@@ -50,6 +50,6 @@ sample:
   key: 24934862-d980-46cb-9402-43c81b0cdba6
 
 probe:
-  ignored: 'an event of the type oncegate:test, which Coinbase does not have'
+  description: 'an event of the type oncegate:test, which Coinbase does not have'
   body: '{"id":0,"scheduled_for":"2026-01-01T00:00:00Z","attempt_number":1,"event":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"oncegate:test","api_version":"2018-03-22","data":{"code":"ONCEGATE"}}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Contentful
 docs: https://www.contentful.com/developers/docs/webhooks/overview/
 payments: false
 confidence: medium
-oracle: "npm @contentful/node-apps-toolkit"
+tested_against: "npm @contentful/node-apps-toolkit"
 sources: [github.com/contentful/node-apps-toolkit src/requests/sign-request.ts]
 checked:
   date: "2026-11"
@@ -28,7 +28,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: none
-on_mismatch: refuse           # the body is signed and sent again as it was; the ID is not signed
+on_mismatch: reject           # the body is signed and sent again as it was; the ID is not signed
 tags:
   topic: {header: X-Contentful-Topic}
   entry: {json: /sys/id}
@@ -40,10 +40,10 @@ retries:
   final: ["all but 429 and 5xx, and time-outs"]
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - X-Contentful-Webhook-Request-Attempt, x-contentful-timestamp and x-contentful-signature
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: ignored
+response: ignored
 notes:
   - A time-out is not tried again, so wait is better kept well under 30 s.
   - The key's header is signed only where x-contentful-signed-headers lists it.
@@ -61,10 +61,10 @@ sample:
   key: shop/984411c33c2bb09cd835ff44e66d74ea65b65247e3640e9698b19f85762b272f
 
 probe:
-  ignored: 'the topic ContentManagement.Oncegate.test, which Contentful does not have'
+  description: 'the topic ContentManagement.Oncegate.test, which Contentful does not have'
   header:
     X-Contentful-Topic: 'ContentManagement.Oncegate.test'
     X-Contentful-Webhook-Name: 'oncegate-test'
     X-Contentful-Idempotency-Key: 'oncegate_900000000000001'
   body: '{"sys":{"type":"Oncegate","id":"oncegate-test"}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

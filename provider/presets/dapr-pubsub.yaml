@@ -10,7 +10,7 @@ checked:
   date: "2026-12"
   read: [signature, key, statuses]
 mode: observe
-observe_why: a handler may ask for a retry in the body of a 200, which oncegate takes for done; say mode enforce where
+mode_reason: a handler may ask for a retry in the body of a 200, which oncegate takes for done; say mode enforce where
   yours does not
 
 verify:
@@ -41,10 +41,10 @@ retries:
   final: ["404"]
   disables: never
 success: [2xx]
-differs:
+changes_on_retry:
   - traceparent
-answer: its member status is read, as SUCCESS, RETRY or DROP
-accept: {header: {Content-Type: application/json}, body: '{"status":"SUCCESS"}'}
+response: its member status is read, as SUCCESS, RETRY or DROP
+inbox_response: {header: {Content-Type: application/json}, body: '{"status":"SUCCESS"}'}
 notes:
   - "A 200 with the status RETRY in its body is done to oncegate: it is replayed, and the event does not run again."
   - Bulk deliveries are forwarded unclaimed. With rawPayload each delivery has a new ID, and runs.
@@ -56,6 +56,6 @@ sample:
   key: events/orders/checkout/5929aaac-a5e2-4ca1-859c-edfe73f11565
 
 probe:
-  ignored: an event of the type oncegate.test, without data
+  description: an event of the type oncegate.test, without data
   body: '{"specversion":"1.0","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","source":"oncegate","type":"oncegate.test","data":{}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

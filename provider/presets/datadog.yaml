@@ -10,7 +10,7 @@ checked:
 unconfirmed:
   - whether $ID is unique and stays the same
 mode: observe
-observe_why: what a webhook sends is a template of the user's own, so no key can be relied on
+mode_reason: what a webhook sends is a template of the user's own, so no key can be relied on
 
 verify:
   token: true
@@ -34,7 +34,7 @@ retries:
   final: ["4xx"]
   disables: unknown
 success: [2xx, 3xx, 4xx]
-answer: ignored
+response: ignored
 notes:
   - 'To enforce, put "$ID", "$ALERT_CYCLE_KEY" and "$ALERT_TRANSITION" into the template and make a key of the three.'
 
@@ -42,9 +42,9 @@ sample:
   method: POST
   header: {Content-Type: application/json}
   body: '{"id":"1234567890123456789","title":"[Triggered] CPU is high","event_type":"query_alert_monitor","body":"CPU is above 90 on web-1","date":"1704103200000","last_updated":"1704103200000","org":{"id":"11287","name":"Shop"}}'
-  rename: "1234567890123456789"
+  event_id: "1234567890123456789"
 
 probe:
-  ignored: 'an alert of the type oncegate_test'
+  description: 'an alert of the type oncegate_test'
   body: '{"id":"900000000000001","title":"oncegate test","event_type":"oncegate_test"}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -3,7 +3,7 @@ title: Discord webhook events
 docs: https://discord.com/developers/docs/events/webhook-events
 payments: false
 confidence: high
-oracle: "npm discord-interactions, github.com/bwmarrin/discordgo (independent)"
+tested_against: "npm discord-interactions, github.com/bwmarrin/discordgo (independent)"
 sources: [https://discord.com/developers/docs/events/webhook-events]
 checked:
   date: "2026-11"
@@ -38,8 +38,8 @@ retries:
   schedule: exponential for up to 10 min
   disables: after too many failures
 success: ["204"]
-answer: 204 without a body
-accept: {status: 204}
+response: 204 without a body
+inbox_response: {status: 204}
 notes:
   - Type 1 is an event here, and a ping for interactions; the two need routes of their own.
 
@@ -47,9 +47,9 @@ sample:
   method: POST
   header: {Content-Type: application/json, X-Signature-Timestamp: "1700000000"}
   body: '{"version":1,"application_id":"1234560123453231555","type":1,"event":{"type":"APPLICATION_AUTHORIZED","timestamp":"2024-10-18T14:42:53.064834","data":{"integration_type":1,"scopes":["applications.commands"],"user":{"id":"302359032612651009","username":"sample"}}}}'
-  rename: "302359032612651009"
+  event_id: "302359032612651009"
 
 probe:
-  ignored: 'an event of the type ONCEGATE_TEST, which Discord does not have'
+  description: 'an event of the type ONCEGATE_TEST, which Discord does not have'
   body: '{"version":1,"application_id":"0","type":1,"event":{"type":"ONCEGATE_TEST","timestamp":"2026-01-01T00:00:00.000000","data":{"id":"900000000000001"}}}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

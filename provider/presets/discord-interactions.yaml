@@ -3,7 +3,7 @@ title: Discord interactions
 docs: https://discord.com/developers/docs/interactions/receiving-and-responding
 payments: false
 confidence: high
-oracle: "npm discord-interactions, github.com/bwmarrin/discordgo (independent)"
+tested_against: "npm discord-interactions, github.com/bwmarrin/discordgo (independent)"
 sources: [https://discord.com/developers/docs/interactions/overview]
 checked:
   date: "2026-11"
@@ -39,8 +39,8 @@ retries:
   schedule: none
   disables: when a wrong signature is not answered 401
 success: ["200"]
-answer: the response to the interaction
-answer_read: true
+response: the response to the interaction
+needs_app_response: true
 notes:
   - Discord sends requests with wrong signatures on purpose and takes the URL away unless it gets 401.
   - There are no retries, so there is little to gain beyond the check of the signature.
@@ -52,6 +52,6 @@ sample:
   key: "845027738276462632/846462639134605312"
 
 probe:
-  ignored: 'Discord''s own ping, which an app answers with a pong'
+  description: 'Discord''s own ping, which an app answers with a pong'
   body: '{"type":1,"token":"oncegate-test","id":"900000000000001","application_id":"0"}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

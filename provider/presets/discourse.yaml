@@ -10,7 +10,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses, secret]
 mode: observe
-observe_why: each try has a new X-Discourse-Event-Id, and two real events can be equal in every byte, so there is no
+mode_reason: each try has a new X-Discourse-Event-Id, and two real events can be equal in every byte, so there is no
   safe key
 
 verify:
@@ -35,7 +35,7 @@ retries:
   schedule: 4 more, after 1, 5, 25 and 125 min, where retry_web_hook_events is on
   disables: when the last try gets 404 or 410
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - Retries are off by default.
 
@@ -45,11 +45,11 @@ sample:
     Content-Type: application/json
     X-Discourse-Event: post_created
   body: '{"post":{"id":48213,"topic_id":9120,"username":"reader","post_number":2,"created_at":"2026-03-04T05:06:07.000Z"}}'
-  rename: "48213"
+  event_id: "48213"
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Discourse does not have
+  description: an event of the type or status oncegate_test, which Discourse does not have
   header:
     X-Discourse-Event: oncegate_test
   body: '{"oncegate_test":{"id":"oncegate_900000000000001"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -15,7 +15,7 @@ unconfirmed:
 
 params:
   login:
-    about: your X-Login, from the dashboard's API credentials
+    description: your X-Login, from the dashboard's API credentials
     type: text
     required: true
     example: mK7w2Qx9Lp
@@ -26,12 +26,12 @@ verify:
       header: [Authorization, Signature]
       format: "V2-HMAC-SHA256, Signature: {hex}"
       signed: "{header:X-Login}{header:X-Date}{body}"
-      shapes: {"header:X-Date": "[^{}]+", "header:X-Login": "[^{}]+"}   # nothing of the body
+      patterns: {"header:X-Date": "[^{}]+", "header:X-Login": "[^{}]+"}   # nothing of the body
     - hmac: sha256
       header: [Authorization, Signature]
       format: "V2-HMAC-SHA256, Signature: {hex}"
       signed: "{param:login}{header:X-Date}{body}"
-      shapes: {"header:X-Date": "[^{}]+", "header:X-Login": "[^{}]+"}   # nothing of the body
+      patterns: {"header:X-Date": "[^{}]+", "header:X-Login": "[^{}]+"}   # nothing of the body
 secret:
   what: the API's secret key
   where: Merchant Dashboard > Settings > Integration
@@ -56,7 +56,7 @@ retries:
   schedule: hourly 6 times, then every 12 h for 4 days; some products hourly for 7 days
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - "Your X-Login is signed, but dLocal's page does not promise to send it: set the parameter login."
   - "There is no event ID: one status of one payment, refund or chargeback is one event. What has no id and status is
@@ -71,8 +71,8 @@ sample:
   key: PAID/200/D-4-7c1e52b9-3a8d-4f60-b2d7-95e0c4a1f836
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which dLocal does not have
+  description: an event of the type or status ONCEGATE_TEST, which dLocal does not have
   header:
     X-Date: "2026-01-01T00:00:00Z"
   body: '{"id":"oncegate_900000000000001","amount":0,"status":"ONCEGATE_TEST","status_code":"0","order_id":"oncegate-test"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Dodo Payments
 docs: https://docs.dodopayments.com/developer-resources/webhooks
 payments: true
 confidence: high
-oracle: "npm dodopayments"
+tested_against: "npm dodopayments"
 sources:
   - github.com/dodopayments/dodopayments-go webhook.go
   - https://docs.dodopayments.com/developer-resources/webhooks
@@ -42,10 +42,10 @@ retries:
   schedule: 8 tries; after 5 s, 5 min, 30 min, 2, 5, 10 and 10 h
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
   - the body may hold newer data
-answer: ignored
+response: ignored
 notes:
   - Test mode and live mode have endpoints and secrets of their own.
 
@@ -58,8 +58,8 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Dodo does not have
+  description: an event of the type or status oncegate.test, which Dodo does not have
   header:
     webhook-id: oncegate_900000000000001
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

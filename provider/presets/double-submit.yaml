@@ -42,7 +42,7 @@ on_unknown: retry
 replay_headers:
   [Refresh, X-Frame-Options, X-Content-Type-Options, Referrer-Policy, Access-Control-Allow-Origin, Access-Control-Allow-Credentials,
    X-Inertia, X-Inertia-Location, HX-Redirect, HX-Location, HX-Refresh, HX-Trigger]
-answer: the page or the redirect that the visitor gets
+response: the page or the redirect that the visitor gets
 notes:
   - The same caller, path and body within the window are one submission, also where the visitor meant two.
   - Set-Cookie is never stored. Only a second click that waits for the first in the same process gets it.
@@ -55,11 +55,11 @@ sample:
     Content-Type: application/x-www-form-urlencoded
     Authorization: Bearer visitor-1
   body: 'course=go-in-a-week&seats=1&cart=5f1c9a7e'
-  rename: 5f1c9a7e
+  event_id: 5f1c9a7e
 
 probe:
-  ignored: a form without a CSRF token, and with no field that a handler knows
+  description: a form without a CSRF token, and with no field that a handler knows
   header:
     Authorization: Bearer oncegate-test
   body: 'oncegate=test-0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Dropbox Sign
 docs: https://developers.hellosign.com/docs/events/overview/
 payments: false
 confidence: high
-oracle: "npm @dropbox/sign"
+tested_against: "npm @dropbox/sign"
 sources:
   - github.com/hellosign/dropbox-sign-node model/eventCallbackHelper.ts
   - https://faq.hellosign.com/hc/en-us/articles/115007086247
@@ -13,7 +13,7 @@ checked:
 
 verify:
   hmac: sha256
-  within: json                    # the form field that holds the event
+  json_in_form: json                    # the form field that holds the event
   json: /event/event_hash
   signed: "{json:/event/event_time}{json:/event/event_type}"
 secret:
@@ -49,8 +49,8 @@ retries:
   schedule: 6 more; after 5 min, and each gap three times the last
   disables: clears the URL after 10 failures in a row
 success: ["200"]
-answer: has to be the text "Hello API Event Received"
-accept: {header: {Content-Type: text/plain}, body: 'Hello API Event Received'}
+response: has to be the text "Hello API Event Received"
+inbox_response: {header: {Content-Type: text/plain}, body: 'Hello API Event Received'}
 notes:
   - Only time and type are signed. event_hash is the same for two events of one type in one second; it is no key.
 
@@ -61,6 +61,6 @@ sample:
   key: "acc_1/signature_request_signed/1669926463/sig_1/fa5c8a0b0f492d768749333ad6fcc214c111e967"
 
 probe:
-  ignored: 'an event of the type oncegate_test, which Dropbox Sign does not have'
+  description: 'an event of the type oncegate_test, which Dropbox Sign does not have'
   body: 'json=%7B%22event%22%3A%7B%22event_type%22%3A%22oncegate_test%22%2C%22event_time%22%3A%221767225600%22%2C%22event_hash%22%3A%22@signature@%22%2C%22event_metadata%22%3A%7B%7D%7D%2C%22template%22%3A%7B%22template_id%22%3A%22oncegate_900000000000001%22%7D%7D'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

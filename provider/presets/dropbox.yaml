@@ -33,7 +33,7 @@ retries:
   schedule: exponential
   disables: after too many failures
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - Any key would lose changes; have the handler ask for what is new since its cursor, which may be done twice.
   - Notifications that name the same accounts run one at a time; those whose lists only overlap do not, unless the route has a turn with a constant key.
@@ -42,9 +42,9 @@ sample:
   method: POST
   header: {Content-Type: application/json}
   body: '{"list_folder":{"accounts":["dbid:AAH4f99T0taONIb-OurWxbNQ6ywGRopQngc"]},"delta":{"users":[12345678]}}'
-  rename: dbid:AAH4f99T0taONIb-OurWxbNQ6ywGRopQngc
+  event_id: dbid:AAH4f99T0taONIb-OurWxbNQ6ywGRopQngc
 
 probe:
-  ignored: 'a notification that names an account which nobody has; a handler that asks for its changes finds none'
+  description: 'a notification that names an account which nobody has; a handler that asks for its changes finds none'
   body: '{"list_folder":{"accounts":["dbid:oncegate_900000000000001"]},"delta":{"users":[]}}'
-  rename: 'dbid:oncegate_900000000000001'
+  event_id: 'dbid:oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: EasyPost
 docs: https://docs.easypost.com/docs/webhooks
 payments: false
 confidence: medium
-oracle: "npm @easypost/api"
+tested_against: "npm @easypost/api"
 sources:
   - github.com/EasyPost/easypost-go webhook.go
   - https://www.easypost.com/if-the-customers-webhook-url-goes-down-how-does-easypost-respond
@@ -38,9 +38,9 @@ retries:
   schedule: with growing gaps
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - body members pending_urls and completed_urls
-answer: ignored
+response: ignored
 notes:
   - result.id is the tracker's, and repeats with each scan.
 
@@ -51,6 +51,6 @@ sample:
   key: evt_55f53eb2f3a011ee8c1d3f9a27b64e10
 
 probe:
-  ignored: an event of the type or status oncegate.test, which EasyPost does not have
+  description: an event of the type or status oncegate.test, which EasyPost does not have
   body: '{"id":"oncegate_900000000000001","mode":"test","description":"oncegate.test","result":{}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

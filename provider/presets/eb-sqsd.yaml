@@ -9,7 +9,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses]
 mode: observe
-observe_why: nothing is signed, so there is nothing to verify; say mode enforce on a route that only the sender can
+mode_reason: nothing is signed, so there is nothing to verify; say mode enforce on a route that only the sender can
   reach
 
 verify:
@@ -36,9 +36,9 @@ retries:
   schedule: after the visibility timeout, 10 times by default; at most for the queue's retention
   disables: never
 success: ["200"]
-differs:
+changes_on_retry:
   - X-Aws-Sqsd-Receive-Count
-answer: ignored
+response: ignored
 notes:
   - Only 200 deletes a message. A 204 is done to oncegate, and is replayed until the message is dead.
   - "Nothing is verified: the route must not be reachable from outside. A web tier with the same code must not have it."
@@ -55,9 +55,9 @@ sample:
   key: shop-jobs/c5f1a8d3-6e29-4b74-9a0c-2d8e7f3b1c56
 
 probe:
-  ignored: a job named oncegate.test, which no app has
+  description: a job named oncegate.test, which no app has
   header:
     X-Aws-Sqsd-Msgid: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     X-Aws-Sqsd-Queue: oncegate-test
   body: '{"job":"oncegate.test"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

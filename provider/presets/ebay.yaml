@@ -3,7 +3,7 @@ title: eBay
 docs: https://developer.ebay.com/api-docs/commerce/notification/overview.html
 payments: false
 confidence: high
-oracle: "npm event-notification-nodejs-sdk"
+tested_against: "npm event-notification-nodejs-sdk"
 sources:
   - github.com/eBay/event-notification-nodejs-sdk lib/validator.js
 checked:
@@ -12,12 +12,12 @@ checked:
 
 params:
   client_id:
-    about: the application's client ID (App ID)
+    description: the application's client ID (App ID)
     type: text
     required: true
     example: Shop-orders-PRD-1a2b3c4d5-6e7f8a9b
   api_host:
-    about: api.ebay.com, or api.sandbox.ebay.com for the sandbox
+    description: api.ebay.com, or api.sandbox.ebay.com for the sandbox
     type: text
     pattern: api\.(sandbox\.)?ebay\.com
     default: api.ebay.com
@@ -60,9 +60,9 @@ retries:
   schedule: until it is acknowledged
   disables: after 24 h without an acknowledgement
 success: ["200", "201", "202", "204"]
-differs:
+changes_on_retry:
   - body members publishDate and publishAttemptCount, and with them the signature
-answer: ignored
+response: ignored
 notes:
   - "eBay signs for all applications with the same keys: the app has to know the seller as its own."
   - The older Platform Notifications (SOAP) are refused.
@@ -75,6 +75,6 @@ sample:
   key: 1c7e4a92-5b3d-4f08-a6e1-92d8c0b7f354_8e2b6d17-c49a-4053-b7f8-3a1d5e9c6027
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which eBay does not have
+  description: an event of the type or status ONCEGATE_TEST, which eBay does not have
   body: '{"metadata":{"topic":"ONCEGATE_TEST"},"notification":{"notificationId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","data":{}}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

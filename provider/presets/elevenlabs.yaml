@@ -43,7 +43,7 @@ success: ["200"]
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 on_store_outage: forward
 on_overload: forward
-answer: ignored
+response: ignored
 notes:
   - "post_call_audio holds the whole recording: raise max_body."
   - A delivery may never come again, so it is forwarded unclaimed while the store is away.
@@ -55,6 +55,6 @@ sample:
   key: post_call_transcription/#1772600767/conv_8w3n6r1t5y9b2d
 
 probe:
-  ignored: an event of the type or status oncegate_test, which ElevenLabs does not have
+  description: an event of the type or status oncegate_test, which ElevenLabs does not have
   body: '{"type":"oncegate_test","event_timestamp":1767225600,"data":{"request_id":"oncegate_900000000000001"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

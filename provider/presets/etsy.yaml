@@ -3,7 +3,7 @@ title: Etsy
 docs: https://developers.etsy.com/documentation/essentials/webhooks
 payments: false
 confidence: medium
-oracle: "github.com/standard-webhooks/standard-webhooks/libraries"
+tested_against: "github.com/standard-webhooks/standard-webhooks/libraries"
 sources:
   - https://developers.etsy.com/documentation/essentials/webhooks
   - https://github.com/etsy/open-api/discussions/1509
@@ -39,9 +39,9 @@ retries:
   schedule: 8 tries, with growing gaps
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - The body only names a receipt; the app has to fetch it.
 
@@ -54,8 +54,8 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Etsy does not have
+  description: an event of the type or status oncegate.test, which Etsy does not have
   header:
     webhook-id: oncegate_900000000000001
   body: '{"event_type":"oncegate.test","shop_id":"0"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

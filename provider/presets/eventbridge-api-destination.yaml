@@ -41,7 +41,7 @@ retries:
 success: [2xx]
 # A wrong secret, once put right, should cost no event.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: ignored
+response: ignored
 notes:
   - An event that a transformer has left without source and id is forwarded unclaimed.
   - The secret says who sends; the body is not signed.
@@ -53,6 +53,6 @@ sample:
   key: shop.orders/6a7e8feb-b491-4cf7-a9f1-bf3703467718
 
 probe:
-  ignored: an event of the type oncegate.test, without details
+  description: an event of the type oncegate.test, without details
   body: '{"version":"0","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","detail-type":"oncegate.test","source":"oncegate","detail":{}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

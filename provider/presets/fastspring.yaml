@@ -38,9 +38,9 @@ retries:
   disables: unknown
 success: ["200", "202"]
 unknown_statuses: ["202", 5xx, "-503"]
-differs:
+changes_on_retry:
   - the body may hold newer data, and other events beside this one
-answer: with 202, the IDs of the events that are done, one a line
+response: with 202, the IDs of the events that are done, one a line
 notes:
   - A 202 says that only some events are done, so all of that delivery become unknown, and those that come again follow
     on_unknown. Answer 200 where all are done.
@@ -53,6 +53,6 @@ sample:
   key: EVJZ4QK7TM5BHXFD2NRW6YC3LA
 
 probe:
-  ignored: an event of the type or status oncegate.test, which FastSpring does not have
+  description: an event of the type or status oncegate.test, which FastSpring does not have
   body: '{"events":[{"id":"oncegate_900000000000001","live":false,"processed":false,"type":"oncegate.test","created":1767225600000,"data":{}}]}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

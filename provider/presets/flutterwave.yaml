@@ -16,7 +16,7 @@ verify:
   any:
     - {hmac: sha256, header: flutterwave-signature, format: "{base64}"}     # version 4
     - {hmac: sha256, header: flutterwave-signature, format: "{hex}"}
-    - {token: true, header: verif-hash, absent: [flutterwave-signature]}    # version 3: nothing is signed
+    - {token: true, header: verif-hash, forbidden_headers: [flutterwave-signature]}    # version 3: nothing is signed
 secret:
   what: the secret hash, of your choice; no API key
   where: Dashboard > Settings > Webhooks
@@ -43,7 +43,7 @@ retries:
   schedule: "3 more, 30 min apart, where that is switched on"
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - verif-hash is a shared secret, so the body is worth as much as the secret; the app asks Flutterwave before it pays out.
 
@@ -54,6 +54,6 @@ sample:
   key: "charge.completed/successful/#285959875"
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Flutterwave does not have; its status is failed'
+  description: 'an event of the type oncegate.test, which Flutterwave does not have; its status is failed'
   body: '{"event":"oncegate.test","data":{"id":900000000000001,"tx_ref":"oncegate-test","amount":0,"currency":"NGN","status":"failed"}}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

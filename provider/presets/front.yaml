@@ -45,7 +45,7 @@ retries:
   schedule: 3 more for an app's webhook, none for a rule's
   disables: unknown
 success: [2xx]
-answer: ignored, but for the challenge
+response: ignored, but for the challenge
 notes:
   - "A rule's webhook never comes again: say retry_window 0 on its route."
 
@@ -56,6 +56,6 @@ sample:
   key: inbound_received/evt_55c8c149x2
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Front does not have
+  description: an event of the type or status oncegate_test, which Front does not have
   body: '{"type":"oncegate_test","payload":{"id":"oncegate_900000000000001"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -40,7 +40,7 @@ retries:
   final: ["410"]
   disables: 410 deletes the webhook
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - "The event's name is not sent: on one route, post.edited and post.published of one change would count as one."
   - Deletions and site.changed are forwarded unclaimed.
@@ -50,9 +50,9 @@ sample:
   header: {Content-Type: application/json}
   body: '{"member":{"current":{"id":"69a7bd3f8c1e4a0001d2b7f5","email":"reader@example.com","status":"paid","updated_at":"2026-03-04T05:06:07.000Z"},"previous":{"status":"free"}}}'
   key: 69a7bd3f8c1e4a0001d2b7f5/sha256-4efe23d59e530283b233e9513b46b3dfd00da6f9049e07dd6149f315964eead3
-  rename: 69a7bd3f8c1e4a0001d2b7f5
+  event_id: 69a7bd3f8c1e4a0001d2b7f5
 
 probe:
-  ignored: a tag that no site has
+  description: a tag that no site has
   body: '{"tag":{"current":{"id":"oncegate_900000000000001","name":"oncegate-test"},"previous":{}}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -17,7 +17,7 @@ verify:
     - hmac: sha256                # as a form
       header: [X-Gitea-Signature, X-Forgejo-Signature, X-Gogs-Signature]
       signed: "{fields}"
-      fields: {names: payload, nameless: true}
+      fields: {names: payload, values_only: true}
 secret:
   what: the webhook's secret, which you choose
   where: the repository > Settings > Webhooks
@@ -41,7 +41,7 @@ retries:
 success: [2xx]
 on_store_outage: forward
 on_overload: forward
-answer: ignored
+response: ignored
 notes:
   - A delivery that is sent again by hand has a new ID, and runs again.
 
@@ -55,9 +55,9 @@ sample:
   key: f6266f16-1bf3-46a5-9ea4-602e06ead473
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Gitea does not have
+  description: an event of the type or status oncegate_test, which Gitea does not have
   header:
     X-Gitea-Delivery: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     X-Gitea-Event: oncegate_test
   body: '{"oncegate":"test"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

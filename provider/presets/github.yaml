@@ -3,7 +3,7 @@ title: GitHub
 docs: https://docs.github.com/en/webhooks
 payments: false
 confidence: high
-oracle: "npm @octokit/webhooks-methods, github.com/google/go-github/v89, published vector"
+tested_against: "npm @octokit/webhooks-methods, github.com/google/go-github/v89, published vector"
 sources:
   - https://docs.github.com/en/webhooks/using-webhooks/validating-webhook-deliveries
   - https://docs.github.com/en/webhooks/using-webhooks/best-practices-for-using-webhooks
@@ -39,11 +39,11 @@ retries:
   schedule: none; deliveries of the past 3 days can be sent again by hand
   disables: unknown
 success: [2xx]
-on_mismatch: refuse
+on_mismatch: reject
 on_store_outage: forward
 on_overload: forward
 max_body: 25MiB
-answer: ignored, kept for the list of deliveries
+response: ignored, kept for the list of deliveries
 notes:
   - The ID is a header and headers are not signed, so a captured body can come again under a new ID. A guard on the body's digest prevents that.
   - Nothing is sent again by itself. Redeliver (by hand, by API) is the only repair, and it carries the same ID.
@@ -60,10 +60,10 @@ sample:
   key: 292430182/72d3162e-cc78-11e3-81ab-4c9367dc0958
 
 probe:
-  ignored: 'GitHub''s own ping, as it is sent when a hook is made'
+  description: 'GitHub''s own ping, as it is sent when a hook is made'
   header:
     X-GitHub-Event: 'ping'
     X-GitHub-Hook-ID: '0'
     X-GitHub-Delivery: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"zen":"oncegate test","hook_id":0}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: GitLab
 docs: https://docs.gitlab.com/user/project/integrations/webhooks/
 payments: false
 confidence: high
-oracle: github.com/standard-webhooks/standard-webhooks/libraries (signing token)
+tested_against: github.com/standard-webhooks/standard-webhooks/libraries (signing token)
 sources:
   - https://docs.gitlab.com/user/project/integrations/webhooks/
   - gitlab.com/gitlab-org/gitlab merge request 230944 (signing token)
@@ -48,9 +48,9 @@ retries:
   schedule: not published; the hook is paused after 4 failures and disabled after 40
   disables: pauses after 4 failures in a row, for good after 40
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature
-answer: ignored
+response: ignored
 notes:
   - With X-Gitlab-Token alone the body is not authenticated; a signing token is better.
   - 'X-Gitlab-Event-UUID is shared by hooks that trigger each other; it is no key. Before GitLab 17.4 there was no Idempotency-Key: such deliveries are verified, and forwarded unclaimed. "key: [{header: X-Gitlab-Event}, {digest: body}]" on the route claims them; two pushes of one commit to one branch are then one event.'
@@ -66,10 +66,10 @@ sample:
   key: 7bafea1a-a1bf-4948-9a37-3f912777dedc
 
 probe:
-  ignored: 'an event of the kind oncegate_test, which GitLab does not have'
+  description: 'an event of the kind oncegate_test, which GitLab does not have'
   header:
     X-Gitlab-Event: 'Oncegate Test Hook'
     Idempotency-Key: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
     webhook-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"object_kind":"oncegate_test","event_name":"oncegate_test","project":{"path_with_namespace":"oncegate-test/none"}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: GoCardless
 docs: https://developer.gocardless.com/getting-started/api/staying-up-to-date-with-webhooks
 payments: true
 confidence: high
-oracle: "npm gocardless-nodejs"
+tested_against: "npm gocardless-nodejs"
 sources: [github.com/gocardless/gocardless-pro-go webhooks.go]
 checked:
   date: "2026-11"
@@ -34,7 +34,7 @@ retries:
   disables: unknown
 success: [2xx]
 statuses: {unverified: 498}
-answer: ignored
+response: ignored
 notes:
   - A batch with one new event reaches the app whole, with those that are done; batch split is for an app that leaves the signature to oncegate.
 
@@ -45,6 +45,6 @@ sample:
   key: EV00BD05S5VM2T
 
 probe:
-  ignored: 'an event of the resource type and action oncegate_test, which GoCardless does not have'
+  description: 'an event of the resource type and action oncegate_test, which GoCardless does not have'
   body: '{"events":[{"id":"EV_oncegate_900000000000001","created_at":"2026-01-01T00:00:00.000Z","resource_type":"oncegate_test","action":"oncegate_test","links":{}}],"meta":{"webhook_id":"WB_oncegate"}}'
-  rename: 'EV_oncegate_900000000000001'
+  event_id: 'EV_oncegate_900000000000001'

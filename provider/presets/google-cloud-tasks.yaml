@@ -3,7 +3,7 @@ title: Google Cloud Tasks
 docs: https://cloud.google.com/tasks/docs/creating-http-target-tasks
 payments: false
 confidence: medium
-oracle: "npm google-auth-library"
+tested_against: "npm google-auth-library"
 sources:
   - https://cloud.google.com/php/docs/reference/cloud-tasks/latest/V2.Task
   - public receivers, which agree on the headers' names
@@ -13,12 +13,12 @@ checked:
 
 params:
   audience:
-    about: the audience set on the task; where none was set it is the endpoint's URL
+    description: the audience set on the task; where none was set it is the endpoint's URL
     type: text
     required: true
     example: https://shop.example/tasks
   service_account:
-    about: the e-mail address of the task's service account
+    description: the e-mail address of the task's service account
     type: email
     required: true
     example: push@project.iam.gserviceaccount.com
@@ -51,9 +51,9 @@ retries:
   schedule: as the queue says, 100 tries by default; a task is kept for 31 days
   disables: never
 success: [2xx]
-differs:
+changes_on_retry:
   - Authorization, X-CloudTasks-TaskRetryCount and X-CloudTasks-TaskExecutionCount
-answer: ignored
+response: ignored
 notes:
   - "Never use a task's name again: Cloud Tasks forgets it within days, oncegate not before its retention is over. With
     the same body, the second task would not run."
@@ -67,12 +67,12 @@ sample:
     X-CloudTasks-QueueName: shop-jobs
     X-CloudTasks-TaskName: "7316402958114273905"
   body: '{"job":"ship-order","order_id":"order-1001"}'
-  rename: "7316402958114273905"
+  event_id: "7316402958114273905"
 
 probe:
-  ignored: a job named oncegate.test, which no app has
+  description: a job named oncegate.test, which no app has
   header:
     X-CloudTasks-QueueName: oncegate-test
     X-CloudTasks-TaskName: "900000000000001"
   body: '{"job":"oncegate.test"}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

@@ -3,7 +3,7 @@ title: Google Play developer notifications
 docs: https://developer.android.com/google/play/billing/rtdn-reference
 payments: true
 confidence: medium
-oracle: "npm google-auth-library"
+tested_against: "npm google-auth-library"
 sources:
   - https://developer.android.com/google/play/billing/rtdn-reference
 checked:
@@ -12,12 +12,12 @@ checked:
 
 params:
   audience:
-    about: the audience set on the push subscription; where none was set it is the endpoint's URL
+    description: the audience set on the push subscription; where none was set it is the endpoint's URL
     type: text
     required: true
     example: https://shop.example/play
   service_account:
-    about: the e-mail address of the push subscription's service account
+    description: the e-mail address of the push subscription's service account
     type: email
     required: true
     example: push@project.iam.gserviceaccount.com
@@ -51,9 +51,9 @@ retries:
   schedule: as the subscription says; for 7 days by default
   disables: never
 success: ["102", "200", "201", "202", "204"]
-differs:
+changes_on_retry:
   - Authorization; and body member deliveryAttempt where there is a dead-letter topic
-answer: ignored
+response: ignored
 notes:
   - The token says who sends; the body is not signed. Ask the Play Developer API before granting anything.
   - A change that Google publishes twice has two messageIds, and runs twice.
@@ -65,6 +65,6 @@ sample:
   key: projects%2Fshop%2Fsubscriptions%2Fplay/13696934694512877
 
 probe:
-  ignored: a message with no notification in it, of a subscription that nobody has
+  description: a message with no notification in it, of a subscription that nobody has
   body: '{"message":{"data":"e30=","messageId":"900000000000001","publishTime":"2026-01-01T00:00:00Z"},"subscription":"projects/oncegate-test/subscriptions/oncegate-test"}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

@@ -3,7 +3,7 @@ title: Google Cloud Pub/Sub push
 docs: https://cloud.google.com/pubsub/docs/authenticate-push-subscriptions
 payments: false
 confidence: medium
-oracle: "npm google-auth-library"
+tested_against: "npm google-auth-library"
 sources: [https://cloud.google.com/pubsub/docs/push]
 checked:
   date: "2026-11"
@@ -12,8 +12,8 @@ unconfirmed:
   - the header names of unwrapped messages
 
 params:
-  audience: {about: the audience set on the push subscription; where none was set it is the endpoint's URL, type: text, required: true, example: "https://shop.example/pubsub"}
-  service_account: {about: the e-mail address of the subscription's service account, type: email, required: true, example: push@project.iam.gserviceaccount.com}
+  audience: {description: the audience set on the push subscription; where none was set it is the endpoint's URL, type: text, required: true, example: "https://shop.example/pubsub"}
+  service_account: {description: the e-mail address of the subscription's service account, type: email, required: true, example: push@project.iam.gserviceaccount.com}
 
 verify:
   jwt: RS256
@@ -43,9 +43,9 @@ retries:
   schedule: at once or exponential, as the subscription says, for 7 days
   disables: never; it slows down
 success: ["102", "200", "201", "202", "204"]
-differs:
+changes_on_retry:
   - Authorization; and body member deliveryAttempt where there is a dead-letter topic
-answer: ignored
+response: ignored
 notes:
   - The token says who sends; the body is not signed.
   - A publisher that sends twice makes two messageIds.
@@ -57,6 +57,6 @@ sample:
   key: projects%2Fmyproject%2Fsubscriptions%2Fmysubscription/2070443601311540
 
 probe:
-  ignored: 'a message without data, of a subscription that nobody has'
+  description: 'a message without data, of a subscription that nobody has'
   body: '{"message":{"attributes":{"oncegate":"test"},"data":"","messageId":"900000000000001","message_id":"900000000000001","publishTime":"2026-01-01T00:00:00.000Z"},"subscription":"projects/oncegate-test/subscriptions/oncegate-test"}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -51,9 +51,9 @@ retries:
 success: [2xx]
 # A wrong secret, once put right, should cost no event.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-differs:
+changes_on_retry:
   - the field retry_count in the body
-answer: ignored
+response: ignored
 notes:
   - "Gumroad signs nothing: ask its API for the sale before you deliver."
   - A test ping repeats the last real sale, with test=true; it is forwarded each time, and never claimed.
@@ -68,6 +68,6 @@ sample:
   key: sale/false/false/false/FO8TXNdvxYabdavG97YZQ
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Gumroad does not have
+  description: an event of the type or status oncegate_test, which Gumroad does not have
   body: 'resource_name=oncegate_test&sale_id=oncegate_900000000000001&seller_id=oncegate-test&price=0'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

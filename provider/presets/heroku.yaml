@@ -33,9 +33,9 @@ retries:
   schedule: at the level sync for 3 days, by an older page for 7; at the level notify not at all
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - body member webhook_metadata.attempt, and with it the signature
-answer: ignored
+response: ignored
 notes:
   - "At the level notify nothing comes again: say retry_window 0 on the route."
 
@@ -47,6 +47,6 @@ sample:
   key: d472a8bb-1a3c-4f78-aad1-995e6d0022ec
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Heroku does not have
+  description: an event of the type or status oncegate_test, which Heroku does not have
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","action":"oncegate_test","resource":"oncegate","data":{}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

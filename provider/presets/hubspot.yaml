@@ -3,7 +3,7 @@ title: HubSpot
 docs: https://developers.hubspot.com/docs/apps/developer-platform/build-apps/authentication/request-validation
 payments: false
 confidence: medium
-oracle: "npm @hubspot/api-client, published vectors"
+tested_against: "npm @hubspot/api-client, published vectors"
 sources: [https://developers.hubspot.com/docs/apps/developer-platform/build-apps/authentication/request-validation, github.com/HubSpot/hubspot-api-nodejs src/utils/signature.ts]
 checked:
   date: "2026-12"
@@ -23,11 +23,11 @@ verify:
     - hash: sha256                # version 2: workflows and custom actions
       header: X-HubSpot-Signature
       signed: "{secret}{method}{url}{body}"
-      absent: [X-HubSpot-Signature-v3]
+      forbidden_headers: [X-HubSpot-Signature-v3]
     - hash: sha256                # version 1
       header: X-HubSpot-Signature
       signed: "{secret}{body}"
-      absent: [X-HubSpot-Signature-v3]
+      forbidden_headers: [X-HubSpot-Signature-v3]
 secret:
   what: the app's client secret, no access token
   where: the app's settings > Auth
@@ -35,7 +35,7 @@ setup:
   - Set the target URL under the app's Webhooks, and activate its subscriptions.
 
 each: "#"
-single: true                      # a workflow sends one object
+allow_single_event: true                      # a workflow sends one object
 key:
   - {json: /portalId, optional: true}
   - {json: /subscriptionId, optional: true}
@@ -57,9 +57,9 @@ retries:
 success: [2xx]
 # A wrong secret, once put right, should cost no event.
 statuses: {unverified: 503, malformed: 503}
-differs:
+changes_on_retry:
   - body member attemptNumber in every item, and with it the signature
-answer: ignored
+response: ignored
 notes:
   - eventId alone is not promised to be unique.
   - The webhook of a workflow is the contact or deal as it is, without an ID of the event; a second run may send the same bytes. It is verified, and forwarded unclaimed.
@@ -73,6 +73,6 @@ sample:
   key: "#62515/#12345/#123/#1564113600000/%-/#3816279340"
 
 probe:
-  ignored: 'an event of the subscription type oncegate.test, which HubSpot does not have'
+  description: 'an event of the subscription type oncegate.test, which HubSpot does not have'
   body: '[{"eventId":900000000000001,"subscriptionId":0,"portalId":0,"occurredAt":1767225600000,"subscriptionType":"oncegate.test","attemptNumber":0,"objectId":0,"changeSource":"ONCEGATE_TEST","appId":0}]'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -27,7 +27,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: "yes"
-digest_target: true
+compare_method_and_url: true
 
 sender_timeout: 30s
 retries:
@@ -40,12 +40,12 @@ statuses:
   busy: 409
   mismatch: 422
 on_missing_key: forward
-on_mismatch: refuse
-answer: the client's result
-answer_read: true
+on_mismatch: reject
+response: the client's result
+needs_app_response: true
 notes:
   - Follows draft-07, the newest text that could be read; draft-08 of 2026-10-22, as others quote it, has the same statuses.
-  - 'A request without a key is forwarded. Where the key is required say "on_missing_key: refuse" on the route, and it is answered 400.'
+  - 'A request without a key is forwarded. Where the key is required say "on_missing_key: reject" on the route, and it is answered 400.'
   - The draft stores errors too. Here only a 2xx is replayed, so that a failed call can be repaired by another. A 3xx, 4xx or 503 releases the claim; any other 5xx leaves it unknown, and on_unknown decides.
   - '"abc" with quotes (as the draft has it) and abc without (as most clients send it) are the same key.'
 
@@ -58,9 +58,9 @@ sample:
   body: '{"amount":1000,"currency":"EUR"}'
 
 probe:
-  ignored: 'a request whose body means nothing to any API: one that examines what it gets refuses it'
+  description: 'a request whose body means nothing to any API: one that examines what it gets refuses it'
   header:
     Idempotency-Key: '"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"'
     Authorization: 'Bearer oncegate-test'
   body: '{"oncegate":"test"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Intercom
 docs: https://developers.intercom.com/docs/webhooks/webhook-notifications
 payments: false
 confidence: medium
-oracle: "published vector (independent)"
+tested_against: "published vector (independent)"
 sources: [https://developers.intercom.com/docs/webhooks/webhook-notifications, github.com/intercom/intercom-go fixtures/notification.json]
 checked:
   date: "2026-11"
@@ -41,9 +41,9 @@ retries:
   final: ["410"]
   disables: at a 410, or after 7 days of failures
 success: [2xx]
-differs:
+changes_on_retry:
   - body members delivery_attempts and delivery_status
-answer: ignored
+response: ignored
 notes:
   - There is one retry, after a minute; a longer outage loses the event.
 
@@ -55,6 +55,6 @@ sample:
   key: abc123/notif_ccd8a4d0-f965-11e3-a367-c779cae3e1b3
 
 probe:
-  ignored: 'Intercom''s own ping, with an ID that nobody has'
+  description: 'Intercom''s own ping, with an ID that nobody has'
   body: '{"type":"notification_event","app_id":"oncegate-test","id":"notif_oncegate_900000000000001","topic":"ping","delivery_attempts":1,"data":{"item":{"type":"ping","message":"oncegate test"}}}'
-  rename: 'notif_oncegate_900000000000001'
+  event_id: 'notif_oncegate_900000000000001'

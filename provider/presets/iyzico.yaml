@@ -13,7 +13,7 @@ checked:
 
 params:
   merchant_id:
-    about: the merchant's number, which is signed in notices of subscriptions; payments don't need it
+    description: the merchant's number, which is signed in notices of subscriptions; payments don't need it
     type: text
     pattern: "[0-9]+"
     default: "0"
@@ -28,17 +28,17 @@ verify:
     - hmac: sha256
       header: X-IYZ-SIGNATURE-V3
       signed: "{secret}{json:/iyziEventType}{json:/paymentId}{json:/paymentConversationId?}{json:/status}"
-      shapes: {"json:/token": ""}   # what a form does not sign may not stand in it
+      patterns: {"json:/token": ""}   # what a form does not sign may not stand in it
     - hmac: sha256
       header: X-IYZ-SIGNATURE-V3
       signed: "{param:merchant_id}{secret}{json:/iyziEventType}{json:/subscriptionReferenceCode}\
         {json:/orderReferenceCode}{json:/customerReferenceCode}"
-      shapes: {"json:/status": ""}
+      patterns: {"json:/status": ""}
     - hmac: sha256
       header: X-IYZ-SIGNATURE-V3
       signed: "{json:/merchantId}{secret}{json:/iyziEventType}{json:/subscriptionReferenceCode}\
         {json:/orderReferenceCode}{json:/customerReferenceCode}"
-      shapes: {"json:/status": "", "json:/merchantId": "[0-9]+"}
+      patterns: {"json:/status": "", "json:/merchantId": "[0-9]+"}
 secret:
   what: the API's secret key
   where: Merchant panel > Settings > Merchant Settings > API Keys
@@ -54,7 +54,7 @@ key:
       - {json: /paymentId, as: text}
       - {json: /iyziPaymentId, as: text}
       - {json: /orderReferenceCode}
-guard:   # nothing stands between the signed values, so their borders can be moved: one signature runs once
+secondary_key:   # nothing stands between the signed values, so their borders can be moved: one signature runs once
   - {first: [{header: X-IYZ-SIGNATURE-V3, as: lower}], as: sha256, optional: true}
 key_signed: false
 stable_retries: "yes"
@@ -73,7 +73,7 @@ retries:
   schedule: 3 tries, 15 min apart
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - Only type, status and IDs are signed; iyziReferenceCode and iyziEventTime are not.
   - A subscription's charge can fail several times under one signature; these notices are verified, and forwarded each
@@ -86,6 +86,6 @@ sample:
   key: CHECKOUT_FORM_AUTH/SUCCESS/5d1c0b7e-93af-4c62-8e14-b07a2f6d9c35/28157797
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which iyzico does not have
+  description: an event of the type or status ONCEGATE_TEST, which iyzico does not have
   body: '{"paymentConversationId":"oncegate-test","status":"FAILURE","iyziEventType":"ONCEGATE_TEST","paymentId":900000000000001}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

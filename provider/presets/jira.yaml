@@ -3,7 +3,7 @@ title: Jira Cloud
 docs: https://developer.atlassian.com/cloud/jira/platform/webhooks/
 payments: false
 confidence: medium
-oracle: "published vector"
+tested_against: "published vector"
 sources: [https://developer.atlassian.com/cloud/jira/platform/webhooks/]
 checked:
   date: "2026-11"
@@ -27,7 +27,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: none
-on_mismatch: refuse           # the body is signed and sent again as it was; the ID is not signed
+on_mismatch: reject           # the body is signed and sent again as it was; the ID is not signed
 tags:
   event: {json: /webhookEvent}
   issue: {json: /issue/key}
@@ -38,9 +38,9 @@ retries:
   schedule: up to 5, some minutes apart
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - X-Atlassian-Webhook-Retry
-answer: ignored
+response: ignored
 notes:
   - The ID is a header and headers are not signed.
   - A webhook without a secret bears no signature.
@@ -52,8 +52,8 @@ sample:
   key: 3f6d5a64-1c37-4b6a-9b3a-2b5c1a2e4d10
 
 probe:
-  ignored: 'an event jira:oncegate_test, which Jira does not have'
+  description: 'an event jira:oncegate_test, which Jira does not have'
   header:
     X-Atlassian-Webhook-Identifier: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"timestamp":1767225600000,"webhookEvent":"jira:oncegate_test"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -13,7 +13,7 @@ unconfirmed:
   - whether the signature is hex or base64 (both are accepted)
   - whether event_id stays the same
 mode: observe
-observe_why: how the signature is written is not published, so a genuine delivery might be refused
+mode_reason: how the signature is written is not published, so a genuine delivery might be refused
 
 verify:
   any:
@@ -40,7 +40,7 @@ retries:
   schedule: "10 s, 2, 15 min, 3, 6, 12 h"
   disables: unknown
 success: ["200", "201", "202", "204"]
-answer: ignored
+response: ignored
 notes:
   - 'Nothing is claimed until the route says so. Once observing has counted no refusal, say "mode: when-verified" or "mode: enforce" there.'
   - The push callbacks of Klarna Payments and Checkout are another product, and not signed.
@@ -53,6 +53,6 @@ sample:
   key: krn:partner:global:notification:webhook:120e5b7e/d9f9b1a0-5b1a-4b0e-9d0a-0d8d0f1d3c7a
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Klarna does not have'
+  description: 'an event of the type oncegate.test, which Klarna does not have'
   body: '{"metadata":{"event_type":"oncegate.test","event_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","webhook_id":"krn:oncegate:test","live":false},"payload":{}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

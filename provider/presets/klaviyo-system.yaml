@@ -36,9 +36,9 @@ retries:
   schedule: not known
   disables: unknown
 success: ["200", "201", "202"]
-differs:
+changes_on_retry:
   - Klaviyo-Timestamp and Klaviyo-Signature
-answer: ignored
+response: ignored
 notes:
   - A flow's webhook action is another thing, and is not signed.
   - Klaviyo-Webhook-Id is the webhook's, and no key.
@@ -52,8 +52,8 @@ sample:
   key: event:klaviyo.opened_email/4L3cwQae2TX
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Klaviyo does not have
+  description: an event of the type or status oncegate.test, which Klaviyo does not have
   header:
     Klaviyo-Timestamp: Thu, 01 Jan 2026 00:00:00 GMT
   body: '{"meta":{},"data":[{"external_id":"oncegate_900000000000001","topic":"oncegate.test","payload":{}}]}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -11,7 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses]
 mode: observe
-observe_why: nothing is signed, so there is nothing to verify; say mode enforce on a route that only the sender can
+mode_reason: nothing is signed, so there is nothing to verify; say mode enforce on a route that only the sender can
   reach
 
 verify:
@@ -39,10 +39,10 @@ retries:
 success: [2xx]
 statuses: {unverified: 503, unkeyed: 503, malformed: 503}
 replay_headers: [Ce-Id, Ce-Source, Ce-Specversion, Ce-Type, Ce-Subject, Ce-Time, Ce-Dataschema]
-differs:
+changes_on_retry:
   - traceparent
-answer: an event in it is published as a reply
-answer_read: true
+response: an event in it is published as a reply
+needs_app_response: true
 notes:
   - "Nothing is verified: keep the route within the cluster, by a network policy."
   - An event in the answer is replayed with its ID, so that its next receiver can tell. Name its extensions under
@@ -60,10 +60,10 @@ sample:
   key: checkout/e4b7c291-3f6a-4d58-b9e0-71a2c8d5f603
 
 probe:
-  ignored: an event of the type oncegate.test, without data
+  description: an event of the type oncegate.test, without data
   header:
     ce-id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     ce-source: oncegate
     ce-type: oncegate.test
   body: '{}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -9,7 +9,7 @@ checked:
   read: [signature, key, retries, statuses]
 unconfirmed:
   - whether two subscription_updated of one second can agree in status, variant and quantity; they would count as one
-oracle: "npm @hookflo/tern (independent)"
+tested_against: "npm @hookflo/tern (independent)"
 
 verify:
   hmac: sha256
@@ -42,7 +42,7 @@ retries:
   schedule: "5, 25, 125 s"
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Only 200 counts as accepted; after 201 or 204 it is sent again.
   - All retries are over after three minutes.
@@ -55,8 +55,8 @@ sample:
   key: "order_created/orders/2021-08-11T13:54:19.000000Z/104823"
 
 probe:
-  ignored: 'an event oncegate_test, which Lemon Squeezy does not have'
+  description: 'an event oncegate_test, which Lemon Squeezy does not have'
   header:
     X-Event-Name: 'oncegate_test'
   body: '{"meta":{"event_name":"oncegate_test","test_mode":true,"custom_data":{}},"data":{"type":"oncegate-test","id":"900000000000001","attributes":{"status":"oncegate_test","updated_at":"2026-01-01T00:00:00.000000Z"}}}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -3,7 +3,7 @@ title: LINE Messaging API
 docs: https://developers.line.biz/en/docs/messaging-api/receiving-messages/
 payments: false
 confidence: high
-oracle: github.com/line/line-bot-sdk-go/v8
+tested_against: github.com/line/line-bot-sdk-go/v8
 sources: [https://developers.line.biz/en/docs/messaging-api/receiving-messages/, github.com/line/line-openapi webhook.yml]
 checked:
   date: "2026-11"
@@ -38,9 +38,9 @@ retries:
   schedule: not published; off unless redelivery is switched on
   disables: may, after long failure
 success: [2xx]
-differs:
+changes_on_retry:
   - body member deliveryContext.isRedelivery, and with it the signature
-answer: ignored
+response: ignored
 notes:
   - Redelivery is off unless it is switched on; then what is refused is lost.
 
@@ -52,6 +52,6 @@ sample:
   key: xxxxxxxxxx/01FZ74A0TDDPYRVKNK77XKC3ZR
 
 probe:
-  ignored: 'an event of the type oncegate_test, which LINE does not have'
+  description: 'an event of the type oncegate_test, which LINE does not have'
   body: '{"destination":"oncegate-test","events":[{"type":"oncegate_test","mode":"standby","timestamp":1767225600000,"webhookEventId":"oncegate_900000000000001","deliveryContext":{"isRedelivery":false}}]}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: Linear
 docs: https://linear.app/developers/webhooks
 payments: false
 confidence: medium
-oracle: "npm @linear/sdk"
+tested_against: "npm @linear/sdk"
 sources:
   - github.com/linear/linear packages/sdk/src/webhooks/client.ts
   - https://linear.app/developers/webhooks (the retries as others quote them)
@@ -38,9 +38,9 @@ retries:
   schedule: "1 min, 1 h, 6 h"
   disables: may, after the last retry
 success: ["200"]
-differs:
+changes_on_retry:
   - body member webhookTimestamp, and with it the signature
-answer: ignored
+response: ignored
 time_in_body: true            # Linear's SDK refuses a webhookTimestamp that is a minute old
 notes:
   - webhookId in the body names the webhook's configuration; as a key it would drop every event after the first.
@@ -54,9 +54,9 @@ sample:
   key: 234d1a4e-b617-4388-90fe-adc3633d6b72
 
 probe:
-  ignored: 'an event of the type OncegateTest, which Linear does not have'
+  description: 'an event of the type OncegateTest, which Linear does not have'
   header:
     Linear-Delivery: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
     Linear-Event: 'OncegateTest'
   body: '{"action":"oncegate_test","type":"OncegateTest","data":{"id":"00000000-0000-0000-0000-000000000000"},"webhookTimestamp":1767225600000,"webhookId":"00000000-0000-0000-0000-000000000000"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Loops
 docs: https://loops.so/docs/webhooks
 payments: false
 confidence: low
-oracle: "github.com/standard-webhooks/standard-webhooks/libraries"
+tested_against: "github.com/standard-webhooks/standard-webhooks/libraries"
 sources:
   - https://loops.so/docs/webhooks
 checked:
@@ -38,9 +38,9 @@ retries:
   schedule: not known
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - A campaign sends one event for each recipient.
 
@@ -53,8 +53,8 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Loops does not have
+  description: an event of the type or status oncegate.test, which Loops does not have
   header:
     webhook-id: oncegate_900000000000001
   body: '{"eventName":"oncegate.test","eventTime":1767225600}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -45,7 +45,7 @@ retries:
   schedule: with growing gaps
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - There is no event ID; data[id] is the member's. Two equal changes within a second count as one.
   - The app has to answer a GET with 200 when the webhook is added.
@@ -55,9 +55,9 @@ sample:
   header: {Content-Type: application/x-www-form-urlencoded}
   body: 'type=subscribe&fired_at=2026-03-04+05%3A06%3A07&data%5Bid%5D=8a25ff1d98&data%5Blist_id%5D=a6b5da1054&data%5Bemail%5D=buyer%40example.com&data%5Bemail_type%5D=html'
   key: subscribe/2026-03-04%2005:06:07/sha256-5080a28b5219cc40cc6bcded296c3c04dc8796a2bac96abdbd531477ffb1ec9a
-  rename: 8a25ff1d98
+  event_id: 8a25ff1d98
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Mailchimp does not have
+  description: an event of the type or status oncegate_test, which Mailchimp does not have
   body: 'type=oncegate_test&fired_at=2026-01-01+00%3A00%3A00&data%5Bid%5D=oncegate_900000000000001'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

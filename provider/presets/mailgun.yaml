@@ -3,7 +3,7 @@ title: Mailgun
 docs: https://documentation.mailgun.com/docs/mailgun/user-manual/webhooks/securing-webhooks
 payments: false
 confidence: medium
-oracle: "github.com/mailgun/mailgun-go/v4"
+tested_against: "github.com/mailgun/mailgun-go/v4"
 sources:
   - https://documentation.mailgun.com/docs/mailgun/user-manual/receive-forward-store/receive-http
   - https://documentation.mailgun.com/docs/mailgun/user-manual/webhooks/webhook-retries
@@ -55,9 +55,9 @@ retries:
   disables: unknown
 success: ["200"]
 max_body: 30MiB
-differs:
+changes_on_retry:
   - body member signature (not confirmed)
-answer: ignored
+response: ignored
 notes:
   - A forwarded message, or an older webhook, is a form; multipart with attachments, of up to 25 MB. Its key is the token that is signed, since senders choose Message-Id.
   - The signature covers a time and a token and nothing else, so the holder of one genuine delivery can put any event beside them.
@@ -69,6 +69,6 @@ sample:
   key: "#1529006854.329574/DACSsAdVSeGpLid7TN03WA"
 
 probe:
-  ignored: 'an event oncegate-test, which Mailgun does not have'
+  description: 'an event oncegate-test, which Mailgun does not have'
   body: '{"signature":{"timestamp":"@time@","token":"00000000000000000000000000000000000000000000000000","signature":"@signature@"},"event-data":{"event":"oncegate-test","timestamp":1767225600.5,"id":"oncegate_900000000000001","recipient":"oncegate-test@example.invalid"}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

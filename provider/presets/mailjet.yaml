@@ -19,7 +19,7 @@ setup:
   - Under Account settings > Event notifications, enter the route's public URL with user:password@ before the host.
 
 each: "#"
-single: true                      # unless events are grouped
+allow_single_event: true                      # unless events are grouped
 key:
   - {json: /event}
   - {json: /time}
@@ -35,7 +35,7 @@ retries:
   schedule: every 30 s
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - MessageID is shared by all events of a message. Two opens within a second count as one.
   - The secret says who sends; the body is not signed.
@@ -47,6 +47,6 @@ sample:
   key: sent/#1772600767/%-/#19421777835146490
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Mailjet does not have
+  description: an event of the type or status oncegate_test, which Mailjet does not have
   body: '[{"event":"oncegate_test","time":1767225600,"MessageID":900000000000001}]'
-  rename: "900000000000001"
+  event_id: "900000000000001"

@@ -47,7 +47,7 @@ retries:
   schedule: up to 20 more, 15 to 25 min apart
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - "The URL is signed as it was entered: public_url has to be exactly that."
   - Two opens, or two clicks on one link, from one address within a second count as one.
@@ -59,6 +59,6 @@ sample:
   key: send/#1772600767/%-/%-/7c2e9a41d5b84f06a3e1
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Mandrill does not have
+  description: an event of the type or status oncegate_test, which Mandrill does not have
   body: 'mandrill_events=%5B%7B%22event%22%3A%22oncegate_test%22%2C%22ts%22%3A1767225600%2C%22_id%22%3A%22oncegate_900000000000001%22%7D%5D'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

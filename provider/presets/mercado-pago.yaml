@@ -3,7 +3,7 @@ title: Mercado Pago
 docs: https://www.mercadopago.com/developers/en/docs/your-integrations/notifications/webhooks
 payments: true
 confidence: medium
-oracle: "npm mercadopago"
+tested_against: "npm mercadopago"
 sources:
   - github.com/mercadopago/sdk-go pkg/webhook
   - https://www.mercadopago.com/developers/en/docs/your-integrations/notifications/webhooks
@@ -30,14 +30,14 @@ verify:
       format: "ts={time},v1={hex}"
       signed: "[id:{query:data.id};][request-id:{header:x-request-id};]ts:{time};"
       time: {unit: auto, tolerance: 0s}
-      shapes: &id {"query:data.id": "[^;]*"}   # or it could hold the request's ID, and shed the guard
+      patterns: &id {"query:data.id": "[^;]*"}   # or it could hold the request's ID, and shed the guard
     - hmac: sha256              # data.id in lower case
       header: x-signature
       list: ","
       format: "ts={time},v1={hex}"
       signed: "[id:{query_lower:data.id};][request-id:{header:x-request-id};]ts:{time};"
       time: {unit: auto, tolerance: 0s}
-      shapes: *id
+      patterns: *id
 secret:
   what: the application's secret signature, no access token
   where: Your integrations > the application > Webhooks
@@ -51,7 +51,7 @@ key:
   - {json: /action, optional: true}
   - {first: [{json: /data/id}, {json: /id}]}
   - {first: [{json: /id}, {json: /data/version}]}   # notifications of orders have no ID
-guard:                          # what is signed: one request can't come again under another ID
+secondary_key:                          # what is signed: one request can't come again under another ID
   - {query: data.id, as: lower, optional: true, when: {header: x-request-id, present: true}}   # alone, all changes share it
   - {header: x-request-id, optional: true}
 key_signed: false
@@ -72,7 +72,7 @@ retries:
   schedule: 5 more within 4 days, which wait only 5 s for an answer
   disables: unknown
 success: ["200", "201"]
-answer: ignored
+response: ignored
 notes:
   - data.id is the payment, and the same for each of its changes.
   - The signature covers data.id, x-request-id and a time; the body is not signed. Notifications of QR codes bear no signature.
@@ -84,12 +84,12 @@ sample:
   header: {Content-Type: application/json, x-request-id: bb56a2f1-6aae-46ac-982e-9dcd3581d08e}
   body: '{"id":12345,"live_mode":true,"type":"payment","date_created":"2015-03-25T10:04:58.396-04:00","user_id":44444,"api_version":"v1","action":"payment.updated","data":{"id":"20359978"}}'
   key: "payment.updated/20359978/#12345"
-  rename: "12345"
+  event_id: "12345"
 
 probe:
-  ignored: 'a notification of the type oncegate_test, which Mercado Pago does not have'
+  description: 'a notification of the type oncegate_test, which Mercado Pago does not have'
   target: '/mercado-pago?data.id=900000000000001&type=oncegate_test'
   header:
     x-request-id: '00000000-0000-4000-8000-000000000000'
   body: '{"id":900000000000001,"live_mode":false,"type":"oncegate_test","date_created":"2026-01-01T00:00:00.000-00:00","user_id":0,"api_version":"v1","action":"oncegate_test","data":{"id":"900000000000001"}}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -3,7 +3,7 @@ title: MessageBird (legacy)
 docs: https://developers.messagebird.com/docs/verify-http-requests
 payments: false
 confidence: medium
-oracle: "npm messagebird"
+tested_against: "npm messagebird"
 sources:
   - github.com/messagebird/go-rest-api
 checked:
@@ -43,7 +43,7 @@ retries:
   schedule: not known
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - "The URL is signed: public_url has to be the one that MessageBird calls."
   - Status reports of SMS come by GET, and are not claimed. Events without a message are forwarded unclaimed.
@@ -55,6 +55,6 @@ sample:
   key: message.created/received/2026-03-04T05:06:07Z/5f3437fdb8444583aea093a047ac014b
 
 probe:
-  ignored: an event of the type or status oncegate.test, which MessageBird does not have
+  description: an event of the type or status oncegate.test, which MessageBird does not have
   body: '{"type":"oncegate.test","message":{"id":"oncegate_900000000000001","status":"oncegate_test"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Meta (WhatsApp, Messenger, Instagram, Pages)
 docs: https://developers.facebook.com/docs/graph-api/webhooks/getting-started
 payments: false
 confidence: medium
-oracle: "npm whatsapp-api-js (independent)"
+tested_against: "npm whatsapp-api-js (independent)"
 sources: [https://developers.facebook.com/docs/graph-api/webhooks/getting-started]
 checked:
   date: "2026-11"
@@ -43,7 +43,7 @@ retries:
   schedule: falling off for up to 7 days (WhatsApp)
   disables: after long failure
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Statuses come out of order, such as delivered after read.
   - The challenge is checked by the app with its verify token, which is another secret.
@@ -52,9 +52,9 @@ sample:
   method: POST
   header: {Content-Type: application/json}
   body: '{"object":"whatsapp_business_account","entry":[{"id":"102290129340398","changes":[{"value":{"messaging_product":"whatsapp","metadata":{"phone_number_id":"106540352242922","display_phone_number":"15550783881"},"messages":[{"from":"16505551234","id":"wamid.HBgLMTY1MDU1NTEyMzQVAgASGBQzQTRBNjU5OUFFRTAzODEwMTQ0RgA=","timestamp":"1749416383","type":"text","text":{"body":"Hello"}}],"contacts":[{"profile":{"name":"Jane Doe"},"wa_id":"16505551234"}]},"field":"messages"}]}]}'
-  rename: HBgLMTY1MDU1NTEyMzQVAgASGBQzQTRBNjU5OUFFRTAzODEwMTQ0RgA
+  event_id: HBgLMTY1MDU1NTEyMzQVAgASGBQzQTRBNjU5OUFFRTAzODEwMTQ0RgA
 
 probe:
-  ignored: 'an update of the object oncegate_test, which Meta does not have'
+  description: 'an update of the object oncegate_test, which Meta does not have'
   body: '{"object":"oncegate_test","entry":[{"id":"oncegate_900000000000001","changes":[]}]}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

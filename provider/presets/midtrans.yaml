@@ -3,7 +3,7 @@ title: Midtrans
 docs: https://docs.midtrans.com/reference/handle-notifications
 payments: true
 confidence: high
-oracle: "published vector"
+tested_against: "published vector"
 sources:
   - https://docs.midtrans.com/docs/https-notification-webhooks
   - https://docs.midtrans.com/reference/refund-transaction (two notifications of a refund)
@@ -18,7 +18,7 @@ verify:
   hash: sha512
   json: /signature_key
   signed: "{json:/order_id}{json:/status_code}{json:/gross_amount}{secret}"
-  shapes:                     # nothing stands between the values, so their borders could be moved
+  patterns:                     # nothing stands between the values, so their borders could be moved
     "json:/status_code": "[0-9]{3}"
     "json:/gross_amount": '(0|[1-9][0-9]*)(\.[0-9]+)?'
 secret:
@@ -55,7 +55,7 @@ retries:
 success: [2xx]
 # 503 leaves 4 tries, 400 two, anything unnamed five.
 statuses: {unverified: 502, unkeyed: 502, mismatch: 502, malformed: 502}
-answer: ignored
+response: ignored
 notes:
   - order_id repeats through pending, settlement and refund; it is no key, whatever the documentation says.
   - transaction_status and fraud_status are not signed.
@@ -69,6 +69,6 @@ sample:
   key: "capture/200/accept/%-/57d5293c-e65f-4a29-95e4-5959c3fa335b"
 
 probe:
-  ignored: 'a notification of the status oncegate_test, which Midtrans does not have, for an order that nobody has'
+  description: 'a notification of the status oncegate_test, which Midtrans does not have, for an order that nobody has'
   body: '{"transaction_time":"2026-01-01 00:00:00","transaction_status":"oncegate_test","transaction_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","status_code":"000","signature_key":"@signature@","payment_type":"oncegate_test","order_id":"oncegate-test","merchant_id":"oncegate-test","gross_amount":"0.00","fraud_status":"deny","currency":"IDR"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -31,7 +31,7 @@ retries:
   schedule: 10 tries; after 1, 2, 4, 8, 16, 29 min, 1, 2 and 22 h
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - The payment's ID as a key would lose its refund and chargeback; the handler has to ask Mollie for the state, and compare it with its own.
 
@@ -39,9 +39,9 @@ sample:
   method: POST
   header: {Content-Type: application/x-www-form-urlencoded}
   body: id=tr_5B8cwPMGnU6qLbRvo7qEZo
-  rename: tr_5B8cwPMGnU6qLbRvo7qEZo
+  event_id: tr_5B8cwPMGnU6qLbRvo7qEZo
 
 probe:
-  ignored: 'a payment that Mollie does not know: a handler that asks for it finds none, and may answer 404 or 500'
+  description: 'a payment that Mollie does not know: a handler that asks for it finds none, and may answer 404 or 500'
   body: 'id=tr_oncegate_900000000000001'
-  rename: 'tr_oncegate_900000000000001'
+  event_id: 'tr_oncegate_900000000000001'

@@ -9,7 +9,7 @@ checked:
   read: [signature, key, timeout, setup]
 unconfirmed:
   - the retry rule
-oracle: "npm mollie-api-typescript"
+tested_against: "npm mollie-api-typescript"
 
 verify:
   any:
@@ -36,7 +36,7 @@ retries:
   schedule: not published for events
   disables: may block a webhook that keeps failing
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Classic webhooks (id=tr_...) bear no signature; see mollie-classic.
 
@@ -47,6 +47,6 @@ sample:
   key: event_GvJ8WHrp5isUdRub9CJyH
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Mollie does not have'
+  description: 'an event of the type oncegate.test, which Mollie does not have'
   body: '{"resource":"event","id":"event_oncegate_900000000000001","type":"oncegate.test","entityId":"oncegate_test","createdAt":"2026-01-01T00:00:00.0Z"}'
-  rename: 'event_oncegate_900000000000001'
+  event_id: 'event_oncegate_900000000000001'

@@ -56,7 +56,7 @@ retries:
   schedule: once a minute
   disables: unknown
 success: ["200"]
-answer: ignored, but for the challenge
+response: ignored, but for the challenge
 notes:
   - "Webhooks that were made on the board, or with a personal token, bring no Authorization: they need ?token=."
   - The token says who sends; the body is not signed.
@@ -69,6 +69,6 @@ sample:
   key: "#73759690/create_pulse/b5ed2e17c530f43668de130142445cba"
 
 probe:
-  ignored: an event of the type or status oncegate_test, which monday.com does not have
+  description: an event of the type or status oncegate_test, which monday.com does not have
   body: '{"event":{"type":"oncegate_test","triggerUuid":"oncegate_900000000000001"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

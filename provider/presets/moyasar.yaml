@@ -37,7 +37,7 @@ retries:
   schedule: 6 tries; after 1, 10, 30 min, 1 and 2 h
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - "The secret stands in the body as it is: keep bodies out of logs."
   - The code of webhook_verification comes once, and has to be read from what the app received.
@@ -49,6 +49,6 @@ sample:
   key: 8f2c1a64-7b3e-4d90-a5c8-1e6f0b9d2a47
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Moyasar does not have
+  description: an event of the type or status oncegate_test, which Moyasar does not have
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"oncegate_test","created_at":"2026-01-01T00:00:00Z","secret_token":"@signature@","live":false,"data":{}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -10,7 +10,7 @@ checked:
 unconfirmed:
   - the retry rule
 mode: observe
-observe_why: callbacks are not signed, so there is nothing to verify; anybody who guesses an ID could claim it first
+mode_reason: callbacks are not signed, so there is nothing to verify; anybody who guesses an ID could claim it first
 
 verify: {none: true}
 secret:
@@ -34,8 +34,8 @@ retries:
   schedule: not published
   disables: unknown
 success: ["200"]
-answer: decides a C2B validation; JSON with ResultCode
-answer_read: true
+response: decides a C2B validation; JSON with ResultCode
+needs_app_response: true
 notes:
   - A callback that fails may not come again; ask for the state of payments that stay open.
   - With an allow-list of Safaricom's addresses and a secret path one may enforce.
@@ -47,6 +47,6 @@ sample:
   key: "#0/ws_CO_191220191020363925"
 
 probe:
-  ignored: 'a callback that tells of a failure, for a request that nobody made'
+  description: 'a callback that tells of a failure, for a request that nobody made'
   body: '{"Body":{"stkCallback":{"MerchantRequestID":"oncegate-test","CheckoutRequestID":"oncegate_900000000000001","ResultCode":9999,"ResultDesc":"oncegate test"}}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -44,10 +44,10 @@ retries:
   schedule: up to 4 more, 15 min apart
   disables: unknown
 success: ["200"]
-differs:
+changes_on_retry:
   - Auth, and the query's timestamp
-answer: has to begin or end with OK
-accept: {header: {Content-Type: text/plain}, body: 'OK'}
+response: has to begin or end with OK
+inbox_response: {header: {Content-Type: text/plain}, body: 'OK'}
 notes:
   - "The query's transactionid is not signed: read order_id from the body."
   - Notifications by GET hold nothing and are not signed; they are not claimed.
@@ -59,6 +59,6 @@ sample:
   key: completed/completed/#0/2026-03-04T06:06:07/order-1001/#405182311
 
 probe:
-  ignored: an event of the type or status oncegate_test, which MultiSafepay does not have
+  description: an event of the type or status oncegate_test, which MultiSafepay does not have
   body: '{"amount":0,"order_id":"oncegate-test","status":"oncegate_test","transaction_id":900000000000001}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

@@ -3,7 +3,7 @@ title: Mux
 docs: https://www.mux.com/docs/core/verify-webhook-signatures
 payments: false
 confidence: medium
-oracle: "npm @mux/mux-node"
+tested_against: "npm @mux/mux-node"
 sources:
   - github.com/muxinc/mux-node-sdk src/resources/webhooks/webhooks.ts
   - https://www.mux.com/docs/core/verify-webhook-signatures
@@ -39,9 +39,9 @@ retries:
   schedule: with growing gaps
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - body member attempts, and mux-signature
-answer: ignored
+response: ignored
 notes:
   - data.id and object.id are the asset's, and repeat.
 
@@ -53,6 +53,6 @@ sample:
   key: 3a56ac3d-33da-4366-855b-f592d898409d
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Mux does not have
+  description: an event of the type or status oncegate.test, which Mux does not have
   body: '{"type":"oncegate.test","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","data":{}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -24,14 +24,14 @@ verify:
         ,Transaction.PaymentId={json:/Data/Transaction/PaymentId?}\
         ,Invoice.ExternalIdentifier={json:/Data/Invoice/ExternalIdentifier?}"
       equals: {"json:/Event/Code": "6"}
-      shapes: &v2 {"json:/EventType": ""}   # nothing of version 1 beside it
+      patterns: &v2 {"json:/EventType": ""}   # nothing of version 1 beside it
     - hmac: sha256
       header: MyFatoorah-Signature
       format: "{base64}"
       signed: "Recurring.Id={json:/Data/Recurring/Id},Recurring.Status={json:/Data/Recurring/Status?}\
         ,Recurring.InitialInvoiceId={json:/Data/Recurring/InitialInvoiceId?}"
       equals: {"json:/Event/Code": "5"}
-      shapes: *v2
+      patterns: *v2
     - hmac: sha256
       header: MyFatoorah-Signature
       format: "{base64}"
@@ -39,7 +39,7 @@ verify:
         ,Amount.ValueInBaseCurrency={json:/Data/Amount/ValueInBaseCurrency?}\
         ,ReferencedInvoice.Id={json:/Data/ReferencedInvoice/Id?}"
       equals: {"json:/Event/Code": "2"}
-      shapes: *v2
+      patterns: *v2
     - hmac: sha256
       header: MyFatoorah-Signature
       format: "{base64}"
@@ -48,7 +48,7 @@ verify:
         ,Transaction.PaymentId={json:/Data/Transaction/PaymentId?}\
         ,Invoice.ExternalIdentifier={json:/Data/Invoice/ExternalIdentifier?}"
       equals: {"json:/Event/Code": "1"}
-      shapes: *v2
+      patterns: *v2
     - hmac: sha256
       header: MyFatoorah-Signature
       format: "{base64}"
@@ -56,30 +56,30 @@ verify:
         ,Deposit.ValueInBaseCurrency={json:/Data/Deposit/ValueInBaseCurrency?}\
         ,Deposit.NumberOfTransactions={json:/Data/Deposit/NumberOfTransactions?}"
       equals: {"json:/Event/Code": "3"}
-      shapes: *v2
+      patterns: *v2
     - hmac: sha256
       header: MyFatoorah-Signature
       format: "{base64}"
       signed: "Supplier.Code={json:/Data/Supplier/Code},KycDecision.Status={json:/Data/KycDecision/Status?}"
       equals: {"json:/Event/Code": "4"}
-      shapes: *v2
+      patterns: *v2
     - hmac: sha256
       header: MyFatoorah-Signature
       format: "{base64}"
       signed: "Supplier.Code={json:/Data/Supplier/Code},RequestStatus.Status={json:/Data/RequestStatus/Status?}"
       equals: {"json:/Event/Code": "7"}
-      shapes: *v2
+      patterns: *v2
     - hmac: sha256                # version 1
       header: MyFatoorah-Signature
       format: "{base64}"
       signed: "{fields}"
-      fields: {json: /Data, order: folded, pair: "=", join: ","}
+      fields: {json: /Data, order: sorted-ignore-case, pair: "=", join: ","}
       equals: {"json:/EventType": "1 3 4 5"}
     - hmac: sha256                # version 1
       header: MyFatoorah-Signature
       format: "{base64}"
       signed: "{fields}"
-      fields: {json: /Data, order: folded, pair: "=", join: ",", except: GatewayReference}
+      fields: {json: /Data, order: sorted-ignore-case, pair: "=", join: ",", except: GatewayReference}
       equals: {"json:/EventType": "2"}
 secret:
   what: the webhook's secret key
@@ -117,7 +117,7 @@ retries:
   schedule: as set in the portal, at most 5 more, 180 s apart; version 1 tries for 30 s
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Only some members are signed, and a payment's amount is not among them; nor is Event.Name.
   - Notices of recurring payments and of suppliers sign the same text each time; they are verified, and forwarded
@@ -131,6 +131,6 @@ sample:
   key: 1/SUCCESS/07076409988323998875
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which MyFatoorah does not have
+  description: an event of the type or status ONCEGATE_TEST, which MyFatoorah does not have
   body: '{"Event":{"Code":1,"Name":"ONCEGATE_TEST"},"Data":{"Invoice":{"Id":"0","Status":"ONCEGATE_TEST","ExternalIdentifier":"oncegate-test"},"Transaction":{"Status":"ONCEGATE_TEST","PaymentId":"900000000000001"}}}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

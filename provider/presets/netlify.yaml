@@ -12,13 +12,13 @@ checked:
 unconfirmed:
   - the retry rule
 mode: when-verified
-observe_why: a notification is signed only where it was given a token
-oracle: "npm jose (the token)"
+mode_reason: a notification is signed only where it was given a token
+tested_against: "npm jose (the token)"
 
 verify:
   jwt: HS256
   header: X-Webhook-Signature
-  claims: {issuer: netlify, body_sha256: sha256, timeless: true}
+  claims: {issuer: netlify, body_sha256: sha256, no_expiry: true}
 secret:
   what: a JWS secret token of your choice
   where: Project configuration > Notifications > Deploy notifications
@@ -39,7 +39,7 @@ retries:
   schedule: not published
   disables: may, after repeated failures
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - 'Each notification has a token of its own, or none; once all have one, say "mode: enforce".'
   - Nothing signed names the event. On one route "deploy succeeded" and "previously failed deploy succeeded" would count as one.
@@ -52,6 +52,6 @@ sample:
   key: "ready/2020-05-13T17:55:33.123Z/5ebc34bf4fea0b01f02efa3a"
 
 probe:
-  ignored: 'a deploy in the state oncegate_test, which Netlify does not have'
+  description: 'a deploy in the state oncegate_test, which Netlify does not have'
   body: '{"id":"oncegate_900000000000001","site_id":"00000000-0000-0000-0000-000000000000","state":"oncegate_test","updated_at":"2026-01-01T00:00:00.000Z"}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

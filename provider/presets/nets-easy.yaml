@@ -35,7 +35,7 @@ retries:
   schedule: several more, with growing gaps
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - A shop that makes up another authorization for each payment needs mode observe.
   - The secret says who sends; the body is not signed.
@@ -47,6 +47,6 @@ sample:
   key: payment.charge.created.v2/01ee00006091b2196937598058c4e488
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Nexi does not have
+  description: an event of the type or status oncegate.test, which Nexi does not have
   body: '{"id":"oncegate_900000000000001","merchantId":0,"event":"oncegate.test","data":{}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Notion
 docs: https://developers.notion.com/reference/webhooks
 payments: false
 confidence: medium
-oracle: "npm @notionhq/client"
+tested_against: "npm @notionhq/client"
 sources:
   - github.com/makenotion/notion-sdk-js src/webhooks.ts
   - github.com/triggerdotdev/trigger.dev
@@ -48,9 +48,9 @@ retries:
   schedule: up to 8 tries, exponential
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - body member attempt_number, and with it the signature
-answer: ignored
+response: ignored
 notes:
   - "Anybody can send a verification token: take only one that Notion accepts when you paste it back."
 
@@ -62,6 +62,6 @@ sample:
   key: 367cba44-b6f3-4c92-81e7-6a2e9659efd4
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Notion does not have
+  description: an event of the type or status oncegate.test, which Notion does not have
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"oncegate.test","data":{}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -43,7 +43,7 @@ retries:
   schedule: as set in the dashboard
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - What is signed is the JSON with its members sorted, as JavaScript writes it, and not the bytes that arrive.
   - "There is no event ID: one status of one payment, with one amount paid, is one event."
@@ -55,6 +55,6 @@ sample:
   key: finished/#155.38559757/%-/#5077125051
 
 probe:
-  ignored: an event of the type or status oncegate_test, which NOWPayments does not have
+  description: an event of the type or status oncegate_test, which NOWPayments does not have
   body: '{"payment_id":900000000000001,"payment_status":"oncegate_test","actually_paid":0,"order_id":"oncegate-test"}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

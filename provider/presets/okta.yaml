@@ -37,7 +37,7 @@ retries:
   disables: unknown
 success: ["200", "204"]
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: ignored
+response: ignored
 notes:
   - The secret says who sends; nothing is signed.
   - Inline hooks are another product, whose answer decides the login.
@@ -49,6 +49,6 @@ sample:
   key: f790999f-fe87-467a-9880-6982a583986c
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Okta does not have'
+  description: 'an event of the type oncegate.test, which Okta does not have'
   body: '{"eventType":"com.okta.event_hook","eventTypeVersion":"1.0","source":"https://oncegate-test.invalid/","eventId":"00000000-0000-0000-0000-000000000000","data":{"events":[{"uuid":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","eventType":"oncegate.test"}]}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: OpenAI
 docs: https://platform.openai.com/docs/guides/webhooks
 payments: false
 confidence: high
-oracle: github.com/openai/openai-go/v3
+tested_against: github.com/openai/openai-go/v3
 sources:
   - github.com/openai/openai-go webhooks/webhook_helpers.go
   - https://platform.openai.com/docs/guides/webhooks
@@ -43,9 +43,9 @@ retries:
   schedule: exponential
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - A redirect counts as a failure.
 
@@ -56,8 +56,8 @@ sample:
   key: wh_685c059ae39c8190af8c71ed1022a24d
 
 probe:
-  ignored: 'an event of the type oncegate.test, which OpenAI does not have'
+  description: 'an event of the type oncegate.test, which OpenAI does not have'
   header:
     webhook-id: 'wh_oncegate_900000000000001'
   body: '{"id":"evt_oncegate_test","object":"event","created_at":1767225600,"type":"oncegate.test","data":{"id":"oncegate_test"}}'
-  rename: 'wh_oncegate_900000000000001'
+  event_id: 'wh_oncegate_900000000000001'

@@ -12,13 +12,13 @@ unconfirmed:
   - whether a hash may come without its leading zeros, as some receivers expect; it would be refused
   - the retry rule
 mode: observe
-observe_why: the order of the signed fields is not confirmed, so a genuine delivery might be refused
+mode_reason: the order of the signed fields is not confirmed, so a genuine delivery might be refused
 
 verify:
   hash: sha512
   form: Hash
   signed: "{form:SiteCode}{form:TransactionId}{form:TransactionReference?}{form:Amount}{form:Status}{form:Optional1?}{form:Optional2?}{form:Optional3?}{form:Optional4?}{form:Optional5?}{form:CurrencyCode}{form:IsTest}{form:StatusMessage?}{secret}"
-  lower: true
+  lowercase: true
 secret:
   what: the merchant's private key, not the API key
   where: Merchant admin > Merchant details
@@ -28,7 +28,7 @@ setup:
 key:
   - {form: Status}
   - {form: TransactionId}
-guard:                          # values are signed without anything between them
+secondary_key:                          # values are signed without anything between them
   - {form: Hash, as: lower}
 key_signed: false               # but for upper and lower case
 stable_retries: "yes"
@@ -42,7 +42,7 @@ retries:
   schedule: not published
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - 'Nothing is claimed until the route says so. Once observing has counted no refusal, say "mode: when-verified" or "mode: enforce" there.'
   - The customer's browser posts the same fields to SuccessUrl; keep that off this route.
@@ -55,6 +55,6 @@ sample:
   key: "Complete/81bc2c5c-8b3b-4a5c-9f3b-1f2e3d4c5b6a"
 
 probe:
-  ignored: 'a notification of the status OncegateTest, which Ozow does not have, for an order that nobody has'
+  description: 'a notification of the status OncegateTest, which Ozow does not have, for an order that nobody has'
   body: 'SiteCode=ONCEGATE&TransactionId=0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942&TransactionReference=oncegate-test&Amount=0.00&Status=OncegateTest&CurrencyCode=ZAR&IsTest=true&StatusMessage=oncegate+test&Hash=@signature@'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Paddle Classic
 docs: https://developer.paddle.com/webhook-reference/verifying-webhooks
 payments: true
 confidence: medium
-oracle: "npm verify-paddle-webhook (independent)"
+tested_against: "npm verify-paddle-webhook (independent)"
 sources:
   - https://developer.paddle.com/webhook-reference/verifying-webhooks
   - https://gist.github.com/whitej031788/f5b519d39fbf618c086340dd26bfe3c6
@@ -44,8 +44,8 @@ retries:
   schedule: for up to 3 days
   disables: unknown
 success: ["200"]
-answer: ignored for alerts; given to the buyer for fulfillment
-answer_read: true
+response: ignored for alerts; given to the buyer for fulfillment
+needs_app_response: true
 notes:
   - Paddle Billing is another product; its preset is paddle.
   - Fulfillment webhooks have no alert_id, and their answer is the buyer's license; they are verified, and forwarded
@@ -58,6 +58,6 @@ sample:
   key: subscription_payment_succeeded/1534261303
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Paddle does not have
+  description: an event of the type or status oncegate_test, which Paddle does not have
   body: 'alert_id=900000000000001&alert_name=oncegate_test&p_signature=@signature@'
-  rename: "900000000000001"
+  event_id: "900000000000001"

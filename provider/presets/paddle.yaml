@@ -3,7 +3,7 @@ title: Paddle Billing
 docs: https://developer.paddle.com/webhooks/overview
 payments: true
 confidence: high
-oracle: "npm @paddle/paddle-node-sdk, github.com/PaddleHQ/paddle-go-sdk/v4"
+tested_against: "npm @paddle/paddle-node-sdk, github.com/PaddleHQ/paddle-go-sdk/v4"
 sources:
   - github.com/PaddleHQ/paddle-go-sdk webhook_verifier.go
   - https://developer.paddle.com/webhooks/respond-to-webhooks
@@ -41,9 +41,9 @@ retries:
   schedule: 60 exponential over 3 days; 3 in 15 min in the sandbox
   disables: unknown
 success: ["200"]
-differs:
+changes_on_retry:
   - body member notification_id after a replay, Paddle-Signature
-answer: ignored
+response: ignored
 notes:
   - A replay by hand keeps event_id and is answered from the store; forget the event first to run it again.
 
@@ -55,6 +55,6 @@ sample:
   key: evt_01hsdn97563968dy0szkmgjwh3
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Paddle does not have'
+  description: 'an event of the type oncegate.test, which Paddle does not have'
   body: '{"event_id":"evt_oncegate_900000000000001","event_type":"oncegate.test","occurred_at":"2026-01-01T00:00:00.000000Z","notification_id":"ntf_oncegate_test","data":{"id":"oncegate_test","status":"oncegate_test"}}'
-  rename: 'evt_oncegate_900000000000001'
+  event_id: 'evt_oncegate_900000000000001'

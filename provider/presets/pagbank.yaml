@@ -17,7 +17,7 @@ verify:
   hash: sha256
   header: x-authenticity-token
   signed: "{secret}-{body}"
-  shapes: {"json:/id": ".+"}      # has the body read as JSON: a hash with the secret in front can be extended
+  patterns: {"json:/id": ".+"}      # has the body read as JSON: a hash with the secret in front can be extended
 secret:
   what: the account's token
   where: the account > Vendas > Integrações
@@ -38,7 +38,7 @@ retries:
   schedule: not known
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - The sandbox is reported to send no signature.
   - Recurring payments (X-Payload-Signature) and PagSeguro's forms with notificationCode can't be verified, and are
@@ -49,9 +49,9 @@ sample:
   header: {Content-Type: application/json}
   body: '{"id":"ORDE_F87334AC-BB8B-42E2-AA85-8579F70AA328","reference_id":"order-1001","created_at":"2026-03-04T02:04:11.69-03:00","customer":{"email":"buyer@example.com"},"charges":[{"id":"CHAR_F1F10115-09F4-4560-85F5-A828D9F96300","status":"PAID","paid_at":"2026-03-04T02:06:07.352-03:00","amount":{"value":5000,"currency":"BRL","summary":{"total":5000,"paid":5000,"refunded":0}},"payment_method":{"type":"PIX"}}]}'
   key: ORDE_F87334AC-BB8B-42E2-AA85-8579F70AA328/sha256-653ecc0f6f9948d0a10aa2480f8b424e3ff62f112bad80f92fc2ad3190caa8d0
-  rename: 8579F70AA328
+  event_id: 8579F70AA328
 
 probe:
-  ignored: an order that nobody has, without a charge
+  description: an order that nobody has, without a charge
   body: '{"id":"oncegate_900000000000001","reference_id":"oncegate-test","charges":[]}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: PagerDuty v3
 docs: https://developer.pagerduty.com/docs/webhooks-overview
 payments: false
 confidence: high
-oracle: github.com/PagerDuty/go-pagerduty
+tested_against: github.com/PagerDuty/go-pagerduty
 sources: [github.com/PagerDuty/developer-docs docs/webhooks/02-Behavior.md, github.com/PagerDuty/go-pagerduty webhookv3]
 checked:
   date: "2026-11"
@@ -42,7 +42,7 @@ success: [2xx]
 # Any 4xx but 429 drops the event; three in a row switch the webhook off.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 max_body: 2MiB
-answer: ignored
+response: ignored
 notes:
   - A 4xx of the app's own drops the event at once.
 
@@ -53,6 +53,6 @@ sample:
   key: 01BWDWL3NYY7LUFPZCC28QUCMK
 
 probe:
-  ignored: 'PagerDuty''s own pagey.ping, with an ID that nobody has'
+  description: 'PagerDuty''s own pagey.ping, with an ID that nobody has'
   body: '{"event":{"id":"oncegate_900000000000001","event_type":"pagey.ping","resource_type":"pagey","occurred_at":"2026-01-01T00:00:00.000Z","data":{"message":"oncegate test","type":"ping"}}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

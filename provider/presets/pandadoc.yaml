@@ -41,7 +41,7 @@ retries:
   schedule: 3 more (none, by older pages); by hand for 15 days
   disables: at a 410, or after 7 days of 4xx and 5xx
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - data.id is the document's, and repeats. X-PandaDoc-Webhook-Event-Id is not signed, and is not read.
   - The signature stands in the URL, and so in access logs.
@@ -54,6 +54,6 @@ sample:
   key: document_state_changed/document.completed/%-/2026-03-04T05:06:07.090372Z/eHCjisfzWydzJnbqnBbvAj
 
 probe:
-  ignored: an event of the type or status oncegate_test, which PandaDoc does not have
+  description: an event of the type or status oncegate_test, which PandaDoc does not have
   body: '[{"event":"oncegate_test","data":{"id":"oncegate_900000000000001","date_modified":"2026-01-01T00:00:00Z"}}]'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: PayFast
 docs: https://developers.payfast.co.za/docs#step_4_confirm_payment
 payments: true
 confidence: medium
-oracle: "published vector (of the fields)"
+tested_against: "published vector (of the fields)"
 sources:
   - github.com/Payfast/payfast-php-sdk lib/PaymentIntegrations/Notification.php
   - https://www.payfast.co.za/documentation/itn/
@@ -41,7 +41,7 @@ retries:
   schedule: "at once, after 10 min, then longer and longer"
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Without a passphrase anybody could make the signature, so the route needs one.
   - The app still asks PayFast to confirm the payment; that stays as it is.
@@ -53,6 +53,6 @@ sample:
   key: "10012577/COMPLETE/1089250"
 
 probe:
-  ignored: 'a notification of the status ONCEGATE_TEST, which PayFast does not have, for an order that nobody has'
+  description: 'a notification of the status ONCEGATE_TEST, which PayFast does not have, for an order that nobody has'
   body: 'm_payment_id=oncegate-test&pf_payment_id=900000000000001&payment_status=ONCEGATE_TEST&item_name=oncegate+test&item_description=&amount_gross=0.00&amount_fee=0.00&amount_net=0.00&merchant_id=0&signature=@signature@'
-  rename: '900000000000001'
+  event_id: '900000000000001'

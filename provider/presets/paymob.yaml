@@ -3,7 +3,7 @@ title: Paymob
 docs: https://developers.paymob.com/paymob-docs/developers/webhook-callbacks-and-hmac/hmac/hmac-transaction-callback
 payments: true
 confidence: medium
-oracle: "published vector"
+tested_against: "published vector"
 sources:
   - https://developers.paymob.com/paymob-docs/developers/webhook-callbacks-and-hmac/hmac/hmac-transaction-callback
   - https://developers.paymob.com/paymob-docs/manage-callback/transaction-callbacks
@@ -24,7 +24,7 @@ verify:
         {json:/obj/is_voided}{json:/obj/order/id}{json:/obj/owner}{json:/obj/pending}\
         {json:/obj/source_data/pan?}{json:/obj/source_data/sub_type?}{json:/obj/source_data/type?}\
         {json:/obj/success}"
-      shapes:                     # nothing stands between the values, so their borders could be moved
+      patterns:                     # nothing stands between the values, so their borders could be moved
         "json:/type": TRANSACTION
         "json:/obj/created_at": "[0-9]{4}-.+"
         "json:/obj/pending": true|false
@@ -34,11 +34,11 @@ verify:
       signed: "{json:/obj/card_subtype}{json:/obj/created_at}{json:/obj/email?}{json:/obj/id}{json:/obj/masked_pan}\
         {json:/obj/merchant_id}{json:/obj/order_id}{json:/obj/token}"
       equals: {"json:/type": TOKEN}
-      shapes: {"json:/obj/card_subtype": "[^0-9].*", "json:/obj/success": ""}   # no transaction in disguise
+      patterns: {"json:/obj/card_subtype": "[^0-9].*", "json:/obj/success": ""}   # no transaction in disguise
     - hmac: sha512
       json: /hmac
       signed: "{json:/trigger_type}for{json:/subscription_data/id}"
-      shapes: {"json:/obj": ""}   # no transaction beside it
+      patterns: {"json:/obj": ""}   # no transaction beside it
 secret:
   what: the HMAC secret; test and live have one each
   where: Dashboard > Settings > Account Info
@@ -68,7 +68,7 @@ retries:
   schedule: not known
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - "merchant_order_id is not signed, and the buyer's browser is given the same signature: find the order by
     obj.order.id, and compare the amount."
@@ -84,6 +84,6 @@ sample:
   key: TRANSACTION/success/%-/%-/%-/%-/#0/#0/#192036465
 
 probe:
-  ignored: a saved card that is none, of an order and a buyer that nobody has
+  description: a saved card that is none, of an order and a buyer that nobody has
   body: '{"type":"TOKEN","obj":{"id":900000000000001,"token":"oncegate-test","masked_pan":"xxxx","merchant_id":0,"card_subtype":"oncegate","created_at":"2026-01-01T00:00:00Z","email":"oncegate-test@example.invalid","order_id":"0"}}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

@@ -3,7 +3,7 @@ title: PayMongo
 docs: https://developers.paymongo.com/docs/developer-tools-retry-logic
 payments: true
 confidence: high
-oracle: "npm paymongo-node"
+tested_against: "npm paymongo-node"
 sources:
   - https://developers.paymongo.com/docs/developer-tools-retry-logic
   - https://developers.paymongo.com/docs/webhook-retry-logic
@@ -50,8 +50,8 @@ retries:
   schedule: 12 more, exponential
   disables: when 3 events in a row have used up their retries
 success: [2xx]
-answer: has to be JSON, with a status from 200 to 209
-accept: {header: {Content-Type: application/json}, body: '{}'}
+response: has to be JSON, with a status from 200 to 209
+inbox_response: {header: {Content-Type: application/json}, body: '{}'}
 notes:
   - Test mode (te=) and live mode (li=) have webhooks and secrets of their own; give a live route the live secret alone.
   - The payment's ID, further in, is shared by its events.
@@ -63,6 +63,6 @@ sample:
   key: evt_9w6KTxQY3hmuDQaALHoAZnRp
 
 probe:
-  ignored: an event of the type or status oncegate.test, which PayMongo does not have
+  description: an event of the type or status oncegate.test, which PayMongo does not have
   body: '{"data":{"id":"oncegate_900000000000001","type":"event","attributes":{"type":"oncegate.test","livemode":false,"data":{}}}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

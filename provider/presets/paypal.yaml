@@ -10,11 +10,11 @@ checked:
 unconfirmed:
   - how long PayPal waits
   - whether the transmission's ID and time change when it tries again
-oracle: "published vectors (PayPal's own signatures)"
+tested_against: "published vectors (PayPal's own signatures)"
 
 params:
   webhook_id:
-    about: the webhook's ID, as the dashboard shows it beside the URL
+    description: the webhook's ID, as the dashboard shows it beside the URL
     type: text
     pattern: "[A-Z0-9]{10,40}|WEBHOOK_ID"
     required: true
@@ -43,7 +43,7 @@ key:
 key_signed: false               # a CRC-32 of the body is signed, which anybody can keep while changing it
 stable_retries: "yes"
 stable_resend: "yes"
-on_mismatch: refuse
+on_mismatch: reject
 tags:
   type: {json: /event_type}
   resource: {json: /resource/id}
@@ -54,14 +54,14 @@ retries:
   schedule: up to 25 over 3 days
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - Paypal-Transmission-Id, Paypal-Transmission-Time and Paypal-Transmission-Sig
-answer: ignored
+response: ignored
 notes:
   - webhook_id is that of this very webhook, not the client ID or an event's WH-...; with another one every delivery is refused.
   - Paypal-Transmission-Id names one transmission; it is no key.
   - A CRC-32 of the body is signed, not the body. Whoever holds one genuine delivery can make another body that passes; an app that moves money asks PayPal for the event by its ID.
-  - PayPal's simulator signs for the webhook_id WEBHOOK_ID, which a test route may say. It repeats its events' IDs, so a second one is a duplicate until `oncegate claims forget`.
+  - PayPal's simulator signs for the webhook_id WEBHOOK_ID, which a test route may say. It repeats its events' IDs, so a second one is a duplicate until `oncegate events erase --forget`.
 
 sample:
   method: POST
@@ -75,8 +75,8 @@ sample:
   key: WH-9UG43882HX7271132-6E0871324L7949614
 
 probe:
-  ignored: 'an event of the type ONCEGATE.TEST, which PayPal does not have'
+  description: 'an event of the type ONCEGATE.TEST, which PayPal does not have'
   header:
     Paypal-Transmission-Id: '00000000-0000-11e5-8000-000000000000'
   body: '{"id":"WH-oncegate_900000000000001","event_version":"1.0","resource_type":"oncegate_test","event_type":"ONCEGATE.TEST","resource":{"id":"ONCEGATE-TEST","state":"oncegate_test"}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

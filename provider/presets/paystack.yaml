@@ -11,7 +11,7 @@ unconfirmed:
   - whether refunds other than pending ones always have a refund_reference (no page of Paystack's that could be read on 2026-12-01 shows a refund's webhook; its members are from public integrations)
   - whether the body stays the same, byte by byte, when a delivery is tried again (asked for where neither data.id nor a refund_reference is there)
   - whether each charge.dispute.remind has an updated_at of its own; if not, the reminders of a dispute count as one
-oracle: "npm @alexasomba/paystack-node (independent)"
+tested_against: "npm @alexasomba/paystack-node (independent)"
 
 verify:
   hmac: sha512
@@ -49,7 +49,7 @@ retries:
   schedule: every 3 min 4 times, then hourly for 72 h
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Refunds have no data.id. Those that are only pending may have no reference either; two equal ones of one payment are then the same bytes, and count as one.
   - subscription.not_renew, customeridentification.failed and dedicatedaccount.assign.failed can happen twice in the same bytes; they are verified, and forwarded each time.
@@ -62,6 +62,6 @@ sample:
   key: "charge.success/success/%-/#302961"
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Paystack does not have; its status is failed'
+  description: 'an event of the type oncegate.test, which Paystack does not have; its status is failed'
   body: '{"event":"oncegate.test","data":{"id":900000000000001,"domain":"test","status":"failed","reference":"oncegate-test","amount":0}}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -3,7 +3,7 @@ title: PayU Europe
 docs: https://developers.payu.com/europe/docs/payment-flows/lifecycle
 payments: true
 confidence: high
-oracle: "npm @ingameltd/payu (independent)"
+tested_against: "npm @ingameltd/payu (independent)"
 sources:
   - github.com/PayU-EMEA/openpayu_php lib/OpenPayU/Util.php
   - https://developers.payu.com/europe/docs/payment-flows/lifecycle
@@ -62,7 +62,7 @@ retries:
   schedule: 20 tries; after 1, 2, 5, 10, 30 min, then hours apart
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - "There is no event ID: one status of one order or refund is one event."
   - The signature's length says which hash it is; the header's algorithm is not read. To keep MD5 out, write out verify
@@ -76,6 +76,6 @@ sample:
   key: COMPLETED/KQ4W8N2ZTB260304GUEST000P01
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which PayU does not have
+  description: an event of the type or status ONCEGATE_TEST, which PayU does not have
   body: '{"order":{"orderId":"oncegate_900000000000001","extOrderId":"oncegate-test","totalAmount":"0","status":"ONCEGATE_TEST"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

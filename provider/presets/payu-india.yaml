@@ -3,7 +3,7 @@ title: PayU India
 docs: https://docs.payu.in/docs/webhook-events-and-sample-payloads
 payments: true
 confidence: medium
-oracle: "npm payu-websdk"
+tested_against: "npm payu-websdk"
 sources:
   - https://docs.payu.in/docs/webhook-events-and-sample-payloads
   - https://docs.payu.in/docs/transaction-callback-1
@@ -37,7 +37,7 @@ key:
   - {form: status}
   - {form: txnid}
   - {form: mihpayid}
-guard:
+secondary_key:
   - {form: txnid, optional: true, when: {form: status, equals: success}}
   - {form: key, optional: true, when: {form: status, equals: success}}
 key_signed: false
@@ -52,7 +52,7 @@ retries:
   schedule: not known
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Notices of refunds and disputes are JSON without a hash, and are refused here.
   - The buyer's browser is given the same hash, and mihpayid is not in it; so one success of one account's txnid runs
@@ -64,9 +64,9 @@ sample:
   header: {Content-Type: application/x-www-form-urlencoded}
   body: 'mihpayid=27553361001&mode=UPI&status=success&key=gtKFFx&txnid=order-1001&amount=499.00&productinfo=Shoes&firstname=Buyer&email=buyer%40example.com&udf1=&unmappedstatus=captured&hash=@signature@'
   key: success/order-1001/27553361001
-  rename: "1001"
+  event_id: "1001"
 
 probe:
-  ignored: an event of the type or status oncegate_test, which PayU does not have
+  description: an event of the type or status oncegate_test, which PayU does not have
   body: 'mihpayid=900000000000001&status=oncegate_test&key=oncegate&txnid=oncegate-test&amount=0.00&hash=@signature@'
-  rename: "900000000000001"
+  event_id: "900000000000001"

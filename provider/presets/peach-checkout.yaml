@@ -11,7 +11,7 @@ unconfirmed:
   - whether the request that tries a new URL is signed
   - the signature in a header, which can be switched on since 2026-07
 mode: observe
-observe_why: no signed example could be tried, so a genuine delivery might be refused
+mode_reason: no signed example could be tried, so a genuine delivery might be refused
 
 verify:
   hmac: sha256
@@ -30,7 +30,7 @@ key:
   - {form: checkoutId}
 # Nothing stands between names and values in the signed text, so borders can be moved;
 # the signature stays the same one.
-guard:
+secondary_key:
   - {form: signature, as: lower}
 key_signed: true
 stable_retries: "yes"
@@ -44,7 +44,7 @@ retries:
   schedule: "1, 2, 4, 8, 15, 30 min, 1 h, then daily for 30 days"
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - 'Nothing is claimed until the route says so. Once observing has counted no refusal, say "mode: when-verified" or "mode: enforce" there.'
   - A cancelled checkout may still succeed, so checkoutId alone is no key.
@@ -56,6 +56,6 @@ sample:
   key: "000.100.110/2024-01-01T10:00:00Z/13d35a4b0aa94a6e8c3d5f6e"
 
 probe:
-  ignored: 'a result with a code that Peach does not have, for an order that nobody has'
+  description: 'a result with a code that Peach does not have, for an order that nobody has'
   body: 'amount=0.00&checkoutId=oncegate_900000000000001&currency=ZAR&merchantTransactionId=oncegate-test&result.code=999.oncegate.test&timestamp=2026-01-01T00%3A00%3A00Z&signature=@signature@'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -8,7 +8,7 @@ checked:
   date: "2026-11"
   read: [key, retries, statuses]
 mode: observe
-observe_why: nothing is signed, and a second try of the customer's looks like a duplicate; there is no safe key and nothing to verify
+mode_reason: nothing is signed, and a second try of the customer's looks like a duplicate; there is no safe key and nothing to verify
 
 verify: {none: true}
 secret:
@@ -29,7 +29,7 @@ retries:
   schedule: "1, 2, 4, 8, 15, 30 min, 1 h, then daily for 30 days"
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Anybody can send such a notification; have the handler ask Peach Payments for the link's status.
 
@@ -37,9 +37,9 @@ sample:
   method: POST
   header: {Content-Type: application/json}
   body: '{"paymentId":"ee0d5e12-2d46-43e0-bb2d-228e5f9ce86c","status":"processing"}'
-  rename: ee0d5e12-2d46-43e0-bb2d-228e5f9ce86c
+  event_id: ee0d5e12-2d46-43e0-bb2d-228e5f9ce86c
 
 probe:
-  ignored: 'a payment in the state oncegate_test, which Peach does not have'
+  description: 'a payment in the state oncegate_test, which Peach does not have'
   body: '{"paymentId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","status":"oncegate_test"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

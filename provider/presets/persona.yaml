@@ -37,9 +37,9 @@ retries:
   schedule: up to 8 tries, exponential
   disables: unknown
 success: ["200", "201", "202", "204"]
-differs:
+changes_on_retry:
   - Persona-Signature and Persona-Webhook-Attempts-Made
-answer: ignored
+response: ignored
 notes:
   - The inquiry's ID, further in, is shared by its events.
 
@@ -50,6 +50,6 @@ sample:
   key: evt_APAvuMVuwRQHqSrLSw1ExpJi
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Persona does not have
+  description: an event of the type or status oncegate.test, which Persona does not have
   body: '{"data":{"type":"event","id":"oncegate_900000000000001","attributes":{"name":"oncegate.test"}}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: PhonePe
 docs: https://developer.phonepe.com/payment-gateway/website-integration/standard-checkout/api-integration/api-reference/webhook
 payments: true
 confidence: medium
-oracle: "npm @phonepe-pg/pg-sdk-node"
+tested_against: "npm @phonepe-pg/pg-sdk-node"
 sources:
   - https://developer.phonepe.com/v1/docs/handling-webhooks
   - https://developer.phonepe.com/v1/reference/handling-webhooks-standard-checkout
@@ -53,7 +53,7 @@ retries:
   schedule: not known
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - The header is the same for every delivery; the body is not signed. Ask the status API before you ship.
   - Webhooks of the authentication type HMAC, and the old callbacks with X-VERIFY, are refused.
@@ -66,6 +66,6 @@ sample:
   key: checkout.order.completed/COMPLETED/%-/OM2603041036079876543210/OMO2603041036071234567890
 
 probe:
-  ignored: an event of the type or status oncegate.test, which PhonePe does not have
+  description: an event of the type or status oncegate.test, which PhonePe does not have
   body: '{"event":"oncegate.test","payload":{"orderId":"oncegate_900000000000001","state":"ONCEGATE_TEST","amount":0}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

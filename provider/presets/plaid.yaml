@@ -8,11 +8,11 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses]
 mode: observe
-observe_why: a webhook bears no ID, and two real ones can be equal in every byte, so there is no safe key
-oracle: "npm jose (the token)"
+mode_reason: a webhook bears no ID, and two real ones can be equal in every byte, so there is no safe key
+tested_against: "npm jose (the token)"
 
 params:
-  client_id: {about: the client ID of your Plaid account; the route's secret is the API secret beside it, type: text, pattern: "[0-9a-f]{24}", required: true, example: 5f8d3b0e6d0f4f3a8a5e0c9d}
+  client_id: {description: the client ID of your Plaid account; the route's secret is the API secret beside it, type: text, pattern: "[0-9a-f]{24}", required: true, example: 5f8d3b0e6d0f4f3a8a5e0c9d}
 
 verify:
   jwt: ES256
@@ -41,9 +41,9 @@ retries:
   schedule: after 30 s, then 4 times longer each time
   disables: stops retrying when over 90 % failed in 24 h
 success: ["200"]
-differs:
+changes_on_retry:
   - Plaid-Verification
-answer: ignored
+response: ignored
 notes:
   - For the sandbox, write out verify with sandbox.plaid.com in place of production.plaid.com.
 
@@ -51,9 +51,9 @@ sample:
   method: POST
   header: {Content-Type: application/json}
   body: '{"webhook_type":"TRANSACTIONS","webhook_code":"SYNC_UPDATES_AVAILABLE","item_id":"wz666MBjYWTp2PDzzggYhM6oWWmBb","initial_update_complete":true,"historical_update_complete":false,"environment":"production"}'
-  rename: wz666MBjYWTp2PDzzggYhM6oWWmBb
+  event_id: wz666MBjYWTp2PDzzggYhM6oWWmBb
 
 probe:
-  ignored: 'a webhook of the type and code ONCEGATE_TEST, which Plaid does not have'
+  description: 'a webhook of the type and code ONCEGATE_TEST, which Plaid does not have'
   body: '{"webhook_type":"ONCEGATE_TEST","webhook_code":"ONCEGATE_TEST","item_id":"oncegate_900000000000001","environment":"sandbox"}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

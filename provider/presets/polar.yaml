@@ -3,7 +3,7 @@ title: Polar
 docs: https://docs.polar.sh/integrate/webhooks/delivery
 payments: true
 confidence: high
-oracle: "npm @polar-sh/sdk"
+tested_against: "npm @polar-sh/sdk"
 sources:
   - github.com/polarsource/polar server/polar/webhook/tasks.py
   - npm @polar-sh/sdk
@@ -48,9 +48,9 @@ retries:
   schedule: 10 tries, exponential from 2 s
   disables: after 10 failed events in a row
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - Give the secret as it is shown; don't encode it in base64, as libraries of Standard Webhooks need it.
   - "Redirects are failures: enter the final URL."
@@ -64,8 +64,8 @@ sample:
   key: d3b1f6a8-2c47-4e95-8a10-6f7c9e2d4b53
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Polar does not have
+  description: an event of the type or status oncegate.test, which Polar does not have
   header:
     webhook-id: oncegate_900000000000001
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

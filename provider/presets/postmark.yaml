@@ -45,7 +45,7 @@ retries:
   final: ["403"]
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - User and password say who sends; nothing is signed.
 
@@ -56,6 +56,6 @@ sample:
   key: "Delivery/john@example.com/2019-11-05T16:33:54.9070259Z/%-/883953f4-6105-42a2-a16a-77a8eac79483"
 
 probe:
-  ignored: 'a record of the type OncegateTest, which Postmark does not have'
+  description: 'a record of the type OncegateTest, which Postmark does not have'
   body: '{"RecordType":"OncegateTest","MessageID":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","Recipient":"oncegate-test@example.invalid","ReceivedAt":"2026-01-01T00:00:00.0000000Z","Details":"oncegate test"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

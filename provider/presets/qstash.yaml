@@ -3,7 +3,7 @@ title: Upstash QStash
 docs: https://upstash.com/docs/qstash/howto/signature
 payments: false
 confidence: high
-oracle: "npm @upstash/qstash"
+tested_against: "npm @upstash/qstash"
 sources:
   - github.com/upstash/qstash-js src/receiver.ts
   - https://upstash.com/docs/qstash/features/security
@@ -30,7 +30,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: unknown
-on_mismatch: refuse
+on_mismatch: reject
 
 retries:
   for: 72h
@@ -38,9 +38,9 @@ retries:
   final: ["489 with Upstash-NonRetryable-Error"]
   disables: never
 success: [2xx]
-differs:
+changes_on_retry:
   - Upstash-Signature and Upstash-Retried
-answer: logged, and given to the callback URL
+response: logged, and given to the callback URL
 notes:
   - "The URL is signed: public_url has to be the one that you publish to."
   - A message that is published twice has two IDs, unless it has an Upstash-Deduplication-Id.
@@ -55,8 +55,8 @@ sample:
   key: msg_7YoJxFpwkEy5zBp3kN8RqL2vTd
 
 probe:
-  ignored: a job named oncegate.test, which no app has
+  description: a job named oncegate.test, which no app has
   header:
     Upstash-Message-Id: oncegate_900000000000001
   body: '{"job":"oncegate.test"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

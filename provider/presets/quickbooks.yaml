@@ -9,7 +9,7 @@ checked:
   read: [signature, retries, timeout, statuses]
 unconfirmed:
   - whether a batch is put together anew when it is tried again
-oracle: "published vector"
+tested_against: "published vector"
 
 verify:
   hmac: sha256
@@ -36,7 +36,7 @@ retries:
   schedule: "10, 20, 30 s, 5, 20 min, 2, 4, 6 h, then every 6 h"
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Later events wait until this one is accepted.
 
@@ -47,6 +47,6 @@ sample:
   key: intuit.dsnBgbseACLLRZNxo2dfc4evmEJdxde58xeeYcZliOU=/88cd52aa-33b6-4351-9aa4-47572edbd068
 
 probe:
-  ignored: 'an event of the type qbo.oncegate.test.v1, which QuickBooks does not have'
+  description: 'an event of the type qbo.oncegate.test.v1, which QuickBooks does not have'
   body: '[{"specversion":"1.0","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","source":"oncegate.test","type":"qbo.oncegate.test.v1","time":"2026-01-01T00:00:00.000Z","intuitentityid":"0","intuitaccountid":"0"}]'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Razorpay
 docs: https://razorpay.com/docs/webhooks/
 payments: true
 confidence: high
-oracle: github.com/razorpay/razorpay-go
+tested_against: github.com/razorpay/razorpay-go
 sources: [https://razorpay.com/docs/webhooks/best-practices/, github.com/razorpay/razorpay-go utils/utils.go]
 checked:
   date: "2026-12"
@@ -22,12 +22,12 @@ setup:
 
 key:
   - {header: X-Razorpay-Event-Id}
-guard:                          # the body is signed, the ID is not
+secondary_key:                          # the body is signed, the ID is not
   - {digest: body}
 key_signed: false
 stable_retries: "yes"
 stable_resend: unknown
-on_mismatch: refuse
+on_mismatch: reject
 tags:
   event: {json: /event}
   payment: {json: /payload/payment/entity/id}
@@ -38,7 +38,7 @@ retries:
   schedule: exponential for 24 h; replays by hand for 7 days
   disables: after 24 h of failures
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - The ID is a header and headers are not signed, so a captured body could come again under a new ID. The guard on the body's digest makes it the same event.
   - Events from before a change of secret come signed with the old one; give both for a day.
@@ -50,8 +50,8 @@ sample:
   key: OwBNlY3qXxVNTA
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Razorpay does not have'
+  description: 'an event of the type oncegate.test, which Razorpay does not have'
   header:
     X-Razorpay-Event-Id: 'oncegate_900000000000001'
   body: '{"entity":"event","account_id":"acc_oncegate","event":"oncegate.test","contains":[],"payload":{},"created_at":1767225600}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

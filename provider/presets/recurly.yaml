@@ -12,7 +12,7 @@ checked:
   read: [signature, retries, timeout, statuses]
 unconfirmed:
   - that id is the resource's
-oracle: "published vector (independent)"
+tested_against: "published vector (independent)"
 
 verify:
   hmac: sha256
@@ -46,9 +46,9 @@ retries:
   schedule: up to 10 over 4 to 5 days
   disables: unknown; in a sandbox it may be paused after many errors
 success: [2xx]
-differs:
+changes_on_retry:
   - recurly-signature
-answer: ignored
+response: ignored
 notes:
   - XML webhooks are not signed.
 
@@ -59,6 +59,6 @@ sample:
   key: "qsxn2zw3gnbs/account/created/2022-09-13T21:18:40Z/rjxwmwedwqug"
 
 probe:
-  ignored: 'an event of the type oncegate_test, which Recurly does not have'
+  description: 'an event of the type oncegate_test, which Recurly does not have'
   body: '{"id":"oncegate_900000000000001","object_type":"oncegate_test","site_id":"oncegate-test","event_type":"oncegate_test","event_time":"2026-01-01T00:00:00Z","account_code":"oncegate-test"}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: Render
 docs: https://render.com/docs/webhooks
 payments: false
 confidence: low
-oracle: "github.com/standard-webhooks/standard-webhooks/libraries"
+tested_against: "github.com/standard-webhooks/standard-webhooks/libraries"
 sources:
   - https://render.com/docs/webhooks (a copy of it)
 checked:
@@ -40,9 +40,9 @@ retries:
   schedule: 8 tries, exponential
   disables: when all tries of an event have failed
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - The body only names the event; the app has to fetch its details.
 
@@ -55,8 +55,8 @@ sample:
   key: evt-cuuuses015js70180jk0
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Render does not have
+  description: an event of the type or status oncegate.test, which Render does not have
   header:
     webhook-id: oncegate_900000000000001
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Replicate
 docs: https://replicate.com/docs/topics/webhooks/verify-webhook
 payments: false
 confidence: high
-oracle: "npm replicate"
+tested_against: "npm replicate"
 sources:
   - github.com/replicate/replicate-javascript lib/util.js
 checked:
@@ -37,9 +37,9 @@ retries:
   schedule: only for the last event of a prediction, exponential
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - The body's id is the prediction's, and repeats from start to completed.
   - An outage of more than a minute loses events.
@@ -53,8 +53,8 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Replicate does not have
+  description: an event of the type or status oncegate_test, which Replicate does not have
   header:
     webhook-id: oncegate_900000000000001
   body: '{"id":"oncegate-test","status":"oncegate_test"}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

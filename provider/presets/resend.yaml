@@ -3,7 +3,7 @@ title: Resend
 docs: https://resend.com/docs/webhooks/introduction
 payments: false
 confidence: high
-oracle: github.com/svix/svix-webhooks
+tested_against: github.com/svix/svix-webhooks
 sources:
   - https://resend.com/docs/webhooks/retries-and-replays
   - https://docs.svix.com/retries
@@ -41,9 +41,9 @@ retries:
   schedule: "0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h"
   disables: after 5 days of failures
 success: [2xx]
-differs:
+changes_on_retry:
   - svix-timestamp and svix-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - data.email_id is shared by sent, delivered, opened and clicked; it is no key.
   - Messages that succeeded can be replayed from the dashboard; they carry the same ID and are answered from the store.
@@ -55,8 +55,8 @@ sample:
   key: msg_2rAbC3dEfGhIjKlMnOpQrStUvWx
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Resend does not have'
+  description: 'an event of the type oncegate.test, which Resend does not have'
   header:
     svix-id: 'msg_oncegate_900000000000001'
   body: '{"type":"oncegate.test","created_at":"2026-01-01T00:00:00.000Z","data":{"email_id":"00000000-0000-0000-0000-000000000000"}}'
-  rename: 'msg_oncegate_900000000000001'
+  event_id: 'msg_oncegate_900000000000001'

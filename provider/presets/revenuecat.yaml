@@ -48,7 +48,7 @@ retries:
   schedule: 5 more, after 5, 10, 20, 40 and 80 min
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Only 200 counts as success.
   - "Where signing is on, give the signing secret alone: the Authorization header says nothing of the body."
@@ -60,6 +60,6 @@ sample:
   key: CD489E0E-5D52-4E03-966B-A7F17788E432
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which RevenueCat does not have
+  description: an event of the type or status ONCEGATE_TEST, which RevenueCat does not have
   body: '{"api_version":"1.0","event":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"ONCEGATE_TEST","app_user_id":"oncegate-test","environment":"SANDBOX"}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Revolut Business
 docs: https://developer.revolut.com/docs/guides/manage-accounts/webhooks/verify-the-payload-signature
 payments: true
 confidence: medium
-oracle: "published vector"
+tested_against: "published vector"
 sources:
   - https://developer.revolut.com/docs/guides/manage-accounts/webhooks/verify-the-payload-signature
   - https://developer.revolut.com/docs/business/webhooks-v-2
@@ -46,9 +46,9 @@ retries:
   schedule: 3 more, 10 min apart
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - Revolut-Request-Timestamp and Revolut-Signature
-answer: ignored
+response: ignored
 notes:
   - data.id is the transaction's, and repeats through its states.
   - Webhooks of version 1 are not signed, and are refused. Those of Crypto Ramp have no key, and are forwarded
@@ -61,6 +61,6 @@ sample:
   key: TransactionStateChanged/2026-03-04T05:06:07.028960Z/completed/69a7bd3f-51c2-a0e4-8d17-3be2f04c77a1
 
 probe:
-  ignored: an event of the type or status OncegateTest, which Revolut does not have
+  description: an event of the type or status OncegateTest, which Revolut does not have
   body: '{"event":"OncegateTest","timestamp":"2026-01-01T00:00:00Z","data":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Revolut Merchant
 docs: https://developer.revolut.com/docs/guides/merchant/monitor-and-observe/webhooks/verify-the-payload-signature
 payments: true
 confidence: medium
-oracle: "like revolut-business"
+tested_against: "like revolut-business"
 sources:
   - https://developer.revolut.com/docs/guides/merchant/monitor-and-observe/webhooks/verify-the-payload-signature
   - https://developer.revolut.com/docs/api/merchant/operations/webhook-webhook-event
@@ -48,9 +48,9 @@ retries:
   schedule: 3 more, 10 min apart
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - Revolut-Request-Timestamp and Revolut-Signature
-answer: ignored
+response: ignored
 notes:
   - There is no event ID. What can happen twice to one object (ORDER_PAYMENT_DECLINED, SUBSCRIPTION_OVERDUE) comes in
     the same bytes each time; it is verified, and forwarded unclaimed.
@@ -63,6 +63,6 @@ sample:
   key: ORDER_COMPLETED/6634c172-3398-ac93-aee9-50de0282e3ac
 
 probe:
-  ignored: the beginning of a payout that nobody has
+  description: the beginning of a payout that nobody has
   body: '{"event":"PAYOUT_INITIATED","payout_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","merchant_order_ext_ref":"oncegate-test"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -8,7 +8,7 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, statuses]
 mode: observe
-observe_why: messages are not signed, so there is nothing to verify
+mode_reason: messages are not signed, so there is nothing to verify
 
 verify: {none: true}
 secret:
@@ -32,12 +32,12 @@ retries:
   schedule: exponential up to 2 h between tries
   disables: unknown
 success: ["200 with Ack true"]
-differs:
+changes_on_retry:
   - the record's values (read when the message is sent) and the notifications that come together
 notes:
   - Where only Salesforce can reach the path (its addresses are published, and it can show a client certificate), mode enforce with verify none claims each notification by its ID.
-answer: a SOAP acknowledgement, without which the message is sent again
-accept: {header: {Content-Type: text/xml}, body: '<?xml version="1.0" encoding="UTF-8"?><s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/"><s:Body><notificationsResponse xmlns="http://soap.sforce.com/2005/09/outbound"><Ack>true</Ack></notificationsResponse></s:Body></s:Envelope>'}
+response: a SOAP acknowledgement, without which the message is sent again
+inbox_response: {header: {Content-Type: text/xml}, body: '<?xml version="1.0" encoding="UTF-8"?><s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/"><s:Body><notificationsResponse xmlns="http://soap.sforce.com/2005/09/outbound"><Ack>true</Ack></notificationsResponse></s:Body></s:Envelope>'}
 
 sample:
   method: POST
@@ -46,6 +46,6 @@ sample:
   key: 00D000000000001EAA/04l0800002nrC5BAAU
 
 probe:
-  ignored: 'an outbound message that carries no object'
+  description: 'an outbound message that carries no object'
   body: '<?xml version="1.0" encoding="UTF-8"?><soapenv:Envelope xmlns:soapenv="http://schemas.xmlsoap.org/soap/envelope/"><soapenv:Body><notifications xmlns="http://soap.sforce.com/2005/09/outbound"><OrganizationId>oncegate-test</OrganizationId><Notification><Id>oncegate_900000000000001</Id></Notification></notifications></soapenv:Body></soapenv:Envelope>'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: Sanity
 docs: https://www.sanity.io/docs/webhooks
 payments: false
 confidence: medium
-oracle: "npm @sanity/webhook"
+tested_against: "npm @sanity/webhook"
 sources:
   - github.com/sanity-io/webhook-toolkit src/signature.ts
   - https://www.sanity.io/docs/changelog/50ec6abf-fe0c-475b-ae72-314148860132.md
@@ -50,7 +50,7 @@ retries:
 success: [2xx]
 # A wrong secret, once put right, should cost no event.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: ignored
+response: ignored
 notes:
   - The body is your own projection, and can be the same for two changes; only the header tells them apart.
 
@@ -63,8 +63,8 @@ sample:
   key: 5a9d3e72-c14b-4f86-9e20-b7d6a1c8f345
 
 probe:
-  ignored: a document of the type oncegate.test, which no schema has
+  description: a document of the type oncegate.test, which no schema has
   header:
     idempotency-key: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
   body: '{"_id":"oncegate-test","_type":"oncegate.test"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -36,7 +36,7 @@ retries:
 success: [2xx]
 # A wrong secret, once put right, should cost no event.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: ignored
+response: ignored
 notes:
   - "Of a batch Segment signs the first event alone, so that anybody could add others: batches are refused."
   - Deletions, and mappings that leave messageId out, are forwarded unclaimed.
@@ -48,6 +48,6 @@ sample:
   key: 022bb90c-bbac-11e4-8dfc-aa07a5b093db
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Segment does not have
+  description: an event of the type or status oncegate_test, which Segment does not have
   body: '{"type":"oncegate_test","messageId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Twilio SendGrid events
 docs: https://www.twilio.com/docs/sendgrid/for-developers/tracking-events/getting-started-event-webhook-security-features
 payments: false
 confidence: medium
-oracle: github.com/sendgrid/sendgrid-go
+tested_against: github.com/sendgrid/sendgrid-go
 sources: [github.com/sendgrid/sendgrid-go helpers/eventwebhook, https://github.com/sendgrid/docs/issues/2933]
 checked:
   date: "2026-11"
@@ -42,9 +42,9 @@ retries:
   schedule: again and again for 24 h
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - the events that come together, and with them the signature
-answer: ignored
+response: ignored
 notes:
   - sg_message_id is shared by all events of a message.
   - The line end behind the body belongs to the signed bytes.
@@ -57,6 +57,6 @@ sample:
   key: ZHJvcC0xMDk5NDkxOS1MUnpYbF9OSFN0T0doUTRrb2ZTbV9BLTA
 
 probe:
-  ignored: 'an event oncegate_test, which SendGrid does not have'
+  description: 'an event oncegate_test, which SendGrid does not have'
   body: '[{"email":"oncegate-test@example.invalid","event":"oncegate_test","sg_event_id":"oncegate_900000000000001","sg_message_id":"oncegate-test","timestamp":1767225600}]'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -9,7 +9,7 @@ sources:
 checked:
   date: "2026-12"
   read: [signature, key, timeout, statuses]
-oracle: "npm @hookflo/tern (independent), published vector (independent)"
+tested_against: "npm @hookflo/tern (independent), published vector (independent)"
 
 verify:
   hmac: sha256
@@ -27,7 +27,7 @@ key:
   - {first: [{header: Request-ID}, {header: Sentry-Hook-Timestamp}]}
   - {digest: body}
 key_signed: false
-on_mismatch: refuse               # the digest is a part of the key
+on_mismatch: reject               # the digest is a part of the key
 stable_retries: "no"
 stable_resend: none
 tags:
@@ -40,10 +40,10 @@ retries:
   schedule: not published
   disables: after 1000 time-outs in 24 h
 success: [2xx]
-differs:
+changes_on_retry:
   - Request-ID and Sentry-Hook-Timestamp
-answer: read for UI components and alert rule actions
-answer_read: true
+response: read for UI components and alert rule actions
+needs_app_response: true
 notes:
   - Request-ID and time are made anew with every try of Sentry's (of which there are few, and none for internal integrations), so such a try runs again. Without them an event that looks like an earlier one would be lost.
   - Neither is signed, so a captured delivery can come again under another Request-ID.
@@ -53,12 +53,12 @@ sample:
   method: POST
   header: {Content-Type: application/json, Sentry-Hook-Resource: issue, Request-ID: 8d2a3c1f0b5e4d6f9a7b8c9d0e1f2a3b}
   body: '{"action":"created","installation":{"uuid":"eac5a0ae-60ec-418f-9318-46dc5e7e52ec"},"data":{"issue":{"id":"1170820242","shortId":"IPE-1","title":"TypeError: cart is null","culprit":"app/Cart.php","level":"error","status":"unresolved","platform":"php","web_url":"https://shop.sentry.io/issues/1170820242/","project":{"id":"1","name":"shop","slug":"shop"},"metadata":{"type":"TypeError","value":"cart is null"},"assignedTo":null,"count":"1","userCount":1,"firstSeen":"2024-01-01T10:00:00Z","lastSeen":"2024-01-01T10:00:00Z"}},"actor":{"type":"application","id":"sentry","name":"Sentry"}}'
-  rename: "1170820242"
+  event_id: "1170820242"
 
 probe:
-  ignored: 'a hook of the resource and action oncegate_test, which Sentry does not have'
+  description: 'a hook of the resource and action oncegate_test, which Sentry does not have'
   header:
     Sentry-Hook-Resource: 'oncegate_test'
     Request-ID: '00000000000000000000000000000000'
   body: '{"action":"oncegate_test","installation":{"uuid":"00000000-0000-0000-0000-000000000000"},"data":{"oncegate":"oncegate_900000000000001"},"actor":{"type":"application","id":"oncegate","name":"oncegate test"}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

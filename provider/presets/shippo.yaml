@@ -47,7 +47,7 @@ retries:
 success: [2xx]
 # A wrong secret, once put right, should cost no event.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: ignored
+response: ignored
 notes:
   - There is no event ID. Notices of batches are forwarded unclaimed.
 
@@ -56,9 +56,9 @@ sample:
   header: {Content-Type: application/json}
   body: '{"event":"track_updated","test":false,"data":{"carrier":"usps","tracking_number":"9205590164917312751089","tracking_status":{"object_id":"ce48ff3d52a34e91b77aa98370182624","status":"DELIVERED","status_date":"2026-03-04T05:06:07Z"},"metadata":"order-1001"}}'
   key: track_updated/9205590164917312751089/sha256-793c2f04279aedb50588ce4696d8a2fb156141bf350925ddd6c36c99bdddc780
-  rename: ce48ff3d52a34e91b77aa98370182624
+  event_id: ce48ff3d52a34e91b77aa98370182624
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Shippo does not have
+  description: an event of the type or status oncegate_test, which Shippo does not have
   body: '{"event":"oncegate_test","test":true,"data":{"object_id":"oncegate_900000000000001"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Shopify
 docs: https://shopify.dev/docs/apps/build/webhooks
 payments: false
 confidence: high
-oracle: "npm @shopify/shopify-api"
+tested_against: "npm @shopify/shopify-api"
 sources:
   - https://shopify.dev/docs/apps/build/webhooks/verify-deliveries
   - https://shopify.dev/docs/apps/build/webhooks/ignore-duplicates
@@ -30,7 +30,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: none
-on_mismatch: refuse
+on_mismatch: reject
 tags:
   shop: {first: [{header: X-Shopify-Shop-Domain}, {header: Shopify-Shop-Domain}]}
   topic: {first: [{header: X-Shopify-Topic}, {header: Shopify-Topic}]}
@@ -42,7 +42,7 @@ retries:
   schedule: 8 exponential over 4 h
   disables: deletes a subscription of the Admin API after 8 failures in a row
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - Webhooks made in a store's admin are signed with another secret than an app's.
   - The ID is a header and headers are not signed, so a captured body can come again under a new ID. A guard on the body's digest prevents that.
@@ -62,11 +62,11 @@ sample:
   key: shop.myshopify.com/orders%2Fcreate/b54557e4-bdd9-4b37-8a5f-bf7d70bcd043
 
 probe:
-  ignored: 'the topic oncegate/test, which Shopify does not have'
+  description: 'the topic oncegate/test, which Shopify does not have'
   header:
     X-Shopify-Topic: 'oncegate/test'
     X-Shopify-Shop-Domain: 'oncegate-test.invalid'
     X-Shopify-Webhook-Id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
     X-Shopify-Event-Id: '00000000-0000-0000-0000-000000000000'
   body: '{"oncegate":"test"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Sinch Conversation API
 docs: https://developers.sinch.com/docs/conversation/callbacks
 payments: false
 confidence: medium
-oracle: "npm @sinch/sdk-client"
+tested_against: "npm @sinch/sdk-client"
 sources:
   - github.com/sinch/sinch-sdk-node packages/sdk-client/src/utils/authorization.helper.ts
   - https://developers.sinch.com/docs/voice/api-reference/authentication/callback-signed-request
@@ -40,7 +40,7 @@ retries:
 success: [2xx]
 # A wrong secret, once put right, should cost no event.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: ignored
+response: ignored
 notes:
   - Voice, Verification and Numbers sign otherwise, and are refused.
 
@@ -51,11 +51,11 @@ sample:
     x-sinch-webhook-signature-nonce: 01JNK3V9A1C4E7G0J3M6P9S2VX
   body: '{"app_id":"01JNK2R7T4W9X3B6M8Q5ZC1VHD","accepted_time":"2026-03-04T05:06:07.813615Z","message":{"id":"01JNK3V8Q2X7M5T9B4W6RZC0HD","direction":"TO_APP","contact_message":{"text_message":{"text":"Hello"}}}}'
   key: 2026-03-04T05:06:07.813615Z/sha256-18cb22a73baf8de598c4e32eaec88fe65876c4d21b13bc9a4c6b699e887997cb
-  rename: 01JNK3V8Q2X7M5T9B4W6RZC0HD
+  event_id: 01JNK3V8Q2X7M5T9B4W6RZC0HD
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Sinch does not have
+  description: an event of the type or status oncegate_test, which Sinch does not have
   header:
     x-sinch-webhook-signature-nonce: oncegate
   body: '{"app_id":"oncegate-test","accepted_time":"2026-01-01T00:00:00Z","oncegate_test":{"id":"oncegate_900000000000001"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

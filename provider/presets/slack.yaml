@@ -3,7 +3,7 @@ title: Slack
 docs: https://docs.slack.dev/authentication/verifying-requests-from-slack
 payments: false
 confidence: high
-oracle: "github.com/slack-go/slack (independent)"
+tested_against: "github.com/slack-go/slack (independent)"
 sources: [https://docs.slack.dev/authentication/verifying-requests-from-slack, github.com/slack-go/slack security.go]
 checked:
   date: "2026-11"
@@ -48,10 +48,10 @@ retries:
   schedule: "at once, 1 min, 5 min"
   disables: when over 95 % fail within an hour
 success: [2xx]
-differs:
+changes_on_retry:
   - X-Slack-Request-Timestamp, X-Slack-Signature and X-Slack-Retry-Num
-answer: read for slash commands, buttons and dialogs; ignored for events
-answer_read: true
+response: read for slash commands, buttons and dialogs; ignored for events
+needs_app_response: true
 notes:
   - After 3 s Slack sends again while the first request still runs, so duplicates that come while one is running are the rule.
   - The check of a slash command's certificate (ssl_check) has been seen unsigned. It is refused then, as a command could pose as one.
@@ -63,6 +63,6 @@ sample:
   key: Ev08MFMKH6
 
 probe:
-  ignored: 'an event of the type oncegate_test, which Slack does not have'
+  description: 'an event of the type oncegate_test, which Slack does not have'
   body: '{"token":"oncegate-test","team_id":"ONCEGATE","api_app_id":"ONCEGATE","event":{"type":"oncegate_test"},"type":"event_callback","event_id":"Ev_oncegate_900000000000001","event_time":1767225600}'
-  rename: 'Ev_oncegate_900000000000001'
+  event_id: 'Ev_oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: Square
 docs: https://developer.squareup.com/docs/webhooks/overview
 payments: true
 confidence: high
-oracle: "npm square"
+tested_against: "npm square"
 sources:
   - https://developer.squareup.com/docs/webhooks/step3validate
   - github.com/square/square-go-sdk webhooks/client
@@ -41,9 +41,9 @@ retries:
   schedule: "1, 2, 4, 8, 16, 32, 60 min, 2, 4, 8, 8 h"
   disables: after 3 weeks without a 2xx
 success: [2xx]
-differs:
+changes_on_retry:
   - square-retry-number, square-retry-reason and square-initial-delivery-timestamp
-answer: ignored
+response: ignored
 notes:
   - public_url and the route's path have to give the notification URL exactly as it is registered at Square.
   - Nothing bears a time, so a captured request is genuine for ever; retention is what keeps it from being run again.
@@ -55,6 +55,6 @@ sample:
   key: 6SSW7HV8K2ST5/13b867cf-db3d-4b1c-90b6-2f32a9d78124
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Square does not have'
+  description: 'an event of the type oncegate.test, which Square does not have'
   body: '{"merchant_id":"oncegate-test","type":"oncegate.test","event_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","created_at":"2026-01-01T00:00:00.000Z","data":{"type":"oncegate_test","id":"oncegate-test"}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

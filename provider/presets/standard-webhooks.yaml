@@ -3,7 +3,7 @@ title: Standard Webhooks
 docs: https://www.standardwebhooks.com
 payments: false
 confidence: high
-oracle: github.com/standard-webhooks/standard-webhooks/libraries
+tested_against: github.com/standard-webhooks/standard-webhooks/libraries
 sources:
   - https://github.com/standard-webhooks/standard-webhooks/blob/main/spec/standard-webhooks.md
 checked:
@@ -45,9 +45,9 @@ retries:
   final: ["410"]
   disables: at a 410
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - Some senders take the secret as text and don't decode it; they need a preset of their own.
   - The same message goes to every endpoint that subscribed to it under one webhook-id; each endpoint needs a route, and so a scope, of its own.
@@ -61,8 +61,8 @@ sample:
   key: msg_2KWPBgLlAfxdpx2AI54pPJ85f4W
 
 probe:
-  ignored: 'an event of the type oncegate.test'
+  description: 'an event of the type oncegate.test'
   header:
     webhook-id: 'msg_oncegate_900000000000001'
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'
-  rename: 'msg_oncegate_900000000000001'
+  event_id: 'msg_oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: Stripe
 docs: https://docs.stripe.com/webhooks
 payments: true
 confidence: high
-oracle: github.com/stripe/stripe-go/v82
+tested_against: github.com/stripe/stripe-go/v82
 sources:
   - https://docs.stripe.com/webhooks
   - github.com/stripe/stripe-go webhook/client.go
@@ -47,10 +47,10 @@ retries:
   schedule: exponential for up to 3 days in live mode; 3 tries over a few hours in a sandbox
   disables: may, after days of failures
 success: [2xx]
-differs:
+changes_on_retry:
   - body member pending_webhooks
   - Stripe-Signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - Live mode, each sandbox and `stripe listen` have different secrets.
   - request.id, request.idempotency_key, data.object.id and created are shared by several events; none of them is a key.
@@ -186,6 +186,6 @@ sample:
   key: evt_1NxV5y2eZvKYlo2C8wT9pQ4Z
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Stripe does not have'
+  description: 'an event of the type oncegate.test, which Stripe does not have'
   body: '{"id":"evt_oncegate_900000000000001","object":"event","created":1767225600,"data":{"object":{"id":"oncegate_test","object":"oncegate_test"}},"livemode":false,"pending_webhooks":1,"type":"oncegate.test"}'
-  rename: 'evt_oncegate_900000000000001'
+  event_id: 'evt_oncegate_900000000000001'

@@ -39,7 +39,7 @@ retries:
   schedule: after 1, 5, 20 min and 2 h
   disables: unknown
 success: [2xx]
-answer: should be empty
+response: should be empty
 notes:
   - CHECKOUT_STATUS_CHANGED bears the checkout's ID, and is the same bytes for each change; it is forwarded unclaimed.
   - "Nothing is signed: ask the API for the checkout before you ship."
@@ -52,6 +52,6 @@ sample:
   key: solo.transaction.updated/2026-03-04T05:06:07Z/4f1b9c2e-8a57-4d36-b0e9-72c5d3a81f60
 
 probe:
-  ignored: an event of the type or status oncegate.test, which SumUp does not have
+  description: an event of the type or status oncegate.test, which SumUp does not have
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","event_type":"oncegate.test","payload":{},"timestamp":"2026-01-01T00:00:00Z"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

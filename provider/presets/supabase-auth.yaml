@@ -3,13 +3,13 @@ title: Supabase Auth Hooks
 docs: https://supabase.com/docs/guides/auth/auth-hooks
 payments: false
 confidence: high
-oracle: github.com/standard-webhooks/standard-webhooks/libraries
+tested_against: github.com/standard-webhooks/standard-webhooks/libraries
 sources: [github.com/supabase/auth internal/hooks/hookshttp/hookshttp.go, https://supabase.com/docs/guides/auth/auth-hooks]
 checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses]
 mode: observe
-observe_why: webhook-id is new for every try, and no other member tells two calls of one hook apart, so there is no safe key
+mode_reason: webhook-id is new for every try, and no other member tells two calls of one hook apart, so there is no safe key
 
 verify:
   hmac: sha256
@@ -35,10 +35,10 @@ retries:
   final: ["400", "401"]
   disables: never
 success: ["200", "202", "204"]
-differs:
+changes_on_retry:
   - webhook-id, webhook-timestamp and webhook-signature
-answer: decides the sign-in; JSON with Content-Type application/json
-answer_read: true
+response: decides the sign-in; JSON with Content-Type application/json
+needs_app_response: true
 notes:
   - Several secrets stand in one setting, joined by |; give them as a list.
 
@@ -46,11 +46,11 @@ sample:
   method: POST
   header: {Content-Type: application/json, webhook-id: 2f8c5c56-6a1f-4b0e-9d6f-0a4f0a0f7f11}
   body: '{"user_id":"8ccaa7af-909f-44e7-84cb-67cdccb56be6","claims":{"role":"authenticated","aud":"authenticated","exp":1704106800,"iat":1704103200,"sub":"8ccaa7af-909f-44e7-84cb-67cdccb56be6","email":"jane@example.com","phone":"","app_metadata":{},"user_metadata":{},"aal":"aal1","session_id":"4b938a09-5372-4177-a314-cfa292099ea2","is_anonymous":false},"authentication_method":"password"}'
-  rename: 8ccaa7af-909f-44e7-84cb-67cdccb56be6
+  event_id: 8ccaa7af-909f-44e7-84cb-67cdccb56be6
 
 probe:
-  ignored: 'a hook that asks about a user whom nobody is; an app that knows no such user refuses it'
+  description: 'a hook that asks about a user whom nobody is; an app that knows no such user refuses it'
   header:
     webhook-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"user_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","claims":{},"authentication_method":"oncegate_test"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

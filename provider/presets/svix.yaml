@@ -3,7 +3,7 @@ title: Svix
 docs: https://docs.svix.com/receiving/introduction
 payments: false
 confidence: high
-oracle: github.com/svix/svix-webhooks
+tested_against: github.com/svix/svix-webhooks
 sources:
   - https://docs.svix.com/receiving/verifying-payloads/how-manual
   - https://docs.svix.com/retries
@@ -27,7 +27,7 @@ verify:
       encoding: whsec
       <<: &standard               # senders under their own name use these headers
         header: webhook-signature
-        absent: [svix-id]         # or the key would be read from an unsigned header
+        forbidden_headers: [svix-id]         # or the key would be read from an unsigned header
         list: " "
         signed: "{header:webhook-id}.{time}.{body}"
         time: {header: webhook-timestamp, unit: s, tolerance: 5m}
@@ -51,9 +51,9 @@ retries:
   schedule: 0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h
   disables: after 5 days of failures
 success: [2xx]
-differs:
+changes_on_retry:
   - svix-timestamp and svix-signature (every try is signed anew)
-answer: ignored, kept for the sender's dashboard
+response: ignored, kept for the sender's dashboard
 notes:
   - A replay from the sender's dashboard carries the same ID and is answered from the store.
 
@@ -66,8 +66,8 @@ sample:
   key: msg_p5jXN8AQM9LWM0D4loKWxJek
 
 probe:
-  ignored: 'an event of the type oncegate.test'
+  description: 'an event of the type oncegate.test'
   header:
     svix-id: 'msg_oncegate_900000000000001'
   body: '{"type":"oncegate.test","data":{}}'
-  rename: 'msg_oncegate_900000000000001'
+  event_id: 'msg_oncegate_900000000000001'

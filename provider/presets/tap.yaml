@@ -20,7 +20,7 @@ verify:
       signed: "x_id{json:/id}x_amount{amount:/amount,/currency}x_currency{json:/currency}\
         x_gateway_reference{json:/reference/gateway?}x_payment_reference{json:/reference/payment?}\
         x_status{json:/status}x_created{json:/transaction/created}"
-      shapes: {"json:/object": charge|authorize|refund}
+      patterns: {"json:/object": charge|authorize|refund}
     - hmac: sha256
       header: hashstring
       signed: "x_id{json:/id}x_amount{amount:/amount,/currency}x_currency{json:/currency}x_updated{json:/updated}\
@@ -31,7 +31,7 @@ verify:
       signed: "x_id{json:/id}x_amount{amount:/amount,/currency}x_currency{json:/currency}\
         x_gateway_reference{json:/reference/gateway?}x_payment_reference{json:/reference/payment?}\
         x_status{json:/status}x_created{json:/created}"
-      shapes: {"json:/object": charge|authorize|refund}
+      patterns: {"json:/object": charge|authorize|refund}
 secret:
   what: the API's secret key, sk_live_...
   where: Dashboard > goSell > API Credentials
@@ -53,7 +53,7 @@ retries:
   schedule: not known
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - "reference.order and metadata are not signed: find the order by the ID of the charge."
   - The amount is signed with its currency's decimals, 1.500 for 1.5 KWD.
@@ -66,6 +66,6 @@ sample:
   key: CAPTURED/chg_LV05A4120260736x9K22710693
 
 probe:
-  ignored: an event of the type or status ONCEGATE_TEST, which Tap does not have
+  description: an event of the type or status ONCEGATE_TEST, which Tap does not have
   body: '{"id":"oncegate_900000000000001","status":"ONCEGATE_TEST","amount":0,"currency":"KWD","transaction":{"created":"1767225600000"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

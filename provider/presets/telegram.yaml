@@ -3,7 +3,7 @@ title: Telegram bots
 docs: https://core.telegram.org/bots/api#setwebhook
 payments: false
 confidence: high
-oracle: "npm grammy (independent)"
+tested_against: "npm grammy (independent)"
 sources: [github.com/tdlib/telegram-bot-api telegram-bot-api/WebhookActor.cpp]
 checked:
   date: "2026-11"
@@ -32,8 +32,8 @@ retries:
   final: ["410 for 23 h"]
   disables: after 23 h of 410
 success: [2xx]
-answer: a 2xx body may hold a call of the bot API, which Telegram carries out
-answer_read: true
+response: a 2xx body may hold a call of the bot API, which Telegram carries out
+needs_app_response: true
 notes:
   - The secret says who sends; nothing is signed.
   - The next update of a chat is held back until this one is accepted.
@@ -45,6 +45,6 @@ sample:
   key: "#10000"
 
 probe:
-  ignored: 'an update with nothing in it that a bot reads'
+  description: 'an update with nothing in it that a bot reads'
   body: '{"update_id":900000000000001,"oncegate_test":{}}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -3,7 +3,7 @@ title: Telnyx
 docs: https://developers.telnyx.com/docs/development/api-fundamentals/webhooks
 payments: false
 confidence: high
-oracle: "npm telnyx"
+tested_against: "npm telnyx"
 sources:
   - github.com/team-telnyx/telnyx-go lib/webhook_verification.go
   - https://developers.telnyx.com/docs/development/api-fundamentals/webhooks
@@ -38,9 +38,9 @@ retries:
   schedule: each product's own; then the failover URL
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - body member meta, the time and the signature
-answer: ignored
+response: ignored
 notes:
   - "The failover URL gets the same event: give its route this route's scope."
   - TeXML callbacks are forms, and need another path.
@@ -53,6 +53,6 @@ sample:
   key: b301ed3f-1490-491f-995f-6e64e69674d4
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Telnyx does not have
+  description: an event of the type or status oncegate.test, which Telnyx does not have
   body: '{"data":{"record_type":"event","event_type":"oncegate.test","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","payload":{}}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -35,7 +35,7 @@ retries:
   final: ["410"]
   disables: at a 410, or after long failure
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - public_url and the route's path have to give the callback URL exactly as it was registered.
   - The HEAD request at creation passes through to the app.
@@ -47,6 +47,6 @@ sample:
   key: 4d5ea62fd76aa1136000000c/51f9424bcd6e040f3c002412
 
 probe:
-  ignored: 'an action of the type oncegateTest, which Trello does not have'
+  description: 'an action of the type oncegateTest, which Trello does not have'
   body: '{"model":{"id":"oncegate-test","name":"oncegate test"},"action":{"id":"oncegate_900000000000001","type":"oncegateTest","date":"2026-01-01T00:00:00.000Z"}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

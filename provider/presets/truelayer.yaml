@@ -3,7 +3,7 @@ title: TrueLayer
 docs: https://docs.truelayer.com/docs/payments-v3-webhook-notifications-accordion
 payments: true
 confidence: high
-oracle: "npm truelayer-signing"
+tested_against: "npm truelayer-signing"
 sources:
   - github.com/TrueLayer/truelayer-signing go/tlsigning_test.go
   - https://docs.truelayer.com/docs/webhook-notifications-payouts-api
@@ -14,7 +14,7 @@ checked:
 
 params:
   key_host:
-    about: webhooks.truelayer.com, or webhooks.truelayer-sandbox.com for the sandbox
+    description: webhooks.truelayer.com, or webhooks.truelayer-sandbox.com for the sandbox
     type: text
     pattern: webhooks\.truelayer(-sandbox)?\.com
     default: webhooks.truelayer.com
@@ -48,9 +48,9 @@ retries:
   schedule: exponential, with jitter
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - X-Tl-Webhook-Timestamp and Tl-Signature
-answer: ignored
+response: ignored
 notes:
   - "The path is signed, a slash at its end too: nothing before oncegate may rewrite it."
   - "TrueLayer signs for all its customers with the same keys: the app has to know the payment's ID as its own."
@@ -65,8 +65,8 @@ sample:
   key: b8d4dda0-ff2c-4d77-a6da-4615e4bad941
 
 probe:
-  ignored: an event of the type or status oncegate_test, which TrueLayer does not have
+  description: an event of the type or status oncegate_test, which TrueLayer does not have
   header:
     X-Tl-Webhook-Timestamp: "2026-01-01T00:00:00Z"
   body: '{"type":"oncegate_test","event_version":1,"event_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Twilio voice
 docs: https://www.twilio.com/docs/usage/webhooks/voice-webhooks
 payments: false
 confidence: medium
-oracle: github.com/twilio/twilio-go
+tested_against: github.com/twilio/twilio-go
 sources: [https://www.twilio.com/docs/usage/webhooks/webhooks-security, https://www.twilio.com/docs/usage/webhooks/webhooks-connection-overrides]
 checked:
   date: "2026-11"
@@ -50,11 +50,11 @@ sender_timeout: 15s
 retries:
   for: 1m
   schedule: one more where the connection fails; then the fallback URL is asked
-  final: [any answer]
+  final: [any response]
   disables: unknown
 success: [2xx, 3xx]
-answer: TwiML, which Twilio carries out
-answer_read: true
+response: TwiML, which Twilio carries out
+needs_app_response: true
 notes:
   - public_url has to be the URL that Twilio calls.
   - The token is a header and headers are not signed.
@@ -66,8 +66,8 @@ sample:
   key: 5f8d3b0e-6d0f-4f3a-8a5e-0c9d8e7f6a5b
 
 probe:
-  ignored: 'a call in the state oncegate-test, which Twilio does not have, and which nobody made'
+  description: 'a call in the state oncegate-test, which Twilio does not have, and which nobody made'
   header:
     I-Twilio-Idempotency-Token: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: 'AccountSid=AC00000000000000000000000000000000&CallSid=CA00000000000000000000000000000000&CallStatus=oncegate-test'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Twilio messaging
 docs: https://www.twilio.com/docs/usage/webhooks/webhooks-security
 payments: false
 confidence: medium
-oracle: github.com/twilio/twilio-go
+tested_against: github.com/twilio/twilio-go
 sources: [https://www.twilio.com/docs/usage/webhooks/webhooks-security, https://www.twilio.com/docs/usage/webhooks/webhooks-connection-overrides]
 checked:
   date: "2026-11"
@@ -17,7 +17,7 @@ verify:
       signed: "{url}{fields}"
       fields: {order: sorted, names: "[A-Z][A-Za-z0-9_.-]*|msg"}
       # Nothing stands between names and values in the signed text.
-      shapes: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[SM]M[A-Za-z0-9]{32}", "form:MessageStatus": "[a-z_-]+", "form:ErrorCode": "[0-9]+",
+      patterns: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[SM]M[A-Za-z0-9]{32}", "form:MessageStatus": "[a-z_-]+", "form:ErrorCode": "[0-9]+",
                "form:msg": "Gather End"}
       port: either
     - hmac: sha1                  # JSON: the URL, which holds the body's hash
@@ -51,11 +51,11 @@ sender_timeout: 15s
 retries:
   for: 1m
   schedule: one more where the connection fails; then the fallback URL is asked
-  final: [any answer]
+  final: [any response]
   disables: unknown
 success: [2xx, 3xx]
-answer: TwiML, which Twilio carries out
-answer_read: true
+response: TwiML, which Twilio carries out
+needs_app_response: true
 notes:
   - MessageSid alone would merge queued, sent and delivered.
   - Conversations' events about a message (IM...) are refused, since all its kinds would share a key. They need a provider file of their own.
@@ -69,9 +69,9 @@ sample:
   header: {Content-Type: application/x-www-form-urlencoded; charset=utf-8}
   body: AccountSid=ACaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa&ApiVersion=2010-04-01&From=%2B14155550100&MessageSid=SMbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb&MessageStatus=delivered&SmsSid=SMbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb&SmsStatus=delivered&To=%2B14155550101
   key: "ACaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/delivered/%-/SMbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
-  rename: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+  event_id: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
 
 probe:
-  ignored: 'a message in the state oncegate-test, which Twilio does not have, and which nobody sent'
+  description: 'a message in the state oncegate-test, which Twilio does not have, and which nobody sent'
   body: 'AccountSid=AC00000000000000000000000000000000&MessageSid=SM90000000000000000000000000000001&MessageStatus=oncegate-test'
-  rename: '90000000000000000000000000000001'
+  event_id: '90000000000000000000000000000001'

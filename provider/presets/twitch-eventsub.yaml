@@ -41,9 +41,9 @@ retries:
   schedule: not published
   disables: after too many late or failed answers the subscription is revoked
 success: [2xx]
-differs:
+changes_on_retry:
   - Twitch-Eventsub-Message-Retry
-answer: ignored, but for the challenge
+response: ignored, but for the challenge
 notes:
   - The app has to answer the challenge with its bare text.
   - subscription.id is the same for all of a subscription's events.
@@ -58,9 +58,9 @@ sample:
   key: befa7b53-d79d-478f-86b9-120f112b044e
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Twitch does not have
+  description: an event of the type or status oncegate.test, which Twitch does not have
   header:
     Twitch-Eventsub-Message-Id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     Twitch-Eventsub-Message-Type: oncegate_test
   body: '{"subscription":{"id":"oncegate-test","type":"oncegate.test"},"event":{}}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Typeform
 docs: https://www.typeform.com/developers/webhooks/
 payments: false
 confidence: medium
-oracle: "published vector (independent)"
+tested_against: "published vector (independent)"
 sources:
   - https://www.typeform.com/developers/webhooks/secure-your-webhooks/
   - https://typeform.com/developers/webhooks
@@ -41,7 +41,7 @@ retries:
   disables: at a 404 or 410
 success: [2xx]
 statuses: {unreached: 503, unknown: 503}   # 502 and 504 leave 3 tries
-answer: ignored
+response: ignored
 notes:
   - One 404 of the app's own, as during a deploy, switches the webhook off.
 
@@ -52,6 +52,6 @@ sample:
   key: LtWXD3crgy
 
 probe:
-  ignored: 'an event of the type oncegate_test, which Typeform does not have'
+  description: 'an event of the type oncegate_test, which Typeform does not have'
   body: '{"event_id":"oncegate_900000000000001","event_type":"oncegate_test","form_response":{"form_id":"oncegate","token":"oncegate-test","submitted_at":"2026-01-01T00:00:00Z"}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -11,7 +11,7 @@ checked:
   read: [signature, secret]
 unconfirmed:
   - whether the ID stays the same when a delivery is tried again
-oracle: "published vector (independent)"
+tested_against: "published vector (independent)"
 
 verify:
   hmac: sha1
@@ -36,7 +36,7 @@ retries:
   schedule: exponential
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - The secret can't be shown again; who has lost it makes a new webhook.
 
@@ -47,6 +47,6 @@ sample:
   key: event_2XqF5example
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Vercel does not have'
+  description: 'an event of the type oncegate.test, which Vercel does not have'
   body: '{"id":"event_oncegate_900000000000001","type":"oncegate.test","createdAt":1767225600000,"payload":{}}'
-  rename: 'event_oncegate_900000000000001'
+  event_id: 'event_oncegate_900000000000001'

@@ -38,7 +38,7 @@ retries:
   schedule: hourly
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - id is the session's, and repeats when somebody submits again.
   - Watchlist and other webhooks without a code are verified, and forwarded unclaimed.
@@ -50,6 +50,6 @@ sample:
   key: "#9001/2026-03-04T05:06:07.916Z/00bca969-b53a-4fad-b065-874d41a7b2b8"
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Veriff does not have
+  description: an event of the type or status oncegate_test, which Veriff does not have
   body: '{"id":"oncegate-test","attemptId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","code":0,"action":"oncegate_test"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

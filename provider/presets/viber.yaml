@@ -38,8 +38,8 @@ retries:
   schedule: 10 more, with growing gaps
   disables: unknown
 success: ["200"]
-answer: may hold the welcome message, for conversation_started
-answer_read: true
+response: may hold the welcome message, for conversation_started
+needs_app_response: true
 notes:
   - message_token is shared by delivered and seen, and by all who got a broadcast.
 
@@ -50,6 +50,6 @@ sample:
   key: message/pttm25kSGUo1919sBORWyA/#1772600767627/#4912661846655238145
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Viber does not have
+  description: an event of the type or status oncegate_test, which Viber does not have
   body: '{"event":"oncegate_test","timestamp":1767225600000,"message_token":900000000000001}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

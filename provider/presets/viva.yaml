@@ -44,9 +44,9 @@ retries:
   schedule: hourly, 24 tries in all
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - body members RetryCount and RetryDelay
-answer: ignored
+response: ignored
 notes:
   - "Viva signs nothing: retrieve the transaction before you ship."
   - The token stands in the URL, and so in access logs.
@@ -60,6 +60,6 @@ sample:
   key: "#1796/F/997ab1e3-e6ce-45c9-970d-4d902f27ce71"
 
 probe:
-  ignored: an event of the type 0, which Viva does not have
+  description: an event of the type 0, which Viva does not have
   body: '{"EventData":{"MerchantTrns":"oncegate-test"},"Created":"2026-01-01T00:00:00Z","EventTypeId":0,"MessageId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -3,7 +3,7 @@ title: Vonage
 docs: https://developer.vonage.com/en/getting-started/concepts/webhooks
 payments: false
 confidence: medium
-oracle: "npm @vonage/jwt (the token)"
+tested_against: "npm @vonage/jwt (the token)"
 sources:
   - github.com/Nexmo/nexmo-developer _documentation/en/messages/concepts/signed-webhooks.md
   - github.com/Vonage/vonage-node-sdk packages/jwt/lib/verifySignature.ts
@@ -49,8 +49,8 @@ retries:
 success: ["200", "204"]
 # What was refused by mishap is then sent again.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-answer: read for calls; ignored for messages
-answer_read: true
+response: read for calls; ignored for messages
+needs_app_response: true
 notes:
   - message_uuid is shared by all statuses of a message.
   - A call's answer and input webhooks are forwarded unclaimed.
@@ -63,6 +63,6 @@ sample:
   key: delivered/2026-03-04T05:06:07Z/6f2d8b14-a93c-4e57-b081-5c7e3d9a2f46
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Vonage does not have
+  description: an event of the type or status oncegate_test, which Vonage does not have
   body: '{"message_uuid":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","timestamp":"2026-01-01T00:00:00Z","status":"oncegate_test"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

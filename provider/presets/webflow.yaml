@@ -3,7 +3,7 @@ title: Webflow
 docs: https://developers.webflow.com/data/docs/working-with-webhooks
 payments: false
 confidence: medium
-oracle: "npm webflow-api"
+tested_against: "npm webflow-api"
 sources:
   - github.com/webflow/js-webflow-api src/wrapper/WebhooksClient.ts
   - github.com/hookdeck/webhook-skills
@@ -42,7 +42,7 @@ retries:
   schedule: 3 more, 10 min apart
   disables: after repeated failures
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - Webhooks that were made in the dashboard may not be signed, and are refused then.
   - Changes that bear no time (of an order, of the stock) can repeat in the same bytes, and are forwarded unclaimed.
@@ -54,6 +54,6 @@ sample:
   key: form_submission/6321ca84df3949bfc6752327
 
 probe:
-  ignored: an event of the type or status oncegate_test, which Webflow does not have
+  description: an event of the type or status oncegate_test, which Webflow does not have
   body: '{"triggerType":"oncegate_test","payload":{"id":"oncegate_900000000000001","lastUpdated":"2026-01-01T00:00:00Z"}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Whop
 docs: https://docs.whop.com/developer/guides/webhooks
 payments: true
 confidence: medium
-oracle: "npm @whop/sdk"
+tested_against: "npm @whop/sdk"
 sources:
   - github.com/whopio/whopsdk-typescript src/resources/webhooks.ts
   - https://docs.whop.com/developer/guides/webhooks
@@ -40,9 +40,9 @@ retries:
   schedule: 3 more, after 10, 20 and 40 s
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - Give the secret as it is shown; don't encode it in base64, as Whop's SDK needs it.
   - Webhooks of the older API versions sign otherwise, and are refused.
@@ -56,8 +56,8 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Whop does not have
+  description: an event of the type or status oncegate.test, which Whop does not have
   header:
     webhook-id: oncegate_900000000000001
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'
-  rename: oncegate_900000000000001
+  event_id: oncegate_900000000000001

@@ -3,7 +3,7 @@ title: Wise
 docs: https://docs.wise.com/guides/developer/webhooks/event-handling
 payments: true
 confidence: high
-oracle: "published vector"
+tested_against: "published vector"
 sources:
   - github.com/transferwise/api-docs
   - github.com/transferwise/digital-signatures-examples
@@ -18,7 +18,7 @@ unconfirmed:
 
 params:
   subscription_id:
-    about: "the ID of your subscription, or several separated by blanks; with *, the default, any Wise customer's events count"
+    description: "the ID of your subscription, or several separated by blanks; with *, the default, any Wise customer's events count"
     type: text
     pattern: '\*|[0-9a-f-]{36}( [0-9a-f-]{36})*'
     default: "*"
@@ -73,9 +73,9 @@ retries:
 success: ["200"]
 # 400 and its like leave 3 tries of 25.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
-differs:
+changes_on_retry:
   - body member sent_at (not confirmed)
-answer: ignored
+response: ignored
 notes:
   - "Wise signs for all its customers with the same key: without subscription_id, the app has to know the event's profile as its own."
   - The app has to answer 200. After a 400 of its own 3 tries are left of 25.
@@ -87,8 +87,8 @@ sample:
   key: "01234567-89ab-cdef-0123-456789abcdef/transfers#state-change/processing/2020-01-01T12:34:56Z/#49983981"
 
 probe:
-  ignored: 'an event of the type oncegate#test, which Wise does not have'
+  description: 'an event of the type oncegate#test, which Wise does not have'
   header:
     X-Delivery-Id: '00000000-0000-0000-0000-000000000000'
   body: '{"data":{"resource":{"id":900000000000001,"profile_id":0,"account_id":0,"type":"oncegate_test"},"current_state":"oncegate_test","previous_state":"oncegate_test","occurred_at":"2026-01-01T00:00:00Z"},"subscription_id":"00000000-0000-0000-0000-000000000000","event_type":"oncegate#test","schema_version":"2.0.0","sent_at":"2026-01-01T00:00:00Z"}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -9,7 +9,7 @@ sources:
 checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses, secret]
-oracle: "npm @hookflo/tern (independent)"
+tested_against: "npm @hookflo/tern (independent)"
 
 verify:
   hmac: sha256
@@ -22,7 +22,7 @@ setup:
   - Add a webhook for each topic, with the status Active.
 
 run: latest                       # X-WC-Webhook-Delivery-ID is made of the webhook and the second: two can share it
-state: true
+full_state: true
 object:
   - {header: X-WC-Webhook-Source, optional: true}
   - {header: X-WC-Webhook-Resource, optional: true}
@@ -41,7 +41,7 @@ handshakes:
     unsigned: true                # at creation; has to get 200
     when:
       all:
-        - {form: webhook_id, matches: "[0-9]+", alone: true}
+        - {form: webhook_id, matches: "[0-9]+", only_field: true}
         - {header: X-WC-Webhook-Topic, present: false}
         - {header: X-WC-Webhook-Signature, present: false}
         - {query: id, present: false}
@@ -53,7 +53,7 @@ retries:
   schedule: none
   disables: after more than 5 failures in a row
 success: [2xx, "300", "301", "302"]
-answer: ignored
+response: ignored
 notes:
   - Nothing is sent again, and more than 5 failures in a row switch the webhook off.
   - Of deliveries of one topic and object that come while another runs, the app gets the last; say state false on the route where it must see every status.
@@ -62,14 +62,14 @@ notes:
 sample:
   method: POST
   header: {Content-Type: application/json, X-WC-Webhook-Topic: order.created, X-WC-Webhook-ID: "7", X-WC-Webhook-Source: "https://shop.example/"}
-  body: '{"id":727000001,"status":"processing","total":"29.35","parent_id":0,"number":"727000001","order_key":"wc_order_58d2d042d1d","created_via":"checkout","currency":"USD","date_created":"2024-01-01T10:00:00","date_modified":"2024-01-01T10:00:00","date_paid":"2024-01-01T10:00:00","date_completed":null,"discount_total":"0.00","shipping_total":"10.00","total_tax":"1.35","prices_include_tax":false,"customer_id":25,"customer_note":"","billing":{"first_name":"Jane","last_name":"Doe","company":"","address_1":"1 Main Street","address_2":"","city":"Louisville","state":"KY","postcode":"40202","country":"US","email":"jane@example.com","phone":"5025550100"},"shipping":{"first_name":"Jane","last_name":"Doe","company":"","address_1":"1 Main Street","address_2":"","city":"Louisville","state":"KY","postcode":"40202","country":"US"},"payment_method":"bacs","payment_method_title":"Bank transfer","transaction_id":"","meta_data":[],"line_items":[{"id":315,"name":"Desk lamp","product_id":93,"variation_id":0,"quantity":1,"subtotal":"18.00","total":"18.00","total_tax":"1.35","sku":"LAMP-1","price":18,"meta_data":[]}],"tax_lines":[],"shipping_lines":[{"id":317,"method_title":"Flat rate","method_id":"flat_rate","total":"10.00"}],"fee_lines":[],"coupon_lines":[],"refunds":[]}'
-  rename: "727000001"
+  body: '{"id":727000001,"status":"processing","total":"29.35","parent_id":0,"number":"727000001","order_key":"wc_order_58d2d042d1d","created_via":"checkout","currency":"USD","date_created":"2024-01-01T10:00:00","date_modified":"2024-01-01T10:00:00","date_paid":"2024-01-01T10:00:00","date_completed":null,"discount_total":"0.00","shipping_total":"10.00","total_tax":"1.35","prices_include_tax":false,"customer_id":25,"customer_note":"","billing":{"first_name":"Jane","last_name":"Doe","company":"","address_1":"1 Main Street","address_2":"","city":"Louisville","full_state":"KY","postcode":"40202","country":"US","email":"jane@example.com","phone":"5025550100"},"shipping":{"first_name":"Jane","last_name":"Doe","company":"","address_1":"1 Main Street","address_2":"","city":"Louisville","full_state":"KY","postcode":"40202","country":"US"},"payment_method":"bacs","payment_method_title":"Bank transfer","transaction_id":"","meta_data":[],"line_items":[{"id":315,"name":"Desk lamp","product_id":93,"variation_id":0,"quantity":1,"subtotal":"18.00","total":"18.00","total_tax":"1.35","sku":"LAMP-1","price":18,"meta_data":[]}],"tax_lines":[],"shipping_lines":[{"id":317,"method_title":"Flat rate","method_id":"flat_rate","total":"10.00"}],"fee_lines":[],"coupon_lines":[],"refunds":[]}'
+  event_id: "727000001"
 
 probe:
-  ignored: 'the topic action.oncegate_test, which WooCommerce does not have'
+  description: 'the topic action.oncegate_test, which WooCommerce does not have'
   header:
     X-WC-Webhook-Topic: 'action.oncegate_test'
     X-WC-Webhook-ID: '0'
     X-WC-Webhook-Source: 'https://oncegate-test.invalid/'
   body: '{"action":"oncegate_test","arg":"900000000000001"}'
-  rename: '900000000000001'
+  event_id: '900000000000001'

@@ -3,7 +3,7 @@ title: WorkOS
 docs: https://workos.com/docs/events/data-syncing/webhooks
 payments: false
 confidence: medium
-oracle: "npm @workos-inc/node"
+tested_against: "npm @workos-inc/node"
 sources: [github.com/workos/workos-go webhook_verification.go]
 checked:
   date: "2026-11"
@@ -38,9 +38,9 @@ retries:
   schedule: exponential over days
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - WorkOS-Signature
-answer: ignored
+response: ignored
 notes:
   - Staging and production have different secrets.
 
@@ -51,6 +51,6 @@ sample:
   key: event_01J7QRF0KJWR2N0X9Z8Y7W6V5T
 
 probe:
-  ignored: 'an event of the type oncegate.test, which WorkOS does not have'
+  description: 'an event of the type oncegate.test, which WorkOS does not have'
   body: '{"id":"event_oncegate_900000000000001","event":"oncegate.test","data":{"id":"oncegate_test"},"created_at":"2026-01-01T00:00:00.000Z"}'
-  rename: 'event_oncegate_900000000000001'
+  event_id: 'event_oncegate_900000000000001'

@@ -3,7 +3,7 @@ title: Worldline Direct
 docs: https://docs.direct.worldline-solutions.com/en/integration/api-developer-guide/webhooks
 payments: true
 confidence: high
-oracle: "npm onlinepayments-sdk-nodejs"
+tested_against: "npm onlinepayments-sdk-nodejs"
 sources:
   - github.com/wl-online-payments-direct/sdk-nodejs src/webhooks/validation.ts
 checked:
@@ -36,7 +36,7 @@ retries:
   schedule: 5 more, after 10 min, 1, 2, 8 and 24 h
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - "X-GCS-KeyId is not read: each of the secrets is tried. Give both while a key is being changed."
   - payment.id repeats through the states of a payment; it is no key.
@@ -50,8 +50,8 @@ sample:
   key: 20431/34b8a607-1fce-4003-b3ae-a4d29e92b232
 
 probe:
-  ignored: an event of the type or status oncegate.test, which Worldline does not have
+  description: an event of the type or status oncegate.test, which Worldline does not have
   header:
     X-GCS-KeyId: oncegate
   body: '{"apiVersion":"v1","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","created":"2026-01-01T00:00:00Z","merchantId":"oncegate","type":"oncegate.test"}'
-  rename: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
+  event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

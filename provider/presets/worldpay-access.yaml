@@ -40,7 +40,7 @@ retries:
   schedule: for a week, gaps from 15 min to 2 h
   disables: unknown
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - 'Events bear no signature until Worldpay has switched it on, and are refused; "mode: when-verified" on the route lets them in until then.'
   - Only 200 counts as accepted, and an event that is not accepted holds up later ones.
@@ -52,6 +52,6 @@ sample:
   key: bb55ca5a-e05c-47e1-8e94-e88bac1a0a17
 
 probe:
-  ignored: 'an event of the type oncegateTest, which Worldpay does not have'
+  description: 'an event of the type oncegateTest, which Worldpay does not have'
   body: '{"eventId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","eventTimestamp":"2026-01-01T00:00:00.000Z","eventDetails":{"type":"oncegateTest","transactionReference":"oncegate-test"}}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

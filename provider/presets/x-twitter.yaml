@@ -16,7 +16,7 @@ verify:
   hmac: sha256
   header: x-twitter-webhooks-signature
   format: "sha256={base64}"
-  shapes: {body: '(?s)\s*\{.*', "query:crc_token": ""}
+  patterns: {body: '(?s)\s*\{.*', "query:crc_token": ""}
 secret:
   what: the app's consumer secret (API key secret)
   where: Developer Console > the app > Keys and tokens
@@ -41,7 +41,7 @@ retries:
   schedule: not known; a replay can be asked for
   disables: when the challenge fails
 success: ["200"]
-answer: ignored
+response: ignored
 notes:
   - The challenge comes again every day, and a wrong answer ends the deliveries.
   - Whoever gets a challenge to the app can have it sign any event, so the app must answer challenges on this route alone.
@@ -51,9 +51,9 @@ sample:
   header: {Content-Type: application/json}
   body: '{"for_user_id":"4337869213","direct_message_events":[{"type":"message_create","id":"954491830116155396","created_timestamp":"1772600767557","message_create":{"sender_id":"3001969357","message_data":{"text":"Hello"}}}]}'
   key: 4337869213/sha256-b3ba9eeda23aec78b5b96860fc36ba12e42d1af209093ca641aa7ecc29b36e7a
-  rename: "954491830116155396"
+  event_id: "954491830116155396"
 
 probe:
-  ignored: an event of the type or status oncegate_test, which X does not have
+  description: an event of the type or status oncegate_test, which X does not have
   body: '{"for_user_id":"0","oncegate_test":[{"id":"900000000000001"}]}'
-  rename: "900000000000001"
+  event_id: "900000000000001"

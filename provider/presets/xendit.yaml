@@ -56,7 +56,7 @@ retries:
   schedule: "15, 45 min, 2, 3, 6, 12 h; a time-out is not tried again"
   disables: unknown
 success: [2xx]
-answer: ignored
+response: ignored
 notes:
   - The token says who sends; nothing is signed.
   - A delivery that gets no answer in 30 s is not sent again.
@@ -68,8 +68,8 @@ sample:
   key: "payment.succeeded/SUCCEEDED/%-/py-1402feb0-bb79-47ae-9d1e-e69394d3949c"
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Xendit does not have'
+  description: 'an event of the type oncegate.test, which Xendit does not have'
   header:
     webhook-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"event":"oncegate.test","business_id":"oncegate-test","data":{"payment_id":"oncegate_900000000000001","status":"FAILED"}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -40,8 +40,8 @@ retries:
   schedule: less and less often for 24 h; then the webhook is disabled
   disables: after 24 h of failures
 success: ["200"]
-answer: has to be empty, without cookies
-bare: true                        # also the 401 that it wants for a wrong signature
+response: has to be empty, without cookies
+empty_error_body: true                        # also the 401 that it wants for a wrong signature
 notes:
   - The intent to receive fails where the app's answer has a body or a cookie; keep the handler out of the session's middleware.
 
@@ -52,6 +52,6 @@ sample:
   key: "c2cc9b6e-9458-4c7d-93cc-f02b81b0594f/CONTACT/UPDATE/2017-06-21T01:15:39.902/717f2bfc-c6d4-41fd-b238-3f2f0c0cf777"
 
 probe:
-  ignored: 'an event of the category and type ONCEGATE_TEST, which Xero does not have'
+  description: 'an event of the category and type ONCEGATE_TEST, which Xero does not have'
   body: '{"events":[{"resourceUrl":"https://oncegate-test.invalid/","resourceId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","eventDateUtc":"2026-01-01T00:00:00.000","eventType":"ONCEGATE_TEST","eventCategory":"ONCEGATE_TEST","tenantId":"00000000-0000-0000-0000-000000000000","tenantType":"ONCEGATE_TEST"}],"firstEventSequence":1,"lastEventSequence":1,"entropy":"ONCEGATE"}'
-  rename: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
+  event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -3,7 +3,7 @@ title: Yoco
 docs: https://developer.yoco.com/online/api-reference/webhooks/accept-events
 payments: true
 confidence: medium
-oracle: github.com/standard-webhooks/standard-webhooks/libraries
+tested_against: github.com/standard-webhooks/standard-webhooks/libraries
 sources: [https://developer.yoco.com/online/api-reference/webhooks/accept-events]
 checked:
   date: "2026-12-24"
@@ -40,9 +40,9 @@ retries:
   schedule: "0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h"
   disables: unknown
 success: [2xx]
-differs:
+changes_on_retry:
   - webhook-timestamp and webhook-signature (every try is signed anew)
-answer: ignored
+response: ignored
 notes:
   - One endpoint gets live and test events; the event says which it is.
 
@@ -53,8 +53,8 @@ sample:
   key: msg_2Zq8vV1nTtYkq0mF6nE8uXw3bRa
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Yoco does not have'
+  description: 'an event of the type oncegate.test, which Yoco does not have'
   header:
     webhook-id: 'msg_oncegate_900000000000001'
   body: '{"id":"evt_oncegate_test","type":"oncegate.test","createdDate":"2026-01-01T00:00:00Z","payload":{"id":"oncegate_test","amount":0,"currency":"ZAR"}}'
-  rename: 'msg_oncegate_900000000000001'
+  event_id: 'msg_oncegate_900000000000001'

@@ -10,7 +10,7 @@ checked:
 unconfirmed:
   - whether the invocation's ID stays the same when it is tried again
   - the retry rule
-oracle: "published vector (independent)"
+tested_against: "published vector (independent)"
 
 verify:
   hmac: sha256
@@ -31,7 +31,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: unknown
-on_mismatch: refuse           # the body is signed and sent again as it was; the ID is not signed
+on_mismatch: reject           # the body is signed and sent again as it was; the ID is not signed
 
 sender_timeout: 10s
 retries:
@@ -40,9 +40,9 @@ retries:
   disables: pauses when 70 % fail within 5 min
 success: [2xx]
 statuses: {unreached: 503, unknown: 503}   # 502 and 504 are not among what is tried again
-differs:
+changes_on_retry:
   - X-Zendesk-Webhook-Signature-Timestamp and X-Zendesk-Webhook-Signature
-answer: ignored
+response: ignored
 notes:
   - The ID is a header and headers are not signed.
   - What a trigger sends is made by the user; form and method are not sure.
@@ -57,9 +57,9 @@ sample:
   key: 01EXAMPLEWEBHOOKID/01EXAMPLEINVOCATIONID
 
 probe:
-  ignored: 'a body that no trigger of Zendesk''s makes, with IDs that nobody has'
+  description: 'a body that no trigger of Zendesk''s makes, with IDs that nobody has'
   header:
     X-Zendesk-Webhook-Id: 'oncegate-test'
     X-Zendesk-Webhook-Invocation-Id: 'oncegate_900000000000001'
   body: '{"oncegate":"test"}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

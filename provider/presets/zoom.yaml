@@ -3,7 +3,7 @@ title: Zoom
 docs: https://developers.zoom.us/docs/api/webhooks/
 payments: false
 confidence: medium
-oracle: "npm @zoom/rivet"
+tested_against: "npm @zoom/rivet"
 sources: [https://developers.zoom.us/docs/api/webhooks/, https://developers.zoom.us/blog/webhook-delays]
 checked:
   date: "2026-11"
@@ -42,9 +42,9 @@ retries:
   schedule: "5, 20, 60 min"
   disables: when the URL's validation keeps failing
 success: ["200", "204"]
-differs:
+changes_on_retry:
   - x-zm-request-timestamp and x-zm-signature
-answer: read for url_validation only
+response: read for url_validation only
 notes:
   - The URL is validated anew every 72 h, and the app has to answer that itself.
 
@@ -52,9 +52,9 @@ sample:
   method: POST
   header: {Content-Type: application/json}
   body: '{"event":"meeting.started","event_ts":1626230691572,"payload":{"account_id":"AAAAAABBBB","object":{"id":"1234567890","uuid":"4444AAAiAAAAAiAiAiiAii==","host_id":"x1yCzABCDEfg23HiJKl4mN","topic":"First call","type":2,"start_time":"2021-07-14T02:44:51Z","timezone":"Europe/Berlin","duration":30}}}'
-  rename: 4444AAAiAAAAAiAiAiiAii
+  event_id: 4444AAAiAAAAAiAiAiiAii
 
 probe:
-  ignored: 'an event of the type oncegate.test, which Zoom does not have'
+  description: 'an event of the type oncegate.test, which Zoom does not have'
   body: '{"event":"oncegate.test","event_ts":1767225600000,"payload":{"account_id":"oncegate-test","object":{"id":"0","uuid":"oncegate_900000000000001"}}}'
-  rename: 'oncegate_900000000000001'
+  event_id: 'oncegate_900000000000001'

@@ -1,5 +1,5 @@
-// Package explain says why a delivery is refused, for a person: what verification
-// saw, and what would have made it pass. Nothing of it holds a secret.
+// Package explain helps users debug failed verification. It reports the signature
+// comparisons and suggests fixes, without revealing secrets.
 package explain
 
 import (
@@ -12,38 +12,38 @@ import (
 	"oncegate/verify/signing"
 )
 
-// A Trace is what verification saw of a delivery.
+// A Trace records the verification of a delivery.
 type Trace struct {
-	// Checks are the schemes and alternatives that got as far as comparing, or as
-	// asking for the key to compare with.
+	// Checks lists the attempted signature comparisons.
 	Checks []Check
-	// Err is what Verify returns.
+	// Err is the result of verification.
 	Err error
 }
 
-// A Check is one comparison.
+// A Check describes one signature comparison.
 type Check struct {
-	// Item is the number, from 1 on, of the item that is signed; 0: the delivery.
+	// Item is the 1-based number of the signed item, or 0 for the whole delivery.
 	Item int
-	// Place is where the signatures were found.
-	Place string
+	// Location is where the signatures were found.
+	Location string
 	// Signed is the signed text; a secret in it is written as ***.
 	Signed []byte
-	// Given are the signatures of the delivery, as written there.
+	// Given lists the signatures as they were sent.
 	Given []string
-	// Computed are the first 8 characters of what each secret gives.
+	// Computed has the first 8 characters of the expected signature for each secret.
 	Computed []string
-	// URL is the URL that went into the signed text, if one did.
+	// URL is the URL in the signed text, if any.
 	URL string
-	// Time is the time of signing, as written; At the same, read.
+	// Time is the timestamp as it was sent, and At is its parsed value.
 	Time string
 	At   time.Time
-	// Requests says that the key was not at hand, so that nothing was compared.
-	Requests bool
-	Fits     bool
+	// Skipped reports that no comparison was possible, usually because the key was
+	// unavailable.
+	Skipped bool
+	Matches bool
 }
 
-// Verify verifies a delivery and says what was seen on the way.
+// Verify verifies d and returns a trace of the comparisons.
 func Verify(ctx context.Context, v *verify.Verifier, d *delivery.Delivery) Trace {
 	var t Trace
 	t.Err = v.Watch(ctx, d, func(c verify.Comparison) { t.Checks = append(t.Checks, checkOf(&c)) })
@@ -52,8 +52,8 @@ func Verify(ctx context.Context, v *verify.Verifier, d *delivery.Delivery) Trace
 
 func checkOf(c *verify.Comparison) Check {
 	check := Check{
-		Item: c.Item, Place: c.Place, Given: c.Given, URL: c.URL, Time: c.Time, At: c.At,
-		Fits: c.Fits, Requests: c.Err != nil, Computed: computed(c),
+		Item: c.Item, Location: c.Location, Given: c.Given, URL: c.URL, Time: c.Time, At: c.At,
+		Matches: c.Matches, Skipped: c.Err != nil, Computed: computed(c),
 	}
 	var text bytes.Buffer
 	if err := c.Message.Write(&text, []byte("***")); err == nil {
@@ -62,8 +62,7 @@ func checkOf(c *verify.Comparison) Check {
 	return check
 }
 
-// computed is what begins the signatures that would fit; nil where a provider's
-// private key alone makes them.
+// computed returns the prefixes of the expected signatures, or nil for a public-key scheme.
 func computed(c *verify.Comparison) (prefixes []string) {
 	if c.Scheme.Spec.HMAC+c.Scheme.Spec.Hash == "" {
 		return nil

@@ -25,7 +25,7 @@ func TestExplainTime(t *testing.T) {
 	if e, ok := errors.AsType[*verify.Error](trace.Err); !ok || e.Kind != verify.Stale {
 		t.Fatalf("%v", trace.Err)
 	}
-	if len(trace.Checks) != 1 || !trace.Checks[0].Fits || !trace.Checks[0].At.Equal(arrived.Truncate(time.Second)) || len(trace.Checks[0].Computed[0]) != 8 {
+	if len(trace.Checks) != 1 || !trace.Checks[0].Matches || !trace.Checks[0].At.Equal(arrived.Truncate(time.Second)) || len(trace.Checks[0].Computed[0]) != 8 {
 		t.Errorf("%+v", trace.Checks)
 	}
 }
@@ -49,7 +49,7 @@ func TestOffline(t *testing.T) {
 			if e, ok := errors.AsType[*verify.Error](trace.Err); !ok || e.Kind != verify.Unavailable || !errors.Is(trace.Err, verify.ErrOffline) {
 				t.Errorf("%v", trace.Err)
 			}
-			if name == "a certificate" && (len(trace.Checks) != 1 || !trace.Checks[0].Requests || string(trace.Checks[0].Signed) != "{}") {
+			if name == "a certificate" && (len(trace.Checks) != 1 || !trace.Checks[0].Skipped || string(trace.Checks[0].Signed) != "{}") {
 				t.Errorf("%+v", trace.Checks)
 			}
 		})
@@ -70,7 +70,7 @@ func TestExplain(t *testing.T) {
 		t.Fatalf("%+v", trace)
 	}
 	check := trace.Checks[0]
-	if string(check.Signed) != check.Time+`.{"id":1}` || len(check.Given) != 1 || len(check.Computed) != 2 || len(check.Computed[0]) != 8 || check.Fits {
+	if string(check.Signed) != check.Time+`.{"id":1}` || len(check.Given) != 1 || len(check.Computed) != 2 || len(check.Computed[0]) != 8 || check.Matches {
 		t.Errorf("%+v", check)
 	}
 	t.Run("no secret in it", func(t *testing.T) {
@@ -80,7 +80,7 @@ func TestExplain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := explain.Verify(context.Background(), v, d); string(got.Checks[0].Signed) != "x***" || !got.Checks[0].Fits || got.Err != nil {
+		if got := explain.Verify(context.Background(), v, d); string(got.Checks[0].Signed) != "x***" || !got.Checks[0].Matches || got.Err != nil {
 			t.Errorf("%+v", got)
 		}
 	})

@@ -10,12 +10,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A jsonStyle is how a program writes JSON: what stands between members, and what
-// it escapes beyond what it must.
+// A jsonStyle describes the separators and optional escapes of a JSON encoder.
 type jsonStyle struct {
 	comma, colon string
 	slash        bool // "/" as "\/"
-	ascii        bool // nothing but ASCII
+	ascii        bool // escape non-ASCII characters
 	html         bool // "<", ">" and "&" as \u003c and so on
 }
 
@@ -26,8 +25,8 @@ var (
 	golang     = jsonStyle{comma: ",", colon: ":", html: true}
 )
 
-// rewrite writes a JSON text in that style: the same members in the same order,
-// numbers as they stand. What is no JSON stays as it is.
+// rewrite reformats text in style s, preserving member order and number literals. It returns
+// invalid JSON unchanged.
 func (s jsonStyle) rewrite(text []byte) []byte {
 	if !jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)) {
 		return text
@@ -54,8 +53,8 @@ func (s jsonStyle) rewrite(text []byte) []byte {
 	return out
 }
 
-// endOfString returns the index behind the string that begins at start. The text
-// is valid JSON.
+// endOfString returns the index after the string that begins at start. text must be valid
+// JSON.
 func endOfString(text []byte, start int) int {
 	for i := start + 1; ; i++ {
 		switch text[i] {
@@ -67,7 +66,7 @@ func endOfString(text []byte, start int) int {
 	}
 }
 
-// shortEscapes are the escapes of JSON that have a letter.
+// shortEscapes lists JSON's two-character escapes.
 var shortEscapes = map[rune]string{'"': `\"`, '\\': `\\`, '\b': `\b`, '\f': `\f`, '\n': `\n`, '\r': `\r`, '\t': `\t`}
 
 func (s jsonStyle) quote(out, plain []byte) []byte {
@@ -90,9 +89,9 @@ func (s jsonStyle) quote(out, plain []byte) []byte {
 	return append(out, '"')
 }
 
-// rewriteForm writes a urlencoded form anew, blanks as plus or as %20. What is no
-// form stays as it is.
-func rewriteForm(body []byte, blank string) []byte {
+// rewriteForm re-encodes a URL-encoded form, writing spaces as space ("+" or "%20"). It
+// returns other bodies unchanged.
+func rewriteForm(body []byte, space string) []byte {
 	if !bytes.Contains(body, []byte("=")) {
 		return body
 	}
@@ -105,14 +104,14 @@ func rewriteForm(body []byte, blank string) []byte {
 		case badName != nil || badValue != nil:
 			return body
 		case pair != "":
-			pairs = append(pairs, strings.ReplaceAll(url.QueryEscape(n)+"="+url.QueryEscape(v), "+", blank))
+			pairs = append(pairs, strings.ReplaceAll(url.QueryEscape(n)+"="+url.QueryEscape(v), "+", space))
 		}
 	}
 	return []byte(strings.Join(pairs, "&"))
 }
 
-// asLatin1 undoes what makes UTF-8 of a text in ISO 8859-1, once or once too often.
-// What can't have come so stays as it is.
+// asLatin1 converts body from UTF-8 to ISO 8859-1, or returns it unchanged if that is
+// impossible.
 func asLatin1(body []byte) []byte {
 	out := make([]byte, 0, len(body))
 	for _, r := range string(body) {
@@ -124,7 +123,7 @@ func asLatin1(body []byte) []byte {
 	return out
 }
 
-// asUTF8 reads every byte as a sign of ISO 8859-1.
+// asUTF8 converts body from ISO 8859-1 to UTF-8.
 func asUTF8(body []byte) []byte {
 	out := make([]byte, 0, len(body))
 	for _, b := range body {

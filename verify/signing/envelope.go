@@ -15,10 +15,10 @@ import (
 	"oncegate/verify"
 )
 
-// keyID names the key where a signature has to name one.
+// keyID is the key ID written into envelopes.
 const keyID = "oncegate"
 
-// coveredNames lists the headers that a signature has to name.
+// coveredNames returns the list of headers that the signature must cover.
 func (s *signing) coveredNames(h *verify.Headers) string {
 	if h == nil {
 		return ""
@@ -27,7 +27,7 @@ func (s *signing) coveredNames(h *verify.Headers) string {
 	return strings.Join(present, h.Separator)
 }
 
-// seal signs a text, and returns all that stands at the signature's place.
+// seal signs text and returns the signature in the scheme's format and envelope.
 func seal(scheme verify.Scheme, text writer, at, names string) (string, error) {
 	e := scheme.Spec.Envelope
 	if e != nil && e.Kind == verify.EnvelopeJWS {
@@ -48,7 +48,7 @@ func seal(scheme verify.Scheme, text writer, at, names string) (string, error) {
 	return base64.StdEncoding.EncodeToString(inside), err
 }
 
-// envelopeObject writes members, and beside them those that the envelope asks for.
+// envelopeObject encodes members as JSON, after adding those that e requires.
 func envelopeObject(e *verify.Envelope, names string, members map[string]string) ([]byte, error) {
 	members["kid"] = keyID
 	maps.Copy(members, e.Equals)
@@ -78,7 +78,7 @@ func detachedJWS(scheme verify.Scheme, text writer, names string) (string, error
 	if size := verify.ECDSASize(alg); size > 0 {
 		var n struct{ R, S *big.Int }
 		if _, err := asn1.Unmarshal(sig, &n); err != nil || max(n.R.BitLen(), n.S.BitLen()) > 8*size {
-			return "", fmt.Errorf("signing: the key is none for %s", alg)
+			return "", fmt.Errorf("signing: the key cannot be used with %s", alg)
 		}
 		sig = append(n.R.FillBytes(make([]byte, size)), n.S.FillBytes(make([]byte, size))...)
 	}

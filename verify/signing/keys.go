@@ -23,7 +23,7 @@ var hashes = map[string]crypto.Hash{
 	"md5": crypto.MD5, "sha1": crypto.SHA1, "sha256": crypto.SHA256, "sha384": crypto.SHA384, "sha512": crypto.SHA512,
 }
 
-// placeholders are the forms in which a signature is written.
+// placeholders maps each signature placeholder to its encoder.
 var placeholders = []struct {
 	name   string
 	encode func([]byte) string
@@ -34,7 +34,7 @@ var placeholders = []struct {
 	{"{base64url}", base64.RawURLEncoding.EncodeToString},
 }
 
-// signature makes one with the first key that there is.
+// signature signs text with the scheme's first usable key.
 func signature(scheme verify.Scheme, text writer) ([]byte, error) {
 	spec := scheme.Spec
 	if spec.Keys != nil {
@@ -55,7 +55,7 @@ func signature(scheme verify.Scheme, text writer) ([]byte, error) {
 	if err := text(&message, nil); err != nil {
 		return nil, err
 	}
-	hash, signed := hashes[spec.ECDSA+spec.RSA], message.Bytes() // Ed25519 signs the text
+	hash, signed := hashes[spec.ECDSA+spec.RSA], message.Bytes() // Ed25519 signs the text without hashing it first
 	if hash != 0 {
 		h := hash.New()
 		h.Write(signed)
@@ -64,7 +64,7 @@ func signature(scheme verify.Scheme, text writer) ([]byte, error) {
 	return key.Sign(rand.Reader, signed, hash)
 }
 
-// secretsOf returns those that suit a scheme: at least one.
+// secretsOf returns the scheme's usable secrets, or ErrCannotSign if there are none.
 func secretsOf(scheme verify.Scheme) ([]string, error) {
 	secrets, err := scheme.Secrets()
 	if err == nil && len(secrets) == 0 {
@@ -73,8 +73,7 @@ func secretsOf(scheme verify.Scheme) ([]string, error) {
 	return secrets, err
 }
 
-// Sum is the keyed hash of a text with a secret, or (hash) the hash of a text that
-// holds it.
+// Sum computes the raw signature of text for an HMAC or hash scheme.
 func Sum(scheme verify.Scheme, secret string, text writer) ([]byte, error) {
 	key, err := scheme.Key(secret)
 	if err != nil {
@@ -91,7 +90,7 @@ func Sum(scheme verify.Scheme, secret string, text writer) ([]byte, error) {
 	return w.Sum(nil), nil
 }
 
-// firstPrivate returns the first private key among secrets; nil: they are public.
+// firstPrivate returns the first private key in secrets, or nil if there is none.
 func firstPrivate(spec *verify.Spec, secrets []string) crypto.Signer {
 	for _, text := range secrets {
 		if key := privateKey(spec, strings.TrimSpace(text)); key != nil {
@@ -101,8 +100,8 @@ func firstPrivate(spec *verify.Spec, secrets []string) crypto.Signer {
 	return nil
 }
 
-// privateKey reads a private key in PEM, or one for Ed25519 in the spec's encoding.
-// What is another key than that is none; verify has seen that it suits.
+// privateKey parses a PEM private key, or a raw Ed25519 private key in the spec's encoding.
+// It returns nil for anything else.
 func privateKey(spec *verify.Spec, text string) crypto.Signer {
 	if block, _ := pem.Decode([]byte(text)); block != nil {
 		private, err := x509.ParsePKCS8PrivateKey(block.Bytes)

@@ -17,10 +17,9 @@ import (
 	"oncegate/verify"
 )
 
-// NewSecret makes a secret that suits the specs, for a demonstration or a test:
-// random bytes in the encoding of the first scheme that takes a secret, or a
-// private key in PEM where it checks with a public one. Where none takes one it
-// is ErrCannotSign.
+// NewSecret generates a demo or test secret for the first scheme that needs one. The result
+// is random bytes in the scheme's encoding, or a PEM private key for a public-key scheme. It
+// returns ErrCannotSign if no scheme uses a secret.
 func NewSecret(specs []verify.Spec) (string, error) {
 	for i := range specs {
 		s := &specs[i]
@@ -52,11 +51,11 @@ func generate(s *verify.Spec) (string, error) {
 		return generateText(s), nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("signing: making a key: %w", err)
+		return "", fmt.Errorf("signing: generating a key: %w", err)
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(signer)
 	if err != nil {
-		return "", fmt.Errorf("signing: making a key: %w", err)
+		return "", fmt.Errorf("signing: encoding a key: %w", err)
 	}
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})), nil
 }
@@ -75,8 +74,8 @@ func generateText(s *verify.Spec) string {
 	return hex.EncodeToString(b)
 }
 
-// NewTestKey makes a private key, in PEM, for verify.WithTestKey or for a scheme
-// whose secret is a public key. Where neither is so it is ErrCannotSign.
+// NewTestKey generates a PEM private key for the first public-key scheme in specs. It
+// returns ErrCannotSign if there is no such scheme.
 func NewTestKey(specs []verify.Spec) (string, error) {
 	for i := range specs {
 		s := specs[i]
@@ -93,13 +92,13 @@ func NewTestKey(specs []verify.Spec) (string, error) {
 	return "", ErrCannotSign
 }
 
-// isPublic reports whether the scheme checks with a public key.
+// isPublic reports whether s is a public-key scheme.
 func isPublic(s *verify.Spec) bool {
 	return s.Ed25519 || s.ECDSA != "" || s.RSA != "" || s.JWT == "RS256" || s.JWT == "ES256"
 }
 
-// WithKey returns a Verifier of the same schemes that this private key, in PEM,
-// signs for, wherever they check with a public one.
+// WithKey returns a copy of v whose public-key schemes use the given PEM private key, so
+// that they can sign.
 func WithKey(v *verify.Verifier, key string) (*verify.Verifier, error) {
 	if v == nil {
 		return nil, ErrCannotSign
@@ -112,7 +111,7 @@ func WithKey(v *verify.Verifier, key string) (*verify.Verifier, error) {
 
 func signWith(specs []verify.Spec, key string) {
 	for i := range specs {
-		signWith(specs[i].Any, key) // WithTestKey made it our own
+		signWith(specs[i].Any, key) // safe to modify: WithTestKey returned a copy
 		if isPublic(&specs[i]) {
 			specs[i].Secrets = []string{key}
 		}

@@ -13,13 +13,13 @@ import (
 	"oncegate/verify"
 )
 
-// renew signs as the sender did: by the same alternatives, with the same secrets. The app may
-// know but one of the route's, or tell its accounts apart by them. Where none of them has
-// signed the delivery as it is now, the first does.
+// renew re-signs the delivery with the alternatives and secrets that the sender used. The
+// app may know only one of the route's secrets, or use them to distinguish accounts. If no
+// secret matches the delivery, renew uses the first.
 func (s *signing) renew(scheme verify.Scheme) error {
-	renewals := s.renewals(scheme) // all, before one of them changes the time
+	renewals := s.renewals(scheme) // collect them first, because each may change the timestamp
 	if len(renewals) == 0 {
-		return s.by(scheme)
+		return s.apply(scheme)
 	}
 	for _, renew := range renewals {
 		if err := renew(); err != nil {
@@ -29,8 +29,8 @@ func (s *signing) renew(scheme verify.Scheme) error {
 	return nil
 }
 
-// renewals returns what is to be done for each scheme that holds by a shared secret. It asks
-// nobody for keys.
+// renewals returns a re-signing function for each shared-secret scheme that matches the
+// delivery. It makes no network requests.
 func (s *signing) renewals(scheme verify.Scheme) (all []func() error) {
 	switch spec := scheme.Spec; {
 	case len(spec.Any) > 0:
@@ -44,10 +44,10 @@ func (s *signing) renewals(scheme verify.Scheme) (all []func() error) {
 	case len(spec.Header) == 0, spec.Keys != nil, isPublic(spec):
 	case spec.JWT != "":
 		if signer, ok := s.tokenSigner(scheme); ok {
-			all = append(all, func() error { return s.byToken(signer) })
+			all = append(all, func() error { return s.signJWT(signer) })
 		}
 	case spec.HMAC+spec.Hash != "":
-		_ = scheme.Watch(context.Background(), s.d, func(c verify.Comparison) { // which may find it too old
+		_ = scheme.Watch(context.Background(), s.d, func(c verify.Comparison) { // ignore the error: the timestamp may be stale
 			if secrets := signersOf(&c); len(secrets) > 0 {
 				all = append(all, func() error { return s.renewText(&c, secrets) })
 			}
@@ -63,10 +63,10 @@ func withSecret(scheme verify.Scheme, secret string) verify.Scheme {
 	return scheme
 }
 
-// signersOf returns the secret of each signature that fits, by the signature's text.
+// signersOf maps each valid signature in c to the secret that produced it.
 func signersOf(c *verify.Comparison) map[string]string {
 	secrets, err := c.Scheme.Secrets()
-	if !c.Fits || err != nil {
+	if !c.Matches || err != nil {
 		return nil
 	}
 	signers := map[string]string{}
@@ -85,8 +85,8 @@ func signersOf(c *verify.Comparison) map[string]string {
 	return signers
 }
 
-// renewText replaces time and signatures where they stand, and leaves the rest of their lines
-// as the sender wrote it: apps read key IDs there, and count commas.
+// renewText replaces the timestamp and signatures in the headers. It preserves the rest of
+// each header, because apps may read key IDs from it or depend on its layout.
 func (s *signing) renewText(c *verify.Comparison, secrets map[string]string) error {
 	spec := c.Scheme.Spec
 	if spec.Time == nil {
@@ -102,8 +102,8 @@ func (s *signing) renewText(c *verify.Comparison, secrets map[string]string) err
 	}
 	var pairs []string
 	for old, secret := range secrets {
-		if spec.Envelope != nil { // which holds one
-			return s.byText(withSecret(c.Scheme, secret))
+		if spec.Envelope != nil { // an envelope contains only one signature
+			return s.signText(withSecret(c.Scheme, secret))
 		}
 		sum, err := Sum(c.Scheme, secret, c.Message.At(at).Write)
 		if err != nil {
@@ -158,11 +158,11 @@ func (s *signing) tokenSigner(scheme verify.Scheme) (signer verify.Scheme, ok bo
 	return scheme, false
 }
 
-// sentClaims returns what the delivery's token says, such as whose account it is about; nothing
-// for a sample.
+// sentClaims returns the claims of the delivery's token, so that re-signing preserves them.
+// It returns an empty map for a sample.
 func (s *signing) sentClaims(spec *verify.Spec) (claims map[string]any) {
-	if token, err := s.sentToken(spec); err == nil && !s.marks {
-		dec := json.NewDecoder(bytes.NewReader(token.UnsafePayloadWithoutVerification())) // it was, when it came
+	if token, err := s.sentToken(spec); err == nil && !s.isSample {
+		dec := json.NewDecoder(bytes.NewReader(token.UnsafePayloadWithoutVerification())) // verified on arrival
 		dec.UseNumber()
 		if dec.Decode(&claims) == nil && claims != nil {
 			return claims

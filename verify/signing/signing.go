@@ -1,13 +1,12 @@
-// Package signing makes deliveries that package verify finds genuine: samples for a
-// test, and what is sent later than it came.
+// Package signing creates signatures that package verify accepts. It signs test samples and
+// re-signs stored requests.
 //
-//	done, err := signing.Complete(verifier, sample, time.Now())
-//	lines, err := signing.Sign(verifier, kept, kept.Arrived)
+//	signed, err := signing.Complete(verifier, sample, time.Now())
+//	headers, err := signing.Sign(verifier, stored, time.Now())
 //
-// What has come is signed with the secrets that signed it then; all else with the
-// route's first that suits a scheme. A scheme of public keys
-// signs where a private key in PEM (or as its encoding has it) stands in the place
-// of the public one; see NewTestKey.
+// A stored request is re-signed with the secrets that originally signed it. Other requests
+// use the route's first suitable secret. A public-key scheme can sign only if its secret is
+// a private key; see [NewTestKey].
 package signing
 
 import (
@@ -23,23 +22,20 @@ import (
 	"oncegate/verify"
 )
 
-// ErrCannotSign says that no signing key is held: only a public key is known,
-// or others make the signature.
-var ErrCannotSign = errors.New("signing: no signing key is held")
+// ErrCannotSign means that oncegate cannot create the signature, for example because it has
+// only the public key.
+var ErrCannotSign = errors.New("signing: no signing key is available")
 
-// Marks that stand in the body or target of a sample for what the scheme puts
-// there; Complete replaces them.
+// Placeholders that Complete replaces in a sample's body or target.
 const (
 	markTime      = "@time@"
 	markSignature = "@signature@"
 	markBodyHash  = "@bodyhash@"
 )
 
-// Sign returns the header lines that make the delivery pass at the moment now,
-// for one that is sent later than it came. The delivery isn't changed. Where
-// nothing has to change the result is empty; where the key is not held, or the
-// signature stands in the body and bears a time that is judged, the error is
-// ErrCannotSign.
+// Sign returns the headers to set so that d passes verification at time now. It does not
+// modify d. The result is empty if no header needs to change. Sign returns ErrCannotSign if
+// the signing key is unavailable, or if it would have to change a timestamp in the body.
 func Sign(v *verify.Verifier, d *delivery.Delivery, now time.Time) (http.Header, error) {
 	s, err := sign(v, d, now, false)
 	if err != nil {
@@ -48,9 +44,9 @@ func Sign(v *verify.Verifier, d *delivery.Delivery, now time.Time) (http.Header,
 	return s.set, nil
 }
 
-// Complete returns a copy of a sample that is signed at the moment now, in the
-// body and the target too: "@signature@", "@time@" and "@bodyhash@" there are
-// replaced, and an object in a token's place becomes its payload. Arrived of the copy is now.
+// Complete returns a copy of the sample d that is signed at, and arrives at, time now. It
+// replaces "@signature@", "@time@" and "@bodyhash@" in the body and target. If the scheme
+// expects a JWT in the body, the object at that location becomes the token's payload.
 func Complete(v *verify.Verifier, d *delivery.Delivery, now time.Time) (*delivery.Delivery, error) {
 	s, err := sign(v, d, now, true)
 	if err != nil {
@@ -60,61 +56,61 @@ func Complete(v *verify.Verifier, d *delivery.Delivery, now time.Time) (*deliver
 	return s.d, nil
 }
 
-// A signing is a delivery on its way to being signed.
+// A signing is the state of one signing operation.
 type signing struct {
-	d   *delivery.Delivery // a copy, changed as schemes go along
+	d   *delivery.Delivery // working copy
 	now time.Time
-	set http.Header // header lines that were set
-	// marks: body and target may be changed too, at their marks.
-	marks bool
+	set http.Header // headers set so far
+	// isSample allows placeholders in the body and target to be replaced.
+	isSample bool
 }
 
-func sign(v *verify.Verifier, d *delivery.Delivery, now time.Time, marks bool) (*signing, error) {
+func sign(v *verify.Verifier, d *delivery.Delivery, now time.Time, isSample bool) (*signing, error) {
 	if v == nil {
 		return nil, ErrCannotSign
 	}
-	s := &signing{d: clone(d), now: now, set: http.Header{}, marks: marks}
+	s := &signing{d: clone(d), now: now, set: http.Header{}, isSample: isSample}
 	s.d.Arrived = now
-	by := s.renew
-	if marks {
-		by = s.by
+	apply := s.renew
+	if isSample {
+		apply = s.apply
 	}
 	for _, scheme := range v.Schemes() {
-		if err := by(scheme); err != nil {
+		if err := apply(scheme); err != nil {
 			return nil, err
 		}
 	}
 	return s, nil
 }
 
-// by adds what a scheme adds to a delivery.
-func (s *signing) by(scheme verify.Scheme) error {
+// apply signs the delivery with scheme.
+func (s *signing) apply(scheme verify.Scheme) error {
 	switch spec := scheme.Spec; {
 	case len(spec.Any) > 0:
-		return s.byOne(scheme.Alternatives())
+		return s.signAny(scheme.Alternatives())
 	case spec.Token, spec.Basic:
-		return s.byShared(scheme)
+		return s.addSharedSecret(scheme)
 	case spec.JWT != "":
-		return s.byToken(scheme)
+		return s.signJWT(scheme)
 	case spec.HTTP != "", spec.Postback != nil:
 		return ErrCannotSign
 	}
-	return s.byText(scheme)
+	return s.signText(scheme)
 }
 
-// byOne uses the first alternative that can, those that the delivery's headers
-// already speak for first.
-func (s *signing) byOne(all []verify.Scheme) error {
+// signAny signs with the first alternative that works. It starts with those that match the
+// delivery's existing headers.
+func (s *signing) signAny(all []verify.Scheme) error {
 	var order []verify.Scheme
 	for _, one := range all {
-		if one.Plausible(s.d.Header) == nil {
+		if one.Precheck(s.d.Header) == nil {
 			order = append(order, one)
 		}
 	}
 	var best error
 	for _, one := range append(order, all...) {
-		try := &signing{d: clone(s.d), now: s.now, set: s.set.Clone(), marks: s.marks}
-		err := try.by(one)
+		try := &signing{d: clone(s.d), now: s.now, set: s.set.Clone(), isSample: s.isSample}
+		err := try.apply(one)
 		if err == nil {
 			*s = *try
 			return nil
@@ -126,7 +122,8 @@ func (s *signing) byOne(all []verify.Scheme) error {
 	return best
 }
 
-// clone shares the body, which is never changed in place.
+// clone copies d and its header map. The body is shared, since it is never modified in
+// place.
 func clone(d *delivery.Delivery) *delivery.Delivery {
 	c := *d
 	c.Header = maps.Clone(d.Header)
@@ -136,15 +133,16 @@ func clone(d *delivery.Delivery) *delivery.Delivery {
 	return &c
 }
 
-// header sets a header line.
+// header sets a header and records the change.
 func (s *signing) header(name, value string) {
 	s.set.Set(name, value)
 	s.d.Header.Set(name, value)
 }
 
-// leaveOut takes headers out of a sample, which holds those of every alternative.
-func (s *signing) leaveOut(names []string) {
-	if !s.marks {
+// removeHeaders deletes headers from a sample, which may include those of other
+// alternatives.
+func (s *signing) removeHeaders(names []string) {
+	if !s.isSample {
 		return
 	}
 	for _, name := range names {
@@ -152,8 +150,8 @@ func (s *signing) leaveOut(names []string) {
 	}
 }
 
-// replace puts text at the first mark in the body, or else in the target. A
-// sample without the mark is none of this scheme's: ErrCannotSign.
+// replace substitutes text for the first occurrence of mark in the body or, failing that,
+// the target. It returns ErrCannotSign if mark is absent.
 func (s *signing) replace(mark, text string) error {
 	if before, after, ok := bytes.Cut(s.d.Body, []byte(mark)); ok {
 		s.d.Body = slices.Concat(before, []byte(text), after)

@@ -11,18 +11,18 @@ import (
 	"oncegate/verify"
 )
 
-// byText adds the signature over a text, and the time where the scheme has one.
-func (s *signing) byText(scheme verify.Scheme) error {
+// signText adds the signature and, if the scheme uses one, the timestamp.
+func (s *signing) signText(scheme verify.Scheme) error {
 	spec := scheme.Spec
 	inHeader := len(spec.Header) > 0
-	if !inHeader && !s.marks {
-		if scheme.Judges() {
+	if !inHeader && !s.isSample {
+		if scheme.ChecksTimestamp() {
 			return ErrCannotSign
 		}
-		return nil // what stands in the body stands there still
+		return nil // the signature in the body is still valid
 	}
-	s.leaveOut(spec.Absent)
-	if spec.BodyHash != nil && s.marks {
+	s.removeHeaders(spec.ForbiddenHeaders)
+	if spec.BodyHash != nil && s.isSample {
 		if err := s.replace(markBodyHash, bodyHash(spec.BodyHash, s.d.Body)); err != nil {
 			return err
 		}
@@ -37,7 +37,7 @@ func (s *signing) byText(scheme verify.Scheme) error {
 	}
 	names := s.coveredNames(spec.Headers)
 	for _, message := range messages {
-		written, err := seal(scheme, message.Naming(names).Write, at, names)
+		written, err := seal(scheme, message.WithHeaderNames(names).Write, at, names)
 		if err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func bodyHash(b *verify.BodyHash, body []byte) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// signTime puts the time of signing where it belongs, and returns it.
+// signTime writes the timestamp to its configured location and returns it.
 func (s *signing) signTime(t *verify.Time) (string, error) {
 	if t == nil {
 		return "", nil
@@ -68,8 +68,8 @@ func (s *signing) signTime(t *verify.Time) (string, error) {
 	switch {
 	case t.Header != "":
 		s.header(t.Header, text)
-	case t.JSON+t.Form+t.Query == "": // in the signature
-	case !s.marks:
+	case t.JSON+t.Form+t.Query == "": // the timestamp is part of the signature's format
+	case !s.isSample:
 		return "", ErrCannotSign
 	default:
 		return text, s.replace(markTime, text)
@@ -95,7 +95,7 @@ func headerName(spec *verify.Spec) string {
 	return spec.Header[0]
 }
 
-// write makes the text that verify takes a signature and a time out of.
+// write formats a signature and timestamp according to spec.Format.
 func write(spec *verify.Spec, sig []byte, at string) string {
 	items := []string{formatOf(spec)}
 	if spec.List != "" {
@@ -111,7 +111,8 @@ func write(spec *verify.Spec, sig []byte, at string) string {
 	return strings.Join(items, spec.List)
 }
 
-// Encode writes a signature alone, as the scheme's format does.
+// Encode encodes sig as hex or base64 according to spec.Format, without the surrounding
+// text.
 func Encode(spec *verify.Spec, sig []byte) string {
 	for _, placeholder := range placeholders {
 		if strings.Contains(formatOf(spec), placeholder.name) {
@@ -128,5 +129,5 @@ func formatOf(spec *verify.Spec) string {
 	return spec.Format
 }
 
-// A writer writes the text that is signed, with a secret where it is part of it.
+// A writer writes the signed text, using secret for the {secret} placeholder.
 type writer func(w io.Writer, secret []byte) error

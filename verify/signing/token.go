@@ -16,14 +16,14 @@ import (
 	"oncegate/verify"
 )
 
-// byShared adds a secret as it is.
-func (s *signing) byShared(scheme verify.Scheme) error {
+// addSharedSecret adds a plaintext token or Basic credentials.
+func (s *signing) addSharedSecret(scheme verify.Scheme) error {
 	secrets, err := scheme.Secrets()
 	if err != nil {
 		return err
 	}
 	spec := scheme.Spec
-	s.leaveOut(spec.Absent)
+	s.removeHeaders(spec.ForbiddenHeaders)
 	if len(secrets) == 0 {
 		return ErrCannotSign
 	}
@@ -36,17 +36,17 @@ func (s *signing) byShared(scheme verify.Scheme) error {
 		s.header("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(secrets[0])))
 	case len(spec.Header) > 0:
 		s.header(spec.Header[0], text)
-	case s.marks:
+	case s.isSample:
 		return s.replace(markSignature, text)
 	}
 	return nil
 }
 
-// byToken adds a JSON Web Token, where the key is held.
-func (s *signing) byToken(scheme verify.Scheme) error {
+// signJWT adds a JSON Web Token.
+func (s *signing) signJWT(scheme verify.Scheme) error {
 	spec := scheme.Spec
 	if spec.JSON != "" {
-		return s.byTokenInBody(scheme)
+		return s.signJWTInBody(scheme)
 	}
 	text, err := s.token(scheme, s.sentClaims(spec))
 	if err == nil {
@@ -55,20 +55,20 @@ func (s *signing) byToken(scheme verify.Scheme) error {
 	return err
 }
 
-// byTokenInBody makes a token of the object that a sample has in its place.
-func (s *signing) byTokenInBody(scheme verify.Scheme) (err error) {
-	if !s.marks {
-		if scheme.Judges() {
+// signJWTInBody replaces the payload object in a sample's body with a signed token.
+func (s *signing) signJWTInBody(scheme verify.Scheme) (err error) {
+	if !s.isSample {
+		if scheme.ChecksTimestamp() {
 			return ErrCannotSign
 		}
-		return nil // it stands there still
+		return nil // the token in the body is still valid
 	}
 	s.d.Body, err = scheme.EditJSON(s.d, func(value []byte) ([]byte, error) {
 		var payload map[string]any
 		dec := json.NewDecoder(bytes.NewReader(value))
 		dec.UseNumber()
 		if dec.Decode(&payload) != nil || payload == nil {
-			return nil, fmt.Errorf("signing: %s has to be the token's payload, as a JSON object", scheme.Spec.JSON)
+			return nil, fmt.Errorf("signing: %s must be a JSON object to use as the token's payload", scheme.Spec.JSON)
 		}
 		text, err := s.token(scheme, payload)
 		if err != nil {
@@ -79,7 +79,7 @@ func (s *signing) byTokenInBody(scheme verify.Scheme) (err error) {
 	return err
 }
 
-// token signs claims, and with them all that the scheme asks for.
+// token returns a signed JWT with the given claims and those that the scheme requires.
 func (s *signing) token(scheme verify.Scheme, claims map[string]any) (string, error) {
 	key, err := tokenKey(scheme)
 	if err != nil {
@@ -90,24 +90,24 @@ func (s *signing) token(scheme verify.Scheme, claims map[string]any) (string, er
 	}
 	payload, err := json.Marshal(claims)
 	if err != nil {
-		return "", fmt.Errorf("signing: a token: %w", err)
+		return "", fmt.Errorf("signing: encoding JWT claims: %w", err)
 	}
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(scheme.Spec.JWT), Key: key}, nil)
 	if err != nil {
-		return "", fmt.Errorf("signing: a token: %w", err)
+		return "", fmt.Errorf("signing: creating a JWT signer: %w", err)
 	}
 	signed, err := signer.Sign(payload)
 	if err != nil {
-		return "", fmt.Errorf("signing: a token: %w", err)
+		return "", fmt.Errorf("signing: creating a JWT: %w", err)
 	}
 	text, err := signed.CompactSerialize()
 	return strings.TrimSuffix(scheme.Spec.Format, "{jwt}") + text, err
 }
 
-// addClaims adds what a token has to say.
+// addClaims adds the claims that the scheme requires.
 func (s *signing) addClaims(scheme verify.Scheme, claims map[string]any) error {
 	wanted := scheme.Spec.Claims
-	if !wanted.Timeless { // some SDKs insist on nbf and jti
+	if !wanted.NoExpiry { // some SDKs insist on nbf and jti
 		claims["iat"], claims["nbf"], claims["exp"] = s.now.Unix(), s.now.Unix(), s.now.Add(time.Hour).Unix()
 		claims["jti"] = rand.Text()
 	}
@@ -122,7 +122,7 @@ func (s *signing) addClaims(scheme verify.Scheme, claims map[string]any) error {
 	}
 	for path, text := range wanted.Payload {
 		allowed := strings.Fields(scheme.Param(text))
-		objects, name := verify.Holders(claims, path)
+		objects, name := verify.ClaimParents(claims, path)
 		for _, object := range objects {
 			if have, _ := object[name].(string); !slices.Contains(allowed, have) {
 				object[name] = allowed[0]
@@ -154,6 +154,6 @@ func tokenKey(scheme verify.Scheme) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// HMAC fills up a short key with zeros; the library refuses it otherwise.
+	// The JOSE library rejects short keys. Padding with zeros does not change the HMAC.
 	return append(slices.Clip(key), make([]byte, max(0, sha512.Size-len(key)))...), nil
 }

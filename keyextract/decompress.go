@@ -9,43 +9,42 @@ import (
 	"io"
 )
 
-// Bounds of a body whose content coding is undone: in all, and, past the first
-// maxPlain bytes, relative to what was sent.
+// A decompressed body may not exceed maxDecoded bytes. Above maxPlain bytes, it also may not
+// exceed maxRatio times its compressed size.
 const (
 	maxDecoded = 32 << 20
 	maxPlain   = 1 << 20
 	maxRatio   = 100
 )
 
-// decodeBody undoes gzip or deflate. Another coding that compresses is refused by
-// its name: read as it is, such a body would be a form without fields, and the
-// delivery one without a key.
+// decodeBody decompresses gzip or deflate. It rejects other compression formats, because
+// their raw bytes would be mistaken for a form without an event key.
 func (doc *Document) decodeBody(codings []string, body []byte) ([]byte, *Error) {
 	if len(body) == 0 || len(codings) == 0 {
 		return body, nil
 	}
 	for _, coding := range codings {
 		if coding != "gzip" && coding != "x-gzip" && coding != "deflate" {
-			return nil, malformed("the body's Content-Encoding is %s, and only gzip and deflate can be undone here", coding)
+			return nil, malformed("unsupported Content-Encoding %s; only gzip and deflate are supported", coding)
 		}
 	}
 	if len(codings) > 1 {
-		return nil, malformed("a body with several content codings")
+		return nil, malformed("the body has more than one Content-Encoding")
 	}
 	coding := codings[0]
 	r, err := decoder(coding, body)
 	if err != nil {
-		return nil, malformed("the body is not %s, as its Content-Encoding says", coding)
+		return nil, malformed("the body does not match its Content-Encoding %s", coding)
 	}
 	limit := min(maxDecoded, max(maxPlain, maxRatio*len(body)))
 	var plain []byte
 	for err == nil {
 		if len(plain) > limit {
-			return nil, malformed("the body grows over %d bytes when its content coding is undone", limit)
+			return nil, malformed("the decompressed body exceeds %d bytes", limit)
 		}
 		if len(plain) == cap(plain) {
 			size := min(max(2*cap(plain), 4*len(body), 512), limit+1)
-			if err := doc.room(size); err != nil {
+			if err := doc.reserve(size); err != nil {
 				return nil, err
 			}
 			plain = append(make([]byte, 0, size), plain...)
@@ -55,7 +54,7 @@ func (doc *Document) decodeBody(codings []string, body []byte) ([]byte, *Error) 
 		plain = plain[:len(plain)+n]
 	}
 	if !errors.Is(err, io.EOF) {
-		return nil, malformed("the body is not %s, as its Content-Encoding says, or cut off", coding)
+		return nil, malformed("the %s body is corrupt or truncated", coding)
 	}
 	return plain, nil
 }
@@ -64,8 +63,8 @@ func decoder(coding string, body []byte) (io.Reader, error) {
 	if coding != "deflate" {
 		return gzip.NewReader(bytes.NewReader(body))
 	}
-	// "deflate" means the zlib format (RFC 9110, section 8.4.1.2), but some
-	// senders leave its frame out.
+	// "deflate" means the zlib format (RFC 9110, section 8.4.1.2), but some senders omit the
+	// zlib wrapper.
 	if r, err := zlib.NewReader(bytes.NewReader(body)); err == nil {
 		return r, nil
 	}

@@ -9,8 +9,8 @@ import (
 	"oncegate/delivery/phpvars"
 )
 
-// withField returns the body, which is a form that has been read, with another text
-// in the one field of this name. All else stays as it was.
+// withField returns a copy of the form body with the named field set to text. The form must
+// already have been parsed successfully.
 func (doc *Document) withField(name []string, text []byte) ([]byte, *Error) {
 	body, err := doc.body()
 	if err != nil {
@@ -21,7 +21,7 @@ func (doc *Document) withField(name []string, text []byte) ([]byte, *Error) {
 		return nil, err
 	}
 	if boundary != "" {
-		is := func(stated string) bool { return slices.Equal(phpvars.Name(stated), name) }
+		is := func(id string) bool { return slices.Equal(phpvars.Name(id), name) }
 		return formparts.With(body, boundary, is, text), nil
 	}
 	pairs := strings.Split(string(body), "&")

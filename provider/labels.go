@@ -8,13 +8,12 @@ import (
 	"oncegate/keyextract"
 )
 
-// KeyPlaces says where each part of the event key stands, as short as it can be
-// read: "/id", "X-GitHub-Delivery", "form payload /id"; in brackets where it may be
-// absent.
-func (p *Preset) KeyPlaces() []string {
+// KeyLabels returns a short label for each selector of the event key, such as "/id",
+// "X-GitHub-Delivery" or "form payload /id". Optional selectors are in brackets.
+func (p *Preset) KeyLabels() []string {
 	places := make([]string, len(p.Key))
 	for i, part := range p.Key {
-		places[i] = place(part)
+		places[i] = selectorLabel(part)
 		if part.Optional {
 			places[i] = "[" + places[i] + "]"
 		}
@@ -22,15 +21,15 @@ func (p *Preset) KeyPlaces() []string {
 	return places
 }
 
-func place(part keyextract.Part) string {
+func selectorLabel(part keyextract.Selector) string {
 	switch {
 	case part.When != nil:
 		part.When = nil
-		return place(part) + " (some events)"
+		return selectorLabel(part) + " (some events)"
 	case len(part.First) > 0:
 		either := make([]string, len(part.First))
 		for i, one := range part.First {
-			either[i] = place(one)
+			either[i] = selectorLabel(one)
 		}
 		return strings.Join(either, " or ")
 	case part.Form != "" && part.JSON != "":
@@ -55,21 +54,21 @@ func place(part keyextract.Part) string {
 	return "digest of the " + part.Digest
 }
 
-// RetriesFor says how long after the first try the last one comes: "3d", or
-// "never"; empty where that isn't known.
+// RetriesFor formats the provider's retry window, such as "3d" or "never". It returns "" if
+// the window is unknown.
 func (p *Preset) RetriesFor() string {
 	if p.Retries.Never {
 		return "never"
 	}
-	return span(p.Retries.For)
+	return formatDuration(p.Retries.For)
 }
 
-// WaitsFor says how long the provider waits for an answer: "10s"; empty where that
-// isn't known.
-func (p *Preset) WaitsFor() string { return span(p.SenderTimeout) }
+// WaitsFor formats the provider's response timeout, such as "10s". It returns "" if the
+// timeout is unknown.
+func (p *Preset) WaitsFor() string { return formatDuration(p.SenderTimeout) }
 
-// span writes a duration as configurations do; nothing for zero.
-func span(d time.Duration) string {
+// formatDuration formats d in the syntax of the configuration file, or returns "" for zero.
+func formatDuration(d time.Duration) string {
 	switch {
 	case d == 0:
 		return ""

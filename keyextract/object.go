@@ -1,0 +1,131 @@
+package keyextract
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A Case is one rule in ObjectRules.
+type Case struct {
+	When *Condition // nil always matches
+	Key  []Selector
+	// Also continues with the next case even if this one yields a key.
+	Also bool
+}
+
+// ObjectRules extracts object keys, which identify what an event is about, such as an order.
+// It uses the first case whose condition matches and whose key is present.
+//
+// Unlike an event key, an object key may be a constant or come from the path, and the number
+// 12 equals the string "12". ObjectRules is immutable and safe for concurrent use.
+type ObjectRules struct {
+	batch *Rules // nil unless deliveries are batches
+	cases []objectCase
+}
+
+type objectCase struct {
+	when *Match
+	key  []*selector
+	also bool
+}
+
+// A Selection is an object key and the index of the case that produced it.
+type Selection struct {
+	Case int
+	Key  string // visible ASCII; hashed if longer than 256 bytes
+}
+
+const maxSelectedKey = 256
+
+// CompileObjectRules validates and compiles cases. If events is not nil and describes a
+// batch, conditions and keys are relative to each item. Any error is of type SpecErrors,
+// with fields such as "[0].key[1]".
+func CompileObjectRules(cases []Case, events *Rules) (*ObjectRules, error) {
+	c, s := &compiler{}, &ObjectRules{}
+	if events != nil && events.label != "" {
+		s.batch, c.batch, c.batchXML = events, true, events.eachXML != nil
+		if events.inForm != nil {
+			c.batchForm = events.inForm.name
+		}
+	}
+	for i, spec := range cases {
+		field := fmt.Sprintf("[%d]", i)
+		compiled := objectCase{key: c.selectors(field+".key", spec.Key, true), also: spec.Also}
+		if len(spec.Key) == 0 {
+			c.errorf(field+".key", "is missing; select the object's ID, for example key: {json: /data/object/id}")
+		}
+		if spec.When != nil {
+			compiled.when = c.condition(field+".when", *spec.When, 0)
+		}
+		s.cases = append(s.cases, compiled)
+	}
+	if len(c.errs) > 0 {
+		return nil, c.errs
+	}
+	return s, nil
+}
+
+// Select returns up to limit distinct object keys, ordered by item and then by case. It
+// skips missing and malformed values, so the only possible error is ErrNoCapacity.
+func (s *ObjectRules) Select(doc *Document, limit int) ([]Selection, error) {
+	items := []item{{}}
+	if s.batch != nil {
+		var err *Error
+		if items, err = s.batch.items(doc); err != nil && err.Kind == NoCapacity {
+			return nil, err
+		}
+	}
+	var found []Selection
+	for _, from := range items {
+		for i, c := range s.cases {
+			key, err := c.read(doc, from)
+			if err != nil && err.Kind == NoCapacity {
+				return nil, err
+			}
+			if key == "" {
+				continue
+			}
+			if one := (Selection{i, key}); len(found) < limit && !slices.Contains(found, one) {
+				found = append(found, one)
+			}
+			if !c.also {
+				break
+			}
+		}
+	}
+	return found, nil
+}
+
+// read returns the case's key, or "" if the case does not apply.
+func (c *objectCase) read(doc *Document, from item) (string, *Error) {
+	if c.when != nil {
+		if ok, err := c.when.matchesItem(doc, from); !ok {
+			return "", err
+		}
+	}
+	values := make([]Value, len(c.key))
+	for i, p := range c.key {
+		v, err := p.readForKey(doc, from)
+		if err != nil {
+			return "", err
+		}
+		if v.Kind == Number {
+			v.Kind = Text
+		}
+		if p.readsCookie() && v.usable() {
+			v.Text = digestText([]byte(v.Text))
+		}
+		values[i] = v
+	}
+	key := joinKey(values)
+	if len(key) > maxSelectedKey {
+		key = digestText([]byte(key))
+	}
+	return key, nil
+}
+
+// readsCookie reports whether the value may come from a cookie. Cookies are hashed before
+// they are stored.
+func (p *selector) readsCookie() bool {
+	return p.in == inCookie || slices.ContainsFunc(p.first, (*selector).readsCookie)
+}

@@ -1,0 +1,88 @@
+package verify
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"time"
+
+	"oncegate/delivery/phpvars"
+)
+
+// fetchTimeout limits a request to a key server or an external verifier.
+const fetchTimeout = 5 * time.Second
+
+// An externalScheme delegates verification to an HTTP service. See Spec.HTTP for the
+// protocol.
+type externalScheme struct {
+	url    string
+	client *http.Client
+}
+
+func (c *compiler) external(field string, s *Spec) scheme {
+	u, err := url.Parse(s.HTTP)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		c.errorf(field+".http", "must be an http or https URL")
+	}
+	transport := c.o.Transport
+	if transport == nil {
+		// The operator chose this URL, so private addresses are allowed.
+		transport = http.DefaultTransport
+	}
+	return &externalScheme{url: s.HTTP, client: noRedirects(transport)}
+}
+
+// noRedirects returns a client that does not follow redirects.
+func noRedirects(t http.RoundTripper) *http.Client {
+	return &http.Client{
+		Transport:     t,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+func (f *externalScheme) verify(ctx context.Context, r *request) error {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, f.url, io.NopCloser(bytes.NewReader(r.Body)))
+	if err != nil {
+		return &Error{Kind: Unavailable, Location: "http", Detail: "could not create the request"}
+	}
+	req.ContentLength = int64(len(r.Body))
+	if req.ContentLength == 0 {
+		req.Body = http.NoBody
+	}
+	req.Header = r.Header.Clone()
+	for _, name := range []string{"Connection", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Expect", "Content-Length"} {
+		req.Header.Del(name)
+	}
+	// Stop the sender from overriding the method. Frameworks respond to OPTIONS with 200,
+	// which would count as verified. This header takes precedence over a _method field.
+	maps.DeleteFunc(req.Header, func(name string, _ []string) bool { return phpvars.OverridesMethod(name) })
+	req.Header.Set("X-Http-Method-Override", http.MethodPost)
+	req.Header.Set("Oncegate-Method", r.Method)
+	req.Header.Set("Oncegate-Target", r.Target)
+	req.Header.Set("Oncegate-Host", r.Host)
+	resp, err := f.client.Do(req)
+	if err != nil {
+		return &Error{Kind: Unavailable, Location: "http", Detail: "could not connect to the verifier", Err: withoutURL(err)}
+	}
+	defer resp.Body.Close()
+	if _, err := io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10)); err != nil {
+		return &Error{Kind: Unavailable, Location: "http", Detail: "the verifier's response was incomplete", Err: err}
+	}
+	switch resp.StatusCode / 100 {
+	case 2:
+		return nil
+	case 4:
+		return &Error{Kind: Mismatch, Location: "http", Detail: fmt.Sprintf("the verifier responded with status %d", resp.StatusCode)}
+	}
+	return &Error{Kind: Unavailable, Location: "http", Detail: fmt.Sprintf("the verifier responded with status %d", resp.StatusCode)}
+}
+
+func (f *externalScheme) precheck(http.Header) error { return nil }
+func (f *externalScheme) checksTimestamp() bool      { return false }
+func (f *externalScheme) checkSecret(string) error   { return nil }
