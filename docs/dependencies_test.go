@@ -13,9 +13,8 @@ import (
 	"testing"
 )
 
-// Each table of dependencies.md names exactly the modules that it is about: what
-// the command's own packages import, what else go.mod requires directly, and what
-// the modules of tests and tools require or run beyond that.
+// TestDependenciesAreListed compares the three tables in dependencies.md with the modules
+// used by the program, by the root module's tests, and by the other modules.
 func TestDependenciesAreListed(t *testing.T) {
 	root, others := directModules(t)
 	imported := importedModules(t)
@@ -43,19 +42,19 @@ func TestDependenciesAreListed(t *testing.T) {
 		listed := listedModules(t, table.section)
 		for name := range table.want {
 			if !slices.Contains(listed, name) {
-				t.Errorf("%q does not name %s", table.section, name)
+				t.Errorf("section %q does not list %s", table.section, name)
 			}
 		}
 		for _, name := range listed {
 			if !table.want[name] {
-				t.Errorf("%q names %s, which does not belong there", table.section, name)
+				t.Errorf("section %q lists %s, which is not used there", table.section, name)
 			}
 		}
 	}
 }
 
-// directModules are what go.mod requires directly, and what the go.mod files
-// below it do, their tools included.
+// directModules returns the direct dependencies of the root module, and those of all other
+// modules and tools.
 func directModules(t *testing.T) (root, others map[string]bool) {
 	t.Helper()
 	root, others = map[string]bool{}, map[string]bool{}
@@ -105,8 +104,7 @@ func directModules(t *testing.T) (root, others map[string]bool) {
 	return root, others
 }
 
-// importedModules are those that a package of oncegate's own in the command
-// imports, as it is built for Linux.
+// importedModules returns the modules that the program's own packages import on Linux.
 func importedModules(t *testing.T) map[string]bool {
 	t.Helper()
 	type listed struct {
@@ -149,7 +147,7 @@ func importedModules(t *testing.T) map[string]bool {
 	return modules
 }
 
-// listedModules are those in the first column of the table in a section.
+// listedModules returns the modules in the first column of a section's table.
 func listedModules(t *testing.T, section string) []string {
 	t.Helper()
 	page, err := os.ReadFile("internals/dependencies.md")

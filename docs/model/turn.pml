@@ -1,5 +1,5 @@
 /*
- * Turns of package lock, under after_wait: refuse. Two deliveries on two replicas each
+ * Turns of package lock, under on_timeout: reject. Two deliveries on two replicas each
  * need the same two objects. A turn's record is retained for lease and app limit, and
  * then gone.
  *
