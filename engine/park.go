@@ -39,7 +39,7 @@ func (p Park) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 	return nil, Result{Outcome: outcome.Accepted, Stored: j.Route.Inbox.Accept, Replayed: d.Stored == 0}
 }
 
-const placeholderPrefix = "refused-"
+const placeholderPrefix = "rejected-"
 
 // placeholderKey returns the key under which a rejected message is parked. A message never
 // runs under this key, because its duplicates would not find the claim.

@@ -71,7 +71,7 @@ func (j *job) noteDecision(d *lock.Decision, took time.Duration) {
 	if report.Duplicate {
 		report.Age = d.Record.FirstSeen
 	}
-	report.Differs = d.Differs || j.Values.Torn
+	report.Differs = d.Differs || j.Values.Conflicting
 	j.Route.NoteMismatch(report, d.Verdict)
 }
 

@@ -18,7 +18,7 @@ import (
 // Resend delivers a stored request again for an operator, and returns the recorded outcome.
 // The request was verified when it first arrived. It is re-signed if the signature scheme
 // requires that and the secret is available.
-func (e *Engine) Rerun(ctx context.Context, scope string, stored []byte) (outcome.Outcome, error) {
+func (e *Engine) Resend(ctx context.Context, scope string, stored []byte) (outcome.Outcome, error) {
 	d, r, err := e.Table().parseForResend(scope, stored)
 	if err != nil {
 		return outcome.Outcome{}, err
@@ -50,7 +50,7 @@ func (e *Engine) Rerun(ctx context.Context, scope string, stored []byte) (outcom
 // CanResend checks that a stored request can be resent as the event with the given key, and
 // returns the keys of all events in it. A request cannot be resent if something essential
 // was redacted from it, or if the route's key rule has changed.
-func (e *Engine) CanRerun(key lock.Key, stored []byte) ([]lock.Key, error) {
+func (e *Engine) CanResend(key lock.Key, stored []byte) ([]lock.Key, error) {
 	d, r, err := e.Table().parseForResend(key.Scope, stored)
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (e *Engine) CanRerun(key lock.Key, stored []byte) ([]lock.Key, error) {
 		if err := r.Verifier.Precheck(d.Header); err != nil {
 			return nil, fmt.Errorf("%w: %w; credentials and headers listed in redact are removed once an event is done", storedrequest.ErrUnsendable, err)
 		}
-		if !r.Verifier.Bears(d) {
+		if !r.Verifier.HasTokens(d) {
 			return nil, fmt.Errorf("%w: its authentication token was removed when the event was done", storedrequest.ErrUnsendable)
 		}
 	}

@@ -14,16 +14,16 @@ import (
 	"time"
 )
 
-// An app records what reaches it and answers as it is told.
+// An app is a test server that records requests and sends configurable responses.
 type app struct {
 	*httptest.Server
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	hits    []hit
-	handler http.HandlerFunc // nil: 200 with a body of its own
+	handler http.HandlerFunc // if nil, respond with 200 and the request's number
 }
 
-// A hit is one request as the app saw it.
+// A hit is a request that the app received.
 type hit struct {
 	method, target, host string
 	header               http.Header
@@ -47,7 +47,7 @@ func newApp(t testing.TB) *app {
 			handler(w, r)
 			return
 		}
-		fmt.Fprintf(w, "answer %d", n)
+		fmt.Fprintf(w, "response %d", n)
 	}))
 	a.Config.DisableGeneralOptionsHandler = true
 	a.Start()
@@ -55,27 +55,27 @@ func newApp(t testing.TB) *app {
 	return a
 }
 
-func (a *app) answer(f http.HandlerFunc) {
+func (a *app) handle(f http.HandlerFunc) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.handler = f
 }
 
-// say makes the app answer with a status and a body.
-func (a *app) say(status int, body string) {
-	a.answer(func(w http.ResponseWriter, _ *http.Request) {
+// reply makes the app respond with a fixed status and body.
+func (a *app) reply(status int, body string) {
+	a.handle(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(status)
 		io.WriteString(w, body)
 	})
 }
 
-// hold makes the app keep requests until release is called. Arrived is told of
-// each.
+// hold makes the app block requests until release is called. Each request is sent on
+// arrived.
 func (a *app) hold(t *testing.T) (arrived <-chan *http.Request, release func()) {
 	c, open := make(chan *http.Request, 1000), make(chan struct{})
 	release = sync.OnceFunc(func() { close(open) })
 	t.Cleanup(release)
-	a.answer(func(w http.ResponseWriter, r *http.Request) {
+	a.handle(func(w http.ResponseWriter, r *http.Request) {
 		c <- r
 		<-open
 		io.WriteString(w, "held")
@@ -99,7 +99,7 @@ func (a *app) last(t *testing.T) hit {
 	return a.hits[len(a.hits)-1]
 }
 
-// take returns what reached the app since the last time.
+// take returns and clears the recorded requests.
 func (a *app) take() []hit {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -108,23 +108,23 @@ func (a *app) take() []hit {
 	return hits
 }
 
-// A rawApp is an app at the level of its sockets.
+// A rawApp is a test app that uses sockets directly.
 type rawApp struct {
 	url string
 
 	mu       sync.Mutex // guards requests
-	requests []string   // first lines of those read whole
+	requests []string   // the method and target of each complete request
 }
 
-// A wire is one connection, to an app or of a sender.
-type wire struct {
+// A rawConn is a connection of a rawApp or of a test client.
+type rawConn struct {
 	net.Conn
 	in  *bufio.Reader
 	app *rawApp
 }
 
-// newRawApp serves each connection so.
-func newRawApp(t *testing.T, serve func(*wire)) *rawApp {
+// newRawApp starts an app that calls serve for each connection.
+func newRawApp(t *testing.T, serve func(*rawConn)) *rawApp {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -139,7 +139,7 @@ func newRawApp(t *testing.T, serve func(*wire)) *rawApp {
 			}
 			wg.Go(func() {
 				defer c.Close()
-				serve(&wire{c, bufio.NewReader(c), a})
+				serve(&rawConn{c, bufio.NewReader(c), a})
 			})
 		}
 	})
@@ -147,8 +147,8 @@ func newRawApp(t *testing.T, serve func(*wire)) *rawApp {
 	return a
 }
 
-// request reads a whole request and writes it down.
-func (c *wire) request() (*http.Request, bool) {
+// request reads and records one request.
+func (c *rawConn) request() (*http.Request, bool) {
 	req, err := http.ReadRequest(c.in)
 	if err != nil {
 		return nil, false
@@ -162,19 +162,19 @@ func (c *wire) request() (*http.Request, bool) {
 	return req, true
 }
 
-// always answers every request alike.
-func always(answer string) func(*wire) {
-	return func(c *wire) {
+// always returns a handler that sends the same response to every request.
+func always(response string) func(*rawConn) {
+	return func(c *rawConn) {
 		for {
 			if _, more := c.request(); !more {
 				return
 			}
-			c.say(answer)
+			c.write(response)
 		}
 	}
 }
 
-func (c *wire) say(s string) { io.WriteString(c, s) }
+func (c *rawConn) write(s string) { io.WriteString(c, s) }
 
 func (a *rawApp) count() int {
 	a.mu.Lock()
@@ -182,8 +182,8 @@ func (a *rawApp) count() int {
 	return len(a.requests)
 }
 
-// dial connects a sender that says and hears raw bytes.
-func (r *rig) dial() *wire {
+// dial opens a raw connection to oncegate.
+func (r *fixture) dial() *rawConn {
 	r.t.Helper()
 	c, err := net.Dial("tcp", r.front.Listener.Addr().String())
 	if err != nil {
@@ -191,39 +191,39 @@ func (r *rig) dial() *wire {
 	}
 	r.t.Cleanup(func() { c.Close() })
 	c.SetDeadline(time.Now().Add(30 * time.Second))
-	return &wire{Conn: c, in: bufio.NewReader(c)}
+	return &rawConn{Conn: c, in: bufio.NewReader(c)}
 }
 
 // until reads up to and including the given end.
-func (c *wire) until(t *testing.T, end string) string {
+func (c *rawConn) until(t *testing.T, end string) string {
 	t.Helper()
 	var b []byte
 	for !bytes.HasSuffix(b, []byte(end)) {
 		x, err := c.in.ReadByte()
 		if err != nil {
-			t.Fatalf("heard %q, then %v; waiting for %q", b, err, end)
+			t.Fatalf("read %q, then %v; waiting for %q", b, err, end)
 		}
 		b = append(b, x)
 	}
 	return string(b)
 }
 
-// record reads one answer.
-func (c *wire) record(t testing.TB) clientAnswer {
+// readResponse reads one response.
+func (c *rawConn) readResponse(t testing.TB) clientResponse {
 	t.Helper()
 	resp, err := http.ReadResponse(c.in, nil)
 	if err != nil {
-		return clientAnswer{err: err}
+		return clientResponse{err: err}
 	}
 	body, err := io.ReadAll(resp.Body)
-	return clientAnswer{resp.StatusCode, resp.Header.Get("Oncegate-Result"), resp.Header, string(body), err}
+	return clientResponse{resp.StatusCode, resp.Header.Get("Oncegate-Result"), resp.Header, string(body), err}
 }
 
 // raw sends a request given as lines and a body. A Content-Length is added.
-func (r *rig) raw(body string, lines ...string) clientAnswer {
+func (r *fixture) raw(body string, lines ...string) clientResponse {
 	r.t.Helper()
 	c := r.dial()
 	defer c.Close()
-	c.say(strings.Join(lines, "\r\n") + fmt.Sprintf("\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
-	return c.record(r.t)
+	c.write(strings.Join(lines, "\r\n") + fmt.Sprintf("\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
+	return c.readResponse(r.t)
 }

@@ -15,56 +15,57 @@ import (
 	"oncegate/lock"
 )
 
-// A failure is how an attempt can end without success, and what becomes of its claim.
+// A failure describes an unsuccessful attempt and its expected result.
 type failure struct {
-	name   string
-	answer func(w http.ResponseWriter, r *http.Request)
-	url    func(t *testing.T) string // where the app is, if not at the stub's
-	status int
-	result string
-	state  lock.State
-	reason string
-	runsOn bool // the app may still be running
-	waits  bool // it is upstream_timeout that ends it
+	name        string
+	response    func(w http.ResponseWriter, r *http.Request)
+	url         func(t *testing.T) string // overrides the app's URL
+	status      int
+	result      string
+	state       lock.State
+	reason      string
+	mayStillRun bool // the app may still be running
+	waits       bool // the attempt ends by upstream_timeout
 }
 
 func failures() []failure {
 	gone := func(*testing.T) string { return "http://127.0.0.1:1" }
 	abort := func(w http.ResponseWriter, _ *http.Request) { panic(http.ErrAbortHandler) }
 	return []failure{
-		{name: "500", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) }, status: 500, result: "failed", state: lock.StateUnknown, reason: lock.ReasonResponded},
-		{name: "501", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(501) }, status: 501, result: "failed", state: lock.StateUnknown, reason: lock.ReasonResponded},
-		{name: "502", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(502) }, status: 502, result: "failed", state: lock.StateUnknown, reason: lock.ReasonBroken, runsOn: true},
-		{name: "503", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, status: 503, result: "failed", state: lock.StateReleased, reason: lock.ReasonResponded},
-		{name: "504", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(504) }, status: 504, result: "failed", state: lock.StateUnknown, reason: lock.ReasonTimeout, runsOn: true},
-		{name: "404", answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) }, status: 404, result: "failed", state: lock.StateReleased, reason: lock.ReasonResponded},
+		{name: "500", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) }, status: 500, result: "failed", state: lock.StateUnknown, reason: lock.ReasonResponded},
+		{name: "501", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(501) }, status: 501, result: "failed", state: lock.StateUnknown, reason: lock.ReasonResponded},
+		{name: "502", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(502) }, status: 502, result: "failed", state: lock.StateUnknown, reason: lock.ReasonBroken, mayStillRun: true},
+		{name: "503", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, status: 503, result: "failed", state: lock.StateReleased, reason: lock.ReasonResponded},
+		{name: "504", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(504) }, status: 504, result: "failed", state: lock.StateUnknown, reason: lock.ReasonTimeout, mayStillRun: true},
+		{name: "404", response: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) }, status: 404, result: "failed", state: lock.StateReleased, reason: lock.ReasonResponded},
 		{name: "connection refused", url: gone, status: 502, result: "unreached", state: lock.StateReleased, reason: lock.ReasonUnsent},
-		{name: "no such name", url: func(*testing.T) string { return "http://nowhere.invalid:80" }, status: 502, result: "unreached", state: lock.StateReleased, reason: lock.ReasonUnsent},
-		{name: "no TLS there", url: func(t *testing.T) string {
-			return strings.Replace(newRawApp(t, func(c *wire) { c.say("HTTP/1.1 200 OK\r\n\r\n") }).url, "http:", "https:", 1)
+		{name: "unknown host", url: func(*testing.T) string { return "http://nowhere.invalid:80" }, status: 502, result: "unreached", state: lock.StateReleased, reason: lock.ReasonUnsent},
+		{name: "server without TLS", url: func(t *testing.T) string {
+			return strings.Replace(newRawApp(t, func(c *rawConn) { c.write("HTTP/1.1 200 OK\r\n\r\n") }).url, "http:", "https:", 1)
 		}, status: 502, result: "unreached", state: lock.StateReleased, reason: lock.ReasonUnsent},
-		{name: "a certificate of nobody's", url: func(t *testing.T) string {
+		{name: "untrusted certificate", url: func(t *testing.T) string {
 			return newTLS(t)
 		}, status: 502, result: "unreached", state: lock.StateReleased, reason: lock.ReasonUnsent},
-		{name: "no answer in time", waits: true, answer: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, status: 504, result: "unknown", state: lock.StateUnknown, reason: lock.ReasonTimeout, runsOn: true},
-		{name: "a reset before the answer", answer: abort, status: 502, result: "unknown", state: lock.StateUnknown, reason: lock.ReasonBroken, runsOn: true},
-		{name: "a reset within the answer", answer: func(w http.ResponseWriter, r *http.Request) {
+		{name: "timeout", waits: true, response: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, status: 504, result: "unknown", state: lock.StateUnknown, reason: lock.ReasonTimeout, mayStillRun: true},
+		{name: "reset before the response", response: abort, status: 502, result: "unknown", state: lock.StateUnknown, reason: lock.ReasonBroken, mayStillRun: true},
+		{name: "reset during the response", response: func(w http.ResponseWriter, r *http.Request) {
 			io.WriteString(w, "part")
 			w.(http.Flusher).Flush()
 			abort(w, r)
-		}, status: 502, result: "unknown", state: lock.StateUnknown, reason: lock.ReasonBroken, runsOn: true},
-		{name: "a failure that breaks off", answer: func(w http.ResponseWriter, r *http.Request) {
+		}, status: 502, result: "unknown", state: lock.StateUnknown, reason: lock.ReasonBroken, mayStillRun: true},
+		{name: "truncated error response", response: func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Length", "100")
 			w.WriteHeader(400)
 			io.WriteString(w, "part")
 			w.(http.Flusher).Flush()
 			abort(w, r)
-		}, status: 502, result: "unknown", state: lock.StateUnknown, reason: lock.ReasonBroken, runsOn: true},
+		}, status: 502, result: "unknown", state: lock.StateUnknown, reason: lock.ReasonBroken, mayStillRun: true},
 	}
 }
 
-// rigs starts two replicas with an app limit, the first of which meets the failure.
-func (f failure) rigs(t *testing.T, s store, limit string) (one, other *rig) {
+// fixtures starts two replicas with the given app_limit. The first one encounters the
+// failure.
+func (f failure) fixtures(t *testing.T, s store, limit string) (one, other *fixture) {
 	const route = jsonID + "\nwait: 50ms\n"
 	a := newApp(t)
 	yaml := "namespace: shop\n" + strings.ReplaceAll(acmeRoute(route), "app_limit: 0s", "app_limit: "+limit)
@@ -72,26 +73,25 @@ func (f failure) rigs(t *testing.T, s store, limit string) (one, other *rig) {
 	if f.url != nil {
 		url = f.url(t)
 	}
-	if f.answer != nil {
-		a.answer(f.answer)
+	if f.response != nil {
+		a.handle(f.response)
 	}
-	other = startRig(t, a.URL, s, yaml)
+	other = startFixture(t, a.URL, s, yaml)
 	if f.waits {
 		yaml += "    upstream_timeout: 2s\n"
 	}
-	one = startRig(t, url, s, yaml)
+	one = startFixture(t, url, s, yaml)
 	one.app, other.app = a, a
 	return one, other
 }
 
-// TestFailures: what the app can do instead of answering 2xx, what the sender is told
-// then, and how the claim stands.
+// TestFailures checks the sender's response and the claim's state for each kind of failure.
 func TestFailures(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for _, f := range failures() {
-			t.Run("B27 "+f.name+": the sender's next try is the next attempt", func(t *testing.T) {
-				one, other := f.rigs(t, open(t), "0s")
+			t.Run(f.name+": the sender's next try is the next attempt", func(t *testing.T) {
+				one, other := f.fixtures(t, open(t), "0s")
 				s := one.expect(one.acme(`{"id":"evt_1"}`), f.status, f.result)
 				if f.waits {
 					eventually(t, func() bool { return one.app.count() == 1 })
@@ -103,49 +103,49 @@ func TestFailures(t *testing.T) {
 					t.Errorf("the claim is %s (%s), want %s (%s)", c.State, c.Reason, f.state, f.reason)
 				}
 				hits := other.app.count()
-				other.app.answer(nil)
+				other.app.handle(nil)
 				other.expect(other.acme(`{"id":"evt_1"}`), 200, "fresh")
 				other.expect(other.acme(`{"id":"evt_1"}`), 200, "replay")
-				other.hits(hits + 1)
+				other.wantHits(hits + 1)
 				if got := other.app.last(t).header.Get("Oncegate-Attempt"); got != "2" {
-					t.Errorf("the app was told of attempt %q", got)
+					t.Errorf("Oncegate-Attempt = %q, want 2", got)
 				}
 				want := "0"
 				if f.state == lock.StateUnknown {
 					want = "1"
 				}
-				if got := other.counts(`oncegate_possible_second_runs_total{scope="acme"}`); got != want {
+				if got := other.metric(`oncegate_possible_second_runs_total{scope="acme"}`); got != want {
 					t.Errorf("%s second runs were counted, want %s", got, want)
 				}
 			})
-			t.Run("B27 "+f.name+": while the app may be running, nobody runs it again", func(t *testing.T) {
-				one, other := f.rigs(t, open(t), "60s")
+			t.Run(f.name+": no retry while the app may still be running", func(t *testing.T) {
+				one, other := f.fixtures(t, open(t), "60s")
 				began := time.Now()
 				one.expect(one.acme(`{"id":"evt_1"}`), f.status, f.result)
-				other.app.answer(nil)
+				other.app.handle(nil)
 				hits := other.app.count()
-				if !f.runsOn {
+				if !f.mayStillRun {
 					other.expect(other.acme(`{"id":"evt_1"}`), 200, "fresh")
 					return
 				}
 				s := other.expect(other.acme(`{"id":"evt_1"}`), 503, "settling")
 				if after, _ := strconv.Atoi(s.header.Get("Retry-After")); after > 60 || after < 59-int(time.Since(began).Seconds()) {
-					t.Errorf("come again after %d s, want what is left of the app's 60", after)
+					t.Errorf("Retry-After = %d, want the remainder of the 60 s app_limit", after)
 				}
-				other.hits(hits)
+				other.wantHits(hits)
 			})
 		}
 	})
 }
 
-func TestAnswersOfTheApp(t *testing.T) {
+func TestAppResponses(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		t.Run("B29 N44 what is no 2xx, redirects too, goes through, and is not kept", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(jsonID))
+		t.Run("non-2xx responses are relayed but not stored", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID))
 			for _, status := range []int{300, 301, 302, 303, 304, 307, 308, 400, 401, 404, 409, 410, 419, 422, 425, 429, 499, 500, 502, 503, 504, 599} {
 				send := func() *http.Request { return r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, status)) }
-				r.app.answer(func(w http.ResponseWriter, _ *http.Request) {
+				r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 					w.Header().Set("Location", r.url+"/elsewhere")
 					w.Header().Set("Retry-After", "7")
 					w.WriteHeader(status)
@@ -158,30 +158,30 @@ func TestAnswersOfTheApp(t *testing.T) {
 				if s.header.Get("Location") != r.url+"/elsewhere" || s.header.Get("Retry-After") != "7" || status != 304 && s.body != fmt.Sprint("no: ", status) {
 					t.Errorf("%d was changed: %v %q", status, s.header, s.body)
 				}
-				r.app.answer(nil)
+				r.app.handle(nil)
 				second := r.expect(send(), 200, "fresh")
 				if third := r.expect(send(), 200, "replay"); third.body != second.body {
 					t.Errorf("%d: %q, then %q", status, second.body, third.body)
 				}
-				r.hits(hits + 2)
+				r.wantHits(hits + 2)
 			}
 		})
-		t.Run("B37 a POST is sent once, whatever its headers", func(t *testing.T) { testPOSTIsSentOnce(t, open) })
-		t.Run("B43 a partial answer is never an answer", func(t *testing.T) {
-			for _, answer := range []string{
+		t.Run("a POST is sent once, whatever its headers", func(t *testing.T) { testPOSTIsSentOnce(t, open) })
+		t.Run("a truncated response makes the outcome unknown", func(t *testing.T) {
+			for _, response := range []string{
 				"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n" + strings.Repeat("x", 40),
 				"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n",
 				"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n",
 				"HTTP/1.1 200 OK\r\nContent-Le", "HTTP/1.1 2", "HTTP/1.1 100 Continue\r\n\r\n", "nonsense\r\n\r\n",
 			} {
-				raw := newRawApp(t, func(c *wire) { c.request(); c.say(answer) })
-				r := startRig(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
+				raw := newRawApp(t, func(c *rawConn) { c.request(); c.write(response) })
+				r := startFixture(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
 				r.expect(r.acme(`{"id":"evt_1"}`), 502, "unknown")
 				if c := r.claim("acme"); c.State != lock.StateUnknown || c.Reason != lock.ReasonBroken || c.ResponseStatus != 0 {
-					t.Errorf("%.40q: the claim is %s (%s), its answer %d", answer, c.State, c.Reason, c.ResponseStatus)
+					t.Errorf("%.40q: the claim is %s (%s) with stored status %d", response, c.State, c.Reason, c.ResponseStatus)
 				}
 				if s := r.send(r.post("/pass", "{}")); s.err == nil && s.status != 502 {
-					t.Errorf("%.40q: passing through, it was taken for complete: %d %q", answer, s.status, s.body)
+					t.Errorf("%.40q: truncated pass-through response looked complete: %d %q", response, s.status, s.body)
 				}
 				if n := raw.count(); n != 2 {
 					t.Errorf("%d requests reached the app, want 2", n)
@@ -189,26 +189,26 @@ func TestAnswersOfTheApp(t *testing.T) {
 			}
 		})
 	})
-	t.Run("B37 a connection that the app closed is noticed before anything is sent", testConnectionThatAppClosedIsNoticedBeforeAnythingIsSent)
-	t.Run("1xx and trailers of the app stay behind", test1xxAndTrailersOfAppStayBehind)
-	t.Run("upstreams over TLS and unix sockets are told of in the class of the error", testUpstreamsOverTLSAndUnixSocketsAreReported)
-	t.Run("a late answer is not the sender's", testLateAnswerIsNotSenders)
-	t.Run("statuses that the provider understands", testStatusesThatProviderUnderstands)
+	t.Run("a connection that the app closed is noticed before anything is sent", testClosedConnectionIsDetected)
+	t.Run("1xx responses and trailers are dropped", test1xxAndTrailersAreDropped)
+	t.Run("connection errors are classified in the log", testConnectionErrorClasses)
+	t.Run("upstream_timeout ends the attempt", testUpstreamTimeout)
+	t.Run("the route overrides statuses", testStatusOverrides)
 }
 
 func testPOSTIsSentOnce(t *testing.T, open func(*testing.T) store) {
 	for _, path := range []string{"/hooks/acme", "/handshake", "/observed", "/pass"} {
 		for _, name := range []string{"Idempotency-Key", "X-Idempotency-Key", "X-Other"} {
 			for _, body := range []string{`{"id":"x"}`, ""} {
-				// It answers the first request of a connection, and reads the
-				// second, and is gone.
-				raw := newRawApp(t, func(c *wire) {
+				// The app responds to the first request on a connection and disconnects
+				// after reading the second.
+				raw := newRawApp(t, func(c *rawConn) {
 					if _, more := c.request(); more {
-						c.say("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+						c.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 					}
 					c.request()
 				})
-				r := startRig(t, raw.url, open(t), "namespace: shop\n"+acmeRoute("key: [{header: X-Id}]")+`
+				r := startFixture(t, raw.url, open(t), "namespace: shop\n"+acmeRoute("key: [{header: X-Id}]")+`
   handshake: {path: /handshake, verify: none, key: [{header: X-Id}], handshakes: [{name: h, when: {header: X-Id, present: true}}]}
   observed: {path: /observed, verify: none, key: [{header: X-Id}], mode: observe}
 `)
@@ -229,46 +229,46 @@ func testPOSTIsSentOnce(t *testing.T, open func(*testing.T) store) {
 	}
 }
 
-func testConnectionThatAppClosedIsNoticedBeforeAnythingIsSent(t *testing.T) {
+func testClosedConnectionIsDetected(t *testing.T) {
 	closed := make(chan bool)
-	raw := newRawApp(t, func(c *wire) {
+	raw := newRawApp(t, func(c *rawConn) {
 		if _, ok := c.request(); ok {
-			c.say("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+			c.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 			c.Close()
 			closed <- true
 		}
 	})
-	r := startRig(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	r := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
 	for i := range 50 {
 		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
 		<-closed
 	}
 }
 
-func test1xxAndTrailersOfAppStayBehind(t *testing.T) {
+func test1xxAndTrailersAreDropped(t *testing.T) {
 	raw := newRawApp(t, always("HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n2\r\nok\r\n0\r\nX-Sum: 1\r\n\r\n"))
-	r := startRig(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	r := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
 	c := r.dial()
 	body := `{"id":"evt_1"}`
-	c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 14\r\n\r\n" + body)
+	c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 14\r\n\r\n" + body)
 	head := c.until(t, "\r\n\r\nok")
 	if !strings.HasPrefix(head, "HTTP/1.1 200 OK\r\n") || !strings.Contains(head, "Content-Length: 2\r\n") || strings.Contains(head, "Trailer") {
 		t.Errorf("got %q", head)
 	}
 }
 
-func testUpstreamsOverTLSAndUnixSocketsAreReported(t *testing.T) {
+func testConnectionErrorClasses(t *testing.T) {
 	for url, class := range map[string]string{newTLS(t): "tls", "http://nowhere.invalid:80": "dns", "http://127.0.0.1:1": "refused", "http+unix:/nowhere.sock": "refused"} {
-		r := startRig(t, url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+		r := startFixture(t, url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
 		r.expect(r.acme(`{"id":"evt_1"}`), 502, "unreached")
 		eventually(t, func() bool { return strings.Contains(r.log.String(), `"error":"`+class+`"`) })
 	}
 }
 
-func testLateAnswerIsNotSenders(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nupstream_timeout: 2s"))
+func testUpstreamTimeout(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nupstream_timeout: 2s"))
 	_, release := r.app.hold(t)
-	s := r.later(r.acme(`{"id":"evt_1"}`))
+	s := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 	select {
 	case got := <-s:
 		if got.status != 504 || got.result != "unknown" {
@@ -280,8 +280,8 @@ func testLateAnswerIsNotSenders(t *testing.T) {
 	release()
 }
 
-func testStatusesThatProviderUnderstands(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\non_mismatch: refuse\nmax_body: 100B\nstatuses: {unverified: 500, unkeyed: 410, malformed: 444, mismatch: 423, unknown: 503}"))
+func testStatusOverrides(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\non_mismatch: reject\nmax_body: 100B\nstatuses: {unverified: 500, unkeyed: 410, malformed: 444, mismatch: 423, unknown: 503}"))
 	r.expect(r.post("/hooks/acme", "{}"), 500, "unverified")
 	r.expect(r.acme("{}"), 410, "unkeyed")
 	r.expect(r.acme("{"), 444, "malformed")
@@ -291,13 +291,13 @@ func testStatusesThatProviderUnderstands(t *testing.T) {
 	r.expect(put, 405, "malformed")
 	r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")
 	r.expect(r.acme(`{"id":"evt_1","x":1}`), 423, "mismatch")
-	r.app.answer(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	r.app.handle(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 	if s := r.expect(r.acme(`{"id":"evt_2"}`), 503, "unknown"); !slices.Equal(s.header["Retry-After"], []string{"5"}) {
 		t.Errorf("Retry-After is %q", s.header["Retry-After"])
 	}
 }
 
-// newTLS returns the URL of a server whose certificate nobody knows.
+// newTLS returns the URL of a server with an untrusted certificate.
 func newTLS(t *testing.T) string {
 	s := httptest.NewUnstartedServer(http.NotFoundHandler())
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)

@@ -21,11 +21,11 @@ import (
 	"oncegate/verify/signing"
 )
 
-// A batchSender writes batches as one provider does: the texts of items, and
-// what stands around them. %s is an item's ID, or all items.
+// A batchSender builds batches in one provider's format. In item and key, %s is the event
+// ID. In around, it is the list of items.
 type batchSender struct {
 	item, around string
-	key          string // of an item
+	key          string // the expected event key
 }
 
 var batchSenders = map[string]batchSender{
@@ -41,31 +41,31 @@ var batchSenders = map[string]batchSender{
 	"quickbooks": {`{"specversion":"1.0","source":"intuit","id":"%s"}`, "[ %s ]", "intuit/%s"},
 }
 
-// between is what parts two items.
-func (s batchSender) between() string {
+// separator returns the text between two items.
+func (s batchSender) separator() string {
 	if strings.HasPrefix(s.item, "<") {
 		return ""
 	}
 	return ","
 }
 
-// body is a batch of the items with these IDs.
+// body returns a batch of events with the given IDs.
 func (s batchSender) body(ids ...string) string {
 	items := make([]string, len(ids))
 	for i, id := range ids {
 		items[i] = fmt.Sprintf(s.item, id)
 	}
-	return fmt.Sprintf(s.around, strings.Join(items, s.between()))
+	return fmt.Sprintf(s.around, strings.Join(items, s.separator()))
 }
 
-// A presetRig is a rig with one route of a preset, whose provider it can play.
-type presetRig struct {
-	*rig
+// A presetFixture has one route that uses a provider preset, and can sign requests for it.
+type presetFixture struct {
+	*fixture
 	yaml  string
 	route *config.Route
 }
 
-func newPresetRig(t *testing.T, s store, name, more string) *presetRig {
+func newPresetFixture(t *testing.T, s store, name, more string) *presetFixture {
 	t.Helper()
 	p, err := provider.Get(name)
 	if err != nil {
@@ -78,22 +78,22 @@ func newPresetRig(t *testing.T, s store, name, more string) *presetRig {
 	for name, param := range p.Params {
 		yaml += fmt.Sprintf("    params: {%s: %q}\n", name, param.Example)
 	}
-	r := newRig(t, newApp(t), s, yaml)
-	return &presetRig{r, yaml, r.load("namespace: shop\n" + yaml).Routes[0]}
+	r := newFixture(t, newApp(t), s, yaml)
+	return &presetFixture{r, yaml, r.load("namespace: shop\n" + yaml).Routes[0]}
 }
 
-// signed makes a request of a delivery, signed as the provider would.
-func (r *presetRig) signed(body string) *http.Request {
+// signed returns a request that is signed as the provider would sign it.
+func (r *presetFixture) signed(body string) *http.Request {
 	r.t.Helper()
 	return r.complete(&delivery.Delivery{Method: "POST", Target: "/hook", Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte(body)})
 }
 
-func (r *presetRig) complete(d *delivery.Delivery) *http.Request {
+func (r *presetFixture) complete(d *delivery.Delivery) *http.Request {
 	r.t.Helper()
 	return r.completeWith(r.route.Verifier, d)
 }
 
-func (r *presetRig) completeWith(signer *verify.Verifier, d *delivery.Delivery) *http.Request {
+func (r *presetFixture) completeWith(signer *verify.Verifier, d *delivery.Delivery) *http.Request {
 	r.t.Helper()
 	d, err := signing.Complete(signer, d, time.Now())
 	if err != nil {
@@ -119,17 +119,17 @@ func bodyOf(t *testing.T, req *http.Request) string {
 
 func TestBatchesOfProviders(t *testing.T) {
 	for name, s := range batchSenders {
-		t.Run("B13 "+name+", whole", func(t *testing.T) { testWholeBatch(t, name, s) })
-		t.Run("B13 "+name+", split", func(t *testing.T) { testSplitBatch(t, name, s) })
+		t.Run(name+", whole", func(t *testing.T) { testWholeBatch(t, name, s) })
+		t.Run(name+", split", func(t *testing.T) { testSplitBatch(t, name, s) })
 	}
 }
 
 func testWholeBatch(t *testing.T, name string, s batchSender) {
-	r := newPresetRig(t, newMem(), name, "wait: 2s")
+	r := newPresetFixture(t, newMem(), name, "wait: 2s")
 	r.expect(r.signed(s.body("e1", "e2")), 200, "fresh")
 	for _, ids := range [][]string{{"e1", "e2"}, {"e2", "e1"}, {"e1"}, {"e2", "e2"}} {
-		if got := r.expect(r.signed(s.body(ids...)), 200, "replay"); got.body != "answer 1" {
-			t.Errorf("%v: answered %q", ids, got.body)
+		if got := r.expect(r.signed(s.body(ids...)), 200, "replay"); got.body != "response 1" {
+			t.Errorf("%v: got body %q", ids, got.body)
 		}
 	}
 	req := r.signed(s.body("e2", "e3", "e3"))
@@ -141,20 +141,20 @@ func testWholeBatch(t *testing.T, name string, s batchSender) {
 	}
 	d := &delivery.Delivery{Method: got.method, Target: got.target, Header: got.header, Body: []byte(got.body), Arrived: time.Now()}
 	if err := r.route.Verifier.Verify(t.Context(), d); err != nil {
-		t.Errorf("to the app it is not genuine: %v", err)
+		t.Errorf("the forwarded request fails verification: %v", err)
 	}
 	r.expect(r.signed(s.body("e3", "e2", "e1")), 200, "replay")
-	r.hits(2)
+	r.wantHits(2)
 	if n := r.records(); n != 3 {
 		t.Errorf("%d claims, want 3", n)
 	}
-	if n := r.counts(`oncegate_batch_repeats_total{route="shop"}`); n != "1" {
+	if n := r.metric(`oncegate_batch_repeats_total{route="shop"}`); n != "1" {
 		t.Errorf("%s repeats were counted, want 1", n)
 	}
 }
 
 func testSplitBatch(t *testing.T, name string, s batchSender) {
-	r := newPresetRig(t, newMem(), name, "batch: split\n    wait: 2s")
+	r := newPresetFixture(t, newMem(), name, "batch: split\n    wait: 2s")
 	first := r.signed(s.body("e1", "e2"))
 	sent := bodyOf(t, first)
 	r.expect(first, 200, "fresh")
@@ -168,14 +168,14 @@ func testSplitBatch(t *testing.T, name string, s batchSender) {
 		t.Errorf("the app got %q, want %q", got.body, want)
 	}
 	if event := got.header.Get("Oncegate-Event"); event != fmt.Sprintf("shop:"+s.key, "e3") {
-		t.Errorf("the app was told %q", event)
+		t.Errorf("the app got event %q", event)
 	}
 	if got.length != int64(len(got.body)) {
 		t.Errorf("Content-Length %d for %d bytes", got.length, len(got.body))
 	}
 	if name == "adyen" {
 		if err := r.route.Verifier.Verify(t.Context(), &delivery.Delivery{Method: "POST", Target: "/hook", Header: got.header, Body: []byte(got.body), Arrived: time.Now()}); err != nil {
-			t.Errorf("the item that is left is not genuine: %v", err)
+			t.Errorf("the remaining item fails verification: %v", err)
 		}
 	}
 	r.expect(r.signed(s.body("e4", "e4")), 200, "fresh")
@@ -183,32 +183,32 @@ func testSplitBatch(t *testing.T, name string, s batchSender) {
 		t.Errorf("the app got %q, want the event once", got.body)
 	}
 	r.expect(r.signed(s.body("e4", "e3", "e2", "e1")), 200, "replay")
-	r.hits(3)
+	r.wantHits(3)
 	if !strings.Contains(r.log.String(), `"left_out":2`) {
 		t.Error("the log does not say how many events were left out")
 	}
 }
 
-// TestXMLBatches: each of a Salesforce message's notifications is claimed.
+// Each notification in a Salesforce message is claimed separately.
 func TestXMLBatches(t *testing.T) {
 	s := batchSender{
 		item:   `<Notification><Id>%s</Id><sObject><Id>r</Id></sObject></Notification>`,
 		around: `<soapenv:Envelope xmlns:soapenv="x"><soapenv:Body><notifications><OrganizationId>o</OrganizationId>%s</notifications></soapenv:Body></soapenv:Envelope>`,
 	}
-	r := newPresetRig(t, newMem(), "salesforce", "mode: enforce\n    verify: none")
+	r := newPresetFixture(t, newMem(), "salesforce", "mode: enforce\n    verify: none")
 	send := func(ids ...string) *http.Request { return r.post("/hook", s.body(ids...), "Content-Type", "text/xml") }
 	r.expect(send("n1", "n2"), 200, "fresh")
 	r.expect(send("n2", "n1"), 200, "replay")
 	r.expect(send("n2"), 200, "replay")
 	r.expect(send("n2", "n3"), 200, "fresh")
 	r.expect(send(), 422, "unkeyed")
-	r.hits(2)
+	r.wantHits(2)
 	if n := r.records(); n != 3 {
 		t.Errorf("%d claims, want 3", n)
 	}
 }
 
-// splitRoute is a route whose batches are cut down to their new events.
+// splitRoute forwards only the new events of a batch.
 const splitRoute = "key: [{json: /id}]\neach: /events\nbatch: split\nwait: 20s"
 
 func eventsOf(ids ...string) string {
@@ -230,23 +230,23 @@ func idsIn(t *testing.T, body string) (ids []string) {
 func TestSplitBatches(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		t.Run("B13 an event that failed goes again, alone", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(splitRoute))
+		t.Run("only the failed event is resent", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
 			r.expect(r.acme(eventsOf("e1")), 200, "fresh")
-			r.app.say(500, "")
+			r.app.reply(500, "")
 			r.expect(r.acme(eventsOf("e1", "e2")), 500, "failed")
-			r.app.say(200, "")
+			r.app.reply(200, "")
 			r.expect(r.acme(eventsOf("e2", "e1")), 200, "fresh")
 			if got := r.app.last(t); got.body != eventsOf("e2") || got.header.Get("Oncegate-Attempt") != "2" {
 				t.Errorf("the app got %q as attempt %q", got.body, got.header.Get("Oncegate-Attempt"))
 			}
 		})
-		t.Run("B13 two that overlap, at once", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(splitRoute))
+		t.Run("concurrent overlapping batches", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
 			arrived, release := r.app.hold(t)
-			first := r.later(r.acme(eventsOf("e1", "e2")))
+			first := r.sendAsync(r.acme(eventsOf("e1", "e2")))
 			<-arrived
-			second := r.later(r.acme(eventsOf("e2", "e3")))
+			second := r.sendAsync(r.acme(eventsOf("e2", "e3")))
 			r.inFlight(2)
 			release()
 			if s := <-first; s.status != 200 || s.result != "fresh" {
@@ -256,11 +256,11 @@ func TestSplitBatches(t *testing.T) {
 				t.Errorf("the second: %d %q", s.status, s.result)
 			}
 			if got := r.app.last(t); got.body != eventsOf("e3") {
-				t.Errorf("the second brought %q, want what was new", got.body)
+				t.Errorf("the app got %q for the second batch, want only the new event", got.body)
 			}
 		})
-		t.Run("a coded body goes on as it came, or plain", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(splitRoute))
+		t.Run("a compressed body is decompressed only if it is split", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
 			coded := func(ids ...string) string {
 				var b bytes.Buffer
 				w := gzip.NewWriter(&b)
@@ -270,7 +270,7 @@ func TestSplitBatches(t *testing.T) {
 			}
 			r.expect(r.acme(coded("e1"), "Content-Encoding", "gzip"), 200, "fresh")
 			if got := r.app.last(t); got.body != coded("e1") || got.header.Get("Content-Encoding") != "gzip" {
-				t.Error("a batch of which nothing was cut away was changed")
+				t.Error("a batch of only new events was modified")
 			}
 			r.expect(r.acme(coded("e1", "e2"), "Content-Encoding", "gzip", "Content-Digest", "sha-256=:x:"), 200, "fresh")
 			if got := r.app.last(t); got.body != eventsOf("e2") || len(got.header["Content-Encoding"])+len(got.header["Content-Digest"]) > 0 {
@@ -278,8 +278,8 @@ func TestSplitBatches(t *testing.T) {
 			}
 		})
 	})
-	t.Run("B13 overlapping batches in two processes: each event runs once", testOverlappingBatchesInTwoProcesses)
-	t.Run("B13 ten thousand events, some of them done", testTenThousandEvents)
+	t.Run("overlapping batches in two processes: each event runs once", testOverlappingBatchesInTwoProcesses)
+	t.Run("ten thousand events, some of them done", testTenThousandEvents)
 }
 
 func testOverlappingBatchesInTwoProcesses(t *testing.T) {
@@ -287,7 +287,7 @@ func testOverlappingBatchesInTwoProcesses(t *testing.T) {
 	a := newApp(t)
 	var mu sync.Mutex
 	ran := map[string]int{}
-	a.answer(func(_ http.ResponseWriter, req *http.Request) {
+	a.handle(func(_ http.ResponseWriter, req *http.Request) {
 		body, err := io.ReadAll(req.Body)
 		if err != nil {
 			t.Error(err)
@@ -299,14 +299,14 @@ func testOverlappingBatchesInTwoProcesses(t *testing.T) {
 			ran[id]++
 		}
 	})
-	rigs := []*rig{newRig(t, a, s, acmeRoute(splitRoute)), newRig(t, a, s, acmeRoute(splitRoute))}
+	fixtures := []*fixture{newFixture(t, a, s, acmeRoute(splitRoute)), newFixture(t, a, s, acmeRoute(splitRoute))}
 	var all sync.WaitGroup
 	for i := range 60 {
 		ids := make([]string, 1+rand.IntN(6))
 		for k := range ids {
 			ids[k] = fmt.Sprint("e", rand.IntN(20))
 		}
-		r := rigs[i%2]
+		r := fixtures[i%2]
 		all.Go(func() {
 			if got := r.send(r.acme(eventsOf(ids...))); got.status != 200 {
 				t.Errorf("%v: %d %q %v", ids, got.status, got.result, got.err)
@@ -319,16 +319,16 @@ func testOverlappingBatchesInTwoProcesses(t *testing.T) {
 			t.Errorf("%s ran %d times", id, n)
 		}
 	}
-	if n := rigs[0].records(); n != len(ran) {
+	if n := fixtures[0].records(); n != len(ran) {
 		t.Errorf("%d events, %d claims", len(ran), n)
 	}
 }
 
-// slowMachine gives ten thousand claims their time under the race detector.
+// slowMachine allows enough time for 10,000 claims under the race detector.
 const slowMachine = "store_timeout: 30s\nlease: 2m\n"
 
 func testTenThousandEvents(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), slowMachine+acmeRoute(splitRoute))
+	r := newFixture(t, newApp(t), newMem(), slowMachine+acmeRoute(splitRoute))
 	ids := make([]string, 10_000)
 	for i := range ids {
 		ids[i] = fmt.Sprint("e", i)

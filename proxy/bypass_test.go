@@ -8,9 +8,9 @@ import (
 	"oncegate/transport/routing"
 )
 
-// TestBypasses: unsigned requests that some app takes for those of an enforced route.
+// TestBypasses sends unsigned requests that some app would route to a protected handler.
 func TestBypasses(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), `
+	r := newFixture(t, newApp(t), newMem(), `
 routes:
   tenants: {path_prefix: /hooks/, `+signedRoute+`}
   script: {path_prefix: /notify, `+signedRoute+`}
@@ -24,50 +24,51 @@ routes:
   watched: {path: /watched, mode: observe, `+signedRoute+`}
 `)
 	r.bypasses(t, []bypass{
-		{"dots are an argument to a router", "POST /hooks/..", "", 401},
+		{"dot segment as a route parameter", "POST /hooks/..", "", 401},
 		{"encoded dots", "POST /hooks/%2e%2e%2f%2e%2e/x", "", 401},
 		{"dots behind a front controller", "POST /index.php/hooks/../../x", "", 401},
-		{"dots that lead to a laxer route", "POST /hooks/../watched", "", 400},
-		{"a laxer route behind a prefix's script", "POST /notify.php/watched", "", 400},
-		{"fullwidth dots that lead to a laxer route", "POST /hooks/acme/%ef%bc%8e%ef%bc%8e/%ef%bc%8e%ef%bc%8e/watched", "", 400},
+		{"dots that lead to an unprotected route", "POST /hooks/../watched", "", 400},
+		{"unprotected path after a protected script", "POST /notify.php/watched", "", 400},
+		{"fullwidth dots that lead to an unprotected route", "POST /hooks/acme/%ef%bc%8e%ef%bc%8e/%ef%bc%8e%ef%bc%8e/watched", "", 400},
 		{"a prefix that may be a host", "POST //hooks/watched", "", 400},
-		{"a path behind a laxer route's index", "POST /open/index.php/x/3ds/hook", "", 400},
-		{"a prefix behind it", "POST /open/index.php/x/hooks/acme", "", 400},
-		{"an exception with an extension", "POST /hooks/open.acme", "", 400},
-		{"an exception behind a script", "POST /hooks/index.php/open", "", 400},
-		{"fullwidth dots that leave exceptions", "POST /hooks/test/%ef%bc%8e%ef%bc%8e/acme", "", 400},
-		{"a prefix behind exceptions", "POST /hooks/test/index.php/hooks/acme", "", 400},
+		{"protected path after an unprotected index file", "POST /open/index.php/x/3ds/hook", "", 400},
+		{"protected prefix after an unprotected index file", "POST /open/index.php/x/hooks/acme", "", 400},
+		{"exempt path with an extension", "POST /hooks/open.acme", "", 400},
+		{"exempt path after a script", "POST /hooks/index.php/open", "", 400},
+		{"fullwidth dots that leave an exempt prefix", "POST /hooks/test/%ef%bc%8e%ef%bc%8e/acme", "", 400},
+		{"protected prefix after an exempt prefix", "POST /hooks/test/index.php/hooks/acme", "", 400},
 		{"a prefix behind a controller between scripts", "POST /a.php/public/index.php/hooks/acme/b.php/c", "", 401},
-		{"a digit behind it", "POST /a.php/public/index.php3ds/hook", "", 401},
-		{"an escape that is cut in two", "POST /index.php/AAAAA%3ds/hook", "", 401},
-		{"dots behind what is cut off", "POST /index.php/AAAAAA/hooks/acme/../../../watched", "", 400},
-		{"exceptions that are cut off", "POST /hooks/test/AAAAA/hooks/acme/index.php", "", 400},
-		{"an app among exceptions passes", "POST /hooks/test/index.php/paypal/ipn", "", 200},
-		{"and a script with further path", "POST /hooks/test/ipn.php/123", "", 200},
-		{"and behind a controller in a folder", "POST /public/index.php/hooks/test/a", "", 200},
-		{"an exception's own pass", "POST //hooks/open/", "", 200},
-		{"and behind the front controller", "POST /index.php/hooks/open", "", 200},
-		{"and in a served folder", "POST /public/hooks/open", "", 200},
-		{"those of exceptions pass", "POST /index.php/hooks/test/caf%C3%A9/ipn.php", "", 200},
-		{"a laxer route's other spellings pass", "POST //app.php/watched.json", "", 200},
+		{"digit after a nested front controller", "POST /a.php/public/index.php3ds/hook", "", 401},
+		{"escape split by base URL stripping", "POST /index.php/AAAAA%3ds/hook", "", 401},
+		{"dots after a stripped base URL", "POST /index.php/AAAAAA/hooks/acme/../../../watched", "", 400},
+		{"exempt prefix stripped as a base URL", "POST /hooks/test/AAAAA/hooks/acme/index.php", "", 400},
+		{"app under an exempt prefix passes", "POST /hooks/test/index.php/paypal/ipn", "", 200},
+		{"script with PATH_INFO under an exempt prefix passes", "POST /hooks/test/ipn.php/123", "", 200},
+		{"exempt prefix after a front controller passes", "POST /public/index.php/hooks/test/a", "", 200},
+		{"exempt path passes", "POST //hooks/open/", "", 200},
+		{"exempt path after a front controller passes", "POST /index.php/hooks/open", "", 200},
+		{"exempt path under a document root passes", "POST /public/hooks/open", "", 200},
+		{"non-ASCII path under an exempt prefix passes", "POST /index.php/hooks/test/caf%C3%A9/ipn.php", "", 200},
+		{"variant of an unprotected route passes", "POST //app.php/watched.json", "", 200},
 		{"a digit behind the front controller", "POST /index.php3ds/hook", "", 401},
-		{"a prefix by its query", "POST /?rest_route=/PAY/v1/x", "", 401},
-		{"a prefix by a form", "POST /", "rest_route=/pay/v1/x", 400},
-		{"a query on a laxer route", "POST /watched?rest_route=/acme/v1/hook", "", 400},
-		{"a form on a laxer route", "POST /watched", "rest_route=/acme/v1/hook", 400},
+		{"prefix selected by the query", "POST /?rest_route=/PAY/v1/x", "", 401},
+		{"prefix selected by a form", "POST /", "rest_route=/pay/v1/x", 400},
+		{"query on an observed route", "POST /watched?rest_route=/acme/v1/hook", "", 400},
+		{"form on an observed route", "POST /watched", "rest_route=/acme/v1/hook", 400},
 		{"a form on a route that verifies nothing", "POST /open", "rest_route=/acme/v1/hook", 400},
-		{"a form on one that takes it unsigned", "POST /lenient", "rest_route=/acme/v1/hook", 400},
-		{"their own forms pass", "POST /open", "c=d", 200},
+		{"form on a when-verified route", "POST /lenient", "rest_route=/acme/v1/hook", 400},
+		{"unrelated form passes", "POST /open", "c=d", 200},
 		{"the method in the query", "GET /wp-json/acme/v1/hook?id=1&.method=POST", "", 405},
 		{"dots elsewhere pass", "POST /pages/../x", "", 200},
 		{"another plugin passes", "POST /?rest_route=/pay/v10/x", "", 200},
-		{"the laxer route's own pass", "POST /watched?a=b", "c=d", 200},
+		{"ordinary request to an observed route passes", "POST /watched?a=b", "c=d", 200},
 	})
 }
 
-// TestBypassesOfWordPress: it reads the raw path, may stand in a folder, and has many handlers at one.
+// WordPress routes by the raw path, may be installed in a subdirectory, and has many
+// handlers at one path.
 func TestBypassesOfWordPress(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), `
+	r := newFixture(t, newApp(t), newMem(), `
 routes:
   watched: {path: /other/watched, mode: observe, `+signedRoute+`}
   stripe: {path: /, match: {query: wc-api, equals: wc_stripe}, mode: observe, `+signedRoute+`}
@@ -82,29 +83,30 @@ routes:
 	r.bypasses(t, []bypass{
 		{"behind a fragment", "POST /index#php/wp-json/acme/v1/hook", "", 400},
 		{"a newline before dots", "POST /%77p-json/acme/v1/hook%0a/../x", "", 400},
-		{"a laxer route in the query", "POST /hooks/a?x=/other/watched", "", 400},
-		{"the same of a path that says a query", "POST /wc-api/wc_gateway_paypal?x=/other/watched", "", 400},
-		{"a laxer route with the other in the query", "POST /other/watched?r=other/watched&q=/wp-json/acme/v1/hook", "", 400},
-		{"a value that may be either's", "POST /?wc-api=wc_gateway_paypal%0a", "", 400},
+		{"unprotected route in the query", "POST /hooks/a?x=/other/watched", "", 400},
+		{"unprotected route in the query of a pretty URL", "POST /wc-api/wc_gateway_paypal?x=/other/watched", "", 400},
+		{"protected route in the query of an unprotected one", "POST /other/watched?r=other/watched&q=/wp-json/acme/v1/hook", "", 400},
+		{"value that may match either route", "POST /?wc-api=wc_gateway_paypal%0a", "", 400},
 		{"two values", "POST /?wc-api=wc_stripe&wc-api=wc_gateway_paypal", "", 400},
 		{"two handlers", "POST /wp-json/acme/v1/HOOK?wc-api=wc_stripe", "", 400},
-		{"two values, of which one is an exception", "POST /?rest_route=/pay/v1/open&rest_route=/pay/v1/x", "", 400},
+		{"two values, one of them exempt", "POST /?rest_route=/pay/v1/open&rest_route=/pay/v1/x", "", 400},
 		{"a route with a condition", "POST /?rest_route=/acme/v1/HOOK", "", 401},
 		{"in a folder", "POST /shop/?rest_route=/shop/v1/hook", "", 401},
-		{"a folder that is cut off", "POST /shopwp-json/shop/v1/hook", "", 401},
+		{"directory without a trailing slash", "POST /shopwp-json/shop/v1/hook", "", 401},
 		{"a handshake that is a POST", "GET /meta?hub.mode=subscribe&hub.challenge=1&_method=POST", "", 401},
 		{"a handshake with a body", "GET /meta?hub.mode=subscribe&hub.challenge=1", "a=b", 401},
 		{"a handshake passes", "GET /meta?hub.mode=subscribe&hub.challenge=1", "", 200},
-		{"the laxer route's own pass", "POST /?wc-api=wc_stripe&order=1", "", 200},
-		{"an exception's own pass", "POST /wp-json/pay/v1/open?a=b", "", 200},
-		{"and by its query", "POST /?rest_route=/pay/v1/open", "", 200},
+		{"observed route passes", "POST /?wc-api=wc_stripe&order=1", "", 200},
+		{"exempt path passes", "POST /wp-json/pay/v1/open?a=b", "", 200},
+		{"exempt path in the query passes", "POST /?rest_route=/pay/v1/open", "", 200},
 		{"a page passes", "POST /tag/c%23/%3Cb%3E", "", 200},
 	})
 }
 
-// TestBypassesByLaxerRoutes: a signed route too lets some of a stranger's requests through.
-func TestBypassesByLaxerRoutes(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), `
+// Even a signed route accepts some unsigned requests, such as handshakes. They must not
+// reach another route's handler.
+func TestBypassesThroughOtherRoutes(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), `
 routes:
   mollie: {path: /wp-json/mollie/v1/webhook, mode: observe, `+signedRoute+`}
   rest: {path: /wp-json/acme/v1/hook, `+signedRoute+`}
@@ -119,28 +121,28 @@ routes:
 `)
 	r.bypasses(t, []bypass{
 		{"another route's handshake", "POST /wc-api/wc_gateway_paypal?x=/woo/hook", "webhook_id=1&txn_id=1", 400},
-		{"a GET that is no delivery of another route", "GET /called/a?x=/woo/hook", "", 400},
-		{"a value that may be either's, at one path", "POST /pay?gateway=b%0a", "", 400},
-		{"the laxer one's own pass", "POST /pay?gateway=a", "", 200},
+		{"GET that another route would pass through", "GET /called/a?x=/woo/hook", "", 400},
+		{"value that may match either route at one path", "POST /pay?gateway=b%0a", "", 400},
+		{"observed route passes", "POST /pay?gateway=a", "", 200},
 		{"a handshake passes", "POST /woo/hook", "webhook_id=1", 200},
-		{"a page with other letters passes", "GET /wp-json/wc/store/v1/products/caf%C3%A9", "", 200},
-		{"each folder has its own", "POST /fr/?wc-api=wc_stripe", "", 200},
-		{"and the root", "POST /?wc-api=wc_stripe", "", 401},
-		{"which dots don't change", "POST /fr/../de/?wc-api=wc_stripe", "", 401},
+		{"non-ASCII page passes", "GET /wp-json/wc/store/v1/products/caf%C3%A9", "", 200},
+		{"each directory has its own route", "POST /fr/?wc-api=wc_stripe", "", 200},
+		{"the root has its own route", "POST /?wc-api=wc_stripe", "", 401},
+		{"dot segments cannot select another directory's route", "POST /fr/../de/?wc-api=wc_stripe", "", 401},
 	})
 }
 
-// TestBypassesOfAWholeSite: a prefix may be the root, of the signed route or of the laxer one.
+// Either the signed or the unprotected route may have the prefix "/".
 func TestBypassesOfAWholeSite(t *testing.T) {
-	newRig(t, newApp(t), newMem(), `
+	newFixture(t, newApp(t), newMem(), `
 routes:
   all: {path_prefix: /, `+signedRoute+`}
   health: {path: /health, verify: none, mode: off}
 `).bypasses(t, []bypass{
-		{"an exception behind a script", "POST /hook.php/health", "", 400},
-		{"its own pass", "POST /index.php/health", "", 200},
+		{"exempt path after a script", "POST /hook.php/health", "", 400},
+		{"exempt path passes", "POST /index.php/health", "", 200},
 	})
-	newRig(t, newApp(t), newMem(), `
+	newFixture(t, newApp(t), newMem(), `
 routes:
   all: {path_prefix: /, verify: none, mode: off}
   tenants: {path_prefix: /hooks/, `+signedRoute+`}
@@ -150,58 +152,60 @@ routes:
 	})
 }
 
-// TestPagesThatLookCut: /index.php/admin/ is as long as what Symfony cuts off for /public/index.php.
-func TestPagesThatLookCut(t *testing.T) {
+// /index.php/admin/ has the same length as /public/index.php, so Symfony may strip it.
+func TestPagesAffectedByBaseStripping(t *testing.T) {
 	const routes = `
 routes:
   stripe: {path_prefix: /stripe/, ` + signedRoute + `}
   page: {path: /admin/stripe/save, verify: none, mode: off}
   orders: {path_prefix: /orders/, verify: none, key: {header: X-Id}}
 `
-	r := newRig(t, newApp(t), newMem(), routes)
+	r := newFixture(t, newApp(t), newMem(), routes)
 	r.bypasses(t, []bypass{
-		{"a signed route takes it", "POST /index.php/admin/stripe/delete", "", 401},
-		{"but for one with its own route", "POST /index.php/admin/stripe/save", "", 200},
-		{"one without a signature does not", "POST /index.php/admin/orders/5", "", 200},
-		{"so the page is not replayed", "POST /index.php/admin/orders/5", "", 200},
+		{"a signed route captures the page", "POST /index.php/admin/stripe/delete", "", 401},
+		{"a page with its own route is not captured", "POST /index.php/admin/stripe/save", "", 200},
+		{"an unsigned route does not capture the page", "POST /index.php/admin/orders/5", "", 200},
+		{"the page is not replayed", "POST /index.php/admin/orders/5", "", 200},
 	})
 	c, page := r.load("namespace: shop"+routes), routing.Request{Method: "POST", Target: "/index.php/admin/stripe/delete"}
 	for _, route := range c.Routes {
 		route.Upstream.Scheme = "fcgi"
 	}
 	if proxy.RouteOf(c, page) == nil {
-		t.Error("it passes to a web server, which may serve the same app")
+		t.Error("the page matches no route, although the HTTP upstream may serve the same app")
 	}
 	c.Upstream.Scheme = "fcgi"
 	if proxy.RouteOf(c, page) != nil {
-		t.Error("it is taken though nothing is cut off over FastCGI")
+		t.Error("the page matches a route, although all upstreams use FastCGI")
 	}
 }
 
-// Laravel answers an OPTIONS with 200 itself, and the event would be done without its handler.
+// Laravel responds to OPTIONS with 200, which would mark the event done without running its
+// handler.
 func TestSignedDeliveryPosesAsAnotherMethod(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "routes:\n  hook: {path: /hook, methods: [POST, PUT], "+signedRoute+"}")
+	r := newFixture(t, newApp(t), newMem(), "routes:\n  hook: {path: /hook, methods: [POST, PUT], "+signedRoute+"}")
 	send := func(target string, header ...string) *http.Request {
 		return r.post(target, "{}", append(header, "X-Id", "1", "X-Sig", mac(secret, "{}"))...)
 	}
 	r.expect(send("/hook?_method=options"), 405, "malformed")
 	r.expect(send("/hook", "X_HTTP_Method_Override", "OPTIONS"), 405, "malformed")
-	const chosen = `{"name":"&_method=OPTIONS&"}` // by a customer
+	const chosen = `{"name":"&_method=OPTIONS&"}` // text that a customer controls
 	r.expect(r.post("/hook", chosen, "X-Id", "1", "X-Sig", mac(secret, chosen), "Content-Type", urlEncodedForm), 405, "malformed")
 	r.expect(send("/hook?_method=put"), 200, "fresh")
 }
 
 const signedRoute = `verify: {hmac: sha256, header: X-Sig}, secrets: ` + secret + `, key: {header: X-Id}`
 
-// A bypass is an unsigned request, which reaches the app only if its status is 200.
+// A bypass is an unsigned request and its expected status. It must reach the app only if
+// that is 200.
 type bypass struct {
 	name, request, form string
 	status              int
 }
 
-func (r *rig) bypasses(t *testing.T, all []bypass) {
+func (r *fixture) bypasses(t *testing.T, all []bypass) {
 	for _, c := range all {
-		t.Run("S03 "+c.name, func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			before := r.app.count()
 			s := r.raw(c.form, c.request+" HTTP/1.1", "Host: h", "X-Id: 1", "Content-Type: application/x-www-form-urlencoded")
 			if reached := r.app.count() > before; s.status != c.status || reached != (c.status == 200) {

@@ -13,8 +13,8 @@ import (
 	"oncegate/verify/signing"
 )
 
-// catalogueRoutes are two routes of each preset that is enforced, each with claims
-// of its own, and with secrets or test keys that suit them.
+// catalogueRoutes returns a configuration with two routes for each enforced preset, and the
+// names of those presets.
 func catalogueRoutes(t *testing.T) (text string, names []string) {
 	t.Helper()
 	presets, err := provider.All()
@@ -49,8 +49,9 @@ func catalogueRoutes(t *testing.T) (text string, names []string) {
 	return text, names
 }
 
-// catalogueDelivery is the preset's sample with this body, signed for the route.
-func catalogueDelivery(t *testing.T, r *rig, route *config.Route, body string) *http.Request {
+// catalogueDelivery returns the preset's signed sample request. A non-empty body replaces
+// the sample's.
+func catalogueDelivery(t *testing.T, r *fixture, route *config.Route, body string) *http.Request {
 	t.Helper()
 	d := route.Preset.Delivery(route.Path)
 	d.Target = route.Path
@@ -73,7 +74,7 @@ func catalogueDelivery(t *testing.T, r *rig, route *config.Route, body string) *
 	return requestOf(t, r, d)
 }
 
-func requestOf(t *testing.T, r *rig, d *delivery.Delivery) *http.Request {
+func requestOf(t *testing.T, r *fixture, d *delivery.Delivery) *http.Request {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), d.Method, r.front.URL+d.Target, strings.NewReader(string(d.Body)))
 	if err != nil {
@@ -83,14 +84,13 @@ func requestOf(t *testing.T, r *rig, d *delivery.Delivery) *http.Request {
 	return req
 }
 
-// TestCatalogue: an event of each provider's reaches the app once, however often it
-// is delivered, also as the provider changes it between two tries; and where the app
-// fails at first, the provider's next try is not refused for having another body.
+// Each provider's sample event must take effect once, even if the provider changes the
+// payload when it retries. A changed payload must not prevent a retry after a failure.
 func TestCatalogue(t *testing.T) {
 	t.Parallel()
 	text, names := catalogueRoutes(t)
 	a := newApp(t)
-	r := newRig(t, a, newMem(), text)
+	r := newFixture(t, a, newMem(), text)
 	routes := map[string]*config.Route{}
 	for _, route := range r.load("namespace: shop\n" + text).Routes {
 		routes[route.Name] = route
@@ -102,21 +102,21 @@ func TestCatalogue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r.t = t
 			a.take()
-			a.say(200, "ok")
+			a.reply(200, "ok")
 			route := routes[name]
 			retry := route.Preset.Sample.Retry
 			r.expect(catalogueDelivery(t, r, route, ""), 200, "fresh")
 			r.expect(catalogueDelivery(t, r, route, ""), 200, "replay")
 			r.expect(catalogueDelivery(t, r, route, retry), 200, "replay")
-			r.hits(1)
+			r.wantHits(1)
 
 			route = routes[name+"-failing"]
-			a.say(500, "no")
+			a.reply(500, "no")
 			r.expect(catalogueDelivery(t, r, route, ""), 500, "failed")
-			a.say(200, "ok")
+			a.reply(200, "ok")
 			r.expect(catalogueDelivery(t, r, route, retry), 200, "fresh")
 			r.expect(catalogueDelivery(t, r, route, ""), 200, "replay")
-			r.hits(3)
+			r.wantHits(3)
 		})
 	}
 }

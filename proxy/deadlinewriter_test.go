@@ -9,19 +9,19 @@ import (
 )
 
 func TestWriteTimeout(t *testing.T) {
-	t.Run("B43 an answer that pauses is not cut short", func(t *testing.T) {
+	t.Run("a pause by the app does not truncate the response", func(t *testing.T) {
 		const soon = 2 * time.Second
-		r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_answer: 1KiB"))
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_stored_response: 1KiB"))
 		r.handler.SetTimes(time.Minute, soon)
 		r.handler.SetPageTime(soon)
-		r.app.answer(func(w http.ResponseWriter, _ *http.Request) {
+		r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 			io.WriteString(w, strings.Repeat("x", 8<<10))
 			http.NewResponseController(w).Flush()
-			time.Sleep(soon * 3 / 2) // past the deadline of what was written
+			time.Sleep(soon * 3 / 2) // past the last write's deadline
 		})
-		sent := map[string]<-chan clientAnswer{}
+		sent := map[string]<-chan clientResponse{}
 		for _, req := range []*http.Request{r.acme(`{"id":"evt_1"}`), r.post("/page", "")} {
-			sent[req.URL.Path] = r.later(req)
+			sent[req.URL.Path] = r.sendAsync(req)
 		}
 		for path, c := range sent {
 			if s := <-c; s.err != nil || len(s.body) != 8<<10 {
@@ -29,17 +29,17 @@ func TestWriteTimeout(t *testing.T) {
 			}
 		}
 	})
-	for what, path := range map[string]string{"a page": "/page", "what is observed": "/hooks/acme"} {
-		t.Run("who takes nothing of "+what+" lets the app go", func(t *testing.T) {
-			r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe"))
+	for what, path := range map[string]string{"a page": "/page", "an observed route": "/hooks/acme"} {
+		t.Run("a client that stops reading is disconnected: "+what, func(t *testing.T) {
+			r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe"))
 			r.handler.SetPageTime(50 * time.Millisecond)
 			ended := make(chan error, 1)
-			r.app.answer(func(w http.ResponseWriter, _ *http.Request) {
+			r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 				_, err := io.Copy(w, zeros{})
 				ended <- err
 			})
 			c := r.dial()
-			c.say("POST " + path + " HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
+			c.write("POST " + path + " HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
 			select {
 			case <-ended:
 			case <-time.After(20 * time.Second):

@@ -10,18 +10,18 @@ import (
 )
 
 func checkoutRoute(more string) string {
-	return "store_timeout: 20s\nrecord: full\nroutes:\n  checkout: {path: /checkout, provider: double-submit, " + more + "}\n"
+	return "store_timeout: 20s\nstore_requests: full\nroutes:\n  checkout: {path: /checkout, provider: double-submit, " + more + "}\n"
 }
 
-func (r *rig) click(cookie, body string) *http.Request {
+func (r *fixture) click(cookie, body string) *http.Request {
 	return r.post("/checkout", body, "Content-Type", urlEncodedForm, "Cookie", cookie)
 }
 
-// takeOrders makes the app answer with a status, a place and a cookie, once the
+// takeOrders makes the app respond with a status, a Location and a cookie after the returned
 // channel is closed.
 func takeOrders(t *testing.T, a *app, status int) chan<- struct{} {
 	open := make(chan struct{})
-	a.answer(func(w http.ResponseWriter, _ *http.Request) {
+	a.handle(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Location", fmt.Sprint("/orders/", a.count()))
 		w.Header().Set("Set-Cookie", "sid=renewed-session")
 		select {
@@ -33,19 +33,19 @@ func takeOrders(t *testing.T, a *app, status int) chan<- struct{} {
 	return open
 }
 
-// secondClick sends a form, and returns when it waits for the first. Nothing but its
-// goroutine tells that, so tests that call it don't run in parallel.
-func (r *rig) secondClick(req *http.Request) <-chan clientAnswer {
+// secondClick sends a form and returns once it is waiting for the first click. It detects
+// this in the goroutine stacks, so callers must not run in parallel.
+func (r *fixture) secondClick(req *http.Request) <-chan clientResponse {
 	stacks := make([]byte, 4<<20)
 	waiting := func() int {
 		return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "[select]:\noncegate/proxy.(*submission).await(")
 	}
-	before, answer := waiting(), r.later(req)
+	before, response := waiting(), r.sendAsync(req)
 	eventually(r.t, func() bool { return waiting() > before })
-	return answer
+	return response
 }
 
-func wantOrder(t *testing.T, who string, got clientAnswer, status int, location string, cookie bool) {
+func wantOrder(t *testing.T, who string, got clientResponse, status int, location string, cookie bool) {
 	t.Helper()
 	if got.status != status || got.header.Get("Location") != location || (got.header.Get("Set-Cookie") != "") != cookie {
 		t.Errorf("%s got %d %v (%v), want %d to %s, cookie: %t", who, got.status, got.header, got.err, status, location, cookie)
@@ -54,12 +54,12 @@ func wantOrder(t *testing.T, who string, got clientAnswer, status int, location 
 
 func TestDoubleSubmit(t *testing.T) {
 	a, s, route := newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, window: 1h, fields: {except: nonce}")
-	r, replica := newRig(t, a, s, route), newRig(t, a, s, route)
+	r, replica := newFixture(t, a, s, route), newFixture(t, a, s, route)
 	open := takeOrders(t, a, 302)
-	first := r.later(r.click("sid=anns-session", "card=4242-4242&nonce=1"))
+	first := r.sendAsync(r.click("sid=anns-session", "card=4242-4242&nonce=1"))
 	eventually(t, func() bool { return a.count() == 1 })
 	second := r.secondClick(r.click("sid=anns-session; _ga=1", "card=4242-4242&nonce=2"))
-	elsewhere := replica.later(replica.click("sid=anns-session", "card=4242-4242"))
+	elsewhere := replica.sendAsync(replica.click("sid=anns-session", "card=4242-4242"))
 	replica.inFlight(1)
 	close(open)
 	wantOrder(t, "the first click", <-first, 302, "/orders/1", true)
@@ -68,26 +68,26 @@ func TestDoubleSubmit(t *testing.T) {
 	wantOrder(t, "a later one", r.send(r.click("sid=anns-session", "card=4242-4242")), 302, "/orders/1", false)
 	c := r.claim("checkout")
 	if strings.Contains(c.Text+string(c.ResponseHeader)+r.log.String(), "-session") || c.Request != nil || c.Payload != [32]byte{} {
-		t.Errorf("a session, the request or its plain digest is kept: %+v", c)
+		t.Errorf("the session, the request or its unkeyed digest was stored: %+v", c)
 	}
 	wantOrder(t, "another visitor", r.send(r.click("sid=bobs-session", "card=4242-4242")), 302, "/orders/2", true)
 	wantOrder(t, "another form", r.send(r.click("sid=anns-session", "card=5555")), 302, "/orders/3", true)
 }
 
 func TestDoubleSubmitSharesAFailure(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}"))
+	r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}"))
 	open := takeOrders(t, r.app, 500)
-	first := r.later(r.click("sid=ann", "a=1"))
+	first := r.sendAsync(r.click("sid=ann", "a=1"))
 	eventually(t, func() bool { return r.app.count() == 1 })
 	second := r.secondClick(r.click("sid=ann", "a=1"))
 	close(open)
 	wantOrder(t, "the first click", <-first, 500, "/orders/1", true)
 	wantOrder(t, "the second", <-second, 500, "/orders/1", true)
 	if c := r.claim("checkout"); !c.Expires() {
-		t.Errorf("the claim is %s, and kept for ever", c.State)
+		t.Errorf("the claim is %s and never expires", c.State)
 	}
-	wantOrder(t, "one that has seen the failure", r.send(r.click("sid=ann", "a=1")), 500, "/orders/2", true)
-	r.app.say(504, "")
+	wantOrder(t, "a click after the failure", r.send(r.click("sid=ann", "a=1")), 500, "/orders/2", true)
+	r.app.reply(504, "")
 	r.expect(r.click("sid=ann", "a=1"), 504, "failed")
 	if c := r.claim("checkout"); c.Request != nil {
 		t.Errorf("the request is kept: %s", c.Request)
@@ -95,32 +95,32 @@ func TestDoubleSubmitSharesAFailure(t *testing.T) {
 }
 
 func TestDoubleSubmitGivesNoSessionForAToken(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {form: _token}, window: 1h"))
+	r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {form: _token}, window: 1h"))
 	open := takeOrders(t, r.app, 302)
-	first := r.later(r.click("sid=ann", "_token=anns"))
+	first := r.sendAsync(r.click("sid=ann", "_token=anns"))
 	eventually(t, func() bool { return r.app.count() == 1 })
 	thief := r.secondClick(r.click("sid=bob", "_token=anns"))
 	second := r.secondClick(r.click("sid=ann", "_token=anns"))
 	close(open)
 	wantOrder(t, "the first click", <-first, 302, "/orders/1", true)
 	wantOrder(t, "the second", <-second, 302, "/orders/1", true)
-	wantOrder(t, "who knows the token alone", <-thief, 302, "/orders/1", false)
+	wantOrder(t, "a client that has only the token", <-thief, 302, "/orders/1", false)
 	r.expect(r.click("sid=ann", "a=1"), 302, "unclaimed")
 	r.expect(r.click("sid=ann", "_token=a&_token=b"), 302, "unclaimed")
 	r.expect(r.click("sid=ann", "_token=a&_token=a"), 302, "fresh")
 }
 
-// Scripts that count visitors write a cookie anew between two clicks.
+// Analytics scripts may change a cookie between two clicks.
 func TestDoubleSubmitWithOtherCookies(t *testing.T) {
 	for status, runs := range map[int]int{500: 1, 419: 2} {
-		r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {form: _token}"))
+		r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {form: _token}"))
 		open := make(chan struct{})
-		r.app.answer(func(w http.ResponseWriter, req *http.Request) {
+		r.app.handle(func(w http.ResponseWriter, req *http.Request) {
 			<-open
 			w.WriteHeader(status)
 			fmt.Fprint(w, "a page that shows ", req.Header.Get("Cookie"))
 		})
-		first := r.later(r.click("sid=ann; _ga=1", "_token=anns"))
+		first := r.sendAsync(r.click("sid=ann; _ga=1", "_token=anns"))
 		eventually(t, func() bool { return r.app.count() == 1 })
 		second := r.secondClick(r.click("sid=ann; _ga=2", "_token=anns"))
 		close(open)
@@ -128,38 +128,38 @@ func TestDoubleSubmitWithOtherCookies(t *testing.T) {
 		if got := <-second; got.status != status || strings.Contains(got.body, "_ga=1") {
 			t.Errorf("the second click got %d %q", got.status, got.body)
 		}
-		r.hits(runs)
+		r.wantHits(runs)
 	}
 }
 
-func TestDoubleSubmitAfterNoAnswer(t *testing.T) {
+func TestDoubleSubmitAfterNoResponse(t *testing.T) {
 	for _, when := range []string{"before the first click", "while it runs"} {
-		t.Run("the store goes out "+when, func(t *testing.T) {
+		t.Run("the store fails "+when, func(t *testing.T) {
 			s, open := &faultyStore{store: newMem()}, make(chan struct{})
-			r := newRig(t, newApp(t), s, strings.Replace(checkoutRoute("caller: {cookie: sid}"), "20s", "300ms", 1))
+			r := newFixture(t, newApp(t), s, strings.Replace(checkoutRoute("caller: {cookie: sid}"), "20s", "300ms", 1))
 			defer s.fail(nil)
-			r.app.answer(func(http.ResponseWriter, *http.Request) {
+			r.app.handle(func(http.ResponseWriter, *http.Request) {
 				<-open
 				panic(http.ErrAbortHandler)
 			})
 			if when != "while it runs" {
-				s.fail(refused)
+				s.fail(connRefused)
 			}
-			first := r.later(r.click("sid=ann", "a=1"))
+			first := r.sendAsync(r.click("sid=ann", "a=1"))
 			eventually(t, func() bool { return r.app.count() == 1 })
 			second := r.secondClick(r.click("sid=ann", "a=1"))
-			s.fail(refused)
+			s.fail(connRefused)
 			close(open)
 			wantOrder(t, "the first click", <-first, 502, "", false)
 			wantOrder(t, "the second", <-second, 502, "", false)
-			r.hits(1)
+			r.wantHits(1)
 		})
 	}
 }
 
 const webhookBeside = "  stripe: {path: /stripe/webhook, provider: stripe, secrets: " + secret + "}\n"
 
-func TestDoubleSubmitOfWhichOneHasRoom(t *testing.T) {
+func TestDoubleSubmitWithCapacityForOneClick(t *testing.T) {
 	for route, c := range map[string]struct {
 		kib      int
 		inFlight int64
@@ -169,9 +169,9 @@ func TestDoubleSubmitOfWhichOneHasRoom(t *testing.T) {
 		"caller: {cookie: sid}, fields: {except: nonce}": {2000, 2},
 	} {
 		t.Run(route, func(t *testing.T) {
-			r, photo := newRig(t, newApp(t), newMem(), checkoutRoute(route)+webhookBeside), "_token=anns&a="+strings.Repeat("x", c.kib<<10)
+			r, photo := newFixture(t, newApp(t), newMem(), checkoutRoute(route)+webhookBeside), "_token=anns&a="+strings.Repeat("x", c.kib<<10)
 			open := takeOrders(t, r.app, 302)
-			first := r.later(r.click("sid=ann", photo))
+			first := r.sendAsync(r.click("sid=ann", photo))
 			eventually(t, func() bool { return r.app.count() == 1 })
 			if c.inFlight == 1 {
 				r.expect(r.click("sid=bob", photo), 503, "overload")
@@ -185,42 +185,42 @@ func TestDoubleSubmitOfWhichOneHasRoom(t *testing.T) {
 	}
 }
 
-func TestDoubleSubmitBesideOneThatStalls(t *testing.T) {
+func TestDoubleSubmitWithStalledClient(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, fields: {except: nonce}")+webhookBeside)
+	r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, fields: {except: nonce}")+webhookBeside)
 	close(takeOrders(t, r.app, 302))
 	stalled := r.dial()
 	defer stalled.Close()
-	stalled.say("POST /checkout HTTP/1.1\r\nHost: h\r\nCookie: sid=eve\r\nContent-Length: 100\r\n\r\na")
+	stalled.write("POST /checkout HTTP/1.1\r\nHost: h\r\nCookie: sid=eve\r\nContent-Length: 100\r\n\r\na")
 	eventually(t, func() bool { _, bytes := r.engine.Unread(); return bytes > 0 })
 	for _, result := range []string{"fresh", "replay"} {
 		r.expect(r.click("sid=ann", "a="+strings.Repeat("x", 4400<<10)), 302, result)
 		r.inFlight(1)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-// It may be a second click.
-func TestDoubleSubmitWithoutRoomToReadIt(t *testing.T) {
+// A form that could not be read may be a second click, so it must not be forwarded.
+func TestDoubleSubmitWithoutCapacityToReadIt(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, newApp(t), newMem(), "max_in_flight_bytes: 8MiB\n"+checkoutRoute("caller: {form: _token}")+webhookBeside)
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 8MiB\n"+checkoutRoute("caller: {form: _token}")+webhookBeside)
 	r.expect(r.click("sid=ann", "_token=anns&a="+strings.Repeat("x", 3<<20)), 503, "unread")
-	r.hits(0)
+	r.wantHits(0)
 }
 
-func TestDoubleSubmitLeavesNoPageInEvidence(t *testing.T) {
+func TestDoubleSubmitDoesNotLogPage(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}"))
-	r.app.say(200, "Thank you, Ann")
+	r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}"))
+	r.app.reply(200, "Thank you, Ann")
 	r.expect(r.click("sid=ann", "a=1"), 200, "fresh")
-	if e := r.kept.find(t, 1)["fresh"]; len(e.Answer.Body) > 0 {
+	if e := r.deliveryLog.find(t, 1)["fresh"]; len(e.Response.Body) > 0 {
 		t.Errorf("%+v", e)
 	}
 }
 
 func TestDoubleSubmitPassesThrough(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, max_body: 1KiB, methods: POST"))
+	r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, max_body: 1KiB, methods: POST"))
 	put := r.click("sid=ann", "a=1")
 	put.Method = http.MethodPut
 	for _, req := range []*http.Request{
@@ -239,9 +239,9 @@ func TestDoubleSubmitSuccess(t *testing.T) {
 		"":                      {200: "replay", 302: "replay", 308: "failed", 419: "failed"},
 		", success: [303, 409]": {200: "failed", 302: "failed", 303: "replay", 409: "replay"},
 	} {
-		r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {header: X-Key}, window: 1h"+success))
+		r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {header: X-Key}, window: 1h"+success))
 		for status, result := range again {
-			r.app.say(status, "")
+			r.app.reply(status, "")
 			r.send(r.post("/checkout", fmt.Sprint(status), "X-Key", "ann"))
 			r.expect(r.post("/checkout", fmt.Sprint(status), "X-Key", "ann"), status, result)
 		}
@@ -250,7 +250,7 @@ func TestDoubleSubmitSuccess(t *testing.T) {
 
 func TestDoubleSubmitWindow(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, window: 1s"))
+	r := newFixture(t, newApp(t), newMem(), checkoutRoute("caller: {cookie: sid}, window: 1s"))
 	r.expect(r.click("sid=ann", "a=1"), 200, "fresh")
 	eventually(t, func() bool { return r.records() == 0 })
 	r.expect(r.click("sid=ann", "a=1"), 200, "fresh")

@@ -19,13 +19,13 @@ routes:
   asana: {path: /asana, provider: asana, secrets: ` + secret + `}
   sns: {path: /sns, provider: amazon-sns, params: {topic_arn: "arn:aws:sns:us-east-1:1:t"}}
   watched: {path: /watched, provider: mollie-classic, mode: observe}
-  inbox: {path: /inbox, verify: none, key: {json: /id}, mode: inbox, accept: {status: 202}}
+  inbox: {path: /inbox, verify: none, key: {json: /id}, mode: inbox, inbox_response: {status: 202}}
   forwards: {path: /forwards, secrets: ` + secret + `, verify: {hmac: sha256, header: X-Sig}, key: {json: /id}, on_missing_key: forward, max_body: 64B}
 `
 
-// TestDryRun: what is foreseen is what the handler then answers.
+// A dry run must predict the handler's response.
 func TestDryRun(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), dryRunRoutes)
+	r := newFixture(t, newApp(t), newMem(), dryRunRoutes)
 	c := r.load("namespace: shop\n" + dryRunRoutes)
 	long := `{"x":"` + strings.Repeat("x", 64) + `"}`
 	unix := func(at time.Time) string { return strconv.FormatInt(at.Unix(), 10) }
@@ -39,22 +39,22 @@ func TestDryRun(t *testing.T) {
 	for _, q := range []struct {
 		name  string
 		req   *http.Request
-		fresh bool // the Gate decides, and lets it through
+		fresh bool // the result depends on the store, and will be "fresh"
 	}{
 		{"an event", r.stripe(`{"id":"evt_1"}`), true},
 		{"unsigned", r.post("/stripe/webhook", `{"id":"evt_1"}`), false},
-		{"signed by another", r.post("/stripe/webhook", `{}`, "Stripe-Signature", stripeSignature("other", "{}", now())), false},
+		{"wrong secret", r.post("/stripe/webhook", `{}`, "Stripe-Signature", stripeSignature("other", "{}", now())), false},
 		{"signed long ago", r.post("/stripe/webhook", `{}`, "Stripe-Signature", stripeSignature(secret, "{}", now().Add(-time.Hour))), false},
 		{"no key", r.stripe(`{"id":null}`), false},
-		{"no JSON", r.stripe(`{"id":`), false},
+		{"invalid JSON", r.stripe(`{"id":`), false},
 		{"another method", put, false},
 		{"too large", r.post("/forwards", long, "X-Sig", mac(secret, long)), false},
 		{"no key, and forwarded", r.post("/forwards", `{}`, "X-Sig", mac(secret, `{}`)), false},
 		{"a header named by Connection", hop, false},
-		{"B75 a signed handshake", slack(`{"type":"url_verification","challenge":"c"}`, now()), false},
-		{"B75 an unsigned one", r.post("/asana", `{}`, "X-Hook-Secret", "s"), false},
-		{"B75 one whose signature is wrong", r.post("/slack", `{"type":"url_verification","challenge":"c"}`, "X-Slack-Request-Timestamp", unix(now()), "X-Slack-Signature", "v0="+strings.Repeat("00", 32)), false},
-		{"a status that the provider understands", r.post("/sns", `{"Type":"Notification"}`), false},
+		{"a signed handshake", slack(`{"type":"url_verification","challenge":"c"}`, now()), false},
+		{"an unsigned handshake", r.post("/asana", `{}`, "X-Hook-Secret", "s"), false},
+		{"a handshake with an invalid signature", r.post("/slack", `{"type":"url_verification","challenge":"c"}`, "X-Slack-Request-Timestamp", unix(now()), "X-Slack-Signature", "v0="+strings.Repeat("00", 32)), false},
+		{"a provider-specific status", r.post("/sns", `{"Type":"Notification"}`), false},
 		{"stored", r.post("/inbox", `{"id":"i"}`), false},
 		{"observed", r.post("/watched", "id=tr_1"), false},
 	} {
@@ -62,25 +62,25 @@ func TestDryRun(t *testing.T) {
 			d := &delivery.Delivery{Method: q.req.Method, Target: q.req.URL.RequestURI(), Host: q.req.URL.Host, Header: q.req.Header, Body: []byte(bodyOf(t, q.req)), Arrived: now()}
 			f := proxy.Explain(t.Context(), proxy.RouteOf(c, routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}), d)
 			got := r.send(q.req)
-			status, word := f.Status, string(f.Result)
+			status, result := f.Status, string(f.Result)
 			if status == 0 {
 				status = 200
 			}
-			if q.fresh && word == "" && f.Err == nil {
-				word = "fresh"
+			if q.fresh && result == "" && f.Err == nil {
+				result = "fresh"
 			}
-			if got.status != status || got.result != word {
-				t.Errorf("foreseen %d %q (%v), got %d %q", status, word, f.Err, got.status, got.result)
+			if got.status != status || got.result != result {
+				t.Errorf("predicted %d %q (%v), got %d %q", status, result, f.Err, got.status, got.result)
 			}
 		})
 	}
-	t.Run("what is no delivery", func(t *testing.T) {
+	t.Run("requests that are not deliveries", func(t *testing.T) {
 		d := &delivery.Delivery{Method: http.MethodGet, Target: "/stripe/webhook"}
 		if f := proxy.Explain(t.Context(), proxy.RouteOf(c, routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}), d); !f.Passes {
 			t.Errorf("%+v", f)
 		}
 		if proxy.RouteOf(c, routing.Request{Target: "/elsewhere"}) != nil || proxy.RouteOf(c, routing.Request{Target: "//stripe/./webhook/?x"}) == nil {
-			t.Error("another route than the handler's")
+			t.Error("RouteOf disagrees with the handler")
 		}
 	})
 }

@@ -16,21 +16,21 @@ func TestFlow(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		t.Run("fresh, then replay", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), stripeRoute)
+			r := newFixture(t, newApp(t), open(t), stripeRoute)
 			first := r.expect(r.stripe(`{"id":"evt_1"}`), 200, "fresh")
 			again := r.expect(r.stripe(`{"id":"evt_1"}`), 200, "replay")
 			if first.body != again.body || r.app.count() != 1 {
 				t.Errorf("%q, then %q, after %d hits", first.body, again.body, r.app.count())
 			}
 			if again.header.Get("Idempotent-Replayed") != "true" || first.header.Get("Idempotent-Replayed") != "" {
-				t.Error("a replay, and nothing else, must say that it is one")
+				t.Error("Idempotent-Replayed must be set on the replay only")
 			}
-			if n := r.counts(`oncegate_duplicates_total{route="stripe"}`); n != "1" {
+			if n := r.metric(`oncegate_duplicates_total{route="stripe"}`); n != "1" {
 				t.Errorf("%s duplicates were counted, want 1", n)
 			}
 		})
-		t.Run("B17 bytes reach the app as they came", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute("key: [{header: X-Id}]"))
+		t.Run("the body reaches the app unchanged", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), acmeRoute("key: [{header: X-Id}]"))
 			bodies := []string{
 				"{}\n", "{\r\n}\r\n", "\xef\xbb\xbf{}", "{\t}", `{"a":"\/\u00e9"}`, "caf\xe9", "", "\x00\xff", strings.Repeat("x", 1<<20),
 			}
@@ -49,7 +49,7 @@ func TestFlow(t *testing.T) {
 						t.Errorf("body %d: the app got %.40q as %q", i, got.body, got.header.Get("Content-Type"))
 					}
 					if got.length != int64(len(body)) || got.chunked {
-						t.Errorf("body %d: its length was said to be %d (chunked: %v), not %d", i, got.length, got.chunked, len(body))
+						t.Errorf("body %d: Content-Length = %d (chunked: %v), want %d", i, got.length, got.chunked, len(body))
 					}
 				}
 			}
@@ -61,8 +61,8 @@ type oneByte struct{ io.Reader }
 
 func (o oneByte) Read(p []byte) (int, error) { return o.Reader.Read(p[:min(1, len(p))]) }
 
-func TestAppIsNotified(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute("key: [{json: /id}]\nscope: s"))
+func TestEventAndAttemptHeaders(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: [{json: /id}]\nscope: s"))
 	random := make([]byte, 2000)
 	rand.Read(random)
 	long := base64.RawURLEncoding.EncodeToString(random)
@@ -81,26 +81,26 @@ func TestAppIsNotified(t *testing.T) {
 		}
 		r.expect(r.acme(string(body)), 200, "fresh")
 		if got := r.app.last(t).header["Oncegate-Event"]; len(got) != 1 || got[0] != want {
-			t.Errorf("of %.20q the app was told %.100q, want %.100q", id, got, want)
+			t.Errorf("ID %.20q: Oncegate-Event = %.100q, want %.100q", id, got, want)
 		}
 	}
-	t.Run("a number is another key than its text", func(t *testing.T) {
+	t.Run("a number and a string are different keys", func(t *testing.T) {
 		r.expect(r.acme(`{"id":7}`), 200, "fresh")
 		if got := r.app.last(t).header.Get("Oncegate-Event"); got != "s:#7" {
 			t.Errorf("got %q", got)
 		}
 	})
 	t.Run("the attempt's number", func(t *testing.T) {
-		r.app.say(500, "")
+		r.app.reply(500, "")
 		for _, want := range []string{"1", "2", "3"} {
 			r.expect(r.acme(`{"id":"evt_n"}`), 500, "failed")
 			if got := r.app.last(t).header["Oncegate-Attempt"]; len(got) != 1 || got[0] != want {
 				t.Errorf("got %q, want %s", got, want)
 			}
 		}
-		r.app.answer(nil)
+		r.app.handle(nil)
 	})
-	t.Run("nobody else says so", func(t *testing.T) {
+	t.Run("forged Oncegate headers are removed", func(t *testing.T) {
 		forged := []string{"Oncegate-Event", "Oncegate_Event", "oncegate-event", "ONCEGATE_ATTEMPT", "Oncegate.Attempt", "Oncegate-Anything", "oncegate_Result"}
 		header := []string{"POST /hooks/acme HTTP/1.1", "Host: h", "X-Sig: " + mac(secret, `{"id":"evt_2"}`)}
 		pass := []string{"POST /other HTTP/1.1", "Host: h"}
@@ -121,12 +121,12 @@ func TestAppIsNotified(t *testing.T) {
 }
 
 func TestRequestUntouched(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute("key: [{header: X-Id}]"))
-	ask := func(id, first string, more ...string) clientAnswer {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: [{header: X-Id}]"))
+	ask := func(id, first string, more ...string) clientResponse {
 		return r.raw("{}", append([]string{first, "X-Id: " + id, "X-Sig: " + mac(secret, "{}")}, more...)...)
 	}
-	t.Run("B76 Host, X-Forwarded-* and all other lines", func(t *testing.T) { testHostXForwardedAndAllOtherLines(t, ask, r) })
-	t.Run("B48 the target, byte for byte", func(t *testing.T) {
+	t.Run("Host, X-Forwarded-* and other headers", func(t *testing.T) { testHeadersAreForwarded(t, ask, r) })
+	t.Run("the target, byte for byte", func(t *testing.T) {
 		for i, target := range []string{
 			"/hooks/acme?a=%zz&b;c", "//hooks//acme/", "/hooks%2Facme", "/hooks/./acme", "/x/../hooks/acme", "/index.php/hooks/acme",
 			"/hooks/acm%65", "http://other.example/hooks/acme?q", "/hooks/acme%00", "/hooks/acme#f",
@@ -141,9 +141,9 @@ func TestRequestUntouched(t *testing.T) {
 			t.Errorf("the host became %q", got)
 		}
 	})
-	t.Run("B48 no form of the path goes round the route", func(t *testing.T) { testNoFormOfPathGoesRoundRoute(t, r) })
+	t.Run("no URL variant bypasses the route", func(t *testing.T) { testNoVariantBypassesRoute(t, r) })
 	t.Run("methods", func(t *testing.T) { testMethods(t, r) })
-	t.Run("B48 GET with a body, or by another name", func(t *testing.T) {
+	t.Run("GET with a body or a method override", func(t *testing.T) {
 		before := r.app.count()
 		for _, method := range []string{"GET", "HEAD", "OPTIONS"} {
 			with := r.post("/hooks/acme", `{"id":"1"}`)
@@ -153,34 +153,34 @@ func TestRequestUntouched(t *testing.T) {
 			for _, req := range []*http.Request{with, streamed, pretends} {
 				req.Method = method
 				if s := r.expect(req, 405, "malformed"); s.header.Get("Allow") != "POST" {
-					t.Errorf("%s: allowed is %q", method, s.header["Allow"])
+					t.Errorf("%s: Allow = %q", method, s.header["Allow"])
 				}
 			}
 		}
-		r.hits(before)
+		r.wantHits(before)
 	})
-	t.Run("Expect is answered here", func(t *testing.T) {
+	t.Run("oncegate handles Expect itself", func(t *testing.T) {
 		c := r.dial()
-		c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Id: e\r\nX-Sig: " + mac(secret, "{}") + "\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
+		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Id: e\r\nX-Sig: " + mac(secret, "{}") + "\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
 		line, _ := c.in.ReadString('\n')
 		if line != "HTTP/1.1 100 Continue\r\n" {
 			t.Fatalf("got %q", line)
 		}
 		c.in.ReadString('\n')
-		c.say("{}")
-		if s := c.record(t); s.status != 200 || r.app.last(t).header.Get("Expect") != "" {
-			t.Errorf("got %d %v; the app was told to expect %q", s.status, s.err, r.app.last(t).header["Expect"])
+		c.write("{}")
+		if s := c.readResponse(t); s.status != 200 || r.app.last(t).header.Get("Expect") != "" {
+			t.Errorf("got %d %v; the app received Expect %q", s.status, s.err, r.app.last(t).header["Expect"])
 		}
 		c = r.dial()
-		c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Id: e\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
-		if s := c.record(t); s.status != 401 {
-			t.Errorf("a stranger was answered %d %v, want 401 and no invitation", s.status, s.err)
+		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Id: e\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
+		if s := c.readResponse(t); s.status != 401 {
+			t.Errorf("unsigned request: got %d %v, want 401 without 100 Continue", s.status, s.err)
 		}
 	})
-	t.Run("no deadline is left of a request", testNoDeadlineIsLeftOfRequest)
+	t.Run("deadlines do not carry over to the next request", testDeadlinesDoNotCarryOver)
 }
 
-func testHostXForwardedAndAllOtherLines(t *testing.T, ask func(id string, first string, more ...string) clientAnswer, r *rig) {
+func testHeadersAreForwarded(t *testing.T, ask func(id string, first string, more ...string) clientResponse, r *fixture) {
 	lines := []string{
 		"Host: Pub.Example:8443", "X-Forwarded-For: 1.2.3.4", "X-Forwarded-For: 5.6.7.8", "X-Forwarded-Proto: https",
 		"X-Forwarded-Host: a", "Forwarded: for=1.2.3.4", "X-Real-Ip: 1.2.3.4", "Cookie: a=1", "Cookie: b=2",
@@ -209,12 +209,12 @@ func testHostXForwardedAndAllOtherLines(t *testing.T, ask func(id string, first 
 	}
 	for name := range got.header {
 		if want[name] == nil {
-			t.Errorf("the app got %s: %q besides", name, got.header[name])
+			t.Errorf("the app got an unexpected header %s: %q", name, got.header[name])
 		}
 	}
 }
 
-func testNoFormOfPathGoesRoundRoute(t *testing.T, r *rig) {
+func testNoVariantBypassesRoute(t *testing.T, r *fixture) {
 	before := r.app.count()
 	for _, target := range []string{
 		"/hooks/acme", "/hooks/acme/", "//hooks/acme", "/hooks%2Facme", "/hooks%2facme", "/x/../hooks/acme", "/hooks/acme%00", "/index.php/hooks/acme",
@@ -230,15 +230,15 @@ func testNoFormOfPathGoesRoundRoute(t *testing.T, r *rig) {
 			t.Errorf("%s: got %d %q %v", target, s.status, s.result, s.err)
 		}
 	}
-	r.hits(before)
+	r.wantHits(before)
 	for _, target := range []string{"/HOOKS/acme", "/hooks/acme/x", "/hooks/acmes"} {
 		if s := r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h"); s.status != 200 || s.result != "" || r.app.last(t).target != target {
-			t.Errorf("%s, which the app's router takes for another path, was not passed through: %d %q", target, s.status, s.result)
+			t.Errorf("unrelated path %s was not passed through: %d %q", target, s.status, s.result)
 		}
 	}
 }
 
-func testMethods(t *testing.T, r *rig) {
+func testMethods(t *testing.T, r *fixture) {
 	for _, method := range []string{"GET", "HEAD", "OPTIONS"} {
 		req := r.post("/hooks/acme?hub.challenge=x", "")
 		req.Method = method
@@ -252,38 +252,38 @@ func testMethods(t *testing.T, r *rig) {
 		req := r.acme("{}", "X-Id", "405")
 		req.Method = method
 		if s := r.expect(req, 405, "malformed"); s.header.Get("Allow") != "POST" {
-			t.Errorf("%s: allowed is %q", method, s.header["Allow"])
+			t.Errorf("%s: Allow = %q", method, s.header["Allow"])
 		}
 	}
-	r.hits(before)
+	r.wantHits(before)
 }
 
-func testNoDeadlineIsLeftOfRequest(t *testing.T) {
+func testDeadlinesDoNotCarryOver(t *testing.T) {
 	t.Parallel()
 	const soon = 2 * time.Second
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 50s"))
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 50s"))
 	r.handler.SetTimes(soon, soon)
 	c := r.dial()
 	body := `{"id":"evt_0"}`
 	ask := "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 14\r\n\r\n" + body
 	for i, request := range []string{ask, "GET /pass HTTP/1.1\r\nHost: h\r\n\r\n", ask} {
-		c.say(request)
-		if s := c.record(t); s.status != 200 {
+		c.write(request)
+		if s := c.readResponse(t); s.status != 200 {
 			t.Fatalf("request %d: %d %v", i, s.status, s.err)
 		}
-		time.Sleep(soon * 5 / 4) // past all that was set for the request
+		time.Sleep(soon * 5 / 4) // past the request's deadlines
 	}
 	arrived, release := r.app.hold(t)
-	first := r.later(r.acme(`{"id":"evt_1"}`))
+	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 	<-arrived
-	second := r.later(r.acme(`{"id":"evt_1"}`))
+	second := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 	r.inFlight(2)
 	time.Sleep(soon * 5 / 4)
 	release()
 	if s := <-first; s.result != "fresh" {
 		t.Errorf("the first got %d %q %v", s.status, s.result, s.err)
 	}
-	if s := <-second; !is(s.result, "waited") {
+	if s := <-second; !sameResult(s.result, "waited") {
 		t.Errorf("the second got %d %q %v", s.status, s.result, s.err)
 	}
 }

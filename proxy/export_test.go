@@ -15,10 +15,10 @@ func (h *Handler) SetTimes(body, response time.Duration) {
 func (h *Handler) SetPageTime(d time.Duration) { h.pageTimeout = d }
 
 // SetConnections replaces Options.Connections and Options.EvictStalled.
-func (h *Handler) SetConnections(n int, relieve func() bool) { h.unauthenticated.Limit(n, relieve) }
+func (h *Handler) SetConnections(n int, evict func() bool) { h.unauthenticated.Limit(n, evict) }
 
-// Strangers returns the number of unauthenticated clients in flight.
-func (h *Handler) Strangers() int { return h.unauthenticated.Len() }
+// Unauthenticated returns the number of unauthenticated clients in flight.
+func (h *Handler) Unauthenticated() int { return h.unauthenticated.Len() }
 
 // WrapApps wraps the app of every route.
 func (h *Handler) WrapApps(wrap func(forward.App) forward.App) {

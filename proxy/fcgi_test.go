@@ -1,3 +1,5 @@
+//go:build integration
+
 package proxy_test
 
 import (
@@ -16,8 +18,7 @@ import (
 	"oncegate/transport/forward"
 )
 
-// Straight before PHP-FPM, a delivery and a page see the same app: who sent, and
-// what came.
+// PHP must see the client's address, URI and body for both deliveries and pages.
 func TestFastCGI(t *testing.T) {
 	root := testenv.Dir(t)
 	const script = `<?php echo $_SERVER['REMOTE_ADDR'], ' ', $_SERVER['REQUEST_URI'], ' ', strlen(file_get_contents('php://input')), ' ', $_SERVER['HTTP_ONCEGATE_ATTEMPT'] ?? '-';`
@@ -25,9 +26,9 @@ func TestFastCGI(t *testing.T) {
 		t.Fatal(err)
 	}
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 2})
-	r := startRig(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
+	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
 
-	// Any address of the loopback network is this machine's.
+	// Use a second loopback address, to distinguish the client from the default.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
 	transport := &http.Transport{DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return dialer.DialContext(ctx, network, addr)
@@ -40,7 +41,7 @@ func TestFastCGI(t *testing.T) {
 	}{
 		{"a delivery", r.acme(`{"id":"evt_1"}`), "127.0.0.2 /hooks/acme 14 1"},
 		{"its duplicate", r.acme(`{"id":"evt_1"}`), "127.0.0.2 /hooks/acme 14 1"},
-		{"what is on no route", r.post("/a%2Fb?x=1", "abc"), "127.0.0.2 /a%2Fb?x=1 3 -"},
+		{"a page", r.post("/a%2Fb?x=1", "abc"), "127.0.0.2 /a%2Fb?x=1 3 -"},
 	} {
 		resp, err := transport.RoundTrip(c.req)
 		if err != nil {
@@ -49,52 +50,25 @@ func TestFastCGI(t *testing.T) {
 		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		if err != nil || string(body) != c.want {
-			t.Errorf("%s: PHP says %q (%v), want %q", c.name, body, err, c.want)
+			t.Errorf("%s: PHP printed %q (%v), want %q", c.name, body, err, c.want)
 		}
 	}
 }
 
-// What must be read ahead, since PHP-FPM must be told its length, has its place
-// among what may be in flight: a quarter of it, so that it leaves room for deliveries.
-// The rest goes to disk, which there is none of here.
-func TestFastCGISpool(t *testing.T) {
-	r := startRig(t, "fcgi://127.0.0.1:9?root=/app", newMem(), "namespace: shop\nmax_in_flight_bytes: 512KiB\nclient_body_temp_size: 0\n"+acmeRoute(jsonID+"\nmax_body: 64KiB\nmax_answer: 16KiB"))
-	const head, piece = "POST /upload HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n", "8000\r\n"
-	var slow []*wire
-	for range 3 { // each takes 32 KiB, and as much again for what may follow
-		c := r.dial()
-		c.say(head + piece + strings.Repeat("x", 32<<10) + "\r\n1\r\nx\r\n")
-		slow = append(slow, c)
-		if len(slow) < 3 {
-			eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes == int64(len(slow))*64<<10 })
-		}
-	}
-	if s := slow[2].record(t); s.status != 503 || s.result != "overload" || s.header.Get("Retry-After") == "" {
-		t.Errorf("one more: got %d %q %v", s.status, s.result, s.err)
-	}
-	slow[0].Close()
-	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes == 64<<10 })
-	slow[1].say("0\r\n\r\n")
-	if s := slow[1].record(t); s.status != 502 || s.result != "unreached" {
-		t.Errorf("a whole one, and no app: got %d %q %v", s.status, s.result, s.err)
-	}
-}
-
-// A worker of PHP-FPM is free again when it has answered: nothing keeps its
-// connection.
+// oncegate must not occupy a PHP-FPM worker with an idle connection.
 func TestFastCGIWorkers(t *testing.T) {
 	root := testenv.Dir(t)
 	if err := os.WriteFile(root+"/index.php", []byte("<?php echo 'ok';"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 1})
-	r := startRig(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
+	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
 	other, err := forward.New(forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root}, forward.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	t.Run("N33 somebody else has the pool's only worker at once", func(t *testing.T) {
+	t.Run("another client can use the only worker immediately", func(t *testing.T) {
 		best := time.Hour
 		for i := range 5 {
 			if s := r.send(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))); s.status != 200 {
@@ -113,12 +87,12 @@ func TestFastCGIWorkers(t *testing.T) {
 				return
 			}
 		}
-		t.Errorf("it waited at least %s each time", best)
+		t.Errorf("the other client waited at least %s each time", best)
 	})
 }
 
-// An app that says odd things in its head, and answers 200, has done its work.
-func TestFastCGIOddHead(t *testing.T) {
+// A 200 response counts as a success even if it has malformed headers.
+func TestFastCGIMalformedHeaders(t *testing.T) {
 	root := testenv.Dir(t)
 	const script = `<?php
 		file_put_contents(__DIR__ . '/runs', 'x', FILE_APPEND);
@@ -133,8 +107,8 @@ func TestFastCGIOddHead(t *testing.T) {
 		t.Fatal(err)
 	}
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 1})
-	r := startRig(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
-	t.Run("N04 N22 its event runs once, and its pages are there", func(t *testing.T) {
+	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+acmeRoute(jsonID))
+	t.Run("the event runs once and pages work", func(t *testing.T) {
 		for i, want := range []string{"fresh", "replay", "replay"} {
 			if s := r.send(r.acme(`{"id":"evt_1"}`)); s.status != 200 || s.result != want || s.body != "ok" {
 				t.Errorf("delivery %d: got %d %q %q", i+1, s.status, s.result, s.body)
@@ -149,8 +123,7 @@ func TestFastCGIOddHead(t *testing.T) {
 	})
 }
 
-// PHP sees in $_SERVER how the sender came, as behind nginx: what a trusted proxy
-// says of it, or public_url.
+// The scheme and client address in $_SERVER come from a trusted proxy or from public_url.
 func TestFastCGISender(t *testing.T) {
 	root := testenv.Dir(t)
 	const script = `<?php foreach (['HTTPS', 'REQUEST_SCHEME', 'SERVER_PORT', 'REMOTE_ADDR', 'REMOTE_PORT'] as $n) { $s[] = $_SERVER[$n] ?? '-'; } echo implode(' ', $s);`
@@ -162,17 +135,17 @@ func TestFastCGISender(t *testing.T) {
 	for _, c := range []struct {
 		name, yaml string
 		header     []string
-		want       string // PORT stands for the peer's own
+		want       string // PORT matches any non-zero port
 	}{
-		{"a trusted proxy says HTTPS", "trusted_proxies: 127.0.0.1\n", forwarded, "on https 443 203.0.113.7 0"},
-		{"a trusted proxy says HTTP, whatever public_url is", "trusted_proxies: 127.0.0.1\npublic_url: https://shop.example\n", []string{"X-Forwarded-Proto", "http"}, "- http 80 127.0.0.1 PORT"},
-		{"a trusted proxy says nothing", "trusted_proxies: 127.0.0.1\npublic_url: https://shop.example\n", nil, "on https 443 127.0.0.1 PORT"},
-		{"nobody is trusted", "", forwarded, "- http 80 127.0.0.1 PORT"},
-		{"nobody is trusted, and public_url is HTTPS", "public_url: https://shop.example\n", forwarded, "on https 443 127.0.0.1 PORT"},
-		{"another one is trusted", "trusted_proxies: 10.0.0.0/8\npublic_url: https://shop.example\n", forwarded, "- http 80 127.0.0.1 PORT"},
+		{"a trusted proxy reports HTTPS", "trusted_proxies: 127.0.0.1\n", forwarded, "on https 443 203.0.113.7 0"},
+		{"a trusted proxy overrides public_url", "trusted_proxies: 127.0.0.1\npublic_url: https://shop.example\n", []string{"X-Forwarded-Proto", "http"}, "- http 80 127.0.0.1 PORT"},
+		{"a trusted proxy reports no scheme", "trusted_proxies: 127.0.0.1\npublic_url: https://shop.example\n", nil, "on https 443 127.0.0.1 PORT"},
+		{"no trusted proxies", "", forwarded, "- http 80 127.0.0.1 PORT"},
+		{"no trusted proxies, and public_url is HTTPS", "public_url: https://shop.example\n", forwarded, "on https 443 127.0.0.1 PORT"},
+		{"the peer is not trusted", "trusted_proxies: 10.0.0.0/8\npublic_url: https://shop.example\n", forwarded, "- http 80 127.0.0.1 PORT"},
 	} {
-		t.Run("N31 "+c.name, func(t *testing.T) {
-			r := startRig(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+c.yaml+acmeRoute(jsonID))
+		t.Run(c.name, func(t *testing.T) {
+			r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, memlock.New(), "namespace: shop\n"+c.yaml+acmeRoute(jsonID))
 			for name, req := range map[string]*http.Request{"a delivery": r.acme(`{"id":"evt_1"}`, c.header...), "a page": r.post("/page", "", c.header...)} {
 				req.Host = "shop.example"
 				s := r.send(req)

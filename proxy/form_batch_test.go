@@ -14,7 +14,7 @@ import (
 	"oncegate/keyextract"
 )
 
-// mandrillRoute is that of docs/reference/providers.md.
+// mandrillRoute returns the Mandrill example from the documentation.
 func mandrillRoute(t *testing.T, batch string) string {
 	t.Helper()
 	page, err := os.ReadFile("../docs/reference/providers.md")
@@ -30,20 +30,20 @@ func mandrillRoute(t *testing.T, batch string) string {
 	return "public_url: https://shop.example\nroutes:\n  mandrill:\n" + text
 }
 
-// mandrill makes a request as Mandrill does, with the text of its one field.
-func (r *rig) mandrill(text string) *http.Request {
+// mandrill returns a signed Mandrill request with the given JSON events.
+func (r *fixture) mandrill(text string) *http.Request {
 	mac := hmac.New(sha1.New, []byte("mandrill-key-0123456789"))
 	mac.Write([]byte("https://shop.example/mandrill" + "mandrill_events" + text))
 	return r.post("/mandrill", url.Values{"mandrill_events": {text}}.Encode(),
 		"Content-Type", "application/x-www-form-urlencoded", "X-Mandrill-Signature", base64.StdEncoding.EncodeToString(mac.Sum(nil)))
 }
 
-// opened is an event of Mandrill's.
+// opened returns a Mandrill "open" event.
 func opened(id string) string {
 	return `{"event":"open","_id":"` + id + `","ts":1384954004,"msg":{"subject":"50 % off & more + \u00fc"}}`
 }
 
-// TestFormBatches: a batch in a form's field is claimed item by item.
+// Each item of a batch inside a form field is claimed separately.
 func TestFormBatches(t *testing.T) {
 	text := func(ids ...string) string {
 		items := make([]string, len(ids))
@@ -54,8 +54,8 @@ func TestFormBatches(t *testing.T) {
 	}
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for _, batch := range []string{"whole", "split"} {
-			t.Run("N09 "+batch, func(t *testing.T) {
-				r := newRig(t, newApp(t), open(t), mandrillRoute(t, batch))
+			t.Run(batch, func(t *testing.T) {
+				r := newFixture(t, newApp(t), open(t), mandrillRoute(t, batch))
 				r.expect(r.mandrill("[]"), 200, "handshake")
 				r.expect(r.mandrill(text("a", "b")), 200, "fresh")
 				r.expect(r.mandrill(text("b", "a")), 200, "replay")
@@ -68,17 +68,17 @@ func TestFormBatches(t *testing.T) {
 				if batch == "split" {
 					want, names, numbers = url.Values{"mandrill_events": {text("c")}}.Encode(), "mandrill:open/c/#1384954004", "1"
 				}
-				if n, a, _ := reported(t, r); got.body != want || n != names || a != numbers || got.length != int64(len(want)) {
+				if n, a, _ := eventHeaders(t, r); got.body != want || n != names || a != numbers || got.length != int64(len(want)) {
 					t.Errorf("the app got %q as %q, attempts %q", got.body, n, a)
 				}
 				forged := r.mandrill(text("d"))
 				forged.Header.Set("X-Mandrill-Signature", "AAAA")
 				r.expect(forged, 401, "unverified")
-				r.hits(3)
+				r.wantHits(3)
 			})
 		}
 	})
-	t.Run("N09 what is left is what was there", func(t *testing.T) {
+	t.Run("splitting preserves the remaining items", func(t *testing.T) {
 		rules, err := keyextract.Compile(keyextract.Spec{Each: "form:mandrill_events", Key: []keyextract.Selector{{JSON: "/_id"}}})
 		if err != nil {
 			t.Fatal(err)

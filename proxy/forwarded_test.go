@@ -2,15 +2,15 @@ package proxy_test
 
 import "testing"
 
-// TestTheAppIsNotified shows who the app takes for the sender, on every way to it.
-func TestTheAppIsNotified(t *testing.T) {
+// X-Forwarded-For is handled the same way for pages, observed routes and enforced routes.
+func TestForwardedFor(t *testing.T) {
 	for _, c := range []struct{ name, top, sent, want string }{
-		{"S10 nobody is trusted", "", "1.2.3.4", "1.2.3.4, 127.0.0.1"},
-		{"S10 the peer is trusted", "trusted_proxies: 127.0.0.1\n", "1.2.3.4", "1.2.3.4"},
-		{"S10 the peer is a stranger", "trusted_proxies: 10.0.0.0/8\n", "1.2.3.4", "127.0.0.1"},
+		{"no trusted proxies", "", "1.2.3.4", "1.2.3.4, 127.0.0.1"},
+		{"the peer is trusted", "trusted_proxies: 127.0.0.1\n", "1.2.3.4", "1.2.3.4"},
+		{"the peer is not trusted", "trusted_proxies: 10.0.0.0/8\n", "1.2.3.4", "127.0.0.1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, newApp(t), newMem(), c.top+acmeRoute("key: {header: X-Id}")+"  seen: {path: /seen, verify: none, key: {header: X-Id}, mode: observe}\n")
+			r := newFixture(t, newApp(t), newMem(), c.top+acmeRoute("key: {header: X-Id}")+"  seen: {path: /seen, verify: none, key: {header: X-Id}, mode: observe}\n")
 			for _, path := range []string{"/page", "/seen", "/hooks/acme"} {
 				r.raw("{}", "POST "+path+" HTTP/1.1", "Host: h", "X-Id: 1", "X-Sig: "+mac(secret, "{}"), "X-Forwarded-For: "+c.sent)
 				if got := r.app.last(t); got.target != path || len(got.header["X-Forwarded-For"]) != 1 || got.header.Get("X-Forwarded-For") != c.want {

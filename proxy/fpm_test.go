@@ -1,3 +1,5 @@
+//go:build integration
+
 package proxy_test
 
 import (
@@ -10,8 +12,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestPools is about PHP-FPM's ways of coming and going, and of talking beside the
-// answer: none costs a delivery, and none runs one twice.
+// PHP-FPM restarts, reloads and error output must not lose or duplicate a delivery.
 func TestPools(t *testing.T) {
 	t.Parallel()
 	root := testenv.Dir(t)
@@ -26,7 +27,7 @@ if (str_starts_with($id, 'busy')) { http_response_code(503); header('Retry-After
 echo $id;`,
 		"ran": "",
 	} {
-		if err := os.WriteFile(root+"/"+name, []byte(script), 0o666); err != nil { // PHP-FPM is another user
+		if err := os.WriteFile(root+"/"+name, []byte(script), 0o666); err != nil { // PHP-FPM may run as a different user
 			t.Fatal(err)
 		}
 		if err := os.Chmod(root+"/"+name, 0o666); err != nil {
@@ -42,35 +43,35 @@ echo $id;`,
 	}
 	const max3 = "pm.max_requests = 3"
 	for name, directives := range map[string][]string{
-		"that end after three requests":  {max3},
-		"that are started when asked":    {"pm = ondemand", "pm.process_idle_timeout = 1s"},
-		"that do both":                   {"pm = ondemand", "pm.process_idle_timeout = 1s", max3},
-		"that come and go with the load": {"pm = dynamic", "pm.start_servers = 1", "pm.min_spare_servers = 1", "pm.max_spare_servers = 1"},
+		"that end after three requests":                     {max3},
+		"that start on demand":                              {"pm = ondemand", "pm.process_idle_timeout = 1s"},
+		"that start on demand and end after three requests": {"pm = ondemand", "pm.process_idle_timeout = 1s", max3},
+		"that scale with the load":                          {"pm = dynamic", "pm.start_servers = 1", "pm.min_spare_servers = 1", "pm.max_spare_servers = 1"},
 	} {
-		t.Run("N44 workers "+name, func(t *testing.T) { testWorkers(t, directives, root, name, ran) })
+		t.Run("workers "+name, func(t *testing.T) { testWorkers(t, directives, root, name, ran) })
 	}
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 2})
-	r := startRig(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
-	t.Run("N44 reloads between deliveries", func(t *testing.T) { testReloadsBetweenDeliveries(t, r, fpm, ran) })
-	t.Run("N44 340 kB on the error stream", func(t *testing.T) {
+	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	t.Run("reloads between deliveries", func(t *testing.T) { testReloadsBetweenDeliveries(t, r, fpm, ran) })
+	t.Run("340 kB on the error stream", func(t *testing.T) {
 		if s := r.expect(r.acme(`{"id":"loud"}`), 200, "fresh"); s.body != "loud" {
 			t.Errorf("got %q", s.body)
 		}
 	})
-	t.Run("N44 a head of 60 kB", func(t *testing.T) {
+	t.Run("60 kB of headers", func(t *testing.T) {
 		for _, result := range []string{"fresh", "replay"} {
 			if s := r.expect(r.acme(`{"id":"head"}`), 200, result); s.body != "head" || result == "fresh" && len(s.header.Get("X-Large-59")) != 1000 {
 				t.Errorf("%s: got %q, %d", result, s.body, len(s.header.Get("X-Large-59")))
 			}
 		}
 	})
-	t.Run("N44 too early, and too busy", func(t *testing.T) { testTooEarly(t, r, ran) })
-	t.Run("N41 a maintenance page that says 200 is taken for success", func(t *testing.T) { testMaintenancePageThatSays200IsTakenForSuccess(t, root, r) })
+	t.Run("425 and 503 are retried", func(t *testing.T) { testTooEarly(t, r, ran) })
+	t.Run("a maintenance page with status 200 counts as a success", func(t *testing.T) { testMaintenancePageCountsAsSuccess(t, root, r) })
 }
 
 func testWorkers(t *testing.T, directives []string, root string, name string, ran func(t *testing.T, id string) int) {
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 2, Directives: directives})
-	r := startRig(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+	r := startFixture(t, "fcgi+unix:"+fpm.Socket+"?root="+root, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
 	for i := range 20 {
 		id := fmt.Sprintf("%s_%d", strings.ReplaceAll(name, " ", "_"), i)
 		r.expect(r.acme(fmt.Sprintf(`{"id":"%s"}`, id)), 200, "fresh")
@@ -81,19 +82,19 @@ func testWorkers(t *testing.T, directives []string, root string, name string, ra
 	}
 }
 
-func testReloadsBetweenDeliveries(t *testing.T, r *rig, fpm *testenv.PHPFPMServer, ran func(t *testing.T, id string) int) {
+func testReloadsBetweenDeliveries(t *testing.T, r *fixture, fpm *testenv.PHPFPMServer, ran func(t *testing.T, id string) int) {
 	logs := func(text string, n int) {
 		eventually(t, func() bool { return strings.Count(string(fpm.Output().Bytes()), text) == n })
 	}
-	const ready = "ready to handle connections" // a signal ends one that is not set up for it yet
+	const ready = "ready to handle connections" // a signal before this message would kill PHP-FPM
 	logs(ready, 1)
 	for i := range 5 {
 		id := fmt.Sprint("reload_", i)
-		send := func() clientAnswer { return r.send(r.acme(fmt.Sprintf(`{"id":"%s"}`, id))) }
+		send := func() clientResponse { return r.send(r.acme(fmt.Sprintf(`{"id":"%s"}`, id))) }
 		fpm.Signal(t, syscall.SIGUSR2)
-		logs("reloading: execvp", i+1) // until then an old worker could take the delivery, and be killed with it
-		// While its master is another program's image, nobody may take the connection:
-		// then nothing was sent, and the sender comes again.
+		logs("reloading: execvp", i+1) // before this, the delivery could reach a worker that is about to be killed
+		// Connecting may fail during the reload. Nothing is sent then, so retry as a sender
+		// would.
 		eventually(t, func() bool { a := send(); return a.status == 200 && a.result == "fresh" })
 		logs(ready, i+2)
 		if n := ran(t, id); n != 1 {
@@ -102,7 +103,7 @@ func testReloadsBetweenDeliveries(t *testing.T, r *rig, fpm *testenv.PHPFPMServe
 	}
 }
 
-func testTooEarly(t *testing.T, r *rig, ran func(t *testing.T, id string) int) {
+func testTooEarly(t *testing.T, r *fixture, ran func(t *testing.T, id string) int) {
 	for id, status := range map[string]int{"early": 425, "busy": 503} {
 		for attempt := range 2 {
 			s := r.expect(r.acme(fmt.Sprintf(`{"id":"%s"}`, id)), status, "failed")
@@ -113,17 +114,17 @@ func testTooEarly(t *testing.T, r *rig, ran func(t *testing.T, id string) int) {
 	}
 }
 
-func testMaintenancePageThatSays200IsTakenForSuccess(t *testing.T, root string, r *rig) {
+func testMaintenancePageCountsAsSuccess(t *testing.T, root string, r *fixture) {
 	if err := os.WriteFile(root+"/index.php", []byte("<?php echo 'Be right back.';"), 0o666); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return r.send(r.post("/", "{}")).body == "Be right back." }) // past opcache
+	eventually(t, func() bool { return r.send(r.post("/", "{}")).body == "Be right back." }) // wait for OPcache to expire
 	r.expect(r.acme(`{"id":"maintained"}`), 200, "fresh")
 	if s := r.expect(r.acme(`{"id":"maintained"}`), 200, "replay"); s.body != "Be right back." {
 		t.Errorf("got %q", s.body)
 	}
 	runbook, err := os.ReadFile("../docs/guides/runbook.md")
 	if err != nil || !strings.Contains(string(runbook), "artisan down --status=200") {
-		t.Errorf("the runbook has no line on it (%v)", err)
+		t.Errorf("the runbook does not warn about this (%v)", err)
 	}
 }

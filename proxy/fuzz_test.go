@@ -13,9 +13,8 @@ import (
 	"time"
 )
 
-// FuzzHandler puts raw requests through the handler: whatever they look like, it
-// does not panic, what reaches the app's webhook is signed and claimed, and what
-// is signed reaches it once.
+// FuzzHandler sends arbitrary requests. The handler must not panic, and the app's webhook
+// must receive only signed and claimed events, each at most once.
 func FuzzHandler(f *testing.F) {
 	const body = `{"id":"evt_1"}`
 	for _, seed := range []struct{ target, header, body string }{
@@ -27,8 +26,8 @@ func FuzzHandler(f *testing.F) {
 		f.Add(seed.target, seed.header, seed.body, false)
 		f.Add(seed.target, seed.header, seed.body, true)
 	}
-	r := newRig(f, newApp(f), newMem(), acmeRoute(jsonID+"\nmax_body: 4KiB"))
-	events := map[string]bool{} // that reached the app, ever
+	r := newFixture(f, newApp(f), newMem(), acmeRoute(jsonID+"\nmax_body: 4KiB"))
+	events := map[string]bool{} // events that have reached the app
 	f.Fuzz(func(t *testing.T, target, header, body string, sign bool) {
 		if sign {
 			header += "\r\nX-Sig: " + mac(secret, body)
@@ -44,12 +43,12 @@ func FuzzHandler(f *testing.F) {
 			event := hit.header.Get("Oncegate-Event")
 			if event == "" {
 				if hit.method == http.MethodPost && routed(hit.target) {
-					t.Errorf("unclaimed, the app got %s %s", hit.method, hit.target)
+					t.Errorf("the app got %s %s without a claim", hit.method, hit.target)
 				}
 				continue
 			}
 			if hit.header.Get("X-Sig") != mac(secret, hit.body) {
-				t.Errorf("unsigned, the app got %q", hit.body)
+				t.Errorf("the app got %q without a valid signature", hit.body)
 			}
 			if events[event] {
 				t.Errorf("%s reached the app twice", event)
@@ -65,8 +64,8 @@ func FuzzHandler(f *testing.F) {
 	})
 }
 
-// sendFuzzed sends what may be no request, and reads what comes back.
-func (r *rig) sendFuzzed(t *testing.T, target, header, body string) {
+// sendFuzzed sends a possibly malformed request and discards the response.
+func (r *fixture) sendFuzzed(t *testing.T, target, header, body string) {
 	c, err := net.Dial("tcp", r.front.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +84,7 @@ func (r *rig) sendFuzzed(t *testing.T, target, header, body string) {
 	c.Close()
 }
 
-// routed reports whether a dumb router would take a target for the webhook's.
+// routed reports whether a simple router would send target to the webhook handler.
 func routed(target string) bool {
 	if i := strings.IndexAny(target, "?#"); i >= 0 {
 		target = target[:i]

@@ -18,14 +18,13 @@ import (
 	"oncegate/verify"
 )
 
-// A handshakeCase is what a provider sends that is no event, and what looks
-// nearly like it.
+// A handshakeCase is a provider's handshake request.
 type handshakeCase struct {
 	method, target, body string
 	header               map[string]string
 	signed               bool
-	word                 string // handshake, or none where it passes through
-	// near are deliveries that are no handshakes, signed or not.
+	result               string // "handshake", or empty if the request passes through
+	// near lists variations of the request and their expected results.
 	near []nearMiss
 }
 
@@ -33,7 +32,7 @@ type nearMiss struct {
 	name   string
 	change func(*handshakeCase)
 	status int
-	word   string
+	result string
 }
 
 var jsonType = map[string]string{"Content-Type": "application/json"}
@@ -44,11 +43,11 @@ func handshakeCases() map[string]handshakeCase {
 	body := func(text string) func(*handshakeCase) { return func(c *handshakeCase) { c.body = text } }
 	return map[string]handshakeCase{
 		"slack": {"POST", "/hook", `{"token":"t","type":"url_verification","challenge":"c1"}`, jsonType, true, "handshake", []nearMiss{
-			{"N44 unsigned", unsigned, 401, "unverified"},
+			{"unsigned", unsigned, 401, "unverified"},
 			{"with an event's ID", body(`{"type":"url_verification","challenge":"c1","event_id":"Ev1"}`), 200, "fresh"},
 		}},
 		"zoom": {"POST", "/hook", `{"event":"endpoint.url_validation","payload":{"plainToken":"p"},"event_ts":1654503849680}`, jsonType, true, "handshake", []nearMiss{
-			{"N44 unsigned", unsigned, 401, "unverified"},
+			{"unsigned", unsigned, 401, "unverified"},
 			{"without a token", body(`{"event":"endpoint.url_validation","payload":{}}`), 200, "fresh"},
 		}},
 		"meta": {"GET", "/hook?hub.mode=subscribe&hub.challenge=1158201444&hub.verify_token=v", "", nil, false, "", nil},
@@ -56,7 +55,7 @@ func handshakeCases() map[string]handshakeCase {
 			`"Message":"You have chosen to subscribe","SubscribeURL":"https://sns.us-west-2.amazonaws.com/?Action=ConfirmSubscription","Timestamp":"2012-04-26T20:45:04.751Z",` +
 			`"SignatureVersion":"2","Signature":"@signature@","SigningCertURL":"https://sns.us-west-2.amazonaws.com/cert.pem"}`,
 			map[string]string{"Content-Type": "text/plain; charset=UTF-8"}, true, "handshake", []nearMiss{
-				{"unsigned", unsigned, 503, "unverified"}, // SNS takes every 4xx for delivered
+				{"unsigned", unsigned, 503, "unverified"}, // SNS does not retry after a 4xx
 				{"of another topic", func(c *handshakeCase) { c.body = strings.ReplaceAll(c.body, "MyTopic", "Theirs") }, 503, "unverified"},
 			}},
 		"cloudevents": {"OPTIONS", "/hook", "", map[string]string{"WebHook-Request-Origin": "events.example"}, false, "", nil},
@@ -69,15 +68,15 @@ func handshakeCases() map[string]handshakeCase {
 			}, 401, "unverified"},
 			{"with an event in the query", func(c *handshakeCase) { c.target = "/hook?events[0][action]=deleted" }, 401, "unverified"},
 			{"compressed", func(c *handshakeCase) {
-				c.body = "\x01\x02\x00\xfd\xff{}" // as deflate has it
+				c.body = "\x01\x02\x00\xfd\xff{}" // an uncompressed deflate block
 				c.header = map[string]string{"Content-Type": "application/json", "Content-Encoding": "deflate", "X-Hook-Secret": "s"}
 			}, 401, "unverified"},
 			{"without the secret", func(c *handshakeCase) { c.header = jsonType }, 401, "unverified"},
-			{"with a signature that is none", func(c *handshakeCase) {
+			{"with an invalid signature", func(c *handshakeCase) {
 				c.header = map[string]string{"Content-Type": "application/json", "X-Hook-Secret": "s", "X-Hook-Signature": strings.Repeat("00", 32)}
 			}, 401, "unverified"},
 			{"a signed heartbeat", func(c *handshakeCase) { c.header, c.body, c.signed = jsonType, `{"events":[]}`, true }, 200, "handshake"},
-			{"N44 an unsigned heartbeat", func(c *handshakeCase) { c.header, c.body = jsonType, `{"events":[]}` }, 401, "unverified"},
+			{"an unsigned heartbeat", func(c *handshakeCase) { c.header, c.body = jsonType, `{"events":[]}` }, 401, "unverified"},
 		}},
 		"xero": {"POST", "/hook", `{"events":[],"firstEventSequence":0,"lastEventSequence":0,"entropy":"S0m3"}`, jsonType, true, "handshake", []nearMiss{
 			{"signed wrong, as Xero does on purpose", func(c *handshakeCase) {
@@ -93,24 +92,24 @@ func handshakeCases() map[string]handshakeCase {
 			{"a command", body(`{"id":"3","application_id":"2","type":2}`), 200, "fresh"},
 		}},
 		"discord-events": {"POST", "/hook", `{"version":1,"application_id":"2","type":0}`, map[string]string{"Content-Type": "application/json", "X-Signature-Timestamp": "1700000000"}, true, "handshake", []nearMiss{
-			{"N44 unsigned", unsigned, 401, "unverified"},
+			{"unsigned", unsigned, 401, "unverified"},
 			{"an event", body(`{"version":1,"application_id":"2","type":1,"event":{"type":"x"}}`), 200, "fresh"},
 		}},
 	}
 }
 
-// strangersCases are handshakes that anybody may send, and of which nobody must make an event.
-func strangersCases() map[string]handshakeCase {
+// unsignedCases returns unsigned handshakes, with attempts to smuggle an event through them.
+func unsignedCases() map[string]handshakeCase {
 	to := func(target string) func(*handshakeCase) { return func(c *handshakeCase) { c.target = target } }
 	signed := func(method, target, body string) func(*handshakeCase) {
 		return func(c *handshakeCase) { *c = handshakeCase{method: method, target: target, body: body, signed: true} }
 	}
 	return map[string]handshakeCase{
 		"x-twitter": {"GET", "/hook?crc_token=MDQ3ZTk2%2B_-%3D&nonce=MTU0", "", nil, false, "handshake", []nearMiss{
-			{"an event to be signed", to("/hook?crc_token=%7B%22for_user_id%22:%221%22%7D"), 401, "unverified"},
-			{"the same behind a token", to("/hook?crc_token=a&crc.token=%7B%7D"), 401, "unverified"},
-			{"the same in brackets", to("/hook?crc_token=a&%5Bcrc_token%5D=%7B%7D"), 401, "unverified"},
-			{"the same behind a semicolon", to("/hook?crc_token=a&x=;crc_token=%7B%7D"), 401, "unverified"},
+			{"an event as the token for the app to sign", to("/hook?crc_token=%7B%22for_user_id%22:%221%22%7D"), 401, "unverified"},
+			{"an event in a second token", to("/hook?crc_token=a&crc.token=%7B%7D"), 401, "unverified"},
+			{"an event in a bracketed field", to("/hook?crc_token=a&%5Bcrc_token%5D=%7B%7D"), 401, "unverified"},
+			{"an event after a semicolon", to("/hook?crc_token=a&x=;crc_token=%7B%7D"), 401, "unverified"},
 			{"a captured event, for the challenge's handler", signed("GET", "/hook", `{"for_user_id":"1"}`), 405, "malformed"},
 			{"a token as a body, the event in the query", signed("POST", "/hook?for_user_id=1", "1"), 401, "unverified"},
 			{"a token beside a captured event", signed("GET", "/hook?crc_token=%7B%7D", "{}"), 401, "unverified"},
@@ -125,15 +124,15 @@ func strangersCases() map[string]handshakeCase {
 
 func TestHandshakesOfProviders(t *testing.T) {
 	cases := handshakeCases()
-	maps.Copy(cases, strangersCases())
+	maps.Copy(cases, unsignedCases())
 	for name, c := range cases {
-		t.Run("B75 "+name, func(t *testing.T) {
-			r := newPresetRig(t, newMem(), name, "wait: 1s")
+		t.Run(name, func(t *testing.T) {
+			r := newPresetFixture(t, newMem(), name, "wait: 1s")
 			sign := r.signer(name)
-			r.app.answer(func(w http.ResponseWriter, req *http.Request) {
+			r.app.handle(func(w http.ResponseWriter, req *http.Request) {
 				io.WriteString(w, "challenge "+req.URL.Query().Get("hub.challenge"))
 			})
-			send := func(c *handshakeCase) (clientAnswer, *http.Request) {
+			send := func(c *handshakeCase) (clientResponse, *http.Request) {
 				d := &delivery.Delivery{Method: c.method, Target: c.target, Header: http.Header{}, Body: []byte(c.body)}
 				for name, value := range c.header {
 					d.Header.Set(name, value)
@@ -147,14 +146,14 @@ func TestHandshakesOfProviders(t *testing.T) {
 			}
 			for range 3 {
 				got, req := send(&c)
-				if got.status != 200 || got.result != c.word || !strings.HasPrefix(got.body, "challenge ") {
+				if got.status != 200 || got.result != c.result || !strings.HasPrefix(got.body, "challenge ") {
 					t.Fatalf("got %d %q %q", got.status, got.result, got.body)
 				}
 				if app := r.app.last(t); app.method != c.method || app.target != c.target || app.body != bodyOf(t, req) {
 					t.Errorf("the app got %s %s %q", app.method, app.target, app.body)
 				}
 			}
-			r.hits(3)
+			r.wantHits(3)
 			if n := r.records(); n != 0 {
 				t.Errorf("%d claims were made", n)
 			}
@@ -162,20 +161,20 @@ func TestHandshakesOfProviders(t *testing.T) {
 				other := c
 				other.header = maps.Clone(c.header)
 				n.change(&other)
-				if got, _ := send(&other); got.status != n.status || got.result != n.word {
-					t.Errorf("%s: got %d %q, want %d %q", n.name, got.status, got.result, n.status, n.word)
+				if got, _ := send(&other); got.status != n.status || got.result != n.result {
+					t.Errorf("%s: got %d %q, want %d %q", n.name, got.status, got.result, n.status, n.result)
 				}
 			}
 		})
 	}
 }
 
-// Xero tries a wrong signature before it turns a webhook on, and wants a 401 with
-// nothing in it.
-func TestBareRefusals(t *testing.T) {
+// Before it enables a webhook, Xero sends an invalid signature and expects a 401 with an
+// empty body.
+func TestBareRejections(t *testing.T) {
 	for provider, bare := range map[string]bool{"xero": true, "linear": false} {
-		t.Run("B75 "+provider, func(t *testing.T) {
-			r := newPresetRig(t, newMem(), provider, "wait: 1s")
+		t.Run(provider, func(t *testing.T) {
+			r := newPresetFixture(t, newMem(), provider, "wait: 1s")
 			got := r.send(r.post("/hook", `{"events":[]}`, "Content-Type", "application/json", "X-Xero-Signature", strings.Repeat("A", 43)+"="))
 			if got.status != 401 || got.result != "unverified" || (got.body == "") != bare {
 				t.Errorf("got %d %q %q", got.status, got.result, got.body)
@@ -184,25 +183,25 @@ func TestBareRefusals(t *testing.T) {
 	}
 }
 
-// signer is what signs as the provider: the route's own verifier, which holds
-// the key, or, for SNS, one that stands in for Amazon.
-func (r *presetRig) signer(name string) *verify.Verifier {
+// signer returns a Verifier that can sign as the provider. For SNS, it first installs fake
+// keys on the route.
+func (r *presetFixture) signer(name string) *verify.Verifier {
 	r.t.Helper()
 	if name != "amazon-sns" {
 		return r.route.Verifier
 	}
 	c := r.load("namespace: shop\n" + r.yaml)
 	var signs *verify.Verifier
-	c.Routes[0].Verifier, signs = standIn(r.t, r.route.Preset.Verify, map[string]string{"topic_arn": r.route.Preset.Params["topic_arn"].Example})
+	c.Routes[0].Verifier, signs = fakeProviderKeys(r.t, r.route.Preset.Verify, map[string]string{"topic_arn": r.route.Preset.Params["topic_arn"].Example})
 	if err := r.engine.Reload(c); err != nil {
 		r.t.Fatal(err)
 	}
 	return signs
 }
 
-// standIn makes the keys of a provider that signs with a certificate: a verifier
-// that fetches them, and one that signs.
-func standIn(t testing.TB, specs []verify.Spec, params map[string]string) (checks, signs *verify.Verifier) {
+// fakeProviderKeys generates a certificate. It returns a Verifier that fetches it and one
+// that signs with its key.
+func fakeProviderKeys(t testing.TB, specs []verify.Spec, params map[string]string) (checks, signs *verify.Verifier) {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -235,7 +234,7 @@ func standIn(t testing.TB, specs []verify.Spec, params map[string]string) (check
 	return checks, signs
 }
 
-// keyServer answers every question for a key with one page.
+// keyServer is an http.RoundTripper that always returns the same certificate.
 type keyServer []byte
 
 func (k keyServer) RoundTrip(req *http.Request) (*http.Response, error) {

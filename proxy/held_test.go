@@ -10,50 +10,50 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// TestFailureUnderHold: an answer of 500 leaves a claim that waits for a person,
-// and the log says so at once; unless the route says that its app rolls back.
+// With on_unknown: hold, a 500 holds the event, unless the route leaves 500 out of
+// unknown_statuses.
 func TestFailureUnderHold(t *testing.T) {
-	t.Run("U02 a 500 is held, and warned of", func(t *testing.T) {
+	t.Run("a 500 holds the event and logs a warning", func(t *testing.T) {
 		a := newApp(t)
-		a.say(500, "")
-		r := newRig(t, a, memlock.New(), acmeRoute(jsonID+"\non_unknown: hold"))
+		a.reply(500, "")
+		r := newFixture(t, a, memlock.New(), acmeRoute(jsonID+"\non_unknown: hold"))
 		r.expect(r.acme(`{"id":"e1"}`), 500, "failed")
 		eventually(t, func() bool { return strings.Contains(r.log.String(), `"msg":"delivery"`) })
 		if log := r.log.String(); !strings.Contains(log, `"level":"WARN","msg":"delivery"`) || !strings.Contains(log, `"state":"unknown"`) {
 			t.Errorf("the log does not warn of the claim's state:\n%s", log)
 		}
 		r.expect(r.acme(`{"id":"e1"}`), 503, "held")
-		r.hits(1)
+		r.wantHits(1)
 	})
-	t.Run("U02 of a handler that rolls back it is a failure like another", func(t *testing.T) {
+	t.Run("a 500 that is not in unknown_statuses can be retried", func(t *testing.T) {
 		a := newApp(t)
-		a.say(500, "")
-		r := newRig(t, a, memlock.New(), acmeRoute(jsonID+"\non_unknown: hold\nunknown_statuses: [502, 504]"))
+		a.reply(500, "")
+		r := newFixture(t, a, memlock.New(), acmeRoute(jsonID+"\non_unknown: hold\nunknown_statuses: [502, 504]"))
 		r.expect(r.acme(`{"id":"e1"}`), 500, "failed")
 		if got := r.claim("acme").State; got != lock.StateReleased {
 			t.Errorf("the claim is %s", got)
 		}
 		eventually(t, func() bool { return strings.Contains(r.log.String(), `"msg":"delivery"`) })
 		if log := r.log.String(); strings.Contains(log, `"level":"WARN","msg":"delivery"`) || !strings.Contains(log, `"state":"released"`) {
-			t.Errorf("the log warns of what is no doubt:\n%s", log)
+			t.Errorf("want an ordinary failure without a warning in the log:\n%s", log)
 		}
 		r.expect(r.acme(`{"id":"e1"}`), 500, "failed")
-		r.hits(2)
+		r.wantHits(2)
 	})
 }
 
-// TestReplayHeaders: what the route names is replayed too; cookies never are.
+// Headers listed in replay_headers are replayed, but cookies are not.
 func TestReplayHeaders(t *testing.T) {
-	t.Run("U15 headers that an API's client needs", func(t *testing.T) {
+	t.Run("headers that an API's client needs", func(t *testing.T) {
 		a := newApp(t)
-		a.answer(func(w http.ResponseWriter, _ *http.Request) {
+		a.handle(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("X-Order-Id", "4471")
 			w.Header().Add("X-Warning", "one")
 			w.Header().Add("X-Warning", "two")
 			w.Header().Set("X-Other", "no")
 			w.Header().Set("Set-Cookie", "session=secret")
 		})
-		r := newRig(t, a, memlock.New(), acmeRoute(jsonID+"\nreplay_headers: [x-order-id, X-Warning]"))
+		r := newFixture(t, a, memlock.New(), acmeRoute(jsonID+"\nreplay_headers: [x-order-id, X-Warning]"))
 		for _, result := range []string{"fresh", "replay"} {
 			got := r.expect(r.acme(`{"id":"e1"}`), 200, result)
 			if got.header.Get("X-Order-Id") != "4471" || !slices.Equal(got.header["X-Warning"], []string{"one", "two"}) {
@@ -66,16 +66,17 @@ func TestReplayHeaders(t *testing.T) {
 	})
 }
 
-// TestDoneInPart: what FastSpring sends again after a 202 is not answered from the store.
-func TestDoneInPart(t *testing.T) {
-	r := newRig(t, newApp(t), memlock.New(), "routes:\n  shop: {path: /hook, provider: fastspring, secrets: "+secret+"}\n")
+// For FastSpring, 202 means partial success. The events that it sends again must reach the
+// app.
+func TestPartialSuccess(t *testing.T) {
+	r := newFixture(t, newApp(t), memlock.New(), "routes:\n  shop: {path: /hook, provider: fastspring, secrets: "+secret+"}\n")
 	send := func(body string, status int, result string) {
 		r.expect(r.post("/hook", body, "X-Fs-Signature", mac64(secret, body)), status, result)
 	}
-	r.app.say(202, "a")
+	r.app.reply(202, "a")
 	send(`{"events":[{"id":"a"},{"id":"b"}]}`, 202, "failed")
-	r.app.say(200, "")
+	r.app.reply(200, "")
 	send(`{"events":[{"id":"b"}]}`, 200, "fresh")
 	send(`{"events":[{"id":"b"}]}`, 200, "replay")
-	r.hits(2)
+	r.wantHits(2)
 }

@@ -10,15 +10,15 @@ import (
 func TestHopByHop(t *testing.T) {
 	const body = `{"id":"evt_1"}`
 	route := "\nroutes:\n  github: {path: /github, provider: github, secrets: " + secret + "}\n"
-	ask := func(r *rig, id string, lines ...string) clientAnswer {
+	ask := func(r *fixture, id string, lines ...string) clientResponse {
 		return r.raw(body, append([]string{
 			"POST /github HTTP/1.1", "Host: h", "X-Hub-Signature-256: sha256=" + mac(secret, body),
 			"X-GitHub-Delivery: " + id, "X-GitHub-Event: push", "X-Forwarded-For: 1.2.3.4",
 		}, lines...)...)
 	}
-	t.Run("B45 a Connection line can't take away what was verified and claimed", func(t *testing.T) { testConnectionLineCantTakeAwayWhatWasVerifiedAndClaimed(t, route, ask) })
-	t.Run("B45 ordinary headers that it names are taken away, oncegate's own never", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), route)
+	t.Run("Connection cannot remove the signature or the key", func(t *testing.T) { testConnectionCannotRemoveSignatureOrKey(t, route, ask) })
+	t.Run("Connection removes ordinary headers but not Oncegate headers", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), route)
 		if s := ask(r, "2", "Connection: Oncegate-Attempt, oncegate-event, Content-Length, Host, X-Forwarded-For, X-None"); s.status != 200 || s.result != "fresh" {
 			t.Fatalf("got %d %q %s", s.status, s.result, s.body)
 		}
@@ -30,13 +30,13 @@ func TestHopByHop(t *testing.T) {
 			t.Errorf("the app got %v", got.header)
 		}
 	})
-	t.Run("B46 a route never upgrades", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), route)
+	t.Run("a route never upgrades", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), route)
 		for i, upgrade := range []string{"h2c", "websocket"} {
 			if s := ask(r, "u"+upgrade, "Connection: Upgrade, HTTP2-Settings", "Upgrade: "+upgrade, "HTTP2-Settings: AAMAAABk"); s.status != 200 {
 				t.Errorf("got %d %v", s.status, s.err)
 			}
-			r.hits(i + 1)
+			r.wantHits(i + 1)
 			for _, name := range []string{"Upgrade", "Connection", "Http2-Settings"} {
 				if v := r.app.last(t).header[name]; v != nil {
 					t.Errorf("the app got %s: %s", name, v)
@@ -44,11 +44,11 @@ func TestHopByHop(t *testing.T) {
 			}
 		}
 	})
-	t.Run("B46 a 101 on a route is unknown, and tunnels nothing", func(t *testing.T) {
+	t.Run("a 101 on a route is unknown, and tunnels nothing", func(t *testing.T) {
 		for _, more := range []string{acmeRoute(jsonID), acmeRoute(jsonID + "\nhandshakes: [{name: h, when: {json: /id, present: true}}]"), acmeRoute(jsonID + "\nmode: observe")} {
 			for _, to := range []string{"h2c", "websocket"} {
 				raw := newRawApp(t, always("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+to+"\r\n\r\n"))
-				r := startRig(t, raw.url, newMem(), "namespace: shop\n"+more)
+				r := startFixture(t, raw.url, newMem(), "namespace: shop\n"+more)
 				s := r.raw(body, "POST /hooks/acme HTTP/1.1", "Host: h", "X-Sig: "+mac(secret, body), "Connection: Upgrade", "Upgrade: "+to)
 				if s.status != 502 || s.result != "unknown" || raw.count() != 1 {
 					t.Errorf("%s: got %d %q %v after %d", to, s.status, s.result, s.err, raw.count())
@@ -56,18 +56,18 @@ func TestHopByHop(t *testing.T) {
 			}
 		}
 	})
-	t.Run("B46 h2c past the routes", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), route)
+	t.Run("h2c is removed from pass-through requests", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), route)
 		s := r.raw("", "GET / HTTP/1.1", "Host: h", "Connection: Upgrade, HTTP2-Settings", "Upgrade: h2c", "HTTP2-Settings: AAMAAABk")
 		if s.status != 200 || r.app.last(t).header["Upgrade"] != nil {
 			t.Errorf("got %d; the app got %v", s.status, r.app.last(t).header)
 		}
 	})
-	t.Run("B51 a WebSocket goes through the whole handler", func(t *testing.T) { testWebSocketGoesThroughWholeHandler(t, route) })
+	t.Run("a WebSocket goes through the whole handler", func(t *testing.T) { testWebSocketGoesThroughWholeHandler(t, route) })
 }
 
-func testConnectionLineCantTakeAwayWhatWasVerifiedAndClaimed(t *testing.T, route string, ask func(r *rig, id string, lines ...string) clientAnswer) {
-	r := newRig(t, newApp(t), newMem(), route)
+func testConnectionCannotRemoveSignatureOrKey(t *testing.T, route string, ask func(r *fixture, id string, lines ...string) clientResponse) {
+	r := newFixture(t, newApp(t), newMem(), route)
 	for _, line := range []string{
 		"Connection: close, X-Forwarded-For, Oncegate-Attempt, X-Hub-Signature-256, X-GitHub-Delivery",
 		"Connection: x-github-delivery", "Connection: X-HUB-SIGNATURE-256",
@@ -77,49 +77,49 @@ func testConnectionLineCantTakeAwayWhatWasVerifiedAndClaimed(t *testing.T, route
 			t.Errorf("%q: got %d %q", line, s.status, s.result)
 		}
 	}
-	r.hits(0)
+	r.wantHits(0)
 	if r.records() != 0 {
 		t.Error("something was stored")
 	}
 }
 
 func testWebSocketGoesThroughWholeHandler(t *testing.T, route string) {
-	raw := newRawApp(t, func(c *wire) {
+	raw := newRawApp(t, func(c *rawConn) {
 		c.request()
-		c.say("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\nhello")
+		c.write("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\nhello")
 		io.Copy(c, c.in)
 	})
-	r := startRig(t, raw.url, newMem(), "namespace: shop\n"+route)
+	r := startFixture(t, raw.url, newMem(), "namespace: shop\n"+route)
 	c := r.dial()
-	c.say("GET /socket HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: a\r\n\r\n")
+	c.write("GET /socket HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: a\r\n\r\n")
 	c.until(t, "\r\n\r\nhello")
-	c.say("ping\xff")
+	c.write("ping\xff")
 	c.until(t, "ping\xff")
 	if n, _ := r.engine.InFlight(); n != 0 {
 		t.Errorf("%d deliveries are in flight", n)
 	}
 	r.handler.Abort()
 	if _, err := io.ReadAll(c.in); err != nil && !strings.Contains(err.Error(), "reset") {
-		t.Errorf("when it was cut: %v", err)
+		t.Errorf("reading after Abort: %v", err)
 	}
 	eventually(t, func() bool { return strings.Contains(r.scrape(), `http_response_status_code="101"`) })
 }
 
 func TestHandshakes(t *testing.T) {
 	t.Parallel()
-	slack := func(r *rig, body, key string) clientAnswer {
+	slack := func(r *fixture, body, key string) clientResponse {
 		at := strconv.FormatInt(now().Unix(), 10)
 		return r.send(r.post("/slack", body, "X-Slack-Request-Timestamp", at, "X-Slack-Signature", "v0="+mac(key, "v0:"+at+":"+body)))
 	}
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		const challenge = `{"type":"url_verification","challenge":"c1"}`
-		t.Run("B75 signed ones reach the app each time", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), "\nroutes:\n  slack: {path: /slack, provider: slack, secrets: "+secret+"}\n")
+		t.Run("signed handshakes reach the app every time", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), "\nroutes:\n  slack: {path: /slack, provider: slack, secrets: "+secret+"}\n")
 			for i := range 2 {
 				if s := slack(r, challenge, secret); s.status != 200 || s.result != "handshake" {
 					t.Errorf("got %d %q", s.status, s.result)
 				}
-				r.hits(i + 1)
+				r.wantHits(i + 1)
 			}
 			if got := r.app.last(t); got.body != challenge || got.header["Oncegate-Event"] != nil {
 				t.Errorf("the app got %v", got)
@@ -133,51 +133,51 @@ func TestHandshakes(t *testing.T) {
 			if s := slack(r, `{"type":"url_verification","challenge":"c1","event_id":"Ev1"}`, secret); s.result != "fresh" {
 				t.Errorf("one with an event ID: %q", s.result)
 			}
-			r.hits(3)
+			r.wantHits(3)
 			if n := r.records(); n != 1 {
 				t.Errorf("%d claims, want that of the event alone", n)
 			}
 		})
-		t.Run("B75 unsigned ones, where the route says so, in that shape alone", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+`
+		t.Run("unsigned handshakes must match their rule exactly", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+`
 handshakes:
   - {name: hello, unsigned: true, when: {all: [{json: /type, equals: hello}, {json: /id, present: false}]}}
   - {name: signed, when: {json: /type, equals: signed}}`))
 			for i, body := range []string{`{"type":"hello"}`, `{"type":"hello","x":1}`} {
 				r.expect(r.post("/hooks/acme", body), 200, "handshake")
-				r.hits(i + 1)
+				r.wantHits(i + 1)
 			}
 			for _, body := range []string{`{"type":"hello","id":"evt_1"}`, `{"type":"Hello"}`, `{"type":"hello","type":"x"}`, `{}`, `{"type":["hello"]}`, `{"type":"signed"}`, `hello`, ``} {
 				r.expect(r.post("/hooks/acme", body), 401, "unverified")
 			}
-			r.hits(2)
+			r.wantHits(2)
 			if r.records() != 0 {
 				t.Error("something was stored")
 			}
 		})
 	})
-	t.Run("B75 a challenge by GET is the app's", testChallengeByGETIsApps)
-	t.Run("the app's failure at a handshake is told", testAppsFailureAtHandshakeIsReported)
+	t.Run("a GET challenge passes through", testGETChallengePassesThrough)
+	t.Run("the app's failure is relayed", testAppsFailureAtHandshakeIsReported)
 }
 
-func testChallengeByGETIsApps(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID))
+func testGETChallengePassesThrough(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
 	for i := range 2 {
 		req := r.post("/hooks/acme?hub.mode=subscribe&hub.challenge=x", "")
 		req.Method = "GET"
 		r.expect(req, 200, "")
-		r.hits(i + 1)
+		r.wantHits(i + 1)
 	}
 }
 
 func testAppsFailureAtHandshakeIsReported(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nhandshakes: [{name: h, when: {json: /hello, present: true}}]"))
-	r.app.say(418, "no")
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nhandshakes: [{name: h, when: {json: /hello, present: true}}]"))
+	r.app.reply(418, "no")
 	if s := r.expect(r.acme(`{"hello":1}`), 418, "handshake"); s.body != "no" {
 		t.Errorf("got %q", s.body)
 	}
 	r.app.Close()
-	eventually(t, func() bool { // but on a connection of which it is not known yet that it is closed
+	eventually(t, func() bool { // the first tries may use a pooled connection that has just closed
 		s := r.send(r.acme(`{"hello":1}`))
 		return s.status == 502 && s.result == "unreached"
 	})

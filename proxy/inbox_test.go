@@ -15,14 +15,15 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// newInboxRig is a rig with acmeRoute as an inbox, whose workers have not started.
-func newInboxRig(t *testing.T, more string) *rig {
+// newInboxFixture starts a fixture with acmeRoute in inbox mode. It does not start the
+// workers.
+func newInboxFixture(t *testing.T, more string) *fixture {
 	t.Parallel()
-	return newRig(t, newApp(t), newMem(), "store_timeout: 20s"+acmeRoute("mode: inbox\nkey: {json: /id}\n"+more))
+	return newFixture(t, newApp(t), newMem(), "store_timeout: 20s"+acmeRoute("mode: inbox\nkey: {json: /id}\n"+more))
 }
 
 // becomes waits until an event is in a state after an attempt, and returns its record.
-func (r *rig) becomes(scope, id string, state lock.State) (record lock.Record) {
+func (r *fixture) becomes(scope, id string, state lock.State) (record lock.Record) {
 	r.t.Helper()
 	testenv.Eventually(r.t, id+" is "+state.String(), func() bool {
 		records, err := r.store.Read(r.t.Context(), []lock.Key{lock.KeyOf("shop", scope, id)})
@@ -32,8 +33,8 @@ func (r *rig) becomes(scope, id string, state lock.State) (record lock.Record) {
 	return record
 }
 
-// ended waits until no worker will come to an event any more, and returns its record.
-func (r *rig) ended(scope, id string) (record lock.Record) {
+// ended waits until an event is no longer scheduled, and returns its record.
+func (r *fixture) ended(scope, id string) (record lock.Record) {
 	r.t.Helper()
 	testenv.Eventually(r.t, id+" has ended", func() bool {
 		records, err := r.store.Read(r.t.Context(), []lock.Key{lock.KeyOf("shop", scope, id)})
@@ -43,15 +44,15 @@ func (r *rig) ended(scope, id string) (record lock.Record) {
 	return record
 }
 
-func (r *rig) turnOn(s inbox.Switch) {
+func (r *fixture) lockOn(s inbox.Switch) {
 	r.t.Helper()
 	if err := s.Set(r.t.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, "acme", true, "operator", ""); err != nil {
 		r.t.Fatal(err)
 	}
 }
 
-func TestInboxAnswersTheSameBeforeAndAfterTheApp(t *testing.T) {
-	r := newInboxRig(t, "accept: {status: 202, header: {content-type: text/plain}, body: stored}")
+func TestInboxResponseIsSameBeforeAndAfterDelivery(t *testing.T) {
+	r := newInboxFixture(t, "inbox_response: {status: 202, header: {content-type: text/plain}, body: stored}")
 	expect := func(result string) {
 		if a := r.expect(r.acme(`{"id":"e"}`), 202, result); a.body != "stored" || a.header.Get("Content-Type") != "text/plain" {
 			t.Errorf("%+v", a)
@@ -61,34 +62,34 @@ func TestInboxAnswersTheSameBeforeAndAfterTheApp(t *testing.T) {
 	expect("accepted")
 	expect("accepted")
 	r.expect(r.acme(`{"id":"e","other":1}`), 409, "mismatch")
-	r.hits(0)
+	r.wantHits(0)
 	r.inbox.Start()
 	r.becomes("acme", "e", lock.StateDone)
 	expect("replay")
-	r.hits(1)
+	r.wantHits(1)
 	if got := r.app.last(t); got.body != `{"id":"e"}` || got.header.Get("Oncegate-Event") != "acme:e" || got.header.Get("X-Forwarded-For") != "127.0.0.1" {
 		t.Errorf("the app got %+v", got)
 	}
 }
 
-func TestInboxWhoseStandbyIsAway(t *testing.T) {
+func TestInboxWithStandbyDown(t *testing.T) {
 	const one, batch = "key: {json: /id}", "key: {json: /id}\neach: /events"
 	for name, c := range map[string]struct{ key, stored, next, want string }{
-		"what is stored is not forwarded": {one, `{"id":"e"}`, `{"id":"e"}`, "503 unavailable 0"},
-		"nor is a batch":                  {batch, eventsOf("e", "f"), eventsOf("f", "e"), "503 unavailable 0"},
-		"what is new in one is not lost":  {batch, eventsOf("e"), eventsOf("e", "released"), "200 unclaimed 1"},
-		"a refusal needs no standby":      {one, `{"id":"e"}`, `{"id":"e","other":1}`, "409 mismatch 0"},
+		"a stored event is not forwarded":       {one, `{"id":"e"}`, `{"id":"e"}`, "503 unavailable 0"},
+		"a stored batch is not forwarded":       {batch, eventsOf("e", "f"), eventsOf("f", "e"), "503 unavailable 0"},
+		"a batch with a new event is forwarded": {batch, eventsOf("e"), eventsOf("e", "released"), "200 unclaimed 1"},
+		"a rejection needs no write":            {one, `{"id":"e"}`, `{"id":"e","other":1}`, "409 mismatch 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := &faultyStore{store: newMem()}
-			r := newRig(t, newApp(t), s, "store_timeout: 2s"+acmeRoute("mode: inbox\non_store_outage: forward\n"+c.key))
+			r := newFixture(t, newApp(t), s, "store_timeout: 2s"+acmeRoute("mode: inbox\non_store_outage: forward\n"+c.key))
 			released := lock.Record{Key: lock.KeyOf("shop", "acme", "released"), Version: lock.NewVersion(), State: lock.StateReleased, Retain: time.Hour}
 			locktest.MustApply(t, s, lock.Change{Next: released})
 			r.expect(r.acme(c.stored), 200, "accepted")
 			s.fail(func(_ context.Context, batch []lock.Change) error {
 				if len(batch) > 0 && batch[0].Expect != lock.None {
-					return lock.ErrUnavailable // all but the first write, which is refused
+					return lock.ErrUnavailable // allow only the initial insert, which conflicts
 				}
 				return nil
 			})
@@ -100,10 +101,10 @@ func TestInboxWhoseStandbyIsAway(t *testing.T) {
 	}
 }
 
-func TestInboxSignsAnewAndFindsARenamedRoute(t *testing.T) {
+func TestInboxRenewsSignatureAndFindsRenamedRoute(t *testing.T) {
 	t.Parallel()
 	const body, route = `{"id":"evt_1"}`, "store_timeout: 20s\nroutes:\n  %s: {path: %s, scope: stripe, provider: stripe, mode: %s, secrets: %s}\n"
-	r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", "/old", "inbox", secret))
+	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", "/old", "inbox", secret))
 	began := time.Now()
 	r.expect(r.post("/old?a=b", body, "Stripe-Signature", stripeSignature(secret, body, began.Add(-2*time.Minute))), 200, "accepted")
 	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", "/stripe/webhook", "enforce", secret))); err != nil {
@@ -117,36 +118,36 @@ func TestInboxSignsAnewAndFindsARenamedRoute(t *testing.T) {
 	if got.target != "/stripe/webhook?a=b" || at < began.Unix() || got.header.Get("Stripe-Signature") != stripeSignature(secret, body, time.Unix(at, 0)) {
 		t.Errorf("the app got %+v", got)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func TestStoredEventThatItsRouteWouldNotTake(t *testing.T) {
-	const route = "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, verify: {none: true}, gives_up_after: {tries: 1}, %s}\n"
+func TestStoredEventNoLongerMatchesRoute(t *testing.T) {
+	const route = "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, verify: {none: true}, give_up_after: {tries: 1}, %s}\n"
 	const byID, byQuery = "key: {json: /0/id}, ", "path: /, match: {query: wc-api, equals: ipn}"
 	for name, c := range map[string]struct{ before, after string }{
-		"the home page would answer":    {byID + "path: /hooks/a", byID + byQuery},
-		"the new prefix is no path":     {byID + "path_prefix: /hooks/", byID + "path_prefix: /wh/"},
-		"each of a batch would send it": {"each: '#', key: {json: /id}, path: /hooks/a", byID + "path: /hooks/a"},
+		"the event would reach the home page": {byID + "path: /hooks/a", byID + byQuery},
+		"the prefix has changed":              {byID + "path_prefix: /hooks/", byID + "path_prefix: /wh/"},
+		"the route no longer handles batches": {"each: '#', key: {json: /id}, path: /hooks/a", byID + "path: /hooks/a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, c.before))
+			r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, c.before))
 			r.expect(r.post("/hooks/a", `[{"id":"e"},{"id":"f"}]`), 200, "accepted")
 			if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, c.after))); err != nil {
 				t.Fatal(err)
 			}
 			r.inbox.Start()
 			if got := r.ended("shop", "e"); got.State != lock.StateDead || got.Request == nil {
-				t.Errorf("it is %s", got.State)
+				t.Errorf("state = %s, want a dead letter with its request", got.State)
 			}
-			r.hits(0)
+			r.wantHits(0)
 		})
 	}
 }
 
 func TestStoredEventWhoseTargetIsInAHeader(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, newApp(t), newMem(), "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, path_prefix: /hooks/, provider: stripe, secrets: "+secret+"}\n")
+	r := newFixture(t, newApp(t), newMem(), "store_timeout: 20s\nroutes:\n  shop: {mode: inbox, path_prefix: /hooks/, provider: stripe, secrets: "+secret+"}\n")
 	const body = `{"id":"evt_1"}`
 	r.expect(r.post("/index.php", body, "X-Original-Url", "/hooks/a", "Stripe-Signature", stripeSignature(secret, body, time.Now())), 200, "accepted")
 	const next = `{"id":"evt_2"}`
@@ -158,8 +159,8 @@ func TestStoredEventWhoseTargetIsInAHeader(t *testing.T) {
 
 func TestRenamedRouteKeepsTheOrder(t *testing.T) {
 	t.Parallel()
-	const route = "store_timeout: 20s\nroutes:\n  %s: {path: /stripe/webhook, provider: stripe, mode: inbox, order: arrival, turn: {key: {json: /of}}, secrets: %s}\n"
-	r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", secret))
+	const route = "store_timeout: 20s\nroutes:\n  %s: {path: /stripe/webhook, provider: stripe, mode: inbox, order: arrival, lock: {key: {json: /of}}, secrets: %s}\n"
+	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "stripe", secret))
 	r.expect(r.stripe(`{"id":"evt_1","of":"x"}`), 200, "accepted")
 	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "renamed", secret+", scope: stripe"))); err != nil {
 		t.Fatal(err)
@@ -167,14 +168,14 @@ func TestRenamedRouteKeepsTheOrder(t *testing.T) {
 	r.expect(r.stripe(`{"id":"evt_2","of":"x"}`), 200, "accepted")
 	records, err := r.store.Read(t.Context(), []lock.Key{lock.KeyOf("shop", "stripe", "evt_2")})
 	if err != nil || !records[0].Queued() {
-		t.Errorf("it does not wait for the event before it (%v)", err)
+		t.Errorf("the event is not queued behind the earlier one (%v)", err)
 	}
 }
 
-func TestWhatCameBeforeTheInboxIsADuplicate(t *testing.T) {
-	r := newInboxRig(t, "")
-	before := newRig(t, r.app, r.store, "store_timeout: 20s"+acmeRoute("key: {json: /id}"))
-	r.app.say(500, "")
+func TestInboxRecognizesEarlierDirectDelivery(t *testing.T) {
+	r := newInboxFixture(t, "")
+	before := newFixture(t, r.app, r.store, "store_timeout: 20s"+acmeRoute("key: {json: /id}"))
+	r.app.reply(500, "")
 	before.expect(before.acme(`{"id":"known"}`), 500, "failed")
 	for id, want := range map[string]string{"known": "true", "new": ""} {
 		if a := r.expect(r.acme(`{"id":"`+id+`"}`), 200, "accepted"); a.header.Get("Idempotent-Replayed") != want {
@@ -186,16 +187,16 @@ func TestWhatCameBeforeTheInboxIsADuplicate(t *testing.T) {
 func TestStoredEventOfARouteThatKeepsNoRequestNow(t *testing.T) {
 	t.Parallel()
 	const route = "routes: {api: {path: /api, verify: none, key: {json: /id}, caller: {header: Authorization}, mode: %s}}"
-	before := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "inbox"))
-	for _, r := range []*rig{before, newRig(t, before.app, before.store, fmt.Sprintf(route, "enforce"))} {
+	before := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "inbox"))
+	for _, r := range []*fixture{before, newFixture(t, before.app, before.store, fmt.Sprintf(route, "enforce"))} {
 		r.expect(r.post("/api", `{"id":"e"}`, "Authorization", "Bearer x"), 200, "accepted")
 	}
-	before.hits(0)
+	before.wantHits(0)
 }
 
-func TestInboxReadsTheAppsAnswer(t *testing.T) {
-	r := newInboxRig(t, "give_up_on: 410\nschedule: 1s")
-	r.app.answer(func(w http.ResponseWriter, req *http.Request) {
+func TestInboxReadsTheAppsResponse(t *testing.T) {
+	r := newInboxFixture(t, "give_up_on: 410\nschedule: 1s")
+	r.app.handle(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Retry-After", "86400")
 		w.WriteHeader(map[string]int{"acme:gone": 410, "acme:later": 429}[req.Header.Get("Oncegate-Event")])
 	})
@@ -206,38 +207,38 @@ func TestInboxReadsTheAppsAnswer(t *testing.T) {
 	if got := r.becomes("acme", "later", lock.StateAccepted); got.Due.Round(10*time.Minute) != time.Hour {
 		t.Errorf("due in %s", got.Due)
 	}
-	testenv.Eventually(t, "the log tells of the dead event", func() bool { return strings.Contains(r.log.String(), "is given up") })
+	testenv.Eventually(t, "the dead letter is logged", func() bool { return strings.Contains(r.log.String(), "is given up") })
 }
 
-func TestInboxTellsTheAppOfWhatIsOutOfOrder(t *testing.T) {
-	r := newInboxRig(t, "order: arrival\nturn: {key: {json: /order}}\nstuck_for: 1ms\ngive_up_on: 410")
-	r.app.say(410, "")
+func TestInboxSetsOutOfOrderHeader(t *testing.T) {
+	r := newInboxFixture(t, "order: arrival\nlock: {key: {json: /order}}\nunblock_after: 1ms\ngive_up_on: 410")
+	r.app.reply(410, "")
 	r.expect(r.acme(`{"id":"first","order":7}`, "Oncegate-Out-Of-Order", "forged"), 200, "accepted")
 	r.expect(r.acme(`{"id":"second","order":7}`), 200, "accepted")
 	r.inbox.Start()
 	r.becomes("acme", "second", lock.StateDead)
-	r.hits(2)
+	r.wantHits(2)
 	if first, second := r.app.hits[0].header, r.app.last(t).header; first["Oncegate-Out-Of-Order"] != nil || second.Get("Oncegate-Out-Of-Order") != "true" {
 		t.Errorf("the app got %v, then %v", first, second)
 	}
 }
 
 func TestInboxDeliversABatchOnce(t *testing.T) {
-	r := newInboxRig(t, "each: '#'\nbatch: split")
+	r := newInboxFixture(t, "each: '#'\nbatch: split")
 	r.expect(r.acme(`[{"id":"a"},{"id":"b"}]`), 200, "accepted")
 	r.inbox.Start()
 	r.becomes("acme", "b", lock.StateDone)
 	r.expect(r.acme(`[{"id":"b"},{"id":"c"}]`), 200, "accepted")
 	r.becomes("acme", "c", lock.StateDone)
-	r.hits(2)
+	r.wantHits(2)
 	if r.app.last(t).body != `[{"id":"c"}]` {
 		t.Errorf("the app got %s", r.app.last(t).body)
 	}
 }
 
-func TestFullInboxRefusesAndOtherRoutesGoOn(t *testing.T) {
+func TestFullInboxDoesNotAffectOtherRoutes(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, newApp(t), newMem(), "store_timeout: 20s"+
+	r := newFixture(t, newApp(t), newMem(), "store_timeout: 20s"+
 		acmeRoute("mode: inbox\nkey: {json: /id}\nbacklog: {count: 1}\non_overload: forward\non_store_outage: forward")+strings.TrimPrefix(stripeRoute, "\nroutes:\n"))
 	r.expect(r.acme(`{"id":"a"}`), 200, "accepted")
 	if a := r.expect(r.acme(`{"id":"b"}`), 503, "overload"); a.header.Get("Retry-After") != "60" {
@@ -245,19 +246,19 @@ func TestFullInboxRefusesAndOtherRoutesGoOn(t *testing.T) {
 	}
 	r.expect(r.acme(`{"id":"a"}`), 200, "accepted")
 	r.expect(r.stripe(`{"id":"evt_1"}`), 200, "fresh")
-	r.hits(1)
+	r.wantHits(1)
 }
 
 func TestDrainingInboxStoresOnlyWhatWouldBeLost(t *testing.T) {
-	const ordered = "order: arrival\nturn: {key: {const: all}}\n"
+	const ordered = "order: arrival\nlock: {key: {const: all}}\n"
 	for result, c := range map[string]struct {
 		more   string
 		status int
 	}{"fresh": {"", 200}, "overload": {ordered, 503}, "accepted": {ordered + "retry_window: 0s", 200}} {
 		t.Run(result, func(t *testing.T) {
-			r := newInboxRig(t, c.more)
+			r := newInboxFixture(t, c.more)
 			r.expect(r.acme(`{"id":"before"}`), 200, "accepted")
-			r.turnOn(inbox.Drain)
+			r.lockOn(inbox.Drain)
 			r.inbox.Start()
 			r.becomes("acme", "before", lock.StateDone)
 			r.expect(r.acme(`{"id":"after"}`), c.status, result)
@@ -267,8 +268,8 @@ func TestDrainingInboxStoresOnlyWhatWouldBeLost(t *testing.T) {
 
 func TestInboxSignsNothingThatWasNeverVerified(t *testing.T) {
 	t.Parallel()
-	const route = "store_timeout: 20s\nroutes:\n  stripe: {path: /stripe/webhook, mode: inbox, gives_up_after: {tries: 1}, %s}\n"
-	r := newRig(t, newApp(t), newMem(), fmt.Sprintf(route, "verify: {none: true}, key: {json: /id}"))
+	const route = "store_timeout: 20s\nroutes:\n  stripe: {path: /stripe/webhook, mode: inbox, give_up_after: {tries: 1}, %s}\n"
+	r := newFixture(t, newApp(t), newMem(), fmt.Sprintf(route, "verify: {none: true}, key: {json: /id}"))
 	r.expect(r.post("/stripe/webhook", `{"id":"evt_forged"}`), 200, "accepted")
 	r.expect(r.stripe(`{"id":"evt_1"}`), 200, "accepted")
 	if err := r.engine.Reload(r.load("namespace: shop\n" + fmt.Sprintf(route, "provider: stripe, secrets: "+secret))); err != nil {
@@ -277,11 +278,11 @@ func TestInboxSignsNothingThatWasNeverVerified(t *testing.T) {
 	r.inbox.Start()
 	r.becomes("stripe", "evt_1", lock.StateDone)
 	r.ended("stripe", "evt_forged")
-	r.hits(1)
+	r.wantHits(1)
 }
 
 func TestBatchTooLargeForTheInboxIsDelivered(t *testing.T) {
-	r := newInboxRig(t, "each: '#'")
+	r := newInboxFixture(t, "each: '#'")
 	batch := func(prefix string) string {
 		var events []string
 		for i := range 300 {
@@ -292,10 +293,10 @@ func TestBatchTooLargeForTheInboxIsDelivered(t *testing.T) {
 	r.expect(r.acme(batch("a")), 200, "fresh")
 	r.expect(r.acme(`[{"id":"b0"}]`), 200, "accepted")
 	r.expect(r.acme(batch("b")), 503, "busy")
-	r.turnOn(inbox.Pause)
+	r.lockOn(inbox.Pause)
 	r.inbox.Start()
-	testenv.Eventually(t, "the pause is known", func() bool { return r.inbox.Paused("acme") })
+	testenv.Eventually(t, "the inbox is paused", func() bool { return r.inbox.Paused("acme") })
 	r.expect(r.acme(batch("c")), 503, "busy")
 	r.expect(r.acme(batch("a")), 200, "replay")
-	r.hits(1)
+	r.wantHits(1)
 }

@@ -10,21 +10,21 @@ import (
 	"oncegate/lock"
 )
 
-const wooCommerceWithMollie = unhurried + `
+const wooCommerceWithMollie = longTimeouts + `
 objects:
   order: {wait: 1m}
 pages:
-  received: {path_matches: '^/checkout/order-received/\d+', turn: {of: order, key: {path: '^/checkout/order-received/(\d+)'}}}
+  received: {path_matches: '^/checkout/order-received/\d+', lock: {object: order, key: {path: '^/checkout/order-received/(\d+)'}}}
 routes:
-  mollie: {path_prefix: /wc-api/mollie_wc_gateway_, provider: mollie-classic, turn: {of: order, key: {query: order_id}}, run: latest}
+  mollie: {path_prefix: /wc-api/mollie_wc_gateway_, provider: mollie-classic, lock: {object: order, key: {query: order_id}}, run: latest}
 `
 
-func (r *rig) mollie(order int, payment string) *http.Request {
+func (r *fixture) mollie(order int, payment string) *http.Request {
 	return r.post(fmt.Sprint("/wc-api/mollie_wc_gateway_ideal?order_id=", order), "id="+payment, "Content-Type", "application/x-www-form-urlencoded")
 }
 
-// numbered waits until the store has counted n notifications.
-func (r *rig) numbered(n int) {
+// awaitNotifications waits until the store has counted n notifications.
+func (r *fixture) awaitNotifications(n int) {
 	r.t.Helper()
 	eventually(r.t, func() bool {
 		records, _ := r.store.List(r.t.Context(), lock.Filter{Namespace: "shop", Role: lock.RoleObject}, lock.Cursor{}, 100)
@@ -38,21 +38,21 @@ func (r *rig) numbered(n int) {
 	})
 }
 
-// whileFirstRuns sends notifications, each once the one before is numbered, and returns the
-// bodies that reach the app after the first. All get 200.
-func (r *rig) whileFirstRuns(t *testing.T, notifications ...*http.Request) (bodies []string) {
+// whileFirstRuns sends the notifications in order while the app blocks on the first. It
+// checks that all get 200, and returns the bodies that reach the app after the first.
+func (r *fixture) whileFirstRuns(t *testing.T, notifications ...*http.Request) (bodies []string) {
 	arrived, release := r.app.hold(t)
-	var answers []<-chan clientAnswer
+	var responses []<-chan clientResponse
 	for i, req := range notifications {
-		answers = append(answers, r.later(req))
+		responses = append(responses, r.sendAsync(req))
 		if i == 0 {
 			<-arrived
 		}
-		r.numbered(i + 1)
+		r.awaitNotifications(i + 1)
 	}
-	r.hits(1)
+	r.wantHits(1)
 	release()
-	allOK(t, answers...)
+	allOK(t, responses...)
 	for _, h := range r.app.take()[1:] {
 		bodies = append(bodies, h.body)
 	}
@@ -62,30 +62,30 @@ func (r *rig) whileFirstRuns(t *testing.T, notifications ...*http.Request) (bodi
 func TestWooCommerceWithMollie(t *testing.T) {
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		a, s := newApp(t), open(t)
-		one, other := newRig(t, a, s, wooCommerceWithMollie), newRig(t, a, s, wooCommerceWithMollie)
+		one, other := newFixture(t, a, s, wooCommerceWithMollie), newFixture(t, a, s, wooCommerceWithMollie)
 		got := one.whileFirstRuns(t, one.mollie(7, "tr_1"), other.mollie(7, "tr_1"), other.mollie(7, "tr_1"), other.mollie(7, "tr_1"),
-			other.mollie(7, "tr_1"), other.mollie(7, "tr_of_a_stranger"))
+			other.mollie(7, "tr_1"), other.mollie(7, "tr_forged"))
 		slices.Sort(got)
-		if len(got) > 3 || !slices.Equal(slices.Compact(got), []string{"id=tr_1", "id=tr_of_a_stranger"}) {
+		if len(got) > 3 || !slices.Equal(slices.Compact(got), []string{"id=tr_1", "id=tr_forged"}) {
 			t.Errorf("after the first the app got %q", got)
 		}
 		other.exceptions("merged", 5-len(got))
-		one.expect(one.mollie(7, "tr_1"), 200, "fresh") // the refund, which looks the same
-		behind(t, one, one.mollie(8, "tr_2"), other, other.visit("/checkout/order-received/8/?key=wc_order_1"))
+		one.expect(one.mollie(7, "tr_1"), 200, "fresh") // a later refund has an identical notification
+		wantSerialized(t, one, one.mollie(8, "tr_2"), other, other.visit("/checkout/order-received/8/?key=wc_order_1"))
 	})
 }
 
 func presetRoute(name, more string) string {
-	return unhurried + "objects: {hook: {wait: 1m}}\nroutes: {hook: {path: /hook, provider: " + name + ", secrets: " + secret + more + "}}"
+	return longTimeouts + "objects: {hook: {wait: 1m}}\nroutes: {hook: {path: /hook, provider: " + name + ", secrets: " + secret + more + "}}"
 }
 
-func (r *rig) wooOrder(topic, status string) *http.Request {
+func (r *fixture) wooOrder(topic, status string) *http.Request {
 	body := `{"id":7,"status":"` + status + `"}`
 	return r.post("/hook", body, "X-WC-Webhook-Signature", mac64(secret, body), "X-WC-Webhook-Topic", topic)
 }
 
 func TestWooCommerceGetsTheLastState(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), presetRoute("woocommerce", ""))
+	r := newFixture(t, newApp(t), newMem(), presetRoute("woocommerce", ""))
 	got := r.whileFirstRuns(t, r.wooOrder("order.updated", "pending"), r.wooOrder("order.updated", "on-hold"),
 		r.wooOrder("order.updated", "completed"), r.wooOrder("order.deleted", "trash"), r.wooOrder("order.restored", "undone"))
 	slices.Sort(got)
@@ -95,13 +95,13 @@ func TestWooCommerceGetsTheLastState(t *testing.T) {
 }
 
 func TestDropboxIsEnforced(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), presetRoute("dropbox", ""))
+	r := newFixture(t, newApp(t), newMem(), presetRoute("dropbox", ""))
 	const body = `{"list_folder":{"accounts":["dbid:1"]}}`
 	ping := func(key string) *http.Request { return r.post("/hook", body, "X-Dropbox-Signature", mac(key, body)) }
-	r.expect(ping("a stranger's"), 401, "unverified")
+	r.expect(ping("wrong secret"), 401, "unverified")
 	if got := r.whileFirstRuns(t, ping(secret), ping(secret), ping(secret), ping(secret), ping(secret)); len(got) == 0 || len(got) > 2 {
 		t.Errorf("%d further runs", len(got))
 	}
-	r.app.say(500, "no")
+	r.app.reply(500, "no")
 	r.expect(ping(secret), 500, "failed")
 }

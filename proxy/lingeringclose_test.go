@@ -8,18 +8,18 @@ import (
 	"testing"
 )
 
-// A sender that writes its whole request before it looks for the answer gets the
-// answer, and no reset: nginx, in front, would make a 502 of that.
-func TestEarlyAnswers(t *testing.T) {
-	body := strings.Repeat(" ", 16<<20) // more than the buffers of two sockets hold
+// A sender that writes its whole request before reading must receive the response. nginx
+// would turn a reset into a 502.
+func TestEarlyResponses(t *testing.T) {
+	body := strings.Repeat(" ", 16<<20) // larger than the socket buffers
 	signed := "X-Sig: " + mac(secret, body)
 	length := fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body)) + body
 	chunks := fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n", len(body)) + body + "\r\n0\r\n\r\n"
 	over := make(chan struct{})
-	early := newRawApp(t, func(c *wire) {
+	early := newRawApp(t, func(c *rawConn) {
 		if _, err := http.ReadRequest(c.in); err == nil {
-			c.say("HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno")
-			<-over // and takes no more
+			c.write("HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno")
+			<-over // never read the body
 		}
 	})
 	t.Cleanup(func() { close(over) })
@@ -29,22 +29,22 @@ func TestEarlyAnswers(t *testing.T) {
 		status                 int
 		result                 string
 	}{
-		{"B53 too large", "/hooks/acme", signed, length, "1MiB", 413, "malformed"},
-		{"B53 too large, in chunks", "/hooks/acme", signed, chunks, "1MiB", 413, "malformed"},
-		{"B18 not signed", "/hooks/acme", "X-None: 1", length, "16MiB", 401, "unverified"},
-		{"B53 too large for the app", "/upload", signed, length, "1MiB", 413, ""},
-		{"B53 too large for the app, in chunks", "/upload", signed, chunks, "1MiB", 413, ""},
+		{"too large", "/hooks/acme", signed, length, "1MiB", 413, "malformed"},
+		{"too large, in chunks", "/hooks/acme", signed, chunks, "1MiB", 413, "malformed"},
+		{"not signed", "/hooks/acme", "X-None: 1", length, "16MiB", 401, "unverified"},
+		{"too large for the app", "/upload", signed, length, "1MiB", 413, ""},
+		{"too large for the app, in chunks", "/upload", signed, chunks, "1MiB", 413, ""},
 	}
 	for _, tt := range tests {
 		for _, connection := range []string{"keep-alive", "close"} {
 			t.Run(tt.name+", "+connection, func(t *testing.T) {
-				r := startRig(t, early.url, newMem(), "namespace: shop\nmax_in_flight: 1\n"+acmeRoute(jsonID+"\nmax_body: "+tt.cap))
+				r := startFixture(t, early.url, newMem(), "namespace: shop\nmax_in_flight: 1\n"+acmeRoute(jsonID+"\nmax_body: "+tt.cap))
 				c := r.dial()
 				head := "POST " + tt.path + " HTTP/1.1\r\nHost: h\r\nConnection: " + connection + "\r\n" + tt.line + "\r\n"
 				if _, err := io.WriteString(c, head+tt.rest); err != nil {
-					t.Errorf("the sender was cut off: %v", err)
+					t.Errorf("could not send the request: %v", err)
 				}
-				s := c.record(t)
+				s := c.readResponse(t)
 				if s.status != tt.status || s.result != tt.result {
 					t.Errorf("got %d %q %v", s.status, s.result, s.err)
 				}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestMatch: routes whose handler the query chooses.
+// TestMatch checks routes that are selected by a query field.
 func TestMatch(t *testing.T) {
 	const routes = `
 routes:
@@ -13,13 +13,13 @@ routes:
   stripe: {path: /, match: {query: wc-api, equals: wc_stripe}, verify: {hmac: sha256, header: X-Sig}, secrets: other-` + secret + `, key: {header: X-Id}}
   rest: {path: /wp-json/acme/v1/hook, verify: {hmac: sha256, header: X-Sig}, secrets: ` + secret + `, key: {header: X-Id}}
 `
-	r := newRig(t, newApp(t), newMem(), routes)
-	t.Run("N01 it is claimed where it fits", func(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), routes)
+	t.Run("matching requests are verified and claimed", func(t *testing.T) {
 		for i, target := range []string{"/?wc-api=WC_Gateway_Paypal", "/any/page/?x&wc-api=wc_gateway_paypal", "/index.php/wc-api/WC_Gateway_Paypal/"} {
 			if s := r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", "X-Id: "+target, "X-Sig: "+mac(secret, "{}")); s.status != 200 || s.result != "fresh" {
 				t.Errorf("%s: got %d %q", target, s.status, s.result)
 			}
-			r.hits(i + 1)
+			r.wantHits(i + 1)
 			if s := r.raw("{}", "POST "+target+" HTTP/1.1", "Host: h", "X-Id: "+target, "X-Sig: "+mac(secret, "{}")); s.status != 200 || s.result != "replay" {
 				t.Errorf("%s again: got %d %q", target, s.status, s.result)
 			}
@@ -31,20 +31,20 @@ routes:
 			}
 		}
 		if s := r.raw("{}", "POST /?wc-api=WC_Gateway_Paypal&wc-api=wc_stripe HTTP/1.1", "Host: h", "X-Id: 1", "X-Sig: "+mac(secret, "{}")); s.status != 401 {
-			t.Errorf("the last one counts: got %d %q", s.status, s.result)
+			t.Errorf("the last value should select the route: got %d %q", s.status, s.result)
 		}
-		r.hits(before)
+		r.wantHits(before)
 	})
-	t.Run("N01 what doesn't fit passes through", func(t *testing.T) {
+	t.Run("other requests pass through", func(t *testing.T) {
 		before := r.app.count()
 		for i, target := range []string{"/", "/?wc-api=WC_Gateway_Other", "/checkout/?wc-ajax=update_order_review", "/?rest_route=/wp/v2/posts"} {
 			if s := r.raw("a=b&wc-api=other", "POST "+target+" HTTP/1.1", "Host: h", "Content-Type: application/x-www-form-urlencoded"); s.status != 200 || s.result != "" || r.app.last(t).target != target {
 				t.Errorf("%s: got %d %q", target, s.status, s.result)
 			}
-			r.hits(before + i + 1)
+			r.wantHits(before + i + 1)
 		}
 	})
-	t.Run("N01 a form's field leads nobody past", func(t *testing.T) {
+	t.Run("a form field cannot bypass the route", func(t *testing.T) {
 		before := r.app.count()
 		for _, body := range []string{"wc-api=WC_Gateway_Paypal", "a=b&rest_route=%2Facme%2Fv1%2Fhook"} {
 			for _, target := range []string{"/", "/any/page", "/index.php?x=y"} {
@@ -53,8 +53,8 @@ routes:
 				}
 			}
 		}
-		r.hits(before)
-		// Of a larger one the app hears, but not of that field.
+		r.wantHits(before)
+		// The start of a large form reaches the app, but the field must not.
 		big := "a=" + strings.Repeat("x", 1<<20) + "&wc-api=WC_Gateway_Paypal"
 		r.raw(big, "POST / HTTP/1.1", "Host: h", "Content-Type: application/x-www-form-urlencoded")
 		if r.app.count() > before {

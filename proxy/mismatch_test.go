@@ -7,58 +7,58 @@ import (
 	"testing"
 )
 
-// counted waits until a counter stands at want.
-func counted(t *testing.T, r *rig, series, want string) {
+// counted waits until a counter equals want.
+func counted(t *testing.T, r *fixture, series, want string) {
 	t.Helper()
-	eventually(t, func() bool { return r.counts(series) == want })
+	eventually(t, func() bool { return r.metric(series) == want })
 }
 
-// What a key by hand means that is the order's and no event's.
-func TestOtherPayload(t *testing.T) {
+// These tests use a mistaken key rule that identifies the order instead of the event.
+func TestSameKeyDifferentPayload(t *testing.T) {
 	const paid, shipped = `{"order_id":7,"type":"order.paid"}`, `{"order_id":7,"type":"order.shipped"}`
 	const mismatches = `oncegate_payload_mismatches_total{route="acme"}`
 	schemes := unsignedRoutes()
-	t.Run("C01 a signed payload under a done key is refused", func(t *testing.T) { testSignedPayloadUnderDoneKeyIsRefused(t, paid, shipped, mismatches) })
-	t.Run("C01 one that is not done runs with its new payload", func(t *testing.T) { testOneThatIsNotDoneRunsWithItsNewPayload(t, paid, shipped) })
-	t.Run("C01 a preset with a key by hand is one by hand", testPresetWithKeyByHandIsOneByHand)
-	t.Run("C01 a preset knows what differs in its retries", testPresetKnowsWhatDiffersInItsRetries)
-	t.Run("C01 who says replay is not told", func(t *testing.T) { testWhoSaysReplayIsNotReported(t, paid, shipped, mismatches) })
-	t.Run("C01 a batch is replayed and told", func(t *testing.T) { testBatchIsReplayedAndReported(t, mismatches) })
-	t.Run("C01 a split batch loses no item", testSplitBatchLosesNoItem)
-	t.Run("C01 observing says it", func(t *testing.T) { testObservingSaysIt(t, paid, mismatches, shipped) })
+	t.Run("a different signed payload for a done event is rejected", func(t *testing.T) { testSignedPayloadUnderDoneKeyIsRejected(t, paid, shipped, mismatches) })
+	t.Run("a failed event runs with its new payload", func(t *testing.T) { testFailedEventRunsWithNewPayload(t, paid, shipped) })
+	t.Run("a preset with a custom key counts mismatches", testPresetWithCustomKey)
+	t.Run("a preset expects its retries to differ", testPresetExpectsRetriesToDiffer)
+	t.Run("an explicit replay policy counts no mismatch", func(t *testing.T) { testExplicitReplayCountsNoMismatch(t, paid, shipped, mismatches) })
+	t.Run("a batch is replayed and the mismatch is counted", func(t *testing.T) { testBatchIsReplayedAndReported(t, mismatches) })
+	t.Run("a split batch loses no item", testSplitBatchLosesNoItem)
+	t.Run("observe mode reports mismatches", func(t *testing.T) { testObserveReportsMismatch(t, paid, mismatches, shipped) })
 	for name, yaml := range schemes {
-		post := func(r *rig, body string) clientAnswer {
+		post := func(r *fixture, body string) clientResponse {
 			req := r.post("/hooks/acme", body, "X-Token", secret)
 			req.SetBasicAuth("u", secret)
 			return r.send(req)
 		}
-		expect := func(t *testing.T, s clientAnswer, status int, result string) {
+		expect := func(t *testing.T, s clientResponse, status int, result string) {
 			t.Helper()
-			if s.status != status || !is(s.result, result) {
+			if s.status != status || !sameResult(s.result, result) {
 				t.Errorf("got %d %q, want %d %q", s.status, s.result, status, result)
 			}
 		}
-		t.Run("N57 nothing is signed, "+name, func(t *testing.T) {
-			r := newRig(t, newApp(t), newMem(), yaml)
-			r.app.say(500, "")
+		t.Run("nothing is signed, "+name, func(t *testing.T) {
+			r := newFixture(t, newApp(t), newMem(), yaml)
+			r.app.reply(500, "")
 			expect(t, post(r, `{"order_id":7,"at":1}`), 500, "failed")
-			r.app.answer(nil)
+			r.app.handle(nil)
 			expect(t, post(r, `{"order_id":7,"at":2}`), 200, "fresh")
 			if got := r.app.last(t).body; got != `{"order_id":7,"at":2}` {
 				t.Errorf("the app got %s", got)
 			}
 			counted(t, r, mismatches, "0")
 			expect(t, post(r, `{"order_id":7,"at":3}`), 200, "replay")
-			r.hits(2)
+			r.wantHits(2)
 			counted(t, r, mismatches, "1")
 		})
-		t.Run("N57 refusing where that is said, but never what is not done, "+name, func(t *testing.T) {
-			r := newRig(t, newApp(t), newMem(), yaml+"    on_mismatch: refuse\n")
-			r.app.say(500, "")
+		t.Run("the reject policy applies only to done events, "+name, func(t *testing.T) {
+			r := newFixture(t, newApp(t), newMem(), yaml+"    on_mismatch: reject\n")
+			r.app.reply(500, "")
 			expect(t, post(r, `{"order_id":7,"at":1}`), 500, "failed")
-			r.app.answer(nil)
+			r.app.handle(nil)
 			arrived, release := r.app.hold(t)
-			second := r.later(func() *http.Request {
+			second := r.sendAsync(func() *http.Request {
 				req := r.post("/hooks/acme", `{"order_id":7,"at":2}`, "X-Token", secret)
 				req.SetBasicAuth("u", secret)
 				return req
@@ -70,10 +70,10 @@ func TestOtherPayload(t *testing.T) {
 			counted(t, r, mismatches, "1")
 		})
 	}
-	t.Run("C01 the defaults", func(t *testing.T) { testDefaults(t, schemes) })
+	t.Run("the defaults", func(t *testing.T) { testDefaults(t, schemes) })
 }
 
-// unsignedRoutes are routes on which nothing vouches for the payload, by their scheme.
+// unsignedRoutes returns routes that do not sign the payload, by authentication scheme.
 func unsignedRoutes() map[string]string {
 	const token = "\nroutes:\n  acme:\n    path: /hooks/acme\n    secrets: " + secret + "\n    app_limit: 0s\n    key: {json: /order_id}\n"
 	return map[string]string{
@@ -83,52 +83,52 @@ func unsignedRoutes() map[string]string {
 	}
 }
 
-func testSignedPayloadUnderDoneKeyIsRefused(t *testing.T, paid string, shipped string, mismatches string) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute("key: {json: /order_id}"))
+func testSignedPayloadUnderDoneKeyIsRejected(t *testing.T, paid string, shipped string, mismatches string) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {json: /order_id}"))
 	r.expect(r.acme(paid), 200, "fresh")
 	r.expect(r.acme(shipped), 409, "mismatch")
 	r.expect(r.acme(paid), 200, "replay")
-	r.hits(1)
+	r.wantHits(1)
 	counted(t, r, mismatches, "1")
 	if !strings.Contains(r.log.String(), `"level":"WARN"`) {
 		t.Error("the log does not warn")
 	}
 }
 
-func testOneThatIsNotDoneRunsWithItsNewPayload(t *testing.T, paid string, shipped string) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute("key: {json: /order_id}"))
-	r.app.say(500, "")
+func testFailedEventRunsWithNewPayload(t *testing.T, paid string, shipped string) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {json: /order_id}"))
+	r.app.reply(500, "")
 	r.expect(r.acme(paid), 500, "failed")
-	r.app.answer(nil)
+	r.app.handle(nil)
 	r.expect(r.acme(shipped), 200, "fresh")
 	r.expect(r.acme(shipped), 200, "replay")
 	r.expect(r.acme(paid), 409, "mismatch")
 }
 
-func testPresetWithKeyByHandIsOneByHand(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), strings.Replace(stripeRoute, "provider: stripe", "provider: stripe, key: {json: /data/object/id}", 1))
+func testPresetWithCustomKey(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), strings.Replace(stripeRoute, "provider: stripe", "provider: stripe, key: {json: /data/object/id}", 1))
 	r.expect(r.stripe(`{"id":"evt_1","data":{"object":{"id":"in_1"}}}`), 200, "fresh")
-	r.expect(r.stripe(`{"id":"evt_2","data":{"object":{"id":"in_1"}}}`), 200, "replay") // its retries are not alike
+	r.expect(r.stripe(`{"id":"evt_2","data":{"object":{"id":"in_1"}}}`), 200, "replay") // not rejected, because Stripe's retries differ
 	counted(t, r, `oncegate_payload_mismatches_total{route="stripe"}`, "1")
 }
 
-func testPresetKnowsWhatDiffersInItsRetries(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), stripeRoute)
+func testPresetExpectsRetriesToDiffer(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), stripeRoute)
 	r.expect(r.stripe(`{"id":"evt_1","pending_webhooks":2}`), 200, "fresh")
 	r.expect(r.stripe(`{"id":"evt_1","pending_webhooks":1}`), 200, "replay")
 	counted(t, r, `oncegate_differing_payloads_total{route="stripe"}`, "1")
 	counted(t, r, `oncegate_payload_mismatches_total{route="stripe"}`, "0")
 }
 
-func testWhoSaysReplayIsNotReported(t *testing.T, paid string, shipped string, mismatches string) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute("key: {json: /order_id}\non_mismatch: replay"))
+func testExplicitReplayCountsNoMismatch(t *testing.T, paid string, shipped string, mismatches string) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {json: /order_id}\non_mismatch: replay"))
 	r.expect(r.acme(paid), 200, "fresh")
 	r.expect(r.acme(shipped), 200, "replay")
 	counted(t, r, mismatches, "0")
 }
 
 func testBatchIsReplayedAndReported(t *testing.T, mismatches string) {
-	for _, item := range []struct{ name, each, between, around string }{
+	for _, item := range []struct{ name, each, separator, around string }{
 		{"json", "each: /events\nkey: {json: /order_id}", ",", `{"n":1,"events":[%]}`},
 		{"xml", "each: 'xml:/events/event'\nkey: {xml: /order_id}", "", `<events>%</events>`},
 	} {
@@ -144,11 +144,11 @@ func testBatchIsReplayedAndReported(t *testing.T, mismatches string) {
 						items[i] = `{"order_id":` + items[i][len(items[i])-1:] + `,"type":"` + items[i] + `"}`
 					}
 				}
-				return strings.Replace(item.around, "%", strings.Join(items, item.between), 1)
+				return strings.Replace(item.around, "%", strings.Join(items, item.separator), 1)
 			}
-			r := newRig(t, newApp(t), newMem(), acmeRoute(item.each))
+			r := newFixture(t, newApp(t), newMem(), acmeRoute(item.each))
 			r.expect(r.acme(of("paid.1", "paid.2")), 200, "fresh")
-			r.expect(r.acme(of("paid.2", "paid.3")), 200, "fresh") // cut anew
+			r.expect(r.acme(of("paid.2", "paid.3")), 200, "fresh") // regrouped
 			r.expect(r.acme(of("paid.1", "paid.2")), 200, "replay")
 			counted(t, r, mismatches, "0")
 			r.expect(r.acme(of("shipped.1")), 200, "replay")
@@ -161,35 +161,35 @@ func testBatchIsReplayedAndReported(t *testing.T, mismatches string) {
 	}
 }
 
-func testObservingSaysIt(t *testing.T, paid string, mismatches string, shipped string) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute("key: {json: /order_id}\nmode: observe"))
-	r.app.say(500, "")
+func testObserveReportsMismatch(t *testing.T, paid string, mismatches string, shipped string) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {json: /order_id}\nmode: observe"))
+	r.app.reply(500, "")
 	r.expect(r.acme(paid), 500, "observed")
-	r.app.answer(nil)
+	r.app.handle(nil)
 	r.expect(r.acme(paid), 200, "observed")
 	r.expect(r.acme(paid), 200, "observed")
 	counted(t, r, mismatches, "0")
 	r.expect(r.acme(shipped), 200, "observed")
 	counted(t, r, mismatches, "1")
 	counted(t, r, `oncegate_differing_payloads_total{route="acme"}`, "1")
-	if !strings.Contains(r.log.String(), "same key, other payload: is this the event's ID?") {
-		t.Error("the log does not ask")
+	if !strings.Contains(r.log.String(), "same event key with a different payload") {
+		t.Error("the mismatch was not logged")
 	}
 }
 
 func testDefaults(t *testing.T, schemes map[string]string) {
 	for yaml, want := range map[string]string{
-		acmeRoute("key: {json: /id}"):                "refuse",
-		acmeRoute("key: {header: X-Id}"):             "refuse",
+		acmeRoute("key: {json: /id}"):                "reject",
+		acmeRoute("key: {header: X-Id}"):             "reject",
 		acmeRoute("key: {json: /id}\neach: /events"): "replay",
 		schemes["token"]:                             "replay",
 		schemes["none"]:                              "replay",
 		stripeRoute:                                  "replay",
-		"routes: {acme: {path: /a, provider: github, secrets: " + secret + "}}\n":                   "refuse",
+		"routes: {acme: {path: /a, provider: github, secrets: " + secret + "}}\n":                   "reject",
 		"routes: {acme: {path: /a, provider: datadog, verify: none}}\n":                             "replay",
-		"routes: {acme: {path: /a, provider: vercel, key: {json: /id}, secrets: " + secret + "}}\n": "refuse",
+		"routes: {acme: {path: /a, provider: vercel, key: {json: /id}, secrets: " + secret + "}}\n": "reject",
 	} {
-		r := newRig(t, newApp(t), newMem(), stripeRoute)
+		r := newFixture(t, newApp(t), newMem(), stripeRoute)
 		if route := r.load(yaml).Routes[0]; string(route.OnMismatch) != want {
 			t.Errorf("%s\n%s, want %s", yaml, route.OnMismatch, want)
 		}
@@ -197,7 +197,7 @@ func testDefaults(t *testing.T, schemes map[string]string) {
 }
 
 func testSplitBatchLosesNoItem(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute("each: /events\nkey: {json: /order_id}\nbatch: split"))
+	r := newFixture(t, newApp(t), newMem(), acmeRoute("each: /events\nkey: {json: /order_id}\nbatch: split"))
 	r.expect(r.acme(`{"events":[{"order_id":1}]}`), 200, "fresh")
 	r.expect(r.acme(`{"events":[{"order_id":1},{"order_id":2,"type":"paid"},{"order_id":2,"type":"shipped"},{"order_id":2,"type":"paid"}]}`), 200, "fresh")
 	if got, want := r.app.last(t).body, `{"events":[{"order_id":2,"type":"paid"},{"order_id":2,"type":"shipped"}]}`; got != want {
@@ -205,25 +205,25 @@ func testSplitBatchLosesNoItem(t *testing.T) {
 	}
 }
 
-// Test events of a provider's that share an ID are no duplicates of each other.
+// Some providers use the same ID for all test events. These must not count as duplicates.
 func TestKnownTestIDs(t *testing.T) {
-	t.Run("N12 stripe", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), stripeRoute)
+	t.Run("stripe", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), stripeRoute)
 		for _, kind := range []string{"invoice.paid", "charge.succeeded", "invoice.paid"} {
 			r.expect(r.stripe(`{"id":"evt_00000000000000","type":"`+kind+`"}`), 200, "handshake")
 		}
-		r.hits(3)
+		r.wantHits(3)
 		if n := r.records(); n != 0 {
 			t.Errorf("%d claims", n)
 		}
 		r.expect(r.post("/stripe/webhook", `{"id":"evt_00000000000000"}`, "Stripe-Signature", "t=1,v1=00"), 401, "unverified")
-		r.hits(3)
+		r.wantHits(3)
 		if !strings.Contains(r.log.String(), `"result":"handshake"`) {
-			t.Error("the log does not say it")
+			t.Error("the handshake was not logged")
 		}
 	})
-	t.Run("N12 mercado-pago", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), "\nroutes:\n  mp: {path: /mp, provider: mercado-pago, secrets: "+secret+", app_limit: 0s}\n")
+	t.Run("mercado-pago", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), "\nroutes:\n  mp: {path: /mp, provider: mercado-pago, secrets: "+secret+", app_limit: 0s}\n")
 		notify := func(signedID, request, body string) *http.Request {
 			at := fmt.Sprint(now().Unix())
 			req := r.post("/mp?data.id="+signedID+"&type=payment", body, "X-Request-Id", request)
@@ -234,13 +234,13 @@ func TestKnownTestIDs(t *testing.T) {
 		for i, kind := range []string{"payment.updated", "payment.created", "payment.updated"} {
 			r.expect(notify("123456", fmt.Sprint("simulation-", i), fmt.Sprintf(simulated, kind)), 200, "handshake")
 		}
-		r.hits(3)
+		r.wantHits(3)
 		r.expect(notify("20359978", "genuine", `{"action":"payment.updated","data":{"id":"20359978"},"id":1,"type":"payment"}`), 200, "fresh")
 		r.expect(notify("20359978", "genuine", fmt.Sprintf(simulated, "payment.updated")), 200, "replay") // the body is not signed
-		r.hits(4)
+		r.wantHits(4)
 	})
-	t.Run("N12 mailgun", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), "\nroutes:\n  mg: {path: /mg, provider: mailgun, secrets: "+secret+", app_limit: 0s}\n")
+	t.Run("mailgun", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), "\nroutes:\n  mg: {path: /mg, provider: mailgun, secrets: "+secret+", app_limit: 0s}\n")
 		notify := func(token, kind, id, happened string) *http.Request {
 			at := fmt.Sprint(now().Unix())
 			return r.post("/mg", fmt.Sprintf(`{"signature":{"timestamp":%q,"token":%q,"signature":%q},"event-data":{"event":%q,"id":%q,"timestamp":%s}}`,
@@ -250,16 +250,16 @@ func TestKnownTestIDs(t *testing.T) {
 		for i, kind := range []string{"opened", "clicked", "unsubscribed"} {
 			r.expect(notify(fmt.Sprint("test-", i), kind, testID, testTime), 200, "handshake")
 		}
-		r.hits(3)
+		r.wantHits(3)
 		if n := r.records(); n != 0 {
 			t.Errorf("%d claims", n)
 		}
 		r.expect(r.post("/mg", `{"signature":{"timestamp":"1","token":"t","signature":"00"},"event-data":{"id":"`+testID+`","timestamp":`+testTime+`}}`), 401, "unverified")
-		r.hits(3)
-		for i, event := range [][2]string{{"DACSsAdVSeGpLid7TN03WA", testTime}, {testID, "1529006854.329574"}} { // one of the two alone is no test
+		r.wantHits(3)
+		for i, event := range [][2]string{{"DACSsAdVSeGpLid7TN03WA", testTime}, {testID, "1529006854.329574"}} { // a test event needs both the ID and the time
 			r.expect(notify(fmt.Sprint("genuine-", i), "opened", event[0], event[1]), 200, "fresh")
 			r.expect(notify(fmt.Sprint("again-", i), "opened", event[0], event[1]), 200, "replay")
 		}
-		r.hits(5)
+		r.wantHits(5)
 	})
 }

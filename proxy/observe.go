@@ -124,7 +124,7 @@ func (s *sightings) compare(out *outcome.Outcome, r *engine.Route, values keyext
 			oldest = max(oldest, time.Since(before.at))
 		}
 	}
-	out.Differs = out.Differs || values.Torn
+	out.Differs = out.Differs || values.Conflicting
 	r.NoteMismatch(out, lock.Replay)
 	if out.Duplicate {
 		out.Age = oldest

@@ -12,14 +12,14 @@ import (
 	"oncegate/transport/forward"
 )
 
-// A faultyStore fails as it is told.
+// A faultyStore wraps a store to inject errors.
 type faultyStore struct {
 	store
 	fault atomic.Pointer[func(ctx context.Context, batch []lock.Change) error]
 }
 
-// fail makes calls fail with what f returns, before they reach the store; nil
-// ends it. A read has no batch.
+// fail makes the store call f before each operation and fail with its error. batch is nil
+// for reads. Pass nil to stop failing.
 func (s *faultyStore) fail(f func(ctx context.Context, batch []lock.Change) error) {
 	if f == nil {
 		s.fault.Store(nil)
@@ -46,36 +46,36 @@ func (s *faultyStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record,
 	return s.store.Read(ctx, keys)
 }
 
-func refused(context.Context, []lock.Change) error { return lock.ErrUnavailable }
+func connRefused(context.Context, []lock.Change) error { return lock.ErrUnavailable }
 
-// dropped is a store whose packets are dropped.
+// dropped simulates packet loss by blocking until ctx ends.
 func dropped(ctx context.Context, _ []lock.Change) error {
 	<-ctx.Done()
 	return fmt.Errorf("%w: %w", lock.ErrUnavailable, ctx.Err())
 }
 
 func TestStoreOutage(t *testing.T) {
-	outages := map[string]func(context.Context, []lock.Change) error{"refused": refused, "dropped": dropped}
+	outages := map[string]func(context.Context, []lock.Change) error{"refused": connRefused, "dropped": dropped}
 	const short = "store_timeout: 200ms\n"
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for name, outage := range outages {
-			t.Run("B36 nothing runs while the store is out, "+name, func(t *testing.T) { testNothingRunsWhileStoreIsOut(t, open, outage, short) })
+			t.Run("nothing runs while the store is down, "+name, func(t *testing.T) { testNothingRunsWhileStoreIsDown(t, open, outage, short) })
 			t.Run("a sender that never retries is forwarded, "+name, func(t *testing.T) {
 				s := &faultyStore{store: open(t)}
-				r := newRig(t, newApp(t), s, short+acmeRoute(jsonID+"\nretry_window: 0s"))
+				r := newFixture(t, newApp(t), s, short+acmeRoute(jsonID+"\nretry_window: 0s"))
 				s.fail(outage)
 				r.expect(r.acme(`{"id":"evt_1"}`), 200, "unclaimed")
 				r.expect(r.post("/hooks/acme", `{"id":"evt_1"}`), 401, "unverified")
 				r.expect(r.post("/hooks/acme", `{"id":"evt_1"}`, "X-Sig", mac("wrong", "x")), 401, "unverified")
-				r.hits(1)
+				r.wantHits(1)
 				if got := r.app.last(t); got.body != `{"id":"evt_1"}` || got.header["Oncegate-Attempt"] != nil {
 					t.Errorf("the app got %v", got)
 				}
 			})
 		}
-		t.Run("B35 the answer can't be stored for a while: it is written again", func(t *testing.T) {
+		t.Run("a failed write of the outcome is retried", func(t *testing.T) {
 			s := &faultyStore{store: open(t)}
-			r := newRig(t, newApp(t), s, acmeRoute(jsonID+"\nwait: 10s"))
+			r := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\nwait: 10s"))
 			var failed atomic.Int64
 			s.fail(func(_ context.Context, batch []lock.Change) error {
 				if len(batch) > 0 && batch[0].Next.State == lock.StateDone && failed.Add(1) <= 3 {
@@ -83,65 +83,66 @@ func TestStoreOutage(t *testing.T) {
 				}
 				return nil
 			})
-			first := r.later(r.acme(`{"id":"evt_1"}`))
-			second := r.later(r.acme(`{"id":"evt_1"}`))
+			first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
+			second := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 			results := map[string]int{}
-			for _, c := range []<-chan clientAnswer{first, second} {
+			for _, c := range []<-chan clientResponse{first, second} {
 				a := <-c
 				results[fmt.Sprint(a.status, a.result)]++
 			}
 			if results["200fresh"] != 1 || results["200waited"]+results["200replay"] != 1 {
-				t.Errorf("they got %v", results)
+				t.Errorf("results = %v", results)
 			}
-			r.hits(1)
+			r.wantHits(1)
 		})
-		t.Run("B35 the answer can't be stored in time: it goes out, and is stored later", func(t *testing.T) { testAnswerCantBeStoredInTime(t, open) })
+		t.Run("the response is sent even if saving it is delayed", func(t *testing.T) { testResponseCantBeStoredInTime(t, open) })
 	})
-	t.Run("a stored answer that can't be read is refused, and the event never run again", testStoredAnswerThatCantBeReadIsRefused)
-	t.Run("B35 what this process knows to be done is not forwarded while the store is out", testWhatThisProcessKnowsToBeDoneIsNotForwarded)
-	t.Run("the store goes out between the claim and the first byte", testStoreGoesOutBetweenClaimAndFirstByte)
+	t.Run("an unreadable stored response does not make the event run again", testStoredResponseThatCantBeReadIsRefused)
+	t.Run("an event known to be done is not forwarded during an outage", testDoneEventIsNotForwarded)
+	t.Run("the store fails between the claim and the first byte", testStoreFailsBeforeFirstByte)
 }
 
-func testNothingRunsWhileStoreIsOut(t *testing.T, open func(*testing.T) store, outage func(context.Context, []lock.Change) error, short string) {
+func testNothingRunsWhileStoreIsDown(t *testing.T, open func(*testing.T) store, outage func(context.Context, []lock.Change) error, short string) {
 	s := &faultyStore{store: open(t)}
-	r := newRig(t, newApp(t), s, short+acmeRoute(jsonID+"\nwait: 300ms"))
+	r := newFixture(t, newApp(t), s, short+acmeRoute(jsonID+"\nwait: 300ms"))
 	s.fail(outage)
 	for i := range 3 {
 		start := time.Now()
 		a := r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 503, "unavailable")
 		if took := time.Since(start); took > 10*time.Second {
-			t.Errorf("refused after %v, with a store_timeout of 200ms", took)
+			t.Errorf("rejected after %v, with a store_timeout of 200ms", took)
 		}
 		if a.header.Get("Retry-After") == "" {
 			t.Error("no Retry-After")
 		}
 	}
-	// This process may have begun it, and must undo that first.
+	// The earlier begin may have been applied and must be undone first, so the result
+	// varies.
 	if a := r.send(r.acme(`{"id":"evt_1"}`)); a.status != 503 {
 		t.Errorf("got %d %q", a.status, a.result)
 	}
-	r.hits(0)
+	r.wantHits(0)
 	for range 20 {
 		r.expect(r.post("/pass", "{}"), 200, "")
 	}
-	r.hits(20)
+	r.wantHits(20)
 	s.fail(nil)
 	eventually(t, func() bool { return r.gate.Pending() == 0 })
-	r.expectInTheEnd(`{"id":"evt_1"}`, "fresh")
-	r.expectInTheEnd(`{"id":"evt_1"}`, "replay")
-	r.hits(21)
+	r.expectAfterRetries(`{"id":"evt_1"}`, "fresh")
+	r.expectAfterRetries(`{"id":"evt_1"}`, "replay")
+	r.wantHits(21)
 }
 
-func testAnswerCantBeStoredInTime(t *testing.T, open func(*testing.T) store) {
+func testResponseCantBeStoredInTime(t *testing.T, open func(*testing.T) store) {
 	s := &faultyStore{store: open(t)}
-	r := newRig(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nwait: 100ms"))
+	r := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nwait: 100ms"))
 	s.fail(func(_ context.Context, batch []lock.Change) error {
 		if len(batch) > 0 && batch[0].Next.State == lock.StateDone {
 			return lock.ErrUnavailable
 		}
 		return nil
 	})
-	first := r.expectInTheEnd(`{"id":"evt_1"}`, "fresh")
+	first := r.expectAfterRetries(`{"id":"evt_1"}`, "fresh")
 	for range 2 {
 		r.expect(r.acme(`{"id":"evt_1"}`), 503, "settling")
 	}
@@ -150,23 +151,23 @@ func testAnswerCantBeStoredInTime(t *testing.T, open func(*testing.T) store) {
 	}
 	s.fail(nil)
 	eventually(t, func() bool { return r.gate.Pending() == 0 })
-	if a := r.expectInTheEnd(`{"id":"evt_1"}`, "replay"); a.body != first.body {
-		t.Errorf("replayed is %q, want %q", a.body, first.body)
+	if a := r.expectAfterRetries(`{"id":"evt_1"}`, "replay"); a.body != first.body {
+		t.Errorf("replayed %q, want %q", a.body, first.body)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testStoredAnswerThatCantBeReadIsRefused(t *testing.T) {
+func testStoredResponseThatCantBeReadIsRefused(t *testing.T) {
 	s := &unreadableStore{store: newMem()}
-	r := newRig(t, newApp(t), s, acmeRoute(jsonID+"\non_store_outage: forward"))
+	r := newFixture(t, newApp(t), s, acmeRoute(jsonID+"\non_store_outage: forward"))
 	r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")
 	r.expect(r.acme(`{"id":"evt_1"}`), 503, "unavailable")
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testWhatThisProcessKnowsToBeDoneIsNotForwarded(t *testing.T) {
+func testDoneEventIsNotForwarded(t *testing.T) {
 	t.Parallel()
-	for name, more := range map[string]string{"plain": "", "guarded": "\nguard: {digest: body}", "batch": "\neach: /events"} {
+	for name, more := range map[string]string{"plain": "", "guarded": "\nsecondary_key: {digest: body}", "batch": "\neach: /events"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := &faultyStore{store: newMem()}
@@ -174,46 +175,46 @@ func testWhatThisProcessKnowsToBeDoneIsNotForwarded(t *testing.T) {
 			if name == "batch" {
 				body = eventsOf("e1", "e2")
 			}
-			r := newRig(t, newApp(t), s, "store_timeout: 2s\n"+acmeRoute(key+"\non_store_outage: forward\nwait: 20s"+more))
+			r := newFixture(t, newApp(t), s, "store_timeout: 2s\n"+acmeRoute(key+"\non_store_outage: forward\nwait: 20s"+more))
 			arrived, release := r.app.hold(t)
-			first := r.later(r.acme(body))
+			first := r.sendAsync(r.acme(body))
 			<-arrived
-			second := r.later(r.acme(body)) // waits for the attempt
+			second := r.sendAsync(r.acme(body)) // waits for the attempt
 			r.inFlight(2)
-			s.fail(refused)
-			third := r.later(r.acme(body))
+			s.fail(connRefused)
+			third := r.sendAsync(r.acme(body))
 			eventually(t, func() bool { n, _ := r.engine.InFlight(); return n == 3 || len(third) > 0 })
 			release()
 			if a := <-first; a.status != 200 || a.result != "fresh" {
 				t.Errorf("the first: %d %q", a.status, a.result)
 			}
-			for _, c := range []<-chan clientAnswer{second, third} {
+			for _, c := range []<-chan clientResponse{second, third} {
 				if a := <-c; a.status != 503 {
 					t.Errorf("a duplicate: %d %q", a.status, a.result)
 				}
 			}
 			r.expect(r.acme(body), 503, "unavailable")
-			if name == "batch" { // what is new in another one is not lost
+			if name == "batch" { // a batch with a new event must still be forwarded
 				r.expect(r.acme(eventsOf("e1", "e3")), 200, "unclaimed")
-				r.hits(2)
+				r.wantHits(2)
 				return
 			}
-			r.hits(1)
+			r.wantHits(1)
 			s.fail(nil)
-			r.expectInTheEnd(body, "replay")
+			r.expectAfterRetries(body, "replay")
 		})
 	}
 }
 
-func testStoreGoesOutBetweenClaimAndFirstByte(t *testing.T) {
+func testStoreFailsBeforeFirstByte(t *testing.T) {
 	t.Parallel()
-	for policy, want := range map[string]string{"refuse": "503 unavailable 0", "forward": "200 unclaimed 1"} {
+	for policy, want := range map[string]string{"reject": "503 unavailable 0", "forward": "200 unclaimed 1"} {
 		s := &faultyStore{store: newMem()}
-		r := newRig(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nlease: 1s\non_store_outage: "+policy))
+		r := newFixture(t, newApp(t), s, "store_timeout: 1s\n"+acmeRoute(jsonID+"\nlease: 1s\non_store_outage: "+policy))
 		r.handler.WrapApps(func(a forward.App) forward.App { return slowApp{a} })
 		s.fail(func(_ context.Context, batch []lock.Change) error {
 			if len(batch) > 0 && batch[0].Expect != lock.None {
-				return lock.ErrUnavailable // all but the begin
+				return lock.ErrUnavailable // fail every write except the begin
 			}
 			return nil
 		})
@@ -225,7 +226,7 @@ func testStoreGoesOutBetweenClaimAndFirstByte(t *testing.T) {
 	}
 }
 
-// A slowApp is not connected to, with a claim, before the lease's end has ended the exchange.
+// A slowApp delays claimed requests until the expiry of their lease cancels them.
 type slowApp struct{ forward.App }
 
 func (s slowApp) Forward(ctx context.Context, r *forward.Request) (*forward.Response, error) {
@@ -235,7 +236,7 @@ func (s slowApp) Forward(ctx context.Context, r *forward.Request) (*forward.Resp
 	return s.App.Forward(ctx, r)
 }
 
-// An unreadableStore damages the answers it is asked for.
+// An unreadableStore corrupts stored responses.
 type unreadableStore struct{ store }
 
 func (s *unreadableStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
@@ -249,18 +250,18 @@ func (s *unreadableStore) Apply(ctx context.Context, batch []lock.Change) ([]loc
 }
 
 func TestOverload(t *testing.T) {
-	t.Run("deliveries in flight are counted until their attempts end, also when their senders leave", testDeliveriesInFlightAreCountedUntilTheirAttemptsEnd)
-	t.Run("bytes in flight are counted as they come, not as they are announced", testBytesInFlightAreCountedAsTheyCome)
-	t.Run("B69 what passes through minds nothing that is in flight", testWhatPassesThroughMindsNothingThatIsInFlight)
+	t.Run("deliveries count as in flight after their senders disconnect", testDeliveriesInFlightAreCountedUntilTheirAttemptsEnd)
+	t.Run("memory is reserved for received bytes, not for Content-Length", testBytesInFlightAreCountedAsTheyCome)
+	t.Run("pass-through traffic is not limited by max_in_flight", testPassThroughIgnoresInFlightLimit)
 }
 
 func testDeliveriesInFlightAreCountedUntilTheirAttemptsEnd(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight: 3\n"+acmeRoute(jsonID+"\nwait: 10s"))
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight: 3\n"+acmeRoute(jsonID+"\nwait: 10s"))
 	arrived, release := r.app.hold(t)
 	ctx, leave := context.WithCancel(t.Context())
-	var all []<-chan clientAnswer
+	var all []<-chan clientResponse
 	for i := range 3 {
-		all = append(all, r.later(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)).WithContext(ctx)))
+		all = append(all, r.sendAsync(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)).WithContext(ctx)))
 		<-arrived
 	}
 	a := r.expect(r.acme(`{"id":"evt_9"}`), 503, "overload")
@@ -272,10 +273,10 @@ func testDeliveriesInFlightAreCountedUntilTheirAttemptsEnd(t *testing.T) {
 		<-c
 	}
 	r.expect(r.acme(`{"id":"evt_9"}`), 503, "overload")
-	r.expect(r.post("/hooks/acme", "{}"), 401, "unverified") // a stranger takes no room
-	r.hits(3)
+	r.expect(r.post("/hooks/acme", "{}"), 401, "unverified") // rejected before it needs capacity
+	r.wantHits(3)
 	if n, bytes := r.engine.InFlight(); n != 3 || bytes < 3*14 {
-		t.Errorf("in flight are %d deliveries of %d bytes", n, bytes)
+		t.Errorf("in flight: %d deliveries, %d bytes", n, bytes)
 	}
 	release()
 	r.inFlight(0)
@@ -283,21 +284,21 @@ func testDeliveriesInFlightAreCountedUntilTheirAttemptsEnd(t *testing.T) {
 }
 
 func testBytesInFlightAreCountedAsTheyCome(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight_bytes: 1MiB\nmax_answer: 1KiB\n"+acmeRoute(jsonID+"\nmax_body: 1000KiB"))
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 1MiB\nmax_stored_response: 1KiB\n"+acmeRoute(jsonID+"\nmax_body: 1000KiB"))
 	for range 20 {
 		c := r.dial()
-		c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, "x") + "\r\nContent-Length: 1000000\r\n\r\n")
+		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, "x") + "\r\nContent-Length: 1000000\r\n\r\n")
 	}
 	r.inFlight(20)
 	if _, bytes := r.engine.InFlight(); bytes > 20*8<<10 {
-		t.Errorf("%d bytes are held for bodies that have not come", bytes)
+		t.Errorf("%d bytes are reserved for bodies that have not arrived", bytes)
 	}
 	r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")
 	arrived, release := r.app.hold(t)
 	big := fmt.Sprintf(`{"id":"evt_2","x":"%s"}`, strings.Repeat("x", 500<<10))
-	first := r.later(r.acme(big))
+	first := r.sendAsync(r.acme(big))
 	<-arrived
-	// While it is read, or once it is verified: that depends on how long the others have been waiting.
+	// Depending on timing, the delivery is rejected before or after verification.
 	a := r.send(r.acme(strings.Replace(big, "evt_2", "evt_3", 1)))
 	if a.status != 503 || a.result != "unread" && a.result != "overload" {
 		t.Errorf("got %d %q", a.status, a.result)
@@ -308,12 +309,12 @@ func testBytesInFlightAreCountedAsTheyCome(t *testing.T) {
 	}
 }
 
-func testWhatPassesThroughMindsNothingThatIsInFlight(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight: 50\n"+acmeRoute(jsonID+"\nwait: 10s"))
+func testPassThroughIgnoresInFlightLimit(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight: 50\n"+acmeRoute(jsonID+"\nwait: 10s"))
 	arrived, release := r.app.hold(t)
-	var all []<-chan clientAnswer
+	var all []<-chan clientResponse
 	for i := range 50 {
-		all = append(all, r.later(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))))
+		all = append(all, r.sendAsync(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))))
 		<-arrived
 	}
 	r.expect(r.acme(`{"id":"evt_x"}`), 503, "overload")
@@ -324,7 +325,7 @@ func testWhatPassesThroughMindsNothingThatIsInFlight(t *testing.T) {
 			t.Errorf("got %d %q", a.status, a.result)
 		}
 	}
-	if n := r.counts(`oncegate_deliveries_total{result="overload",route="acme"}`); n != "1" {
+	if n := r.metric(`oncegate_deliveries_total{result="overload",route="acme"}`); n != "1" {
 		t.Errorf("%s were counted", n)
 	}
 }

@@ -9,12 +9,12 @@ import (
 
 const urlEncodedForm = "application/x-www-form-urlencoded"
 
-// TestPayPalIPN: WooCommerce's PayPal and Stripe gateways share a path, and PayPal (a
-// stand-in) confirms its notifications.
+// WooCommerce's PayPal and Stripe gateways share a path. A fake PayPal server confirms the
+// notifications.
 func TestPayPalIPN(t *testing.T) {
 	t.Parallel()
 	paypal := newApp(t)
-	r := newRig(t, newApp(t), newMem(), `
+	r := newFixture(t, newApp(t), newMem(), `
 routes:
   paypal-ipn: {path: /, match: {query: wc-api, equals: WC_Gateway_Paypal}, verify: {postback: {url: "`+paypal.URL+`/cgi-bin/webscr", valid_response: VERIFIED}}, key: [{form: txn_id}, {form: payment_status}]}
   stripe: {path: /, match: {query: wc-api, equals: wc_stripe}, provider: stripe, secrets: `+secret+`}
@@ -29,21 +29,21 @@ routes:
 		"a redirect": func(w http.ResponseWriter, req *http.Request) {
 			http.Redirect(w, req, r.app.URL, http.StatusTemporaryRedirect)
 		},
-		"another word": func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "UNVERIFIED") },
-		"too much":     func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "VERIFIED"+strings.Repeat(" ", 2000)) },
-		"a reset":      func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"an unexpected body": func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "UNVERIFIED") },
+		"an oversized body":  func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "VERIFIED"+strings.Repeat(" ", 2000)) },
+		"a reset":            func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 	} {
-		paypal.answer(failure)
+		paypal.handle(failure)
 		r.expect(ipn("Pending"), 503, "unavailable")
 		if n := len(paypal.take()); n != 1 {
 			t.Errorf("%s: %d postbacks", name, n)
 		}
 	}
-	paypal.say(200, "INVALID")
+	paypal.reply(200, "INVALID")
 	r.expect(ipn("Pending"), 401, "unverified")
-	r.hits(0)
+	r.wantHits(0)
 
-	paypal.say(200, "VERIFIED")
+	paypal.reply(200, "VERIFIED")
 	r.expect(ipn("Pending"), 200, "fresh")
 	if got := paypal.last(t); got.body != "cmd=_notify-validate&"+payment+"Pending" || got.target != "/cgi-bin/webscr" || got.header.Get("Cookie") != "" {
 		t.Errorf("PayPal got %+v", got)
@@ -53,5 +53,5 @@ routes:
 	r.expect(ipn("Completed&resend=true"), 200, "replay")
 	r.expect(r.post("/?wc-api=wc_stripe", payment+"Refunded", "Content-Type", urlEncodedForm), 401, "unverified")
 	r.expect(r.post("/?wc-api=wc_stripe", `{"id":"evt_1"}`, "Stripe-Signature", stripeSignature(secret, `{"id":"evt_1"}`, now())), 200, "fresh")
-	r.hits(3)
+	r.wantHits(3)
 }

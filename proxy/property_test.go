@@ -11,14 +11,13 @@ import (
 	"oncegate/config"
 )
 
-// A guard is a way in which a route is verified.
-type guard struct {
+// An authScheme is a route's verification setting and a function that signs requests for it.
+type authScheme struct {
 	yaml string
 	sign func(req *http.Request, body string)
 }
 
-// guards are schemes of each family, and presets.
-var guards = []guard{
+var authSchemes = []authScheme{
 	{`verify: {hmac: sha256, header: X-Sig, format: "{hex}", signed: "{body}"}`, func(req *http.Request, body string) { req.Header.Set("X-Sig", mac(secret, body)) }},
 	{`verify: {token: true, header: X-Token}`, func(req *http.Request, _ string) { req.Header.Set("X-Token", secret) }},
 	{`verify: {token: true, query: token}`, func(req *http.Request, _ string) { req.URL.RawQuery = "token=" + secret }},
@@ -33,52 +32,50 @@ var guards = []guard{
 	}},
 }
 
-// overloads are what a route may do where there is no room.
-var overloads = []string{"refuse", "forward"}
+// overloads are the values of on_overload.
+var overloads = []string{"reject", "forward"}
 
-// TestNothingUnverifiedReachesTheApp: whatever a route is set to, whatever comes at
-// once and whatever breaks, nothing whose signature was not found right reaches the
-// app on an enforced route.
+// No request without a valid signature may reach the app, under random settings, load and
+// store failures.
 func TestNothingUnverifiedReachesTheApp(t *testing.T) {
 	t.Parallel()
 	verified := 0
 	for seed := range uint64(40) {
-		t.Run(fmt.Sprintf("S01 S04 seed %d", seed), func(t *testing.T) {
+		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			verified += tryRoute(t, rand.New(rand.NewPCG(seed, 1)))
 		})
 	}
 	if verified < 40 {
-		t.Errorf("%d signed deliveries reached the app in all: this proves little", verified)
+		t.Errorf("only %d signed deliveries reached the app, too few for a meaningful test", verified)
 	}
 }
 
-// tryRoute sends a random route deliveries, signed and not, under random troubles,
-// and returns how many signed ones reached the app.
+// tryRoute runs one random scenario and returns how many signed deliveries reached the app.
 func tryRoute(t *testing.T, rnd *rand.Rand) (verified int) {
 	pick := func(of ...string) string { return of[rnd.IntN(len(of))] }
-	g := guards[rnd.IntN(len(guards))]
+	g := authSchemes[rnd.IntN(len(authSchemes))]
 	key := "\n    key: {json: /id}"
 	if strings.HasPrefix(g.yaml, "provider") {
 		key = ""
 	}
-	yaml := fmt.Sprintf("max_in_flight: %d\nmax_in_flight_bytes: %dKiB\nmax_answer: 1KiB\nstore_timeout: 100ms\nroutes:\n  acme:\n    path: /hooks/acme\n    secrets: %s\n    %s%s\n    app_limit: 0s\n    mode: enforce\n    on_overload: %s\n    on_store_outage: %s\n    on_missing_key: %s\n    on_unknown: %s\n    max_body: %dKiB\n    wait: 20ms\n",
-		1+rnd.IntN(4), 16<<rnd.IntN(3), secret, g.yaml, key, pick(overloads...), pick("refuse", "forward"), pick("refuse", "forward"), pick("retry", "hold"), 1<<rnd.IntN(4))
+	yaml := fmt.Sprintf("max_in_flight: %d\nmax_in_flight_bytes: %dKiB\nmax_stored_response: 1KiB\nstore_timeout: 100ms\nroutes:\n  acme:\n    path: /hooks/acme\n    secrets: %s\n    %s%s\n    app_limit: 0s\n    mode: enforce\n    on_overload: %s\n    on_store_outage: %s\n    on_missing_key: %s\n    on_unknown: %s\n    max_body: %dKiB\n    wait: 20ms\n",
+		1+rnd.IntN(4), 16<<rnd.IntN(3), secret, g.yaml, key, pick(overloads...), pick("reject", "forward"), pick("reject", "forward"), pick("retry", "hold"), 1<<rnd.IntN(4))
 	s := &faultyStore{store: newMem()}
-	r := newRig(t, newApp(t), s, yaml)
+	r := newFixture(t, newApp(t), s, yaml)
 	if got := r.load("namespace: shop\n" + yaml).Routes[0].Mode; got != config.ModeEnforce {
 		t.Fatalf("the route is in mode %s", got)
 	}
-	var held []*wire
-	for range rnd.IntN(5) { // who holds a place with a body that doesn't come
+	var held []*rawConn
+	for range rnd.IntN(5) { // stalled uploads occupy capacity
 		c := r.dial()
-		c.say(fmt.Sprintf("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Probe: bad\r\nX-Sig: %064d\r\nX-Token: %s\r\nStripe-Signature: %s\r\nX-Hub-Signature-256: sha256=%064d\r\nContent-Length: 900\r\n\r\n{",
+		c.write(fmt.Sprintf("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Probe: bad\r\nX-Sig: %064d\r\nX-Token: %s\r\nStripe-Signature: %s\r\nX-Hub-Signature-256: sha256=%064d\r\nContent-Length: 900\r\n\r\n{",
 			1, secret+"x", stripeSignature("another", "{", now()), 1))
 		held = append(held, c)
 	}
 	var wg sync.WaitGroup
 	for i := range 24 {
 		if rnd.IntN(6) == 0 {
-			s.fail(refused)
+			s.fail(connRefused)
 		} else if rnd.IntN(4) == 0 {
 			s.fail(nil)
 		}
@@ -89,9 +86,9 @@ func tryRoute(t *testing.T, rnd *rand.Rand) (verified int) {
 		}
 	}
 	wg.Wait()
-	for _, c := range held { // some leave in the middle, some say something else
+	for _, c := range held { // some finish their bodies before disconnecting
 		if rnd.IntN(2) == 0 {
-			c.say(strings.Repeat("x", 899))
+			c.write(strings.Repeat("x", 899))
 		}
 		c.Close()
 	}
@@ -108,8 +105,8 @@ func tryRoute(t *testing.T, rnd *rand.Rand) (verified int) {
 	return verified
 }
 
-// randomRequest makes a request whose X-Probe says whether its signature is good.
-func randomRequest(r *rig, rnd *rand.Rand, sign func(*http.Request, string)) *http.Request {
+// randomRequest returns a request whose X-Probe header is "good" if its signature is valid.
+func randomRequest(r *fixture, rnd *rand.Rand, sign func(*http.Request, string)) *http.Request {
 	pick := func(of ...string) string { return of[rnd.IntN(len(of))] }
 	body := fmt.Sprintf(`{"id":%q,"type":"x"}`, fmt.Sprintf("evt_%d", rnd.IntN(12)))
 	switch rnd.IntN(5) {
@@ -127,7 +124,7 @@ func randomRequest(r *rig, rnd *rand.Rand, sign func(*http.Request, string)) *ht
 	switch {
 	case good:
 		sign(req, body)
-	case rnd.IntN(2) == 0: // signed, and then made another
+	case rnd.IntN(2) == 0: // an invalid signature
 		sign(req, body+"x")
 		for name, values := range req.Header {
 			if name == "X-Token" {

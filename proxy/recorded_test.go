@@ -15,24 +15,23 @@ import (
 	"time"
 )
 
-var updateRecorded = flag.Bool("update", false, "write testdata/recorded.txt anew")
+var updateRecorded = flag.Bool("update", false, "regenerate testdata/recorded.txt")
 
-// TestRecorded sends deliveries of all kinds, and compares what their senders were
-// answered, what the app got and what the log said with what is written down, header
-// for header: no change of the code's shape changes any of it.
+// TestRecorded compares the responses, forwarded requests and log lines of many deliveries
+// with a golden file.
 func TestRecorded(t *testing.T) {
 	const file = "testdata/recorded.txt"
 	var got strings.Builder
 	for _, c := range recordedCases() {
 		a := newApp(t)
-		a.answer(recordedApp)
+		a.handle(recordedApp)
 		s := &faultyStore{store: newMem()}
-		r := newRig(t, a, s, c.yaml)
+		r := newFixture(t, a, s, c.yaml)
 		fmt.Fprintf(&got, "# %s\n", c.name)
 		for _, req := range c.send(r) {
-			if req == nil { // from here on the store is away
-				s.fail(refused)
-				r = newRig(t, a, s, "store_timeout: 100ms"+c.yaml)
+			if req == nil { // nil starts a store outage
+				s.fail(connRefused)
+				r = newFixture(t, a, s, "store_timeout: 100ms"+c.yaml)
 				continue
 			}
 			recordOne(&got, r, req)
@@ -53,21 +52,21 @@ func TestRecorded(t *testing.T) {
 	lines, before := strings.Split(got.String(), "\n"), strings.Split(string(want), "\n")
 	for i := range min(len(lines), len(before)) {
 		if lines[i] != before[i] {
-			t.Fatalf("%s:%d (-update writes it anew)\ngot  %s\nwant %s", file, i+1, lines[i], before[i])
+			t.Fatalf("%s:%d differs (use -update to regenerate it)\ngot  %s\nwant %s", file, i+1, lines[i], before[i])
 		}
 	}
-	t.Fatalf("%s has %d lines, here are %d", file, len(before), len(lines))
+	t.Fatalf("%s has %d lines, got %d", file, len(before), len(lines))
 }
 
-// A recordedCase is a configuration and what is sent to it, one after the other.
+// A recordedCase is a configuration and a sequence of requests.
 type recordedCase struct {
 	name, yaml string
-	send       func(r *rig) []*http.Request
+	send       func(r *fixture) []*http.Request
 }
 
-// requests makes each request for a rig; nil stays nil.
-func requests(make ...func(*rig) *http.Request) func(*rig) []*http.Request {
-	return func(r *rig) (all []*http.Request) {
+// requests combines request builders. A nil builder produces a nil request.
+func requests(make ...func(*fixture) *http.Request) func(*fixture) []*http.Request {
+	return func(r *fixture) (all []*http.Request) {
 		for _, f := range make {
 			if f == nil {
 				all = append(all, nil)
@@ -79,9 +78,9 @@ func requests(make ...func(*rig) *http.Request) func(*rig) []*http.Request {
 	}
 }
 
-// inChunks leaves out a request's length.
-func inChunks(f func(*rig) *http.Request) func(*rig) *http.Request {
-	return func(r *rig) *http.Request {
+// inChunks makes a request use chunked encoding.
+func inChunks(f func(*fixture) *http.Request) func(*fixture) *http.Request {
+	return func(r *fixture) *http.Request {
 		req := f(r)
 		req.ContentLength = -1
 		return req
@@ -89,29 +88,29 @@ func inChunks(f func(*rig) *http.Request) func(*rig) *http.Request {
 }
 
 func recordedCases() []recordedCase {
-	acme := func(path, body string, header ...string) func(*rig) *http.Request {
-		return func(r *rig) *http.Request {
+	acme := func(path, body string, header ...string) func(*fixture) *http.Request {
+		return func(r *fixture) *http.Request {
 			return r.post(path, body, append(header, "X-Sig", mac(secret, body))...)
 		}
 	}
 	event := func(id string) string { return fmt.Sprintf(`{"id":%q}`, id) }
-	plain := func(method, path, body string, header ...string) func(*rig) *http.Request {
-		return func(r *rig) *http.Request {
+	plain := func(method, path, body string, header ...string) func(*fixture) *http.Request {
+		return func(r *fixture) *http.Request {
 			req := r.post(path, body, header...)
 			req.Method = method
 			return req
 		}
 	}
-	at := func(status int, id string) func(*rig) *http.Request {
+	at := func(status int, id string) func(*fixture) *http.Request {
 		return acme("/hooks/acme?status="+strconv.Itoa(status), event(id))
 	}
 	large := `{"id":"evt_large","x":"` + strings.Repeat("x", 2<<10) + `"}`
-	stripe := func(body string) func(*rig) *http.Request {
-		return func(r *rig) *http.Request { return r.stripe(body) }
+	stripe := func(body string) func(*fixture) *http.Request {
+		return func(r *fixture) *http.Request { return r.stripe(body) }
 	}
 	const handshake = "\nhandshakes: [{name: ping, unsigned: true, when: {json: /type, in: [ping]}}]"
 	return []recordedCase{
-		{"an enforced route", acmeRoute(jsonID + "\nmax_body: 1KiB\nmax_answer: 1KiB\nreplay_headers: [X-Named]\nunknown_statuses: [500, 502]" + handshake), requests(
+		{"an enforced route", acmeRoute(jsonID + "\nmax_body: 1KiB\nmax_stored_response: 1KiB\nreplay_headers: [X-Named]\nunknown_statuses: [500, 502]" + handshake), requests(
 			acme("/hooks/acme", event("a")), acme("/hooks/acme", event("a")), acme("//hooks/./acme/", event("a")), acme("/hooks/acme", `{"id":"a","other":1}`),
 			plain("POST", "/hooks/acme", event("b")), plain("POST", "/hooks/acme", event("b"), "X-Sig", "00"), plain("POST", "/hooks/acme", event("b"), "X-Sig", mac("wrong", "x")),
 			acme("/hooks/acme", "{}"), acme("/hooks/acme", `{"id":`), acme("/hooks/acme", ""), acme("/hooks/acme", large), inChunks(acme("/hooks/acme", large)), inChunks(acme("/hooks/acme", event("c"))),
@@ -125,11 +124,11 @@ func recordedCases() []recordedCase {
 			acme("/hooks/acme?cut=1", event("q")), acme("/hooks/acme?cut=1", event("q")),
 			nil, acme("/hooks/acme", event("r")), acme("/hooks/acme", event("a")),
 		)},
-		{"one that forwards", acmeRoute(jsonID + "\non_missing_key: forward\non_store_outage: forward\non_mismatch: refuse\nwait: 50ms"), requests(
+		{"a route that forwards on failure", acmeRoute(jsonID + "\non_missing_key: forward\non_store_outage: forward\non_mismatch: reject\nwait: 50ms"), requests(
 			acme("/hooks/acme", "{}"), acme("/hooks/acme", event("a")), acme("/hooks/acme", `{"id":"a","other":1}`), plain("POST", "/hooks/acme", "{}"),
 			nil, acme("/hooks/acme", event("b")), plain("POST", "/hooks/acme", event("b")),
 		)},
-		{"one that holds", acmeRoute(jsonID + "\non_unknown: hold"), requests(at(500, "a"), at(200, "a"), at(400, "b"), at(200, "b"))},
+		{"a route that holds unknown outcomes", acmeRoute(jsonID + "\non_unknown: hold"), requests(at(500, "a"), at(200, "a"), at(400, "b"), at(200, "b"))},
 		{"batches", acmeRoute("key: [{json: /id}]\neach: /items"), requests(
 			acme("/hooks/acme", `{"items":[{"id":"a"},{"id":"b"}]}`), acme("/hooks/acme", `{"items":[{"id":"a"},{"id":"c"}]}`), acme("/hooks/acme", `{"items":[{"id":"a"},{"id":"b"}]}`),
 			acme("/hooks/acme", `{"items":[]}`), acme("/hooks/acme", `{"items":[{"id":"1"},{"id":"2"},{"id":"3"},{"id":"4"}]}`), acme("/hooks/acme", `{"items":[{"id":"x"},{}]}`),
@@ -143,13 +142,13 @@ func recordedCases() []recordedCase {
 			stripe(`{"id":"evt_1","type":"invoice.paid"}`), stripe(`{"id":"evt_1","type":"invoice.paid"}`), stripe(`{"id":"evt_00000000000000","type":"a"}`), stripe(`{"id":"evt_00000000000000","type":"b"}`),
 			plain("POST", "/stripe/webhook", "{}"), plain("POST", "/stripe/webhook", "{}", "Stripe-Signature", "t=1,v1=00"), plain("GET", "/stripe/webhook", ""), stripe(`{"id":null}`),
 		)},
-		{"a route that is off, and none", acmeRoute(jsonID + "\nmode: off"), requests(
+		{"a route that is off, and pass-through traffic", acmeRoute(jsonID + "\nmode: off"), requests(
 			acme("/hooks/acme", event("a")), acme("/hooks/acme", event("a")), plain("POST", "/other?x=%20y", "body", "X-Forwarded-For", "10.1.1.1"), plain("PATCH", "/other", ""),
 		)},
 	}
 }
 
-// recordedApp answers as the query says.
+// recordedApp sends the response that the query selects.
 func recordedApp(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	h := w.Header()
@@ -174,8 +173,8 @@ func recordedApp(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// recordOne sends one request and writes down what came of it.
-func recordOne(to *strings.Builder, r *rig, req *http.Request) {
+// recordOne sends a request and writes its effects in the golden file's format.
+func recordOne(to *strings.Builder, r *fixture, req *http.Request) {
 	req.URL.Host, req.Host = r.front.Listener.Addr().String(), "shop.example"
 	fmt.Fprintf(to, "\n> %s %s\n", req.Method, req.URL.RequestURI())
 	r.log.take()
@@ -211,7 +210,7 @@ func shortBody(s string) string {
 	return fmt.Sprintf("%q", s)
 }
 
-// writeHeader writes a header but for what another run has otherwise.
+// writeHeader writes the headers, masking values that vary between runs.
 func writeHeader(to *strings.Builder, before string, h http.Header) {
 	for _, name := range slices.Sorted(maps.Keys(h)) {
 		for _, v := range h[name] {
@@ -228,7 +227,7 @@ func writeHeader(to *strings.Builder, before string, h http.Header) {
 	}
 }
 
-// writeLogged writes a line of the log that tells of a delivery, but for times.
+// writeLogged writes the fields of a delivery's log line, except times and trace IDs.
 func writeLogged(to *strings.Builder, line string) {
 	var fields map[string]any
 	if json.Unmarshal([]byte(line), &fields) != nil || fields["result"] == nil {
@@ -241,8 +240,8 @@ func writeLogged(to *strings.Builder, line string) {
 			if strings.HasSuffix(name, "_us") || strings.HasSuffix(name, "_s") {
 				continue
 			}
-			// A last try that begins as the time is up fails for want of time.
-			value := strings.ReplaceAll(fmt.Sprint(fields[name]), "of claims: context deadline exceeded", "of claims: store out of reach")
+			// The error depends on whether the last retry started just before the timeout.
+			value := strings.ReplaceAll(fmt.Sprint(fields[name]), "store error: context deadline exceeded", "store error: store unavailable")
 			fmt.Fprintf(to, "log %s: %s\n", name, value)
 		}
 	}

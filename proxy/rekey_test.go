@@ -11,9 +11,9 @@ import (
 	"oncegate/queue/consume"
 )
 
-// reopenRefused parks messages as a rule that fitted none would have, each from another place,
-// and reopens them. It returns their placeholders.
-func (r *rig) reopenRefused(bodies ...string) (keys []string) {
+// retryRejected parks the messages as if they had no usable key, and then retries them as an
+// operator. It returns their placeholder keys.
+func (r *fixture) retryRejected(bodies ...string) (keys []string) {
 	r.t.Helper()
 	for _, body := range bodies {
 		m := messageOf(body)
@@ -29,7 +29,7 @@ func (r *rig) reopenRefused(bodies ...string) (keys []string) {
 	var reopen []decision.Decision
 	for _, c := range dead {
 		keys = append(keys, c.Text)
-		reopen = append(reopen, decision.Decision{Verb: decision.Reopen, Key: c.Key, Version: c.Version, Who: "ann", Why: "mended", Retention: time.Hour})
+		reopen = append(reopen, decision.Decision{Verb: decision.Reopen, Key: c.Key, Version: c.Version, Who: "ann", Why: "fixed", Retention: time.Hour})
 	}
 	for _, result := range decision.Decide(r.t.Context(), r.store, reopen) {
 		if result.Err != nil {
@@ -40,41 +40,41 @@ func (r *rig) reopenRefused(bodies ...string) (keys []string) {
 	return keys
 }
 
-func TestReopenedMessageRunsOnceUnderItsOwnKey(t *testing.T) {
-	r := newQueueRig(t, newMem(), "20s", jsonID+", on_unknown: hold")
+func TestRetriedMessageRunsOnceUnderItsOwnKey(t *testing.T) {
+	r := newQueueFixture(t, newMem(), "20s", jsonID+", on_unknown: hold")
 	r.consumes(`{"id":"done"}`, consume.Done)
-	r.app.say(500, "")
+	r.app.reply(500, "")
 	r.consumes(`{"id":"held"}`, consume.InDoubt)
-	r.app.say(200, "")
-	for _, key := range r.reopenRefused(`{"id":"done"}`, `{"id":"held"}`, `{"id":"refused-7"}`, `{"id":"refused-7"}`) {
+	r.app.reply(200, "")
+	for _, key := range r.retryRejected(`{"id":"done"}`, `{"id":"held"}`, `{"id":"rejected-7"}`, `{"id":"rejected-7"}`) {
 		if c := r.becomes("enrol", key, lock.StateDone); c.Reason != lock.ReasonMerged {
-			t.Fatalf("a placeholder is done as %s", c.Reason)
+			t.Fatalf("the placeholder has reason %s, want merged", c.Reason)
 		}
 	}
-	r.becomes("enrol", "refused-7", lock.StateDone)
+	r.becomes("enrol", "rejected-7", lock.StateDone)
 	r.becomes("enrol", "held", lock.StateUnknown)
-	r.hits(3)
+	r.wantHits(3)
 }
 
-func TestReopenedMessageWithoutAKeyOfItsOwnIsDeadAgain(t *testing.T) {
-	r := newQueueRig(t, newMem(), "20s", jsonID)
+func TestRetriedMessageWithoutAKeyOfItsOwnIsDeadAgain(t *testing.T) {
+	r := newQueueFixture(t, newMem(), "20s", jsonID)
 	r.consumes(`{"id":"a"}`, consume.Done)
-	for _, key := range r.reopenRefused(`{"id":"a","sent":2}`, `{}`) {
+	for _, key := range r.retryRejected(`{"id":"a","sent":2}`, `{}`) {
 		r.becomes("enrol", key, lock.StateDead)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func TestReopenedMessageWaitsWhileItsEventRuns(t *testing.T) {
-	r := newQueueRig(t, newMem(), "20s", jsonID+", lease: 5m, app_limit: 10m")
+func TestRetriedMessageWaitsWhileItsEventRuns(t *testing.T) {
+	r := newQueueFixture(t, newMem(), "20s", jsonID+", lease: 5m, app_limit: 10m")
 	arrived, release := r.app.hold(t)
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer release()
 	running.Go(func() { r.messages.Consume(t.Context(), messageOf(`{"id":"a"}`)) })
 	<-arrived
-	if c := r.becomes("enrol", r.reopenRefused(`{"id":"a"}`)[0], lock.StateAccepted); c.Request == nil || c.Tries != 0 {
+	if c := r.becomes("enrol", r.retryRejected(`{"id":"a"}`)[0], lock.StateAccepted); c.Request == nil || c.Tries != 0 {
 		t.Errorf("%+v", c)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }

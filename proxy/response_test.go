@@ -19,7 +19,7 @@ import (
 func TestReplayedHeaders(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		t.Run("B38 what belongs to one exchange is given once", func(t *testing.T) {
+		t.Run("headers specific to one exchange are not replayed", func(t *testing.T) {
 			const canary = "CANARY"
 			once := []string{
 				"Set-Cookie: laravel_session=" + canary, "Set-Cookie: XSRF-TOKEN=" + canary, "WWW-Authenticate: Basic " + canary,
@@ -27,21 +27,21 @@ func TestReplayedHeaders(t *testing.T) {
 				"X-RateLimit-Remaining: " + canary, "Traceparent: " + canary, "Server: " + canary, "X-Powered-By: " + canary,
 				"Date: Thu, 01 Jan 1970 00:00:00 GMT", "Idempotent-Replayed: " + canary, "Retry-After: 7",
 			}
-			kept := []string{"Location: /orders/1", "Etag: \"v1\"", "Content-Type: text/x-odd; charset=latin1", "Content-Language: de", "Vary: Accept", "Cache-Control: private"}
-			answer := "HTTP/1.1 201 Created\r\n" + strings.Join(append(slices.Clone(once), kept...), "\r\n") +
+			stored := []string{"Location: /orders/1", "Etag: \"v1\"", "Content-Type: text/x-odd; charset=latin1", "Content-Language: de", "Vary: Accept", "Cache-Control: private"}
+			response := "HTTP/1.1 201 Created\r\n" + strings.Join(append(slices.Clone(once), stored...), "\r\n") +
 				"\r\nConnection: X-A\r\nX-A: " + canary + "\r\nContent-Length: 2\r\n\r\nok"
-			raw := newRawApp(t, always(answer))
-			r := startRig(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
+			raw := newRawApp(t, always(response))
+			r := startFixture(t, raw.url, open(t), "namespace: shop\n"+acmeRoute(jsonID))
 			first := r.expect(r.acme(`{"id":"evt_1"}`), 201, "fresh")
 			second := r.expect(r.acme(`{"id":"evt_1"}`), 201, "replay")
-			for _, line := range append(slices.Clone(once), kept...) {
+			for _, line := range append(slices.Clone(once), stored...) {
 				name, value, _ := strings.Cut(line, ": ")
 				name = http.CanonicalHeaderKey(name)
 				if !slices.Contains(first.header[name], value) {
-					t.Errorf("the first answer lacks %s: %q", line, first.header[name])
+					t.Errorf("the first response lacks %s: %q", line, first.header[name])
 				}
-				if got := slices.Contains(second.header[name], value); got != slices.Contains(kept, line) {
-					t.Errorf("replayed is %s: %q", name, second.header[name])
+				if got := slices.Contains(second.header[name], value); got != slices.Contains(stored, line) {
+					t.Errorf("replayed header %s = %q", name, second.header[name])
 				}
 			}
 			if first.header["X-A"] != nil || first.header["Connection"] != nil {
@@ -53,13 +53,13 @@ func TestReplayedHeaders(t *testing.T) {
 			claim := r.claim("acme")
 			whole, err := r.store.Read(context.Background(), []lock.Key{claim.Key})
 			if err != nil || bytes.Contains(slices.Concat(whole[0].ResponseHeader, whole[0].ResponseBody, whole[0].Request), []byte(canary)) {
-				t.Errorf("the store holds what must not be stored (%v)", err)
+				t.Errorf("the store contains a private header (%v)", err)
 			}
 			names := map[string]bool{}
 			for name := range second.header {
 				names[name] = true
 			}
-			for _, line := range kept {
+			for _, line := range stored {
 				name, _, _ := strings.Cut(line, ": ")
 				delete(names, name)
 			}
@@ -67,13 +67,13 @@ func TestReplayedHeaders(t *testing.T) {
 				delete(names, name)
 			}
 			if len(names) > 0 {
-				t.Errorf("replayed besides: %v", names)
+				t.Errorf("unexpected replayed headers: %v", names)
 			}
 		})
 	})
 }
 
-type rawAnswer struct {
+type rawResponse struct {
 	name   string
 	status int
 	header []string
@@ -88,7 +88,7 @@ func TestReplayedBodies(t *testing.T) {
 	z := gzip.NewWriter(&packed)
 	io.WriteString(z, "hello")
 	z.Close()
-	answers := []rawAnswer{
+	responses := []rawResponse{
 		{"nothing", 200, nil, ""},
 		{"a random mebibyte", 200, []string{"Content-Type", "application/octet-stream"}, string(random)},
 		{"odd JSON", 200, []string{"Content-Type", "application/json"}, `{"b":1, "a":1.0,  "a":2}` + "\n"},
@@ -101,11 +101,11 @@ func TestReplayedBodies(t *testing.T) {
 		{"299", 299, nil, "odd"},
 	}
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		for _, a := range answers {
+		for _, a := range responses {
 			for _, chunked := range []bool{false, true} {
-				t.Run(fmt.Sprintf("B39 %s, chunked %v", a.name, chunked), func(t *testing.T) {
+				t.Run(fmt.Sprintf("%s, chunked %v", a.name, chunked), func(t *testing.T) {
 					app := newRawApp(t, always(a.text(chunked)))
-					r := startRig(t, app.url, open(t), "namespace: shop\n"+acmeRoute(jsonID+"\nmax_answer: 2MiB"))
+					r := startFixture(t, app.url, open(t), "namespace: shop\n"+acmeRoute(jsonID+"\nmax_stored_response: 2MiB"))
 					for _, result := range []string{"fresh", "replay", "replay"} {
 						s := r.expect(r.acme(`{"id":"evt_1"}`), a.status, result)
 						if s.body != a.body {
@@ -129,8 +129,8 @@ func TestReplayedBodies(t *testing.T) {
 	})
 }
 
-// text is the answer as an app writes it.
-func (a rawAnswer) text(chunked bool) string {
+// text returns the response in wire format.
+func (a rawResponse) text(chunked bool) string {
 	var raw strings.Builder
 	fmt.Fprintf(&raw, "HTTP/1.1 %d Custom Reason\r\n", a.status)
 	for i := 0; i < len(a.header); i += 2 {
@@ -151,8 +151,8 @@ func (a rawAnswer) text(chunked bool) string {
 	return raw.String()
 }
 
-func TestLargeAnswers(t *testing.T) {
-	const most = 64 << 10
+func TestLargeResponses(t *testing.T) {
+	const limit = 64 << 10
 	serve := func(size int64, broken bool) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/x")
@@ -167,12 +167,12 @@ func TestLargeAnswers(t *testing.T) {
 			}
 		}
 	}
-	route := acmeRoute(jsonID + "\nmax_answer: 64KiB")
+	route := acmeRoute(jsonID + "\nmax_stored_response: 64KiB")
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		for _, size := range []int64{most, most + 1, 16 << 20} {
-			t.Run(fmt.Sprintf("B41 %d bytes", size), func(t *testing.T) {
-				r := newRig(t, newApp(t), open(t), route)
-				r.app.answer(serve(size, false))
+		for _, size := range []int64{limit, limit + 1, 16 << 20} {
+			t.Run(fmt.Sprintf("%d bytes", size), func(t *testing.T) {
+				r := newFixture(t, newApp(t), open(t), route)
+				r.app.handle(serve(size, false))
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
 				resp, err := sender.RoundTrip(r.acme(`{"id":"evt_1"}`))
@@ -185,54 +185,54 @@ func TestLargeAnswers(t *testing.T) {
 				}
 				runtime.ReadMemStats(&after)
 				if grown := int64(after.TotalAlloc) - int64(before.TotalAlloc); grown > 8<<20 {
-					t.Errorf("%d MiB were allocated on the way", grown>>20)
+					t.Errorf("%d MiB were allocated", grown>>20)
 				}
 				s := r.expect(r.acme(`{"id":"evt_1"}`), 201, "replay")
-				stub := size > most
+				stub := size > limit
 				if got := s.header.Get("Oncegate-Answer"); (got == "stub") != stub {
 					t.Errorf("Oncegate-Answer is %q", got)
 				}
 				if want := map[bool]int{false: int(size), true: 0}[stub]; len(s.body) != want {
-					t.Errorf("replayed are %d bytes, want %d", len(s.body), want)
+					t.Errorf("replayed %d bytes, want %d", len(s.body), want)
 				}
 				for _, name := range []string{"Content-Encoding", "Content-Digest", "Content-Md5"} {
 					if s.header.Get("Content-Type") != "text/x" || stub == (s.header.Get(name) != "") {
-						t.Errorf("replayed is %v", s.header)
+						t.Errorf("replayed %v", s.header)
 					}
 				}
-				r.hits(1)
+				r.wantHits(1)
 			})
 		}
-		t.Run("B41 of a batch the first event alone keeps a large answer", func(t *testing.T) { testOfBatchFirstEventAloneKeepsLargeAnswer(t, open, serve, most) })
-		t.Run("B41 the sender leaves in the middle: the app is heard to the end", func(t *testing.T) { testSenderLeavesInMiddle(t, open, route, most) })
-		t.Run("B43 the app breaks off after it is settled: the sender sees it, the event is done", func(t *testing.T) { testAppBreaksOffAfterItIsSettled(t, open, route, serve) })
-		t.Run("a large failure streams too, and is not kept", func(t *testing.T) { testLargeFailureStreamsToo(t, open, route) })
+		t.Run("only the first event of a batch stores a large response", func(t *testing.T) { testOnlyFirstEventStoresLargeResponse(t, open, serve, limit) })
+		t.Run("the response is read to the end after the sender disconnects", func(t *testing.T) { testSenderLeavesInMiddle(t, open, route, limit) })
+		t.Run("the event stays done if a streamed response is truncated", func(t *testing.T) { testTruncationAfterSettling(t, open, route, serve) })
+		t.Run("a large error response is streamed but not stored", func(t *testing.T) { testLargeFailureStreamsToo(t, open, route) })
 	})
 }
 
-func testOfBatchFirstEventAloneKeepsLargeAnswer(t *testing.T, open func(*testing.T) store, serve func(size int64, broken bool) http.HandlerFunc, most int) {
-	ids := make([]string, 17<<20/most)
+func testOnlyFirstEventStoresLargeResponse(t *testing.T, open func(*testing.T) store, serve func(size int64, broken bool) http.HandlerFunc, limit int) {
+	ids := make([]string, 17<<20/limit)
 	for i := range ids {
 		ids[i] = fmt.Sprintf(`{"id":"evt_%d"}`, i)
 	}
-	r := newRig(t, newApp(t), open(t), acmeRoute("each: /items\nkey: {json: /id}\nmax_answer: 64KiB"))
-	r.app.answer(serve(int64(most), false))
+	r := newFixture(t, newApp(t), open(t), acmeRoute("each: /items\nkey: {json: /id}\nmax_stored_response: 64KiB"))
+	r.app.handle(serve(int64(limit), false))
 	batch := func(ids ...string) *http.Request { return r.acme(`{"items":[` + strings.Join(ids, ",") + `]}`) }
 	r.expect(batch(ids...), 201, "fresh")
-	if s := r.expect(batch(ids...), 201, "replay"); len(s.body) != most || s.header.Get("Content-Encoding") != "x-odd" {
-		t.Errorf("replayed are %d bytes, %v", len(s.body), s.header)
+	if s := r.expect(batch(ids...), 201, "replay"); len(s.body) != limit || s.header.Get("Content-Encoding") != "x-odd" {
+		t.Errorf("replayed %d bytes, %v", len(s.body), s.header)
 	}
 	s := r.expect(batch(ids[1:]...), 201, "replay")
 	if len(s.body) != 0 || s.header.Get("Oncegate-Answer") != "stub" || s.header.Get("Content-Encoding") != "" {
-		t.Errorf("replayed to another batch are %d bytes, %v", len(s.body), s.header)
+		t.Errorf("another batch got %d bytes, %v", len(s.body), s.header)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testSenderLeavesInMiddle(t *testing.T, open func(*testing.T) store, route string, most int) {
-	r := newRig(t, newApp(t), open(t), route)
+func testSenderLeavesInMiddle(t *testing.T, open func(*testing.T) store, route string, limit int) {
+	r := newFixture(t, newApp(t), open(t), route)
 	ended := make(chan error, 1)
-	r.app.answer(func(w http.ResponseWriter, _ *http.Request) {
+	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 		_, err := io.CopyN(w, zeros{}, 50<<20)
 		ended <- err
 	})
@@ -242,7 +242,7 @@ func testSenderLeavesInMiddle(t *testing.T, open func(*testing.T) store, route s
 	if err != nil {
 		t.Fatal(err)
 	}
-	io.CopyN(io.Discard, resp.Body, int64(most))
+	io.CopyN(io.Discard, resp.Body, int64(limit))
 	cancel()
 	resp.Body.Close()
 	if err := <-ended; err != nil {
@@ -250,25 +250,25 @@ func testSenderLeavesInMiddle(t *testing.T, open func(*testing.T) store, route s
 	}
 	r.inFlight(0)
 	r.expect(r.acme(`{"id":"evt_1"}`), 200, "replay")
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testAppBreaksOffAfterItIsSettled(t *testing.T, open func(*testing.T) store, route string, serve func(size int64, broken bool) http.HandlerFunc) {
-	r := newRig(t, newApp(t), open(t), route)
-	r.app.answer(serve(10<<20, true))
+func testTruncationAfterSettling(t *testing.T, open func(*testing.T) store, route string, serve func(size int64, broken bool) http.HandlerFunc) {
+	r := newFixture(t, newApp(t), open(t), route)
+	r.app.handle(serve(10<<20, true))
 	if s := r.send(r.acme(`{"id":"evt_1"}`)); s.err == nil {
-		t.Errorf("the sender took %d bytes for all", len(s.body))
+		t.Errorf("a truncated response of %d bytes looked complete", len(s.body))
 	}
 	if s := r.expect(r.acme(`{"id":"evt_1"}`), 201, "replay"); s.header.Get("Oncegate-Answer") != "stub" {
 		t.Error("no stub")
 	}
-	r.hits(1)
+	r.wantHits(1)
 	eventually(t, func() bool { return strings.Contains(r.log.String(), `"error":"broken"`) })
 }
 
 func testLargeFailureStreamsToo(t *testing.T, open func(*testing.T) store, route string) {
-	r := newRig(t, newApp(t), open(t), route)
-	r.app.answer(func(w http.ResponseWriter, _ *http.Request) {
+	r := newFixture(t, newApp(t), open(t), route)
+	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(503)
 		io.CopyN(w, zeros{}, 1<<20)
 	})

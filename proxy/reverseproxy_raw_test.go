@@ -18,32 +18,32 @@ import (
 	"oncegate/transport/forward"
 )
 
-// A passRig is a client, a pass and an app at the level of their sockets.
-type passRig struct {
+// A passFixture is a ReverseProxy in front of an app that uses sockets directly.
+type passFixture struct {
 	front  *Server
 	pass   *passthrough.ReverseProxy
-	errors *lockedBuffer // what net/http's server logged
+	errors *lockedBuffer // the server's log
 
-	mu       sync.Mutex // guards all below
-	requests []string   // that the app read whole
+	mu       sync.Mutex // guards the fields below
+	requests []string   // the complete requests that the app received
 	reported []error
 }
 
 // An appConn is one connection to the app.
 type appConn struct {
 	net.Conn
-	in  *bufio.Reader
-	rig *passRig
+	in      *bufio.Reader
+	fixture *passFixture
 }
 
-// startPass puts a pass in front of an app that serves each connection so.
-func startPass(t *testing.T, serve func(*appConn)) *passRig {
+// startPass starts a ReverseProxy in front of an app that calls serve for each connection.
+func startPass(t *testing.T, serve func(*appConn)) *passFixture {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	rig := &passRig{errors: new(lockedBuffer)}
+	fixture := &passFixture{errors: new(lockedBuffer)}
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {
@@ -53,7 +53,7 @@ func startPass(t *testing.T, serve func(*appConn)) *passRig {
 			}
 			wg.Go(func() {
 				defer c.Close()
-				serve(&appConn{c, bufio.NewReader(c), rig})
+				serve(&appConn{c, bufio.NewReader(c), fixture})
 			})
 		}
 	})
@@ -61,19 +61,19 @@ func startPass(t *testing.T, serve func(*appConn)) *passRig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rig.passTo(app)
-	rig.front = StartServer(t, rig, rig.errors)
+	fixture.passTo(app)
+	fixture.front = StartServer(t, fixture, fixture.errors)
 	t.Cleanup(func() {
-		rig.pass.CloseTunnels()
-		rig.front.Close()
+		fixture.pass.CloseTunnels()
+		fixture.front.Close()
 		app.Close()
 		l.Close()
 		wg.Wait()
 	})
-	return rig
+	return fixture
 }
 
-func (r *passRig) passTo(app forward.Streamer) {
+func (r *passFixture) passTo(app forward.Streamer) {
 	r.pass = passthrough.New(app, passthrough.Options{Report: func(_ *http.Request, err error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -81,12 +81,12 @@ func (r *passRig) passTo(app forward.Streamer) {
 	}})
 }
 
-func (r *passRig) ServeHTTP(to http.ResponseWriter, req *http.Request) {
+func (r *passFixture) ServeHTTP(to http.ResponseWriter, req *http.Request) {
 	c := new(config.Config)
 	r.pass.Serve(to, req, c, clientconn.NewPacedBody(to, req, r.pass.Pace(c)))
 }
 
-// request reads a whole request from the client's side and writes it down.
+// request reads, records and returns one raw request.
 func (c *appConn) request() (string, bool) {
 	var seen strings.Builder
 	req, err := http.ReadRequest(bufio.NewReader(io.TeeReader(oneByte{c.in}, &seen)))
@@ -96,33 +96,33 @@ func (c *appConn) request() (string, bool) {
 	if _, err := io.Copy(io.Discard, req.Body); err != nil {
 		return "", false
 	}
-	c.rig.mu.Lock()
-	defer c.rig.mu.Unlock()
-	c.rig.requests = append(c.rig.requests, seen.String())
+	c.fixture.mu.Lock()
+	defer c.fixture.mu.Unlock()
+	c.fixture.requests = append(c.fixture.requests, seen.String())
 	return seen.String(), true
 }
 
-func (c *appConn) say(s string) { io.WriteString(c, s) }
+func (c *appConn) write(s string) { io.WriteString(c, s) }
 
-// oneByte keeps the reader above it from taking more than its request.
+// oneByte stops a buffered reader from reading beyond the request.
 type oneByte struct{ io.Reader }
 
 func (o oneByte) Read(p []byte) (int, error) { return o.Reader.Read(p[:1]) }
 
-func (r *passRig) seen() []string {
+func (r *passFixture) seen() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.requests)
 }
 
-func (r *passRig) reports() []error {
+func (r *passFixture) reports() []error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.reported)
 }
 
-// dial connects a client that says and hears raw bytes.
-func (r *passRig) dial(t *testing.T) *rawClient {
+// dial opens a raw connection to the proxy.
+func (r *passFixture) dial(t *testing.T) *rawClient {
 	t.Helper()
 	c, err := net.Dial("tcp", r.front.Listener.Addr().String())
 	if err != nil {
@@ -138,7 +138,7 @@ type rawClient struct {
 	in *bufio.Reader
 }
 
-func (c *rawClient) say(s string) { io.WriteString(c, s) }
+func (c *rawClient) write(s string) { io.WriteString(c, s) }
 
 // until reads up to and including the given end.
 func (c *rawClient) until(t *testing.T, end string) string {
@@ -147,15 +147,15 @@ func (c *rawClient) until(t *testing.T, end string) string {
 	for !bytes.HasSuffix(b, []byte(end)) {
 		x, err := c.in.ReadByte()
 		if err != nil {
-			t.Fatalf("heard %q, then %v; waiting for %q", b, err, end)
+			t.Fatalf("read %q, then %v; waiting for %q", b, err, end)
 		}
 		b = append(b, x)
 	}
 	return string(b)
 }
 
-// answer reads one answer.
-func (c *rawClient) answer(t *testing.T, method string) (*http.Response, string) {
+// readResponse reads one response.
+func (c *rawClient) readResponse(t *testing.T, method string) (*http.Response, string) {
 	t.Helper()
 	resp, err := http.ReadResponse(c.in, &http.Request{Method: method})
 	if err != nil {
@@ -186,16 +186,16 @@ func (b *lockedBuffer) String() string {
 	return b.b.String()
 }
 
-const okAnswer = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
+const okResponse = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
-// sayAlways answers every request alike.
-func sayAlways(answer string) func(*appConn) {
+// respondAlways returns a handler that sends the same response to every request.
+func respondAlways(response string) func(*appConn) {
 	return func(c *appConn) {
 		for {
 			if _, more := c.request(); !more {
 				return
 			}
-			c.say(answer)
+			c.write(response)
 		}
 	}
 }

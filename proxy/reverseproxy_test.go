@@ -26,42 +26,42 @@ func sortedLines(request string) (first string, header []string, body string) {
 }
 
 func TestPassUntouched(t *testing.T) {
-	rig := startPass(t, sayAlways(okAnswer))
-	same := []string{ // case, request
-		"B48: GET /a%2Fb/%2e%2e/c HTTP/1.1\nHost: h",
-		"B48: GET //x HTTP/1.1\nHost: h",
-		"B48: GET /x//y HTTP/1.1\nHost: h",
-		"B48: GET /caf%C3%A9?q=a;b&c=%zz&d HTTP/1.1\nHost: h",
-		"B48: GET /a;b=c? HTTP/1.1\nHost: h",
-		"B48: GET /x/../y#z HTTP/1.1\nHost: h",
-		"B48: GET /caf\xc3\xa9|{}\"^`\\ HTTP/1.1\nHost: h",
-		"B48: GET http://h/a//b HTTP/1.1\nHost: h",
-		"B48: OPTIONS * HTTP/1.1\nHost: h",
-		"B76: GET / HTTP/1.1\nHost: Pub.Example:8443\nX-Forwarded-For: 1.2.3.4, 5.6.7.8\nX-Forwarded-For: 9.9.9.9\nX-Forwarded-Proto: https\nX-Forwarded-Host: a\nForwarded: for=1.2.3.4\nX-Real-Ip: 1.2.3.4",
-		"B76: POST / HTTP/1.1\nHost: h\nUser-Agent: \nAccept-Encoding: br\nContent-Length: 0",
-		"B76: GET / HTTP/1.1\nHost: h\nContent-Length: 0",
-		"B76: DELETE / HTTP/1.1\nHost: h",
-		"B76: PURGE /x HTTP/1.1\nHost: h\nContent-Length: 0",
-		"B76: GET / HTTP/1.1\nHost: h\nTe: trailers",
-		"B76: POST / HTTP/1.1\nHost: h\nContent-Length: 3\nCookie: a=1\nCookie: b=2\nX-Latin: caf\xe9\n\nabc",
-		"B54: POST / HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\n\n3\r\nabc\r\n0\r\n\r\n",
-		"B54: POST / HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\n\n0\r\n\r\n",
-		"B76: POST / HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\nTrailer: X-Sum\n\n3\r\nabc\r\n0\r\nX-Sum: 9\r\n\r\n",
-		"B76: POST / HTTP/1.1\nHost: h\nIdempotency-Key: k\nContent-Length: 0",
+	fixture := startPass(t, respondAlways(okResponse))
+	same := []string{ // "category: request"
+		"target: GET /a%2Fb/%2e%2e/c HTTP/1.1\nHost: h",
+		"target: GET //x HTTP/1.1\nHost: h",
+		"target: GET /x//y HTTP/1.1\nHost: h",
+		"target: GET /caf%C3%A9?q=a;b&c=%zz&d HTTP/1.1\nHost: h",
+		"target: GET /a;b=c? HTTP/1.1\nHost: h",
+		"target: GET /x/../y#z HTTP/1.1\nHost: h",
+		"target: GET /caf\xc3\xa9|{}\"^`\\ HTTP/1.1\nHost: h",
+		"target: GET http://h/a//b HTTP/1.1\nHost: h",
+		"target: OPTIONS * HTTP/1.1\nHost: h",
+		"headers: GET / HTTP/1.1\nHost: Pub.Example:8443\nX-Forwarded-For: 1.2.3.4, 5.6.7.8\nX-Forwarded-For: 9.9.9.9\nX-Forwarded-Proto: https\nX-Forwarded-Host: a\nForwarded: for=1.2.3.4\nX-Real-Ip: 1.2.3.4",
+		"headers: POST / HTTP/1.1\nHost: h\nUser-Agent: \nAccept-Encoding: br\nContent-Length: 0",
+		"headers: GET / HTTP/1.1\nHost: h\nContent-Length: 0",
+		"headers: DELETE / HTTP/1.1\nHost: h",
+		"headers: PURGE /x HTTP/1.1\nHost: h\nContent-Length: 0",
+		"headers: GET / HTTP/1.1\nHost: h\nTe: trailers",
+		"headers: POST / HTTP/1.1\nHost: h\nContent-Length: 3\nCookie: a=1\nCookie: b=2\nX-Latin: caf\xe9\n\nabc",
+		"framing: POST / HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\n\n3\r\nabc\r\n0\r\n\r\n",
+		"framing: POST / HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\n\n0\r\n\r\n",
+		"headers: POST / HTTP/1.1\nHost: h\nTransfer-Encoding: chunked\nTrailer: X-Sum\n\n3\r\nabc\r\n0\r\nX-Sum: 9\r\n\r\n",
+		"headers: POST / HTTP/1.1\nHost: h\nIdempotency-Key: k\nContent-Length: 0",
 	}
 	for _, request := range same {
 		id, raw, _ := strings.Cut(request, ": ")
 		t.Run(id+" "+strings.ReplaceAll(raw, "\n", " "), func(t *testing.T) {
 			head, body, _ := strings.Cut(raw, "\n\n")
 			raw := strings.ReplaceAll(head, "\n", "\r\n") + "\r\n\r\n" + body
-			before := len(rig.seen())
-			c := rig.dial(t)
-			c.say(raw)
-			if resp, b := c.answer(t, "GET"); resp.StatusCode != 200 || b != "ok" {
+			before := len(fixture.seen())
+			c := fixture.dial(t)
+			c.write(raw)
+			if resp, b := c.readResponse(t, "GET"); resp.StatusCode != 200 || b != "ok" {
 				t.Fatalf("got %d %q", resp.StatusCode, b)
 			}
 			wantFirst, wantHeader, wantBody := sortedLines(raw)
-			first, header, got := sortedLines(rig.seen()[before])
+			first, header, got := sortedLines(fixture.seen()[before])
 			if first != wantFirst || !slices.Equal(header, wantHeader) || got != wantBody {
 				t.Fatalf("the app got\n%q\n%q\n%q\nwant\n%q\n%q\n%q", first, header, got, wantFirst, wantHeader, wantBody)
 			}
@@ -69,100 +69,100 @@ func TestPassUntouched(t *testing.T) {
 	}
 }
 
-func TestPassTakesAway(t *testing.T) {
-	rig := startPass(t, sayAlways(okAnswer))
+func TestPassRemovesUnsafeHeaders(t *testing.T) {
+	fixture := startPass(t, respondAlways(okResponse))
 	tests := []struct{ name, send, want string }{
-		{"B46 h2c", "GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
-		{"B46 h2c beside websocket", "GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket, h2c\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
-		{"B46 h2c on a second line", "GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nUpgrade: h2c\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
-		{"B45 what Connection names, an empty first line", "GET / HTTP/1.1\r\nHost: h\r\nConnection:\r\nConnection: X-A, X-Forwarded-For\r\nX-A: 1\r\nX-Forwarded-For: 1.2.3.4\r\nX-B: 1\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\nX-B: 1\r\n\r\n"},
-		{"B45 Connection: Content-Length", "POST / HTTP/1.1\r\nHost: h\r\nConnection: Content-Length\r\nContent-Length: 3\r\n\r\nabc", "POST / HTTP/1.1\r\nContent-Length: 3\r\nHost: h\r\n\r\nabc"},
+		{"h2c", "GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
+		{"h2c beside websocket", "GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket, h2c\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
+		{"h2c on a second line", "GET / HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nUpgrade: h2c\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
+		{"headers listed after an empty Connection line", "GET / HTTP/1.1\r\nHost: h\r\nConnection:\r\nConnection: X-A, X-Forwarded-For\r\nX-A: 1\r\nX-Forwarded-For: 1.2.3.4\r\nX-B: 1\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\nX-B: 1\r\n\r\n"},
+		{"Connection: Content-Length", "POST / HTTP/1.1\r\nHost: h\r\nConnection: Content-Length\r\nContent-Length: 3\r\n\r\nabc", "POST / HTTP/1.1\r\nContent-Length: 3\r\nHost: h\r\n\r\nabc"},
 		{"oncegate's own names", "GET / HTTP/1.1\r\nHost: h\r\nOncegate-Event: a\r\noncegate_attempt: 1\r\nOncegate.Event: b\r\n\r\n", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
 		{"oncegate's own names in trailers", "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\nTrailer: Oncegate-Event, X-Sum\r\n\r\n3\r\nabc\r\n0\r\nOncegate-Event: a\r\nOncegate-Attempt: 1\r\nX-Sum: 9\r\n\r\n", "POST / HTTP/1.1\r\nHost: h\r\nTrailer: X-Sum\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\nX-Sum: 9\r\n\r\n"},
-		{"a framing that says two things", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 50\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n", "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n"},
+		{"both Content-Length and chunked encoding", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 50\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n", "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			before := len(rig.seen())
-			c := rig.dial(t)
-			c.say(tt.send)
-			c.answer(t, "GET")
-			first, header, body := sortedLines(rig.seen()[before])
+			before := len(fixture.seen())
+			c := fixture.dial(t)
+			c.write(tt.send)
+			c.readResponse(t, "GET")
+			first, header, body := sortedLines(fixture.seen()[before])
 			if got := first + "\r\n" + strings.Join(header, "\r\n") + "\r\n\r\n" + body; got != tt.want {
 				t.Fatalf("the app got %q\nwant %q", got, tt.want)
 			}
 		})
 	}
 	for _, target := range []string{"http:/stripe/webhook", "x:stripe/webhook", "ftp://h/stripe/webhook", "*"} {
-		t.Run("B48 "+target+" goes nowhere", func(t *testing.T) {
-			before := len(rig.seen())
-			c := rig.dial(t)
-			c.say("POST " + target + " HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
-			if resp, _ := c.answer(t, "POST"); resp.StatusCode != 400 {
+		t.Run(target+" is rejected", func(t *testing.T) {
+			before := len(fixture.seen())
+			c := fixture.dial(t)
+			c.write("POST " + target + " HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
+			if resp, _ := c.readResponse(t, "POST"); resp.StatusCode != 400 {
 				t.Fatalf("got %d, want 400", resp.StatusCode)
 			}
-			if len(rig.seen()) != before {
-				t.Fatal("the app saw it")
+			if len(fixture.seen()) != before {
+				t.Fatal("the request reached the app")
 			}
 		})
 	}
-	t.Run("CONNECT goes nowhere", func(t *testing.T) {
-		c := rig.dial(t)
-		c.say("CONNECT h:80 HTTP/1.1\r\nHost: h\r\n\r\n")
-		if resp, _ := c.answer(t, "GET"); resp.StatusCode != 400 {
+	t.Run("CONNECT is rejected", func(t *testing.T) {
+		c := fixture.dial(t)
+		c.write("CONNECT h:80 HTTP/1.1\r\nHost: h\r\n\r\n")
+		if resp, _ := c.readResponse(t, "GET"); resp.StatusCode != 400 {
 			t.Fatalf("got %d", resp.StatusCode)
 		}
 	})
 }
 
-func TestPassAnswers(t *testing.T) {
-	t.Run("nothing is added, line for line", func(t *testing.T) {
-		const answer = "HTTP/1.1 203 Non-Authoritative Information\r\nContent-Length: 5\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\n\r\n<htm>"
-		c := startPass(t, sayAlways(answer)).dial(t)
-		c.say("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
-		if got := c.until(t, "<htm>"); got != answer {
+func TestPassResponses(t *testing.T) {
+	t.Run("the response is unchanged", func(t *testing.T) {
+		const response = "HTTP/1.1 203 Non-Authoritative Information\r\nContent-Length: 5\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\n\r\n<htm>"
+		c := startPass(t, respondAlways(response)).dial(t)
+		c.write("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
+		if got := c.until(t, "<htm>"); got != response {
 			t.Fatalf("got %q", got)
 		}
 	})
-	t.Run("1xx, then nothing added either", func(t *testing.T) {
-		c := startPass(t, sayAlways("HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\n"+okAnswer)).dial(t)
-		c.say("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
-		if got, want := c.until(t, "ok"), "HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\n"+okAnswer; got != want {
+	t.Run("1xx responses are unchanged", func(t *testing.T) {
+		c := startPass(t, respondAlways("HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\n"+okResponse)).dial(t)
+		c.write("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
+		if got, want := c.until(t, "ok"), "HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\n"+okResponse; got != want {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	})
 	t.Run("trailers, announced or not", func(t *testing.T) {
-		c := startPass(t, sayAlways("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n2\r\nok\r\n0\r\nX-Sum: 9\r\nX-More: 1\r\n\r\n")).dial(t)
-		c.say("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
-		if resp, body := c.answer(t, "GET"); body != "ok" || resp.Trailer.Get("X-Sum") != "9" || resp.Trailer.Get("X-More") != "1" {
+		c := startPass(t, respondAlways("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n2\r\nok\r\n0\r\nX-Sum: 9\r\nX-More: 1\r\n\r\n")).dial(t)
+		c.write("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
+		if resp, body := c.readResponse(t, "GET"); body != "ok" || resp.Trailer.Get("X-Sum") != "9" || resp.Trailer.Get("X-More") != "1" {
 			t.Fatalf("got %q, trailers %v", body, resp.Trailer)
 		}
 	})
-	t.Run("events leave at once", testEventsLeaveAtOnce)
-	t.Run("the app answers while it is still being asked", func(t *testing.T) {
+	t.Run("server-sent events are flushed immediately", testEventsAreFlushed)
+	t.Run("the app responds during the upload", func(t *testing.T) {
 		c := startPass(t, func(c *appConn) {
 			c.in.ReadString('\n')
-			c.say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
+			c.write("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n")
 			io.Copy(io.Discard, c.in)
 		}).dial(t)
-		c.say("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n")
+		c.write("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n")
 		c.until(t, "hi\r\n")
 	})
-	t.Run("Expect: 100-continue is the app's to answer", testAppAnswersExpect)
+	t.Run("Expect is passed to the app", testExpectIsPassedToApp)
 }
 
-func testEventsLeaveAtOnce(t *testing.T) {
+func testEventsAreFlushed(t *testing.T) {
 	result := make(chan bool)
 	c := startPass(t, func(c *appConn) {
 		c.request()
-		c.say("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
+		c.write("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
 		for range 3 {
-			c.say("9\r\ndata: 1\n\n\r\n")
+			c.write("9\r\ndata: 1\n\n\r\n")
 			<-result
 		}
-		c.say("0\r\n\r\n")
+		c.write("0\r\n\r\n")
 	}).dial(t)
-	c.say("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
+	c.write("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	for range 3 {
 		c.until(t, "data: 1\n\n")
 		result <- true
@@ -170,18 +170,18 @@ func testEventsLeaveAtOnce(t *testing.T) {
 	c.until(t, "0\r\n\r\n")
 }
 
-func testAppAnswersExpect(t *testing.T) {
-	c := startPass(t, sayAlways("")).dial(t)
-	c.say("PUT / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 3\r\n\r\n")
-	c.until(t, "100 Continue\r\n\r\n") // after a while, though this app says nothing
-	rig := startPass(t, func(c *appConn) {
+func testExpectIsPassedToApp(t *testing.T) {
+	c := startPass(t, respondAlways("")).dial(t)
+	c.write("PUT / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 3\r\n\r\n")
+	c.until(t, "100 Continue\r\n\r\n") // sent after a timeout, because this app never responds
+	fixture := startPass(t, func(c *appConn) {
 		for line := ""; line != "\r\n"; {
 			line, _ = c.in.ReadString('\n')
 		}
-		c.say("HTTP/1.1 417 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+		c.write("HTTP/1.1 417 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
 	})
-	c = rig.dial(t)
-	c.say("PUT / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 3\r\n\r\n")
+	c = fixture.dial(t)
+	c.write("PUT / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 3\r\n\r\n")
 	if got := c.until(t, "\r\n"); got != "HTTP/1.1 417 Expectation Failed\r\n" {
 		t.Fatalf("got %q", got)
 	}
@@ -195,51 +195,51 @@ func TestPassIsSentOnce(t *testing.T) {
 		"a keyed POST without any length": "POST / HTTP/1.1\r\nHost: h\r\nX-Idempotency-Key: k\r\n\r\n",
 		"a GET":                           "GET / HTTP/1.1\r\nHost: h\r\n\r\n",
 	} {
-		t.Run("B37 "+name, func(t *testing.T) {
-			rig := startPass(t, func(c *appConn) {
+		t.Run(name, func(t *testing.T) {
+			fixture := startPass(t, func(c *appConn) {
 				if _, more := c.request(); more {
-					c.say(okAnswer)
+					c.write(okResponse)
 				}
 				c.request()
 			})
-			c := rig.dial(t)
-			c.say("GET /warm HTTP/1.1\r\nHost: h\r\n\r\n")
-			c.answer(t, "GET")
-			c.say(request)
-			resp, body := c.answer(t, "POST")
+			c := fixture.dial(t)
+			c.write("GET /warm HTTP/1.1\r\nHost: h\r\n\r\n")
+			c.readResponse(t, "GET")
+			c.write(request)
+			resp, body := c.readResponse(t, "POST")
 			if resp.StatusCode != 502 || resp.Header.Get("Content-Type") != "application/problem+json" {
 				t.Fatalf("got %d %q", resp.StatusCode, body)
 			}
-			if n := len(rig.seen()); n != 2 {
+			if n := len(fixture.seen()); n != 2 {
 				t.Fatalf("the app read %d requests, want the first and one more", n)
 			}
-			if r := rig.reports(); len(r) != 1 || problem.Of(r[0]).Outcome != outcome.Unknown {
+			if r := fixture.reports(); len(r) != 1 || problem.Of(r[0]).Outcome != outcome.Unknown {
 				t.Fatalf("reported: %v", r)
 			}
 		})
 	}
 }
 
-func TestPassPartialAnswer(t *testing.T) {
-	for name, answer := range map[string]string{
+func TestPassPartialResponse(t *testing.T) {
+	for name, response := range map[string]string{
 		"a length": "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n" + strings.Repeat("x", 40),
 		"chunks":   "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n",
 	} {
-		t.Run("B43 "+name, func(t *testing.T) {
-			rig := startPass(t, func(c *appConn) { c.request(); c.say(answer) })
-			c := rig.dial(t)
-			c.say("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
+		t.Run(name, func(t *testing.T) {
+			fixture := startPass(t, func(c *appConn) { c.request(); c.write(response) })
+			c := fixture.dial(t)
+			c.write("GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 			resp, err := http.ReadResponse(c.in, nil)
-			if err == nil { // else not even the head had left
+			if err == nil { // the connection may also close before the headers
 				var b []byte
 				if b, err = io.ReadAll(resp.Body); err == nil {
-					t.Fatalf("the client took %q for complete", b)
+					t.Fatalf("truncated body %q looked complete", b)
 				}
 			}
-			if r := rig.reports(); len(r) != 1 {
+			if r := fixture.reports(); len(r) != 1 {
 				t.Fatalf("reported: %v, want once", r)
 			}
-			if s := rig.errors.String(); s != "" {
+			if s := fixture.errors.String(); s != "" {
 				t.Fatalf("the server logged %q", s)
 			}
 		})
@@ -257,11 +257,11 @@ func TestPassUnreachable(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer app.Close()
-	rig := startPass(t, sayAlways(okAnswer))
-	rig.passTo(app)
-	c := rig.dial(t)
-	c.say("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{")
-	resp, body := c.answer(t, "POST")
+	fixture := startPass(t, respondAlways(okResponse))
+	fixture.passTo(app)
+	c := fixture.dial(t)
+	c.write("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{")
+	resp, body := c.readResponse(t, "POST")
 	var doc struct {
 		Type, Result string
 		Status       int
@@ -272,30 +272,30 @@ func TestPassUnreachable(t *testing.T) {
 	if resp.StatusCode != 502 || doc.Status != 502 || doc.Type != "about:blank" || doc.Result != "unreached" {
 		t.Fatalf("got %d %s", resp.StatusCode, body)
 	}
-	if r := rig.reports(); len(r) != 1 || problem.Of(r[0]).Outcome != outcome.Unreached {
+	if r := fixture.reports(); len(r) != 1 || problem.Of(r[0]).Outcome != outcome.Unreached {
 		t.Fatalf("reported: %v", r)
 	}
-	// The body was not read: the server must not come upon it as the next request.
-	c.say("}POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}")
+	// The unread body must not be parsed as the next request.
+	c.write("}POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}")
 	if b, err := io.ReadAll(c.in); len(b) > 0 || err != nil && !strings.Contains(err.Error(), "reset") {
-		t.Errorf("heard %q, %v, want the end of the connection", b, err)
+		t.Errorf("read %q, %v, want the end of the connection", b, err)
 	}
-	if s := rig.errors.String(); s != "" {
+	if s := fixture.errors.String(); s != "" {
 		t.Errorf("the server logged %q", s)
 	}
 }
 
 func TestPassClientLeaves(t *testing.T) {
 	tests := []struct{ name, send string }{
-		{"B34 while the app works", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
-		{"B34 after a body", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}"},
-		{"B53 in the middle of a body", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 200\r\n\r\n{}"},
-		{"B53 in the middle of a chunked body", "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"},
+		{"while the app works", "GET / HTTP/1.1\r\nHost: h\r\n\r\n"},
+		{"after a body", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}"},
+		{"in the middle of a body", "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 200\r\n\r\n{}"},
+		{"in the middle of a chunked body", "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			arrived, left := make(chan bool), make(chan bool)
-			rig := startPass(t, func(c *appConn) {
+			fixture := startPass(t, func(c *appConn) {
 				for line := ""; line != "\r\n"; {
 					line, _ = c.in.ReadString('\n')
 				}
@@ -303,16 +303,16 @@ func TestPassClientLeaves(t *testing.T) {
 				io.Copy(io.Discard, c.in)
 				close(left)
 			})
-			c := rig.dial(t)
-			c.say(tt.send)
+			c := fixture.dial(t)
+			c.write(tt.send)
 			<-arrived
 			c.Close()
 			select {
 			case <-left:
 			case <-time.After(10 * time.Second):
-				t.Fatal("the app's request goes on")
+				t.Fatal("the request to the app was not canceled")
 			}
-			if n := len(rig.seen()); n != 0 {
+			if n := len(fixture.seen()); n != 0 {
 				t.Fatal("the app saw a whole request")
 			}
 		})
@@ -323,17 +323,17 @@ func TestPassWebSocket(t *testing.T) {
 	const ask = "GET /socket HTTP/1.1\r\nHost: h\r\nConnection: keep-alive, Upgrade\r\nUpgrade: WebSocket\r\nSec-WebSocket-Key: a\r\n\r\n"
 	echo := func(c *appConn) {
 		c.request()
-		c.say("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\nhello")
+		c.write("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\nhello")
 		io.Copy(c, c.in)
-		c.say("bye")
+		c.write("bye")
 	}
-	t.Run("B51 both ways, and half closed", func(t *testing.T) {
-		rig := startPass(t, echo)
-		c := rig.dial(t)
-		c.say(ask)
+	t.Run("bidirectional traffic and half close", func(t *testing.T) {
+		fixture := startPass(t, echo)
+		c := fixture.dial(t)
+		c.write(ask)
 		c.until(t, "\r\n\r\nhello")
 		for range 3 {
-			c.say("\x81\x05ping\xff")
+			c.write("\x81\x05ping\xff")
 			c.until(t, "\x81\x05ping\xff")
 		}
 		c.Conn.(*net.TCPConn).CloseWrite()
@@ -341,51 +341,51 @@ func TestPassWebSocket(t *testing.T) {
 		if _, err := c.in.ReadByte(); err != io.EOF {
 			t.Fatalf("after the end: %v", err)
 		}
-		_, header, _ := sortedLines(rig.seen()[0])
+		_, header, _ := sortedLines(fixture.seen()[0])
 		if !slices.Contains(header, "Upgrade: WebSocket") || !slices.Contains(header, "Connection: Upgrade") {
 			t.Fatalf("the app got %q", header)
 		}
 	})
-	t.Run("B51 ends when draining is over", func(t *testing.T) {
-		rig := startPass(t, echo)
-		c := rig.dial(t)
-		c.say(ask)
+	t.Run("CloseTunnels closes the connection", func(t *testing.T) {
+		fixture := startPass(t, echo)
+		c := fixture.dial(t)
+		c.write(ask)
 		c.until(t, "hello")
-		rig.pass.CloseTunnels()
+		fixture.pass.CloseTunnels()
 		if b, err := io.ReadAll(c.in); err != nil && len(b) > len("bye") {
 			t.Fatalf("got %q, %v", b, err)
 		}
 	})
-	t.Run("B46 a 101 that nobody asked for", func(t *testing.T) {
-		rig := startPass(t, sayAlways("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n"))
+	t.Run("unexpected 101", func(t *testing.T) {
+		fixture := startPass(t, respondAlways("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n"))
 		for _, ask := range []string{"GET / HTTP/1.1\r\nHost: h\r\n\r\n", ask} {
-			c := rig.dial(t)
-			c.say(ask)
-			if resp, _ := c.answer(t, "GET"); resp.StatusCode != 502 {
+			c := fixture.dial(t)
+			c.write(ask)
+			if resp, _ := c.readResponse(t, "GET"); resp.StatusCode != 502 {
 				t.Fatalf("got %d, want 502", resp.StatusCode)
 			}
 		}
 	})
 }
 
-// 64 MiB go through, both ways, and leave the heap as it was.
+// Streaming 64 MiB in each direction must not buffer the bodies.
 func TestPassLargeBodies(t *testing.T) {
 	const size = 64 << 20
-	rig := startPass(t, func(c *appConn) {
+	fixture := startPass(t, func(c *appConn) {
 		for line := ""; line != "\r\n"; {
 			line, _ = c.in.ReadString('\n')
 		}
 		if n, _ := io.CopyN(io.Discard, c.in, size); n != size {
 			return
 		}
-		c.say("HTTP/1.1 200 OK\r\nContent-Length: 67108864\r\n\r\n")
+		c.write("HTTP/1.1 200 OK\r\nContent-Length: 67108864\r\n\r\n")
 		io.CopyN(c, zeros{}, size)
 	})
-	c := rig.dial(t)
+	c := fixture.dial(t)
 	c.SetDeadline(time.Now().Add(2 * time.Minute))
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	c.say("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 67108864\r\n\r\n")
+	c.write("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 67108864\r\n\r\n")
 	if _, err := io.CopyN(c, zeros{}, size); err != nil {
 		t.Fatal(err)
 	}

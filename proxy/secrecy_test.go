@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Nothing out of a request or an answer gets into log, metrics or evidence, but
-// for event keys, and in evidence what a claim keeps of a 2xx.
+// Request and response data must not appear in logs or metrics. The exceptions are event
+// keys and, in the delivery log, the stored part of a 2xx response.
 func TestNothingLeaks(t *testing.T) {
 	const canary = "CANARY"
 	body := func(id string) string { return `{"id":` + id + `,"card":"` + canary + `"}` }
@@ -17,11 +17,11 @@ func TestNothingLeaks(t *testing.T) {
 		return append(more, "Cookie", "s="+canary, "Authorization", "Bearer "+canary, "X-Api-Key", canary, "User-Agent", canary,
 			"Traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "Tracestate", "x="+canary, "Oncegate-Event", canary)
 	}
-	leak := func(t *testing.T, r *rig) {
+	leak := func(t *testing.T, r *fixture) {
 		t.Helper()
 		r.inFlight(0)
 		for _, secret := range []string{canary, secret} {
-			for name, text := range map[string]string{"log": r.log.String(), "scrape": r.scrape(), "evidence": r.kept.text(t)} {
+			for name, text := range map[string]string{"log": r.log.String(), "scrape": r.scrape(), "delivery log": r.deliveryLog.text(t)} {
 				if i := strings.Index(text, secret); i >= 0 {
 					t.Errorf("in the %s: %s", name, text[max(0, i-200):min(len(text), i+100)])
 				}
@@ -29,15 +29,15 @@ func TestNothingLeaks(t *testing.T) {
 		}
 	}
 	t.Run("on a route", func(t *testing.T) { testOnRoute(t, header, body, leak, canary) })
-	for _, answer := range []string{
+	for _, response := range []string{
 		canary + "\r\n\r\n", "HTTP/1.1 " + canary + "\r\n\r\n", "HTTP/1.1 200 OK\r\n" + canary + "\r\n\r\n", "HTTP/1.1 200 OK\r\nSet-Cookie : " + canary + "\r\n\r\n",
 		"HTTP/1.1 200 OK\r\nContent-Length: " + canary + "\r\n\r\n", "HTTP/1.1 200 OK\r\nTransfer-Encoding: " + canary + "\r\n\r\n",
 		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + canary + "\r\n", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: A\r\n\r\n0\r\n" + canary + "\r\n\r\n",
 		"HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: " + canary + "\r\n\r\n", "HTTP/" + canary + " 200 OK\r\n\r\n", "HTTP/1.1 200 OK\r\n " + canary + "\r\n\r\n",
 	} {
-		t.Run("of an app that says "+strings.ReplaceAll(answer, "\r\n", " "), func(t *testing.T) {
-			raw := newRawApp(t, func(c *wire) { c.request(); c.say(answer) })
-			r := startRig(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
+		t.Run("app response "+strings.ReplaceAll(response, "\r\n", " "), func(t *testing.T) {
+			raw := newRawApp(t, func(c *rawConn) { c.request(); c.write(response) })
+			r := startFixture(t, raw.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID))
 			if a := r.send(r.acme(body(`"evt_1"`), header()...)); a.status != 502 && a.status != 200 {
 				t.Errorf("got %d %q", a.status, a.result)
 			}
@@ -46,14 +46,14 @@ func TestNothingLeaks(t *testing.T) {
 		})
 	}
 	t.Run("passing through", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID))
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
 		r.send(r.post("/reset/"+canary+"?token="+canary, body(`"evt_1"`), header()...))
 		r.app.Close()
 		r.send(r.post("/reset/"+canary+"?token="+canary, body(`"evt_1"`), header()...))
 		leak(t, r)
 	})
 	t.Run("on an observed route", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe"))
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: observe"))
 		for _, b := range []string{body(`"evt_1"`), body(`{}`), "{" + canary} {
 			r.send(r.post("/hooks/acme", b, header("X-Sig", mac(secret, b))...))
 			r.send(r.post("/hooks/acme", b, header("X-Sig", canary)...))
@@ -62,9 +62,9 @@ func TestNothingLeaks(t *testing.T) {
 	})
 }
 
-func testOnRoute(t *testing.T, header func(more ...string) []string, body func(id string) string, leak func(t *testing.T, r *rig), canary string) {
+func testOnRoute(t *testing.T, header func(more ...string) []string, body func(id string) string, leak func(t *testing.T, r *fixture), canary string) {
 	s := &faultyStore{store: newMem()}
-	r := newRig(t, newApp(t), s, "max_body: 4KiB\nmax_answer: 1KiB\n"+acmeRoute(jsonID+"\non_mismatch: refuse\nwait: 50ms\nhandshakes: [{name: h, when: {json: /hello, present: true}}]"))
+	r := newFixture(t, newApp(t), s, "max_body: 4KiB\nmax_stored_response: 1KiB\n"+acmeRoute(jsonID+"\non_mismatch: reject\nwait: 50ms\nhandshakes: [{name: h, when: {json: /hello, present: true}}]"))
 	send := func(status int, b string, more ...string) {
 		t.Helper()
 		if a := r.send(r.post("/hooks/acme?token="+canary, b, header(more...)...)); a.status != status {
@@ -85,19 +85,19 @@ func testOnRoute(t *testing.T, header func(more ...string) []string, body func(i
 	send(401, body(`"evt_3"`))
 	send(401, body(`"evt_3"`), "X-Sig", canary)
 	send(401, body(`"evt_3"`), "X-Sig", mac(canary, ""))
-	for _, answer := range []http.HandlerFunc{
+	for _, response := range []http.HandlerFunc{
 		func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500); io.WriteString(w, canary) },
 		func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Set-Cookie", canary)
 			io.WriteString(w, canary)
 		},
 	} {
-		r.app.answer(answer)
+		r.app.handle(response)
 		r.send(r.post("/hooks/acme", body(`"evt_4"`), header(sig(body(`"evt_4"`))...)...))
 	}
 	ctx, leave := context.WithCancel(t.Context())
 	arrived, release := r.app.hold(t)
-	c := r.later(r.post("/hooks/acme", body(`"evt_7"`), header(sig(body(`"evt_7"`))...)...).WithContext(ctx))
+	c := r.sendAsync(r.post("/hooks/acme", body(`"evt_7"`), header(sig(body(`"evt_7"`))...)...).WithContext(ctx))
 	<-arrived
 	leave()
 	<-c
@@ -107,13 +107,13 @@ func testOnRoute(t *testing.T, header func(more ...string) []string, body func(i
 	r.send(put)
 	leak(t, r)
 
-	r = newRig(t, r.app, s, acmeRoute(jsonID+"\nupstream_timeout: 2s"))
-	r.app.answer(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	r = newFixture(t, r.app, s, acmeRoute(jsonID+"\nupstream_timeout: 2s"))
+	r.app.handle(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	good(504, body(`"evt_5"`))
 	leak(t, r)
 
-	r = newRig(t, r.app, s, "store_timeout: 200ms"+acmeRoute(jsonID))
-	s.fail(refused)
+	r = newFixture(t, r.app, s, "store_timeout: 200ms"+acmeRoute(jsonID))
+	s.fail(connRefused)
 	good(503, body(`"evt_6"`))
 	s.fail(nil)
 	leak(t, r)

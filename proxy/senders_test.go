@@ -13,18 +13,17 @@ import (
 	"oncegate/lock/decision"
 )
 
-// TestOddSenders is what senders have been seen to do, and what has always been
-// right.
-func TestOddSenders(t *testing.T) {
+// TestSenderQuirks covers unusual behaviour of real senders.
+func TestSenderQuirks(t *testing.T) {
 	t.Parallel()
-	t.Run("N44 one GUID, of two GitHub Apps with secrets of their own", testOneGUID)
-	t.Run("N44 a person runs it again three times", testPersonRunsItAgainThreeTimes)
-	t.Run("N44 Slack sends again while the first is worked on", testSlackSendsAgainWhileFirstIsWorkedOn)
-	t.Run("N44 a target of raw UTF-8 reaches the app as it came", testTargetOfRawUTF8ReachesAppAsItCame)
+	t.Run("two GitHub Apps send the same GUID", testOneGUID)
+	t.Run("an operator retries an event three times", testRepeatedManualRetries)
+	t.Run("Slack retries while the first delivery is running", testSlackRetriesDuringAttempt)
+	t.Run("a raw UTF-8 target reaches the app unchanged", testRawUTF8Target)
 }
 
 func testOneGUID(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "\nroutes:\n  one: {path: /one, provider: github, secrets: "+secret+"}\n  two: {path: /two, provider: github, secrets: another-long-secret}\n")
+	r := newFixture(t, newApp(t), newMem(), "\nroutes:\n  one: {path: /one, provider: github, secrets: "+secret+"}\n  two: {path: /two, provider: github, secrets: another-long-secret}\n")
 	const body = `{"action":"opened","number":1}`
 	event := func(path, key string) *http.Request {
 		return r.post(path, body, "X-GitHub-Delivery", "72d3162e-cc78-11e3-81ab-4c9367dc0958", "X-GitHub-Event", "pull_request", "X-Hub-Signature-256", "sha256="+mac(key, body))
@@ -33,11 +32,11 @@ func testOneGUID(t *testing.T) {
 	r.expect(event("/two", "another-long-secret"), 200, "fresh")
 	r.expect(event("/one", secret), 200, "replay")
 	r.expect(event("/two", secret), 401, "unverified")
-	r.hits(2)
+	r.wantHits(2)
 }
 
-func testPersonRunsItAgainThreeTimes(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nrecord: full"))
+func testRepeatedManualRetries(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: full"))
 	r.expect(r.acme(`{"id":"e1"}`), 200, "fresh")
 	for attempt := 2; attempt <= 4; attempt++ {
 		record := r.claim("acme")
@@ -47,39 +46,39 @@ func testPersonRunsItAgainThreeTimes(t *testing.T) {
 		if reported[0].Err != nil {
 			t.Fatal(reported[0].Err)
 		}
-		out, err := r.engine.Rerun(t.Context(), "acme", unsealed(t, reported[0].Record.Request))
+		out, err := r.engine.Resend(t.Context(), "acme", unsealed(t, reported[0].Record.Request))
 		if err != nil || out.Status != 200 || out.Attempt != attempt {
 			t.Errorf("attempt %d: %+v, %v", attempt, out, err)
 		}
 		r.expect(r.acme(`{"id":"e1"}`), 200, "replay")
 	}
-	r.hits(4)
+	r.wantHits(4)
 }
 
-func testSlackSendsAgainWhileFirstIsWorkedOn(t *testing.T) {
+func testSlackRetriesDuringAttempt(t *testing.T) {
 	a := newApp(t)
-	r := newRig(t, a, newMem(), "\nroutes:\n  slack: {path: /slack, provider: slack, secrets: "+secret+"}\n")
+	r := newFixture(t, a, newMem(), "\nroutes:\n  slack: {path: /slack, provider: slack, secrets: "+secret+"}\n")
 	arrived, release := a.hold(t)
 	const body = `{"type":"event_callback","event_id":"Ev1","team_id":"T1","event":{"type":"message"}}`
 	event := func(header ...string) *http.Request {
 		at := fmt.Sprint(time.Now().Unix())
 		return r.post("/slack", body, append(header, "X-Slack-Request-Timestamp", at, "X-Slack-Signature", "v0="+mac(secret, "v0:"+at+":"+body))...)
 	}
-	first := r.later(event())
+	first := r.sendAsync(event())
 	<-arrived
-	again := r.later(event("X-Slack-Retry-Num", "1", "X-Slack-Retry-Reason", "http_timeout"))
-	third := r.later(event("X-Slack-Retry-Num", "2", "X-Slack-Retry-Reason", "http_timeout"))
+	again := r.sendAsync(event("X-Slack-Retry-Num", "1", "X-Slack-Retry-Reason", "http_timeout"))
+	third := r.sendAsync(event("X-Slack-Retry-Num", "2", "X-Slack-Retry-Reason", "http_timeout"))
 	release()
-	for _, got := range []clientAnswer{<-first, <-again, <-third} {
+	for _, got := range []clientResponse{<-first, <-again, <-third} {
 		if got.status != 200 || got.body != "held" {
 			t.Errorf("%+v", got)
 		}
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testTargetOfRawUTF8ReachesAppAsItCame(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID))
+func testRawUTF8Target(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.front.URL, "http://"))
 	if err != nil {
 		t.Fatal(err)

@@ -20,18 +20,18 @@ import (
 	"oncegate/transport/httpserver"
 )
 
-var netHTTP = flag.Bool("nethttp", false, "have net/http read all requests, as it does those that the front hands over")
+var netHTTP = flag.Bool("nethttp", false, "serve all requests with net/http")
 
-// A Server is what stands before a handler in a test.
+// A Server is a running test server.
 type Server struct {
 	URL      string
 	Listener net.Listener
-	// Left reports whether it has noticed a client that left before its answer.
+	// Left reports whether a client has disconnected before its response.
 	Left func() bool
 	// Close closes all connections, and waits for their handlers.
 	Close func()
-	// Handling holds, by the client's address, a channel that is closed when the handler of its
-	// latest request has returned.
+	// Handling maps a client's address to a channel that is closed when the handler of its
+	// latest request returns.
 	Handling *sync.Map
 }
 
@@ -67,11 +67,11 @@ func StartServer(t testing.TB, h http.Handler, logTo io.Writer) *Server {
 	}, &handling}
 }
 
-// TestOnNetHTTP runs the tests of heads, framing and answers once more, on the other server.
+// TestOnNetHTTP repeats the HTTP-level tests with net/http as the server.
 func TestOnNetHTTP(t *testing.T) {
 	t.Parallel()
 	var names []string
-	for _, file := range []string{"reverseproxy", "hop", "folding", "forwarded", "elsewhere", "fuzz", "lingeringclose", "recorded"} {
+	for _, file := range []string{"reverseproxy", "hop", "headernames", "headernames_php", "forwarded", "headertargets", "fuzz", "lingeringclose", "recorded"} {
 		text, err := os.ReadFile(file + "_test.go")
 		if err != nil {
 			t.Fatal(err)

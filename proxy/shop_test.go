@@ -13,9 +13,9 @@ import (
 	"oncegate/verify/signing"
 )
 
-// TestTheShop runs the whole example of docs/reference/providers.md: each of its senders
-// delivers an event twice, and the app sees it once.
-func TestTheShop(t *testing.T) {
+// TestShopExample runs the shop configuration from the documentation. Each provider sends an
+// event three times, and the app must receive it once.
+func TestShopExample(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/providers.md")
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +25,7 @@ func TestTheShop(t *testing.T) {
 	if !found {
 		t.Fatal("docs/reference/providers.md has no example")
 	}
-	r := newRig(t, newApp(t), newMem(), stripeRoute)
+	r := newFixture(t, newApp(t), newMem(), stripeRoute)
 	file := filepath.Join(t.TempDir(), "oncegate.yaml")
 	if err := os.WriteFile(file, []byte(strings.Replace(text, "http://127.0.0.1:8000", r.url, 1)), 0o600); err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func TestTheShop(t *testing.T) {
 	for i, route := range c.Routes {
 		sign := route.Verifier
 		if route.Name == "paypal" {
-			route.Verifier, sign = standIn(t, route.Preset.Verify, map[string]string{"webhook_id": "9XL90610J3647323C"})
+			route.Verifier, sign = fakeProviderKeys(t, route.Preset.Verify, map[string]string{"webhook_id": "9XL90610J3647323C"})
 		}
 		if err := r.engine.Reload(c); err != nil {
 			t.Fatal(err)
@@ -59,9 +59,9 @@ func TestTheShop(t *testing.T) {
 			req.Header = signed.Header
 			r.expect(req, 200, result)
 		}
-		r.hits(i + 1)
+		r.wantHits(i + 1)
 		if event := r.app.last(t).header.Get("Oncegate-Event"); !strings.HasPrefix(event, route.Name+":") {
-			t.Errorf("%s: the app was told %q", route.Name, event)
+			t.Errorf("%s: the app got event %q", route.Name, event)
 		}
 	}
 }

@@ -7,14 +7,14 @@ import (
 	"oncegate/lock"
 )
 
-const ratherForward = jsonID + "\non_overload: forward\non_store_outage: forward\nwait: 20s"
+const forwardOnFailure = jsonID + "\non_overload: forward\non_store_outage: forward\nwait: 20s"
 
-// closeGate begins a stop, and returns when no attempt begins any more.
-func (r *rig) closeGate(ctx context.Context) {
+// closeGate starts closing the Gate, and returns once it rejects new attempts.
+func (r *fixture) closeGate(ctx context.Context) {
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
-		_ = r.gate.Close(ctx) // the rig closes it too, and reports
+		_ = r.gate.Close(ctx) // the fixture's cleanup also closes it
 	}()
 	r.t.Cleanup(func() { <-closed })
 	eventually(r.t, func() bool {
@@ -23,32 +23,32 @@ func (r *rig) closeGate(ctx context.Context) {
 	})
 }
 
-// A route that would rather forward than refuse gets what is new, and no more.
-func TestForwardingAtAStop(t *testing.T) {
+// During shutdown, a route with on_overload: forward forwards only new events.
+func TestForwardingDuringShutdown(t *testing.T) {
 	const event = `{"id":"evt_1"}`
-	t.Run("B67 not what is done, or in doubt", func(t *testing.T) {
+	t.Run("done and unknown events are not forwarded", func(t *testing.T) {
 		s, a := newMem(), newApp(t)
-		other, r := newRig(t, a, s, acmeRoute(ratherForward)), newRig(t, a, s, acmeRoute(ratherForward))
+		other, r := newFixture(t, a, s, acmeRoute(forwardOnFailure)), newFixture(t, a, s, acmeRoute(forwardOnFailure))
 		other.expect(other.acme(`{"id":"done"}`), 200, "fresh")
-		a.say(500, "")
+		a.reply(500, "")
 		other.expect(other.acme(event), 500, "failed")
-		a.say(200, "")
+		a.reply(200, "")
 		r.closeGate(t.Context())
 		r.expect(r.acme(`{"id":"done"}`), 200, "replay")
 		r.expect(r.acme(event), 503, "overload")
 		r.expect(r.acme(`{"id":"new"}`), 200, "unclaimed")
-		r.hits(3)
+		r.wantHits(3)
 	})
-	t.Run("B67 not what is cut while it waits", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(ratherForward+"\ndelay: {for: 9s}"))
-		answer := r.later(r.acme(event))
+	t.Run("a delivery that is canceled while waiting is not forwarded", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(forwardOnFailure+"\ndelay: {for: 9s}"))
+		response := r.sendAsync(r.acme(event))
 		eventually(t, func() bool { return r.gate.InFlight() == 1 })
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
 		r.closeGate(over)
-		if a := <-answer; a.status != 503 {
+		if a := <-response; a.status != 503 {
 			t.Errorf("%d %q", a.status, a.result)
 		}
-		r.hits(0)
+		r.wantHits(0)
 	})
 }

@@ -10,9 +10,9 @@ import (
 	"oncegate/lock/decision"
 )
 
-// TestTokensAreNotKept: of what a route is verified by, nothing is left where a
-// request is kept when its claim is done, and an operator can send it again.
-func TestTokensAreNotKept(t *testing.T) {
+// The route's token is removed from the stored request when the event is done. In most cases
+// an operator can still resend the request.
+func TestTokensAreNotStored(t *testing.T) {
 	t.Parallel()
 	const token = "canary/token+of=the route"
 	escaped := url.QueryEscape(token)
@@ -24,7 +24,7 @@ func TestTokensAreNotKept(t *testing.T) {
 		name, verify, key string
 		target, body      string
 		kind              string
-		rerun             bool
+		resend            bool
 	}{
 		{"in the query", "query: token", "json: /id", "?a=seen&token=" + escaped + "&b=seen", json, "", true},
 		{"in the query, escaped oddly", "query: token", "json: /id", "?%74oken=%63" + escaped[1:], json, "", true},
@@ -36,13 +36,13 @@ func TestTokensAreNotKept(t *testing.T) {
 		{"in a header and elsewhere", "header: X-Token", "json: /id", "?copy=" + escaped, json, "", true},
 		{"in an alternative", "any", "json: /id", "?token=" + escaped, json, "", true},
 	} {
-		t.Run("S15 "+c.name, func(t *testing.T) {
-			t.Parallel() // a rerun waits until nobody remembers the answer
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel() // a retry waits for cached responses to expire
 			scheme := "{token: true, " + c.verify + "}"
 			if c.verify == "any" {
 				scheme = "\n      any:\n        - {token: true, header: X-Token}\n        - {token: true, query: token}"
 			}
-			r := newRig(t, newApp(t), newMem(), "routes:\n  acme:\n    path: /hooks/acme\n    secrets: \""+token+"\"\n    verify: "+scheme+"\n    key: {"+c.key+"}\n    record: full\n    app_limit: 0s\n")
+			r := newFixture(t, newApp(t), newMem(), "routes:\n  acme:\n    path: /hooks/acme\n    secrets: \""+token+"\"\n    verify: "+scheme+"\n    key: {"+c.key+"}\n    store_requests: full\n    app_limit: 0s\n")
 			header := []string{"X-Original-Url-Of-Nginx", "/hooks/acme?token=" + escaped, "X-Other", "seen"}
 			if c.kind != "" {
 				header = append(header, "Content-Type", c.kind)
@@ -57,43 +57,43 @@ func TestTokensAreNotKept(t *testing.T) {
 			}
 			text := string(request)
 			if strings.Contains(text, "anary") || strings.Contains(text, escaped[7:]) {
-				t.Errorf("kept when done: %s", text)
+				t.Errorf("stored request after the event is done: %s", text)
 			}
 			if !strings.Contains(text, "seen") || !strings.Contains(text, "evt_1") && c.kind == "" {
-				t.Errorf("too much is gone: %s", text)
+				t.Errorf("too much was redacted: %s", text)
 			}
-			if _, err := r.engine.CanRerun(r.claim("acme").Key, request); (err == nil) != c.rerun {
-				t.Errorf("can be sent again: %v", err)
+			if _, err := r.engine.CanResend(r.claim("acme").Key, request); (err == nil) != c.resend {
+				t.Errorf("CanResend = %v", err)
 			}
-			if c.rerun {
-				r.wantRerun(t, r.claim("acme").Key)
+			if c.resend {
+				r.wantResend(t, r.claim("acme").Key)
 			}
 		})
 	}
-	t.Run("S15 in an answer that repeats it", func(t *testing.T) { testInAnswerThatRepeatsIt(t, json) })
+	t.Run("in the app's response", func(t *testing.T) { testTokenInResponse(t, json) })
 }
 
-// wantRerun has an operator run a done event again, and wants it to reach the app.
-func (r *rig) wantRerun(t *testing.T, key lock.Key) {
+// wantResend retries a done event as an operator and checks that it reaches the app.
+func (r *fixture) wantResend(t *testing.T, key lock.Key) {
 	t.Helper()
-	word := decision.Decision{Verb: decision.Rerun, Key: key, Who: "alice", Why: "lost", Retention: time.Hour, Version: r.claim("acme").Version}
-	reported := decision.Decide(t.Context(), r.store, []decision.Decision{word})
+	action := decision.Decision{Verb: decision.Rerun, Key: key, Who: "alice", Why: "lost", Retention: time.Hour, Version: r.claim("acme").Version}
+	reported := decision.Decide(t.Context(), r.store, []decision.Decision{action})
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	if out, err := r.engine.Rerun(t.Context(), "acme", unsealed(t, reported[0].Record.Request)); err != nil || out.Status != 200 {
+	if out, err := r.engine.Resend(t.Context(), "acme", unsealed(t, reported[0].Record.Request)); err != nil || out.Status != 200 {
 		t.Errorf("%+v, %v", out, err)
 	}
-	r.hits(2)
+	r.wantHits(2)
 }
 
-func testInAnswerThatRepeatsIt(t *testing.T, json string) {
-	r := newRig(t, newApp(t), newMem(), "routes:\n  acme:\n    path: /hooks/acme\n    secrets: canary-of-the-route\n    verify: {token: true, query: token}\n    key: {json: /id}\n    record: full\n    app_limit: 0s\n")
-	r.app.say(500, "no: token=canary-of-the-route")
+func testTokenInResponse(t *testing.T, json string) {
+	r := newFixture(t, newApp(t), newMem(), "routes:\n  acme:\n    path: /hooks/acme\n    secrets: canary-of-the-route\n    verify: {token: true, query: token}\n    key: {json: /id}\n    store_requests: full\n    app_limit: 0s\n")
+	r.app.reply(500, "no: token=canary-of-the-route")
 	r.send(r.post("/hooks/acme?token=canary-of-the-route", json))
-	for _, e := range r.kept.find(t, 1) {
-		if e.Answer == nil || string(e.Answer.Body) != "no: token=[redacted]" {
-			t.Errorf("evidence holds %+v", e.Answer)
+	for _, e := range r.deliveryLog.find(t, 1) {
+		if e.Response == nil || string(e.Response.Body) != "no: token=[redacted]" {
+			t.Errorf("the delivery log contains %+v", e.Response)
 		}
 	}
 }

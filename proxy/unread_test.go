@@ -14,77 +14,76 @@ import (
 	"oncegate/lock"
 )
 
-// never is a route whose sender never comes again, so that what fails is forwarded
-// where it may be.
-func never(more string) string { return acmeRoute(jsonID + "\nretry_window: 0s\n" + more) }
+// noRetryRoute is a route whose sender never retries, so its fallback policies default to
+// "forward".
+func noRetryRoute(more string) string { return acmeRoute(jsonID + "\nretry_window: 0s\n" + more) }
 
-// stall begins deliveries that look right, have a wrong signature, and go no further
-// than this.
-func (r *rig) stall(n, announced int, sent string) (all []*wire) {
+// stall starts n deliveries with invalid signatures, and stops each after sending part of
+// its body.
+func (r *fixture) stall(n, announced int, sent string) (all []*rawConn) {
 	r.t.Helper()
 	for range n {
 		c := r.dial()
-		c.say(fmt.Sprintf("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: %s\r\nContent-Length: %d\r\n\r\n%s", mac("other", "x"), announced, sent))
+		c.write(fmt.Sprintf("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: %s\r\nContent-Length: %d\r\n\r\n%s", mac("other", "x"), announced, sent))
 		all = append(all, c)
 	}
 	return all
 }
 
-func (r *rig) unread(n int64) {
+func (r *fixture) unread(n int64) {
 	r.t.Helper()
 	eventually(r.t, func() bool { got, _ := r.engine.Unread(); return got == n })
 }
 
-func (r *rig) dropped(n int) {
+func (r *fixture) dropped(n int) {
 	r.t.Helper()
 	eventually(r.t, func() bool {
-		return r.counts(`oncegate_deliveries_total{result="unread",route="acme"}`) == fmt.Sprint(n)
+		return r.metric(`oncegate_deliveries_total{result="unread",route="acme"}`) == fmt.Sprint(n)
 	})
 }
 
-// forged wants a delivery with a wrong signature to be refused.
-func (r *rig) forged() {
+// forged checks that a delivery with an invalid signature is rejected.
+func (r *fixture) forged() {
 	r.t.Helper()
 	before := r.app.count()
 	r.expect(r.post("/hooks/acme", `{"id":"evt_x"}`, "X-Sig", mac("other", `{"id":"evt_x"}`)), 401, "unverified")
-	r.hits(before)
+	r.wantHits(before)
 }
 
-// TestUnverified: what nobody vouches for never reaches the app of an enforced
-// route, and takes nothing of what verified deliveries need.
+// Unverified deliveries must neither reach the app nor starve verified ones.
 func TestUnverified(t *testing.T) {
-	t.Run("S01 strangers hold all places of who is being read", testStrangersHoldAllPlacesOfWhoIsBeingRead)
-	t.Run("S01 strangers hold all bytes of who is being read", testStrangersHoldAllBytesOfWhoIsBeingRead)
-	t.Run("S01 what is verified and has no room is forwarded, so far as there is room for that", testWhatIsVerifiedAndHasNoRoomIsForwarded)
-	t.Run("S01 where refuse is said, what is verified and has no room is refused", testOverloadRefuses)
-	t.Run("S01 the store is out, the body too large, the Gate closed", testStoreIsOut)
-	t.Run("S01 a step that crashes", testStepThatCrashes)
-	t.Run("S01 what needs no signature leaves room for what does", testWhatNeedsNoSignatureLeavesRoomForWhatDoes)
-	t.Run("S01 a verifier that takes its time can be given up", testVerifierThatTakesItsTimeCanBeGivenUp)
-	t.Run("S01 who doesn't read its refusal holds nothing", testWhoDoesntReadItsRefusalHoldsNothing)
+	t.Run("attackers fill all unread slots", testUnreadSlotsAreFull)
+	t.Run("attackers fill all unread memory", testUnreadMemoryIsFull)
+	t.Run("verified deliveries are forwarded until the overflow share is full", testOverloadForwards)
+	t.Run("verified deliveries are rejected if on_overload is reject", testOverloadRejects)
+	t.Run("store outage, oversized body and shutdown", testForgeriesAreRejectedDuringFailures)
+	t.Run("a panic releases capacity", testPanicReleasesCapacity)
+	t.Run("unsigned routes leave capacity for signed ones", testUnsignedRoutesLeaveCapacity)
+	t.Run("a slow verification can be evicted", testSlowVerificationIsEvicted)
+	t.Run("a rejection releases capacity", testRejectionReleasesCapacity)
 }
 
-func testStrangersHoldAllPlacesOfWhoIsBeingRead(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight: 1\n"+never(""))
+func testUnreadSlotsAreFull(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight: 1\n"+noRetryRoute(""))
 	first := r.stall(1, 100, "x")[0]
 	r.unread(1)
 	r.stall(69, 100, "x")
-	r.dropped(6) // all have come
+	r.dropped(6) // all 70 have arrived
 	r.unread(64)
 	for i := range 3 {
 		r.forged()
 		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
 	}
-	r.hits(3)
-	if a := first.record(t); a.status != 503 || a.result != "unread" || a.header.Get("Retry-After") == "" {
-		t.Errorf("the one that came first: %d %q %v", a.status, a.result, a.err)
+	r.wantHits(3)
+	if a := first.readResponse(t); a.status != 503 || a.result != "unread" || a.header.Get("Retry-After") == "" {
+		t.Errorf("oldest delivery: %d %q %v", a.status, a.result, a.err)
 	}
 	r.dropped(7)
 }
 
-func testStrangersHoldAllBytesOfWhoIsBeingRead(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight_bytes: 128KiB\nmax_answer: 1KiB\n"+never("max_body: 60KiB"))
-	for i := range 8 { // each takes the room of the one before
+func testUnreadMemoryIsFull(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight_bytes: 128KiB\nmax_stored_response: 1KiB\n"+noRetryRoute("max_body: 60KiB"))
+	for i := range 8 { // each evicts the previous one
 		r.stall(1, 60<<10, strings.Repeat("x", 20<<10))
 		if i > 0 {
 			r.dropped(i)
@@ -97,20 +96,20 @@ func testStrangersHoldAllBytesOfWhoIsBeingRead(t *testing.T) {
 		r.expect(r.acme(body), 200, "fresh")
 	}
 	if _, bytes := r.engine.Unread(); bytes > 32<<10 {
-		t.Errorf("%d bytes are held of the unread, of 32 KiB", bytes)
+		t.Errorf("unread deliveries use %d bytes, want at most 32 KiB", bytes)
 	}
 }
 
-func testWhatIsVerifiedAndHasNoRoomIsForwarded(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight: 1\n"+never(""))
+func testOverloadForwards(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight: 1\n"+noRetryRoute(""))
 	arrived, release := r.app.hold(t)
-	first := r.later(r.acme(`{"id":"evt_1"}`))
+	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 	<-arrived
-	second := r.later(r.acme(`{"id":"evt_2"}`))
+	second := r.sendAsync(r.acme(`{"id":"evt_2"}`))
 	<-arrived
 	r.forged()
 	r.expect(r.acme(`{"id":"evt_3"}`), 503, "overload")
-	r.hits(2)
+	r.wantHits(2)
 	release()
 	if a := <-first; a.result != "fresh" {
 		t.Errorf("the first: %d %q", a.status, a.result)
@@ -119,7 +118,7 @@ func testWhatIsVerifiedAndHasNoRoomIsForwarded(t *testing.T) {
 		t.Errorf("the second: %d %q", a.status, a.result)
 	}
 	for series, want := range map[string]string{"true": "1", "false": "0"} {
-		if n := r.counts(`oncegate_forwarded_unclaimed_total{result="unclaimed",route="acme",verified="` + series + `"}`); n != want {
+		if n := r.metric(`oncegate_forwarded_unclaimed_total{result="unclaimed",route="acme",verified="` + series + `"}`); n != want {
 			t.Errorf("verified %s: %s", series, n)
 		}
 	}
@@ -128,20 +127,20 @@ func testWhatIsVerifiedAndHasNoRoomIsForwarded(t *testing.T) {
 	}
 }
 
-func testOverloadRefuses(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight: 1\n"+never("on_overload: refuse"))
+func testOverloadRejects(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight: 1\n"+noRetryRoute("on_overload: reject"))
 	arrived, release := r.app.hold(t)
-	first := r.later(r.acme(`{"id":"evt_1"}`))
+	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 	<-arrived
 	r.expect(r.acme(`{"id":"evt_2"}`), 503, "overload")
 	release()
 	<-first
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testStoreIsOut(t *testing.T) {
+func testForgeriesAreRejectedDuringFailures(t *testing.T) {
 	s := &faultyStore{store: newMem()}
-	r := newRig(t, newApp(t), s, never("max_body: 1KiB"))
+	r := newFixture(t, newApp(t), s, noRetryRoute("max_body: 1KiB"))
 	s.fail(func(context.Context, []lock.Change) error { return lock.ErrUnavailable })
 	r.forged()
 	s.fail(nil)
@@ -152,38 +151,38 @@ func testStoreIsOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.forged()
-	r.hits(0)
+	r.wantHits(0)
 	r.expect(r.acme(`{"id":"evt_1"}`), 200, "unclaimed") // verified
 }
 
-func testStepThatCrashes(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), never(""))
+func testPanicReleasesCapacity(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
 	req := httptest.NewRequest(http.MethodPost, "/hooks/acme", crashingBody{})
 	req.Header.Set("X-Sig", mac("other", "x"))
 	func() {
 		defer func() {
 			if recover() == nil {
-				t.Error("it did not crash")
+				t.Error("ServeHTTP did not panic")
 			}
 		}()
 		r.handler.ServeHTTP(httptest.NewRecorder(), req)
 	}()
-	r.hits(0)
+	r.wantHits(0)
 	r.inFlight(0)
 	r.log.take()
 }
 
-func testWhatNeedsNoSignatureLeavesRoomForWhatDoes(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight: 4\n"+acmeRoute(jsonID)+"  bare: {path: /bare, verify: none, key: [{json: /id}], retry_window: 0s, app_limit: 0s}\n")
+func testUnsignedRoutesLeaveCapacity(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight: 4\n"+acmeRoute(jsonID)+"  bare: {path: /bare, verify: none, key: [{json: /id}], retry_window: 0s, app_limit: 0s}\n")
 	arrived, release := r.app.hold(t)
-	var all []<-chan clientAnswer
+	var all []<-chan clientResponse
 	for i := range 2 {
-		all = append(all, r.later(r.post("/bare", fmt.Sprintf(`{"id":"evt_%d"}`, i))))
+		all = append(all, r.sendAsync(r.post("/bare", fmt.Sprintf(`{"id":"evt_%d"}`, i))))
 		<-arrived
 	}
 	r.expect(r.post("/bare", `{"id":"evt_9"}`), 503, "overload")
 	for i := range 4 {
-		all = append(all, r.later(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))))
+		all = append(all, r.sendAsync(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i))))
 		<-arrived
 	}
 	release()
@@ -194,7 +193,7 @@ func testWhatNeedsNoSignatureLeavesRoomForWhatDoes(t *testing.T) {
 	}
 }
 
-func testVerifierThatTakesItsTimeCanBeGivenUp(t *testing.T) {
+func testSlowVerificationIsEvicted(t *testing.T) {
 	requested, never := make(chan bool), make(chan bool)
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("X-Slow") == "" {
@@ -208,38 +207,37 @@ func testVerifierThatTakesItsTimeCanBeGivenUp(t *testing.T) {
 	}))
 	defer slow.Close()
 	defer close(never)
-	r := newRig(t, newApp(t), newMem(), "max_in_flight: 1\nroutes:\n  acme: {path: /hooks/acme, verify: {http: "+slow.URL+"}, key: [{json: /id}], app_limit: 0s}\n")
-	var all []<-chan clientAnswer
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight: 1\nroutes:\n  acme: {path: /hooks/acme, verify: {http: "+slow.URL+"}, key: [{json: /id}], app_limit: 0s}\n")
+	var all []<-chan clientResponse
 	for range 64 {
-		all = append(all, r.later(r.post("/hooks/acme", "{}", "X-Slow", "1")))
-		<-requested // so that they come one after the other
+		all = append(all, r.sendAsync(r.post("/hooks/acme", "{}", "X-Slow", "1")))
+		<-requested // keep the arrival order
 	}
 	r.unread(64)
 	r.expect(r.post("/hooks/acme", `{"id":"evt_1"}`), 200, "fresh")
 	if a := <-all[0]; a.status != 503 || a.result != "unread" {
-		t.Errorf("the one that came first: %d %q %v", a.status, a.result, a.err)
+		t.Errorf("oldest delivery: %d %q %v", a.status, a.result, a.err)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testWhoDoesntReadItsRefusalHoldsNothing(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), never(""))
+func testRejectionReleasesCapacity(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), noRetryRoute(""))
 	c := r.stall(1, 5, "12345")[0]
-	if a := c.record(t); a.status != 401 {
+	if a := c.readResponse(t); a.status != 401 {
 		t.Errorf("got %d", a.status)
 	}
 	r.inFlight(0)
 }
 
-// A crashingBody can't be read without a programming error.
+// A crashingBody panics when it is read.
 type crashingBody struct{}
 
 func (crashingBody) Read([]byte) (int, error) { panic("a fault") }
 
-// TestSteadySender: beside strangers who come faster than they are dropped, a
-// sender's deliveries get through, each at once.
+// A legitimate sender's deliveries succeed promptly during a flood of stalled uploads.
 func TestSteadySender(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "max_in_flight: 8\nmax_in_flight_bytes: 2MiB\nmax_answer: 1KiB\n"+never("max_body: 1MiB"))
+	r := newFixture(t, newApp(t), newMem(), "max_in_flight: 8\nmax_in_flight_bytes: 2MiB\nmax_stored_response: 1KiB\n"+noRetryRoute("max_body: 1MiB"))
 	stop, over := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(over)
@@ -256,7 +254,7 @@ func TestSteadySender(t *testing.T) {
 			}
 			*at = conn
 			defer conn.Close()
-			// It may be dropped meanwhile.
+			// The write fails if the upload has already been evicted.
 			_, _ = fmt.Fprintf(conn, "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: %s\r\nContent-Length: %d\r\n\r\n%s",
 				mac("other", "x"), 1<<20, strings.Repeat("x", []int{1, 100 << 10, 600 << 10}[i%3]))
 			select {
@@ -270,10 +268,10 @@ func TestSteadySender(t *testing.T) {
 		began := time.Now()
 		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
 		if took := time.Since(began); took > 10*time.Second {
-			t.Errorf("S01 delivery %d took %v", i, took)
+			t.Errorf("delivery %d took %v", i, took)
 		}
 	}
 	close(stop)
 	<-over
-	r.hits(100)
+	r.wantHits(100)
 }

@@ -11,17 +11,18 @@ import (
 	"testing"
 )
 
-// hookRig has the one route /hook, of that preset.
-func hookRig(t *testing.T, preset, more string) *rig {
+// hookFixture starts a fixture with a route at /hook that uses the given preset.
+func hookFixture(t *testing.T, preset, more string) *fixture {
 	t.Helper()
-	return newRig(t, newApp(t), newMem(), hookRoute(preset, more))
+	return newFixture(t, newApp(t), newMem(), hookRoute(preset, more))
 }
 
 func hookRoute(preset, more string) string {
 	return "public_url: https://shop.example\nroutes:\n  a: {path: /hook, provider: " + preset + ", " + more + "}\n"
 }
 
-// TestSignatureVariants signs by hand, as the providers' documents say.
+// TestSignatureVariants computes signatures independently, following the providers'
+// documentation.
 func TestSignatureVariants(t *testing.T) {
 	t.Parallel()
 	const body = `{"eventId":"e1"}`
@@ -34,66 +35,66 @@ func TestSignatureVariants(t *testing.T) {
 		name, preset, secret, query string
 		header                      []string
 	}{
-		{"P05 one key", "worldpay-access", secret, "", []string{"Event-Signature", "1/SHA256/" + mac(secret, body)}},
-		{"P05 two keys", "worldpay-access", secret, "", []string{"Event-Signature", "1/SHA256/" + mac("old", body) + ",12/SHA256/" + mac(secret, body)}},
-		{"P12 a public key", "svix", whpk, "", []string{"Svix-Id", "m1", "Svix-Timestamp", at, "Svix-Signature", v1a}},
-		{"P12 a public key, other headers", "svix", whpk, "", []string{"Webhook-Id", "m1", "Webhook-Timestamp", at, "Webhook-Signature", v1a}},
-		{"P12 without X-", "shopify", secret, "", []string{"Shopify-Webhook-Id", "w1", "Shopify-Hmac-Sha256", mac64(secret, body)}},
-		{"P12 JSON", "twilio-voice", secret, query, []string{"I-Twilio-Idempotency-Token", "t1", "X-Twilio-Signature", b64(twilio.Sum(nil))}},
+		{"one key", "worldpay-access", secret, "", []string{"Event-Signature", "1/SHA256/" + mac(secret, body)}},
+		{"two keys", "worldpay-access", secret, "", []string{"Event-Signature", "1/SHA256/" + mac("old", body) + ",12/SHA256/" + mac(secret, body)}},
+		{"a public key", "svix", whpk, "", []string{"Svix-Id", "m1", "Svix-Timestamp", at, "Svix-Signature", v1a}},
+		{"a public key, other headers", "svix", whpk, "", []string{"Webhook-Id", "m1", "Webhook-Timestamp", at, "Webhook-Signature", v1a}},
+		{"without X-", "shopify", secret, "", []string{"Shopify-Webhook-Id", "w1", "Shopify-Hmac-Sha256", mac64(secret, body)}},
+		{"JSON", "twilio-voice", secret, query, []string{"I-Twilio-Idempotency-Token", "t1", "X-Twilio-Signature", b64(twilio.Sum(nil))}},
 	} {
 		t.Run(c.name+" "+c.preset, func(t *testing.T) {
-			r := hookRig(t, c.preset, "secrets: "+c.secret)
+			r := hookFixture(t, c.preset, "secrets: "+c.secret)
 			r.expect(r.post("/hook"+c.query, body), 401, "unverified")
 			r.expect(r.post("/hook"+c.query, body+" ", c.header...), 401, "unverified")
 			r.expect(r.post("/hook"+c.query, body, c.header...), 200, "fresh")
 			r.expect(r.post("/hook"+c.query, body, c.header...), 200, "replay")
-			r.hits(1)
+			r.wantHits(1)
 		})
 	}
-	t.Run("P12 a public key is no secret of a keyed hash", func(t *testing.T) {
-		r := hookRig(t, "svix", "secrets: "+whpk)
+	t.Run("a public key is not accepted as an HMAC secret", func(t *testing.T) {
+		r := hookFixture(t, "svix", "secrets: "+whpk)
 		for _, known := range []string{whpk, string(key[32:])} {
 			r.expect(r.post("/hook", body, "Svix-Id", "m1", "Svix-Timestamp", at, "Svix-Signature", "v1,"+mac64(known, "m1."+at+"."+body)), 401, "unverified")
 		}
 	})
 }
 
-func TestPresetsThatWereObserved(t *testing.T) {
+func TestWhenVerifiedPresets(t *testing.T) {
 	t.Parallel()
-	const stated = ", mode: when-verified"
-	for preset, more := range map[string]string{"netlify": "", "auth0-logs": "", "ozow": stated, "peach-checkout": stated, "klarna": stated} {
-		t.Run("P11 "+preset, func(t *testing.T) {
-			r := hookRig(t, preset, "secrets: "+secret+more)
+	const text = ", mode: when-verified"
+	for preset, more := range map[string]string{"netlify": "", "auth0-logs": "", "ozow": text, "peach-checkout": text, "klarna": text} {
+		t.Run(preset, func(t *testing.T) {
+			r := hookFixture(t, preset, "secrets: "+secret+more)
 			route := r.load(hookRoute(preset, "secrets: "+secret)).Routes[0]
 			forger := r.load(hookRoute(preset, "secrets: "+sha("other"))).Routes[0]
 			r.expect(catalogueDelivery(t, r, forger, ""), 401, "unverified")
 			r.expect(catalogueDelivery(t, r, route, ""), 200, "fresh")
 			r.expect(catalogueDelivery(t, r, route, ""), 200, "replay")
 			r.expect(r.post("/hook", "{}"), 200, "unclaimed")
-			r.hits(2)
+			r.wantHits(2)
 		})
 	}
 }
 
 func TestPresetOptions(t *testing.T) {
 	t.Parallel()
-	t.Run("P12 PayPal's simulator is let in, with a warning", func(t *testing.T) {
+	t.Run("PayPal's simulator is accepted with a warning", func(t *testing.T) {
 		const more = "params: {webhook_id: WEBHOOK_ID}"
-		if c := hookRig(t, "paypal", more).load(hookRoute("paypal", more)); !strings.Contains(fmt.Sprint(c.Warnings), "anybody can have events signed") {
+		if c := hookFixture(t, "paypal", more).load(hookRoute("paypal", more)); !strings.Contains(fmt.Sprint(c.Warnings), "anybody can have events signed") {
 			t.Error(c.Warnings)
 		}
 	})
-	t.Run("P14 an Idempotency-Key that is required and missing", func(t *testing.T) {
-		r := hookRig(t, "idempotency-key", "caller: {header: Authorization}, on_missing_key: refuse")
+	t.Run("an Idempotency-Key that is required and missing", func(t *testing.T) {
+		r := hookFixture(t, "idempotency-key", "caller: {header: Authorization}, on_missing_key: reject")
 		r.expect(r.post("/hook", "{}", "Authorization", "Bearer a"), 400, "unkeyed")
-		r.hits(0)
+		r.wantHits(0)
 	})
 }
 
 // Clients make a new boundary each time they send a form.
 func TestUploadThatIsRetried(t *testing.T) {
 	t.Parallel()
-	r := hookRig(t, "idempotency-key", "caller: {header: Authorization}")
+	r := hookFixture(t, "idempotency-key", "caller: {header: Authorization}")
 	upload := func(boundary, content string) *http.Request {
 		body := fmt.Sprintf("--%s\r\nContent-Disposition: form-data; name=\"cv\"; filename=\"a\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, content)
 		return r.post("/hook", body, "Content-Type", "multipart/form-data; boundary="+boundary, "Authorization", "Bearer a", "Idempotency-Key", "k")
@@ -105,7 +106,7 @@ func TestUploadThatIsRetried(t *testing.T) {
 
 func TestTwilioKeypad(t *testing.T) {
 	t.Parallel()
-	r, account := hookRig(t, "twilio", "secrets: "+secret), "AC"+strings.Repeat("0", 32)
+	r, account := hookFixture(t, "twilio", "secrets: "+secret), "AC"+strings.Repeat("0", 32)
 	signed := hmac.New(sha1.New, []byte(secret))
 	fmt.Fprint(signed, "https://shop.example/hookAccountSid", account, "Digits1msgGather End")
 	r.expect(r.post("/hook", "AccountSid="+account+"&Digits=1&msg=Gather+End", "Content-Type", urlEncodedForm,

@@ -14,7 +14,8 @@ import (
 	"oncegate/transport/routing"
 )
 
-// FuzzVerdict: what enforcing makes of a delivery, observing counts and a dry run says.
+// FuzzVerdict checks that enforce mode, observe mode and a dry run classify a delivery the
+// same way.
 func FuzzVerdict(f *testing.F) {
 	const body = `{"id":"evt_1"}`
 	for _, seed := range []struct{ method, header, body string }{
@@ -28,11 +29,11 @@ func FuzzVerdict(f *testing.F) {
 	}
 	const rules = jsonID + "\nmax_body: 1KiB\nhandshakes: [{name: ping, unsigned: true, when: {json: /type, in: [ping]}}, {name: hello, when: {json: /type, in: [hello]}}]"
 	routes := [2]string{acmeRoute(rules), acmeRoute(rules + "\non_missing_key: forward")}
-	var enforces, observes [2]*rig
+	var enforces, observes [2]*fixture
 	var configs [2]*config.Config
 	for i, route := range routes {
-		enforces[i] = newRig(f, newApp(f), newMem(), route)
-		observes[i] = newRig(f, newApp(f), newMem(), route+"    mode: observe\n")
+		enforces[i] = newFixture(f, newApp(f), newMem(), route)
+		observes[i] = newFixture(f, newApp(f), newMem(), route+"    mode: observe\n")
 		configs[i] = enforces[i].load("namespace: shop\n" + route)
 	}
 	f.Fuzz(func(t *testing.T, method, header, body string, sign, forwards bool) {
@@ -45,7 +46,7 @@ func FuzzVerdict(f *testing.F) {
 		observed := served(observes[at], make())
 		verdictOf := func(result string) string {
 			switch outcome.Result(result) {
-			case outcome.Fresh, outcome.Replay, outcome.Waited: // which the store says
+			case outcome.Fresh, outcome.Replay, outcome.Waited: // these depend on the store
 				return ""
 			}
 			return result
@@ -61,22 +62,22 @@ func FuzzVerdict(f *testing.F) {
 		}
 		want := verdictOf(enforced["result"].(string))
 		if string(dry.Result) != want {
-			t.Errorf("the dry run says %q, enforcing %q: %v", dry.Result, want, dry.Err)
+			t.Errorf("dry run: %q, enforce mode: %q: %v", dry.Result, want, dry.Err)
 		}
-		refusal, _ := observed["refusal"].(string)
+		rejection, _ := observed["refusal"].(string)
 		if want == string(outcome.Handshake) || want == string(outcome.Unclaimed) {
-			want = "" // which are no refusals
+			want = "" // these are not rejections
 		}
-		if refusal != want {
-			t.Errorf("observing says %q, enforcing %q: %v, %v", refusal, want, observed, enforced)
+		if rejection != want {
+			t.Errorf("observe mode: %q, enforce mode: %q: %v, %v", rejection, want, observed, enforced)
 		}
 	})
 }
 
-// fuzzedRequest is a request as a server takes it.
+// fuzzedRequest builds a valid server request from fuzz inputs.
 func fuzzedRequest(t *testing.T, method, header, body string, sign bool) *http.Request {
 	if method == "" || strings.ContainsFunc(method, func(r rune) bool { return r < 'A' || r > 'Z' }) || method == http.MethodConnect || method == http.MethodHead {
-		t.Skip("no method that has a body")
+		t.Skip("the method is invalid or cannot have a body")
 	}
 	req := httptest.NewRequestWithContext(t.Context(), method, "/hooks/acme", strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/json")
@@ -100,9 +101,9 @@ func validLine(name, value string) bool {
 	}) && !strings.ContainsFunc(value, outside(' ', '~'))
 }
 
-// served serves a request and returns what the log says of it; nil: that it was no
+// served serves a request and returns the fields of its log line, or nil if it was not a
 // delivery.
-func served(r *rig, req *http.Request) map[string]any {
+func served(r *fixture, req *http.Request) map[string]any {
 	r.log.take()
 	r.handler.ServeHTTP(httptest.NewRecorder(), req)
 	for line := range strings.Lines(r.log.take()) {

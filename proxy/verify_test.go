@@ -12,8 +12,8 @@ import (
 func TestVerify(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		t.Run("B18 nothing but a signature lets in", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), `
+		t.Run("only a valid signature is accepted", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), `
 routes:
   github: {path: /github, provider: github, secrets: `+secret+`}
 `)
@@ -31,14 +31,14 @@ routes:
 			if s := r.send(r.post("/github", body, "X-GitHub-Delivery", "1", "X-Hub-Signature-256", "sha256="+strings.Repeat("0", 2<<20))); s.err == nil && s.status < 400 {
 				t.Errorf("a header of 2 MiB: %d", s.status)
 			}
-			r.hits(0)
+			r.wantHits(0)
 			if r.records() != 0 {
 				t.Error("something was stored")
 			}
 			r.expect(r.post("/github", body, "X-GitHub-Delivery", "1", "X-Hub-Signature-256", "sha256="+good), 200, "fresh")
 		})
-		t.Run("B21 a stranger takes no claim and learns nothing", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), stripeRoute)
+		t.Run("a forged delivery cannot create, change or read a claim", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), stripeRoute)
 			forged := func(body string) {
 				r.expect(r.post("/stripe/webhook", body, "Stripe-Signature", stripeSignature("wrong", body, now())), 401, "unverified")
 			}
@@ -54,25 +54,25 @@ routes:
 			forged(`{"id":"evt_X"}`)
 			s := r.send(r.post("/stripe/webhook", `{"id":"evt_X"}`, "Stripe-Signature", stripeSignature("wrong", "x", now())))
 			if strings.Contains(s.body, done.body) {
-				t.Error("a stranger got the stored answer")
+				t.Error("a forged delivery got the stored response")
 			}
 			if after := r.claim("stripe"); after.Version != before.Version {
-				t.Error("a stranger changed the claim")
+				t.Error("a forged delivery changed the claim")
 			}
-			r.hits(1)
+			r.wantHits(1)
 		})
 	})
 }
 
 func TestSignatures(t *testing.T) {
 	t.Parallel()
-	t.Run("B19 any signature under any secret", testAnySignatureUnderAnySecret)
-	t.Run("B20 the time of signing, to both sides, and nothing but digits", testTimeOfSigning)
-	t.Run("B20 who waits is judged by when it came", testWhoWaitsIsJudgedByWhenItCame)
+	t.Run("any signature under any secret", testAnySignatureUnderAnySecret)
+	t.Run("the timestamp must be numeric and within the tolerance", testTimeOfSigning)
+	t.Run("a waiting duplicate is verified at its arrival time", testVerifiedAtArrivalTime)
 }
 
 func testAnySignatureUnderAnySecret(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), `
+	r := newFixture(t, newApp(t), newMem(), `
 routes:
   stripe: {path: /stripe/webhook, provider: stripe, secrets: [old_`+secret+`, `+secret+`]}
 `)
@@ -95,14 +95,14 @@ routes:
 	send("the old secret", 200, func(_, at, _, old string) []string { return []string{"t=" + at + ",v1=" + old} })
 	send("another scheme beside it", 200, func(_, at, good, _ string) []string { return []string{"t=" + at + ",v0=" + bad + ",v1=" + good} })
 	send("another scheme alone", 401, func(_, at, good, _ string) []string { return []string{"t=" + at + ",v0=" + good} })
-	send("ten thousand", 401, func(_, at, good, _ string) []string {
+	send("too many signatures", 401, func(_, at, good, _ string) []string {
 		return []string{"t=" + at + strings.Repeat(",v1="+bad, 800) + ",v1=" + good}
 	})
-	r.hits(4)
+	r.wantHits(4)
 }
 
 func testTimeOfSigning(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), stripeRoute)
+	r := newFixture(t, newApp(t), newMem(), stripeRoute)
 	const body = `{"id":"evt_1"}`
 	for _, at := range []string{
 		fmt.Sprint(now().Unix() - 302), fmt.Sprint(now().Unix() + 303), "abc", "1e3", "", "-" + fmt.Sprint(now().Unix()),
@@ -111,38 +111,38 @@ func testTimeOfSigning(t *testing.T) {
 	} {
 		r.expect(r.post("/stripe/webhook", body, "Stripe-Signature", "t="+at+",v1="+mac(secret, at+"."+body)), 401, "unverified")
 	}
-	r.hits(0)
+	r.wantHits(0)
 	if r.records() != 0 {
 		t.Error("something was stored")
 	}
 }
 
-func testWhoWaitsIsJudgedByWhenItCame(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeTimed)
+func testVerifiedAtArrivalTime(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeTimed)
 	arrived, release := r.app.hold(t)
 	const body = `{"id":"evt_1"}`
-	signed := now().Add(4 * time.Second) // which leaves the two more time to come
+	signed := now().Add(4 * time.Second) // gives both deliveries more time to arrive
 	at := fmt.Sprint(signed.Unix())
-	send := func() <-chan clientAnswer {
-		return r.later(r.post("/hooks/acme", body, "X-Time", at, "X-Sig", mac(secret, at+"."+body)))
+	send := func() <-chan clientResponse {
+		return r.sendAsync(r.post("/hooks/acme", body, "X-Time", at, "X-Sig", mac(secret, at+"."+body)))
 	}
 	first := send()
 	eventually(t, func() bool { return len(arrived) == 1 })
 	second := send()
 	r.inFlight(2)
-	testenv.Eventually(t, "what was signed with them is too old", func() bool {
-		const unkeyed = "{}" // which is answered at once
+	testenv.Eventually(t, "the timestamp has expired", func() bool {
+		const unkeyed = "{}" // gets an immediate response
 		return r.send(r.post("/hooks/acme", unkeyed, "X-Time", at, "X-Sig", mac(secret, at+"."+unkeyed))).status == 401
 	})
 	release()
 	if s := <-first; s.status != 200 || s.result != "fresh" {
 		t.Errorf("first: %d %q", s.status, s.result)
 	}
-	if s := <-second; s.status != 200 || !is(s.result, "waited") || s.body != "held" {
+	if s := <-second; s.status != 200 || !sameResult(s.result, "waited") || s.body != "held" {
 		t.Errorf("second: %d %q %q", s.status, s.result, s.body)
 	}
 	if s := <-send(); s.status != 401 {
-		t.Errorf("one that comes now: %d", s.status)
+		t.Errorf("late delivery: got %d, want 401", s.status)
 	}
 }
 
@@ -159,67 +159,67 @@ routes:
 func TestUnsignedID(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		github := func(r *rig, body, id string) clientAnswer {
+		github := func(r *fixture, body, id string) clientResponse {
 			header := []string{"X-Hub-Signature-256", "sha256=" + mac(secret, body)}
 			if id != "" {
 				header = append(header, "X-GitHub-Delivery", id)
 			}
 			return r.send(r.post("/github", body, header...))
 		}
-		check := func(t *testing.T, s clientAnswer, status int, result string) {
+		check := func(t *testing.T, s clientResponse, status int, result string) {
 			t.Helper()
-			if s.status != status || !is(s.result, result) {
+			if s.status != status || !sameResult(s.result, result) {
 				t.Errorf("got %d %q %v, want %d %q", s.status, s.result, s.err, status, result)
 			}
 		}
-		t.Run("B08 the ID lies outside the signature", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), "\nroutes:\n  github: {path: /github, provider: github, secrets: "+secret+"}\n")
+		t.Run("the ID lies outside the signature", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), "\nroutes:\n  github: {path: /github, provider: github, secrets: "+secret+"}\n")
 			check(t, github(r, "{}", "D1"), 200, "fresh")
 			check(t, github(r, "{}", "D2"), 200, "fresh")
 			check(t, github(r, "{}", ""), 422, "unkeyed")
 			check(t, github(r, `{"a":1}`, "D1"), 409, "mismatch")
-			r.hits(2)
+			r.wantHits(2)
 		})
-		t.Run("B08 a guard on the body holds", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), "\nroutes:\n  github: {path: /github, provider: github, secrets: "+secret+", guard: [{digest: body}]}\n")
+		t.Run("a secondary key on the body detects duplicates", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), "\nroutes:\n  github: {path: /github, provider: github, secrets: "+secret+", secondary_key: [{digest: body}]}\n")
 			check(t, github(r, "{}", "D1"), 200, "fresh")
 			check(t, github(r, "{}", "D2"), 200, "replay")
 			check(t, github(r, "{}", ""), 422, "unkeyed")
-			r.hits(1)
-			r.app.say(503, "")
+			r.wantHits(1)
+			r.app.reply(503, "")
 			check(t, github(r, `{"a":1}`, "D3"), 503, "failed")
-			r.app.answer(nil)
+			r.app.handle(nil)
 			check(t, github(r, `{"a":1}`, "D4"), 200, "fresh")
 			if got := r.app.last(t).header.Get("Oncegate-Event"); got != "github:D3" {
-				t.Errorf("the app was told of %q, want the event that the body stands for", got)
+				t.Errorf("Oncegate-Event = %q, want the first event with this body", got)
 			}
 			check(t, github(r, `{"a":1}`, "D3"), 200, "replay")
 		})
 	})
 }
 
-// claimStages are those at which another body may come.
+// claimStages are the stages at which a delivery with a different body may arrive.
 var claimStages = []struct {
 	name string
-	// reach brings the event evt_1 with body x to a stage, and returns how to
-	// end it.
-	reach func(t *testing.T, r *rig, x string) func()
+	// reach brings evt_1 with body x to this stage, and returns a function that finishes the
+	// attempt.
+	reach func(t *testing.T, r *fixture, x string) func()
 }{
-	{"while it runs", func(t *testing.T, r *rig, x string) func() {
+	{"while it runs", func(t *testing.T, r *fixture, x string) func() {
 		arrived, release := r.app.hold(t)
-		first := r.later(r.acme(x))
+		first := r.sendAsync(r.acme(x))
 		<-arrived
 		return func() { release(); <-first }
 	}},
-	{"when it is done", func(t *testing.T, r *rig, x string) func() {
-		r.app.say(200, "held")
+	{"when it is done", func(t *testing.T, r *fixture, x string) func() {
+		r.app.reply(200, "held")
 		r.expect(r.acme(x), 200, "fresh")
 		return func() {}
 	}},
-	{"after a takeover", func(t *testing.T, r *rig, x string) func() {
-		r.app.say(500, "")
+	{"after a takeover", func(t *testing.T, r *fixture, x string) func() {
+		r.app.reply(500, "")
 		r.expect(r.acme(x), 500, "failed")
-		r.app.say(200, "held")
+		r.app.reply(200, "held")
 		r.expect(r.acme(x), 200, "fresh")
 		return func() {}
 	}},
@@ -230,25 +230,25 @@ func TestMismatch(t *testing.T) {
 	const x, y = `{"id":"evt_1","n":1}`, `{"id":"evt_1","n":2}`
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for _, stage := range claimStages {
-			t.Run("B16 another body is replayed, and seen, "+stage.name, func(t *testing.T) {
-				r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\non_mismatch: replay"))
+			t.Run("a different body is replayed and counted "+stage.name, func(t *testing.T) {
+				r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\non_mismatch: replay"))
 				end := stage.reach(t, r, x)
 				hits := r.app.count()
-				second := r.later(r.acme(y))
+				second := r.sendAsync(r.acme(y))
 				if stage.name == "while it runs" {
 					r.inFlight(2)
 				}
 				end()
-				if s := <-second; s.status != 200 || s.body != "held" || s.result != "replay" && !is(s.result, "waited") {
+				if s := <-second; s.status != 200 || s.body != "held" || s.result != "replay" && !sameResult(s.result, "waited") {
 					t.Errorf("got %d %q %q", s.status, s.result, s.body)
 				}
-				r.hits(hits)
-				if n := r.counts(`oncegate_differing_payloads_total{route="acme"}`); n != "1" {
+				r.wantHits(hits)
+				if n := r.metric(`oncegate_differing_payloads_total{route="acme"}`); n != "1" {
 					t.Errorf("%s differing payloads were counted, want 1", n)
 				}
 			})
-			t.Run("B16 another body is refused "+stage.name, func(t *testing.T) {
-				r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\non_mismatch: refuse"))
+			t.Run("a different body is rejected "+stage.name, func(t *testing.T) {
+				r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\non_mismatch: reject"))
 				end := stage.reach(t, r, x)
 				hits := r.app.count()
 				r.expect(r.acme(y), 409, "mismatch")
@@ -258,37 +258,37 @@ func TestMismatch(t *testing.T) {
 					}
 				}
 				end()
-				r.hits(hits)
+				r.wantHits(hits)
 			})
-			t.Run("B16 another body is another event "+stage.name, func(t *testing.T) {
-				r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\non_mismatch: run"))
+			t.Run("a different body runs as a new event "+stage.name, func(t *testing.T) {
+				r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\non_mismatch: run"))
 				end := stage.reach(t, r, x)
 				hits := r.app.count()
-				second := r.later(r.acme(y))
+				second := r.sendAsync(r.acme(y))
 				eventually(t, func() bool { return r.app.count() == hits+1 })
 				end()
 				if s := <-second; s.status != 200 || s.result != "fresh" {
 					t.Errorf("got %d %q", s.status, s.result)
 				}
 				if got, want := r.app.last(t).header.Get("Oncegate-Event"), "acme:evt_1/sha256-"+sha(y); got != want {
-					t.Errorf("the app was told %q, want %q", got, want)
+					t.Errorf("the app got event %q, want %q", got, want)
 				}
 				r.expect(r.acme(x), 200, "replay")
 				r.expect(r.acme(y), 200, "replay")
 			})
 		}
-		t.Run("the same key to another target, where clients make the keys", func(t *testing.T) { testSameKeyToAnotherTarget(t, open) })
+		t.Run("an idempotency key is reused for another target", func(t *testing.T) { testSameKeyToAnotherTarget(t, open) })
 	})
 }
 
 func testSameKeyToAnotherTarget(t *testing.T, open func(*testing.T) store) {
-	r := newRig(t, newApp(t), open(t), "\nroutes:\n  orders: {path: /api/orders, provider: idempotency-key, caller: {header: Authorization}}\n")
-	post := func(query, caller, body string) clientAnswer {
+	r := newFixture(t, newApp(t), open(t), "\nroutes:\n  orders: {path: /api/orders, provider: idempotency-key, caller: {header: Authorization}}\n")
+	post := func(query, caller, body string) clientResponse {
 		return r.send(r.post("/api/orders"+query, body, "Idempotency-Key", `"k"`, "Authorization", caller))
 	}
-	check := func(s clientAnswer, status int, result string) {
+	check := func(s clientResponse, status int, result string) {
 		t.Helper()
-		if s.status != status || !is(s.result, result) {
+		if s.status != status || !sameResult(s.result, result) {
 			t.Errorf("got %d %q, want %d %q", s.status, s.result, status, result)
 		}
 	}
@@ -300,5 +300,5 @@ func testSameKeyToAnotherTarget(t *testing.T, open func(*testing.T) store) {
 	if strings.Contains(r.log.String(), "Bearer") {
 		t.Error("the caller's credential is in the log")
 	}
-	r.hits(2)
+	r.wantHits(2)
 }

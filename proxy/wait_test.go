@@ -17,14 +17,14 @@ import (
 func TestWaiting(t *testing.T) {
 	t.Parallel()
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		t.Run("B30 duplicates wait and get the one answer", func(t *testing.T) { testDuplicatesWaitAndGetOneAnswer(t, open) })
-		t.Run("a client that makes its own keys is told 409 while its first request runs, and may leave the key out", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), "\nroutes:\n  orders: {path: /api/orders, provider: idempotency-key, caller: {header: Authorization}, wait: 100ms}\n")
+		t.Run("duplicates wait and share the response", func(t *testing.T) { testDuplicatesWaitAndGetOneResponse(t, open) })
+		t.Run("a concurrent Idempotency-Key gets 409, and the key is optional", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), "\nroutes:\n  orders: {path: /api/orders, provider: idempotency-key, caller: {header: Authorization}, wait: 100ms}\n")
 			arrived, release := r.app.hold(t)
 			order := func() *http.Request {
 				return r.post("/api/orders", "{}", "Idempotency-Key", `"k"`, "Authorization", "Bearer a")
 			}
-			first := r.later(order())
+			first := r.sendAsync(order())
 			<-arrived
 			r.expect(order(), 409, "busy")
 			release()
@@ -34,48 +34,48 @@ func TestWaiting(t *testing.T) {
 			r.expect(order(), 200, "replay")
 			r.expect(r.post("/api/orders", "{}", "Authorization", "Bearer a"), 200, "unclaimed")
 		})
-		t.Run("B30 who has waited enough is told when to come again", func(t *testing.T) { testBusyHasRetryAfter(t, open) })
-		t.Run("of those who wait for a failure one is the next attempt", func(t *testing.T) { testOfThoseWhoWaitForFailureOneIsNextAttempt(t, open) })
+		t.Run("a duplicate gets Retry-After when its wait ends", func(t *testing.T) { testBusyHasRetryAfter(t, open) })
+		t.Run("one waiting duplicate retries after a failure", func(t *testing.T) { testOneDuplicateRetriesAfterFailure(t, open) })
 		t.Run("held until an operator decides", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\non_unknown: hold"))
-			r.app.say(500, "")
+			r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\non_unknown: hold"))
+			r.app.reply(500, "")
 			r.expect(r.acme(`{"id":"evt_1"}`), 500, "failed")
 			if s := r.expect(r.acme(`{"id":"evt_1"}`), 503, "held"); s.header.Get("Retry-After") != "300" {
 				t.Errorf("Retry-After is %q", s.header["Retry-After"])
 			}
-			r.hits(1)
+			r.wantHits(1)
 			whole, err := r.store.Read(context.Background(), []lock.Key{r.claim("acme").Key})
 			if err != nil || len(whole[0].Request) == 0 {
 				t.Errorf("the request was not kept: %v", err)
 			}
 		})
 		t.Run("the request is kept while the outcome is unknown, and only then", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(jsonID))
+			r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID))
 			for _, step := range []struct {
-				says int
-				kept bool
+				status int
+				stored bool
 			}{{422, false}, {500, true}, {200, false}} {
-				r.app.say(step.says, "")
+				r.app.reply(step.status, "")
 				r.send(r.acme(`{"id":"evt_1"}`))
-				stands, err := r.store.Read(context.Background(), []lock.Key{r.claim("acme").Key})
-				if err != nil || (stands[0].Request != nil) != step.kept {
-					t.Errorf("after %d, %d bytes are kept (%v)", step.says, len(stands[0].Request), err)
+				records, err := r.store.Read(context.Background(), []lock.Key{r.claim("acme").Key})
+				if err != nil || (records[0].Request != nil) != step.stored {
+					t.Errorf("after %d, %d bytes are kept (%v)", step.status, len(records[0].Request), err)
 				}
 			}
 		})
 	})
 }
 
-func testDuplicatesWaitAndGetOneAnswer(t *testing.T, open func(*testing.T) store) {
-	one := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
-	other := newRig(t, one.app, one.store, acmeRoute(jsonID+"\nwait: 50s"))
+func testDuplicatesWaitAndGetOneResponse(t *testing.T, open func(*testing.T) store) {
+	one := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+	other := newFixture(t, one.app, one.store, acmeRoute(jsonID+"\nwait: 50s"))
 	arrived, release := one.app.hold(t)
-	first := one.later(one.acme(`{"id":"evt_1"}`))
+	first := one.sendAsync(one.acme(`{"id":"evt_1"}`))
 	<-arrived
-	var waiting []<-chan clientAnswer
+	var waiting []<-chan clientResponse
 	for i := range 20 {
-		r := []*rig{one, other}[i%2]
-		waiting = append(waiting, r.later(r.acme(`{"id":"evt_1"}`)))
+		r := []*fixture{one, other}[i%2]
+		waiting = append(waiting, r.sendAsync(r.acme(`{"id":"evt_1"}`)))
 	}
 	one.inFlight(11)
 	other.inFlight(10)
@@ -85,20 +85,20 @@ func testDuplicatesWaitAndGetOneAnswer(t *testing.T, open func(*testing.T) store
 		t.Errorf("the first got %d %q %q", s.status, s.result, s.body)
 	}
 	for _, c := range waiting {
-		if s := <-c; s.status != 200 || !is(s.result, "waited") || s.body != "held" || s.header.Get("Idempotent-Replayed") != "true" {
+		if s := <-c; s.status != 200 || !sameResult(s.result, "waited") || s.body != "held" || s.header.Get("Idempotent-Replayed") != "true" {
 			t.Errorf("one got %d %q %q %v", s.status, s.result, s.body, s.err)
 		}
 	}
-	if took := time.Since(ended); took > 25*time.Second { // long before their wait is over
-		t.Errorf("they were told after %v", took)
+	if took := time.Since(ended); took > 25*time.Second { // well below the 50 s wait
+		t.Errorf("the duplicates got their responses after %v", took)
 	}
-	one.hits(1)
+	one.wantHits(1)
 }
 
 func testBusyHasRetryAfter(t *testing.T, open func(*testing.T) store) {
-	r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 200ms\nlease: 30s"))
+	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 200ms\nlease: 30s"))
 	arrived, release := r.app.hold(t)
-	first := r.later(r.acme(`{"id":"evt_1"}`))
+	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 	<-arrived
 	start := time.Now()
 	s := r.expect(r.acme(`{"id":"evt_1"}`), 503, "busy")
@@ -113,13 +113,13 @@ func testBusyHasRetryAfter(t *testing.T, open func(*testing.T) store) {
 		t.Errorf("the first got %d %q", s.status, s.result)
 	}
 	r.expect(r.acme(`{"id":"evt_1"}`), 200, "replay")
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testOfThoseWhoWaitForFailureOneIsNextAttempt(t *testing.T, open func(*testing.T) store) {
-	r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+func testOneDuplicateRetriesAfterFailure(t *testing.T, open func(*testing.T) store) {
+	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
 	arrived, fail := r.app.hold(t)
-	r.app.answer(func(h http.HandlerFunc) http.HandlerFunc {
+	r.app.handle(func(h http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, req *http.Request) {
 			if req.Header.Get("Oncegate-Attempt") == "1" {
 				w = failingWriter{w}
@@ -127,11 +127,11 @@ func testOfThoseWhoWaitForFailureOneIsNextAttempt(t *testing.T, open func(*testi
 			h(w, req)
 		}
 	}(r.app.handler))
-	first := r.later(r.acme(`{"id":"evt_1"}`))
+	first := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 	<-arrived
-	var waiting []<-chan clientAnswer
+	var waiting []<-chan clientResponse
 	for range 5 {
-		waiting = append(waiting, r.later(r.acme(`{"id":"evt_1"}`)))
+		waiting = append(waiting, r.sendAsync(r.acme(`{"id":"evt_1"}`)))
 	}
 	r.inFlight(6)
 	fail()
@@ -144,12 +144,12 @@ func testOfThoseWhoWaitForFailureOneIsNextAttempt(t *testing.T, open func(*testi
 		results[fmt.Sprint(s.status, s.result)]++
 	}
 	if results["200fresh"] != 1 || results["200waited"]+results["200replay"] != 4 {
-		t.Errorf("they got %v", results)
+		t.Errorf("results = %v", results)
 	}
-	r.hits(2)
+	r.wantHits(2)
 }
 
-// A failingWriter makes 503 of any answer.
+// A failingWriter changes the response's status to 503.
 type failingWriter struct{ http.ResponseWriter }
 
 func (w failingWriter) Write(b []byte) (int, error) {
@@ -161,56 +161,56 @@ func TestSenderLeaves(t *testing.T) {
 	t.Parallel()
 	const body = `{"id":"evt_1"}`
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		t.Run("B34 the attempt goes on, and its answer is there for the next try", func(t *testing.T) { testAttemptGoesOn(t, open, body) })
-		t.Run("B34 many times, and nothing is left behind", func(t *testing.T) { testManyTimes(t, open) })
-		t.Run("B34 one that waits leaves, and the others wait on", func(t *testing.T) { testOneThatWaitsLeaves(t, open, body) })
+		t.Run("the attempt continues and the retry gets its response", func(t *testing.T) { testAttemptContinues(t, open, body) })
+		t.Run("repeated disconnects leak nothing", func(t *testing.T) { testRepeatedDisconnects(t, open) })
+		t.Run("one duplicate disconnects and the others keep waiting", func(t *testing.T) { testDuplicateDisconnects(t, open, body) })
 	})
-	t.Run("B34 a sender that only stops sending gets its answer", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID))
+	t.Run("a sender that half-closes gets its response", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
 		arrived, release := r.app.hold(t)
 		c := r.dial()
-		c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: " + strconv.Itoa(len(body)) + "\r\n\r\n" + body)
+		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: " + strconv.Itoa(len(body)) + "\r\n\r\n" + body)
 		<-arrived
 		c.Conn.(*net.TCPConn).CloseWrite()
 		release()
-		if s := c.record(t); s.status != 200 || s.result != "fresh" || s.body != "held" {
+		if s := c.readResponse(t); s.status != 200 || s.result != "fresh" || s.body != "held" {
 			t.Errorf("got %d %q %q %v", s.status, s.result, s.body, s.err)
 		}
 	})
-	t.Run("B34 a sender that stops sending while it waits is not told of a success", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 50s"))
+	t.Run("a duplicate that half-closes does not get a 2xx", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nwait: 50s"))
 		arrived, release := r.app.hold(t)
-		first := r.later(r.acme(body))
+		first := r.sendAsync(r.acme(body))
 		<-arrived
 		c := r.dial()
-		c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: " + strconv.Itoa(len(body)) + "\r\n\r\n" + body)
+		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: " + strconv.Itoa(len(body)) + "\r\n\r\n" + body)
 		r.inFlight(2)
 		c.Conn.(*net.TCPConn).CloseWrite()
-		if s := c.record(t); s.err == nil && s.status != 503 {
+		if s := c.readResponse(t); s.err == nil && s.status != 503 {
 			t.Errorf("got %d %q", s.status, s.result)
 		}
 		release()
 		<-first
 	})
-	t.Run("B34 what is forwarded unclaimed goes on too", testWhatIsForwardedUnclaimedGoesOnToo)
-	t.Run("B34 what passes through is cut", testWhatPassesThroughIsCut)
+	t.Run("an unclaimed delivery continues", testUnclaimedDeliveryContinues)
+	t.Run("a pass-through request is canceled", testPassThroughIsCanceled)
 	for name, partial := range map[string]string{
-		"within the head":         "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Si",
-		"before the body":         "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 1000\r\n\r\n",
-		"within the body":         "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 1000\r\n\r\n" + body,
-		"within a chunk":          "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nTransfer-Encoding: chunked\r\n\r\nff\r\n" + body,
-		"before the last chunk":   "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nTransfer-Encoding: chunked\r\n\r\ne\r\n" + body + "\r\n",
-		"with a chunk that isn't": "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nTransfer-Encoding: chunked\r\n\r\ne\r\n" + body + "\r\nzz\r\n",
+		"within the headers":    "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Si",
+		"before the body":       "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 1000\r\n\r\n",
+		"within the body":       "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 1000\r\n\r\n" + body,
+		"within a chunk":        "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nTransfer-Encoding: chunked\r\n\r\nff\r\n" + body,
+		"before the last chunk": "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nTransfer-Encoding: chunked\r\n\r\ne\r\n" + body + "\r\n",
+		"with an invalid chunk": "POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nTransfer-Encoding: chunked\r\n\r\ne\r\n" + body + "\r\nzz\r\n",
 	} {
-		t.Run("B53 a delivery that ends "+name, func(t *testing.T) {
-			r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID))
+		t.Run("a delivery that ends "+name, func(t *testing.T) {
+			r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
 			c := r.dial()
-			c.say(partial)
+			c.write(partial)
 			c.Conn.(*net.TCPConn).CloseWrite()
-			if s := c.record(t); s.err == nil && s.status != 400 {
+			if s := c.readResponse(t); s.err == nil && s.status != 400 {
 				t.Errorf("got %d %q", s.status, s.result)
 			}
-			r.hits(0)
+			r.wantHits(0)
 			if r.records() != 0 {
 				t.Error("something was stored")
 			}
@@ -218,46 +218,46 @@ func TestSenderLeaves(t *testing.T) {
 	}
 }
 
-func testAttemptGoesOn(t *testing.T, open func(*testing.T) store, body string) {
-	r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+func testAttemptContinues(t *testing.T, open func(*testing.T) store, body string) {
+	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
 	arrived, release := r.app.hold(t)
 	ctx, leave := context.WithCancel(t.Context())
-	first := r.later(r.acme(body).WithContext(ctx))
+	first := r.sendAsync(r.acme(body).WithContext(ctx))
 	inApp := <-arrived
 	leave()
 	if s := <-first; s.err == nil {
 		t.Fatalf("the sender did not leave: %v", s)
 	}
 	eventually(t, r.front.Left)
-	second := r.later(r.acme(body))
+	second := r.sendAsync(r.acme(body))
 	r.inFlight(2)
 	select {
 	case <-inApp.Context().Done():
-		t.Error("the app's request was cut")
+		t.Error("the app's request was canceled")
 	default:
 	}
 	release()
-	if s := <-second; s.status != 200 || !is(s.result, "waited") || s.body != "held" {
+	if s := <-second; s.status != 200 || !sameResult(s.result, "waited") || s.body != "held" {
 		t.Errorf("the second try got %d %q %q", s.status, s.result, s.body)
 	}
 	r.expect(r.acme(body), 200, "replay")
-	r.hits(1)
-	// The first's outcome says what came of it, and that nobody was left.
-	eventually(t, func() bool { return r.counts(`oncegate_deliveries_total{result="fresh",route="acme"}`) == "1" })
+	r.wantHits(1)
+	// The first delivery is logged as fresh and canceled, without a response status.
+	eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="fresh",route="acme"}`) == "1" })
 	for line := range strings.Lines(r.log.String()) {
 		if strings.Contains(line, `"result":"fresh"`) && (strings.Contains(line, `"status"`) || !strings.Contains(line, `"error":"canceled"`)) {
-			t.Errorf("logged was %s", line)
+			t.Errorf("unexpected log line: %s", line)
 		}
 	}
 }
 
-func testManyTimes(t *testing.T, open func(*testing.T) store) {
-	r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+func testRepeatedDisconnects(t *testing.T, open func(*testing.T) store) {
+	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
 	for i := range 50 {
 		id := fmt.Sprintf(`{"id":"evt_%d"}`, i)
 		arrived, release := r.app.hold(t)
 		ctx, leave := context.WithCancel(t.Context())
-		first := r.later(r.acme(id).WithContext(ctx))
+		first := r.sendAsync(r.acme(id).WithContext(ctx))
 		<-arrived
 		leave()
 		<-first
@@ -266,17 +266,17 @@ func testManyTimes(t *testing.T, open func(*testing.T) store) {
 			t.Fatalf("event %d: %d %q %v", i, s.status, s.body, s.err)
 		}
 	}
-	r.hits(50)
+	r.wantHits(50)
 	r.inFlight(0)
 }
 
-func testOneThatWaitsLeaves(t *testing.T, open func(*testing.T) store, body string) {
-	r := newRig(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
+func testDuplicateDisconnects(t *testing.T, open func(*testing.T) store, body string) {
+	r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nwait: 50s"))
 	arrived, release := r.app.hold(t)
-	first := r.later(r.acme(body))
+	first := r.sendAsync(r.acme(body))
 	<-arrived
 	ctx, leave := context.WithCancel(t.Context())
-	second, third := r.later(r.acme(body).WithContext(ctx)), r.later(r.acme(body))
+	second, third := r.sendAsync(r.acme(body).WithContext(ctx)), r.sendAsync(r.acme(body))
 	r.inFlight(3)
 	leave()
 	<-second
@@ -285,33 +285,33 @@ func testOneThatWaitsLeaves(t *testing.T, open func(*testing.T) store, body stri
 	if s := <-first; s.result != "fresh" {
 		t.Errorf("the first got %q", s.result)
 	}
-	if s := <-third; !is(s.result, "waited") {
+	if s := <-third; !sameResult(s.result, "waited") {
 		t.Errorf("the third got %q", s.result)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testWhatIsForwardedUnclaimedGoesOnToo(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\non_missing_key: forward"))
+func testUnclaimedDeliveryContinues(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\non_missing_key: forward"))
 	arrived, release := r.app.hold(t)
 	ctx, leave := context.WithCancel(t.Context())
-	first := r.later(r.acme("{}").WithContext(ctx))
+	first := r.sendAsync(r.acme("{}").WithContext(ctx))
 	inApp := <-arrived
 	leave()
 	<-first
 	release()
 	r.inFlight(0)
 	if inApp.Context().Err() != nil && r.app.count() != 1 {
-		t.Error("the app's request was cut")
+		t.Error("the app's request was canceled")
 	}
-	eventually(t, func() bool { return r.counts(`oncegate_deliveries_total{result="unclaimed",route="acme"}`) == "1" })
+	eventually(t, func() bool { return r.metric(`oncegate_deliveries_total{result="unclaimed",route="acme"}`) == "1" })
 }
 
-func testWhatPassesThroughIsCut(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID))
+func testPassThroughIsCanceled(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
 	arrived, _ := r.app.hold(t)
 	ctx, leave := context.WithCancel(t.Context())
-	first := r.later(r.post("/pass", "{}").WithContext(ctx))
+	first := r.sendAsync(r.post("/pass", "{}").WithContext(ctx))
 	inApp := <-arrived
 	leave()
 	<-first
@@ -319,7 +319,7 @@ func testWhatPassesThroughIsCut(t *testing.T) {
 }
 
 func TestBodies(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_body: 1000B"))
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmax_body: 1000B"))
 	fill := func(id string, n int) string {
 		start := `{"id":"` + id + `","x":"`
 		return start + fmt.Sprintf("%0*d", n-len(start)-2, 0) + `"}`
@@ -328,46 +328,46 @@ func TestBodies(t *testing.T) {
 		req.Body, req.ContentLength = io.NopCloser(io.MultiReader(req.Body)), -1
 		return req
 	}
-	t.Run("B53 the cap is exact", func(t *testing.T) {
+	t.Run("the size limit is exact", func(t *testing.T) {
 		r.expect(r.acme(fill("1", 1000)), 200, "fresh")
 		r.expect(chunked(r.acme(fill("2", 1000))), 200, "fresh")
 		r.expect(r.acme(fill("3", 1001)), 413, "malformed")
 		r.expect(chunked(r.acme(fill("4", 1001))), 413, "malformed")
 		r.expect(chunked(r.acme(`{"id":"5"}`+strings.Repeat(" ", 2<<20))), 413, "malformed")
-		r.hits(2)
+		r.wantHits(2)
 	})
-	t.Run("B53 what follows the JSON", func(t *testing.T) {
+	t.Run("data after the JSON value", func(t *testing.T) {
 		r.expect(r.acme(`{"id":"6"}   `), 200, "fresh")
 		r.expect(r.acme(`{"id":"7"}{}`), 400, "malformed")
-		r.hits(3)
+		r.wantHits(3)
 	})
-	t.Run("B53 a body that comes too slowly is given up, at once", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID))
+	t.Run("a slow body is rejected", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
 		r.handler.SetTimes(100*time.Millisecond, time.Minute)
 		c := r.dial()
-		c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, "x") + "\r\nContent-Length: 1000\r\n\r\n{")
-		if s := c.record(t); s.status != 400 || s.result != "malformed" {
+		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, "x") + "\r\nContent-Length: 1000\r\n\r\n{")
+		if s := c.readResponse(t); s.status != 400 || s.result != "malformed" {
 			t.Errorf("got %d %q %v", s.status, s.result, s.err)
 		}
-		r.hits(0)
+		r.wantHits(0)
 	})
-	t.Run("a stranger that stalls is answered and holds nothing", func(t *testing.T) {
+	t.Run("a stalled unsigned request is rejected without using capacity", func(t *testing.T) {
 		for _, head := range []string{"X-None: 1", "X-Sig: zz"} {
 			c := r.dial()
-			c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\n" + head + "\r\nContent-Length: 100\r\n\r\n")
-			if s := c.record(t); s.status != 401 || s.result != "unverified" {
+			c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\n" + head + "\r\nContent-Length: 100\r\n\r\n")
+			if s := c.readResponse(t); s.status != 401 || s.result != "unverified" {
 				t.Errorf("got %d %q %v", s.status, s.result, s.err)
 			}
 		}
 		r.inFlight(0)
 	})
-	t.Run("a sender that takes no answer is given up", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID))
+	t.Run("a sender that does not read the response times out", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
 		r.handler.SetTimes(time.Minute, 100*time.Millisecond)
-		r.app.answer(func(w http.ResponseWriter, _ *http.Request) { io.CopyN(w, zeros{}, 64<<20) })
+		r.app.handle(func(w http.ResponseWriter, _ *http.Request) { io.CopyN(w, zeros{}, 64<<20) })
 		body := `{"id":"evt_1"}`
 		c := r.dial()
-		c.say("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 14\r\n\r\n" + body)
+		c.write("POST /hooks/acme HTTP/1.1\r\nHost: h\r\nX-Sig: " + mac(secret, body) + "\r\nContent-Length: 14\r\n\r\n" + body)
 		eventually(t, func() bool { return r.app.count() == 1 })
 		r.inFlight(0) // while it is still connected
 		c.Close()

@@ -23,56 +23,56 @@ const whenVerifiedRoutes = `
 func TestWhenVerified(t *testing.T) {
 	t.Parallel()
 	const event = `{"id":"evt_1"}`
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: when-verified"))
-	t.Run("P11 what is unsigned or has no key is forwarded, and spends no ID", func(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: when-verified"))
+	t.Run("deliveries without a signature or key are forwarded unclaimed", func(t *testing.T) {
 		r.t = t
 		for range 2 {
 			r.expect(r.post("/hooks/acme", event), 200, "unclaimed")
 			r.expect(r.acme(`{"type":"a"}`), 200, "unclaimed")
 		}
 		r.expect(r.acme(event+"\n"+event), 200, "unclaimed")
-		r.hits(5)
+		r.wantHits(5)
 		if n := r.records(); n != 0 {
 			t.Errorf("%d claims", n)
 		}
 		eventually(t, func() bool { return strings.Contains(r.scrape(), `result="unclaimed",route="acme"} 5`) })
 	})
-	t.Run("P11 what verifies runs once, and no stranger gets its answer", func(t *testing.T) {
+	t.Run("a verified event runs once and is not replayed to unsigned requests", func(t *testing.T) {
 		r.t = t
 		r.expect(r.acme(event), 200, "fresh")
 		r.expect(r.acme(event), 200, "replay")
 		r.expect(r.post("/hooks/acme", event), 200, "unclaimed")
-		r.hits(7)
+		r.wantHits(7)
 	})
 }
 
-func TestWhenVerifiedRefuses(t *testing.T) {
+func TestWhenVerifiedRejects(t *testing.T) {
 	t.Parallel()
 	const (
 		event = `{"id":"evt_1"}`
 		bare  = `{"NotificationRequestItem":{"pspReference":"1"}}`
 		wrong = `{"NotificationRequestItem":{"pspReference":"2","additionalData":{"hmacSignature":"AAAA"}}}`
 	)
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: when-verified")+whenVerifiedRoutes)
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nmode: when-verified")+whenVerifiedRoutes)
 	for name, req := range map[string]*http.Request{
-		"by another secret":       r.post("/hooks/acme", event, "X-Sig", mac("other", event)),
-		"that is none":            r.post("/hooks/acme", event, "X-Sig", "?"),
-		"that is empty":           r.post("/hooks/acme", event, "X-Sig", ""),
-		"that PHP alone finds":    r.post("/hooks/acme", event, "X_Sig", mac("other", event)),
-		"of long ago":             r.post("/stripe/webhook", event, "Stripe-Signature", stripeSignature(secret, event, time.Now().Add(-time.Hour))),
-		"without its time":        r.post("/slack", event, "X-Slack-Signature", "v0="+mac(secret, event)),
-		"of the second scheme":    r.post("/both", event, "X-Sig-2", mac(secret, event)),
-		"in a form":               r.post("/mailgun", "signature=00", "Content-Type", "application/x-www-form-urlencoded"),
-		"in the second item":      r.post("/adyen", `{"notificationItems":[`+bare+`,`+wrong+`]}`),
-		"in an ambiguous payload": r.post("/adyen", `{"notificationItems":[],"notificationItems":[`+wrong+`]}`),
+		"by another secret":                    r.post("/hooks/acme", event, "X-Sig", mac("other", event)),
+		"that is malformed":                    r.post("/hooks/acme", event, "X-Sig", "?"),
+		"that is empty":                        r.post("/hooks/acme", event, "X-Sig", ""),
+		"in a header variant that PHP accepts": r.post("/hooks/acme", event, "X_Sig", mac("other", event)),
+		"that has expired":                     r.post("/stripe/webhook", event, "Stripe-Signature", stripeSignature(secret, event, time.Now().Add(-time.Hour))),
+		"without its time":                     r.post("/slack", event, "X-Slack-Signature", "v0="+mac(secret, event)),
+		"of the second scheme":                 r.post("/both", event, "X-Sig-2", mac(secret, event)),
+		"in a form":                            r.post("/mailgun", "signature=00", "Content-Type", "application/x-www-form-urlencoded"),
+		"in the second item":                   r.post("/adyen", `{"notificationItems":[`+bare+`,`+wrong+`]}`),
+		"in an ambiguous payload":              r.post("/adyen", `{"notificationItems":[],"notificationItems":[`+wrong+`]}`),
 	} {
-		t.Run("P11 a signature "+name, func(t *testing.T) {
+		t.Run("a signature "+name, func(t *testing.T) {
 			r.t = t
 			r.expect(req, 401, "unverified")
 		})
 	}
 	r.t = t
-	r.hits(0)
+	r.wantHits(0)
 	for _, path := range []string{"/stripe/webhook", "/slack", "/both", "/adyen", "/mailgun"} {
 		r.expect(r.post(path, "a=1", "Content-Type", "application/x-www-form-urlencoded"), 200, "unclaimed")
 		r.expect(r.post(path, `{"notificationItems":[`+bare+`]}`+strings.Repeat(" ", 100<<10)), 200, "unclaimed")

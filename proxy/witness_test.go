@@ -8,126 +8,126 @@ import (
 	"testing"
 )
 
-// TestWitness asks a witness over HTTP after an attempt that ended unknown.
+// TestWitness queries an HTTP witness after an attempt with an unknown outcome.
 func TestWitness(t *testing.T) {
 	const body = `{"id":"evt_1"}`
-	newWitnessed := func(t *testing.T, says *atomic.Int32, more string) *rig {
-		teller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	newWitnessed := func(t *testing.T, status *atomic.Int32, more string) *fixture {
+		witnessServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/effects/evt_1" {
 				t.Errorf("asked for %s", r.URL.Path)
 			}
-			w.WriteHeader(int(says.Load()))
+			w.WriteHeader(int(status.Load()))
 		}))
-		t.Cleanup(teller.Close)
-		r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID+`
+		t.Cleanup(witnessServer.Close)
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+`
 wait: 0s
 on_unknown: witness
-witness_answer: {status: 202, body: "it is done"}
+witness_response: {status: 202, body: "it is done"}
 witness:
   - when: {json: /id, in: [evt_1]}
     with: {event: {json: /id}}
-    http: `+teller.URL+`/effects/{event}
+    http: `+witnessServer.URL+`/effects/{event}
 `+more))
-		r.app.say(500, "an exception after the commit?")
+		r.app.reply(500, "an exception after the commit?")
 		return r
 	}
 
 	t.Run("yes", func(t *testing.T) { testYes(t, newWitnessed, body) })
 	t.Run("no", func(t *testing.T) {
-		var says atomic.Int32
-		says.Store(404)
-		r := newWitnessed(t, &says, "")
+		var status atomic.Int32
+		status.Store(404)
+		r := newWitnessed(t, &status, "")
 		r.expect(r.acme(body), 500, "failed")
-		r.app.say(200, "done")
+		r.app.reply(200, "done")
 		eventually(t, func() bool { return r.send(r.acme(body)).status == 200 })
-		r.hits(2)
+		r.wantHits(2)
 	})
-	t.Run("it can't tell, and then it can", func(t *testing.T) { testWitnessCantTell(t, newWitnessed, body) })
-	t.Run("no rule is for it", func(t *testing.T) {
-		var says atomic.Int32
-		r := newWitnessed(t, &says, "")
+	t.Run("the witness fails and then recovers", func(t *testing.T) { testWitnessCantTell(t, newWitnessed, body) })
+	t.Run("no rule matches the event", func(t *testing.T) {
+		var status atomic.Int32
+		r := newWitnessed(t, &status, "")
 		const other = `{"id":"evt_2"}`
 		r.expect(r.acme(other), 500, "failed")
 		eventually(t, func() bool { return r.send(r.acme(other)).result == "held" })
-		r.hits(1)
+		r.wantHits(1)
 	})
 	t.Run("otherwise retry", func(t *testing.T) {
-		var says atomic.Int32
-		r := newWitnessed(t, &says, "  - otherwise: retry\n")
+		var status atomic.Int32
+		r := newWitnessed(t, &status, "  - otherwise: retry\n")
 		const other = `{"id":"evt_2"}`
 		r.expect(r.acme(other), 500, "failed")
-		r.app.say(200, "done")
+		r.app.reply(200, "done")
 		eventually(t, func() bool { return r.send(r.acme(other)).status == 200 })
-		r.hits(2)
+		r.wantHits(2)
 	})
 	t.Run("after a reload", func(t *testing.T) { testAfterReload(t, newWitnessed) })
 }
 
-func testYes(t *testing.T, newWitnessed func(t *testing.T, says *atomic.Int32, more string) *rig, body string) {
-	var says atomic.Int32
-	says.Store(204)
-	r := newWitnessed(t, &says, "")
+func testYes(t *testing.T, newWitnessed func(t *testing.T, status *atomic.Int32, more string) *fixture, body string) {
+	var status atomic.Int32
+	status.Store(204)
+	r := newWitnessed(t, &status, "")
 	r.expect(r.acme(body), 500, "failed")
 	eventually(t, func() bool { return r.send(r.acme(body)).status == 202 })
 	if a := r.expect(r.acme(body), 202, "replay"); a.body != "it is done" {
-		t.Errorf("answered %q", a.body)
+		t.Errorf("got body %q", a.body)
 	}
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testWitnessCantTell(t *testing.T, newWitnessed func(t *testing.T, says *atomic.Int32, more string) *rig, body string) {
-	var says atomic.Int32
-	says.Store(500)
-	r := newWitnessed(t, &says, "")
+func testWitnessCantTell(t *testing.T, newWitnessed func(t *testing.T, status *atomic.Int32, more string) *fixture, body string) {
+	var status atomic.Int32
+	status.Store(500)
+	r := newWitnessed(t, &status, "")
 	r.expect(r.acme(body), 500, "failed")
 	r.expect(r.acme(body), 503, "settling")
-	says.Store(200)
+	status.Store(200)
 	eventually(t, func() bool { return r.send(r.acme(body)).status == 202 })
-	r.hits(1)
+	r.wantHits(1)
 }
 
-func testAfterReload(t *testing.T, newWitnessed func(t *testing.T, says *atomic.Int32, more string) *rig) {
-	var says atomic.Int32
-	says.Store(200)
-	r := newWitnessed(t, &says, "")
+func testAfterReload(t *testing.T, newWitnessed func(t *testing.T, status *atomic.Int32, more string) *fixture) {
+	var status atomic.Int32
+	status.Store(200)
+	r := newWitnessed(t, &status, "")
 	before := r.engine.Witnessed()["acme"]
 	if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID+"\non_unknown: witness\nwitness: {with: {e: {json: /id}}, http: \"http://127.0.0.1:1/{e}\"}"))); err != nil {
 		t.Fatal(err)
 	}
 	if after := r.engine.Witnessed()["acme"]; after == nil || after.Witness == before.Witness {
-		t.Error("the new rules are not asked")
+		t.Error("the witness was not replaced")
 	}
 	if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute(jsonID))); err != nil {
 		t.Fatal(err)
 	}
 	if len(r.engine.Witnessed()) != 0 {
-		t.Error("a witness is asked that the route does not have any more")
+		t.Error("the witness was not removed")
 	}
 }
 
-// TestWitnessOfBatch: an app that fell in the middle of a batch has done its first
-// event and not its second, and a witness is asked about each.
+// The app fails after the first event of a batch, so the witness must be asked about each
+// event separately.
 func TestWitnessOfBatch(t *testing.T) {
 	for _, batch := range []string{"whole", "split"} {
-		t.Run("B13 the effect of one event is none of the other's, "+batch, func(t *testing.T) {
-			teller := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Run("only the first event took effect, "+batch, func(t *testing.T) {
+			witnessServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path != "/effects/e1" {
 					w.WriteHeader(404)
 				}
 			}))
-			t.Cleanup(teller.Close)
-			r := newRig(t, newApp(t), newMem(), acmeRoute(`
+			t.Cleanup(witnessServer.Close)
+			r := newFixture(t, newApp(t), newMem(), acmeRoute(`
 key: [{json: /id}]
 each: /events
 wait: 0s
 on_unknown: witness
-witness: {with: {event: {json: /events/0/id}}, http: "`+teller.URL+`/effects/{event}"}
+witness: {with: {event: {json: /events/0/id}}, http: "`+witnessServer.URL+`/effects/{event}"}
 batch: `+batch))
-			r.app.say(500, "an exception after the first")
+			r.app.reply(500, "an exception after the first")
 			r.expect(r.acme(eventsOf("e1", "e2")), 500, "failed")
-			r.app.say(200, "done")
+			r.app.reply(200, "done")
 			eventually(t, func() bool { return r.send(r.acme(eventsOf("e2", "e1"))).status == 200 })
-			r.hits(2)
+			r.wantHits(2)
 			if got := idsIn(t, r.app.last(t).body); !slices.Contains(got, "e2") || batch == "split" && len(got) != 1 {
 				t.Errorf("the app got %v after the failure", got)
 			}

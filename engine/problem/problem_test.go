@@ -30,16 +30,16 @@ import (
 	"oncegate/verify"
 )
 
-// answers is the table of what is refused, once more, by hand. The name is how
-// the package that exports the error calls it; "" is for one that has none.
-var answers = []struct {
+// responses lists the expected response for each error. name is the error's exported Go
+// name, if it has one.
+var responses = []struct {
 	name   string
 	err    error
-	word   outcome.Result
+	result outcome.Result
 	status int
 	again  bool
 	class  outcome.ErrorClass
-	policy string // that may have it forwarded
+	policy string // the setting that allows forwarding without a claim
 }{
 	{"problem.ErrMethod", ErrMethod, "malformed", 405, false, "request", ""},
 	{"problem.ErrTooLarge", ErrTooLarge, "malformed", 413, false, "request", ""},
@@ -51,7 +51,7 @@ var answers = []struct {
 	{"inflight.ErrOverload", inflight.ErrOverload, "overload", 503, true, "", "on_overload"},
 	{"inflight.ErrUnread", inflight.ErrUnread, "unread", 503, true, "", ""},
 	{"problem.ErrBusy", ErrBusy, "busy", 503, true, "", ""},
-	{"lock.ErrNoTurn", lock.ErrObjectLocked, "busy", 503, true, "", ""},
+	{"lock.ErrObjectLocked", lock.ErrObjectLocked, "busy", 503, true, "", ""},
 	{"problem.ErrOlder", ErrOlder, "held", 503, true, "", ""},
 	{"problem.ErrSettling", ErrSettling, "settling", 503, true, "", ""},
 	{"problem.ErrHeld", ErrHeld, "held", 503, true, "", ""},
@@ -60,10 +60,10 @@ var answers = []struct {
 	{"lock.ErrClosing", lock.ErrClosing, "overload", 503, true, "", "on_overload"},
 	{"problem.ErrStore", ErrStore, "unavailable", 503, true, "store", "on_store_outage"},
 	{"lock.ErrUnavailable", lock.ErrUnavailable, "unavailable", 503, true, "store", "on_store_outage"},
-	{"lock.ErrUnfit", lock.ErrUnusable, "unavailable", 503, true, "store", "on_store_outage"},
-	{"lock.ErrProven", lock.ErrAlreadyDone, "unavailable", 503, true, "store", ""},
+	{"lock.ErrUnusable", lock.ErrUnusable, "unavailable", 503, true, "store", "on_store_outage"},
+	{"lock.ErrAlreadyDone", lock.ErrAlreadyDone, "unavailable", 503, true, "store", ""},
 	{"lock.ErrFull", lock.ErrFull, "overload", 503, true, "", ""},
-	{"lock.ErrSealed", lock.ErrUnreadable, "unavailable", 503, true, "store", ""},
+	{"lock.ErrUnreadable", lock.ErrUnreadable, "unavailable", 503, true, "store", ""},
 	{"lock.ErrFenced", lock.ErrFenced, "busy", 503, true, "", ""},
 	{"verify.Missing", &verify.Error{Kind: verify.Missing}, "unverified", 401, false, "request", ""},
 	{"verify.Malformed", &verify.Error{Kind: verify.Malformed}, "unverified", 401, false, "request", ""},
@@ -71,13 +71,13 @@ var answers = []struct {
 	{"verify.Stale", &verify.Error{Kind: verify.Stale}, "unverified", 401, false, "request", ""},
 	{"verify.Unavailable", &verify.Error{Kind: verify.Unavailable}, "unavailable", 503, true, "request", ""},
 	{"keyextract.ErrMissing", &keyextract.Error{Kind: keyextract.Missing}, "unkeyed", 422, false, "request", "on_missing_key"},
-	{"keyextract.ErrNoRoom", &keyextract.Error{Kind: keyextract.NoCapacity}, "overload", 503, true, "", "on_overload"},
+	{"keyextract.ErrNoCapacity", &keyextract.Error{Kind: keyextract.NoCapacity}, "overload", 503, true, "", "on_overload"},
 	{"keyextract.ErrMalformed", &keyextract.Error{Kind: keyextract.Malformed}, "malformed", 400, false, "request", ""},
 	{"forward.ErrRequestBody", forward.ErrRequestBody, "malformed", 400, false, "request", ""},
 	{"forward.ErrTooLarge", &forward.Error{Kind: forward.Invalid, Err: forward.ErrTooLarge}, "malformed", 413, false, "request", ""},
 	{"forward.ErrDisk", &forward.Error{Kind: forward.Invalid, Err: forward.ErrDisk}, "overload", 503, true, "", ""},
 	{"clientconn.ErrSlow", &forward.Error{Kind: forward.Broken, Err: fmt.Errorf("%w: %w", forward.ErrRequestBody, clientconn.ErrSlow)}, "malformed", 408, false, "request", ""},
-	{"forward.ErrNoRoom", &forward.Error{Kind: forward.Invalid, Err: forward.ErrNoCapacity}, "overload", 503, true, "", ""},
+	{"forward.ErrNoCapacity", &forward.Error{Kind: forward.Invalid, Err: forward.ErrNoCapacity}, "overload", 503, true, "", ""},
 	{"forward.Invalid", &forward.Error{Kind: forward.Invalid}, "malformed", 400, false, "request", ""},
 	{"forward.Unreached", &forward.Error{Kind: forward.Unreached}, "unreached", 502, true, "refused", ""},
 	{"forward.Broken", &forward.Error{Kind: forward.Broken}, "unknown", 502, true, "broken", ""},
@@ -94,19 +94,19 @@ var answers = []struct {
 	{"", &forward.Error{Kind: forward.Unreached, Err: tls.RecordHeaderError{}}, "unreached", 502, true, "tls", ""},
 	{"", fmt.Errorf("%w: %w", ErrStore, lock.ErrUnreadable), "unavailable", 503, true, "store", ""},
 	{"", fmt.Errorf("%w: %w", ErrStore, context.DeadlineExceeded), "unavailable", 503, true, "store", "on_store_outage"},
-	{"", errors.New("something that nobody thought of"), "unavailable", 503, true, "request", ""},
+	{"", errors.New("unexpected error"), "unavailable", 503, true, "request", ""},
 }
 
-func TestAnswers(t *testing.T) {
-	for _, want := range answers {
+func TestResponses(t *testing.T) {
+	for _, want := range responses {
 		t.Run(fmt.Sprintf("%s %v", want.name, want.err), func(t *testing.T) {
 			err := fmt.Errorf("outer: %w", fmt.Errorf("inner: %w", want.err))
 			got := Of(err)
-			if got.Outcome != want.word || got.Status != want.status || got.retryable != want.again || got.Class != want.class {
+			if got.Outcome != want.result || got.Status != want.status || got.retryable != want.again || got.Class != want.class {
 				t.Errorf("got %+v", got)
 			}
 			for _, policy := range []string{"", "on_missing_key", "on_overload", "on_store_outage"} {
-				r := &config.Route{OnMissingKey: "refuse", OnOverload: "refuse", OnStoreOutage: "refuse"}
+				r := &config.Route{OnMissingKey: "reject", OnOverload: "reject", OnStoreOutage: "reject"}
 				switch policy {
 				case "on_missing_key":
 					r.OnMissingKey = "forward"
@@ -116,7 +116,7 @@ func TestAnswers(t *testing.T) {
 					r.OnStoreOutage = "forward"
 				}
 				if forwards := got.ForwardsOn(r); forwards != (policy != "" && policy == want.policy) {
-					t.Errorf("with %q: forward, forwarded: %v", policy, forwards)
+					t.Errorf("with %q set to forward, ForwardsOn = %v", policy, forwards)
 				}
 			}
 			w := httptest.NewRecorder()
@@ -125,15 +125,15 @@ func TestAnswers(t *testing.T) {
 			if want.again {
 				again = "90"
 			}
-			if w.Code != want.status || w.Header().Get("Retry-After") != again || w.Header().Get(ResultHeader) != string(want.word) {
+			if w.Code != want.status || w.Header().Get("Retry-After") != again || w.Header().Get(ResultHeader) != string(want.result) {
 				t.Errorf("written: %d %v", w.Code, w.Header())
 			}
-			if b := w.Body.String(); !strings.HasPrefix(b, `{"type":"about:blank","title":"`+http.StatusText(want.status)+`"`) || !strings.Contains(b, `"result":"`+string(want.word)+`"`) || w.Header().Get("Content-Type") != "application/problem+json" {
+			if b := w.Body.String(); !strings.HasPrefix(b, `{"type":"about:blank","title":"`+http.StatusText(want.status)+`"`) || !strings.Contains(b, `"result":"`+string(want.result)+`"`) || w.Header().Get("Content-Type") != "application/problem+json" {
 				t.Errorf("written: %s", b)
 			}
 			w = httptest.NewRecorder()
 			got.Write(w, got.Status, 90*time.Second, true)
-			if w.Code != want.status || w.Body.Len() > 0 || w.Header().Get("Content-Length") != "0" || w.Header().Get("Content-Type") != "" || w.Header().Get(ResultHeader) != string(want.word) {
+			if w.Code != want.status || w.Body.Len() > 0 || w.Header().Get("Content-Length") != "0" || w.Header().Get("Content-Type") != "" || w.Header().Get(ResultHeader) != string(want.result) {
 				t.Errorf("written bare: %d %v %s", w.Code, w.Header(), w.Body)
 			}
 		})
@@ -156,19 +156,19 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// notOfDeliveries are exported errors that no delivery can meet.
-var notOfDeliveries = []string{
-	"verify.ErrOffline", // explain, which asks nobody
-	"lock.ErrEnded",     // attempts that a client of the claims API holds
+// unrelatedErrors are exported errors that cannot occur during a delivery.
+var unrelatedErrors = []string{
+	"verify.ErrOffline", // only in dry runs
+	"lock.ErrEnded",     // only in the claims API
 }
 
 // Every error that these packages export has a row in the table.
 func TestEveryErrorHasARow(t *testing.T) {
 	known := map[string]bool{}
-	for _, a := range answers {
+	for _, a := range responses {
 		known[a.name] = true
 	}
-	for _, name := range notOfDeliveries {
+	for _, name := range unrelatedErrors {
 		known[name] = true
 	}
 	for pkg, kinds := range map[string]string{".": "", "..": "", "../../proxy": "", "../../lock": "", "../../verify": "Kind", "../../keyextract": "", "../../transport/forward": "Kind"} {
@@ -201,8 +201,8 @@ func TestEveryErrorHasARow(t *testing.T) {
 	}
 }
 
-// No other part of the proxy names the status of a failure.
-func TestStatusesStandInOnePlace(t *testing.T) {
+// The proxy and the engine must leave the choice of error statuses to this package.
+func TestErrorStatusesAreDefinedHere(t *testing.T) {
 	constant := regexp.MustCompile(`^Status[A-Z]`)
 	fine := []string{"StatusOK", "StatusSwitchingProtocols", "StatusNoContent", "StatusNotModified", "StatusText", "Statuses"}
 	files := parseDir(t, "..")
@@ -213,11 +213,11 @@ func TestStatusesStandInOnePlace(t *testing.T) {
 			switch n := n.(type) {
 			case *ast.SelectorExpr:
 				if x, ok := n.X.(*ast.Ident); ok && x.Name == "http" && constant.MatchString(n.Sel.Name) && !slices.Contains(fine, n.Sel.Name) {
-					t.Errorf("%s names http.%s", name, n.Sel.Name)
+					t.Errorf("%s uses http.%s; move it to package problem", name, n.Sel.Name)
 				}
 			case *ast.BasicLit:
 				if v, err := strconv.Atoi(n.Value); err == nil && v >= 400 && v < 600 {
-					t.Errorf("%s names %d", name, v)
+					t.Errorf("%s uses status %d; move it to package problem", name, v)
 				}
 			}
 			return true
@@ -225,7 +225,7 @@ func TestStatusesStandInOnePlace(t *testing.T) {
 	}
 }
 
-// parseDir parses the files of a package that are no tests, by path.
+// parseDir parses a package's non-test files and returns them by path.
 func parseDir(t *testing.T, dir string) map[string]*ast.File {
 	t.Helper()
 	entries, err := os.ReadDir(dir)

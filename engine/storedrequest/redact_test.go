@@ -10,7 +10,7 @@ import (
 	"oncegate/delivery"
 )
 
-// U08 A kept request is shown without anything by which it could be sent again.
+// A redacted request must not contain the credentials or signature needed to resend it.
 func TestRedacted(t *testing.T) {
 	signature := strings.Repeat("ab", 32)
 	c, err := config.Load(config.Options{
@@ -20,7 +20,7 @@ func TestRedacted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept := Marshal(&delivery.Delivery{
+	stored := Marshal(&delivery.Delivery{
 		Method: "POST", Target: "/hook?shop=visible&api_%6Bey=HIDDEN",
 		Header: http.Header{
 			"Authorization": {"Bearer HIDDEN"}, "Cookie": {"a=HIDDEN"}, "X_tenant": {"HIDDEN"}, "X-Api-Token": {"HIDDEN"},
@@ -28,14 +28,14 @@ func TestRedacted(t *testing.T) {
 		},
 		Body: fmt.Appendf(nil, `{"signature":{"timestamp":"1500000000","token":%q,"signature":%q},"event-data":{"id":"visible"}}`, strings.Repeat("c", 50), signature),
 	})
-	d, err := Redacted(c.Routes, kept)
+	d, err := Redacted(c.Routes, stored)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if shown := fmt.Sprint(d.Target, d.Header, string(d.Body)); strings.Contains(shown, "HIDDEN") || strings.Contains(shown, signature) || strings.Count(shown, "visible") != 3 {
-		t.Errorf("shown: %s", shown)
+		t.Errorf("incorrectly redacted: %s", shown)
 	}
-	if d, err := Redacted(nil, kept); err == nil {
-		t.Errorf("shown although no route says what is secret: %+v", d)
+	if d, err := Redacted(nil, stored); err == nil {
+		t.Errorf("Redacted without routes = %+v, want an error", d)
 	}
 }

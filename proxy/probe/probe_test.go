@@ -38,8 +38,8 @@ routes:
 	return c
 }
 
-// A site answers without a network, so that time can be fake. Where it writes no status
-// the connection is refused.
+// A site is an in-memory http.RoundTripper, for use with fake time. If the handler writes no
+// status, the connection is refused.
 type site http.HandlerFunc
 
 func (s site) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -57,7 +57,7 @@ func (s site) client() *http.Client {
 	return c
 }
 
-// app refuses an unsigned delivery, as Laravel Cashier does.
+// app rejects unsigned deliveries, like Laravel Cashier.
 func app(w http.ResponseWriter, req *http.Request) {
 	if strings.Contains(req.URL.Path, "webhook") {
 		w.WriteHeader(http.StatusForbidden)
@@ -66,7 +66,7 @@ func app(w http.ResponseWriter, req *http.Request) {
 	w.WriteHeader(http.StatusNotFound)
 }
 
-func TestWhoAnswers(t *testing.T) {
+func TestIdentifiesResponder(t *testing.T) {
 	c := load(t, "")
 	route := c.Routes[0]
 	status := func(code int) site { return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) } }
@@ -78,7 +78,7 @@ func TestWhoAnswers(t *testing.T) {
 		"another app's oncegate": {func(w http.ResponseWriter, r *http.Request) { Respond(w, r, "staging", route) }, Other, Nobody},
 		"a cache":                {func(w http.ResponseWriter, _ *http.Request) { Respond(w, &http.Request{}, c.Namespace, route) }, Other, Nobody},
 		"an echo":                {func(w http.ResponseWriter, r *http.Request) { w.Header()[header] = r.Header[header]; app(w, r) }, Other, Other},
-		"S03 a handler's 403":    {app, Other, Other},
+		"a handler's 403":        {app, Other, Other},
 		"403 for everything":     {status(403), Other, Nobody},
 		"a redirect":             {status(301), Other, Nobody},
 		"a gateway":              {status(502), None, None},
@@ -86,13 +86,13 @@ func TestWhoAnswers(t *testing.T) {
 	} {
 		p, at := Prober{test.site.client(), c.Namespace, route}, Origins(c.PublicURL, nil)
 		if public, elsewhere := p.Survey(t.Context(), at[0])[0], p.Survey(t.Context(), at[1])[0]; public.By != test.public || elsewhere.By != test.elsewhere {
-			t.Errorf("%s: %s, and %s by the other scheme; want %s and %s", name, public.By, elsewhere.By, test.public, test.elsewhere)
+			t.Errorf("%s: got %s over HTTPS and %s over HTTP, want %s and %s", name, public.By, elsewhere.By, test.public, test.elsewhere)
 		}
 	}
 }
 
-// laravel is an app with a route for POST whose handler does what is given, and perhaps
-// one for GET that takes every path.
+// laravel simulates an app with a POST route for handler and an optional catch-all GET
+// route.
 func laravel(handler site, catchAll bool) site {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var allowed []string
@@ -116,7 +116,7 @@ func laravel(handler site, catchAll bool) site {
 	}
 }
 
-// redirect sends to a place, in which $uri stands for the target.
+// redirect redirects to a URL, in which $uri is replaced by the request target.
 func redirect(to string) site {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Location", strings.ReplaceAll(to, "$uri", r.URL.RequestURI()))
@@ -124,7 +124,7 @@ func redirect(to string) site {
 	}
 }
 
-// under gives the paths that have a text in them to one site, and the rest to another.
+// under sends paths that contain text to the first site, and all others to the second.
 func under(text string, these, rest site) site {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.Path, text) {
@@ -135,26 +135,26 @@ func under(text string, these, rest site) site {
 	}
 }
 
-func TestHandlerOrNobody(t *testing.T) {
+func TestDistinguishesHandlerFromMissingPage(t *testing.T) {
 	c := load(t, "")
 	signed, unsigned := c.Routes[0], *c.Routes[0]
 	unsigned.Verifier = nil
 	for name, test := range map[string]struct {
 		route *config.Route
 		site  site
-		want  Responder // Nobody: for every spelling
+		want  Responder // Nobody is checked for every URL variant, other values only for the first
 	}{
-		"a validation that fails":      {signed, laravel(redirect("/"), false), Other},
-		"a model that is not found":    {signed, laravel(http.NotFound, false), Other},
-		"the same, beside a catch-all": {signed, laravel(http.NotFound, true), Other},
-		"OPTIONS, beside a catch-all":  {&unsigned, laravel(http.NotFound, true), Other},
-		"a script that redirects":      {signed, under("webhook", redirect("/"), http.NotFound), Unsure},
-		"elsewhere than the rest":      {signed, under("webhook", redirect("/"), redirect("/login")), Unsure},
-		"a script's 404":               {signed, under("webhook", http.NotFound, redirect("/")), Unsure},
-		"to the canonical spelling":    {signed, under("stripe/webhook", redirect("https://shop.example/stripe/webhook"), redirect("https://shop.example$uri")), Nobody},
-		"to https":                     {signed, redirect("https://shop.example$uri"), Nobody},
-		"to a login":                   {signed, redirect("/login?next=$uri"), Nobody},
-		"nothing is there":             {signed, http.NotFound, Nobody},
+		"handler redirects after failed validation":     {signed, laravel(redirect("/"), false), Other},
+		"handler returns 404":                           {signed, laravel(http.NotFound, false), Other},
+		"handler returns 404, with a catch-all route":   {signed, laravel(http.NotFound, true), Other},
+		"OPTIONS probe, with a catch-all route":         {&unsigned, laravel(http.NotFound, true), Other},
+		"a script that redirects":                       {signed, under("webhook", redirect("/"), http.NotFound), Unsure},
+		"script redirects differently from other paths": {signed, under("webhook", redirect("/"), redirect("/login")), Unsure},
+		"a script's 404":                                {signed, under("webhook", http.NotFound, redirect("/")), Unsure},
+		"redirect to the canonical URL":                 {signed, under("stripe/webhook", redirect("https://shop.example/stripe/webhook"), redirect("https://shop.example$uri")), Nobody},
+		"redirect to HTTPS":                             {signed, redirect("https://shop.example$uri"), Nobody},
+		"redirect to a login page":                      {signed, redirect("/login?next=$uri"), Nobody},
+		"no handler":                                    {signed, http.NotFound, Nobody},
 	} {
 		results := Prober{test.site.client(), c.Namespace, test.route}.Survey(t.Context(), Origins(c.PublicURL, nil)[1])
 		for i, r := range results {
@@ -165,7 +165,7 @@ func TestHandlerOrNobody(t *testing.T) {
 	}
 }
 
-func answered(m *Monitor, by Responder) (sum int64) {
+func probeCount(m *Monitor, by Responder) (sum int64) {
 	m.Report(func(_, who string, n int64) {
 		if who == string(by) {
 			sum += n
@@ -176,12 +176,12 @@ func answered(m *Monitor, by Responder) (sum int64) {
 
 func TestMonitor(t *testing.T) {
 	c := load(t, "probe_urls: http://10.0.0.7:8000")
-	for _, round := range []string{"https://shop.example/", "http://shop.example/", "https://shop.example/index.php", "http://10.0.0.7:8000/"} {
-		t.Run("U04 a way round by "+round+" is found within the hour", func(t *testing.T) {
+	for _, bypass := range []string{"https://shop.example/", "http://shop.example/", "https://shop.example/index.php", "http://10.0.0.7:8000/"} {
+		t.Run("bypass through "+bypass+" is found within the hour", func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var changed atomic.Bool
 				web := site(func(w http.ResponseWriter, r *http.Request) {
-					if changed.Load() && strings.HasPrefix(r.URL.String(), round) {
+					if changed.Load() && strings.HasPrefix(r.URL.String(), bypass) {
 						app(w, r)
 					} else if r.URL.Scheme == "https" {
 						Respond(w, r, c.Namespace, c.Routes[0])
@@ -190,22 +190,22 @@ func TestMonitor(t *testing.T) {
 				m := &Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.DiscardHandler)}
 				go m.Run(t.Context())
 				time.Sleep(tick + time.Second)
-				if answered(m, Oncegate) == 0 || answered(m, Other)+answered(m, None) > 0 {
-					t.Fatalf("while all is well: %v", m.last.Load())
+				if probeCount(m, Oncegate) == 0 || probeCount(m, Other)+probeCount(m, None) > 0 {
+					t.Fatalf("unexpected results without a bypass: %v", m.last.Load())
 				}
 				changed.Store(true)
 				time.Sleep(time.Hour - tick)
-				if answered(m, Other) > 0 {
-					t.Fatal("probed before its time")
+				if probeCount(m, Other) > 0 {
+					t.Fatal("probed before the interval had passed")
 				}
 				time.Sleep(tick)
-				if answered(m, Other) == 0 {
-					t.Fatalf("an hour after the change: %v", m.last.Load())
+				if probeCount(m, Other) == 0 {
+					t.Fatalf("bypass not found after an hour: %v", m.last.Load())
 				}
 				changed.Store(false)
 				time.Sleep(retry)
-				if answered(m, Other) > 0 {
-					t.Fatal("still reported after it was mended")
+				if probeCount(m, Other) > 0 {
+					t.Fatal("bypass still reported after it was fixed")
 				}
 			})
 		})
@@ -217,10 +217,10 @@ func TestMonitorIsUnsure(t *testing.T) {
 	web := under("index.php", under("webhook", redirect("/"), http.NotFound), func(w http.ResponseWriter, r *http.Request) { Respond(w, r, c.Namespace, c.Routes[0]) })
 	var log strings.Builder
 	m := &Monitor{Config: func() *config.Config { return c }, Client: web.client(), Log: slog.New(slog.NewTextHandler(&log, nil))}
-	counts, well := m.round(t.Context(), c)
+	counts, healthy := m.round(t.Context(), c)
 	m.last.Store(&counts)
-	if !well || answered(m, Unsure) == 0 || !strings.Contains(log.String(), "/index.php/stripe/webhook") {
-		t.Errorf("well: %v, %v\n%s", well, counts, &log)
+	if !healthy || probeCount(m, Unsure) == 0 || !strings.Contains(log.String(), "/index.php/stripe/webhook") {
+		t.Errorf("healthy = %v, counts = %v, log:\n%s", healthy, counts, &log)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// A pipeWriter is an answer's writer whose connection is a pipe.
+// A pipeWriter is a ResponseWriter that sets read deadlines on a pipe.
 type pipeWriter struct {
 	http.ResponseWriter
 	net.Conn
@@ -26,16 +26,16 @@ func (w *pipeWriter) SetReadDeadline(t time.Time) error {
 	return w.Conn.SetReadDeadline(t)
 }
 
-// An honest client may be slow, or pause; one that stalls or drips may not.
+// Slow clients and pauses are allowed, but stalling and trickling are not.
 func TestPace(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		size   int           // of each piece
-		every  time.Duration // a piece comes
+		size   int           // bytes per piece
+		every  time.Duration // delay before each piece
 		pieces int
 		rate   int64
 		limit  time.Duration
-		slow   time.Duration // when it is given up; 0: it goes through
+		slow   time.Duration // when ErrSlow is expected; 0 means never
 	}{
 		{"nothing at all", 0, time.Hour, 1, 500, time.Minute, time.Minute},
 		{"a phone, 50 kB/s for ten minutes", 50_000, time.Second, 600, 500, time.Minute, 0},
@@ -44,11 +44,11 @@ func TestPace(t *testing.T) {
 		{"a byte every 20 s", 1, 20 * time.Second, 1000, 500, time.Minute, time.Minute},
 		{"a byte each second", 1, time.Second, 1000, 500, time.Minute, time.Minute},
 		{"a quarter of the rate", 125, time.Second, 1000, 500, time.Minute, 79 * time.Second},
-		{"a byte every 59 s, and any will do", 1, 59 * time.Second, 60, 0, time.Minute, 0},
-		{"and none after that", 1, 61 * time.Second, 60, 0, time.Minute, time.Minute},
+		{"a byte every 59 s without a minimum rate", 1, 59 * time.Second, 60, 0, time.Minute, 0},
+		{"a byte every 61 s without a minimum rate", 1, 61 * time.Second, 60, 0, time.Minute, time.Minute},
 		{"no limit", 1, 59 * time.Minute, 60, 500, 0, 0},
 	} {
-		t.Run("N82 "+c.name, func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				here, there := net.Pipe()
 				var client sync.WaitGroup
@@ -79,11 +79,11 @@ func TestPace(t *testing.T) {
 			})
 		})
 	}
-	t.Run("N82 waiting for the app counts for nothing", testWaitingForAppCountsForNothing)
-	t.Run("N82 when it has ended, the deadline is another's", testWhenItHasEnded)
+	t.Run("time between reads is not counted", testTimeBetweenReadsIsNotCounted)
+	t.Run("no deadline is set after End", testNoDeadlineAfterEnd)
 }
 
-func testWaitingForAppCountsForNothing(t *testing.T) {
+func testTimeBetweenReadsIsNotCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := net.Pipe()
 		defer here.Close()
@@ -100,7 +100,7 @@ func testWaitingForAppCountsForNothing(t *testing.T) {
 	})
 }
 
-func testWhenItHasEnded(t *testing.T) {
+func testNoDeadlineAfterEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := net.Pipe()
 		defer here.Close()

@@ -10,8 +10,7 @@ import (
 	"oncegate/transport/clientip"
 )
 
-// TestWhoSentIt: what an app is told of who sent a request.
-func TestWhoSentIt(t *testing.T) {
+func TestSetForwarded(t *testing.T) {
 	prefixes := func(all ...string) (p []netip.Prefix) {
 		for _, s := range all {
 			p = append(p, netip.MustParsePrefix(s))
@@ -19,9 +18,9 @@ func TestWhoSentIt(t *testing.T) {
 		return p
 	}
 	values := http.Header{"X-Forwarded-For": {"1.2.3.4"}, "X-Forwarded-Proto": {"https"}, "X-Forwarded-Host": {"evil.example"}, "X-Real-Ip": {"1.2.3.4"}, "Forwarded": {"for=1.2.3.4"}, "X_Forwarded_For": {"6.6.6.6"}, "X-Real.ip": {"6.6.6.6"}, "Cf_connecting_ip": {"6.6.6.6"}, "X-Forwarded-Port": {"443"}, "Cf-Connecting-Ip": {"1.2.3.4"}, "Accept": {"*/*"}}
-	believed := func(more ...string) http.Header {
+	preserved := func(more ...string) http.Header {
 		h := values.Clone()
-		maps.DeleteFunc(h, func(_ string, values []string) bool { return values[0] == "6.6.6.6" }) // no proxy's spelling
+		maps.DeleteFunc(h, func(_ string, values []string) bool { return values[0] == "6.6.6.6" }) // lookalike headers are always removed
 		for i := 0; i < len(more); i += 2 {
 			h[more[i]] = []string{more[i+1]}
 		}
@@ -34,19 +33,19 @@ func TestWhoSentIt(t *testing.T) {
 		hop     bool
 		want    http.Header
 	}{
-		"nobody is known: the peer is appended":         {nil, "203.0.113.9:4711", values, true, believed("X-Forwarded-For", "1.2.3.4, 203.0.113.9")},
-		"nothing was said":                              {nil, "203.0.113.9:4711", http.Header{}, true, http.Header{"X-Forwarded-For": {"203.0.113.9"}}},
-		"two lines":                                     {nil, "[2001:db8::1]:1", http.Header{"X-Forwarded-For": {"a", "b"}}, true, http.Header{"X-Forwarded-For": {"a, b, 2001:db8::1"}}},
-		"mapped":                                        {nil, "[::ffff:203.0.113.9]:1", http.Header{}, true, http.Header{"X-Forwarded-For": {"203.0.113.9"}}},
-		"a trusted proxy's word stands":                 {prefixes("10.0.0.0/8"), "10.1.2.3:1", values, true, believed()},
-		"a trusted proxy that says nothing":             {prefixes("10.0.0.0/8"), "10.1.2.3:1", http.Header{}, true, http.Header{"X-Forwarded-For": {"10.1.2.3"}}},
-		"a stranger's word does not":                    {prefixes("10.0.0.0/8"), "203.0.113.9:1", values, true, http.Header{"X-Forwarded-For": {"203.0.113.9"}, "X-Forwarded-Proto": {"http"}, "X-Forwarded-Host": {"shop.example"}, "X-Real-Ip": {"203.0.113.9"}, "Accept": {"*/*"}}},
-		"FastCGI has no hop":                            {nil, "203.0.113.9:1", values, false, believed()},
-		"over FastCGI a stranger's word does not stand": {prefixes("10.0.0.0/8"), "203.0.113.9:1", http.Header{"X-Forwarded-For": {"1.2.3.4"}}, false, http.Header{}},
-		"other names may have any spelling":             {nil, "@", http.Header{"X_Api_Key": {"1"}}, true, http.Header{"X_Api_Key": {"1"}}},
-		"a unix socket":                                 {nil, "@", values, true, believed()},
+		"peer is appended if no proxies are configured":          {nil, "203.0.113.9:4711", values, true, preserved("X-Forwarded-For", "1.2.3.4, 203.0.113.9")},
+		"no incoming headers":                                    {nil, "203.0.113.9:4711", http.Header{}, true, http.Header{"X-Forwarded-For": {"203.0.113.9"}}},
+		"two lines":                                              {nil, "[2001:db8::1]:1", http.Header{"X-Forwarded-For": {"a", "b"}}, true, http.Header{"X-Forwarded-For": {"a, b, 2001:db8::1"}}},
+		"IPv4-mapped address":                                    {nil, "[::ffff:203.0.113.9]:1", http.Header{}, true, http.Header{"X-Forwarded-For": {"203.0.113.9"}}},
+		"headers from a trusted proxy are kept":                  {prefixes("10.0.0.0/8"), "10.1.2.3:1", values, true, preserved()},
+		"trusted proxy without headers":                          {prefixes("10.0.0.0/8"), "10.1.2.3:1", http.Header{}, true, http.Header{"X-Forwarded-For": {"10.1.2.3"}}},
+		"headers from an untrusted peer are replaced":            {prefixes("10.0.0.0/8"), "203.0.113.9:1", values, true, http.Header{"X-Forwarded-For": {"203.0.113.9"}, "X-Forwarded-Proto": {"http"}, "X-Forwarded-Host": {"shop.example"}, "X-Real-Ip": {"203.0.113.9"}, "Accept": {"*/*"}}},
+		"FastCGI has no hop":                                     {nil, "203.0.113.9:1", values, false, preserved()},
+		"headers from an untrusted peer are removed for FastCGI": {prefixes("10.0.0.0/8"), "203.0.113.9:1", http.Header{"X-Forwarded-For": {"1.2.3.4"}}, false, http.Header{}},
+		"unrelated headers may contain underscores":              {nil, "@", http.Header{"X_Api_Key": {"1"}}, true, http.Header{"X_Api_Key": {"1"}}},
+		"a unix socket":                                          {nil, "@", values, true, preserved()},
 	} {
-		t.Run("S10 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			h := c.header.Clone()
 			clientip.SetForwarded(h, c.trusted, c.peer, "shop.example", c.hop)
 			if !reflect.DeepEqual(h, c.want) {

@@ -15,22 +15,22 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A rig is a server without any limit of time, whose few slots strangers take.
-type rig struct {
+// A fixture is a server with few slots and no timeouts.
+type fixture struct {
 	*Listener
-	let     chan struct{} // ends the work on /slow
-	working atomic.Int64  // on /slow
+	release chan struct{} // close to let /slow respond
+	working atomic.Int64  // number of /slow requests that have started
 }
 
-const rigSlots = 4
+const fixtureSlots = 4
 
-func newRig(t *testing.T) *rig {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	y := &rig{New(inner, Options{Max: rigSlots, Linger: true}), make(chan struct{}), atomic.Int64{}}
+	y := &fixture{New(inner, Options{Max: fixtureSlots, Linger: true}), make(chan struct{}), atomic.Int64{}}
 	server := &http.Server{ConnState: y.ConnState, Handler: y}
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(y) }()
@@ -42,65 +42,64 @@ func newRig(t *testing.T) *rig {
 	return y
 }
 
-func (y *rig) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (y *fixture) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/slow":
 		_, _ = io.Copy(io.Discard, r.Body)
 		y.working.Add(1)
-		<-y.let
+		<-y.release
 	default:
 		_, _ = io.Copy(io.Discard, r.Body)
 	}
 }
 
-// TestAtWork: what the app works on makes no room, however many wait.
-func TestAtWork(t *testing.T) {
-	y := newRig(t)
+// Connections that are waiting for the handler are never evicted.
+func TestActiveConnectionsAreNotEvicted(t *testing.T) {
+	y := newFixture(t)
 	var busy []*testenv.Client
-	for n := range rigSlots {
+	for n := range fixtureSlots {
 		v := testenv.Dial(t, y.Addr().String())
 		body := strings.Repeat("b", n*9000)
 		fmt.Fprintf(v, "POST /slow HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 		busy = append(busy, v)
 	}
-	testenv.Eventually(t, "all are at work", func() bool { return y.working.Load() >= rigSlots })
+	testenv.Eventually(t, "all handlers have started", func() bool { return y.working.Load() >= fixtureSlots })
 	late := testenv.Dial(t, y.Addr().String())
 	late.Get("/")
-	for range 2 * scanLimit { // as often as somebody may look for a slot
+	for range 2 * scanLimit {
 		y.freeSlot()
 	}
-	close(y.let)
+	close(y.release)
 	for _, v := range busy {
 		v.ReadResponse(t)
 	}
 	late.ReadResponse(t)
 }
 
-// TestEvictStalled: who keeps his request waiting is closed, and nobody else.
 func TestEvictStalled(t *testing.T) {
-	y := newRig(t)
+	y := newFixture(t)
 	busy, slow, new := testenv.Dial(t, y.Addr().String()), testenv.Dial(t, y.Addr().String()), testenv.Dial(t, y.Addr().String())
 	busy.Get("/slow")
-	testenv.Eventually(t, "one is at work", func() bool { return y.working.Load() >= 1 })
+	testenv.Eventually(t, "the handler has started", func() bool { return y.working.Load() >= 1 })
 	_, _ = io.WriteString(new, "P")
 	_, _ = io.WriteString(slow, "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\nb")
-	testenv.Eventually(t, "one is evicted", y.EvictStalled)
+	testenv.Eventually(t, "a connection is evicted", y.EvictStalled)
 	if _, err := slow.Reader.ReadByte(); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("S09 who keeps his body waiting was not closed: %v", err)
+		t.Errorf("the stalled connection was not closed: %v", err)
 	}
 	y.mu.Lock()
 	if g := y.slowest(now() + time.Hour); g != nil {
-		t.Errorf("S09 somebody else would be closed: %+v", g.phase)
+		t.Errorf("a connection in phase %+v would also be evicted", g.phase)
 	}
 	y.mu.Unlock()
-	close(y.let)
+	close(y.release)
 	busy.ReadResponse(t)
 	_, _ = io.WriteString(new, "OST / HTTP/1.1\r\nHost: h\r\n\r\n")
 	new.ReadResponse(t)
 }
 
-// waits is a connection that has kept its reader waiting.
-func waits(since, pending time.Duration) *Conn {
+// stalledConn returns a connection that is blocked in a read.
+func stalledConn(since, pending time.Duration) *Conn {
 	g := &Conn{}
 	g.in.since.Store(int64(since))
 	g.in.pending.Store(int64(pending))
@@ -112,28 +111,28 @@ func TestVictim(t *testing.T) {
 	at := 100 * s
 	for _, c := range []struct {
 		name string
-		// since when they are so
+		// the times at which the connections entered their phases
 		lingered, header, oldestIdle time.Duration
 		slow                         *Conn
 		want                         phase
 	}{
-		{"who was refused, though others are older", at - s, at - 9*s, at - 99*s, waits(at-9*s, 0), lingering},
-		{"the slower one of head and body: head", at - s/2, at - 9*s, at - 99*s, waits(at-8*s, 0), inHeader},
-		{"the slower one of head and body: body", at - s/2, at - 8*s, at - 99*s, waits(at-9*s, 0), working},
-		{"a body that comes, but byte by byte", at - s/2, at - 8*s, at - 99*s, waits(at-1, 9*s), working},
-		{"who was refused, while none is slow", at - s/9, at - s/2, at - 99*s, waits(at-s/2, 0), lingering},
-		{"one that keeps waiting a little, rather than one that is idle", at, at - s/9, at - 99*s, waits(at-s/9, 0), inHeader},
-		{"one that is idle, while none keeps waiting", at - s/11, at - s/12, at - s/9, waits(at-s/13, 0), idle},
-		{"nobody where all are quicker", at - s/11, at - s/12, at - s/13, waits(at-s/14, 0), phases},
-		{"not one that is worked on", at - s/11, at - s/12, at - s/2, &Conn{}, idle},
+		{"lingering connection before older ones", at - s, at - 9*s, at - 99*s, stalledConn(at-9*s, 0), lingering},
+		{"headers have stalled longer than the body", at - s/2, at - 9*s, at - 99*s, stalledConn(at-8*s, 0), inHeader},
+		{"body has stalled longer than the headers", at - s/2, at - 8*s, at - 99*s, stalledConn(at-9*s, 0), working},
+		{"trickling body", at - s/2, at - 8*s, at - 99*s, stalledConn(at-1, 9*s), working},
+		{"lingering connection when all waits are short", at - s/9, at - s/2, at - 99*s, stalledConn(at-s/2, 0), lingering},
+		{"briefly stalled connection before an idle one", at, at - s/9, at - 99*s, stalledConn(at-s/9, 0), inHeader},
+		{"idle connection when none has stalled", at - s/11, at - s/12, at - s/9, stalledConn(at-s/13, 0), idle},
+		{"none within the grace period", at - s/11, at - s/12, at - s/13, stalledConn(at-s/14, 0), phases},
+		{"not a connection that waits for the handler", at - s/11, at - s/12, at - s/2, &Conn{}, idle},
 	} {
-		t.Run("S09 "+c.name, func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			l := New(nil, Options{Max: 0, Linger: true})
 			for to, g := range []*Conn{inHeader: {since: c.header}, idle: {since: c.oldestIdle}, working: c.slow, lingering: {since: c.lingered}} {
 				g.phase = phase(to)
 				g.element = l.queues[to].PushBack(g)
 			}
-			got := phases // nobody
+			got := phases // no victim
 			if g := l.victim(at); g != nil {
 				got = g.phase
 			}
@@ -144,9 +143,9 @@ func TestVictim(t *testing.T) {
 	}
 }
 
-func TestVictimAmongThoseAtWork(t *testing.T) {
+func TestVictimAmongActiveConnections(t *testing.T) {
 	const s, at = time.Second, 100 * time.Second
-	t.Run("S09 nobody of those that work", func(t *testing.T) {
+	t.Run("no victim if none has stalled", func(t *testing.T) {
 		l := New(nil, Options{Max: 0, Linger: true})
 		for range 2 * scanLimit {
 			g := &Conn{phase: working}
@@ -156,13 +155,13 @@ func TestVictimAmongThoseAtWork(t *testing.T) {
 			t.Errorf("got %+v", g)
 		}
 	})
-	t.Run("S09 the slow ones behind many that work", func(t *testing.T) {
+	t.Run("stalled connection beyond the scan limit", func(t *testing.T) {
 		l := New(nil, Options{Max: 0, Linger: true})
 		for range 3 * scanLimit {
 			g := &Conn{phase: working}
 			g.element = l.queues[working].PushBack(g)
 		}
-		slow := waits(at-9*s, 0)
+		slow := stalledConn(at-9*s, 0)
 		slow.phase = working
 		slow.element = l.queues[working].PushBack(slow)
 		for range 4 {
@@ -170,11 +169,11 @@ func TestVictimAmongThoseAtWork(t *testing.T) {
 				return
 			}
 		}
-		t.Error("it was not found")
+		t.Error("the stalled connection was not found")
 	})
 }
 
-// TestStall: a client that moves bytes at a decent pace has not stalled.
+// Transferred bytes reduce the stall time.
 func TestStall(t *testing.T) {
 	var stall stall
 	step := func(took time.Duration, n int) {
@@ -194,6 +193,6 @@ func TestStall(t *testing.T) {
 	near(time.Hour + 30*time.Minute - time.Second)
 	step(0, 100*minRate*3600)
 	near(0)
-	step(time.Hour, 0) // what was moved before is no credit
+	step(time.Hour, 0) // earlier transfers do not offset a later stall
 	near(time.Hour)
 }

@@ -13,17 +13,17 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// serveTwo serves two connections at a time. /slow is answered when it is let.
-func serveTwo(t *testing.T) (l *Listener, let chan struct{}) {
+// serveTwo starts a server with two slots. /slow responds when release is closed.
+func serveTwo(t *testing.T) (l *Listener, release chan struct{}) {
 	t.Helper()
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, let = New(inner, Options{Max: 2, Linger: true}), make(chan struct{})
+	l, release = New(inner, Options{Max: 2, Linger: true}), make(chan struct{})
 	server := &http.Server{ConnState: l.ConnState, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
-			<-let
+			<-release
 		}
 	})}
 	served := make(chan error, 1)
@@ -32,11 +32,10 @@ func serveTwo(t *testing.T) (l *Listener, let chan struct{}) {
 		server.Close()
 		<-served
 	})
-	return l, let
+	return l, release
 }
 
-// wantIdle waits until v is the last that became idle, which it does after it has
-// its answer.
+// wantIdle waits until v is the most recently idle connection.
 func (c *Listener) wantIdle(t *testing.T, v *testenv.Client) {
 	t.Helper()
 	last := func() string {
@@ -55,7 +54,7 @@ func (c *Listener) wantIdle(t *testing.T, v *testenv.Client) {
 	}
 }
 
-// wantWorking waits until so many are worked on.
+// wantWorking waits until n requests are being handled.
 func (c *Listener) wantWorking(t *testing.T, n int) {
 	t.Helper()
 	number := func() int {
@@ -65,13 +64,13 @@ func (c *Listener) wantWorking(t *testing.T, n int) {
 	}
 	for start := time.Now(); number() != n; time.Sleep(time.Millisecond) {
 		if time.Since(start) > 20*time.Second {
-			t.Fatal("the requests have not come")
+			t.Fatal("the requests did not arrive")
 		}
 	}
 }
 
 func TestListener(t *testing.T) {
-	t.Run("the longest idle makes room", func(t *testing.T) {
+	t.Run("evicts the connection that has been idle longest", func(t *testing.T) {
 		l, _ := serveTwo(t)
 		var all []*testenv.Client
 		for range 5 {
@@ -89,9 +88,9 @@ func TestListener(t *testing.T) {
 			v.ReadResponse(t)
 		}
 	})
-	t.Run("who works is left alone, and who comes waits", testWhoComesWaits)
-	t.Run("closing ends who waits", func(t *testing.T) {
-		l, let := serveTwo(t)
+	t.Run("new connection waits while all others are active", testNewConnectionWaits)
+	t.Run("Close disconnects a waiting connection", func(t *testing.T) {
+		l, release := serveTwo(t)
 		busy := []*testenv.Client{testenv.Dial(t, l.Addr().String()), testenv.Dial(t, l.Addr().String())}
 		for _, v := range busy {
 			v.Get("/slow")
@@ -102,16 +101,16 @@ func TestListener(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Error(err)
 		}
-		_, _ = late.Reader.Peek(1) // closed or reset, but over
-		close(let)
+		_, _ = late.Reader.Peek(1) // returns when the connection is closed or reset
+		close(release)
 		for _, v := range busy {
 			v.ReadResponse(t)
 		}
 	})
 }
 
-func testWhoComesWaits(t *testing.T) {
-	l, let := serveTwo(t)
+func testNewConnectionWaits(t *testing.T) {
+	l, release := serveTwo(t)
 	busy := []*testenv.Client{testenv.Dial(t, l.Addr().String()), testenv.Dial(t, l.Addr().String())}
 	for _, v := range busy {
 		v.Get("/slow")
@@ -123,20 +122,19 @@ func testWhoComesWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := late.Reader.Peek(1); err == nil {
-		t.Error("a third connection was served beside two")
+		t.Error("a third connection was served despite a limit of two")
 	}
 	if err := late.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
 	late.Reader.Reset(late)
-	close(let)
+	close(release)
 	for _, v := range busy {
 		v.ReadResponse(t)
 	}
 	late.ReadResponse(t)
 }
 
-// TestHeaderLines: what a head may take of the memory is not only its bytes.
 func TestHeaderLines(t *testing.T) {
 	l, _ := serveTwo(t)
 	header := func(lines int) string {
@@ -148,18 +146,18 @@ func TestHeaderLines(t *testing.T) {
 		_, _ = io.WriteString(many, header(maxHeaderLines)+body)
 		many.ReadResponse(t)
 	}
-	for name, v := range map[string]*testenv.Client{"a second head": many, "a first head": testenv.Dial(t, l.Addr().String())} {
-		// That there are too many is seen when more is to be read.
+	for name, v := range map[string]*testenv.Client{"second request": many, "first request": testenv.Dial(t, l.Addr().String())} {
+		// The limit is checked before each read, so send enough for several reads.
 		_, _ = io.WriteString(v, header(maxHeaderLines+4<<10))
 		r, err := http.ReadResponse(v.Reader, nil)
 		if errors.Is(err, os.ErrDeadlineExceeded) || err == nil && r.StatusCode != 400 {
-			t.Errorf("%s of too many lines was taken: %v", name, err)
+			t.Errorf("%s with too many header lines was accepted: %v", name, err)
 		}
 	}
 }
 
-// An answer that is written may still be on its way when its connection makes room.
-func TestMakingRoomKeepsTheAnswer(t *testing.T) {
+// Eviction must not discard a complete response that is still in the socket's buffer.
+func TestEvictionKeepsCompleteResponse(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -175,10 +173,10 @@ func TestMakingRoomKeepsTheAnswer(t *testing.T) {
 	if err := c.SetWriteDeadline(time.Now().Add(100 * time.Millisecond)); err != nil {
 		t.Fatal(err)
 	}
-	written, _ := c.Write(make([]byte, 16<<20)) // as much as the kernel takes
+	written, _ := c.Write(make([]byte, 16<<20)) // fill the socket's buffer
 	l.freeSlot()
 	l.ConnState(c, http.StateIdle)
 	if read, err := io.Copy(io.Discard, client); read != int64(written) || err != nil {
-		t.Errorf("%d of %d bytes came: %v", read, written, err)
+		t.Errorf("received %d of %d bytes: %v", read, written, err)
 	}
 }

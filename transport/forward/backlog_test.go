@@ -14,16 +14,15 @@ import (
 	"oncegate/transport/forward"
 )
 
-// TestFullQueue: an app that is behind with accepting is waited for, over a Unix
-// socket too.
-func TestFullQueue(t *testing.T) {
+// The client waits if the app's Unix socket has a full backlog.
+func TestFullBacklog(t *testing.T) {
 	l, queued := fullSocket(t)
 	short := client(t, &rawApp{Listener: l}, forward.Options{DialTimeout: 20 * time.Millisecond})
 	_, _, err := read(t, short, post("{}"))
 	wantError(t, err, forward.Unreached, false)
 
 	const many = 8
-	answered := make(chan error, many)
+	responded := make(chan error, many)
 	cl := client(t, &rawApp{Listener: l}, forward.Options{DialTimeout: 20 * time.Second})
 	for range many {
 		go func() {
@@ -31,12 +30,12 @@ func TestFullQueue(t *testing.T) {
 			if err == nil {
 				err = a.Body.Close()
 			}
-			answered <- err
+			responded <- err
 		}()
 	}
 	select {
-	case err := <-answered:
-		t.Fatalf("it was not waited: %v", err)
+	case err := <-responded:
+		t.Fatalf("Forward returned without waiting: %v", err)
 	case <-time.After(50 * time.Millisecond):
 	}
 	for _, c := range queued {
@@ -44,14 +43,13 @@ func TestFullQueue(t *testing.T) {
 	}
 	startRawOn(t, l, always(ok))
 	for range many {
-		if err := <-answered; err != nil {
+		if err := <-responded; err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// TestFullQueueOfMany: those who wait leave the processor to the app.
-func TestFullQueueOfMany(t *testing.T) {
+func TestFullBacklogUsesLittleCPU(t *testing.T) {
 	l, _ := fullSocket(t)
 	cl := client(t, &rawApp{Listener: l}, forward.Options{DialTimeout: 3 * time.Second})
 	before, start := processorTime(t), time.Now()
@@ -59,13 +57,13 @@ func TestFullQueueOfMany(t *testing.T) {
 	for range 1000 {
 		all.Go(func() {
 			if _, err := cl.Forward(t.Context(), post("{}")); err == nil {
-				t.Error("it was reached")
+				t.Error("Forward succeeded despite the full backlog")
 			}
 		})
 	}
 	all.Wait()
 	if used, took := processorTime(t)-before, time.Since(start); used > took/2 {
-		t.Errorf("waiting for %v took %v of the processor", took, used)
+		t.Errorf("waiting for %v used %v of CPU time", took, used)
 	}
 }
 
@@ -78,7 +76,7 @@ func processorTime(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// fullSocket listens at a socket whose queue is full of connections.
+// fullSocket returns a listener with a full backlog, and the queued connections.
 func fullSocket(t *testing.T) (net.Listener, []net.Conn) {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "app.sock")
@@ -93,12 +91,12 @@ func fullSocket(t *testing.T) (net.Listener, []net.Conn) {
 		queued = append(queued, c)
 	}
 	if len(queued) == 0 {
-		t.Fatal("nobody can connect")
+		t.Fatal("could not queue any connection")
 	}
 	return l, queued
 }
 
-// listenShort listens with a queue as short as can be.
+// listenShort listens with the smallest possible backlog.
 func listenShort(t *testing.T, name string) net.Listener {
 	t.Helper()
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)

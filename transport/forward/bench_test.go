@@ -6,16 +6,13 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"testing"
 	"time"
 
-	"oncegate/internal/testenv"
 	"oncegate/transport/forward"
 )
 
-// BenchmarkForward compares with http.Transport in one run: the same app, the
-// same request, 1 and 32 at a time.
+// BenchmarkForward compares this package with http.Transport.
 func BenchmarkForward(b *testing.B) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
@@ -58,7 +55,7 @@ func BenchmarkForward(b *testing.B) {
 	benchmarkSend(b, "transport", theirs)
 }
 
-// benchmarkSend measures one sender, and many at once.
+// benchmarkSend runs send sequentially and in parallel.
 func benchmarkSend(b *testing.B, name string, send func() error) {
 	b.Run(name+"/1", func(b *testing.B) {
 		b.ReportAllocs()
@@ -80,25 +77,4 @@ func benchmarkSend(b *testing.B, name string, send func() error) {
 			}
 		})
 	})
-}
-
-// BenchmarkFastCGI shows what a request to PHP-FPM costs, with its new connection (N33).
-func BenchmarkFastCGI(b *testing.B) {
-	root := testenv.Dir(b)
-	if err := os.WriteFile(root+"/index.php", []byte("<?php echo 'ok';"), 0o644); err != nil {
-		b.Fatal(err)
-	}
-	fpm := testenv.PHPFPM(b, testenv.Pool{Children: 1})
-	app, err := forward.New(forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root}, forward.Options{})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer app.Close()
-	for b.Loop() {
-		response, err := app.Forward(b.Context(), post("{}"))
-		if err != nil {
-			b.Fatal(err)
-		}
-		io.Copy(io.Discard, response.Body)
-	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package forward_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +23,7 @@ import (
 	"oncegate/transport/forward"
 )
 
-// frontController is the app of these tests. What it does is said in the query.
+// frontController is the test app. The query field "do" selects its behaviour.
 const frontController = `<?php
 switch ($_GET['do'] ?? '') {
 case 'status': http_response_code((int) $_GET['s']); exit('body');
@@ -65,11 +66,6 @@ func writeFile(t *testing.T, name, content string) {
 	}
 }
 
-func php(t *testing.T, socket, root string, o forward.Options) forward.App {
-	t.Helper()
-	return clientOf(t, forward.Upstream{Scheme: "fcgi", Address: socket, Root: root}, o)
-}
-
 func do(what, body string) *forward.Request {
 	r := post(body)
 	r.Target = "/hook?do=" + what
@@ -89,9 +85,9 @@ func TestFastCGILooksLikeNginx(t *testing.T) {
 	cl := php(t, fpm.Socket, root, forward.Options{})
 	differ := []string{
 		"SERVER_SOFTWARE", "SERVER_NAME", "SERVER_PORT", "REMOTE_PORT", "REQUEST_TIME", "REQUEST_TIME_FLOAT",
-		"REMOTE_USER",       // nginx sends it empty where nobody logged in to nginx
+		"REMOTE_USER",       // nginx sends an empty value without basic authentication
 		"HTTP_CONNECTION",   // belongs to nginx's own connection
-		"HTTP_CONTENT_TYPE", // said by CONTENT_TYPE where empty
+		"HTTP_CONTENT_TYPE", // duplicates CONTENT_TYPE
 	}
 	for _, raw := range []string{
 		"POST /stripe/webhook?a=1;b&c=%zz HTTP/1.1\nHost: Shop.Example:8443\nStripe-Signature: t=1,v1=a\nContent-Type: application/json; charset=utf-8\nContent-Length: 13\n\n{\"id\":\"evt\"}\n",
@@ -117,14 +113,14 @@ func TestFastCGILooksLikeNginx(t *testing.T) {
 			}
 			want := throughNginx(t, nginx.Addr, strings.ReplaceAll(header, "\n", "\r\n")+"\r\nConnection: close\r\n\r\n"+body)
 			_, response := mustRead(t, cl, r)
-			got := parseSaw(t, response)
+			got := parsePHPRequest(t, response)
 			for _, name := range differ {
 				delete(want.Server, name)
 				delete(got.Server, name)
 			}
 			for _, name := range slices.Sorted(maps.Keys(merged(want.Server, got.Server))) {
 				if g, w := fmt.Sprint(got.Server[name]), fmt.Sprint(want.Server[name]); g != w {
-					t.Errorf("%s: got %q, nginx says %q", name, g, w)
+					t.Errorf("%s: got %q, want %q as with nginx", name, g, w)
 				}
 			}
 			if !bytes.Equal(got.Body, want.Body) || string(got.Body) != body {
@@ -154,12 +150,12 @@ func throughNginx(t *testing.T, addr, raw string) phpRequest {
 	}
 	i, j := bytes.IndexByte(b, '{'), bytes.LastIndexByte(b, '}')
 	if i < 0 || j < 0 {
-		t.Fatalf("nginx said %q", b)
+		t.Fatalf("unexpected response from nginx: %q", b)
 	}
-	return parseSaw(t, string(b[i:j+1]))
+	return parsePHPRequest(t, string(b[i:j+1]))
 }
 
-func parseSaw(t *testing.T, response string) phpRequest {
+func parsePHPRequest(t *testing.T, response string) phpRequest {
 	t.Helper()
 	var saw phpRequest
 	if err := json.Unmarshal([]byte(response), &saw); err != nil {
@@ -178,7 +174,7 @@ func TestFastCGINames(t *testing.T) {
 		"Connection": {"X"}, "Transfer-Encoding": {"chunked"}, "Content-Length": {"999"}, "Content-Type": {"text/plain"}, "Script-Filename": {"/etc/passwd"},
 	}
 	_, response := mustRead(t, cl, r)
-	saw := parseSaw(t, response)
+	saw := parsePHPRequest(t, response)
 	for name, want := range map[string]any{
 		"HTTP_PROXY": nil, "HTTP_X_UNDER": nil, "HTTP_X_DOT": nil, "HTTP_ONCEGATE_EVENT": "stripe:evt_1", "HTTP_X_OK": "1, 2", "HTTP_CONNECTION": nil, "HTTP_TRANSFER_ENCODING": nil,
 		"CONTENT_LENGTH": "2", "HTTP_CONTENT_LENGTH": "2", "SCRIPT_FILENAME": root + "/index.php", "SCRIPT_NAME": "/index.php", "REQUEST_URI": r.Target, "HTTP_SCRIPT_FILENAME": "/etc/passwd",
@@ -188,18 +184,18 @@ func TestFastCGINames(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", name, saw.Server[name], want)
 		}
 	}
-	t.Run("a header that no record holds", func(t *testing.T) {
+	t.Run("header larger than a record", func(t *testing.T) {
 		r := post("", "X-Huge", strings.Repeat("x", 70_000))
 		_, _, err := read(t, cl, r)
 		wantError(t, err, forward.Invalid, false)
 	})
-	t.Run("more headers than one record holds", func(t *testing.T) {
+	t.Run("headers that span several records", func(t *testing.T) {
 		r := post("abc")
 		for i := range 40 {
 			r.Header.Set(fmt.Sprintf("X-Big-%d", i), strings.Repeat("x", 5000))
 		}
 		_, response := mustRead(t, cl, r)
-		if saw := parseSaw(t, response); len(fmt.Sprint(saw.Server["HTTP_X_BIG_39"])) != 5000 || string(saw.Body) != "abc" {
+		if saw := parsePHPRequest(t, response); len(fmt.Sprint(saw.Server["HTTP_X_BIG_39"])) != 5000 || string(saw.Body) != "abc" {
 			t.Fatal("headers or body were lost")
 		}
 	})
@@ -221,13 +217,13 @@ func TestFastCGIResponses(t *testing.T) {
 		{"exit", "", 200, "ok", false},
 		{"length&n=40", "", 200, strings.Repeat("x", 40), false},
 		{"length&n=10", "", 200, strings.Repeat("x", 10), false},
-		{"length&n=100", "", 200, strings.Repeat("x", 40), true}, // B43
-		{"die", "", 0, "", true},                                 // B43
+		{"length&n=100", "", 200, strings.Repeat("x", 40), true},
+		{"die", "", 0, "", true},
 		{"never", "", 0, "", true},
 		{"echo", "", 200, "", false},
 		{"echo", strings.Repeat("a", 60_000), 200, strings.Repeat("a", 60_000), false},
 		{"echo", strings.Repeat("b", 3<<20), 200, strings.Repeat("b", 3<<20), false},
-		{"complain", "", 200, "ok", false}, // more than a head may have
+		{"complain", "", 200, "ok", false}, // the error output exceeds the header limit
 		{"unread", strings.Repeat("c", 3<<20), 200, "unread", false},
 	}
 	cl := php(t, fpm.Socket, root, forward.Options{})
@@ -260,8 +256,7 @@ func TestFastCGIResponses(t *testing.T) {
 	})
 }
 
-// What PHP says after fastcgi_finish_request would stand before the next answer on a kept
-// connection, and make a header of its Status.
+// Output after fastcgi_finish_request must not become part of the next response.
 func TestFastCGILateOutput(t *testing.T) {
 	root, fpm := startPHP(t, 1)
 	cl := clientOf(t, forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root, IdleTimeout: time.Minute}, forward.Options{})
@@ -286,7 +281,7 @@ func TestFastCGIStreams(t *testing.T) {
 	if rest, err := io.ReadAll(a.Body); err != nil || string(rest) != "second" {
 		t.Fatalf("got %q, %v", rest, err)
 	}
-	t.Run("the deadline holds while it streams", func(t *testing.T) {
+	t.Run("the deadline applies while streaming", func(t *testing.T) {
 		if err := os.Remove(root + "/go"); err != nil {
 			t.Fatal(err)
 		}
@@ -318,12 +313,12 @@ func TestFastCGIRoot(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, response := mustRead(t, cl, post(""))
-			if saw := parseSaw(t, response); saw.Dir != dir+"/"+release || saw.Server["DOCUMENT_ROOT"] != saw.Dir {
+			if saw := parsePHPRequest(t, response); saw.Dir != dir+"/"+release || saw.Server["DOCUMENT_ROOT"] != saw.Dir {
 				t.Fatalf("ran %s, want release %s", saw.Dir, release)
 			}
 		}
 	})
-	t.Run("no app there: PHP-FPM's word is in the log", func(t *testing.T) {
+	t.Run("PHP-FPM's error for a missing script is logged", func(t *testing.T) {
 		var log bytes.Buffer
 		cl := php(t, fpm.Socket, root+"/none", forward.Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
 		a, _ := mustRead(t, cl, post(""))
@@ -333,7 +328,7 @@ func TestFastCGIRoot(t *testing.T) {
 	})
 	for _, bad := range []string{"", "public"} {
 		if _, err := forward.New(forward.Upstream{Scheme: "fcgi", Address: "127.0.0.1:9000", Root: bad}, forward.Options{}); err == nil {
-			t.Errorf("root %q was taken", bad)
+			t.Errorf("root %q was accepted", bad)
 		}
 	}
 }
@@ -366,22 +361,22 @@ func TestFastCGIPassThrough(t *testing.T) {
 			t.Fatalf("got %d bytes, %v", len(body), err)
 		}
 	})
-	t.Run("B54 a chunked body arrives with its length", func(t *testing.T) {
+	t.Run("a chunked body arrives with its length", func(t *testing.T) {
 		if _, body, err := send(io.NopCloser(strings.NewReader("chunked")), -1); err != nil || body != "chunked" {
 			t.Fatalf("got %q, %v", body, err)
 		}
 	})
-	t.Run("B54 N82 one for which there is no place is refused, not cut", func(t *testing.T) {
+	t.Run("an oversized body is rejected rather than truncated", func(t *testing.T) {
 		large := strings.Repeat("d", 5<<20)
 		for _, length := range []int64{-1, int64(len(large))} {
 			_, _, err := send(io.NopCloser(strings.NewReader(large)), length)
 			wantError(t, err, forward.Invalid, false)
 			if !errors.Is(err, forward.ErrTooLarge) {
-				t.Errorf("of %d bytes: %v", length, err)
+				t.Errorf("length %d: %v", length, err)
 			}
 		}
 	})
-	t.Run("B53 a body shorter than it says", func(t *testing.T) {
+	t.Run("a body shorter than its Content-Length", func(t *testing.T) {
 		_, _, err := send(io.NopCloser(strings.NewReader("short")), 100)
 		wantError(t, err, forward.Invalid, false)
 		_, _, err = send(io.NopCloser(strings.NewReader(big)), 3<<20)
@@ -389,48 +384,23 @@ func TestFastCGIPassThrough(t *testing.T) {
 	})
 }
 
-// A FastCGI app that reads a whole request and goes.
-func TestFastCGISentOnce(t *testing.T) {
-	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+// BenchmarkFastCGI measures a request to PHP-FPM, including the new connection.
+func BenchmarkFastCGI(b *testing.B) {
+	root := testenv.Dir(b)
+	if err := os.WriteFile(root+"/index.php", []byte("<?php echo 'ok';"), 0o644); err != nil {
+		b.Fatal(err)
+	}
+	fpm := testenv.PHPFPM(b, testenv.Pool{Children: 1})
+	app, err := forward.New(forward.Upstream{Scheme: "fcgi", Address: fpm.Socket, Root: root}, forward.Options{})
 	if err != nil {
-		t.Fatal(err)
+		b.Fatal(err)
 	}
-	requests := make(chan bool, 10)
-	app := startRawOn(t, l, func(c *rawConn) {
-		if readFastCGI(c.in) {
-			requests <- true
+	defer app.Close()
+	for b.Loop() {
+		response, err := app.Forward(b.Context(), post("{}"))
+		if err != nil {
+			b.Fatal(err)
 		}
-	})
-	for _, body := range []string{"", "{}", strings.Repeat("x", 300<<10)} {
-		t.Run(fmt.Sprintf("B37 %d bytes", len(body)), func(t *testing.T) {
-			cl := php(t, app.Addr().String(), "/srv", forward.Options{})
-			_, _, err := read(t, cl, post(body, "Idempotency-Key", "k"))
-			wantError(t, err, forward.Broken, true)
-			if n := len(requests); n != 1 {
-				t.Fatalf("the app read %d requests, want 1", n)
-			}
-			<-requests
-		})
-	}
-	t.Run("no app", func(t *testing.T) {
-		_, _, err := read(t, php(t, "/nonexistent.sock", "/srv", forward.Options{}), post(""))
-		wantError(t, err, forward.Unreached, false)
-	})
-}
-
-// readFastCGI reads records up to the end of the body.
-func readFastCGI(r io.Reader) bool {
-	for {
-		var header [8]byte
-		if _, err := io.ReadFull(r, header[:]); err != nil {
-			return false
-		}
-		n := int64(header[4])<<8 + int64(header[5]) + int64(header[6])
-		if _, err := io.CopyN(io.Discard, r, n); err != nil {
-			return false
-		}
-		if header[1] == 5 && n == 0 {
-			return true
-		}
+		io.Copy(io.Discard, response.Body)
 	}
 }

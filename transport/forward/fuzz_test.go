@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// A cannedConn is a socket on which everything was said already.
+// A cannedConn returns fixed data and discards writes.
 type cannedConn struct {
 	net.Conn
-	declared io.Reader
+	data io.Reader
 }
 
-func (c cannedConn) Read(p []byte) (int, error)       { return c.declared.Read(p) }
+func (c cannedConn) Read(p []byte) (int, error)       { return c.data.Read(p) }
 func (c cannedConn) Write(p []byte) (int, error)      { return len(p), nil }
 func (c cannedConn) Close() error                     { return nil }
 func (c cannedConn) SetDeadline(time.Time) error      { return nil }
@@ -26,8 +26,8 @@ func (c cannedConn) RemoteAddr() net.Addr             { return nil }
 func (c cannedConn) SetReadDeadline(time.Time) error  { return nil }
 func (c cannedConn) SetWriteDeadline(time.Time) error { return nil }
 
-// Whatever an app says, it ends: with a whole answer, or with one of our errors
-// that says that something was sent.
+// Any input must produce either a complete response or an *Error whose Sent method returns
+// true.
 func FuzzResponse(f *testing.F) {
 	for _, s := range []string{
 		"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok",
@@ -46,12 +46,12 @@ func FuzzResponse(f *testing.F) {
 	} {
 		f.Add(true, []byte(s))
 	}
-	f.Fuzz(func(t *testing.T, cgi bool, declared []byte) {
+	f.Fuzz(func(t *testing.T, cgi bool, data []byte) {
 		cl := &client{protocol: http1{}, maxHeader: 4 << 10, pool: newPool(1, time.Minute)}
 		if cgi {
 			cl.protocol = &fastCGI{root: "/srv", log: slog.New(slog.DiscardHandler)}
 		}
-		w := &trackedSocket{Conn: cannedConn{declared: bytes.NewReader(declared)}}
+		w := &trackedSocket{Conn: cannedConn{data: bytes.NewReader(data)}}
 		c := newConn(w.Conn, w, w)
 		x, err := exchangeOn(cl, c)
 		if err == nil {
@@ -66,7 +66,7 @@ func FuzzResponse(f *testing.F) {
 	})
 }
 
-// exchangeOn is client.start on a connection that is there already.
+// exchangeOn is like client.start, but uses the given connection.
 func exchangeOn(cl *client, c *conn) (*exchange, error) {
 	o := &outgoingRequest{method: "POST", target: "/", host: "h"}
 	header, err := cl.protocol.appendRequest(nil, o)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// BenchmarkHeader compares the reading of a head with net/http's.
+// BenchmarkHeader compares readHeader with http.ReadResponse.
 func BenchmarkHeader(b *testing.B) {
 	const header = "HTTP/1.1 200 OK\r\nServer: nginx\r\nContent-Type: application/json\r\nContent-Length: 17\r\nConnection: keep-alive\r\nCache-Control: no-cache, private\r\nDate: Tue, 01 Dec 2026 03:00:00 GMT\r\nX-RateLimit-Limit: 60\r\nSet-Cookie: session=abc; path=/; httponly\r\n\r\n"
 	req := &http.Request{Method: "POST"}

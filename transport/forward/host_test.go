@@ -10,8 +10,8 @@ import (
 	"oncegate/transport/forward"
 )
 
-// TestNoHost: HTTP/1.0, which load balancers' probes still speak, names no host;
-// HTTP/1.1 must.
+// HTTP/1.0 health checks may have no Host header, but the HTTP/1.1 request to the app needs
+// one.
 func TestNoHost(t *testing.T) {
 	overUnix, err := net.Listen("unix", filepath.Join(t.TempDir(), "app.sock"))
 	if err != nil {

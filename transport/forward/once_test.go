@@ -6,8 +6,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -17,8 +20,8 @@ import (
 	"oncegate/transport/forward"
 )
 
-// The app reads a whole request on a connection that has been used before, and
-// closes without a word. Go's transport sends some of these twice.
+// The app reads a request on a reused connection and closes it without responding.
+// http.Transport would resend some of these requests.
 func TestExactlyOneSend(t *testing.T) {
 	headers := map[string][]string{
 		"no key":            nil,
@@ -28,10 +31,10 @@ func TestExactlyOneSend(t *testing.T) {
 	for name, header := range headers {
 		for _, method := range []string{"POST", "GET"} {
 			for _, body := range []string{"", `{"id":"evt_1"}`, strings.Repeat("x", 300<<10)} {
-				t.Run("B37 "+method+" with "+name+" is sent once", func(t *testing.T) {
+				t.Run(method+" with "+name+" is sent once", func(t *testing.T) {
 					app := startRaw(t, func(c *rawConn) {
 						if _, more := c.request(); more {
-							c.say(ok)
+							c.send(ok)
 						}
 						c.request()
 					})
@@ -54,18 +57,18 @@ func TestExactlyOneSend(t *testing.T) {
 }
 
 func TestIdleClose(t *testing.T) {
-	t.Run("B37 an app that closes idle connections costs nothing", testAppThatClosesIdleConnectionsCostsNothing)
-	t.Run("B37 the app closes while the lease is being renewed", testAppClosesWhileLeaseIsBeingRenewed)
-	t.Run("this side closes first", testThisSideClosesFirst)
-	t.Run("bytes that nobody asked for end a connection", testUnsolicitedBytes)
-	t.Run("and so do those that TLS has read ahead", testUnsolicitedBytesInTLS)
+	t.Run("the app closes idle connections", testAppClosesIdleConnections)
+	t.Run("the app closes while the lease is being renewed", testAppClosesWhileLeaseIsBeingRenewed)
+	t.Run("the client closes idle connections", testClientClosesIdleConnections)
+	t.Run("unsolicited data prevents reuse", testUnsolicitedBytes)
+	t.Run("unsolicited data buffered by TLS prevents reuse", testUnsolicitedBytesInTLS)
 }
 
-func testAppThatClosesIdleConnectionsCostsNothing(t *testing.T) {
+func testAppClosesIdleConnections(t *testing.T) {
 	closed := make(chan bool)
 	app := startRaw(t, func(c *rawConn) {
 		if _, more := c.request(); more {
-			c.say(ok)
+			c.send(ok)
 			c.Close() // after a keep-alive answer, as on an idle timeout
 			closed <- true
 		}
@@ -86,10 +89,10 @@ func testAppClosesWhileLeaseIsBeingRenewed(t *testing.T) {
 	var once sync.Once
 	app := startRaw(t, func(c *rawConn) {
 		c.request()
-		c.say(ok)
+		c.send(ok)
 		once.Do(func() { <-leave; c.Close(); close(left) })
 		if _, more := c.request(); more {
-			c.say(ok)
+			c.send(ok)
 		}
 	})
 	cl := client(t, app, forward.Options{})
@@ -101,21 +104,21 @@ func testAppClosesWhileLeaseIsBeingRenewed(t *testing.T) {
 		if calls == 1 {
 			close(leave)
 			<-left
-			time.Sleep(time.Millisecond) // as a renewal does, it outlasts the look at the connection
+			time.Sleep(time.Millisecond) // longer than recheckAfter, like a real renewal
 		}
 		return nil
 	}
 	mustRead(t, cl, r)
 	if calls != 2 {
-		t.Fatalf("BeforeFirstByte was called %d times, want once a connection", calls)
+		t.Fatalf("BeforeFirstByte was called %d times, want once per connection", calls)
 	}
 }
 
-func testThisSideClosesFirst(t *testing.T) {
+func testClientClosesIdleConnections(t *testing.T) {
 	gone := make(chan bool)
 	app := startRaw(t, func(c *rawConn) {
 		c.request()
-		c.say(ok)
+		c.send(ok)
 		c.request() // ends when the connection does
 		gone <- true
 	})
@@ -129,15 +132,15 @@ func testThisSideClosesFirst(t *testing.T) {
 }
 
 func testUnsolicitedBytes(t *testing.T) {
-	declared := make(chan bool, 1)
+	written := make(chan bool, 1)
 	app := startRaw(t, func(c *rawConn) {
 		for {
 			if _, more := c.request(); !more {
 				return
 			}
-			c.say(ok)
-			c.say("HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nforged")
-			declared <- true
+			c.send(ok)
+			c.send("HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nforged")
+			written <- true
 		}
 	})
 	cl := client(t, app, forward.Options{})
@@ -145,7 +148,7 @@ func testUnsolicitedBytes(t *testing.T) {
 		if _, body := mustRead(t, cl, post("")); body != "ok" {
 			t.Fatalf("got %q", body)
 		}
-		<-declared
+		<-written
 	}
 }
 
@@ -155,7 +158,7 @@ func testUnsolicitedBytesInTLS(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AddCert(certified.Certificate())
 	server := &tls.Config{Certificates: certified.TLS.Certificates, DynamicRecordSizingDisabled: true}
-	page := strings.Repeat("a", 12000) // one record, and most of it is read past our own buffer
+	page := strings.Repeat("a", 12000) // a single TLS record, larger than the client's buffer
 	app := startRawOn(t, tls.NewListener(testenv.Listen(t, "127.0.0.1:0"), server), always(
 		"HTTP/1.1 200 OK\r\nContent-Length: 12000\r\n\r\n"+page+"HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nforged"))
 	cl := clientOf(t, forward.Upstream{Scheme: "https", Address: app.Addr().String(), Host: "example.com", IdleTimeout: time.Minute},
@@ -175,7 +178,7 @@ func testUnsolicitedBytesInTLS(t *testing.T) {
 func TestBeforeFirstByte(t *testing.T) {
 	app := startRaw(t, always(ok))
 	cl := client(t, app, forward.Options{})
-	ended := errors.New("the lease is over")
+	ended := errors.New("the lease has expired")
 	r := post("{}")
 	r.BeforeFirstByte = func() error { return ended }
 	if _, _, err := read(t, cl, r); err != ended {
@@ -192,18 +195,18 @@ func TestBeforeFirstByte(t *testing.T) {
 }
 
 func TestErrors(t *testing.T) {
-	refused := startRawOn(t, testenv.Listen(t, fmt.Sprint("127.0.0.1:", testenv.Port(t))), always(ok)) // a port that nobody else gets
+	refused := startRawOn(t, testenv.Listen(t, fmt.Sprint("127.0.0.1:", testenv.Port(t))), always(ok)) // no other test will use this port
 	refused.Close()
 	silent := startRaw(t, func(c *rawConn) { c.request(); c.request() })
 	half := startRaw(t, func(c *rawConn) {
 		c.request()
-		c.say("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf")
+		c.send("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf")
 		c.request()
 	})
 	forever := startRaw(t, func(c *rawConn) {
 		c.request()
 		for range 1000 {
-			c.say("HTTP/1.1 102 Processing\r\n\r\n")
+			c.send("HTTP/1.1 102 Processing\r\n\r\n")
 		}
 	})
 	tests := []struct {
@@ -214,13 +217,13 @@ func TestErrors(t *testing.T) {
 		sent   bool
 	}{
 		{"refused", refused, nil, forward.Unreached, false},
-		{"no answer in time", silent, nil, forward.Timeout, true},
-		{"half an answer in time", half, nil, forward.Timeout, true},
-		{"101 unasked", startRaw(t, always("HTTP/1.1 101 Switching Protocols\r\nUpgrade: h2c\r\nConnection: Upgrade\r\n\r\n")), nil, forward.Upgraded, true},
-		{"1xx without end", forever, nil, forward.Broken, true},
+		{"timeout before the headers", silent, nil, forward.Timeout, true},
+		{"timeout during the body", half, nil, forward.Timeout, true},
+		{"unexpected 101", startRaw(t, always("HTTP/1.1 101 Switching Protocols\r\nUpgrade: h2c\r\nConnection: Upgrade\r\n\r\n")), nil, forward.Upgraded, true},
+		{"too many 1xx responses", forever, nil, forward.Broken, true},
 		{"not HTTP", startRaw(t, always("SSH-2.0-x\r\n\r\n")), nil, forward.Broken, true},
 		{"status 0", startRaw(t, always("HTTP/1.1 000 x\r\n\r\n")), nil, forward.Broken, true},
-		{"endless head", startRaw(t, always("HTTP/1.1 200 OK\r\nX: "+strings.Repeat("x", 300<<10))), nil, forward.Broken, true},
+		{"oversized headers", startRaw(t, always("HTTP/1.1 200 OK\r\nX: "+strings.Repeat("x", 300<<10))), nil, forward.Broken, true},
 		{"line break in a value", silent, func(r *forward.Request) { r.Header["X-A"] = []string{"a\r\nb: c"} }, forward.Invalid, false},
 		{"space in a name", silent, func(r *forward.Request) { r.Header["X A"] = []string{"a"} }, forward.Invalid, false},
 		{"space in the target", silent, func(r *forward.Request) { r.Target = "/a b" }, forward.Invalid, false},
@@ -245,11 +248,11 @@ func TestErrors(t *testing.T) {
 		})
 	}
 	t.Run("a name that does not resolve", testNameThatDoesNotResolve)
-	t.Run("time over before the first byte", func(t *testing.T) { testTimeOverBeforeFirstByte(t, silent) })
-	t.Run("cut by the caller", func(t *testing.T) { testCutByCaller(t, half) })
+	t.Run("timeout before the first byte", func(t *testing.T) { testTimeoutBeforeFirstByte(t, silent) })
+	t.Run("canceled by the caller", func(t *testing.T) { testCanceledByCaller(t, half) })
 }
 
-// forwardError returns what ends a request or the reading of its answer.
+// forwardError sends r, reads the response and returns the first error.
 func forwardError(ctx context.Context, cl forward.App, r *forward.Request) error {
 	a, err := cl.Forward(ctx, r)
 	if err == nil {
@@ -267,14 +270,14 @@ func testNameThatDoesNotResolve(t *testing.T) {
 	wantError(t, err, forward.Unreached, false)
 }
 
-func testTimeOverBeforeFirstByte(t *testing.T, silent *rawApp) {
+func testTimeoutBeforeFirstByte(t *testing.T, silent *rawApp) {
 	ctx, cancel := context.WithTimeout(t.Context(), -1)
 	defer cancel()
 	_, err := client(t, silent, forward.Options{}).Forward(ctx, post(""))
 	wantError(t, err, forward.Unreached, false)
 }
 
-func testCutByCaller(t *testing.T, half *rawApp) {
+func testCanceledByCaller(t *testing.T, half *rawApp) {
 	cl := client(t, half, forward.Options{})
 	ctx, cancel := context.WithCancelCause(t.Context())
 	a, err := cl.Forward(ctx, post(""))
@@ -293,7 +296,7 @@ func testCutByCaller(t *testing.T, half *rawApp) {
 	}
 }
 
-func TestHTTPServerKeepsUp(t *testing.T) {
+func TestConcurrentRequests(t *testing.T) {
 	cl := client(t, startRaw(t, always(ok)), forward.Options{MaxIdle: 2})
 	var wg sync.WaitGroup
 	for range 16 {
@@ -307,4 +310,55 @@ func TestHTTPServerKeepsUp(t *testing.T) {
 		})
 	}
 	wg.Wait()
+}
+
+func php(t *testing.T, socket, root string, o forward.Options) forward.App {
+	t.Helper()
+	return clientOf(t, forward.Upstream{Scheme: "fcgi", Address: socket, Root: root}, o)
+}
+
+// The app reads the whole request and then disconnects.
+func TestFastCGISentOnce(t *testing.T) {
+	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	requests := make(chan bool, 10)
+	app := startRawOn(t, l, func(c *rawConn) {
+		if readFastCGI(c.in) {
+			requests <- true
+		}
+	})
+	for _, body := range []string{"", "{}", strings.Repeat("x", 300<<10)} {
+		t.Run(fmt.Sprintf("%d bytes", len(body)), func(t *testing.T) {
+			cl := php(t, app.Addr().String(), "/srv", forward.Options{})
+			_, _, err := read(t, cl, post(body, "Idempotency-Key", "k"))
+			wantError(t, err, forward.Broken, true)
+			if n := len(requests); n != 1 {
+				t.Fatalf("the app read %d requests, want 1", n)
+			}
+			<-requests
+		})
+	}
+	t.Run("no app", func(t *testing.T) {
+		_, _, err := read(t, php(t, "/nonexistent.sock", "/srv", forward.Options{}), post(""))
+		wantError(t, err, forward.Unreached, false)
+	})
+}
+
+// readFastCGI reads records up to the end of the body.
+func readFastCGI(r io.Reader) bool {
+	for {
+		var header [8]byte
+		if _, err := io.ReadFull(r, header[:]); err != nil {
+			return false
+		}
+		n := int64(header[4])<<8 + int64(header[5]) + int64(header[6])
+		if _, err := io.CopyN(io.Discard, r, n); err != nil {
+			return false
+		}
+		if header[1] == 5 && n == 0 {
+			return true
+		}
+	}
 }

@@ -16,14 +16,13 @@ import (
 	"oncegate/transport/forward"
 )
 
-// A rawApp is an app at the level of the socket: it sees every byte and can do
-// what no HTTP server would.
+// A rawApp is a test app that uses sockets directly, so that it can violate HTTP.
 type rawApp struct {
 	net.Listener
 	serve func(*rawConn)
 
-	mu       sync.Mutex // guards all below
-	requests []string   // every whole request, as it came
+	mu       sync.Mutex // guards the fields below
+	requests []string   // the raw bytes of each complete request
 	conns    int
 	open     map[net.Conn]bool
 	wg       sync.WaitGroup
@@ -75,7 +74,7 @@ func startRawOn(t *testing.T, l net.Listener, serve func(*rawConn)) *rawApp {
 	return app
 }
 
-// request reads one whole request, writes it down, and returns its bytes.
+// request reads, records and returns one raw request.
 func (c *rawConn) request() (string, bool) {
 	var seen strings.Builder
 	tee := bufio.NewReader(io.TeeReader(c.in, &seen))
@@ -92,7 +91,7 @@ func (c *rawConn) request() (string, bool) {
 	return seen.String(), true
 }
 
-func (c *rawConn) say(s string) { io.WriteString(c, s) }
+func (c *rawConn) send(s string) { io.WriteString(c, s) }
 
 func (a *rawApp) seen() []string {
 	a.mu.Lock()
@@ -108,14 +107,14 @@ func (a *rawApp) connections() int {
 
 const ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
-// always answers every request alike.
+// always returns a handler that sends the same response to every request.
 func always(response string) func(*rawConn) {
 	return func(c *rawConn) {
 		for {
 			if _, more := c.request(); !more {
 				return
 			}
-			c.say(response)
+			c.send(response)
 		}
 	}
 }
@@ -147,7 +146,7 @@ func post(body string, header ...string) *forward.Request {
 	return r
 }
 
-// read forwards r and reads the whole answer.
+// read forwards r and reads the whole response.
 func read(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.Response, string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -170,7 +169,7 @@ func mustRead(t *testing.T, cl forward.Forwarder, r *forward.Request) (*forward.
 	return a, body
 }
 
-// wantError checks an error's kind and whether it says that anything was sent.
+// wantError checks an error's Kind and Sent values.
 func wantError(t *testing.T, err error, kind forward.Kind, sent bool) {
 	t.Helper()
 	var fe *forward.Error
@@ -182,7 +181,7 @@ func wantError(t *testing.T, err error, kind forward.Kind, sent bool) {
 	}
 }
 
-// stream passes a client's request on.
+// stream sends req with app.Stream.
 func stream(app forward.Streamer, req *http.Request) (*http.Response, error) {
 	r := &forward.StreamRequest{Request: forward.Request{Method: req.Method, Target: req.URL.RequestURI(), Host: req.Host, Header: req.Header, Remote: req.RemoteAddr}}
 	if req.Body != nil && req.Body != http.NoBody {

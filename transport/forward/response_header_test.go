@@ -14,8 +14,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// FuzzHeader holds the head reader to net/http's: what that takes reads alike, but
-// for what is named here.
+// FuzzHeader checks that readHeader agrees with net/http on the responses that net/http
+// accepts.
 func FuzzHeader(f *testing.F) {
 	for _, s := range []string{
 		"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "HTTP/1.0 200 OK\nConnection: keep-alive\nContent-Length: 0\n\n", "HTTP/1.1 204 x\r\nContent-Length: 5\r\n\r\n",
@@ -26,27 +26,27 @@ func FuzzHeader(f *testing.F) {
 		f.Add(false, []byte(s))
 		f.Add(true, []byte(s))
 	}
-	f.Fuzz(func(t *testing.T, header bool, declared []byte) {
+	f.Fuzz(func(t *testing.T, isHEAD bool, data []byte) {
 		method := "POST"
-		if header {
+		if isHEAD {
 			method = "HEAD"
 		}
-		theirs := bufio.NewReader(bytes.NewReader(declared))
+		theirs := bufio.NewReader(bytes.NewReader(data))
 		want, err := http.ReadResponse(theirs, &http.Request{Method: method})
-		if err != nil || want.StatusCode < 100 || strings.Contains(strings.ToLower(string(declared)), "pragma") { // to which it adds a line
+		if err != nil || want.StatusCode < 100 || strings.Contains(strings.ToLower(string(data)), "pragma") { // net/http derives Cache-Control from Pragma
 			return
 		}
-		ours := bufio.NewReader(bytes.NewReader(declared))
+		ours := bufio.NewReader(bytes.NewReader(data))
 		got, err := readHeader(ours, method)
 		switch {
-		case errors.Is(err, errAmbiguous): // "Content-Length : 5", which it reads past
+		case errors.Is(err, errAmbiguous): // net/http ignores lines such as "Content-Length : 5"
 			return
 		case err != nil:
-			t.Fatalf("refused, and net/http takes it: %v", err)
+			t.Fatalf("rejected a response that net/http accepts: %v", err)
 		}
 		old := want.ProtoMajor == 1 && want.ProtoMinor == 0 || want.ProtoMajor == 0
 		if old && len(got.TransferEncoding) > 0 {
-			return // which it reads past
+			return // net/http ignores Transfer-Encoding in HTTP/1.0
 		}
 		if got.StatusCode != want.StatusCode || want.StatusCode >= 200 && got.ContentLength != want.ContentLength || !slices.Equal(got.TransferEncoding, want.TransferEncoding) {
 			t.Fatalf("got %d, length %d, %v; want %d, length %d, %v", got.StatusCode, got.ContentLength, got.TransferEncoding, want.StatusCode, want.ContentLength, want.TransferEncoding)
@@ -54,23 +54,23 @@ func FuzzHeader(f *testing.F) {
 		if (got.Body == http.NoBody) != (want.Body == http.NoBody) || want.Close && !got.Close && got.StatusCode >= 200 {
 			t.Fatalf("no body: %v, close: %v; want %v, %v", got.Body == http.NoBody, got.Close, want.Body == http.NoBody, want.Close)
 		}
-		if g, w := written(got.Header), written(want.Header); !maps.EqualFunc(g, w, slices.Equal) {
+		if g, w := normalized(got.Header), normalized(want.Header); !maps.EqualFunc(g, w, slices.Equal) {
 			t.Fatalf("got %q, want %q", g, w)
 		}
 		g, gerr := io.ReadAll(got.Body)
 		w, werr := io.ReadAll(want.Body)
-		if werr == nil && (gerr != nil || !bytes.Equal(g, w) || ours.Buffered() != theirs.Buffered() || !maps.EqualFunc(written(got.Trailer), written(want.Trailer), slices.Equal)) {
+		if werr == nil && (gerr != nil || !bytes.Equal(g, w) || ours.Buffered() != theirs.Buffered() || !maps.EqualFunc(normalized(got.Trailer), normalized(want.Trailer), slices.Equal)) {
 			t.Fatalf("got %q (%v), trailers %q; want %q, trailers %q", g, gerr, got.Trailer, w, want.Trailer)
 		}
-		if !bytes.HasPrefix(g, w) { // it gives up on chunks that nginx reads
+		if !bytes.HasPrefix(g, w) { // net/http may fail earlier on irregular chunks
 			t.Fatalf("got %q (%v), want %q (%v)", g, gerr, w, werr)
 		}
 	})
 }
 
-// written is what of a header can be written at all, but for Connection, which
-// net/http takes out where it has read it, and blanks at the ends of values.
-func written(h http.Header) http.Header {
+// normalized prepares headers for comparison. It trims values, and drops invalid names and
+// Connection, which net/http may remove.
+func normalized(h http.Header) http.Header {
 	out := http.Header{}
 	for name, values := range h {
 		if !httpguts.ValidHeaderFieldName(name) || name == "Connection" {

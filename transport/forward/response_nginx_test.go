@@ -1,3 +1,5 @@
+//go:build integration
+
 package forward_test
 
 import (
@@ -16,119 +18,117 @@ import (
 	"oncegate/transport/forward"
 )
 
-// An oddResponse is an answer as an app writes it, before it closes.
-type oddResponse struct {
+// An irregularResponse is a raw response that the app sends before closing the connection.
+type irregularResponse struct {
 	name, response string
-	want           string // status and body as we take them; empty: no complete answer
-	unlike         string // why that isn't what nginx makes of it; empty: it is
-	header         string // a line that arrives; with '-' before it, one that doesn't
+	want           string // expected status and body; empty if an error is expected
+	difference     string // why nginx's result differs; empty if it is the same
+	header         string // a header that must be present, or absent if it starts with '-'
 }
 
 const chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 
-// Heads that are odd, and what becomes of them; nginx 1.22 is asked too.
-var oddHTTP = []oddResponse{
+var irregularHTTP = []irregularResponse{
 	{"a line without a colon", "HTTP/1.1 200 OK\r\ncharset=utf-8\r\nX-A: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "X-A: 1"},
-	{"words without a colon", "HTTP/1.1 200 OK\r\nWarning in line 3\r\nContent-Length: 2\r\n\r\nok", "200 ok", "status and length are sound; 502", ""},
-	{"a name with letters beyond ASCII", "HTTP/1.1 200 OK\r\nX-Café: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "-X-Café: 1"},
-	{"a name that is no token", "HTTP/1.1 200 OK\r\nX(a): 1\r\nX/b: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", ""},
-	{"a blank before the colon", "HTTP/1.1 200 OK\r\nX-A : 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "net/http takes it too; 502", ""},
-	{"an empty name", "HTTP/1.1 200 OK\r\n: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "net/http takes it too; 502", ""},
+	{"words without a colon", "HTTP/1.1 200 OK\r\nWarning in line 3\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx returns 502, but the status and length are valid", ""},
+	{"a non-ASCII name", "HTTP/1.1 200 OK\r\nX-Café: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "-X-Café: 1"},
+	{"an invalid name", "HTTP/1.1 200 OK\r\nX(a): 1\r\nX/b: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", ""},
+	{"a space before the colon", "HTTP/1.1 200 OK\r\nX-A : 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx returns 502, but net/http accepts it", ""},
+	{"an empty name", "HTTP/1.1 200 OK\r\n: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx returns 502, but net/http accepts it", ""},
 	{"control characters in a value", "HTTP/1.1 200 OK\r\nX-A: a\x01b\x7f\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "X-A: a\x01b\x7f"},
-	{"NUL in a value", "HTTP/1.1 200 OK\r\nX-A: a\x00b\r\nContent-Length: 2\r\n\r\nok", "200 ok", "status and length are sound; 502", "-X-A"},
-	{"CR in a value", "HTTP/1.1 200 OK\r\nX-A: a\rX-B: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "status and length are sound; 502", "-X-A"},
-	{"a value that goes on", "HTTP/1.1 200 OK\r\nX-A: a\r\n  b\r\nContent-Length: 2\r\n\r\nok", "200 ok", "net/http takes it too; 502", "X-A: a b"},
-	{"a first line that goes on", "HTTP/1.1 200 OK\r\n  b\r\nContent-Length: 2\r\n\r\nok", "200 ok", "status and length are sound; 502", ""},
+	{"NUL in a value", "HTTP/1.1 200 OK\r\nX-A: a\x00b\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx returns 502, but the status and length are valid", "-X-A"},
+	{"CR in a value", "HTTP/1.1 200 OK\r\nX-A: a\rX-B: 1\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx returns 502, but the status and length are valid", "-X-A"},
+	{"a folded value", "HTTP/1.1 200 OK\r\nX-A: a\r\n  b\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx returns 502, but net/http accepts it", "X-A: a b"},
+	{"a folded first line", "HTTP/1.1 200 OK\r\n  b\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx returns 502, but the status and length are valid", ""},
 	{"LF alone", "HTTP/1.1 200 OK\nX-A: 1\nContent-Length: 2\n\nok", "200 ok", "", "X-A: 1"},
 	{"two Content-Types", "HTTP/1.1 200 OK\r\nContent-Type: text/a\r\nContent-Type: text/b\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "Content-Type: text/a"},
 	{"two Locations", "HTTP/1.1 302 Found\r\nLocation: /a\r\nLocation: /b\r\nContent-Length: 0\r\n\r\n", "302 ", "", "Location: /a"},
 	{"a Location with blanks and UTF-8", "HTTP/1.1 302 Found\r\nLocation: /a b/é\r\nContent-Length: 0\r\n\r\n", "302 ", "", "Location: /a b/é"},
 	{"no reason", "HTTP/1.1 200\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", ""},
 	{"IIS's status", "HTTP/1.1 403.1 Forbidden\r\nContent-Length: 2\r\n\r\nok", "403 ok", "", ""},
-	{"no lines", "HTTP/1.1 200 OK\r\n\r\nok", "200 ok", "", ""},
+	{"no headers", "HTTP/1.1 200 OK\r\n\r\nok", "200 ok", "", ""},
 	{"a second status line", "HTTP/1.1 200 OK\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", ""},
-	{"a second status line that differs", "HTTP/1.1 200 OK\r\nHTTP/1.1 500 No\r\nContent-Length: 2\r\n\r\nok", "", "whether the event is done is not known; 200", ""},
+	{"a second status line that differs", "HTTP/1.1 200 OK\r\nHTTP/1.1 500 No\r\nContent-Length: 2\r\n\r\nok", "", "nginx returns 200, but the outcome is ambiguous", ""},
 	{"an empty length", "HTTP/1.1 200 OK\r\nContent-Length:\r\n\r\nok", "200 ok", "", "-Content-Length"},
 	{"a length without its colon", "HTTP/1.1 200 OK\r\nContent-Length\r\n\r\nok", "200 ok", "", ""},
-	{"a length of words", "HTTP/1.1 200 OK\r\nContent-Length: false\r\n\r\nok", "200 ok", "", "-Content-Length"},
+	{"a non-numeric length", "HTTP/1.1 200 OK\r\nContent-Length: false\r\n\r\nok", "200 ok", "", "-Content-Length"},
 	{"a length with a sign", "HTTP/1.1 200 OK\r\nContent-Length: +2\r\n\r\nok", "200 ok", "", "-Content-Length"},
-	{"a length below nothing", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\nok", "200 ok", "", "-Content-Length"},
+	{"a negative length", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\nok", "200 ok", "", "-Content-Length"},
 	{"a list of lengths", "HTTP/1.1 200 OK\r\nContent-Length: 2, 2\r\n\r\nok", "200 ok", "", "-Content-Length"},
-	{"a length beyond numbers", "HTTP/1.1 200 OK\r\nContent-Length: 99999999999999999999\r\n\r\nok", "200 ok", "", "-Content-Length"},
+	{"a length that overflows", "HTTP/1.1 200 OK\r\nContent-Length: 99999999999999999999\r\n\r\nok", "200 ok", "", "-Content-Length"},
 	{"an unusable length in chunks", "HTTP/1.1 200 OK\r\nContent-Length:\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", "200 ok", "", "-Content-Length"},
 	{"a length twice", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "Content-Length: 2"},
-	{"two lengths", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 1\r\n\r\nok", "", "nginx takes the last one, and from 1.23 on refuses", ""},
-	{"a length and an empty one", "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length:\r\n\r\nok", "", "nginx takes the last one, and from 1.23 on refuses", ""},
-	{"a length before which stands a blank", "HTTP/1.1 200 OK\r\nContent-Length : 1\r\n\r\nok", "", "", ""},
+	{"two lengths", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 1\r\n\r\nok", "", "nginx uses the last value, and rejects the response since 1.23", ""},
+	{"a length and an empty one", "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length:\r\n\r\nok", "", "nginx uses the last value, and rejects the response since 1.23", ""},
+	{"a space before the length's colon", "HTTP/1.1 200 OK\r\nContent-Length : 1\r\n\r\nok", "", "", ""},
 	{"a length behind a CR", "HTTP/1.1 200 OK\r\nX: 1\rContent-Length: 1\r\n\r\nok", "", "", ""},
 	{"a length with NUL", "HTTP/1.1 200 OK\r\nContent-Length: 1\x00\r\n\r\nok", "", "", ""},
 	{"a length and chunks", "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", "200 ok", "", "-Content-Length"},
-	{"chunks of HTTP/1.0", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", "200 ok", "", "-Transfer-Encoding"},
-	{"chunks of HTTP/1.0 that break off", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n", "", "", ""},
-	{"chunks of HTTP/1.0 that are none", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nhello", "", "", ""},
+	{"HTTP/1.0 with chunks", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", "200 ok", "", "-Transfer-Encoding"},
+	{"HTTP/1.0 with truncated chunks", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n", "", "", ""},
+	{"HTTP/1.0 with invalid chunks", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nhello", "", "", ""},
 	{"chunks whose lines end in LF alone", chunked + "2\nok\n0\n\n", "200 ok", "", ""},
-	{"chunks with both ends of a line", chunked + "1\r\no\n1\nk\r\n0\n\r\n", "200 ok", "", ""},
-	{"a blank before a chunk's extension", chunked + "2 ;a=b\r\nok\r\n0\t;c\r\n\r\n", "200 ok", "", ""},
+	{"chunks with mixed line endings", chunked + "1\r\no\n1\nk\r\n0\n\r\n", "200 ok", "", ""},
+	{"a space before a chunk's extension", chunked + "2 ;a=b\r\nok\r\n0\t;c\r\n\r\n", "200 ok", "", ""},
 	{"words after a chunk's size", chunked + "2 bytes\r\nok\r\n0\r\n\r\n", "200 ok", "", ""},
 	{"a chunk's size of twenty digits", chunked + "00000000000000000002\r\nok\r\n0\r\n\r\n", "200 ok", "", ""},
 	{"a chunk's size with a sign", chunked + "+2\r\nok\r\n0\r\n\r\n", "", "", ""},
-	{"a chunk's size beyond numbers", chunked + "10000000000000002\r\nok\r\n0\r\n\r\n", "", "", ""},
+	{"a chunk size that overflows", chunked + "10000000000000002\r\nok\r\n0\r\n\r\n", "", "", ""},
 	{"a chunk that is longer than its size", chunked + "1\r\nok\r\n0\r\n\r\n", "", "", ""},
-	{"an odd trailer", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nodd\r\nX-Café: 1\r\n\r\n", "200 ok", "", ""},
-	{"a trailer that is announced and may not be", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: Content-Length\r\n\r\n2\r\nok\r\n0\r\n\r\n", "200 ok", "", ""},
-	{"a coding that is the body itself", "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "-Transfer-Encoding"},
+	{"a malformed trailer", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nodd\r\nX-Café: 1\r\n\r\n", "200 ok", "", ""},
+	{"a forbidden trailer is declared", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nTrailer: Content-Length\r\n\r\n2\r\nok\r\n0\r\n\r\n", "200 ok", "", ""},
+	{"identity coding", "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", "-Transfer-Encoding"},
 	{"an empty coding", "HTTP/1.1 200 OK\r\nTransfer-Encoding:\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", ""},
-	{"another coding", "HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip, chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", "", "nginx takes it for chunked, and from 1.23 on refuses", ""},
-	{"1xx before it", "HTTP/1.1 103 Early\r\nodd\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx 1.22 knows no 103", ""},
+	{"another coding", "HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip, chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", "", "nginx treats it as chunked, and rejects the response since 1.23", ""},
+	{"a preceding 1xx response", "HTTP/1.1 103 Early\r\nodd\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "200 ok", "nginx 1.22 does not support 103", ""},
 	{"a line of 3 kB", "HTTP/1.1 200 OK\r\nX-A: " + strings.Repeat("a", 3000) + "\r\nContent-Length: 2\r\n\r\nok", "200 ok", "", ""},
-	{"a head of 60 kB", "HTTP/1.1 200 OK\r\n" + strings.Repeat("X-A: "+strings.Repeat("a", 6000)+"\r\n", 10) + "Content-Length: 2\r\n\r\nok", "200 ok", "nginx has a page for it; 502", ""},
-	{"a head that breaks off", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n", "", "", ""},
-	{"no HTTP", "hello\r\n\r\n", "", "for nginx this is HTTP/0.9", ""},
-	{"a status that is none", "HTTP/1.1 2x0 OK\r\n\r\nok", "", "for nginx this is HTTP/0.9", ""},
+	{"60 kB of headers", "HTTP/1.1 200 OK\r\n" + strings.Repeat("X-A: "+strings.Repeat("a", 6000)+"\r\n", 10) + "Content-Length: 2\r\n\r\nok", "200 ok", "nginx returns 502 because its buffer is too small", ""},
+	{"truncated headers", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n", "", "", ""},
+	{"not HTTP", "hello\r\n\r\n", "", "for nginx this is HTTP/0.9", ""},
+	{"an invalid status", "HTTP/1.1 2x0 OK\r\n\r\nok", "", "for nginx this is HTTP/0.9", ""},
 }
 
-// The same over FastCGI, where the record tells the end.
-var oddCGI = []oddResponse{
+var irregularCGI = []irregularResponse{
 	{"a line without a colon", "charset=utf-8\r\nX-A: 1\r\n\r\nok", "200 ok", "", "X-A: 1"},
-	{"words without a colon", "Status: 201 Created\r\nWarning in line 3\r\n\r\nok", "201 ok", "the status is sound; 502", ""},
-	{"a name with letters beyond ASCII", "X-Café: 1\n\nok", "200 ok", "", "-X-Café: 1"},
-	{"a blank before the colon", "X-A : 1\r\n\r\nok", "200 ok", "net/http takes it too; 502", ""},
-	{"no lines", "\r\nok", "200 ok", "", ""},
+	{"words without a colon", "Status: 201 Created\r\nWarning in line 3\r\n\r\nok", "201 ok", "nginx returns 502, but the status is valid", ""},
+	{"a non-ASCII name", "X-Café: 1\n\nok", "200 ok", "", "-X-Café: 1"},
+	{"a space before the colon", "X-A : 1\r\n\r\nok", "200 ok", "nginx returns 502, but net/http accepts it", ""},
+	{"no headers", "\r\nok", "200 ok", "", ""},
 	{"an empty length", "Content-Length:\r\n\r\nok", "200 ok", "", "-Content-Length"},
-	{"a length of words", "Content-Length: false\r\n\r\nok", "200 ok", "", "-Content-Length"},
+	{"a non-numeric length", "Content-Length: false\r\n\r\nok", "200 ok", "", "-Content-Length"},
 	{"a length with a sign", "Content-Length: +1\r\n\r\nok", "200 ok", "", "-Content-Length"},
 	{"a list of lengths", "Content-Length: 1, 1\r\n\r\nok", "200 ok", "", "-Content-Length"},
 	{"a length without its colon", "Content-Length\r\n\r\nok", "200 ok", "", ""},
-	{"a length before which stands a blank", "Content-Length : 1\r\n\r\nok", "200 ok", "the record tells the end; 502", "-Content-Length"},
-	{"two lengths", "Content-Length: 2\r\nContent-Length: 1\r\n\r\nok", "200 ok", "nginx takes the last one", "-Content-Length"},
+	{"a space before the length's colon", "Content-Length : 1\r\n\r\nok", "200 ok", "nginx returns 502, but FastCGI does not need the length", "-Content-Length"},
+	{"two lengths", "Content-Length: 2\r\nContent-Length: 1\r\n\r\nok", "200 ok", "nginx uses the last value", "-Content-Length"},
 	{"a length that is too short", "Content-Length: 1\r\n\r\nok", "200 o", "", ""},
 	{"a length that is too long", "Content-Length: 3\r\n\r\nok", "", "", ""},
-	{"chunked, which it isn't", "Transfer-Encoding: chunked\r\n\r\nok", "200 ok", "", "-Transfer-Encoding"},
-	{"a status by itself", "Status: 201\r\n\r\nok", "201 ok", "", ""},
-	{"a status with its reason at it", "Status: 404Not Found\r\n\r\nok", "404 ok", "", ""},
-	{"a status that is no status", "Status: fine\r\n\r\nok", "", "", ""},
+	{"falsely declared as chunked", "Transfer-Encoding: chunked\r\n\r\nok", "200 ok", "", "-Transfer-Encoding"},
+	{"a status without a reason", "Status: 201\r\n\r\nok", "201 ok", "", ""},
+	{"no space before the reason", "Status: 404Not Found\r\n\r\nok", "404 ok", "", ""},
+	{"an invalid status", "Status: fine\r\n\r\nok", "", "", ""},
 	{"a status with four digits", "Status: 2000\r\n\r\nok", "", "nginx reads three digits of it", ""},
 	{"an empty status", "Status:\r\n\r\nok", "", "", ""},
-	{"a blank before the status's colon", "Status : 500\r\n\r\nok", "", "", ""},
+	{"a space before the status's colon", "Status : 500\r\n\r\nok", "", "", ""},
 	{"a status without its colon", "Status 500\r\n\r\nok", "", "", ""},
-	{"two statuses", "Status: 200\r\nStatus: 500\r\n\r\nok", "", "whether the event is done is not known; nginx takes the last one", ""},
+	{"two statuses", "Status: 200\r\nStatus: 500\r\n\r\nok", "", "the outcome is ambiguous; nginx uses the last value", ""},
 	{"one status twice", "Status: 201\r\nStatus: 201\r\n\r\nok", "201 ok", "", ""},
-	{"a status line", "HTTP/1.1 500 No\r\nX-A: 1\r\n\r\nok", "500 ok", "an error must not become 200, as nginx makes it", ""},
-	{"a status line and another status", "HTTP/1.1 500 No\r\nStatus: 200\r\n\r\nok", "", "whether the event is done is not known; 200", ""},
+	{"a status line", "HTTP/1.1 500 No\r\nX-A: 1\r\n\r\nok", "500 ok", "nginx turns the error into a 200", ""},
+	{"a status line and another status", "HTTP/1.1 500 No\r\nStatus: 200\r\n\r\nok", "", "nginx returns 200, but the outcome is ambiguous", ""},
 	{"a Location", "Location: /x\r\n\r\n", "302 ", "", "Location: /x"},
 	{"a Location and a status", "Status: 201\r\nLocation: /x y\r\n\r\nok", "201 ok", "", "Location: /x y"},
 	{"an empty Location", "Location:\r\n\r\nok", "302 ok", "", ""},
-	{"a blank before the Location's colon", "Location : /x\r\n\r\n", "", "", ""},
-	{"a head of 60 kB", strings.Repeat("X-A: "+strings.Repeat("a", 6000)+"\r\n", 10) + "\r\nok", "200 ok", "nginx has a page for it; 502", ""},
-	{"a head that breaks off", "Status: 200\r\n", "", "", ""},
+	{"a space before the Location's colon", "Location : /x\r\n\r\n", "", "", ""},
+	{"60 kB of headers", strings.Repeat("X-A: "+strings.Repeat("a", 6000)+"\r\n", 10) + "\r\nok", "200 ok", "nginx returns 502 because its buffer is too small", ""},
+	{"truncated headers", "Status: 200\r\n", "", "", ""},
 }
 
-// An answer whose status and framing are sound is an answer. What we take, and
-// what not, is held to a real nginx; where they differ the table says why.
-func TestOddResponses(t *testing.T) {
+// A response is accepted if its status and framing are unambiguous. Each result is compared
+// with that of nginx 1.22, and the tables explain any difference.
+func TestIrregularResponses(t *testing.T) {
 	http1 := startRaw(t, func(c *rawConn) {
 		request, _ := c.request()
-		c.say(oddHTTP[numberIn(request)].response)
+		c.send(irregularHTTP[numberIn(request)].response)
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -137,7 +137,7 @@ func TestOddResponses(t *testing.T) {
 	cgi := startRawOn(t, l, func(c *rawConn) {
 		params, ok := readFastCGIParams(c.in)
 		if ok {
-			c.say(stdoutRecords(oddCGI[numberIn(params)].response))
+			c.send(stdoutRecords(irregularCGI[numberIn(params)].response))
 		}
 	})
 	nginx := testenv.Nginx(t, func(listen, _ string) string {
@@ -150,13 +150,13 @@ func TestOddResponses(t *testing.T) {
 	for _, c := range []struct {
 		name, path string
 		app        forward.App
-		malformed  []oddResponse
+		malformed  []irregularResponse
 	}{
-		{"HTTP", "/http/", clientOf(t, forward.Upstream{Scheme: "http", Address: http1.Addr().String()}, forward.Options{}), oddHTTP},
-		{"FastCGI", "/cgi/", clientOf(t, forward.Upstream{Scheme: "fcgi", Address: cgi.Addr().String(), Root: "/srv"}, forward.Options{}), oddCGI},
+		{"HTTP", "/http/", clientOf(t, forward.Upstream{Scheme: "http", Address: http1.Addr().String()}, forward.Options{}), irregularHTTP},
+		{"FastCGI", "/cgi/", clientOf(t, forward.Upstream{Scheme: "fcgi", Address: cgi.Addr().String(), Root: "/srv"}, forward.Options{}), irregularCGI},
 	} {
 		for i, malformed := range c.malformed {
-			t.Run("N04 N22 "+c.name+", "+malformed.name, func(t *testing.T) {
+			t.Run(c.name+", "+malformed.name, func(t *testing.T) {
 				r := &forward.Request{Method: "GET", Target: c.path + strconv.Itoa(i), Host: "h"}
 				got := ""
 				a, body, err := read(t, c.app, r)
@@ -169,12 +169,12 @@ func TestOddResponses(t *testing.T) {
 					t.Fatalf("got %q (%v), want %q", got, err, malformed.want)
 				}
 				theirs := askNginx(t, nginx.Addr, r.Target)
-				if same := theirs == got; same != (malformed.unlike == "") {
-					t.Errorf("nginx made %q of it, we %q; the table says: %q", theirs, got, malformed.unlike)
+				if same := theirs == got; same != (malformed.difference == "") {
+					t.Errorf("nginx returned %q and Forward returned %q; documented difference: %q", theirs, got, malformed.difference)
 				}
 				name, value, _ := strings.Cut(malformed.header, ": ")
 				if absent, ok := strings.CutPrefix(name, "-"); ok && len(a.Header[absent]) > 0 {
-					t.Errorf("%s is there: %q", absent, a.Header[absent])
+					t.Errorf("unexpected header %s: %q", absent, a.Header[absent])
 				} else if !ok && name != "" && (a.Header[name] == nil || a.Header[name][0] != value) {
 					t.Errorf("%s: got %q, want %q", name, a.Header[name], value)
 				}
@@ -183,7 +183,7 @@ func TestOddResponses(t *testing.T) {
 	}
 }
 
-// numberIn returns the number at the end of the first path in what an app reads.
+// numberIn extracts the test case index from the path in a raw request.
 func numberIn(s string) int {
 	for _, prefix := range []string{"/http/", "/cgi/"} {
 		if _, rest, ok := strings.Cut(s, prefix); ok {
@@ -198,7 +198,7 @@ func numberIn(s string) int {
 	return 0
 }
 
-// askNginx returns what nginx makes of an app's answer: as want says it.
+// askNginx returns nginx's response in the format of irregularResponse.want.
 func askNginx(t *testing.T, addr, target string) string {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
@@ -257,7 +257,7 @@ func readFastCGIParams(in *bufio.Reader) (string, bool) {
 	}
 }
 
-// stdoutRecords is an app's whole output, and its end, as records.
+// stdoutRecords encodes out as FCGI_STDOUT records followed by FCGI_END_REQUEST.
 func stdoutRecords(out string) string {
 	var b strings.Builder
 	for len(out) > 0 {

@@ -37,7 +37,7 @@ func TestRequestOnTheWire(t *testing.T) {
 		body  string
 	}{
 		{
-			"B54 an exact length, and nothing of our own",
+			"only Content-Length is added",
 			&forward.Request{Method: "POST", Target: "/a%2Fb//c/../d;x=1?a=1;b&c=%zz", Host: "Pub.Example:8443", Body: []byte("{}\r\n\x00\xff"), Header: http.Header{
 				"Stripe-Signature": {"t=1,v1=a", "t=1,v1=b"}, "Content-Type": {"text/plain; charset=iso-8859-1"}, "X-Latin": {"caf\xe9"},
 			}},
@@ -46,17 +46,17 @@ func TestRequestOnTheWire(t *testing.T) {
 			"{}\r\n\x00\xff",
 		},
 		{
-			"B54 an empty body is said to be one",
+			"an empty POST has Content-Length 0",
 			&forward.Request{Method: "POST", Target: "/", Host: "h"},
 			"POST / HTTP/1.1", []string{"Content-Length: 0", "Host: h"}, "",
 		},
 		{
-			"GET without a body says nothing about one",
+			"a GET without a body has no Content-Length",
 			&forward.Request{Method: "GET", Target: "http://a/b", Host: "a"},
 			"GET http://a/b HTTP/1.1", []string{"Host: a"}, "",
 		},
 		{
-			"B45 framing and hop-by-hop headers are not the sender's to say",
+			"the sender's framing and hop-by-hop headers are dropped",
 			&forward.Request{Method: "POST", Target: "/", Host: "h", Body: []byte("abc"), Header: http.Header{
 				"Content-Length": {"99"}, "Transfer-Encoding": {"chunked"}, "Host": {"evil"}, "Connection": {"Content-Length"}, "Expect": {"100-continue"},
 				"Upgrade": {"h2c"}, "Http2-Settings": {"AAA"}, "Trailer": {"X"}, "Te": {"trailers"}, "Keep-Alive": {"1"}, "proxy-connection": {"x"}, "X-Kept": {""},
@@ -76,14 +76,15 @@ func TestRequestOnTheWire(t *testing.T) {
 	}
 }
 
-// answering starts an app that gives one answer to all, and may close after it.
-func answering(t *testing.T, response string, closes bool) *rawApp {
+// responding starts an app that always sends the same response, and optionally closes the
+// connection.
+func responding(t *testing.T, response string, closes bool) *rawApp {
 	return startRaw(t, func(c *rawConn) {
 		for {
 			if _, more := c.request(); !more {
 				return
 			}
-			c.say(response)
+			c.send(response)
 			if closes {
 				return
 			}
@@ -103,29 +104,29 @@ func TestResponses(t *testing.T) {
 		reused         bool
 	}{
 		{"a length", ok, false, 200, "ok", false, true},
-		{"B43 a length, and less than that", "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n" + strings.Repeat("x", 40), true, 200, strings.Repeat("x", 40), true, false},
+		{"body shorter than its length", "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n" + strings.Repeat("x", 40), true, 200, strings.Repeat("x", 40), true, false},
 		{"chunks, trailers dropped", chunked + "2\r\nok\r\n0\r\nX-T: 1\r\n\r\n", false, 200, "ok", false, true},
-		{"B43 chunks without an end", chunked + "2\r\nok\r\n", true, 200, "ok", true, false},
-		{"B43 a chunk cut short", chunked + "5\r\nok", true, 200, "ok", true, false},
-		{"B43 the last chunk without its line", chunked + "2\r\nok\r\n0\r\n", true, 200, "ok", true, false},
-		{"HTTP/1.0, until the end", "HTTP/1.0 200 OK\r\n\r\nok", true, 200, "ok", false, false},
-		{"HTTP/1.1, until the end", "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nok", true, 200, "ok", false, false},
+		{"chunks without an end", chunked + "2\r\nok\r\n", true, 200, "ok", true, false},
+		{"a chunk cut short", chunked + "5\r\nok", true, 200, "ok", true, false},
+		{"missing final CRLF", chunked + "2\r\nok\r\n0\r\n", true, 200, "ok", true, false},
+		{"HTTP/1.0 without a length", "HTTP/1.0 200 OK\r\n\r\nok", true, 200, "ok", false, false},
+		{"HTTP/1.1 without a length", "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nok", true, 200, "ok", false, false},
 		{"a length, then close", "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok", true, 200, "ok", false, false},
 		{"204", "HTTP/1.1 204 No Content\r\n\r\n", false, 204, "", false, true},
-		{"204 with a length, of a body that may still come", "HTTP/1.1 204 No Content\r\nContent-Length: 2\r\n\r\n", false, 204, "", false, false},
-		{"204 in chunks that may still come", "HTTP/1.1 204 No Content\r\nTransfer-Encoding: chunked\r\n\r\n", false, 204, "", false, false},
-		{"204 with a length of nothing", "HTTP/1.1 204 No Content\r\nContent-Length: 0\r\n\r\n", false, 204, "", false, true},
-		{"304 in chunks that may still come", "HTTP/1.1 304 Not Modified\r\nTransfer-Encoding: chunked\r\n\r\n", false, 304, "", false, false},
+		{"204 with a non-zero length", "HTTP/1.1 204 No Content\r\nContent-Length: 2\r\n\r\n", false, 204, "", false, false},
+		{"chunked 204", "HTTP/1.1 204 No Content\r\nTransfer-Encoding: chunked\r\n\r\n", false, 204, "", false, false},
+		{"204 with length 0", "HTTP/1.1 204 No Content\r\nContent-Length: 0\r\n\r\n", false, 204, "", false, true},
+		{"chunked 304", "HTTP/1.1 304 Not Modified\r\nTransfer-Encoding: chunked\r\n\r\n", false, 304, "", false, false},
 		{"304 with a length", "HTTP/1.1 304 Not Modified\r\nContent-Length: 5\r\n\r\n", false, 304, "", false, true},
-		{"1xx before it", "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + ok, false, 200, "ok", false, true},
+		{"preceding 1xx responses", "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + ok, false, 200, "ok", false, true},
 		{"a redirect is not followed", "HTTP/1.1 302 Found\r\nLocation: /x\r\nContent-Length: 0\r\n\r\n", false, 302, "", false, true},
 		{"more bytes than its length", ok + "more", false, 200, "ok", false, false},
-		{"a large one", "HTTP/1.1 201 Created\r\nContent-Length: 1048576\r\n\r\n" + big, false, 201, big, false, true},
+		{"large body", "HTTP/1.1 201 Created\r\nContent-Length: 1048576\r\n\r\n" + big, false, 201, big, false, true},
 		{"two lengths", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nok", false, 0, "", true, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			app := answering(t, tt.response, tt.close)
+			app := responding(t, tt.response, tt.close)
 			cl := client(t, app, forward.Options{})
 			for range 2 {
 				a, body, err := read(t, cl, post("{}"))
@@ -144,8 +145,8 @@ func TestResponses(t *testing.T) {
 		})
 	}
 	t.Run("HEAD has no body", testHEADHasNoBody)
-	t.Run("B45 hop-by-hop headers of an answer stay here", testHopByHopHeadersOfResponseStayHere)
-	t.Run("a body given up takes its connection along", testBodyGivenUpTakesItsConnectionAlong)
+	t.Run("hop-by-hop response headers are removed", testHopByHopResponseHeadersAreRemoved)
+	t.Run("closing an unread body closes the connection", testUnreadBodyClosesConnection)
 }
 
 func testHEADHasNoBody(t *testing.T) {
@@ -158,13 +159,13 @@ func testHEADHasNoBody(t *testing.T) {
 			t.Fatalf("got %q, length %q", body, a.Header.Get("Content-Length"))
 		}
 	}
-	// A sloppy app sends a body all the same, and may be late with it.
+	// A buggy app may send a body anyway, so the connection must not be reused.
 	if app.connections() != 2 {
 		t.Fatal("the connection was kept")
 	}
 }
 
-func testHopByHopHeadersOfResponseStayHere(t *testing.T) {
+func testHopByHopResponseHeadersAreRemoved(t *testing.T) {
 	app := startRaw(t, always("HTTP/1.1 200 OK\r\nConnection: X-A\r\nX-A: 1\r\nX-B: 1\r\nX-B: 2\r\nKeep-Alive: timeout=5\r\nContent-Length: 0\r\n\r\n"))
 	a, _ := mustRead(t, client(t, app, forward.Options{}), post(""))
 	if len(a.Header) != 2 || !slices.Equal(a.Header["X-B"], []string{"1", "2"}) {
@@ -172,7 +173,7 @@ func testHopByHopHeadersOfResponseStayHere(t *testing.T) {
 	}
 }
 
-func testBodyGivenUpTakesItsConnectionAlong(t *testing.T) {
+func testUnreadBodyClosesConnection(t *testing.T) {
 	app := startRaw(t, always(ok))
 	cl := client(t, app, forward.Options{})
 	a, err := cl.Forward(t.Context(), post(""))
@@ -185,43 +186,43 @@ func testBodyGivenUpTakesItsConnectionAlong(t *testing.T) {
 	}
 	mustRead(t, cl, post(""))
 	if app.connections() != 2 {
-		t.Fatal("a connection with half an answer on it was reused")
+		t.Fatal("a connection with an unread response was reused")
 	}
 }
 
-// The app answers before it has read the request.
+// The app responds before it has read the request.
 func TestEarlyResponse(t *testing.T) {
-	const refusal = "HTTP/1.1 413 Content Too Large\r\nContent-Length: 3\r\n\r\nbig"
+	const rejection = "HTTP/1.1 413 Content Too Large\r\nContent-Length: 3\r\n\r\nbig"
 	large := strings.Repeat("x", 8<<20)
 	tests := []struct {
 		name  string
-		serve func(c *rawConn, answered <-chan bool)
+		serve func(c *rawConn, responded <-chan bool)
 	}{
-		{"and reads nothing", func(c *rawConn, answered <-chan bool) {
+		{"the app discards the body", func(c *rawConn, responded <-chan bool) {
 			c.in.ReadString('\n')
-			c.say(refusal)
+			c.send(rejection)
 			io.Copy(io.Discard, c.in) // lingers, as nginx does
 		}},
-		{"with more than the socket holds, before it reads", func(c *rawConn, answered <-chan bool) {
+		{"the response exceeds the socket's buffer", func(c *rawConn, responded <-chan bool) {
 			c.in.ReadString('\n')
-			c.say("HTTP/1.1 413 Content Too Large\r\nContent-Length: 16777216\r\n\r\n")
-			c.say(strings.Repeat("y", 16<<20))
+			c.send("HTTP/1.1 413 Content Too Large\r\nContent-Length: 16777216\r\n\r\n")
+			c.send(strings.Repeat("y", 16<<20))
 			c.in.ReadString(0)
 		}},
-		{"and stops reading for good", func(c *rawConn, answered <-chan bool) {
+		{"the app never reads the body", func(c *rawConn, responded <-chan bool) {
 			c.in.ReadString('\n')
-			c.say(refusal)
+			c.send(rejection)
 			c.Conn.(*net.TCPConn).CloseWrite()
-			<-answered
+			<-responded
 		}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			answered := make(chan bool)
-			app := startRaw(t, func(c *rawConn) { tt.serve(c, answered) })
+			responded := make(chan bool)
+			app := startRaw(t, func(c *rawConn) { tt.serve(c, responded) })
 			cl := client(t, app, forward.Options{})
 			a, _ := mustRead(t, cl, post(large))
-			close(answered)
+			close(responded)
 			if a.Status != 413 {
 				t.Fatalf("got %d", a.Status)
 			}
@@ -239,7 +240,7 @@ func TestEarlyResponse(t *testing.T) {
 			}
 		}
 	})
-	t.Run("slow lines", testSlowLines)
+	t.Run("the response arrives byte by byte", testSlowLines)
 }
 
 func testSlowLines(t *testing.T) {
@@ -298,10 +299,10 @@ func TestTLS(t *testing.T) {
 	for range 5 {
 		mustRead(t, cl, post(""))
 	}
-	if n := conns.Load(); n > 2 { // one may go with the large body
-		t.Fatalf("%d connections for a few requests one after the other", n)
+	if n := conns.Load(); n > 2 { // the large upload may prevent one reuse
+		t.Fatalf("sequential requests used %d connections", n)
 	}
-	t.Run("a certificate that nobody vouches for", func(t *testing.T) {
+	t.Run("untrusted certificate", func(t *testing.T) {
 		hits = 0
 		_, _, err := read(t, clientOf(t, u, forward.Options{}), post(""))
 		wantError(t, err, forward.Unreached, false)
@@ -309,24 +310,24 @@ func TestTLS(t *testing.T) {
 			t.Fatal("the app was reached")
 		}
 	})
-	t.Run("a kept connection that the app closed", func(t *testing.T) {
+	t.Run("the app closed the idle connection", func(t *testing.T) {
 		srv.CloseClientConnections()
 		mustRead(t, cl, post("d"))
 	})
 }
 
 func TestHeaderNames(t *testing.T) {
-	t.Run("B45 every Connection line counts", func(t *testing.T) {
+	t.Run("every Connection line counts", func(t *testing.T) {
 		h := http.Header{
 			"Connection": {"", "close, X-Forwarded-For", "Oncegate-Attempt,stripe-signature , Content-Length"}, "X-Forwarded-For": {"1.2.3.4"}, "Stripe-Signature": {"s"},
 			"Content-Length": {"3"}, "Oncegate-Attempt": {"9"}, "Oncegate_event": {"x"}, "Upgrade": {"h2c"}, "X-Kept": {"1"},
 		}
 		if got := strings.Join(forward.ConnectionOptions(h), " "); got != "Close X-Forwarded-For Oncegate-Attempt Stripe-Signature Content-Length" {
-			t.Fatalf("named: %s", got)
+			t.Fatalf("ConnectionOptions = %s", got)
 		}
 		out := forward.EndToEnd(h)
 		if len(out) != 1 || out.Get("X-Kept") != "1" {
-			t.Fatalf("left: %v", out)
+			t.Fatalf("EndToEnd = %v", out)
 		}
 		if len(h) != 8 {
 			t.Fatal("the request's own headers were changed")

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// B69 a flood holds up no probe.
+// A flood of stalled connections must not block health checks.
 func TestFlood(t *testing.T) {
 	s, url, _ := start(t, func() StoreState { return StoreUnchecked })
 	s.Ready()
@@ -19,7 +19,7 @@ func TestFlood(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		// Half a head. The connection may have been ended by those after it.
+		// Send incomplete headers. The connection may already have been evicted.
 		if _, err := io.WriteString(conn, "GET /livez HTTP/1.1\r\nHost: x\r\nX-Flood: "); err != nil && !ended(err) {
 			t.Fatal(err)
 		}

@@ -66,11 +66,11 @@ func TestPhases(t *testing.T) {
 	check := func(want int, status string) {
 		t.Helper()
 		code, body := get(t, "GET", url+"/readyz")
-		var stated map[string]string
-		if err := json.Unmarshal([]byte(body), &stated); err != nil {
+		var fields map[string]string
+		if err := json.Unmarshal([]byte(body), &fields); err != nil {
 			t.Fatal(err)
 		}
-		if code != want || stated["status"] != status || stated["store"] != "unchecked" || stated["version"] != "1.2.3" {
+		if code != want || fields["status"] != status || fields["store"] != "unchecked" || fields["version"] != "1.2.3" {
 			t.Errorf("readyz: %d %s", code, body)
 		}
 		if code, body := get(t, "GET", url+"/livez"); code != 200 || !strings.Contains(body, `"live"`) {
@@ -81,7 +81,7 @@ func TestPhases(t *testing.T) {
 	s.Ready()
 	check(200, "ready")
 	s.Drain()
-	t.Run("B69 not ready after SIGTERM, and alive", func(t *testing.T) {
+	t.Run("not ready after SIGTERM, and alive", func(t *testing.T) {
 		check(503, "draining")
 		s.Ready()
 		check(503, "draining")
@@ -93,7 +93,7 @@ func TestStoreOutage(t *testing.T) {
 	state.Store(StoreUnreachable)
 	s, url, _ := start(t, func() StoreState { return state.Load().(StoreState) })
 	s.Ready()
-	t.Run("B69 a store outage changes a field and no status", func(t *testing.T) {
+	t.Run("a store outage does not fail the checks", func(t *testing.T) {
 		code, body := get(t, "GET", url+"/readyz")
 		if code != 200 || !strings.Contains(body, `"store":"unreachable"`) {
 			t.Errorf("%d %s", code, body)
@@ -116,13 +116,13 @@ func TestStoreNeverReached(t *testing.T) {
 	s.Ready()
 	check := func(path string, want int, phase string) {
 		t.Helper()
-		answer := httptest.NewRecorder()
-		s.http.Handler.ServeHTTP(answer, httptest.NewRequest("GET", path, nil))
-		if answer.Code != want || !strings.Contains(answer.Body.String(), phase) {
-			t.Errorf("%s: %d %s", path, answer.Code, answer.Body)
+		resp := httptest.NewRecorder()
+		s.http.Handler.ServeHTTP(resp, httptest.NewRequest("GET", path, nil))
+		if resp.Code != want || !strings.Contains(resp.Body.String(), phase) {
+			t.Errorf("%s: %d %s", path, resp.Code, resp.Body)
 		}
 	}
-	t.Run("U09 not ready until the store was reached once", func(t *testing.T) {
+	t.Run("not ready until the store was reached once", func(t *testing.T) {
 		check("/readyz", 503, `"starting"`)
 		check("/livez", 200, `"live"`)
 		reached.Store(true)
@@ -132,7 +132,7 @@ func TestStoreNeverReached(t *testing.T) {
 	})
 }
 
-func TestNothingElse(t *testing.T) {
+func TestOnlyHealthEndpointsAreServed(t *testing.T) {
 	_, url, _ := start(t, func() StoreState { return StoreReachable })
 	for _, c := range []struct {
 		method, path string
@@ -173,9 +173,10 @@ func TestProbesUnderLoad(t *testing.T) {
 	arrived.Wait()
 	s, url, _ := start(t, func() StoreState { return StoreReachable })
 	s.Ready()
-	t.Run("B69 probes are answered while 1000 requests are in flight", func(t *testing.T) {
+	t.Run("health checks succeed while 1000 requests are in flight", func(t *testing.T) {
 		for _, path := range []string{"/livez", "/readyz", "/metrics"} {
-			// Those in flight end only after this: a probe that waited for them would never be answered.
+			// The requests are still blocked, so a health check that waited for them would
+			// hang.
 			if code, _ := get(t, "GET", url+path); code != 200 {
 				t.Errorf("%s: %d", path, code)
 			}
@@ -188,6 +189,6 @@ func TestShutdownEndsServe(t *testing.T) {
 	stop()
 	if c, err := net.Dial("tcp", strings.TrimPrefix(url, "http://")); err == nil {
 		c.Close()
-		t.Error("still listens")
+		t.Error("the server is still listening")
 	}
 }

@@ -23,4 +23,16 @@
 //     whether it arrived together with the headers.
 //   - The response's Content-Type is never guessed.
 //   - A response without a Content-Length is always chunked.
+//
+// # Files
+//
+//	server.go           accepting connections, draining and shutdown
+//	conn.go             the request loop of a connection
+//	request.go          parsing plain requests
+//	body.go             reading request bodies
+//	response.go         writing responses
+//	watch.go            detecting disconnects
+//	handover.go         passing connections to net/http
+//	connectionclose.go  deciding when net/http must close a connection
+//	proxyprotocol.go    the PROXY protocol
 package httpserver

@@ -13,8 +13,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A rig is a Server on a port of its own.
-type rig struct {
+// A fixture is a running Server on a free port.
+type fixture struct {
 	*Server
 	addr string
 }
@@ -27,13 +27,13 @@ func listen(t testing.TB) net.Listener {
 	return l
 }
 
-func newRig(t testing.TB, h http.HandlerFunc) *rig { return newRigOn(t, listen(t), 256, h) }
+func newFixture(t testing.TB, h http.HandlerFunc) *fixture { return newFixtureOn(t, listen(t), 256, h) }
 
-func newRigOn(t testing.TB, l net.Listener, slots int, h http.HandlerFunc) *rig {
-	return newRigWith(t, l, Options{Handler: h, MaxConnections: slots})
+func newFixtureOn(t testing.TB, l net.Listener, slots int, h http.HandlerFunc) *fixture {
+	return newFixtureWith(t, l, Options{Handler: h, MaxConnections: slots})
 }
 
-func newRigWith(t testing.TB, l net.Listener, o Options) *rig {
+func newFixtureWith(t testing.TB, l net.Listener, o Options) *fixture {
 	o.Log = slog.New(slog.DiscardHandler)
 	s := New(l, o)
 	served := make(chan error, 1)
@@ -43,39 +43,39 @@ func newRigWith(t testing.TB, l net.Listener, o Options) *rig {
 			t.Error(err)
 		}
 	})
-	return &rig{s, l.Addr().String()}
+	return &fixture{s, l.Addr().String()}
 }
 
-// awaitPhase waits until a connection is at a phase.
-func (r *rig) awaitPhase(t *testing.T, p phase) {
+// awaitPhase waits until some connection is in phase p.
+func (r *fixture) awaitPhase(t *testing.T, p phase) {
 	t.Helper()
 	found := false
 	for end := time.Now().Add(time.Minute); !found; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("no connection comes to phase %d", p)
+			t.Fatalf("no connection reached phase %d", p)
 		}
 		r.each(func(c *conn) { found = found || c.at(p) })
 	}
 }
 
-// awaitWatchedByte waits until the watch of the only connection has read.
-func (r *rig) awaitWatchedByte() {
+// awaitWatchedByte waits until watchClient has read from the only connection.
+func (r *fixture) awaitWatchedByte() {
 	for read := false; !read; time.Sleep(time.Millisecond) {
 		r.each(func(c *conn) { read = len(c.watch) > 0 })
 	}
 }
 
-// echo answers with who read the request, its target and its body.
+// echo responds with the name of the server implementation, the target and the body.
 func echo(w http.ResponseWriter, r *http.Request) {
 	by := "net/http"
 	if _, plain := w.(*response); plain {
-		by = "front"
+		by = "builtin"
 	}
 	body, _ := io.ReadAll(r.Body)
 	fmt.Fprintf(w, "%s %s %s", by, r.RequestURI, body)
 }
 
-func wantAnswers(t *testing.T, c *testenv.Client, bodies ...string) {
+func wantResponses(t *testing.T, c *testenv.Client, bodies ...string) {
 	t.Helper()
 	for _, want := range bodies {
 		if _, got := c.ReadResponse(t); got != want {

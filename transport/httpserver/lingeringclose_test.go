@@ -11,12 +11,12 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestRefusalsOfTheServer: a sender that writes its whole request before it looks
-// for the answer sees net/http's own refusals too.
-func TestRefusalsOfTheServer(t *testing.T) {
+// A client that writes its whole request before reading must still receive net/http's own
+// error responses.
+func TestServerRejectionsReachClient(t *testing.T) {
 	const slots = 8
-	server := newRigOn(t, listen(t), slots, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
-	body := strings.Repeat("b", 16<<20) // more than the buffers of two sockets hold
+	server := newFixtureOn(t, listen(t), slots, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
+	body := strings.Repeat("b", 16<<20) // larger than the socket buffers
 	for _, c := range []struct {
 		name, line, head string
 		status           int
@@ -27,22 +27,22 @@ func TestRefusalsOfTheServer(t *testing.T) {
 		{"no Host", "GET / HTTP/1.1", "", 400},
 		{"two Hosts", "GET / HTTP/1.1", "Host: a\r\nHost: b\r\n", 400},
 		{"a header without a name", "PUT / HTTP/1.1", "Host: h\r\n: x\r\n", 400},
-		{"a blank before a colon", "PUT / HTTP/1.1", "Host: h\r\nX : x\r\n", 400},
-		{"a method that is no token", "P(T / HTTP/1.1", "Host: h\r\n", 400},
-		{"a target that is none", "PUT /%zz HTTP/1.1", "Host: h\r\n", 400},
+		{"a space before a colon", "PUT / HTTP/1.1", "Host: h\r\nX : x\r\n", 400},
+		{"an invalid method", "P(T / HTTP/1.1", "Host: h\r\n", 400},
+		{"an invalid target", "PUT /%zz HTTP/1.1", "Host: h\r\n", 400},
 		{"two lengths", "PUT / HTTP/1.1", "Host: h\r\nContent-Length: 1\r\n", 400},
 		{"too many bytes", "PUT / HTTP/1.1", "Host: h\r\nX: " + strings.Repeat("x", 2*maxHeaderBytes) + "\r\n", 431},
 		{"too many lines", "PUT / HTTP/1.1", "Host: h\r\n" + strings.Repeat("X: "+strings.Repeat("x", 100)+"\r\n", 512), 400},
 		{"a coding that is unknown", "PUT / HTTP/1.1", "Host: h\r\nTransfer-Encoding: gzip\r\n", 501},
 		{"another version", "PUT / HTTP/3.0", "Host: h\r\n", 505},
 		{"an expectation that is unknown", "PUT / HTTP/1.1", "Host: h\r\nExpect: a miracle\r\n", 417},
-		{"no refusal, and nobody reads", "PUT / HTTP/1.1", "Host: h\r\n", 418},
+		{"the handler ignores the body", "PUT / HTTP/1.1", "Host: h\r\n", 418},
 	} {
-		t.Run("S04 "+c.name, func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			v := testenv.Dial(t, server.addr)
 			_, err := fmt.Fprintf(v, "%s\r\n%sContent-Length: %d\r\n\r\n%s", c.line, c.head, len(body), body)
 			if err != nil {
-				t.Errorf("the sender was cut off: %v", err)
+				t.Errorf("could not send the request: %v", err)
 			}
 			r, err := http.ReadResponse(v.Reader, nil)
 			if err != nil {
@@ -52,14 +52,14 @@ func TestRefusalsOfTheServer(t *testing.T) {
 				t.Errorf("got %s", r.Status)
 			}
 			if _, err := io.Copy(io.Discard, r.Body); err != nil {
-				t.Errorf("the answer broke off: %v", err)
+				t.Errorf("the response was truncated: %v", err)
 			}
 		})
 	}
-	t.Run("S04 who is read on counts as idle", func(t *testing.T) { testWhoIsReadOnCountsAsIdle(t, server, slots) })
+	t.Run("lingering connections can be evicted", func(t *testing.T) { testLingeringConnectionsAreEvicted(t, server, slots) })
 }
 
-func testWhoIsReadOnCountsAsIdle(t *testing.T, server *rig, slots int) {
+func testLingeringConnectionsAreEvicted(t *testing.T, server *fixture, slots int) {
 	for range slots { // each stays open until the test ends
 		v := testenv.Dial(t, server.addr)
 		fmt.Fprint(v, "PUT / HTTP/1.1\r\nHost: a\"b\r\nContent-Length: 9\r\n\r\n")
@@ -70,6 +70,6 @@ func testWhoIsReadOnCountsAsIdle(t *testing.T, server *rig, slots int) {
 	v.Get("/")
 	v.ReadResponse(t)
 	if took := time.Since(before); took > 5*time.Second {
-		t.Errorf("a place was free after %v", took)
+		t.Errorf("waited %v for a slot", took)
 	}
 }

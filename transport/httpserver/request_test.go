@@ -14,7 +14,7 @@ import (
 
 const post = "POST /a?b=c;d HTTP/1.1\r\nHost: h\r\n"
 
-var plainHeads = []string{
+var plainRequests = []string{
 	"GET / HTTP/1.1\r\nhOsT:\t[::1]:80 \r\n",
 	"GET //a-Z_9/../b. HTTP/1.1\r\nHost: h\r\n", "GET /a[b]@{ HTTP/1.1\r\nHost: h\r\n", "GET /a? HTTP/1.1\r\nHost: h\r\n",
 	"HEAD //é/../%2F#x HTTP/1.1\r\nHost: h\r\nConnection: Close\r\n",
@@ -22,7 +22,7 @@ var plainHeads = []string{
 	post + "Pragma: no-cache\r\nCache-Control: no-store\r\n",
 }
 
-var oddHeads = []string{
+var otherRequests = []string{
 	"GET / HTTP/1.0\r\nHost: h\r\n", "GET  / HTTP/1.1\r\nHost: h\r\n", "GET / HTTP/1.1 \r\nHost: h\r\n",
 	"get / HTTP/1.1\r\nHost: h\r\n", "GET http://a/ HTTP/1.1\r\nHost: h\r\n", "OPTIONS * HTTP/1.1\r\nHost: h\r\n",
 	"GET /%zz HTTP/1.1\r\nHost: h\r\n", "GET /a\nb HTTP/1.1\r\nHost: h\r\n", "CONNECT /a HTTP/1.1\r\nHost: h\r\n",
@@ -36,19 +36,19 @@ var oddHeads = []string{
 	post + "Connection: a close\r\n", post + "Connection: cloſe\r\n", post + strings.Repeat("A: b\r\n", maxLines),
 }
 
-func TestWhatIsPlain(t *testing.T) {
-	for _, head := range slices.Concat(plainHeads, oddHeads) {
-		if _, plain := parseHeader(new(http.Request), []byte(head+"\r\n")); plain != slices.Contains(plainHeads, head) {
-			t.Errorf("S17 %q: plain is %v", head, plain)
+func TestPlainRequestDetection(t *testing.T) {
+	for _, head := range slices.Concat(plainRequests, otherRequests) {
+		if _, plain := parseHeader(new(http.Request), []byte(head+"\r\n")); plain != slices.Contains(plainRequests, head) {
+			t.Errorf("%q: plain is %v", head, plain)
 		}
 		if _, plain := parseHeader(new(http.Request), []byte(head+"\r")); plain {
-			t.Errorf("%q is taken before its end", head)
+			t.Errorf("%q was accepted although it is incomplete", head)
 		}
 	}
 }
 
-// A reading is all that a handler learns of a request.
-type reading struct {
+// A parsedRequest contains the request fields that a handler sees.
+type parsedRequest struct {
 	Method, Target, Host, Body string
 	URL                        url.URL
 	Header                     http.Header
@@ -56,11 +56,11 @@ type reading struct {
 	Close                      bool
 }
 
-func readingOf(r *http.Request, body []byte) reading {
-	return reading{r.Method, r.RequestURI, r.Host, string(body), *r.URL, r.Header, r.ContentLength, r.Close}
+func parsedRequestOf(r *http.Request, body []byte) parsedRequest {
+	return parsedRequest{r.Method, r.RequestURI, r.Host, string(body), *r.URL, r.Header, r.ContentLength, r.Close}
 }
 
-// A scriptedConn sends some bytes, and throws its answers away.
+// A scriptedConn returns fixed data and discards writes.
 type scriptedConn struct {
 	net.Conn
 	script io.Reader
@@ -69,13 +69,13 @@ type scriptedConn struct {
 func (c scriptedConn) Read(p []byte) (int, error) { return c.script.Read(p) }
 func (scriptedConn) Write(p []byte) (int, error)  { return len(p), nil }
 
-// readByNetHTTP returns what net/http's server makes of the requests in b.
-func readByNetHTTP(b []byte) (all []reading) {
+// readByNetHTTP returns the requests that net/http's server parses from b.
+func readByNetHTTP(b []byte) (all []parsedRequest) {
 	l := newHandover(nil)
 	server := http.Server{
 		Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
-			all = append(all, readingOf(r, body))
+			all = append(all, parsedRequestOf(r, body))
 		}),
 		ConnState: func(_ net.Conn, s http.ConnState) {
 			if s == http.StateClosed {
@@ -89,10 +89,10 @@ func readByNetHTTP(b []byte) (all []reading) {
 	return all
 }
 
-// FuzzPlain: whatever is taken for plain net/http's server takes too, reads alike, and sees
-// end at the same byte.
+// FuzzPlain checks that net/http parses every plain request identically, and agrees on where
+// it ends.
 func FuzzPlain(f *testing.F) {
-	for _, head := range slices.Concat(plainHeads, oddHeads) {
+	for _, head := range slices.Concat(plainRequests, otherRequests) {
 		f.Add([]byte(head + "\r\nbody"))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -102,13 +102,13 @@ func FuzzPlain(f *testing.F) {
 			return
 		}
 		body := b[size:][:min(req.ContentLength, int64(len(b)-size))]
-		want, b := []reading{readingOf(&req, body)}, slices.Clip(b[:size+len(body)])
+		want, b := []parsedRequest{parsedRequestOf(&req, body)}, slices.Clip(b[:size+len(body)])
 		if !req.Close && int64(len(body)) == req.ContentLength {
 			b = append(b, "GET /next HTTP/1.1\r\nHost: h\r\n\r\n"...)
-			want = append(want, reading{Method: "GET", Target: "/next", URL: url.URL{Path: "/next"}, Host: "h", Header: http.Header{}})
+			want = append(want, parsedRequest{Method: "GET", Target: "/next", URL: url.URL{Path: "/next"}, Host: "h", Header: http.Header{}})
 		}
 		if got := readByNetHTTP(b); !reflect.DeepEqual(got, want) {
-			t.Errorf("%q:\nnet/http reads %+v\nand the front  %+v", b, got, want)
+			t.Errorf("%q:\nnet/http: %+v\nbuiltin:  %+v", b, got, want)
 		}
 	})
 }

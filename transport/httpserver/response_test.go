@@ -14,8 +14,9 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// answering returns a handler that answers with a status, a body, and header lines in pairs.
-func answering(status int, body string, header ...string) http.HandlerFunc {
+// responding returns a handler that sends a fixed response. header contains name-value
+// pairs.
+func responding(status int, body string, header ...string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header()["Date"], w.Header()["Content-Type"] = nil, nil
 		for pair := range slices.Chunk(header, 2) {
@@ -27,8 +28,7 @@ func answering(status int, body string, header ...string) http.HandlerFunc {
 	}
 }
 
-// transcript sends a request twice on one connection, and returns what a client makes of all
-// that comes back.
+// transcript sends a request twice on one connection and describes the responses.
 func transcript(t *testing.T, addr, method string) string {
 	c := testenv.Dial(t, addr)
 	fmt.Fprintf(c, "%s / HTTP/1.1\r\nHost: h\r\n\r\n%[1]s / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n", method)
@@ -43,32 +43,31 @@ func transcript(t *testing.T, addr, method string) string {
 	}
 }
 
-// TestAnswersAlike: a client can't tell who has written an answer.
-func TestAnswersAlike(t *testing.T) {
+func TestResponsesMatchNetHTTP(t *testing.T) {
 	for name, h := range map[string]http.HandlerFunc{
-		"a length":          answering(200, "abc", "Content-Length", "3", "Set-Cookie", "b", "Set-Cookie", "a"),
-		"no length":         answering(200, strings.Repeat("b", 100<<10)),
-		"nothing":           answering(200, ""),
-		"B43 too short":     answering(200, "ab", "Content-Length", "3"),
-		"too long":          answering(200, "abcd", "Content-Length", "3"),
-		"204":               answering(204, "abc", "Content-Length", "3"),
-		"304":               answering(304, "abc", "Content-Length", "3", "Content-Type", "a/b"),
-		"an unknown status": answering(799, "abc"),
-		"the last":          answering(200, "abc", "Connection", "close"),
-		"split lines":       answering(200, "abc", "A", "b\r\nC: d", "E\r\nF", "g"),
-		"a large head":      answering(200, "abc", "A", strings.Repeat("b", 60<<10)),
+		"a length":          responding(200, "abc", "Content-Length", "3", "Set-Cookie", "b", "Set-Cookie", "a"),
+		"no length":         responding(200, strings.Repeat("b", 100<<10)),
+		"empty body":        responding(200, ""),
+		"too short":         responding(200, "ab", "Content-Length", "3"),
+		"too long":          responding(200, "abcd", "Content-Length", "3"),
+		"204":               responding(204, "abc", "Content-Length", "3"),
+		"304":               responding(304, "abc", "Content-Length", "3", "Content-Type", "a/b"),
+		"an unknown status": responding(799, "abc"),
+		"Connection: close": responding(200, "abc", "Connection", "close"),
+		"header injection":  responding(200, "abc", "A", "b\r\nC: d", "E\r\nF", "g"),
+		"large headers":     responding(200, "abc", "A", strings.Repeat("b", 60<<10)),
 		"early hints": func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Link", "</a>")
 			w.WriteHeader(http.StatusEarlyHints)
-			answering(200, "abc")(w, r)
+			responding(200, "abc")(w, r)
 		},
 		"trailers": func(w http.ResponseWriter, r *http.Request) {
-			answering(200, "abc", "Trailer", "a")(w, r)
+			responding(200, "abc", "Trailer", "a")(w, r)
 			w.Header().Set("A", "announced")
 			w.Header().Set(http.TrailerPrefix+"B", "not announced")
 		},
-		"B43 broken off": func(w http.ResponseWriter, r *http.Request) {
-			answering(200, "")(w, r)
+		"aborted": func(w http.ResponseWriter, r *http.Request) {
+			responding(200, "")(w, r)
 			panic(http.ErrAbortHandler)
 		},
 		"hijacked": func(w http.ResponseWriter, _ *http.Request) {
@@ -78,7 +77,7 @@ func TestAnswersAlike(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			own, theirs := newRig(t, h), httptest.NewServer(h)
+			own, theirs := newFixture(t, h), httptest.NewServer(h)
 			defer theirs.Close()
 			for _, method := range []string{"GET", "HEAD"} {
 				if got, want := transcript(t, own.addr, method), transcript(t, theirs.Listener.Addr().String(), method); got != want {
@@ -89,8 +88,8 @@ func TestAnswersAlike(t *testing.T) {
 	}
 }
 
-func TestWriteDeadlineIsOfEachAnswer(t *testing.T) {
-	r := newRig(t, func(w http.ResponseWriter, req *http.Request) {
+func TestWriteDeadlineIsPerResponse(t *testing.T) {
+	r := newFixture(t, func(w http.ResponseWriter, req *http.Request) {
 		if in, err := time.ParseDuration(req.URL.RawQuery); err == nil {
 			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(in))
 		}
@@ -99,10 +98,10 @@ func TestWriteDeadlineIsOfEachAnswer(t *testing.T) {
 	c := testenv.Dial(t, r.addr)
 	for _, in := range []string{"1h", "1h", "never", "2h"} {
 		fmt.Fprintf(c, "GET /?%s HTTP/1.1\r\nHost: h\r\n\r\n", in)
-		wantAnswers(t, c, "whole")
+		wantResponses(t, c, "whole")
 	}
 	fmt.Fprint(c, "GET /?-1s HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
 	if late, _ := io.ReadAll(c); len(late) > 0 {
-		t.Errorf("after its deadline came %q", late)
+		t.Errorf("received %q after the write deadline", late)
 	}
 }

@@ -9,19 +9,19 @@ import (
 	"oncegate/internal/testenv"
 )
 
-func newStandardRig(t *testing.T, h http.HandlerFunc) *rig {
-	return newRigWith(t, listen(t), Options{Handler: h, MaxConnections: 8, Implementation: Standard})
+func newStandardFixture(t *testing.T, h http.HandlerFunc) *fixture {
+	return newFixtureWith(t, listen(t), Options{Handler: h, MaxConnections: 8, Implementation: Standard})
 }
 
 func TestStandardServesPlainRequestsWithNetHTTP(t *testing.T) {
-	c := testenv.Dial(t, newStandardRig(t, echo).addr)
+	c := testenv.Dial(t, newStandardFixture(t, echo).addr)
 	io.WriteString(c, posting("/1", "a")+posting("/2", "b"))
-	wantAnswers(t, c, "net/http /1 a", "net/http /2 b")
+	wantResponses(t, c, "net/http /1 a", "net/http /2 b")
 }
 
 func TestStandardTimesOutIncompleteHeaders(t *testing.T) {
 	t.Parallel()
-	r := newStandardRig(t, echo)
+	r := newStandardFixture(t, echo)
 	silent, slow := testenv.Dial(t, r.addr), testenv.Dial(t, r.addr)
 	io.WriteString(slow, "GET / HTTP/1.1\r\nHost: h\r\n")
 	for name, c := range map[string]*testenv.Client{"silent": silent, "slow": slow} {
@@ -34,7 +34,7 @@ func TestStandardTimesOutIncompleteHeaders(t *testing.T) {
 
 func TestStandardShutdownWaitsForRequests(t *testing.T) {
 	started, release := make(chan struct{}), make(chan struct{})
-	r := newStandardRig(t, func(w http.ResponseWriter, r *http.Request) {
+	r := newStandardFixture(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.RequestURI == "/slow" {
 			close(started)
 			<-release

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-func TestDroppedSlotStopsWaitingForRoom(t *testing.T) {
+func TestDroppedSlotStopsWaitingForCapacity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l Limiter
-		l.Limit(1, 400, Needs{Verified: true}) // of which the unread have a quarter
+		l.Limit(1, 400, Needs{Verified: true}) // the Unread share gets 100 bytes
 		enter := func() *Slot {
 			s := new(Slot)
 			s.Bind(nil, http.NewResponseController(nil), time.Now())
@@ -28,7 +28,7 @@ func TestDroppedSlotStopsWaitingForRoom(t *testing.T) {
 			enter()
 		}
 		if err := <-grown; !errors.Is(err, ErrUnread) || time.Since(start) > 0 {
-			t.Errorf("%v, after %v", err, time.Since(start))
+			t.Errorf("Grow returned %v after %v, want ErrUnread immediately", err, time.Since(start))
 		}
 	})
 }

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// symfonyPath is what Symfony's router gets where the server leads every path to /public/index.php.
+// symfonyPath returns the path that Symfony routes by when the server rewrites all requests
+// to /public/index.php.
 func symfonyPath(p string) string {
 	const script = "/public/index.php"
 	decoded := unescapeOnce(p)
@@ -25,7 +26,7 @@ func symfonyPath(p string) string {
 	return unescapeOnce("/" + strings.TrimPrefix(p, "/"))
 }
 
-// eachPath calls f with every path that goes on from p by up to n pieces.
+// eachPath calls f for every path formed by appending up to n pieces to p.
 func eachPath(p string, n int, f func(string)) {
 	if p != "" {
 		f(p)
@@ -41,9 +42,10 @@ func eachPath(p string, n int, f func(string)) {
 	}
 }
 
-// TestOpenRouteOpensNoOther: what a signed route takes alone is still its own beside an open one, or
-// refused, or plainly the open one's. And alone it takes all that Symfony runs its handler for.
-func TestOpenRouteOpensNoOther(t *testing.T) {
+// A signed route must match every path for which Symfony runs its handler. After an unsigned
+// route is added, each such path must still match, be rejected, or clearly belong to the
+// unsigned route.
+func TestUnsignedRouteIsNotABypass(t *testing.T) {
 	accepts := func(p Pattern, path string) bool {
 		return path == p.Path || p.Prefix && strings.HasPrefix(path, p.Path)
 	}
@@ -57,33 +59,33 @@ func TestOpenRouteOpensNoOther(t *testing.T) {
 		alone, both := tableOf(c.signed), tableOf(c.signed, c.open)
 		eachPath("", 5, func(target string) {
 			r, run := Request{Method: "POST", Target: target}, symfonyPath(target)
-			if alone.on(target) == "" {
+			if alone.routeFor(target) == "" {
 				if accepts(c.signed, run) {
-					t.Fatalf("%s is %s to Symfony, and on no route", target, run)
+					t.Fatalf("Symfony routes %s to %s, but no route matches", target, run)
 				}
 				return
 			}
-			if both.on(target) == c.signed.Path || both.Ambiguous(r) || both.MayReachOther(r, func(string) bool { return true }) {
+			if both.routeFor(target) == c.signed.Path || both.Ambiguous(r) || both.MayReachOther(r, func(string) bool { return true }) {
 				return
 			}
 			p := strings.Replace(Canonical(target), "/index.php/", "/", 1)
 			written := strings.HasSuffix(p, c.open.Path) || c.open.Prefix && strings.Contains(p+"/"+target, c.open.Path)
 			signed := func(p string) bool { return accepts(c.signed, p) && !accepts(c.open, p) && !accepts(c.open, p+"/") }
 			if signed(run) || signed(Canonical(target)) || !written && !accepts(c.open, run) {
-				t.Fatalf("%s passes %s by, for %s", target, c.signed.Path, c.open.Path)
+				t.Fatalf("%s bypasses %s through %s", target, c.signed.Path, c.open.Path)
 			}
 		})
 	}
 }
 
-func TestRivalIsLinearInRoutes(t *testing.T) {
+func TestMayReachOtherIsLinearInRoutes(t *testing.T) {
 	r := Request{Method: "POST", Target: "/open.php/%41" + strings.Repeat("a", 10_000)}
 	perRoute := func(n int) time.Duration {
 		table, least := paths("/open"), time.Hour
 		for i := range n {
 			table.Add(Pattern{Path: fmt.Sprintf("/hooks/%d/", i), Prefix: true}, "signed")
 		}
-		for range 5 { // the best of them, and each as long for few routes as for many: the machine may be busy
+		for range 5 { // use the fastest of five runs, in case the machine is busy
 			start := time.Now()
 			for range 100 / n {
 				table.MayReachOther(r, func(string) bool { return true })
@@ -93,18 +95,18 @@ func TestRivalIsLinearInRoutes(t *testing.T) {
 		return least / 100
 	}
 	if few, many := perRoute(10), perRoute(100); many > 4*few {
-		t.Errorf("a route takes %s among 10, and %s among 100", few, many)
+		t.Errorf("time per route is %s with 10 routes and %s with 100", few, many)
 	}
 }
 
-func TestCutAsksNoSiteAgain(t *testing.T) {
+func TestBaseStrippingAllocationsAreBounded(t *testing.T) {
 	table := tableOf(shopPatterns[0], Pattern{Path: "/hooks/", Prefix: true})
 	target := "/%41index.phpx/wc-api/wc-api/wc-api/wc-api/" + strings.Repeat("a", 60_000)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	table.on(target)
+	table.routeFor(target)
 	runtime.ReadMemStats(&after)
 	if n := (after.TotalAlloc - before.TotalAlloc) / uint64(len(target)); n > 150 {
-		t.Errorf("it takes %d times its size", n)
+		t.Errorf("Find allocated %d times the size of the target", n)
 	}
 }

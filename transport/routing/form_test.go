@@ -3,17 +3,13 @@ package routing
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"mime/multipart"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 	"testing/iotest"
-
-	"oncegate/internal/testenv"
 )
 
 var shopPatterns = []Pattern{
@@ -35,20 +31,19 @@ func guard(target, contentType, body string, way func(io.Reader) io.Reader) (str
 }
 
 var chunked = map[string]func(io.Reader) io.Reader{
-	"at once": func(r io.Reader) io.Reader { return r }, "byte by byte": iotest.OneByteReader, "by halves": iotest.HalfReader, "with the end": iotest.DataErrReader,
+	"at once": func(r io.Reader) io.Reader { return r }, "byte by byte": iotest.OneByteReader, "by halves": iotest.HalfReader, "EOF with data": iotest.DataErrReader,
 }
 
 func part(name, value string) string {
 	var b strings.Builder
 	w := multipart.NewWriter(&b)
 	if w.SetBoundary("xyz") != nil || w.WriteField("before", "1") != nil || w.WriteField(name, value) != nil || w.WriteField("after", strings.Repeat("x", 9000)) != nil || w.Close() != nil {
-		panic("a field that can't be written")
+		panic("could not write the form")
 	}
 	return b.String()
 }
 
-// TestFormsThatChoose: what a form's fields choose is as what the query's do.
-func TestFormsThatChoose(t *testing.T) {
+func TestGuardRejectsFormsThatSelectARoute(t *testing.T) {
 	const form, mixed = "application/x-www-form-urlencoded", "multipart/form-data; boundary=xyz"
 	for _, c := range []struct{ target, contentType, body string }{
 		{"/", form, "wc-api=WC_Gateway_Paypal"},
@@ -86,50 +81,18 @@ func TestFormsThatChoose(t *testing.T) {
 		for name, way := range chunked {
 			got, err := guard(c.target, c.contentType, c.body, way)
 			if !errors.Is(err, ErrForm) {
-				t.Errorf("N01 %s, %s, %s: %.80s: passes its route by (%v)", c.target, c.contentType, name, c.body, err)
+				t.Errorf("%s, %s, %s: %.80s: bypasses the route (%v)", c.target, c.contentType, name, c.body, err)
 			}
 			if !strings.HasPrefix(c.body, got) || len(got) == len(c.body) {
-				t.Errorf("N01 %.80s: %.80q went out", c.body, got)
+				t.Errorf("%.80s: forwarded %.80q", c.body, got)
 			}
 		}
 	}
 }
 
-// TestFormsThatPHPReadsSo: of each of these the real PHP makes the field that chooses.
-func TestFormsThatPHPReadsSo(t *testing.T) {
-	const mixed, disposition, rest = "multipart/form-data; boundary=xyz", "Content-Disposition: form-data; ", "\r\n\r\n/acme/v1/hook\r\n--xyz--\r\n"
-	const head, line = "--xyz\r\n" + disposition, 5120 // PHP cuts longer lines
-	php := phpForms(t)
-	for name, c := range map[string]struct{ contentType, body string }{
-		"another boundary first":      {"multipart/form-data; xboundary=xyz; boundary=other", head + `name="rest_route"` + rest},
-		"a boundary in lower case":    {`multipart/form-data; Boundary=other; x="boundary=xyz;"`, head + `name="rest_route"` + rest},
-		"a name on a line of its own": {mixed, head + "\r\n" + `name="rest_route"` + rest},
-		"a name on two lines":         {mixed, head + "name=\"rest_\r\nroute\"" + rest},
-		"a name that is folded":       {mixed, head + "name=\"rest\r\n route\"" + rest},
-		"a name after a form feed":    {mixed, head + "name=\"a\"\r\n\f;name=rest_route;:" + rest},
-		"a name with NUL":             {mixed, head + "name=\"rest_\x00x\r\nroute\"" + rest},
-		"a quote that does not end":   {mixed, head + `name="rest_route` + rest},
-		"a name that hides another":   {mixed, head + `x="name='"; name="rest.route"; y="'"` + rest},
-		"NUL for an empty line":       {mixed, head + "name=\"rest_route\"\r\n\x00" + rest[2:]},
-		"in a line that is cut":       {mixed, "--xyz\r\nX: " + strings.Repeat("a", line-3) + disposition + `name="rest_route"` + rest},
-		"after a line that is cut":    {mixed, strings.Repeat("a", line) + head + "\r\nname=rest_route" + rest},
-		"after the end":               {mixed, "--xyz--\r\n" + head + "\r\nname=rest_route" + rest},
-		"half a boundary at the end":  {mixed, head + "name=rest_route\r\n\r\n/acme/v1/hook\r\n--xy"},
-	} {
-		if got := php(c.contentType, c.body); got != "/acme/v1/hook" {
-			t.Errorf("%s: PHP reads %q", name, got)
-		}
-		for way, read := range chunked {
-			if _, err := guard("/", c.contentType, c.body, read); !errors.Is(err, ErrForm) {
-				t.Errorf("N01 %s, %s: passes its route by (%v)", name, way, err)
-			}
-		}
-	}
-}
-
-// TestFormsThatAreCut: PHP runs a request whose body breaks off, which its sender can bring
-// about by leaving, with the blocks that it has read.
-func TestFormsThatAreCut(t *testing.T) {
+// If a client disconnects, PHP runs the request with the complete blocks of the body that it
+// has read.
+func TestGuardAllowsForTruncation(t *testing.T) {
 	const form, mixed = "application/x-www-form-urlencoded", "multipart/form-data; boundary=xyz"
 	const head = "\r\n--xyz\r\nContent-Disposition: form-data; name="
 	for _, c := range []struct {
@@ -147,52 +110,30 @@ func TestFormsThatAreCut(t *testing.T) {
 		{"/", form, "&rest_route=%2Facme%2", "Fv1%2Fother", false},
 		{"/", form, "&wc-api", "s=WC_Gateway_Paypal", false},
 		{"/any", form, "&listen", "ing=1", false},
-		{"/any", mixed, head + "\"listener", "s\"\r\n\r\n1\r\n--xyz--", false}, // PHP drops half a line
+		{"/any", mixed, head + "\"listener", "s\"\r\n\r\n1\r\n--xyz--", false}, // PHP drops an incomplete line
 	} {
 		block := map[string]int{form: 16384, mixed: 5120}[c.contentType]
-		for size, refused := range map[int]bool{block - len(c.lost): false, block: c.selectsRoute, 13 * block: c.selectsRoute} {
+		for size, rejected := range map[int]bool{block - len(c.lost): false, block: c.selectsRoute, 13 * block: c.selectsRoute} {
 			body := strings.Repeat("x", size-len(c.kept)) + c.kept + c.lost
 			for name, way := range chunked {
 				got, err := guard(c.target, c.contentType, body, way)
-				if errors.Is(err, ErrForm) != refused || refused && len(got) >= size || !refused && got != body {
-					t.Errorf("N01 %q|%q at %d, %s: %v, and %d bytes went out", c.kept, c.lost, size, name, err, len(got))
+				if errors.Is(err, ErrForm) != rejected || rejected && len(got) >= size || !rejected && got != body {
+					t.Errorf("%q|%q at %d, %s: %v after forwarding %d bytes", c.kept, c.lost, size, name, err, len(got))
 				}
 			}
 		}
 	}
 }
 
-// phpForms returns what tells the field rest_route of a form, as PHP reads it.
-func phpForms(t *testing.T) func(contentType, body string) string {
-	dir, addr := testenv.Dir(t), fmt.Sprint("127.0.0.1:", testenv.Port(t))
-	if err := os.WriteFile(dir+"/index.php", []byte(`<?= $_POST['rest_route'] ?? '';`), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	testenv.Run(t, testenv.Command{Name: "php", Path: "php", Args: []string{"-S", addr}, Dir: dir})
-	return func(contentType, body string) string {
-		var field []byte
-		testenv.Eventually(t, "PHP answers", func() bool {
-			resp, err := http.Post("http://"+addr, contentType, strings.NewReader(body))
-			if err == nil {
-				defer resp.Body.Close()
-				field, err = io.ReadAll(resp.Body)
-			}
-			return err == nil
-		})
-		return string(field)
-	}
-}
-
-func TestFormOfTwoTypes(t *testing.T) {
+func TestGuardRejectsConflictingContentTypes(t *testing.T) {
 	h := http.Header{"Content-Type": {"application/x-www-form-urlencoded", "multipart/form-data; boundary=xyz"}}
 	body := io.NopCloser(strings.NewReader("wc-api=WC_Gateway_Paypal"))
 	if _, err := tableOf(shopPatterns...).Guard(Request{Method: "POST", Target: "/", Header: h}, body, func(string) bool { return true }); !errors.Is(err, ErrForm) {
-		t.Errorf("N01 it passes its route by (%v)", err)
+		t.Errorf("Guard returned %v, want ErrForm", err)
 	}
 }
 
-// TestFormsThatDont: forms go out as they came.
-func TestFormsThatDont(t *testing.T) {
+func TestGuardPassesOtherFormsUnchanged(t *testing.T) {
 	const form, mixed = "application/x-www-form-urlencoded", "multipart/form-data; boundary=xyz"
 	for _, c := range []struct{ target, contentType, body string }{
 		{"/", form, ""}, {"/", form, "&&=&a"}, {"/", form, "a=b&c=d;e"}, {"/", form, "wc-api=WC_Gateway_Stripe"}, {"/", form, "xwc-api=WC_Gateway_Paypal&wc-apis=WC_Gateway_Paypal"},
@@ -209,14 +150,14 @@ func TestFormsThatDont(t *testing.T) {
 	} {
 		for name, way := range chunked {
 			if got, err := guard(c.target, c.contentType, c.body, way); err != nil || got != c.body {
-				t.Errorf("N01 %s, %s, %s: %.80s: %v, %d bytes of %d", c.target, c.contentType, name, c.body, err, len(got), len(c.body))
+				t.Errorf("%s, %s, %s: %.80s: %v, %d bytes of %d", c.target, c.contentType, name, c.body, err, len(got), len(c.body))
 			}
 		}
 	}
 }
 
-// FuzzGuard: what goes out is the body, or what stood before a field that chooses;
-// and how it comes in makes no difference.
+// FuzzGuard checks that Guard yields the whole body, or a prefix and an error, however the
+// reads are split.
 func FuzzGuard(f *testing.F) {
 	f.Add("application/x-www-form-urlencoded", "a=b&wc-api=WC_Gateway_Paypal")
 	f.Add("multipart/form-data; boundary=xyz", part("rest_route", "/acme/v1/hook"))
@@ -237,10 +178,10 @@ func FuzzGuard(f *testing.F) {
 	})
 }
 
-func TestGuardCostsNothingWithoutMatch(t *testing.T) {
+func TestGuardIsSkippedWithoutQueryConditions(t *testing.T) {
 	body := io.NopCloser(bytes.NewReader(nil))
 	h := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
 	if got, err := paths("/stripe/webhook").Guard(Request{Method: "POST", Target: "/", Header: h}, body, func(string) bool { return true }); err != nil || got != body {
-		t.Error("the body is looked at")
+		t.Error("Guard wrapped the body although no route has a query condition")
 	}
 }

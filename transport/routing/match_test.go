@@ -43,14 +43,14 @@ func TestQueryChoosesTheHandler(t *testing.T) {
 		},
 	} {
 		for _, target := range targets {
-			if got := table.on(target); got != want {
-				t.Errorf("N01 %s: got %q, want %q", target, got, want)
+			if got := table.routeFor(target); got != want {
+				t.Errorf("%s: got %q, want %q", target, got, want)
 			}
 		}
 	}
 }
 
-func TestHeaderAndMethodChoose(t *testing.T) {
+func TestHeaderAndMethodConditions(t *testing.T) {
 	table := &Table[string]{}
 	table.Add(Pattern{Path: "/topics", Match: []Condition{{Header: "X-Topic", In: []string{"orders/paid"}}}}, "paid")
 	table.Add(Pattern{Path: "/topics", Match: []Condition{{Header: "X-Topic", In: []string{"orders/refunded"}}, {Methods: []string{"POST"}}}}, "refunded")
@@ -64,7 +64,7 @@ func TestHeaderAndMethodChoose(t *testing.T) {
 		{"put", "POST", "/m", "X-HTTP-Method-Override", "PUT"}, {"put", "POST", "/m", "X_Http_Method", "put"}, {"put", "POST", "/m?_method=PUT", "X-A", "b"}, {"put", "POST", "/m?%5fmethod=PUT", "X-A", "b"}, {"put", "POST", "/m", "Content-Type", "application/x-www-form-urlencoded"},
 	} {
 		if got, _ := table.Find(Request{Method: c.method, Target: c.target, Header: http.Header{c.name: {c.value}}}); got != c.want {
-			t.Errorf("N01 %+v: got %q", c, got)
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestExclusive(t *testing.T) {
 		{[]Condition{{Methods: []string{"PUT"}}}, []Condition{query("a", "x")}, false},
 	} {
 		if Exclusive(c.a, c.b) != c.want || Exclusive(c.b, c.a) != c.want {
-			t.Errorf("N01 %+v and %+v: want %v", c.a, c.b, c.want)
+			t.Errorf("%+v and %+v: want %v", c.a, c.b, c.want)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// tableOf returns a table whose routes are their own patterns.
+// tableOf returns a table in which each route's value describes its pattern.
 func tableOf(patterns ...Pattern) *Table[string] {
 	t := &Table[string]{}
 	for _, p := range patterns {
@@ -31,7 +31,7 @@ func paths(all ...string) *Table[string] {
 	return t
 }
 
-func (t *Table[R]) on(target string) R {
+func (t *Table[R]) routeFor(target string) R {
 	r, _ := t.Find(Request{Method: "POST", Target: target})
 	return r
 }
@@ -62,12 +62,12 @@ func TestCanonical(t *testing.T) {
 	}
 }
 
-// TestVariants: each of these reaches the handler of /stripe/webhook in some app.
+// Each of these targets reaches the handler of /stripe/webhook in some app.
 func TestVariants(t *testing.T) {
 	const hook = "/stripe/webhook"
 	table, prefix := paths(hook), tableOf(Pattern{Path: "/stripe/", Prefix: true})
 	for id, targets := range map[string][]string{
-		"B48": {
+		"Laravel": {
 			hook, hook + "?a=b", hook + "#x", hook + "#?x", hook + "/", hook + "//?a", "//stripe/webhook", "/stripe//webhook",
 			"/stripe%2Fwebhook", "/stripe%2fwebhook", "/%73tripe/webhook", "/stripe/webhoo%6B", "/x/../stripe/webhook", "/x/%2e%2e/stripe/webhook",
 			"/x%2f..%2fstripe/webhook", "/./stripe/./webhook/.", "/../../stripe/webhook", hook + "/x/..", hook + "%00", hook + "%00.txt",
@@ -78,49 +78,48 @@ func TestVariants(t *testing.T) {
 			"/x/%2e%2e/publi%63/index%2Ephp//stripe/webhook/?a", "/any/index.phpg/stripe/webhook", "/anyindex.php" + hook,
 			"/anything/index.phpstripe/webhook", "/index.phpanystripe/webhook", "/index.phpAAAAAAA" + hook, "/index.php/%41%41/%73tripe/webhook",
 		},
-		"S03 any front controller": {
+		"any front controller": {
 			"/app.php" + hook, "/server.php" + hook, "/app_dev.php" + hook, "/web/app_dev.php" + hook + "/", "/x/any-name.php5" + hook, "/Index.PHP" + hook,
 			"/app.php//stripe/webhook", "/app.phpstripe/webhook", "/app%2Ephp%2Fstripe%2fwebhook", "/index.phtml" + hook, "/cgi-bin/site.fcgi" + hook,
 			"/index.php/index.php" + hook, "/a.php/b.php" + hook, "/a.php/x/b.php" + hook, "/index.php;x" + hook, "/index.php%20" + hook,
 		},
-		"S03 folder index":   {hook + "/index.php", hook + "/index.php/", hook + "/index.php/x", hook + "/index.html", hook + "/Index.php", hook + "/index.php/x/y?z", hook + "/default.aspx", hook + "/index"},
-		"S03 trailing signs": {hook + "%0a", hook + "%0A", hook + "%0d%0a", hook + "%20", hook + "%09", hook + "+", hook + "%20%0a/", hook + "%00%0a", hook + "/%0a", hook + ".", hook + "%2e", hook + "...", hook + "%7f", hook + "%c2%a0", hook + "%e2%80%a8", "/%20stripe/webhook", "/stripe%20/webhook", "/stripe/%0awebhook", "/index.php" + hook + "%0a", hook + "%85"},
-		"S03 extensions":     {hook + ".php", hook + ".json", hook + ".xml", hook + ".php/x", hook + ".html", hook + ".php5", hook + ".php.json", "/index.php" + hook + ".json", hook + "/.json", hook + ".json%0a"},
-		"S03 parameters":     {hook + ";a=b", "/stripe;x/webhook", hook + "%3Bx", "/;x/stripe/webhook", hook + ";.css", "/x/..;/stripe/webhook", "/stripe/;x=y/webhook"},
-		"S03 decoded twice":  {"/stripe%252Fwebhook", "/%2573tripe/webhook", hook + "%250a", "/%252e%252e/stripe/webhook", "/index.php/stripe%252fwebhook", "/stripe%25252fwebhook", hook + "%3Fa", hook + "%23a", hook + "%253fx"},
-		"S03 other slashes":  {`/stripe\webhook`, "/stripe%5Cwebhook", "/stripe%5cwebhook%5c", "/x%5c..%5cstripe/webhook", "/stripe%c0%afwebhook", "/stripe%ef%bc%8fwebhook", "/stripe%e0%80%afwebhook", "/stripe%f0%80%80%afwebhook", "/stripe%u2215webhook", "/stripe%u002fwebhook", "/stripe%e2%88%95webhook", "/stripe%252f/webhook"},
-		"S03 other letters":  {"/%ef%bd%93tripe/webhook", "/stripe/webhoo%E2%84%AA"[:len("/stripe/")] + "webhook", "/st%u0072ipe/webhook", "/%C5%9Btripe/webhook", "/stri%c2%adpe/webhook", "/stripe/web%e2%80%8bhook", "/%c1%b3tripe/webhook"},
-		"S03 a host":         {"//shop.example/stripe/webhook", "//user@shop.example:99999/stripe/webhook", `/\shop.example/stripe/webhook`, "///x/stripe/webhook", "/%2fshop.example/stripe/webhook", "//x/index.php/stripe/webhook", "http://h//x/stripe/webhook"},
-		"S03 in the query": {
+		"folder index":        {hook + "/index.php", hook + "/index.php/", hook + "/index.php/x", hook + "/index.html", hook + "/Index.php", hook + "/index.php/x/y?z", hook + "/default.aspx", hook + "/index"},
+		"trailing characters": {hook + "%0a", hook + "%0A", hook + "%0d%0a", hook + "%20", hook + "%09", hook + "+", hook + "%20%0a/", hook + "%00%0a", hook + "/%0a", hook + ".", hook + "%2e", hook + "...", hook + "%7f", hook + "%c2%a0", hook + "%e2%80%a8", "/%20stripe/webhook", "/stripe%20/webhook", "/stripe/%0awebhook", "/index.php" + hook + "%0a", hook + "%85"},
+		"extensions":          {hook + ".php", hook + ".json", hook + ".xml", hook + ".php/x", hook + ".html", hook + ".php5", hook + ".php.json", "/index.php" + hook + ".json", hook + "/.json", hook + ".json%0a"},
+		"parameters":          {hook + ";a=b", "/stripe;x/webhook", hook + "%3Bx", "/;x/stripe/webhook", hook + ";.css", "/x/..;/stripe/webhook", "/stripe/;x=y/webhook"},
+		"decoded twice":       {"/stripe%252Fwebhook", "/%2573tripe/webhook", hook + "%250a", "/%252e%252e/stripe/webhook", "/index.php/stripe%252fwebhook", "/stripe%25252fwebhook", hook + "%3Fa", hook + "%23a", hook + "%253fx"},
+		"other slashes":       {`/stripe\webhook`, "/stripe%5Cwebhook", "/stripe%5cwebhook%5c", "/x%5c..%5cstripe/webhook", "/stripe%c0%afwebhook", "/stripe%ef%bc%8fwebhook", "/stripe%e0%80%afwebhook", "/stripe%f0%80%80%afwebhook", "/stripe%u2215webhook", "/stripe%u002fwebhook", "/stripe%e2%88%95webhook", "/stripe%252f/webhook"},
+		"other letters":       {"/%ef%bd%93tripe/webhook", "/stripe/webhoo%E2%84%AA"[:len("/stripe/")] + "webhook", "/st%u0072ipe/webhook", "/%C5%9Btripe/webhook", "/stri%c2%adpe/webhook", "/stripe/web%e2%80%8bhook", "/%c1%b3tripe/webhook"},
+		"a host":              {"//shop.example/stripe/webhook", "//user@shop.example:99999/stripe/webhook", `/\shop.example/stripe/webhook`, "///x/stripe/webhook", "/%2fshop.example/stripe/webhook", "//x/index.php/stripe/webhook", "http://h//x/stripe/webhook"},
+		"in the query": {
 			"/?/stripe/webhook", "/index.php?/stripe/webhook", "/?stripe/webhook", "/?q=stripe/webhook", "/?s=/stripe/webhook", "/index.php?r=stripe%2Fwebhook", "/index.php?a=b&route=stripe/webhook", "/?url=stripe%252fwebhook",
 			"/x?s=/stripe/webhook", "/?/stripe/webhook&a=b", "/?/stripe/webhook=1", "/?a;_url=/stripe/webhook/", "/app.php?%2Fstripe%2Fwebhook", "/?s=//stripe/webhook.html", "/?#&s=/stripe/webhook", "/#?/stripe/webhook", "/index.php?s=index.php/stripe/webhook", `/?r=stripe\webhook`,
 		},
 	} {
 		for _, target := range targets {
 			t.Run(id+" "+target, func(t *testing.T) {
-				if table.on(target) != hook {
-					t.Fatal("passes the route by")
+				if table.routeFor(target) != hook {
+					t.Fatal("bypasses the route")
 				}
-				if id == "B48" && prefix.on(target) == "" {
-					t.Fatal("passes a prefix by")
+				if id == "Laravel" && prefix.routeFor(target) == "" {
+					t.Fatal("bypasses the prefix route")
 				}
 			})
 		}
 	}
-	t.Run("B48 what is none", func(t *testing.T) {
+	t.Run("unrelated targets", func(t *testing.T) {
 		for _, target := range []string{
 			"/", "", "*", "/stripe", "/stripe/webhooks", "/stripewebhook", "/x/stripe/webhook", "/stripe/webhook/x", "/stripe/x/webhook", "/STRIPE/webhook", "/publicstripe/webhook",
 			"/index.php", "/index.php/", "/index.php/stripe", "/index.php/webhook", "/http://h/stripe/webhook", "/stripe.php", "/webhook.php", "/stripe/webhook-2", "/stripe/webhook-2.php", "/stripe/index.php", "/index.php?a=b", "/?next=/stripe/webhook/x",
 			"/login?next=https://shop.example/stripe/webhook", "/?q=webhook", "/style.css?v=1.2/3", "/.well-known/x", "/a%20b/c%2Fd",
 		} {
-			if table.on(target) != "" {
-				t.Errorf("%s is taken for the route", target)
+			if table.routeFor(target) != "" {
+				t.Errorf("%s unexpectedly matches the route", target)
 			}
 		}
 	})
 }
 
-// TestScriptsAndFolders: apps that have a folder or a script of their own.
 func TestScriptsAndFolders(t *testing.T) {
 	const hook, shop, script, acme, beta = "/stripe/webhook", "/shop/hook", "/callback/stripe.php", "/hooks/acme/index.php", "/hooks/beta"
 	table := paths(hook, shop, script, acme, beta)
@@ -137,27 +136,27 @@ func TestScriptsAndFolders(t *testing.T) {
 		"/public": "", "/shop/index.php/other": "", "/shop/index.php": "", "/index.php": "", "/hook": "", "/callback/stripe.phpx/y": "", "/callback/stripes": "",
 		"/callback/stripe/x": "", "/callback/other.php": "", "/xstripe.php": "", "/callback/my-stripe.php": "", "/hooks/beta/admin.php": "", "/hooks/beta/x": "", "/hooks": "", "/hooks/index.php": "",
 	} {
-		t.Run("S03 "+target, func(t *testing.T) {
-			if got := table.on(target); got != want {
+		t.Run(target, func(t *testing.T) {
+			if got := table.routeFor(target); got != want {
 				t.Fatalf("got %q, want %q", got, want)
 			}
-			if got := tableOf(Pattern{Path: shop, Prefix: true}).on(target); (got == shop) != (want == shop) {
-				t.Fatalf("of a prefix: got %q, want %q", got, want)
+			if got := tableOf(Pattern{Path: shop, Prefix: true}).routeFor(target); (got == shop) != (want == shop) {
+				t.Fatalf("with a prefix route: got %q, want %q", got, want)
 			}
 		})
 	}
-	t.Run("the longest", func(t *testing.T) {
-		if got := paths("/hook", "/shop/hook", "/a/shop/hook").on("/shop/index.php/hook"); got != "/shop/hook" {
+	t.Run("the longest path wins", func(t *testing.T) {
+		if got := paths("/hook", "/shop/hook", "/a/shop/hook").routeFor("/shop/index.php/hook"); got != "/shop/hook" {
 			t.Fatal(got)
 		}
 	})
-	t.Run("S03 one segment", func(t *testing.T) {
+	t.Run("one segment", func(t *testing.T) {
 		table := paths("/hook", "/ipn.php")
 		for target, want := range map[string]string{
 			"/hook.php": "/hook", "/?q=hook": "/hook", "/index.php?r=hook": "/hook", "/?hook": "/hook", "/?/hook": "/hook", "/app.php/hook": "/hook", "/ipn": "/ipn.php", "/?s=/ipn.php": "/ipn.php",
 			"/admin/index.php?page=hook": "", "/admin?tab=hook": "", "/settings?q=hook": "", "/?next=hook": "", "/other-ipn.php": "", "/xhook": "",
 		} {
-			if got := table.on(target); got != want {
+			if got := table.routeFor(target); got != want {
 				t.Errorf("%s: got %q, want %q", target, got, want)
 			}
 		}
@@ -165,18 +164,18 @@ func TestScriptsAndFolders(t *testing.T) {
 }
 
 func TestCaseAndPrefix(t *testing.T) {
-	t.Run("S03 path_ignore_case", func(t *testing.T) {
+	t.Run("path_ignore_case", func(t *testing.T) {
 		table := tableOf(Pattern{Path: "/Stripe/webhook", IgnoreCase: true}, Pattern{Path: "/Hook.php", IgnoreCase: true}, Pattern{Path: "/other"})
 		for target, want := range map[string]string{
 			"/stripe/WEBHOOK": "/Stripe/webhook", "/STRIPE/WEBHOOK/": "/Stripe/webhook", "/INDEX.PHP/Stripe/Webhook": "/Stripe/webhook", "/index.php/stripe/webhook.JSON": "/Stripe/webhook", "/?/STRIPE/webhook": "/Stripe/webhook",
 			"/%53TRIPE/webhoo%e2%84%aa": "/Stripe/webhook", "/x/index.phpstripe/WEBHOOK": "/Stripe/webhook", "/Public/stripe/webhook": "", "/hook": "/Hook.php", "/HOOK.PHP/x": "/Hook.php", "/OTHER": "", "/other": "/other",
 		} {
-			if got := table.on(target); got != want {
+			if got := table.routeFor(target); got != want {
 				t.Errorf("%s: got %q, want %q", target, got, want)
 			}
 		}
 	})
-	t.Run("S03 path_prefix", func(t *testing.T) {
+	t.Run("path_prefix", func(t *testing.T) {
 		table := tableOf(Pattern{Path: "/stripe/webhook", Prefix: true}, Pattern{Path: "/stripe/webhook/own"}, Pattern{Path: "/Hooks/", Prefix: true, IgnoreCase: true}, Pattern{Path: "/wc-api/mollie_", Prefix: true})
 		for target, want := range map[string]string{
 			"/stripe/webhook": "/stripe/webhook", "/stripe/webhook/x": "/stripe/webhook", "/stripe/webhook/x/y?z": "/stripe/webhook", "/stripe/webhooks": "/stripe/webhook", "/stripe/webhook/own": "/stripe/webhook/own", "/stripe/webhook/own/x": "/stripe/webhook",
@@ -185,15 +184,15 @@ func TestCaseAndPrefix(t *testing.T) {
 			"/AAAAAAAAA/hooks/a/xindex.php": "/Hooks/", "/AAAAAAAAA/hooks/%69ndex.php": "/Hooks/", "/AAAAAAAAAAAAAAAA/hooks/a/index.php": "/Hooks/",
 			"/index.php/webhooks/a": "", "/index.php/blog/hooks/a": "", "/docs/hooks/index.php/a": "", "/some/shop/hooks/index.php": "",
 		} {
-			if got := table.on(target); got != want {
+			if got := table.routeFor(target); got != want {
 				t.Errorf("%s: got %q, want %q", target, got, want)
 			}
 		}
 	})
 }
 
-// spell are ways to write a path anew, after which it is still the same.
-var spell = []func(p string, n int) string{
+// rewrites are transformations that turn a path into an equivalent one.
+var rewrites = []func(p string, n int) string{
 	func(p string, n int) string {
 		n = 1 + n%(len(p)-1)
 		return p[:n] + fmt.Sprintf("%%%02x", p[n]) + p[n+1:]
@@ -211,27 +210,26 @@ var spell = []func(p string, n int) string{
 	func(p string, _ int) string { return strings.ReplaceAll(p, "webhook", "webhook.json") },
 }
 
-// TestVariantsUponVariants writes a path anew several times over.
-func TestVariantsUponVariants(t *testing.T) {
+func TestCombinedVariants(t *testing.T) {
 	const hook = "/stripe/webhook"
 	table, random := paths(hook, "/other", "/stripe/other.php"), rand.New(rand.NewPCG(1, 2))
 	for range 20_000 {
 		target, absolute, ext := hook, false, false
 		for range 1 + random.IntN(4) {
-			i := random.IntN(len(spell))
-			if absolute || ext && i >= 9 { // comes last, or once
+			i := random.IntN(len(rewrites))
+			if absolute || ext && i >= 9 { // the host must be added last, and the extension only once
 				break
 			}
 			absolute, ext = i == 8, ext || i == 9
-			target = spell[i](target, random.IntN(1000))
+			target = rewrites[i](target, random.IntN(1000))
 		}
-		if table.on(target) != hook {
-			t.Fatalf("%s passes the route by", target)
+		if table.routeFor(target) != hook {
+			t.Fatalf("%s bypasses the route", target)
 		}
 	}
 }
 
-// A stranger's target may have 64 KiB.
+// An attacker can send a 64 KiB target, so the cost must be linear in its length.
 func TestFindIsLinear(t *testing.T) {
 	table := tableOf(shopPatterns...)
 	for _, c := range []struct{ start, again string }{{"/x?%41", "&a/b"}, {"/?%41", "&index.php"}, {"/?", "+/;"}, {"/", "wc-api/"}, {"/", "%69ndex.php"}} {
@@ -245,12 +243,12 @@ func TestFindIsLinear(t *testing.T) {
 			return float64(after.TotalAlloc - before.TotalAlloc)
 		}
 		if few, many := cost(200), cost(2000); many > 30*few {
-			t.Errorf("%s: ten times as many take %.0f times the memory", c.again, many/few)
+			t.Errorf("%s: a target ten times as long allocates %.0f times as much", c.again, many/few)
 		}
 	}
 }
 
-func TestFindCostsNothing(t *testing.T) {
+func TestFindDoesNotAllocate(t *testing.T) {
 	table := tableOf(Pattern{Path: "/stripe/webhook"}, Pattern{Path: "/hook.php"}, Pattern{Path: "/hooks", Prefix: true}, Pattern{Path: "/", Match: []Condition{{Query: "wc-api", In: []string{"x"}}}})
 	for _, target := range []string{"/products/42/reviews?page=2", "/products/shoes/", "/assets/app.4f2e.css", "/wp-admin/admin-ajax.php", "/"} {
 		if n := testing.AllocsPerRun(100, func() { table.Find(Request{Method: "POST", Target: target}) }); n != 0 {
@@ -259,7 +257,7 @@ func TestFindCostsNothing(t *testing.T) {
 	}
 }
 
-func TestRivalCostsNothing(t *testing.T) {
+func TestMayReachOtherDoesNotAllocate(t *testing.T) {
 	table := tableOf(Pattern{Path: "/hooks/open"}, Pattern{Path: "/hooks/", Prefix: true}, Pattern{Path: "/", Prefix: true})
 	for _, target := range []string{"/hooks/open", "/products/42", "/assets/app.4f2e.css"} {
 		r := Request{Method: "GET", Target: target}
@@ -295,8 +293,8 @@ func laravelPath(target string) string {
 	return unescapeOnce(strings.TrimRight(p, "/"))
 }
 
-// FuzzFind: what is one path to nginx, or to Laravel, is the route; a route that
-// was found is found again, whatever else stands before and behind.
+// FuzzFind checks that a route matches every target that nginx or Laravel resolves to its
+// path. Adding a dot segment or a query must not make it unmatched.
 func FuzzFind(f *testing.F) {
 	for _, s := range []string{"/stripe/webhook", "/x/%2e%2e//stripe/webhook/", "/index.php%2fstripe/webhook", "http://h/stripe/webhook#x", "/%69ndex.phpstripe/webhook", "/stripe/webhook%00x", "a/b:c//d", "%", "/..", "/%252e", "/a.php/b.php?c=%2f;d", "/%u002f/%c0", "//[/x", "/?wc-api=<x&wc-api[]=", "/wc-api//wc-api/"} {
 		f.Add(s, "x=1")
@@ -310,15 +308,15 @@ func FuzzFind(f *testing.F) {
 		more.Find(Request{Method: "POST", Target: target, Header: h})
 		more.Find(Request{Method: "POST", Target: "/?" + query})
 		if Canonical(target) == hook && got != hook {
-			t.Fatalf("%q is the route's path, and got %q", target, got)
+			t.Fatalf("%q normalizes to the route's path, but matched %q", target, got)
 		}
 		if strings.HasPrefix(target, "/") && laravelPath(target) == hook && got != hook {
-			t.Fatalf("%q reaches Laravel's handler and is no route: %q", target, got)
+			t.Fatalf("%q reaches Laravel's handler, but matched %q", target, got)
 		}
 		if got == hook && !strings.ContainsAny(target, "?#") && strings.HasPrefix(target, "/") {
 			for _, again := range []string{"/." + target, target + "?" + strings.ReplaceAll(query, "#", "")} {
-				if table.on(again) == "" {
-					t.Fatalf("%q is the route, and %q is none", target, again)
+				if table.routeFor(again) == "" {
+					t.Fatalf("%q matches the route, but %q does not", target, again)
 				}
 			}
 		}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// Every spelling that is probed is the route, and can be sent as it is.
-func TestVariantsAreTheRoute(t *testing.T) {
+// Common variants must match their pattern, and net/http must send every variant unchanged.
+func TestVariantsMatchPattern(t *testing.T) {
 	wc := []Condition{{Query: "wc-api", In: []string{"WC_Gateway_Paypal"}}}
 	for _, p := range []Pattern{
 		{Path: "/"}, {Path: "/stripe/webhook"}, {Path: "/h"}, {Path: "/hook.php"}, {Path: "/hooks/acme/index.php"}, {Path: "/caf\u00e9/h"}, {Path: "/a b"}, {Path: "/a;b"}, {Path: "/.well-known/x"}, {Path: "/hooks/\u00e9"},
@@ -21,16 +21,16 @@ func TestVariantsAreTheRoute(t *testing.T) {
 			case s.Matched:
 				matched = append(matched, s.Target)
 			case s.Common:
-				t.Errorf("%s is not the route of %s", s.Target, p.Path)
+				t.Errorf("%s does not match %s", s.Target, p.Path)
 			default:
 				near = append(near, s.Target)
 			}
 		}
 		if len(matched) < 4 || p.Path == "/stripe/webhook" && len(near) != 2 {
-			t.Errorf("%s: %q, and near: %q", p.Path, matched, near)
+			t.Errorf("%s: matched %q, unmatched %q", p.Path, matched, near)
 		}
-		holdVariants(t, p, matched, true)
-		holdVariants(t, p, near, false)
+		checkVariants(t, p, matched, true)
+		checkVariants(t, p, near, false)
 	}
 }
 
@@ -42,12 +42,12 @@ func requestFor(p *Pattern, target string) Request {
 	return r
 }
 
-func holdVariants(t *testing.T, p Pattern, variant []string, matched bool) {
+func checkVariants(t *testing.T, p Pattern, variant []string, matched bool) {
 	t.Helper()
 	table := tableOf(p)
 	for _, target := range variant {
 		if _, ok := table.Find(requestFor(&p, target)); ok != matched {
-			t.Errorf("%s is the route of %s: %v", target, p.Path, ok)
+			t.Errorf("%s matches %s = %v", target, p.Path, ok)
 		}
 		raw, _, _ := strings.Cut(target, "?")
 		path, err := url.PathUnescape(raw)
@@ -60,14 +60,14 @@ func holdVariants(t *testing.T, p Pattern, variant []string, matched bool) {
 	}
 }
 
-// FuzzVariants: whatever path a route may have, its spellings are made.
+// FuzzVariants checks that Variants handles any valid route path.
 func FuzzVariants(f *testing.F) {
 	f.Add("/", "", false, false)
 	f.Add("/x", "wc-api", true, true)
 	f.Add("/\xff/%.php", "a", false, true)
 	f.Fuzz(func(t *testing.T, path, query string, prefix, fold bool) {
 		if Canonical(path) != path || strings.ContainsAny(path, "%?#") || strings.HasPrefix(path, "/index.php") {
-			return // no route may have it
+			return // not a valid route path
 		}
 		p := Pattern{Path: path, Prefix: prefix, IgnoreCase: fold}
 		if query != "" {
@@ -79,7 +79,7 @@ func FuzzVariants(f *testing.F) {
 			}
 		}
 		if _, ok := tableOf(p).Find(requestFor(&p, p.Target())); !ok && query == "" {
-			t.Errorf("%q is not the route of %q", p.Target(), path)
+			t.Errorf("%q does not match %q", p.Target(), path)
 		}
 	})
 }

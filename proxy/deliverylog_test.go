@@ -30,21 +30,21 @@ import (
 	"oncegate/transport/inflight"
 )
 
-// An evidenceStore is where a rig's evidence goes.
-type evidenceStore struct {
+// A logStore is an in-memory store for the delivery log.
+type logStore struct {
 	deliverylog.Store
 	r    *deliverylog.Recorder
 	mu   sync.Mutex // guards rows
 	rows map[deliverylog.ID]deliverylog.Entry
 }
 
-func (k *evidenceStore) recorder(t testing.TB, log *slog.Logger) *deliverylog.Recorder {
+func (k *logStore) recorder(t testing.TB, log *slog.Logger) *deliverylog.Recorder {
 	k.r = deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: k, Retention: time.Hour, Log: log})
 	t.Cleanup(func() { k.r.Close(context.Background()) })
 	return k.r
 }
 
-func (k *evidenceStore) Write(_ context.Context, entries []deliverylog.Entry) error {
+func (k *logStore) Write(_ context.Context, entries []deliverylog.Entry) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, e := range entries {
@@ -53,11 +53,11 @@ func (k *evidenceStore) Write(_ context.Context, entries []deliverylog.Entry) er
 	return nil
 }
 
-func (k *evidenceStore) Purge(context.Context, string, time.Time, int) (int, error) { return 0, nil }
+func (k *logStore) Purge(context.Context, string, time.Time, int) (int, error) { return 0, nil }
 
-// find waits until there is evidence of so many deliveries, and returns it by
-// result.
-func (k *evidenceStore) find(t testing.TB, deliveries int) map[string]deliverylog.Entry {
+// find waits until the given number of deliveries has been logged, and returns the entries
+// by result.
+func (k *logStore) find(t testing.TB, deliveries int) map[string]deliverylog.Entry {
 	t.Helper()
 	found := map[string]deliverylog.Entry{}
 	eventually(t, func() bool {
@@ -73,36 +73,37 @@ func (k *evidenceStore) find(t testing.TB, deliveries int) map[string]deliverylo
 	return found
 }
 
-func (k *evidenceStore) len() int {
+func (k *logStore) len() int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return len(k.rows)
 }
 
-// text is all that evidence holds, samples of what was refused included.
-func (k *evidenceStore) text(t testing.TB) string {
+// text closes the recorder and returns the whole delivery log, including samples of
+// rejections.
+func (k *logStore) text(t testing.TB) string {
 	t.Helper()
-	k.r.Close(t.Context()) // writes what is left; nothing is written afterwards
+	k.r.Close(t.Context()) // flushes pending entries
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	text := fmt.Sprintf("%+v", k.r.Refused())
+	text := fmt.Sprintf("%+v", k.r.Rejections())
 	for _, e := range k.rows {
 		row, err := json.Marshal(e)
 		if err != nil {
 			t.Fatal(err)
 		}
 		text += string(row)
-		if e.Answer != nil && e.AppStatus >= 300 { // which JSON has in base64; of a 2xx it is what the claim has
-			text += string(e.Answer.Body)
+		if e.Response != nil && e.AppStatus >= 300 { // JSON hides the body in base64; 2xx bodies are stored anyway
+			text += string(e.Response.Body)
 		}
 	}
 	return text
 }
 
-func TestEvidence(t *testing.T) {
+func TestDeliveryLog(t *testing.T) {
 	t.Parallel()
-	t.Run("B72 each delivery of an event, with its facts", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRoute(jsonID+"\nsender_timeout: 1ns"))
+	t.Run("every delivery is logged with its details", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRoute(jsonID+"\nsender_timeout: 1ns"))
 		body := `{"id":"evt_1"}`
 		from := func(more ...string) *http.Request {
 			return r.acme(body, append(more, "X-Forwarded-For", "203.0.113.9, 192.0.2.7")...)
@@ -110,7 +111,7 @@ func TestEvidence(t *testing.T) {
 		r.expect(from(), 200, "fresh")
 		r.expect(from("X-Slack-Retry-Num", "2", "X-Slack-Retry-Reason", "http_timeout"), 200, "replay")
 		r.expect(r.post("/hooks/acme", body, "X-Sig", "forged"), 401, "unverified")
-		found := r.kept.find(t, 2)
+		found := r.deliveryLog.find(t, 2)
 		sum := sha256.Sum256([]byte(body))
 		fresh, replay := found["fresh"], found["replay"]
 		if fresh.Key != lock.KeyOf("shop", "acme", "evt_1") || fresh.Text != "evt_1" || fresh.Remote != "192.0.2.7" || fresh.Route != "acme" ||
@@ -120,34 +121,33 @@ func TestEvidence(t *testing.T) {
 		if !replay.Duplicate || replay.Late || replay.AppStatus != 0 || replay.Retry != "x-slack-retry-num: 2, x-slack-retry-reason: http_timeout" {
 			t.Errorf("%+v", replay)
 		}
-		if n := r.kept.len(); n != 2 {
-			t.Errorf("%d rows: a forged delivery left a trace", n)
+		if n := r.deliveryLog.len(); n != 2 {
+			t.Errorf("got %d rows, want none for the forged delivery", n)
 		}
-		if refused := r.kept.r.Refused(); len(refused) != 1 || refused[0].Result != "unverified" || refused[0].Remote != "127.0.0.1" {
-			t.Errorf("refused: %+v", refused)
+		if rejected := r.deliveryLog.r.Rejections(); len(rejected) != 1 || rejected[0].Result != "unverified" || rejected[0].Remote != "127.0.0.1" {
+			t.Errorf("rejections = %+v", rejected)
 		}
-		if n := r.counts(`oncegate_slow_answers_total{route="acme"}`); n != "1" {
-			t.Errorf("%s answers were slow", n)
+		if n := r.metric(`oncegate_slow_answers_total{route="acme"}`); n != "1" {
+			t.Errorf("counted %s slow responses, want 1", n)
 		}
 	})
-	t.Run("what the app answered in vain", func(t *testing.T) {
+	t.Run("failed attempts are logged", func(t *testing.T) {
 		a := newApp(t)
-		r := newRig(t, a, newMem(), acmeRoute(jsonID))
-		a.say(500, "no")
+		r := newFixture(t, a, newMem(), acmeRoute(jsonID))
+		a.reply(500, "no")
 		r.expect(r.acme(`{"id":"evt_1"}`), 500, "failed")
-		a.say(200, "yes")
+		a.reply(200, "yes")
 		r.expect(r.acme(`{"id":"evt_1"}`), 200, "fresh")
-		found := r.kept.find(t, 2)
+		found := r.deliveryLog.find(t, 2)
 		if failed, fresh := found["failed"], found["fresh"]; failed.AppStatus != 500 || !fresh.SecondRun || fresh.Attempt != 2 {
 			t.Errorf("%+v, then %+v", failed, fresh)
 		}
 	})
 }
 
-// What a hostile sender chooses makes no series: names of routes, keys and
-// addresses do not become labels.
+// Values that a sender controls must not become metric labels.
 func TestCardinality(t *testing.T) {
-	r := newRig(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRoute(jsonID))
+	r := newFixture(t, newApp(t), newMem(), "trusted_proxies: 127.0.0.1\n"+acmeRoute(jsonID))
 	series := func() int { return strings.Count(r.scrape(), "\noncegate_") }
 	deliver := func(i int) {
 		name := fmt.Sprintf("evil-%d", i)
@@ -169,14 +169,14 @@ func TestCardinality(t *testing.T) {
 		t.Errorf("%d series, and then %d", before, after)
 	}
 	if strings.Contains(r.scrape(), "evil") {
-		t.Error("a sender's word is in a label")
+		t.Error("a metric label contains the sender's input")
 	}
 }
 
-func TestRerun(t *testing.T) {
+func TestResend(t *testing.T) {
 	t.Parallel()
-	keep := func(record string) (*rig, []byte) {
-		r := newRig(t, newApp(t), newMem(), strings.Replace(stripeRoute, "app_limit", "record: "+record+", redact: [X-Secret], app_limit", 1))
+	keep := func(record string) (*fixture, []byte) {
+		r := newFixture(t, newApp(t), newMem(), strings.Replace(stripeRoute, "app_limit", "store_requests: "+record+", redact: [X-Secret], app_limit", 1))
 		req := r.stripe(`{"id":"evt_1","card":"4242"}`)
 		req.Header.Set("X-Secret", "CANARY")
 		req.Header.Set("Cookie", "CANARY")
@@ -193,80 +193,81 @@ func TestRerun(t *testing.T) {
 		}
 		return r, request
 	}
-	t.Run("what was kept goes the request flow, signed anew", func(t *testing.T) { testRerunIsSignedAnew(t, keep) })
-	t.Run("C08 is never forwarded without a claim", testIsNeverForwardedWithoutClaim)
-	t.Run("headers can't be sent again", func(t *testing.T) {
+	t.Run("a stored request is re-signed and delivered", func(t *testing.T) { testResendRenewsSignature(t, keep) })
+	t.Run("is never forwarded without a claim", testIsNeverForwardedWithoutClaim)
+	t.Run("a request stored without its body cannot be resent", func(t *testing.T) {
 		r, request := keep("headers")
 		if text := string(request); strings.Contains(text, `"4242"`) || strings.Contains(text, "CANARY") || !strings.Contains(text, "seen") {
-			t.Errorf("kept when done: %s", text)
+			t.Errorf("stored request after the event is done: %s", text)
 		}
-		if _, err := r.engine.Rerun(t.Context(), "stripe", request); err == nil {
-			t.Error("it was sent")
+		if _, err := r.engine.Resend(t.Context(), "stripe", request); err == nil {
+			t.Error("Resend succeeded, want an error")
 		}
-		r.hits(1)
+		r.wantHits(1)
 	})
-	t.Run("unsettled is dropped when done", func(t *testing.T) {
-		if _, request := keep("unsettled"); request != nil {
-			t.Errorf("kept: %s", request)
+	t.Run("until-done is dropped when done", func(t *testing.T) {
+		if _, request := keep("until-done"); request != nil {
+			t.Errorf("stored: %s", request)
 		}
 	})
-	t.Run("what no route takes is refused", func(t *testing.T) {
+	t.Run("invalid and unroutable requests are rejected", func(t *testing.T) {
 		r, request := keep("full")
 		for _, bad := range [][]byte{nil, []byte("{}\n"), []byte(`{"method":"POST","target":"/elsewhere"}` + "\n"), request[:20]} {
-			if _, err := r.engine.Rerun(t.Context(), "stripe", bad); err == nil {
+			if _, err := r.engine.Resend(t.Context(), "stripe", bad); err == nil {
 				t.Errorf("%q was sent", bad)
 			}
 		}
-		if _, err := r.engine.CanRerun(lock.KeyOf("shop", "other", "evt_1"), request); err == nil {
-			t.Error("under another scope")
+		if _, err := r.engine.CanResend(lock.KeyOf("shop", "other", "evt_1"), request); err == nil {
+			t.Error("CanResend accepted the wrong scope")
 		}
 	})
-	t.Run("what would not be this event any more is refused before its claim is opened", testWhatWouldNotBeThisEventAnyMoreIsRefused)
+	t.Run("a request whose key has changed is rejected", testChangedKeyIsRejected)
 }
 
-func testRerunIsSignedAnew(t *testing.T, keep func(record string) (*rig, []byte)) {
+func testResendRenewsSignature(t *testing.T, keep func(record string) (*fixture, []byte)) {
 	r, request := keep("full")
 	if text := string(request); strings.Contains(text, "CANARY") || !strings.Contains(text, `"4242"`) || !strings.Contains(text, "seen") {
-		t.Errorf("kept when done: %s", text)
+		t.Errorf("stored request after the event is done: %s", text)
 	}
-	if _, err := r.engine.CanRerun(lock.KeyOf("shop", "stripe", "evt_1"), request); err != nil {
+	if _, err := r.engine.CanResend(lock.KeyOf("shop", "stripe", "evt_1"), request); err != nil {
 		t.Error(err)
 	}
-	out, err := r.engine.Rerun(t.Context(), "stripe", request)
+	out, err := r.engine.Resend(t.Context(), "stripe", request)
 	if err != nil || out.Result != outcome.Replay {
-		t.Errorf("of a done event: %+v, %v", out, err)
+		t.Errorf("resending a done event: %+v, %v", out, err)
 	}
-	word := decision.Decision{Verb: decision.Rerun, Key: lock.KeyOf("shop", "stripe", "evt_1"), Who: "alice", Why: "lost", Retention: time.Hour}
-	records, err := r.store.Read(t.Context(), []lock.Key{word.Key})
+	action := decision.Decision{Verb: decision.Rerun, Key: lock.KeyOf("shop", "stripe", "evt_1"), Who: "alice", Why: "lost", Retention: time.Hour}
+	records, err := r.store.Read(t.Context(), []lock.Key{action.Key})
 	if err != nil {
 		t.Fatal(err)
 	}
-	word.Version = records[0].Version
-	reported := decision.Decide(t.Context(), r.store, []decision.Decision{word})
+	action.Version = records[0].Version
+	reported := decision.Decide(t.Context(), r.store, []decision.Decision{action})
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
-	out, err = r.engine.Rerun(t.Context(), "stripe", unsealed(t, reported[0].Record.Request))
+	out, err = r.engine.Resend(t.Context(), "stripe", unsealed(t, reported[0].Record.Request))
 	if err != nil || out.Result != outcome.Fresh || out.Attempt != 2 || out.Status != 200 || !out.SecondRun {
 		t.Errorf("%+v, %v", out, err)
 	}
-	r.hits(2)
+	r.wantHits(2)
 	if got := r.app.last(t).header.Get("X-Bytes"); got != "caf\xe9 \u00fc" {
-		t.Errorf("B17: bytes that are no UTF-8 came as %q", got)
+		t.Errorf("non-UTF-8 header arrived as %q", got)
 	}
 	r.expect(r.stripe(`{"id":"evt_1","card":"4242"}`), 200, "replay")
 }
 
-// reopened starts a rig that forwards whatever it may, with an event that is to be run again.
-func reopened(t *testing.T, settings string) (*rig, *faultyStore, []byte) {
-	route := acmeRoute(jsonID + "\nrecord: full\nretry_window: 0s\non_store_outage: forward\non_overload: forward\non_missing_key: forward\non_unknown: hold")
+// retryFixture returns a fixture whose fallback policies are all "forward", and a stored
+// request that an operator has chosen to retry.
+func retryFixture(t *testing.T, settings string) (*fixture, *faultyStore, []byte) {
+	route := acmeRoute(jsonID + "\nstore_requests: full\nretry_window: 0s\non_store_outage: forward\non_overload: forward\non_missing_key: forward\non_unknown: hold")
 	s := &faultyStore{store: newMem()}
-	calm := newRig(t, newApp(t), s, route)
+	calm := newFixture(t, newApp(t), s, route)
 	calm.expect(calm.acme(`{"id":"evt_1"}`), 200, "fresh")
-	r := newRig(t, calm.app, s, settings+route)
-	word := decision.Decision{Verb: decision.Rerun, Key: r.claim("acme").Key, Who: "alice", Why: "lost", Retention: time.Hour}
-	word.Version = r.claim("acme").Version
-	reported := decision.Decide(t.Context(), s, []decision.Decision{word})
+	r := newFixture(t, calm.app, s, settings+route)
+	action := decision.Decision{Verb: decision.Rerun, Key: r.claim("acme").Key, Who: "alice", Why: "lost", Retention: time.Hour}
+	action.Version = r.claim("acme").Version
+	reported := decision.Decide(t.Context(), s, []decision.Decision{action})
 	if reported[0].Err != nil {
 		t.Fatal(reported[0].Err)
 	}
@@ -274,21 +275,21 @@ func reopened(t *testing.T, settings string) (*rig, *faultyStore, []byte) {
 }
 
 func testIsNeverForwardedWithoutClaim(t *testing.T) {
-	for name, trouble := range map[string]func(*testing.T, *rig, *faultyStore){
-		"the store is out": func(_ *testing.T, _ *rig, s *faultyStore) { s.fail(refused) },
-		"the store is unfit": func(_ *testing.T, _ *rig, s *faultyStore) {
+	for name, trouble := range map[string]func(*testing.T, *fixture, *faultyStore){
+		"the store is down": func(_ *testing.T, _ *fixture, s *faultyStore) { s.fail(connRefused) },
+		"the store is unusable": func(_ *testing.T, _ *fixture, s *faultyStore) {
 			s.fail(func(context.Context, []lock.Change) error { return lock.ErrUnusable })
 		},
-		"it goes out before the first byte": func(_ *testing.T, r *rig, s *faultyStore) {
+		"the store fails before the first byte": func(_ *testing.T, r *fixture, s *faultyStore) {
 			r.handler.WrapApps(func(a forward.App) forward.App { return slowApp{a} })
 			s.fail(func(_ context.Context, batch []lock.Change) error {
 				if len(batch) > 0 && batch[0].Next.State == lock.StateRunning && batch[0].Next.Token == r.claim("acme").Token {
-					return lock.ErrUnavailable // all but the begin
+					return lock.ErrUnavailable // fail renewals, but allow the begin
 				}
 				return nil
 			})
 		},
-		"it is stopping": func(t *testing.T, r *rig, _ *faultyStore) {
+		"oncegate is stopping": func(t *testing.T, r *fixture, _ *faultyStore) {
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
 			if err := r.gate.Close(ctx); err != nil {
@@ -298,34 +299,34 @@ func testIsNeverForwardedWithoutClaim(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, s, request := reopened(t, "store_timeout: 1s\nlease: 1s\n")
+			r, s, request := retryFixture(t, "store_timeout: 1s\nlease: 1s\n")
 			trouble(t, r, s)
-			out, err := r.engine.Rerun(t.Context(), "acme", request)
+			out, err := r.engine.Resend(t.Context(), "acme", request)
 			s.fail(nil)
 			if err != nil || out.Status != 503 {
 				t.Errorf("%+v, %v", out, err)
 			}
-			r.hits(1)
+			r.wantHits(1)
 		})
 	}
-	t.Run("too much is in flight", func(t *testing.T) {
+	t.Run("oncegate is overloaded", func(t *testing.T) {
 		t.Parallel()
-		r, _, request := reopened(t, "max_in_flight: 1\n")
+		r, _, request := retryFixture(t, "max_in_flight: 1\n")
 		arrived, release := r.app.hold(t)
-		other := r.later(r.acme(`{"id":"evt_2"}`))
+		other := r.sendAsync(r.acme(`{"id":"evt_2"}`))
 		<-arrived
-		if out, err := r.engine.Rerun(t.Context(), "acme", request); !errors.Is(err, inflight.ErrOverload) {
+		if out, err := r.engine.Resend(t.Context(), "acme", request); !errors.Is(err, inflight.ErrOverload) {
 			t.Errorf("%+v, %v", out, err)
 		}
 		release()
 		<-other
-		r.hits(2)
+		r.wantHits(2)
 	})
 }
 
-func testWhatWouldNotBeThisEventAnyMoreIsRefused(t *testing.T) {
-	const orders = "routes:\n  orders: {path: /orders, provider: idempotency-key, caller: {header: Authorization}, record: full}\n"
-	r := newRig(t, newApp(t), newMem(), orders)
+func testChangedKeyIsRejected(t *testing.T) {
+	const orders = "routes:\n  orders: {path: /orders, provider: idempotency-key, caller: {header: Authorization}, store_requests: full}\n"
+	r := newFixture(t, newApp(t), newMem(), orders)
 	r.expect(r.post("/orders", "{}", "Authorization", "Bearer client-1", "Idempotency-Key", "k"), 200, "fresh")
 	of := func(scope string) (lock.Key, []byte) {
 		done := r.claim(scope)
@@ -335,38 +336,37 @@ func testWhatWouldNotBeThisEventAnyMoreIsRefused(t *testing.T) {
 		}
 		return done.Key, request
 	}
-	if _, err := r.engine.CanRerun(of("orders")); err == nil {
-		t.Error("the caller is not known any more, and so the key")
+	if _, err := r.engine.CanResend(of("orders")); err == nil {
+		t.Error("CanResend succeeded although the caller's credential, part of the key, was redacted")
 	}
-	const hooks = "\nrecord: full"
-	r = newRig(t, newApp(t), newMem(), acmeRoute(jsonID+hooks))
+	const hooks = "\nstore_requests: full"
+	r = newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+hooks))
 	r.expect(r.acme(`{"id":"evt_1","number":1}`), 200, "fresh")
 	key, request := of("acme")
-	if _, err := r.engine.CanRerun(key, request); err != nil {
+	if _, err := r.engine.CanResend(key, request); err != nil {
 		t.Error(err)
 	}
 	if err := r.engine.Reload(r.load("namespace: shop\n" + acmeRoute("key: [{json: /id}, {json: /number}]"+hooks))); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.engine.CanRerun(key, request); err == nil {
-		t.Error("it has another key now")
+	if _, err := r.engine.CanResend(key, request); err == nil {
+		t.Error("CanResend succeeded although the key rule has changed")
 	}
 }
 
-// BenchmarkReplay compares the way of a replay without evidence and with it, in
-// one run.
+// BenchmarkReplay measures a replay with and without the delivery log.
 func BenchmarkReplay(b *testing.B) {
 	for _, with := range []bool{false, true} {
-		b.Run(fmt.Sprintf("evidence=%v", with), func(b *testing.B) {
+		b.Run(fmt.Sprintf("deliverylog=%v", with), func(b *testing.B) {
 			app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, "ok") }))
 			defer app.Close()
 			log := slog.New(slog.DiscardHandler)
 			o := telemetry.Options{Log: log}
 			if with {
-				k := &evidenceStore{rows: map[deliverylog.ID]deliverylog.Entry{}}
+				k := &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}
 				o.Evidence = k.recorder(b, log).Record
 			}
-			c := (&rig{t: b, url: app.URL}).load("namespace: shop\n" + stripeRoute)
+			c := (&fixture{t: b, url: app.URL}).load("namespace: shop\n" + stripeRoute)
 			h, stop := handlerOf(b, c, o)
 			defer stop()
 			body := `{"id":"evt_1"}`
@@ -393,7 +393,7 @@ func BenchmarkReplay(b *testing.B) {
 	}
 }
 
-// handlerOf returns a handler on a store in memory, with a memory of done claims.
+// handlerOf returns a handler with an in-memory store and a cache of done claims.
 func handlerOf(b testing.TB, c *config.Config, o telemetry.Options) (h *proxy.Handler, stop func()) {
 	b.Helper()
 	tel, err := telemetry.New(b.Context(), o)

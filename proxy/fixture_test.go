@@ -35,40 +35,40 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// A rig is oncegate in front of an app.
-type rig struct {
-	t        testing.TB
-	app      *app
-	store    store
-	gate     *lock.Gate
-	inbox    *inbox.Inbox // whose workers a test starts
-	engine   *engine.Engine
-	messages consume.Handler
-	handler  *proxy.Handler
-	tel      *telemetry.Telemetry
-	front    *proxy.Server
-	log      *lockedBuffer
-	kept     *evidenceStore
-	url      string // of the app
+// A fixture is an in-process oncegate in front of a test app.
+type fixture struct {
+	t           testing.TB
+	app         *app
+	store       store
+	gate        *lock.Gate
+	inbox       *inbox.Inbox // not started until the test calls Start
+	engine      *engine.Engine
+	messages    consume.Handler
+	handler     *proxy.Handler
+	tel         *telemetry.Telemetry
+	front       *proxy.Server
+	log         *lockedBuffer
+	deliveryLog *logStore
+	url         string // the app's URL
 }
 
-// newRig starts a rig in front of a. The YAML holds top-level settings and
-// routes; upstream and namespace are added.
-func newRig(t testing.TB, a *app, s store, yaml string) *rig {
+// newFixture starts a fixture in front of a. It adds upstream and namespace to the YAML
+// configuration.
+func newFixture(t testing.TB, a *app, s store, yaml string) *fixture {
 	t.Helper()
-	r := startRig(t, a.URL, s, "namespace: shop\n"+yaml)
+	r := startFixture(t, a.URL, s, "namespace: shop\n"+yaml)
 	r.app = a
 	return r
 }
 
-// startRig starts a rig in front of what is at url.
-func startRig(t testing.TB, url string, s store, yaml string) *rig {
+// startFixture starts a fixture with the given upstream URL.
+func startFixture(t testing.TB, url string, s store, yaml string) *fixture {
 	t.Helper()
-	r := &rig{t: t, store: s, url: url, log: new(lockedBuffer), kept: &evidenceStore{rows: map[deliverylog.ID]deliverylog.Entry{}}}
+	r := &fixture{t: t, store: s, url: url, log: new(lockedBuffer), deliveryLog: &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}}
 	c := r.load(yaml)
 	logger := slog.New(slog.NewJSONHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	var err error
-	if r.tel, err = telemetry.New(t.Context(), telemetry.Options{Log: logger, Evidence: r.kept.recorder(t, logger).Record}); err != nil {
+	if r.tel, err = telemetry.New(t.Context(), telemetry.Options{Log: logger, Evidence: r.deliveryLog.recorder(t, logger).Record}); err != nil {
 		t.Fatal(err)
 	}
 	r.gate = lock.NewGate(batcher.New(s, c.StoreTimeout), lock.Options{StoreTimeout: c.StoreTimeout, Observe: r.tel.Claim})
@@ -85,7 +85,7 @@ func startRig(t testing.TB, url string, s store, yaml string) *rig {
 		r.inbox.Stop()
 		r.handler.Abort()
 		r.front.Close()
-		_ = r.gate.Close(context.Background()) // a test may leave the store out of reach
+		_ = r.gate.Close(context.Background()) // fails if the test has left the store unavailable
 		r.inbox.Wait()
 		r.handler.Close()
 		if err := r.engine.Close(); err != nil {
@@ -101,8 +101,7 @@ func startRig(t testing.TB, url string, s store, yaml string) *rig {
 	return r
 }
 
-// load loads a configuration.
-func (r *rig) load(yaml string) *config.Config {
+func (r *fixture) load(yaml string) *config.Config {
 	r.t.Helper()
 	dir := r.t.TempDir()
 	path := filepath.Join(dir, "oncegate.yaml")
@@ -118,7 +117,7 @@ func (r *rig) load(yaml string) *config.Config {
 }
 
 // records returns how many records the store holds in namespace shop.
-func (r *rig) records() (n int) {
+func (r *fixture) records() (n int) {
 	r.t.Helper()
 	counts, err := r.store.Count(context.Background(), "shop")
 	if err != nil {
@@ -131,7 +130,7 @@ func (r *rig) records() (n int) {
 }
 
 // claim returns the one record of the route's scope.
-func (r *rig) claim(scope string) lock.Record {
+func (r *fixture) claim(scope string) lock.Record {
 	r.t.Helper()
 	list, err := r.store.List(context.Background(), lock.Filter{Namespace: "shop", Scope: scope}, lock.Cursor{}, 2)
 	if err != nil || len(list) != 1 {
@@ -141,14 +140,14 @@ func (r *rig) claim(scope string) lock.Record {
 }
 
 // scrape returns the metrics.
-func (r *rig) scrape() string {
+func (r *fixture) scrape() string {
 	w := httptest.NewRecorder()
 	r.tel.Metrics().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	return w.Body.String()
 }
 
-// counts returns what a counter of the scrape stands at.
-func (r *rig) counts(series string) string {
+// metric returns the current value of a metric series.
+func (r *fixture) metric(series string) string {
 	for line := range strings.Lines(r.scrape()) {
 		if rest, ok := strings.CutPrefix(line, series+" "); ok {
 			return strings.TrimSpace(rest)
@@ -159,17 +158,17 @@ func (r *rig) counts(series string) string {
 }
 
 // inFlight waits until n deliveries are in flight.
-func (r *rig) inFlight(n int64) {
+func (r *fixture) inFlight(n int64) {
 	r.t.Helper()
 	eventually(r.t, func() bool { got, _ := r.engine.InFlight(); return got == n })
 }
 
-// eventually waits until something holds.
+// eventually waits up to 20 seconds for a condition.
 func eventually(t testing.TB, holds func() bool) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); !holds(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("it does not come to that")
+			t.Fatal("timed out waiting for a condition")
 		}
 	}
 }
@@ -181,8 +180,7 @@ routes:
   stripe: {path: /stripe/webhook, provider: stripe, secrets: ` + secret + `, app_limit: 0s, wait: 5s}
 `
 
-// acmeRoute is a route without a preset, signed over its body; more is added to
-// it, such as a key.
+// acmeRoute returns the configuration of an HMAC-signed route with additional settings.
 func acmeRoute(more string) string {
 	return `
 routes:
@@ -200,23 +198,23 @@ func mac(key, text string) string {
 	return hex.EncodeToString(m.Sum(nil))
 }
 
-// stripeSignature is what Stripe puts beside a body at a moment.
+// stripeSignature returns the value of a Stripe-Signature header.
 func stripeSignature(key, body string, at time.Time) string {
 	return fmt.Sprintf("t=%d,v1=%s", at.Unix(), mac(key, fmt.Sprintf("%d.%s", at.Unix(), body)))
 }
 
 // stripe returns a delivery as Stripe would send it.
-func (r *rig) stripe(body string) *http.Request {
+func (r *fixture) stripe(body string) *http.Request {
 	return r.post("/stripe/webhook", body, "Stripe-Signature", stripeSignature(secret, body, time.Now()))
 }
 
 // acme returns a delivery for acmeRoute.
-func (r *rig) acme(body string, header ...string) *http.Request {
+func (r *fixture) acme(body string, header ...string) *http.Request {
 	return r.post("/hooks/acme", body, append(header, "X-Sig", mac(secret, body))...)
 }
 
-// post returns a request with header lines in pairs; a name may stand again.
-func (r *rig) post(path, body string, header ...string) *http.Request {
+// post returns a POST request. header contains name-value pairs, and names may repeat.
+func (r *fixture) post(path, body string, header ...string) *http.Request {
 	r.t.Helper()
 	req, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, r.front.URL+path, strings.NewReader(body))
 	if err != nil {
@@ -232,8 +230,8 @@ func (r *rig) post(path, body string, header ...string) *http.Request {
 	return req
 }
 
-// A clientAnswer is an answer as the sender saw it.
-type clientAnswer struct {
+// A clientResponse is a response that the sender received.
+type clientResponse struct {
 	status int
 	result string
 	header http.Header
@@ -241,11 +239,12 @@ type clientAnswer struct {
 	err    error
 }
 
-// sender is what all senders send with: it takes answers as they come.
+// sender is the transport of all test clients. It does not decompress responses.
 var sender = &http.Transport{DisableCompression: true}
 
-// send returns a whole answer when its handler has returned too, so that log and metrics have it.
-func (r *rig) send(req *http.Request) clientAnswer {
+// send sends req and reads the response. It waits for the handler to return, so that logs
+// and metrics are up to date.
+func (r *fixture) send(req *http.Request) clientResponse {
 	var from, handler atomic.Value
 	resp, err := sender.RoundTrip(req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{
 		GotConn: func(c httptrace.GotConnInfo) { from.Store(c.Conn.LocalAddr().String()) },
@@ -256,7 +255,7 @@ func (r *rig) send(req *http.Request) clientAnswer {
 		},
 	})))
 	if err != nil {
-		return clientAnswer{err: err}
+		return clientResponse{err: err}
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
@@ -264,26 +263,26 @@ func (r *rig) send(req *http.Request) clientAnswer {
 		select {
 		case <-returned:
 		case <-time.After(testenv.WaitLimit):
-			err = errors.New("the handler goes on after its answer")
+			err = errors.New("the handler is still running after the response")
 		}
 	}
-	return clientAnswer{resp.StatusCode, resp.Header.Get("Oncegate-Result"), resp.Header, string(body), err}
+	return clientResponse{resp.StatusCode, resp.Header.Get("Oncegate-Result"), resp.Header, string(body), err}
 }
 
-// expect sends a delivery and wants a status and a result word.
-func (r *rig) expect(req *http.Request, status int, result string) clientAnswer {
+// expect sends a request and checks its status and Oncegate-Result.
+func (r *fixture) expect(req *http.Request, status int, result string) clientResponse {
 	r.t.Helper()
 	s := r.send(req)
-	if s.err != nil || s.status != status || !is(s.result, result) {
+	if s.err != nil || s.status != status || !sameResult(s.result, result) {
 		r.t.Errorf("%s: got %d %q (%v), want %d %q: %.300s", req.URL.Path, s.status, s.result, s.err, status, result, s.body)
 	}
 	return s
 }
 
-// retrying is later for acmeRoute where the store_timeout is so short that a sound store may miss
-// it: the sender comes again after 503, as a provider does.
-func (r *rig) retrying(body string) <-chan clientAnswer {
-	c := make(chan clientAnswer, 1)
+// retrying sends an acmeRoute delivery in the background and retries on 503. Use it when
+// store_timeout is so short that a healthy store may miss it.
+func (r *fixture) retrying(body string) <-chan clientResponse {
+	c := make(chan clientResponse, 1)
 	go func() {
 		for end := time.Now().Add(testenv.WaitLimit); ; time.Sleep(50 * time.Millisecond) {
 			if s := r.send(r.acme(body)); s.status != 503 || time.Now().After(end) {
@@ -295,31 +294,31 @@ func (r *rig) retrying(body string) <-chan clientAnswer {
 	return c
 }
 
-// expectInTheEnd wants 200 and a result word for a sender that is retrying.
-func (r *rig) expectInTheEnd(body, result string) clientAnswer {
+// expectAfterRetries retries a delivery on 503, and then expects 200 and the given result.
+func (r *fixture) expectAfterRetries(body, result string) clientResponse {
 	r.t.Helper()
 	s := <-r.retrying(body)
-	if s.status != 200 || !is(s.result, result) {
+	if s.status != 200 || !sameResult(s.result, result) {
 		r.t.Errorf("got %d %q (%v), want 200 %q", s.status, s.result, s.err, result)
 	}
 	return s
 }
 
-// is reports whether a result is the one that is wanted. A duplicate that comes
-// just when the attempt has ended may count as one that waited for it.
-func is(result, want string) bool {
+// sameResult compares results. It treats "waited" and "replay" as equal, because they depend
+// on timing.
+func sameResult(result, want string) bool {
 	return result == want || result == "waited" && want == "replay" || result == "replay" && want == "waited"
 }
 
-// later sends a delivery beside the test.
-func (r *rig) later(req *http.Request) <-chan clientAnswer {
-	c := make(chan clientAnswer, 1)
+// sendAsync sends a request in the background.
+func (r *fixture) sendAsync(req *http.Request) <-chan clientResponse {
+	c := make(chan clientResponse, 1)
 	go func() { c <- r.send(req) }()
 	return c
 }
 
-// hits wants the app to have been reached n times.
-func (r *rig) hits(n int) {
+// wantHits checks that the app has received n requests.
+func (r *fixture) wantHits(n int) {
 	r.t.Helper()
 	if got := r.app.count(); got != n {
 		r.t.Errorf("the app was reached %d times, want %d", got, n)
@@ -344,7 +343,7 @@ func (b *lockedBuffer) String() string {
 	return b.b.String()
 }
 
-// take returns what was written since the last time.
+// take returns and clears the buffer's contents.
 func (b *lockedBuffer) take() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()

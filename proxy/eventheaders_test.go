@@ -8,85 +8,85 @@ import (
 	"testing"
 )
 
-// reported is what the app was told of a delivery's events.
-func reported(t *testing.T, r *rig) (names, numbers, count string) {
+// eventHeaders returns the Oncegate-Event, Oncegate-Attempt and Oncegate-Events headers that
+// the app last received.
+func eventHeaders(t *testing.T, r *fixture) (names, numbers, count string) {
 	t.Helper()
 	h := r.app.last(t).header
 	return strings.Join(h["Oncegate-Event"], "|"), strings.Join(h["Oncegate-Attempt"], "|"), strings.Join(h["Oncegate-Events"], "|")
 }
 
-// TestAnnounced: what the app is told of an event is the same in whatever batch it
-// comes, so that an app which notes each of them runs none twice.
-func TestAnnounced(t *testing.T) {
+// An event has the same name in every batch, so the app can deduplicate by name.
+func TestEventHeaders(t *testing.T) {
 	t.Parallel()
 	const whole = "key: [{json: /id}]\neach: /events\nwait: 20s"
-	expect := func(t *testing.T, r *rig, names, numbers, count string) {
+	expect := func(t *testing.T, r *fixture, names, numbers, count string) {
 		t.Helper()
-		if n, a, c := reported(t, r); n != names || a != numbers || c != count {
-			t.Errorf("the app was told %q, attempts %q, of %q; want %q, %q, %q", n, a, c, names, numbers, count)
+		if n, a, c := eventHeaders(t, r); n != names || a != numbers || c != count {
+			t.Errorf("got events %q, attempts %q, count %q; want %q, %q, %q", n, a, c, names, numbers, count)
 		}
 	}
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
-		t.Run("C09 a batch that is cut anew", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(whole))
-			r.app.say(500, "")
+		t.Run("events regrouped into different batches", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), acmeRoute(whole))
+			r.app.reply(500, "")
 			r.expect(r.acme(eventsOf("e1", "e2")), 500, "failed")
 			expect(t, r, "acme:e1 acme:e2", "1 1", "2")
 			r.expect(r.acme(eventsOf("e2", "e3")), 500, "failed")
 			expect(t, r, "acme:e2 acme:e3", "2 1", "2")
-			r.app.say(200, "")
+			r.app.reply(200, "")
 			r.expect(r.acme(eventsOf("e2")), 200, "fresh")
 			expect(t, r, "acme:e2", "3", "1")
 			r.expect(r.acme(eventsOf("e3", "e2", "e1", "e3")), 200, "fresh")
 			expect(t, r, "acme:e3 acme:e2 acme:e1 acme:e3", "2 0 2 2", "4")
 			r.expect(r.acme(eventsOf("e1", "e2", "e3")), 200, "replay")
-			r.hits(4)
+			r.wantHits(4)
 		})
-		t.Run("C09 split", func(t *testing.T) {
-			r := newRig(t, newApp(t), open(t), acmeRoute(splitRoute))
+		t.Run("split", func(t *testing.T) {
+			r := newFixture(t, newApp(t), open(t), acmeRoute(splitRoute))
 			r.expect(r.acme(eventsOf("e2")), 200, "fresh")
-			r.app.say(500, "")
+			r.app.reply(500, "")
 			r.expect(r.acme(eventsOf("e3", "e2")), 500, "failed")
 			expect(t, r, "acme:e3", "1", "1")
-			r.app.say(200, "")
+			r.app.reply(200, "")
 			r.expect(r.acme(`{"events":[{"id":"e1"},{"id":"e3"},{"id":"e2"},{"id":"e1"},{"id":"e1","other":1}]}`), 200, "fresh")
 			expect(t, r, "acme:e1 acme:e3 acme:e1", "1 2 1", "3")
 			if got, want := r.app.last(t).body, `{"events":[{"id":"e1"},{"id":"e3"},{"id":"e1","other":1}]}`; got != want {
-				t.Errorf("of the body %q, want %q", got, want)
+				t.Errorf("body = %q, want %q", got, want)
 			}
 		})
 	})
-	t.Run("C09 whatever is said from outside, and of what is no batch", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute("key: [{json: /id}]"))
+	t.Run("forged headers and long keys", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute("key: [{json: /id}]"))
 		r.expect(r.acme(`{"id":"a b,c"}`, "Oncegate-Events", "7", "Oncegate-Event", "x", "Oncegate-Attempt", "0"), 200, "fresh")
 		expect(t, r, "acme:a%20b,c", "1", "")
 		long := strings.Repeat("x", 300)
 		r.expect(r.acme(`{"id":"`+long+`"}`), 200, "fresh")
 		of := r.app.last(t).header.Get("Oncegate-Event")
-		b := newRig(t, newApp(t), newMem(), acmeRoute(whole))
+		b := newFixture(t, newApp(t), newMem(), acmeRoute(whole))
 		b.expect(b.acme(eventsOf("e1", long)), 200, "fresh")
 		expect(t, b, "acme:e1 "+of, "1 1", "2")
 	})
-	t.Run("C09 large batches", func(t *testing.T) { testLargeBatches(t, whole) })
-	t.Run("C09 an app that notes each name runs each event once, however they are cut", func(t *testing.T) { testAppThatNotesEachNameRunsEachEventOnce(t, whole) })
+	t.Run("large batches", func(t *testing.T) { testLargeBatches(t, whole) })
+	t.Run("an app that deduplicates by name runs each event once", func(t *testing.T) { testDeduplicationByName(t, whole) })
 }
 
 func testLargeBatches(t *testing.T, whole string) {
 	for _, c := range []struct {
 		n, id  int
 		listed bool
-		number bool // of each
+		number bool // every event has its own attempt number
 	}{
 		{120, 24, true, true}, {500, 3, false, true}, {500, 24, false, true}, {2500, 24, false, false},
 	} {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(whole))
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(whole))
 		ids := make([]string, c.n)
 		for i := range ids {
 			ids[i] = fmt.Sprintf("%0*d", c.id, i)
 		}
-		r.app.say(500, "")
+		r.app.reply(500, "")
 		r.expect(r.acme(eventsOf(ids[0])), 500, "failed")
-		r.app.say(200, "")
+		r.app.reply(200, "")
 		r.expect(r.acme(eventsOf(ids...)), 200, "fresh")
 		got := r.app.last(t)
 		size := 0
@@ -95,9 +95,9 @@ func testLargeBatches(t *testing.T, whole string) {
 				size += len(name) + len(": \r\n") + len(line)
 			}
 		}
-		names, numbers, count := reported(t, r)
+		names, numbers, count := eventHeaders(t, r)
 		if size > 8000 || count != fmt.Sprint(c.n) {
-			t.Errorf("%d events: told of %s in a head of %d bytes", c.n, count, size)
+			t.Errorf("%d events: got count %s and %d bytes of headers", c.n, count, size)
 		}
 		if got := strings.Fields(names); c.listed != (len(got) == c.n) || !c.listed && len(got) > 0 {
 			t.Errorf("%d events: %d are named", c.n, len(got))
@@ -109,10 +109,10 @@ func testLargeBatches(t *testing.T, whole string) {
 	}
 }
 
-func testAppThatNotesEachNameRunsEachEventOnce(t *testing.T, whole string) {
+func testDeduplicationByName(t *testing.T, whole string) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for _, route := range []string{whole, splitRoute} {
-		r := newRig(t, newApp(t), newMem(), acmeRoute(route))
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(route))
 		noted, ran := map[string]bool{}, map[string]int{}
 		for range 60 {
 			ids := make([]string, 1+random.IntN(5))
@@ -120,7 +120,7 @@ func testAppThatNotesEachNameRunsEachEventOnce(t *testing.T, whole string) {
 				ids[i] = fmt.Sprint("e", random.IntN(12))
 			}
 			status := []int{200, 500, 503}[random.IntN(3)]
-			r.app.say(status, "")
+			r.app.reply(status, "")
 			before := r.app.count()
 			r.send(r.acme(eventsOf(ids...)))
 			if r.app.count() == before {
@@ -129,10 +129,10 @@ func testAppThatNotesEachNameRunsEachEventOnce(t *testing.T, whole string) {
 			got := r.app.last(t)
 			names, sent := strings.Fields(got.header.Get("Oncegate-Event")), idsIn(t, got.body)
 			if len(names) != len(sent) {
-				t.Fatalf("%d names of %d items", len(names), len(sent))
+				t.Fatalf("got %d names for %d items", len(names), len(sent))
 			}
 			for i, name := range names {
-				if !noted[name] && status != 503 { // which says that nothing has happened
+				if !noted[name] && status != 503 { // 503 means that nothing took effect
 					noted[name] = true
 					ran[sent[i]]++
 				}
@@ -144,56 +144,55 @@ func testAppThatNotesEachNameRunsEachEventOnce(t *testing.T, whole string) {
 			}
 		}
 		if len(noted) != len(ran) || len(ran) < 6 || !slices.Contains([]bool{noted["acme:e1"], noted["acme:e2"], noted["acme:e3"]}, true) {
-			t.Errorf("%d names of %d events", len(noted), len(ran))
+			t.Errorf("got %d names for %d events", len(noted), len(ran))
 		}
 	}
 }
 
-// TestMixedBatches: what is done, runs elsewhere or is held decides for a batch what
-// becomes of the new events beside it.
+// TestMixedBatches sends new events together with done, running and held ones.
 func TestMixedBatches(t *testing.T) {
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for _, batch := range []string{"whole", "split"} {
-			t.Run("C09 done, running, held and new, "+batch, func(t *testing.T) {
-				r := newRig(t, newApp(t), open(t), acmeRoute("key: [{json: /id}]\neach: /events\nwait: 20s\non_unknown: hold\nbatch: "+batch))
+			t.Run("done, running, held and new, "+batch, func(t *testing.T) {
+				r := newFixture(t, newApp(t), open(t), acmeRoute("key: [{json: /id}]\neach: /events\nwait: 20s\non_unknown: hold\nbatch: "+batch))
 				want := func(whole, split, wholeNumbers, splitNumbers string) {
 					t.Helper()
 					names, numbers := whole, wholeNumbers
 					if batch == "split" {
 						names, numbers = split, splitNumbers
 					}
-					if n, a, _ := reported(t, r); n != names || a != numbers {
-						t.Errorf("the app was told %q, attempts %q; want %q, %q", n, a, names, numbers)
+					if n, a, _ := eventHeaders(t, r); n != names || a != numbers {
+						t.Errorf("the app got event %q, attempts %q; want %q, %q", n, a, names, numbers)
 					}
 				}
 				r.expect(r.acme(eventsOf("done")), 200, "fresh")
 				arrived, release := r.app.hold(t)
-				running := r.later(r.acme(eventsOf("running")))
+				running := r.sendAsync(r.acme(eventsOf("running")))
 				<-arrived
-				mixed := r.later(r.acme(eventsOf("new", "done", "running")))
+				mixed := r.sendAsync(r.acme(eventsOf("new", "done", "running")))
 				r.inFlight(2)
 				release()
 				if s := <-running; s.result != "fresh" {
-					t.Errorf("what ran: %d %q", s.status, s.result)
+					t.Errorf("first batch: %d %q", s.status, s.result)
 				}
 				if s := <-mixed; s.result != "fresh" {
-					t.Errorf("what came beside it: %d %q", s.status, s.result)
+					t.Errorf("mixed batch: %d %q", s.status, s.result)
 				}
 				want("acme:new acme:done acme:running", "acme:new", "1 0 0", "1")
-				r.hits(3)
+				r.wantHits(3)
 
-				r.app.say(500, "")
+				r.app.reply(500, "")
 				r.expect(r.acme(eventsOf("held")), 500, "failed")
-				r.app.say(200, "")
+				r.app.reply(200, "")
 				r.expect(r.acme(eventsOf("other", "held", "done")), 503, "held")
-				r.hits(4)
+				r.wantHits(4)
 				r.expect(r.acme(eventsOf("done", "other", "other")), 200, "fresh")
-				// It was begun as the first attempt, and given back with nothing sent.
+				// The rejected batch used up attempt 1 of "other" without sending it.
 				want("acme:done acme:other acme:other", "acme:other", "0 2 2", "2")
 				r.expect(r.acme(eventsOf("other", "done")), 200, "replay")
 				r.expect(r.acme(eventsOf("other", "held")), 503, "held")
 				r.expect(r.acme(`{"events":[]}`), 422, "unkeyed")
-				r.hits(5)
+				r.wantHits(5)
 			})
 		}
 	})

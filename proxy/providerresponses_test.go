@@ -11,7 +11,7 @@ import (
 
 const soap = `<?xml version="1.0" encoding="UTF-8"?>` + "\r\n" + `<soapenv:Envelope xmlns:soapenv="http://schemas.xmlsoap.org/soap/envelope/"><soapenv:Body><notificationsResponse xmlns="http://soap.sforce.com/2005/09/outbound"><Ack>true</Ack></notificationsResponse></soapenv:Body></soapenv:Envelope>`
 
-var readAnswers = []struct {
+var providerResponses = []struct {
 	preset, more string
 	status       int
 	kind, body   string
@@ -28,17 +28,17 @@ var readAnswers = []struct {
 	{"xero", "", 200, "", ""},
 }
 
-// TestAnswersThatAreRead: what a provider reads in an answer comes from the app,
-// and a duplicate gets it byte by byte.
-func TestAnswersThatAreRead(t *testing.T) {
-	for _, c := range readAnswers {
+// Some providers interpret the response body, so duplicates must receive exactly the app's
+// bytes.
+func TestProviderResponsesAreReplayedExactly(t *testing.T) {
+	for _, c := range providerResponses {
 		t.Run(c.preset, func(t *testing.T) {
-			r := newPresetRig(t, newMem(), c.preset, "sender_timeout: 30s\n    wait: 20s\n    "+c.more)
+			r := newPresetFixture(t, newMem(), c.preset, "sender_timeout: 30s\n    wait: 20s\n    "+c.more)
 			arrived, open := make(chan bool, 1), make(chan bool)
-			r.app.answer(func(w http.ResponseWriter, _ *http.Request) {
+			r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
 				arrived <- true
 				<-open
-				w.Header()["Content-Type"] = nil // none of Go's own
+				w.Header()["Content-Type"] = nil // disable content sniffing
 				if c.kind != "" {
 					w.Header().Set("Content-Type", c.kind)
 				}
@@ -53,18 +53,18 @@ func TestAnswersThatAreRead(t *testing.T) {
 				}
 				return r.unsignedOf(d)
 			}
-			first := r.later(sample())
+			first := r.sendAsync(sample())
 			<-arrived
-			second := r.later(sample())
+			second := r.sendAsync(sample())
 			r.inFlight(2)
 			close(open)
-			check := func(got clientAnswer, result string) {
+			check := func(got clientResponse, result string) {
 				t.Helper()
 				length := strconv.Itoa(len(c.body))
 				if c.status == 204 {
 					length = ""
 				}
-				if got.err != nil || got.status != c.status || !is(got.result, result) || got.body != c.body ||
+				if got.err != nil || got.status != c.status || !sameResult(got.result, result) || got.body != c.body ||
 					got.header.Get("Content-Type") != c.kind || got.header.Get("Content-Length") != length {
 					t.Errorf("%s: got %d %q %q %v (%v)", result, got.status, got.result, got.body, got.header, got.err)
 				}
@@ -77,13 +77,13 @@ func TestAnswersThatAreRead(t *testing.T) {
 			for range 2 {
 				check(r.send(sample()), "replay")
 			}
-			r.hits(1)
+			r.wantHits(1)
 		})
 	}
 }
 
-// unsignedOf makes a request of a delivery that needs no signature.
-func (r *presetRig) unsignedOf(d *delivery.Delivery) *http.Request {
+// unsignedOf converts a delivery to a request without signing it.
+func (r *presetFixture) unsignedOf(d *delivery.Delivery) *http.Request {
 	r.t.Helper()
 	req := r.post(d.Target, string(d.Body))
 	req.Method, req.Header = d.Method, d.Header

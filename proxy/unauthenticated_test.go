@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// TestStrangersAtTheApp: whoever asks the app for what needs no signature leaves
-// connections to deliveries that have one.
-func TestStrangersAtTheApp(t *testing.T) {
+// Unauthenticated requests must leave connections free for signed deliveries.
+func TestUnauthenticatedRequestsAreLimited(t *testing.T) {
 	const others = `
   seen: {path: /hooks/seen, verify: none, key: {json: /id}, mode: observe}
   open: {path: /hooks/open, verify: none, key: {json: /id}, app_limit: 0s}
@@ -23,24 +22,24 @@ func TestStrangersAtTheApp(t *testing.T) {
 	}{
 		{"pages", "/page", nil, "overload"},
 		{"deliveries that are only observed", "/hooks/seen", nil, "overload"},
-		{"deliveries that nobody verifies", "/hooks/open", nil, "overload"},
+		{"deliveries on a route without verification", "/hooks/open", nil, "overload"},
 		{"deliveries that need no signature", "/hooks/maybe", nil, "overload"},
 		{"handshakes that come unsigned", "/hooks/shake", []string{"X-Id", "1"}, "overload"},
 	} {
-		t.Run("S09 "+c.name, func(t *testing.T) {
-			r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID)+others)
+		t.Run(c.name, func(t *testing.T) {
+			r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID)+others)
 			r.handler.SetConnections(8, nil)
 			arrived, release := r.app.hold(t)
-			var pending []<-chan clientAnswer
+			var pending []<-chan clientResponse
 			ask := func(n int) *http.Request {
 				return r.post(c.path, `{"id":"evt_`+string(rune('a'+n))+`"}`, c.header...)
 			}
 			for n := range 7 {
-				pending = append(pending, r.later(ask(n)))
+				pending = append(pending, r.sendAsync(ask(n)))
 				<-arrived
 			}
 			r.expect(ask(7), 503, c.result)
-			verified := r.later(r.acme(`{"id":"evt_1"}`))
+			verified := r.sendAsync(r.acme(`{"id":"evt_1"}`))
 			<-arrived
 			release()
 			for _, a := range append(pending, verified) {
@@ -53,12 +52,11 @@ func TestStrangersAtTheApp(t *testing.T) {
 	}
 }
 
-// TestStrangersWhoStall: those whose part doesn't come make room for those whose part
-// has.
-func TestStrangersWhoStall(t *testing.T) {
+// Stalled unauthenticated clients are evicted to admit new ones.
+func TestStalledUnauthenticatedClientsAreEvicted(t *testing.T) {
 	const seen = "  seen: {path: /hooks/seen, verify: none, key: {json: /id}, mode: observe}\n"
-	r := newRig(t, newApp(t), newMem(), acmeRoute(jsonID)+seen)
-	stalled := make(chan *wire, 14)
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID)+seen)
+	stalled := make(chan *rawConn, 14)
 	r.handler.SetConnections(8, func() bool {
 		select {
 		case c := <-stalled:
@@ -70,13 +68,13 @@ func TestStrangersWhoStall(t *testing.T) {
 	})
 	for range 7 {
 		c := r.dial()
-		c.say("POST /upload HTTP/1.1\r\nHost: h\r\nContent-Length: 100\r\n\r\nx")
+		c.write("POST /upload HTTP/1.1\r\nHost: h\r\nContent-Length: 100\r\n\r\nx")
 		stalled <- c
 	}
-	// The app has none of them: it waits for their bodies.
-	eventually(t, func() bool { return r.handler.Strangers() == 7 })
+	// Wait until the stalled uploads occupy all slots.
+	eventually(t, func() bool { return r.handler.Unauthenticated() == 7 })
 	for n, path := range []string{"/page", "/hooks/seen", "/page"} {
-		t.Run("S09 "+path, func(t *testing.T) {
+		t.Run(path, func(t *testing.T) {
 			if a := r.send(r.post(path, fmt.Sprintf(`{"id":"evt_%d"}`, n))); a.status != 200 {
 				t.Errorf("%d %q %v", a.status, a.result, a.err)
 			}
@@ -84,8 +82,9 @@ func TestStrangersWhoStall(t *testing.T) {
 	}
 }
 
-// Where only the app knows its callers, anybody can make claims.
-func TestStrangersClaims(t *testing.T) {
+// If only the app authenticates callers, anyone can create claims. This test checks what
+// those claims store, and for how long.
+func TestUnauthenticatedClaimRetention(t *testing.T) {
 	t.Parallel()
 	const brief, long, forEver = time.Hour, 100 * time.Hour, 0
 	for name, c := range map[string]struct {
@@ -94,26 +93,26 @@ func TestStrangersClaims(t *testing.T) {
 		request    bool
 		retain     time.Duration
 	}{
-		"a 500 stays in doubt, without its request": {"", "", []int{500}, false, forEver},
-		"a 401 is soon forgotten":                   {"", "", []int{401}, false, brief},
-		"but not after a doubt":                     {"", "", []int{500, 401}, false, long},
-		"a 404 may be a deploy's":                   {"", "", []int{404}, false, long},
-		"a 429 says to come again":                  {"", "", []int{429}, false, long},
-		"record at the top is for webhooks":         {"record: full\n", "", []int{500}, false, forEver},
-		"hold at the top keeps no request":          {"on_unknown: hold\n", "", []int{500}, false, forEver},
-		"the route's own does":                      {"", ", on_unknown: hold", []int{500}, true, forEver},
-		"but not what the app turns away":           {"", ", on_unknown: hold", []int{401, 302}, false, brief},
-		"unless it was in doubt":                    {"", ", record: unsettled", []int{500, 401}, true, long},
-		"a 503 turns nobody away":                   {"", ", record: unsettled", []int{503}, true, long},
-		"headers are kept where the route says so":  {"", ", record: headers", []int{200}, true, long},
+		"a 500 stays unknown without storing the request":     {"", "", []int{500}, false, forEver},
+		"a 401 expires early":                                 {"", "", []int{401}, false, brief},
+		"a 401 after an unknown outcome is retained":          {"", "", []int{500, 401}, false, long},
+		"a 404 is retained":                                   {"", "", []int{404}, false, long},
+		"a 429 is retained":                                   {"", "", []int{429}, false, long},
+		"top-level store_requests does not apply":             {"store_requests: full\n", "", []int{500}, false, forEver},
+		"top-level hold stores no request":                    {"on_unknown: hold\n", "", []int{500}, false, forEver},
+		"route-level hold stores the request":                 {"", ", on_unknown: hold", []int{500}, true, forEver},
+		"a denied request is not stored":                      {"", ", on_unknown: hold", []int{401, 302}, false, brief},
+		"a denied request is stored after an unknown outcome": {"", ", store_requests: until-done", []int{500, 401}, true, long},
+		"a 503 is not a denial":                               {"", ", store_requests: until-done", []int{503}, true, long},
+		"the route can store headers":                         {"", ", store_requests: headers", []int{200}, true, long},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, newApp(t), newMem(), c.top+"retention: 100h\nroutes: {api: {path: /api, provider: idempotency-key, caller: {header: Authorization}"+c.route+"}}")
+			r := newFixture(t, newApp(t), newMem(), c.top+"retention: 100h\nroutes: {api: {path: /api, provider: idempotency-key, caller: {header: Authorization}"+c.route+"}}")
 			for _, status := range c.statuses {
-				r.app.say(status, "")
+				r.app.reply(status, "")
 				r.send(r.post("/api", "{}", "Authorization", "Bearer x", "Idempotency-Key", "k"))
 			}
-			r.hits(len(c.statuses))
+			r.wantHits(len(c.statuses))
 			if got := r.claim("api"); (got.Request != nil) != c.request || got.Retain.Round(time.Hour) != c.retain {
 				t.Errorf("%s, with %d bytes of the request, for %s", got.State, len(got.Request), got.Retain)
 			}

@@ -8,36 +8,36 @@ import (
 	"oncegate/lock"
 )
 
-func TestRerunOfABatch(t *testing.T) {
+func TestResendOfABatch(t *testing.T) {
 	onStores(t, func(t *testing.T, open func(*testing.T) store) {
 		for name, c := range map[string]struct {
 			status int
 			result string
 		}{"done": {200, "fresh"}, "held": {500, "failed"}} {
-			t.Run("one request for all that are "+name, func(t *testing.T) {
-				r := newRig(t, newApp(t), open(t), acmeRoute("key: [{json: /id}]\neach: /events\nrecord: full\non_unknown: hold"))
-				r.app.say(c.status, "")
+			t.Run("a single request when all events are "+name, func(t *testing.T) {
+				r := newFixture(t, newApp(t), open(t), acmeRoute("key: [{json: /id}]\neach: /events\nstore_requests: full\non_unknown: hold"))
+				r.app.reply(c.status, "")
 				r.expect(r.acme(eventsOf("a", "b", "c", "d", "e")), c.status, c.result)
-				r.app.say(200, "")
-				for _, o := range r.rerunAll(5) {
+				r.app.reply(200, "")
+				for _, o := range r.retryAll(5) {
 					if !o.Succeeded() || o.Run == nil {
 						t.Errorf("%+v, %+v", o, o.Run)
 					}
 				}
-				r.hits(2)
+				r.wantHits(2)
 				r.expect(r.acme(eventsOf("e", "a")), 200, "replay")
 			})
 		}
 	})
 }
 
-// rerunAll has an operator rerun every claim, of which there must be n.
-func (r *rig) rerunAll(n int) []admin.Outcome {
+// retryAll retries all n events as an operator.
+func (r *fixture) retryAll(n int) []admin.Outcome {
 	r.t.Helper()
-	desk := &admin.Service{
-		Store: r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.engine.CanRerun,
+	service := &admin.Service{
+		Store: r.store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }, Forwardable: r.engine.CanResend,
 		Resend: func(ctx context.Context, scope string, request []byte) (admin.Run, error) {
-			out, err := r.engine.Rerun(ctx, scope, request)
+			out, err := r.engine.Resend(ctx, scope, request)
 			return admin.Run{Result: string(out.Result)}, err
 		},
 	}
@@ -49,7 +49,7 @@ func (r *rig) rerunAll(n int) []admin.Outcome {
 	for _, c := range records {
 		all.Events = append(all.Events, admin.Ref{Scope: c.Scope, Digest: c.Digest, Version: c.Version})
 	}
-	outcomes, err := desk.Decide(r.t.Context(), all)
+	outcomes, err := service.Decide(r.t.Context(), all)
 	if err != nil {
 		r.t.Fatal(err)
 	}

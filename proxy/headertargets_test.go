@@ -2,19 +2,19 @@ package proxy_test
 
 import "testing"
 
-func TestNoWayRoundByHeadOrHeader(t *testing.T) {
-	t.Run("B48 HEAD where GET carries events", func(t *testing.T) {
-		r := newRig(t, newApp(t), newMem(), acmeRoute("key: {query: id}\nmethods: [GET]"))
+func TestNoBypassByHEADOrHeader(t *testing.T) {
+	t.Run("HEAD on a route that accepts GET events", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {query: id}\nmethods: [GET]"))
 		req := r.post("/hooks/acme?id=1", "")
 		req.Method = "HEAD"
 		if s := r.expect(req, 405, "malformed"); s.header.Get("Allow") != "GET" {
-			t.Errorf("allowed is %q", s.header["Allow"])
+			t.Errorf("Allow = %q", s.header["Allow"])
 		}
-		r.hits(0)
+		r.wantHits(0)
 	})
-	t.Run("B48 a header in the place of the target", func(t *testing.T) {
+	t.Run("a header overrides the target", func(t *testing.T) {
 		const off = "  off: {path: /hooks/off, verify: none, mode: off}\n"
-		r := newRig(t, newApp(t), newMem(), acmeRoute("key: {header: X-Id}")+off)
+		r := newFixture(t, newApp(t), newMem(), acmeRoute("key: {header: X-Id}")+off)
 		for _, line := range []string{
 			"X-Original-URL: /hooks/acme", "X-Rewrite-URL: /index.php//hooks/acme/?x=y", "x_original_url: http://h/hooks/acme",
 			"X-Original-URL: /\r\nX-Original-URL: /hooks/acme",
@@ -28,20 +28,20 @@ func TestNoWayRoundByHeadOrHeader(t *testing.T) {
 				t.Errorf("%s, and %s in a header: got %d %q %v", target, elsewhere, s.status, s.result, s.err)
 			}
 		}
-		r.hits(0)
+		r.wantHits(0)
 		for _, line := range []string{"X-Original-URL: /hooks/other", "X-Original-URL: /other", "X-Original-URI: /hooks/acme"} {
 			if s := r.raw("{}", "POST /other HTTP/1.1", "Host: h", line); s.status != 200 || s.result != "" {
 				t.Errorf("%s: got %d %q %v", line, s.status, s.result, s.err)
 			}
 		}
-		r.hits(3)
+		r.wantHits(3)
 	})
 }
 
-// Gunicorn cuts the value of a header SCRIPT_NAME off the path, and whoever sends it chooses.
-func TestScriptNameIsCutOff(t *testing.T) {
+// Gunicorn removes the value of the client's SCRIPT_NAME header from the path.
+func TestNoBypassByScriptName(t *testing.T) {
 	shop := newApp(t)
-	r := newRig(t, newApp(t), newMem(), `
+	r := newFixture(t, newApp(t), newMem(), `
 routes:
   hook: {path: /stripe/webhook, `+signedRoute+`}
   tenants: {path_prefix: /hooks/, `+signedRoute+`}
@@ -63,7 +63,7 @@ routes:
 		{"/x/hooks/acme?a=/paypal/ipn", "SCRIPT_NAME: /x", 400},
 		{"/x/hooks/acme?a=/watched/b", "SCRIPT_NAME: /x", 400},
 		{"/hooks/stripe/webhook", "SCRIPT_NAME: /hooks", 400},
-		{"/shop/stripe/webhook", "SCRIPT_NAME: /shop", 401}, // another app's, mounted there
+		{"/shop/stripe/webhook", "SCRIPT_NAME: /shop", 401}, // a different app is mounted at /shop
 		{"/hooks/open/a", "SCRIPT_NAME: /hooks", 401},
 		{"/x/cart", "SCRIPT_NAME: /x", 200},
 		{"/x/stripe/webhook", "X-Script-Name: /x", 200},
@@ -72,5 +72,5 @@ routes:
 			t.Errorf("%s, %q: got %d %q, want %d", c.target, c.lines, s.status, s.result, c.status)
 		}
 	}
-	r.hits(2)
+	r.wantHits(2)
 }

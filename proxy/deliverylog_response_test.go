@@ -1,0 +1,161 @@
+package proxy_test
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+// leakyApp responds with headers that must not be stored.
+func leakyApp(status int, body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		for name, value := range map[string]string{
+			"Content-Type": "text/plain", "Location": "/login?" + r.Header.Get("Authorization"), "Set-Cookie": "CANARY-1", "X-Debug": "CANARY-2",
+		} {
+			w.Header().Set(name, value)
+		}
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body)
+	}
+}
+
+// The delivery log contains a response's replayable headers and, if the route allows it, the
+// start of its body.
+func TestAppResponsesInDeliveryLog(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("x", 10<<10)
+	for _, c := range []struct {
+		name, record, stored string
+		response             func(http.ResponseWriter, *http.Request)
+		size                 int
+	}{
+		{name: "a 2xx", record: "none", response: leakyApp(200, "thanks"), stored: "thanks", size: 6},
+		{name: "a large 2xx", record: "none", response: leakyApp(200, long), stored: long[:4096], size: 10 << 10},
+		{name: "a failure", record: "none", response: leakyApp(500, "oops"), size: 4},
+		{name: "a failure on a route that stores headers", record: "headers", response: leakyApp(500, "oops"), size: 4},
+		{name: "a failure on a route that stores requests", record: "until-done", response: leakyApp(500, "oops"), stored: "oops", size: 4},
+		{name: "a large failure", record: "full", response: leakyApp(404, long), stored: long[:4096], size: 10 << 10},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: "+c.record))
+			r.app.handle(c.response)
+			r.send(r.acme(`{"id":"evt_1"}`, "Authorization", "Bearer CANARY-TOKEN"))
+			var e deliverylog.Entry
+			for _, e = range r.deliveryLog.find(t, 1) {
+			}
+			a := e.Response
+			if a == nil || string(a.Body) != c.stored || a.Stored != len(c.stored) || a.Size != c.size {
+				t.Fatalf("stored %+v", a)
+			}
+			lines := []deliverylog.HeaderLine{{Name: "Content-Type", Value: "text/plain"}, {Name: "Location", Value: "/login?[redacted]"}}
+			if !slices.Equal(a.Header, lines) {
+				t.Errorf("stored the headers %v", a.Header)
+			}
+		})
+	}
+	t.Run("oversized and truncated bodies are not logged", func(t *testing.T) {
+		r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: full\nmax_stored_response: 1KiB"))
+		r.app.handle(leakyApp(200, long))
+		r.send(r.acme(`{"id":"evt_1"}`))
+		r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "100")
+			w.WriteHeader(500)
+			_, _ = io.WriteString(w, "part")
+			_ = http.NewResponseController(w).Flush()
+			panic(http.ErrAbortHandler)
+		})
+		r.send(r.acme(`{"id":"evt_2"}`))
+		for result, e := range r.deliveryLog.find(t, 2) {
+			if e.Response == nil || e.Response.Body != nil {
+				t.Errorf("%s: kept %+v", result, e.Response)
+			}
+		}
+	})
+	t.Run("credentials in the response are redacted", testCredentialsInResponseAreRedacted)
+	t.Run("the route's token is redacted in the response and the request", testRouteTokenIsNotStored)
+	t.Run("the caller's key is redacted", testCallerKeyIsNotStored)
+	t.Run("headers are bounded", testHeadersAreBounded)
+}
+
+func testCredentialsInResponseAreRedacted(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID+"\nstore_requests: full\nredact: [X-Api-Key]"))
+	r.app.handle(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(500)
+		for _, pad := range []int{0, 4096 - 7} { // the second copy is beyond the 4 KiB limit
+			_, _ = io.WriteString(w, strings.Repeat("x", pad))
+			for _, name := range []string{"Authorization", "Cookie", "X-Api-Key"} {
+				_, _ = io.WriteString(w, name+": "+r.Header.Get(name)+"\n")
+			}
+		}
+		_, _ = io.WriteString(w, "session=CANARY-SESSION, token=CANARY-BEARER")
+	})
+	r.send(r.acme(`{"id":"evt_1"}`, "Authorization", "Bearer CANARY-BEARER", "Cookie", "a=b; session=CANARY-SESSION", "X-Api-Key", "CANARY-KEY"))
+	for _, e := range r.deliveryLog.find(t, 1) {
+		if bytes.Contains(e.Response.Body, []byte("CANARY")) || !bytes.Contains(e.Response.Body, []byte("Authorization: [redacted]")) {
+			t.Errorf("stored %q", e.Response.Body)
+		}
+	}
+}
+
+func testRouteTokenIsNotStored(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "routes: {gitlab: {path: /hooks/gitlab, secrets: CANARY-TOKEN, verify: {token: true, header: X-Gitlab-Token}, key: {json: /id}, store_requests: full, app_limit: 0s}}")
+	send := func(id string) {
+		r.send(r.post("/hooks/gitlab", `{"id":"`+id+`"}`, "X-Gitlab-Token", "CANARY-TOKEN"))
+	}
+	r.app.handle(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(500)
+		_, _ = io.WriteString(w, "X-Gitlab-Token: "+r.Header.Get("X-Gitlab-Token"))
+	})
+	send("evt_1")
+	for _, e := range r.deliveryLog.find(t, 1) {
+		if string(e.Response.Body) != "X-Gitlab-Token: [redacted]" {
+			t.Errorf("stored %q", e.Response.Body)
+		}
+	}
+	r.app.handle(nil)
+	send("evt_2")
+	records, err := r.store.Read(t.Context(), []lock.Key{lock.KeyOf("shop", "gitlab", "evt_2")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	request, err := lock.Unseal(records[0].Request)
+	if err != nil || len(request) == 0 || bytes.Contains(request, []byte("CANARY")) {
+		t.Errorf("stored %q, %v", request, err)
+	}
+}
+
+func testCallerKeyIsNotStored(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "routes: {orders: {path: /orders, provider: idempotency-key, caller: {first: [{header: x-api-key}, {header: X-Tenant, as: text}]}, store_requests: full}}")
+	r.app.handle(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, "you are "+r.Header.Get("X-Api-Key"))
+	})
+	r.expect(r.post("/orders", "{}", "X-Api-Key", "CANARY-KEY", "X-Tenant", "shop-1", "Idempotency-Key", "k"), 200, "fresh")
+	if text := r.deliveryLog.text(t); strings.Contains(text, "CANARY") {
+		t.Errorf("delivery log: %s", text)
+	}
+	request, err := lock.Unseal(r.claim("orders").Request)
+	if err != nil || bytes.Contains(request, []byte("CANARY")) || !bytes.Contains(request, []byte("shop-1")) {
+		t.Errorf("stored %q, %v", request, err)
+	}
+}
+
+func testHeadersAreBounded(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), acmeRoute(jsonID))
+	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
+		for range 100 {
+			w.Header().Add("Link", strings.Repeat("l", 1000))
+		}
+	})
+	r.send(r.acme(`{"id":"evt_1"}`))
+	for _, e := range r.deliveryLog.find(t, 1) {
+		if n := len(e.Response.Header); n == 0 || n > 4 {
+			t.Errorf("stored %d headers of 1 kB, want 1 to 4", n)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package proxy_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestPagesThatTakeNoLock(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
+	const target = "/checkout/success?session_id=cs_1"
+	head := r.visit(target)
+	head.Method = http.MethodHead
+	for _, req := range []*http.Request{
+		head, r.post(target, ""), r.visit(target, "Sec-Purpose", "prefetch;prerender"),
+		r.visit("/checkout/success"), r.visit(target + "&session_id=cs_2"), r.visit("/checkout?session_id=cs_1"),
+	} {
+		r.expect(req, 200, "")
+	}
+	if n := r.sum("oncegate_store_round_trip_records_count"); n != 0 {
+		t.Errorf("the store was asked %d times", n)
+	}
+}
+
+func TestStreamReleasesLockAfterHeaders(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
+	r.app.handle(func(w http.ResponseWriter, req *http.Request) {
+		w.Header().Set("Content-Type", "text/event-stream")
+		w.(http.Flusher).Flush()
+		<-req.Context().Done()
+	})
+	for range 2 { // if the first stream kept its lock, the second would be skipped
+		resp, err := sender.RoundTrip(r.visit("/checkout/success?session_id=cs_1"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+	}
+	if r.sum(skippedPages) != 0 {
+		t.Error("the stream did not release its lock")
+	}
+}
+
+// PHP keeps running after its client disconnects.
+func TestPageKeepsItsLockWhenItsVisitorLeaves(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
+	arrived, release := r.app.hold(t)
+	defer release()
+	ctx, leave := context.WithCancel(t.Context())
+	r.sendAsync(r.visit("/checkout/success?session_id=cs_1").WithContext(ctx))
+	<-arrived
+	leave()
+	eventually(t, func() bool { return r.sum("http_server_request_duration_seconds_count") == 1 })
+	r.sendAsync(r.checkout("evt_1", "expired", "cs_1"))
+	r.awaitPolling()
+	r.sendAsync(r.visit("/checkout/success?session_id=cs_1"))
+	r.awaitPolling()
+	r.wantHits(1)
+	if r.sum(skippedPages) != 0 {
+		t.Error("the visitor's next request skipped the lock")
+	}
+}
+
+const skippedPages = `oncegate_turns_total{holder="page",object="checkout",result="skipped"`
+
+// An attacker keeps pages open for the delivery's object and for many others.
+func TestOpenPagesDoNotBlockDeliveries(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "pages_in_flight: 8\n"+strings.Replace(stripeCheckout, "wait: 1m, on_timeout: forward", "wait: 20ms, on_timeout: reject", 1))
+	arrived, release := r.app.hold(t)
+	var pages []<-chan clientResponse
+	for i := range 100 {
+		pages = append(pages, r.sendAsync(r.visit(fmt.Sprint("/checkout/success?session_id=cs_", i/2))))
+		<-arrived
+	}
+	if locks := r.locks("checkout"); locks > 8 || r.sum(skippedPages) < 50 {
+		t.Errorf("%d pages hold a lock, and %d were skipped", locks, r.sum(skippedPages))
+	}
+	r.app.reply(200, "ok")
+	r.expect(r.checkout("evt_1", "expired", "cs_0"), 200, "fresh")
+	release()
+	allOK(t, pages...)
+	eventually(t, func() bool { return r.locks("checkout") == 0 })
+}
+
+var manyPages = flag.Int("pages", 300, "how many pages TestManyPages loads")
+
+// At most 100 page loads per second take a lock. The rest are counted as skipped.
+func TestManyPages(t *testing.T) {
+	t.Parallel()
+	r, began := newFixture(t, newApp(t), newMem(), stripeCheckout), time.Now()
+	for i := range *manyPages {
+		page := r.sendAsync(r.visit(fmt.Sprint("/checkout/success?session_id=cs_", i)))
+		if i%100 == 0 {
+			r.expect(r.checkout(fmt.Sprint("evt_", i), "expired", fmt.Sprint("cs_", i)), 200, "fresh")
+		}
+		allOK(t, page)
+	}
+	limit := 100 * (1 + int(time.Since(began).Seconds()))
+	eventually(t, func() bool { return *manyPages-r.sum(skippedPages) <= limit && r.locks("checkout") == 0 })
+}

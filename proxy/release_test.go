@@ -1,0 +1,56 @@
+package proxy_test
+
+import (
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock/decision"
+)
+
+// With app_limit 0, the app stops when its connection closes. If an operator releases a hung
+// attempt, that connection must close before the event runs again.
+func TestReleaseCancelsHungAttempt(t *testing.T) {
+	t.Parallel()
+	onStores(t, func(t *testing.T, open func(*testing.T) store) {
+		t.Parallel()
+		r := newFixture(t, newApp(t), open(t), acmeRoute(jsonID+"\nlease: 2s\nwait: 30s"))
+		var running, peak atomic.Int64
+		var hung atomic.Bool
+		r.app.handle(func(w http.ResponseWriter, req *http.Request) {
+			if n := running.Add(1); n > peak.Load() {
+				peak.Store(n)
+			}
+			defer running.Add(-1)
+			if !hung.Swap(true) {
+				select {
+				case <-req.Context().Done():
+				case <-time.After(testenv.WaitLimit): // the connection was not closed
+				}
+			}
+		})
+		first := r.retrying(`{"id":"evt_1"}`)
+		eventually(t, func() bool { return running.Load() == 1 })
+		eventually(t, func() bool { return r.claim("acme").RunsUntil <= 0 }) // wait for a lease renewal
+		second := r.retrying(`{"id":"evt_1"}`)
+		action := decision.Decision{Verb: decision.Release, Key: r.claim("acme").Key, Who: "alice", Why: "hangs", Retention: time.Hour}
+		reported := []decision.Result{{Err: decision.ErrStale}}
+		for reported[0].Err != nil { // a renewal may change the version
+			action.Version = r.claim("acme").Version
+			reported = decision.Decide(t.Context(), r.store, []decision.Decision{action})
+		}
+		a, b := <-first, <-second
+		if a.status != 200 || b.status != 200 || (a.result == "fresh") == (b.result == "fresh") {
+			t.Errorf("the first got %d %s, %v; the second %d %s, %v", a.status, a.result, a.err, b.status, b.result, b.err)
+		}
+		if got := r.app.last(t).header.Get("Oncegate-Attempt"); got == "1" {
+			t.Errorf("attempt %s", got)
+		}
+		r.wantHits(2)
+		if n := peak.Load(); n != 1 {
+			t.Errorf("%d ran at once", n)
+		}
+	})
+}

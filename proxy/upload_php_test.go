@@ -1,0 +1,151 @@
+//go:build integration
+
+package proxy_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock/memlock"
+)
+
+// uploads is a PHP app that prints the length and hash of the body.
+const uploads = `<?php
+file_put_contents(__DIR__ . '/runs', 'x', FILE_APPEND);
+echo $_SERVER['CONTENT_LENGTH'], ' ', hash('sha256', file_get_contents('php://input'));`
+
+// startUploads starts PHP-FPM with three workers. It returns the upstream URL and a function
+// that counts the app's runs.
+func startUploads(t *testing.T) (url string, runs func() int) {
+	t.Helper()
+	root := testenv.Dir(t)
+	for name, text := range map[string]string{"/index.php": uploads, "/runs": ""} {
+		if err := os.WriteFile(root+name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.Chmod(root+"/runs", 0o666); err != nil {
+		t.Fatal(err)
+	}
+	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 3})
+	return "fcgi+unix:" + fpm.Socket + "?root=" + root, func() int {
+		b, err := os.ReadFile(root + "/runs")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(b)
+	}
+}
+
+// A request goes to PHP-FPM only when its body is complete, so slow clients cannot occupy
+// workers.
+func TestUploads(t *testing.T) {
+	url, runs := startUploads(t)
+	start := func(t *testing.T, more string) *fixture {
+		return startFixture(t, url, memlock.New(), "namespace: shop\n"+more+acmeRoute(jsonID))
+	}
+	body := strings.Repeat("0123456789abcde\n", 3<<16) // 3 MiB
+	want := fmt.Sprintf("%d %s", len(body), sha(body))
+
+	for name, framed := range map[string]string{"with a length": withLength(body), "in chunks": chunked(body)} {
+		t.Run("three uploads "+name+" stall without blocking PHP-FPM", func(t *testing.T) { testThreeUploads(t, start, runs, framed, want) })
+		t.Run("Expect: 100-continue, and then a body, "+name, func(t *testing.T) {
+			c := start(t, "").dial()
+			head, rest, _ := strings.Cut(framed, "\r\n\r\n")
+			c.write(uploadHead + "Expect: 100-continue\r\n" + head + "\r\n\r\n")
+			c.until(t, "HTTP/1.1 100 Continue\r\n\r\n")
+			c.write(rest)
+			if s := c.readResponse(t); s.status != 200 || s.body != want {
+				t.Errorf("got %d %q %v, want %q", s.status, s.body, s.err, want)
+			}
+		})
+		t.Run("too large, "+name, func(t *testing.T) {
+			c := start(t, "client_max_body_size: 2MiB\n").dial()
+			before := runs()
+			c.write(uploadHead + framed)
+			if s := c.readResponse(t); s.status != 413 || s.result != "malformed" || runs() != before {
+				t.Errorf("got %d %q %v; the app ran %d times", s.status, s.result, s.err, runs()-before)
+			}
+		})
+	}
+	t.Run("an oversized body gets no 100 Continue", func(t *testing.T) {
+		c := start(t, "client_max_body_size: 2MiB\n").dial()
+		c.write(uploadHead + "Expect: 100-continue\r\nContent-Length: 3000000\r\n\r\n")
+		if s := c.readResponse(t); s.status != 413 {
+			t.Errorf("got %d %v", s.status, s.err)
+		}
+	})
+	t.Run("disk usage is limited", func(t *testing.T) { testDiskLimit(t, start, body, want) })
+	t.Run("a stalled upload gets 408 and never reaches the app", func(t *testing.T) {
+		r := start(t, "client_body_timeout: 300ms\n")
+		before := runs()
+		for _, sent := range []string{withLength(body)[:100<<10], chunked(body)[:100<<10], "Expect: 100-continue\r\nContent-Length: 3\r\n\r\n"} {
+			c := r.dial()
+			c.write(uploadHead + sent)
+			if strings.HasPrefix(sent, "Expect") {
+				c.until(t, "HTTP/1.1 100 Continue\r\n\r\n")
+			}
+			if s := c.readResponse(t); s.status != 408 || s.result != "malformed" {
+				t.Errorf("%.20q: got %d %q %v", sent, s.status, s.result, s.err)
+			}
+		}
+		if n := runs() - before; n != 0 {
+			t.Errorf("the app ran %d times", n)
+		}
+	})
+}
+
+func testThreeUploads(t *testing.T, start func(t *testing.T, more string) *fixture, runs func() int, framed string, want string) {
+	r := start(t, "")
+	before := runs()
+	var stalled []*rawConn
+	for range 3 {
+		c := r.dial()
+		c.write(uploadHead + framed[:100<<10])
+		stalled = append(stalled, c)
+	}
+	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() >= 300<<10 })
+	for i := range 3 {
+		r.expect(r.post("/page", "abc"), 200, "")
+		r.expect(r.acme(fmt.Sprintf(`{"id":"evt_%d"}`, i)), 200, "fresh")
+	}
+	if n := runs() - before; n != 6 {
+		t.Errorf("the app ran %d times, want 6", n)
+	}
+	// One client finishes its upload and the others disconnect.
+	stalled[0].write(framed[100<<10:])
+	if s := stalled[0].readResponse(t); s.status != 200 || s.body != want {
+		t.Errorf("got %d %q %v, want %q", s.status, s.body, s.err, want)
+	}
+	stalled[1].Close()
+	stalled[2].Close()
+	eventually(t, func() bool { _, bytes := r.engine.InFlight(); return bytes+r.engine.OnDisk() == 0 })
+	if n := runs() - before; n != 7 {
+		t.Errorf("the app ran %d times, want 7; aborted uploads must not reach it", n)
+	}
+}
+
+func testDiskLimit(t *testing.T, start func(t *testing.T, more string) *fixture, body string, want string) {
+	r := start(t, "client_body_temp_size: 4MiB\n")
+	first := r.dial()
+	first.write(uploadHead + withLength(body)[:5<<19])
+	eventually(t, func() bool { return r.engine.OnDisk() >= 2<<20 })
+	second := r.dial()
+	second.write(uploadHead + withLength(body))
+	if s := second.readResponse(t); s.status != 503 || s.result != "overload" || s.header.Get("Retry-After") == "" {
+		t.Errorf("second upload: got %d %q %v", s.status, s.result, s.err)
+	}
+	if s := r.send(r.post("/upload", "small")); s.status != 200 || s.body != "5 "+sha("small") {
+		t.Errorf("a small one: got %d %q %v", s.status, s.body, s.err)
+	}
+	first.write(withLength(body)[5<<19:])
+	if s := first.readResponse(t); s.status != 200 || s.body != want {
+		t.Errorf("the first: got %d %q %v", s.status, s.body, s.err)
+	}
+	if s := r.send(r.post("/upload", body)); s.status != 200 || s.body != want {
+		t.Errorf("upload after the disk was freed: got %d %q %v", s.status, s.body, s.err)
+	}
+}
