@@ -13,10 +13,10 @@ verify:
   token: true
   query: token
 secret:
-  what: a long random text of your own; nothing is signed
-  where: you write it into the webhook's URL, as ?token=...
+  what: a long random token that you choose; deliveries are not signed
+  where: add it to the webhook's URL as ?token=...
 setup:
-  - Create a webhook with the route's public URL and ?token=...; the app has to echo the client ID, to a GET too.
+  - Create a webhook with the route's public URL and ?token=... The app must echo the client ID in every response, including for GET requests.
 
 key:
   - {json: /webhookId, optional: true}
@@ -33,15 +33,15 @@ sender_timeout: 10s
 retries:
   for: 72h
   schedule: doubling from 1 min
-  disables: after 72 h of failures, where nothing succeeded for 7 days
+  disables: after 72 h of failures, if no delivery has succeeded for 7 days
 success: [2xx]
 replay_headers: X-AdobeSign-ClientId
-response: has to echo the client ID, in X-AdobeSign-ClientId or as xAdobeSignClientId in JSON
+response: must echo the client ID, in X-AdobeSign-ClientId or as xAdobeSignClientId in JSON
 needs_app_response: true
 notes:
-  - A 2xx without the client ID is a failure to Adobe. The app has to give it; replays repeat it.
-  - X-AdobeSign-ClientId is no secret, and proves nothing.
-  - With signed documents in the notification, raise max_body.
+  - Adobe treats a 2xx without the client ID as a failure. The app must return the ID, and oncegate includes it in replays.
+  - X-AdobeSign-ClientId is not secret and does not authenticate the sender.
+  - If notifications include the signed documents, raise max_body.
 
 sample:
   method: POST
@@ -53,7 +53,7 @@ sample:
   key: CBJCHBCAABAA7xK2mQ9pLw4Rt/d20d758a-f8b2-41f3-8f34-0b5c7e9a1d62
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which Adobe does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   header:
     X-AdobeSign-ClientId: oncegate
   body: '{"webhookNotificationId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","event":"ONCEGATE_TEST"}'

@@ -12,7 +12,7 @@ checked:
   date: "2026-11"
   read: [signature, retries, timeout, statuses]
 unconfirmed:
-  - whether timestamp and the rest of the body stay the same when a webhook is tried again (asked for outside transfers)
+  - whether timestamp and the rest of the body stay the same on a retry (the key relies on this, except for transfers)
 
 verify:
   hmac: sha256
@@ -20,15 +20,15 @@ verify:
   format: "{base64}"
   encoding: hex
 secret:
-  what: the webhook's HMAC key, in hex as it is shown
+  what: the webhook's HMAC key, in hex exactly as shown
   where: Customer Area > Developers > Webhooks > the webhook > Security
 setup:
-  - Create a webhook of the balance platform with a URL of its own, and generate its HMAC key.
+  - Create a balance platform webhook with its own URL, and generate its HMAC key.
 
 key:
   - first:                        # timestamp is in whole seconds
       - {digest: body, when: {json: /data/id, present: false}}   # account holders, balance accounts, sweeps, cards
-      - digest: body              # what has no sequenceNumber, and may change twice in one
+      - digest: body              # objects without a sequenceNumber may change twice in one second
         when:
           json: /type
           in:
@@ -53,14 +53,14 @@ tags:
 sender_timeout: 10s
 retries:
   for: 720h
-  schedule: as for payments
+  schedule: the same as for the adyen preset
   disables: unknown; a failing webhook is queued
 success: [2xx]
-response: a decision for relayed authorisations; else ignored
+response: a decision for relayed authorisations; otherwise ignored
 needs_app_response: true
 notes:
-  - Webhooks about payments (notificationItems) are signed in another way; they need a route with adyen.
-  - data.id is the resource, and the same for each of its changes.
+  - Payment webhooks (notificationItems) use a different signature. Give them a route with the adyen preset.
+  - data.id identifies the resource and is shared by several events, so it is not a safe key.
 
 sample:
   method: POST
@@ -70,6 +70,6 @@ sample:
   event_id: 1W1UG35U8A9J5ZLG
 
 probe:
-  description: 'an event of the type oncegate.test, which Adyen does not have'
+  description: an event of the type oncegate.test, which Adyen does not use
   body: '{"type":"oncegate.test","environment":"test","data":{"id":"oncegate_900000000000001","sequenceNumber":1}}'
   event_id: 'oncegate_900000000000001'

@@ -20,7 +20,7 @@ verify:
   json: /NotificationRequestItem/additionalData/hmacSignature
   format: "{base64}"
   signed: "{json:/NotificationRequestItem/pspReference?}:{json:/NotificationRequestItem/originalReference?}:{json:/NotificationRequestItem/merchantAccountCode?}:{json:/NotificationRequestItem/merchantReference?}:{json:/NotificationRequestItem/amount/value?}:{json:/NotificationRequestItem/amount/currency?}:{json:/NotificationRequestItem/eventCode?}:{json:/NotificationRequestItem/success?}"
-  # A merchant's reference may hold a colon; then no other value may.
+  # merchantReference may contain a colon, so no other signed value may contain one.
   patterns:
     "json:/NotificationRequestItem/pspReference": "[^:]*"
     "json:/NotificationRequestItem/originalReference": "[^:]*"
@@ -31,16 +31,16 @@ verify:
     "json:/NotificationRequestItem/success": "[^:]*"
   encoding: hex
 secret:
-  what: the webhook's HMAC key, in hex as it is shown
+  what: the webhook's HMAC key, in hex exactly as shown
   where: Customer Area > Developers > Webhooks > the webhook > Security
 setup:
   - Create a Standard webhook with the method JSON, generate its HMAC key, and enable it.
 
 each: /notificationItems
 key:
-  - json: /NotificationRequestItem/originalReference   # the payment, where pspReference is a stored card's token
+  - json: /NotificationRequestItem/originalReference   # identifies the payment when pspReference is a stored card's token
     when: {json: /NotificationRequestItem/eventCode, equals: RECURRING_CONTRACT}
-    as: text                                           # the signature does not tell 1 from "1"
+    as: text                                           # 1 and "1" have the same signature
     optional: true
   - {json: /NotificationRequestItem/merchantAccountCode, as: text}
   - {json: /NotificationRequestItem/eventCode, as: text}
@@ -56,17 +56,17 @@ tags:
 sender_timeout: 10s
 retries:
   for: 720h
-  schedule: "3 at once, then 2, 5, 10, 15, 30 min, 1, 2, 4, 8 h and on, for 30 days"
+  schedule: 3 immediate attempts, then after 2, 5, 10, 15, 30 min, 1, 2, 4, 8 h, continuing for 30 days
   disables: unknown; a failing webhook is queued
 success: [2xx]
 changes_on_retry:
-  - members that are not signed
-response: older set-ups want the text "[accepted]"
+  - unsigned fields
+response: older integrations require the text "[accepted]"
 inbox_response: {header: {Content-Type: text/plain}, body: '[accepted]'}
 notes:
-  - Webhooks with the method HTTP POST (a form) or SOAP are refused; choose JSON. Those signed in the header HmacSignature need adyen-platform.
-  - Eight members are signed. eventDate, reason, live and the rest of additionalData are not.
-  - One endpoint is a queue; an item that fails holds up those behind it.
+  - Choose the JSON method; the HTTP POST (form) and SOAP methods are rejected. For webhooks signed in the HmacSignature header, use adyen-platform.
+  - Eight fields are signed. eventDate, reason, live and the rest of additionalData are not.
+  - Adyen queues events per endpoint, so a failing event delays later ones.
 
 sample:
   method: POST
@@ -75,6 +75,6 @@ sample:
   key: "ShopCOM/AUTHORISATION/true/7914073381342284"
 
 probe:
-  description: 'a notification with the eventCode ONCEGATE_TEST, which Adyen does not have; success is false'
+  description: a notification with the eventCode ONCEGATE_TEST, which Adyen does not use; success is false
   body: '{"live":"false","notificationItems":[{"NotificationRequestItem":{"additionalData":{"hmacSignature":"@signature@"},"amount":{"currency":"EUR","value":0},"eventCode":"ONCEGATE_TEST","eventDate":"2026-01-01T00:00:00+00:00","merchantAccountCode":"oncegate-test","merchantReference":"oncegate_900000000000001","pspReference":"oncegate_900000000000001","reason":"","success":"false"}}]}'
   event_id: 'oncegate_900000000000001'

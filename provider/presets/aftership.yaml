@@ -12,7 +12,7 @@ checked:
   date: "2026-12-24"
   read: [signature, retries, statuses, secret]
 unconfirmed:
-  - that event_id stays over retries
+  - whether event_id stays the same on a retry
 
 verify:
   any:
@@ -40,13 +40,13 @@ tags:
 
 retries:
   for: 69h
-  schedule: 14 tries, doubling from 30 s
+  schedule: 14 attempts, doubling from 30 s
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
-  - msg.id is the tracking's, and repeats.
-  - Events of Shipping and Returns without event_id are verified, and forwarded unclaimed.
+  - msg.id identifies the tracking and is shared by several events, so it is not a safe key.
+  - Events of Shipping and Returns without event_id are verified but not deduplicated.
 
 sample:
   method: POST
@@ -55,6 +55,6 @@ sample:
   key: bca2a741-8613-4694-bfe0-2ceb4016ee9f
 
 probe:
-  description: an event of the type or status oncegate_test, which AfterShip does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"event_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","event":"oncegate_test","msg":{}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -11,7 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, key, secret]
 mode: observe
-mode_reason: a ping only says that something has changed, and the app fetches what; there is no event to claim
+mode_reason: a ping only tells the app to fetch changes, so there is no event to deduplicate
 
 verify:
   hmac: sha256
@@ -19,8 +19,8 @@ verify:
   format: "hmac-sha256={hex}"
   encoding: base64
 secret:
-  what: macSecretBase64, as it is
-  where: the API's answer when the webhook is created, and only then
+  what: macSecretBase64, unchanged
+  where: the API's response when the webhook is created, and only then
 setup:
   - Create a webhook through the API, with the route's public URL as notificationUrl.
 
@@ -33,12 +33,12 @@ tags:
 sender_timeout: 25s
 retries:
   for: 24h
-  schedule: 13 more, exponential
-  disables: when all tries have failed
+  schedule: 13 retries, exponential backoff
+  disables: when all attempts have failed
 success: ["200", "204"]
 response: ignored
 notes:
-  - "Two pings that run at once fetch the same changes: the app has to guard its cursor."
+  - Two concurrent pings fetch the same changes, so the app must lock its cursor.
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   event_id: P3v8Yd5Zc1FsHj
 
 probe:
-  description: a ping of a base and a webhook that nobody has
+  description: a ping for a nonexistent base and webhook
   body: '{"base":{"id":"oncegate-test"},"webhook":{"id":"oncegate_900000000000001"},"timestamp":"2026-01-01T00:00:00Z"}'
   event_id: oncegate_900000000000001

@@ -11,7 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses, secret]
 unconfirmed:
-  - whether a retry is signed anew; so the time of signing is not judged
+  - whether retries are re-signed, so the timestamp's age is not checked
 
 verify:
   hmac: sha256
@@ -19,7 +19,7 @@ verify:
   signed: "{time}{body}"
   time: {header: x-timestamp, unit: ms, tolerance: 0s}
 secret:
-  what: the webhook's secret, as it is shown
+  what: the webhook's secret, exactly as shown
   where: Developer > Webhooks > the webhook
 setup:
   - Add a webhook with the route's public URL, and choose its events.
@@ -36,7 +36,7 @@ tags:
 
 retries:
   for: 72h
-  schedule: exponential, for about 3 days
+  schedule: exponential backoff, for about 3 days
   disables: unknown
 success: ["200"]
 response: ignored
@@ -51,6 +51,6 @@ sample:
   key: acct_Xk3mP9qLRt2vB7wN/evt_100_2026030405060712_8321220011893766
 
 probe:
-  description: an event of the type or status oncegate.test, which Airwallex does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"id":"oncegate_900000000000001","name":"oncegate.test","data":{}}'
   event_id: oncegate_900000000000001

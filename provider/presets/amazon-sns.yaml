@@ -9,13 +9,13 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - whether 429 is tried again
+  - whether 429 is retried
 
 params:
-  topic_arn: {description: "the topic's ARN, or several separated by blanks: anybody's topic is signed by Amazon", type: text, pattern: "arn:aws[a-z-]*:sns:[^ ]+( arn:aws[a-z-]*:sns:[^ ]+)*", required: true, example: "arn:aws:sns:us-west-2:123456789012:MyTopic"}
+  topic_arn: {description: "your topic's ARN, or several separated by spaces; required because Amazon signs messages for every customer's topics", type: text, pattern: "arn:aws[a-z-]*:sns:[^ ]+( arn:aws[a-z-]*:sns:[^ ]+)*", required: true, example: "arn:aws:sns:us-west-2:123456789012:MyTopic"}
 
-# Hosts by the beginnings of regions: sns.s3.amazonaws.com is not Amazon SNS but
-# whoever has the bucket "sns".
+# List hosts by region prefix. A plain wildcard would also match sns.s3.amazonaws.com, which belongs
+# to the owner of the S3 bucket "sns".
 verify:
   any:
     - &version2
@@ -30,9 +30,9 @@ verify:
       rsa: sha1
       equals: {"json:/TopicArn": "{param:topic_arn}", "json:/SignatureVersion": "1"}
 secret:
-  what: none; certificates are fetched from Amazon, and topic_arn says whose messages count
+  what: none; certificates are fetched from Amazon, and topic_arn identifies your messages
 setup:
-  - Subscribe the URL to the topic over HTTPS, with raw message delivery off. The app has to visit the SubscribeURL.
+  - Subscribe the URL to the topic over HTTPS, with raw message delivery off. The app must visit the SubscribeURL.
 
 key:
   - {json: /TopicArn}
@@ -51,17 +51,17 @@ handshakes:
 sender_timeout: 15s
 retries:
   for: 1h
-  schedule: "3 more 20 s apart; a delivery policy may stretch that to an hour"
+  schedule: 3 retries, 20 s apart; a delivery policy can extend this to an hour
   final: ["4xx"]
   disables: unknown
 success: [2xx, 4xx]
-# SNS takes every 4xx for delivered.
+# SNS treats every 4xx as delivered.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: ignored
 notes:
-  - A confirmation of a subscription is let through for these topics alone.
+  - Subscription confirmations are accepted only for the topics in topic_arn.
   - With raw message delivery there is no envelope and no signature.
-  - The body is JSON under Content-Type text/plain.
+  - The body is JSON, although its Content-Type is text/plain.
 
 sample:
   method: POST
@@ -70,6 +70,6 @@ sample:
   key: arn:aws:sns:us-west-2:123456789012:MyTopic/22b80b92-fdea-4c2c-8f9d-bdfb0c7bf324
 
 probe:
-  description: 'a message that says only that it is a test'
+  description: a message that contains only a test notice
   body: '{"Type":"Notification","MessageId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","TopicArn":"arn:aws:sns:us-west-2:123456789012:MyTopic","Subject":"oncegate test","Message":"{\"type\":\"oncegate.test\"}","Timestamp":"2026-01-01T00:00:00.000Z","SignatureVersion":"2","Signature":"@signature@","SigningCertURL":"https://sns.us-west-2.amazonaws.com/SimpleNotificationService-oncegate.pem"}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -12,17 +12,17 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses, secret]
 unconfirmed:
-  - whether a retry is signed anew
+  - whether a retry is re-signed
 
 params:
   bundle_id:
-    description: the app's bundle ID; several are separated by blanks
+    description: the app's bundle ID; several are separated by spaces
     type: text
     pattern: "[A-Za-z0-9.-]+( [A-Za-z0-9.-]+)*"
     required: true
     example: com.example.shop
   environment:
-    description: Production, Sandbox, or both with a blank between
+    description: Production, Sandbox, or both separated by a space
     type: text
     pattern: (Production|Sandbox)( (Production|Sandbox))?
     default: Production Sandbox
@@ -33,7 +33,7 @@ verify:
   json: /signedPayload
   keys:
     roots: 63343abfb89a6a03ebb57e9b3f5fa7be7c4f5c756f3017b3a8c488c3653e9179   # Apple Root CA - G3, until 2039
-    leaf_oid: 1.2.840.113635.100.6.11.1     # the App Store's own: developers have certificates under this root too
+    leaf_oid: 1.2.840.113635.100.6.11.1     # only the App Store: this root also issues developer certificates
     issuer_oid: 1.2.840.113635.100.6.2.1
   claims:
     no_expiry: true
@@ -41,7 +41,7 @@ verify:
       "/*/bundleId": "{param:bundle_id}"
       "/*/environment?": "{param:environment}"
 secret:
-  what: none; each notification brings its certificates, which must lead to Apple's root
+  what: none; each notification includes a certificate chain, which must lead to Apple's root
 setup:
   - In App Store Connect > the app > App Information > App Store Server Notifications, enter the route's public URL and
     choose Version 2.
@@ -62,15 +62,14 @@ tags:
 retries:
   for: 157h
   first: 1h
-  schedule: 5 more, 1, 12, 24, 48 and 72 h after the one before; the sandbox sends once
+  schedule: 5 retries, at intervals of 1, 12, 24, 48 and 72 h; no retries in the sandbox
   disables: unknown
 success: ["200", "201", "202", "203", "204", "205", "206"]
 response: ignored
 notes:
-  - Sandbox purchases cost nothing and are signed alike. Set the parameter environment to Production unless the app
-    tells them apart.
-  - Version 1 notifications are not signed, and are refused.
-  - Revocation of Apple's certificates is not looked up. Members beside signedPayload are not signed.
+  - Sandbox purchases are free and are signed like real ones. Set the environment parameter to Production unless the app checks the environment.
+  - Version 1 notifications are not signed, and are rejected.
+  - Certificate revocation is not checked. Fields outside signedPayload are not signed.
   - The sample's signedPayload becomes a JWS when it is signed. It has no signedTransactionInfo, which only Apple can
     make.
 
@@ -81,6 +80,6 @@ sample:
   key: Production/7e3fb20b-4cdb-47cc-936d-99d65f608138
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which Apple does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"signedPayload":{"notificationType":"ONCEGATE_TEST","notificationUUID":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","version":"2.0","signedDate":1767225600000,"data":{"bundleId":"oncegate.test"}}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -15,7 +15,7 @@ verify:
   token: true
   header: asaas-access-token
 secret:
-  what: the webhook's authentication token, and not the API key
+  what: the webhook's authentication token, not the API key
   where: Integrações > Webhooks
 setup:
   - Add a webhook with the route's public URL and an authentication token.
@@ -34,14 +34,14 @@ tags:
 sender_timeout: 10s
 retries:
   for: 336h
-  schedule: 15 tries in about 13 h; then the queue is paused, and keeps its events for 14 days
-  disables: after 15 failures in a row, until the queue is started again by hand
+  schedule: 15 attempts in about 13 h; then the queue is paused, and keeps its events for 14 days
+  disables: after 15 failures in a row, until the queue is started again manually
 success: ["200"]
 response: ignored
 notes:
-  - Sent in sequence, one event that fails or is held keeps back all behind it.
+  - With sequential delivery, a failed or held event blocks all later events.
   - Only 200 counts as success.
-  - The secret says who sends; the body is not signed.
+  - The secret authenticates the sender, but the body is not signed.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   key: evt_6d1f4b8a92c73e05a1b7c9d24e8f3a60&912604377
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which Asaas does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"id":"oncegate_900000000000001","event":"ONCEGATE_TEST"}'
   event_id: oncegate_900000000000001

@@ -9,16 +9,16 @@ checked:
   read: [key, timeout]
 unconfirmed:
   - that the signature is lower-case hex of HMAC-SHA256 (from receivers' code)
-  - whether a batch is put together anew when it is tried again
+  - whether events are regrouped when a batch is retried
 
 verify:
   hmac: sha256
   header: X-Hook-Signature
 secret:
   what: the value of X-Hook-Secret
-  where: in the handshake, and in the answer to the call that creates the webhook
+  where: in the handshake, and in the response to the call that creates the webhook
 setup:
-  - Give the route any secret, create the webhook by the API (POST /webhooks), then put the true secret in its place.
+  - Give the route a temporary secret, create the webhook through the API (POST /webhooks), then configure the real secret.
 
 key:
   - {digest: body}                # there is no ID; created_at in the events is exact to a millisecond
@@ -27,7 +27,7 @@ stable_retries: unknown
 stable_resend: none
 
 handshakes:
-  - name: secret                  # the secret itself arrives here, so nothing is signed yet
+  - name: secret                  # this request delivers the secret, so it is unsigned
     unsigned: true
     when: {all: [{header: X-Hook-Secret, present: true}, {header: X-Hook-Signature, present: false}, {json: /events, present: false}, {query: events, present: false}]}
   - name: heartbeat
@@ -35,14 +35,14 @@ handshakes:
 sender_timeout: 10s
 retries:
   for: 24h
-  schedule: falling off for 24 h; then the webhook is deleted
+  schedule: with increasing delays for 24 h; then the webhook is deleted
   disables: deletes the webhook after 24 h of failures
 success: [2xx]
-response: the handshake's answer has to carry X-Hook-Secret back
+response: the handshake response must echo X-Hook-Secret
 
 notes:
-  - The secret arrives with the handshake, and the app learns it there; oncegate has to be given the same one.
-  - Whoever sends the handshake's shape (a secret, no signature, no events) reaches the app, by Asana's own design.
+  - Asana sends the secret to the app in the handshake. Configure the same secret in oncegate.
+  - Asana's handshake is unsigned, so anyone can send one to the app.
 
 sample:
   method: POST
@@ -51,6 +51,6 @@ sample:
   event_id: "1200000000001337"
 
 probe:
-  description: 'an event with the action oncegate_test, which Asana does not have'
+  description: an event with the action oncegate_test, which Asana does not use
   body: '{"events":[{"action":"oncegate_test","resource":{"gid":"900000000000001","resource_type":"oncegate_test"},"created_at":"2026-01-01T00:00:00.000Z"}]}'
   event_id: '900000000000001'

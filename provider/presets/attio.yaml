@@ -6,7 +6,7 @@ confidence: medium
 sources:
   - https://trigger.dev/product/webhooks/attio
   - github.com/triggerdotdev/trigger.dev
-  - https://docs.attio.com/rest-api/guides/webhooks (as others quote it)
+  - https://docs.attio.com/rest-api/guides/webhooks (from secondary sources)
 checked:
   date: "2026-12-24"
   read: [signature, key, retries, timeout, statuses, secret]
@@ -32,12 +32,12 @@ tags:
 sender_timeout: 5s
 retries:
   for: 72h
-  schedule: up to 10 more, exponential
+  schedule: up to 10 retries, exponential backoff
   disables: marks the webhook as degraded after the last retry
 success: [2xx]
 response: ignored
 notes:
-  - Two changes of one record come in the same bytes; only the header tells them apart.
+  - Two changes to a record can have identical bodies, so the event key comes from a header.
 
 sample:
   method: POST
@@ -48,7 +48,7 @@ sample:
   key: 7f4c2b91-e8a3-4d50-96b7-1c3e5a8d0f26
 
 probe:
-  description: an event of the type or status oncegate.test, which Attio does not have
+  description: an event with the invented type or status oncegate.test
   header:
     Idempotency-Key: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
   body: '{"webhook_id":"oncegate-test","events":[{"event_type":"oncegate.test","id":{}}]}'

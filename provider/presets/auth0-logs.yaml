@@ -8,10 +8,10 @@ checked:
   date: "2026-12-24"
   read: [signature, secret, setup]
 unconfirmed:
-  - the ID's place and stability
-  - the retry rule
+  - the ID's location, and whether it stays the same on a retry
+  - the retry schedule
 mode: when-verified
-mode_reason: the token is optional, and in the default content format, JSON Lines, no key is found
+mode_reason: the token is optional, and no key can be read from the default content format, JSON Lines
 
 verify:
   token: true
@@ -38,7 +38,7 @@ retries:
 success: [2xx]
 response: ignored
 notes:
-  - Several records as JSON Lines are forwarded unclaimed, each time.
+  - Several records as JSON Lines are forwarded without deduplication.
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   key: "90020170608162344519000000000000000000000000000001"
 
 probe:
-  description: 'a log entry of the type oncegate_test, which Auth0 does not have'
+  description: a log entry of the type oncegate_test, which Auth0 does not use
   body: '[{"log_id":"oncegate_900000000000001","data":{"type":"oncegate_test","client_id":"oncegate-test"}}]'
   event_id: 'oncegate_900000000000001'

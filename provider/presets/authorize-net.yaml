@@ -8,8 +8,8 @@ checked:
   date: "2026-11"
   read: [signature]
 unconfirmed:
-  - whether the signature key is used as text (so here) or as hex; receivers differ, and a secret fits either
-  - the retry rule
+  - whether the signature key is used as text (as assumed here) or as hex; public implementations differ
+  - the retry schedule
 tested_against: "published vector (independent)"
 
 verify:
@@ -20,7 +20,7 @@ secret:
   what: the signature key of 128 hex digits, not the transaction key
   where: Merchant Interface > Account > Settings > API Credentials & Keys
 setup:
-  - Make a signature key; then add the endpoint under Account > Settings > Webhooks and set it active.
+  - Create a signature key; then add the endpoint under Account > Settings > Webhooks and set it active.
 
 key:
   - {json: /notificationId}
@@ -35,13 +35,13 @@ sender_timeout: 10s
 retries:
   for: 216h
   first: 3m
-  schedule: "3 every 3 min, 3 every 8 h, 4 every 48 h"
+  schedule: 3 retries 3 min apart, then 3 retries 8 h apart, then 4 retries 48 h apart
   disables: after the last retry
 success: ["200"]
 response: ignored
 notes:
   - Without a signature key there is no signature at all.
-  - payload.id is the transaction; it is no key.
+  - payload.id identifies the transaction and is shared by several events, so it is not a safe key.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   key: d0e8e7fe-c3e7-4add-a480-27bc5ce28a18
 
 probe:
-  description: 'an event of the type net.authorize.oncegate.test, which Authorize.net does not have'
+  description: an event of the type net.authorize.oncegate.test, which Authorize.net does not use
   body: '{"notificationId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","eventType":"net.authorize.oncegate.test","eventDate":"2026-01-01T00:00:00.0000000Z","webhookId":"00000000-0000-0000-0000-000000000000","payload":{"entityName":"oncegate_test","id":"0"}}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -10,15 +10,15 @@ checked:
 
 verify:
   token: true
-  query: token                    # put ?token=SECRET behind the endpoint's URL
+  query: token                    # append ?token=SECRET to the endpoint's URL
 secret:
   what: a token of your choice
   where: in the subscription's endpoint URL, as ?token=...
 setup:
-  - Create an event subscription of the type Web Hook with ?token=SECRET behind the URL. The app has to answer the validation event.
+  - Create an event subscription of the type Web Hook and append ?token=SECRET to the URL. The app must respond to the validation event.
 
 each: "#"
-allow_single_event: true                      # a CloudEvent comes in no array, unless batching is on
+allow_single_event: true                      # a CloudEvent is wrapped in an array only if batching is on
 key:
   - first: [{json: /topic}, {json: /source}]
   - {json: /id}
@@ -32,15 +32,15 @@ handshakes:
 sender_timeout: 30s
 retries:
   for: 24h
-  schedule: "10, 30 s, 1, 5, 10, 30 min, 1 h, then hourly; 30 tries"
+  schedule: after 10, 30 s, 1, 5, 10, 30 min, 1 h, then hourly; 30 attempts
   final: ["400", "413"]
   disables: unknown
 success: ["200", "201", "202", "203", "204"]
 statuses: {malformed: 503, unverified: 503}
 response: read for SubscriptionValidation only
 notes:
-  - The secret in the URL says who sends; nothing is signed.
-  - The CloudEvents schema asks with OPTIONS first, which passes through.
+  - The secret in the URL authenticates the sender, but nothing is signed.
+  - With the CloudEvents schema, Event Grid first sends an OPTIONS request, which is passed to the app.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   key: "%2Fsubscriptions%2F319a9601-1ec0-0000-aebc-8fe82724c81e%2Ftopics%2Ft/93902694-901e-008f-6f95-7153a806873c"
 
 probe:
-  description: 'an event of the type Oncegate.Test of a topic that nobody has'
+  description: an event of the type Oncegate.Test for a nonexistent topic
   body: '[{"topic":"/oncegate/test","subject":"oncegate-test","eventType":"Oncegate.Test","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","data":{},"dataVersion":"1","eventTime":"2026-01-01T00:00:00.000000Z"}]'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -9,8 +9,8 @@ checked:
   date: "2026-11"
   read: [signature, retries, statuses]
 unconfirmed:
-  - which hooks are signed, and how long BigCommerce waits for an answer
-  - whether body member hash takes in created_at
+  - which hooks are signed, and how long BigCommerce waits for a response
+  - whether the body's hash field covers created_at
 
 verify:
   hmac: sha256
@@ -19,12 +19,12 @@ verify:
   format: "v1,{base64}"
   signed: "{header:webhook-id}.{time}.{body}"
   time: {header: webhook-timestamp, unit: s, tolerance: 5m}
-  encoding: text                # the app's client secret as it is
+  encoding: text                # the app's client secret, unchanged
 secret:
-  what: the client secret of the app or API account that made the hook
-  where: Developer Portal > the app > View Client ID; for a store's API account, shown once when it is made
+  what: the client secret of the app or API account that created the hook
+  where: Developer Portal > the app > View Client ID; for a store's API account, shown once when it is created
 setup:
-  - Create the hook by the API (POST /v3/hooks).
+  - Create the hook through the API (POST /v3/hooks).
 
 key:
   - {header: webhook-id}
@@ -38,15 +38,15 @@ tags:
 sender_timeout: 10s
 retries:
   for: 48h
-  schedule: "60, 180, 300, 600, 900, 1800, 3600, 7200, 21600, 50400, 86400 s"
+  schedule: after 60, 180, 300, 600, 900, 1800, 3600, 7200, 21600, 50400, 86400 s
   disables: after 48 h of failures, or 90 days without events
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored; no body and few headers are advised
 notes:
-  - 'Stores of before 2025 may sign nothing, and are refused. "mode: when-verified" on the route lets them in unclaimed; or give the hook a header of your own, and the route a token scheme and a key.'
-  - Under 90 % successes in two minutes blocks the whole domain for three, so a duplicate that waits is better than one that is refused.
+  - 'Stores created before 2025 may sign nothing, so their deliveries are rejected. Set "mode: when-verified" to forward them without deduplication, or add a custom header to the hook and give the route a token scheme and a key.'
+  - If fewer than 90% of deliveries succeed within two minutes, BigCommerce blocks the domain for three minutes. Let duplicates wait instead of rejecting them.
 
 sample:
   method: POST
@@ -55,7 +55,7 @@ sample:
   key: 0c6b5b1d-7f6e-4d8a-9b1e-3a2f1c0d9e8b
 
 probe:
-  description: 'an event of the scope store/oncegate/test, which BigCommerce does not have'
+  description: an event of the scope store/oncegate/test, which BigCommerce does not use
   header:
     webhook-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"scope":"store/oncegate/test","store_id":"0","data":{"type":"oncegate_test","id":0},"hash":"0000000000000000000000000000000000000000","created_at":1767225600,"producer":"stores/oncegate-test"}'

@@ -9,7 +9,7 @@ checked:
   date: "2026-12"
   read: [signature, secret]
 unconfirmed:
-  - whether a retry has the same bytes, and is signed anew
+  - whether a retry has an identical body, and is re-signed
 
 verify:
   hmac: sha256
@@ -18,15 +18,15 @@ verify:
   signed: "{time}\n{url}\n{sha256}"
   time: {header: MessageBird-Request-Timestamp, unit: s, tolerance: 0s}
 secret:
-  what: a signing key of your own
-  where: you give it as the subscription's signingKey
+  what: a signing key that you choose
+  where: set it as the subscription's signingKey
 setup:
   - Create a webhook subscription with the route's public URL and a signing key.
 
 key:
   - {json: /event}
   - {json: /payload/id}
-  - {digest: body}   # the ID is the message's, through all its statuses
+  - {digest: body}   # the message ID is the same for every status
 key_signed: true
 stable_retries: unknown
 stable_resend: unknown
@@ -40,7 +40,7 @@ retries:
 success: [2xx]
 response: ignored
 notes:
-  - "The URL is signed: public_url has to be the one that Bird calls."
+  - "The URL is signed: public_url must be the one that Bird calls."
   - Accounts on the older platform need the preset messagebird.
 
 sample:
@@ -51,6 +51,6 @@ sample:
   event_id: c35e1f8d6a92
 
 probe:
-  description: an event of the type or status oncegate.test, which Bird does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"service":"oncegate","event":"oncegate.test","payload":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

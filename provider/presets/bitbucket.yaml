@@ -9,12 +9,12 @@ checked:
   date: "2026-11"
   read: [signature]
 unconfirmed:
-  - whether X-Request-UUID stays the same when a delivery is tried again
+  - whether X-Request-UUID stays the same on a retry
   - how often and for how long it is tried, and how long Bitbucket waits
 
 verify:
   hmac: sha256
-  header: X-Hub-Signature         # SHA-256 under the name that others use for SHA-1
+  header: X-Hub-Signature         # SHA-256, although other providers use this header for SHA-1
   format: "sha256={hex}"
 secret:
   what: a secret of your choice
@@ -28,22 +28,22 @@ key:
 key_signed: false
 stable_retries: unknown
 stable_resend: unknown
-on_mismatch: reject           # the body is signed and sent again as it was; the ID is not signed
+on_mismatch: reject           # the ID is unsigned, and a real retry has an identical body
 tags:
   event: {header: X-Event-Key}
 
 sender_timeout: 10s
 retries:
   for: 1h
-  schedule: about 2 more tries
+  schedule: about 2 retries
   disables: unknown
 success: [2xx]
 changes_on_retry:
   - X-Attempt-Number
 response: ignored
 notes:
-  - The ID is a header and headers are not signed.
-  - A hash of the body is no key, since the same change can be pushed twice.
+  - The event ID is in a header, which is not signed.
+  - A hash of the body is not a safe key, because the same change can be pushed twice.
 
 sample:
   method: POST
@@ -56,7 +56,7 @@ sample:
   key: 7a4c1f7e-0a3a-4f0b-8d7d-1d0c7f0c3c51/57e7a4a5-3a0c-4f7f-8c31-1f4c34d0e0a5
 
 probe:
-  description: 'an event with the key oncegate:test, which Bitbucket does not have'
+  description: an event with the key oncegate:test, which Bitbucket does not use
   header:
     X-Event-Key: 'oncegate:test'
     X-Hook-UUID: '00000000-0000-0000-0000-000000000000'

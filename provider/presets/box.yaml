@@ -13,7 +13,7 @@ checked:
   date: "2026-12-24"
   read: [signature, timeout, statuses]
 unconfirmed:
-  - the end of the retries
+  - when retries stop
 
 verify:
   hmac: sha256
@@ -23,7 +23,7 @@ verify:
   time: {header: box-delivery-timestamp, unit: rfc3339, tolerance: 10m}
   equals: {"header:box-signature-version": "1", "header:box-signature-algorithm": HmacSHA256}
 secret:
-  what: the primary and the secondary key; give both
+  what: the primary and the secondary key; configure both
   where: Developer Console > the app > Webhooks > Manage Signature Keys
 setup:
   - Generate the keys, and create a V2 webhook on a file or folder.
@@ -42,14 +42,14 @@ sender_timeout: 30s
 retries:
   for: 24h
   first: 5m
-  schedule: up to 10 more, exponential from 5 min
+  schedule: up to 10 retries, exponential backoff from 5 min
   disables: may delete the webhook 30 days after its last success
 success: [2xx]
 changes_on_retry:
   - box-delivery-timestamp and both signatures
 response: ignored
 notes:
-  - Webhooks on folders within each other each send the same change; these are several events.
+  - Webhooks on nested folders each report the same change, and these count as separate events.
 
 sample:
   method: POST
@@ -62,7 +62,7 @@ sample:
   key: 53/eb0c4e06-751f-442c-86f8-fd5bb404dbec
 
 probe:
-  description: 'an event with the trigger ONCEGATE.TEST, which Box does not have'
+  description: an event with the trigger ONCEGATE.TEST, which Box does not use
   header:
     box-delivery-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"type":"webhook_event","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","webhook":{"id":"0","type":"webhook"},"trigger":"ONCEGATE.TEST","source":{"id":"0","type":"oncegate_test"}}'

@@ -9,7 +9,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - whether bt_payload stays the same in every byte
+  - whether bt_payload is identical on a retry
 
 verify:
   hmac: sha1
@@ -22,7 +22,7 @@ secret:
   what: the private key of the API key pair
   where: Control Panel > Settings > API > API Keys
 setup:
-  - Create the webhook under Settings > API > Webhooks and choose its kinds.
+  - Create the webhook under Settings > API > Webhooks and choose its notification types.
 
 key:
   - {form: bt_payload, as: sha256}
@@ -55,7 +55,7 @@ sample:
   event_id_base64: true
 
 probe:
-  description: 'Braintree''s own check, which its libraries know as such'
+  description: Braintree's own check notification, which its libraries recognize
   body: 'bt_signature=@signature@&bt_payload=PG5vdGlmaWNhdGlvbj48a2luZD5jaGVjazwva2luZD48dGltZXN0YW1wIHR5cGU9ImRhdGV0aW1lIj4yMDI2LTAxLTAxVDAwOjAwOjAwWjwvdGltZXN0YW1wPjxzdWJqZWN0PjxjaGVjayB0eXBlPSJib29sZWFuIj50cnVlPC9jaGVjaz48L3N1YmplY3Q%2BICA8IS0tb25jZWdhdGUwMDAwMDAwMDAwMDAwMDAwLS0%2BPC9ub3RpZmljYXRpb24%2BCg=='
   event_id: 'oncegate0000000000000000'
   event_id_base64: true

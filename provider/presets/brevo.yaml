@@ -12,7 +12,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, retries, statuses]
 unconfirmed:
-  - the form of batches
+  - the format of batches
 
 verify:
   any:
@@ -23,8 +23,8 @@ verify:
     - token: true
       query: token
 secret:
-  what: a token of your own, or "user:password"
-  where: you set it as the webhook's authentication, or write it into the URL as ?token=...
+  what: a token that you choose, or "user:password"
+  where: set it as the webhook's authentication, or add it to the URL as ?token=...
 setup:
   - Add a webhook with the route's public URL and authentication by token.
 
@@ -44,7 +44,7 @@ on_missing_key: forward
 retries:
   for: 670m
   first: 10m
-  schedule: 4 more, after 10 min, 1, 2 and 8 h; only after 429 or no answer
+  schedule: 4 retries, after 10 min, 1, 2 and 8 h; only after 429 or no response
   final: ["4xx but 429", "500", "502", "503", "504"]
   disables: unknown
 success: [2xx]
@@ -62,9 +62,9 @@ statuses:
   unverified: 429
 response: ignored
 notes:
-  - Brevo drops an event after any 5xx, and after any 4xx but 429. So oncegate refuses with 429, and the app should too.
-  - id is the webhook's, and message-id is shared by all events of a message.
-  - Inbound mail is forwarded unclaimed.
+  - Brevo drops an event after any error status except 429. oncegate therefore rejects with 429, and the app should do the same.
+  - id identifies the webhook, and message-id is shared by all events of a message.
+  - Inbound mail is forwarded without deduplication.
 
 sample:
   method: POST
@@ -74,6 +74,6 @@ sample:
   event_id: "71829304651"
 
 probe:
-  description: an event of the type or status oncegate_test, which Brevo does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"event":"oncegate_test","ts_epoch":1767225600000,"message-id":"oncegate_900000000000001"}'
   event_id: oncegate_900000000000001

@@ -40,14 +40,14 @@ retries:
   final: ["4xx but 408, 429"]
   disables: unknown
 success: [2xx]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 changes_on_retry:
-  - body members deliveryId and isRedelivery, and with them the signature
+  - body fields deliveryId and isRedelivery, and therefore the signature
 response: ignored
 notes:
-  - deliveryId is new with each try; originalDeliveryId stays.
-  - While one event fails, the webhook's later ones wait, for up to an hour.
+  - deliveryId changes on each retry, but originalDeliveryId stays the same.
+  - A failing event delays the webhook's later events for up to an hour.
 
 sample:
   method: POST
@@ -57,6 +57,6 @@ sample:
   key: Fpuu6SqcR5RUF1o3eVjrpTKmNNmZWBd5/PENf2czGBzTepjzSJdt6Nz
 
 probe:
-  description: an event of the type or status OncegateTest, which BTCPay does not have
+  description: an event with the invented type or status OncegateTest
   body: '{"deliveryId":"oncegate_900000000000001","originalDeliveryId":"oncegate_900000000000001","isRedelivery":false,"type":"OncegateTest","timestamp":1767225600,"storeId":"oncegate-test"}'
   event_id: oncegate_900000000000001

@@ -43,7 +43,7 @@ on_store_outage: forward
 on_overload: forward
 response: ignored
 notes:
-  - payload.uid is the booking's, and repeats when it is paid, moved or cancelled.
+  - payload.uid identifies the booking, and repeats when it is paid, moved or cancelled.
 
 sample:
   method: POST
@@ -52,6 +52,6 @@ sample:
   key: BOOKING_CREATED/2026-03-04T05:06:07.538Z/bFJeNb2uX8ANpT3JL5EfXw
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which Cal.com does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"triggerEvent":"ONCEGATE_TEST","createdAt":"2026-01-01T00:00:00Z","payload":{"uid":"oncegate_900000000000001"}}'
   event_id: oncegate_900000000000001

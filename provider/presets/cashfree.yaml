@@ -12,8 +12,8 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses, secret]
 unconfirmed:
-  - whether a retry has the same bytes, where the key is a digest
-  - the members of automatic refunds
+  - whether a retry has an identical body, for events whose key is a digest
+  - the fields of automatic refunds
 
 verify:
   hmac: sha256
@@ -22,7 +22,7 @@ verify:
   signed: "{time}{body}"
   time: {header: x-webhook-timestamp, unit: auto, tolerance: 0s}
 secret:
-  what: the account's client secret; a webhook has none of its own
+  what: the account's client secret; webhooks have no separate secret
   where: Payment Gateway > Developers > API Keys
 setup:
   - Add a webhook with the route's public URL, and choose its events.
@@ -40,7 +40,7 @@ key:
       - json: /data/payment/cf_payment_id
         as: text
         when: {json: /type, in: [PAYMENT_SUCCESS_WEBHOOK, PAYMENT_FAILED_WEBHOOK, PAYMENT_USER_DROPPED_WEBHOOK]}
-      - {digest: body}   # disputes, settlements, subscriptions: each bears its event_time
+      - {digest: body}   # disputes, settlements, subscriptions: each has its event_time
 key_signed: true
 stable_retries: "yes"
 stable_resend: unknown
@@ -59,9 +59,9 @@ changes_on_retry:
   - x-webhook-attempt, x-webhook-timestamp and x-webhook-signature
 response: ignored
 notes:
-  - order_id repeats for each try to pay, and for refunds; it is no key.
-  - The dot between time and body on Cashfree's page is PHP's operator; nothing stands between them.
-  - Payouts V1, Cashgram and Subscriptions V1 sign otherwise, and are refused.
+  - order_id repeats for each payment attempt and refund, so it is not a safe key.
+  - The signed text has no separator between timestamp and body. The dot in Cashfree's documentation is PHP's concatenation operator.
+  - Payouts V1, Cashgram and Subscriptions V1 use a different signature and are rejected.
 
 sample:
   method: POST
@@ -70,6 +70,6 @@ sample:
   key: PAYMENT_SUCCESS_WEBHOOK/SUCCESS/5114910564323
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which Cashfree does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"data":{"id":"oncegate_900000000000001"},"event_time":"2026-01-01T00:00:00Z","type":"ONCEGATE_TEST"}'
   event_id: oncegate_900000000000001

@@ -27,7 +27,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: "yes"
-on_mismatch: replay           # the event tells of its webhooks' status, and nothing of the body is signed
+on_mismatch: replay           # the unsigned body includes the delivery status, which changes
 tags:
   type: {json: /event_type}
 
@@ -35,12 +35,12 @@ sender_timeout: 20s
 retries:
   for: 80h
   first: 2m
-  schedule: "2, 6, 30 min, 1, 5 h, 1, 2 days"
+  schedule: after 2, 6, 30 min, 1, 5 h, 1, 2 days
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
-  - User and password say who sends; nothing is signed.
+  - Basic authentication identifies the sender, but nothing is signed.
 
 sample:
   method: POST
@@ -49,6 +49,6 @@ sample:
   key: ev_16BHbhF4s42tO2lK
 
 probe:
-  description: 'an event of the type oncegate_test, which Chargebee does not have'
+  description: an event of the type oncegate_test, which Chargebee does not use
   body: '{"id":"ev_oncegate_900000000000001","occurred_at":1767225600,"source":"oncegate_test","object":"event","api_version":"v2","event_type":"oncegate_test","content":{}}'
   event_id: 'ev_oncegate_900000000000001'

@@ -8,7 +8,7 @@ checked:
   date: "2026-11"
   read: [signature, retries, timeout, statuses]
 unconfirmed:
-  - the wording on the ID's stability
+  - whether the documentation promises a stable ID
 tested_against: "published vector (independent)"
 
 verify:
@@ -33,13 +33,13 @@ sender_timeout: 10s
 retries:
   for: 30h
   first: 5m
-  schedule: "5, 10, 15, 30 min, 1, 4, 12, 12 h"
+  schedule: after 5, 10, 15, 30 min, 1, 4, 12, 12 h
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
   - Without a signature key there is no Cko-Signature.
-  - data.id is the payment, and the same for its approval, capture and refund.
+  - data.id identifies the payment, and is the same for its approval, capture and refund.
 
 sample:
   method: POST
@@ -48,6 +48,6 @@ sample:
   key: evt_ewzytrdo7n6udniblrzute5an4
 
 probe:
-  description: 'an event of the type oncegate_test, which Checkout.com does not have'
+  description: an event of the type oncegate_test, which Checkout.com does not use
   body: '{"id":"evt_oncegate_900000000000001","type":"oncegate_test","created_on":"2026-01-01T00:00:00Z","data":{"id":"oncegate_900000000000001"}}'
   event_id: 'evt_oncegate_900000000000001'

@@ -39,7 +39,7 @@ retries:
 success: [2xx]
 response: ignored
 notes:
-  - A webhook without a secret token bears no signature.
+  - A webhook without a secret token has no signature.
 
 sample:
   method: POST
@@ -48,6 +48,6 @@ sample:
   key: 3888f21b-eaa7-38e3-8f3d-75a63bba8895
 
 probe:
-  description: 'an event of the type oncegate-test, which CircleCI does not have'
+  description: an event of the type oncegate-test, which CircleCI does not use
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"oncegate-test","happened_at":"2026-01-01T00:00:00.000Z"}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -38,14 +38,14 @@ tags:
 sender_timeout: 15s
 retries:
   for: 28h
-  schedule: "0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h"
+  schedule: after 0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h
   disables: after 5 days of failures
 success: [2xx]
 changes_on_retry:
-  - svix-timestamp and svix-signature (every try is signed anew)
+  - svix-timestamp and svix-signature (each retry is re-signed)
 response: ignored
 notes:
-  - data.id is the user or session, not the event; as a key it would drop every later change of it.
+  - data.id identifies the user or session. Using it as the key would drop every later change.
 
 sample:
   method: POST
@@ -54,7 +54,7 @@ sample:
   key: msg_2abcDEFghiJKLmnoPQRstuVWX
 
 probe:
-  description: 'an event of the type oncegate.test, which Clerk does not have'
+  description: an event of the type oncegate.test, which Clerk does not use
   header:
     svix-id: 'msg_oncegate_900000000000001'
   body: '{"data":{"id":"oncegate_test","object":"oncegate_test"},"object":"event","type":"oncegate.test"}'

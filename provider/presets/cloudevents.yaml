@@ -24,24 +24,24 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: unknown
-on_mismatch: replay           # what a producer changes is its own affair
+on_mismatch: replay           # producers may change the body on a retry
 tags:
   type: {first: [{header: ce-type}, {json: /type}]}
 
 sender_timeout: 10s
 retries:
   for: 24h
-  schedule: the producer's
+  schedule: depends on the producer
   final: ["410", "415"]
-  disables: at a 410
+  disables: after a 410
 success: [2xx]
 statuses: {busy: 429}
 response: ignored
 notes:
-  - An ID is unique within its source only; both make the key. The type is no part of it.
-  - One producer should keep to one mode; a source with escaped characters gives another key in binary mode than in structured.
-  - Batches (application/cloudevents-batch+json) need a route with each "#".
-  - OPTIONS asks for consent and passes through.
+  - An ID is unique only within its source, so the key combines both. It does not include the type.
+  - A producer should use only one content mode. A source with escaped characters gives different keys in binary and structured mode.
+  - 'For batches (application/cloudevents-batch+json), set each: "#" on the route.'
+  - The OPTIONS validation request is passed to the app.
 
 sample:
   method: POST

@@ -11,7 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, secret]
 unconfirmed:
-  - whether a retry has the same bytes
+  - whether a retry has an identical body
 
 verify:
   any:
@@ -36,7 +36,7 @@ key:
       - {json: /batch_id}
       - {json: /notification_context/triggered_at}
       - {json: /timestamp}
-  - {digest: body}   # one request can cause several
+  - {digest: body}   # one request can cause several notifications
 key_signed: true
 stable_retries: unknown
 stable_resend: unknown
@@ -49,13 +49,13 @@ sender_timeout: 20s
 retries:
   for: 18m
   first: 3m
-  schedule: 3 more, after 3, 6 and 9 min
+  schedule: 3 retries, after 3, 6 and 9 min
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - With several API keys, the one that signs need not be the one that the app uses.
-  - Notifications with neither an ID nor a time are forwarded unclaimed.
+  - If you have several API keys, the key that signs notifications may differ from the one that the app uses.
+  - Notifications with neither an ID nor a time are forwarded without deduplication.
 
 sample:
   method: POST
@@ -65,6 +65,6 @@ sample:
   event_id: 71763d4cacf19521f5691a02c8b143b1
 
 probe:
-  description: an event of the type or status oncegate_test, which Cloudinary does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"notification_type":"oncegate_test","request_id":"oncegate_900000000000001"}'
   event_id: oncegate_900000000000001

@@ -13,7 +13,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, secret]
 unconfirmed:
-  - that X-Event-Id stays over retries
+  - whether X-Event-Id stays the same on a retry
 
 verify:
   hmac: sha256
@@ -23,15 +23,15 @@ verify:
   signed: "{time}.{names}.{headers}.{body}"
   time: {unit: s, tolerance: 5m}
   headers: {separator: " ", item: "{value}", join: ".", covered: [content-type, x-event-id, x-event-type, x-hook0-id]}
-  patterns:                         # dots join the values, and stand in the event's type too
+  patterns:                         # values are joined with dots, which also occur in the event type
     "header:Content-Type": "[^.]+"
     "header:X-Event-Id": "[^.]+"
     "header:X-Hook0-Id": "[^.]+"
 secret:
   what: the subscription's secret
-  where: the API's answer when the subscription is created; no dashboard shows it
+  where: the API's response when the subscription is created; no dashboard shows it
 setup:
-  - Create a webhook subscription with the route's public URL through the CDP API, without headers of your own.
+  - Create a webhook subscription with the route's public URL through the CDP API, without custom headers.
 
 key:
   - {first: [{header: X-Event-Id}, {header: X-Hook0-Id}]}
@@ -51,11 +51,10 @@ changes_on_retry:
   - X-Hook0-Signature
 response: ignored
 notes:
-  - The body's id is the checkout's, and repeats for its refunds.
-  - The signature v0 leaves the ID out, and is not accepted.
-  - With a header of your own among the signed ones, whoever captures a delivery can move the borders between them, and
-    send it again under another ID for 5 minutes.
-  - Deliveries without an ID are verified, and forwarded unclaimed.
+  - The body's id identifies the checkout, and repeats for its refunds.
+  - The v0 signature does not cover the ID, so it is not accepted.
+  - If the signed headers include a custom header, an attacker who captures a delivery can shift text between headers and resend it under another ID for 5 minutes.
+  - Deliveries without an ID are verified but not deduplicated.
 
 sample:
   method: POST
@@ -67,7 +66,7 @@ sample:
   key: b1f0c7de-62a4-4c0e-9d55-0f3a8e2b7c19
 
 probe:
-  description: an event of the type or status oncegate.test, which Coinbase does not have
+  description: an event with the invented type or status oncegate.test
   header:
     X-Event-Id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     X-Event-Type: oncegate.test

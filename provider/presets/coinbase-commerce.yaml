@@ -32,15 +32,15 @@ tags:
 sender_timeout: 10s
 retries:
   for: 72h
-  schedule: exponential for 3 days
+  schedule: exponential backoff for 3 days
   disables: unknown
 success: ["200"]
 changes_on_retry:
-  - body members attempt_number and scheduled_for, and with them the signature
+  - body fields attempt_number and scheduled_for, and therefore the signature
 response: ignored
 notes:
-  - Coinbase Business took Commerce's place in 2026-03. Its deliveries bear X-Hook0-Signature and are refused here; they need coinbase-business.
-  - The outer id is the delivery's, not the event's.
+  - Coinbase Business replaced Commerce in March 2026. Its deliveries use X-Hook0-Signature and need the coinbase-business preset.
+  - The top-level id identifies the delivery, not the event.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   key: 24934862-d980-46cb-9402-43c81b0cdba6
 
 probe:
-  description: 'an event of the type oncegate:test, which Coinbase does not have'
+  description: an event of the type oncegate:test, which Coinbase does not use
   body: '{"id":0,"scheduled_for":"2026-01-01T00:00:00Z","attempt_number":1,"event":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"oncegate:test","api_version":"2018-03-22","data":{"code":"ONCEGATE"}}}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -9,7 +9,7 @@ checked:
   date: "2026-11"
   read: [signature, retries, timeout, statuses]
 unconfirmed:
-  - the wording on the key's stability
+  - whether the documentation promises a stable key
 
 verify:
   hmac: sha256
@@ -28,7 +28,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: none
-on_mismatch: reject           # the body is signed and sent again as it was; the ID is not signed
+on_mismatch: reject           # the ID is unsigned, and a real retry has an identical body
 tags:
   topic: {header: X-Contentful-Topic}
   entry: {json: /sys/id}
@@ -36,7 +36,7 @@ tags:
 sender_timeout: 30s
 retries:
   for: 5m
-  schedule: up to 2 more some 30 s apart
+  schedule: up to 2 retries, about 30 s apart
   final: ["all but 429 and 5xx, and time-outs"]
   disables: unknown
 success: [2xx]
@@ -45,9 +45,9 @@ changes_on_retry:
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: ignored
 notes:
-  - A time-out is not tried again, so wait is better kept well under 30 s.
-  - The key's header is signed only where x-contentful-signed-headers lists it.
-  - A webhook URL with a query is signed with the query escaped anew; give such a webhook none.
+  - Contentful does not retry after a timeout, so keep the wait setting well below 30 s.
+  - The header with the event key is signed only if x-contentful-signed-headers lists it.
+  - Do not use a query string in the webhook URL, because Contentful re-encodes it before signing.
 
 sample:
   method: POST
@@ -61,7 +61,7 @@ sample:
   key: shop/984411c33c2bb09cd835ff44e66d74ea65b65247e3640e9698b19f85762b272f
 
 probe:
-  description: 'the topic ContentManagement.Oncegate.test, which Contentful does not have'
+  description: the topic ContentManagement.Oncegate.test, which Contentful does not use
   header:
     X-Contentful-Topic: 'ContentManagement.Oncegate.test'
     X-Contentful-Webhook-Name: 'oncegate-test'

@@ -10,18 +10,17 @@ checked:
   date: "2026-12"
   read: [signature, key, statuses]
 mode: observe
-mode_reason: a handler may ask for a retry in the body of a 200, which oncegate takes for done; say mode enforce where
-  yours does not
+mode_reason: "a handler can request a retry in the body of a 200, which oncegate would treat as done; set mode: enforce if your handler never does this"
 
 verify:
   token: true
   header: dapr-api-token
 secret:
-  what: the app's API token, a text of your own
+  what: the app's API token, which you choose
   where: APP_API_TOKEN of daprd; in Kubernetes the secret that dapr.io/app-token-secret names
 setup:
-  - Make oncegate's port Dapr's app-port, and set an app API token.
-  - "See that the handler asks for a retry with a 5xx, and then write mode: enforce on the route."
+  - Set Dapr's app-port to oncegate's port, and set an app API token.
+  - "Make sure that the handler requests retries with a 5xx, then set mode: enforce on the route."
 
 key:
   - {json: /pubsubname, optional: true}
@@ -37,17 +36,17 @@ tags:
   topic: {json: /topic}
 
 retries:
-  schedule: the broker's, and the resiliency policy's
+  schedule: depends on the broker and the resiliency policy
   final: ["404"]
   disables: never
 success: [2xx]
 changes_on_retry:
   - traceparent
-response: its member status is read, as SUCCESS, RETRY or DROP
+response: "Dapr reads the status field: SUCCESS, RETRY or DROP"
 inbox_response: {header: {Content-Type: application/json}, body: '{"status":"SUCCESS"}'}
 notes:
-  - "A 200 with the status RETRY in its body is done to oncegate: it is replayed, and the event does not run again."
-  - Bulk deliveries are forwarded unclaimed. With rawPayload each delivery has a new ID, and runs.
+  - oncegate treats a 200 with the status RETRY in its body as done. It replays that response, and the event does not run again.
+  - Bulk deliveries are forwarded without deduplication. With rawPayload, each delivery has a new ID, so duplicates run again.
 
 sample:
   method: POST

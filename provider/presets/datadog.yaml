@@ -10,7 +10,7 @@ checked:
 unconfirmed:
   - whether $ID is unique and stays the same
 mode: observe
-mode_reason: what a webhook sends is a template of the user's own, so no key can be relied on
+mode_reason: the body comes from a user-defined template, so there is no reliable key
 
 verify:
   token: true
@@ -30,13 +30,13 @@ tags:
 sender_timeout: 15s
 retries:
   for: 1h
-  schedule: 5 more where the connection fails or the answer is 5xx
+  schedule: 5 retries after a connection failure or a 5xx
   final: ["4xx"]
   disables: unknown
 success: [2xx, 3xx, 4xx]
 response: ignored
 notes:
-  - 'To enforce, put "$ID", "$ALERT_CYCLE_KEY" and "$ALERT_TRANSITION" into the template and make a key of the three.'
+  - To enforce the route, add "$ID", "$ALERT_CYCLE_KEY" and "$ALERT_TRANSITION" to the template and use all three as the key.
 
 sample:
   method: POST

@@ -19,7 +19,7 @@ secret:
   what: the application's public key, in hex
   where: Developer Portal > the application > General Information
 setup:
-  - Set the endpoint URL under Webhooks, and switch events on. The app has to answer the ping with 204.
+  - Set the endpoint URL under Webhooks, and switch events on. The app must respond to the ping with 204.
 
 key:
   - {digest: body}                # there is no ID; event.timestamp is exact to a microsecond
@@ -35,13 +35,13 @@ handshakes:
 sender_timeout: 3s
 retries:
   for: 10m
-  schedule: exponential for up to 10 min
+  schedule: exponential backoff for up to 10 min
   disables: after too many failures
 success: ["204"]
 response: 204 without a body
 inbox_response: {status: 204}
 notes:
-  - Type 1 is an event here, and a ping for interactions; the two need routes of their own.
+  - Type 1 means an event here but a ping in Discord interactions, so use separate routes for the two.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   event_id: "302359032612651009"
 
 probe:
-  description: 'an event of the type ONCEGATE_TEST, which Discord does not have'
+  description: an event of the type ONCEGATE_TEST, which Discord does not use
   body: '{"version":1,"application_id":"0","type":1,"event":{"type":"ONCEGATE_TEST","timestamp":"2026-01-01T00:00:00.000000","data":{"id":"900000000000001"}}}'
   event_id: '900000000000001'

@@ -19,7 +19,7 @@ secret:
   what: the application's public key, in hex
   where: Developer Portal > the application > General Information
 setup:
-  - Set the Interactions Endpoint URL. The app has to answer the ping with type 1.
+  - Set the Interactions Endpoint URL. The app must respond to the ping with type 1.
 
 key:
   - {json: /application_id, optional: true}
@@ -37,13 +37,13 @@ sender_timeout: 3s
 retries:
   never: true
   schedule: none
-  disables: when a wrong signature is not answered 401
+  disables: if an invalid signature does not get a 401
 success: ["200"]
 response: the response to the interaction
 needs_app_response: true
 notes:
-  - Discord sends requests with wrong signatures on purpose and takes the URL away unless it gets 401.
-  - There are no retries, so there is little to gain beyond the check of the signature.
+  - Discord deliberately sends invalid signatures, and removes the URL unless it receives a 401.
+  - Discord does not retry interactions, so the main benefit is signature verification.
 
 sample:
   method: POST
@@ -52,6 +52,6 @@ sample:
   key: "845027738276462632/846462639134605312"
 
 probe:
-  description: 'Discord''s own ping, which an app answers with a pong'
+  description: Discord's own ping, which an app responds to with a pong
   body: '{"type":1,"token":"oncegate-test","id":"900000000000001","application_id":"0"}'
   event_id: '900000000000001'

@@ -10,8 +10,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses, secret]
 mode: observe
-mode_reason: each try has a new X-Discourse-Event-Id, and two real events can be equal in every byte, so there is no
-  safe key
+mode_reason: each retry has a new X-Discourse-Event-Id, and different events can have identical bodies, so there is no safe key
 
 verify:
   hmac: sha256
@@ -32,8 +31,8 @@ tags:
 sender_timeout: 20s
 retries:
   for: 156m
-  schedule: 4 more, after 1, 5, 25 and 125 min, where retry_web_hook_events is on
-  disables: when the last try gets 404 or 410
+  schedule: 4 retries, after 1, 5, 25 and 125 min, if retry_web_hook_events is on
+  disables: when the last attempt gets 404 or 410
 success: [2xx]
 response: ignored
 notes:
@@ -48,7 +47,7 @@ sample:
   event_id: "48213"
 
 probe:
-  description: an event of the type or status oncegate_test, which Discourse does not have
+  description: an event with the invented type or status oncegate_test
   header:
     X-Discourse-Event: oncegate_test
   body: '{"oncegate_test":{"id":"oncegate_900000000000001"}}'

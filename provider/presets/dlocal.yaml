@@ -11,7 +11,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, retries, statuses]
 unconfirmed:
-  - the form of the header Signature, which Platforms uses
+  - the format of the Signature header that dLocal for Platforms uses
 
 params:
   login:
@@ -26,17 +26,17 @@ verify:
       header: [Authorization, Signature]
       format: "V2-HMAC-SHA256, Signature: {hex}"
       signed: "{header:X-Login}{header:X-Date}{body}"
-      patterns: {"header:X-Date": "[^{}]+", "header:X-Login": "[^{}]+"}   # nothing of the body
+      patterns: {"header:X-Date": "[^{}]+", "header:X-Login": "[^{}]+"}   # stop body text from being moved into these headers
     - hmac: sha256
       header: [Authorization, Signature]
       format: "V2-HMAC-SHA256, Signature: {hex}"
       signed: "{param:login}{header:X-Date}{body}"
-      patterns: {"header:X-Date": "[^{}]+", "header:X-Login": "[^{}]+"}   # nothing of the body
+      patterns: {"header:X-Date": "[^{}]+", "header:X-Login": "[^{}]+"}   # stop body text from being moved into these headers
 secret:
   what: the API's secret key
   where: Merchant Dashboard > Settings > Integration
 setup:
-  - Give the route's public URL as notification_url, or in the dashboard.
+  - Use the route's public URL as notification_url, or in the dashboard.
 
 key:
   - {json: /status}
@@ -58,9 +58,8 @@ retries:
 success: ["200"]
 response: ignored
 notes:
-  - "Your X-Login is signed, but dLocal's page does not promise to send it: set the parameter login."
-  - "There is no event ID: one status of one payment, refund or chargeback is one event. What has no id and status is
-    forwarded unclaimed."
+  - Set the login parameter. Your X-Login is signed, but dLocal does not promise to send it.
+  - There is no event ID, so each status of a payment, refund or chargeback counts as one event. Deliveries without id and status are forwarded without deduplication.
 
 sample:
   method: POST
@@ -71,7 +70,7 @@ sample:
   key: PAID/200/D-4-7c1e52b9-3a8d-4f60-b2d7-95e0c4a1f836
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which dLocal does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   header:
     X-Date: "2026-01-01T00:00:00Z"
   body: '{"id":"oncegate_900000000000001","amount":0,"status":"ONCEGATE_TEST","status_code":"0","order_id":"oncegate-test"}'

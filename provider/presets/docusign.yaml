@@ -8,12 +8,12 @@ checked:
   date: "2026-11"
   read: [signature]
 unconfirmed:
-  - the body members that make up the key, and whether generatedDateTime stays the same when a message is published again
-  - the retry rule (7 or 15 days)
+  - the body fields that make up the key, and whether generatedDateTime stays the same when a message is published again
+  - the retry schedule (7 or 15 days)
 
 verify:
   hmac: sha256
-  header: X-DocuSign-Signature-*  # one line for each key, numbered
+  header: X-DocuSign-Signature-*  # one numbered header per key
   format: "{base64}"
 secret:
   what: a Connect key, as text although it looks like base64
@@ -30,7 +30,7 @@ key:
 key_signed: true
 stable_retries: "yes"
 stable_resend: unknown
-on_missing_key: forward           # what is about neither an envelope nor a template, such as a clickwrap
+on_missing_key: forward           # events without an envelope or template, such as clickwraps
 tags:
   envelope: {json: /data/envelopeId}
   event: {json: /event}
@@ -38,11 +38,11 @@ tags:
 sender_timeout: 60s
 retries:
   for: 360h
-  schedule: exponential for 7 to 15 days; only with Require Acknowledgement on
+  schedule: exponential backoff for 7 to 15 days; only with Require Acknowledgement on
   disables: unknown
 success: ["200"]
 changes_on_retry:
-  - body member retryCount, and with it the signature
+  - body field retryCount, and therefore the signature
 response: ignored
 notes:
   - envelopeId alone would merge sent, delivered and completed.
@@ -54,6 +54,6 @@ sample:
   retry: '{"event":"envelope-completed","apiVersion":"v2.1","configurationId":10462735,"retryCount":1,"generatedDateTime":"2024-01-01T10:00:00.0000000Z","data":{"accountId":"18b4799a-b53a-4475-ba4d-b5b4b8a97604","envelopeId":"ef44a5c3-b3a4-4d0c-9a3a-9c2f0a4d2f0e","userId":"7c2f0a4d-2f0e-4d0c-9a3a-b5b4b8a97604","envelopeSummary":{"status":"completed","emailSubject":"Contract 1001","completedDateTime":"2024-01-01T10:00:00Z","recipients":{"signers":[{"recipientId":"1","name":"Jane Doe","email":"jane@example.com","status":"completed","signedDateTime":"2024-01-01T10:00:00Z"}]}}},"uri":"/restapi/v2.1/accounts/18b4799a-b53a-4475-ba4d-b5b4b8a97604/envelopes/ef44a5c3-b3a4-4d0c-9a3a-9c2f0a4d2f0e"}'
 
 probe:
-  description: 'the event oncegate-test, which DocuSign does not have'
+  description: the event oncegate-test, which DocuSign does not use
   body: '{"event":"oncegate-test","apiVersion":"v2.1","configurationId":0,"retryCount":0,"generatedDateTime":"2026-01-01T00:00:00.0000000Z","data":{"accountId":"00000000-0000-0000-0000-000000000000","envelopeId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

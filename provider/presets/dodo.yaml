@@ -39,15 +39,15 @@ tags:
 sender_timeout: 15s
 retries:
   for: 28h
-  schedule: 8 tries; after 5 s, 5 min, 30 min, 2, 5, 10 and 10 h
+  schedule: 8 attempts; after 5 s, 5 min, 30 min, 2, 5, 10 and 10 h
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
-  - the body may hold newer data
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
+  - the body may contain newer data
 response: ignored
 notes:
-  - Test mode and live mode have endpoints and secrets of their own.
+  - Test mode and live mode have separate endpoints and secrets.
 
 sample:
   method: POST
@@ -58,7 +58,7 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  description: an event of the type or status oncegate.test, which Dodo does not have
+  description: an event with the invented type or status oncegate.test
   header:
     webhook-id: oncegate_900000000000001
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'

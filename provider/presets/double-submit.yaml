@@ -9,29 +9,28 @@ checked:
   date: "2026-12-25"
   read: [signature, key]
 
-# The app authenticates its own visitors. The caller, which every route has to
-# name, keeps their submissions apart.
+# The app authenticates visitors. Each route must set caller to separate their submissions.
 verify: {none: true}
 secret:
-  what: none; the app authenticates its visitors, and caller keeps them apart
+  what: none; the app authenticates visitors, and caller separates their submissions
 setup:
-  - Nothing. Name the session's cookie, or the form's CSRF token, under caller.
+  - Set caller to the session cookie or the form's CSRF token. No other setup is needed.
 caller_required: true
 window: 30s
 
 methods: [POST, PUT, PATCH, DELETE]
-# The caller is put before this part.
+# The caller is prepended to this key.
 key:
   - {digest: submission}
 key_signed: false
 stable_retries: none
 stable_resend: "yes"
 
-# As long as nginx waits by default.
+# Matches the default timeout of nginx.
 sender_timeout: 60s
 retries:
   never: true
-  schedule: none; a person clicks again
+  schedule: no automatic retries; the visitor clicks again
   disables: never
 success: [2xx]
 on_missing_key: forward
@@ -44,10 +43,10 @@ replay_headers:
    X-Inertia, X-Inertia-Location, HX-Redirect, HX-Location, HX-Refresh, HX-Trigger]
 response: the page or the redirect that the visitor gets
 notes:
-  - The same caller, path and body within the window are one submission, also where the visitor meant two.
-  - Set-Cookie is never stored. Only a second click that waits for the first in the same process gets it.
-  - 'Laravel encrypts its session cookie anew with each answer; "caller: {form: _token}" stays the same all session.'
-  - A redirect counts as success, unless the route's success says otherwise.
+  - Requests with the same caller, path and body within the window count as one submission, even if the visitor meant to send two.
+  - Set-Cookie is never stored. A second click receives it only if it was waiting for the first click on the same replica.
+  - 'Laravel re-encrypts its session cookie in each response. Use "caller: {form: _token}", which stays the same for the whole session.'
+  - A redirect counts as success unless the route's success setting excludes it.
 
 sample:
   method: POST
@@ -58,7 +57,7 @@ sample:
   event_id: 5f1c9a7e
 
 probe:
-  description: a form without a CSRF token, and with no field that a handler knows
+  description: a form with no CSRF token and no field that a handler uses
   header:
     Authorization: Bearer oncegate-test
   body: 'oncegate=test-0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -13,7 +13,7 @@ checked:
 
 verify:
   hmac: sha256
-  json_in_form: json                    # the form field that holds the event
+  json_in_form: json                    # the form field that contains the event
   json: /event/event_hash
   signed: "{json:/event/event_time}{json:/event/event_type}"
 secret:
@@ -30,11 +30,11 @@ key:
   - first:
       - {form: json, json: /signature_request/signature_request_id}
       - {form: json, json: /template/template_id}
-      - {form: json, as: sha256}    # of other kinds of event nothing else tells two in one second apart
+      - {form: json, as: sha256}    # distinguishes other event types that occur within one second
 key_signed: false
 stable_retries: "yes"
 stable_resend: none
-on_mismatch: replay           # a form's boundary may differ, and little of the body is signed
+on_mismatch: replay           # the multipart boundary may change, and most of the body is unsigned
 tags:
   type: {form: json, json: /event/event_type}
   request: {form: json, json: /signature_request/signature_request_id}
@@ -46,13 +46,13 @@ sender_timeout: 30s
 retries:
   for: 31h
   first: 5m
-  schedule: 6 more; after 5 min, and each gap three times the last
+  schedule: 6 retries; the delay starts at 5 min and triples each time
   disables: clears the URL after 10 failures in a row
 success: ["200"]
-response: has to be the text "Hello API Event Received"
+response: must be the text "Hello API Event Received"
 inbox_response: {header: {Content-Type: text/plain}, body: 'Hello API Event Received'}
 notes:
-  - Only time and type are signed. event_hash is the same for two events of one type in one second; it is no key.
+  - Only the time and type are signed. event_hash is not a safe key, because events of one type in the same second share it.
 
 sample:
   method: POST
@@ -61,6 +61,6 @@ sample:
   key: "acc_1/signature_request_signed/1669926463/sig_1/fa5c8a0b0f492d768749333ad6fcc214c111e967"
 
 probe:
-  description: 'an event of the type oncegate_test, which Dropbox Sign does not have'
+  description: an event of the type oncegate_test, which Dropbox Sign does not use
   body: 'json=%7B%22event%22%3A%7B%22event_type%22%3A%22oncegate_test%22%2C%22event_time%22%3A%221767225600%22%2C%22event_hash%22%3A%22@signature@%22%2C%22event_metadata%22%3A%7B%7D%7D%2C%22template%22%3A%7B%22template_id%22%3A%22oncegate_900000000000001%22%7D%7D'
   event_id: 'oncegate_900000000000001'

@@ -15,9 +15,9 @@ secret:
   what: the app secret
   where: App Console > the app > Settings
 setup:
-  - Add the URL under Webhooks. The app has to send the challenge back.
+  - Add the URL under Webhooks. The app must send the challenge back.
 
-run: latest                       # a notification says only which accounts changed; two real ones can be equal
+run: latest                       # a notification only lists the changed accounts, so two can be identical
 object: {digest: body}
 key_signed: true
 stable_retries: none
@@ -30,13 +30,13 @@ handshakes:
 sender_timeout: 10s
 retries:
   for: 24h
-  schedule: exponential
+  schedule: exponential backoff
   disables: after too many failures
 success: [2xx]
 response: ignored
 notes:
-  - Any key would lose changes; have the handler ask for what is new since its cursor, which may be done twice.
-  - Notifications that name the same accounts run one at a time; those whose lists only overlap do not, unless the route has a turn with a constant key.
+  - Deduplicating by key would lose changes. The handler should fetch the changes since its cursor, which is safe to repeat.
+  - Notifications for the same list of accounts run one at a time. To also serialize overlapping lists, give the route a lock with a constant key.
 
 sample:
   method: POST
@@ -45,6 +45,6 @@ sample:
   event_id: dbid:AAH4f99T0taONIb-OurWxbNQ6ywGRopQngc
 
 probe:
-  description: 'a notification that names an account which nobody has; a handler that asks for its changes finds none'
+  description: a notification for a nonexistent account
   body: '{"list_folder":{"accounts":["dbid:oncegate_900000000000001"]},"delta":{"users":[]}}'
   event_id: 'dbid:oncegate_900000000000001'

@@ -35,14 +35,14 @@ tags:
 sender_timeout: 7s
 retries:
   for: 24h
-  schedule: with growing gaps
+  schedule: with increasing delays
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - body members pending_urls and completed_urls
+  - body fields pending_urls and completed_urls
 response: ignored
 notes:
-  - result.id is the tracker's, and repeats with each scan.
+  - result.id identifies the tracker, and repeats with each scan.
 
 sample:
   method: POST
@@ -51,6 +51,6 @@ sample:
   key: evt_55f53eb2f3a011ee8c1d3f9a27b64e10
 
 probe:
-  description: an event of the type or status oncegate.test, which EasyPost does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"id":"oncegate_900000000000001","mode":"test","description":"oncegate.test","result":{}}'
   event_id: oncegate_900000000000001

@@ -9,16 +9,15 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses]
 mode: observe
-mode_reason: nothing is signed, so there is nothing to verify; say mode enforce on a route that only the sender can
-  reach
+mode_reason: "deliveries are not signed; set mode: enforce if only the sender can reach the route"
 
 verify:
   none: true                      # the daemon posts from the same machine
 secret:
   what: none; nothing is signed
 setup:
-  - Set the worker's HTTP path to the route's, and have the instance's nginx pass it to oncegate.
-  - "Write mode: enforce on the route."
+  - Set the worker's HTTP path to the route's path, and configure the instance's nginx to forward it to oncegate.
+  - "Set mode: enforce on the route."
 
 key:
   - {header: X-Aws-Sqsd-Queue, optional: true}
@@ -40,9 +39,9 @@ changes_on_retry:
   - X-Aws-Sqsd-Receive-Count
 response: ignored
 notes:
-  - Only 200 deletes a message. A 204 is done to oncegate, and is replayed until the message is dead.
-  - "Nothing is verified: the route must not be reachable from outside. A web tier with the same code must not have it."
-  - A message can come again on another instance, so all need one store.
+  - Only a 200 deletes the message. oncegate treats a 204 as done and replays it until the daemon stops retrying.
+  - Deliveries are not verified, so the route must not be public. Do not expose it on a web tier that runs the same code.
+  - A message can be redelivered to another instance, so all instances must share one store.
   - Set app_limit and sender_timeout to how long a job may run.
 
 sample:
@@ -55,7 +54,7 @@ sample:
   key: shop-jobs/c5f1a8d3-6e29-4b74-9a0c-2d8e7f3b1c56
 
 probe:
-  description: a job named oncegate.test, which no app has
+  description: a nonexistent job named oncegate.test
   header:
     X-Aws-Sqsd-Msgid: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     X-Aws-Sqsd-Queue: oncegate-test

@@ -39,7 +39,7 @@ secret:
   what: the application's client secret (Cert ID), with which eBay's keys are fetched; not the verification token
   where: developer.ebay.com > Application Keys
 setup:
-  - Enter the route's public URL and a verification token as the destination; the app has to answer the challenge.
+  - Enter the route's public URL and a verification token as the destination; the app must respond to the challenge.
 
 key:
   - {json: /notification/notificationId}
@@ -61,11 +61,11 @@ retries:
   disables: after 24 h without an acknowledgement
 success: ["200", "201", "202", "204"]
 changes_on_retry:
-  - body members publishDate and publishAttemptCount, and with them the signature
+  - body fields publishDate and publishAttemptCount, and therefore the signature
 response: ignored
 notes:
-  - "eBay signs for all applications with the same keys: the app has to know the seller as its own."
-  - The older Platform Notifications (SOAP) are refused.
+  - eBay uses the same signing keys for all applications, so the app must check that the seller is one of its own.
+  - The older Platform Notifications (SOAP) are rejected.
 
 sample:
   method: POST
@@ -75,6 +75,6 @@ sample:
   key: 1c7e4a92-5b3d-4f08-a6e1-92d8c0b7f354_8e2b6d17-c49a-4053-b7f8-3a1d5e9c6027
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which eBay does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"metadata":{"topic":"ONCEGATE_TEST"},"notification":{"notificationId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","data":{}}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

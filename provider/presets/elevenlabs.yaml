@@ -36,17 +36,17 @@ tags:
   type: {json: /type}
 
 retries:
-  schedule: only for some events, and where retries are switched on
+  schedule: only for some events, and if retries are switched on
   disables: after 10 failures in a row
 success: ["200"]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 on_store_outage: forward
 on_overload: forward
 response: ignored
 notes:
-  - "post_call_audio holds the whole recording: raise max_body."
-  - A delivery may never come again, so it is forwarded unclaimed while the store is away.
+  - "post_call_audio contains the whole recording: raise max_body."
+  - ElevenLabs may not retry, so deliveries are forwarded without deduplication while the store is down.
 
 sample:
   method: POST
@@ -55,6 +55,6 @@ sample:
   key: post_call_transcription/#1772600767/conv_8w3n6r1t5y9b2d
 
 probe:
-  description: an event of the type or status oncegate_test, which ElevenLabs does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"type":"oncegate_test","event_timestamp":1767225600,"data":{"request_id":"oncegate_900000000000001"}}'
   event_id: oncegate_900000000000001

@@ -36,14 +36,14 @@ tags:
 sender_timeout: 15s
 retries:
   for: 28h
-  schedule: 8 tries, with growing gaps
+  schedule: 8 attempts, with increasing delays
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
-  - The body only names a receipt; the app has to fetch it.
+  - The body only names a receipt; the app must fetch it.
 
 sample:
   method: POST
@@ -54,7 +54,7 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  description: an event of the type or status oncegate.test, which Etsy does not have
+  description: an event with the invented type or status oncegate.test
   header:
     webhook-id: oncegate_900000000000001
   body: '{"event_type":"oncegate.test","shop_id":"0"}'

@@ -35,16 +35,16 @@ tags:
 sender_timeout: 5s
 retries:
   for: 24h
-  schedule: up to 185 tries, exponential
+  schedule: up to 185 attempts, exponential backoff
   final: ["4xx but 401, 407, 409, 429"]
   disables: unknown
 success: [2xx]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: ignored
 notes:
-  - An event that a transformer has left without source and id is forwarded unclaimed.
-  - The secret says who sends; the body is not signed.
+  - If an input transformer removes source and id, the event is forwarded without deduplication.
+  - The secret authenticates the sender, but the body is not signed.
 
 sample:
   method: POST

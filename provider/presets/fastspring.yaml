@@ -20,7 +20,7 @@ secret:
   where: Developer Tools > Webhooks > Configuration
 setup:
   - Add a webhook with the route's public URL and a secret; without one nothing is signed.
-  - See that the handler answers 200 when all events of a delivery are done, and 5xx otherwise.
+  - Make sure that the handler responds with 200 when all events of a delivery are done, and with 5xx otherwise.
 
 each: /events
 key:
@@ -39,12 +39,11 @@ retries:
 success: ["200", "202"]
 unknown_statuses: ["202", 5xx, "-503"]
 changes_on_retry:
-  - the body may hold newer data, and other events beside this one
-response: with 202, the IDs of the events that are done, one a line
+  - the body may contain newer data and other events
+response: a 202 lists the IDs of the processed events, one per line
 notes:
-  - A 202 says that only some events are done, so all of that delivery become unknown, and those that come again follow
-    on_unknown. Answer 200 where all are done.
-  - An event that is sent again by hand has a new ID, and runs again.
+  - A 202 means that only some events were processed, so all events in the delivery become unknown and on_unknown applies. Respond with 200 when all are done.
+  - A manual resend has a new ID and runs again.
 
 sample:
   method: POST
@@ -53,6 +52,6 @@ sample:
   key: EVJZ4QK7TM5BHXFD2NRW6YC3LA
 
 probe:
-  description: an event of the type or status oncegate.test, which FastSpring does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"events":[{"id":"oncegate_900000000000001","live":false,"processed":false,"type":"oncegate.test","created":1767225600000,"data":{}}]}'
   event_id: oncegate_900000000000001

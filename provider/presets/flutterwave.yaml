@@ -9,8 +9,8 @@ checked:
   read: [key, secret, setup]
 unconfirmed:
   - whether version 4 writes its signature in base64 or hex (both are accepted)
-  - whether flutterwave-signature ever holds the secret hash itself, as some examples expect; that would be refused
-  - the retry rule
+  - whether flutterwave-signature ever contains the secret hash itself, as some examples expect; that would be rejected
+  - the retry schedule
 
 verify:
   any:
@@ -18,7 +18,7 @@ verify:
     - {hmac: sha256, header: flutterwave-signature, format: "{hex}"}
     - {token: true, header: verif-hash, forbidden_headers: [flutterwave-signature]}    # version 3: nothing is signed
 secret:
-  what: the secret hash, of your choice; no API key
+  what: the secret hash, of your choice (not an API key)
   where: Dashboard > Settings > Webhooks
 setup:
   - Set URL and secret hash, and switch retries on.
@@ -30,8 +30,8 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: "yes"
-on_mismatch: replay           # nothing of the body is signed, so refusing another would prevent nothing
-on_missing_key: forward           # older shapes
+on_mismatch: replay           # the body is unsigned, so rejecting a changed body adds no security
+on_missing_key: forward           # older payload formats
 tags:
   event: {first: [{json: /event}, {json: /type}]}
   reference: {json: /data/tx_ref}
@@ -40,12 +40,12 @@ sender_timeout: 30s
 retries:
   for: 2h
   first: 30m
-  schedule: "3 more, 30 min apart, where that is switched on"
+  schedule: 3 retries, 30 min apart, if that is switched on
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - verif-hash is a shared secret, so the body is worth as much as the secret; the app asks Flutterwave before it pays out.
+  - verif-hash is a shared secret and does not protect the body. The app should confirm with Flutterwave before paying out.
 
 sample:
   method: POST
@@ -54,6 +54,6 @@ sample:
   key: "charge.completed/successful/#285959875"
 
 probe:
-  description: 'an event of the type oncegate.test, which Flutterwave does not have; its status is failed'
+  description: an event of the type oncegate.test, which Flutterwave does not use; its status is failed
   body: '{"event":"oncegate.test","data":{"id":900000000000001,"tx_ref":"oncegate-test","amount":0,"currency":"NGN","status":"failed"}}'
   event_id: '900000000000001'

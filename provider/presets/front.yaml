@@ -25,7 +25,7 @@ secret:
   what: the app's signing key; for a rule's webhook, the company's API secret
   where: Settings > Developers > the app
 setup:
-  - Add a webhook with the route's public URL; the app has to echo X-Front-Challenge.
+  - Add a webhook with the route's public URL; the app must echo X-Front-Challenge.
 
 key:
   - {json: /type}
@@ -42,12 +42,12 @@ handshakes:
     when: {json: /type, equals: sync}
 sender_timeout: 5s
 retries:
-  schedule: 3 more for an app's webhook, none for a rule's
+  schedule: 3 retries for an app's webhook, none for a rule's
   disables: unknown
 success: [2xx]
-response: ignored, but for the challenge
+response: ignored, except for the challenge
 notes:
-  - "A rule's webhook never comes again: say retry_window 0 on its route."
+  - "Rule webhooks are never retried, so set retry_window: 0s on their route."
 
 sample:
   method: POST
@@ -56,6 +56,6 @@ sample:
   key: inbound_received/evt_55c8c149x2
 
 probe:
-  description: an event of the type or status oncegate_test, which Front does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"type":"oncegate_test","payload":{"id":"oncegate_900000000000001"}}'
   event_id: oncegate_900000000000001

@@ -36,14 +36,14 @@ on_missing_key: forward
 sender_timeout: 2s
 retries:
   for: 1m
-  schedule: up to 5 more, within seconds
+  schedule: up to 5 retries, within seconds
   final: ["410"]
   disables: 410 deletes the webhook
 success: [2xx]
 response: ignored
 notes:
-  - "The event's name is not sent: on one route, post.edited and post.published of one change would count as one."
-  - Deletions and site.changed are forwarded unclaimed.
+  - Ghost does not send the event name. On a shared route, post.edited and post.published for the same change would count as one event.
+  - Deletions and site.changed are forwarded without deduplication.
 
 sample:
   method: POST
@@ -53,6 +53,6 @@ sample:
   event_id: 69a7bd3f8c1e4a0001d2b7f5
 
 probe:
-  description: a tag that no site has
+  description: a nonexistent tag
   body: '{"tag":{"current":{"id":"oncegate_900000000000001","name":"oncegate-test"},"previous":{}}}'
   event_id: oncegate_900000000000001

@@ -14,7 +14,7 @@ verify:
   any:
     - hmac: sha256
       header: [X-Gitea-Signature, X-Forgejo-Signature, X-Gogs-Signature]
-    - hmac: sha256                # as a form
+    - hmac: sha256                # for form-encoded deliveries
       header: [X-Gitea-Signature, X-Forgejo-Signature, X-Gogs-Signature]
       signed: "{fields}"
       fields: {names: payload, values_only: true}
@@ -36,14 +36,14 @@ tags:
 sender_timeout: 5s
 retries:
   never: true
-  schedule: none; a delivery can be sent again by hand
+  schedule: none; a delivery can be resent manually
   disables: never
 success: [2xx]
 on_store_outage: forward
 on_overload: forward
 response: ignored
 notes:
-  - A delivery that is sent again by hand has a new ID, and runs again.
+  - A manual resend has a new ID and runs again.
 
 sample:
   method: POST
@@ -55,7 +55,7 @@ sample:
   key: f6266f16-1bf3-46a5-9ea4-602e06ead473
 
 probe:
-  description: an event of the type or status oncegate_test, which Gitea does not have
+  description: an event with the invented type or status oncegate_test
   header:
     X-Gitea-Delivery: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     X-Gitea-Event: oncegate_test

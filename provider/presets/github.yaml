@@ -23,8 +23,7 @@ setup:
   - Add the webhook with the content type application/json and a secret; without one nothing is signed.
 
 key:
-  # The GUID is the event's: two hooks that listen to the same event send it
-  # both under one GUID.
+  # Two hooks that subscribe to the same event send it with the same GUID.
   - {header: X-GitHub-Hook-ID, optional: true}
   - {header: X-GitHub-Delivery}
 key_signed: false
@@ -36,17 +35,17 @@ tags:
 sender_timeout: 10s
 retries:
   never: true
-  schedule: none; deliveries of the past 3 days can be sent again by hand
+  schedule: none; deliveries of the past 3 days can be resent manually
   disables: unknown
 success: [2xx]
 on_mismatch: reject
 on_store_outage: forward
 on_overload: forward
 max_body: 25MiB
-response: ignored, kept for the list of deliveries
+response: ignored, but shown in GitHub's list of deliveries
 notes:
-  - The ID is a header and headers are not signed, so a captured body can come again under a new ID. A guard on the body's digest prevents that.
-  - Nothing is sent again by itself. Redeliver (by hand, by API) is the only repair, and it carries the same ID.
+  - "The ID header is not signed, so a captured body can be resent under a new ID. To prevent this, set secondary_key: {digest: body}."
+  - GitHub never retries automatically. Redeliver failed events manually or through the API; they keep their ID.
   - A hook with content type application/x-www-form-urlencoded signs the form text.
 
 sample:
@@ -60,7 +59,7 @@ sample:
   key: 292430182/72d3162e-cc78-11e3-81ab-4c9367dc0958
 
 probe:
-  description: 'GitHub''s own ping, as it is sent when a hook is made'
+  description: the ping that GitHub sends when a hook is created
   header:
     X-GitHub-Event: 'ping'
     X-GitHub-Hook-ID: '0'

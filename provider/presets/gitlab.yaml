@@ -12,7 +12,7 @@ checked:
   date: "2026-12"
   read: [signature, key, timeout, statuses, secret]
 unconfirmed:
-  - whether a failed delivery is sent again by itself
+  - whether failed deliveries are retried automatically
 
 verify:
   any:
@@ -29,15 +29,15 @@ secret:
   what: the signing token, whsec_..., or a secret token of your choice
   where: Settings > Webhooks > the webhook, of the project or group
 setup:
-  - Add the webhook with a signing token (19.0 and later), else with a secret token.
+  - Add the webhook with a signing token (19.0 and later), otherwise with a secret token.
 
 key:
   - first: [{header: webhook-id}, {header: Idempotency-Key}]
 key_signed: false
 stable_retries: "yes"
 stable_resend: "yes"
-on_missing_key: forward       # GitLab before 17.4 sends no ID, and disables a hook that is refused
-on_mismatch: replay           # with a token nothing is signed; with a signing token the ID is
+on_missing_key: forward       # GitLab before 17.4 sends no ID, and disables hooks that keep failing
+on_mismatch: replay           # a secret token signs nothing, and a signing token already covers the ID
 tags:
   event: {header: X-Gitlab-Event}
   project: {json: /project/path_with_namespace}
@@ -46,14 +46,14 @@ sender_timeout: 10s
 retries:
   for: 24h
   schedule: not published; the hook is paused after 4 failures and disabled after 40
-  disables: pauses after 4 failures in a row, for good after 40
+  disables: pauses after 4 failures in a row, and disables permanently after 40
 success: [2xx]
 changes_on_retry:
   - webhook-timestamp and webhook-signature
 response: ignored
 notes:
   - With X-Gitlab-Token alone the body is not authenticated; a signing token is better.
-  - 'X-Gitlab-Event-UUID is shared by hooks that trigger each other; it is no key. Before GitLab 17.4 there was no Idempotency-Key: such deliveries are verified, and forwarded unclaimed. "key: [{header: X-Gitlab-Event}, {digest: body}]" on the route claims them; two pushes of one commit to one branch are then one event.'
+  - 'X-Gitlab-Event-UUID is not a safe key, because hooks that trigger each other share it. GitLab before 17.4 sends no Idempotency-Key, so its deliveries are verified but not deduplicated. You can set "key: [{header: X-Gitlab-Event}, {digest: body}]", but two pushes of the same commit to a branch then count as one event.'
 
 sample:
   method: POST
@@ -66,7 +66,7 @@ sample:
   key: 7bafea1a-a1bf-4948-9a37-3f912777dedc
 
 probe:
-  description: 'an event of the kind oncegate_test, which GitLab does not have'
+  description: an event of the kind oncegate_test, which GitLab does not use
   header:
     X-Gitlab-Event: 'Oncegate Test Hook'
     Idempotency-Key: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

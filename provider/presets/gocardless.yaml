@@ -16,7 +16,7 @@ secret:
   what: the endpoint's secret
   where: Dashboard > Developers > Webhook endpoints > the endpoint
 setup:
-  - Create a webhook endpoint; sandbox and live have their own.
+  - Create a webhook endpoint; sandbox and live are configured separately.
 
 each: /events
 key:
@@ -30,13 +30,13 @@ tags:
 sender_timeout: 10s
 retries:
   for: 72h
-  schedule: up to 8 at growing gaps
+  schedule: up to 8 retries, with increasing delays
   disables: unknown
 success: [2xx]
 statuses: {unverified: 498}
 response: ignored
 notes:
-  - A batch with one new event reaches the app whole, with those that are done; batch split is for an app that leaves the signature to oncegate.
+  - "If a batch has any new event, the app receives the whole batch, including events that are done. Set batch: split if the app does not check signatures itself."
 
 sample:
   method: POST
@@ -45,6 +45,6 @@ sample:
   key: EV00BD05S5VM2T
 
 probe:
-  description: 'an event of the resource type and action oncegate_test, which GoCardless does not have'
+  description: an event of the resource type and action oncegate_test, which GoCardless does not use
   body: '{"events":[{"id":"EV_oncegate_900000000000001","created_at":"2026-01-01T00:00:00.000Z","resource_type":"oncegate_test","action":"oncegate_test","links":{}}],"meta":{"webhook_id":"WB_oncegate"}}'
   event_id: 'EV_oncegate_900000000000001'

@@ -6,14 +6,14 @@ confidence: medium
 tested_against: "npm google-auth-library"
 sources:
   - https://cloud.google.com/php/docs/reference/cloud-tasks/latest/V2.Task
-  - public receivers, which agree on the headers' names
+  - public implementations, which agree on the headers' names
 checked:
   date: "2026-12-24"
   read: [signature, key, timeout]
 
 params:
   audience:
-    description: the audience set on the task; where none was set it is the endpoint's URL
+    description: the audience set on the task, or the endpoint's URL if none is set
     type: text
     required: true
     example: https://shop.example/tasks
@@ -43,20 +43,19 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: "yes"
-on_mismatch: run                  # a name that is used again for other work
+on_mismatch: run                  # a task name may be reused for different work
 
 sender_timeout: 10m
 retries:
   for: 744h
-  schedule: as the queue says, 100 tries by default; a task is kept for 31 days
+  schedule: set on the queue, 100 attempts by default; a task is kept for 31 days
   disables: never
 success: [2xx]
 changes_on_retry:
   - Authorization, X-CloudTasks-TaskRetryCount and X-CloudTasks-TaskExecutionCount
 response: ignored
 notes:
-  - "Never use a task's name again: Cloud Tasks forgets it within days, oncegate not before its retention is over. With
-    the same body, the second task would not run."
+  - Never reuse a task name. Cloud Tasks forgets it within days, but oncegate remembers it for the retention period and would skip a second task with the same body.
   - 429 and 503 slow the whole queue down.
   - Set app_limit and sender_timeout to how long a job may run.
 
@@ -70,7 +69,7 @@ sample:
   event_id: "7316402958114273905"
 
 probe:
-  description: a job named oncegate.test, which no app has
+  description: a nonexistent job named oncegate.test
   header:
     X-CloudTasks-QueueName: oncegate-test
     X-CloudTasks-TaskName: "900000000000001"

@@ -12,7 +12,7 @@ checked:
 
 params:
   audience:
-    description: the audience set on the push subscription; where none was set it is the endpoint's URL
+    description: the audience set on the push subscription, or the endpoint's URL if none is set
     type: text
     required: true
     example: https://shop.example/play
@@ -48,14 +48,14 @@ on_mismatch: replay
 sender_timeout: 10s
 retries:
   for: 168h
-  schedule: as the subscription says; for 7 days by default
+  schedule: set on the subscription; 7 days by default
   disables: never
 success: ["102", "200", "201", "202", "204"]
 changes_on_retry:
-  - Authorization; and body member deliveryAttempt where there is a dead-letter topic
+  - Authorization; and body field deliveryAttempt if there is a dead-letter topic
 response: ignored
 notes:
-  - The token says who sends; the body is not signed. Ask the Play Developer API before granting anything.
+  - The token authenticates the sender, but the body is not signed. Check with the Play Developer API before granting anything.
   - A change that Google publishes twice has two messageIds, and runs twice.
 
 sample:
@@ -65,6 +65,6 @@ sample:
   key: projects%2Fshop%2Fsubscriptions%2Fplay/13696934694512877
 
 probe:
-  description: a message with no notification in it, of a subscription that nobody has
+  description: a message without a notification, for a nonexistent subscription
   body: '{"message":{"data":"e30=","messageId":"900000000000001","publishTime":"2026-01-01T00:00:00Z"},"subscription":"projects/oncegate-test/subscriptions/oncegate-test"}'
   event_id: "900000000000001"

@@ -12,7 +12,7 @@ unconfirmed:
   - the header names of unwrapped messages
 
 params:
-  audience: {description: the audience set on the push subscription; where none was set it is the endpoint's URL, type: text, required: true, example: "https://shop.example/pubsub"}
+  audience: {description: "the audience set on the push subscription, or the endpoint's URL if none is set", type: text, required: true, example: "https://shop.example/pubsub"}
   service_account: {description: the e-mail address of the subscription's service account, type: email, required: true, example: push@project.iam.gserviceaccount.com}
 
 verify:
@@ -25,9 +25,9 @@ verify:
     equals: {email: "{param:service_account}", email_verified: "true"}
   keys: {url: "https://www.googleapis.com/oauth2/v3/certs", hosts: [www.googleapis.com]}
 secret:
-  what: none; keys are fetched from Google, and audience and service_account say whose tokens count
+  what: none; keys are fetched from Google, and audience and service_account identify your tokens
 setup:
-  - Make a push subscription with authentication on and payload unwrapping off; set its acknowledgement deadline above the app's time.
+  - Create a push subscription with authentication on and payload unwrapping off. Set its acknowledgement deadline above the app's processing time.
 
 key:
   - {json: /subscription, optional: true}
@@ -35,20 +35,20 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: "yes"
-on_mismatch: replay           # deliveryAttempt counts, and nothing of the body is signed
+on_mismatch: replay           # deliveryAttempt changes, and the body is not signed
 
 sender_timeout: 10s
 retries:
   for: 168h
-  schedule: at once or exponential, as the subscription says, for 7 days
+  schedule: immediately or with exponential backoff, as set on the subscription, for 7 days
   disables: never; it slows down
 success: ["102", "200", "201", "202", "204"]
 changes_on_retry:
-  - Authorization; and body member deliveryAttempt where there is a dead-letter topic
+  - Authorization; and body field deliveryAttempt if there is a dead-letter topic
 response: ignored
 notes:
-  - The token says who sends; the body is not signed.
-  - A publisher that sends twice makes two messageIds.
+  - The token authenticates the sender, but the body is not signed.
+  - A message that is published twice has two messageIds and runs twice.
 
 sample:
   method: POST
@@ -57,6 +57,6 @@ sample:
   key: projects%2Fmyproject%2Fsubscriptions%2Fmysubscription/2070443601311540
 
 probe:
-  description: 'a message without data, of a subscription that nobody has'
+  description: a message without data, for a nonexistent subscription
   body: '{"message":{"attributes":{"oncegate":"test"},"data":"","messageId":"900000000000001","message_id":"900000000000001","publishTime":"2026-01-01T00:00:00.000Z"},"subscription":"projects/oncegate-test/subscriptions/oncegate-test"}'
   event_id: '900000000000001'

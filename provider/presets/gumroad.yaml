@@ -14,8 +14,8 @@ verify:
   token: true
   query: token
 secret:
-  what: a long random text of your own; nothing is signed
-  where: you write it into the webhook's URL, as ?token=...
+  what: a long random token that you choose; deliveries are not signed
+  where: add it to the webhook's URL as ?token=...
 setup:
   - Under Settings > Advanced > Ping, or as a resource subscription, enter the route's public URL with ?token=...
 
@@ -49,7 +49,7 @@ retries:
   final: ["4xx"]
   disables: unknown
 success: [2xx]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 changes_on_retry:
   - the field retry_count in the body
@@ -57,7 +57,7 @@ response: ignored
 notes:
   - "Gumroad signs nothing: ask its API for the sale before you deliver."
   - A test ping repeats the last real sale, with test=true; it is forwarded each time, and never claimed.
-  - Partial refunds, a subscription's changes, and pings that are sent as JSON are forwarded unclaimed.
+  - Partial refunds, a subscription's changes, and pings that are sent as JSON are forwarded without deduplication.
 
 sample:
   method: POST
@@ -68,6 +68,6 @@ sample:
   key: sale/false/false/false/FO8TXNdvxYabdavG97YZQ
 
 probe:
-  description: an event of the type or status oncegate_test, which Gumroad does not have
+  description: an event with the invented type or status oncegate_test
   body: 'resource_name=oncegate_test&sale_id=oncegate_900000000000001&seller_id=oncegate-test&price=0'
   event_id: oncegate_900000000000001

@@ -16,7 +16,7 @@ verify:
   format: "{base64}"
 secret:
   what: the webhook's secret
-  where: you give it to heroku webhooks:add, or it is shown once then
+  where: pass it to heroku webhooks:add, or copy the generated secret, which is shown once
 setup:
   - Add a webhook with the route's public URL, at the level sync.
 
@@ -30,14 +30,14 @@ tags:
 
 retries:
   for: 168h
-  schedule: at the level sync for 3 days, by an older page for 7; at the level notify not at all
+  schedule: 3 days at the sync level (7 days according to an older page); no retries at the notify level
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - body member webhook_metadata.attempt, and with it the signature
+  - body field webhook_metadata.attempt, and therefore the signature
 response: ignored
 notes:
-  - "At the level notify nothing comes again: say retry_window 0 on the route."
+  - "The notify level never retries, so set retry_window: 0s on the route if you use it."
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   key: d472a8bb-1a3c-4f78-aad1-995e6d0022ec
 
 probe:
-  description: an event of the type or status oncegate_test, which Heroku does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","action":"oncegate_test","resource":"oncegate","data":{}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

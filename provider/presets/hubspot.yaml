@@ -9,8 +9,8 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - whether a batch keeps its composition when it is tried again
-  - whether two changes of associations, which name no objectId, can share eventId and occurredAt; they would count as one
+  - whether a batch keeps its composition on a retry
+  - whether two association changes, which have no objectId, can share eventId and occurredAt; they would count as one event
 
 verify:
   any:
@@ -29,7 +29,7 @@ verify:
       signed: "{secret}{body}"
       forbidden_headers: [X-HubSpot-Signature-v3]
 secret:
-  what: the app's client secret, no access token
+  what: the app's client secret (not an access token)
   where: the app's settings > Auth
 setup:
   - Set the target URL under the app's Webhooks, and activate its subscriptions.
@@ -42,7 +42,7 @@ key:
   - {json: /objectId, optional: true}
   - {first: [{json: /occurredAt}, {json: /callbackId}]}
   - {json: /propertyName, optional: true}
-  - {first: [{json: /eventId}, {json: /callbackId}]}   # a custom action's run; a plain workflow's webhook has neither
+  - {first: [{json: /eventId}, {json: /callbackId}]}   # callbackId is for custom actions; plain workflow webhooks have neither ID
 key_signed: true
 on_missing_key: forward
 stable_retries: "yes"
@@ -51,19 +51,19 @@ stable_resend: none
 sender_timeout: 5s
 retries:
   for: 24h
-  schedule: up to 10 more over about 24 h
+  schedule: up to 10 retries over about 24 h
   final: ["400", "401", "403", "404", "405"]
   disables: unknown
 success: [2xx]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, malformed: 503}
 changes_on_retry:
-  - body member attemptNumber in every item, and with it the signature
+  - body field attemptNumber in every item, and therefore the signature
 response: ignored
 notes:
   - eventId alone is not promised to be unique.
-  - The webhook of a workflow is the contact or deal as it is, without an ID of the event; a second run may send the same bytes. It is verified, and forwarded unclaimed.
-  - public_url has to be the URL that HubSpot calls.
+  - A workflow webhook contains the contact or deal but no event ID, and two runs may send identical bodies. It is verified but not deduplicated.
+  - public_url must be the URL that HubSpot calls.
 
 sample:
   method: POST
@@ -73,6 +73,6 @@ sample:
   key: "#62515/#12345/#123/#1564113600000/%-/#3816279340"
 
 probe:
-  description: 'an event of the subscription type oncegate.test, which HubSpot does not have'
+  description: an event of the subscription type oncegate.test, which HubSpot does not use
   body: '[{"eventId":900000000000001,"subscriptionId":0,"portalId":0,"occurredAt":1767225600000,"subscriptionType":"oncegate.test","attemptNumber":0,"objectId":0,"changeSource":"ONCEGATE_TEST","appId":0}]'
   event_id: '900000000000001'

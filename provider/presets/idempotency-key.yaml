@@ -9,8 +9,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, statuses]
 
-# The app authenticates its own clients. The caller, which every route has to
-# name, keeps their keys apart.
+# The app authenticates clients. Each route must set caller to separate their keys.
 verify: {none: true}
 secret:
   what: none; the app authenticates its clients, and caller keeps their keys apart
@@ -19,7 +18,7 @@ setup:
 caller_required: true
 
 methods: [POST, PATCH]
-# The caller is put before these parts.
+# The caller is prepended to this key.
 key:
   - {method: true}
   - {path: "^(.*)$"}
@@ -32,7 +31,7 @@ compare_method_and_url: true
 sender_timeout: 30s
 retries:
   for: 24h
-  schedule: the client's own
+  schedule: depends on the client
   disables: never
 success: [2xx]
 statuses:
@@ -41,12 +40,12 @@ statuses:
   mismatch: 422
 on_missing_key: forward
 on_mismatch: reject
-response: the client's result
+response: returned to the client
 needs_app_response: true
 notes:
-  - Follows draft-07, the newest text that could be read; draft-08 of 2026-10-22, as others quote it, has the same statuses.
-  - 'A request without a key is forwarded. Where the key is required say "on_missing_key: reject" on the route, and it is answered 400.'
-  - The draft stores errors too. Here only a 2xx is replayed, so that a failed call can be repaired by another. A 3xx, 4xx or 503 releases the claim; any other 5xx leaves it unknown, and on_unknown decides.
+  - Follows draft-07. According to secondary sources, draft-08 (2026-10-22) uses the same statuses.
+  - 'A request without a key is forwarded. To reject it with 400 instead, set "on_missing_key: reject" on the route.'
+  - Unlike the draft, oncegate replays only 2xx responses, so a client can retry a failed call. After a 3xx, 4xx or 503, the request may run again. After any other 5xx, the outcome is unknown and on_unknown applies.
   - '"abc" with quotes (as the draft has it) and abc without (as most clients send it) are the same key.'
 
 sample:
@@ -58,7 +57,7 @@ sample:
   body: '{"amount":1000,"currency":"EUR"}'
 
 probe:
-  description: 'a request whose body means nothing to any API: one that examines what it gets refuses it'
+  description: a request with a meaningless body, which an API that validates its input will reject
   header:
     Idempotency-Key: '"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"'
     Authorization: 'Bearer oncegate-test'

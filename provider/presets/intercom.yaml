@@ -9,7 +9,7 @@ checked:
   date: "2026-11"
   read: [signature]
 unconfirmed:
-  - whether the ID stays the same when a notification is tried again
+  - whether the ID stays the same on a retry
   - how long Intercom waits and how often it tries
 
 verify:
@@ -20,7 +20,7 @@ secret:
   what: the app's client secret
   where: Developer Hub > the app > Basic information
 setup:
-  - Set URL and topics under the app's Webhooks. The app has to answer HEAD.
+  - Set URL and topics under the app's Webhooks. The app must respond to HEAD.
 
 key:
   - {json: /app_id, optional: true}
@@ -37,12 +37,12 @@ handshakes:
 sender_timeout: 5s
 retries:
   for: 10m
-  schedule: one more after a minute
+  schedule: one retry after a minute
   final: ["410"]
-  disables: at a 410, or after 7 days of failures
+  disables: after a 410, or after 7 days of failures
 success: [2xx]
 changes_on_retry:
-  - body members delivery_attempts and delivery_status
+  - body fields delivery_attempts and delivery_status
 response: ignored
 notes:
   - There is one retry, after a minute; a longer outage loses the event.
@@ -55,6 +55,6 @@ sample:
   key: abc123/notif_ccd8a4d0-f965-11e3-a367-c779cae3e1b3
 
 probe:
-  description: 'Intercom''s own ping, with an ID that nobody has'
+  description: Intercom's ping, with an invented ID
   body: '{"type":"notification_event","app_id":"oncegate-test","id":"notif_oncegate_900000000000001","topic":"ping","delivery_attempts":1,"data":{"item":{"type":"ping","message":"oncegate test"}}}'
   event_id: 'notif_oncegate_900000000000001'

@@ -6,14 +6,14 @@ confidence: high
 sources:
   - github.com/iyzico/iyzipay-php samples/webhook_Signature_Validation.php
   - https://docs.iyzico.com/en/advanced/webhook
-  - public receivers, which agree on what is signed of subscriptions
+  - public implementations, which agree on which fields are signed for subscriptions
 checked:
   date: "2026-12-24"
   read: [signature, key, retries, statuses, secret]
 
 params:
   merchant_id:
-    description: the merchant's number, which is signed in notices of subscriptions; payments don't need it
+    description: your merchant ID; needed only for subscription notifications, which sign it
     type: text
     pattern: "[0-9]+"
     default: "0"
@@ -28,7 +28,7 @@ verify:
     - hmac: sha256
       header: X-IYZ-SIGNATURE-V3
       signed: "{secret}{json:/iyziEventType}{json:/paymentId}{json:/paymentConversationId?}{json:/status}"
-      patterns: {"json:/token": ""}   # what a form does not sign may not stand in it
+      patterns: {"json:/token": ""}   # forbid fields that this variant does not sign
     - hmac: sha256
       header: X-IYZ-SIGNATURE-V3
       signed: "{param:merchant_id}{secret}{json:/iyziEventType}{json:/subscriptionReferenceCode}\
@@ -44,7 +44,7 @@ secret:
   where: Merchant panel > Settings > Merchant Settings > API Keys
 setup:
   - Enter the route's public URL under Merchant Notifications.
-  - Ask iyzico's support to switch the signature on; until then every delivery is refused.
+  - Ask iyzico's support to switch the signature on; until then every delivery is rejected.
 
 key:
   - {json: /iyziEventType}
@@ -54,7 +54,7 @@ key:
       - {json: /paymentId, as: text}
       - {json: /iyziPaymentId, as: text}
       - {json: /orderReferenceCode}
-secondary_key:   # nothing stands between the signed values, so their borders can be moved: one signature runs once
+secondary_key:   # signed values have no separators and could be shifted, so run each signature only once
   - {first: [{header: X-IYZ-SIGNATURE-V3, as: lower}], as: sha256, optional: true}
 key_signed: false
 stable_retries: "yes"
@@ -70,14 +70,13 @@ handshakes:
 retries:
   for: 45m
   first: 15m
-  schedule: 3 tries, 15 min apart
+  schedule: 3 attempts, 15 min apart
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
   - Only type, status and IDs are signed; iyziReferenceCode and iyziEventTime are not.
-  - A subscription's charge can fail several times under one signature; these notices are verified, and forwarded each
-    time.
+  - A subscription's charge can fail several times under one signature; these notices are verified but not deduplicated.
 
 sample:
   method: POST
@@ -86,6 +85,6 @@ sample:
   key: CHECKOUT_FORM_AUTH/SUCCESS/5d1c0b7e-93af-4c62-8e14-b07a2f6d9c35/28157797
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which iyzico does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"paymentConversationId":"oncegate-test","status":"FAILURE","iyziEventType":"ONCEGATE_TEST","paymentId":900000000000001}'
   event_id: "900000000000001"

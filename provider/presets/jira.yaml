@@ -9,7 +9,7 @@ checked:
   date: "2026-11"
   read: [signature, key]
 unconfirmed:
-  - numbers and statuses of the retry rule
+  - the number of retries, and which statuses cause them
   - whether webhooks of OAuth apps are signed
 
 verify:
@@ -27,7 +27,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: none
-on_mismatch: reject           # the body is signed and sent again as it was; the ID is not signed
+on_mismatch: reject           # the ID is unsigned, and a real retry has an identical body
 tags:
   event: {json: /webhookEvent}
   issue: {json: /issue/key}
@@ -35,15 +35,15 @@ tags:
 sender_timeout: 20s
 retries:
   for: 2h
-  schedule: up to 5, some minutes apart
+  schedule: up to 5 retries, some minutes apart
   disables: unknown
 success: [2xx]
 changes_on_retry:
   - X-Atlassian-Webhook-Retry
 response: ignored
 notes:
-  - The ID is a header and headers are not signed.
-  - A webhook without a secret bears no signature.
+  - The event ID is in a header, which is not signed.
+  - A webhook without a secret has no signature.
 
 sample:
   method: POST
@@ -52,7 +52,7 @@ sample:
   key: 3f6d5a64-1c37-4b6a-9b3a-2b5c1a2e4d10
 
 probe:
-  description: 'an event jira:oncegate_test, which Jira does not have'
+  description: an event jira:oncegate_test, which Jira does not use
   header:
     X-Atlassian-Webhook-Identifier: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"timestamp":1767225600000,"webhookEvent":"jira:oncegate_test"}'

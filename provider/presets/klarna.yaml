@@ -13,17 +13,17 @@ unconfirmed:
   - whether the signature is hex or base64 (both are accepted)
   - whether event_id stays the same
 mode: observe
-mode_reason: how the signature is written is not published, so a genuine delivery might be refused
+mode_reason: the signature's encoding is not documented, so real deliveries might be rejected
 
 verify:
   any:
     - {hmac: sha256, header: Klarna-Signature, format: "{hex}"}
     - {hmac: sha256, header: Klarna-Signature, format: "{base64}"}
 secret:
-  what: a signing key; give several while one replaces another
-  where: shown once, in the answer to the API's createSigningKey
+  what: a signing key; list several during rotation
+  where: shown once, in the response to the API's createSigningKey
 setup:
-  - Create a signing key, then the webhook with that key's ID, by the API or in the Partner Portal.
+  - Create a signing key, then the webhook with that key's ID, through the API or in the Partner Portal.
 
 key:
   - {json: /metadata/webhook_id, optional: true}
@@ -37,14 +37,14 @@ tags:
 sender_timeout: 10s
 retries:
   for: 24h
-  schedule: "10 s, 2, 15 min, 3, 6, 12 h"
+  schedule: after 10 s, 2, 15 min, 3, 6, 12 h
   disables: unknown
 success: ["200", "201", "202", "204"]
 response: ignored
 notes:
-  - 'Nothing is claimed until the route says so. Once observing has counted no refusal, say "mode: when-verified" or "mode: enforce" there.'
+  - 'The route only observes by default. If it reports no would-be rejections, set "mode: when-verified" or "mode: enforce".'
   - The push callbacks of Klarna Payments and Checkout are another product, and not signed.
-  - Only 200, 201, 202 and 204 count as accepted.
+  - Only 200, 201, 202 and 204 count as success.
 
 sample:
   method: POST
@@ -53,6 +53,6 @@ sample:
   key: krn:partner:global:notification:webhook:120e5b7e/d9f9b1a0-5b1a-4b0e-9d0a-0d8d0f1d3c7a
 
 probe:
-  description: 'an event of the type oncegate.test, which Klarna does not have'
+  description: an event of the type oncegate.test, which Klarna does not use
   body: '{"metadata":{"event_type":"oncegate.test","event_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","webhook_id":"krn:oncegate:test","live":false},"payload":{}}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -11,7 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, key]
 unconfirmed:
-  - the form and the zone of Klaviyo-Timestamp; it is signed, and not judged
+  - the format and time zone of Klaviyo-Timestamp; it is signed, but its age is not checked
 
 verify:
   hmac: sha256
@@ -19,7 +19,7 @@ verify:
   signed: "{body}{header:Klaviyo-Timestamp}"
 secret:
   what: the secret key that you chose, of 16 characters or more
-  where: you give it when the webhook is created
+  where: set it when the webhook is created
 setup:
   - Add a webhook with the route's public URL, and choose its events.
 
@@ -40,8 +40,8 @@ changes_on_retry:
   - Klaviyo-Timestamp and Klaviyo-Signature
 response: ignored
 notes:
-  - A flow's webhook action is another thing, and is not signed.
-  - Klaviyo-Webhook-Id is the webhook's, and no key.
+  - Webhook actions in flows are a separate feature and are not signed.
+  - Klaviyo-Webhook-Id identifies the webhook and is shared by several events, so it is not a safe key.
 
 sample:
   method: POST
@@ -52,7 +52,7 @@ sample:
   key: event:klaviyo.opened_email/4L3cwQae2TX
 
 probe:
-  description: an event of the type or status oncegate.test, which Klaviyo does not have
+  description: an event with the invented type or status oncegate.test
   header:
     Klaviyo-Timestamp: Thu, 01 Jan 2026 00:00:00 GMT
   body: '{"meta":{},"data":[{"external_id":"oncegate_900000000000001","topic":"oncegate.test","payload":{}}]}'

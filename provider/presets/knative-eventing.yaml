@@ -11,8 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses]
 mode: observe
-mode_reason: nothing is signed, so there is nothing to verify; say mode enforce on a route that only the sender can
-  reach
+mode_reason: "deliveries are not signed; set mode: enforce if only the sender can reach the route"
 
 verify:
   none: true                      # within the cluster
@@ -20,7 +19,7 @@ secret:
   what: none; nothing is signed
 setup:
   - Make the route the trigger's subscriber, and set delivery.retry and a dead-letter sink.
-  - "Write mode: enforce on the route."
+  - "Set mode: enforce on the route."
 
 key:
   - {first: [{header: ce-source}, {json: /source}]}
@@ -33,7 +32,7 @@ tags:
   type: {first: [{header: ce-type}, {json: /type}]}
 
 retries:
-  schedule: as delivery.retry and backoffDelay say
+  schedule: set by delivery.retry and backoffDelay
   final: ["4xx but 404, 408, 409, 429"]
   disables: never
 success: [2xx]
@@ -41,12 +40,11 @@ statuses: {unverified: 503, unkeyed: 503, malformed: 503}
 replay_headers: [Ce-Id, Ce-Source, Ce-Specversion, Ce-Type, Ce-Subject, Ce-Time, Ce-Dataschema]
 changes_on_retry:
   - traceparent
-response: an event in it is published as a reply
+response: an event in the response is published as a reply
 needs_app_response: true
 notes:
-  - "Nothing is verified: keep the route within the cluster, by a network policy."
-  - An event in the answer is replayed with its ID, so that its next receiver can tell. Name its extensions under
-    replay_headers too.
+  - Deliveries are not verified. Use a network policy to keep the route inside the cluster.
+  - A reply event is replayed with its original ID, so its receiver can detect duplicates. Add its extension headers to replay_headers.
 
 sample:
   method: POST

@@ -8,7 +8,7 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, statuses]
 unconfirmed:
-  - whether two subscription_updated of one second can agree in status, variant and quantity; they would count as one
+  - whether two subscription_updated events in the same second can have the same status, variant and quantity; they would count as one
 tested_against: "npm @hookflo/tern (independent)"
 
 verify:
@@ -21,7 +21,7 @@ setup:
   - Add the webhook with a signing secret; test mode has webhooks of its own.
 
 key:
-  # updated_at is in whole seconds, and a change of seats need not move it.
+  # updated_at has a resolution of one second, and may not change when the quantity does.
   - {json: /data/attributes/status, optional: true, when: &updated {json: /meta/event_name, equals: subscription_updated}}
   - {json: /data/attributes/variant_id, optional: true, when: *updated}
   - {json: /data/attributes/first_subscription_item/quantity, optional: true, when: *updated}
@@ -39,14 +39,14 @@ tags:
 sender_timeout: 10s
 retries:
   for: 5m
-  schedule: "5, 25, 125 s"
+  schedule: after 5, 25, 125 s
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - Only 200 counts as accepted; after 201 or 204 it is sent again.
+  - Only 200 counts as success. A 201 or 204 causes a retry.
   - All retries are over after three minutes.
-  - data.id is the order or subscription, and the same for each of its changes.
+  - data.id identifies the order or subscription and is shared by several events, so it is not a safe key.
 
 sample:
   method: POST
@@ -55,7 +55,7 @@ sample:
   key: "order_created/orders/2021-08-11T13:54:19.000000Z/104823"
 
 probe:
-  description: 'an event oncegate_test, which Lemon Squeezy does not have'
+  description: an event oncegate_test, which Lemon Squeezy does not use
   header:
     X-Event-Name: 'oncegate_test'
   body: '{"meta":{"event_name":"oncegate_test","test_mode":true,"custom_data":{}},"data":{"type":"oncegate-test","id":"900000000000001","attributes":{"status":"oncegate_test","updated_at":"2026-01-01T00:00:00.000000Z"}}}'

@@ -9,7 +9,7 @@ checked:
   date: "2026-11"
   read: [signature, key]
 unconfirmed:
-  - when a failed delivery is tried again, and whether the events are grouped as before
+  - when a failed delivery is retried, and whether the events are grouped as before
 
 verify:
   hmac: sha256
@@ -36,13 +36,13 @@ sender_timeout: 2s
 retries:
   for: 24h
   schedule: not published; off unless redelivery is switched on
-  disables: may, after long failure
+  disables: possibly, after prolonged failures
 success: [2xx]
 changes_on_retry:
-  - body member deliveryContext.isRedelivery, and with it the signature
+  - body field deliveryContext.isRedelivery, and therefore the signature
 response: ignored
 notes:
-  - Redelivery is off unless it is switched on; then what is refused is lost.
+  - Redelivery is off by default. Without it, rejected events are lost.
 
 sample:
   method: POST
@@ -52,6 +52,6 @@ sample:
   key: xxxxxxxxxx/01FZ74A0TDDPYRVKNK77XKC3ZR
 
 probe:
-  description: 'an event of the type oncegate_test, which LINE does not have'
+  description: an event of the type oncegate_test, which LINE does not use
   body: '{"destination":"oncegate-test","events":[{"type":"oncegate_test","mode":"standby","timestamp":1767225600000,"webhookEventId":"oncegate_900000000000001","deliveryContext":{"isRedelivery":false}}]}'
   event_id: 'oncegate_900000000000001'

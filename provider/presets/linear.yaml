@@ -6,12 +6,12 @@ confidence: medium
 tested_against: "npm @linear/sdk"
 sources:
   - github.com/linear/linear packages/sdk/src/webhooks/client.ts
-  - https://linear.app/developers/webhooks (the retries as others quote them)
+  - https://linear.app/developers/webhooks (the retries from secondary sources)
 checked:
   date: "2026-12-24"
   read: [signature, retries, timeout, statuses]
 unconfirmed:
-  - whether Linear-Delivery stays the same when a delivery is tried again
+  - whether Linear-Delivery stays the same on a retry
 
 verify:
   hmac: sha256
@@ -20,14 +20,14 @@ secret:
   what: the webhook's signing secret
   where: Settings > API > Webhooks > the webhook
 setup:
-  - Create the webhook and choose its kinds of data.
+  - Create the webhook and choose its resource types.
 
 key:
   - {header: Linear-Delivery}
 key_signed: false
 stable_retries: unknown
 stable_resend: none
-on_mismatch: replay           # webhookTimestamp is written anew for every try
+on_mismatch: replay           # webhookTimestamp changes on each retry
 tags:
   type: {json: /type}
   object: {json: /data/id}
@@ -36,15 +36,15 @@ sender_timeout: 5s
 retries:
   for: 8h
   schedule: "1 min, 1 h, 6 h"
-  disables: may, after the last retry
+  disables: possibly, after the last retry
 success: ["200"]
 changes_on_retry:
-  - body member webhookTimestamp, and with it the signature
+  - body field webhookTimestamp, and therefore the signature
 response: ignored
-time_in_body: true            # Linear's SDK refuses a webhookTimestamp that is a minute old
+time_in_body: true            # Linear's SDK rejects a webhookTimestamp that is a minute old
 notes:
-  - webhookId in the body names the webhook's configuration; as a key it would drop every event after the first.
-  - The ID is a header and headers are not signed.
+  - webhookId identifies the webhook. Using it as the key would drop every event after the first.
+  - The event ID is in a header, which is not signed.
 
 sample:
   method: POST
@@ -54,7 +54,7 @@ sample:
   key: 234d1a4e-b617-4388-90fe-adc3633d6b72
 
 probe:
-  description: 'an event of the type OncegateTest, which Linear does not have'
+  description: an event of the type OncegateTest, which Linear does not use
   header:
     Linear-Delivery: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
     Linear-Event: 'OncegateTest'

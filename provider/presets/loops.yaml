@@ -9,7 +9,7 @@ sources:
 checked:
   date: "2026-12"
 unconfirmed:
-  - all of it; that it follows Standard Webhooks was not read on a page of its own
+  - the whole scheme; Loops' use of Standard Webhooks was not confirmed in its own documentation
 
 verify:
   hmac: sha256
@@ -39,7 +39,7 @@ retries:
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
   - A campaign sends one event for each recipient.
@@ -53,7 +53,7 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  description: an event of the type or status oncegate.test, which Loops does not have
+  description: an event with the invented type or status oncegate.test
   header:
     webhook-id: oncegate_900000000000001
   body: '{"eventName":"oncegate.test","eventTime":1767225600}'

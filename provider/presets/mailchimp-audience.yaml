@@ -4,12 +4,12 @@ docs: https://mailchimp.com/developer/marketing/guides/sync-audience-data-webhoo
 payments: false
 confidence: medium
 sources:
-  - public receivers, which agree on X-Mailchimp-Signature
+  - public implementations, which agree on X-Mailchimp-Signature
 checked:
   date: "2026-12-24"
   read: [signature]
 unconfirmed:
-  - whether a retry has the same bytes
+  - whether a retry has an identical body
 
 verify:
   any:
@@ -22,8 +22,8 @@ verify:
     - token: true
       query: token
 secret:
-  what: the webhook's signing secret; or, for one that is not signed, a long random text of your own
-  where: shown once when the webhook is created; your own you write into its URL, as ?token=...
+  what: the webhook's signing secret or, for an unsigned webhook, a long random token that you choose
+  where: shown once when the webhook is created; add your own token to the URL as ?token=...
 setup:
   - Under Audience > Settings > Webhooks, add the route's public URL.
 
@@ -42,13 +42,13 @@ tags:
 sender_timeout: 10s
 retries:
   for: 75m
-  schedule: with growing gaps
+  schedule: with increasing delays
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - There is no event ID; data[id] is the member's. Two equal changes within a second count as one.
-  - The app has to answer a GET with 200 when the webhook is added.
+  - There is no event ID; data[id] identifies the subscriber. Two identical changes within a second count as one event.
+  - The app must respond to a GET with 200 when the webhook is added.
 
 sample:
   method: POST
@@ -58,6 +58,6 @@ sample:
   event_id: 8a25ff1d98
 
 probe:
-  description: an event of the type or status oncegate_test, which Mailchimp does not have
+  description: an event with the invented type or status oncegate_test
   body: 'type=oncegate_test&fired_at=2026-01-01+00%3A00%3A00&data%5Bid%5D=oncegate_900000000000001'
   event_id: oncegate_900000000000001

@@ -8,16 +8,16 @@ sources:
   - https://documentation.mailgun.com/docs/mailgun/user-manual/receive-forward-store/receive-http
   - https://documentation.mailgun.com/docs/mailgun/user-manual/webhooks/webhook-retries
   - github.com/mailgun/mailgun-go webhooks.go
-  - github.com/invoiceninja/invoiceninja app/Jobs/Mailgun/ProcessMailgunWebhook.php (tests as received; the one of opened)
-  - github.com/henryavila/email-tracking tests/Unit/Events/ClickedEmailEventTest.php (the one of clicked has the same ID and time)
+  - github.com/invoiceninja/invoiceninja app/Jobs/Mailgun/ProcessMailgunWebhook.php (a captured "opened" test event)
+  - github.com/henryavila/email-tracking tests/Unit/Events/ClickedEmailEventTest.php (the "clicked" test event has the same ID and time)
 checked:
   date: "2026-12"
   read: [signature, key, retries, statuses]
 unconfirmed:
-  - whether token and timestamp stay the same when a delivery is tried again
+  - whether token and timestamp stay the same on a retry
 
 verify:
-  any:                                        # nothing of the event itself is signed
+  any:                                        # the event itself is not signed
     - hmac: sha256
       json: /signature/signature
       signed: "{time}{json:/signature/token}"
@@ -27,40 +27,40 @@ verify:
       signed: "{time}{form:token}"
       time: {form: timestamp, unit: s, tolerance: 0s}
 secret:
-  what: the HTTP webhook signing key, no API key
+  what: the HTTP webhook signing key (not an API key)
   where: Sending > Webhooks
 setup:
   - Add the URL for each kind of event of the domain.
 
 key:
-  - {first: [{form: timestamp}, {json: /event-data/timestamp}]}   # the ID alone is promised for a day
+  - {first: [{form: timestamp}, {json: /event-data/timestamp}]}   # the ID is unique only within a day
   - {first: [{form: token}, {json: /event-data/id}]}
 key_signed: false
-stable_retries: unknown       # yes where the event comes as JSON
+stable_retries: unknown       # stable for JSON events
 stable_resend: none
-on_mismatch: replay           # the signature stands in the body, and may be made anew
+on_mismatch: replay           # the signature is in the body and may change
 tags:
   event: {json: /event-data/event}
   recipient: {json: /event-data/recipient}
 
 handshakes:
-  - name: test                    # the tests of opened, clicked and unsubscribed have one ID and one time, of 2018; others have their own
+  - name: test                    # the opened, clicked and unsubscribed test events share an ID and a 2018 timestamp
     when: {all: [{json: /event-data/id, equals: Ase7i2zsRYeDXztHGENqRA}, {json: /event-data/timestamp, equals: "1521243339.873676"}]}
 sender_timeout: 10s
 retries:
   for: 8h
   first: 5m
-  schedule: "5, 10, 15 min, 1, 2, 4 h"
+  schedule: after 5, 10, 15 min, 1, 2, 4 h
   final: ["406"]
   disables: unknown
 success: ["200"]
 max_body: 30MiB
 changes_on_retry:
-  - body member signature (not confirmed)
+  - body field signature (not confirmed)
 response: ignored
 notes:
-  - A forwarded message, or an older webhook, is a form; multipart with attachments, of up to 25 MB. Its key is the token that is signed, since senders choose Message-Id.
-  - The signature covers a time and a token and nothing else, so the holder of one genuine delivery can put any event beside them.
+  - Forwarded messages and older webhooks are forms, up to 25 MB with attachments. Their key is the signed token, because email senders control Message-Id.
+  - The signature covers only a timestamp and a token, so anyone who captures a delivery can attach a different event to it.
 
 sample:
   method: POST
@@ -69,6 +69,6 @@ sample:
   key: "#1529006854.329574/DACSsAdVSeGpLid7TN03WA"
 
 probe:
-  description: 'an event oncegate-test, which Mailgun does not have'
+  description: an event oncegate-test, which Mailgun does not use
   body: '{"signature":{"timestamp":"@time@","token":"00000000000000000000000000000000000000000000000000","signature":"@signature@"},"event-data":{"event":"oncegate-test","timestamp":1767225600.5,"id":"oncegate_900000000000001","recipient":"oncegate-test@example.invalid"}}'
   event_id: 'oncegate_900000000000001'

@@ -13,8 +13,8 @@ checked:
 verify:
   basic: true
 secret:
-  what: a user and password of your own, as "user:password"
-  where: you write them into the webhook's URL
+  what: a user and password that you choose, as "user:password"
+  where: include them in the webhook's URL
 setup:
   - Under Account settings > Event notifications, enter the route's public URL with user:password@ before the host.
 
@@ -38,7 +38,7 @@ success: ["200"]
 response: ignored
 notes:
   - MessageID is shared by all events of a message. Two opens within a second count as one.
-  - The secret says who sends; the body is not signed.
+  - The secret authenticates the sender, but the body is not signed.
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   key: sent/#1772600767/%-/#19421777835146490
 
 probe:
-  description: an event of the type or status oncegate_test, which Mailjet does not have
+  description: an event with the invented type or status oncegate_test
   body: '[{"event":"oncegate_test","time":1767225600,"MessageID":900000000000001}]'
   event_id: "900000000000001"

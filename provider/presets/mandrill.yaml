@@ -28,7 +28,7 @@ key:
   - {json: /ts, optional: true}
   - {json: /url, as: sha256, optional: true}
   - {json: /ip, optional: true}
-  - {first: [{json: /_id}, {digest: item}]}   # the message's; inbound and sync events have none
+  - {first: [{json: /_id}, {digest: item}]}   # the message ID; inbound and sync events have none
 key_signed: true
 stable_retries: unknown
 stable_resend: unknown
@@ -44,12 +44,12 @@ handshakes:
 retries:
   for: 8h
   first: 15m
-  schedule: up to 20 more, 15 to 25 min apart
+  schedule: up to 20 retries, 15 to 25 min apart
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - "The URL is signed as it was entered: public_url has to be exactly that."
+  - "The URL is signed as it was entered: public_url must be exactly that."
   - Two opens, or two clicks on one link, from one address within a second count as one.
 
 sample:
@@ -59,6 +59,6 @@ sample:
   key: send/#1772600767/%-/%-/7c2e9a41d5b84f06a3e1
 
 probe:
-  description: an event of the type or status oncegate_test, which Mandrill does not have
+  description: an event with the invented type or status oncegate_test
   body: 'mandrill_events=%5B%7B%22event%22%3A%22oncegate_test%22%2C%22ts%22%3A1767225600%2C%22_id%22%3A%22oncegate_900000000000001%22%7D%5D'
   event_id: oncegate_900000000000001

@@ -11,26 +11,26 @@ sources:
   - github.com/mercadopago/sdk-php pull 621 and sdk-java issue 420, read 2026-12-01 (data.id as received since 2026-06, in lower case before)
   - https://www.mercadopago.com/developers/en/docs/your-integrations/notifications/webhooks (a simulation has the IDs 123456)
   - https://www.mercadopago.com.ar/developers/en/guides/notifications/webhooks/
-  - public receivers, which agree on the members of topic_merchant_order_wh
+  - public implementations, which agree on the fields of topic_merchant_order_wh
 checked:
   date: "2026-12-24"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - which of the two cases of data.id is signed for orders
-  - whether x-request-id stays the same when a notification is tried again
+  - whether data.id is signed as sent or in lowercase for orders
+  - whether x-request-id stays the same on a retry
   - whether the notification's ID stays the same
-  - whether each update of a merchant order has a version of its own, and keeps it when it is tried again
-  - whether the retry rule, which is an older page's, still holds
+  - whether each update of a merchant order has a version of its own, and keeps it on a retry
+  - whether the retry schedule, taken from an older page, is still current
 
 verify:
-  any:                          # nothing of the body is signed
+  any:                          # the body is not signed
     - hmac: sha256              # data.id as received
       header: x-signature
       list: ","
       format: "ts={time},v1={hex}"
       signed: "[id:{query:data.id};][request-id:{header:x-request-id};]ts:{time};"
       time: {unit: auto, tolerance: 0s}
-      patterns: &id {"query:data.id": "[^;]*"}   # or it could hold the request's ID, and shed the guard
+      patterns: &id {"query:data.id": "[^;]*"}   # otherwise the request ID could be moved here to bypass secondary_key
     - hmac: sha256              # data.id in lower case
       header: x-signature
       list: ","
@@ -39,44 +39,44 @@ verify:
       time: {unit: auto, tolerance: 0s}
       patterns: *id
 secret:
-  what: the application's secret signature, no access token
+  what: the application's secret signature (not an access token)
   where: Your integrations > the application > Webhooks
 setup:
   - Set URL and topics under the application's Webhooks; IPN notifications are not signed.
 
 key:
-  - json: /version                # a merchant order has no data.id, and id is the order's
+  - json: /version                # a merchant order has no data.id, and id identifies the order
     when: {all: [{json: /type, equals: topic_merchant_order_wh}, {json: /action, equals: update}]}
     optional: true
   - {json: /action, optional: true}
   - {first: [{json: /data/id}, {json: /id}]}
   - {first: [{json: /id}, {json: /data/version}]}   # notifications of orders have no ID
-secondary_key:                          # what is signed: one request can't come again under another ID
-  - {query: data.id, as: lower, optional: true, when: {header: x-request-id, present: true}}   # alone, all changes share it
+secondary_key:                          # the signed values, so that a request cannot be resent under another ID
+  - {query: data.id, as: lower, optional: true, when: {header: x-request-id, present: true}}   # not unique alone: all changes share it
   - {header: x-request-id, optional: true}
 key_signed: false
 stable_retries: unknown
 stable_resend: unknown
 on_missing_key: forward
-on_mismatch: replay           # nothing of the body is signed, so refusing another would prevent nothing
+on_mismatch: replay           # the body is unsigned, so rejecting a changed body adds no security
 tags:
   type: {json: /type}
   resource: {query: data.id}
 
 handshakes:
-  - name: test                    # simulations have one ID, of whatever type; data.id, which alone is signed, has to be it too
+  - name: test                    # all simulations use one ID; require it in data.id too, which is signed
     when: {all: [{query: data.id, equals: "123456"}, {json: /id, equals: "123456"}]}
 sender_timeout: 22s
 retries:
   for: 96h
-  schedule: 5 more within 4 days, which wait only 5 s for an answer
+  schedule: 5 retries within 4 days, each with a 5 s timeout
   disables: unknown
 success: ["200", "201"]
 response: ignored
 notes:
-  - data.id is the payment, and the same for each of its changes.
-  - The signature covers data.id, x-request-id and a time; the body is not signed. Notifications of QR codes bear no signature.
-  - "A captured request can reach the app again with a body that has no ID or, if it came without x-request-id, with any: fetch data.id from the API, and act on that."
+  - data.id identifies the payment and is shared by several events, so it is not a safe key.
+  - The signature covers data.id, x-request-id and a time; the body is not signed. Notifications of QR codes have no signature.
+  - An attacker can resend a captured request with a body that has no ID or, if it had no x-request-id, with any body. The app should fetch data.id from the API and act on the result.
 
 sample:
   method: POST
@@ -87,7 +87,7 @@ sample:
   event_id: "12345"
 
 probe:
-  description: 'a notification of the type oncegate_test, which Mercado Pago does not have'
+  description: a notification of the type oncegate_test, which Mercado Pago does not use
   target: '/mercado-pago?data.id=900000000000001&type=oncegate_test'
   header:
     x-request-id: '00000000-0000-4000-8000-000000000000'

@@ -22,7 +22,7 @@ verify:
       header: MessageBird-Signature-JWT
       claims: {issuer: MessageBird, url_sha256: url_hash, body_sha256: payload_hash}
 secret:
-  what: the signing key, and not an API key
+  what: the signing key, not an API key
   where: Dashboard > Developers > Settings
 setup:
   - Create a Conversations webhook with the route's public URL.
@@ -45,8 +45,8 @@ retries:
 success: [2xx]
 response: ignored
 notes:
-  - "The URL is signed: public_url has to be the one that MessageBird calls."
-  - Status reports of SMS come by GET, and are not claimed. Events without a message are forwarded unclaimed.
+  - "The URL is signed: public_url must be the one that MessageBird calls."
+  - SMS status reports use GET and are not deduplicated. Neither are events without a message.
 
 sample:
   method: POST
@@ -55,6 +55,6 @@ sample:
   key: message.created/received/2026-03-04T05:06:07Z/5f3437fdb8444583aea093a047ac014b
 
 probe:
-  description: an event of the type or status oncegate.test, which MessageBird does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"type":"oncegate.test","message":{"id":"oncegate_900000000000001","status":"oncegate_test"}}'
   event_id: oncegate_900000000000001

@@ -9,7 +9,7 @@ checked:
   date: "2026-11"
   read: [signature, key, retries]
 unconfirmed:
-  - whether a batch is put together anew when it is tried again (a repeat in another batch reaches the app then)
+  - whether events are regrouped on a retry (a duplicate in a different batch would reach the app)
 
 verify:
   hmac: sha256
@@ -22,8 +22,8 @@ setup:
   - Set callback URL and verify token under the product's Webhooks, and subscribe to its fields.
 
 key:
-  # One delivery may hold messages and statuses of several numbers, and a
-  # status bears the ID of its message, so the whole body is the event.
+  # A delivery may contain messages and statuses for several numbers, and a status reuses its message's
+  # ID. The key is therefore a hash of the whole body.
   - {digest: body}
 key_signed: true
 stable_retries: unknown
@@ -40,8 +40,8 @@ handshakes:
 sender_timeout: 5s
 retries:
   for: 168h
-  schedule: falling off for up to 7 days (WhatsApp)
-  disables: after long failure
+  schedule: with increasing delays for up to 7 days (WhatsApp)
+  disables: after prolonged failures
 success: ["200"]
 response: ignored
 notes:
@@ -55,6 +55,6 @@ sample:
   event_id: HBgLMTY1MDU1NTEyMzQVAgASGBQzQTRBNjU5OUFFRTAzODEwMTQ0RgA
 
 probe:
-  description: 'an update of the object oncegate_test, which Meta does not have'
+  description: an update of the object oncegate_test, which Meta does not use
   body: '{"object":"oncegate_test","entry":[{"id":"oncegate_900000000000001","changes":[]}]}'
   event_id: 'oncegate_900000000000001'

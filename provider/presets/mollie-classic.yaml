@@ -15,9 +15,9 @@ verify: {none: true}
 secret:
   what: none; nothing is signed
 setup:
-  - Give the URL as webhookUrl with each payment that is created.
+  - Use the URL as webhookUrl with each payment that is created.
 
-run: latest                       # a call holds nothing but the payment's ID, the same for paid, refund and chargeback
+run: latest                       # the body has only the payment ID, which is the same for payment, refund and chargeback
 object: {form: id}
 key_signed: false
 stable_retries: none
@@ -28,12 +28,12 @@ tags:
 sender_timeout: 15s
 retries:
   for: 26h
-  schedule: 10 tries; after 1, 2, 4, 8, 16, 29 min, 1, 2 and 22 h
+  schedule: 10 attempts; after 1, 2, 4, 8, 16, 29 min, 1, 2 and 22 h
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - The payment's ID as a key would lose its refund and chargeback; the handler has to ask Mollie for the state, and compare it with its own.
+  - Using the payment ID as a key would lose refunds and chargebacks. The handler must fetch the payment from Mollie and compare it with its own records.
 
 sample:
   method: POST
@@ -42,6 +42,6 @@ sample:
   event_id: tr_5B8cwPMGnU6qLbRvo7qEZo
 
 probe:
-  description: 'a payment that Mollie does not know: a handler that asks for it finds none, and may answer 404 or 500'
+  description: a nonexistent payment; a handler that fetches it may respond with 404 or 500
   body: 'id=tr_oncegate_900000000000001'
   event_id: 'tr_oncegate_900000000000001'

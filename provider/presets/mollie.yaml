@@ -8,16 +8,16 @@ checked:
   date: "2026-12-24"
   read: [signature, key, timeout, setup]
 unconfirmed:
-  - the retry rule
+  - the retry schedule
 tested_against: "npm mollie-api-typescript"
 
 verify:
   any:
-    - {hmac: sha256, header: X-Mollie-Signature, format: "sha256={hex}"}    # two lines while a secret is replaced
+    - {hmac: sha256, header: X-Mollie-Signature, format: "sha256={hex}"}    # sent twice during secret rotation
     - {hmac: sha256, header: X-Mollie-Signature, format: "{hex}"}
 secret:
-  what: the webhook's signing secret, no API key
-  where: Dashboard > Developers > Webhooks; shown when it is made
+  what: the webhook's signing secret (not an API key)
+  where: Dashboard > Developers > Webhooks; shown when it is created
 setup:
   - Create a webhook and choose its event types.
 
@@ -38,7 +38,7 @@ retries:
 success: ["200"]
 response: ignored
 notes:
-  - Classic webhooks (id=tr_...) bear no signature; see mollie-classic.
+  - Classic webhooks (id=tr_...) have no signature; see mollie-classic.
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   key: event_GvJ8WHrp5isUdRub9CJyH
 
 probe:
-  description: 'an event of the type oncegate.test, which Mollie does not have'
+  description: an event of the type oncegate.test, which Mollie does not use
   body: '{"resource":"event","id":"event_oncegate_900000000000001","type":"oncegate.test","entityId":"oncegate_test","createdAt":"2026-01-01T00:00:00.0Z"}'
   event_id: 'event_oncegate_900000000000001'

@@ -11,7 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, secret]
 unconfirmed:
-  - that triggerUuid stays over retries
+  - whether triggerUuid stays the same on a retry
 
 verify:
   any:
@@ -21,10 +21,10 @@ verify:
     - token: true
       query: token
 secret:
-  what: the app's signing secret; or, for a webhook that was made on the board, a long random text of your own
-  where: Developer Center > the app > General; your own you write into the URL, as ?token=...
+  what: the app's signing secret or, for a webhook created on a board, a long random token that you choose
+  where: Developer Center > the app > General; add your own token to the URL as ?token=...
 setup:
-  - Create a webhook with the route's public URL; the app has to echo the challenge.
+  - Create a webhook with the route's public URL; the app must echo the challenge.
 
 key:
   - {json: /event/subscriptionId, optional: true}
@@ -56,11 +56,11 @@ retries:
   schedule: once a minute
   disables: unknown
 success: ["200"]
-response: ignored, but for the challenge
+response: ignored, except for the challenge
 notes:
-  - "Webhooks that were made on the board, or with a personal token, bring no Authorization: they need ?token=."
-  - The token says who sends; the body is not signed.
-  - An app's lifecycle events are signed with its client secret, and are forwarded unclaimed.
+  - Webhooks created on a board or with a personal token have no Authorization header, so they need ?token= in the URL.
+  - The token authenticates the sender, but the body is not signed.
+  - An app's lifecycle events are signed with its client secret, and are forwarded without deduplication.
 
 sample:
   method: POST
@@ -69,6 +69,6 @@ sample:
   key: "#73759690/create_pulse/b5ed2e17c530f43668de130142445cba"
 
 probe:
-  description: an event of the type or status oncegate_test, which monday.com does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"event":{"type":"oncegate_test","triggerUuid":"oncegate_900000000000001"}}'
   event_id: oncegate_900000000000001

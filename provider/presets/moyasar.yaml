@@ -34,13 +34,13 @@ handshakes:
     when: {json: /type, equals: webhook_verification}
 retries:
   for: 221m
-  schedule: 6 tries; after 1, 10, 30 min, 1 and 2 h
+  schedule: 6 attempts; after 1, 10, 30 min, 1 and 2 h
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
-  - "The secret stands in the body as it is: keep bodies out of logs."
-  - The code of webhook_verification comes once, and has to be read from what the app received.
+  - The body contains the secret in plaintext, so do not log bodies.
+  - The webhook_verification code is sent only once. Read it from the request that the app received.
 
 sample:
   method: POST
@@ -49,6 +49,6 @@ sample:
   key: 8f2c1a64-7b3e-4d90-a5c8-1e6f0b9d2a47
 
 probe:
-  description: an event of the type or status oncegate_test, which Moyasar does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"oncegate_test","created_at":"2026-01-01T00:00:00Z","secret_token":"@signature@","live":false,"data":{}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

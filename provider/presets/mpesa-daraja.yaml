@@ -8,15 +8,15 @@ checked:
   date: "2026-12-24"
   read: [key]
 unconfirmed:
-  - the retry rule
+  - the retry schedule
 mode: observe
-mode_reason: callbacks are not signed, so there is nothing to verify; anybody who guesses an ID could claim it first
+mode_reason: callbacks are not signed, so anyone who guesses an ID could block the real event
 
 verify: {none: true}
 secret:
   what: none; nothing is signed
 setup:
-  - Give the URL as CallBackURL with each request, or register it for C2B. Choose a path without mpesa or safaricom in it; such URLs are rejected.
+  - Use the URL as CallBackURL with each request, or register it for C2B. Choose a path without mpesa or safaricom in it; such URLs are rejected.
 
 key:
   - {first: [{json: /Body/stkCallback/ResultCode}, {json: /Result/ResultCode}], optional: true}
@@ -34,11 +34,11 @@ retries:
   schedule: not published
   disables: unknown
 success: ["200"]
-response: decides a C2B validation; JSON with ResultCode
+response: JSON with ResultCode, which decides a C2B validation
 needs_app_response: true
 notes:
-  - A callback that fails may not come again; ask for the state of payments that stay open.
-  - With an allow-list of Safaricom's addresses and a secret path one may enforce.
+  - A failed callback may not be retried. Query the status of payments that remain open.
+  - You can enforce the route if you allow only Safaricom's addresses and use a secret path.
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   key: "#0/ws_CO_191220191020363925"
 
 probe:
-  description: 'a callback that tells of a failure, for a request that nobody made'
+  description: a failure callback for a nonexistent request
   body: '{"Body":{"stkCallback":{"MerchantRequestID":"oncegate-test","CheckoutRequestID":"oncegate_900000000000001","ResultCode":9999,"ResultDesc":"oncegate test"}}}'
   event_id: 'oncegate_900000000000001'

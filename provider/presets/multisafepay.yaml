@@ -41,16 +41,16 @@ tags:
 retries:
   for: 1h
   first: 15m
-  schedule: up to 4 more, 15 min apart
+  schedule: up to 4 retries, 15 min apart
   disables: unknown
 success: ["200"]
 changes_on_retry:
   - Auth, and the query's timestamp
-response: has to begin or end with OK
+response: must begin or end with OK
 inbox_response: {header: {Content-Type: text/plain}, body: 'OK'}
 notes:
   - "The query's transactionid is not signed: read order_id from the body."
-  - Notifications by GET hold nothing and are not signed; they are not claimed.
+  - GET notifications have no body or signature, and are not deduplicated.
 
 sample:
   method: POST
@@ -59,6 +59,6 @@ sample:
   key: completed/completed/#0/2026-03-04T06:06:07/order-1001/#405182311
 
 probe:
-  description: an event of the type or status oncegate_test, which MultiSafepay does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"amount":0,"order_id":"oncegate-test","status":"oncegate_test","transaction_id":900000000000001}'
   event_id: "900000000000001"

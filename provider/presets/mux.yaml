@@ -36,14 +36,14 @@ tags:
 sender_timeout: 5s
 retries:
   for: 24h
-  schedule: with growing gaps
+  schedule: with increasing delays
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - body member attempts, and mux-signature
+  - body field attempts, and mux-signature
 response: ignored
 notes:
-  - data.id and object.id are the asset's, and repeat.
+  - data.id and object.id identify the asset, so several events share them.
 
 sample:
   method: POST
@@ -53,6 +53,6 @@ sample:
   key: 3a56ac3d-33da-4366-855b-f592d898409d
 
 probe:
-  description: an event of the type or status oncegate.test, which Mux does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"type":"oncegate.test","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","data":{}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

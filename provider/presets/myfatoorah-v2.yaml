@@ -8,7 +8,7 @@ sources:
   - https://docs.myfatoorah.com/docs/webhook-v1
   - https://docs.myfatoorah.com/docs/webhook-signature
   - github.com/my-fatoorah/library
-  - public receivers, which agree on what each of the seven events signs
+  - public implementations, which agree on what each of the seven events signs
 checked:
   date: "2026-12-24"
   read: [signature, key, retries, secret]
@@ -24,7 +24,7 @@ verify:
         ,Transaction.PaymentId={json:/Data/Transaction/PaymentId?}\
         ,Invoice.ExternalIdentifier={json:/Data/Invoice/ExternalIdentifier?}"
       equals: {"json:/Event/Code": "6"}
-      patterns: &v2 {"json:/EventType": ""}   # nothing of version 1 beside it
+      patterns: &v2 {"json:/EventType": ""}   # forbid version 1 fields
     - hmac: sha256
       header: MyFatoorah-Signature
       format: "{base64}"
@@ -85,7 +85,7 @@ secret:
   what: the webhook's secret key
   where: Portal > Integration Settings > Webhook Settings
 setup:
-  - Enter the route's public URL, choose version 2, switch the secret key on, and set retries to the most.
+  - Enter the route's public URL, choose version 2, enable the secret key, and set the maximum number of retries.
 
 key:
   - {first: [{json: /Event/Code, as: text}, {json: /EventType, as: text}]}
@@ -114,14 +114,13 @@ tags:
 
 retries:
   for: 15m
-  schedule: as set in the portal, at most 5 more, 180 s apart; version 1 tries for 30 s
+  schedule: set in the portal, at most 5 retries 180 s apart; version 1 retries for 30 s
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - Only some members are signed, and a payment's amount is not among them; nor is Event.Name.
-  - Notices of recurring payments and of suppliers sign the same text each time; they are verified, and forwarded
-    unclaimed.
+  - Only some fields are signed. The payment amount and Event.Name are not.
+  - Notifications about recurring payments and of suppliers sign the same text each time; they are verified but not deduplicated.
   - An outage of more than a quarter of an hour loses events.
 
 sample:
@@ -131,6 +130,6 @@ sample:
   key: 1/SUCCESS/07076409988323998875
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which MyFatoorah does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"Event":{"Code":1,"Name":"ONCEGATE_TEST"},"Data":{"Invoice":{"Id":"0","Status":"ONCEGATE_TEST","ExternalIdentifier":"oncegate-test"},"Transaction":{"Status":"ONCEGATE_TEST","PaymentId":"900000000000001"}}}'
   event_id: "900000000000001"

@@ -10,9 +10,9 @@ checked:
   date: "2026-12-24"
   read: [signature, secret, setup]
 unconfirmed:
-  - the retry rule
+  - the retry schedule
 mode: when-verified
-mode_reason: a notification is signed only where it was given a token
+mode_reason: notifications are signed only if you configure a token for each one
 tested_against: "npm jose (the token)"
 
 verify:
@@ -37,13 +37,13 @@ sender_timeout: 10s
 retries:
   for: 1h
   schedule: not published
-  disables: may, after repeated failures
+  disables: possibly, after repeated failures
 success: [2xx]
 response: ignored
 notes:
-  - 'Each notification has a token of its own, or none; once all have one, say "mode: enforce".'
-  - Nothing signed names the event. On one route "deploy succeeded" and "previously failed deploy succeeded" would count as one.
-  - Notifications of forms have no key, and are forwarded unclaimed.
+  - 'Each notification has its own optional token. Once all have one, set "mode: enforce".'
+  - The signed data does not include the event type. On a shared route, "deploy succeeded" and "previously failed deploy succeeded" would count as one event.
+  - Notifications of forms have no key, and are forwarded without deduplication.
 
 sample:
   method: POST
@@ -52,6 +52,6 @@ sample:
   key: "ready/2020-05-13T17:55:33.123Z/5ebc34bf4fea0b01f02efa3a"
 
 probe:
-  description: 'a deploy in the state oncegate_test, which Netlify does not have'
+  description: a deploy in the state oncegate_test, which Netlify does not use
   body: '{"id":"oncegate_900000000000001","site_id":"00000000-0000-0000-0000-000000000000","state":"oncegate_test","updated_at":"2026-01-01T00:00:00.000Z"}'
   event_id: 'oncegate_900000000000001'

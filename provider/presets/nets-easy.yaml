@@ -9,14 +9,14 @@ checked:
   date: "2026-12"
   read: [signature, key, statuses, secret]
 unconfirmed:
-  - that id stays over retries
+  - whether id stays the same on a retry
 
 verify:
   token: true
   header: Authorization
 secret:
-  what: a text of your own, of letters and digits
-  where: you give it as authorization, under notifications.webhooks, when a payment is created
+  what: a token of letters and digits that you choose
+  where: set it as authorization, under notifications.webhooks, when a payment is created
 setup:
   - Give the route's public URL, and the same authorization, for each event of each payment.
 
@@ -32,13 +32,13 @@ tags:
   payment: {json: /data/paymentId}
 
 retries:
-  schedule: several more, with growing gaps
+  schedule: several retries, with increasing delays
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - A shop that makes up another authorization for each payment needs mode observe.
-  - The secret says who sends; the body is not signed.
+  - "If the app generates a different authorization value for each payment, use mode: observe."
+  - The secret authenticates the sender, but the body is not signed.
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   key: payment.charge.created.v2/01ee00006091b2196937598058c4e488
 
 probe:
-  description: an event of the type or status oncegate.test, which Nexi does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"id":"oncegate_900000000000001","merchantId":0,"event":"oncegate.test","data":{}}'
   event_id: oncegate_900000000000001

@@ -17,10 +17,9 @@ verify:
   format: "sha256={hex}"
 secret:
   what: the verification token, secret_...
-  where: the body of the first request to the URL; the app has to log it
+  where: the body of the first request to the URL; the app must log it
 setup:
-  - Start with any secret, create the subscription with the route's public URL, and then put the token that comes in its
-    place.
+  - Start with a temporary secret and create the subscription with the route's public URL. Then configure the token that Notion sends.
 
 key:
   - {json: /id}
@@ -45,14 +44,14 @@ handshakes:
         - {query: data, present: false}
 retries:
   for: 24h
-  schedule: up to 8 tries, exponential
+  schedule: up to 8 attempts, exponential backoff
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - body member attempt_number, and with it the signature
+  - body field attempt_number, and therefore the signature
 response: ignored
 notes:
-  - "Anybody can send a verification token: take only one that Notion accepts when you paste it back."
+  - Anyone can send a verification token. Use a token only if Notion accepts it when you paste it back.
 
 sample:
   method: POST
@@ -62,6 +61,6 @@ sample:
   key: 367cba44-b6f3-4c92-81e7-6a2e9659efd4
 
 probe:
-  description: an event of the type or status oncegate.test, which Notion does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"oncegate.test","data":{}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -6,28 +6,28 @@ confidence: medium
 sources:
   - https://nowpayments.io/help/what-is/what-is-ipn
   - https://vendure.io/plugins/nowpayments
-  - public receivers, which agree on sorting in all depths
+  - public implementations, which agree that nested objects are sorted too
   - https://nowpayments.zendesk.com/hc/en-us/articles/21395546303389-IPN-and-how-to-setup
 checked:
   date: "2026-12-24"
   read: [signature, key, timeout]
 unconfirmed:
-  - how an array in the body is signed; here it stays an array
-  - the members of payouts and recurring payments
+  - how arrays are signed; this preset leaves them as arrays
+  - the fields of payouts and recurring payments
 
 verify:
   hmac: sha512
   header: x-nowpayments-sig
   signed: "{sorted_json}"
 secret:
-  what: the IPN secret, and not the API key
+  what: the IPN secret, not the API key
   where: Dashboard > Settings > Payments > Instant payment notifications; it is shown once
 setup:
-  - Give the route's public URL as ipn_callback_url, and set in the dashboard how often a notification is sent again.
+  - Use the route's public URL as ipn_callback_url, and set in the dashboard how often a notification is resent.
 
 key:
   - {first: [{json: /payment_status}, {json: /status}]}
-  - {json: /actually_paid, as: float, optional: true}   # partially_paid comes again with more
+  - {json: /actually_paid, as: float, optional: true}   # partially_paid repeats as the amount grows
   - {json: /updated_at, as: float, optional: true, when: {json: /payment_id, present: false}}   # recurring payments
   - {first: [{json: /payment_id, as: float}, {json: /id, as: float}]}
 key_signed: true
@@ -45,8 +45,8 @@ retries:
 success: ["200"]
 response: ignored
 notes:
-  - What is signed is the JSON with its members sorted, as JavaScript writes it, and not the bytes that arrive.
-  - "There is no event ID: one status of one payment, with one amount paid, is one event."
+  - The signature covers the JSON with sorted fields, formatted as in JavaScript, rather than the raw body.
+  - There is no event ID. The key combines the payment, its status and the amount paid.
 
 sample:
   method: POST
@@ -55,6 +55,6 @@ sample:
   key: finished/#155.38559757/%-/#5077125051
 
 probe:
-  description: an event of the type or status oncegate_test, which NOWPayments does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"payment_id":900000000000001,"payment_status":"oncegate_test","actually_paid":0,"order_id":"oncegate-test"}'
   event_id: "900000000000001"

@@ -10,12 +10,12 @@ checked:
 
 verify:
   token: true
-  header: Authorization           # the whole value as it was set
+  header: Authorization           # the whole header value is the secret
 secret:
   what: a secret of your choice, the whole value of Authorization
   where: Admin Console > Workflow > Event Hooks > the hook
 setup:
-  - Create the hook with the authentication field Authorization, and verify it. The app has to answer the challenge.
+  - Create the hook with the authentication field Authorization, and verify it. The app must respond to the challenge.
 
 each: /data/events
 key:
@@ -32,15 +32,15 @@ handshakes:
 sender_timeout: 3s
 retries:
   for: 1m
-  schedule: one more
+  schedule: one retry
   final: ["4xx"]
   disables: unknown
 success: ["200", "204"]
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: ignored
 notes:
-  - The secret says who sends; nothing is signed.
-  - Inline hooks are another product, whose answer decides the login.
+  - The secret authenticates the sender, but nothing is signed.
+  - This preset is not for inline hooks, whose response controls the login.
 
 sample:
   method: POST
@@ -49,6 +49,6 @@ sample:
   key: f790999f-fe87-467a-9880-6982a583986c
 
 probe:
-  description: 'an event of the type oncegate.test, which Okta does not have'
+  description: an event of the type oncegate.test, which Okta does not use
   body: '{"eventType":"com.okta.event_hook","eventTypeVersion":"1.0","source":"https://oncegate-test.invalid/","eventId":"00000000-0000-0000-0000-000000000000","data":{"events":[{"uuid":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","eventType":"oncegate.test"}]}}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

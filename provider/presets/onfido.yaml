@@ -36,12 +36,12 @@ tags:
 sender_timeout: 10s
 retries:
   for: 13h
-  schedule: 5 more, after 30 s, 2 min, 15 min, 2 and 10 h
+  schedule: 5 retries, after 30 s, 2 min, 15 min, 2 and 10 h
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
-  - There is no event ID. What bears no time can happen twice, and is forwarded unclaimed.
+  - There is no event ID. Events without a timestamp can legitimately repeat, so they are not deduplicated.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   key: check.completed/%-/2026-03-04T05:06:07Z/d2a6f381-7c5e-4b19-8f40-a9e3c7b15d68
 
 probe:
-  description: an event of the type or status oncegate.test, which Onfido does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"payload":{"resource_type":"oncegate","action":"oncegate.test","object":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","completed_at_iso8601":"2026-01-01T00:00:00Z"}}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

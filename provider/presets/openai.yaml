@@ -12,7 +12,7 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, secret]
 unconfirmed:
-  - whether a resend by hand keeps the ID
+  - whether a manual resend keeps the ID
 
 verify:
   hmac: sha256
@@ -24,7 +24,7 @@ verify:
   encoding: whsec
 secret:
   what: the endpoint's signing secret, whsec_...
-  where: Platform > Settings > Webhooks; shown when it is made
+  where: Platform > Settings > Webhooks; shown when it is created
 setup:
   - Create an endpoint in the project and choose its events.
 
@@ -40,11 +40,11 @@ tags:
 sender_timeout: 10s
 retries:
   for: 72h
-  schedule: exponential
+  schedule: exponential backoff
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
   - A redirect counts as a failure.
@@ -56,7 +56,7 @@ sample:
   key: wh_685c059ae39c8190af8c71ed1022a24d
 
 probe:
-  description: 'an event of the type oncegate.test, which OpenAI does not have'
+  description: an event of the type oncegate.test, which OpenAI does not use
   header:
     webhook-id: 'wh_oncegate_900000000000001'
   body: '{"id":"evt_oncegate_test","object":"event","created_at":1767225600,"type":"oncegate.test","data":{"id":"oncegate_test"}}'

@@ -9,10 +9,10 @@ checked:
   read: [key, setup]
 unconfirmed:
   - the order of the fields
-  - whether a hash may come without its leading zeros, as some receivers expect; it would be refused
-  - the retry rule
+  - whether a hash may come without its leading zeros, as some receivers expect; it would be rejected
+  - the retry schedule
 mode: observe
-mode_reason: the order of the signed fields is not confirmed, so a genuine delivery might be refused
+mode_reason: the order of the signed fields is not confirmed, so a genuine delivery might be rejected
 
 verify:
   hash: sha512
@@ -23,14 +23,14 @@ secret:
   what: the merchant's private key, not the API key
   where: Merchant admin > Merchant details
 setup:
-  - Give the URL as NotifyUrl with each payment, or set it for the site.
+  - Use the URL as NotifyUrl with each payment, or set it for the site.
 
 key:
   - {form: Status}
   - {form: TransactionId}
-secondary_key:                          # values are signed without anything between them
+secondary_key:                          # signed values have no separators
   - {form: Hash, as: lower}
-key_signed: false               # but for upper and lower case
+key_signed: false               # letter case is not signed
 stable_retries: "yes"
 stable_resend: "yes"
 tags:
@@ -44,7 +44,7 @@ retries:
 success: ["200"]
 response: ignored
 notes:
-  - 'Nothing is claimed until the route says so. Once observing has counted no refusal, say "mode: when-verified" or "mode: enforce" there.'
+  - 'The route only observes by default. If it reports no would-be rejections, set "mode: when-verified" or "mode: enforce".'
   - The customer's browser posts the same fields to SuccessUrl; keep that off this route.
   - Notifications of payouts and refunds are signed in other ways.
 
@@ -55,6 +55,6 @@ sample:
   key: "Complete/81bc2c5c-8b3b-4a5c-9f3b-1f2e3d4c5b6a"
 
 probe:
-  description: 'a notification of the status OncegateTest, which Ozow does not have, for an order that nobody has'
+  description: a notification of the status OncegateTest, which Ozow does not use, for a nonexistent order
   body: 'SiteCode=ONCEGATE&TransactionId=0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942&TransactionReference=oncegate-test&Amount=0.00&Status=OncegateTest&CurrencyCode=ZAR&IsTest=true&StatusMessage=oncegate+test&Hash=@signature@'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -13,7 +13,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, secret]
 unconfirmed:
-  - that alert_id stays over retries
+  - whether alert_id stays the same on a retry
 
 verify:
   rsa: sha1
@@ -48,8 +48,7 @@ response: ignored for alerts; given to the buyer for fulfillment
 needs_app_response: true
 notes:
   - Paddle Billing is another product; its preset is paddle.
-  - Fulfillment webhooks have no alert_id, and their answer is the buyer's license; they are verified, and forwarded
-    unclaimed.
+  - Fulfillment webhooks have no alert_id, and their response is the buyer's license. They are verified but not deduplicated.
 
 sample:
   method: POST
@@ -58,6 +57,6 @@ sample:
   key: subscription_payment_succeeded/1534261303
 
 probe:
-  description: an event of the type or status oncegate_test, which Paddle does not have
+  description: an event with the invented type or status oncegate_test
   body: 'alert_id=900000000000001&alert_name=oncegate_test&p_signature=@signature@'
   event_id: "900000000000001"

@@ -23,7 +23,7 @@ secret:
   what: the destination's secret key, pdl_ntfset_...
   where: Developer tools > Notifications > the destination
 setup:
-  - Create a notification destination and choose its events; the sandbox has its own.
+  - Create a notification destination and choose its events; the sandbox is configured separately.
 
 key:
   - {json: /event_id}
@@ -38,14 +38,14 @@ tags:
 sender_timeout: 5s
 retries:
   for: 72h
-  schedule: 60 exponential over 3 days; 3 in 15 min in the sandbox
+  schedule: 60 retries with exponential backoff over 3 days; 3 in 15 min in the sandbox
   disables: unknown
 success: ["200"]
 changes_on_retry:
-  - body member notification_id after a replay, Paddle-Signature
+  - body field notification_id after a replay, Paddle-Signature
 response: ignored
 notes:
-  - A replay by hand keeps event_id and is answered from the store; forget the event first to run it again.
+  - A manual replay keeps event_id and receives the stored response. To run it again, first use `oncegate events erase --forget`.
 
 sample:
   method: POST
@@ -55,6 +55,6 @@ sample:
   key: evt_01hsdn97563968dy0szkmgjwh3
 
 probe:
-  description: 'an event of the type oncegate.test, which Paddle does not have'
+  description: an event of the type oncegate.test, which Paddle does not use
   body: '{"event_id":"evt_oncegate_900000000000001","event_type":"oncegate.test","occurred_at":"2026-01-01T00:00:00.000000Z","notification_id":"ntf_oncegate_test","data":{"id":"oncegate_test","status":"oncegate_test"}}'
   event_id: 'evt_oncegate_900000000000001'

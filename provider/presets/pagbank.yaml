@@ -11,18 +11,18 @@ checked:
   date: "2026-12"
   read: [signature, key]
 unconfirmed:
-  - whether a retry has the same bytes
+  - whether a retry has an identical body
 
 verify:
   hash: sha256
   header: x-authenticity-token
   signed: "{secret}-{body}"
-  patterns: {"json:/id": ".+"}      # has the body read as JSON: a hash with the secret in front can be extended
+  patterns: {"json:/id": ".+"}      # requires valid JSON, which blocks length-extension attacks on the hash
 secret:
   what: the account's token
   where: the account > Vendas > Integrações
 setup:
-  - Give the route's public URL under notification_urls of each order.
+  - Use the route's public URL under notification_urls of each order.
 
 key:
   - {json: /id}
@@ -41,8 +41,7 @@ success: [2xx]
 response: ignored
 notes:
   - The sandbox is reported to send no signature.
-  - Recurring payments (X-Payload-Signature) and PagSeguro's forms with notificationCode can't be verified, and are
-    refused.
+  - Recurring payments (X-Payload-Signature) and PagSeguro's forms with notificationCode can't be verified, and are rejected.
 
 sample:
   method: POST
@@ -52,6 +51,6 @@ sample:
   event_id: 8579F70AA328
 
 probe:
-  description: an order that nobody has, without a charge
+  description: a nonexistent order without a charge
   body: '{"id":"oncegate_900000000000001","reference_id":"oncegate-test","charges":[]}'
   event_id: oncegate_900000000000001

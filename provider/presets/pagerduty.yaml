@@ -16,7 +16,7 @@ verify:
   format: "v1={hex}"
 secret:
   what: the subscription's secret
-  where: Integrations > Generic Webhooks (v3); shown once, when it is made
+  where: Integrations > Generic Webhooks (v3); shown once, when it is created
 setup:
   - Create a v3 webhook subscription.
 
@@ -35,16 +35,16 @@ handshakes:
 sender_timeout: 5s
 retries:
   for: 20m
-  schedule: 4 more, exponential
+  schedule: 4 retries, exponential backoff
   final: ["4xx but 429"]
   disables: for 24 h after 3 dropped events in a row
 success: [2xx]
-# Any 4xx but 429 drops the event; three in a row switch the webhook off.
+# Any 4xx except 429 drops the event, and three dropped events in a row disable the webhook.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 max_body: 2MiB
 response: ignored
 notes:
-  - A 4xx of the app's own drops the event at once.
+  - If the app responds with a 4xx, PagerDuty drops the event immediately.
 
 sample:
   method: POST
@@ -53,6 +53,6 @@ sample:
   key: 01BWDWL3NYY7LUFPZCC28QUCMK
 
 probe:
-  description: 'PagerDuty''s own pagey.ping, with an ID that nobody has'
+  description: PagerDuty's pagey.ping event, with an invented ID
   body: '{"event":{"id":"oncegate_900000000000001","event_type":"pagey.ping","resource_type":"pagey","occurred_at":"2026-01-01T00:00:00.000Z","data":{"message":"oncegate test","type":"ping"}}}'
   event_id: 'oncegate_900000000000001'

@@ -38,13 +38,13 @@ on_missing_key: forward
 
 sender_timeout: 20s
 retries:
-  schedule: 3 more (none, by older pages); by hand for 15 days
-  disables: at a 410, or after 7 days of 4xx and 5xx
+  schedule: 3 retries (none according to older pages); manual resends for 15 days
+  disables: after a 410, or after 7 days of 4xx and 5xx
 success: ["200"]
 response: ignored
 notes:
-  - data.id is the document's, and repeats. X-PandaDoc-Webhook-Event-Id is not signed, and is not read.
-  - The signature stands in the URL, and so in access logs.
+  - data.id identifies the document and repeats. X-PandaDoc-Webhook-Event-Id is unsigned, so it is not used.
+  - The signature is in the URL, so it appears in access logs.
 
 sample:
   method: POST
@@ -54,6 +54,6 @@ sample:
   key: document_state_changed/document.completed/%-/2026-03-04T05:06:07.090372Z/eHCjisfzWydzJnbqnBbvAj
 
 probe:
-  description: an event of the type or status oncegate_test, which PandaDoc does not have
+  description: an event with the invented type or status oncegate_test
   body: '[{"event":"oncegate_test","data":{"id":"oncegate_900000000000001","date_modified":"2026-01-01T00:00:00Z"}}]'
   event_id: oncegate_900000000000001

@@ -11,7 +11,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, statuses]
 unconfirmed:
-  - the end of the retries
+  - when retries stop
 
 verify:
   hash: md5
@@ -38,13 +38,13 @@ tags:
 sender_timeout: 10s
 retries:
   for: 72h
-  schedule: "at once, after 10 min, then longer and longer"
+  schedule: immediately, after 10 min, then with increasing delays
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - Without a passphrase anybody could make the signature, so the route needs one.
-  - The app still asks PayFast to confirm the payment; that stays as it is.
+  - A passphrase is required, because without one anyone could compute the signature.
+  - The app should still ask PayFast to confirm the payment.
 
 sample:
   method: POST
@@ -53,6 +53,6 @@ sample:
   key: "10012577/COMPLETE/1089250"
 
 probe:
-  description: 'a notification of the status ONCEGATE_TEST, which PayFast does not have, for an order that nobody has'
+  description: a notification of the status ONCEGATE_TEST, which PayFast does not use, for a nonexistent order
   body: 'm_payment_id=oncegate-test&pf_payment_id=900000000000001&payment_status=ONCEGATE_TEST&item_name=oncegate+test&item_description=&amount_gross=0.00&amount_fee=0.00&amount_net=0.00&merchant_id=0&signature=@signature@'
   event_id: '900000000000001'

@@ -7,12 +7,12 @@ tested_against: "published vector"
 sources:
   - https://developers.paymob.com/paymob-docs/developers/webhook-callbacks-and-hmac/hmac/hmac-transaction-callback
   - https://developers.paymob.com/paymob-docs/manage-callback/transaction-callbacks
-  - public receivers, which agree on what is signed of cards and subscriptions
+  - public implementations, which agree on which fields are signed for cards and subscriptions
 checked:
   date: "2026-12-24"
   read: [signature, key]
 unconfirmed:
-  - whether a payment comes again for each partial refund
+  - whether a payment is reported again for each partial refund
 
 verify:
   any:
@@ -24,7 +24,7 @@ verify:
         {json:/obj/is_voided}{json:/obj/order/id}{json:/obj/owner}{json:/obj/pending}\
         {json:/obj/source_data/pan?}{json:/obj/source_data/sub_type?}{json:/obj/source_data/type?}\
         {json:/obj/success}"
-      patterns:                     # nothing stands between the values, so their borders could be moved
+      patterns:                     # values have no separators, so characters could be moved between them
         "json:/type": TRANSACTION
         "json:/obj/created_at": "[0-9]{4}-.+"
         "json:/obj/pending": true|false
@@ -34,17 +34,16 @@ verify:
       signed: "{json:/obj/card_subtype}{json:/obj/created_at}{json:/obj/email?}{json:/obj/id}{json:/obj/masked_pan}\
         {json:/obj/merchant_id}{json:/obj/order_id}{json:/obj/token}"
       equals: {"json:/type": TOKEN}
-      patterns: {"json:/obj/card_subtype": "[^0-9].*", "json:/obj/success": ""}   # no transaction in disguise
+      patterns: {"json:/obj/card_subtype": "[^0-9].*", "json:/obj/success": ""}   # stop a transaction's signature from being reused for a card
     - hmac: sha512
       json: /hmac
       signed: "{json:/trigger_type}for{json:/subscription_data/id}"
-      patterns: {"json:/obj": ""}   # no transaction beside it
+      patterns: {"json:/obj": ""}   # forbid an unsigned transaction in the same body
 secret:
-  what: the HMAC secret; test and live have one each
+  what: the HMAC secret, which differs between test and live mode
   where: Dashboard > Settings > Account Info
 setup:
-  - Enter the route's public URL as the transaction processed callback. The response callback, which is the buyer's
-    browser, needs another path.
+  - Enter the route's public URL as the transaction processed callback. Use another path for the response callback, which comes from the buyer's browser.
 
 key:
   - {json: /type}
@@ -53,7 +52,7 @@ key:
   - {const: voided, optional: true, when: {json: /obj/is_voided, equals: "true"}}
   - {const: refunded, optional: true, when: {json: /obj/is_refunded, equals: "true"}}
   - {const: capture, optional: true, when: {json: /obj/is_capture, equals: "true"}}
-  - {json: /obj/refunded_amount_cents, optional: true}   # not signed, but all that tells two partial refunds apart
+  - {json: /obj/refunded_amount_cents, optional: true}   # unsigned, but the only field that distinguishes partial refunds
   - {json: /obj/captured_amount, optional: true}
   - {json: /obj/id}
 key_signed: false
@@ -72,9 +71,9 @@ response: ignored
 notes:
   - "merchant_order_id is not signed, and the buyer's browser is given the same signature: find the order by
     obj.order.id, and compare the amount."
-  - 'The signature does not tell false from "false", which is true to PHP: compare success with === true.'
-  - One transaction comes again when it is paid, voided or refunded; its ID alone is no key.
-  - Callbacks of subscriptions sign the same text each time; they are verified, and forwarded unclaimed.
+  - false and "false" have the same signature, but PHP treats "false" as true. Compare success with === true.
+  - A transaction is reported when it is paid, voided and refunded, so its ID alone is not a safe key.
+  - Callbacks of subscriptions sign the same text each time; they are verified but not deduplicated.
 
 sample:
   method: POST
@@ -84,6 +83,6 @@ sample:
   key: TRANSACTION/success/%-/%-/%-/%-/#0/#0/#192036465
 
 probe:
-  description: a saved card that is none, of an order and a buyer that nobody has
+  description: a fake saved card for a nonexistent order and buyer
   body: '{"type":"TOKEN","obj":{"id":900000000000001,"token":"oncegate-test","masked_pan":"xxxx","merchant_id":0,"card_subtype":"oncegate","created_at":"2026-01-01T00:00:00Z","email":"oncegate-test@example.invalid","order_id":"0"}}'
   event_id: "900000000000001"

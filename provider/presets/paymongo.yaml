@@ -13,7 +13,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, retries, timeout, statuses, secret]
 unconfirmed:
-  - whether a retry is signed anew; so the time of signing is not judged
+  - whether retries are re-signed, so the timestamp's age is not checked
 
 verify:
   any:
@@ -47,14 +47,14 @@ tags:
 sender_timeout: 30s
 retries:
   for: 137m
-  schedule: 12 more, exponential
+  schedule: 12 retries, exponential backoff
   disables: when 3 events in a row have used up their retries
 success: [2xx]
-response: has to be JSON, with a status from 200 to 209
+response: must be JSON, with a status from 200 to 209
 inbox_response: {header: {Content-Type: application/json}, body: '{}'}
 notes:
-  - Test mode (te=) and live mode (li=) have webhooks and secrets of their own; give a live route the live secret alone.
-  - The payment's ID, further in, is shared by its events.
+  - Test mode (te=) and live mode (li=) have separate webhooks and secrets. Give a production route only the live secret.
+  - The nested payment ID is shared by all events of the payment.
 
 sample:
   method: POST
@@ -63,6 +63,6 @@ sample:
   key: evt_9w6KTxQY3hmuDQaALHoAZnRp
 
 probe:
-  description: an event of the type or status oncegate.test, which PayMongo does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"data":{"id":"oncegate_900000000000001","type":"event","attributes":{"type":"oncegate.test","livemode":false,"data":{}}}}'
   event_id: oncegate_900000000000001

@@ -9,7 +9,7 @@ checked:
   read: [signature, key, retries, statuses]
 unconfirmed:
   - how long PayPal waits
-  - whether the transmission's ID and time change when it tries again
+  - whether the transmission's ID and time change on a retry
 tested_against: "published vectors (PayPal's own signatures)"
 
 params:
@@ -20,27 +20,27 @@ params:
     required: true
     example: 9XL90610J3647323C
     warnings:
-      WEBHOOK_ID: is that of PayPal's simulator, with which anybody can have events signed, and true ones are refused; it is for a test route alone
+      WEBHOOK_ID: "is the ID of PayPal's simulator: anyone can send signed events, and real events are rejected; use it only on a test route"
 
 verify:
   rsa: sha256
   header: Paypal-Transmission-Sig
   format: "{base64}"
   signed: "{header:Paypal-Transmission-Id}|{time}|{param:webhook_id}|{crc32}"
-  time: {header: Paypal-Transmission-Time, unit: rfc3339, tolerance: 96h}   # retries, for 72 h, may bear the first one's
+  time: {header: Paypal-Transmission-Time, unit: rfc3339, tolerance: 96h}   # retries may keep the original timestamp for 72 h
   keys:
     certificate: "header:Paypal-Cert-Url"
     prefix: /v1/notifications/certs/
     hosts: [api.paypal.com, api.sandbox.paypal.com, api-m.paypal.com, api-m.sandbox.paypal.com]
 secret:
-  what: none; certificates are fetched from PayPal, and webhook_id says whose deliveries count
+  what: none; certificates are fetched from PayPal, and webhook_id identifies your deliveries
   where: Developer Dashboard > Apps & Credentials > the app > Webhooks shows the ID
 setup:
   - Add a webhook to the REST app, with HTTPS on port 443; sandbox and live have different IDs.
 
 key:
   - {json: /id}
-key_signed: false               # a CRC-32 of the body is signed, which anybody can keep while changing it
+key_signed: false               # only the body's CRC-32 is signed, and a changed body can have the same CRC
 stable_retries: "yes"
 stable_resend: "yes"
 on_mismatch: reject
@@ -51,17 +51,17 @@ tags:
 sender_timeout: 10s
 retries:
   for: 72h
-  schedule: up to 25 over 3 days
+  schedule: up to 25 retries over 3 days
   disables: unknown
 success: [2xx]
 changes_on_retry:
   - Paypal-Transmission-Id, Paypal-Transmission-Time and Paypal-Transmission-Sig
 response: ignored
 notes:
-  - webhook_id is that of this very webhook, not the client ID or an event's WH-...; with another one every delivery is refused.
-  - Paypal-Transmission-Id names one transmission; it is no key.
-  - A CRC-32 of the body is signed, not the body. Whoever holds one genuine delivery can make another body that passes; an app that moves money asks PayPal for the event by its ID.
-  - PayPal's simulator signs for the webhook_id WEBHOOK_ID, which a test route may say. It repeats its events' IDs, so a second one is a duplicate until `oncegate events erase --forget`.
+  - webhook_id must be this webhook's ID, not the client ID or an event ID (WH-...). With a wrong value, every delivery is rejected.
+  - Paypal-Transmission-Id identifies one delivery, so it is not a safe key.
+  - PayPal signs only a CRC-32 of the body, so anyone who captures a delivery can forge another body. An app that moves money should fetch the event from PayPal by its ID.
+  - To use PayPal's simulator, set webhook_id to WEBHOOK_ID on a test route. The simulator repeats its events' IDs, so run `oncegate events erase --forget` before sending the same event again.
 
 sample:
   method: POST
@@ -75,7 +75,7 @@ sample:
   key: WH-9UG43882HX7271132-6E0871324L7949614
 
 probe:
-  description: 'an event of the type ONCEGATE.TEST, which PayPal does not have'
+  description: an event of the type ONCEGATE.TEST, which PayPal does not use
   header:
     Paypal-Transmission-Id: '00000000-0000-11e5-8000-000000000000'
   body: '{"id":"WH-oncegate_900000000000001","event_version":"1.0","resource_type":"oncegate_test","event_type":"ONCEGATE.TEST","resource":{"id":"ONCEGATE-TEST","state":"oncegate_test"}}'

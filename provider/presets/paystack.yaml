@@ -8,8 +8,8 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - whether refunds other than pending ones always have a refund_reference (no page of Paystack's that could be read on 2026-12-01 shows a refund's webhook; its members are from public integrations)
-  - whether the body stays the same, byte by byte, when a delivery is tried again (asked for where neither data.id nor a refund_reference is there)
+  - whether non-pending refunds always have a refund_reference (no example was found in Paystack's documentation on 2026-12-01; the fields come from public integrations)
+  - whether the body is identical on a retry (the key relies on this if data.id and refund_reference are both absent)
   - whether each charge.dispute.remind has an updated_at of its own; if not, the reminders of a dispute count as one
 tested_against: "npm @alexasomba/paystack-node (independent)"
 
@@ -20,17 +20,17 @@ secret:
   what: the API's secret key, sk_live_... or sk_test_...
   where: Dashboard > Settings > API Keys & Webhooks
 setup:
-  - Set the webhook URL there; test and live have their own.
+  - Set the webhook URL there; test and live are configured separately.
 
 key:
-  - {json: /data/transaction_reference, optional: true}   # whose refund it is
+  - {json: /data/transaction_reference, optional: true}   # the refunded transaction
   - {json: /event}
   - {json: /data/status, optional: true}
   - {first: [{json: /data/updatedAt}, {json: /data/updated_at}], optional: true}
   - first:
       - {json: /data/id}
       - {json: /data/refund_reference}  # refunds have no id
-      - {digest: body}                  # nor has a pending one a reference; invoices and some subscriptions have neither
+      - {digest: body}                  # pending refunds, invoices and some subscriptions have neither field
 key_signed: true
 stable_retries: "yes"
 stable_resend: "yes"
@@ -51,9 +51,9 @@ retries:
 success: ["200"]
 response: ignored
 notes:
-  - Refunds have no data.id. Those that are only pending may have no reference either; two equal ones of one payment are then the same bytes, and count as one.
-  - subscription.not_renew, customeridentification.failed and dedicatedaccount.assign.failed can happen twice in the same bytes; they are verified, and forwarded each time.
-  - Changing the API key changes this secret at once; give both for a while.
+  - Refunds have no data.id, and pending refunds may have no reference either. Two pending refunds of the same amount and payment then count as one event.
+  - subscription.not_renew, customeridentification.failed and dedicatedaccount.assign.failed can legitimately repeat with identical bodies. They are verified but not deduplicated.
+  - Changing the API key changes this secret immediately. Configure both during the rotation.
 
 sample:
   method: POST
@@ -62,6 +62,6 @@ sample:
   key: "charge.success/success/%-/#302961"
 
 probe:
-  description: 'an event of the type oncegate.test, which Paystack does not have; its status is failed'
+  description: an event of the type oncegate.test, which Paystack does not use; its status is failed
   body: '{"event":"oncegate.test","data":{"id":900000000000001,"domain":"test","status":"failed","reference":"oncegate-test","amount":0}}'
   event_id: '900000000000001'

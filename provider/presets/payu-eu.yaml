@@ -44,7 +44,7 @@ secret:
   what: the second key (MD5) of the point of sale
   where: the panel > My shops > the point of sale > Configuration keys
 setup:
-  - Give the route's public URL as notifyUrl when an order is created.
+  - Use the route's public URL as notifyUrl when an order is created.
 
 key:
   - {json: /refund/refundId, optional: true}
@@ -59,15 +59,14 @@ tags:
 
 retries:
   for: 72h
-  schedule: 20 tries; after 1, 2, 5, 10, 30 min, then hours apart
+  schedule: 20 attempts; after 1, 2, 5, 10, 30 min, then hours apart
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - "There is no event ID: one status of one order or refund is one event."
-  - The signature's length says which hash it is; the header's algorithm is not read. To keep MD5 out, write out verify
-    with your hash alone.
-  - Notices of payouts and tokens are verified, and forwarded unclaimed.
+  - There is no event ID, so each status of an order or refund counts as one event.
+  - The hash function is inferred from the signature's length, not from the header. To disallow MD5, set verify on the route with only your hash function.
+  - Notifications about payouts and tokens are verified but not deduplicated.
 
 sample:
   method: POST
@@ -76,6 +75,6 @@ sample:
   key: COMPLETED/KQ4W8N2ZTB260304GUEST000P01
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which PayU does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"order":{"orderId":"oncegate_900000000000001","extOrderId":"oncegate-test","totalAmount":"0","status":"ONCEGATE_TEST"}}'
   event_id: oncegate_900000000000001

@@ -54,10 +54,9 @@ retries:
 success: ["200"]
 response: ignored
 notes:
-  - Notices of refunds and disputes are JSON without a hash, and are refused here.
-  - The buyer's browser is given the same hash, and mihpayid is not in it; so one success of one account's txnid runs
-    once, whatever its mihpayid.
-  - "Do not put surl and furl on this route: a browser would be given the answer to the webhook."
+  - Notifications about refunds and disputes are JSON without a hash, and are rejected here.
+  - The buyer's browser receives the same hash, which does not cover mihpayid. A successful txnid therefore runs once per account, regardless of mihpayid.
+  - Do not point surl or furl at this route, or browsers would receive the webhook's stored response.
 
 sample:
   method: POST
@@ -67,6 +66,6 @@ sample:
   event_id: "1001"
 
 probe:
-  description: an event of the type or status oncegate_test, which PayU does not have
+  description: an event with the invented type or status oncegate_test
   body: 'mihpayid=900000000000001&status=oncegate_test&key=oncegate&txnid=oncegate-test&amount=0.00&hash=@signature@'
   event_id: "900000000000001"

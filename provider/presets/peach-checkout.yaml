@@ -8,10 +8,10 @@ checked:
   date: "2026-12-24"
   read: [signature, key, statuses, setup]
 unconfirmed:
-  - whether the request that tries a new URL is signed
+  - whether the test request for a new URL is signed
   - the signature in a header, which can be switched on since 2026-07
 mode: observe
-mode_reason: no signed example could be tried, so a genuine delivery might be refused
+mode_reason: the scheme has not been tested against a signed example, so real deliveries might be rejected
 
 verify:
   hmac: sha256
@@ -22,14 +22,14 @@ secret:
   what: Checkout's secret token
   where: Dashboard > Checkout > API keys
 setup:
-  - Add the URL to Checkout's webhooks. It has to answer 200 to be saved.
+  - Add the URL to Checkout's webhooks. It must respond with 200 before it can be saved.
 
 key:
   - {form: result.code}
   - {form: timestamp}
   - {form: checkoutId}
-# Nothing stands between names and values in the signed text, so borders can be moved;
-# the signature stays the same one.
+# The signed text has no separators, so characters can be moved between fields without changing the
+# signature. Run each signature only once.
 secondary_key:
   - {form: signature, as: lower}
 key_signed: true
@@ -41,13 +41,13 @@ tags:
 sender_timeout: 10s
 retries:
   for: 720h
-  schedule: "1, 2, 4, 8, 15, 30 min, 1 h, then daily for 30 days"
+  schedule: after 1, 2, 4, 8, 15, 30 min, 1 h, then daily for 30 days
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - 'Nothing is claimed until the route says so. Once observing has counted no refusal, say "mode: when-verified" or "mode: enforce" there.'
-  - A cancelled checkout may still succeed, so checkoutId alone is no key.
+  - 'The route only observes by default. If it reports no would-be rejections, set "mode: when-verified" or "mode: enforce".'
+  - A cancelled checkout may still succeed, so checkoutId alone is not a safe key.
 
 sample:
   method: POST
@@ -56,6 +56,6 @@ sample:
   key: "000.100.110/2024-01-01T10:00:00Z/13d35a4b0aa94a6e8c3d5f6e"
 
 probe:
-  description: 'a result with a code that Peach does not have, for an order that nobody has'
+  description: a result with a code that Peach does not use, for a nonexistent order
   body: 'amount=0.00&checkoutId=oncegate_900000000000001&currency=ZAR&merchantTransactionId=oncegate-test&result.code=999.oncegate.test&timestamp=2026-01-01T00%3A00%3A00Z&signature=@signature@'
   event_id: 'oncegate_900000000000001'

@@ -8,7 +8,7 @@ checked:
   date: "2026-11"
   read: [key, retries, statuses]
 mode: observe
-mode_reason: nothing is signed, and a second try of the customer's looks like a duplicate; there is no safe key and nothing to verify
+mode_reason: deliveries are not signed, and a customer's second payment attempt looks like a duplicate
 
 verify: {none: true}
 secret:
@@ -26,7 +26,7 @@ tags:
 sender_timeout: 10s
 retries:
   for: 720h
-  schedule: "1, 2, 4, 8, 15, 30 min, 1 h, then daily for 30 days"
+  schedule: after 1, 2, 4, 8, 15, 30 min, 1 h, then daily for 30 days
   disables: unknown
 success: ["200"]
 response: ignored
@@ -40,6 +40,6 @@ sample:
   event_id: ee0d5e12-2d46-43e0-bb2d-228e5f9ce86c
 
 probe:
-  description: 'a payment in the state oncegate_test, which Peach does not have'
+  description: a payment in the state oncegate_test, which Peach does not use
   body: '{"paymentId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","status":"oncegate_test"}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -34,14 +34,14 @@ tags:
 
 sender_timeout: 5s
 retries:
-  schedule: up to 8 tries, exponential
+  schedule: up to 8 attempts, exponential backoff
   disables: unknown
 success: ["200", "201", "202", "204"]
 changes_on_retry:
   - Persona-Signature and Persona-Webhook-Attempts-Made
 response: ignored
 notes:
-  - The inquiry's ID, further in, is shared by its events.
+  - The nested inquiry ID is shared by all events of the inquiry.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   key: evt_APAvuMVuwRQHqSrLSw1ExpJi
 
 probe:
-  description: an event of the type or status oncegate.test, which Persona does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"data":{"type":"event","id":"oncegate_900000000000001","attributes":{"name":"oncegate.test"}}}'
   event_id: oncegate_900000000000001

@@ -13,7 +13,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, timeout, statuses]
 unconfirmed:
-  - what the type HMAC signs, and how (x-phonepe-checksum-signature)
+  - the signature scheme of the HMAC authentication type (x-phonepe-checksum-signature)
 
 verify:
   any:
@@ -33,7 +33,7 @@ setup:
 key:
   - {first: [{json: /event}, {json: /type}]}
   - {json: /payload/state}
-  - {digest: body, optional: true, when: {json: /payload/state, equals: PENDING}}   # each failed try of an open order
+  - {digest: body, optional: true, when: {json: /payload/state, equals: PENDING}}   # distinguishes failed payment attempts on an open order
   - {json: /payload/paymentDetails/0/transactionId, optional: true}
   - first:
       - {json: /payload/refundId}
@@ -56,8 +56,8 @@ success: [2xx]
 response: ignored
 notes:
   - The header is the same for every delivery; the body is not signed. Ask the status API before you ship.
-  - Webhooks of the authentication type HMAC, and the old callbacks with X-VERIFY, are refused.
-  - A subscription's change of state can repeat and has no ID; it is forwarded unclaimed.
+  - Webhooks of the authentication type HMAC, and the old callbacks with X-VERIFY, are rejected.
+  - A subscription's change of state can repeat and has no ID; it is forwarded without deduplication.
 
 sample:
   method: POST
@@ -66,6 +66,6 @@ sample:
   key: checkout.order.completed/COMPLETED/%-/OM2603041036079876543210/OMO2603041036071234567890
 
 probe:
-  description: an event of the type or status oncegate.test, which PhonePe does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"event":"oncegate.test","payload":{"orderId":"oncegate_900000000000001","state":"ONCEGATE_TEST","amount":0}}'
   event_id: oncegate_900000000000001

@@ -26,7 +26,7 @@ key:
   - {json: /meta/action}
   - {first: [{json: /meta/entity}, {json: /meta/object}]}
   - {first: [{json: /meta/timestamp_micro}, {json: /meta/timestamp}]}
-  - {json: /meta/id}   # the event's in version 2, the object's in version 1
+  - {json: /meta/id}   # identifies the event in version 2, and the object in version 1
 key_signed: false
 stable_retries: unknown
 stable_resend: none
@@ -38,15 +38,15 @@ tags:
 sender_timeout: 10s
 retries:
   for: 4m
-  schedule: 3 more, after 3, 30 and 150 s
+  schedule: 3 retries, after 3, 30 and 150 s
   disables: for 30 min after repeated failures; the webhook is deleted after 3 days without a success
 success: [2xx]
 changes_on_retry:
-  - body member meta.attempt, or retry in version 1
+  - body field meta.attempt, or retry in version 1
 response: ignored
 notes:
   - An outage of more than three minutes loses events.
-  - The secret says who sends; the body is not signed.
+  - The secret authenticates the sender, but the body is not signed.
 
 sample:
   method: POST
@@ -56,6 +56,6 @@ sample:
   key: 284117/change/deal/2026-03-04T05:06:07.000Z/a7d3f9b2-41c8-4e65-9b07-5f2e8c1d6a34
 
 probe:
-  description: an event of the type or status oncegate_test, which Pipedrive does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"meta":{"action":"oncegate_test","entity":"oncegate","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","timestamp":"2026-01-01T00:00:00Z"},"data":{}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -8,11 +8,11 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses]
 mode: observe
-mode_reason: a webhook bears no ID, and two real ones can be equal in every byte, so there is no safe key
+mode_reason: webhooks have no ID, and different events can have identical bodies, so there is no safe key
 tested_against: "npm jose (the token)"
 
 params:
-  client_id: {description: the client ID of your Plaid account; the route's secret is the API secret beside it, type: text, pattern: "[0-9a-f]{24}", required: true, example: 5f8d3b0e6d0f4f3a8a5e0c9d}
+  client_id: {description: the client ID of your Plaid account; use the matching API secret as the route's secret, type: text, pattern: "[0-9a-f]{24}", required: true, example: 5f8d3b0e6d0f4f3a8a5e0c9d}
 
 verify:
   jwt: ES256
@@ -26,7 +26,7 @@ secret:
   what: the API secret, with which keys are fetched from Plaid
   where: Dashboard > Developers > Keys
 setup:
-  - Give the URL as webhook when a link token is created.
+  - Use the URL as webhook when a link token is created.
 
 key_signed: true
 stable_retries: none
@@ -45,7 +45,7 @@ changes_on_retry:
   - Plaid-Verification
 response: ignored
 notes:
-  - For the sandbox, write out verify with sandbox.plaid.com in place of production.plaid.com.
+  - For the sandbox, copy verify to the route and replace production.plaid.com with sandbox.plaid.com.
 
 sample:
   method: POST
@@ -54,6 +54,6 @@ sample:
   event_id: wz666MBjYWTp2PDzzggYhM6oWWmBb
 
 probe:
-  description: 'a webhook of the type and code ONCEGATE_TEST, which Plaid does not have'
+  description: a webhook of the type and code ONCEGATE_TEST, which Plaid does not use
   body: '{"webhook_type":"ONCEGATE_TEST","webhook_code":"ONCEGATE_TEST","item_id":"oncegate_900000000000001","environment":"sandbox"}'
   event_id: 'oncegate_900000000000001'

@@ -19,14 +19,14 @@ verify:
       format: "v1,{base64}"
       signed: "{header:webhook-id}.{time}.{body}"
       time: {header: webhook-timestamp, unit: s, tolerance: 5m}
-      encoding: text              # the whole secret, prefix and all
+      encoding: text              # the whole secret, including its prefix
     - hmac: sha256
       header: webhook-signature
       list: " "
       format: "v1,{base64}"
       signed: "{header:webhook-id}.{time}.{body}"
       time: {header: webhook-timestamp, unit: s, tolerance: 5m}
-      encoding: whsec             # as the standard has it; Polar's SDK takes both since 1.0
+      encoding: whsec             # the standard encoding; Polar's SDK accepts both since 1.0
 secret:
   what: "the endpoint's secret, whole: whsec_... or polar_whs_..."
   where: Settings > Webhooks > the endpoint
@@ -45,14 +45,14 @@ tags:
 sender_timeout: 10s
 retries:
   for: 40m
-  schedule: 10 tries, exponential from 2 s
+  schedule: 10 attempts, exponential backoff from 2 s
   disables: after 10 failed events in a row
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
-  - Give the secret as it is shown; don't encode it in base64, as libraries of Standard Webhooks need it.
+  - Use the secret exactly as shown. Unlike Standard Webhooks libraries, oncegate does not need it encoded in base64.
   - "Redirects are failures: enter the final URL."
 
 sample:
@@ -64,7 +64,7 @@ sample:
   key: d3b1f6a8-2c47-4e95-8a10-6f7c9e2d4b53
 
 probe:
-  description: an event of the type or status oncegate.test, which Polar does not have
+  description: an event with the invented type or status oncegate.test
   header:
     webhook-id: oncegate_900000000000001
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'

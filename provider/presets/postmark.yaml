@@ -11,7 +11,7 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, statuses]
 unconfirmed:
-  - the retry rule of webhooks other than inbound
+  - the retry schedule of webhooks other than inbound
 
 verify:
   basic: true                     # the user and password in the webhook's URL
@@ -29,11 +29,11 @@ key:
   - {first: [{json: /Recipient}, {json: /Email}, {json: /From}]}
   - {first: [{json: /DeliveredAt}, {json: /BouncedAt}, {json: /ReceivedAt}, {json: /ChangedAt}, {json: /Date}]}
   - {json: /OriginalLink, optional: true}
-  - {json: /MessageID, optional: true}   # null where an address is suppressed by hand, or reactivated
+  - {json: /MessageID, optional: true}   # null if an address is suppressed manually, or reactivated
 key_signed: false
 stable_retries: "yes"
 stable_resend: "yes"
-on_mismatch: replay           # nothing of the body is signed, so refusing another would prevent nothing
+on_mismatch: replay           # the body is unsigned, so rejecting a changed body adds no security
 tags:
   type: {json: /RecordType}
   message: {json: /MessageID}
@@ -47,7 +47,7 @@ retries:
 success: ["200"]
 response: ignored
 notes:
-  - User and password say who sends; nothing is signed.
+  - Basic authentication identifies the sender, but nothing is signed.
 
 sample:
   method: POST
@@ -56,6 +56,6 @@ sample:
   key: "Delivery/john@example.com/2019-11-05T16:33:54.9070259Z/%-/883953f4-6105-42a2-a16a-77a8eac79483"
 
 probe:
-  description: 'a record of the type OncegateTest, which Postmark does not have'
+  description: a record of the type OncegateTest, which Postmark does not use
   body: '{"RecordType":"OncegateTest","MessageID":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","Recipient":"oncegate-test@example.invalid","ReceivedAt":"2026-01-01T00:00:00.0000000Z","Details":"oncegate test"}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -13,7 +13,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, statuses, secret]
 unconfirmed:
-  - whether a message keeps its ID when it comes back from the dead-letter queue
+  - whether a message keeps its ID when it is resent from the dead-letter queue
 
 verify:
   jwt: HS256
@@ -34,7 +34,7 @@ on_mismatch: reject
 
 retries:
   for: 72h
-  schedule: 3 more by default, within 33 min; as many as the message says, at most a day apart
+  schedule: 3 retries within 33 min by default; configurable per message, at most a day apart
   final: ["489 with Upstash-NonRetryable-Error"]
   disables: never
 success: [2xx]
@@ -42,7 +42,7 @@ changes_on_retry:
   - Upstash-Signature and Upstash-Retried
 response: logged, and given to the callback URL
 notes:
-  - "The URL is signed: public_url has to be the one that you publish to."
+  - "The URL is signed: public_url must be the one that you publish to."
   - A message that is published twice has two IDs, unless it has an Upstash-Deduplication-Id.
   - Set app_limit and sender_timeout to how long a job may run.
 
@@ -55,7 +55,7 @@ sample:
   key: msg_7YoJxFpwkEy5zBp3kN8RqL2vTd
 
 probe:
-  description: a job named oncegate.test, which no app has
+  description: a nonexistent job named oncegate.test
   header:
     Upstash-Message-Id: oncegate_900000000000001
   body: '{"job":"oncegate.test"}'

@@ -8,7 +8,7 @@ checked:
   date: "2026-11"
   read: [signature, retries, timeout, statuses]
 unconfirmed:
-  - whether a batch is put together anew when it is tried again
+  - whether events are regrouped when a batch is retried
 tested_against: "published vector"
 
 verify:
@@ -19,7 +19,7 @@ secret:
   what: the verifier token
   where: Developer portal > the app > Webhooks
 setup:
-  - Set URL and entities, with the CloudEvents format on; development and production have their own.
+  - Set URL and entities, with the CloudEvents format on; development and production are configured separately.
 
 each: "#"
 key:
@@ -28,17 +28,17 @@ key:
 key_signed: true
 stable_retries: "yes"
 stable_resend: none
-on_missing_key: forward           # the form before CloudEvents has no ID
+on_missing_key: forward           # the older, non-CloudEvents format has no ID
 
 sender_timeout: 3s
 retries:
   for: 168h
-  schedule: "10, 20, 30 s, 5, 20 min, 2, 4, 6 h, then every 6 h"
+  schedule: after 10, 20, 30 s, 5, 20 min, 2, 4, 6 h, then every 6 h
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - Later events wait until this one is accepted.
+  - A failing event delays all later events.
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   key: intuit.dsnBgbseACLLRZNxo2dfc4evmEJdxde58xeeYcZliOU=/88cd52aa-33b6-4351-9aa4-47572edbd068
 
 probe:
-  description: 'an event of the type qbo.oncegate.test.v1, which QuickBooks does not have'
+  description: an event of the type qbo.oncegate.test.v1, which QuickBooks does not use
   body: '[{"specversion":"1.0","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","source":"oncegate.test","type":"qbo.oncegate.test.v1","time":"2026-01-01T00:00:00.000Z","intuitentityid":"0","intuitaccountid":"0"}]'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

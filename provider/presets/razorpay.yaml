@@ -9,7 +9,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - the header on a replay from the dashboard
+  - whether a replay from the dashboard keeps the event ID header
 
 verify:
   hmac: sha256
@@ -35,13 +35,13 @@ tags:
 sender_timeout: 5s
 retries:
   for: 168h                     # replays from the dashboard reach back 7 days (webhooks/replay-events, read 2026-12-01)
-  schedule: exponential for 24 h; replays by hand for 7 days
+  schedule: exponential backoff for 24 h; manual replays for 7 days
   disables: after 24 h of failures
 success: [2xx]
 response: ignored
 notes:
-  - The ID is a header and headers are not signed, so a captured body could come again under a new ID. The guard on the body's digest makes it the same event.
-  - Events from before a change of secret come signed with the old one; give both for a day.
+  - The ID header is not signed. The preset's secondary_key detects a captured body that is resent under a new ID.
+  - Events created before a secret change keep the old signature. Configure both secrets for a day.
 
 sample:
   method: POST
@@ -50,7 +50,7 @@ sample:
   key: OwBNlY3qXxVNTA
 
 probe:
-  description: 'an event of the type oncegate.test, which Razorpay does not have'
+  description: an event of the type oncegate.test, which Razorpay does not use
   header:
     X-Razorpay-Event-Id: 'oncegate_900000000000001'
   body: '{"entity":"event","account_id":"acc_oncegate","event":"oncegate.test","contains":[],"payload":{},"created_at":1767225600}'

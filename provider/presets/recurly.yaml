@@ -11,7 +11,7 @@ checked:
   date: "2026-12-24"
   read: [signature, retries, timeout, statuses]
 unconfirmed:
-  - that id is the resource's
+  - whether id identifies the resource
 tested_against: "published vector (independent)"
 
 verify:
@@ -43,7 +43,7 @@ tags:
 sender_timeout: 5s
 retries:
   for: 120h
-  schedule: up to 10 over 4 to 5 days
+  schedule: up to 10 retries over 4 to 5 days
   disables: unknown; in a sandbox it may be paused after many errors
 success: [2xx]
 changes_on_retry:
@@ -59,6 +59,6 @@ sample:
   key: "qsxn2zw3gnbs/account/created/2022-09-13T21:18:40Z/rjxwmwedwqug"
 
 probe:
-  description: 'an event of the type oncegate_test, which Recurly does not have'
+  description: an event of the type oncegate_test, which Recurly does not use
   body: '{"id":"oncegate_900000000000001","object_type":"oncegate_test","site_id":"oncegate-test","event_type":"oncegate_test","event_time":"2026-01-01T00:00:00Z","account_code":"oncegate-test"}'
   event_id: 'oncegate_900000000000001'

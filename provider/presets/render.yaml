@@ -37,14 +37,14 @@ tags:
 sender_timeout: 15s
 retries:
   for: 33h
-  schedule: 8 tries, exponential
-  disables: when all tries of an event have failed
+  schedule: 8 attempts, exponential backoff
+  disables: when all attempts of an event have failed
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
-  - The body only names the event; the app has to fetch its details.
+  - The body only names the event; the app must fetch its details.
 
 sample:
   method: POST
@@ -55,7 +55,7 @@ sample:
   key: evt-cuuuses015js70180jk0
 
 probe:
-  description: an event of the type or status oncegate.test, which Render does not have
+  description: an event with the invented type or status oncegate.test
   header:
     webhook-id: oncegate_900000000000001
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'

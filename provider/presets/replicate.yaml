@@ -22,7 +22,7 @@ secret:
   what: the account's signing secret, whsec_...
   where: GET /v1/webhooks/default/secret
 setup:
-  - Give the route's public URL as webhook when a prediction is created.
+  - Use the route's public URL as webhook when a prediction is created.
 
 key:
   - {header: webhook-id}
@@ -34,14 +34,14 @@ tags:
 
 retries:
   for: 1m
-  schedule: only for the last event of a prediction, exponential
+  schedule: only for the last event of a prediction, exponential backoff
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
-  - The body's id is the prediction's, and repeats from start to completed.
+  - The body's id identifies the prediction, so all of its events share it.
   - An outage of more than a minute loses events.
 
 sample:
@@ -53,7 +53,7 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  description: an event of the type or status oncegate_test, which Replicate does not have
+  description: an event with the invented type or status oncegate_test
   header:
     webhook-id: oncegate_900000000000001
   body: '{"id":"oncegate-test","status":"oncegate_test"}'

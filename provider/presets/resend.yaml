@@ -38,15 +38,15 @@ tags:
 sender_timeout: 15s
 retries:
   for: 28h
-  schedule: "0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h"
+  schedule: after 0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h
   disables: after 5 days of failures
 success: [2xx]
 changes_on_retry:
-  - svix-timestamp and svix-signature (every try is signed anew)
+  - svix-timestamp and svix-signature (each retry is re-signed)
 response: ignored
 notes:
-  - data.email_id is shared by sent, delivered, opened and clicked; it is no key.
-  - Messages that succeeded can be replayed from the dashboard; they carry the same ID and are answered from the store.
+  - data.email_id identifies the email and is shared by several events, so it is not a safe key.
+  - A replay from the dashboard keeps its ID, so a message that already succeeded receives the stored response.
 
 sample:
   method: POST
@@ -55,7 +55,7 @@ sample:
   key: msg_2rAbC3dEfGhIjKlMnOpQrStUvWx
 
 probe:
-  description: 'an event of the type oncegate.test, which Resend does not have'
+  description: an event of the type oncegate.test, which Resend does not use
   header:
     svix-id: 'msg_oncegate_900000000000001'
   body: '{"type":"oncegate.test","created_at":"2026-01-01T00:00:00.000Z","data":{"email_id":"00000000-0000-0000-0000-000000000000"}}'

@@ -7,12 +7,12 @@ sources:
   - https://www.revenuecat.com/docs/integrations/webhooks
   - https://www.revenuecat.com/guides/revenuecat-android-sdk/webhooks
   - https://revenuecat.com/docs/integrations/webhooks/event-types-and-fields
-  - public receivers, which agree on X-RevenueCat-Webhook-Signature
+  - public implementations, which agree on X-RevenueCat-Webhook-Signature
 checked:
   date: "2026-12-24"
   read: [signature, key, retries, timeout, statuses, secret]
 unconfirmed:
-  - the signature's form, which was not read on a page of RevenueCat's
+  - the signature's format, which was not confirmed in RevenueCat's documentation
 
 verify:
   any:
@@ -25,8 +25,7 @@ verify:
       signed: "{time}.{body}"
       time: {unit: s, tolerance: 5m}
 secret:
-  what: the whole value of the Authorization header, with "Bearer " if you typed that; or the signing secret, where
-    signing is on
+  what: the whole value of the Authorization header, with "Bearer " if you typed that; or the signing secret, if signing is on
   where: the project > Integrations > Webhooks
 setup:
   - Add a webhook with the route's public URL, and set its Authorization header or switch signing on.
@@ -45,13 +44,13 @@ sender_timeout: 60s
 retries:
   for: 155m
   first: 5m
-  schedule: 5 more, after 5, 10, 20, 40 and 80 min
+  schedule: 5 retries, after 5, 10, 20, 40 and 80 min
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
   - Only 200 counts as success.
-  - "Where signing is on, give the signing secret alone: the Authorization header says nothing of the body."
+  - If signing is on, configure only the signing secret. The Authorization header does not protect the body.
 
 sample:
   method: POST
@@ -60,6 +59,6 @@ sample:
   key: CD489E0E-5D52-4E03-966B-A7F17788E432
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which RevenueCat does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"api_version":"1.0","event":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","type":"ONCEGATE_TEST","app_user_id":"oncegate-test","environment":"SANDBOX"}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -12,7 +12,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, retries, secret]
 unconfirmed:
-  - that the body's timestamp stays over retries
+  - whether the body's timestamp stays the same on a retry
 
 verify:
   hmac: sha256
@@ -23,7 +23,7 @@ verify:
   time: {header: Revolut-Request-Timestamp, unit: ms, tolerance: 5m}
 secret:
   what: the webhook's signing secret, wsk_...
-  where: signing_secret in the API's answer when the webhook is created or retrieved
+  where: signing_secret in the API's response when the webhook is created or retrieved
 setup:
   - Create a webhook (version 2) with the route's public URL.
 
@@ -43,16 +43,15 @@ tags:
 retries:
   for: 30m
   first: 10m
-  schedule: 3 more, 10 min apart
+  schedule: 3 retries, 10 min apart
   disables: unknown
 success: [2xx]
 changes_on_retry:
   - Revolut-Request-Timestamp and Revolut-Signature
 response: ignored
 notes:
-  - data.id is the transaction's, and repeats through its states.
-  - Webhooks of version 1 are not signed, and are refused. Those of Crypto Ramp have no key, and are forwarded
-    unclaimed.
+  - data.id identifies the transaction and is shared by several events, so it is not a safe key.
+  - Webhooks of version 1 are not signed, and are rejected. Those of Crypto Ramp have no key, and are forwarded without deduplication.
 
 sample:
   method: POST
@@ -61,6 +60,6 @@ sample:
   key: TransactionStateChanged/2026-03-04T05:06:07.028960Z/completed/69a7bd3f-51c2-a0e4-8d17-3be2f04c77a1
 
 probe:
-  description: an event of the type or status OncegateTest, which Revolut does not have
+  description: an event with the invented type or status OncegateTest
   body: '{"event":"OncegateTest","timestamp":"2026-01-01T00:00:00Z","data":{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

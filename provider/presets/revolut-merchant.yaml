@@ -13,7 +13,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, retries, secret]
 unconfirmed:
-  - the members of payouts and disputes
+  - the fields of payouts and disputes
 
 verify:
   hmac: sha256
@@ -24,13 +24,13 @@ verify:
   time: {header: Revolut-Request-Timestamp, unit: ms, tolerance: 5m}
 secret:
   what: the webhook's signing secret, wsk_...
-  where: signing_secret in the API's answer when the webhook is created or retrieved
+  where: signing_secret in the API's response when the webhook is created or retrieved
 setup:
   - Create a webhook with the route's public URL through the Merchant API.
 
 key:
   - {json: /event}
-  - first:   # only what happens once to its object
+  - first:   # only events that occur once per object
       - {json: /order_id, when: {json: /event, in: [ORDER_COMPLETED, ORDER_AUTHORISED, ORDER_CANCELLED, ORDER_FAILED]}}
       - {json: /payout_id, when: {json: /event, in: [PAYOUT_INITIATED, PAYOUT_COMPLETED, PAYOUT_FAILED]}}
       - {json: /dispute_id, when: {json: /event, in: [DISPUTE_WON, DISPUTE_LOST]}}
@@ -45,15 +45,14 @@ tags:
 retries:
   for: 30m
   first: 10m
-  schedule: 3 more, 10 min apart
+  schedule: 3 retries, 10 min apart
   disables: unknown
 success: [2xx]
 changes_on_retry:
   - Revolut-Request-Timestamp and Revolut-Signature
 response: ignored
 notes:
-  - There is no event ID. What can happen twice to one object (ORDER_PAYMENT_DECLINED, SUBSCRIPTION_OVERDUE) comes in
-    the same bytes each time; it is verified, and forwarded unclaimed.
+  - There is no event ID. Events that can repeat for an object (ORDER_PAYMENT_DECLINED, SUBSCRIPTION_OVERDUE) have identical bodies, so they are verified but not deduplicated.
   - An outage of more than half an hour loses events.
 
 sample:
@@ -63,6 +62,6 @@ sample:
   key: ORDER_COMPLETED/6634c172-3398-ac93-aee9-50de0282e3ac
 
 probe:
-  description: the beginning of a payout that nobody has
+  description: the start of a nonexistent payout
   body: '{"event":"PAYOUT_INITIATED","payout_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","merchant_order_ext_ref":"oncegate-test"}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -29,14 +29,14 @@ tags:
 sender_timeout: 60s
 retries:
   for: 24h
-  schedule: exponential up to 2 h between tries
+  schedule: exponential backoff up to 2 h between attempts
   disables: unknown
 success: ["200 with Ack true"]
 changes_on_retry:
-  - the record's values (read when the message is sent) and the notifications that come together
+  - the record's values (read when the message is sent) and the grouping of notifications
 notes:
-  - Where only Salesforce can reach the path (its addresses are published, and it can show a client certificate), mode enforce with verify none claims each notification by its ID.
-response: a SOAP acknowledgement, without which the message is sent again
+  - "If only Salesforce can reach the path (restrict it by IP address or client certificate), set mode: enforce and verify: none to deduplicate by notification ID."
+response: a SOAP acknowledgement, without which the message is resent
 inbox_response: {header: {Content-Type: text/xml}, body: '<?xml version="1.0" encoding="UTF-8"?><s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/"><s:Body><notificationsResponse xmlns="http://soap.sforce.com/2005/09/outbound"><Ack>true</Ack></notificationsResponse></s:Body></s:Envelope>'}
 
 sample:

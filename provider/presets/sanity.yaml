@@ -44,15 +44,15 @@ tags:
 sender_timeout: 30s
 retries:
   for: 1m
-  schedule: 2 more, 30 s apart, after 429 and 5xx
+  schedule: 2 retries, 30 s apart, after 429 and 5xx
   final: ["4xx but 429"]
   disables: unknown
 success: [2xx]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: ignored
 notes:
-  - The body is your own projection, and can be the same for two changes; only the header tells them apart.
+  - The body is your own projection and can be identical for two changes, so the event key comes from a header.
 
 sample:
   method: POST
@@ -63,7 +63,7 @@ sample:
   key: 5a9d3e72-c14b-4f86-9e20-b7d6a1c8f345
 
 probe:
-  description: a document of the type oncegate.test, which no schema has
+  description: a document of the invented type oncegate.test
   header:
     idempotency-key: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
   body: '{"_id":"oncegate-test","_type":"oncegate.test"}'

@@ -30,16 +30,16 @@ tags:
 sender_timeout: 5s
 retries:
   for: 4h
-  schedule: exponential, after timeouts and 5xx
+  schedule: exponential backoff, after timeouts and 5xx
   final: ["4xx but 429"]
   disables: unknown
 success: [2xx]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: ignored
 notes:
-  - "Of a batch Segment signs the first event alone, so that anybody could add others: batches are refused."
-  - Deletions, and mappings that leave messageId out, are forwarded unclaimed.
+  - Batches are rejected. Segment signs only the first event of a batch, so an attacker could add others.
+  - Deletions, and mappings that leave messageId out, are forwarded without deduplication.
 
 sample:
   method: POST
@@ -48,6 +48,6 @@ sample:
   key: 022bb90c-bbac-11e4-8dfc-aa07a5b093db
 
 probe:
-  description: an event of the type or status oncegate_test, which Segment does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"type":"oncegate_test","messageId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

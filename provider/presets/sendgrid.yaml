@@ -29,7 +29,7 @@ each: "#"
 key:
   - first:
       - {json: /sg_event_id}
-      - {digest: item, when: {json: /event, matches: ".*subscribe"}}   # these have come without an ID
+      - {digest: item, when: {json: /event, matches: ".*subscribe"}}   # these event types have been seen without an ID
 key_signed: true
 stable_retries: "yes"
 stable_resend: none
@@ -39,15 +39,15 @@ tags:
 sender_timeout: 10s
 retries:
   for: 24h
-  schedule: again and again for 24 h
+  schedule: repeatedly for 24 h
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - the events that come together, and with them the signature
+  - the grouping of events, and therefore the signature
 response: ignored
 notes:
   - sg_message_id is shared by all events of a message.
-  - The line end behind the body belongs to the signed bytes.
+  - The newline at the end of the body is part of the signed data.
 
 sample:
   method: POST
@@ -57,6 +57,6 @@ sample:
   key: ZHJvcC0xMDk5NDkxOS1MUnpYbF9OSFN0T0doUTRrb2ZTbV9BLTA
 
 probe:
-  description: 'an event oncegate_test, which SendGrid does not have'
+  description: an event oncegate_test, which SendGrid does not use
   body: '[{"email":"oncegate-test@example.invalid","event":"oncegate_test","sg_event_id":"oncegate_900000000000001","sg_message_id":"oncegate-test","timestamp":1767225600}]'
   event_id: 'oncegate_900000000000001'

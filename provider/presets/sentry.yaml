@@ -20,8 +20,8 @@ secret:
 setup:
   - Set the integration's webhook URL and choose its resources.
 
-# The body holds neither an ID nor a time of the event's: an issue that is resolved,
-# unresolved and resolved again sends the same bytes twice.
+# The body has no event ID or timestamp. An issue that is resolved, reopened and resolved again
+# produces the same body twice.
 key:
   - {header: Sentry-Hook-Resource, optional: true}
   - {first: [{header: Request-ID}, {header: Sentry-Hook-Timestamp}]}
@@ -38,16 +38,16 @@ sender_timeout: 1s
 retries:
   for: 1h
   schedule: not published
-  disables: after 1000 time-outs in 24 h
+  disables: after 1000 timeouts in 24 h
 success: [2xx]
 changes_on_retry:
   - Request-ID and Sentry-Hook-Timestamp
 response: read for UI components and alert rule actions
 needs_app_response: true
 notes:
-  - Request-ID and time are made anew with every try of Sentry's (of which there are few, and none for internal integrations), so such a try runs again. Without them an event that looks like an earlier one would be lost.
-  - Neither is signed, so a captured delivery can come again under another Request-ID.
-  - 1000 time-outs in a day remove the webhook, and each answer has one second.
+  - Sentry generates a new Request-ID and timestamp for each retry, so retries run again. Retries are rare, and internal integrations have none. Without these values in the key, a new event with an identical body would be lost.
+  - Request-ID and the timestamp are not signed, so a captured delivery can be resent as a new event.
+  - Sentry waits one second for a response, and removes the webhook after 1000 timeouts in a day.
 
 sample:
   method: POST
@@ -56,7 +56,7 @@ sample:
   event_id: "1170820242"
 
 probe:
-  description: 'a hook of the resource and action oncegate_test, which Sentry does not have'
+  description: a hook of the resource and action oncegate_test, which Sentry does not use
   header:
     Sentry-Hook-Resource: 'oncegate_test'
     Request-ID: '00000000000000000000000000000000'

@@ -4,12 +4,12 @@ docs: https://docs.goshippo.com/docs/tracking/webhooks/
 payments: false
 confidence: low
 sources:
-  - public receivers, which agree on Shippo-Auth-Signature
+  - public implementations, which agree on Shippo-Auth-Signature
 checked:
   date: "2026-12-24"
   read: [signature]
 unconfirmed:
-  - whether a retry has the same bytes
+  - whether a retry has an identical body
 
 verify:
   any:
@@ -22,15 +22,15 @@ verify:
     - token: true
       query: token
 secret:
-  what: the HMAC secret; or, without one, a long random text of your own
-  where: Shippo's support gives it out; your own you write into the URL, as ?token=...
+  what: the HMAC secret or, if you have none, a long random token that you choose
+  where: ask Shippo's support for the HMAC secret; add your own token to the URL as ?token=...
 setup:
   - Under Settings > Webhooks, add the route's public URL.
 
 key:
   - {json: /event}
   - {first: [{json: /data/tracking_number}, {json: /data/object_id}]}
-  - {digest: body}   # which bears the times of its changes
+  - {digest: body}   # the body includes the time of each change
 key_signed: false
 stable_retries: unknown
 stable_resend: unknown
@@ -41,15 +41,15 @@ tags:
 
 sender_timeout: 3s
 retries:
-  schedule: 2 more, after 408, 429 and 5xx
+  schedule: 2 retries, after 408, 429 and 5xx
   final: ["4xx but 408, 429"]
   disables: unknown
 success: [2xx]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: ignored
 notes:
-  - There is no event ID. Notices of batches are forwarded unclaimed.
+  - There is no event ID. Notifications about batches are forwarded without deduplication.
 
 sample:
   method: POST
@@ -59,6 +59,6 @@ sample:
   event_id: ce48ff3d52a34e91b77aa98370182624
 
 probe:
-  description: an event of the type or status oncegate_test, which Shippo does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"event":"oncegate_test","test":true,"data":{"object_id":"oncegate_900000000000001"}}'
   event_id: oncegate_900000000000001

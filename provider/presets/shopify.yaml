@@ -15,13 +15,13 @@ checked:
 
 verify:
   hmac: sha256
-  header: [X-Shopify-Hmac-Sha256, Shopify-Hmac-Sha256]    # Shopify Events have no X-
+  header: [X-Shopify-Hmac-Sha256, Shopify-Hmac-Sha256]    # Shopify Events omit the X- prefix
   format: "{base64}"
 secret:
-  what: the app's client secret; for webhooks made in a store's admin, the key shown there
+  what: the app's client secret; for webhooks created in a store's admin, the key shown there
   where: the app's client credentials; or the store's Settings > Notifications > Webhooks
 setup:
-  - Subscribe to topics in the app's configuration, by the Admin API or in the store's admin, with the format JSON.
+  - Subscribe to topics in the app's configuration, through the Admin API or in the store's admin, with the format JSON.
 
 key:
   - {first: [{header: X-Shopify-Shop-Domain}, {header: Shopify-Shop-Domain}], optional: true}
@@ -39,15 +39,15 @@ tags:
 sender_timeout: 5s
 retries:
   for: 4h
-  schedule: 8 exponential over 4 h
+  schedule: 8 retries with exponential backoff over 4 h
   disables: deletes a subscription of the Admin API after 8 failures in a row
 success: [2xx]
 response: ignored
 notes:
-  - Webhooks made in a store's admin are signed with another secret than an app's.
-  - The ID is a header and headers are not signed, so a captured body can come again under a new ID. A guard on the body's digest prevents that.
-  - X-Shopify-Event-Id is shared by all topics that one action fires; it is no key.
-  - For up to an hour after a change the old client secret may still sign; give both.
+  - Webhooks created in a store's admin use a different secret from app webhooks.
+  - "The ID header is not signed, so a captured body can be resent under a new ID. To prevent this, set secondary_key: {digest: body}."
+  - X-Shopify-Event-Id is shared by all topics that one action fires, so it is not a safe key.
+  - Shopify may sign with the old client secret for up to an hour after a change, so configure both.
 
 sample:
   method: POST
@@ -62,7 +62,7 @@ sample:
   key: shop.myshopify.com/orders%2Fcreate/b54557e4-bdd9-4b37-8a5f-bf7d70bcd043
 
 probe:
-  description: 'the topic oncegate/test, which Shopify does not have'
+  description: the topic oncegate/test, which Shopify does not use
   header:
     X-Shopify-Topic: 'oncegate/test'
     X-Shopify-Shop-Domain: 'oncegate-test.invalid'

@@ -12,7 +12,7 @@ checked:
   date: "2026-12"
   read: [signature, secret]
 unconfirmed:
-  - whether a retry has the same bytes, and is signed anew
+  - whether a retry has an identical body, and is re-signed
 
 verify:
   hmac: sha256
@@ -35,14 +35,14 @@ stable_resend: unknown
 on_missing_key: forward
 
 retries:
-  schedule: exponential
+  schedule: exponential backoff
   disables: unknown
 success: [2xx]
-# A wrong secret, once put right, should cost no event.
+# Keep the sender retrying, so that no event is lost while a wrong secret is fixed.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: ignored
 notes:
-  - Voice, Verification and Numbers sign otherwise, and are refused.
+  - Voice, Verification and Numbers use a different signature and are rejected.
 
 sample:
   method: POST
@@ -54,7 +54,7 @@ sample:
   event_id: 01JNK3V8Q2X7M5T9B4W6RZC0HD
 
 probe:
-  description: an event of the type or status oncegate_test, which Sinch does not have
+  description: an event with the invented type or status oncegate_test
   header:
     x-sinch-webhook-signature-nonce: oncegate
   body: '{"app_id":"oncegate-test","accepted_time":"2026-01-01T00:00:00Z","oncegate_test":{"id":"oncegate_900000000000001"}}'

@@ -9,7 +9,7 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, timeout]
 unconfirmed:
-  - hourly retries for 24 h are an option of an app's
+  - whether apps can opt in to hourly retries for 24 h
 
 verify:
   hmac: sha256
@@ -21,7 +21,7 @@ secret:
   what: the signing secret, not the verification token
   where: the app's settings > Basic Information > App Credentials
 setup:
-  - Set the request URL under Event Subscriptions. The app has to send the challenge back.
+  - Set the request URL under Event Subscriptions. The app must send the challenge back.
 
 key:
   # Slash commands and buttons are forms; events are JSON.
@@ -29,7 +29,7 @@ key:
 key_signed: true
 stable_retries: "yes"
 stable_resend: none
-on_missing_key: forward           # what bears no ID is not sent again either
+on_missing_key: forward           # requests without an ID are never retried
 tags:
   event: {json: /event/type}
   team: {json: /team_id}
@@ -37,7 +37,7 @@ tags:
 handshakes:
   - name: url_verification
     when: {all: [{json: /type, equals: url_verification}, {json: /challenge, present: true}, {json: /event_id, present: false}]}
-  # Some forms bear no ID; to look for one as in an event would call them malformed.
+  # Some forms have no ID. Reading them as JSON would reject them as malformed.
   - name: ssl_check
     when: {all: [{form: ssl_check, present: true}, {form: trigger_id, present: false}]}
   - name: interaction-without-id
@@ -45,7 +45,7 @@ handshakes:
 sender_timeout: 3s
 retries:
   for: 10m
-  schedule: "at once, 1 min, 5 min"
+  schedule: immediately, 1 min, 5 min
   disables: when over 95 % fail within an hour
 success: [2xx]
 changes_on_retry:
@@ -53,8 +53,8 @@ changes_on_retry:
 response: read for slash commands, buttons and dialogs; ignored for events
 needs_app_response: true
 notes:
-  - After 3 s Slack sends again while the first request still runs, so duplicates that come while one is running are the rule.
-  - The check of a slash command's certificate (ssl_check) has been seen unsigned. It is refused then, as a command could pose as one.
+  - Slack retries after 3 s even if the first request is still running, so concurrent duplicates are common.
+  - Slash command certificate checks (ssl_check) are sometimes unsigned. These are rejected, because a forged command could pose as one.
 
 sample:
   method: POST
@@ -63,6 +63,6 @@ sample:
   key: Ev08MFMKH6
 
 probe:
-  description: 'an event of the type oncegate_test, which Slack does not have'
+  description: an event of the type oncegate_test, which Slack does not use
   body: '{"token":"oncegate-test","team_id":"ONCEGATE","api_app_id":"ONCEGATE","event":{"type":"oncegate_test"},"type":"event_callback","event_id":"Ev_oncegate_900000000000001","event_time":1767225600}'
   event_id: 'Ev_oncegate_900000000000001'

@@ -23,7 +23,7 @@ secret:
   what: the subscription's signature key
   where: Developer Console > the application > Webhooks > Subscriptions
 setup:
-  - Add a subscription; sandbox and production have their own.
+  - Add a subscription; sandbox and production are configured separately.
 
 key:
   - {json: /merchant_id, optional: true}
@@ -38,15 +38,15 @@ tags:
 sender_timeout: 10s
 retries:
   for: 72h                      # Square's pages say 24 h and 72 h
-  schedule: "1, 2, 4, 8, 16, 32, 60 min, 2, 4, 8, 8 h"
+  schedule: after 1, 2, 4, 8, 16, 32, 60 min, 2, 4, 8, 8 h
   disables: after 3 weeks without a 2xx
 success: [2xx]
 changes_on_retry:
   - square-retry-number, square-retry-reason and square-initial-delivery-timestamp
 response: ignored
 notes:
-  - public_url and the route's path have to give the notification URL exactly as it is registered at Square.
-  - Nothing bears a time, so a captured request is genuine for ever; retention is what keeps it from being run again.
+  - public_url and the route's path must exactly match the notification URL registered with Square.
+  - The signature has no timestamp, so a captured request stays valid forever. It is recognized as a duplicate only during the retention period.
 
 sample:
   method: POST
@@ -55,6 +55,6 @@ sample:
   key: 6SSW7HV8K2ST5/13b867cf-db3d-4b1c-90b6-2f32a9d78124
 
 probe:
-  description: 'an event of the type oncegate.test, which Square does not have'
+  description: an event of the type oncegate.test, which Square does not use
   body: '{"merchant_id":"oncegate-test","type":"oncegate.test","event_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","created_at":"2026-01-01T00:00:00.000Z","data":{"type":"oncegate_test","id":"oncegate-test"}}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -28,7 +28,7 @@ verify:
       encoding: whpk
 secret:
   what: the endpoint's secret, whsec_..., or its public key, whpk_...
-  where: where the sender shows the endpoint
+  where: the endpoint's settings at the sender
 setup:
   - Add an endpoint at the sender.
 
@@ -43,14 +43,14 @@ retries:
   for: 76h
   schedule: an example in the specification; 0, 5 s, 5 min, 30 min, 2, 5, 10, 14, 20, 24 h
   final: ["410"]
-  disables: at a 410
+  disables: after a 410
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
-  - Some senders take the secret as text and don't decode it; they need a preset of their own.
-  - The same message goes to every endpoint that subscribed to it under one webhook-id; each endpoint needs a route, and so a scope, of its own.
+  - Some senders use the secret as text without decoding it. They need their own preset.
+  - All subscribed endpoints receive a message with the same webhook-id, so give each endpoint its own route and scope.
 
 sample:
   method: POST

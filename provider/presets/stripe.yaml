@@ -12,7 +12,7 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses, secret]
 unconfirmed:
-  - how long Stripe waits for an answer (not published; 10 s is the shortest figure given by others)
+  - how long Stripe waits for a response (not published; 10 s is the shortest figure given by others)
 
 verify:
   hmac: sha256
@@ -23,7 +23,7 @@ verify:
   time: {unit: s, tolerance: 5m}
   encoding: text                # the whole secret, whsec_ included, is the key
 secret:
-  what: the endpoint's signing secret, whsec_...; no API key
+  what: the endpoint's signing secret, whsec_... (not an API key)
   where: Dashboard > Developers > Webhooks > the endpoint > Signing secret
 setup:
   - Add an endpoint with the route's public URL and choose its events. A redirect counts as a failure.
@@ -39,22 +39,22 @@ tags:
   object: {json: /data/object/id}
 
 handshakes:
-  - name: test                    # the dashboard's test events, of whatever type, have one ID
+  - name: test                    # all test events from the dashboard share one ID
     when: {json: /id, equals: evt_00000000000000}
 sender_timeout: 10s
 retries:
   for: 72h
-  schedule: exponential for up to 3 days in live mode; 3 tries over a few hours in a sandbox
-  disables: may, after days of failures
+  schedule: exponential backoff for up to 3 days in live mode; 3 attempts over a few hours in a sandbox
+  disables: possibly, after days of failures
 success: [2xx]
 changes_on_retry:
-  - body member pending_webhooks
-  - Stripe-Signature (every try is signed anew)
+  - body field pending_webhooks
+  - Stripe-Signature (each retry is re-signed)
 response: ignored
 notes:
   - Live mode, each sandbox and `stripe listen` have different secrets.
-  - request.id, request.idempotency_key, data.object.id and created are shared by several events; none of them is a key.
-  - An endpoint for one's own account and one for Connect have different secrets; give both where they share a URL.
+  - request.id, request.idempotency_key, data.object.id and created are shared by several events, so none is a safe key.
+  - Account and Connect endpoints have different secrets. If they share a URL, configure both.
 
 sample:
   method: POST
@@ -186,6 +186,6 @@ sample:
   key: evt_1NxV5y2eZvKYlo2C8wT9pQ4Z
 
 probe:
-  description: 'an event of the type oncegate.test, which Stripe does not have'
+  description: an event of the type oncegate.test, which Stripe does not use
   body: '{"id":"evt_oncegate_900000000000001","object":"event","created":1767225600,"data":{"object":{"id":"oncegate_test","object":"oncegate_test"}},"livemode":false,"pending_webhooks":1,"type":"oncegate.test"}'
   event_id: 'evt_oncegate_900000000000001'

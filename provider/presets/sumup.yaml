@@ -17,10 +17,10 @@ verify:
   token: true
   query: token
 secret:
-  what: a long random text of your own; nothing is signed
-  where: you write it into the webhook's URL, as ?token=...
+  what: a long random token that you choose; deliveries are not signed
+  where: add it to the webhook's URL as ?token=...
 setup:
-  - Give the route's public URL with ?token=... as a checkout's return_url.
+  - Use the route's public URL with ?token=... as a checkout's return_url.
 
 key:
   - {json: /event_type}
@@ -41,7 +41,7 @@ retries:
 success: [2xx]
 response: should be empty
 notes:
-  - CHECKOUT_STATUS_CHANGED bears the checkout's ID, and is the same bytes for each change; it is forwarded unclaimed.
+  - CHECKOUT_STATUS_CHANGED has only the checkout ID and is identical for each change, so it is not deduplicated.
   - "Nothing is signed: ask the API for the checkout before you ship."
 
 sample:
@@ -52,6 +52,6 @@ sample:
   key: solo.transaction.updated/2026-03-04T05:06:07Z/4f1b9c2e-8a57-4d36-b0e9-72c5d3a81f60
 
 probe:
-  description: an event of the type or status oncegate.test, which SumUp does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","event_type":"oncegate.test","payload":{},"timestamp":"2026-01-01T00:00:00Z"}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -9,12 +9,12 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses]
 mode: observe
-mode_reason: webhook-id is new for every try, and no other member tells two calls of one hook apart, so there is no safe key
+mode_reason: webhook-id changes on each retry, and no other field identifies the call, so there is no safe key
 
 verify:
   hmac: sha256
   header: webhook-signature
-  list: " "                     # joined with a comma and a blank
+  list: " "                     # signatures are separated by a comma and a space
   format: "v1,{base64}"
   signed: "{header:webhook-id}.{time}.{body}"
   time: {header: webhook-timestamp, unit: s, tolerance: 5m}
@@ -31,7 +31,7 @@ stable_resend: none
 sender_timeout: 5s
 retries:
   for: 5s
-  schedule: 3 tries within 5 s in all
+  schedule: 3 attempts within 5 s in all
   final: ["400", "401"]
   disables: never
 success: ["200", "202", "204"]
@@ -40,7 +40,7 @@ changes_on_retry:
 response: decides the sign-in; JSON with Content-Type application/json
 needs_app_response: true
 notes:
-  - Several secrets stand in one setting, joined by |; give them as a list.
+  - Supabase joins several secrets with |. In oncegate, configure them as a list.
 
 sample:
   method: POST
@@ -49,7 +49,7 @@ sample:
   event_id: 8ccaa7af-909f-44e7-84cb-67cdccb56be6
 
 probe:
-  description: 'a hook that asks about a user whom nobody is; an app that knows no such user refuses it'
+  description: a hook for a nonexistent user, which the app may reject
   header:
     webhook-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"user_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","claims":{},"authentication_method":"oncegate_test"}'

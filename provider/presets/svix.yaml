@@ -25,9 +25,9 @@ verify:
     - hmac: sha256
       format: "v1,{base64}"
       encoding: whsec
-      <<: &standard               # senders under their own name use these headers
+      <<: &standard               # white-label senders use these headers
         header: webhook-signature
-        forbidden_headers: [svix-id]         # or the key would be read from an unsigned header
+        forbidden_headers: [svix-id]         # otherwise the key could be read from an unsigned header
         list: " "
         signed: "{header:webhook-id}.{time}.{body}"
         time: {header: webhook-timestamp, unit: s, tolerance: 5m}
@@ -48,14 +48,14 @@ stable_resend: "yes"
 sender_timeout: 15s
 retries:
   for: 28h
-  schedule: 0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h
+  schedule: after 0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h
   disables: after 5 days of failures
 success: [2xx]
 changes_on_retry:
-  - svix-timestamp and svix-signature (every try is signed anew)
-response: ignored, kept for the sender's dashboard
+  - svix-timestamp and svix-signature (each retry is re-signed)
+response: ignored, but shown in the sender's dashboard
 notes:
-  - A replay from the sender's dashboard carries the same ID and is answered from the store.
+  - A replay from the sender's dashboard keeps its ID and receives the stored response.
 
 sample:
   method: POST

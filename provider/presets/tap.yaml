@@ -6,12 +6,12 @@ confidence: medium
 sources:
   - https://developers.tap.company/docs/webhook
   - https://developers.tap.company/docs/webhooks-notifications
-  - public receivers, which agree on what is signed of charges and invoices
+  - public implementations, which agree on which fields are signed for charges and invoices
 checked:
   date: "2026-12-24"
   read: [signature, key]
 unconfirmed:
-  - what is signed of refunds, which one SDK alone shows
+  - which refund fields are signed; only one SDK shows this
 
 verify:
   any:
@@ -36,7 +36,7 @@ secret:
   what: the API's secret key, sk_live_...
   where: Dashboard > goSell > API Credentials
 setup:
-  - Give the route's public URL as post.url of each charge, authorization, refund and invoice.
+  - Use the route's public URL as post.url of each charge, authorization, refund and invoice.
 
 key:
   - {json: /updated, as: text, optional: true, when: {json: /object, equals: invoice}}
@@ -57,7 +57,7 @@ response: ignored
 notes:
   - "reference.order and metadata are not signed: find the order by the ID of the charge."
   - The amount is signed with its currency's decimals, 1.500 for 1.5 KWD.
-  - Notices of merchants and terminals have no known signature, and are refused.
+  - Notifications about merchants and terminals have no known signature, and are rejected.
 
 sample:
   method: POST
@@ -66,6 +66,6 @@ sample:
   key: CAPTURED/chg_LV05A4120260736x9K22710693
 
 probe:
-  description: an event of the type or status ONCEGATE_TEST, which Tap does not have
+  description: an event with the invented type or status ONCEGATE_TEST
   body: '{"id":"oncegate_900000000000001","status":"ONCEGATE_TEST","amount":0,"currency":"KWD","transaction":{"created":"1767225600000"}}'
   event_id: oncegate_900000000000001

@@ -13,30 +13,30 @@ verify:
   token: true
   header: X-Telegram-Bot-Api-Secret-Token
 secret:
-  what: a token of your choice, not the bot's
-  where: you give it to setWebhook as secret_token
+  what: a token that you choose, not the bot token
+  where: pass it to setWebhook as secret_token
 setup:
   - Call setWebhook with url and secret_token.
 
 key:
-  - {json: /update_id}            # each bot counts for itself: one route a bot
+  - {json: /update_id}            # IDs are unique per bot, so use one route per bot
 key_signed: false
 stable_retries: "yes"
 stable_resend: none
-on_mismatch: replay           # nothing of the body is signed, so refusing another would prevent nothing
+on_mismatch: replay           # the body is unsigned, so rejecting a changed body adds no security
 
 sender_timeout: 30s
 retries:
   for: 24h
-  schedule: "at once, then 2, 4, 8 s ... up to 2 min, for about 24 h"
+  schedule: immediately, then 2, 4, 8 s ... up to 2 min, for about 24 h
   final: ["410 for 23 h"]
   disables: after 23 h of 410
 success: [2xx]
-response: a 2xx body may hold a call of the bot API, which Telegram carries out
+response: a 2xx body may contain a Bot API call, which Telegram executes
 needs_app_response: true
 notes:
-  - The secret says who sends; nothing is signed.
-  - The next update of a chat is held back until this one is accepted.
+  - The secret authenticates the sender, but nothing is signed.
+  - A failing update delays later updates from the same chat.
 
 sample:
   method: POST
@@ -45,6 +45,6 @@ sample:
   key: "#10000"
 
 probe:
-  description: 'an update with nothing in it that a bot reads'
+  description: an empty update
   body: '{"update_id":900000000000001,"oncegate_test":{}}'
   event_id: '900000000000001'

@@ -29,20 +29,20 @@ key:
 key_signed: true
 stable_retries: "yes"
 stable_resend: unknown
-on_missing_key: forward           # a link's click and a campaign's status have no ID
+on_missing_key: forward           # link clicks and campaign statuses have no ID
 tags:
   type: {json: /data/event_type}
 
 sender_timeout: 2s
 retries:
-  schedule: each product's own; then the failover URL
+  schedule: depends on the product; then the failover URL is used
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - body member meta, the time and the signature
+  - body field meta, the time and the signature
 response: ignored
 notes:
-  - "The failover URL gets the same event: give its route this route's scope."
+  - The failover URL receives the same events, so give both routes the same scope.
   - TeXML callbacks are forms, and need another path.
 
 sample:
@@ -53,6 +53,6 @@ sample:
   key: b301ed3f-1490-491f-995f-6e64e69674d4
 
 probe:
-  description: an event of the type or status oncegate.test, which Telnyx does not have
+  description: an event with the invented type or status oncegate.test
   body: '{"data":{"record_type":"event","event_type":"oncegate.test","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","payload":{}}}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

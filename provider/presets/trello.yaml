@@ -14,10 +14,10 @@ verify:
   format: "{base64}"
   signed: "{body}{url}"
 secret:
-  what: the secret of the API key that made the webhook
+  what: the secret of the API key that created the webhook
   where: Power-Up admin > the Power-Up > API key
 setup:
-  - Create the webhook by the API (POST /1/webhooks).
+  - Create the webhook through the API (POST /1/webhooks).
 
 key:
   - {json: /model/id, optional: true}
@@ -31,13 +31,13 @@ tags:
 sender_timeout: 10s
 retries:
   for: 5m
-  schedule: "30, 60, 120 s"
+  schedule: after 30, 60, 120 s
   final: ["410"]
-  disables: at a 410, or after long failure
+  disables: after a 410, or after prolonged failures
 success: ["200"]
 response: ignored
 notes:
-  - public_url and the route's path have to give the callback URL exactly as it was registered.
+  - public_url and the route's path must exactly match the registered callback URL.
   - The HEAD request at creation passes through to the app.
 
 sample:
@@ -47,6 +47,6 @@ sample:
   key: 4d5ea62fd76aa1136000000c/51f9424bcd6e040f3c002412
 
 probe:
-  description: 'an action of the type oncegateTest, which Trello does not have'
+  description: an action of the type oncegateTest, which Trello does not use
   body: '{"model":{"id":"oncegate-test","name":"oncegate test"},"action":{"id":"oncegate_900000000000001","type":"oncegateTest","date":"2026-01-01T00:00:00.000Z"}}'
   event_id: 'oncegate_900000000000001'

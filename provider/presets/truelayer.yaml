@@ -26,7 +26,7 @@ verify:
   signed: "{method} {path}\n{headers}{body}"
   envelope: {kind: jws, names: tl_headers, equals: {tl_version: "2"}}
   headers: {separator: ",", item: "{name}: {value}\n", covered: X-Tl-Webhook-Timestamp}
-  keys:                           # never from the signature's own jku
+  keys:                           # never trust the jku URL in the signature
     url: "https://{param:key_host}/.well-known/jwks"
     hosts: [webhooks.truelayer.com, webhooks.truelayer-sandbox.com]
 secret:
@@ -45,16 +45,16 @@ tags:
 
 retries:
   for: 72h
-  schedule: exponential, with jitter
+  schedule: exponential backoff, with jitter
   disables: unknown
 success: [2xx]
 changes_on_retry:
   - X-Tl-Webhook-Timestamp and Tl-Signature
 response: ignored
 notes:
-  - "The path is signed, a slash at its end too: nothing before oncegate may rewrite it."
-  - "TrueLayer signs for all its customers with the same keys: the app has to know the payment's ID as its own."
-  - Payments V2 signs otherwise (X-Tl-Signature), and is refused.
+  - The path is signed, including any trailing slash. Proxies in front of oncegate must not rewrite it.
+  - TrueLayer uses the same signing keys for all customers, so the app must check that the payment is one of its own.
+  - Payments V2 uses a different signature (X-Tl-Signature), and is rejected.
 
 sample:
   method: POST
@@ -65,7 +65,7 @@ sample:
   key: b8d4dda0-ff2c-4d77-a6da-4615e4bad941
 
 probe:
-  description: an event of the type or status oncegate_test, which TrueLayer does not have
+  description: an event with the invented type or status oncegate_test
   header:
     X-Tl-Webhook-Timestamp: "2026-01-01T00:00:00Z"
   body: '{"type":"oncegate_test","event_version":1,"event_id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}'

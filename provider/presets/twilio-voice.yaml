@@ -19,26 +19,26 @@ verify:
       signed: "{url}{fields}"
       fields: {order: sorted}
       port: either
-    - hmac: sha1                  # JSON: the URL, which holds the body's hash
+    - hmac: sha1                  # JSON: the URL, which contains the body's hash
       header: X-Twilio-Signature
       format: "{base64}"
       signed: "{url}"
       body_hash: {query: bodySHA256, hash: sha256}
       port: either
 secret:
-  what: the account's auth token, no API key
+  what: the account's auth token (not an API key)
   where: Console > Account Info
 setup:
   - Set the URL in the voice configuration of the number or TwiML app, with HTTP POST.
 
 key:
-  # A call asks many times with one CallSid and one status; only the token
-  # tells a retry from the next question.
+  # One call makes many requests with the same CallSid and status. Only the token distinguishes a retry
+  # from a new request.
   - {header: I-Twilio-Idempotency-Token}
 key_signed: false
 stable_retries: "yes"
 stable_resend: none
-on_mismatch: replay           # a fallback request says in the body what went wrong
+on_mismatch: replay           # a fallback request adds error details to the body
 on_missing_key: forward
 on_store_outage: forward          # an error ends a live call
 on_overload: forward
@@ -49,15 +49,15 @@ tags:
 sender_timeout: 15s
 retries:
   for: 1m
-  schedule: one more where the connection fails; then the fallback URL is asked
+  schedule: one retry after a connection failure; then the fallback URL is used
   final: [any response]
   disables: unknown
 success: [2xx, 3xx]
-response: TwiML, which Twilio carries out
+response: TwiML, which Twilio executes
 needs_app_response: true
 notes:
-  - public_url has to be the URL that Twilio calls.
-  - The token is a header and headers are not signed.
+  - public_url must be the URL that Twilio calls.
+  - The idempotency token is in a header, which is not signed.
 
 sample:
   method: POST
@@ -66,7 +66,7 @@ sample:
   key: 5f8d3b0e-6d0f-4f3a-8a5e-0c9d8e7f6a5b
 
 probe:
-  description: 'a call in the state oncegate-test, which Twilio does not have, and which nobody made'
+  description: a nonexistent call in the invented state oncegate-test
   header:
     I-Twilio-Idempotency-Token: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: 'AccountSid=AC00000000000000000000000000000000&CallSid=CA00000000000000000000000000000000&CallStatus=oncegate-test'

@@ -16,18 +16,18 @@ verify:
       format: "{base64}"
       signed: "{url}{fields}"
       fields: {order: sorted, names: "[A-Z][A-Za-z0-9_.-]*|msg"}
-      # Nothing stands between names and values in the signed text.
+      # The signed text has no separators between names and values.
       patterns: {"form:AccountSid": "[A-Za-z0-9]{34}", "form:MessageSid": "[SM]M[A-Za-z0-9]{32}", "form:MessageStatus": "[a-z_-]+", "form:ErrorCode": "[0-9]+",
                "form:msg": "Gather End"}
       port: either
-    - hmac: sha1                  # JSON: the URL, which holds the body's hash
+    - hmac: sha1                  # JSON: the URL, which contains the body's hash
       header: X-Twilio-Signature
       format: "{base64}"
       signed: "{url}"
       body_hash: {query: bodySHA256, hash: sha256}
       port: either
 secret:
-  what: the account's auth token, no API key
+  what: the account's auth token (not an API key)
   where: Console > Account Info
 setup:
   - Set the URL on the number or messaging service, or as StatusCallback, with HTTP POST.
@@ -41,7 +41,7 @@ key_signed: true
 stable_retries: "yes"
 stable_resend: none
 on_missing_key: forward           # calls and JSON; see twilio-voice
-on_store_outage: forward          # an answer, whatever it says, is not asked for again
+on_store_outage: forward          # Twilio never retries after it receives a response
 on_overload: forward
 tags:
   message: {form: MessageSid}
@@ -50,19 +50,19 @@ tags:
 sender_timeout: 15s
 retries:
   for: 1m
-  schedule: one more where the connection fails; then the fallback URL is asked
+  schedule: one retry after a connection failure; then the fallback URL is used
   final: [any response]
   disables: unknown
 success: [2xx, 3xx]
-response: TwiML, which Twilio carries out
+response: TwiML, which Twilio executes
 needs_app_response: true
 notes:
   - MessageSid alone would merge queued, sent and delivered.
-  - Conversations' events about a message (IM...) are refused, since all its kinds would share a key. They need a provider file of their own.
-  - A TwiML Redirect sends the same message again. Its target needs a route and a scope of its own, or gets the stored Redirect.
-  - public_url has to be the URL that Twilio calls; it is tried with and without its port.
-  - Names and values of a form are signed without anything between them, so a holder of a captured request can move their borders. Twilio's IDs have one form, which holds the key's in place, unless the holder also wrote the SMS and put such an ID into its text; that gains one run for each. The app should rely on no other border.
-  - Both auth tokens may be given while one replaces the other.
+  - Conversations message events (IM...) are rejected, because all event types for a message would share a key. They need a custom provider file.
+  - A TwiML Redirect sends the same message again. Give its target a separate route and scope, or it receives the stored Redirect.
+  - public_url must be the URL that Twilio calls; it is tried with and without its port.
+  - Form fields are signed without separators, so anyone who captures a request can move text between fields. The fixed format of Twilio's IDs protects the key, unless the attacker also wrote the SMS and put such IDs in its text; each ID then allows one extra run. The app should not trust the boundaries of other fields.
+  - You can configure both auth tokens during a rotation.
 
 sample:
   method: POST
@@ -72,6 +72,6 @@ sample:
   event_id: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
 
 probe:
-  description: 'a message in the state oncegate-test, which Twilio does not have, and which nobody sent'
+  description: a nonexistent message in the invented state oncegate-test
   body: 'AccountSid=AC00000000000000000000000000000000&MessageSid=SM90000000000000000000000000000001&MessageStatus=oncegate-test'
   event_id: '90000000000000000000000000000001'

@@ -18,8 +18,8 @@ verify:
   signed: "{header:Twitch-Eventsub-Message-Id}{time}{body}"
   time: {header: Twitch-Eventsub-Message-Timestamp, unit: rfc3339, tolerance: 10m}
 secret:
-  what: a text of your own, of 10 to 100 characters
-  where: you give it as transport.secret when a subscription is created
+  what: a secret of 10 to 100 characters that you choose
+  where: set it as transport.secret when a subscription is created
 setup:
   - Create each subscription with the route's public URL as its callback, and the same secret.
 
@@ -39,13 +39,13 @@ handshakes:
         - {json: /event, present: false}
 retries:
   schedule: not published
-  disables: after too many late or failed answers the subscription is revoked
+  disables: after too many late or failed responses
 success: [2xx]
 changes_on_retry:
   - Twitch-Eventsub-Message-Retry
-response: ignored, but for the challenge
+response: ignored, except for the challenge
 notes:
-  - The app has to answer the challenge with its bare text.
+  - The app must respond to the challenge with only the challenge text.
   - subscription.id is the same for all of a subscription's events.
 
 sample:
@@ -58,7 +58,7 @@ sample:
   key: befa7b53-d79d-478f-86b9-120f112b044e
 
 probe:
-  description: an event of the type or status oncegate.test, which Twitch does not have
+  description: an event with the invented type or status oncegate.test
   header:
     Twitch-Eventsub-Message-Id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942
     Twitch-Eventsub-Message-Type: oncegate_test

@@ -16,7 +16,7 @@ unconfirmed:
 verify:
   hmac: sha256
   header: Typeform-Signature
-  format: "sha256={base64}"       # base64 behind a prefix that elsewhere means hex
+  format: "sha256={base64}"       # base64, although other providers use this prefix for hex
 secret:
   what: a secret of your choice
   where: the form > Connect > Webhooks > Edit
@@ -36,14 +36,14 @@ sender_timeout: 30s
 retries:
   for: 10h
   first: 2m
-  schedule: "every 2 to 3 min for 10 h after 408, 423, 429, 503; else 3 more"
+  schedule: every 2 to 3 min for 10 h after 408, 423, 429, 503; otherwise 3 retries
   final: ["404", "410"]
-  disables: at a 404 or 410
+  disables: after a 404 or 410
 success: [2xx]
-statuses: {unreached: 503, unknown: 503}   # 502 and 504 leave 3 tries
+statuses: {unreached: 503, unknown: 503}   # Typeform retries only 3 times after a 502 or 504
 response: ignored
 notes:
-  - One 404 of the app's own, as during a deploy, switches the webhook off.
+  - A single 404 from the app, for example during a deploy, disables the webhook.
 
 sample:
   method: POST
@@ -52,6 +52,6 @@ sample:
   key: LtWXD3crgy
 
 probe:
-  description: 'an event of the type oncegate_test, which Typeform does not have'
+  description: an event of the type oncegate_test, which Typeform does not use
   body: '{"event_id":"oncegate_900000000000001","event_type":"oncegate_test","form_response":{"form_id":"oncegate","token":"oncegate-test","submitted_at":"2026-01-01T00:00:00Z"}}'
   event_id: 'oncegate_900000000000001'

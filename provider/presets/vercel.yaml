@@ -10,7 +10,7 @@ checked:
   date: "2026-11"
   read: [signature, secret]
 unconfirmed:
-  - whether the ID stays the same when a delivery is tried again
+  - whether the ID stays the same on a retry
 tested_against: "published vector (independent)"
 
 verify:
@@ -18,7 +18,7 @@ verify:
   header: x-vercel-signature
 secret:
   what: the webhook's secret; for an integration, its client secret
-  where: Settings > Webhooks; shown once, when it is made
+  where: Settings > Webhooks; shown once, when it is created
 setup:
   - Create the webhook and choose events and projects.
 
@@ -33,12 +33,12 @@ tags:
 sender_timeout: 30s
 retries:
   for: 24h
-  schedule: exponential
+  schedule: exponential backoff
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
-  - The secret can't be shown again; who has lost it makes a new webhook.
+  - The secret is shown only once. If you lose it, create a new webhook.
 
 sample:
   method: POST
@@ -47,6 +47,6 @@ sample:
   key: event_2XqF5example
 
 probe:
-  description: 'an event of the type oncegate.test, which Vercel does not have'
+  description: an event of the type oncegate.test, which Vercel does not use
   body: '{"id":"event_oncegate_900000000000001","type":"oncegate.test","createdAt":1767225600000,"payload":{}}'
   event_id: 'event_oncegate_900000000000001'

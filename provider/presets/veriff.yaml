@@ -15,7 +15,7 @@ verify:
   hmac: sha256
   header: X-HMAC-SIGNATURE
 secret:
-  what: the integration's shared secret key, and not its API key
+  what: the integration's shared secret key, not its API key
   where: Customer Portal > Integrations > the integration
 setup:
   - Enter the route's public URL for decisions and for events.
@@ -40,8 +40,8 @@ retries:
 success: ["200"]
 response: ignored
 notes:
-  - id is the session's, and repeats when somebody submits again.
-  - Watchlist and other webhooks without a code are verified, and forwarded unclaimed.
+  - id identifies the session, and repeats when a user submits again.
+  - Watchlist and other webhooks without a code are verified but not deduplicated.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   key: "#9001/2026-03-04T05:06:07.916Z/00bca969-b53a-4fad-b065-874d41a7b2b8"
 
 probe:
-  description: an event of the type or status oncegate_test, which Veriff does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"id":"oncegate-test","attemptId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","code":0,"action":"oncegate_test"}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

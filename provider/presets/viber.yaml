@@ -35,13 +35,13 @@ tags:
 
 retries:
   for: 2h
-  schedule: 10 more, with growing gaps
+  schedule: 10 retries, with increasing delays
   disables: unknown
 success: ["200"]
-response: may hold the welcome message, for conversation_started
+response: may contain the welcome message, for conversation_started
 needs_app_response: true
 notes:
-  - message_token is shared by delivered and seen, and by all who got a broadcast.
+  - message_token is shared by the delivered and seen events, and by all recipients of a broadcast.
 
 sample:
   method: POST
@@ -50,6 +50,6 @@ sample:
   key: message/pttm25kSGUo1919sBORWyA/#1772600767627/#4912661846655238145
 
 probe:
-  description: an event of the type or status oncegate_test, which Viber does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"event":"oncegate_test","timestamp":1767225600000,"message_token":900000000000001}'
   event_id: "900000000000001"

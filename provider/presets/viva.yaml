@@ -11,17 +11,16 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, statuses]
 unconfirmed:
-  - that MessageId stays over retries; payments do without it
+  - whether MessageId stays the same on a retry; payment keys do not use it
 
 verify:
   token: true
   query: token
 secret:
-  what: a long random text of your own; nothing is signed
-  where: you write it into the webhook's URL, as ?token=...
+  what: a long random token that you choose; deliveries are not signed
+  where: add it to the webhook's URL as ?token=...
 setup:
-  - Under Settings > API Access > Webhooks, add the route's public URL with ?token=...; the app has to answer the GET of
-    Verify with its key.
+  - Under Settings > API Access > Webhooks, add the route's public URL with ?token=... The app must respond to the verification GET with its key.
 
 key:
   - {json: /EventTypeId}
@@ -41,15 +40,15 @@ tags:
 retries:
   for: 23h
   first: 1h
-  schedule: hourly, 24 tries in all
+  schedule: hourly, 24 attempts in all
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - body members RetryCount and RetryDelay
+  - body fields RetryCount and RetryDelay
 response: ignored
 notes:
   - "Viva signs nothing: retrieve the transaction before you ship."
-  - The token stands in the URL, and so in access logs.
+  - The token is in the URL, so it appears in access logs.
 
 sample:
   method: POST
@@ -60,6 +59,6 @@ sample:
   key: "#1796/F/997ab1e3-e6ce-45c9-970d-4d902f27ce71"
 
 probe:
-  description: an event of the type 0, which Viva does not have
+  description: an event of the type 0, which Viva does not use
   body: '{"EventData":{"MerchantTrns":"oncegate-test"},"Created":"2026-01-01T00:00:00Z","EventTypeId":0,"MessageId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942"}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

@@ -14,15 +14,15 @@ checked:
   date: "2026-12-24"
   read: [signature, key, retries, timeout, statuses, secret]
 unconfirmed:
-  - whether a retry is signed anew
+  - whether a retry is re-signed
 
 verify:
   jwt: HS256
   header: Authorization
   format: "Bearer {jwt}"
-  claims: {issuer: Vonage, body_sha256: payload_hash, max_age: 25h}   # as long as it retries
+  claims: {issuer: Vonage, body_sha256: payload_hash, max_age: 25h}   # covers the retry window
 secret:
-  what: the signature secret, and not the API secret
+  what: the signature secret, not the API secret
   where: Dashboard > API Settings
 setup:
   - Enter the route's public URL as the application's inbound, status or event URL, with POST and signed webhooks.
@@ -32,7 +32,7 @@ key:
   - {json: /timestamp, optional: true}
   - first:
       - {json: /message_uuid}
-      - {json: /uuid, when: {json: /status, present: true}}   # a call's
+      - {json: /uuid, when: {json: /status, present: true}}   # the call ID
 key_signed: true
 stable_retries: unknown
 stable_resend: unknown
@@ -47,14 +47,14 @@ retries:
   final: ["4xx but 429"]
   disables: unknown
 success: ["200", "204"]
-# What was refused by mishap is then sent again.
+# These statuses make Vonage retry a delivery that was rejected by mistake.
 statuses: {unverified: 503, unkeyed: 503, mismatch: 503, malformed: 503}
 response: read for calls; ignored for messages
 needs_app_response: true
 notes:
   - message_uuid is shared by all statuses of a message.
-  - A call's answer and input webhooks are forwarded unclaimed.
-  - The older SMS API signs with a parameter sig, and is refused.
+  - A call's answer and input webhooks are forwarded without deduplication.
+  - The older SMS API signs with a parameter sig, and is rejected.
 
 sample:
   method: POST
@@ -63,6 +63,6 @@ sample:
   key: delivered/2026-03-04T05:06:07Z/6f2d8b14-a93c-4e57-b081-5c7e3d9a2f46
 
 probe:
-  description: an event of the type or status oncegate_test, which Vonage does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"message_uuid":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","timestamp":"2026-01-01T00:00:00Z","status":"oncegate_test"}'
   event_id: 0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942

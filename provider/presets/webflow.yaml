@@ -18,7 +18,7 @@ verify:
   time: {header: x-webflow-timestamp, unit: ms, tolerance: 5m}
 secret:
   what: the webhook's secret key; for a webhook of an OAuth app, its client secret
-  where: secretKey in the API's answer when the webhook is created
+  where: secretKey in the API's response when the webhook is created
 setup:
   - Create the webhook with the route's public URL through the API.
 
@@ -39,13 +39,13 @@ tags:
 retries:
   for: 30m
   first: 10m
-  schedule: 3 more, 10 min apart
+  schedule: 3 retries, 10 min apart
   disables: after repeated failures
 success: ["200"]
 response: ignored
 notes:
-  - Webhooks that were made in the dashboard may not be signed, and are refused then.
-  - Changes that bear no time (of an order, of the stock) can repeat in the same bytes, and are forwarded unclaimed.
+  - Webhooks that were created in the dashboard may not be signed, and are rejected then.
+  - Order and inventory changes have no timestamp and can repeat with identical bodies, so they are not deduplicated.
 
 sample:
   method: POST
@@ -54,6 +54,6 @@ sample:
   key: form_submission/6321ca84df3949bfc6752327
 
 probe:
-  description: an event of the type or status oncegate_test, which Webflow does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"triggerType":"oncegate_test","payload":{"id":"oncegate_900000000000001","lastUpdated":"2026-01-01T00:00:00Z"}}'
   event_id: oncegate_900000000000001

@@ -19,9 +19,9 @@ verify:
   format: "v1,{base64}"
   signed: "{header:webhook-id}.{time}.{body}"
   time: {header: webhook-timestamp, unit: s, tolerance: 5m}
-  encoding: text                  # the whole secret, prefix and all
+  encoding: text                  # the whole secret, including its prefix
 secret:
-  what: the webhook's secret, as it is shown
+  what: the webhook's secret, exactly as shown
   where: Dashboard > Developer > the webhook
 setup:
   - Create a webhook with the route's public URL, of the API version v1.
@@ -37,15 +37,15 @@ tags:
 
 retries:
   for: 70s
-  schedule: 3 more, after 10, 20 and 40 s
+  schedule: 3 retries, after 10, 20 and 40 s
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
-  - Give the secret as it is shown; don't encode it in base64, as Whop's SDK needs it.
-  - Webhooks of the older API versions sign otherwise, and are refused.
+  - Use the secret exactly as shown. Unlike Whop's SDK, oncegate does not need it encoded in base64.
+  - Webhooks of the older API versions use a different signature and are rejected.
 
 sample:
   method: POST
@@ -56,7 +56,7 @@ sample:
   key: msg_2vQ8mXr4TnK7bLw9ZcHs3YdFj1A
 
 probe:
-  description: an event of the type or status oncegate.test, which Whop does not have
+  description: an event with the invented type or status oncegate.test
   header:
     webhook-id: oncegate_900000000000001
   body: '{"type":"oncegate.test","timestamp":"2026-01-01T00:00:00Z","data":{}}'

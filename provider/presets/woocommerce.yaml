@@ -21,7 +21,7 @@ secret:
 setup:
   - Add a webhook for each topic, with the status Active.
 
-run: latest                       # X-WC-Webhook-Delivery-ID is made of the webhook and the second: two can share it
+run: latest                       # deliveries within one second can share X-WC-Webhook-Delivery-ID
 full_state: true
 object:
   - {header: X-WC-Webhook-Source, optional: true}
@@ -38,7 +38,7 @@ tags:
 
 handshakes:
   - name: ping
-    unsigned: true                # at creation; has to get 200
+    unsigned: true                # sent when the webhook is created; needs a 200
     when:
       all:
         - {form: webhook_id, matches: "[0-9]+", only_field: true}
@@ -55,9 +55,9 @@ retries:
 success: [2xx, "300", "301", "302"]
 response: ignored
 notes:
-  - Nothing is sent again, and more than 5 failures in a row switch the webhook off.
-  - Of deliveries of one topic and object that come while another runs, the app gets the last; say state false on the route where it must see every status.
-  - "The ping is unsigned, and refused where the delivery URL has id, status or arg in its query: these could make an event of it."
+  - WooCommerce never retries, and disables the webhook after more than 5 failures in a row.
+  - "If several deliveries for one topic and object arrive while another is running, the app receives only the last. Set full_state: false on the route if the app must see every status."
+  - The unsigned ping is rejected if the URL's query contains id, status or arg, because the app could then treat it as an event.
 
 sample:
   method: POST
@@ -66,7 +66,7 @@ sample:
   event_id: "727000001"
 
 probe:
-  description: 'the topic action.oncegate_test, which WooCommerce does not have'
+  description: the topic action.oncegate_test, which WooCommerce does not use
   header:
     X-WC-Webhook-Topic: 'action.oncegate_test'
     X-WC-Webhook-ID: '0'

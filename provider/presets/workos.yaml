@@ -9,7 +9,7 @@ checked:
   date: "2026-11"
   read: [signature]
 unconfirmed:
-  - the retry rule
+  - the retry schedule
 
 verify:
   hmac: sha256
@@ -35,7 +35,7 @@ tags:
 sender_timeout: 10s
 retries:
   for: 72h
-  schedule: exponential over days
+  schedule: exponential backoff over days
   disables: unknown
 success: [2xx]
 changes_on_retry:
@@ -51,6 +51,6 @@ sample:
   key: event_01J7QRF0KJWR2N0X9Z8Y7W6V5T
 
 probe:
-  description: 'an event of the type oncegate.test, which WorkOS does not have'
+  description: an event of the type oncegate.test, which WorkOS does not use
   body: '{"id":"event_oncegate_900000000000001","event":"oncegate.test","data":{"id":"oncegate_test"},"created_at":"2026-01-01T00:00:00.000Z"}'
   event_id: 'event_oncegate_900000000000001'

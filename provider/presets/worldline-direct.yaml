@@ -15,10 +15,10 @@ verify:
   header: X-GCS-Signature
   format: "{base64}"
 secret:
-  what: the secret webhooks key; not its ID, and not the API's secret
+  what: the secret webhooks key; not its ID, not the API's secret
   where: Merchant Portal > Developer > Webhooks; it is shown for 60 seconds
 setup:
-  - Make a webhooks key, and add an endpoint with the route's public URL.
+  - Create a webhooks key, and add an endpoint with the route's public URL.
 
 key:
   - {json: /merchantId, optional: true}
@@ -33,13 +33,13 @@ tags:
 retries:
   for: 36h
   first: 10m
-  schedule: 5 more, after 10 min, 1, 2, 8 and 24 h
+  schedule: 5 retries, after 10 min, 1, 2, 8 and 24 h
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
-  - "X-GCS-KeyId is not read: each of the secrets is tried. Give both while a key is being changed."
-  - payment.id repeats through the states of a payment; it is no key.
+  - X-GCS-KeyId is ignored, and every configured secret is tried. Configure both keys during a rotation.
+  - payment.id identifies the payment and is shared by several events, so it is not a safe key.
 
 sample:
   method: POST
@@ -50,7 +50,7 @@ sample:
   key: 20431/34b8a607-1fce-4003-b3ae-a4d29e92b232
 
 probe:
-  description: an event of the type or status oncegate.test, which Worldline does not have
+  description: an event with the invented type or status oncegate.test
   header:
     X-GCS-KeyId: oncegate
   body: '{"apiVersion":"v1","id":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","created":"2026-01-01T00:00:00Z","merchantId":"oncegate","type":"oncegate.test"}'

@@ -11,16 +11,16 @@ checked:
   date: "2026-12-24"
   read: [signature, key, retries, timeout, statuses, secret, setup]
 unconfirmed:
-  - whether the secret is used as text (so here); no signed example is published
-  - whether eventId stays the same when an event is tried again
+  - whether the secret is used as text, as assumed here; no signed example is published
+  - whether eventId stays the same on a retry
 
 verify:
   hmac: sha256
   header: Event-Signature
   list: ","
-  format: "{any}/SHA256/{hex}"    # the key's number first; two while a secret is renewed
+  format: "{any}/SHA256/{hex}"    # starts with the key ID; two signatures are sent during rotation
 secret:
-  what: the shared secret for Event-Signature; give both while it is renewed
+  what: the shared secret for Event-Signature; list both during a rotation
   where: from your Implementation Manager
 setup:
   - Have your Implementation Manager add the URL, and switch the Event-Signature header on.
@@ -37,13 +37,13 @@ sender_timeout: 10s
 retries:
   for: 168h
   first: 15m
-  schedule: for a week, gaps from 15 min to 2 h
+  schedule: for a week, delays from 15 min to 2 h
   disables: unknown
 success: ["200"]
 response: ignored
 notes:
-  - 'Events bear no signature until Worldpay has switched it on, and are refused; "mode: when-verified" on the route lets them in until then.'
-  - Only 200 counts as accepted, and an event that is not accepted holds up later ones.
+  - 'Events are unsigned, and therefore rejected, until Worldpay enables signing. Set "mode: when-verified" on the route to forward them in the meantime.'
+  - Only 200 counts as success, and a failing event delays later ones.
 
 sample:
   method: POST
@@ -52,6 +52,6 @@ sample:
   key: bb55ca5a-e05c-47e1-8e94-e88bac1a0a17
 
 probe:
-  description: 'an event of the type oncegateTest, which Worldpay does not have'
+  description: an event of the type oncegateTest, which Worldpay does not use
   body: '{"eventId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","eventTimestamp":"2026-01-01T00:00:00.000Z","eventDetails":{"type":"oncegateTest","transactionReference":"oncegate-test"}}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -9,8 +9,8 @@ checked:
   date: "2026-12"
   read: [signature, timeout, statuses, secret]
 
-# The app answers a challenge with the signature of its token, whoever asks. So GET
-# is looked at, too: no token may be a body, and no body a token.
+# The app signs any challenge token that it receives. GET requests are therefore checked too, so that
+# an attacker cannot submit a forged event as a token to have it signed.
 methods: [POST, GET]
 verify:
   hmac: sha256
@@ -21,11 +21,11 @@ secret:
   what: the app's consumer secret (API key secret)
   where: Developer Console > the app > Keys and tokens
 setup:
-  - Register the route's public URL, without a port; the app has to answer the challenge.
+  - Register the route's public URL, without a port; the app must respond to the challenge.
 
 key:
   - {first: [{json: /for_user_id}, {json: /data/event_uuid}, {json: /data/id}]}
-  - {digest: body}   # each activity in it bears an ID or a time
+  - {digest: body}   # each activity in it has an ID or a time
 key_signed: true
 stable_retries: unknown
 stable_resend: unknown
@@ -38,13 +38,13 @@ handshakes:
     when: {query: crc_token, matches: "[^{]+"}
 sender_timeout: 10s
 retries:
-  schedule: not known; a replay can be asked for
+  schedule: unknown; you can request a replay
   disables: when the challenge fails
 success: ["200"]
 response: ignored
 notes:
-  - The challenge comes again every day, and a wrong answer ends the deliveries.
-  - Whoever gets a challenge to the app can have it sign any event, so the app must answer challenges on this route alone.
+  - X repeats the challenge daily, and stops deliveries if the response is wrong.
+  - Anyone who can send an unchecked challenge to the app can make it sign a forged event. The app must respond to challenges only on this route.
 
 sample:
   method: POST
@@ -54,6 +54,6 @@ sample:
   event_id: "954491830116155396"
 
 probe:
-  description: an event of the type or status oncegate_test, which X does not have
+  description: an event with the invented type or status oncegate_test
   body: '{"for_user_id":"0","oncegate_test":[{"id":"900000000000001"}]}'
   event_id: "900000000000001"

@@ -11,15 +11,15 @@ checked:
   date: "2026-12"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - whether created changes from try to try; a body that has no time of update would then run at each
-  - the header webhook-id, which one integrator names, and whether it stays the same when a delivery is tried again
-  - which text the X-Callback-Signature of bill payments signs; a route for them is verified by the token, or by a verify of its own
+  - whether created changes on each retry; if so, events without an update time would run again
+  - the header webhook-id, which one integrator names, and whether it stays the same on a retry
+  - what X-Callback-Signature signs for bill payments; verify them with the token or a custom verify setting
 
 verify:
   token: true
   header: x-callback-token
 secret:
-  what: the webhook verification token, no API key
+  what: the webhook verification token (not an API key)
   where: Dashboard > Settings > Webhooks
 setup:
   - Set the URL for each product, and switch automatic retries on.
@@ -27,7 +27,8 @@ setup:
 key:
   - {json: /event, optional: true}                                   # invoices and other older products have none
   - {first: [{json: /data/status}, {json: /data/data/status}, {json: /status}], optional: true}
-  # /created is documented as the time of the attempt, so it counts only where nothing else tells two changes apart.
+  # /created is documented as the time of the attempt, so it is used only if nothing else distinguishes
+  # two changes.
   - {first: [{json: /data/updated}, {json: /data/data/updated_at}, {json: /updated}, {json: /created}, {json: /data/created}], optional: true}
   - first:
       - {json: /data/id}
@@ -44,7 +45,7 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: unknown
-on_mismatch: replay           # nothing of the body is signed, so refusing another would prevent nothing
+on_mismatch: replay           # the body is unsigned, so rejecting a changed body adds no security
 on_missing_key: forward
 tags:
   event: {json: /event}
@@ -53,13 +54,13 @@ sender_timeout: 30s
 retries:
   for: 24h
   first: 15m
-  schedule: "15, 45 min, 2, 3, 6, 12 h; a time-out is not tried again"
+  schedule: after 15, 45 min, 2, 3, 6, 12 h; a timeout is not retried
   disables: unknown
 success: [2xx]
 response: ignored
 notes:
-  - The token says who sends; nothing is signed.
-  - A delivery that gets no answer in 30 s is not sent again.
+  - The token authenticates the sender, but nothing is signed.
+  - A delivery that gets no response in 30 s is not resent.
 
 sample:
   method: POST
@@ -68,7 +69,7 @@ sample:
   key: "payment.succeeded/SUCCEEDED/%-/py-1402feb0-bb79-47ae-9d1e-e69394d3949c"
 
 probe:
-  description: 'an event of the type oncegate.test, which Xendit does not have'
+  description: an event of the type oncegate.test, which Xendit does not use
   header:
     webhook-id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'
   body: '{"event":"oncegate.test","business_id":"oncegate-test","data":{"payment_id":"oncegate_900000000000001","status":"FAILED"}}'

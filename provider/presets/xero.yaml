@@ -8,7 +8,7 @@ checked:
   date: "2026-11"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - whether a batch is put together anew when it is tried again
+  - whether events are regrouped when a batch is retried
 
 verify:
   hmac: sha256
@@ -18,7 +18,7 @@ secret:
   what: the webhooks key, as text although it looks like base64
   where: Developer portal > My Apps > the app > Webhooks
 setup:
-  - Set the URL, give the route the key, then send the intent to receive.
+  - Set the URL, configure the key on the route, then start Xero's "intent to receive" check.
 
 each: /events
 key:
@@ -32,7 +32,7 @@ stable_retries: "yes"
 stable_resend: none
 
 handshakes:
-  - name: intent-to-receive       # signed right: 200; signed wrong: 401
+  - name: intent-to-receive       # expects 200 for a valid signature and 401 for an invalid one
     when: {all: [{json: /events, present: true}, {json: /events/0, present: false}]}
 sender_timeout: 5s
 retries:
@@ -40,10 +40,10 @@ retries:
   schedule: less and less often for 24 h; then the webhook is disabled
   disables: after 24 h of failures
 success: ["200"]
-response: has to be empty, without cookies
-empty_error_body: true                        # also the 401 that it wants for a wrong signature
+response: must be empty, without cookies
+empty_error_body: true                        # Xero also requires an empty body with a 401
 notes:
-  - The intent to receive fails where the app's answer has a body or a cookie; keep the handler out of the session's middleware.
+  - The "intent to receive" check fails if the app's response has a body or a cookie. Exclude the handler from session middleware.
 
 sample:
   method: POST
@@ -52,6 +52,6 @@ sample:
   key: "c2cc9b6e-9458-4c7d-93cc-f02b81b0594f/CONTACT/UPDATE/2017-06-21T01:15:39.902/717f2bfc-c6d4-41fd-b238-3f2f0c0cf777"
 
 probe:
-  description: 'an event of the category and type ONCEGATE_TEST, which Xero does not have'
+  description: an event of the category and type ONCEGATE_TEST, which Xero does not use
   body: '{"events":[{"resourceUrl":"https://oncegate-test.invalid/","resourceId":"0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942","eventDateUtc":"2026-01-01T00:00:00.000","eventType":"ONCEGATE_TEST","eventCategory":"ONCEGATE_TEST","tenantId":"00000000-0000-0000-0000-000000000000","tenantType":"ONCEGATE_TEST"}],"firstEventSequence":1,"lastEventSequence":1,"entropy":"ONCEGATE"}'
   event_id: '0c9a7e5d-51e0-4b7a-9d21-6a0f3c58e942'

@@ -9,7 +9,7 @@ checked:
   date: "2026-12-24"
   read: [retries, timeout, statuses, setup]
 unconfirmed:
-  - the page on verification itself was not read; the scheme follows from integrators' code and the retry schedule
+  - the signature scheme, which was inferred from integrators' code and the retry schedule rather than from Yoco's documentation
 
 verify:
   hmac: sha256
@@ -21,9 +21,9 @@ verify:
   encoding: whsec
 secret:
   what: the webhook's secret, whsec_...
-  where: shown once, in the answer to the call that registers it
+  where: shown once, in the response to the call that registers it
 setup:
-  - Register the webhook by the API (POST /api/webhooks).
+  - Register the webhook through the API (POST /api/webhooks).
 
 key:
   - {header: webhook-id}
@@ -37,14 +37,14 @@ tags:
 sender_timeout: 15s
 retries:
   for: 28h
-  schedule: "0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h"
+  schedule: after 0, 5 s, 5 min, 30 min, 2, 5, 10, 10 h
   disables: unknown
 success: [2xx]
 changes_on_retry:
-  - webhook-timestamp and webhook-signature (every try is signed anew)
+  - webhook-timestamp and webhook-signature (each retry is re-signed)
 response: ignored
 notes:
-  - One endpoint gets live and test events; the event says which it is.
+  - One endpoint receives both live and test events. Check the mode in each event.
 
 sample:
   method: POST
@@ -53,7 +53,7 @@ sample:
   key: msg_2Zq8vV1nTtYkq0mF6nE8uXw3bRa
 
 probe:
-  description: 'an event of the type oncegate.test, which Yoco does not have'
+  description: an event of the type oncegate.test, which Yoco does not use
   header:
     webhook-id: 'msg_oncegate_900000000000001'
   body: '{"id":"evt_oncegate_test","type":"oncegate.test","createdDate":"2026-01-01T00:00:00Z","payload":{"id":"oncegate_test","amount":0,"currency":"ZAR"}}'

@@ -8,8 +8,8 @@ checked:
   date: "2026-11"
   read: [signature]
 unconfirmed:
-  - whether the invocation's ID stays the same when it is tried again
-  - the retry rule
+  - whether the invocation's ID stays the same on a retry
+  - the retry schedule
 tested_against: "published vector (independent)"
 
 verify:
@@ -31,21 +31,21 @@ key:
 key_signed: false
 stable_retries: "yes"
 stable_resend: unknown
-on_mismatch: reject           # the body is signed and sent again as it was; the ID is not signed
+on_mismatch: reject           # the ID is unsigned, and a real retry has an identical body
 
 sender_timeout: 10s
 retries:
   for: 1h
-  schedule: "409 up to 3 times, time-outs up to 5, 429 and 503 where Retry-After is under 60 s"
+  schedule: 409 up to 3 times, timeouts up to 5, 429 and 503 if Retry-After is under 60 s
   disables: pauses when 70 % fail within 5 min
 success: [2xx]
-statuses: {unreached: 503, unknown: 503}   # 502 and 504 are not among what is tried again
+statuses: {unreached: 503, unknown: 503}   # Zendesk does not retry after a 502 or 504
 changes_on_retry:
   - X-Zendesk-Webhook-Signature-Timestamp and X-Zendesk-Webhook-Signature
 response: ignored
 notes:
-  - The ID is a header and headers are not signed.
-  - What a trigger sends is made by the user; form and method are not sure.
+  - The event ID is in a header, which is not signed.
+  - Users define what a trigger sends, so the format and method may vary.
 
 sample:
   method: POST
@@ -57,7 +57,7 @@ sample:
   key: 01EXAMPLEWEBHOOKID/01EXAMPLEINVOCATIONID
 
 probe:
-  description: 'a body that no trigger of Zendesk''s makes, with IDs that nobody has'
+  description: an invented body with nonexistent IDs
   header:
     X-Zendesk-Webhook-Id: 'oncegate-test'
     X-Zendesk-Webhook-Invocation-Id: 'oncegate_900000000000001'

@@ -9,7 +9,7 @@ checked:
   date: "2026-11"
   read: [signature, retries, timeout, statuses]
 unconfirmed:
-  - whether two different events can be equal in every byte within one millisecond
+  - whether two different events can be identical within one millisecond
 
 verify:
   hmac: sha256
@@ -21,7 +21,7 @@ secret:
   what: the secret token, not the client secret
   where: App Marketplace > the app > Features > Access
 setup:
-  - Add an event subscription and validate its URL. The app has to answer the challenge.
+  - Add an event subscription and validate its URL. The app must respond to the challenge.
 
 key:
   - {digest: body}                # no ID; event_ts is exact to a millisecond
@@ -39,14 +39,14 @@ sender_timeout: 3s
 retries:
   for: 90m
   first: 5m
-  schedule: "5, 20, 60 min"
+  schedule: after 5, 20, 60 min
   disables: when the URL's validation keeps failing
 success: ["200", "204"]
 changes_on_retry:
   - x-zm-request-timestamp and x-zm-signature
 response: read for url_validation only
 notes:
-  - The URL is validated anew every 72 h, and the app has to answer that itself.
+  - Zoom revalidates the URL every 72 h, and the app must respond to that request.
 
 sample:
   method: POST
@@ -55,6 +55,6 @@ sample:
   event_id: 4444AAAiAAAAAiAiAiiAii
 
 probe:
-  description: 'an event of the type oncegate.test, which Zoom does not have'
+  description: an event of the type oncegate.test, which Zoom does not use
   body: '{"event":"oncegate.test","event_ts":1767225600000,"payload":{"account_id":"oncegate-test","object":{"id":"0","uuid":"oncegate_900000000000001"}}}'
   event_id: 'oncegate_900000000000001'
