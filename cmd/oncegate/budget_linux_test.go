@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -22,8 +24,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// budgetRoutes are routes that read something out of a body that nobody vouches for:
-// by preset, each kind of body and of signed text; unsigned; and only watched.
+// budgetRoutes are routes that parse bodies from unauthenticated clients. They cover each
+// body format and kind of signature, as well as unsigned and observed routes.
 const budgetRoutes = `
 public_url: https://shop.example
 max_in_flight_bytes: 64MiB
@@ -46,15 +48,15 @@ routes:
   form: {path: /form, verify: none, key: [{form: id}]}
 `
 
-// An assault is what strangers send to one route.
-type assault struct {
+// A hostileRequest is a forged request for one route.
+type hostileRequest struct {
 	route, kind string
 	header      []string
 	body        []byte
 }
 
-// assaults are bodies that cost as much as can be, for their size, to be read.
-func assaults() []assault {
+// hostileRequests returns bodies that are as expensive as possible to parse for their size.
+func hostileRequests() []hostileRequest {
 	const size = 4_800_000
 	fill := func(begin, end string, item func(i int) string) []byte {
 		b := append(make([]byte, 0, size+100), begin...)
@@ -63,14 +65,14 @@ func assaults() []assault {
 		}
 		return append(b, end...)
 	}
-	again := func(begin, text, end string) []byte {
+	repeat := func(begin, text, end string) []byte {
 		return fill(begin, end, func(int) string { return text })
 	}
 	names := fill(`{"x":0`, "}", func(i int) string { return fmt.Sprintf(`,"%06d":1`, i) })
 	objects := fill(`{"x":[0`, "]}", func(i int) string { return fmt.Sprintf(`,{"%d":{"a":{}}}`, i) })
-	tokens := again("[1", ",1", "]")
-	empty := again(`[[]`, ",[]", "]")
-	items := again(`{"notificationItems":[0`, ",0", "]}")
+	tokens := repeat("[1", ",1", "]")
+	empty := repeat(`[[]`, ",[]", "]")
+	items := repeat(`{"notificationItems":[0`, ",0", "]}")
 	deep := append(bytes.Repeat([]byte(`{"a":`), size/5), '1')
 	value := []byte(`{"Signature":"AAAA","SignatureVersion":"2","TopicArn":"arn:aws:sns:us-west-2:123456789012:MyTopic","Type":"\n` + strings.Repeat("x", size) + `"}`)
 	nested := append([]byte("id=1&a"), bytes.Repeat([]byte("[]"), size/2)...)
@@ -78,20 +80,20 @@ func assaults() []assault {
 	escaped := []byte("id=1&x=" + strings.Repeat("%21", size/3))
 	marks := []byte("id=1&x=" + strings.Repeat("!", size))
 	const boundary = "multipart/form-data; boundary=b"
-	parts := again("", "--b\r\nContent-Disposition: form-data; name=\"a\"; filename=\"f\"\r\n\r\n\r\n", "--b--\r\n")
+	parts := repeat("", "--b\r\nContent-Disposition: form-data; name=\"a\"; filename=\"f\"\r\n\r\n\r\n", "--b--\r\n")
 	part := []byte("--b\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n" + strings.Repeat("x", size) + "\r\n--b--\r\n")
-	heads := fill("--b\r\n", "\r\n\r\n--b--\r\n", func(i int) string { return "a" + strconv.Itoa(i%9000) + ":\r\n" })
-	elements := again("<a>", "<b/>", "</a>")
+	partHeaders := fill("--b\r\n", "\r\n\r\n--b--\r\n", func(i int) string { return "a" + strconv.Itoa(i%9000) + ":\r\n" })
+	elements := repeat("<a>", "<b/>", "</a>")
 	attributes := fill("<a", "/>", func(i int) string { return " a" + strconv.Itoa(i) + `=""` })
 	spaces := fill("<a", "/>", func(i int) string { return " xmlns:a" + strconv.Itoa(i) + `="b"` })
 	const form = "application/x-www-form-urlencoded"
 	signed := []string{"X-Signature-Timestamp", "1", "X-Signature-Ed25519", strings.Repeat("00", 64)}
-	return []assault{
+	return []hostileRequest{
 		{"sns", "names", nil, names}, {"sns", "objects", nil, objects}, {"sns", "nesting", nil, deep}, {"sns", "a value", nil, value},
 		{"adyen", "names", nil, names}, {"adyen", "items", nil, items}, {"adyen", "tokens", nil, tokens},
 		{"midtrans", "names", nil, names}, {"mailgun", "names", nil, names},
 		{"mailgun", "nested names", []string{"Content-Type", form}, nested}, {"mailgun", "parts", []string{"Content-Type", boundary}, parts},
-		{"mailgun", "a part", []string{"Content-Type", boundary}, part}, {"mailgun", "heads of parts", []string{"Content-Type", boundary}, heads},
+		{"mailgun", "a part", []string{"Content-Type", boundary}, part}, {"mailgun", "part headers", []string{"Content-Type", boundary}, partHeaders},
 		{"sign", "names in a field", []string{"Content-Type", form}, append([]byte("json="), names...)},
 		{"payfast", "marks", []string{"Content-Type", form}, append(slices.Clip(marks), "&signature=00000000000000000000000000000000"...)},
 		{"payfast", "nested names", []string{"Content-Type", form}, manyNested}, {"ozow", "escapes", []string{"Content-Type", form}, escaped},
@@ -105,70 +107,70 @@ func assaults() []assault {
 	}
 }
 
-// TestBudget is the built command's: whatever strangers send, it takes no more memory
-// than what its settings say, and answers whoever has a signature meanwhile.
-func TestBudget(t *testing.T) {
-	const most = 256 << 20
+// Hostile bodies must not push the process over its memory budget, or prevent signed
+// deliveries from succeeding.
+func TestHostileBodiesStayWithinMemoryBudget(t *testing.T) {
+	const limit = 256 << 20
 	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer app.Close()
-	s := &rig{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
+	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
 	s.env = slices.DeleteFunc(os.Environ(), func(line string) bool {
 		return strings.HasPrefix(line, "GOMEMLIMIT=") || strings.HasPrefix(line, "GOGC=")
 	})
 	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	text, _, _ := strings.Cut(s.text(app.URL, ""), "\nroutes:")
+	text, _, _ := strings.Cut(s.configText(app.URL, ""), "\nroutes:")
 	writeFile(t, s.file, "log_level: error\n"+text+budgetRoutes)
-	// As it is shipped: the race detector takes several times the memory.
+	// Build without the race detector, which multiplies memory use.
 	s.program = filepath.Join(t.TempDir(), "oncegate")
 	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", s.program, ".").CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
 	s.start(t)
 
-	stop, over := make(chan struct{}), make(chan struct{})
-	honest := 0
+	stop, finished := make(chan struct{}), make(chan struct{})
+	signed := 0
 	go func() {
-		defer close(over)
-		for ; ; honest++ {
+		defer close(finished)
+		for ; ; signed++ {
 			select {
 			case <-stop:
 				return
 			case <-time.After(20 * time.Millisecond):
 			}
-			if status := s.honest(t, honest); status != http.StatusOK {
-				t.Errorf("a signed delivery is answered %d", status)
+			if status := s.sendSigned(t, signed); status != http.StatusOK {
+				t.Errorf("signed delivery: status = %d, want 200", status)
 			}
 		}
 	}()
-	for _, a := range assaults() {
-		before := s.memory(t)
+	for _, a := range hostileRequests() {
+		before := s.peakMemory(t)
 		var all sync.WaitGroup
-		answers := make(chan string, 8)
-		for range cap(answers) {
-			all.Go(func() { answers <- s.assault(t, a) })
+		responses := make(chan string, 8)
+		for range cap(responses) {
+			all.Go(func() { responses <- s.sendHostile(t, a) })
 		}
 		all.Wait()
-		close(answers)
+		close(responses)
 		counts := map[string]int{}
-		for answer := range answers {
-			counts[answer]++
+		for response := range responses {
+			counts[response]++
 		}
-		after := s.memory(t)
+		after := s.peakMemory(t)
 		t.Logf("%s %s: %v, %d MiB", a.route, a.kind, counts, after>>20)
-		if after > most && after > before {
-			t.Errorf("S02 %s, %s: %d MiB", a.route, a.kind, after>>20)
+		if after > limit && after > before {
+			t.Errorf("%s, %s: peak memory of %d MiB exceeds the budget", a.route, a.kind, after>>20)
 		}
 	}
 	close(stop)
-	<-over
-	if honest == 0 {
-		t.Error("no signed delivery was answered")
+	<-finished
+	if signed == 0 {
+		t.Error("no signed delivery completed")
 	}
 }
 
-// honest sends a signed delivery, and returns its status.
-func (s *rig) honest(t *testing.T, i int) int {
+// sendSigned sends a signed delivery and returns the response status.
+func (s *fixture) sendSigned(t *testing.T, i int) int {
 	body := fmt.Sprintf(`{"id":"evt_%d","type":"x"}`, i)
 	now := time.Now().Unix()
 	m := hmac.New(sha256.New, []byte("whsec_of_these_tests_only"))
@@ -185,13 +187,13 @@ func (s *rig) honest(t *testing.T, i int) int {
 		return 0
 	}
 	defer response.Body.Close()
-	_, _ = io.Copy(io.Discard, response.Body) // the status has come
+	_, _ = io.Copy(io.Discard, response.Body)
 	return response.StatusCode
 }
 
-// assault sends one body, and returns what came of it: a status and a result word.
-// A connection may be cut: it is a stranger's.
-func (s *rig) assault(t *testing.T, a assault) string {
+// sendHostile sends a and returns the status and result. oncegate may also close the
+// connection.
+func (s *fixture) sendHostile(t *testing.T, a hostileRequest) string {
 	req, err := http.NewRequest(http.MethodPost, (&url.URL{Scheme: "http", Host: s.url, Path: "/" + a.route}).String(), bytes.NewReader(a.body))
 	if err != nil {
 		t.Error(err)
@@ -202,15 +204,15 @@ func (s *rig) assault(t *testing.T, a assault) string {
 	}
 	response, err := http.DefaultTransport.RoundTrip(req)
 	if err != nil {
-		return "cut"
+		return "connection closed"
 	}
 	defer response.Body.Close()
-	_, _ = io.Copy(io.Discard, response.Body) // the status has come
+	_, _ = io.Copy(io.Discard, response.Body)
 	return strconv.Itoa(response.StatusCode) + " " + response.Header.Get("Oncegate-Result")
 }
 
-// memory returns the most memory that the process has had.
-func (s *rig) memory(t *testing.T) int64 {
+// peakMemory returns the process's peak resident memory, in bytes.
+func (s *fixture) peakMemory(t *testing.T) int64 {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
 	if err != nil {

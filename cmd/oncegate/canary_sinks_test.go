@@ -22,18 +22,17 @@ import (
 	"oncegate/lock"
 )
 
-// What the operator puts in, which is said nowhere.
+// Secrets from the configuration and environment, which must never appear in any output.
 const (
 	canarySecret = "whsec_SECRET_OF_THE_ENVIRONMENT"
 	canaryToken  = "TOKEN_OF_THE_FILE_0123456789"
 	canaryHeader = "HEADER_OF_THE_COLLECTOR"
 )
 
-// serveCanaries starts oncegate with secrets in its file and environment, and a
-// collector of spans.
-func serveCanaries(t *testing.T, app, collector, more string) *rig {
+// serveCanaries starts oncegate with those secrets, exporting telemetry to collector.
+func serveCanaries(t *testing.T, app, collector, more string) *fixture {
 	t.Helper()
-	s := &rig{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
+	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
 	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	s.adminURL = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
@@ -48,7 +47,7 @@ state_dir: %s
 upstream: %s
 log_level: debug
 redact: [X-Api-Key]
-admin_tokens: {looker: {token: %s, read_only: true}}
+admin_tokens: {viewer: {token: %s, read_only: true}}
 %s
 routes:
   stripe: {path: /stripe/webhook, provider: stripe, secrets: "${WEBHOOK_SECRET}", tags: {order: {json: /order}}}
@@ -62,50 +61,50 @@ routes:
 	return s
 }
 
-// sinks is all that oncegate says while it runs, and what lies on its disk. Text in
-// base64, as bodies are in JSON, is there in clear too.
-func (s *rig) sinks(t *testing.T) map[string]string {
+// sinks returns every output and stored file of the running oncegate, by name. Base64 text
+// is decoded too, because JSON encodes bodies that way.
+func (s *fixture) sinks(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	_, out["the metrics"] = s.probe(t, "/metrics")
 	_, ready := s.probe(t, "/readyz")
 	out["/readyz"] = ready
 	for where, args := range map[string][]string{
-		"claims ls": {"claims", "ls"}, "stats": {"stats"},
+		"events list": {"events", "list"}, "status": {"status"},
 		"oncegate doctor": {"doctor"}, "oncegate check": {"check"},
 	} {
-		_, text, errs := runHere(t, s.env, append(args, "--config", s.file)...)
+		_, text, errs := runInProcess(t, s.env, append(args, "--config", s.file)...)
 		out[where] = text + errs
 	}
 	for _, key := range []string{"evt_kept", "evt_failed", "evt_form"} {
-		for where, args := range map[string][]string{"claims show": nil, "claims show --body": {"--body"}} {
+		for where, args := range map[string][]string{"events show": nil, "events show --body": {"--body"}} {
 			for _, form := range [][]string{nil, {"--json"}} {
-				_, text, errs := runHere(t, s.env, append(append(append([]string{"claims", "show", key}, args...), form...), "--config", s.file)...)
-				out[where] += unfolded(text) + errs
+				_, text, errs := runInProcess(t, s.env, append(append(append([]string{"events", "show", key}, args...), form...), "--config", s.file)...)
+				out[where] += withDecodedBase64(text) + errs
 			}
 		}
-		out["GET /v1/events"] += s.ask(t, "/v1/events?key="+key)
-		out["GET /v1/events?body=true"] += s.ask(t, "/v1/events?body=true&key="+key)
+		out["GET /v1/history"] += s.adminGet(t, "/v1/history?key="+key)
+		out["GET /v1/history?body=true"] += s.adminGet(t, "/v1/history?body=true&key="+key)
 	}
 	for where, path := range map[string]string{
-		"GET /v1/claims": "/v1/claims", "GET /v1/stats": "/v1/stats", "GET /v1/refused": "/v1/refused", "GET /v1/openapi.json": "/v1/openapi.json",
-		"a refusal of the API": "/v1/claims?" + canary("QUERY") + "=1",
+		"GET /v1/events": "/v1/events", "GET /v1/stats": "/v1/stats", "GET /v1/rejections": "/v1/rejections", "GET /v1/openapi.json": "/v1/openapi.json",
+		"an API error": "/v1/events?" + canary("QUERY") + "=1",
 	} {
-		out[where] = s.ask(t, path)
+		out[where] = s.adminGet(t, path)
 	}
 	for file, text := range s.files(t) {
-		if strings.Contains(file, "evidence") {
-			out["the files of evidence"] += unfolded(text)
+		if strings.Contains(file, "deliveries") {
+			out["the delivery log files"] += withDecodedBase64(text)
 		}
 	}
-	// Its file also has what claims were before, until that is overwritten.
-	out["the table of claims"] = unfolded(dump(t, filepath.Join(filepath.Dir(s.file), "oncegate.db"), "claims"))
+	// Read the table and not the file, whose free pages may still contain old rows.
+	out["the claims table"] = withDecodedBase64(dump(t, filepath.Join(filepath.Dir(s.file), "oncegate.db"), "claims"))
 	out["the log"] = s.stdout.String()
 	return out
 }
 
-// ask asks the operators' API, as one who may look.
-func (s *rig) ask(t *testing.T, path string) string {
+// adminGet requests path from the admin API with a read-only token.
+func (s *fixture) adminGet(t *testing.T, path string) string {
 	t.Helper()
 	req, err := http.NewRequest(http.MethodGet, "http://"+s.adminURL+path, nil)
 	if err != nil {
@@ -121,11 +120,11 @@ func (s *rig) ask(t *testing.T, path string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return unfolded(string(text))
+	return withDecodedBase64(string(text))
 }
 
-// unfolded is a text, and what it holds in base64.
-func unfolded(text string) string {
+// withDecodedBase64 returns text followed by the decoded form of any base64 in it.
+func withDecodedBase64(text string) string {
 	for _, m := range regexp.MustCompile(`[A-Za-z0-9+/]{12,}=*`).FindAllString(text, -1) {
 		if plain, err := base64.StdEncoding.DecodeString(m); err == nil {
 			text += "\n" + string(plain)
@@ -134,8 +133,8 @@ func unfolded(text string) string {
 	return text
 }
 
-// files is what lies in the state folder, byte for byte, but for the configuration.
-func (s *rig) files(t *testing.T) map[string]string {
+// files returns the contents of each file in the state folder, except the configuration.
+func (s *fixture) files(t *testing.T) map[string]string {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(filepath.Dir(s.file), "*"))
 	if err != nil {
@@ -147,7 +146,7 @@ func (s *rig) files(t *testing.T) map[string]string {
 			continue
 		}
 		text, err := os.ReadFile(name)
-		if err != nil && !os.IsNotExist(err) { // a WAL may be gone
+		if err != nil && !os.IsNotExist(err) { // SQLite may have removed its WAL
 			t.Fatal(err)
 		}
 		out[filepath.Base(name)] = string(text)
@@ -155,17 +154,17 @@ func (s *rig) files(t *testing.T) map[string]string {
 	return out
 }
 
-// A collector takes what OTLP exports.
+// A collector records OTLP exports.
 type collector struct {
 	*httptest.Server
-	mu             sync.Mutex // guards what follows
+	mu             sync.Mutex // guards the fields below
 	spans, metrics strings.Builder
 }
 
 func newCollector(t *testing.T) *collector {
 	c := &collector{}
 	c.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // an exporter that was cut is none of this test's
+		body, _ := io.ReadAll(r.Body) // a partial export is still searched
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if strings.HasSuffix(r.URL.Path, "/traces") {
@@ -178,47 +177,46 @@ func newCollector(t *testing.T) *collector {
 	return c
 }
 
-func (c *collector) stated() (spans, metrics string) {
+func (c *collector) exported() (spans, metrics string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.spans.String(), c.metrics.String()
 }
 
-// What a crash prints, while canaries are in flight.
-func TestCanariesInCrash(t *testing.T) {
+// A goroutine dump must not reveal the requests in progress.
+func TestCrashDumpDoesNotLeak(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	s := serveCanaries(t, app.URL, newCollector(t).URL, "record: full")
-	go func() { // it gets no answer
-		resp, err := http.DefaultClient.Do(full(s.url, fmt.Sprintf(`{"id":"evt_1","card":%q}`, canary("BODY")), canary, canarySecret))
+	s := serveCanaries(t, app.URL, newCollector(t).URL, "store_requests: full")
+	go func() { // this request never completes
+		resp, err := http.DefaultClient.Do(canaryRequest(s.url, fmt.Sprintf(`{"id":"evt_1","card":%q}`, canary("BODY")), canary, canarySecret))
 		if err == nil {
 			resp.Body.Close()
 		}
 	}()
 	<-app.arrived
 	s.signal(t, syscall.SIGQUIT)
-	if s.code(t) == exitDone {
-		t.Error("it did not crash")
+	if s.waitExit(t) == exitOK {
+		t.Error("SIGQUIT did not crash the process")
 	}
 	if !strings.Contains(s.errs.String(), "goroutine ") {
 		t.Fatalf("no dump: %s", s.errs.String())
 	}
-	none(t, "the dump", s.errs.String())
-	none(t, "the log", s.stdout.String())
+	wantNoCanaries(t, "the dump", s.errs.String())
+	wantNoCanaries(t, "the log", s.stdout.String())
 }
 
-// What waits in the journal while the store is locked: an answer that would be in the
-// claim, nothing of a request that is not kept, and with a key neither in clear. When
-// it was written, it is gone from there.
-func TestCanariesInJournal(t *testing.T) {
+// While the store is locked, the journal may contain only what the claim would contain, and
+// must encrypt it if a key is set. The entry must disappear after it reaches the store.
+func TestJournalDoesNotLeak(t *testing.T) {
 	t.Parallel()
 	const key = "\nencryption_keys: [{id: k1, key: MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=}]"
 	for name, c := range map[string]struct {
 		more    string
 		allowed []string
 	}{
-		"record none":           {"record: none", []string{canary("ANSWER"), canary("LINK"), canary("TAG")}},
-		"record full and a key": {"record: full" + key, []string{canary("TAG")}},
+		"no stored requests":              {"store_requests: none", []string{canary("RESPONSE"), canary("LINK"), canary("TAG")}},
+		"stored requests with encryption": {"store_requests: full" + key, []string{canary("TAG")}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -240,8 +238,8 @@ func testCanariesInJournal(t *testing.T, more string, allowed []string) {
 	t.Cleanup(app.Close)
 	s := serveCanaries(t, app.URL, newCollector(t).URL, more+"\nstore_timeout: 2s")
 	body := fmt.Sprintf(`{"id":"evt_1","order":%q,"card":%q}`, canary("TAG"), canary("BODY"))
-	status := sendUntilArrived(t, arrived, func() *http.Request { return full(s.url, body, canary, canarySecret) })
-	letGo := s.lockAway(t)
+	status := sendUntilArrived(t, arrived, func() *http.Request { return canaryRequest(s.url, body, canary, canarySecret) })
+	unlock := s.lockStore(t)
 	close(locked)
 	if got := <-status; got != http.StatusOK {
 		t.Fatalf("status %d", got)
@@ -251,23 +249,23 @@ func testCanariesInJournal(t *testing.T, more string, allowed []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return unfolded(string(text))
+		return withDecodedBase64(string(text))
 	}
-	text := journal() // once: the answer does not leave before it is there
-	none(t, "the journal", text, allowed...)
+	text := journal() // the journal is written before the response is sent
+	wantNoCanaries(t, "the journal", text, allowed...)
 	for _, word := range allowed {
 		if !strings.Contains(text, word) {
 			t.Errorf("the journal lacks %s", word)
 		}
 	}
-	letGo()
-	testenv.Eventually(t, "the journal to lose what was written", func() bool { return !strings.Contains(journal(), "evt_1") })
-	if r := s.standing(t, "evt_1"); r.State != lock.StateDone {
+	unlock()
+	testenv.Eventually(t, "the saved entry to leave the journal", func() bool { return !strings.Contains(journal(), "evt_1") })
+	if r := s.readClaim(t, "evt_1"); r.State != lock.StateDone {
 		t.Errorf("the claim is %s", r.State)
 	}
 }
 
-// dump is all that a table of an SQLite file holds, as bytes.
+// dump returns the raw contents of a SQLite table.
 func dump(t *testing.T, file, table string) string {
 	t.Helper()
 	db, err := sql.Open("sqlite", "file:"+file+"?_pragma=query_only(1)")

@@ -18,46 +18,44 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A canary is a word that somebody put in, and that is looked for in all that comes
-// out. Those of the event that fails have another beginning, since its request is
-// kept until somebody decides.
+// A canary is a marker that the test puts into an input and then searches for in every
+// output. The failing event uses a different prefix, because its request is always stored.
 func canary(word string) string  { return "CANARY-" + word + "." }
 func failing(word string) string { return "CANARYF-" + word + "." }
 
-// What is kept of a request that is kept, but for its body.
-var heads = []string{"HEADER", "QUERY", "AGENT", "TRACE", "STATE"}
+// Canaries in the request's URL and headers.
+var headerCanaries = []string{"HEADER", "QUERY", "AGENT", "TRACE", "STATE"}
 
-// What is kept of the body.
-var bodies = []string{"BODY", "JSONKEY", "TAG"}
+// Canaries in the request body.
+var bodyCanaries = []string{"BODY", "JSONKEY", "TAG"}
 
-// B72 What a delivery, its answer, the configuration and the environment hold gets
-// into no log, span, metric, evidence, page, file or dump beyond what record allows;
-// and what is forgotten is gone from all of them.
-func TestCanaries(t *testing.T) {
+// Request data, responses and secrets must not appear in any output or file, except as
+// store_requests allows. Forgetting an event must remove it from all files.
+func TestSensitiveDataDoesNotLeak(t *testing.T) {
 	t.Parallel()
-	for _, record := range []string{"none", "unsettled", "headers", "full"} {
-		t.Run("record "+record, func(t *testing.T) {
+	for _, record := range []string{"none", "until-done", "headers", "full"} {
+		t.Run("store_requests "+record, func(t *testing.T) {
 			t.Parallel()
 			app := httptest.NewServer(http.HandlerFunc(canaryApp))
 			defer app.Close()
 			collector := newCollector(t)
-			s := serveCanaries(t, app.URL, collector.URL, "record: "+record)
+			s := serveCanaries(t, app.URL, collector.URL, "store_requests: "+record)
 			s.sendCanaries(t, app.URL)
-			s.evidenced(t, 4)
+			s.waitForDeliveryLog(t, 4)
 
 			out := s.sinks(t)
-			s.decideAll(t)
+			s.forgetAll(t)
 			s.signal(t, syscall.SIGTERM)
-			s.code(t)
+			s.waitExit(t)
 			out["the log"], out["stderr"] = s.stdout.String(), s.errs.String()
-			out["the spans"], out["the exported metrics"] = collector.stated()
+			out["the spans"], out["the exported metrics"] = collector.exported()
 
-			wantCanariesWhereKept(t, record, out)
+			checkCanaries(t, record, out)
 			for file, text := range s.files(t) {
-				none(t, file+", after all was forgotten", text)
+				wantNoCanaries(t, file+", after forgetting all events", text)
 				for _, key := range []string{"evt_kept", "evt_failed", "evt_form"} {
 					if strings.Contains(text, key) {
-						t.Errorf("%s was forgotten, and is in %s", key, file)
+						t.Errorf("forgotten event %s is still in %s", key, file)
 					}
 				}
 			}
@@ -65,32 +63,33 @@ func TestCanaries(t *testing.T) {
 	}
 }
 
-// wantCanariesWhereKept wants in each sink what the setting of record keeps there, and no other canary.
-func wantCanariesWhereKept(t *testing.T, record string, out map[string]string) {
+// checkCanaries checks that each output contains the canaries that the store_requests policy
+// allows, and no others.
+func checkCanaries(t *testing.T, record string, out map[string]string) {
 	t.Helper()
-	answered := []string{canary("ANSWER"), canary("LINK"), failing("LINK")}
-	if record == "unsettled" || record == "full" {
-		answered = append(answered, failing("ERROR"))
+	inResponses := []string{canary("RESPONSE"), canary("LINK"), failing("LINK")}
+	if record == "until-done" || record == "full" {
+		inResponses = append(inResponses, failing("ERROR"))
 	}
-	kept := []string{canary("TAG"), canary("ANSWER"), canary("LINK"), "CANARYF-"} // of what is unknown, all is kept
+	stored := []string{canary("TAG"), canary("RESPONSE"), canary("LINK"), "CANARYF-"} // an unknown event's whole request is stored
 	if record == "headers" || record == "full" {
-		kept = append(kept, words(canary, heads)...)
+		stored = append(stored, canaries(canary, headerCanaries)...)
 	}
 	if record == "full" {
-		kept = append(kept, words(canary, bodies)...)
-		kept = append(kept, canary("FORM"))
+		stored = append(stored, canaries(canary, bodyCanaries)...)
+		stored = append(stored, canary("FORM"))
 	}
 	tags := []string{canary("TAG"), failing("TAG")}
 	shown := append(slices.Clone(tags), canary("LINK"), failing("LINK"))
 	allowed := map[string][]string{
-		"claims ls": tags, "claims show": shown, "claims show --body": append(slices.Clone(shown), answered...),
-		"GET /v1/claims": tags, "GET /v1/events": shown, "GET /v1/events?body=true": append(slices.Clone(shown), answered...),
-		"the files of evidence": answered, "the table of claims": kept,
+		"events list": tags, "events show": shown, "events show --body": append(slices.Clone(shown), inResponses...),
+		"GET /v1/events": tags, "GET /v1/history": shown, "GET /v1/history?body=true": append(slices.Clone(shown), inResponses...),
+		"the delivery log files": inResponses, "the claims table": stored,
 	}
 	for where, must := range map[string][]string{
-		"claims ls": tags, "claims show --body": answered, "GET /v1/events?body=true": answered, "the files of evidence": answered, "the table of claims": kept,
+		"events list": tags, "events show --body": inResponses, "GET /v1/history?body=true": inResponses, "the delivery log files": inResponses, "the claims table": stored,
 		"the log": {"evt_kept"}, "the spans": {"evt_kept"}, "the metrics": {`result="failed"`}, "the exported metrics": {"oncegate.deliveries"},
-		"oncegate doctor": {"ok"}, "GET /v1/refused": {"unverified"},
+		"oncegate doctor": {"ok"}, "GET /v1/rejections": {"unverified"},
 	} {
 		for _, word := range must {
 			if !strings.Contains(out[where], word) {
@@ -99,50 +98,50 @@ func wantCanariesWhereKept(t *testing.T, record string, out map[string]string) {
 		}
 	}
 	for where, text := range out {
-		none(t, where, text, allowed[where]...)
+		wantNoCanaries(t, where, text, allowed[where]...)
 	}
 }
 
-func words(as func(string) string, list []string) (all []string) {
+func canaries(as func(string) string, list []string) (all []string) {
 	for _, word := range list {
 		all = append(all, as(word))
 	}
 	return all
 }
 
-// none wants no canary in a text, but for those allowed, which stand for all that
-// begin so.
-func none(t *testing.T, where, text string, allowed ...string) {
+// wantNoCanaries fails if text contains a secret, or a canary that does not start with one
+// of allowed.
+func wantNoCanaries(t *testing.T, where, text string, allowed ...string) {
 	t.Helper()
 	for _, word := range allowed {
 		text = strings.ReplaceAll(text, word, "")
 	}
 	for _, secret := range []string{"CANARY", canarySecret, canaryToken, canaryHeader} {
 		if i := strings.Index(text, secret); i >= 0 {
-			t.Errorf("in %s: %q", where, text[max(0, i-100):min(len(text), i+60)])
+			t.Errorf("leak in %s: %q", where, text[max(0, i-100):min(len(text), i+60)])
 		}
 	}
 }
 
-// canaryApp fails for one event, and answers all others, with canaries either way.
+// canaryApp returns 500 for evt_failed and 200 otherwise. All responses contain canaries.
 func canaryApp(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body) // a broken one is the test's own
-	as, status, says := canary, http.StatusOK, canary("ANSWER")
+	body, _ := io.ReadAll(r.Body)
+	as, status, reply := canary, http.StatusOK, canary("RESPONSE")
 	if strings.Contains(string(body), "evt_failed") {
 		// The app repeats the request's credentials, as an error page may.
 		as, status = failing, http.StatusInternalServerError
-		says = failing("ERROR") + r.Header.Get("Authorization") + r.Header.Get("Cookie") + r.Header.Get("X-Api-Key")
+		reply = failing("ERROR") + r.Header.Get("Authorization") + r.Header.Get("Cookie") + r.Header.Get("X-Api-Key")
 	}
 	w.Header().Set("Set-Cookie", as("SET-COOKIE"))
 	w.Header().Set("X-App", as("APP-HEADER"))
 	w.Header().Set("Link", as("LINK"))
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, says) // who asked may be gone
+	_, _ = io.WriteString(w, reply)
 }
 
-// sendCanaries sends all that may come: what is claimed, failed, refused, and passed
-// on. Four deliveries have an event key.
-func (s *rig) sendCanaries(t *testing.T, app string) {
+// sendCanaries sends successful, failing, rejected and pass-through requests. Four of them
+// are logged with an event key.
+func (s *fixture) sendCanaries(t *testing.T, app string) {
 	t.Helper()
 	send := func(want int, req *http.Request) {
 		t.Helper()
@@ -156,26 +155,26 @@ func (s *rig) sendCanaries(t *testing.T, app string) {
 		}
 	}
 	event := func(key string, as func(string) string, secret string) *http.Request {
-		return full(s.url, fmt.Sprintf(`{"id":%q,"type":"invoice.paid","order":%q,%q:1,"card":%q}`, key, as("TAG"), as("JSONKEY"), as("BODY")), as, secret)
+		return canaryRequest(s.url, fmt.Sprintf(`{"id":%q,"type":"invoice.paid","order":%q,%q:1,"card":%q}`, key, as("TAG"), as("JSONKEY"), as("BODY")), as, secret)
 	}
 	send(200, event("evt_kept", canary, canarySecret))
 	send(200, event("evt_kept", canary, canarySecret))
 	send(500, event("evt_failed", failing, canarySecret))
 	send(401, event("evt_forged", canary, "another"))
-	send(401, full(s.url, `{"id":`, canary, canary("SIGNATURE")))
-	send(400, full(s.url, `{"id":"evt_1","`+canary("JSONKEY"), canary, canarySecret)) // malformed
-	send(422, full(s.url, `{"`+canary("JSONKEY")+`":1}`, canary, canarySecret))       // no key
-	form := full(s.url, "id=evt_form&note="+canary("FORM"), canary, canarySecret)
+	send(401, canaryRequest(s.url, `{"id":`, canary, canary("SIGNATURE")))
+	send(400, canaryRequest(s.url, `{"id":"evt_1","`+canary("JSONKEY"), canary, canarySecret)) // malformed
+	send(422, canaryRequest(s.url, `{"`+canary("JSONKEY")+`":1}`, canary, canarySecret))       // no key
+	form := canaryRequest(s.url, "id=evt_form&note="+canary("FORM"), canary, canarySecret)
 	form.URL.Path = "/form"
 	form.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	send(200, form)
-	page := full(s.url, canary("BODY"), canary, "")
+	page := canaryRequest(s.url, canary("BODY"), canary, "")
 	page.URL.Path = "/reset/" + canary("PATH")
 	send(200, page)
 }
 
-// full is a delivery with a canary in every place.
-func full(host, body string, as func(string) string, secret string) *http.Request {
+// canaryRequest returns a signed delivery with canaries in its query and headers.
+func canaryRequest(host, body string, as func(string) string, secret string) *http.Request {
 	req := stripeRequest(host, body, secret)
 	req.URL.RawQuery = "token=" + as("QUERY")
 	for name, value := range map[string]string{
@@ -188,35 +187,36 @@ func full(host, body string, as func(string) string, secret string) *http.Reques
 	return req
 }
 
-// stripeRequest is a delivery to a host's webhook, as Stripe signs it.
+// stripeRequest returns a webhook request for host with a Stripe signature.
 func stripeRequest(host, body, secret string) *http.Request {
 	at := time.Now().Unix()
 	mac := hmac.New(sha256.New, []byte(secret))
 	fmt.Fprintf(mac, "%d.%s", at, body)
 	req := httptest.NewRequest(http.MethodPost, (&url.URL{Scheme: "http", Host: host, Path: "/stripe/webhook"}).String(), strings.NewReader(body))
-	req.RequestURI = "" // it is a client's
+	req.RequestURI = "" // must be empty in a client request
 	req.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%s", at, hex.EncodeToString(mac.Sum(nil))))
 	return req
 }
 
-// decideAll decides what is open, and forgets all events.
-func (s *rig) decideAll(t *testing.T) {
+// forgetAll resolves the failed event and then forgets every event.
+func (s *fixture) forgetAll(t *testing.T) {
 	t.Helper()
 	for _, args := range [][]string{
-		{"done", "evt_failed", "--reason", "it is in the books"}, {"forget", "evt_failed", "--reason", "asked to"},
-		{"forget", "evt_kept", "--reason", "asked to"}, {"forget", "evt_form", "--reason", "asked to"},
+		{"mark-done", "evt_failed"}, {"erase", "--forget", "evt_failed"},
+		{"erase", "--forget", "evt_kept"}, {"erase", "--forget", "evt_form"},
 	} {
-		if code, out, errs := runHere(t, s.env, append(append([]string{"claims"}, args...), "--config", s.file)...); code != 0 {
+		if code, out, errs := runInProcess(t, s.env, append(append([]string{"events"}, args...), "--reason", "test", "--config", s.file)...); code != 0 {
 			t.Fatalf("%v: %d %s %s", args, code, out, errs)
 		}
 	}
 }
 
-// evidenced waits until evidence stands for so many deliveries.
-func (s *rig) evidenced(t *testing.T, deliveries int) {
+// waitForDeliveryLog waits until the delivery log contains the given number of deliveries.
+func (s *fixture) waitForDeliveryLog(t *testing.T, deliveries int) {
 	t.Helper()
 	for end := time.Now().Add(testenv.WaitLimit); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
-		code, out, _ := runHere(t, s.env, "stats", "--json", "--config", s.file)
+		// Ignore the exit code, which is 1 if an event is held.
+		_, out, _ := runInProcess(t, s.env, "status", "--json", "--config", s.file)
 		sum := 0
 		for _, part := range strings.Split(out, `"deliveries":`)[1:] {
 			n := 0
@@ -224,9 +224,9 @@ func (s *rig) evidenced(t *testing.T, deliveries int) {
 				sum += n
 			}
 		}
-		if code == 0 && sum == deliveries {
+		if sum == deliveries {
 			return
 		}
 	}
-	t.Fatalf("there is no evidence of %d deliveries", deliveries)
+	t.Fatalf("the delivery log never reached %d deliveries", deliveries)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -11,8 +13,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// What the demo says that one can do next can be done, and tells of the same
-// deliveries each time.
+// Every command that the demo suggests must work.
 func TestDemoHints(t *testing.T) {
 	t.Parallel()
 	cmd := exec.Command(binary(t), "demo")
@@ -23,30 +24,30 @@ func TestDemoHints(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Signal(os.Interrupt) // it may have ended
+		_ = cmd.Process.Signal(os.Interrupt) // it may have exited already
 		if err := cmd.Wait(); err != nil {
 			t.Error(err)
 		}
 	})
-	for end := time.Now().Add(60 * time.Second); !strings.Contains(out.String(), "Ctrl-C ends everything"); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(60 * time.Second); !strings.Contains(out.String(), "Press Ctrl-C to stop"); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("the demo hangs: %s", out.String())
 		}
 	}
-	_, hints, _ := strings.Cut(out.String(), "Still running. Look around:")
-	hints, handmade, _ := strings.Cut(hints, "Or by hand")
+	_, hints, _ := strings.Cut(out.String(), "Try these in another terminal:")
+	hints, manual, _ := strings.Cut(hints, "Or send one by hand")
 	var results []string
 	run := func(text string) {
 		t.Helper()
 		sh := exec.Command("sh", "-ec", text)
-		stated, err := sh.CombinedOutput()
+		output, err := sh.CombinedOutput()
 		if err != nil {
-			t.Errorf("%s: %v\n%s", text, err, stated)
+			t.Errorf("%s: %v\n%s", text, err, output)
 		}
-		results = append(results, string(stated))
+		results = append(results, string(output))
 	}
 	for _, m := range regexp.MustCompile(`(?m)^  (\S.*?)(?:  +\S.*)?$`).FindAllStringSubmatch(hints, -1) {
-		if strings.Contains(m[1], " stats") { // evidence is written behind
+		if strings.Contains(m[1], " status") { // the delivery log is written asynchronously
 			for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
 				if figures, err := exec.Command("sh", "-ec", m[1]).Output(); err != nil || strings.Contains(string(figures), " 500 ") {
 					break
@@ -56,11 +57,11 @@ func TestDemoHints(t *testing.T) {
 		run(m[1])
 	}
 	if len(results) != 11 {
-		t.Errorf("%d hints were run", len(results))
+		t.Errorf("ran %d suggested commands, want 11", len(results))
 	}
-	_, handmade, _ = strings.Cut(handmade, ":\n\n")
-	handmade, _, _ = strings.Cut(handmade, "\n\n")
-	run(handmade)
+	_, manual, _ = strings.Cut(manual, ":\n\n")
+	manual, _, _ = strings.Cut(manual, "\n\n")
+	run(manual)
 	for i, want := range []string{
 		`evt_demo\d`, `evt_demo\d`, `oncegate_deliveries_total`, `evt_demo\d`, `order=evt_demo001`, `event evt_demo001 of stripe: done`,
 		`stripe +stripe +500 +100 +400`, `/login\?ticket=`, `"result":"fresh"`, `event evt_demo001 of stripe: done`, `10 |9 `, `Oncegate-Result: fresh`,

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -8,32 +10,29 @@ import (
 	"testing"
 )
 
-// TestFindNothingForTheAPI: whoever asks a running oncegate needs no file of the
-// folder where they stand, which may be another user's.
-func TestFindNothingForTheAPI(t *testing.T) {
-	t.Run("U12 --admin from a folder that can't be entered", func(t *testing.T) {
-		if os.Getuid() != 0 {
-			t.Skip("to be another user takes root")
-		}
-		program := filepath.Join(t.TempDir(), "oncegate")
-		text, err := os.ReadFile("/proc/self/exe")
-		if err == nil {
-			err = os.WriteFile(program, text, 0o755)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		folder := t.TempDir()
-		if err := os.Chmod(folder, 0o700); err != nil {
-			t.Fatal(err)
-		}
-		// It keeps the working folder, which its new user could not enter.
-		cmd := exec.Command("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
-			program, "stats", "--admin", "http://127.0.0.1:1", "--state-dir", "/nonexistent")
-		cmd.Dir, cmd.Env = folder, []string{}
-		stated, err := cmd.CombinedOutput()
-		if err == nil || !strings.Contains(string(stated), "/nonexistent/admin.token") || strings.Contains(string(stated), "oncegate.yaml") {
-			t.Errorf("%v, said %s", err, stated)
-		}
-	})
+// Commands with --admin must work even if the working directory belongs to another user.
+func TestAdminFlagIgnoresWorkingDirectory(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("switching users requires root")
+	}
+	program := filepath.Join(t.TempDir(), "oncegate")
+	text, err := os.ReadFile("/proc/self/exe")
+	if err == nil {
+		err = os.WriteFile(program, text, 0o755)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	folder := t.TempDir()
+	if err := os.Chmod(folder, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	// setpriv keeps the working directory, which the new user cannot read.
+	cmd := exec.Command("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
+		program, "status", "--admin", "http://127.0.0.1:1", "--state-dir", "/nonexistent")
+	cmd.Dir, cmd.Env = folder, []string{}
+	output, err := cmd.CombinedOutput()
+	if err == nil || !strings.Contains(string(output), "/nonexistent/admin.token") || strings.Contains(string(output), "oncegate.yaml") {
+		t.Errorf("want an error about only the token; got %v: %s", err, output)
+	}
 }

@@ -14,18 +14,17 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestLogFormat: a person who looks at a terminal gets text, and a file JSON,
-// unless the configuration says which.
+// Logs are text on a terminal and JSON otherwise, unless log_format is set.
 func TestLogFormat(t *testing.T) {
 	for _, c := range []struct {
 		name, format string
 		terminal     bool
 		want         string
 	}{
-		{"U13 a terminal gets text", "", true, "level=INFO msg=stopping"},
-		{"U13 a file gets JSON", "", false, `"level":"INFO","msg":"stopping"`},
-		{"U13 JSON where it is said", "json", true, `"level":"INFO","msg":"stopping"`},
-		{"U13 text where it is said", "text", false, "level=INFO msg=stopping"},
+		{"a terminal gets text", "", true, "level=INFO msg=stopping"},
+		{"a file gets JSON", "", false, `"level":"INFO","msg":"stopping"`},
+		{"explicit JSON on a terminal", "json", true, `"level":"INFO","msg":"stopping"`},
+		{"explicit text in a file", "text", false, "level=INFO msg=stopping"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			read, write := pipe(t, c.terminal)
@@ -33,21 +32,21 @@ func TestLogFormat(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			port := func() string { return fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)) }
 			env = append(env, "ONCEGATE_ADMIN="+port())
-			var stated strings.Builder
+			var output strings.Builder
 			health := port()
 			ended := make(chan int, 1)
 			go func() {
 				ended <- cli.Run(ctx, []string{
 					"serve", "--upstream", "http://127.0.0.1:8000", "--route", "stripe=/stripe/webhook",
 					"--state-dir", t.TempDir(), "--listen", port(), "--health", health,
-				}, env, strings.NewReader(""), write, &stated)
+				}, env, strings.NewReader(""), write, &output)
 			}()
 			if err := awaitReady(health); err != nil {
 				t.Error(err)
 			}
 			stop()
 			if code := <-ended; code != 0 {
-				t.Fatalf("exit code %d: %s", code, stated.String())
+				t.Fatalf("exit code %d: %s", code, output.String())
 			}
 			write.Close()
 			var log strings.Builder
@@ -61,7 +60,7 @@ func TestLogFormat(t *testing.T) {
 	}
 }
 
-// pipe returns what is written to one end at the other, by a terminal or not.
+// pipe returns both ends of a pipe, or of a pseudo-terminal if terminal is set.
 func pipe(t *testing.T, terminal bool) (read, write *os.File) {
 	t.Helper()
 	var err error

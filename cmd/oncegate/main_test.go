@@ -27,13 +27,13 @@ import (
 
 var servers testenv.Set
 
-// A suite is this package's tests, and the servers that they share.
+// A suite runs the tests and then stops the servers that they share.
 type suite struct{ m *testing.M }
 
 func (s suite) Run() int {
 	info, _ := debug.ReadBuildInfo()
 	if slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		if err := raceInServeAlone(); err != nil {
+		if err := limitRaceDetectorToServe(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
@@ -41,10 +41,10 @@ func (s suite) Run() int {
 	return servers.Run(s.m)
 }
 
-// raceInServeAlone puts an oncegate first on the path that is this test's binary for `serve`, and
-// an ordinary build for the hundreds of short commands, which the race detector makes ten
-// times as costly. Both lie in testscript's folder, and go with it.
-func raceInServeAlone() error {
+// limitRaceDetectorToServe puts a wrapper on PATH that runs `serve` with the race detector
+// and other commands without it. The detector would make the hundreds of short commands ten
+// times slower. testscript deletes the files.
+func limitRaceDetectorToServe() error {
 	self, err := exec.LookPath("oncegate")
 	if err != nil {
 		return err
@@ -65,21 +65,29 @@ func TestMain(m *testing.M) {
 	testscript.Main(suite{m}, map[string]func(){"oncegate": main})
 }
 
-// TestScripts runs the scripts in testdata/script, each in a folder of its own,
-// with a shop at $APP, an app at $COUNTS that answers everything with how often it
-// was asked that path, and free addresses in $LISTEN, $HEALTH and $ADMIN, and a free port in $STORE. They have
-// these commands beside testscript's own:
+func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
+
+// runScripts runs each script from dir in a temporary folder, with these
+// variables:
 //
-//	example NAME FILE             writes that example of docs/reference/providers.md to a file
-//	follow PAGE TEXT              runs the page's block of commands that has this text
-//	exits CODE oncegate ARGS...   runs it and sees its exit code
-//	ready                         waits until $HEALTH says that it is ready
-//	alive                         waits until $HEALTH answers
-//	eventually PATTERN ARGS...    runs a program until its standard output has the pattern
-//	get STATUS URL                requests, sees the status, and prints headers and body
-func TestScripts(t *testing.T) {
+//	APP                    the URL of the demo shop
+//	COUNTS                 the URL of an app that counts requests by path
+//	LISTEN, HEALTH, ADMIN  free addresses
+//	STORE                  a free port
+//
+// Scripts can use these commands in addition to testscript's:
+//
+//	example NAME FILE            write an example from docs/reference/providers.md to FILE
+//	follow PAGE TEXT             run the shell block in PAGE that contains TEXT
+//	exits CODE ARGS...           run a program and check its exit code
+//	ready                        wait for /readyz to succeed
+//	alive                        wait for /livez to succeed
+//	eventually PATTERN ARGS...   repeat a program until its output matches
+//	get STATUS URL [TOKEN_FILE]  check a URL's status, and print its headers and body
+func runScripts(t *testing.T, dir string) {
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
+		Dir: dir,
+		ContinueOnError: true,
 		Setup: func(env *testscript.Env) error {
 			app := httptest.NewServer(demoshop.New("whsec_of_these_tests_only", 0))
 			env.Defer(app.Close)
@@ -105,7 +113,8 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// newCounter answers with how many requests a path has had that were no GET.
+// newCounter returns a handler that responds with the number of non-GET requests for the
+// path.
 func newCounter() http.Handler {
 	var mu sync.Mutex
 	requested := map[string]int{}
@@ -176,14 +185,14 @@ func eventually(ts *testscript.TestScript, neg bool, args []string) {
 			return
 		}
 		if time.Now().After(end) {
-			ts.Fatalf("waited in vain for %s: %v", pattern, err)
+			ts.Fatalf("timed out waiting for %s: %v", pattern, err)
 		}
 	}
 }
 
 func awaitReady(health string) error { return awaitProbe(health, "/readyz") }
 
-// awaitProbe asks until a health listener answers 200.
+// awaitProbe polls the health listener until path returns 200.
 func awaitProbe(health, path string) error {
 	client := http.Client{Timeout: testenv.WaitLimit}
 	var last error
@@ -197,16 +206,21 @@ func awaitProbe(health, path string) error {
 		if response.StatusCode == http.StatusOK {
 			return nil
 		}
-		last = fmt.Errorf("%s answered %s", path, response.Status)
+		last = fmt.Errorf("%s returned %s", path, response.Status)
 	}
 	return fmt.Errorf("not ready in time: %w", last)
 }
 
 func get(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 2 {
-		ts.Fatalf("usage: get STATUS URL")
+	if neg || len(args) < 2 || len(args) > 3 {
+		ts.Fatalf("usage: get STATUS URL [TOKEN_FILE]")
 	}
-	response, err := http.Get(args[1])
+	request, err := http.NewRequest(http.MethodGet, args[1], nil)
+	ts.Check(err)
+	if len(args) == 3 {
+		request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(ts.ReadFile(args[2])))
+	}
+	response, err := http.DefaultClient.Do(request)
 	ts.Check(err)
 	defer response.Body.Close()
 	if got := strconv.Itoa(response.StatusCode); got != args[0] {
@@ -220,7 +234,7 @@ func get(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 }
 
-// binary is this package's command as a program: testscript puts it on the path.
+// binary returns the path of the oncegate program that testscript provides.
 func binary(t *testing.T) string {
 	t.Helper()
 	path, err := exec.LookPath("oncegate")
@@ -237,7 +251,8 @@ func writeFile(t *testing.T, name, text string) {
 	}
 }
 
-// followPage runs the first block of a page that has a text in it, as it stands there.
+// followPage runs the first shell block of a documentation page that contains the given
+// text.
 func followPage(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: follow PAGE TEXT")
@@ -252,8 +267,8 @@ func followPage(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Fatalf("%s has no block with %q", args[0], args[1])
 }
 
-// runHere runs a command within the test, for what needs no process of its own.
-func runHere(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
+// runInProcess runs a command in the test's own process.
+func runInProcess(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errOut strings.Builder
 	code = cli.Run(t.Context(), args, env, strings.NewReader(""), &out, &errOut)
@@ -262,6 +277,6 @@ func runHere(t *testing.T, env []string, args ...string) (code int, stdout, stde
 
 // Exit codes, as documented in docs/reference/cli.md.
 const (
-	exitDone   = 0
+	exitOK     = 0
 	exitFailed = 1
 )

@@ -9,8 +9,8 @@ import (
 	"oncegate/cmd/oncegate/internal/cli"
 )
 
-// TestProviderFilesPage writes the files of docs/reference/provider-files.md, runs its commands,
-// and wants each line that it shows.
+// TestProviderFilesPage runs the examples in docs/reference/provider-files.md and checks
+// their output.
 func TestProviderFilesPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/provider-files.md")
 	if err != nil {
@@ -31,11 +31,11 @@ func TestProviderFilesPage(t *testing.T) {
 	}
 	commands := regexp.MustCompile("(?m)^\\$ (.*)\n([^$`]*)").FindAllStringSubmatch(string(page), -1)
 	if len(commands) < 4 {
-		t.Fatalf("%d commands", len(commands))
+		t.Fatalf("found %d commands on the page, want at least 4", len(commands))
 	}
 	env := []string{"HOME=" + t.TempDir(), "ACME_WEBHOOK_SECRET=5d41402abc4b2a76b9719d911017c592"}
 	for _, command := range commands {
-		t.Run("P10 "+command[1], func(t *testing.T) {
+		t.Run(command[1], func(t *testing.T) {
 			var piped string
 			for one := range strings.SplitSeq(command[1], " | ") {
 				var out, errOut strings.Builder

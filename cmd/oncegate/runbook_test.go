@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 import (
@@ -20,11 +22,10 @@ import (
 
 const runbook = "../../docs/guides/runbook.md"
 
-// A page's command and the section that it stands in.
+// A command is a shell command from a section of the runbook.
 type command struct{ section, text string }
 
-// commandsOf are the commands of a page: the lines of its sh blocks, and what stands in
-// backticks and begins with a program's name.
+// commandsOf returns the commands in a page's shell blocks and inline code.
 func commandsOf(t *testing.T, page string) (all []command) {
 	t.Helper()
 	text, err := os.ReadFile(page)
@@ -52,20 +53,20 @@ func commandsOf(t *testing.T, page string) (all []command) {
 	return all
 }
 
-// A runbookRig is an oncegate at three in the morning: events in every state, in a folder
-// with its configuration.
-type runbookRig struct {
-	rig
+// A runbookFixture is a running oncegate with events in every status that the runbook
+// handles.
+type runbookFixture struct {
+	fixture
 	dir, path string
-	answer    chan struct{}       // lets the app answer what hangs
-	next      map[string][]string // keys that a verb can be said of, by the verb
+	release   chan struct{}       // closed to unblock the app
+	next      map[string][]string // unused event keys, by the subcommand that applies to them
 }
 
-func newRunbookRig(t *testing.T) *runbookRig {
-	n := &runbookRig{rig: rig{ended: make(chan error, 1)}, dir: testenv.Dir(t), answer: make(chan struct{}), next: map[string][]string{}}
+func newRunbookFixture(t *testing.T) *runbookFixture {
+	n := &runbookFixture{fixture: fixture{ended: make(chan error, 1)}, dir: testenv.Dir(t), release: make(chan struct{}), next: map[string][]string{}}
 	app := httptest.NewServer(http.HandlerFunc(n.app))
 	t.Cleanup(app.Close)
-	t.Cleanup(func() { close(n.answer) })
+	t.Cleanup(func() { close(n.release) })
 	n.url, n.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)), fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	n.adminURL = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	n.file = filepath.Join(n.dir, "oncegate.yaml")
@@ -76,16 +77,16 @@ admin: %s
 state_dir: %s
 upstream: %s
 store_timeout: 20s
-lease: 10m # a renewal between showing a claim and releasing it makes the decision stale
+lease: 10m # a lease renewal during "events abandon" would make that command fail
 app_limit: 10m
 routes:
   stripe:
     path: /stripe/webhook
     provider: stripe
     secrets: whsec_of_these_tests_only
-    record: unsettled
+    store_requests: until-done
     on_unknown: hold
-    on_mismatch: refuse
+    on_mismatch: reject
     retry_window: 1s
     sender_timeout: 1s
     tags: {order: {json: /data/object/metadata/order_id}}
@@ -98,11 +99,11 @@ routes:
 	return n
 }
 
-// sendEvents leaves events in every state.
-func (n *runbookRig) sendEvents(t *testing.T) {
+// sendEvents creates the events that the runbook's commands act on.
+func (n *runbookFixture) sendEvents(t *testing.T) {
 	send := func(event, order string, want int) {
 		t.Helper()
-		(&replica{rig: rig{url: n.url}}).send(t, signedEvent(event, order, "whsec_of_these_tests_only"), want)
+		(&replica{fixture: fixture{url: n.url}}).send(t, signedEvent(event, order, "whsec_of_these_tests_only"), want)
 	}
 	send("evt_1NxV", "4471", 200)
 	send("evt_1NxV", "4471", 200)
@@ -111,39 +112,39 @@ func (n *runbookRig) sendEvents(t *testing.T) {
 	for i := range 6 {
 		send(fmt.Sprint("evt_unknown", i), "5", 500)
 		send(fmt.Sprint("evt_released", i), "6", 404)
-		n.next["done"] = append(n.next["done"], fmt.Sprint("evt_unknown", i))
-		n.next["rerun"] = append(n.next["rerun"], fmt.Sprint("evt_released", i))
+		n.next["mark-done"] = append(n.next["mark-done"], fmt.Sprint("evt_unknown", i))
+		n.next["retry"] = append(n.next["retry"], fmt.Sprint("evt_released", i))
 	}
 	for i := range 6 {
 		send(fmt.Sprint("evt_held", i), "7", 500)
-		n.next["reopen"] = append(n.next["reopen"], fmt.Sprint("evt_held", i))
+		n.next["retry --yes"] = append(n.next["retry --yes"], fmt.Sprint("evt_held", i))
 	}
 	for i := range 2 {
 		event := fmt.Sprint("evt_hangs", i)
-		go func() { // it is cut, and gets what it gets
+		go func() { // this attempt will be abandoned, so ignore its response
 			if resp, err := http.DefaultClient.Do(signedEvent(event, "8", "whsec_of_these_tests_only")(n.url)); err == nil {
 				resp.Body.Close()
 			}
 		}()
-		n.next["release"] = append(n.next["release"], event)
+		n.next["abandon"] = append(n.next["release"], event)
 	}
-	(&replica{rig: rig{url: n.url}}).send(t, signedEvent("evt_forged", "9", "another"), http.StatusUnauthorized)
-	n.evidenced(t, 3+1+18)
+	(&replica{fixture: fixture{url: n.url}}).send(t, signedEvent("evt_forged", "9", "another"), http.StatusUnauthorized)
+	n.waitForDeliveryLog(t, 3+1+18)
 	if out, code := n.sh(t, "oncegate send --route orders --event evt_released_for_good"); code != 0 {
 		t.Fatal(out)
 	}
-	testenv.Eventually(t, "the inbox has given an event up", func() bool {
-		out, _ := n.sh(t, "oncegate claims ls --state dead")
+	testenv.Eventually(t, "the inbox event to become dead", func() bool {
+		out, _ := n.sh(t, "oncegate events list --status dead")
 		return strings.Contains(out, "for_good")
 	})
-	for _, event := range n.next["release"] {
-		testenv.Eventually(t, event+" runs", func() bool { return n.standing(t, event).State == lock.StateRunning })
+	for _, event := range n.next["abandon"] {
+		testenv.Eventually(t, event+" runs", func() bool { return n.readClaim(t, event).State == lock.StateRunning })
 	}
 }
 
-// app fails, refuses, or hangs the first time, as the event's ID says.
-func (n *runbookRig) app(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body) // a broken one is the test's own
+// app fails or hangs on the first attempt, depending on the event's ID.
+func (n *runbookFixture) app(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
 	var event struct{ ID string }
 	_ = json.Unmarshal(body, &event)
 	switch first := r.Header.Get("Oncegate-Attempt") == "1"; {
@@ -153,7 +154,7 @@ func (n *runbookRig) app(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "no such customer", http.StatusNotFound)
 	case first && strings.HasPrefix(event.ID, "evt_hangs"):
 		select {
-		case <-n.answer:
+		case <-n.release:
 		case <-r.Context().Done():
 		}
 	default:
@@ -161,8 +162,8 @@ func (n *runbookRig) app(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// sh runs a command as it stands on the page, but for what is this machine's.
-func (n *runbookRig) sh(t *testing.T, text string) (out string, code int) {
+// sh runs a runbook command after substituting the test's paths and addresses.
+func (n *runbookFixture) sh(t *testing.T, text string) (out string, code int) {
 	t.Helper()
 	text = strings.NewReplacer(
 		"/var/lib/oncegate", n.dir, "127.0.0.1:9181", n.adminURL, "https://shop.example", "http://"+n.url,
@@ -177,8 +178,8 @@ func (n *runbookRig) sh(t *testing.T, text string) (out string, code int) {
 	return string(both), cmd.ProcessState.ExitCode()
 }
 
-// key is an event that the next verb can be said of.
-func (n *runbookRig) key(t *testing.T, verb string) string {
+// key returns the key of an event to which the subcommand applies.
+func (n *runbookFixture) key(t *testing.T, verb string) string {
 	t.Helper()
 	if verb == "show" {
 		return "evt_unknown0"
@@ -188,30 +189,39 @@ func (n *runbookRig) key(t *testing.T, verb string) string {
 	}
 	key := n.next[verb][0]
 	n.next[verb] = n.next[verb][1:]
-	if verb == "release" {
-		n.next["done"] = append([]string{key}, n.next["done"]...) // as the page goes on
+	if verb == "abandon" {
+		n.next["mark-done"] = append([]string{key}, n.next["mark-done"]...) // the runbook's next step
 	}
 	return key
 }
 
-// What a command of the page must print.
-var prints = map[string]string{
-	"claims ls": `(?m)^(stripe|orders) +evt_`, "claims show": `event evt_\w+ of stripe: `, "stats": `(?m)^stripe +stripe +\d+`,
-	"claims done": `: now done`, "claims reopen": `: now (released|due)|nothing was changed; --yes says reopen of \d+ claim`,
-	"claims rerun": `now done: the app answered 200 to attempt 2`, "claims release": `: now unknown`,
-	"prune": `removed \d+ claims?`, "doctor": `(?m)^ok `, "check": `stripe`, "providers": `(?i)sender_timeout|waits`, "send": `200 +fresh`,
-	"inbox": `(?m)^orders\b`, "explain": `evt_`, "healthcheck": ``, "curl": `"result":"unverified"`,
+// wantOutput has a pattern for the output of each command in the runbook.
+var wantOutput = map[string]string{
+	"events list":      `(?m)^(stripe|orders) +evt_`,
+	"events show":      `event evt_\w+ of stripe: `,
+	"events mark-done": `: now done`,
+	"events retry":     `: now done: .* 200 \(attempt 2\)|: now due|add --yes to apply retry to \d+ event`,
+	"events abandon":   `: now held`,
+	"status":           `(?m)^stripe +stripe +\d+`,
+	"store":            `removed \d+ claims?`,
+	"doctor":           `(?m)^ok `,
+	"check":            `stripe`,
+	"providers":        `(?i)timeout|waits`,
+	"send":             `200 +fresh`,
+	"inbox":            `(?m)^orders\b`,
+	"explain":          `evt_`,
+	"healthcheck":      ``,
+	"curl":             `"result":"unverified"`,
 }
 
-// What an operator is told to do at three in the morning can be done as it stands
-// there: each command of the runbook, in its order.
+// Every command in the runbook must work as written, in order.
 func TestRunbookCommands(t *testing.T) {
 	t.Parallel()
-	n := newRunbookRig(t)
-	if out, code := n.sh(t, "oncegate send --route stripe --dry-run > kept.http"); code != 0 {
+	n := newRunbookFixture(t)
+	if out, code := n.sh(t, "oncegate send --route stripe --dry-run > request.http"); code != 0 {
 		t.Fatalf("%d: %s", code, out)
 	}
-	elsewhere := []string{"systemctl", "timedatectl", "kubectl"}
+	notRun := []string{"systemctl", "timedatectl", "kubectl"}
 	commands := commandsOf(t, runbook)
 	if len(commands) < 25 {
 		t.Fatalf("only %d commands were found", len(commands))
@@ -220,41 +230,49 @@ func TestRunbookCommands(t *testing.T) {
 	for i := 0; i < len(commands); i++ {
 		c := commands[i]
 		words := strings.Fields(c.text)
-		if slices.Contains(elsewhere, words[0]) || done[c.text] && !strings.Contains(c.text, " KEY") {
+		if slices.Contains(notRun, words[0]) || done[c.text] && !strings.Contains(c.text, " KEY") {
 			continue
 		}
 		done[c.text] = true
 		name := words[0]
 		if name == "oncegate" {
 			name = words[1]
-			if name == "claims" {
+			if name == "events" {
 				name += " " + words[2]
 			}
 		}
 		if len(words) > 3 && words[3] == "KEY" {
-			c.text = strings.Replace(c.text, "KEY", n.key(t, words[2]), 1)
+			verb := words[2]
+			if slices.Contains(words, "--yes") {
+				verb += " --yes"
+			}
+			c.text = strings.Replace(c.text, "KEY", n.key(t, verb), 1)
 		}
 		t.Run(c.section+": "+c.text, func(t *testing.T) {
 			out, code := n.sh(t, c.text)
-			want, known := prints[name]
-			if code != 0 || !known || !regexp.MustCompile(want).MatchString(out) {
+			want, known := wantOutput[name]
+			wantCode := exitOK
+			if name == "status" {
+				wantCode = exitFailed // some events are held
+			}
+			if code != wantCode || !known || !regexp.MustCompile(want).MatchString(out) {
 				t.Errorf("exit code %d, %s", code, out)
 			}
 			if strings.Contains(c.text, "--yes") {
 				return
 			}
-			if strings.Contains(out, "nothing was changed; --yes") { // which the page says too, at the end
+			if strings.Contains(out, "nothing was changed; add --yes") { // apply previewed changes last
 				commands = append(commands, command{c.section, c.text + " --yes"})
 			}
 		})
 	}
-	out, _ := n.sh(t, "oncegate claims ls --state unknown")
-	if !strings.Contains(out, "no claims") {
-		t.Errorf("undecided at the end: %s", out)
+	out, _ := n.sh(t, "oncegate events list --status unknown,held --may-have-effect yes")
+	if !strings.Contains(out, "no events") {
+		t.Errorf("events with an unknown outcome remain: %s", out)
 	}
 }
 
-// What the page quotes from the log is what the program says.
+// Log messages that the runbook quotes must exist in the source code.
 func TestRunbookQuotes(t *testing.T) {
 	text, err := os.ReadFile(runbook)
 	if err != nil {
@@ -285,7 +303,7 @@ func TestRunbookQuotes(t *testing.T) {
 		quotes++
 		for part := range strings.SplitSeq(m[1], "...") {
 			if !strings.Contains(source.String(), strings.TrimSpace(part)) {
-				t.Errorf("the program never says %q", m[1])
+				t.Errorf("no source file contains %q", m[1])
 			}
 		}
 	}

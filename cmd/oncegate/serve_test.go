@@ -26,64 +26,65 @@ import (
 	"oncegate/lock"
 )
 
-// A slowApp answers when it is let, and tells what has reached it.
+// A slowApp reports each request on arrived, and responds after release is closed.
 type slowApp struct {
 	*httptest.Server
-	arrived chan string // targets
-	answer  chan struct{}
+	arrived chan string // request paths
+	release chan struct{}
 }
 
 func newSlowApp(t *testing.T) *slowApp {
-	app := &slowApp{arrived: make(chan string, 16), answer: make(chan struct{})}
+	app := &slowApp{arrived: make(chan string, 16), release: make(chan struct{})}
 	app.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		app.arrived <- r.URL.Path
 		select {
-		case <-app.answer:
+		case <-app.release:
 		case <-r.Context().Done():
 			return
 		}
-		fmt.Fprint(w, "answer")
+		fmt.Fprint(w, "response")
 	}))
 	t.Cleanup(app.Close)
 	return app
 }
 
-// A rig is a running `oncegate serve`.
-type rig struct {
+// A fixture is a running `oncegate serve` process.
+type fixture struct {
 	cmd          *exec.Cmd
-	program      string   // empty: the test's own, as it was built
-	file         string   // its configuration
-	env          []string // nil: the test's own
+	program      string   // defaults to the test binary
+	file         string   // path of the configuration
+	env          []string // defaults to the test's environment
 	url, health  string
 	adminURL     string
 	stdout, errs lockedBuffer
-	log          *os.File // where standard output goes instead; nil: stdout
+	log          *os.File // if set, receives standard output
 	ended        chan error
 }
 
-// serveProcess starts it, with more top-level lines, and waits until it is ready.
-func serveProcess(t *testing.T, app, more string) *rig {
+// serveProcess starts oncegate and waits until it is ready. more contains extra top-level
+// settings.
+func serveProcess(t *testing.T, app, more string) *fixture {
 	t.Helper()
-	s := &rig{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
+	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
 	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	writeFile(t, s.file, s.text(app, more))
+	writeFile(t, s.file, s.configText(app, more))
 	s.start(t)
 	return s
 }
 
-// serveIntoPipe starts it with its log in a pipe, and returns the reader's end.
-func serveIntoPipe(t *testing.T, app string) (*rig, *os.File) {
+// serveIntoPipe starts oncegate with its log connected to a pipe, and returns the read end.
+func serveIntoPipe(t *testing.T, app string) (*fixture, *os.File) {
 	t.Helper()
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &rig{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1), log: writer}
+	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1), log: writer}
 	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	writeFile(t, s.file, s.text(app, ""))
+	writeFile(t, s.file, s.configText(app, ""))
 	s.start(t)
 	if err := writer.Close(); err != nil {
 		t.Fatal(err)
@@ -91,8 +92,8 @@ func serveIntoPipe(t *testing.T, app string) (*rig, *os.File) {
 	return s, reader
 }
 
-// start starts it by its file, and waits until it is ready.
-func (s *rig) start(t *testing.T) {
+// start runs oncegate with s.file and waits until it is ready.
+func (s *fixture) start(t *testing.T) {
 	t.Helper()
 	s.cmd = exec.Command(cmp.Or(s.program, binary(t)), "serve", "--config", s.file)
 	s.cmd.Env = s.env
@@ -105,7 +106,7 @@ func (s *rig) start(t *testing.T) {
 	}
 	go func() { s.ended <- s.cmd.Wait() }()
 	t.Cleanup(func() {
-		_ = s.cmd.Process.Kill() // it may have ended
+		_ = s.cmd.Process.Kill() // it may have exited already
 		if t.Failed() {
 			t.Logf("stderr:\n%s\nlog:\n%s", s.errs.String(), s.stdout.String())
 		}
@@ -115,7 +116,7 @@ func (s *rig) start(t *testing.T) {
 	}
 }
 
-func (s *rig) text(app, more string) string {
+func (s *fixture) configText(app, more string) string {
 	return fmt.Sprintf(`version: 1
 listen: %s
 health: %s
@@ -128,15 +129,15 @@ routes:
 `, s.url, s.health, filepath.Dir(s.file), app, testenv.LongStoreTimeout(more)+more)
 }
 
-func (s *rig) signal(t *testing.T, sig os.Signal) {
+func (s *fixture) signal(t *testing.T, sig os.Signal) {
 	t.Helper()
 	if err := s.cmd.Process.Signal(sig); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// code waits for the process's end and returns its exit code.
-func (s *rig) code(t *testing.T) int {
+// waitExit waits for the process to exit and returns its exit code.
+func (s *fixture) waitExit(t *testing.T) int {
 	t.Helper()
 	select {
 	case err := <-s.ended:
@@ -147,12 +148,12 @@ func (s *rig) code(t *testing.T) int {
 		}
 		return s.cmd.ProcessState.ExitCode()
 	case <-time.After(testenv.WaitLimit):
-		t.Fatal("it does not end")
+		t.Fatal("oncegate did not exit")
 		return 0
 	}
 }
 
-func (s *rig) config(t *testing.T) *config.Config {
+func (s *fixture) config(t *testing.T) *config.Config {
 	t.Helper()
 	c, err := config.Load(config.Options{Path: s.file, Env: s.env})
 	if err != nil {
@@ -161,9 +162,8 @@ func (s *rig) config(t *testing.T) *config.Config {
 	return c
 }
 
-// delivers sends one signed delivery of an event, and returns its answer when
-// that is there.
-func (s *rig) delivers(t *testing.T, event string) <-chan sender.Response {
+// deliverAsync sends a signed delivery in the background. The channel receives the response.
+func (s *fixture) deliverAsync(t *testing.T, event string) <-chan sender.Response {
 	t.Helper()
 	target := &url.URL{Scheme: "http", Host: s.url, Path: "/stripe/webhook"}
 	route := s.config(t).Routes[0]
@@ -180,7 +180,7 @@ func (s *rig) delivers(t *testing.T, event string) <-chan sender.Response {
 	return got
 }
 
-func (s *rig) gets(t *testing.T, path string) <-chan int {
+func (s *fixture) getAsync(t *testing.T, path string) <-chan int {
 	t.Helper()
 	got := make(chan int, 1)
 	go func() {
@@ -200,18 +200,18 @@ func (s *rig) gets(t *testing.T, path string) <-chan int {
 	return got
 }
 
-// logs waits until a line of the log holds a text.
-func (s *rig) logs(t *testing.T, text string) {
+// waitForLog waits until the log contains text.
+func (s *fixture) waitForLog(t *testing.T, text string) {
 	t.Helper()
-	s.logsAgain(t, text, 1)
+	s.waitForLogCount(t, text, 1)
 }
 
-func (s *rig) logsAgain(t *testing.T, text string, times int) {
+func (s *fixture) waitForLogCount(t *testing.T, text string, times int) {
 	t.Helper()
 	testenv.Eventually(t, "logged: "+text, func() bool { return strings.Count(s.stdout.String(), text) >= times })
 }
 
-func (s *rig) probe(t *testing.T, path string) (int, string) {
+func (s *fixture) probe(t *testing.T, path string) (int, string) {
 	t.Helper()
 	response, err := sender.NewClient(testenv.WaitLimit).Get("http://" + s.health + path)
 	if err != nil {
@@ -225,8 +225,8 @@ func (s *rig) probe(t *testing.T, path string) (int, string) {
 	return response.StatusCode, string(body)
 }
 
-// standing reads the record of an event from the store.
-func (s *rig) standing(t *testing.T, event string) (r lock.Record) {
+// readClaim reads an event's claim from the store.
+func (s *fixture) readClaim(t *testing.T, event string) (r lock.Record) {
 	t.Helper()
 	c := s.config(t)
 	err := stores.WithExisting(t.Context(), c, func(ctx context.Context, store stores.Backend) error {
@@ -259,28 +259,28 @@ func (b *lockedBuffer) String() string {
 	return b.b.String()
 }
 
-// SIGTERM: not ready at once, new connections served for drain_delay, what is in
-// hand finished, then 0.
-func TestDrains(t *testing.T) {
+// After SIGTERM, oncegate reports not ready, accepts connections for drain_delay, finishes
+// running requests and exits with status 0.
+func TestGracefulShutdown(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	s := serveProcess(t, app.URL, "drain_delay: 10s\ndrain_timeout: 1m")
-	delivery, page := s.delivers(t, "evt_1"), s.gets(t, "/page")
+	delivery, page := s.deliverAsync(t, "evt_1"), s.getAsync(t, "/page")
 	<-app.arrived
 	<-app.arrived
 
 	s.signal(t, syscall.SIGTERM)
-	s.logs(t, "stopping")
-	testenv.Eventually(t, "readiness is taken back", func() bool {
+	s.waitForLog(t, "stopping")
+	testenv.Eventually(t, "/readyz to report draining", func() bool {
 		status, body := s.probe(t, "/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(body, "draining")
 	})
 	if status, _ := s.probe(t, "/livez"); status != http.StatusOK {
 		t.Errorf("livez %d while draining", status)
 	}
-	late := s.gets(t, "/late") // a new connection
-	testenv.Eventually(t, "it is at the app", func() bool { return len(app.arrived) > 0 })
-	close(app.answer)
+	late := s.getAsync(t, "/late") // a new connection
+	testenv.Eventually(t, "the late request to reach the app", func() bool { return len(app.arrived) > 0 })
+	close(app.release)
 	if a := <-delivery; a.Status != 200 || a.Result != "fresh" {
 		t.Errorf("delivery in flight: %+v", a)
 	}
@@ -290,35 +290,35 @@ func TestDrains(t *testing.T) {
 	if got := <-late; got != 200 {
 		t.Errorf("new request: %d", got)
 	}
-	if code := s.code(t); code != exitDone {
+	if code := s.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
-	if r := s.standing(t, "evt_1"); r.State != lock.StateDone {
+	if r := s.readClaim(t, "evt_1"); r.State != lock.StateDone {
 		t.Errorf("the claim is %s", r.State)
 	}
 }
 
-// The drain deadline: the attempt is cut and settled as unknown, its sender is
-// told so, and the exit is still clean.
+// When drain_timeout expires, a running attempt becomes unknown and its sender receives an
+// error. The exit status is still 0.
 func TestDrainDeadline(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	s := serveProcess(t, app.URL, "drain_timeout: 300ms")
-	delivery, page := s.delivers(t, "evt_1"), s.gets(t, "/page")
+	delivery, page := s.deliverAsync(t, "evt_1"), s.getAsync(t, "/page")
 	<-app.arrived
 	<-app.arrived
 	s.signal(t, syscall.SIGTERM)
 	if a := <-delivery; a.Status < 500 || a.Result != "unknown" {
-		t.Errorf("delivery that was cut: %+v", a)
+		t.Errorf("cancelled delivery = %+v, want a 5xx with result unknown", a)
 	}
-	if code := s.code(t); code != exitDone {
+	if code := s.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
-	if r := s.standing(t, "evt_1"); r.State != lock.StateUnknown || r.Reason != lock.ReasonShutdown {
+	if r := s.readClaim(t, "evt_1"); r.State != lock.StateUnknown || r.Reason != lock.ReasonShutdown {
 		t.Errorf("the claim is %s (%s)", r.State, r.Reason)
 	}
 	if got := <-page; got == 200 {
-		t.Error("a request that was never answered got 200")
+		t.Error("a request that the app never finished received a 200")
 	}
 }
 
@@ -326,13 +326,13 @@ func TestSecondSignalStopsAtOnce(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
 	s := serveProcess(t, app.URL, "drain_timeout: 1h")
-	_ = s.delivers(t, "evt_1")
+	_ = s.deliverAsync(t, "evt_1")
 	<-app.arrived
 	s.signal(t, syscall.SIGTERM)
-	s.logs(t, "stopping")
+	s.waitForLog(t, "stopping")
 	stop := make(chan struct{})
 	defer close(stop)
-	go func() { // until one comes late enough
+	go func() { // repeat, because signals in the first second are ignored
 		for s.cmd.Process.Signal(syscall.SIGINT) == nil {
 			select {
 			case <-stop:
@@ -341,29 +341,29 @@ func TestSecondSignalStopsAtOnce(t *testing.T) {
 			}
 		}
 	}()
-	if code := s.code(t); code != exitFailed {
+	if code := s.waitExit(t); code != exitFailed {
 		t.Errorf("exit code %d", code)
 	}
-	if !strings.Contains(s.errs.String(), "stopped at once by a second signal") {
+	if !strings.Contains(s.errs.String(), "stopped immediately by a second signal") {
 		t.Errorf("stderr: %s", s.errs.String())
 	}
-	if r := s.standing(t, "evt_1"); r.State != lock.StateRunning {
+	if r := s.readClaim(t, "evt_1"); r.State != lock.StateRunning {
 		t.Errorf("the claim is %s", r.State)
 	}
 }
 
-// Whoever reads the log may stop reading: a terminal that is held, a full disk. What
-// a pipe takes (64 KiB) is soon full.
+// A log reader that stalls must not block deliveries. The test logs more than the pipe's 64
+// KiB buffer.
 func TestLogReaderStalls(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	close(app.answer)
+	close(app.release)
 	s, reader := serveIntoPipe(t, app.URL)
 	for i := range 400 {
 		deliverSigned(t, s.url, fmt.Sprintf(`{"id":"evt_%d","type":"x"}`, i%4))
 	}
 	s.signal(t, syscall.SIGTERM)
-	if code := s.code(t); code != exitDone {
+	if code := s.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 	if err := reader.Close(); err != nil {
@@ -371,74 +371,74 @@ func TestLogReaderStalls(t *testing.T) {
 	}
 }
 
-// Whoever reads the log may end before oncegate: a pager, tee, a supervisor's logger.
+// oncegate must survive if its log reader exits.
 func TestLogReaderGone(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	close(app.answer)
+	close(app.release)
 	s, reader := serveIntoPipe(t, app.URL)
 	if err := reader.Close(); err != nil {
 		t.Fatal(err)
 	}
 	for _, event := range []string{"evt_1", "evt_2", "evt_3"} {
-		if a := <-s.delivers(t, event); a.Status != 200 || a.Result != "fresh" {
+		if a := <-s.deliverAsync(t, event); a.Status != 200 || a.Result != "fresh" {
 			t.Errorf("%s: %+v", event, a)
 		}
 	}
 	s.signal(t, syscall.SIGTERM)
-	if code := s.code(t); code != exitDone {
+	if code := s.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 }
 
-// Two signals at once are one wish, as when a terminal reaches the process and its
-// group, or a supervisor both: what is in flight is finished.
+// A terminal or supervisor may signal both the process and its group. That must count as one
+// signal, so that shutdown stays graceful.
 func TestTwoSignalsAtOnce(t *testing.T) {
 	app := newSlowApp(t)
 	s := serveProcess(t, app.URL, "drain_timeout: 1h")
-	delivery := s.delivers(t, "evt_1")
+	delivery := s.deliverAsync(t, "evt_1")
 	<-app.arrived
 	s.signal(t, syscall.SIGINT)
 	s.signal(t, syscall.SIGTERM)
-	s.logs(t, "stopping")
-	close(app.answer)
+	s.waitForLog(t, "stopping")
+	close(app.release)
 	if a := <-delivery; a.Status != 200 || a.Result != "fresh" {
-		t.Errorf("B67 delivery in flight: %+v", a)
+		t.Errorf("delivery in flight: %+v", a)
 	}
-	if code := s.code(t); code != exitDone {
+	if code := s.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 }
 
-// A new configuration is taken over as a whole or not at all.
+// A reload applies completely or not at all.
 func TestReload(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	close(app.answer)
+	close(app.release)
 	s := serveProcess(t, app.URL, "")
-	if a := <-s.delivers(t, "evt_1"); a.Result != "fresh" {
-		t.Fatalf("%+v", a)
+	if a := <-s.deliverAsync(t, "evt_1"); a.Result != "fresh" {
+		t.Fatalf("first delivery = %+v, want fresh", a)
 	}
 
-	writeFile(t, s.file, s.text(app.URL, "mode: observe"))
+	writeFile(t, s.file, s.configText(app.URL, "mode: observe"))
 	s.signal(t, syscall.SIGHUP)
-	s.logs(t, "the configuration was reloaded")
-	if a := <-s.delivers(t, "evt_1"); a.Result != "observed" {
+	s.waitForLog(t, "configuration reloaded")
+	if a := <-s.deliverAsync(t, "evt_1"); a.Result != "observed" {
 		t.Errorf("after a reload: %+v", a)
 	}
 
-	const stays = "the configuration was not reloaded"
-	writeFile(t, s.file, s.text(app.URL, "mode: enforce\nlease: soon"))
-	s.logs(t, stays) // without a signal: the file is watched
-	broken := s.text(app.URL, "mode: enforce\nnamespace: other")
+	const reloadFailed = "configuration reload failed"
+	writeFile(t, s.file, s.configText(app.URL, "mode: enforce\nlease: soon"))
+	s.waitForLog(t, reloadFailed) // without a signal: the file is watched
+	broken := s.configText(app.URL, "mode: enforce\nnamespace: other")
 	writeFile(t, s.file, broken)
-	s.logs(t, "a change of namespace takes a restart")
-	writeFile(t, s.file, s.text(app.URL, "mode: observe"))
-	if a := <-s.delivers(t, "evt_1"); a.Result != "observed" {
-		t.Errorf("a configuration that was refused has changed something: %+v", a)
+	s.waitForLog(t, "changing namespace requires a restart")
+	writeFile(t, s.file, s.configText(app.URL, "mode: observe"))
+	if a := <-s.deliverAsync(t, "evt_1"); a.Result != "observed" {
+		t.Errorf("a rejected configuration changed the mode: %+v", a)
 	}
 	s.signal(t, syscall.SIGTERM)
-	if code := s.code(t); code != exitDone {
+	if code := s.waitExit(t); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -446,62 +446,61 @@ func TestReload(t *testing.T) {
 func TestReloadKeepsClaims(t *testing.T) {
 	t.Parallel()
 	app := newSlowApp(t)
-	close(app.answer)
+	close(app.release)
 	s := serveProcess(t, app.URL, "")
 	for _, step := range []struct{ route, logged, result string }{
 		{"stripe: {path: /stripe/webhook", "", "fresh"},
-		{"stripe-eu: {path: /stripe/webhook", "say scope: stripe on route stripe-eu", "replay"},
-		{"stripe: {scope: eu, path: /moved", "say scope: stripe on route stripe,", "replay"},
-		{"stripe-eu: {scope: stripe, path: /stripe/webhook", "the configuration was reloaded", "replay"},
-		{"eu: {scope: stripe, on_mismatch: run, path: /stripe/webhook", "route eu makes its event keys in another way", "fresh"},
+		{"stripe-eu: {path: /stripe/webhook", "set scope: stripe on route stripe-eu", "replay"},
+		{"stripe: {scope: eu, path: /moved", "set scope: stripe on route stripe,", "replay"},
+		{"stripe-eu: {scope: stripe, path: /stripe/webhook", "configuration reloaded", "replay"},
+		{"eu: {scope: stripe, on_mismatch: run, path: /stripe/webhook", "route eu now builds event keys differently", "fresh"},
 	} {
 		if step.logged != "" {
-			writeFile(t, s.file, strings.Replace(s.text(app.URL, ""), "stripe: {path: /stripe/webhook", step.route, 1))
-			s.logs(t, step.logged)
+			writeFile(t, s.file, strings.Replace(s.configText(app.URL, ""), "stripe: {path: /stripe/webhook", step.route, 1))
+			s.waitForLog(t, step.logged)
 		}
-		if a := <-s.delivers(t, "evt_1"); a.Result != step.result {
+		if a := <-s.deliverAsync(t, "evt_1"); a.Result != step.result {
 			t.Fatalf("%s: %+v", step.route, a)
 		}
 	}
 }
 
-// A restart takes all that a reload refuses, so the refusal must say all that it would do.
-func TestRefusedReloadWarnsOfTheRestart(t *testing.T) {
+// A restart accepts changes that a reload rejects, so the reload error must list all their
+// consequences.
+func TestRejectedReloadWarnsAboutRestart(t *testing.T) {
 	t.Parallel()
 	s := serveProcess(t, "http://127.0.0.1:1", "")
 	for _, c := range []struct{ setting, route, logged string }{
-		{"evidence_retention: 3d", "stripe-eu: {", "would run again under scope stripe-eu"},
-		{"evidence_retention: 3d", "stripe: {on_mismatch: run, ", "route stripe makes its event keys in another way"},
-		{"namespace: other", "stripe: {", "the inbox is left behind"},
+		{"delivery_log_retention: 3d", "stripe-eu: {", "would run again under scope stripe-eu"},
+		{"delivery_log_retention: 3d", "stripe: {on_mismatch: run, ", "route stripe now builds event keys differently"},
+		{"namespace: other", "stripe: {", "the inbox will be left behind"},
 	} {
-		writeFile(t, s.file, strings.Replace(s.text("http://127.0.0.1:1", c.setting), "stripe: {", c.route, 1))
-		s.logs(t, c.logged)
+		writeFile(t, s.file, strings.Replace(s.configText("http://127.0.0.1:1", c.setting), "stripe: {", c.route, 1))
+		s.waitForLog(t, c.logged)
 	}
 }
 
-func TestSecretRolledInAFile(t *testing.T) {
+func TestSecretFileChangeTriggersReload(t *testing.T) {
 	t.Parallel()
-	t.Run("N44 a secret that is rolled in its file holds without a signal", func(t *testing.T) {
-		app := newSlowApp(t)
-		close(app.answer)
-		s := &rig{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
-		s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-		s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-		secret := filepath.Join(filepath.Dir(s.file), "secret")
-		writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
-		writeFile(t, s.file, strings.Replace(s.text(app.URL, ""), "whsec_of_these_tests_only", "file:"+secret, 1))
-		s.start(t)
-		if a := <-s.delivers(t, "evt_1"); a.Result != "fresh" {
-			t.Fatalf("%+v", a)
-		}
-		writeFile(t, secret, "whsec_bGFrZSBhbm90aGVyIHNlY3JldCBvZiBuaW5l\n")
-		s.logs(t, "the configuration was reloaded")
-		if a := <-s.delivers(t, "evt_2"); a.Result != "fresh" { // signed with the new one
-			t.Errorf("%+v", a)
-		}
-		writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
-		if a := <-s.delivers(t, "evt_1"); a.Status != 401 && a.Result != "replay" { // before or after the next reload
-			t.Errorf("%+v", a)
-		}
-	})
+	app := newSlowApp(t)
+	close(app.release)
+	s := &fixture{file: filepath.Join(t.TempDir(), "oncegate.yaml"), ended: make(chan error, 1)}
+	s.url = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	s.health = fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
+	secret := filepath.Join(filepath.Dir(s.file), "secret")
+	writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
+	writeFile(t, s.file, strings.Replace(s.configText(app.URL, ""), "whsec_of_these_tests_only", "file:"+secret, 1))
+	s.start(t)
+	if a := <-s.deliverAsync(t, "evt_1"); a.Result != "fresh" {
+		t.Fatalf("delivery with the old secret = %+v, want fresh", a)
+	}
+	writeFile(t, secret, "whsec_bGFrZSBhbm90aGVyIHNlY3JldCBvZiBuaW5l\n")
+	s.waitForLog(t, "configuration reloaded")
+	if a := <-s.deliverAsync(t, "evt_2"); a.Result != "fresh" { // signed with the new secret
+		t.Errorf("delivery with the new secret = %+v, want fresh", a)
+	}
+	writeFile(t, secret, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n")
+	if a := <-s.deliverAsync(t, "evt_1"); a.Status != 401 && a.Result != "replay" { // before or after the next reload
+		t.Errorf("duplicate = %+v, want a 401 or a replay", a)
+	}
 }

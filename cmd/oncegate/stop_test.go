@@ -18,9 +18,10 @@ import (
 	"oncegate/lock"
 )
 
-// lockAway locks the claims' file until it is told to let go. Meanwhile the test must not read
-// that file or its -shm: a process that closes a file loses all its POSIX locks on it.
-func (s *rig) lockAway(t *testing.T) (letGo func()) {
+// lockStore locks the SQLite database until unlock is called. In between, the test must not
+// read the database or its -shm file, because closing a file releases the process's POSIX
+// locks on it.
+func (s *fixture) lockStore(t *testing.T) (unlock func()) {
 	t.Helper()
 	db, err := sql.Open("sqlite", filepath.Join(filepath.Dir(s.file), "oncegate.db"))
 	if err == nil {
@@ -40,8 +41,8 @@ func (s *rig) lockAway(t *testing.T) (letGo func()) {
 	}
 }
 
-// sendUntilArrived sends a delivery until it is at the app, as a provider does where a short
-// store_timeout has refused it. The status of that one comes over the channel; 0 is none.
+// sendUntilArrived retries a delivery after each 503 until it reaches the app. The channel
+// receives the final status, or 0 if there is no response.
 func sendUntilArrived[T any](t *testing.T, arrived <-chan T, delivery func() *http.Request) <-chan int {
 	t.Helper()
 	status := make(chan int, 1)
@@ -60,7 +61,7 @@ func sendUntilArrived[T any](t *testing.T, arrived <-chan T, delivery func() *ht
 			return true
 		case got := <-status:
 			if got != http.StatusServiceUnavailable {
-				t.Fatalf("status %d before the app had it", got)
+				t.Fatalf("got status %d before the delivery reached the app", got)
 			}
 			return false
 		}
@@ -68,62 +69,61 @@ func sendUntilArrived[T any](t *testing.T, arrived <-chan T, delivery func() *ht
 	return status
 }
 
-// TestStoppedInAnOutage: the store is away when the app answers, and when the process
-// is told to stop.
-func TestStoppedInAnOutage(t *testing.T) {
+// In each subtest, the store is unavailable when the app responds and when shutdown begins.
+func TestShutdownDuringStoreOutage(t *testing.T) {
 	t.Parallel()
-	pending := func(t *testing.T, more string) (s *rig, letGo func()) {
+	pending := func(t *testing.T, more string) (s *fixture, unlock func()) {
 		app := newSlowApp(t)
 		s = serveProcess(t, app.URL, "store_timeout: 1s\n"+more)
 		status := sendUntilArrived(t, app.arrived, func() *http.Request { return signedEvent("evt_1", "1", "whsec_of_these_tests_only")(s.url) })
-		letGo = s.lockAway(t)
-		close(app.answer)
+		unlock = s.lockStore(t)
+		close(app.release)
 		if got := <-status; got != 200 {
-			t.Fatalf("the sender has %d", got)
+			t.Fatalf("status = %d, want 200", got)
 		}
-		return s, letGo
+		return s, unlock
 	}
-	t.Run("C15 it goes on trying to the end of its time", func(t *testing.T) {
+	t.Run("retries the write until drain_timeout", func(t *testing.T) {
 		t.Parallel()
-		s, letGo := pending(t, "drain_timeout: 1m")
+		s, unlock := pending(t, "drain_timeout: 1m")
 		s.signal(t, syscall.SIGTERM)
-		time.Sleep(3 * time.Second) // three of its store timeouts
-		letGo()
-		if code := s.code(t); code != 0 {
+		time.Sleep(3 * time.Second) // three times store_timeout
+		unlock()
+		if code := s.waitExit(t); code != 0 {
 			t.Errorf("exit code %d", code)
 		}
-		if r := s.standing(t, "evt_1"); r.State != lock.StateDone {
+		if r := s.readClaim(t, "evt_1"); r.State != lock.StateDone {
 			t.Errorf("the claim is %s", r.State)
 		}
-		if strings.Contains(s.stdout.String(), "is left") {
-			t.Error("something is called left")
+		if strings.Contains(s.stdout.String(), "was not saved") {
+			t.Error("the log reports an unsaved write")
 		}
 	})
-	t.Run("C15 what is pending is named at once, for it may be killed before that end", func(t *testing.T) {
+	t.Run("logs pending writes immediately", func(t *testing.T) {
 		t.Parallel()
-		s, letGo := pending(t, "drain_timeout: 10m")
+		s, unlock := pending(t, "drain_timeout: 10m")
 		s.signal(t, syscall.SIGTERM)
-		named := regexp.MustCompile(`"a write to the store is pending as the stop begins","scope":"stripe","key":"evt_1",.*"would_be":"done"`)
-		testenv.Eventually(t, "its name", func() bool { return named.MatchString(s.stdout.String()) })
-		letGo()
-		s.code(t)
+		named := regexp.MustCompile(`"write is pending at start of shutdown","scope":"stripe","key":"evt_1",.*"would_be":"done"`)
+		testenv.Eventually(t, "the pending write to be logged", func() bool { return named.MatchString(s.stdout.String()) })
+		unlock()
+		s.waitExit(t)
 	})
-	t.Run("C15 what is left then is named and counted, and is written by the next", func(t *testing.T) {
+	t.Run("logs unsaved writes and recovers them after a restart", func(t *testing.T) {
 		t.Parallel()
-		s, letGo := pending(t, "drain_timeout: 1s")
+		s, unlock := pending(t, "drain_timeout: 1s")
 		s.signal(t, syscall.SIGTERM)
-		s.code(t)
-		letGo()
-		r := s.standing(t, "evt_1")
+		s.waitExit(t)
+		unlock()
+		r := s.readClaim(t, "evt_1")
 		for _, want := range []string{
-			fmt.Sprintf(`"msg":"a write to the store is left","scope":"stripe","key":"evt_1","digest":"%s","would_be":"done","in_journal":true`, r.Digest),
-			`"left":1,"would_be_done":1,"in_journal":1,"not_named":0`,
+			fmt.Sprintf(`"msg":"write was not saved before shutdown","scope":"stripe","key":"evt_1","digest":"%s","would_be":"done","in_journal":true`, r.Digest),
+			`"unsaved":1,"would_be_done":1,"in_journal":1,"not_listed":0`,
 		} {
 			if !strings.Contains(s.stdout.String(), want) {
 				t.Errorf("not logged: %s", want)
 			}
 		}
 		s.start(t)
-		testenv.Eventually(t, "the write", func() bool { return s.standing(t, "evt_1").State == lock.StateDone })
+		testenv.Eventually(t, "the recovered write to reach the store", func() bool { return s.readClaim(t, "evt_1").State == lock.StateDone })
 	})
 }

@@ -16,25 +16,25 @@ func TestInboxWithoutItsRoute(t *testing.T) {
 	t.Parallel()
 	const app, settings = "http://127.0.0.1:1", "mode: inbox\nstore_timeout: 25s\ndrain_delay: 0s"
 	s := serveProcess(t, app, settings)
-	if got := <-s.delivers(t, "evt_1"); got.Status != 200 {
-		t.Fatalf("without an app: %+v", got)
+	if got := <-s.deliverAsync(t, "evt_1"); got.Status != 200 {
+		t.Fatalf("delivery while the app is down = %+v, want 200", got)
 	}
-	writeFile(t, s.file, strings.Replace(s.text(app, settings), "  stripe:", "  renamed:", 1))
-	s.logs(t, "which no route would have")
+	writeFile(t, s.file, strings.Replace(s.configText(app, settings), "  stripe:", "  renamed:", 1))
+	s.waitForLog(t, "which no route would use")
 	s.signal(t, syscall.SIGTERM)
-	s.code(t)
+	s.waitExit(t)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, binary(t), "serve", "--config", s.file).CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "scope: stripe") || s.standing(t, "evt_1").State != lock.StateAccepted {
-		t.Fatalf("%v: %s", err, out)
+	if err == nil || !strings.Contains(string(out), "scope: stripe") || s.readClaim(t, "evt_1").State != lock.StateAccepted {
+		t.Fatalf("want serve to fail and keep the event; got %v: %s", err, out)
 	}
 
 	dropping := exec.CommandContext(ctx, binary(t), "serve", "--drop-routes", "--config", s.file)
 	if err := dropping.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { cancel(); _ = dropping.Wait() }() // it is killed
-	testenv.Eventually(t, "the event is dead", func() bool { return s.standing(t, "evt_1").State == lock.StateDead })
+	defer func() { cancel(); _ = dropping.Wait() }() // cancel kills the process
+	testenv.Eventually(t, "the event is dead", func() bool { return s.readClaim(t, "evt_1").State == lock.StateDead })
 }

@@ -15,26 +15,28 @@ import (
 
 func (p *program) checkCommand() *cobra.Command {
 	var flags serveFlags
-	var askBrokers bool
+	var checkBrokers bool
 	cmd := &cobra.Command{
 		Use:   "check",
-		Short: "Say everything that is wrong with the configuration",
-		Long: `check reads the configuration exactly as serve does, and says everything that is
-wrong with it at once, with file, line and field. It starts nothing and asks
-nobody: neither the store nor the app, and brokers only with --brokers.`,
-		Args: cobra.NoArgs,
+		Short: "Validate the configuration",
+		Long: `Load the configuration exactly as serve does, and report all errors with their
+file, line and field. If there are none, print a summary of each route.
+
+This command does not contact the store or the app. Use doctor for that.`,
+		Example: `  oncegate check --config oncegate.yaml`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := config.Load(p.find(flags.options(p.env)))
 			if err != nil {
 				return err
 			}
-			warnings, unfit := checkQueues(cmd.Context(), c, askBrokers)
+			warnings, problems := checkQueues(cmd.Context(), c, checkBrokers)
 			warnings = slices.Concat(c.Warnings, warnings)
 			for _, w := range warnings {
 				fmt.Fprintln(p.stderr, "warning:", w)
 			}
-			if unfit != nil {
-				return unfit
+			if problems != nil {
+				return problems
 			}
 			if err := describe(p.stdout, c, c.Listen, c.Health, c.Admin); err != nil {
 				return err
@@ -48,13 +50,14 @@ nobody: neither the store nor the app, and brokers only with --brokers.`,
 		},
 	}
 	flags.add(cmd)
-	cmd.Flags().BoolVar(&askBrokers, "brokers", false, "log in to the queues' brokers, and look at their retention and dead letters")
+	cmd.Flags().BoolVar(&checkBrokers, "brokers", false, "also connect to each queue's broker and check its retention and dead-letter settings")
 	return cmd
 }
 
-// checkQueues may ask each broker what a consumer asks it before it receives.
-func checkQueues(ctx context.Context, c *config.Config, askBrokers bool) (warnings []string, unfit error) {
-	if !askBrokers {
+// checkQueues runs the checks that a consumer runs on its broker at startup. It does nothing
+// unless checkBrokers is set.
+func checkQueues(ctx context.Context, c *config.Config, checkBrokers bool) (warnings []string, problems error) {
+	if !checkBrokers {
 		return nil, nil
 	}
 	for _, q := range c.Queues {
@@ -65,8 +68,8 @@ func checkQueues(ctx context.Context, c *config.Config, askBrokers bool) (warnin
 			warnings = append(warnings, "queue "+q.Name+": "+warning)
 		}
 		if err != nil {
-			unfit = errors.Join(unfit, fmt.Errorf("queue %s: %w", q.Name, err))
+			problems = errors.Join(problems, fmt.Errorf("queue %s: %w", q.Name, err))
 		}
 	}
-	return warnings, unfit
+	return warnings, problems
 }

@@ -1,8 +1,8 @@
-// Package cli implements oncegate's commands. It parses flags, calls the packages that
-// do the work, prints the results and maps errors to exit codes.
+// Package cli implements oncegate's commands. It parses flags, calls the packages that do
+// the work, prints the results and maps errors to exit codes.
 //
-// Each command is in the file of its name, together with its subcommands. For example,
-// `oncegate claims ls` is in claims.go. The other files hold shared flags and formatting.
+// Files are named after commands. For example, `oncegate events show` is in events_show.go.
+// The other files contain shared flags and formatting.
 package cli
 
 import (
@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +24,9 @@ import (
 func Run(ctx context.Context, args, env []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	server.SilenceRedis()
 	p := &program{env: env, stdin: stdin, stdout: &plainWriter{w: stdout}, stderr: &plainWriter{w: stderr}, systemDir: config.SystemDir}
+	if file, ok := stdin.(*os.File); ok {
+		p.interactive = isTerminal(file)
+	}
 	return p.run(ctx, args)
 }
 
@@ -33,26 +37,29 @@ func (p *program) run(ctx context.Context, args []string) int {
 	if err != nil && !p.began {
 		err = &usageError{err}
 	}
-	p.complain(err)
+	p.printError(err)
 	return exitCode(err)
 }
 
-// A program is what the commands work with: the surroundings of a process.
+// A program holds the environment and standard streams that commands use.
 type program struct {
 	env            []string
 	stdin          io.Reader
 	stdout, stderr io.Writer
-	systemDir      string // the folder of an installed oncegate's configuration
-	// began says that a command's flags and arguments were right, and that it
-	// was begun: an error before is one of usage.
+	systemDir      string // where the installed package keeps its configuration
+	interactive    bool   // stdin is a terminal, so commands may prompt
+	// began is set once the command line has been parsed. Any earlier error is a usage
+	// error.
 	began bool
 }
 
 func (p *program) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "oncegate",
-		Short:         "Let each webhook take effect once",
-		Long:          "oncegate stands in front of a web app and makes every webhook take effect once.\nTry it: oncegate demo",
+		Short:         "Make each webhook take effect once",
+		Long:          "oncegate is a reverse proxy that makes each webhook take effect once.",
+		Example:       "  oncegate demo\n  oncegate serve --upstream http://127.0.0.1:8000 --route stripe=/stripe/webhook",
+		Version:       thisBuild().String(),
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -64,32 +71,47 @@ func (p *program) root() *cobra.Command {
 	root.SetIn(p.stdin)
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
-	root.AddCommand(p.initCommand(), p.undoCommand(), p.drillCommand(), p.reconcileCommand(), p.injectCommand(), p.turnsCommand())
-	root.AddCommand(
-		p.serveCommand(), p.demoCommand(), p.checkCommand(), p.sendCommand(), p.explainCommand(), p.providersCommand(),
-		p.consumeCommand(), p.onceCommand(), p.claimsCommand(), p.statsCommand(), p.pruneCommand(), p.doctorCommand(), p.migrateCommand(), p.healthcheckCommand(), p.versionCommand(),
-	)
-	root.AddCommand(p.pageCommand(), p.inboxCommand(), p.attentionCommand(), p.reportCommand())
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.Flags().Bool("version", false, "print the version")
+	addGroup(root, "Getting started:",
+		p.demoCommand(), p.initCommand(), p.checkCommand(), p.serveCommand(), p.sendCommand(), p.statusCommand())
+	addGroup(root, "Operations:", p.eventsCommand(), p.inboxCommand(), p.dashboardCommand(), p.storeCommand())
+	addGroup(root, "Troubleshooting:", p.doctorCommand(), p.explainCommand(), p.drillCommand(), p.providersCommand())
+	addGroup(root, "Deployment:", p.injectCommand(), p.healthcheckCommand(), p.undoCommand())
+	addGroup(root, "Jobs and queues:", p.onceCommand(), p.consumeCommand())
 	return root
 }
 
-// complain tells a person what went wrong. What is wrong with a configuration
-// already says where, one line a fault.
-func (p *program) complain(err error) {
-	var faults strictyaml.Faults
+func init() {
+	// List commands in the order in which they are added. Cobra has only a global for this.
+	cobra.EnableCommandSorting = false
+}
+
+// addGroup adds commands to parent, whose help lists them under title.
+func addGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
+	parent.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		parent.AddCommand(cmd)
+	}
+}
+
+// printError prints err to standard error. Configuration errors get one line each.
+func (p *program) printError(err error) {
+	var configErrs strictyaml.Errors
 	switch {
 	case err == nil || errors.Is(err, errReported):
-	case errors.As(err, &faults):
-		fmt.Fprintln(p.stderr, faults)
+	case errors.As(err, &configErrs):
+		fmt.Fprintln(p.stderr, configErrs)
 		hint := ""
 		if errors.Is(err, errAskRunning) {
 			hint = "; " + errAskRunning.Error()
 		}
-		fmt.Fprintf(p.stderr, "oncegate: the configuration is not right (%s)%s\n", count(len(faults), "fault"), hint)
+		fmt.Fprintf(p.stderr, "oncegate: invalid configuration (%s)%s\n", count(len(configErrs), "error"), hint)
 	default:
 		fmt.Fprintf(p.stderr, "oncegate: %v\n", err)
 	}
 	if _, ok := errors.AsType[*usageError](err); ok {
-		fmt.Fprintln(p.stderr, "`oncegate help` and `oncegate COMMAND --help` say how it is used")
+		fmt.Fprintln(p.stderr, "Run `oncegate --help` or `oncegate COMMAND --help` for usage.")
 	}
 }

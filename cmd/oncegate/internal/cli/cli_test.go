@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// runHere runs a command within the test, for what needs no process of its own.
-func runHere(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
+// runInProcess runs a command in the test's own process.
+func runInProcess(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errOut strings.Builder
 	code = Run(t.Context(), args, env, strings.NewReader(""), &out, &errOut)

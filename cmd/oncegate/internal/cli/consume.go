@@ -11,13 +11,15 @@ func (p *program) consumeCommand() *cobra.Command {
 	role := server.Role{NoSenders: true}
 	cmd := &cobra.Command{
 		Use:   "consume",
-		Short: "Take queues' messages to the app, and acknowledge each with its effect",
-		Long: `consume takes each message of the configuration's queues to a handler of the app's:
-claim, POST, settle, and only then commit, acknowledge or delete. It is serve without
-the public listener; serve consumes too, unless it is told --no-queues.
+		Short: "Deliver messages from a broker to the app",
+		Long: `Read messages from the configured queues and POST each one to the app. A message is
+acknowledged only after its outcome, or the message itself, has been saved.
 
-It supports Kafka, SQS, RabbitMQ and Redis Streams. See docs/guides/message-brokers.md.`,
-		Args: cobra.NoArgs,
+This is serve without the public listener. serve also consumes queues, unless you
+pass --no-queues. Kafka, SQS, RabbitMQ and Redis Streams are supported.
+See docs/guides/message-brokers.md.`,
+		Example: `  oncegate consume --config oncegate.yaml`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.serve(cmd.Context(), p.find(flags.options(p.env)), role)
 		},

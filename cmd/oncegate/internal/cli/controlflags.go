@@ -11,28 +11,31 @@ import (
 	"oncegate/queue/inbox"
 )
 
-// controlFlags are those of the commands that say something to an inbox or a queue.
+// controlFlags are shared by the commands that pause, resume, drain or probe an inbox or
+// queue.
 type controlFlags struct {
-	deskFlags
+	adminFlags
 	reason, as string
 }
 
 func (f *controlFlags) add(cmd *cobra.Command) {
-	f.deskFlags.add(cmd)
-	cmd.Flags().StringVar(&f.reason, "reason", "", "why; required for pause and drain")
-	cmd.Flags().StringVar(&f.as, "as", "", "the `name` of who says it")
+	f.adminFlags.add(cmd)
+	cmd.Flags().StringVar(&f.reason, "reason", "", "the reason to record in the audit log (required for pause and drain)")
+	cmd.Flags().StringVar(&f.as, "as", "", "the `name` to record in the audit log (default: your user name)")
 }
 
-// control returns when replicas that reach the store follow, so that a script can go on.
+// control applies verb to the named inbox or queue, and prints effect. After a pause or
+// drain it waits until the replicas have had time to notice, so that a script can safely
+// continue.
 func (p *program) control(ctx context.Context, f *controlFlags, verb, name, effect string) (scope string, err error) {
-	err = p.withDesk(ctx, &f.deskFlags, func(ctx context.Context, d desk) (err error) {
-		scope, err = d.Control(ctx, admin.Control{Name: name, Verb: verb, Who: whoIs(f.as), Reason: f.reason})
-		return ofDesk(err)
+	err = p.withAdmin(ctx, &f.adminFlags, func(ctx context.Context, d adminAPI) (err error) {
+		scope, err = d.Control(ctx, admin.Control{Name: name, Action: verb, Who: operatorName(f.as), Reason: f.reason})
+		return adminError(err)
 	})
 	if err != nil {
 		return "", err
 	}
-	if verb == admin.VerbPause || verb == admin.VerbDrain {
+	if verb == admin.ControlPause || verb == admin.ControlDrain {
 		select {
 		case <-time.After(inbox.SwitchDelay):
 		case <-ctx.Done():

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,108 +14,131 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/display"
-	"oncegate/lock"
-	"oncegate/lock/decision"
 )
 
-// decideFlags are those of the commands that decide.
+// decideFlags are the flags of the commands that change events.
 type decideFlags struct {
-	deskFlags
-	filter     filterFlags
-	reason, as string
-	yes, now   bool
-	mixed, all bool
-	status     int
-	rate       float64
-	bodyFile   string
+	adminFlags
+	filter               filterFlags
+	reason, as           string
+	yes, all, allowMixed bool
+
+	// For retry.
+	force, nextDelivery bool
+	rate                float64
+
+	// For mark-done.
+	responseStatus int
+	bodyFile       string
 }
 
 func (f *decideFlags) add(cmd *cobra.Command) {
-	f.deskFlags.add(cmd)
+	f.adminFlags.add(cmd)
 	f.filter.add(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.reason, "reason", "", "why this is decided; required")
-	flags.StringVar(&f.as, "as", "", "the `name` of who decides")
-	flags.BoolVar(&f.yes, "yes", false, "decide about all that the filters select")
-	flags.BoolVar(&f.all, "all", false, "go on after the first thousand")
-	flags.BoolVar(&f.mixed, "mixed", false, "although the claims are in their states for different reasons")
+	flags.StringVar(&f.reason, "reason", "", "the reason to record in the audit log (required)")
+	flags.StringVar(&f.as, "as", "", "the `name` to record in the audit log (default: your user name)")
+	flags.BoolVar(&f.yes, "yes", false, "apply the change without a preview or confirmation")
+	flags.BoolVar(&f.all, "all", false, "continue past the first 1,000 matching events")
+	flags.BoolVar(&f.allowMixed, "allow-mixed", false, "allow matching events to differ in status, cause or possible effect")
 }
 
-// addNow adds the flag of what may be done while the app is at work.
-func (f *decideFlags) addNow(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.now, "now", false, "although the app may still be working on it")
+// request returns the decision that the flags describe, without its events.
+func (f *decideFlags) request(action admin.Action) (admin.Decision, error) {
+	d := admin.Decision{
+		Action: action, Who: operatorName(f.as), Reason: f.reason,
+		Force: f.force, NextDelivery: f.nextDelivery, Rate: f.rate, ResponseStatus: f.responseStatus,
+	}
+	switch {
+	case f.reason == "":
+		return d, &usageError{errors.New("--reason is required; it is recorded in the audit log")}
+	case !f.filter.any():
+		return d, &usageError{errors.New("pass an event key or at least one filter")}
+	}
+	if f.bodyFile != "" {
+		body, err := os.ReadFile(f.bodyFile)
+		if err != nil {
+			return d, &usageError{fmt.Errorf("--body-file: %w", err)}
+		}
+		d.ResponseBody = body
+	}
+	return d, nil
 }
 
-// decideHelp ends the help of each command that decides.
+// decideHelp is appended to the help of each command that changes events.
 const decideHelp = `
 
-A reason is required. It is kept with the claim, in its evidence and in the log,
-with the name of who decides: the user of this process, or --as.
+To change many events, use filters instead of KEY. The command then only lists the
+matching events until you add --yes.`
 
-With filters instead of a key it first shows what it would be about, and changes
-nothing; --yes decides. A claim that changes in between is left alone, and told.
-Claims that stand there for different reasons, such as an answer of 500 and a
-timeout, are not decided on together, unless --mixed says so: --why and --doubt
-pick one kind.`
+const (
+	mixedAdvice = "narrow the selection with --status, --cause or --may-have-effect, or pass --allow-mixed"
+	noNextPage  = "more events match, but --result cannot fetch further pages; narrow the selection with --since and --until"
+)
 
-// errNotAll says that a decision does not stand for every claim, or that a rerun has failed.
-var errNotAll = errors.New("not everything succeeded")
-
-func (p *program) decide(ctx context.Context, verb decision.Verb, flags *decideFlags, args []string) error {
+// decide applies action to the event named in args, or to all events that match the filters.
+func (p *program) decide(ctx context.Context, action admin.Action, flags *decideFlags, args []string) error {
 	if len(args) == 1 {
 		if args[0] == "" {
 			return &usageError{fmt.Errorf("KEY %w", errEmpty)}
 		}
 		if flags.filter.query.Key != "" {
-			return &usageError{errors.New("a KEY and --key exclude each other")}
+			return &usageError{errors.New("KEY and --key cannot be used together")}
 		}
 		flags.filter.query.Key = args[0]
 	}
-	request, err := flags.request(verb)
+	request, err := flags.request(action)
 	if err != nil {
 		return err
 	}
-	q, err := flags.filter.ask(admin.MostDecided)
+	q, err := flags.filter.toQuery(admin.MaxDecisionEvents)
 	if err != nil {
 		return err
-	}
-	if verb == decision.Rerun {
-		if err := p.throughAPI(&flags.deskFlags); err != nil {
-			return err
-		}
 	}
 	if flags.all {
-		q.Sort = "" // the one order that deciding does not change
+		// Only the default order stays stable while events are being changed.
+		q.Sort = ""
 	}
-	run := &decisionRun{program: p, verb: verb, flags: flags, request: request, query: q, began: time.Now(), byKey: len(args) == 1, kinds: map[string]int{}}
-	for more := true; more; more = run.query.After != "" { // each page has a command's time
-		if err := p.withDesk(ctx, &flags.deskFlags, run.next); err != nil {
+	run := &decisionRun{
+		program: p, flags: flags, request: request, query: q,
+		began: time.Now(), byKey: len(args) == 1, kinds: map[string]int{},
+	}
+	// Each page gets its own time limit.
+	for more := true; more; more = run.query.After != "" {
+		if err := p.withAdmin(ctx, &flags.adminFlags, run.next); err != nil {
 			return err
 		}
 	}
-	if err := run.rerunEach(ctx); err != nil {
+	if run.unconfirmed != nil {
+		if err := run.confirmRetry(ctx); err != nil {
+			return err
+		}
+	}
+	if err := run.resendAll(ctx); err != nil {
 		return err
 	}
-	return run.end()
+	return run.finish()
 }
 
-// A decisionRun is one command's decision, page by page.
+// A decisionRun applies one decision to the matching events, a page at a time.
 type decisionRun struct {
 	*program
-	verb          decision.Verb
-	flags         *decideFlags
-	request       admin.Decision
-	query         admin.Query
-	began         time.Time // when the query's ages were true
-	byKey         bool
-	kinds         map[string]int // of all pages so far
-	reruns        reruns
+	flags   *decideFlags
+	request admin.Decision
+	query   admin.Query
+	began   time.Time // the time to which the query's ages are relative
+	byKey   bool
+
+	kinds         map[string]int // see countKinds
+	unconfirmed   *admin.Event   // a retry that needs the user's confirmation
+	resends       resendQueue
 	tried, failed int
-	left          string // what is to be said of claims beyond the last page
+	moreNote      string // set if matching events remain after the last page
 }
 
-// find asks for a page. The query's ages grow, so that they stand for the same moments on each.
-func (r *decisionRun) find(ctx context.Context, d desk) (admin.Page, error) {
+// find fetches a page. It adds the elapsed time to the query's ages, so that every page
+// covers the same period.
+func (r *decisionRun) find(ctx context.Context, d adminAPI) (admin.Page, error) {
 	q := r.query
 	for _, age := range []*time.Duration{&q.SeenWithin, &q.NotSeenFor} {
 		if *age > 0 {
@@ -126,171 +148,161 @@ func (r *decisionRun) find(ctx context.Context, d desk) (admin.Page, error) {
 	return d.Find(ctx, q)
 }
 
-// next decides on a page, and leaves in the query where the next one begins, if one follows.
-func (r *decisionRun) next(ctx context.Context, d desk) error {
+// next processes one page. It sets r.query.After if another page should follow.
+func (r *decisionRun) next(ctx context.Context, d adminAPI) error {
 	page, err := r.find(ctx, d)
 	r.query.After = ""
-	switch mix := r.mix(page.Claims); {
-	case err != nil:
-		return ofDesk(err)
-	case len(page.Claims) == 0 && r.tried > 0:
+	if err != nil {
+		return adminError(err)
+	}
+	kinds := r.countKinds(page.Events)
+	switch {
+	case len(page.Events) == 0 && r.tried > 0:
 		return nil
-	case len(page.Claims) == 0 && r.byKey:
-		return fmt.Errorf("event %s: %w: no such claim; `oncegate claims ls --part TEXT` looks for a part of a key", printable(r.query.Key), errNotFound)
-	case len(page.Claims) == 0:
-		return fmt.Errorf("%w: no claim is selected", errNotFound)
-	case len(page.Claims) > 1 && r.byKey:
-		return &usageError{fmt.Errorf("%d scopes know this key; say which with --scope", len(page.Claims))}
+	case len(page.Events) == 0 && r.byKey:
+		return fmt.Errorf("event %s: %w; to search for part of a key, use `oncegate events list --search TEXT`", printable(r.query.Key), errNotFound)
+	case len(page.Events) == 0:
+		return fmt.Errorf("%w: no events match the filters", errNotFound)
+	case len(page.Events) > 1 && r.byKey:
+		return &usageError{fmt.Errorf("this key exists in %d scopes; choose one with --scope", len(page.Events))}
 	case !r.flags.yes && !r.byKey:
-		return r.dryRun(r.verb, page, mix, r.flags)
-	case !r.flags.yes && r.risksSecondRun(&page.Claims[0]):
-		return &usageError{errors.New("it is dead, and an attempt may have taken effect; nothing was changed. Look it up in the app: --yes delivers it again")}
-	case len(mix) > 1 && !r.flags.mixed:
-		return &usageError{fmt.Errorf("these claims have different reasons (%s), and what is right for one may be wrong for another; pick one with --why, --state and --doubt, or say --mixed", strings.Join(mix, "; "))}
-	}
-	return r.decideOn(ctx, d, page)
-}
-
-func (r *decisionRun) risksSecondRun(c *admin.Claim) bool {
-	return (r.verb == decision.Reopen || r.verb == decision.Rerun) && c.State == lock.StateDead.String() && c.MayHaveEffect
-}
-
-// request is what the flags say of each claim that they select.
-func (f *decideFlags) request(verb decision.Verb) (admin.Decision, error) {
-	d := admin.Decision{Verb: verb.String(), Who: whoIs(f.as), Reason: f.reason, Now: f.now, Rate: f.rate, Status: f.status}
-	switch {
-	case f.reason == "":
-		return d, &usageError{errors.New("--reason is required: it is kept with the claim")}
-	case !f.filter.any():
-		return d, &usageError{errors.New("name an event key, or filters that select claims")}
-	}
-	if f.bodyFile != "" {
-		body, err := os.ReadFile(f.bodyFile)
-		if err != nil {
-			return d, &usageError{fmt.Errorf("--body-file: %w", err)}
-		}
-		d.Body = body
-	}
-	return d, nil
-}
-
-// mix counts claims by their state and the reason for it, in order; not for verbs that say
-// nothing of the effect.
-func (r *decisionRun) mix(claims []admin.Claim) (mix []string) {
-	if r.verb == decision.Erase || r.verb == decision.Due {
+		return r.preview(page, kinds)
+	case !r.flags.yes && r.mayDuplicate(page.Events[0]):
+		r.unconfirmed = &page.Events[0]
 		return nil
+	case len(kinds) > 1 && !r.flags.allowMixed:
+		return &usageError{fmt.Errorf("the matching events differ and may need different actions (%s); %s", strings.Join(kinds, "; "), mixedAdvice)}
 	}
-	counts := r.kinds
-	for i := range claims {
-		c := &claims[i]
-		kind := strings.TrimSuffix(c.State+", "+c.Why, ", ")
-		if doubt := display.Doubt(c); doubt != "" {
-			kind += ", " + doubt + " (--doubt " + doubtFilter(c) + ")"
-		}
-		counts[kind]++
-	}
-	for _, kind := range slices.Sorted(maps.Keys(counts)) {
-		mix = append(mix, fmt.Sprintf("%s: %d", printable(kind), counts[kind]))
-	}
-	return mix
+	return r.applyPage(ctx, d, page)
 }
 
-// doubtFilter says what of --doubt parts a claim from the others of its state and reason.
-func doubtFilter(c *admin.Claim) string {
+// countKinds adds events to the counts by status, cause and possible effect, and describes
+// each kind seen so far. An action that is safe after a 500 may be unsafe after a timeout,
+// so a bulk change should cover only one kind.
+func (r *decisionRun) countKinds(events []admin.Event) (lines []string) {
+	if r.request.Action == admin.ActionErase {
+		return nil // erasing does not affect whether an event runs
+	}
+	for i := range events {
+		r.kinds[r.kindOf(&events[i])]++
+	}
+	for _, kind := range slices.Sorted(maps.Keys(r.kinds)) {
+		lines = append(lines, fmt.Sprintf("%s: %d", printable(kind), r.kinds[kind]))
+	}
+	return lines
+}
+
+func (r *decisionRun) kindOf(e *admin.Event) string {
+	if r.request.Action == admin.ActionRetry && e.Status == admin.StatusPending {
+		return string(e.Status) // the inbox would send all of these anyway
+	}
+	kind := strings.TrimSuffix(string(e.Status)+", "+e.Cause, ", ")
+	if note := display.EffectNote(e); note != "" {
+		kind += ", " + note + " (--may-have-effect " + effectFilterHint(e) + ")"
+	}
+	return kind
+}
+
+// effectFilterHint names the --may-have-effect value that separates e from other events
+// with the same status and cause.
+func effectFilterHint(e *admin.Event) string {
 	switch {
-	case c.State == lock.StateUnknown.String():
-		return "answered leaves these out"
-	case c.State != lock.StateDead.String():
-		return "no leaves these out"
-	case c.MayHaveEffect:
+	case e.OutcomeUnknown:
+		return "answered excludes these"
+	case e.Status != admin.StatusDead && e.MayHaveEffect:
+		return "no excludes these"
+	case e.MayHaveEffect:
 		return "yes"
 	}
 	return "no"
 }
 
-// dryRun shows what a decision would be about.
-func (p *program) dryRun(verb decision.Verb, page admin.Page, mix []string, flags *decideFlags) error {
-	if flags.asJSON {
-		return printJSON(p, page.Claims)
+// preview lists the events that --yes would change.
+func (r *decisionRun) preview(page admin.Page, kinds []string) error {
+	if r.flags.asJSON {
+		return printJSON(r.program, page.Events)
 	}
-	if err := p.printClaims(page.Claims); err != nil {
+	if err := r.printEvents(page.Events); err != nil {
 		return err
 	}
-	for _, kind := range mix {
-		fmt.Fprintln(p.stderr, kind)
+	notes := slices.Clone(kinds)
+	if page.More && page.Next != "" {
+		notes = append(notes, "more events match; --all includes them")
+	} else if page.More {
+		notes = append(notes, noNextPage)
 	}
-	also := ""
-	if page.More {
-		fmt.Fprintln(p.stderr, map[bool]string{true: "there are more, which --all takes in too", false: noNextPage}[page.Next != ""])
+	if len(kinds) > 1 && !r.flags.allowMixed {
+		notes = append(notes, "these events differ; "+mixedAdvice)
 	}
-	if len(mix) > 1 && !flags.mixed {
-		also = ", if --mixed stands beside it; --why, --state and --doubt pick one kind"
+	if slices.ContainsFunc(page.Events, r.mayDuplicate) {
+		notes = append(notes, "warning: some of these events may already have taken effect, and a retry could repeat it")
 	}
-	_, err := fmt.Fprintf(p.stderr, "nothing was changed; --yes says %s of %s%s\n", verb, count(len(page.Claims), "claim"), also)
+	notes = append(notes, fmt.Sprintf("nothing was changed; add --yes to apply %s to %s", r.request.Action, count(len(page.Events), "event")))
+	_, err := fmt.Fprintln(r.stderr, strings.Join(notes, "\n"))
 	return err
 }
 
-const noNextPage = "there are more, and --result has no next page: narrow the filters, as by --since and --until"
-
-func (r *decisionRun) decideOn(ctx context.Context, d desk, page admin.Page) error {
-	r.tried += len(page.Claims)
+func (r *decisionRun) applyPage(ctx context.Context, d adminAPI, page admin.Page) error {
+	r.tried += len(page.Events)
 	switch {
 	case !page.More:
 	case page.Next == "":
-		r.left = noNextPage
+		r.moreNote = noNextPage
 	case r.flags.all:
 		r.query.After = page.Next
 	default:
-		r.left = "there are more; --all goes on past these, but decides again on those that the filters still select"
+		r.moreNote = "more events match; --all includes them, but also repeats the action on any of these that still match"
 	}
-	if r.verb == decision.Rerun {
-		return r.reruns.add(ctx, d, page.Claims)
+	rest, err := r.queueResends(ctx, page.Events)
+	if err != nil || len(rest) == 0 {
+		return err
 	}
-	_, err := r.send(ctx, d, page.Claims)
+	_, err = r.apply(ctx, d, rest)
 	return err
 }
 
-// send decides on claims in one call, and says what came of each.
-func (r *decisionRun) send(ctx context.Context, d desk, claims []admin.Claim) ([]admin.Outcome, error) {
+// apply submits the decision for events in one call, and prints each outcome. An event that
+// has changed since it was fetched is not modified and counts as a failure.
+func (r *decisionRun) apply(ctx context.Context, d adminAPI, events []admin.Event) ([]admin.Outcome, error) {
 	request := r.request
-	for i := range claims {
-		request.Claims = append(request.Claims, claims[i].Ref())
+	for i := range events {
+		request.Events = append(request.Events, events[i].Ref())
 	}
 	outcomes, err := d.Decide(ctx, request)
 	if err != nil {
-		return nil, ofDesk(err)
+		return nil, adminError(err)
 	}
 	for i := range outcomes {
 		if !outcomes[i].Succeeded() {
 			r.failed++
 		}
-		if err := r.say(display.Outcome(&outcomes[i]), claims[i]); err != nil {
+		if err := r.printResult(display.Outcome(&outcomes[i]), events[i]); err != nil {
 			return nil, err
 		}
 	}
 	return outcomes, nil
 }
 
-// say prints a line for each claim.
-func (r *decisionRun) say(text string, claims ...admin.Claim) error {
-	for i := range claims {
-		if _, err := fmt.Fprintf(r.stdout, "%s of %s: %s\n", cmp.Or(printable(claims[i].Key), "-"), claims[i].Scope, printable(text)); err != nil {
+// printResult prints text once for each event.
+func (r *decisionRun) printResult(text string, events ...admin.Event) error {
+	for i := range events {
+		if _, err := fmt.Fprintf(r.stdout, "%s of %s: %s\n", orDash(printable(events[i].Key)), events[i].Scope, printable(text)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// end says what is left to do.
-func (r *decisionRun) end() error {
-	if r.left != "" {
-		fmt.Fprintln(r.stderr, r.left)
+// finish returns an error if the action failed for any event, or if --all missed some.
+func (r *decisionRun) finish() error {
+	if r.moreNote != "" {
+		fmt.Fprintln(r.stderr, r.moreNote)
 	}
 	switch {
 	case r.failed > 0:
-		return fmt.Errorf("%w: %d of %d did not", errNotAll, r.failed, r.tried)
-	case r.left != "" && r.flags.all:
-		return fmt.Errorf("%w: --all ended after %d", errNotAll, r.tried)
+		return fmt.Errorf("%s did not succeed for %d of %s", r.request.Action, r.failed, count(r.tried, "event"))
+	case r.moreNote != "" && r.flags.all:
+		return fmt.Errorf("--all stopped early, after %s", count(r.tried, "event"))
 	}
 	return nil
 }

@@ -10,21 +10,20 @@ func (p *program) demoCommand() *cobra.Command {
 	var once bool
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "See it work: a careless shop, without oncegate and with it",
-		Long: `demo starts a little web shop that charges a customer for every webhook it gets,
-twice: once bare, and once with oncegate in front of it. It sends both the same
-signed Stripe events, each several times over, as Stripe does when an answer is
-late or lost, and shows what the shop did.
+		Short: "Show a sample shop with and without oncegate",
+		Long: `Start two copies of a small shop that charges a customer for every webhook it
+receives. One copy is behind oncegate. Send both the same signed Stripe events with
+duplicates, and compare the number of charges.
 
-Everything runs on free ports of this machine, with SQLite in a temporary folder,
-and through real connections. It keeps running, so that one can look and send
-more, until Ctrl-C; with --once it ends by itself, with 0 if the numbers are
-exactly right.`,
+The demo uses free local ports and a temporary SQLite database. It keeps running
+until you press Ctrl-C, so that you can try other commands against it.`,
+		Example: `  oncegate demo
+  oncegate demo --once`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return demo.Run(cmd.Context(), p.stdout, thisBuild().Version, once)
 		},
 	}
-	cmd.Flags().BoolVar(&once, "once", false, "end after the table")
+	cmd.Flags().BoolVar(&once, "once", false, "exit after printing the results; the status is 0 if they are as expected")
 	return cmd
 }

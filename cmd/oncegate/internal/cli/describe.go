@@ -12,37 +12,38 @@ import (
 	"oncegate/config"
 )
 
-// describe says what a configuration does, in a few lines and without secrets:
-// what serve prints at its start, and check at its end. The addresses are those
-// that are listened on.
-func describe(w io.Writer, c *config.Config, listen, health, operators string) error {
+// describe prints the summary of a configuration that serve and check show. It contains no
+// secrets. The addresses are passed separately because port 0 is resolved only when
+// listening.
+func describe(w io.Writer, c *config.Config, listen, health, adminAddr string) error {
 	upstream := c.Upstream.String()
 	if c.Upstream.Scheme == "" {
-		upstream = "the routes' own"
+		upstream = "each route's own upstream"
 	}
-	fmt.Fprintf(w, "listening on %s, in front of %s\n", listen, upstream)
+	fmt.Fprintf(w, "listening on %s, forwarding to %s\n", listen, upstream)
 	fmt.Fprintf(w, "health and metrics on %s\n", health)
-	fmt.Fprintf(w, "operators on %s; their token is in %s\n", operators, filepath.Join(c.StateDir, api.TokenFile))
-	page := admin.LocalURL(operators)
+	fmt.Fprintf(w, "admin API on %s; the token is in %s\n", adminAddr, filepath.Join(c.StateDir, api.TokenFile))
+	page := admin.LocalURL(adminAddr)
 	port := page[strings.LastIndexByte(page, ':')+1:]
-	fmt.Fprintf(w, "their page is %s; from a laptop: ssh -N -L %s:%s SERVER, or kubectl port-forward POD %[2]s\n", page, port, strings.TrimPrefix(page, "http://"))
+	fmt.Fprintf(w, "dashboard at %s; for remote access: ssh -N -L %s:%s SERVER, or kubectl port-forward POD %[2]s\n", page, port, strings.TrimPrefix(page, "http://"))
 	fmt.Fprintf(w, "state in %s, claims in %s, namespace %s\n", c.StateDir, c.Store, c.Namespace)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, r := range c.Routes {
 		by := r.Provider
 		if by == "" {
-			by = "said by hand"
+			by = "custom"
 		}
-		fmt.Fprintf(table, "route %s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Path, by, r.ModeName(), c.Store.Kind, rerunnable(r))
+		fmt.Fprintf(table, "route %s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Path, by, r.ModeName(), c.Store.Kind, describeStoredRequests(r))
 	}
 	if err := table.Flush(); err != nil {
 		return err
 	}
 	for _, r := range c.Routes {
 		if r.RunsLatest() {
-			fmt.Fprintf(w, "route %s: notifications have no event key; those of one object run one at a time, and one run serves all that waited\n", r.Name)
-		} else if r.KeyHandmade && r.Mode != config.ModeOff && r.Rules != nil {
-			fmt.Fprintf(w, "route %s: %s\n", r.Name, ruleMeans(r))
+			fmt.Fprintf(w, "route %s: notifications have no event key; each object's notifications run one "+
+				"at a time, and those that wait are merged into one run\n", r.Name)
+		} else if r.CustomKey && r.Mode != config.ModeOff && r.Rules != nil {
+			fmt.Fprintf(w, "route %s: %s\n", r.Name, describeKeyRule(r))
 		}
 		for _, passes := range unverified(r) {
 			fmt.Fprintf(w, "route %s: %s\n", r.Name, passes)
@@ -59,71 +60,73 @@ func describeScopes(w io.Writer, api *config.Claims) {
 	}
 	for _, s := range api.Scopes {
 		fmt.Fprintf(w, "scope %s: app_limit %s, on_unknown %s", s.Name, s.Policy.AppLimit, s.OnUnknown)
-		if s.Value != "" {
-			fmt.Fprintf(w, "; jobs that agree in %s run once in %s", s.Value, s.Policy.Retention)
+		if s.UniqueBy != "" {
+			fmt.Fprintf(w, "; jobs with the same %s run once in %s", s.UniqueBy, s.Policy.Retention)
 		}
 		fmt.Fprintln(w)
 	}
 }
 
-// ruleMeans says what a key by hand makes of two deliveries that share it.
-func ruleMeans(r *config.Route) string {
+// describeKeyRule explains how a route with a custom key rule treats deliveries that have
+// the same key.
+func describeKeyRule(r *config.Route) string {
 	what := "deliveries"
 	if r.Batches {
-		what = "a batch's items"
+		what = "batch items"
 	}
-	means := fmt.Sprintf("%s that agree in %s are one event, which runs once", what, strings.Join(r.Rules.KeyNames(), ", "))
+	means := fmt.Sprintf("%s with the same %s are one event, which runs once", what, strings.Join(r.Rules.KeyNames(), ", "))
 	switch r.OnMismatch {
 	case config.MismatchReject:
-		return means + "; once it is done, another payload is refused (on_mismatch: refuse)"
+		return means + "; after it is done, a different payload is rejected (on_mismatch: reject)"
 	case config.MismatchRun:
 		return means + " for each payload (on_mismatch: run)"
 	}
-	return means + "; once it is done, another payload is answered as the first was and never reaches the app (on_mismatch: replay)"
+	return means + "; after it is done, a different payload gets the stored response and never reaches the app (on_mismatch: replay)"
 }
 
-// unverified says what of a route's requests anybody may send, and reaches the app.
-func unverified(r *config.Route) (says []string) {
+// unverified describes the requests that reach the app on an enforced route without
+// verification.
+func unverified(r *config.Route) (notes []string) {
 	if r.Mode != config.ModeEnforce {
-		return nil // nothing is kept from the app
+		return nil // the other modes forward every request
 	}
 	if r.Verifier == nil {
-		return []string{"nothing is verified: every request reaches the app, which must ask who sends it itself"}
+		return []string{"signatures are not verified, so the app must authenticate requests itself"}
 	}
 	if r.WhenVerified {
-		return []string{"a stranger gets in by sending no signature: such a request reaches the app, unclaimed"}
+		return []string{"requests without a signature bypass verification and reach the app without a claim"}
 	}
 	for _, h := range r.Handshakes {
 		if h.Unsigned {
-			says = append(says, fmt.Sprintf("whatever has the shape of the handshake %q (%s) reaches the app unsigned", h.Name, strings.Join(h.Methods, ", ")))
+			notes = append(notes, fmt.Sprintf("requests that match the handshake %q (%s) reach the app without a signature", h.Name, strings.Join(h.Methods, ", ")))
 		}
 	}
-	return says
+	return notes
 }
 
-// rerunnable says which events' requests are kept, so that `oncegate claims rerun`
-// can forward them again.
-func rerunnable(r *config.Route) string {
+// describeStoredRequests describes which requests the route stores for `oncegate events
+// retry`.
+func describeStoredRequests(r *config.Route) string {
 	switch {
 	case r.Mode != config.ModeEnforce:
-		return "rerun: none, nothing is claimed"
-	case r.KeepsNoRequest():
-		return "rerun: none, no request is kept"
-	case r.Record == config.RecordFull:
-		return "rerun: all"
-	case r.Record == config.RecordNone:
-		return "rerun: what ended unknown"
+		return "stores requests: never (not enforced)"
+	case r.NeverStoresRequests():
+		return "stores requests: never"
+	case r.StoreRequests == config.RecordFull:
+		return "stores requests: always"
+	case r.StoreRequests == config.RecordNone:
+		return "stores requests: if the outcome is unknown"
 	}
-	return "rerun: until done"
+	return "stores requests: until done"
 }
 
 func describeQueues(w io.Writer, queues []*config.Queue) {
 	for _, q := range queues {
-		means := "messages that agree in " + strings.Join(q.Rules.KeyNames(), ", ") + " are one event, which runs once"
-		if q.KeyedByPlace {
-			means = "a message runs once however often it is delivered; without a key, what is published twice runs twice"
+		means := "messages with the same " + strings.Join(q.Rules.KeyNames(), ", ") + " are one event, which runs once"
+		if q.KeyedByMessageID {
+			means = "redeliveries are stopped, but without a key rule a message that is published twice runs twice"
 		}
-		path, _, _ := strings.Cut(q.Path, "?") // its query may hold a token
+		path, _, _ := strings.Cut(q.Path, "?") // the query string may contain a token
 		fmt.Fprintf(w, "queue %s: from %s to POST %s, scope %s, on_unknown %s\nqueue %[1]s: %[6]s\n", q.Name, q.Provider, path, q.Scope, q.OnUnknown, means)
 	}
 }

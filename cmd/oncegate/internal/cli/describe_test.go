@@ -9,8 +9,9 @@ import (
 	"oncegate/config"
 )
 
-// What can be run again is said where people begin, and each time it starts.
-func TestWhatCanBeRunAgain(t *testing.T) {
+// Users should learn before an incident that a done event can be resent only if its request
+// is stored. Example configurations and the startup summary must mention this.
+func TestRequestStorageIsExplained(t *testing.T) {
 	var samples []string
 	for _, pattern := range []string{"deploy/compose/oncegate.yaml", "deploy/k8s/examples/*/oncegate.yaml", "deploy/k8s/examples/*/*/oncegate.yaml"} {
 		found, err := filepath.Glob("../../../../" + pattern)
@@ -20,13 +21,13 @@ func TestWhatCanBeRunAgain(t *testing.T) {
 		samples = append(samples, found...)
 	}
 	for _, path := range append(samples, "../../../../README.md", "../../../../docs/guides/manual-setup.md", "../../../../docs/guides/kubernetes.md") {
-		t.Run("U16 "+strings.TrimPrefix(path, "../../../../"), func(t *testing.T) {
+		t.Run(strings.TrimPrefix(path, "../../../../"), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if !strings.Contains(string(text), "record: full") {
-				t.Error("does not say that done events can't be run again without record: full")
+			if !strings.Contains(string(text), "store_requests: full") {
+				t.Error("the file does not mention store_requests: full")
 			}
 		})
 	}
@@ -34,14 +35,14 @@ func TestWhatCanBeRunAgain(t *testing.T) {
 		mode         config.Mode
 		record, want string
 	}{
-		{config.ModeEnforce, "none", "rerun: what ended unknown"},
-		{config.ModeEnforce, "unsettled", "rerun: until done"},
-		{config.ModeEnforce, "full", "rerun: all"},
-		{config.ModeObserve, "full", "rerun: none, nothing is claimed"},
+		{config.ModeEnforce, "none", "stores requests: if the outcome is unknown"},
+		{config.ModeEnforce, "until-done", "stores requests: until done"},
+		{config.ModeEnforce, "full", "stores requests: always"},
+		{config.ModeObserve, "full", "stores requests: never (not enforced)"},
 	} {
-		t.Run("U16 "+string(c.mode)+" "+c.record, func(t *testing.T) {
-			if got := rerunnable(&config.Route{Mode: c.mode, Record: config.RecordPolicy(c.record)}); got != c.want {
-				t.Errorf("the start line says %q, want %q", got, c.want)
+		t.Run(string(c.mode)+" "+c.record, func(t *testing.T) {
+			if got := describeStoredRequests(&config.Route{Mode: c.mode, StoreRequests: config.RecordPolicy(c.record)}); got != c.want {
+				t.Errorf("summary = %q, want %q", got, c.want)
 			}
 		})
 	}

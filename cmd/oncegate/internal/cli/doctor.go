@@ -33,33 +33,30 @@ func (p *program) doctorCommand() *cobra.Command {
 	var flags doctorFlags
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Look at everything that oncegate hangs on, and say what to put right",
-		Long: `doctor reads the configuration as serve does, and then looks around: whether the
-store answers, keeps what it promises and lets claims be written, how far its clock
-is from this one, whether the app can be reached, whether claims outlive the
-sender's retries, whether PHP-FPM can work longer than app_limit, what file system
-SQLite lies on, who can read the secrets.
+		Short: "Check the configuration and dependencies, and suggest fixes",
+		Long: `Check the configuration, the store, the clocks, the app, PHP-FPM's time limits and
+the permissions of secret files, and suggest a fix for each problem.
 
-With --public it probes every route, enforced or observed, in every spelling of its
-path, by http and https, and says who answered. oncegate answers a probe itself. One
-that goes round it reaches the app, unsigned and without a body.
+With --public, also test that webhooks cannot bypass oncegate. This sends a probe to
+each URL variant of each route, over HTTP and HTTPS. A probe that bypasses oncegate
+reaches the app as an unsigned request without a body.
 
-  oncegate doctor --public https://shop.example --nginx /etc/nginx/sites-enabled/shop
-
-It repairs nothing, and ends with 1 where there is a fault. Run it as the user that
-serves, or as root.`,
+doctor does not fix anything itself. It exits with status 1 if it finds an error.
+Run it as root or as the user that runs oncegate.`,
+		Example: `  oncegate doctor
+  oncegate doctor --public https://shop.example --nginx /etc/nginx/sites-enabled/shop`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.doctor(cmd.Context(), &flags)
 		},
 	}
 	flags.add(cmd)
-	cmd.Flags().StringArrayVar(&flags.fpm, "php-fpm", []string{fpmPools}, "`files` of PHP-FPM's pools; may be repeated")
-	cmd.Flags().StringArrayVar(&flags.nginx, "nginx", nil, "`files` of nginx's configuration; may be repeated")
-	cmd.Flags().StringVar(&flags.laravel, "laravel", "", "the `folder` of an app whose queue is to be looked at; it is started, as its owner")
-	cmd.Flags().StringVar(&flags.artisan, "artisan", "/usr/share/oncegate/artisan", "with --laravel: the `file` of oncegate's artisan")
-	cmd.Flags().StringVar(&flags.public, "public", "", "the `URL` that senders were told, as far as the host")
-	cmd.Flags().BoolVarP(&flags.verbose, "verbose", "v", false, "with --public: a line for each spelling, also for those that are well")
+	cmd.Flags().StringArrayVar(&flags.fpm, "php-fpm", []string{fpmPools}, "a glob `pattern` for PHP-FPM pool files (repeatable)")
+	cmd.Flags().StringArrayVar(&flags.nginx, "nginx", nil, "a glob `pattern` for nginx configuration files (repeatable)")
+	cmd.Flags().StringVar(&flags.laravel, "laravel", "", "check the queue settings of the Laravel app in this `folder`; boots the app as its owner")
+	cmd.Flags().StringVar(&flags.artisan, "artisan", "/usr/share/oncegate/artisan", "with --laravel: the `path` of oncegate's artisan wrapper")
+	cmd.Flags().StringVar(&flags.public, "public", "", "the site's public `URL`, without a path")
+	cmd.Flags().BoolVarP(&flags.verbose, "verbose", "v", false, "with --public: also list the URL variants that pass")
 	cmd.Flags().BoolVar(&flags.asJSON, "json", false, "print JSON")
 	return cmd
 }
@@ -79,14 +76,14 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 		}
 	}
 	c, err := config.Load(p.find(flags.options(p.env)))
-	var faults strictyaml.Faults
-	if errors.As(err, &faults) {
-		return p.printReport(reportOf(faults), flags.asJSON)
+	var configErrs strictyaml.Errors
+	if errors.As(err, &configErrs) {
+		return p.printReport(reportOf(configErrs), flags.asJSON)
 	} else if err != nil {
 		return err
 	}
 	o := doctor.Options{Config: c, FPM: fpm, Nginx: nginx, Public: flags.public, Verbose: flags.verbose}
-	o.Laravel, o.Artisan, o.ClaimsToken = flags.laravel, flags.artisan, p.variable("ONCEGATE_CLAIMS_TOKEN")
+	o.Laravel, o.Artisan, o.ClaimsToken = flags.laravel, flags.artisan, p.getenv("ONCEGATE_CLAIMS_TOKEN")
 	ctx, cancel := context.WithTimeout(ctx, doctorTime)
 	defer cancel()
 	if c.Store.Kind == "sqlite" {
@@ -94,9 +91,9 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 			return p.printReport(doctor.Examine(ctx, o), flags.asJSON)
 		}
 	}
-	looking := c.Store
-	looking.Migrate = "never" // it repairs nothing
-	store, err := stores.New(looking, c.LargestKept())
+	noMigrate := c.Store
+	noMigrate.Migrate = "never" // doctor must not change the schema
+	store, err := stores.New(noMigrate, c.MaxStoredBytes())
 	if err != nil {
 		return err
 	}
@@ -108,20 +105,20 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 	return p.printReport(report, flags.asJSON)
 }
 
-// doctorTime bounds all of it.
+// doctorTime is the time limit for all checks together.
 const doctorTime = 5 * time.Minute
 
-// reportOf is what there is to say where the configuration is wrong: nothing
-// else can be looked at.
-func reportOf(faults strictyaml.Faults) (report doctor.Report) {
-	for _, f := range faults {
-		report = append(report, doctor.Finding{What: "config", Where: placeOf(f), Verdict: doctor.Fault, Found: f.Msg})
+// reportOf converts configuration errors to a report. No other check can run without a valid
+// configuration.
+func reportOf(configErrs strictyaml.Errors) (report doctor.Report) {
+	for _, f := range configErrs {
+		report = append(report, doctor.Finding{What: "config", Where: placeOf(f), Verdict: doctor.Error, Found: f.Msg})
 	}
 	return report
 }
 
-// placeOf is where in the configuration a fault lies.
-func placeOf(f strictyaml.Fault) string {
+// placeOf returns the file, line and field of a configuration error.
+func placeOf(f strictyaml.FieldError) string {
 	where := f.File
 	if f.Line > 0 {
 		where = fmt.Sprintf("%s:%d", where, f.Line)
@@ -132,20 +129,20 @@ func placeOf(f strictyaml.Fault) string {
 func (p *program) printReport(report doctor.Report, asJSON bool) error {
 	var err error
 	if asJSON {
-		err = json.NewEncoder(p.stdout).Encode(map[string]any{"findings": report, "faults": report.Faults()})
+		err = json.NewEncoder(p.stdout).Encode(map[string]any{"findings": report, "errors": report.Errors()})
 	} else {
 		err = writeReport(p.stdout, report)
 	}
-	if err == nil && report.Faults() > 0 {
-		return fmt.Errorf("%s: %w", count(report.Faults(), "fault"), errReported)
+	if err == nil && report.Errors() > 0 {
+		return fmt.Errorf("%s: %w", count(report.Errors(), "error"), errReported)
 	}
 	return err
 }
 
-// writeReport writes a table: one line a finding, and what to do about it below.
+// writeReport writes a table with one row per finding, followed by its suggested fix.
 func writeReport(w io.Writer, report doctor.Report) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "VERDICT\tWHAT\tWHERE\tFOUND")
+	fmt.Fprintln(table, "RESULT\tCHECK\tWHERE\tDETAILS")
 	warnings := 0
 	for _, f := range report {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", printable(string(f.Verdict)), printable(f.What), printable(f.Where), printable(f.Found))
@@ -159,6 +156,6 @@ func writeReport(w io.Writer, report doctor.Report) error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\n%s, %s\n", count(report.Faults(), "fault"), count(warnings, "warning"))
+	_, err := fmt.Fprintf(w, "\n%s, %s\n", count(report.Errors(), "error"), count(warnings, "warning"))
 	return err
 }

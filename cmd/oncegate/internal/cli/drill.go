@@ -33,27 +33,26 @@ func (p *program) drillCommand() *cobra.Command {
 	var f drillFlags
 	cmd := &cobra.Command{
 		Use:   "drill",
-		Short: "Make faults on purpose against a staging app, and say what happened twice",
-		Long: `drill sends a staging app events that look like business, signed as the provider
-would: as duplicates, out of order, with slow and cut answers, lost requests and
-killed workers. For each route it says whether the handler, app_limit, on_unknown
-and the witness hold. It runs only where the configuration says staging: true.
+		Short: "Test a staging app with duplicates, timeouts and crashes",
+		Long: `Send realistic signed events to a staging app while injecting faults: duplicates,
+reordering, slow or truncated responses, lost requests and killed workers. For each
+route, report whether any event took effect twice or was lost.
 
-  oncegate drill --count-effects "mysql -Ne 'SELECT COUNT(*) FROM staging.payments'"
+The app really processes these events, so the configuration must set staging: true.
+drill runs its own temporary proxy and leaves no claims in your store.
 
-It brings a gate of its own, with the route's settings, so no oncegate need run and
-no claim is left. The app keeps what it did. It ends with 1 where an event took
-effect twice or was lost, or a route could not be drilled. One that is not fit for
-it (off, a form, no key, run: latest) is skipped, if another is drilled.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return p.drill(cmd.Context(), &f) },
+Routes that are off, protect a form, have no key or use run: latest are skipped.
+The exit status is 1 if a test fails or cannot run, or if all routes are skipped.`,
+		Example: `  oncegate drill --count-effects "mysql -Ne 'SELECT COUNT(*) FROM staging.payments'"`,
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return p.drill(cmd.Context(), &f) },
 	}
 	f.add(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.route, "route", "", "drill the route of this `name` alone")
-	flags.StringArrayVar(&f.bodies, "body", nil, "an event of your own in this `file`, in the sample's place; it gets a new ID each time, and @id@ in it a new number; several in the order in which they happen")
-	flags.StringVar(&f.effects, "count-effects", "", "a shell `command` that prints how many effects there are so far; without it runs are counted")
-	flags.StringVar(&f.kill, "kill-worker", "", "a shell `command` that kills the staging app's workers; without it that step is left out")
+	flags.StringVar(&f.route, "route", "", "test only the route with this `name`")
+	flags.StringArrayVar(&f.bodies, "body", nil, "use the event in this `file` instead of the sample; its ID and any @id@ change for each test (repeatable, oldest first)")
+	flags.StringVar(&f.effects, "count-effects", "", "a shell `command` that prints the number of effects so far (default: count the handler's runs)")
+	flags.StringVar(&f.kill, "kill-worker", "", "a shell `command` that kills the staging app's workers (default: skip that test)")
 	flags.BoolVar(&f.asJSON, "json", false, "print JSON")
 	return cmd
 }
@@ -68,24 +67,25 @@ func (p *program) drill(ctx context.Context, f *drillFlags) error {
 	case !c.Staging:
 		return drill.ErrNotStaging
 	case len(routes) == 0:
-		return fmt.Errorf("route %q: %w; there are: %s", f.route, errNotFound, routeNames(c))
+		return fmt.Errorf("route %q: %w; available routes: %s", f.route, errNotFound, routeNames(c))
 	case len(routes) > 1 && f.bodies != nil:
 		return &usageError{fmt.Errorf("--body needs --route, one of: %s", routeNames(c))}
 	}
-	unfit := doctor.Fault // else nothing would be drilled, and all look well
-	if slices.ContainsFunc(routes, func(r *config.Route) bool { return drill.Unfit(r) == "" }) {
-		unfit = doctor.Skipped
+	// Skipping every route must not look like success.
+	ifUnsupported := doctor.Error
+	if slices.ContainsFunc(routes, func(r *config.Route) bool { return drill.SkipReason(r) == "" }) {
+		ifUnsupported = doctor.Skipped
 	}
 	var report doctor.Report
 	for _, route := range routes {
-		if why := drill.Unfit(route); why != "" {
-			report = append(report, doctor.Finding{What: "drill", Where: route.Name, Verdict: unfit, Found: why})
+		if why := drill.SkipReason(route); why != "" {
+			report = append(report, doctor.Finding{What: "drill", Where: route.Name, Verdict: ifUnsupported, Found: why})
 			continue
 		}
 		found, err := p.drillRoute(ctx, f, c, route)
 		report = append(report, found...)
 		if err != nil {
-			report = append(report, doctor.Finding{What: "drill", Where: route.Name, Verdict: doctor.Fault, Found: err.Error()})
+			report = append(report, doctor.Finding{What: "drill", Where: route.Name, Verdict: doctor.Error, Found: err.Error()})
 		}
 	}
 	return p.printReport(report, f.asJSON)
@@ -118,7 +118,7 @@ func (p *program) drillRoute(ctx context.Context, f *drillFlags, c *config.Confi
 			out, err := p.shell(ctx, "--count-effects", f.effects)
 			n, parseErr := strconv.Atoi(strings.TrimSpace(out))
 			if err == nil && parseErr != nil {
-				err = errors.New("--count-effects must print one whole number, and nothing else")
+				err = errors.New("--count-effects must print a single integer")
 			}
 			return n, err
 		}
@@ -129,26 +129,27 @@ func (p *program) drillRoute(ctx context.Context, f *drillFlags, c *config.Confi
 	return drill.Run(ctx, o)
 }
 
-// drillSamples returns the bodies that are given, under the head of the route's sample;
-// else that sample.
+// drillSamples returns the route's business sample. If --body is set, it returns those
+// bodies instead, with the sample's method, URL and headers.
 func (p *program) drillSamples(f *drillFlags, route *config.Route) (samples []provider.Sample, err error) {
-	like, err := sender.SampleOf(route, "business")
+	base, err := sender.SampleOf(route, "business")
 	if f.bodies == nil {
-		return []provider.Sample{like}, err
+		return []provider.Sample{base}, err
 	} else if err != nil {
-		like = provider.Sample{Method: route.Methods[0], Header: map[string]string{"Content-Type": "application/json"}}
+		base = provider.Sample{Method: route.Methods[0], Header: map[string]string{"Content-Type": "application/json"}}
 	}
 	for _, file := range f.bodies {
 		body, err := p.readFile(file)
 		if err != nil {
 			return nil, fmt.Errorf("--body: %w", err)
 		}
-		samples = append(samples, provider.Sample{Method: like.Method, Target: like.Target, Header: like.Header, Body: string(body)})
+		samples = append(samples, provider.Sample{Method: base.Method, Target: base.Target, Header: base.Header, Body: string(body)})
 	}
 	return samples, nil
 }
 
-// shell runs the command that a flag gives. Its error does not quote it: a password may stand in it.
+// shell runs a command from a flag and returns its output. Errors omit the command, which
+// may contain a password.
 func (p *program) shell(ctx context.Context, flag, command string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -9,60 +9,60 @@ import (
 	"oncegate/queue/runonce"
 )
 
-// The exit codes. They do not change.
+// Exit codes. Scripts depend on these values.
 const (
-	exitDone        = 0
+	exitOK          = 0
 	exitFailed      = 1
 	exitUsage       = 2
 	exitConfig      = 3
 	exitUnavailable = 4
-	exitUnfit       = 5
+	exitUnsafeStore = 5
 	exitNotFound    = 6
 )
 
-// exits says what each code means, for docs/reference/cli.md and for people.
+// exits describes each exit code for docs/reference/cli.md.
 var exits = []struct {
 	code    int
 	meaning string
 }{
-	{exitDone, "done; `serve`: stopped as asked, and everything in flight was finished or marked"},
-	{exitFailed, "what was asked for failed, or its answer is no: a delivery not answered 2xx, a process not ready, an address in use"},
-	{exitUsage, "the command line is wrong"},
-	{exitConfig, "the configuration is wrong; every fault was printed"},
-	{exitUnavailable, "the store is out of reach, or the running oncegate that was to be asked"},
-	{exitUnfit, "the store answers and would not keep what it promises"},
-	{exitNotFound, "there is no such claim, route or provider"},
+	{exitOK, "Success. For `serve`, the shutdown was clean."},
+	{exitFailed, "The operation or check failed. For `status`, something needs attention."},
+	{exitUsage, "The command line is invalid, or a required confirmation is missing."},
+	{exitConfig, "The configuration is invalid."},
+	{exitUnavailable, "The store or the running oncegate is unreachable."},
+	{exitUnsafeStore, "The store is reachable, but its settings or schema make it unsafe to use."},
+	{exitNotFound, "The event, object lock, route or provider was not found."},
 }
 
 var (
 	// errReported is wrapped by errors whose text has been printed already.
-	errReported = errors.New("said already")
-	// errNotFound says that there is no such thing.
+	errReported = errors.New("already reported")
+	// errNotFound maps to exitNotFound.
 	errNotFound = errors.New("not found")
 )
 
-// A usageError says that the command line is wrong.
+// A usageError reports an invalid command line.
 type usageError struct{ err error }
 
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
-// exitCode is the code that an error ends the process with.
+// exitCode returns the process exit code for err.
 func exitCode(err error) int {
 	var usage *usageError
-	var faults strictyaml.Faults
+	var configErrs strictyaml.Errors
 	var status commandStatus
 	switch {
 	case err == nil:
-		return exitDone
+		return exitOK
 	case errors.As(err, &status):
 		return int(status)
 	case errors.As(err, &usage):
 		return exitUsage
-	case errors.As(err, &faults):
+	case errors.As(err, &configErrs):
 		return exitConfig
-	case errors.Is(err, lock.ErrUnfit):
-		return exitUnfit
+	case errors.Is(err, lock.ErrUnusable):
+		return exitUnsafeStore
 	case errors.Is(err, lock.ErrUnavailable), errors.Is(err, api.ErrAPI), errors.Is(err, runonce.ErrUnavailable):
 		return exitUnavailable
 	case errors.Is(err, errNotFound):
@@ -71,7 +71,8 @@ func exitCode(err error) int {
 	return exitFailed
 }
 
-// A commandStatus is that of the command which once ran, and becomes this process's.
+// A commandStatus is the exit status of the command that `oncegate once` ran. oncegate exits
+// with the same status.
 type commandStatus int
 
 func (commandStatus) Error() string { return "the command failed" }

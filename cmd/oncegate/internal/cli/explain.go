@@ -29,24 +29,19 @@ func (p *program) explainCommand() *cobra.Command {
 	var flags explainFlags
 	cmd := &cobra.Command{
 		Use:   "explain FILE...",
-		Short: "Say what a route makes of a request in a file",
-		Long: `explain reads a request from a file, or from - for standard input, and says what
-a route makes of it: which bytes were signed, whether a signature fits, what is
-likely wrong where none does, where the event key was found, and what the answer
-would be. Nothing is sent, claimed or stored, and nobody is asked, unless --fetch
-lets it get the provider's public keys.
+		Short: "Debug the signature and event key of a saved request",
+		Long: `Show how a route would handle a saved request: which bytes are signed, whether the
+signature matches and why it might not, where the event key is, and what the
+response would be. Nothing is forwarded or stored. Only --fetch uses the network.
 
-The file holds a raw HTTP request, a curl command, or a HAR file or one of its
-entries. The time of the signature is held against --at, or against now.
+FILE contains a raw HTTP request, a curl command, a HAR file or one HAR entry.
+Use - to read standard input.
 
-  oncegate send --route stripe --dry-run | oncegate explain -
-
-With --suggest it needs no configuration: it compares several deliveries of one
-sender (files, folders, bodies alone as NAME.json), says of each field whether it
-is stable over retries and differs between events, and proposes a key rule. Where
-the files lie in several folders, each folder is one event; else it guesses which
-are retries. It prints no value of theirs.
-
+With --suggest, compare several deliveries from one sender and propose a key rule.
+This needs no configuration and prints no field values. It also accepts folders, and
+.json files that contain only a body. Put each event's deliveries in a separate
+folder if you can. Otherwise explain guesses which deliveries are retries.`,
+		Example: `  oncegate explain request.http
   oncegate explain --suggest captures/`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -54,16 +49,16 @@ are retries. It prints no value of theirs.
 				return p.suggestKey(args)
 			}
 			if len(args) > 1 {
-				return &usageError{errors.New("explain takes one file; several are for --suggest")}
+				return &usageError{errors.New("explain accepts only one file, unless you pass --suggest")}
 			}
 			return p.explain(cmd.Context(), &flags, args[0])
 		},
 	}
 	flags.add(cmd)
-	cmd.Flags().StringVar(&flags.route, "route", "", "the route's `name`; without it the one whose path it is")
-	cmd.Flags().StringVar(&flags.at, "at", "", "when the request arrived, as in 2026-01-02T15:04:05Z")
-	cmd.Flags().IntVar(&flags.entry, "entry", 0, "which entry of a HAR file, from 1 on; without it the one that is on the route")
-	cmd.Flags().BoolVar(&flags.fetch, "fetch", false, "fetch the keys that the provider signs with, or ask the verifier that the route names")
+	cmd.Flags().StringVar(&flags.route, "route", "", "the route's `name` (default: the route that matches the request)")
+	cmd.Flags().StringVar(&flags.at, "at", "", "the `time` at which the request arrived, such as 2026-01-02T15:04:05Z (default: now)")
+	cmd.Flags().IntVar(&flags.entry, "entry", 0, "the `number` of the HAR entry, starting at 1 (default: the only one that matches a route)")
+	cmd.Flags().BoolVar(&flags.fetch, "fetch", false, "allow fetching the provider's public keys, or calling the route's remote verifier")
 	cmd.Flags().BoolVar(&flags.suggest, "suggest", false, "propose a key rule from several captured deliveries")
 	return cmd
 }
@@ -107,7 +102,7 @@ func (p *program) explain(ctx context.Context, flags *explainFlags, file string)
 	return nil
 }
 
-// offline returns the route with a verifier that asks nobody.
+// offline returns a copy of r whose verifier makes no network requests.
 func offline(r *config.Route) (*config.Route, error) {
 	v, err := r.Verifier.Offline()
 	if err != nil {
@@ -139,11 +134,11 @@ func (p *program) readCapture(file string) ([]requestdump.Request, error) {
 	return requests, nil
 }
 
-// choose takes the request that is asked about out of a HAR's many.
+// choose picks the request to explain from a file that may contain several.
 func choose(c *config.Config, flags *explainFlags, requests []requestdump.Request) (requestdump.Request, error) {
 	if flags.entry != 0 {
 		if flags.entry < 0 || flags.entry > len(requests) {
-			return requestdump.Request{}, &usageError{fmt.Errorf("--entry must be between 1 and %d, which is how many requests there are", len(requests))}
+			return requestdump.Request{}, &usageError{fmt.Errorf("--entry must be between 1 and %d, the number of requests in the file", len(requests))}
 		}
 		return requests[flags.entry-1], nil
 	}
@@ -152,44 +147,43 @@ func choose(c *config.Config, flags *explainFlags, requests []requestdump.Reques
 	}
 	var fits []int
 	for i, r := range requests {
-		on := proxy.RouteOf(c, requested(r.Delivery))
+		on := proxy.RouteOf(c, routingRequest(r.Delivery))
 		if on != nil && (flags.route == "" || on.Name == flags.route) && slices.Contains(on.Methods, r.Delivery.Method) {
 			fits = append(fits, i)
 		}
 	}
 	if len(fits) != 1 {
-		return requestdump.Request{}, &usageError{fmt.Errorf("of %d requests %d are on a route; --entry says which one, from 1 on", len(requests), len(fits))}
+		return requestdump.Request{}, &usageError{fmt.Errorf("the file has %d requests, of which %d match a route; choose one with --entry (the first is 1)", len(requests), len(fits))}
 	}
 	return requests[fits[0]], nil
 }
 
-// requested is a delivery as routes are looked up.
-func requested(d *delivery.Delivery) routing.Request {
+func routingRequest(d *delivery.Delivery) routing.Request {
 	return routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}
 }
 
 func routeFor(c *config.Config, name string, d *delivery.Delivery) (*config.Route, error) {
 	if name == "" {
-		if r := proxy.RouteOf(c, requested(d)); r != nil {
+		if r := proxy.RouteOf(c, routingRequest(d)); r != nil {
 			return r, nil
 		}
-		return nil, fmt.Errorf("route for the path %s: %w; --route says which of: %s", printable(d.RawPath()), errNotFound, routeNames(c))
+		return nil, fmt.Errorf("route for the path %s: %w; pass --route with one of: %s", printable(d.RawPath()), errNotFound, routeNames(c))
 	}
 	for _, r := range c.Routes {
 		if r.Name == name {
 			return r, nil
 		}
 	}
-	return nil, fmt.Errorf("route %q: %w; there are: %s", name, errNotFound, routeNames(c))
+	return nil, fmt.Errorf("route %q: %w; available routes: %s", name, errNotFound, routeNames(c))
 }
 
-// elsewhere names the routes whose signature check the delivery passes, other
-// than this one.
-func elsewhere(ctx context.Context, c *config.Config, this string, d *delivery.Delivery) (names []string) {
+// otherVerifyingRoutes returns the names of the routes, except current, that accept the
+// signature of d.
+func otherVerifyingRoutes(ctx context.Context, c *config.Config, current string, d *delivery.Delivery) (names []string) {
 	for _, r := range c.Routes {
 		var v *verify.Verifier
-		if r.Name != this && r.Verifier != nil {
-			v, _ = r.Verifier.Offline() // it was compiled before
+		if r.Name != current && r.Verifier != nil {
+			v, _ = r.Verifier.Offline() // cannot fail: the same scheme has already been compiled
 		}
 		if v != nil && v.Verify(ctx, d) == nil {
 			names = append(names, r.Name)

@@ -16,7 +16,7 @@ import (
 	"oncegate/verify/explain"
 )
 
-// An explainer prints what a route makes of a request.
+// An explainer prints how a route would handle a request.
 type explainer struct {
 	out     io.Writer
 	config  *config.Config
@@ -25,53 +25,53 @@ type explainer struct {
 	proxy.DryRun
 }
 
-func (e *explainer) say(format string, args ...any) { fmt.Fprintf(e.out, format+"\n", args...) }
+func (e *explainer) printf(format string, args ...any) { fmt.Fprintf(e.out, format+"\n", args...) }
 
 func (e *explainer) print(ctx context.Context) {
 	d := e.request.Delivery
-	e.say("route %s, %s, %s", e.route.Name, orDash(e.route.Provider), e.route.ModeName())
-	e.say("%s %s, body of %d bytes", printable(d.Method), printable(d.Target), len(d.Body))
-	for _, doubt := range e.request.Doubts {
-		e.say("  doubt: %s", doubt)
+	e.printf("route %s, %s, %s", e.route.Name, orDash(e.route.Provider), e.route.ModeName())
+	e.printf("%s %s, body of %d bytes", printable(d.Method), printable(d.Target), len(d.Body))
+	for _, warning := range e.request.Warnings {
+		e.printf("  warning: %s", warning)
 	}
-	if on := proxy.RouteOf(e.config, requested(d)); on == nil || on.Name != e.route.Name {
-		e.say("  its path is not this route's, which is %s", e.route.Path)
+	if on := proxy.RouteOf(e.config, routingRequest(d)); on == nil || on.Name != e.route.Name {
+		e.printf("  the request does not match this route's path, %s", e.route.Path)
 	}
 	if e.Passes {
-		e.say("answer: the app's; the request is no delivery, and passes through")
+		e.printf("response: from the app; this request is not a delivery, so it is passed through")
 		return
 	}
 	e.printSignature(ctx)
 	e.printKey()
-	e.printAnswer()
+	e.printResponse()
 }
 
 func (e *explainer) printSignature(ctx context.Context) {
 	switch {
 	case e.route.Verifier == nil:
-		e.say("signature: this route verifies none")
+		e.printf("signature: not verified on this route")
 		return
-	case e.Trace == nil: // a handshake that may come without
-		e.say("signature: none is asked for")
+	case e.Trace == nil: // a handshake that may be unsigned
+		e.printf("signature: not required")
 		return
 	}
 	e.printChecks()
-	if e.Unjudged {
-		e.say("verified: not known, since nobody was asked; --fetch asks")
+	if e.VerifySkipped {
+		e.printf("verified: unknown; verification needs the network, so pass --fetch")
 		return
 	}
 	if e.Trace.Err == nil {
-		e.say("verified: yes")
+		e.printf("verified: yes")
 		return
 	}
-	e.say("verified: no, %v", e.Trace.Err)
+	e.printf("verified: no, %v", e.Trace.Err)
 	for _, hint := range e.hints(ctx) {
-		e.say("  perhaps %s", printable(hint))
+		e.printf("  possible cause: %s", printable(hint))
 	}
 }
 
-// printChecks prints the first comparisons, and always the last one, which is the
-// one that failed where one did.
+// printChecks prints the first few signature checks. If a check failed, it is the last one
+// and is always printed.
 func (e *explainer) printChecks() {
 	checks := e.Trace.Checks
 	shown := min(len(checks), proxy.MaxExplained)
@@ -82,12 +82,12 @@ func (e *explainer) printChecks() {
 	if left == 0 {
 		return
 	}
-	if last := &checks[len(checks)-1]; !last.Fits {
-		e.say("... and %d more that fit", left-1)
+	if last := &checks[len(checks)-1]; !last.Matches {
+		e.printf("... and %d more that match", left-1)
 		e.printCheck(last)
 		return
 	}
-	e.say("... and %d more that fit", left)
+	e.printf("... and %d more that match", left)
 }
 
 func (e *explainer) printCheck(check *explain.Check) {
@@ -95,48 +95,48 @@ func (e *explainer) printCheck(check *explain.Check) {
 	if check.Item > 0 {
 		of = fmt.Sprintf(" of item %d", check.Item)
 	}
-	e.say("signature%s in %s", of, check.Place)
-	e.say("  signed text   %s", shortened(printable(string(check.Signed)), 300))
+	e.printf("signature%s in %s", of, check.Location)
+	e.printf("  signed text   %s", shortened(printable(string(check.Signed)), 300))
 	for _, given := range check.Given {
-		e.say("  given         %s", shortened(printable(given), 100))
+		e.printf("  received      %s", shortened(printable(given), 100))
 	}
 	for _, computed := range check.Computed {
-		e.say("  computed      %s... (its first 8 characters)", computed)
+		e.printf("  computed      %s... (first 8 characters)", computed)
 	}
 	if check.URL != "" {
-		e.say("  URL           %s", printable(check.URL))
+		e.printf("  URL           %s", printable(check.URL))
 	}
 	if check.Time != "" {
-		e.say("  time          %s (%s)", printable(check.Time), check.At.UTC().Format(time.RFC3339))
+		e.printf("  time          %s (%s)", printable(check.Time), check.At.UTC().Format(time.RFC3339))
 	}
-	if !check.Requests {
-		e.say("  fits          %s", yesNo(check.Fits))
+	if !check.Skipped {
+		e.printf("  matches       %s", yesNo(check.Matches))
 	}
 }
 
-// hints says what is likely wrong with a delivery that was refused: what would make
-// its signature fit, or else what it is in most cases.
+// hints returns possible causes of a verification failure. It prefers causes that it can
+// confirm by making the signature match, and otherwise lists the common ones.
 func (e *explainer) hints(ctx context.Context) []string {
-	var refused *verify.Error
-	if !errors.As(e.Trace.Err, &refused) {
+	var rejected *verify.Error
+	if !errors.As(e.Trace.Err, &rejected) {
 		return nil
 	}
-	if refused.Kind == verify.Stale {
+	if rejected.Kind == verify.Stale {
 		return e.staleHints()
 	}
 	var certain []string
-	for _, name := range elsewhere(ctx, e.config, e.route.Name, e.request.Delivery) {
-		certain = append(certain, "it was meant for route "+name+", whose signature check it passes: the provider calls the wrong path, or the secrets are mixed up")
+	for _, name := range otherVerifyingRoutes(ctx, e.config, e.route.Name, e.request.Delivery) {
+		certain = append(certain, "the signature is valid for route "+name+", so the provider calls the wrong path or the secrets are swapped")
 	}
 	certain = append(certain, explain.Hints(ctx, e.route.Verifier, e.request.Delivery)...)
 	if len(certain) > 0 {
 		return certain
 	}
-	switch refused.Kind {
+	switch rejected.Kind {
 	case verify.Missing:
-		return []string{"the route names another provider than the one that sent this", "something on the way took the signature off"}
+		return []string{"the route is configured for a different provider", "a proxy removed the signature"}
 	case verify.Malformed:
-		return []string{"the route names another provider than the one that sent this"}
+		return []string{"the route is configured for a different provider"}
 	case verify.Mismatch:
 		return e.mismatchHints()
 	}
@@ -147,17 +147,17 @@ func (e *explainer) staleHints() []string {
 	hints := []string{"a clock is wrong"}
 	if n := len(e.Trace.Checks); n > 0 && !e.Trace.Checks[n-1].At.IsZero() {
 		at := e.Trace.Checks[n-1].At.UTC().Format(time.RFC3339)
-		hints = append([]string{"it was captured some time ago: it was genuine at " + at + ", which --at " + at + " says"}, hints...)
+		hints = append([]string{"the request was saved earlier; it was signed at " + at + ", so pass --at " + at + " to verify it as of that time"}, hints...)
 	}
 	return hints
 }
 
-// mismatchHints are what it is in most cases that no signature fits.
+// mismatchHints returns the common causes of a signature mismatch.
 func (e *explainer) mismatchHints() []string {
-	hints := []string{"the secret is another endpoint's", "the body was changed on the way, in more than how it is written"}
+	hints := []string{"the secret belongs to another endpoint", "the body's content was changed in transit"}
 	for _, check := range e.Trace.Checks {
 		if check.URL != "" {
-			hints = append(hints, "public_url and the request's path and query are not the URL that the provider was told")
+			hints = append(hints, "the URL registered with the provider differs from public_url plus the request's path and query")
 			break
 		}
 	}
@@ -166,11 +166,11 @@ func (e *explainer) mismatchHints() []string {
 
 func (e *explainer) printKey() {
 	if e.Handshake != "" {
-		e.say("handshake: %s; forwarded each time, never claimed", e.Handshake)
+		e.printf("handshake: %s; forwarded each time, never claimed", e.Handshake)
 		return
 	}
 	if e.route.Rules == nil {
-		e.say("event key: this route reads none")
+		e.printf("event key: this route has no key rule")
 		return
 	}
 	if e.Found.Items > 0 {
@@ -180,32 +180,33 @@ func (e *explainer) printKey() {
 	if e.Found.Items == 0 {
 		e.printKeyText(strings.Join(e.Values.Keys, " "))
 	}
-	if e.Values.Guard != "" {
-		e.say("guard: %s", e.Values.Guard)
+	if e.Values.SecondaryKey != "" {
+		e.printf("guard: %s", e.Values.SecondaryKey)
 	}
 	if len(e.Values.Tags) > 0 {
-		e.say("tags: %s", printable(strings.Join(e.Values.Tags, " ")))
+		e.printf("tags: %s", printable(strings.Join(e.Values.Tags, " ")))
 	}
 }
 
 // printItems prints the first items of a batch, each with its key.
 func (e *explainer) printItems() {
-	different := "not every one has an event key, so none is claimed"
+	different := "some without an event key, so none is claimed"
 	if n := len(e.Values.Keys); n > 0 {
 		different = fmt.Sprintf("%d different events", n)
 	}
-	e.say("batch: %d items, %s", e.Found.Items, different)
+	e.printf("batch: %d items, %s", e.Found.Items, different)
 	for i, key := range e.Found.Keys {
-		e.say("item %d", i+1)
+		e.printf("item %d", i+1)
 		e.printFound(i + 1)
 		e.printKeyText(key)
 	}
 	if left := e.Found.Items - len(e.Found.Keys); left > 0 {
-		e.say("... and %d more items", left)
+		e.printf("... and %d more items", left)
 	}
 }
 
-// printFound prints the parts of an item; 0: of the whole delivery.
+// printFound prints the values that selectors found in a batch item. Item 0 is the whole
+// delivery.
 func (e *explainer) printFound(item int) {
 	for _, f := range e.Found.Found {
 		if f.Item != item {
@@ -215,7 +216,7 @@ func (e *explainer) printFound(item int) {
 		if f.Usable() {
 			value = shortened(printable(f.Value.Text), 100)
 		}
-		e.say("%-13s %s: %s", f.Of, f.Place, value)
+		e.printf("%-13s %s: %s", f.Of, f.Location, value)
 	}
 }
 
@@ -223,32 +224,32 @@ func (e *explainer) printKeyText(key string) {
 	if key == "" {
 		key = "none"
 	}
-	e.say("event key: %s", key)
+	e.printf("event key: %s", key)
 }
 
-func (e *explainer) printAnswer() {
+func (e *explainer) printResponse() {
 	condition := ""
-	if e.Unjudged {
-		condition = ", if it is genuine"
+	if e.VerifySkipped {
+		condition = ", if the signature is valid"
 	}
 	switch {
 	case e.Result == "":
-		e.say("answer: the app's where the event is new (fresh), the stored one where it is done (replay)%s", condition)
+		e.printf("response: from the app if the event is new (fresh), or from the store if it is done (replay)%s", condition)
 	case e.Result == outcome.Accepted:
-		e.say("answer: %d (accepted) once it is stored%s; a new event goes to the app later", e.Status, condition)
+		e.printf("response: %d (accepted) after the event is stored%s; the inbox delivers new events later", e.Status, condition)
 	case e.Result == outcome.Observed:
-		e.say("answer: the app's (observed): this route forwards everything%s", wouldBe(e.Err))
+		e.printf("response: from the app (observed); this route forwards every request%s", enforceNote(e.Err))
 	case e.Status == 0:
-		e.say("answer: the app's (%s)%s", e.Result, condition)
+		e.printf("response: from the app (%s)%s", e.Result, condition)
 	default:
-		e.say("answer: %d (%s); nothing reaches the app", e.Status, e.Result)
+		e.printf("response: %d (%s); the request does not reach the app", e.Status, e.Result)
 	}
 }
 
-// wouldBe says what enforcement would make of a delivery.
-func wouldBe(err error) string {
+// enforceNote returns a remark for a delivery that enforce mode would reject with err.
+func enforceNote(err error) string {
 	if err != nil {
-		return ", also what it would refuse under mode: enforce"
+		return ", but mode: enforce would reject this one"
 	}
 	return ""
 }

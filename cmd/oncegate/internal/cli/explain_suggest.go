@@ -15,7 +15,7 @@ import (
 	"oncegate/keyextract/suggest"
 )
 
-// Bounds of what --suggest compares, and prints.
+// Limits on the deliveries that --suggest compares and the fields that it prints.
 const maxCaptures, maxFieldsShown = 1000, 30
 
 func (p *program) suggestKey(paths []string) error {
@@ -24,7 +24,7 @@ func (p *program) suggestKey(paths []string) error {
 		return err
 	}
 	if len(captures) < 2 {
-		return &usageError{errors.New("--suggest compares deliveries: give at least two, best several events and a retry")}
+		return &usageError{errors.New("--suggest needs at least two deliveries; for a good result, provide several events and a retry")}
 	}
 	proposal := suggest.Propose(captures)
 	out := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
@@ -33,28 +33,28 @@ func (p *program) suggestKey(paths []string) error {
 		fmt.Fprintf(out, "  event %d: %s\n", i+1, printable(strings.Join(names, ", ")))
 	}
 	if proposal.Guessed {
-		fmt.Fprintln(out, "that is a guess; where it is wrong, give each event's captures a folder of their own")
+		fmt.Fprintln(out, "this grouping is a guess; if it is wrong, put each event's files in a separate folder")
 	}
-	fmt.Fprintln(out, "\nFIELD\tAS THE WHOLE KEY")
+	fmt.Fprintln(out, "\nFIELD\tSUITABILITY AS THE KEY")
 	for i, f := range proposal.Fields {
 		if i == maxFieldsShown {
-			fmt.Fprintf(out, "and %d less likely ones\n", len(proposal.Fields)-i)
+			fmt.Fprintf(out, "and %d less likely fields\n", len(proposal.Fields)-i)
 			break
 		}
 		fmt.Fprintf(out, "%s\t%s\n", printable(f.Name()), printable(f.Verdict()))
 	}
 	if proposal.Key == nil {
-		return errors.Join(out.Flush(), errors.New("nothing is stable over retries and differs between all events: there is no safe key, so use mode: observe"))
+		return errors.Join(out.Flush(), errors.New("found no safe key: no field is both stable across retries and unique to each event; use mode: observe"))
 	}
 	fmt.Fprintf(out, "\n%s\n", proposal.Rule())
-	for _, doubt := range proposal.Doubts {
-		fmt.Fprintln(out, "mind:", printable(doubt))
+	for _, warning := range proposal.Warnings {
+		fmt.Fprintln(out, "warning:", printable(warning))
 	}
 	return out.Flush()
 }
 
-// readCaptures reads files, and those in folders. Where they lie in several folders,
-// each of these is one event.
+// readCaptures reads saved requests from files and folders. If the files are in several
+// folders, each folder is treated as one event.
 func (p *program) readCaptures(paths []string) (all []suggest.Capture, err error) {
 	files, err := filesIn(paths)
 	if err != nil {
@@ -83,8 +83,8 @@ func (p *program) readCaptures(paths []string) (all []suggest.Capture, err error
 	return all, nil
 }
 
-// readCaptureOrBody also takes a file NAME.json that holds a body alone, as
-// providers' dashboards show them.
+// readCaptureOrBody is like readCapture, but also accepts a .json file that contains only a
+// body, as copied from a provider's dashboard.
 func (p *program) readCaptureOrBody(file string) ([]requestdump.Request, error) {
 	requests, err := p.readCapture(file)
 	if !errors.Is(err, requestdump.ErrFormat) || filepath.Ext(file) != ".json" {

@@ -14,42 +14,41 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// filterFlags select claims.
+// filterFlags select events.
 type filterFlags struct {
 	query        admin.Query
-	within, idle string
 	since, until string
 }
 
 func (f *filterFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var((*filterText)(&f.query.Scope), "scope", "only claims of this `scope`: the route's name, unless it says otherwise")
-	flags.Var((*filterText)(&f.query.State), "state", "only claims in this `state`, or in several with commas between: running, done, released, unknown, accepted, dead, tombstone or newer (of a newer release)")
-	flags.Var((*filterText)(&f.query.Key), "key", "only the claims on this event `key`")
-	flags.Var((*filterText)(&f.query.Part), "part", "only claims whose event key holds this `text`")
-	flags.Var((*filterText)(&f.query.Text), "text", "only claims whose event key holds this `text`, or of which it is a tag's value")
-	flags.Var((*filterText)(&f.query.Tag), "tag", "only claims with this tag, as `name=value`")
-	flags.Var((*filterText)(&f.query.Result), "result", "only events of which a delivery ended with this result `word`, as far as evidence goes")
-	flags.BoolVar(&f.query.Unfinished, "unfinished", false, "only claims that are not done and whose sender has given up")
-	flags.BoolVar(&f.query.Held, "held", false, "only claims of which nothing becomes until a person decides")
-	flags.Var((*filterText)(&f.query.Why), "why", "only claims with this `reason` for their state: "+strings.Join(lock.Reasons(), ", "))
-	complete(cmd, "why", lock.Reasons()...)
-	complete(cmd, "state", admin.States()...)
-	flags.Var((*filterText)(&f.query.Doubt), "doubt", "only claims of which an attempt may have taken effect (yes), the others (no), or unknown ones whose every attempt the app answered: `yes|no|answered`")
-	complete(cmd, "doubt", "yes", "no", "answered")
-	var words []string
-	for _, word := range outcome.Results() {
-		words = append(words, string(word))
+	text := func(value *string, name, usage string) { flags.Var((*filterText)(value), name, usage) }
+	text(&f.query.Scope, "scope", "filter by `scope`, which is normally the route's name")
+	text(&f.query.Status, "status", "filter by `status`, or several separated by commas: "+strings.Join(admin.Statuses(), ", "))
+	text(&f.query.Key, "key", "filter by the exact event `key`")
+	text(&f.query.Text, "search", "match events whose key contains `text`, or that have a tag with that value")
+	text(&f.query.Tag, "tag", "filter by tag, as `name=value`")
+	text(&f.query.Result, "result", "match events that have a logged delivery with this `result`, such as mismatch")
+	text(&f.query.Cause, "cause", "filter by the `cause` of the status: "+strings.Join(lock.Reasons(), ", "))
+	text(&f.query.MayHaveEffect, "may-have-effect", "filter by whether an attempt may have taken effect; the `value` is yes, no, "+
+		"or answered (the outcome is unknown, but the app responded to every attempt)")
+	text(&f.since, "since", "match events that a delivery last changed after this `time`: 14:05, 2026-01-31, an RFC 3339 time, or an age such as 2h")
+	text(&f.until, "until", "match events that a delivery last changed before this `time`")
+	flags.BoolVar(&f.query.NeedsAttention, "needs-attention", false, "match held and dead events, which wait for a person")
+	flags.BoolVar(&f.query.Unfinished, "unfinished", false, "match events that are not done and that the provider no longer retries")
+
+	var results []string
+	for _, result := range outcome.Results() {
+		results = append(results, string(result))
 	}
-	complete(cmd, "result", words...)
-	flags.Var((*filterText)(&f.since), "since", "only what a delivery changed since this `moment`: 14:05, 2026-01-31, 2026-01-31T14:05:00Z, or 2h, that long ago")
-	flags.Var((*filterText)(&f.until), "until", "only what no delivery changed after this `moment`")
-	flags.Var((*filterText)(&f.within), "seen-within", "only what a delivery changed within this `time`: 2h, 7d")
-	flags.Var((*filterText)(&f.idle), "not-seen-for", "only what no delivery changed for this `time`")
+	complete(cmd, "result", results...)
+	complete(cmd, "cause", lock.Reasons()...)
+	complete(cmd, "status", admin.Statuses()...)
+	complete(cmd, "may-have-effect", "yes", "no", "responded")
 }
 
-// A filterText is the text of a filter. An empty one, from a shell's variable that is not
-// set, would select everything.
+// A filterText is a flag value that rejects the empty string. Otherwise an unset shell
+// variable would disable the filter and select every event.
 type filterText string
 
 func (f *filterText) Set(text string) error {
@@ -61,66 +60,42 @@ func (f *filterText) Set(text string) error {
 }
 
 func (f *filterText) String() string { return string(*f) }
+func (f *filterText) Type() string   { return "string" }
 
-// Type is what help calls the value where its description names none.
-func (f *filterText) Type() string { return "string" }
+var errEmpty = errors.New("must not be empty")
 
-var errEmpty = errors.New("is empty; leave it out, or say what is to be selected")
-
-// complete lets shells complete a flag's value.
-func complete(cmd *cobra.Command, flag string, words ...string) {
-	// It fails for a flag that is not there, or has a completion already.
-	if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)); err != nil {
-		panic(err)
+// complete registers shell completions for a flag's value.
+func complete(cmd *cobra.Command, flag string, values ...string) {
+	if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)); err != nil {
+		panic(err) // the flag does not exist, or was registered twice
 	}
 }
 
-// ask completes the query.
-func (f *filterFlags) ask(limit int) (admin.Query, error) {
-	q := f.query
+// toQuery returns the query that the flags describe.
+func (f *filterFlags) toQuery(limit int) (q admin.Query, err error) {
+	q = f.query
 	q.Limit = limit
-	if f.since != "" && f.within != "" || f.until != "" && f.idle != "" {
-		return q, &usageError{errors.New("--since and --seen-within say the same thing in two ways, and so do --until and --not-seen-for; give one")}
-	}
 	q.Sort = admin.SortNewest
-	if q.Held || q.Unfinished || q.Why != "" || q.State == lock.StateUnknown.String() {
+	status := admin.EventStatus(q.Status)
+	if q.NeedsAttention || q.Unfinished || q.Cause != "" || status == admin.StatusUnknown || status == admin.StatusHeld {
 		q.Sort = admin.SortDeadline
 	}
 	now := time.Now()
-	for _, moment := range []struct {
-		flag, text string
-		into       *time.Duration
-	}{{"--since", f.since, &q.SeenWithin}, {"--until", f.until, &q.NotSeenFor}} {
-		if moment.text == "" {
-			continue
+	if f.since != "" {
+		if q.SeenWithin, err = ageOf(f.since, now); err != nil {
+			return q, &usageError{fmt.Errorf("--since: %w", err)}
 		}
-		age, err := ageOf(moment.text, now)
-		if err != nil {
-			return q, &usageError{fmt.Errorf("%s: %w", moment.flag, err)}
-		}
-		*moment.into = age
 	}
-	for _, age := range []struct {
-		flag, text string
-		into       *time.Duration
-	}{{"--seen-within", f.within, &q.SeenWithin}, {"--not-seen-for", f.idle, &q.NotSeenFor}} {
-		if age.text == "" {
-			continue
+	if f.until != "" {
+		if q.NotSeenFor, err = ageOf(f.until, now); err != nil {
+			return q, &usageError{fmt.Errorf("--until: %w", err)}
 		}
-		d, err := strictyaml.ParseDuration(age.text)
-		if err != nil {
-			return q, &usageError{fmt.Errorf("%s: %w", age.flag, err)}
-		}
-		if d == 0 {
-			return q, &usageError{fmt.Errorf("%s: %w", age.flag, errEmpty)}
-		}
-		*age.into = d
 	}
 	return q, nil
 }
 
-// ageOf is how long ago a moment was that a person wrote: today's time of day, a
-// day, a whole date, or an age itself; the first two by this host's time zone.
+// ageOf returns how long before now the given time was. text is a duration, a time of day, a
+// date, or a date and time. Values without a time zone use that of now.
 func ageOf(text string, now time.Time) (time.Duration, error) {
 	if age, err := strictyaml.ParseDuration(text); err == nil && age > 0 {
 		return age, nil
@@ -133,16 +108,16 @@ func ageOf(text string, now time.Time) (time.Duration, error) {
 		if at.Year() == 0 {
 			at = time.Date(now.Year(), now.Month(), now.Day(), at.Hour(), at.Minute(), at.Second(), 0, now.Location())
 			if at.After(now) {
-				at = at.AddDate(0, 0, -1) // last night's
+				at = at.AddDate(0, 0, -1) // the most recent such time was yesterday
 			}
 		}
 		if age := now.Sub(at); age > 0 {
 			return age, nil
 		}
-		return 0, errors.New("that moment is still to come")
+		return 0, errors.New("that time is in the future")
 	}
-	return 0, errors.New("must be a moment such as 14:05, 2026-01-31, 2026-01-31T14:05:00Z, or an age such as 2h or 7d")
+	return 0, errors.New("must be a time such as 14:05, 2026-01-31 or 2026-01-31T14:05:00Z, or an age such as 2h or 7d")
 }
 
-// any reports whether something is selected.
+// any reports whether at least one filter is set.
 func (f *filterFlags) any() bool { return *f != filterFlags{} }

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// checkInstalled runs `oncegate check` with a folder in place of /etc/oncegate, and wants an exit code.
+// checkInstalled runs `oncegate check` with system in place of /etc/oncegate, and checks the
+// exit code.
 func checkInstalled(t *testing.T, system string, want int, env []string, args ...string) (stdout, stderr string) {
 	t.Helper()
 	var out, errOut strings.Builder
@@ -18,29 +19,29 @@ func checkInstalled(t *testing.T, system string, want int, env []string, args ..
 	return out.String(), errOut.String()
 }
 
-// TestFind shows where commands look for the configuration, in which order, and
-// that they say which one they took.
-func TestFind(t *testing.T) {
+// Each subtest adds a configuration that takes precedence over the previous ones. The
+// upstream's port identifies the file.
+func TestConfigSearchOrder(t *testing.T) {
 	system, here, named := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "named.yaml")
 	t.Chdir(here)
 	const text = "upstream: http://127.0.0.1:%\nstate_dir: state\nroutes:\n  stripe: {path: /stripe/webhook, provider: stripe, secrets: \"${SECRET}\"}\n"
-	place := func(name, port string) {
+	writeConfig := func(name, port string) {
 		t.Helper()
 		writeFile(t, name, strings.ReplaceAll(text, "%", port))
 	}
 	const secret = "SECRET=whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
-	took := func(port, reported string, env []string, args ...string) {
+	wantLoaded := func(port, reported string, env []string, args ...string) {
 		t.Helper()
 		out, errOut := checkInstalled(t, system, 0, env, args...)
 		if !strings.Contains(out, "127.0.0.1:"+port) {
-			t.Errorf("took another file than that of port %s:\n%s", port, out)
+			t.Errorf("did not load the configuration with port %s:\n%s", port, out)
 		}
-		if stated := strings.Contains(errOut, "oncegate: reading "); stated != (reported != "") || !strings.Contains(errOut, reported) {
-			t.Errorf("said %q, want %q", errOut, reported)
+		if announced := strings.Contains(errOut, "oncegate: reading "); announced != (reported != "") || !strings.Contains(errOut, reported) {
+			t.Errorf("stderr = %q, want %q", errOut, reported)
 		}
 	}
 
-	t.Run("U12 nowhere: the fault names where it was looked for", func(t *testing.T) {
+	t.Run("error lists the searched locations", func(t *testing.T) {
 		_, errOut := checkInstalled(t, system, 3, nil)
 		for _, want := range []string{"oncegate.yaml: can't be read", "/etc/oncegate/oncegate.yaml", "--config", "ONCEGATE_CONFIG"} {
 			if !strings.Contains(errOut, want) {
@@ -49,31 +50,31 @@ func TestFind(t *testing.T) {
 		}
 	})
 	installed, variables := filepath.Join(system, "oncegate.yaml"), filepath.Join(system, "env")
-	place(installed, "4")
+	writeConfig(installed, "4")
 	writeFile(t, variables, secret+"\n")
-	t.Run("U12 installed, with the variables beside it", func(t *testing.T) {
-		took("4", "reading "+installed+", "+variables+"\n", nil)
-		took("4", "", nil, "--config", installed) // as named, and the same variables
+	t.Run("system configuration and its env file", func(t *testing.T) {
+		wantLoaded("4", "reading "+installed+", "+variables+"\n", nil)
+		wantLoaded("4", "", nil, "--config", installed) // naming the file also loads its env file
 	})
-	place("oncegate.yaml", "3")
-	t.Run("U12 the working folder's, without the installed one's variables", func(t *testing.T) {
-		took("3", "", []string{secret})
+	writeConfig("oncegate.yaml", "3")
+	t.Run("working directory ignores the system env file", func(t *testing.T) {
+		wantLoaded("3", "", []string{secret})
 		if _, errOut := checkInstalled(t, system, 3, nil); !strings.Contains(errOut, "SECRET is not set") {
-			t.Errorf("said %q", errOut)
+			t.Errorf("stderr = %q, want an error about SECRET", errOut)
 		}
 	})
-	place(named, "2")
-	t.Run("U12 the environment's before the working folder's", func(t *testing.T) {
+	writeConfig(named, "2")
+	t.Run("ONCEGATE_CONFIG overrides the working directory", func(t *testing.T) {
 		env := []string{secret, "ONCEGATE_CONFIG=" + named}
-		took("2", "reading "+named+"\n", env)
-		if _, errOut := checkInstalled(t, system, 0, env); strings.Contains(errOut, "names no field") {
-			t.Errorf("warned of its own variable: %q", errOut)
+		wantLoaded("2", "reading "+named+"\n", env)
+		if _, errOut := checkInstalled(t, system, 0, env); strings.Contains(errOut, "ONCEGATE_CONFIG") {
+			t.Errorf("unexpected warning about ONCEGATE_CONFIG: %q", errOut)
 		}
-		took("3", "", env, "--config", "oncegate.yaml") // and the flag's before that
+		wantLoaded("3", "", env, "--config", "oncegate.yaml") // the flag overrides the variable
 	})
-	t.Run("U12 one that is named and not there is a fault", func(t *testing.T) {
+	t.Run("named file must exist", func(t *testing.T) {
 		if _, errOut := checkInstalled(t, system, 3, []string{secret, "ONCEGATE_CONFIG=gone.yaml"}); !strings.Contains(errOut, "gone.yaml: can't be read") {
-			t.Errorf("said %q", errOut)
+			t.Errorf("stderr = %q, want an error about gone.yaml", errOut)
 		}
 	})
 }

@@ -19,14 +19,14 @@ func (p *program) healthcheckCommand() *cobra.Command {
 	var live bool
 	cmd := &cobra.Command{
 		Use:   "healthcheck",
-		Short: "Ask a running oncegate whether it is ready",
-		Long: `healthcheck asks the health listener for /readyz, or with --live for /livez, and
-ends with 0 where the answer is 200. It is meant for a container's own check.
+		Short: "Check that oncegate is ready, for container health checks",
+		Long: `Request /readyz from a running oncegate, and exit with status 0 if it returns 200.
 
-The address comes from --health, else from ONCEGATE_HEALTH, else from the
-configuration. A configuration that was broken while oncegate runs does not make
-it unhealthy: then the default address is asked.`,
-		Args: cobra.NoArgs,
+The address comes from --health, ONCEGATE_HEALTH or the configuration, in that order.
+If the configuration is invalid, the default address is used, so that a bad edit
+does not by itself make a running container unhealthy.`,
+		Example: `  oncegate healthcheck --health 127.0.0.1:9180`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			path := "/readyz"
 			if live {
@@ -35,12 +35,12 @@ it unhealthy: then the default address is asked.`,
 			if address == "" {
 				address = p.healthAddress(&flags)
 			}
-			return p.probe(cmd.Context(), "http://"+reachable(address)+path)
+			return p.probe(cmd.Context(), "http://"+dialAddress(address)+path)
 		},
 	}
 	flags.add(cmd)
 	cmd.Flags().StringVar(&address, "health", "", "the `address` of the health listener")
-	cmd.Flags().BoolVar(&live, "live", false, "ask whether it lives, not whether it is ready")
+	cmd.Flags().BoolVar(&live, "live", false, "request /livez instead of /readyz")
 	return cmd
 }
 
@@ -53,7 +53,8 @@ func (p *program) healthAddress(flags *configFlags) string {
 		}
 	}
 	o := flags.options(p.env)
-	config.Find(&o, p.systemDir) // not told: it is asked for again and again
+	// Unlike p.find, this prints nothing, because health checks run every few seconds.
+	config.Find(&o, p.systemDir)
 	if c, err := config.Load(o); err == nil {
 		return c.Health
 	}
@@ -67,20 +68,20 @@ func (p *program) probe(ctx context.Context, url string) error {
 	if err != nil {
 		return &usageError{err}
 	}
-	// A proxy from the environment has no part in this.
+	// Use a new Transport to ignore HTTP_PROXY.
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	response, err := client.Do(request)
 	if err != nil {
-		return fmt.Errorf("no answer from the health listener: %w", err)
+		return fmt.Errorf("no response from the health listener: %w", err)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, 4<<10))
 	if err != nil {
-		return fmt.Errorf("the health listener's answer broke off: %w", err)
+		return fmt.Errorf("could not read the health listener's response: %w", err)
 	}
 	text := strings.TrimSpace(string(body))
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("not healthy: %s answered %s %s", url, response.Status, text)
+		return fmt.Errorf("not healthy: %s returned %s %s", url, response.Status, text)
 	}
 	_, err = fmt.Fprintln(p.stdout, text)
 	return err

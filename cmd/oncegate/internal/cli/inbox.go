@@ -3,9 +3,9 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,29 +18,31 @@ func (p *program) inboxCommand() *cobra.Command {
 	status := p.inboxStatusCommand()
 	cmd := &cobra.Command{
 		Use:   "inbox",
-		Short: "Look at inboxes and queues; pause, resume and drain them",
-		Long: `inbox is about events that are stored and acknowledged, and not done. By itself it is
-inbox status. Single events are listed and decided on with oncegate claims:
-
-  oncegate claims ls --state accepted,dead`,
+		Short: "Inspect, pause, resume and drain inboxes and queues",
+		Long: `An inbox stores events that oncegate has acknowledged and the app has yet to process.
+Without a subcommand, this runs inbox status. To work with individual events, use
+oncegate events.`,
+		Example: `  oncegate inbox
+  oncegate inbox pause stripe --reason "database upgrade"`,
 		Args: cobra.NoArgs,
 		RunE: status.RunE,
 	}
 	cmd.Flags().AddFlagSet(status.Flags())
-	cmd.AddCommand(status, p.inboxPauseCommand(), p.inboxResumeCommand(), p.inboxDrainCommand(), p.inboxTryCommand())
+	cmd.AddCommand(status, p.inboxPauseCommand(), p.inboxResumeCommand(), p.inboxDrainCommand(), p.inboxProbeCommand())
 	return cmd
 }
 
 func (p *program) inboxStatusCommand() *cobra.Command {
-	var flags deskFlags
+	var flags adminFlags
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Say what inboxes and queues hold, and how they deliver",
-		Long: `status counts the events of each inbox, none of which is done, says how each queue is
-consumed, and what is amiss with either.`,
-		Args: cobra.NoArgs,
+		Short: "Show the backlog and state of each inbox and queue",
+		Long: `Show the number of unfinished events in each inbox, the state of each queue's
+consumers, and any problems.`,
+		Example: `  oncegate inbox status`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return p.withDesk(cmd.Context(), &flags, func(ctx context.Context, d desk) error {
+			return p.withAdmin(cmd.Context(), &flags, func(ctx context.Context, d adminAPI) error {
 				inboxes, inboxesErr := d.Inboxes(ctx)
 				queues, queuesErr := d.Queues(ctx)
 				if err := cmp.Or(inboxesErr, queuesErr); err != nil {
@@ -58,49 +60,80 @@ consumed, and what is amiss with either.`,
 }
 
 func (p *program) printInboxes(inboxes []admin.Inbox, queues []admin.QueueStatus) error {
-	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+	if err := errors.Join(p.printInboxTable(inboxes), p.printQueueTable(queues)); err != nil {
+		return err
+	}
+	for _, t := range display.Problems(inboxes, queues) {
+		fmt.Fprintf(p.stdout, "\n%s.\n  %s.\n", printable(t.Text), t.Advice)
+	}
+	return nil
+}
+
+func (p *program) printInboxTable(inboxes []admin.Inbox) error {
 	if len(inboxes) == 0 {
-		fmt.Fprintln(table, "no route is of mode: inbox, and nothing is stored")
+		_, err := fmt.Fprintln(p.stdout, "no route uses mode: inbox, and no events are waiting in an inbox")
+		return err
 	}
+	header := []string{"INBOX", "STATE"}
+	for _, line := range display.InboxLines(&inboxes[0]) {
+		header = append(header, strings.ToUpper(line.Label))
+	}
+	rows := [][]string{header}
 	for i := range inboxes {
-		head, row := "INBOX\tSTATE", inboxes[i].Scope+"\t"+display.InboxState(&inboxes[i])
-		for _, l := range display.InboxLines(&inboxes[i]) {
-			head, row = head+"\t"+strings.ToUpper(l.Label), row+"\t"+l.Count
+		row := []string{inboxes[i].Scope, display.InboxState(&inboxes[i])}
+		for _, line := range display.InboxLines(&inboxes[i]) {
+			row = append(row, line.Count)
 		}
-		if i == 0 {
-			fmt.Fprintln(table, head)
-		}
-		fmt.Fprintln(table, row)
+		rows = append(rows, row)
 	}
-	if len(queues) > 0 {
-		fmt.Fprintln(table, "\nQUEUE\tHOST\tSTATE\tAT THE BROKER\tIN FLIGHT\tDONE\tPARKED\tDEAD LETTERS\tERROR")
+	return writeTable(p.stdout, rows)
+}
+
+// printQueueTable prints one row per consumer. Errors follow the table, so that they are not
+// truncated.
+func (p *program) printQueueTable(queues []admin.QueueStatus) error {
+	if len(queues) == 0 {
+		return nil
 	}
+	rows := [][]string{{"QUEUE", "HOST", "STATE", "BACKLOG", "IN FLIGHT", "DONE", "PARKED", "DEAD"}}
+	var lastErrors strings.Builder
 	for _, q := range queues {
-		lag := "-"
+		backlog := "-"
 		if q.Lag >= 0 {
-			lag = fmt.Sprint(q.Lag)
+			backlog = fmt.Sprint(q.Lag)
 		}
 		for _, c := range q.Consumers {
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\n", q.Name, printable(c.Host), c.State, lag, c.InFlight, c.Done, c.Parked, c.Dead, orDash(printable(c.Error)))
+			rows = append(rows, []string{
+				q.Name, c.Host, fmt.Sprint(c.State), backlog,
+				fmt.Sprint(c.InFlight), fmt.Sprint(c.Done), fmt.Sprint(c.Parked), fmt.Sprint(c.Dead),
+			})
+			if c.Error != "" {
+				fmt.Fprintf(&lastErrors, "last error of %s on %s: %s\n", q.Name, printable(c.Host), printable(c.Error))
+			}
 		}
 	}
-	for _, t := range display.Troubles(inboxes, queues) {
-		fmt.Fprintf(table, "\n%s.\n  %s.\n", printable(t.Text), t.Advice)
+	fmt.Fprintln(p.stdout)
+	if err := writeTable(p.stdout, rows); err != nil {
+		return err
 	}
-	return table.Flush()
+	_, err := fmt.Fprint(p.stdout, lastErrors.String())
+	return err
 }
 
 func (p *program) inboxPauseCommand() *cobra.Command {
 	var flags controlFlags
 	cmd := &cobra.Command{
 		Use:   "pause NAME",
-		Short: "Deliver nothing of an inbox or a queue",
-		Long: `pause has all replicas begin no more attempts for the route or queue of that name,
-through restarts, until inbox resume. An inbox goes on storing and acknowledging; a
-queue's messages wait at the broker. Attempts that have begun go on.`,
-		Args: cobra.ExactArgs(1),
+		Short: "Stop delivering events from an inbox or queue",
+		Long: `Stop all replicas from starting new attempts for the named route or queue. Running
+attempts continue. The pause survives restarts and lasts until inbox resume.
+
+A paused inbox still stores and acknowledges new events. A paused queue leaves its
+messages at the broker.`,
+		Example: `  oncegate inbox pause stripe --reason "database upgrade"`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := p.control(cmd.Context(), &flags, admin.VerbPause, args[0], "paused; attempts that have begun go on")
+			_, err := p.control(cmd.Context(), &flags, admin.ControlPause, args[0], "paused; running attempts continue")
 			return err
 		},
 	}
@@ -111,12 +144,13 @@ queue's messages wait at the broker. Attempts that have begun go on.`,
 func (p *program) inboxResumeCommand() *cobra.Command {
 	var flags controlFlags
 	cmd := &cobra.Command{
-		Use:   "resume NAME",
-		Short: "End a pause or a drain",
-		Long:  `resume has the route or queue of that name work as it is configured.`,
-		Args:  cobra.ExactArgs(1),
+		Use:     "resume NAME",
+		Short:   "End a pause or a drain",
+		Long:    `Return the named route or queue to normal operation after a pause or a drain.`,
+		Example: `  oncegate inbox resume stripe`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := p.control(cmd.Context(), &flags, admin.VerbResume, args[0], "resumed")
+			_, err := p.control(cmd.Context(), &flags, admin.ControlResume, args[0], "resumed")
 			return err
 		},
 	}
@@ -124,16 +158,18 @@ func (p *program) inboxResumeCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) inboxTryCommand() *cobra.Command {
+func (p *program) inboxProbeCommand() *cobra.Command {
 	var flags controlFlags
 	cmd := &cobra.Command{
-		Use:   "try NAME",
-		Short: "Let an open breaker try now",
-		Long: `try has each open breaker of the route or queue of that name try an event that is due,
-at once. If the app takes it, the others follow.`,
-		Args: cobra.ExactArgs(1),
+		Use:   "probe NAME",
+		Short: "Send one pending event now to test whether the app has recovered",
+		Long: `When the app keeps failing, a circuit breaker stops deliveries and occasionally sends
+one event as a test. This command makes each replica with an open circuit breaker
+send that test now. If it succeeds, deliveries resume.`,
+		Example: `  oncegate inbox probe stripe`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := p.control(cmd.Context(), &flags, admin.VerbTry, args[0], "an open breaker tries now")
+			_, err := p.control(cmd.Context(), &flags, admin.ControlProbe, args[0], "open circuit breakers will now send one event")
 			return err
 		},
 	}
@@ -147,29 +183,33 @@ func (p *program) inboxDrainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain NAME",
 		Short: "Empty an inbox, and keep it empty",
-		Long: `drain has the route of that name store no more events, until inbox resume: new ones go
-straight to the app or, under order: arrival, are refused so that they come again. It
-ends a pause. It waits until the inbox is empty, and ends with 1 where it is not in
-time, or all that is left is dead. Drain before a downgrade or a change of store.`,
-		Args: cobra.ExactArgs(1),
+		Long: `Stop storing new events for the named route, and wait until its inbox is empty.
+Do this before you downgrade oncegate or change the store.
+
+Until you run inbox resume, new events go straight to the app. With order: arrival
+they are rejected instead, so that the provider retries them. Draining ends a pause.
+
+The exit status is 1 if the timeout expires or only dead events remain.`,
+		Example: `  oncegate inbox drain stripe --reason "moving to PostgreSQL"`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			scope, err := p.control(cmd.Context(), &flags, admin.VerbDrain, args[0], "draining, until `oncegate inbox resume`")
+			scope, err := p.control(cmd.Context(), &flags, admin.ControlDrain, args[0], "draining until you run `oncegate inbox resume`")
 			if err != nil || wait == 0 {
 				return err
 			}
-			return p.awaitEmpty(cmd.Context(), &flags.deskFlags, scope, time.Now().Add(wait))
+			return p.awaitEmpty(cmd.Context(), &flags.adminFlags, scope, time.Now().Add(wait))
 		},
 	}
 	flags.add(cmd)
-	cmd.Flags().DurationVar(&wait, "timeout", 10*time.Minute, "how long to wait for it to be empty; 0: not at all")
+	cmd.Flags().DurationVar(&wait, "timeout", 10*time.Minute, "how long to wait for the inbox to empty; 0 returns without waiting")
 	return cmd
 }
 
-func (p *program) awaitEmpty(ctx context.Context, flags *deskFlags, scope string, deadline time.Time) error {
+func (p *program) awaitEmpty(ctx context.Context, flags *adminFlags, scope string, deadline time.Time) error {
 	for {
 		var left admin.Inbox
 		began := time.Now()
-		err := p.withDesk(ctx, flags, func(ctx context.Context, d desk) error {
+		err := p.withAdmin(ctx, flags, func(ctx context.Context, d adminAPI) error {
 			inboxes, err := d.Inboxes(ctx)
 			for _, in := range inboxes {
 				if in.Scope == scope {
@@ -185,12 +225,13 @@ func (p *program) awaitEmpty(ctx context.Context, flags *deskFlags, scope string
 			_, err = fmt.Fprintln(p.stderr, "the inbox is empty")
 			return err
 		case left.Events == left.Dead || left.Draining == nil || time.Now().After(deadline):
-			return fmt.Errorf("the inbox is %s, and not empty: %d accepted, %d running, %d unknown, %d dead; `oncegate claims due` tries accepted "+
-				"events before their time, and `oncegate claims ls --held` lists those that wait for you",
-				display.InboxState(&left), left.Accepted, left.Running, left.Unknown, left.Dead)
+			return fmt.Errorf("the inbox is %s, but not empty: %d pending, %d running, %d unknown, %d dead; send pending events "+
+				"early with `oncegate events retry`, and see `oncegate events list --needs-attention`",
+				display.InboxState(&left), left.Pending, left.Running, left.Unknown, left.Dead)
 		}
 		select {
-		case <-time.After(min(max(time.Second, 4*time.Since(began)), time.Until(deadline))): // counting a long backlog slows its delivery
+		// Poll less often if counting is slow, because it competes with deliveries.
+		case <-time.After(min(max(time.Second, 4*time.Since(began)), time.Until(deadline))):
 		case <-ctx.Done():
 			return ctx.Err()
 		}

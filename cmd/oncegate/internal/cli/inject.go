@@ -12,27 +12,30 @@ func (p *program) injectCommand() *cobra.Command {
 	var o inject.Options
 	cmd := &cobra.Command{
 		Use:   "inject",
-		Short: "Add the sidecar to Kubernetes manifests; a post-renderer for Helm",
-		Long: `inject copies manifests from standard input to standard output. Workloads that are
-named, or have the label oncegate: sidecar, get the sidecar. A Service's port is
-turned to it only if it leads to the app's port, in pods that all have it.
-docs/guides/helm.md has the commands.`,
-		Args: cobra.NoArgs,
+		Short: "Add the oncegate sidecar to Kubernetes manifests",
+		Long: `Read manifests from standard input, add the sidecar, and write them to standard
+output. This also works as a Helm post-renderer. See docs/guides/helm.md.
+
+A workload gets the sidecar if you name it with --workload or label it
+oncegate: sidecar. A Service port is redirected to the sidecar only if it targets
+the app's port and all of its pods have the sidecar.`,
+		Example: `  oncegate inject --image registry.example/oncegate --app-port 8000 --workload shop < shop.yaml`,
+		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if o.Image == "" || o.AppPort <= 0 && !o.PodsOnly {
-				return &usageError{errors.New("--image and --app-port are needed")}
+				return &usageError{errors.New("--image and --app-port are required")}
 			}
 			out := p.stdout
 			if plain, ok := out.(*plainWriter); ok && !isTerminal(out) {
-				out = plain.w // a ConfigMap's text must come through as it is
+				out = plain.w // escaping would corrupt ConfigMap data
 			}
 			return inject.Run(p.stdin, out, o)
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Image, "image", "", "oncegate's `image` in your registry")
-	flags.StringArrayVar(&o.Workloads, "workload", nil, "the `name` of a Deployment, StatefulSet, Rollout or Job; may be repeated")
-	flags.IntVar(&o.AppPort, "app-port", 0, "the app's own `port` in the pod: that of upstream")
-	flags.BoolVar(&o.PodsOnly, "pods-only", false, "leave Services alone: the first step where traffic flows already")
+	flags.StringArrayVar(&o.Workloads, "workload", nil, "the `name` of a Deployment, StatefulSet, Rollout or Job (repeatable)")
+	flags.IntVar(&o.AppPort, "app-port", 0, "the `port` on which the app listens in the pod, as in the upstream setting")
+	flags.BoolVar(&o.PodsOnly, "pods-only", false, "do not change Services; use this as the first step for an app that has live traffic")
 	return cmd
 }

@@ -9,14 +9,14 @@ import (
 	"unicode/utf8"
 )
 
-// A plainWriter writes what a terminal takes for text: control characters and those
-// that turn or hide what stands around them are written as \u001b, whoever chose
-// them. Line ends and tabs are left alone. In JSON these forms mean the same. It may be used concurrently.
+// A plainWriter keeps untrusted text from controlling the terminal. It escapes control,
+// bidirectional and invisible characters in the form \u001b, which is also valid in JSON
+// strings. Line endings and tabs are unchanged. It is safe for concurrent use.
 type plainWriter struct {
 	w io.Writer
 
 	mu   sync.Mutex // guards rest
-	rest []byte     // the first bytes of a character whose others have not come
+	rest []byte     // an incomplete character from the previous Write
 }
 
 // Write implements io.Writer.
@@ -33,7 +33,7 @@ func (p *plainWriter) Write(b []byte) (int, error) {
 		switch {
 		case r == utf8.RuneError && size == 1:
 			out = fmt.Appendf(out, `\x%02x`, text[0])
-		case r == '\r' && len(text) == 1: // a line end may follow
+		case r == '\r' && len(text) == 1: // the next Write may complete a CRLF
 			p.rest = append([]byte(nil), text...)
 			_, err := p.w.Write(out)
 			return len(b), err
@@ -54,7 +54,7 @@ func (p *plainWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// isPlain reports whether there is nothing but ASCII text.
+// isPlain reports whether b contains only printable ASCII, newlines and tabs.
 func isPlain(b []byte) bool {
 	for _, c := range b {
 		if (c < ' ' && c != '\n' && c != '\t') || c > '~' {

@@ -11,18 +11,18 @@ import (
 
 func TestPlainWriter(t *testing.T) {
 	for name, c := range map[string][2]string{
-		"text":                       {"evt_1\tdone\nélan ✓ 日本\u00a0x", "evt_1\tdone\nélan ✓ 日本\u00a0x"},
-		"a terminal's title":         {"evt\x1b]0;owned\a", `evt\u001b]0;owned\u0007`},
-		"a line written over":        {"held\rdone", `held\u000ddone`},
-		"turned round":               {"evt_\u202etxt.exe", `evt_\u202etxt.exe`},
-		"hidden":                     {"evt\u200b_1\ufeff", `evt\u200b_1\ufeff`},
-		"a control of eight bits":    {"\u009b31m", `\u009b31m`},
-		"no UTF-8":                   {"\x9b31m\xff", `\x9b31m\xff`},
-		"beyond the first plane":     {"\U000e0041", `\udb40\udc41`},
-		"a line separator":           {"a\u2028b", `a\u2028b`},
-		"what was cut in the middle": {"✓", "✓"},
+		"text":                          {"evt_1\tdone\nélan ✓ 日本\u00a0x", "evt_1\tdone\nélan ✓ 日本\u00a0x"},
+		"window title sequence":         {"evt\x1b]0;owned\a", `evt\u001b]0;owned\u0007`},
+		"carriage return":               {"held\rdone", `held\u000ddone`},
+		"right-to-left override":        {"evt_\u202etxt.exe", `evt_\u202etxt.exe`},
+		"zero-width characters":         {"evt\u200b_1\ufeff", `evt\u200b_1\ufeff`},
+		"8-bit control character":       {"\u009b31m", `\u009b31m`},
+		"invalid UTF-8":                 {"\x9b31m\xff", `\x9b31m\xff`},
+		"surrogate pair":                {"\U000e0041", `\udb40\udc41`},
+		"a line separator":              {"a\u2028b", `a\u2028b`},
+		"character split across writes": {"✓", "✓"},
 	} {
-		t.Run("S14 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			for _, step := range []int{1, 2, len(c[0])} {
 				var got bytes.Buffer
 				w := &plainWriter{w: &got}
@@ -33,16 +33,16 @@ func TestPlainWriter(t *testing.T) {
 					}
 					text = text[n:]
 				}
-				want := strings.TrimSuffix(c[1], `\xff`) // a byte that others could follow is waited for
+				want := strings.TrimSuffix(c[1], `\xff`) // a trailing partial character may still be buffered
 				if s := got.String(); s != c[1] && s != want {
-					t.Errorf("%q", s)
+					t.Errorf("unexpected output %q", s)
 				}
 			}
 		})
 	}
 }
 
-// What is written of any JSON means the same, and of anything is text.
+// The output must always be printable, and escaping must not change the meaning of JSON.
 func FuzzPlainWriter(f *testing.F) {
 	f.Add("evt\x1b[31m\u202e\U000e0041\xff")
 	f.Fuzz(func(t *testing.T, s string) {

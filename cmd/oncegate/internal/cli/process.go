@@ -10,8 +10,8 @@ import (
 	"github.com/mattn/go-isatty"
 )
 
-// variable returns a variable of the environment; empty where there is none.
-func (p *program) variable(name string) (value string) {
+// getenv returns the value of an environment variable, or "" if it is unset.
+func (p *program) getenv(name string) (value string) {
 	for _, entry := range p.env {
 		if v, ok := strings.CutPrefix(entry, name+"="); ok {
 			value = v
@@ -20,7 +20,8 @@ func (p *program) variable(name string) (value string) {
 	return value
 }
 
-// unescaped returns what lies under a plainWriter: a command's output is its own.
+// unescaped returns the writer that a plainWriter wraps, for output that must not be
+// altered.
 func unescaped(w io.Writer) io.Writer {
 	if plain, ok := w.(*plainWriter); ok {
 		return plain.w
@@ -33,10 +34,10 @@ func isTerminal(w io.Writer) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// maxRequestFile bounds a file with a request or a body.
+// maxRequestFile is the size limit of readFile, in bytes.
 const maxRequestFile = 64 << 20
 
-// readFile reads a file that the command line names; - is standard input.
+// readFile reads the named file, or standard input if the name is "-".
 func (p *program) readFile(file string) ([]byte, error) {
 	in := p.stdin
 	if file != "-" {
@@ -57,8 +58,8 @@ func (p *program) readFile(file string) ([]byte, error) {
 // fpmPools is where Debian and Ubuntu keep PHP-FPM's pools.
 const fpmPools = "/etc/php/*/fpm/pool.d/*.conf"
 
-// globs finds the files that patterns name. A name that is no pattern and leads
-// nowhere is a mistake; a pattern that does is not.
+// globs expands file patterns. A pattern may match nothing, but a literal file name must
+// exist.
 func globs(flag string, patterns []string) (names []string, err error) {
 	for _, pattern := range patterns {
 		found, err := filepath.Glob(pattern)

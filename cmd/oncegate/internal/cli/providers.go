@@ -20,10 +20,13 @@ func (p *program) providersCommand() *cobra.Command {
 	var asYAML bool
 	cmd := &cobra.Command{
 		Use:   "providers [NAME]",
-		Short: "List the providers that a route can name, or say all about one",
-		Long: `providers lists the built-in presets, and the provider files of the configuration.
-With a name it says which secret the provider wants and where that is found, what
-to set there, what goes wrong most, what is signed, and gives a route to paste.`,
+		Short: "List the supported providers, or show how to set one up",
+		Long: `List the built-in providers and those from your own provider files.
+
+With a name, show where to find the provider's secret, what it signs, common
+mistakes, and a route that you can paste into your configuration.`,
+		Example: `  oncegate providers
+  oncegate providers stripe`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			names, err := provider.Names()
@@ -43,7 +46,7 @@ to set there, what goes wrong most, what is signed, and gives a route to paste.`
 		},
 	}
 	flags.add(cmd)
-	cmd.Flags().BoolVar(&asYAML, "yaml", false, "with a name: print the built-in preset's file, to begin one of your own with")
+	cmd.Flags().BoolVar(&asYAML, "yaml", false, "with NAME: print the built-in provider file, as a starting point for your own")
 	cmd.AddCommand(p.providersCheckCommand())
 	return cmd
 }
@@ -53,14 +56,12 @@ func (p *program) listProviders(catalog provider.Catalog) error {
 	if err != nil {
 		return err
 	}
-	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NAME\tPROVIDER\tMODE\tSIGNED BY\tEVENT KEY\tRETRIES FOR\tPROVEN AGAINST")
+	rows := [][]string{{"NAME", "PROVIDER", "MODE", "RETRIES FOR", "EVENT KEY"}}
 	for _, preset := range presets {
-		key := orDash(strings.Join(preset.KeyPlaces(), " + "))
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", preset.Name, preset.Title, preset.Mode,
-			shortened(preset.SignedBy(), 28), shortened(key, 40), orDash(preset.RetriesFor()), orDash(preset.Oracle))
+		key := strings.Join(preset.KeyLabels(), " + ")
+		rows = append(rows, []string{preset.Name, shortened(preset.Title, 30), preset.Mode, orDash(preset.RetriesFor()), orDash(key)})
 	}
-	return table.Flush()
+	return writeTable(p.stdout, rows)
 }
 
 func (p *program) showProvider(catalog provider.Catalog, name string) error {
@@ -96,16 +97,15 @@ func (p *program) providersCheckCommand() *cobra.Command {
 	var flags configFlags
 	cmd := &cobra.Command{
 		Use:   "check FILE...",
-		Short: "Prove a provider file",
-		Long: `check reads a provider file as serve does, and tries it with a secret that it makes
-up: each sample is signed, verified and keyed; then each of its fields and headers
-is altered, dropped and doubled, which may be accepted only where nothing signed
-was changed, and under the same key. Its vectors, which others have signed, must
-verify. Nothing is sent, and nobody is asked.
+		Short: "Test a provider file",
+		Long: `Test a provider file offline, with a generated secret. Each sample is signed and
+verified, and its event key is extracted. Then each field and header is changed,
+removed and duplicated in turn. A modified request may pass only if its signed
+content and event key are unchanged. The file's test vectors must also verify.
 
-In place of a file it takes a name: of a built-in preset, or of one that stands in
-the configuration. It ends with 0 where it found no fault.`,
-		Args: cobra.MinimumNArgs(1),
+You can pass a provider's name instead of a file. The exit status is 0 if all tests pass.`,
+		Example: `  oncegate providers check providers/acme.yaml`,
+		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) (err error) {
 			for _, file := range files {
 				err = errors.Join(err, p.checkProvider(cmd.Context(), &flags, file))
@@ -130,14 +130,14 @@ func (p *program) checkProvider(ctx context.Context, flags *configFlags, file st
 	for _, f := range report {
 		fmt.Fprintf(table, "%s\t%s\t%s\n", f.Level, f.Field, printable(f.Text))
 	}
-	if faults := report.Count(providercheck.Fault); faults > 0 {
-		return errors.Join(table.Flush(), fmt.Errorf("%s is not proven: %s", file, count(faults, "fault")))
+	if failures := report.Count(providercheck.Error); failures > 0 {
+		return errors.Join(table.Flush(), fmt.Errorf("%s failed the check: %s", file, count(failures, "error")))
 	}
-	by := "its own samples alone"
+	by := "only its own samples"
 	if len(preset.Vectors) > 0 {
 		by = "its samples and " + count(len(preset.Vectors), "vector")
 	}
-	fmt.Fprintf(table, "%s is proven by %s, with %s\n", preset.Name, by, count(report.Count(providercheck.Warning), "warning"))
+	fmt.Fprintf(table, "%s passed using %s, with %s\n", preset.Name, by, count(report.Count(providercheck.Warning), "warning"))
 	return table.Flush()
 }
 
@@ -152,17 +152,18 @@ func (p *program) fileOrProvider(flags *configFlags, name string) (*provider.Pre
 	return findProvider(catalog, name)
 }
 
-// catalog returns the providers that can be read: a broken configuration is no reason
-// not to look one up.
+// catalog returns the providers that could be loaded. Configuration errors are only warnings
+// here, so that users can still look up a provider.
 func (p *program) catalog(flags *configFlags) provider.Catalog {
 	catalog, err := config.Providers(p.find(flags.options(p.env)))
 	if err != nil {
-		fmt.Fprintf(p.stderr, "warning: providers of your own may be left out:\n%v\n", err)
+		fmt.Fprintf(p.stderr, "warning: some of your own providers may be missing:\n%v\n", err)
 	}
 	return catalog
 }
 
-// findProvider takes a name as people write it: Stripe, checkout.com.
+// findProvider looks up a provider. It also accepts names such as "Stripe" and
+// "checkout.com".
 func findProvider(catalog provider.Catalog, name string) (*provider.Preset, error) {
 	if own, ok := catalog[name]; ok {
 		return own, nil
@@ -177,5 +178,5 @@ func findProvider(catalog provider.Catalog, name string) (*provider.Preset, erro
 	case similar != nil:
 		return nil, fmt.Errorf("provider %q: %w; did you mean %s?", name, errNotFound, strings.Join(similar, " or "))
 	}
-	return nil, fmt.Errorf("provider %q: %w; `oncegate providers` lists them, docs/reference/provider-files.md says how to add one", name, errNotFound)
+	return nil, fmt.Errorf("provider %q: %w; list providers with `oncegate providers`, or see docs/reference/provider-files.md to add one", name, errNotFound)
 }

@@ -26,7 +26,7 @@ import (
 	"oncegate/verify/signing"
 )
 
-// Bounds of what one `send` sends.
+// Limits for --count and --parallel.
 const (
 	maxSent     = 10_000
 	maxParallel = 256
@@ -48,56 +48,43 @@ func (p *program) sendCommand() *cobra.Command {
 	var flags sendFlags
 	cmd := &cobra.Command{
 		Use:   "send",
-		Short: "Send a signed sample of a provider's to a route or an app",
-		Long: `send signs the provider's sample with the route's secret, sends it, and prints
-what was answered. With --count it sends the same event again and again, as
-providers do; each time it is run it makes another event, unless --event names
-one. Without --url it sends to the route, where this configuration listens.
+		Short: "Send a signed test webhook",
+		Long: `Sign a sample event with the route's secret, send it, and print the responses. Each
+run creates a new event. Use --count to send duplicates of it.
 
-The sample is one that no handler acts on: of a type that the provider does not
-have, or its own ping, with IDs that nobody has. So it can be sent to an app that
-works for real. --sample business sends one that looks like business, and is
-business to the app behind the route: an order may be marked as paid. It asks for
---yes where it would go to another machine.
+The default sample is safe for production: it is a ping or has a made-up event type.
+--sample business sends a realistic event that the app may act on, for example by
+marking an order as paid. Sending that to another machine requires --yes. Routes
+without a provider have no sample, so pass your own with --body.
 
-  oncegate send --route stripe --count 20 --parallel 20
-  STRIPE_WEBHOOK_SECRET=whsec_... oncegate send --provider stripe --url http://127.0.0.1:8000/stripe/webhook
+PayPal, Amazon SNS, Plaid and Pub/Sub sign with their own private keys. To test such
+a route, create a key with --make-key and set it as the route's test_key.
 
-A route of a sender that no preset knows has no sample; --body FILE is signed and
-sent there (with any provider in place of its sample), as it is each time.
-
-With --dry-run it sends nothing and prints the first delivery as a raw request,
-which explain reads.
-
-PayPal, Amazon SNS, Plaid and Pub/Sub sign with a private key of their own, so a
-test route has to trust another: --make-key FILE makes one, test_key on the route
-names it, and send signs with it (where the route knows its public part only,
---key names it). --unsigned sends a sample as it is; an enforced route refuses it.
-
-  oncegate send --route paypal --make-key test.pem
-
-It ends with 0 where every delivery was answered 2xx.`,
+The exit status is 0 if every delivery receives a 2xx response.`,
+		Example: `  oncegate send --route stripe --count 20 --parallel 20
+  oncegate send --provider stripe --url http://127.0.0.1:8000/stripe/webhook
+  oncegate send --route paypal --make-key test.pem`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.send(cmd.Context(), &flags) },
 	}
 	flags.add(cmd)
-	cmd.Flags().StringVar(&flags.url, "url", "", "where to send to: an http or https `URL`")
+	cmd.Flags().StringVar(&flags.url, "url", "", "the `URL` to send to (default: the route's path at the configured listen address)")
 	cmd.Flags().StringVar(&flags.route, "route", "", "the route's `name` in the configuration")
-	cmd.Flags().StringVar(&flags.provider, "provider", "", "a provider, without a configuration; the secret is `NAME`_WEBHOOK_SECRET in the environment")
-	cmd.Flags().StringVar(&flags.event, "event", "", "the event's `ID`, instead of a new one")
-	cmd.Flags().IntVarP(&flags.count, "count", "n", 1, "how many deliveries of the event are sent")
-	cmd.Flags().IntVar(&flags.parallel, "parallel", 1, "how many of them at a time")
-	cmd.Flags().DurationVar(&flags.timeout, "timeout", time.Minute, "how long one delivery waits for its answer")
-	cmd.Flags().StringVar(&flags.body, "body", "", "send what is in this `file`, or - for standard input, in place of a sample")
-	cmd.Flags().StringArrayVarP(&flags.headers, "header", "H", nil, "with --body: a header of its own, as `NAME:VALUE`; without one, Content-Type: application/json")
-	cmd.Flags().StringVar(&flags.key, "key", "", "sign with the private key in this `file`, in PEM, where the route checks with a public one")
-	cmd.Flags().StringVar(&flags.makeKey, "make-key", "", "make a private key for a test route, write it to this new `file`, and send nothing")
-	cmd.Flags().StringToStringVar(&flags.params, "param", nil, "with --provider: what it needs beside the secret, as `NAME=VALUE`, such as webhook_id=...")
-	cmd.Flags().Lookup("param").DefValue = "" // else the help shows an empty list as the default
-	cmd.Flags().StringVar(&flags.sample, "sample", "test", "test, which no handler acts on, or `business`, which the app may well act on")
-	cmd.Flags().BoolVar(&flags.yes, "yes", false, "with --sample business: send it to another machine too")
+	cmd.Flags().StringVar(&flags.provider, "provider", "", "use this provider without a configuration; the secret is read from `NAME`_WEBHOOK_SECRET")
+	cmd.Flags().StringVar(&flags.event, "event", "", "the event `ID` (default: a new one)")
+	cmd.Flags().IntVarP(&flags.count, "count", "n", 1, "how many times to send the event")
+	cmd.Flags().IntVar(&flags.parallel, "parallel", 1, "how many deliveries to send at the same time")
+	cmd.Flags().DurationVar(&flags.timeout, "timeout", time.Minute, "how long to wait for each response")
+	cmd.Flags().StringVar(&flags.body, "body", "", "send this `file` instead of a sample; - reads standard input")
+	cmd.Flags().StringArrayVarP(&flags.headers, "header", "H", nil, "with --body: set a header as `NAME:VALUE`; Content-Type defaults to application/json")
+	cmd.Flags().StringVar(&flags.key, "key", "", "sign with the private key in this PEM `file`, if the route has only the public key")
+	cmd.Flags().StringVar(&flags.makeKey, "make-key", "", "write a new private key for a test route to this `file`, and send nothing")
+	cmd.Flags().StringToStringVar(&flags.params, "param", nil, "with --provider: set a provider parameter as `NAME=VALUE`, such as webhook_id=...")
+	cmd.Flags().Lookup("param").DefValue = "" // hide "(default [])" in the help
+	cmd.Flags().StringVar(&flags.sample, "sample", "test", "the `kind` of sample: test (harmless) or business (the app may act on it)")
+	cmd.Flags().BoolVar(&flags.yes, "yes", false, "with --sample business: allow sending to another machine")
 	cmd.Flags().BoolVar(&flags.unsigned, "unsigned", false, "send without a signature")
-	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "send nothing; print the first delivery")
+	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "print the raw request instead of sending it")
 	return cmd
 }
 
@@ -123,7 +110,7 @@ func (p *program) send(ctx context.Context, flags *sendFlags) error {
 		return err
 	}
 	if target == nil {
-		if target, err = url.Parse("http://" + reachable(c.Listen) + route.Pattern.Target()); err != nil {
+		if target, err = url.Parse("http://" + dialAddress(c.Listen) + route.Pattern.Target()); err != nil {
 			return err
 		}
 	}
@@ -146,21 +133,21 @@ func (p *program) send(ctx context.Context, flags *sendFlags) error {
 	if flags.dryRun {
 		return p.printDelivery(s)
 	}
-	answers, err := sendAll(ctx, s, target, flags)
+	responses, err := sendAll(ctx, s, target, flags)
 	if err != nil {
 		return err
 	}
 	if flags.body == "" && flags.sample == "test" {
-		fmt.Fprintf(p.stdout, "sent: %s\n", route.Probe.Ignored)
+		fmt.Fprintf(p.stdout, "sent: %s\n", route.Probe.Description)
 	}
-	return p.printAnswers(s.Key, target, answers)
+	return p.printResponses(s.Key, target, responses)
 }
 
-// sampler makes the deliveries that the flags ask for.
+// sampler returns a Sampler for --body or for the provider's sample.
 func (p *program) sampler(flags *sendFlags, route *config.Route, target *url.URL) (*sender.Sampler, error) {
 	switch {
 	case flags.body == "" && len(flags.headers) > 0:
-		return nil, &usageError{errors.New("--header has no meaning without --body")}
+		return nil, &usageError{errors.New("--header requires --body")}
 	case flags.body == "":
 		sample, err := sender.SampleOf(route, flags.sample)
 		if err != nil {
@@ -172,7 +159,7 @@ func (p *program) sampler(flags *sendFlags, route *config.Route, target *url.URL
 		}
 		return s, err
 	case flags.event != "":
-		return nil, &usageError{errors.New("--event has no meaning with --body, which is sent as it is")}
+		return nil, &usageError{errors.New("--event cannot be used with --body, because the body is sent unchanged")}
 	}
 	body, err := p.readFile(flags.body)
 	if err != nil {
@@ -190,31 +177,30 @@ func (p *program) sampler(flags *sendFlags, route *config.Route, target *url.URL
 	return sender.NewBodySampler(route, target, header, string(body))
 }
 
-// targetOf reads the address to send to. Credentials in it would end up in
-// shells' histories and logs.
+// targetOf parses --url. It rejects credentials, which would leak into shell history and
+// logs.
 func targetOf(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
-		return nil, &usageError{errors.New("--url must be an http:// or https:// URL, without a user")}
+		return nil, &usageError{errors.New("--url must be an http:// or https:// URL without credentials")}
 	}
 	u.Fragment = ""
 	return u, nil
 }
 
-// sendRoute finds the route to send as: one of the configuration's, or one made
-// of a provider alone.
+// sendRoute returns the configured route to sign for, or builds a route from --provider.
 func (p *program) sendRoute(flags *sendFlags, target *url.URL) (*config.Config, *config.Route, error) {
 	o := flags.options(p.env)
-	o.Instead = "do without one: --provider stripe --url http://127.0.0.1:8080/stripe/webhook"
+	o.NoFileHint = "use flags instead: --provider stripe --url http://127.0.0.1:8080/stripe/webhook"
 	switch {
 	case flags.provider != "" && flags.route != "":
-		return nil, nil, &usageError{errors.New("--route and --provider say the same thing in two ways; give one")}
+		return nil, nil, &usageError{errors.New("--route and --provider cannot be used together")}
 	case flags.provider != "" && target == nil:
-		return nil, nil, &usageError{errors.New("--provider needs --url, where to send to")}
+		return nil, nil, &usageError{errors.New("--provider requires --url")}
 	case flags.provider != "":
 		o.Path = ""
-		o.Flags.Upstream = "http://127.0.0.1:8000"       // asked for by the configuration, and not used
-		o.Flags.Routes = []string{flags.provider + "=/"} // nothing is received: any form of any path can be sent to
+		o.Flags.Upstream = "http://127.0.0.1:8000"       // required, but unused
+		o.Flags.Routes = []string{flags.provider + "=/"} // the real path comes from --url
 		o.Flags.Params = flags.params
 	default:
 		o = p.find(o)
@@ -233,58 +219,60 @@ func (p *program) sendRoute(flags *sendFlags, target *url.URL) (*config.Config, 
 		}
 	}
 	if name == "" {
-		return nil, nil, &usageError{fmt.Errorf("--route must say which of the routes: %s", routeNames(c))}
+		return nil, nil, &usageError{fmt.Errorf("pass --route with one of: %s", routeNames(c))}
 	}
-	return nil, nil, fmt.Errorf("route %q: %w; there are: %s", name, errNotFound, routeNames(c))
+	return nil, nil, fmt.Errorf("route %q: %w; available routes: %s", name, errNotFound, routeNames(c))
 }
 
-// asProvider names the flag that was given, where --provider was made a route.
+// asProvider rewrites errors about the route that sendRoute built, so that they name
+// --provider instead of --route.
 func asProvider(err error) error {
-	var faults strictyaml.Faults
-	if errors.As(err, &faults) {
-		for i := range faults {
-			if name, ok := strings.CutPrefix(faults[i].Field, "--route "); ok {
-				faults[i].Field = "--provider " + name
+	var configErrs strictyaml.Errors
+	if errors.As(err, &configErrs) {
+		for i := range configErrs {
+			if name, ok := strings.CutPrefix(configErrs[i].Field, "--route "); ok {
+				configErrs[i].Field = "--provider " + name
 			}
 		}
 	}
 	return err
 }
 
-// checkSample looks at what is asked for before anything is read.
+// checkSample validates --sample and the flags that depend on it.
 func (f *sendFlags) checkSample() error {
 	switch {
 	case f.sample != "test" && f.sample != "business":
 		return &usageError{errors.New("--sample must be test or business")}
 	case f.sample == "business" && f.body != "":
-		return &usageError{errors.New("--sample has no meaning with --body, which is sent in place of a sample")}
+		return &usageError{errors.New("--sample and --body cannot be used together")}
 	case f.yes && f.sample != "business":
-		return &usageError{errors.New("--yes has no meaning without --sample business")}
+		return &usageError{errors.New("--yes requires --sample business")}
 	}
 	return nil
 }
 
-// checkReach keeps what looks like business on this machine, unless it is said
-// that it may leave: to the app behind an address it is business. The app of a
-// configuration's route is looked at as well, since oncegate hands it on.
+// checkReach requires --yes before a business sample leaves this machine, because a
+// production app could act on it. It also checks the route's upstream, since a local
+// oncegate would forward the sample there.
 func (f *sendFlags) checkReach(route *config.Route, target *url.URL) error {
 	if f.sample != "business" || f.yes || f.dryRun {
 		return nil
 	}
-	var far string
+	var remote string
 	switch up := route.Upstream; {
-	case !onThisMachine(target.Hostname()):
-		far = target.Host
-	case f.provider == "" && up.Host != "" && !onThisMachine(up.Host):
-		far = up.Address + ", where route " + route.Name + " leads,"
+	case !isLoopback(target.Hostname()):
+		remote = target.Host
+	case f.provider == "" && up.Host != "" && !isLoopback(up.Host):
+		remote = up.Address + ", the upstream of route " + route.Name + ","
 	default:
 		return nil
 	}
-	return &usageError{fmt.Errorf("--sample business looks like business, and is business to the app that gets it: an order may be marked as paid; %s is not this machine, so say --yes if that app may act on it, or leave --sample out", far)}
+	return &usageError{fmt.Errorf("%s is another machine, and its app may act on --sample business, for example by marking "+
+		"an order as paid; pass --yes to send it anyway, or omit --sample", remote)}
 }
 
-// makeTestKey writes a private key that suits the provider into a new file, and
-// says how a route comes to trust it.
+// makeTestKey writes a private key for the provider's signature scheme to a new file, and
+// prints the route setting that uses it.
 func (p *program) makeTestKey(flags *sendFlags) error {
 	preset, err := p.presetOf(flags)
 	if err != nil {
@@ -293,7 +281,7 @@ func (p *program) makeTestKey(flags *sendFlags) error {
 	file := flags.makeKey
 	key, err := signing.NewTestKey(preset.Verify)
 	if errors.Is(err, signing.ErrCannotSign) {
-		return fmt.Errorf("%s signs with a secret that both sides know; no key is needed: %w", preset.Title, err)
+		return fmt.Errorf("%s signs with a shared secret, so no key is needed: %w", preset.Title, err)
 	}
 	if err != nil {
 		return err
@@ -313,12 +301,13 @@ func (p *program) makeTestKey(flags *sendFlags) error {
 	if _, fetched := verify.WithTestKey(preset.Verify, key); fetched {
 		field = "test_key"
 	}
-	_, err = fmt.Fprintf(p.stdout, "a private key for tests is in %s\n\na test route trusts it by\n\n    %s: file:%s\n\nand refuses %s's own deliveries then, so never leave it on a route that %s calls\n",
+	_, err = fmt.Fprintf(p.stdout, "Wrote a private test key to %s\n\nAdd this to a test route:\n\n    %s: file:%s\n\nThe route then "+
+		"rejects real deliveries from %s, so never use this on a route that %s calls.\n",
 		file, field, file, preset.Title, preset.Title)
 	return err
 }
 
-// presetOf is the preset that the flags name, or that the route has.
+// presetOf returns the preset of --provider or of the selected route.
 func (p *program) presetOf(flags *sendFlags) (*provider.Preset, error) {
 	if flags.provider != "" {
 		return findProvider(p.catalog(&flags.configFlags), flags.provider)
@@ -328,12 +317,12 @@ func (p *program) presetOf(flags *sendFlags) (*provider.Preset, error) {
 		return nil, err
 	}
 	if route.Preset == nil {
-		return nil, fmt.Errorf("route %s has no preset: make a key that suits its scheme with openssl", route.Name)
+		return nil, fmt.Errorf("route %s has no provider; use openssl to create a key for its signature scheme", route.Name)
 	}
 	return route.Preset, nil
 }
 
-// signWith lets a sampler sign with the private key in a file.
+// signWith makes s sign with the private key in file.
 func (p *program) signWith(s *sender.Sampler, file string) error {
 	key, err := p.readFile(file)
 	if err != nil {
@@ -341,43 +330,43 @@ func (p *program) signWith(s *sender.Sampler, file string) error {
 	}
 	signer, err := signing.WithKey(s.Route.Verifier, string(key))
 	if err != nil {
-		return fmt.Errorf("--key: the key in %s doesn't suit route %s: %w", printable(file), s.Route.Name, err)
+		return fmt.Errorf("--key: the key in %s cannot be used for route %s: %w", printable(file), s.Route.Name, err)
 	}
 	s.Signer = signer
 	return nil
 }
 
-// sendAll sends the event's deliveries. The error is about sending at all; what
-// became of each delivery is its answer.
+// sendAll sends the event --count times. It returns an error only if signing fails. Network
+// errors are reported in the responses.
 func sendAll(ctx context.Context, s *sender.Sampler, target *url.URL, flags *sendFlags) ([]sender.Response, error) {
 	client := sender.NewClient(flags.timeout)
-	answers := make([]sender.Response, flags.count)
+	responses := make([]sender.Response, flags.count)
 	var group errgroup.Group
 	group.SetLimit(flags.parallel)
-	for i := range answers {
+	for i := range responses {
 		group.Go(func() error {
 			d, err := s.Signed(i, time.Now())
 			if err != nil {
 				return err
 			}
-			answers[i] = sender.Deliver(ctx, client, target, d)
+			responses[i] = sender.Deliver(ctx, client, target, d)
 			return nil
 		})
 	}
-	return answers, group.Wait()
+	return responses, group.Wait()
 }
 
-// printAnswers prints how many answers there were of each kind.
-func (p *program) printAnswers(key string, target *url.URL, answers []sender.Response) error {
+// printResponses prints the number of responses for each status and result.
+func (p *program) printResponses(key string, target *url.URL, responses []sender.Response) error {
 	of := "event " + key
 	if key == "" {
-		of = "the sample, in which the route reads no event key,"
+		of = "the sample (no event key found)"
 	}
-	fmt.Fprintf(p.stdout, "%s of %s to %s\n\n", countDeliveries(len(answers)), of, target.Redacted())
+	fmt.Fprintf(p.stdout, "%s of %s to %s\n\n", countDeliveries(len(responses)), of, target.Redacted())
 	table := tabwriter.NewWriter(p.stdout, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "DELIVERIES\tSTATUS\tRESULT\tSLOWEST")
 	failed := 0
-	for _, g := range grouped(answers) {
+	for _, g := range grouped(responses) {
 		fmt.Fprintf(table, "%d\t%s\t%s\t%s\n", g.count, g.status, g.result, g.slowest.Round(time.Millisecond))
 		if !g.good {
 			failed += g.count
@@ -386,17 +375,17 @@ func (p *program) printAnswers(key string, target *url.URL, answers []sender.Res
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(answers, func(a sender.Response) bool { return a.Status != 0 && a.Result == "-" }) {
-		fmt.Fprintf(p.stderr, "answered without Oncegate-Result: either no route of oncegate's has the path %s, so that it passed through, or something else listens there\n", printable(target.EscapedPath()))
+	if slices.ContainsFunc(responses, func(a sender.Response) bool { return a.Status != 0 && a.Result == "-" }) {
+		fmt.Fprintf(p.stderr, "a response had no Oncegate-Result header: either no route matches the path %s, or the server is not oncegate\n", printable(target.EscapedPath()))
 	}
 	if failed > 0 {
-		return fmt.Errorf("%s not answered 2xx", countDeliveries(failed))
+		return fmt.Errorf("%s did not receive a 2xx response", countDeliveries(failed))
 	}
 	return nil
 }
 
-// printDelivery prints a delivery as it would be sent. Where it can't be signed it is
-// printed all the same, and that is said beside it.
+// printDelivery prints the raw HTTP request. If it cannot be signed, it is printed unsigned
+// with a warning.
 func (p *program) printDelivery(s *sender.Sampler) error {
 	d, err := s.Signed(0, time.Now())
 	if errors.Is(err, signing.ErrCannotSign) {
@@ -416,30 +405,30 @@ func (p *program) printDelivery(s *sender.Sampler) error {
 	return err
 }
 
-// A kind is a number of answers that are alike.
-type kind struct {
+// A responseGroup counts responses that have the same status and result.
+type responseGroup struct {
 	count          int
 	status, result string
 	good           bool
 	slowest        time.Duration
 }
 
-// grouped gathers answers by status and result, those of the most first.
-func grouped(answers []sender.Response) []kind {
-	var kinds []kind
-	for _, a := range answers {
+// grouped groups responses by status and result, largest group first.
+func grouped(responses []sender.Response) []responseGroup {
+	var kinds []responseGroup
+	for _, a := range responses {
 		status := "-"
 		if a.Status != 0 {
 			status = strconv.Itoa(a.Status)
 		}
-		i := slices.IndexFunc(kinds, func(k kind) bool { return k.status == status && k.result == a.Result })
+		i := slices.IndexFunc(kinds, func(k responseGroup) bool { return k.status == status && k.result == a.Result })
 		if i < 0 {
 			i = len(kinds)
-			kinds = append(kinds, kind{status: status, result: a.Result, good: a.Good()})
+			kinds = append(kinds, responseGroup{status: status, result: a.Result, good: a.OK()})
 		}
 		kinds[i].count++
 		kinds[i].slowest = max(kinds[i].slowest, a.Took)
 	}
-	slices.SortStableFunc(kinds, func(a, b kind) int { return b.count - a.count })
+	slices.SortStableFunc(kinds, func(a, b responseGroup) int { return b.count - a.count })
 	return kinds
 }

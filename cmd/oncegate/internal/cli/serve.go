@@ -15,24 +15,25 @@ func (p *program) serveCommand() *cobra.Command {
 	var role server.Role
 	cmd := &cobra.Command{
 		Use:   "serve",
-		Short: "Stand in front of the app",
-		Long: `serve listens, lets each webhook on a route take effect once, and passes all else
-to the app as it is.
+		Short: "Run the proxy",
+		Long: `Verify webhooks on the configured routes, stop duplicates, and pass all other
+requests to the app unchanged.
 
-  oncegate serve                        reads oncegate.yaml
-  oncegate serve --upstream http://127.0.0.1:8000 --route stripe=/stripe/webhook
+You can use --upstream and --route instead of a configuration file. The secret for
+--route stripe=... then comes from STRIPE_WEBHOOK_SECRET, and claims are stored in
+SQLite in the state folder.
 
-Without a file, the secret of --route stripe=... is STRIPE_WEBHOOK_SECRET in the
-environment, and claims are kept in SQLite in the state folder.
+SIGTERM or SIGINT starts a graceful shutdown. oncegate reports that it is not ready,
+accepts connections for drain_delay, and gives running requests drain_timeout to
+finish. A second signal, more than a second later, stops it immediately.
 
-SIGTERM and SIGINT stop it: it is no longer ready, serves new connections for
-drain_delay, and gives what is in flight drain_timeout to finish. Another one, more
-than a second later, stops it at once. SIGHUP loads the configuration anew, as a whole or not at all; so does
-a change of one of its files.
+SIGHUP, or a change to a configuration file, reloads the configuration. If the new
+one is invalid, the old one stays in use.
 
-Logs are lines of JSON on standard output, or of text where that is a terminal
-(log_format). Nobody waits for who reads them: what is
-not read in time is lost, and counted (oncegate_log_lost_total).`,
+Logs go to standard output as JSON, or as text on a terminal. If the reader is too
+slow, lines are dropped so that requests are not delayed.`,
+		Example: `  oncegate serve --config oncegate.yaml
+  oncegate serve --upstream http://127.0.0.1:8000 --route stripe=/stripe/webhook`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.serve(cmd.Context(), p.find(flags.options(p.env)), role)
@@ -40,12 +41,12 @@ not read in time is lost, and counted (oncegate_log_lost_total).`,
 	}
 	flags.add(cmd)
 	addRoleFlags(cmd, &role)
-	cmd.Flags().BoolVar(&role.NoQueues, "no-queues", false, "leave the queues to another process, which runs oncegate consume")
+	cmd.Flags().BoolVar(&role.NoQueues, "no-queues", false, "do not consume queues; use this if another process runs oncegate consume")
 	return cmd
 }
 
 func addRoleFlags(cmd *cobra.Command, r *server.Role) {
-	cmd.Flags().BoolVar(&r.DropRoutes, "drop-routes", false, "make dead what the inbox holds for routes that are gone, instead of refusing to start")
+	cmd.Flags().BoolVar(&r.DropRoutes, "drop-routes", false, "if the inbox has events for removed routes, mark them as dead instead of failing to start")
 }
 
 // serve runs the server until it is stopped.
@@ -61,8 +62,8 @@ func (p *program) serve(ctx context.Context, o config.Options, role server.Role)
 	})
 }
 
-// announce tells a person how it was started.
-func (p *program) announce(c *config.Config, at server.Addresses, storeFit bool) error {
+// announce prints the version, warnings and configuration summary at startup.
+func (p *program) announce(c *config.Config, at server.Addresses, storeReady bool) error {
 	fmt.Fprintln(p.stderr, thisBuild())
 	for _, w := range c.Warnings {
 		fmt.Fprintln(p.stderr, "warning:", w)
@@ -70,8 +71,9 @@ func (p *program) announce(c *config.Config, at server.Addresses, storeFit bool)
 	if err := describe(p.stderr, c, at.Public, at.Health, at.Admin); err != nil {
 		return err
 	}
-	if !storeFit {
-		fmt.Fprintln(p.stderr, "warning: the store is out of reach; deliveries on routes are answered `unavailable` until it answers, all else passes")
+	if !storeReady {
+		fmt.Fprintln(p.stderr, "warning: the store is unreachable; until it recovers, webhooks follow "+
+			"on_store_outage (usually a 503) and other requests pass through")
 	}
 	return nil
 }

@@ -28,8 +28,8 @@ func yesNo(b bool) string {
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// printable is a text that came from outside, as a terminal may show it: control
-// characters as Unicode's pictures of them.
+// printable makes untrusted text safe to show on one terminal line. It replaces control
+// characters with their Unicode symbols.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -44,14 +44,14 @@ func printable(s string) string {
 
 func shortened(s string, limit int) string { return display.Shortened(s, limit) }
 
-// since writes a moment as people say it.
+// since formats a past time relative to now.
 func since(at time.Time) string { return ago(time.Since(at)) }
 
 func ago(age time.Duration) string { return span(age) + " ago" }
 
 func span(d time.Duration) string { return display.Span(d) }
 
-// count writes a number of things.
+// count formats n with a noun, as in "1 route" or "2 routes".
 func count(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing

@@ -14,17 +14,17 @@ import (
 
 // printTimeline prints the deliveries and decisions, one line each.
 func printTimeline(w io.Writer, history *admin.History) error {
-	if !history.Evidence {
-		_, err := fmt.Fprintf(w, "\n  %s\n", display.NoEvidence(history.EvidenceError))
+	if !history.DeliveryLog {
+		_, err := fmt.Fprintf(w, "\n  %s\n", display.NoDeliveryLog(history.DeliveryLogError))
 		return err
 	}
 	if len(history.Timeline) == 0 {
-		_, err := fmt.Fprintln(w, "\n  no delivery is in evidence yet; it is written a second behind")
+		_, err := fmt.Fprintln(w, "\n  the delivery log has no entries for this event yet; it lags by about a second")
 		return err
 	}
 	fmt.Fprintln(w)
 	table := tabwriter.NewWriter(w, 2, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "  TIME (UTC)\tCOUNT\tRESULT\tSTATUS\tATTEMPT\tTOOK\tFROM\tMORE")
+	fmt.Fprintln(table, "  TIME (UTC)\tCOUNT\tRESULT\tSTATUS\tATTEMPT\tTOOK\tFROM\tDETAILS")
 	for _, m := range display.Timeline(history) {
 		at, remarks := m.At.UTC().Format("2006-01-02 15:04:05.000"), orDash(printable(display.Remarks(&m)))
 		if m.Kind != "delivery" {
@@ -45,57 +45,57 @@ func number(n int) string {
 	return fmt.Sprint(n)
 }
 
-// printAnswer prints the stored answer: its status, its headers, and its body
-// where it was asked for.
-func printAnswer(w io.Writer, a *admin.Answer) error {
+// printResponse prints the stored response. Its body is present only with --body.
+func printResponse(w io.Writer, a *admin.Response) error {
 	if a == nil {
 		return nil
 	}
 	kept := fmt.Sprintf("%d bytes", a.Size)
 	if a.Stub {
-		kept = "body too large to be kept"
+		kept = "body not stored"
 	}
-	fmt.Fprintf(w, "\n  answer %d, %s\n", a.Status, kept)
+	fmt.Fprintf(w, "\n  stored response: %d, %s\n", a.Status, kept)
 	for _, l := range a.Header {
 		fmt.Fprintf(w, "    %s: %s\n", printable(l.Name), printable(l.Value))
 	}
 	return printBody(w, a.Body)
 }
 
-// printAppAnswers prints what the app answered to attempts, but for the one whose
-// answer the claim has.
-func printAppAnswers(w io.Writer, history *admin.History) error {
+// printAppResponses prints the app's response to each attempt, except the stored response,
+// which is printed separately.
+func printAppResponses(w io.Writer, history *admin.History) error {
 	for i := range history.Timeline {
 		m := &history.Timeline[i]
-		if m.Answer == nil || history.Answer != nil && m.Attempt == history.Claim.Attempt && m.AppStatus == history.Answer.Status {
+		if m.Response == nil || history.Response != nil && m.Attempt == history.Event.Attempt && m.AppStatus == history.Response.Status {
 			continue
 		}
-		what := "the app answered"
+		what := "the app returned"
 		if m.Attempt > 0 {
-			what = fmt.Sprintf("attempt %d: the app answered", m.Attempt)
+			what = fmt.Sprintf("attempt %d: the app returned", m.Attempt)
 		}
-		fmt.Fprintf(w, "\n  %s %d, %d bytes%s\n", what, m.AppStatus, m.Answer.Size, keptOf(m.Answer))
-		for _, l := range m.Answer.Header {
+		fmt.Fprintf(w, "\n  %s %d, %d bytes%s\n", what, m.AppStatus, m.Response.Size, storedSizeNote(m.Response))
+		for _, l := range m.Response.Header {
 			fmt.Fprintf(w, "    %s: %s\n", printable(l.Name), printable(l.Value))
 		}
-		if err := printBody(w, m.Answer.Body); err != nil {
+		if err := printBody(w, m.Response.Body); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func keptOf(a *deliverylog.Answer) string {
+func storedSizeNote(a *deliverylog.Response) string {
 	switch {
-	case a.Kept == a.Size:
+	case a.Stored == a.Size:
 		return ""
-	case a.Kept == 0:
-		return ", of which none is kept (record: unsettled keeps the first of them)"
+	case a.Stored == 0:
+		return " (not stored; see the route's record setting)"
 	}
-	return fmt.Sprintf(", of which the first %d are kept", a.Kept)
+	return fmt.Sprintf(" (the first %d are stored)", a.Stored)
 }
 
-// printBody prints a body as a terminal may show it; --json has its bytes.
+// printBody prints a body with its control characters replaced. Use --json for the exact
+// bytes.
 func printBody(w io.Writer, body []byte) error {
 	if body == nil {
 		return nil

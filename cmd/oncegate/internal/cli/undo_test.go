@@ -11,34 +11,35 @@ import (
 	"oncegate/lock/sqlitelock"
 )
 
-// An undoRig is a server with an inbox. What undo does to nginx and systemd is for e2e.
-type undoRig struct {
+// An undoFixture is an installation with an inbox route. nginx and systemctl are stubs; the
+// e2e tests use the real programs.
+type undoFixture struct {
 	*testing.T
 	system string
 }
 
-func newUndoRig(t *testing.T) undoRig {
-	r := undoRig{t, testenv.Dir(t)}
+func newUndoFixture(t *testing.T) undoFixture {
+	r := undoFixture{t, testenv.Dir(t)}
 	for _, name := range []string{"nginx", "systemctl"} {
-		if err := os.Symlink("/bin/true", filepath.Join(r.system, name)); err != nil {
+		if err := os.WriteFile(filepath.Join(r.system, name), []byte("#!/bin/sh\n"), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
 	t.Setenv("PATH", r.system)
 	r.init("")
-	r.do("migrate", exitDone, "")
+	r.do("store migrate", exitOK, "")
 	return r
 }
 
-// init writes the configuration and the record by which undo --force removes it.
-func (r undoRig) init(more string) {
+// init writes a configuration and records it as created by `oncegate init`.
+func (r undoFixture) init(more string) {
 	file := filepath.Join(r.system, "oncegate.yaml")
 	writeFile(r.T, file, "upstream: http://127.0.0.1:1\nstate_dir: "+r.system+
 		"\nroutes:\n  stripe: {path: /hook, provider: stripe, secrets: whsec_of_these_tests_only, mode: inbox}\n"+more)
 	writeFile(r.T, filepath.Join(r.system, "init.json"), `{"files": {"`+file+`": {}}}`)
 }
 
-func (r undoRig) do(command string, code int, want string) string {
+func (r undoFixture) do(command string, code int, want string) string {
 	r.Helper()
 	var out strings.Builder
 	p := &program{stdout: &out, stderr: &out, systemDir: r.system}
@@ -48,7 +49,7 @@ func (r undoRig) do(command string, code int, want string) string {
 	return out.String()
 }
 
-func (r undoRig) putDead(scope string) {
+func (r undoFixture) putDead(scope string) {
 	store := sqlitelock.Open(filepath.Join(r.system, "oncegate.db"), sqlitelock.Options{})
 	defer store.Close()
 	dead := lock.Record{
@@ -61,63 +62,63 @@ func (r undoRig) putDead(scope string) {
 }
 
 func TestUndoWaitsForTheInbox(t *testing.T) {
-	r := newUndoRig(t)
+	r := newUndoFixture(t)
 	r.do("undo --force", exitFailed, "inbox drain stripe") // empty, but the next event would be stored
-	r.do("inbox drain stripe --reason leaving", exitDone, "")
+	r.do("inbox drain stripe --reason leaving", exitOK, "")
 	r.putDead("stripe")
 	r.do("undo --force", exitFailed, "events: 1")
-	r.do("claims discard evt_1 --reason unwanted", exitDone, "")
-	r.putDead("removed") // which can't be drained
-	r.do("undo --force", exitFailed, "claims discard --scope removed --reason")
-	r.do("claims discard --scope removed --reason unwanted --yes", exitDone, "")
-	r.do("undo --force", exitDone, "dpkg --purge")
+	r.do("events discard evt_1 --reason unwanted", exitOK, "")
+	r.putDead("removed") // a removed route cannot be drained
+	r.do("undo --force", exitFailed, "events discard --scope removed --reason")
+	r.do("events discard --scope removed --reason unwanted --yes", exitOK, "")
+	r.do("undo --force", exitOK, "dpkg --purge")
 
 	r.init("")
-	r.do("undo --force", exitFailed, "inbox drain stripe") // it stores again
+	r.do("undo --force", exitFailed, "inbox drain stripe") // undo ended the earlier drain
 	if err := os.Remove(filepath.Join(r.system, "init.json")); err != nil {
 		t.Fatal(err)
 	}
-	r.do("undo", exitDone, "Nothing that init wrote")
+	r.do("undo", exitOK, "Nothing to undo")
 }
 
-func TestNoDrainThatWouldLoseEvents(t *testing.T) {
-	r := newUndoRig(t)
+func TestDrainIsRejectedIfProviderNeverRetries(t *testing.T) {
+	r := newUndoFixture(t)
 	const woo = "  woo: {path: /woo, provider: woocommerce, secrets: whsec_of_these_tests_only, mode: "
 	r.init(woo + "inbox}\n")
-	r.do("inbox drain stripe --reason leaving", exitDone, "")
+	r.do("inbox drain stripe --reason leaving", exitOK, "")
 	r.do("inbox drain woo --reason leaving", exitUsage, "never retries")
 	r.do("undo --force", exitFailed, "inbox drain woo")
 	r.init(woo + "enforce}\n")
-	r.do("inbox drain woo --reason leaving", exitDone, "")
+	r.do("inbox drain woo --reason leaving", exitOK, "")
 	r.init(woo + "inbox}\n")
-	r.do("undo --force", exitFailed, "inbox drain woo") // that drain is ignored now
+	r.do("undo --force", exitFailed, "inbox drain woo") // this provider's inbox ignores drains
 	r.init(woo + "enforce}\n")
-	r.do("undo --force", exitDone, "dpkg --purge")
+	r.do("undo --force", exitOK, "dpkg --purge")
 }
 
 func TestUndoEndsTheDrainOfAFormerInbox(t *testing.T) {
-	r := newUndoRig(t)
+	r := newUndoFixture(t)
 	const other = "  other: {path: /other, provider: stripe, secrets: whsec_of_these_tests_only, mode: "
 	r.init(other + "enforce}\n")
-	r.do("inbox drain stripe --reason leaving", exitDone, "")
-	r.do("inbox drain other --reason leaving", exitDone, "")
-	r.do("undo --force", exitDone, "dpkg --purge")
+	r.do("inbox drain stripe --reason leaving", exitOK, "")
+	r.do("inbox drain other --reason leaving", exitOK, "")
+	r.do("undo --force", exitOK, "dpkg --purge")
 	r.init(other + "inbox}\n")
-	r.do("inbox drain stripe --reason leaving", exitDone, "")
+	r.do("inbox drain stripe --reason leaving", exitOK, "")
 	r.do("undo --force", exitFailed, "inbox drain other")
 }
 
-func TestUndoThatCannotLook(t *testing.T) {
-	r := newUndoRig(t)
-	spared := func() bool { _, err := os.Stat(filepath.Join(r.system, "inbox-left")); return err == nil }
-	r.do("inbox drain stripe --reason leaving", exitDone, "")
+func TestUndoKeepsUnreadableStore(t *testing.T) {
+	r := newUndoFixture(t)
+	markerExists := func() bool { _, err := os.Stat(filepath.Join(r.system, "inbox-left")); return err == nil }
+	r.do("inbox drain stripe --reason leaving", exitOK, "")
 	r.init("nonsense: on\n")
-	if out := r.do("undo --force", exitDone, "could not be looked at"); strings.Contains(out, "dpkg --purge") || !spared() {
-		t.Errorf("spared by a purge: %v\n%s", spared(), out)
+	if out := r.do("undo --force", exitOK, "could not check the store"); strings.Contains(out, "dpkg --purge") || !markerExists() {
+		t.Errorf("want a marker file and no purge advice; marker exists: %v\n%s", markerExists(), out)
 	}
 	r.init("")
-	r.do("undo --force", exitDone, "dpkg --purge")
-	if spared() {
-		t.Error("an empty inbox is spared")
+	r.do("undo --force", exitOK, "dpkg --purge")
+	if markerExists() {
+		t.Error("the marker file remains although the inbox is empty")
 	}
 }

@@ -5,24 +5,23 @@ import (
 	"testing"
 )
 
-func TestReachable(t *testing.T) {
+func TestDialAddress(t *testing.T) {
 	for address, want := range map[string]string{
 		":9180": "localhost:9180", "0.0.0.0:1": "localhost:1", "[::]:1": "localhost:1", "127.0.0.1:2": "127.0.0.1:2", "[::1]:3": "[::1]:3",
 	} {
-		if got := reachable(address); got != want {
-			t.Errorf("%s: %s", address, got)
+		if got := dialAddress(address); got != want {
+			t.Errorf("dialAddress(%s) = %s", address, got)
 		}
 	}
 }
 
 func TestPrintable(t *testing.T) {
 	if got := printable("a\x1b[2Jb\n\u0085ü"); got != "a\u241B[2Jb\u240A\uFFFDü" {
-		t.Errorf("%q", got)
+		t.Errorf("printable returned %q", got)
 	}
 }
 
-// B69: a configuration that was broken while oncegate runs makes no container
-// unhealthy.
+// An invalid edit to the configuration must not make a running container unhealthy.
 func TestHealthAddress(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir+"/broken.yaml", "version: 9")
@@ -33,22 +32,22 @@ func TestHealthAddress(t *testing.T) {
 		env        []string
 		want       string
 	}{
-		{"B69 broken configuration", "broken.yaml", nil, defaultHealth},
+		{"broken configuration", "broken.yaml", nil, defaultHealth},
 		{"configuration", "good.yaml", nil, "127.0.0.1:7000"},
 		{"environment", "broken.yaml", []string{"ONCEGATE_HEALTH=127.0.0.1:7001"}, "127.0.0.1:7001"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := &program{env: c.env}
 			if got := p.healthAddress(&configFlags{path: dir + "/" + c.file}); got != c.want {
-				t.Errorf("%s", got)
+				t.Errorf("unexpected health address %s", got)
 			}
 		})
 	}
 }
 
-func TestRunReportsFaults(t *testing.T) {
-	code, stdout, stderr := runHere(t, nil, "check", "--config", t.TempDir()+"/none.yaml")
+func TestRunReportsConfigErrors(t *testing.T) {
+	code, stdout, stderr := runInProcess(t, nil, "check", "--config", t.TempDir()+"/none.yaml")
 	if code != exitConfig || stdout != "" || !strings.Contains(stderr, "none.yaml: can't be read") {
-		t.Errorf("%d\n%s\n%s", code, stdout, stderr)
+		t.Errorf("exit code %d\nstdout: %s\nstderr: %s", code, stdout, stderr)
 	}
 }

@@ -1,48 +1,25 @@
 package cli
 
 import (
-	"encoding/json"
-	"fmt"
 	"runtime"
 	"runtime/debug"
 	"strings"
-
-	"github.com/spf13/cobra"
 )
 
-func (p *program) versionCommand() *cobra.Command {
-	var asJSON bool
-	cmd := &cobra.Command{
-		Use:   "version",
-		Short: "Say which build this is",
-		Args:  cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			if asJSON {
-				return json.NewEncoder(p.stdout).Encode(thisBuild())
-			}
-			_, err := fmt.Fprintln(p.stdout, thisBuild())
-			return err
-		},
-	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	return cmd
-}
-
-// release is the version that scripts/dist builds, set by the linker. Elsewhere
-// it is empty, and the toolchain's own word holds.
+// release is set by the linker in release builds. If it is empty, the module version is
+// used.
 var release string
 
-// A build says what this program was built from.
+// A build describes the source and toolchain of this binary.
 type build struct {
-	Version  string `json:"version"`
-	Revision string `json:"revision,omitempty"`
-	Time     string `json:"time,omitempty"`
-	Modified bool   `json:"modified,omitempty"`
-	Go       string `json:"go"`
-	Platform string `json:"platform"`
+	Version  string
+	Revision string
+	Modified bool
+	Go       string
+	Platform string
 }
 
-// thisBuild reads what the Go toolchain left in the binary.
+// thisBuild returns the build information embedded in the binary.
 func thisBuild() build {
 	b := build{Version: "devel", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
@@ -59,8 +36,6 @@ func thisBuild() build {
 		switch s.Key {
 		case "vcs.revision":
 			b.Revision = s.Value
-		case "vcs.time":
-			b.Time = s.Value
 		case "vcs.modified":
 			b.Modified = s.Value == "true"
 		}
@@ -68,7 +43,7 @@ func thisBuild() build {
 	return b
 }
 
-// String is one line for a person.
+// String returns the line that --version prints.
 func (b build) String() string {
 	s := "oncegate " + b.Version
 	if b.Revision != "" {

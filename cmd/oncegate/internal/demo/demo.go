@@ -13,8 +13,7 @@ import (
 	"syscall"
 )
 
-// errNumbers says that the demo did not show what it has to.
-var errNumbers = errors.New("the numbers are not what they must be")
+var errUnexpectedResults = errors.New("the demo produced unexpected results")
 
 // Run runs the demo and writes its report to w. If once is false, it then keeps serving
 // until ctx is done or the process is interrupted. The server reports the given version.
@@ -26,46 +25,46 @@ func Run(ctx context.Context, w io.Writer, version string, once bool) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	stage, err := newStage(ctx, dir, version)
+	env, err := newEnvironment(ctx, dir, version)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, stage.close()) }()
+	defer func() { err = errors.Join(err, env.close()) }()
 
-	play, err := newPlay(stage)
+	load, err := newWorkload(env)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(w, "Sending %d Stripe events, each %d times, to a shop without oncegate and to one behind it ...\n\n", demoEvents, demoCopies)
-	without := play.send(ctx, stage.bare.url)
-	with := play.send(ctx, stage.front)
+	without := load.send(ctx, env.unprotected.url)
+	with := load.send(ctx, env.front)
 	if ctx.Err() != nil {
-		return nil // Ctrl-C, before there was anything to show
+		return nil // interrupted before there were results
 	}
-	without.effects, with.effects = stage.bare.Effects(), stage.behind.Effects()
+	without.effects, with.effects = env.unprotected.Effects(), env.protected.Effects()
 	if err := printReport(w, without, with); err != nil {
 		return err
 	}
-	if wrong := errors.Join(without.wrong(demoCopies), with.wrong(1), with.wrongAnswers()); wrong != nil {
-		return fmt.Errorf("%w: %w; the log is below\n%s", errNumbers, wrong, tail(stage.log))
+	if checkErr := errors.Join(without.checkEffects(demoCopies), with.checkEffects(1), with.checkResponses()); checkErr != nil {
+		return fmt.Errorf("%w: %w; the log is below\n%s", errUnexpectedResults, checkErr, tail(env.log))
 	}
 	if once {
 		return nil
 	}
-	if err := printHints(w, stage); err != nil {
+	if err := printHints(w, env); err != nil {
 		return err
 	}
 	<-ctx.Done()
-	fmt.Fprintln(w, "\nStopping; the temporary folder is removed.")
+	fmt.Fprintln(w, "\nStopping and removing the temporary folder.")
 	return nil
 }
 
-// tail is the end of the demo's log, for whoever has to find out.
+// tail returns the last 4 KiB of a log file.
 func tail(file string) string {
-	const most = 4 << 10
+	const limit = 4 << 10
 	data, err := os.ReadFile(filepath.Clean(file))
 	if err != nil {
 		return err.Error()
 	}
-	return string(data[max(0, len(data)-most):])
+	return string(data[max(0, len(data)-limit):])
 }

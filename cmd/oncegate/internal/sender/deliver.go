@@ -23,18 +23,18 @@ type Response struct {
 	Took   time.Duration
 }
 
-// Good reports whether the status is 2xx.
-func (a Response) Good() bool { return a.Status >= 200 && a.Status <= 299 }
+// OK reports whether the status is 2xx.
+func (a Response) OK() bool { return a.Status >= 200 && a.Status <= 299 }
 
-// maxAnswerRead bounds what is read of an answer.
-const maxAnswerRead = 16 << 20
+// maxResponseSize limits how many bytes of a response are read.
+const maxResponseSize = 16 << 20
 
-// Deliver sends one delivery, once.
+// Deliver sends d to target without retrying. Failures are reported in the Response.
 func Deliver(ctx context.Context, client *http.Client, target *url.URL, d *delivery.Delivery) (a Response) {
 	began := time.Now()
 	defer func() { a.Took = time.Since(began) }()
 	to := *target
-	to.RawQuery = d.RawQuery() // a signature may stand there
+	to.RawQuery = d.RawQuery() // the query string may contain the signature
 	request, err := http.NewRequestWithContext(ctx, d.Method, to.String(), bytes.NewReader(d.Body))
 	if err != nil {
 		return Response{Result: "not sent"}
@@ -42,21 +42,21 @@ func Deliver(ctx context.Context, client *http.Client, target *url.URL, d *deliv
 	request.Host, request.Header = d.Host, d.Header.Clone()
 	response, err := client.Do(request)
 	if err != nil {
-		return Response{Result: whyNone(err)}
+		return Response{Result: describeError(err)}
 	}
 	defer response.Body.Close()
 	sum := sha256.New()
-	if _, err := io.Copy(sum, io.LimitReader(response.Body, maxAnswerRead)); err != nil {
-		return Response{Result: "the answer broke off"}
+	if _, err := io.Copy(sum, io.LimitReader(response.Body, maxResponseSize)); err != nil {
+		return Response{Result: "incomplete response"}
 	}
-	a = Response{Status: response.StatusCode, Result: word(response.Header.Get("Oncegate-Result"))}
+	a = Response{Status: response.StatusCode, Result: sanitizeResult(response.Header.Get("Oncegate-Result"))}
 	sum.Sum(a.Body[:0])
 	return a
 }
 
-// NewClient returns a client that sends each request once: it keeps no
-// connection, since requests on a kept one may silently be sent again, and it
-// follows no redirect.
+// NewClient returns a client that sends each request exactly once. It does not follow
+// redirects, and it disables keep-alive because net/http may resend requests on reused
+// connections.
 func NewClient(timeout time.Duration) *http.Client {
 	return &http.Client{
 		Timeout:       timeout,
@@ -65,24 +65,25 @@ func NewClient(timeout time.Duration) *http.Client {
 	}
 }
 
-// word keeps what a stranger's header may do to a terminal out of it.
-func word(s string) string {
+// sanitizeResult returns s if it is a short lowercase word, and "-" otherwise. This keeps a
+// server from sending escape sequences to the terminal.
+func sanitizeResult(s string) string {
 	if s == "" || len(s) > 32 || strings.Trim(s, "abcdefghijklmnopqrstuvwxyz") != "" {
 		return "-"
 	}
 	return s
 }
 
-// whyNone says in a few words why there was no answer.
-func whyNone(err error) string {
-	var refused *url.Error
+// describeError returns a short description of a transport error.
+func describeError(err error) string {
+	var urlErr *url.Error
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
-	case errors.As(err, &refused) && refused.Timeout():
-		return "no answer in time"
+	case errors.As(err, &urlErr) && urlErr.Timeout():
+		return "timed out"
 	case errors.Is(err, context.Canceled):
 		return "stopped"
 	}
-	return "no answer"
+	return "no response"
 }

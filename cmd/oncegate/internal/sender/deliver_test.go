@@ -7,8 +7,8 @@ import (
 
 func TestResultHeaderIsSanitized(t *testing.T) {
 	for in, want := range map[string]string{"fresh": "fresh", "": "-", "\x1b[31m": "-", strings.Repeat("a", 33): "-"} {
-		if got := word(in); got != want {
-			t.Errorf("%q: %q", in, got)
+		if got := sanitizeResult(in); got != want {
+			t.Errorf("sanitizeResult(%q) = %q", in, got)
 		}
 	}
 }

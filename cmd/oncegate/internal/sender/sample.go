@@ -24,16 +24,16 @@ import (
 // A Sampler makes deliveries of one event, as the route's provider sends them.
 type Sampler struct {
 	Route *config.Route
-	// First and again are the event's first delivery and a later one, which
-	// some providers write differently.
-	First, again *delivery.Delivery
+	// First is the event's first delivery, and retry is any later one. Some providers change
+	// the request when they retry.
+	First, retry *delivery.Delivery
 	Key          string           // the event key; empty if the route extracts none
 	Signer       *verify.Verifier // the route's verifier, unless the caller replaces it
 	Unsigned     bool             // if set, deliveries are not signed
 }
 
-// NewSampler makes a sample of the route's preset into an event of its own: with a
-// new ID, or with the one that is given.
+// NewSampler returns a Sampler for a copy of sample that has the given event ID. If id is
+// empty, a random ID is used. An unsuitable ID causes an [EventIDError].
 func NewSampler(route *config.Route, sample provider.Sample, target *url.URL, id string) (*Sampler, error) {
 	at := *target
 	if _, query, ok := strings.Cut(sample.Target, "?"); ok && at.RawQuery == "" {
@@ -44,24 +44,24 @@ func NewSampler(route *config.Route, sample provider.Sample, target *url.URL, id
 	if err != nil {
 		return nil, fmt.Errorf("the sample has no event key for route %s: %w", route.Name, err)
 	}
-	from, to, err := renaming(&sample, old, id)
+	from, to, err := idReplacement(&sample, old, id)
 	if err != nil {
 		return nil, err
 	}
-	again := sample.Again()
-	rename(s.First, from, to)
-	s.again = deliveryOf(sample.Method, &at, again.Header, again.Body)
-	rename(s.again, from, to)
+	retry := sample.Retried()
+	replaceID(s.First, from, to)
+	s.retry = deliveryOf(sample.Method, &at, retry.Header, retry.Body)
+	replaceID(s.retry, from, to)
 	if s.Key, err = s.keyOf(s.First); err != nil {
 		return nil, fmt.Errorf("the sample has no event key: %w", err)
 	}
 	return s, nil
 }
 
-// NewBodySampler sends a body of the user's own.
+// NewBodySampler returns a Sampler that sends body unchanged.
 func NewBodySampler(route *config.Route, target *url.URL, header map[string]string, body string) (*Sampler, error) {
 	d := deliveryOf(route.Methods[0], target, header, body)
-	s := &Sampler{Route: route, Signer: route.Verifier, First: d, again: d}
+	s := &Sampler{Route: route, Signer: route.Verifier, First: d, retry: d}
 	var err error
 	if s.Key, err = s.keyOf(d); err != nil {
 		return nil, fmt.Errorf("the body has no event key for route %s: %w", route.Name, err)
@@ -69,29 +69,30 @@ func NewBodySampler(route *config.Route, target *url.URL, header map[string]stri
 	return s, nil
 }
 
-// renaming says which text of a sample makes it its event, and what to put in its
-// place: the ID that is given, or a new one.
-func renaming(sample *provider.Sample, key, id string) (from, to string, err error) {
+// idReplacement returns the text that identifies the sample's event, and the text that
+// replaces it to produce id. If id is empty, a random ID is used.
+func idReplacement(sample *provider.Sample, key, id string) (from, to string, err error) {
 	from, number := lastPart(key)
-	// Rename may leave out how IDs begin, as Twilio's SM. One that is given with that is the whole part.
-	head, ends := strings.CutSuffix(from, sample.Rename)
-	whole := ends && head != "" && !sample.RenameBase64 && (strings.HasPrefix(id, head) || len(id) == len(from))
-	if sample.Rename != "" && !whole {
-		from, number = sample.Rename, strings.Trim(sample.Rename, "0123456789") == ""
+	// sample.EventID may omit a fixed prefix, such as Twilio's "SM". If id includes a
+	// prefix, replace the whole ID.
+	prefix, ends := strings.CutSuffix(from, sample.EventID)
+	whole := ends && prefix != "" && !sample.EventIDBase64 && (strings.HasPrefix(id, prefix) || len(id) == len(from))
+	if sample.EventID != "" && !whole {
+		from, number = sample.EventID, strings.Trim(sample.EventID, "0123456789") == ""
 	}
 	switch {
 	case id == "":
-		id = likeThis(from)
+		id = randomIDLike(from)
 	case number && strings.Trim(id, "0123456789") != "":
 		return "", "", EventIDError("--event: this provider's IDs are numbers")
 	case strings.ContainsFunc(id, func(r rune) bool { return r <= ' ' || r > '~' || r == '"' || r == '\\' }):
 		return "", "", EventIDError("--event: must be visible ASCII without quotes and backslashes")
 	}
-	if !sample.RenameBase64 {
+	if !sample.EventIDBase64 {
 		return from, id, nil
 	}
 	if len(id)%3 != 0 || strings.Trim(id, alphanumeric) != "" {
-		return "", "", EventIDError("--event: must be of 3, 6, 9 or so letters and digits, as it goes into base64 here")
+		return "", "", EventIDError("--event: this provider's IDs are base64-encoded, so use letters and digits with a length that is a multiple of 3")
 	}
 	coded := base64.StdEncoding.EncodeToString
 	return coded([]byte(from)), coded([]byte(id)), nil
@@ -112,17 +113,19 @@ func deliveryOf(method string, target *url.URL, header map[string]string, body s
 	return d
 }
 
-// AsPublic is for deliveries that don't go by way of the web server.
+// AsPublic makes the deliveries look as if they had arrived through the public URL. Use it
+// when sending directly to oncegate.
 func (s *Sampler) AsPublic(c *config.Config) {
 	c.AsPublic(s.First, s.Route)
-	c.AsPublic(s.again, s.Route)
+	c.AsPublic(s.retry, s.Route)
 }
 
-// Signed returns the n-th delivery of the event, signed now.
+// Signed returns delivery number n of the event, counting from 0, with a signature for the
+// time now.
 func (s *Sampler) Signed(n int, now time.Time) (*delivery.Delivery, error) {
 	d := s.First
 	if n > 0 {
-		d = s.again
+		d = s.retry
 	}
 	if s.Signer == nil || s.Unsigned {
 		return d, nil
@@ -134,16 +137,17 @@ func (s *Sampler) Signed(n int, now time.Time) (*delivery.Delivery, error) {
 	return done, err
 }
 
-// WhyUnsigned says why a provider's sample can't be signed.
+// WhyUnsigned explains why a provider's sample cannot be signed. p may be nil.
 func WhyUnsigned(p *provider.Preset) string {
-	if p != nil && slices.ContainsFunc(p.Verify, keysElsewhere) {
-		return p.Title + " signs with a private key that nobody else holds; a test route may trust one of yours (--make-key makes it, test_key on the route names it)"
+	if p != nil && slices.ContainsFunc(p.Verify, fetchesKeys) {
+		return p.Title + " signs with its own private key; create a test key with --make-key and set it as test_key on a test route"
 	}
-	return "no signing key is held: the secret is a public key, or another verifier's; --key names the private one, --make-key makes one for a test route"
+	return "no signing key is available, because the route uses a public key or a remote verifier; pass a " +
+		"private key with --key, or create one for a test route with --make-key"
 }
 
-func keysElsewhere(s verify.Spec) bool {
-	return s.Keys != nil || slices.ContainsFunc(s.Any, keysElsewhere)
+func fetchesKeys(s verify.Spec) bool {
+	return s.Keys != nil || slices.ContainsFunc(s.Any, fetchesKeys)
 }
 
 func (s *Sampler) keyOf(d *delivery.Delivery) (string, error) {
@@ -157,8 +161,8 @@ func (s *Sampler) keyOf(d *delivery.Delivery) (string, error) {
 	return values.Keys[0], nil
 }
 
-// lastPart returns the last part of an event key as it stands in the delivery,
-// and whether it is a number there.
+// lastPart decodes the last component of an event key, and reports whether it was a number
+// in the request.
 func lastPart(key string) (part string, number bool) {
 	part = key[strings.LastIndexByte(key, '/')+1:]
 	if digits, ok := strings.CutPrefix(part, "#"); ok {
@@ -171,9 +175,9 @@ func lastPart(key string) (part string, number bool) {
 	return text, false
 }
 
-// likeThis makes another ID of the same form: what stands before the last
-// underscore stays, and digits, hex digits and letters stay what they are.
-func likeThis(id string) string {
+// randomIDLike returns a random ID in the same format as id. It keeps the prefix up to the
+// last underscore, and the class of each character after it.
+func randomIDLike(id string) string {
 	keep := strings.LastIndexByte(id, '_') + 1
 	letters := "abcdefghijklmnopqrstuvwxyz"
 	if strings.Trim(id[keep:], "0123456789abcdefABCDEF-") == "" {
@@ -193,8 +197,8 @@ func likeThis(id string) string {
 	return string(fresh)
 }
 
-// rename puts an ID in place of another, wherever that stands.
-func rename(d *delivery.Delivery, from, to string) {
+// replaceID replaces from with to in the URL, headers and body of d.
+func replaceID(d *delivery.Delivery, from, to string) {
 	if from == "" {
 		return
 	}
@@ -207,17 +211,17 @@ func rename(d *delivery.Delivery, from, to string) {
 	}
 }
 
-// SampleOf is the route's sample of a kind: test or business.
+// SampleOf returns the route's "test" or "business" sample.
 func SampleOf(route *config.Route, kind string) (provider.Sample, error) {
 	sample := route.Sample
 	if kind != "business" {
-		sample = route.Probe.Over(sample)
+		sample = route.Probe.AsSample(sample)
 	}
 	switch {
 	case !sample.Empty():
 		return sample, nil
 	case route.Sample.Empty():
-		return sample, fmt.Errorf("route %s has no preset with a sample: --body says what to send", route.Name)
+		return sample, fmt.Errorf("route %s has no sample; pass a request body with --body", route.Name)
 	}
-	return sample, fmt.Errorf("route %s has no probe, which no handler would act on: add one, or say --sample business", route.Name)
+	return sample, fmt.Errorf("route %s has no harmless test sample; add a probe setting, or pass --sample business", route.Name)
 }

@@ -18,8 +18,8 @@ import (
 	"oncegate/verify/signing"
 )
 
-// sampleRoute is a route of a preset, with a secret that suits it, and with a test
-// key where the provider's own would be fetched.
+// sampleRoute returns a route for p with a suitable secret. If testKey is set, a generated
+// key replaces the provider's public keys.
 func sampleRoute(t *testing.T, p *provider.Preset, testKey bool) *config.Route {
 	t.Helper()
 	text := "version: 1\nupstream: http://127.0.0.1:1\nstate_dir: " + t.TempDir() + "\npublic_url: https://shop.example\nroutes:\n  shop:\n    path: /hook\n    provider: " + p.Name + "\n"
@@ -55,8 +55,8 @@ func sampleRoute(t *testing.T, p *provider.Preset, testKey bool) *config.Route {
 	return c.Routes[0]
 }
 
-// Every preset's sample becomes another event each time, and what is signed (with a
-// test key where nobody else can) passes the route's own verification, retries too.
+// For every preset, each Sampler must produce a new event whose first delivery and retry
+// both pass verification.
 func TestSamples(t *testing.T) {
 	presets, err := provider.All()
 	if err != nil {
@@ -66,14 +66,14 @@ func TestSamples(t *testing.T) {
 	var unsignable []string
 	for _, p := range presets {
 		route := sampleRoute(t, p, false)
-		if s, err := NewSampler(route, p.Harmless(), target, ""); err != nil {
+		if s, err := NewSampler(route, p.ProbeSample(), target, ""); err != nil {
 			t.Fatal(err)
 		} else if _, err := s.Signed(0, time.Now()); errors.Is(err, signing.ErrCannotSign) {
 			unsignable = append(unsignable, p.Name)
 			route = sampleRoute(t, p, true)
 		}
 		t.Run(p.Name, func(t *testing.T) { testSample(t, route, p.Sample, target) })
-		t.Run("U01 "+p.Name, func(t *testing.T) { testSample(t, route, p.Harmless(), target) })
+		t.Run("harmless "+p.Name, func(t *testing.T) { testSample(t, route, p.ProbeSample(), target) })
 	}
 	if want := []string{"amazon-sns", "apple-app-store-v2", "ebay", "google-cloud-tasks", "google-play-rtdn", "google-pubsub", "paypal", "plaid", "truelayer"}; !slices.Equal(unsignable, want) {
 		t.Errorf("can't be signed without a test key: %v, want %v", unsignable, want)
@@ -91,10 +91,10 @@ func testSample(t *testing.T, route *config.Route, sample provider.Sample, targe
 		t.Fatal(err)
 	}
 	if string(one.First.Body)+one.First.Target+fmt.Sprint(one.First.Header) == string(other.First.Body)+other.First.Target+fmt.Sprint(other.First.Header) {
-		t.Error("two events are the same delivery")
+		t.Error("two samplers produced identical requests")
 	}
 	if len(p.Key) > 0 && (one.Key == other.Key || one.Key == "") {
-		t.Errorf("two events have one key: %q", one.Key)
+		t.Errorf("event key %q is empty or not unique", one.Key)
 	}
 	for n := range 2 {
 		d, err := one.Signed(n, time.Now())
@@ -112,7 +112,7 @@ func testSample(t *testing.T, route *config.Route, sample provider.Sample, targe
 	}
 }
 
-func TestRenaming(t *testing.T) {
+func TestIDReplacement(t *testing.T) {
 	for _, c := range []struct {
 		sample         provider.Sample
 		key, id        string
@@ -121,30 +121,30 @@ func TestRenaming(t *testing.T) {
 		{provider.Sample{}, "acct/evt_1", "evt_2", "evt_1", "evt_2", ""},
 		{provider.Sample{}, "#12", "x", "", "", "IDs are numbers"},
 		{provider.Sample{}, "a", `"`, "", "", "without quotes"},
-		{provider.Sample{Rename: "uuid"}, "sha256-00", "other", "uuid", "other", ""},
-		{provider.Sample{Rename: "901"}, "AC1/SM901", "SM0a1b", "SM901", "SM0a1b", ""},
-		{provider.Sample{Rename: "901"}, "AC1/SM901", "MM0a1", "SM901", "MM0a1", ""},
-		{provider.Sample{Rename: "901"}, "AC1/SM901", "902", "901", "902", ""},
-		{provider.Sample{Rename: "abc", RenameBase64: true}, "k", "xyz123", "YWJj", "eHl6MTIz", ""},
-		{provider.Sample{Rename: "abc", RenameBase64: true}, "k", "xy", "", "", "of 3, 6, 9"},
+		{provider.Sample{EventID: "uuid"}, "sha256-00", "other", "uuid", "other", ""},
+		{provider.Sample{EventID: "901"}, "AC1/SM901", "SM0a1b", "SM901", "SM0a1b", ""},
+		{provider.Sample{EventID: "901"}, "AC1/SM901", "MM0a1", "SM901", "MM0a1", ""},
+		{provider.Sample{EventID: "901"}, "AC1/SM901", "902", "901", "902", ""},
+		{provider.Sample{EventID: "abc", EventIDBase64: true}, "k", "xyz123", "YWJj", "eHl6MTIz", ""},
+		{provider.Sample{EventID: "abc", EventIDBase64: true}, "k", "xy", "", "", "multiple of 3"},
 	} {
-		from, to, err := renaming(&c.sample, c.key, c.id)
+		from, to, err := idReplacement(&c.sample, c.key, c.id)
 		if from != c.from || to != c.to || (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %q, %q, %v", c, from, to, err)
 		}
 	}
 }
 
-func TestLikeThis(t *testing.T) {
+func TestRandomIDLike(t *testing.T) {
 	for id, form := range map[string]string{
 		"evt_1NxV5y":                           `^evt_[1-9][A-Z][a-z][A-Z][1-9][a-z]$`,
 		"72d3162e-cc78-11e3-81ab-4c9367dc0958": `^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`,
 		"1234567":                              `^[1-9]{7}$`,
 		"":                                     `^$`,
 	} {
-		got := likeThis(id)
+		got := randomIDLike(id)
 		if !regexp.MustCompile(form).MatchString(got) || id != "" && got == id {
-			t.Errorf("like %s: %s", id, got)
+			t.Errorf("randomIDLike(%s) = %s, want a different ID in the same format", id, got)
 		}
 	}
 }
@@ -154,10 +154,10 @@ func TestLastPart(t *testing.T) {
 		"evt_1": "evt_1", "acct_1/evt_1": "evt_1", "a%2Fb": "a/b", "x/%23": "#",
 	} {
 		if got, number := lastPart(key); got != want || number {
-			t.Errorf("%s: %s, %v", key, got, number)
+			t.Errorf("lastPart(%s) = %s, %v", key, got, number)
 		}
 	}
 	if got, number := lastPart("x/#12"); got != "12" || !number {
-		t.Errorf("number: %s, %v", got, number)
+		t.Errorf("lastPart of a number = %s, %v; want 12, true", got, number)
 	}
 }

@@ -8,8 +8,6 @@ import (
 	"net/netip"
 	"strings"
 
-	"oncegate/lock/decision"
-
 	"oncegate/admin"
 	"oncegate/admin/api"
 	"oncegate/config"
@@ -17,16 +15,17 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// NewAdmin answers operators straight from a store.
-func NewAdmin(store lock.Store, catalog lock.Catalog, kept deliverylog.Store, current func() *config.Config) *admin.Service {
+// NewAdmin returns an admin.Service that uses store directly. deliveryLog may be nil.
+// current returns the configuration in effect.
+func NewAdmin(store lock.Store, catalog lock.Catalog, deliveryLog deliverylog.Store, current func() *config.Config) *admin.Service {
 	return &admin.Service{
-		Store: store, Catalog: catalog, Evidence: kept, Namespace: current().Namespace, Config: current,
+		Store: store, Catalog: catalog, DeliveryLog: deliveryLog, Namespace: current().Namespace, Config: current,
 		Scopes: func() []admin.Scope { return scopesOf(current()) },
 	}
 }
 
-// scopesOf are the scopes of all routes and of the claims API. Of several routes the
-// longest times count.
+// scopesOf returns the scopes of all routes and queues, and of the claims API. If routes
+// share a scope, it gets the largest of their limits.
 func scopesOf(c *config.Config) (scopes []admin.Scope) {
 	at := map[string]int{}
 	for _, r := range c.RoutesAndQueues() {
@@ -38,8 +37,8 @@ func scopesOf(c *config.Config) (scopes []admin.Scope) {
 		}
 		scopes[i].Retention = max(scopes[i].Retention, r.Retention)
 		scopes[i].RetryWindow = max(scopes[i].RetryWindow, r.RetryWindow())
-		scopes[i].Guarded = scopes[i].Guarded || r.HasGuard
-		scopes[i].Attempts = max(scopes[i].Attempts, r.Attempts)
+		scopes[i].Guarded = scopes[i].Guarded || r.HasSecondaryKey
+		scopes[i].Attempts = max(scopes[i].Attempts, r.MaxUnknownAttempts)
 		switch r.OnUnknown {
 		case config.UnknownHold:
 			scopes[i].OnUnknown = lock.HoldUnknown
@@ -59,26 +58,26 @@ func scopesOf(c *config.Config) (scopes []admin.Scope) {
 	return scopes
 }
 
-// openAdmin makes the operators' listener ready to serve.
+// openAdmin creates the admin API server and starts sharing this replica's status.
 func (s *service) openAdmin(c *config.Config) {
-	desk := NewAdmin(s.store, s.store, nil, s.current.Load)
-	if s.evidence != nil {
-		desk.Evidence = s.evidence
+	adminService := NewAdmin(s.store, s.store, nil, s.current.Load)
+	if s.deliveryLog != nil {
+		adminService.DeliveryLog = s.deliveryLog
 	}
-	desk.Rerun, desk.Forwardable = s.rerun, s.engine.CanRerun
-	desk.Decided = s.decided
-	s.joinFleet(desk)
+	adminService.Resend, adminService.Forwardable = s.resend, s.engine.CanResend
+	adminService.Decided = s.decided
+	s.joinFleet(adminService)
 	own, err := api.OwnToken(c.StateDir)
 	if err != nil {
-		s.log.Error("there is no operators' token of the state folder's; admin_tokens alone let operators in", "error", err)
+		s.log.Error("could not load or create the admin token file; only admin_tokens will be accepted", "error", err)
 	}
 	s.admin = api.New(api.Options{
-		Service: desk, Tokens: func() []api.Token { return tokensOf(s.current.Load(), own) },
-		Refused: s.recorder.Refused, Hosts: hostsOf(c.Admin), Log: s.log,
+		Service: adminService, Tokens: func() []api.Token { return tokensOf(s.current.Load(), own) },
+		Rejected: s.recorder.Rejections, Hosts: hostsOf(c.Admin), Log: s.log,
 	})
 }
 
-// tokensOf are those that the configuration names, and the state folder's own.
+// tokensOf returns the token from the state folder, followed by the configured tokens.
 func tokensOf(c *config.Config, own string) []api.Token {
 	tokens := []api.Token{{Name: config.OwnToken, Secret: own}}
 	for _, t := range c.AdminTokens {
@@ -87,49 +86,50 @@ func tokensOf(c *config.Config, own string) []api.Token {
 	return tokens
 }
 
-// hostsOf is the name in a listener's address, if it is one.
+// hostsOf returns the host name in a listen address. It returns nil if the host is empty or
+// an IP address.
 func hostsOf(address string) []string {
 	host, _, err := net.SplitHostPort(address)
-	if _, not := netip.ParseAddr(host); err != nil || host == "" || not == nil {
+	if _, parseErr := netip.ParseAddr(host); err != nil || host == "" || parseErr == nil {
 		return nil
 	}
 	return []string{strings.ToLower(host)}
 }
 
-// rerun forwards a kept request for an operator.
-func (s *service) rerun(ctx context.Context, scope string, request []byte) (admin.Run, error) {
-	out, err := s.engine.Rerun(ctx, scope, request)
+// resend forwards a stored request when an operator retries an event.
+func (s *service) resend(ctx context.Context, scope string, request []byte) (admin.Run, error) {
+	out, err := s.engine.Resend(ctx, scope, request)
 	return admin.Run{Result: string(out.Result), Attempt: out.Attempt, Status: out.Status}, err
 }
 
-// decided says what an operator decided.
-func (s *service) decided(verb decision.Verb, d admin.Decision, o admin.Outcome) {
-	s.tel.Decided(verb)
+// decided logs and counts an operator's decision.
+func (s *service) decided(d admin.Decision, o admin.Outcome) {
+	s.tel.Decided(string(d.Action))
 	key := o.Key
-	if verb == decision.Forget {
-		key = "" // not even here
+	if d.Action == admin.ActionForget {
+		key = "" // a forgotten key must not remain in the log
 	}
-	s.log.Warn("an operator decided", "verb", verb.String(), "who", d.Who, "reason", d.Reason,
-		"scope", o.Scope, "digest", o.Digest.String(), "key", key, "state", o.State, "code", o.Code)
+	s.log.Warn("operator changed an event", "action", d.Action, "who", d.Who, "reason", d.Reason,
+		"scope", o.Scope, "digest", o.Digest.String(), "key", key, "status", o.Status, "code", o.Code)
 }
 
 func (s *service) serveAdmin() {
 	s.serving.Go(func() {
 		if err := s.admin.Serve(s.adminListener); err != nil {
-			s.broken <- fmt.Errorf("admin listener: %w", err)
+			s.listenerErr <- fmt.Errorf("admin listener: %w", err)
 		}
 	})
 }
 
-// closeAdmin lets what operators have asked be answered, for a while.
+// closeAdmin stops the admin API after giving running requests a short time to finish.
 func (s *service) closeAdmin() error {
 	defer s.leaveFleet()()
-	ctx, cancel := shortly(lastOperators)
+	ctx, cancel := shutdownContext(adminStopTimeout)
 	defer cancel()
 	if err := s.admin.Shutdown(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	return nil // what was cut goes on, but for its answer
+	return nil // unfinished operations continue, but their responses are lost
 }
 
 func (s *service) adminAddr() string { return s.adminListener.Addr().String() }

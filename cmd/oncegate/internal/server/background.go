@@ -9,22 +9,22 @@ import (
 	"oncegate/lock"
 )
 
-// storeFigures holds the store's figures as they were last taken; nil where another
-// replica takes them.
-type storeFigures struct {
-	mu    sync.Mutex // guards what follows
-	taken *lock.Figures
-	at    time.Time
+// statsCache contains the latest store statistics. They are nil if another replica collects
+// them.
+type statsCache struct {
+	mu     sync.Mutex // guards the fields below
+	latest *lock.Stats
+	at     time.Time
 }
 
-// last returns them with ages as of now.
-func (f *storeFigures) last() *lock.Figures {
+// last returns the cached statistics, with their ages advanced to the present.
+func (f *statsCache) last() *lock.Stats {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.taken == nil {
+	if f.latest == nil {
 		return nil
 	}
-	now := *f.taken
+	now := *f.latest
 	now.Unknown = maps.Clone(now.Unknown)
 	for scope, age := range now.Unknown {
 		if age > 0 {
@@ -34,21 +34,22 @@ func (f *storeFigures) last() *lock.Figures {
 	return &now
 }
 
-func (f *storeFigures) set(taken *lock.Figures) {
+func (f *statsCache) set(latest *lock.Stats) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.taken, f.at = taken, time.Now()
+	f.latest, f.at = latest, time.Now()
 }
 
-// figuresEvery is how often figures are taken: in a store of many millions that
-// takes seconds.
-const figuresEvery = time.Minute
+// statsInterval is how often statistics are collected. Counting millions of claims takes
+// seconds.
+const statsInterval = time.Minute
 
-// startBackground begins the work that nobody waits for. While the store does not
-// answer the figures stay what they were for a lease, and then there are none; store.up says so.
+// startBackground starts expiring leases, purging old records and collecting statistics.
+// During a store outage, the last statistics are reported for one lease period and then
+// dropped.
 func (s *service) startBackground(c *config.Config) {
 	o := lock.BackgroundOptions{
-		Namespace: c.Namespace, Policies: s.engine.Witnessed(), RetryWindows: retryWindows(c), FiguresEvery: figuresEvery, Figures: s.figures.set,
+		Namespace: c.Namespace, Policies: s.engine.Witnessed(), RetryWindows: retryWindows(c), StatsEvery: statsInterval, Stats: s.stats.set,
 	}
 	maps.Copy(o.Policies, s.claims.Policies())
 	for _, r := range c.RoutesAndQueues() {
@@ -59,13 +60,13 @@ func (s *service) startBackground(c *config.Config) {
 			o.Lease = r.Lease
 		}
 	}
-	// A round has half the lease.
-	o.Lease = max(o.Lease, leastLease)
+	// Each round of background work must finish in half a lease, so it cannot be too short.
+	o.Lease = max(o.Lease, minLease)
 	s.background = lock.StartBackground(s.gate, s.store, o)
 }
 
-// retryWindows are those of all scopes, by their names. Where a route is taken out of
-// the way its claims are there as before, and what is unknown waits for somebody.
+// retryWindows returns how long senders keep retrying, by scope. It includes routes that are
+// off, because their unknown events still need attention.
 func retryWindows(c *config.Config) map[string]time.Duration {
 	all := map[string]time.Duration{}
 	for _, r := range c.RoutesAndQueues() {
@@ -77,4 +78,4 @@ func retryWindows(c *config.Config) map[string]time.Duration {
 	return all
 }
 
-const leastLease = 10 * time.Second
+const minLease = 10 * time.Second

@@ -8,8 +8,8 @@ import (
 	"oncegate/config"
 )
 
-// A route that is switched off keeps the figures of its scope, so that no alert of
-// what is unknown there ends by it.
+// Routes that are off must be included, so that turning a route off does not resolve alerts
+// about its unknown events.
 func TestRetryWindows(t *testing.T) {
 	const hour = time.Hour
 	got := retryWindows(&config.Config{Routes: []*config.Route{
@@ -18,6 +18,6 @@ func TestRetryWindows(t *testing.T) {
 		{Name: "gitlab", Scope: "code", Mode: config.ModeEnforce, RetriesFor: 2 * hour},
 	}})
 	if want := map[string]time.Duration{"stripe": 72 * hour, "code": 2 * hour}; !maps.Equal(got, want) {
-		t.Errorf("%v, want %v", got, want)
+		t.Errorf("retryWindows = %v, want %v", got, want)
 	}
 }

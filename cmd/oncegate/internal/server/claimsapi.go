@@ -10,11 +10,11 @@ import (
 	"oncegate/queue/claimsapi"
 )
 
-// startClaims serves the claims API. Without scopes it listens nowhere.
+// startClaims serves the claims API. It opens no listener if no scopes are configured.
 func (s *service) startClaims(c *config.Config) (err error) {
 	s.claims, err = claimsapi.New(claimsapi.Options{
 		Config: c, Gate: s.gate, Record: s.tel.Record, Log: s.log,
-		StoreUp: func() bool { return s.store.Fit() && s.store.State() != storecheck.Unreachable },
+		StoreUp: func() bool { return s.store.Usable() && s.store.State() != storecheck.Unreachable },
 	})
 	if err != nil {
 		return err
@@ -22,7 +22,7 @@ func (s *service) startClaims(c *config.Config) (err error) {
 	for _, address := range c.Claims.Addresses {
 		l, err := claimsapi.Listen(address)
 		if err != nil {
-			return errors.Join(fmt.Errorf("claims: %w; claims in the file names another address", err), s.closeClaims())
+			return errors.Join(fmt.Errorf("claims API: %w; choose another address with the claims setting", err), s.closeClaims())
 		}
 		s.serving.Go(func() { s.serveClaims(l) })
 	}
@@ -32,15 +32,16 @@ func (s *service) startClaims(c *config.Config) (err error) {
 func (s *service) serveClaims(l net.Listener) {
 	if err := s.claims.Serve(l); err != nil {
 		select {
-		case s.broken <- fmt.Errorf("claims listener: %w", err):
-		default: // another has ended, and the service stops
+		case s.listenerErr <- fmt.Errorf("claims listener: %w", err):
+		default: // another listener has already triggered shutdown
 		}
 	}
 }
 
-// closeClaims takes as long as the store does, and waits for no job.
+// closeClaims stops the claims API within the store timeout. It does not wait for running
+// jobs.
 func (s *service) closeClaims() error {
-	ctx, cancel := shortly(s.current.Load().StoreTimeout)
+	ctx, cancel := shutdownContext(s.current.Load().StoreTimeout)
 	defer cancel()
 	return s.claims.Close(ctx)
 }

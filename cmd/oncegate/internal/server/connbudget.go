@@ -8,59 +8,56 @@ import (
 	"oncegate/config"
 )
 
-// What memory is for, where it is limited: this much for the process itself, what
-// may be in flight half as much again (a body that grows is copied), and so much for
-// each connection: a head that is being sent, or an answer that is streamed, and what
-// the kernel holds for its sockets, which control groups count as the process's.
+// Memory estimates in bytes, used to derive a connection limit from the memory limit.
 const (
-	ownRoom        = 32 << 20
-	connectionRoom = 80 << 10
-	socketRoom     = 64 << 10
+	baseMemory       = 32 << 20 // the idle process
+	connectionMemory = 80 << 10 // one connection's headers or streaming buffers
+	socketMemory     = 64 << 10 // one connection's kernel buffers, which count against the cgroup
 
-	// socketBuffer is what may wait in a socket each way; the kernel takes twice that
-	// for it. Left to itself it takes megabytes for one whose client does not read.
+	// socketBuffer is the requested size of each send and receive buffer. Linux doubles it.
+	// Without a limit, a buffer grows to megabytes if the client does not read.
 	socketBuffer = 16 << 10
 )
 
-// fitting returns how many of so many connections the memory has room for, and
-// whether it has any beside what may be in flight.
-func fitting(connections int, memory, inFlight int64) (n int, fits bool) {
-	const least = 64
+// affordableConnections lowers connections to the number that fits in memory after reserving
+// inFlight bytes for bodies. It reserves 50% extra, because a growing body is copied. fits
+// is false if not even the minimum number fits.
+func affordableConnections(connections int, memory, inFlight int64) (n int, fits bool) {
+	const minimum = 64
 	if memory == math.MaxInt64 {
 		return connections, true // no limit
 	}
-	rest := (memory - inFlight - inFlight/2 - ownRoom) / (connectionRoom + socketRoom)
-	return int(min(max(rest, least), int64(connections))), rest >= least
+	rest := (memory - inFlight - inFlight/2 - baseMemory) / (connectionMemory + socketMemory)
+	return int(min(max(rest, minimum), int64(connections))), rest >= minimum
 }
 
-// A connBudget is what of the memory's limit is for connections.
+// A connBudget limits the memory that public connections use.
 type connBudget struct {
 	connections  int
-	socketBuffer int // 0: the kernel's own choice
+	socketBuffer int // in bytes; 0 keeps the kernel's default
 }
 
-// budgetConnections finds out how many connections there may be, and leaves room for their
-// sockets beside what is collected. GOMEMLIMIT in the environment stays as it is.
+// budgetConnections computes the connection limit. Unless GOMEMLIMIT is set, it also lowers
+// Go's memory limit to leave space for socket buffers.
 func (s *service) budgetConnections(c *config.Config) connBudget {
 	memory := debug.SetMemoryLimit(-1)
-	n, fits := fitting(maxConnections(), memory, c.MaxInFlightBytes)
+	n, fits := affordableConnections(maxConnections(), memory, c.MaxInFlightBytes)
 	if !fits {
-		s.log.Warn("the memory's limit leaves no room beside what may be in flight; make max_in_flight_bytes smaller, or the limit larger")
+		s.log.Warn("memory limit is too low; raise it or lower max_in_flight_bytes")
 	}
 	if memory == math.MaxInt64 {
 		return connBudget{connections: n}
 	}
-	if s.ownLimit {
-		debug.SetMemoryLimit(max(memory-int64(n)*socketRoom, memory/2))
+	if s.autoMemoryLimit {
+		debug.SetMemoryLimit(max(memory-int64(n)*socketMemory, memory/2))
 	}
 	return connBudget{n, socketBuffer}
 }
 
-// bound bounds what waits in the sockets of a listener's connections, which have its
-// own bounds.
-func (r connBudget) bound(l net.Listener) error {
+// apply sets the listener's socket buffer sizes, which accepted connections inherit.
+func (r connBudget) apply(l net.Listener) error {
 	if tcp, ok := l.(*net.TCPListener); ok && r.socketBuffer > 0 {
-		return boundSockets(tcp, r.socketBuffer)
+		return setSocketBuffers(tcp, r.socketBuffer)
 	}
 	return nil
 }

@@ -8,21 +8,21 @@ import (
 	"syscall"
 )
 
-// maxConnections is how many public connections are accepted at a time; more
-// wait in the kernel's queue. Each may need another one to the app, and the
-// store, the health listener and the log must never find no descriptor left.
+// maxConnections derives the limit on public connections from the file descriptor limit.
+// Each connection may need a second descriptor for the app, and some are reserved for the
+// store, the health listener and the log.
 func maxConnections() int {
-	const reserved, least, most = 128, 64, 1 << 16
+	const reserved, minimum, maximum = 128, 64, 1 << 16
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return least
+		return minimum
 	}
-	files := min(uint64(limit.Cur), 2*most+reserved) //nolint:unconvert // FreeBSD's is signed
-	return max(least, (int(files)-reserved)/2)
+	files := min(uint64(limit.Cur), 2*maximum+reserved) //nolint:unconvert // the field is signed on FreeBSD
+	return max(minimum, (int(files)-reserved)/2)
 }
 
-// boundSockets bounds what waits in the sockets of a listener's connections.
-func boundSockets(l *net.TCPListener, n int) error {
+// setSocketBuffers sets the send and receive buffers of l's connections to n bytes.
+func setSocketBuffers(l *net.TCPListener, n int) error {
 	raw, err := l.SyscallConn()
 	if err != nil {
 		return err

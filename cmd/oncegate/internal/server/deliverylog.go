@@ -6,27 +6,27 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// openEvidence opens where evidence is kept, and begins to gather it.
-func (s *service) openEvidence(c *config.Config) error {
+// openDeliveryLog opens the delivery log, if it is enabled, and starts the recorder.
+func (s *service) openDeliveryLog(c *config.Config) error {
 	store, err := stores.OpenDeliveryLog(c)
 	if err != nil {
 		return err
 	}
-	o := deliverylog.Options{Namespace: c.Namespace, Retention: c.EvidenceRetention, Log: s.log}
+	o := deliverylog.Options{Namespace: c.Namespace, Retention: c.DeliveryLogRetention, Log: s.log}
 	if store != nil {
-		s.evidence, o.Store = store, store
+		s.deliveryLog, o.Store = store, store
 	}
 	s.recorder = deliverylog.NewRecorder(o)
 	return nil
 }
 
-// closeEvidence writes what is left, as far as there is time, and closes it.
-func (s *service) closeEvidence() error {
-	ctx, cancel := shortly(lastEvidence)
+// closeDeliveryLog flushes buffered entries within a time limit, and closes the log.
+func (s *service) closeDeliveryLog() error {
+	ctx, cancel := shutdownContext(deliveryLogStopTimeout)
 	defer cancel()
 	s.recorder.Close(ctx)
-	if s.evidence == nil {
+	if s.deliveryLog == nil {
 		return nil
 	}
-	return s.evidence.Close()
+	return s.deliveryLog.Close()
 }

@@ -8,29 +8,28 @@ import (
 	"oncegate/lock/journal"
 )
 
-// openJournal opens the settle journal in its folder. Where that can't be
-// had, traffic passes all the same: what is pending is then kept in memory only,
-// and that is said.
+// openJournal opens the journal of outcomes that have not reached the store. If that fails,
+// the server still starts and keeps such outcomes only in memory.
 func (s *service) openJournal(c *config.Config) {
 	opened, err := journalFor(c)
 	if err != nil {
-		s.log.Error("there is no settle journal: what the store does not take in time is lost if this process ends before it does; put journal_dir right and start anew",
+		s.log.Error("could not open the journal; unsaved outcomes will be lost on exit; fix journal_dir and restart",
 			"journal_dir", c.JournalDir, "error", err)
 		return
 	}
 	s.journal = opened
 	found := opened.Found
 	if found.Pending > 0 {
-		s.log.Info("the settle journal holds what an earlier process had not brought to the store", "writes", found.Pending)
+		s.log.Info("recovered unsaved writes from the journal", "writes", found.Pending)
 	}
 	if found.Damaged > 0 {
-		s.log.Error("records of the settle journal could not be read; the claims they settle will be found lapsed", "records", found.Damaged)
+		s.log.Error("journal records are damaged; their events will become unknown", "records", found.Damaged)
 	}
 	if found.Skipped != nil {
-		s.log.Error("a settle journal could not be taken over, and is left as it is; until it is, the claims it settles will be found lapsed", "error", found.Skipped)
+		s.log.Error("could not recover a journal; its events will be unknown until it is recovered", "error", found.Skipped)
 	}
 	if found.Torn > 0 {
-		s.log.Warn("a write to the settle journal had been broken off", "bytes", found.Torn)
+		s.log.Warn("ignored an incomplete write at the end of the journal", "bytes", found.Torn)
 	}
 }
 
@@ -41,7 +40,6 @@ func journalFor(c *config.Config) (*journal.Journal, error) {
 	return journal.Open(c.JournalDir, 0)
 }
 
-// closeJournal closes it, if there is one.
 func (s *service) closeJournal() error {
 	if s.journal == nil {
 		return nil

@@ -16,12 +16,12 @@ import (
 func StartLocal(ctx context.Context, version string, log io.Writer, configure func(Addresses) (*config.Config, error)) (stop func() error, err error) {
 	s := &service{version: version}
 	s.log = telemetry.NewLogger(log, &s.level)
-	if err := s.takeFreeAddresses(); err != nil {
+	if err := s.listenOnFreePorts(); err != nil {
 		return nil, err
 	}
 	c, err := configure(s.addresses())
 	if err != nil {
-		return nil, errors.Join(err, s.giveAddressesBack())
+		return nil, errors.Join(err, s.closeListeners())
 	}
 	if err := s.start(ctx, c); err != nil {
 		return nil, err
@@ -29,22 +29,21 @@ func StartLocal(ctx context.Context, version string, log io.Writer, configure fu
 	return s.stop, nil
 }
 
-// takeFreeAddresses listens on free ports of this machine. With an error it listens
-// on none.
-func (s *service) takeFreeAddresses() (err error) {
+// listenOnFreePorts opens all listeners on free loopback ports. If one fails, it closes the
+// others.
+func (s *service) listenOnFreePorts() (err error) {
 	for _, l := range []struct {
 		field string
 		into  *net.Listener
 	}{{"listen", &s.publicListener}, {"health", &s.healthListener}, {"admin", &s.adminListener}} {
 		if *l.into, err = listen(l.field, "127.0.0.1:0"); err != nil {
-			return errors.Join(err, s.giveAddressesBack())
+			return errors.Join(err, s.closeListeners())
 		}
 	}
 	return nil
 }
 
-// giveAddressesBack closes those that were taken.
-func (s *service) giveAddressesBack() (err error) {
+func (s *service) closeListeners() (err error) {
 	for _, l := range []net.Listener{s.publicListener, s.healthListener, s.adminListener} {
 		if l != nil {
 			err = errors.Join(err, l.Close())

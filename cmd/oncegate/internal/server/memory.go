@@ -10,15 +10,15 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// limitMemory lets the garbage collector work harder before the kernel kills the
-// process: at nine tenths of what its control group may use, and reports whether it
-// did. GOMEMLIMIT in the environment goes first.
+// limitMemory sets Go's soft memory limit to 90% of the cgroup limit, so that the garbage
+// collector reacts before the kernel kills the process. It reports whether it set a limit.
+// GOMEMLIMIT takes precedence.
 func limitMemory(env []string, log *slog.Logger) bool {
 	if isSet(env, "GOMEMLIMIT") {
 		return false
 	}
 	limit, err := memlimit.FromCgroup()
-	if err != nil { // there is none, or nobody can tell
+	if err != nil { // no limit, or no cgroup support
 		log.Debug("no memory limit", "reason", err)
 		return false
 	}
@@ -31,7 +31,7 @@ func limitMemory(env []string, log *slog.Logger) bool {
 	return true
 }
 
-// availableMemory returns how many bytes the process may use; 0 where nothing limits it.
+// availableMemory returns how many bytes the process may use, or 0 if there is no limit.
 func availableMemory(env []string) int64 {
 	if limit := debug.SetMemoryLimit(-1); isSet(env, "GOMEMLIMIT") && limit < math.MaxInt64/2 {
 		return limit + limit/9

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 import (
@@ -10,7 +12,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
 )
+
+func TestMain(m *testing.M) {
+	testscript.Main(m, map[string]func(){"memorylimit": printMemoryLimit})
+}
 
 // Lines of /proc/self/mountinfo.
 const (
@@ -18,12 +26,12 @@ const (
 	cgroupV1 = "34 30 0:31 / /sys/fs/cgroup/memory rw,nosuid - cgroup cgroup rw,memory\n"
 )
 
-// memoryLimits are what a process may find of its control group.
+// memoryLimits lists cgroup layouts and the memory limit that each one implies.
 var memoryLimits = []struct {
 	name, mounts, groups string
 	files                map[string]string
 	env                  string
-	want                 int64 // 0: none
+	want                 int64 // 0 means no limit
 }{
 	{name: "none", want: 0},
 	{
@@ -31,15 +39,15 @@ var memoryLimits = []struct {
 		files: map[string]string{"memory.max": "268435460\n"}, want: 268435460,
 	},
 	{
-		name: "the environment goes first", mounts: cgroupV2, groups: "0::/\n", env: "GOMEMLIMIT=500MiB",
+		name: "GOMEMLIMIT takes precedence", mounts: cgroupV2, groups: "0::/\n", env: "GOMEMLIMIT=500MiB",
 		files: map[string]string{"memory.max": "268435460\n"}, want: 0,
 	},
 	{
-		name: "unit", mounts: cgroupV2, groups: "0::/system.slice/oncegate.service\n",
+		name: "systemd unit", mounts: cgroupV2, groups: "0::/system.slice/oncegate.service\n",
 		files: map[string]string{"system.slice/oncegate.service/memory.max": "100\n"}, want: 100,
 	},
 	{
-		name: "the least on the way up", mounts: cgroupV2, groups: "0::/a/b\n",
+		name: "lowest ancestor limit", mounts: cgroupV2, groups: "0::/a/b\n",
 		files: map[string]string{"a/b/memory.max": "max\n", "a/memory.max": "50\n", "memory.max": "70\n"}, want: 50,
 	},
 	{name: "no limit", mounts: cgroupV2, groups: "0::/\n", files: map[string]string{"memory.max": "max\n"}, want: 0},
@@ -53,7 +61,7 @@ var memoryLimits = []struct {
 		files: map[string]string{"memory/docker/f00/memory.limit_in_bytes": "268435460\n", "memory/memory.limit_in_bytes": "9223372036854771712\n"}, want: 268435460,
 	},
 	{
-		name: "version 1, the least on the way up", mounts: cgroupV1, groups: "4:memory:/a/b\n",
+		name: "version 1, lowest ancestor limit", mounts: cgroupV1, groups: "4:memory:/a/b\n",
 		files: map[string]string{
 			"memory/a/b/memory.limit_in_bytes": "9223372036854771712\n",
 			"memory/a/b/memory.stat":           "cache 0\nhierarchical_memory_limit 50\n",
@@ -69,11 +77,11 @@ var memoryLimits = []struct {
 		name: "version 1, no limit", mounts: cgroupV1, groups: "4:memory:/\n",
 		files: map[string]string{"memory/memory.limit_in_bytes": "9223372036854771712\n"}, want: 0,
 	},
-	{name: "nonsense", mounts: cgroupV2, groups: "\n0\n::\n0::/\n", files: map[string]string{"memory.max": "-5\n"}, want: 0},
+	{name: "malformed files", mounts: cgroupV2, groups: "\n0\n::\n0::/\n", files: map[string]string{"memory.max": "-5\n"}, want: 0},
 }
 
-// Each case is what /proc and /sys say to a process.
-// A process of its own looks at them, with a folder as its root.
+// Each case runs in a child process that is chrooted into a fake /proc and /sys. This
+// requires root.
 func TestLimitMemory(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
@@ -96,14 +104,14 @@ func TestLimitMemory(t *testing.T) {
 				want = fmt.Sprint(c.want / 10 * 9)
 			}
 			if got := strings.TrimSpace(string(out)); err != nil || got != want {
-				t.Errorf("%s, want %s, %v", got, want, err)
+				t.Errorf("limit = %s, want %s (error: %v)", got, want, err)
 			}
 		})
 	}
 }
 
-// tellMemoryLimit is a process of TestLimitMemory's.
-func tellMemoryLimit() {
+// printMemoryLimit is the child process of TestLimitMemory.
+func printMemoryLimit() {
 	if err := syscall.Chroot(os.Args[1]); err != nil {
 		fmt.Println(err)
 		os.Exit(1)

@@ -6,12 +6,11 @@ import (
 	"oncegate/proxy/probe"
 )
 
-// probeTime bounds one probe.
-const probeTime = 10 * time.Second
+const probeTimeout = 10 * time.Second
 
-// startProbes has the routes probed through the public address until the service stops.
+// startProbes periodically checks that each route's public URL reaches oncegate.
 func (s *service) startProbes() error {
-	m := &probe.Monitor{Config: s.current.Load, Client: probe.NewClient(probeTime), Log: s.log}
+	m := &probe.Monitor{Config: s.current.Load, Client: probe.NewClient(probeTimeout), Log: s.log}
 	if err := s.tel.ObserveProbes(m.Report); err != nil {
 		return err
 	}

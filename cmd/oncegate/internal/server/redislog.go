@@ -8,16 +8,15 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// redisLog takes what the Redis library remarks, which it can tell one logger of
-// the process alone. What fails comes back as an error and is said there, so its
-// remarks are for those who look closely.
+// redisLog adapts slog to the Redis client's process-wide logger. It logs at debug level,
+// because real failures are also returned as errors.
 type redisLog struct{ log *slog.Logger }
 
-// Printf implements what redis.SetLogger asks for.
+// Printf implements the interface that redis.SetLogger accepts.
 func (l redisLog) Printf(ctx context.Context, format string, v ...any) {
-	l.log.DebugContext(ctx, "the Redis client remarks", "remark", fmt.Sprintf(format, v...))
+	l.log.DebugContext(ctx, "Redis client log", "message", fmt.Sprintf(format, v...))
 }
 
-// SilenceRedis keeps the library from writing lines of its own among what a
-// command prints.
+// SilenceRedis discards the Redis client's log, which would otherwise mix with a command's
+// output.
 func SilenceRedis() { redis.SetLogger(redisLog{slog.New(slog.DiscardHandler)}) }

@@ -11,37 +11,39 @@ import (
 	"oncegate/telemetry"
 )
 
-// watch loads the configuration anew when its files change, or a signal says so,
-// until the service is stopped.
+// watch starts a goroutine that reloads the configuration when its files change or force
+// receives a signal.
 func (s *service) watch(o config.Options, force <-chan os.Signal) {
-	o.Instead = "" // it runs by its file
+	o.NoFileHint = "" // a running server cannot switch to flags, so omit that hint
 	w := &config.Watcher{
 		Options: o, Current: s.current.Load(), Force: force, Changed: s.reload,
-		Degraded: func(err error) { s.log.Warn("changes of files are noticed late", "error", err) },
+		Degraded: func(err error) {
+			s.log.Warn("cannot watch the configuration files; changes will be detected late", "error", err)
+		},
 	}
 	s.work.Go(func() { w.Run(s.shutdown) })
 }
 
-// reload takes a new configuration over, as a whole or not at all. Requests that
-// have begun keep to theirs.
+// reload applies a new configuration completely or not at all. Requests in progress keep the
+// configuration that they started with.
 func (s *service) reload(c *config.Config, err error) {
 	if err == nil {
-		err = s.takeOver(c)
+		err = s.applyReload(c)
 	}
 	s.tel.Reloaded(err == nil)
 	if err != nil {
-		s.log.Error("the configuration was not reloaded; the one before stays", "error", err)
+		s.log.Error("configuration reload failed; keeping the previous one", "error", err)
 		return
 	}
 	for _, w := range c.Warnings {
 		s.log.Warn("configuration", "warning", w)
 	}
-	s.log.Info("the configuration was reloaded", "config", c)
+	s.log.Info("configuration reloaded", "config", c)
 }
 
-func (s *service) takeOver(c *config.Config) error {
-	rekeyed, err := keepsClaims(s.current.Load(), c, s.inbox.Status())
-	if err := errors.Join(needsRestart(s.current.Load(), c, rekeyed), s.strandsNothing(c), err); err != nil {
+func (s *service) applyReload(c *config.Config) error {
+	rekeyed, err := checkClaimsKept(s.current.Load(), c, s.inbox.Status())
+	if err := errors.Join(needsRestart(s.current.Load(), c, rekeyed), s.checkInboxRoutesKept(c), err); err != nil {
 		return err
 	}
 	level, err := telemetry.ParseLevel(c.LogLevel)
@@ -55,7 +57,7 @@ func (s *service) takeOver(c *config.Config) error {
 	if err := s.claims.Reload(c); err != nil {
 		return err
 	}
-	if err := s.serveBy(c); err != nil {
+	if err := s.setConfig(c); err != nil {
 		return errors.Join(err, s.claims.Reload(s.current.Load()))
 	}
 	s.queues.Reload(queues)
@@ -68,18 +70,20 @@ func (s *service) takeOver(c *config.Config) error {
 	return nil
 }
 
-const rekeyWarning = " makes its event keys in another way now: an event that is done or held under its old key runs again if it comes again"
+const rekeyWarning = " now builds event keys differently: an event that is done or held under its old key will run again if it is redelivered"
 
-// needsRestart refuses what only a restart can change. It says what that would do besides,
-// since a start knows no configuration before its own.
+// needsRestart returns an error if next changes a setting that requires a restart. The error
+// also warns about the restart's side effects, because a new process cannot compare the two
+// configurations.
 func needsRestart(before, next *config.Config, rekeyed []string) error {
 	fixed := before.NeedsRestart(next)
 	if len(fixed) == 0 {
 		return nil
 	}
-	text := "a change of " + strings.Join(fixed, ", ") + " takes a restart; nothing was changed"
+	text := "changing " + strings.Join(fixed, ", ") + " requires a restart; nothing was changed"
 	if !before.SharesClaims(next) {
-		text += "\nunless the same claims are found there, events that are done or held run again, and the inbox is left behind: drain it first"
+		text += "\nunless you also move the data, events that are done or held will run again " +
+			"and the inbox will be left behind; drain it first"
 	}
 	for _, name := range rekeyed {
 		text += "\nroute " + name + rekeyWarning
@@ -87,20 +91,21 @@ func needsRestart(before, next *config.Config, rekeyed []string) error {
 	return errors.New(text)
 }
 
-// keepsClaims refuses a reload after which a route would look for its claims under another
-// scope, and names the routes that will look for them under other keys.
-func keepsClaims(before, next *config.Config, inbox map[string]telemetry.Inbox) (rekeyed []string, err error) {
+// checkClaimsKept returns an error if a reload would change a route's scope, which would
+// hide its existing claims. It also returns the names of the routes whose key rule changes.
+func checkClaimsKept(before, next *config.Config, inbox map[string]telemetry.Inbox) (rekeyed []string, err error) {
 	for _, r := range next.Routes {
-		// Events that no route has are rescued by a reload, since a start is refused.
+		// Allow a route to adopt inbox events that have no route. A restart cannot be
+		// required here, because such events make startup fail.
 		status := inbox[r.Scope]
 		rescues := !status.Routed && status.Events > status.Dead
 		for _, old := range before.Routes {
 			switch {
 			case !r.Follows(old):
 			case r.Scope != old.Scope && !rescues:
-				err = errors.Join(err, fmt.Errorf("events that are done or held under scope %s would run again under scope %s; "+
-					"say scope: %[1]s on route %[3]s, or restart if that is meant", old.Scope, r.Scope, r.Name))
-			case !r.KeysLike(old):
+				err = errors.Join(err, fmt.Errorf("events that are done or held under scope %s would run again under scope %s; set "+
+					"scope: %[1]s on route %[3]s, or restart if you intend this", old.Scope, r.Scope, r.Name))
+			case !r.SameKeyRule(old):
 				rekeyed = append(rekeyed, r.Name)
 			}
 		}

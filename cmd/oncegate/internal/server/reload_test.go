@@ -10,7 +10,7 @@ import (
 	"oncegate/telemetry"
 )
 
-func TestRefusedScopeHidesNoOtherRoute(t *testing.T) {
+func TestReloadReportsEveryChangedRoute(t *testing.T) {
 	t.Parallel()
 	with := func(first, second string) *config.Config {
 		const route = "provider: stripe, secrets: whsec_of_these_tests_only"
@@ -24,9 +24,9 @@ func TestRefusedScopeHidesNoOtherRoute(t *testing.T) {
 		return c
 	}
 	for second, want := range map[string]string{"on_mismatch: run, ": "[b] events", "scope: d, ": "under scope d"} {
-		got := fmt.Sprintln(keepsClaims(with("", ""), with("scope: c, ", second), nil))
+		got := fmt.Sprintln(checkClaimsKept(with("", ""), with("scope: c, ", second), nil))
 		if !strings.Contains(got, "under scope c") || !strings.Contains(got, want) {
-			t.Errorf("%s%s", second, got)
+			t.Errorf("with %sthe result does not mention both routes: %s", second, got)
 		}
 	}
 }
@@ -37,16 +37,16 @@ func TestScopesThatMayChange(t *testing.T) {
 	}
 	waiting := lock.Backlog{Events: 1}
 	for _, c := range []struct {
-		name    string
-		was     config.Mode
-		inbox   telemetry.Inbox // of the new scope
-		refused bool
+		name     string
+		was      config.Mode
+		inbox    telemetry.Inbox // of the new scope
+		rejected bool
 	}{
-		{"nothing was claimed", config.ModeObserve, telemetry.Inbox{}, false},
-		{"events wait for a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting}, false},
-		{"events wait, and have one", config.ModeEnforce, telemetry.Inbox{Backlog: waiting, Routed: true}, true},
+		{"route was not enforced", config.ModeObserve, telemetry.Inbox{}, false},
+		{"new scope has inbox events without a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting}, false},
+		{"new scope already has a route", config.ModeEnforce, telemetry.Inbox{Backlog: waiting, Routed: true}, true},
 	} {
-		if _, err := keepsClaims(with("a", c.was), with("b", config.ModeEnforce), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.refused {
+		if _, err := checkClaimsKept(with("a", c.was), with("b", config.ModeEnforce), map[string]telemetry.Inbox{"b": c.inbox}); (err != nil) != c.rejected {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

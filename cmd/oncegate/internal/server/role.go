@@ -12,7 +12,7 @@ import (
 // The zero Role serves everything.
 type Role struct {
 	NoSenders, NoQueues bool
-	// DropRoutes makes dead what the inbox holds for routes that are gone.
+	// DropRoutes marks inbox events as dead if their route has been removed.
 	DropRoutes bool
 }
 
@@ -22,12 +22,13 @@ func (r Role) queuesOf(c *config.Config) ([]*config.Queue, error) {
 	case r.NoQueues:
 		return nil, nil
 	case r.NoSenders && len(c.Queues) == 0:
-		return nil, errors.New("the configuration has no queues; docs/guides/message-brokers.md shows how to name one")
+		return nil, errors.New("the configuration has no queues; see docs/guides/message-brokers.md to add one")
 	}
 	return c.Queues, nil
 }
 
-// An idleListener is the public listener of a process that has none.
+// An idleListener never accepts a connection. It replaces the public listener in `oncegate
+// consume`.
 type idleListener struct {
 	closed <-chan struct{}
 	close  func()

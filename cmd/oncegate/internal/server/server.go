@@ -22,8 +22,8 @@ import (
 	"oncegate/verify"
 )
 
-// ErrHurried says that a second signal came.
-var ErrHurried = errors.New("stopped at once by a second signal; attempts that were in flight will be found lapsed")
+// ErrForcedStop is returned by [Run] if a second signal interrupts a graceful shutdown.
+var ErrForcedStop = errors.New("stopped immediately by a second signal; running attempts will become unknown when their leases expire")
 
 // Options configure [Run].
 type Options struct {
@@ -36,7 +36,7 @@ type Options struct {
 	LogIsTerminal bool // selects text logs when log_format is auto
 
 	// Started is called once the server is listening. An error is only logged.
-	Started func(c *config.Config, at Addresses, storeFit bool) error
+	Started func(c *config.Config, at Addresses, storeReady bool) error
 }
 
 // Addresses are the host:port pairs on which a server listens.
@@ -47,24 +47,25 @@ func (s *service) addresses() Addresses {
 }
 
 // Run serves until ctx is done or the process receives SIGTERM or SIGINT, and returns
-// after draining. A second signal makes it return [ErrHurried] without waiting.
+// after draining. A second signal makes it return [ErrForcedStop] without waiting.
 // SIGHUP reloads the configuration.
 //
 // Run changes process-wide settings: the memory limit, GOMAXPROCS and the Redis logger.
 func Run(ctx context.Context, opts Options) error {
-	// Asked for before anything is begun, so that no signal finds nobody.
+	// Register for signals first, so that one that arrives during startup does not kill the
+	// process.
 	stop, reload := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
 	defer signal.Stop(stop)
 	signal.Notify(reload, syscall.SIGHUP)
 	defer signal.Stop(reload)
-	// Where nobody reads the log any more, it is lost; that must not end what is served.
+	// Catch SIGPIPE so that a closed log pipe does not kill the server.
 	broken := make(chan os.Signal, 1)
 	signal.Notify(broken, syscall.SIGPIPE)
 	defer signal.Stop(broken)
 
 	o := opts.Config
-	o.Keys = verify.NewKeyCache() // which reloads leave as it is
+	o.Keys = verify.NewKeyCache() // shared across reloads
 	o.Memory = availableMemory(opts.Env)
 	c, err := config.Load(o)
 	if err != nil {
@@ -80,39 +81,42 @@ func Run(ctx context.Context, opts Options) error {
 	}
 	s.level.Set(level)
 	out := telemetry.NewLogWriter(opts.Log)
-	defer out.Close(lastLog)
+	defer out.Close(logStopTimeout)
 	newLogger := telemetry.NewLogger
 	if c.LogFormat == "text" || c.LogFormat == "auto" && opts.LogIsTerminal {
 		newLogger = telemetry.NewTextLogger
 	}
 	s.log, s.logLost = newLogger(out, &s.level), out.Lost
 	redis.SetLogger(redisLog{s.log})
-	s.ownLimit = limitMemory(opts.Env, s.log)
-	if least := leastThreads(c); runtime.GOMAXPROCS(0) < least && !isSet(opts.Env, "GOMAXPROCS") {
-		runtime.GOMAXPROCS(least)
+	s.autoMemoryLimit = limitMemory(opts.Env, s.log)
+	if minimum := minProcs(c); runtime.GOMAXPROCS(0) < minimum && !isSet(opts.Env, "GOMAXPROCS") {
+		runtime.GOMAXPROCS(minimum)
 	}
 	if err := s.start(ctx, c); err != nil {
 		return err
 	}
 	s.watch(o, reload)
-	if err := opts.Started(c, s.addresses(), s.store.Fit()); err != nil {
-		s.log.Warn("could not print how it was started", "error", err)
+	if err := opts.Started(c, s.addresses(), s.store.Usable()); err != nil {
+		s.log.Warn("could not print the startup summary", "error", err)
 	}
 	return s.untilStopped(ctx, stop)
 }
 
-// leastThreads is the lowest GOMAXPROCS. With one thread all stands still while SQLite, which
-// holds evidence beside Redis too, waits for the disk. With two, the writer of claims loses its
-// thread in each sync and queues for it afterwards, while every delivery waits for that writer.
-// Checkpoints and evidence hold another in their syncs.
-func leastThreads(c *config.Config) int {
+// minProcs returns the lowest useful GOMAXPROCS.
+//
+// With one thread, everything stalls while SQLite waits for the disk. This also affects
+// Redis setups, whose delivery log is in SQLite. If claims are in SQLite, two are not enough
+// either: the writer, which every delivery waits for, must queue for a thread after each
+// fsync, while checkpoints and the delivery log occupy others.
+func minProcs(c *config.Config) int {
 	if c.Store.Kind == "sqlite" {
 		return 4
 	}
 	return 2
 }
 
-// untilStopped waits for the reason to stop, and stops.
+// untilStopped waits for a signal, cancellation or listener failure, and then stops the
+// service.
 func (s *service) untilStopped(ctx context.Context, signals <-chan os.Signal) error {
 	var why error
 	select {
@@ -120,8 +124,8 @@ func (s *service) untilStopped(ctx context.Context, signals <-chan os.Signal) er
 		s.log.Info("stopping", "signal", got.String())
 	case <-ctx.Done():
 		s.log.Info("stopping", "reason", context.Cause(ctx).Error())
-	case why = <-s.broken:
-		s.log.Error("stopping: a listener ended", "error", why)
+	case why = <-s.listenerErr:
+		s.log.Error("stopping: a listener failed", "error", why)
 	}
 	stopped, began := make(chan error, 1), time.Now()
 	go func() { stopped <- s.stop() }()
@@ -130,13 +134,13 @@ func (s *service) untilStopped(ctx context.Context, signals <-chan os.Signal) er
 		case err := <-stopped:
 			return errors.Join(why, err)
 		case <-signals:
-			if time.Since(began) >= oneWish {
-				return ErrHurried // main ends the process, and with it what was not waited for
+			if time.Since(began) >= repeatSignalWindow {
+				return ErrForcedStop // the process exits, which also ends the goroutine above
 			}
 		}
 	}
 }
 
-// oneWish is how long after the first signal further ones say nothing new: Ctrl-C
-// and some supervisors reach a process twice, by itself and by its group.
-const oneWish = time.Second
+// repeatSignalWindow is how long further signals are ignored after the first. Ctrl-C and
+// some supervisors signal a process twice, directly and through its group.
+const repeatSignalWindow = time.Second

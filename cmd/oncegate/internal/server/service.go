@@ -31,22 +31,23 @@ import (
 	"oncegate/transport/httpserver"
 )
 
-// A service is oncegate at work: its store, its Gate, its listeners. serve and
-// demo both run one. It is started once and stopped once.
+// A service contains all components of a running oncegate. It is started once and stopped
+// once.
 type service struct {
 	version string
 	log     *slog.Logger
 	level   slog.LevelVar
-	// logLost counts lines that were lost; nil where none can be.
+	// logLost returns the number of dropped log lines. It is nil if the log never drops any.
 	logLost func() int64
-	// ownLimit says that the memory's limit is oncegate's own choice.
-	ownLimit bool
+	// autoMemoryLimit is true if Go's memory limit came from the cgroup and not from
+	// GOMEMLIMIT.
+	autoMemoryLimit bool
 	Role
 
 	current atomic.Pointer[config.Config]
 	tel     *telemetry.Telemetry
 	store   *storecheck.Store
-	journal *journal.Journal // nil where there can be none
+	journal *journal.Journal // nil if it could not be opened
 	gate    *lock.Gate
 	inbox   *inbox.Inbox
 	engine  *engine.Engine
@@ -56,28 +57,30 @@ type service struct {
 	health  *health.Server
 	admin   *api.Server
 	fleet   membership
-	// evidence is nil where none is kept.
-	evidence *sqllog.Store
-	recorder *deliverylog.Recorder
-	public   *httpserver.Server
-	figures  storeFigures
-	// background is replaced by a reload, and else touched by stop alone.
+	// deliveryLog is nil if the delivery log is disabled.
+	deliveryLog *sqllog.Store
+	recorder    *deliverylog.Recorder
+	public      *httpserver.Server
+	stats       statsCache
+	// background needs no lock: reloads replace it, and stop uses it only after reloads have
+	// ended.
 	background *lock.Background
 
 	publicListener, healthListener, adminListener net.Listener
-	// broken gets the error of a listener that ended by itself.
-	broken chan error
-	// work is what goes on beside traffic; life ends it.
+	// listenerErr receives the error of a listener that fails.
+	listenerErr chan error
+	// work tracks the configuration watcher and the probes. They run until endWork cancels
+	// shutdown.
 	work     sync.WaitGroup
 	shutdown context.Context
 	endWork  context.CancelFunc
 	serving  sync.WaitGroup
 }
 
-// doneMemory bounds the memory of done claims, in bytes.
-const doneMemory = 16 << 20
+// doneCacheSize is the size of the cache of done claims, in bytes.
+const doneCacheSize = 16 << 20
 
-// start starts everything. With an error nothing is left running.
+// start starts all components. If it fails, it stops those that it has started.
 func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	var undo []func() error
 	defer func() {
@@ -92,10 +95,10 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 		return err
 	}
 	s.current.Store(c)
-	s.broken = make(chan error, 3)
+	s.listenerErr = make(chan error, 3)
 	s.shutdown, s.endWork = context.WithCancel(context.Background())
 
-	// Addresses first: that one is taken is the commonest mistake, and must not
+	// Listen first. An address in use is the most common error, and reporting it should not
 	// depend on the store.
 	for _, at := range []struct {
 		field, address string
@@ -109,11 +112,11 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 		undo = append(undo, (*at.listener).Close)
 	}
 
-	if err := s.openEvidence(c); err != nil {
+	if err := s.openDeliveryLog(c); err != nil {
 		return err
 	}
-	undo = append(undo, s.closeEvidence)
-	if s.tel, err = telemetry.New(ctx, telemetry.Options{Log: s.log, Version: s.version, Evidence: s.record}); err != nil {
+	undo = append(undo, s.closeDeliveryLog)
+	if s.tel, err = telemetry.New(ctx, telemetry.Options{Log: s.log, Version: s.version, OnOutcome: s.record}); err != nil {
 		return err
 	}
 	undo = append(undo, s.export)
@@ -130,7 +133,7 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	s.inbox = inbox.New(inbox.Options{Gate: s.gate, Store: s.store, Namespace: c.Namespace, Log: s.log})
 	undo = append(undo, func() error { s.inbox.Stop(); return nil })
 	budget := s.budgetConnections(c)
-	if err := budget.bound(s.publicListener); err != nil {
+	if err := budget.apply(s.publicListener); err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
 	s.engine, err = engine.New(engine.Options{Config: c, Gate: s.gate, Inbox: s.inbox, Telemetry: s.tel, Log: s.log, SocketBuffer: budget.socketBuffer})
@@ -139,7 +142,7 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	}
 	undo = append(undo, s.engine.Close)
 	s.inbox.Attach(s.engine)
-	s.handler = proxy.New(proxy.Options{Engine: s.engine, Log: s.log, Connections: budget.connections, Relieve: s.relieve})
+	s.handler = proxy.New(proxy.Options{Engine: s.engine, Log: s.log, Connections: budget.connections, EvictStalled: s.evictStalled})
 	if err := s.startClaims(c); err != nil {
 		return err
 	}
@@ -161,9 +164,8 @@ func (s *service) start(ctx context.Context, c *config.Config) (err error) {
 	return nil
 }
 
-// newGate returns the Gate, with its journal where there is one.
 func (s *service) newGate(c *config.Config) (*lock.Gate, error) {
-	o := lock.Options{StoreTimeout: c.StoreTimeout, Memory: doneMemory, Observe: s.claimEvent}
+	o := lock.Options{StoreTimeout: c.StoreTimeout, CacheSize: doneCacheSize, Observe: s.claimEvent}
 	if s.journal != nil {
 		o.Journal = s.journal
 	}
@@ -185,9 +187,9 @@ func listen(field, address string) (net.Listener, error) {
 	if err != nil {
 		flag := ""
 		if field != "admin" {
-			flag = "--" + field + ", or with "
+			flag = "--" + field + ", "
 		}
-		return nil, fmt.Errorf("%s: %w; name another address with %s%s in the file or ONCEGATE_%s", field, err, flag, field, strings.ToUpper(field))
+		return nil, fmt.Errorf("%s: %w; choose another address with %sthe %s setting or ONCEGATE_%s", field, err, flag, field, strings.ToUpper(field))
 	}
 	return l, nil
 }
@@ -197,33 +199,33 @@ func (s *service) openStore(ctx context.Context, c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	s.store, err = storecheck.Open(ctx, backend, storecheck.Options{Accept: c.Store.AcceptWeak, Local: c.Store.Kind == "sqlite", Timeout: c.StoreTimeout, Log: s.log})
+	s.store, err = storecheck.Open(ctx, backend, storecheck.Options{Accept: c.Store.AcceptRisks, Local: c.Store.Kind == "sqlite", Timeout: c.StoreTimeout, Log: s.log})
 	if err != nil {
 		return errors.Join(fmt.Errorf("store %s: %w", c.Store, err), backend.Close())
 	}
 	return nil
 }
 
-// claimEvent takes in what the claim protocol did beside the answers.
+// claimEvent passes a notification from the Gate to the metrics and logs.
 func (s *service) claimEvent(e lock.Event) {
 	s.tel.Claim(e)
 	switch e.Kind {
 	case lock.EventWitness:
-		s.recorder.Witnessed(e.Key, e.Text, e.WitnessResult, e.Err)
+		s.recorder.RecordWitness(e.Key, e.Text, e.WitnessResult, e.Err)
 	case lock.EventStoreError:
 		if p, ok := errors.AsType[*batcher.PanicError](e.Err); ok {
-			s.log.Error("panic: a programming error of oncegate's cut a round trip to the store off; please report it", "stack", p.Stack)
+			s.log.Error("panic during a store operation; please report this bug", "stack", p.Stack)
 		}
-	case lock.EventForgotten:
-		s.log.Error("the store has lost what it had taken: it was emptied, or another answers; what was claimed is forgotten there, and events that come again run again",
+	case lock.EventRecordLost:
+		s.log.Error("store lost a claim, so duplicates may run again; check whether it was emptied or replaced",
 			"scope", e.Scope, "digest", e.Key.Digest.String())
-	case lock.EventLightened:
-		s.log.Warn("the store takes nothing so large: a claim is kept without its request, or, as done, without its answer's body; see what doctor says of the store",
+	case lock.EventBodyDropped:
+		s.log.Warn("record is too large for the store, so its request or response body was dropped; run oncegate doctor",
 			"scope", e.Scope, "digest", e.Key.Digest.String())
 	}
 }
 
-// observe lets the metrics look at what can only be looked at.
+// observe registers the gauges that are read at each scrape.
 func (s *service) observe() error {
 	return s.tel.Observe(telemetry.Gauges{
 		InFlight:      func() int64 { n, _ := s.engine.InFlight(); return n + s.claims.InFlight() },
@@ -232,13 +234,13 @@ func (s *service) observe() error {
 		UnreadBytes:   func() int64 { _, n := s.engine.Unread(); return n },
 		Pending:       func() int64 { return int64(s.gate.Pending()) },
 		StoreUp:       s.store.Up,
-		StoreFit:      s.store.Fit,
+		StoreUsable:   s.store.Usable,
 		StoreUnknown:  func() int64 { return int64(s.store.Unknown()) },
-		Figures:       s.figures.last,
+		StoreStats:    s.stats.last,
 		Dropped:       s.recorder.Dropped,
 		LogLost:       s.logLost,
 
-		EvidencePurged: s.recorder.Purged,
+		DeliveryLogPurged: s.recorder.LastPurge,
 	})
 }
 
@@ -249,14 +251,14 @@ func (s *service) storeState() health.StoreState {
 	case storecheck.Unreachable:
 		return health.StoreUnreachable
 	}
-	return health.StoreUnasked
+	return health.StoreUnchecked
 }
 
 func (s *service) listenAndServe(connections int) {
 	s.health = health.New(health.Options{Metrics: s.tel.Metrics(), Store: s.storeState, Reached: s.store.Reached, Version: s.version, Log: s.log})
 	s.serving.Go(func() {
 		if err := s.health.Serve(s.healthListener); err != nil {
-			s.broken <- fmt.Errorf("health listener: %w", err)
+			s.listenerErr <- fmt.Errorf("health listener: %w", err)
 		}
 	})
 	s.serveAdmin()
@@ -269,14 +271,15 @@ func (s *service) listenAndServe(connections int) {
 	})
 	s.serving.Go(func() {
 		if err := s.public.Serve(); err != nil {
-			s.broken <- fmt.Errorf("public listener: %w", err)
+			s.listenerErr <- fmt.Errorf("public listener: %w", err)
 		}
 	})
 	s.health.Ready()
 }
 
-// relieve is for the handler, which works once there is a server.
-func (s *service) relieve() bool { return s.public.EvictStalled() }
+// evictStalled reads s.public at call time, because the handler is created before the
+// server.
+func (s *service) evictStalled() bool { return s.public.EvictStalled() }
 
 func (s *service) publicAddr() string { return s.publicListener.Addr().String() }
 func (s *service) healthAddr() string { return s.healthListener.Addr().String() }

@@ -9,37 +9,40 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// Times at the end that are not configured.
+// Time limits for the shutdown steps that follow draining.
 const (
-	lastAnswers   = time.Second     // for answers to attempts that were cut
-	lastTelemetry = 3 * time.Second // for exporting what is left
-	lastProbes    = time.Second
-	lastOperators = 2 * time.Second
-	lastEvidence  = 2500 * time.Millisecond
-	lastLog       = 500 * time.Millisecond // where nobody reads it
+	responseStopTimeout    = time.Second     // responding to cancelled attempts
+	telemetryStopTimeout   = 3 * time.Second // exporting buffered telemetry
+	healthStopTimeout      = time.Second
+	adminStopTimeout       = 2 * time.Second
+	deliveryLogStopTimeout = 2500 * time.Millisecond
+	logStopTimeout         = 500 * time.Millisecond // flushing the log to a slow reader
 )
 
-// shortly is a context for what ends soon, whatever it has done.
-func shortly(limit time.Duration) (context.Context, context.CancelFunc) {
+// shutdownContext returns a context that only its timeout cancels.
+func shutdownContext(limit time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), limit)
 }
 
-// stop ends the service in the order in which nothing is lost: it says that it
-// is not ready, serves on for a while, ending each connection with its next
-// answer, takes no more connections, lets what is in flight finish until the
-// deadline, marks what is left as unknown, and then takes down what was under it.
+// stop shuts the service down in an order that loses no events:
+//
+//  1. Report not ready, and keep serving for drain_delay with keep-alive disabled.
+//  2. Stop accepting connections, and give running attempts drain_timeout to finish.
+//  3. Mark the remaining attempts as unknown.
+//  4. Close the delivery log, the journal, the store and telemetry.
 func (s *service) stop() error {
 	c := s.current.Load()
-	// A native sidecar has what time the app has left over, and may not see the end.
-	s.nameWrites("a write to the store is pending as the stop begins", s.gate.Left())
-	s.inbox.Stop() // the app beside it may be stopping too
+	// Log pending writes first. A Kubernetes sidecar gets only the part of the grace period
+	// that the app did not use, so it may be killed before shutdown finishes.
+	s.logWrites("write is pending at start of shutdown", s.gate.Unsaved())
+	s.inbox.Stop() // the app may be shutting down too
 	s.public.Drain()
 	s.health.Drain()
 	drained := s.queues.Drain()
 	if c.DrainDelay > 0 {
 		time.Sleep(c.DrainDelay)
 	}
-	// No reload comes after this.
+	// Stop the configuration watcher, so that no reload races with the steps below.
 	s.endWork()
 	s.work.Wait()
 	s.background.Close()
@@ -49,64 +52,64 @@ func (s *service) stop() error {
 	go func() { shut <- s.public.Shutdown(ctx) }()
 	pending := errors.Join(s.closeClaims(), s.gate.Close(ctx))
 	s.inbox.Wait()
-	s.tellLeft(s.gate.Left())
-	// Every attempt has been settled, or cut and settled as unknown.
+	s.logUnsaved(s.gate.Unsaved())
+	// Every attempt has now finished, or been cancelled and marked as unknown.
 	err := <-shut
-	s.handler.Cut()
+	s.handler.Abort()
 	if errors.Is(err, context.DeadlineExceeded) {
-		s.log.Warn("the time to drain is over; what is left is cut", "drain_timeout", c.DrainTimeout.String())
+		s.log.Warn("drain timed out; closing remaining connections", "drain_timeout", c.DrainTimeout.String())
 		err = s.closePublic()
 	}
 	err = errors.Join(err, pending, s.closeAdmin())
 	s.handler.Close()
 	err = errors.Join(err, s.engine.Close())
-	err = errors.Join(err, s.closeEvidence(), s.closeJournal(), s.store.Close(), s.farewell())
-	drained() // the last acknowledgements have gone out meanwhile
+	err = errors.Join(err, s.closeDeliveryLog(), s.closeJournal(), s.store.Close(), s.closeTelemetry())
+	drained() // wait for the final broker acknowledgements
 	s.serving.Wait()
 	if err != nil {
-		s.log.Error("stopped, and not everything ended well", "error", err)
+		s.log.Error("shutdown finished with errors", "error", err)
 	}
 	return err
 }
 
-// mostNamed bounds how many of the writes that are left the log names.
-const mostNamed = 1000
+// maxLoggedWrites limits how many unsaved writes are logged individually.
+const maxLoggedWrites = 1000
 
-// tellLeft says what the store has not taken, so that somebody can see to it where
-// the journal goes with the pod.
-func (s *service) tellLeft(left []lock.Leftover) {
+// logUnsaved logs the writes that never reached the store, so that an operator can repair
+// the events if the journal is deleted along with the pod.
+func (s *service) logUnsaved(left []lock.UnsavedWrite) {
 	if len(left) == 0 {
 		return
 	}
-	s.nameWrites("a write to the store is left", left)
+	s.logWrites("write was not saved before shutdown", left)
 	kept, done := 0, 0
 	for _, l := range left {
-		if l.Kept {
+		if l.Journaled {
 			kept++
 		}
 		if l.State == lock.StateDone {
 			done++
 		}
 	}
-	s.log.Error("stopped while the store took no writes; what is in the journal is written by the processes that share this journal_dir, and all else is found lapsed",
-		"left", len(left), "would_be_done", done, "in_journal", kept, "not_named", max(0, len(left)-mostNamed), "journal_dir", s.current.Load().JournalDir)
+	s.log.Error("stopped with unsaved writes; their events will become unknown unless another process recovers this journal",
+		"unsaved", len(left), "would_be_done", done, "in_journal", kept, "not_listed", max(0, len(left)-maxLoggedWrites), "journal_dir", s.current.Load().JournalDir)
 }
 
-// nameWrites logs a line for each write.
-func (s *service) nameWrites(message string, left []lock.Leftover) {
-	for _, l := range left[:min(len(left), mostNamed)] {
+// logWrites logs a line for each write.
+func (s *service) logWrites(message string, left []lock.UnsavedWrite) {
+	for _, l := range left[:min(len(left), maxLoggedWrites)] {
 		would := l.State.String()
 		if l.State == lock.StateNone {
-			would = "as before" // a begin that was given up
+			would = "as before" // undoes a claim whose write timed out
 		}
-		s.log.Error(message, "scope", l.Key.Scope, "key", outcome.Cut(l.Text), "digest", l.Key.Digest.String(), "would_be", would, "in_journal", l.Kept)
+		s.log.Error(message, "scope", l.Key.Scope, "key", outcome.Cut(l.Text), "digest", l.Key.Digest.String(), "would_be", would, "in_journal", l.Journaled)
 	}
 }
 
-// closePublic lets the answers of attempts that were cut leave, and then closes
-// every connection.
+// closePublic briefly waits for the responses to cancelled attempts, and then closes all
+// connections.
 func (s *service) closePublic() error {
-	ctx, cancel := context.WithTimeout(context.Background(), lastAnswers)
+	ctx, cancel := context.WithTimeout(context.Background(), responseStopTimeout)
 	defer cancel()
 	err := s.public.Shutdown(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -115,22 +118,22 @@ func (s *service) closePublic() error {
 	return err
 }
 
-// farewell exports what is left to export, and ends the health listener last. A
-// collector that is out of reach makes no failure of a clean stop.
-func (s *service) farewell() error {
+// closeTelemetry flushes telemetry and stops the health listener. An unreachable collector
+// does not make shutdown fail.
+func (s *service) closeTelemetry() error {
 	if err := s.export(); err != nil {
 		s.log.Warn("not all telemetry was exported", "error", err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lastProbes)
+	ctx, cancel := context.WithTimeout(context.Background(), healthStopTimeout)
 	defer cancel()
 	if err := s.health.Shutdown(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	return nil // a scrape that hangs
+	return nil // a stuck scrape is not a shutdown failure
 }
 
 func (s *service) export() error {
-	ctx, cancel := context.WithTimeout(context.Background(), lastTelemetry)
+	ctx, cancel := context.WithTimeout(context.Background(), telemetryStopTimeout)
 	defer cancel()
 	return s.tel.Shutdown(ctx)
 }

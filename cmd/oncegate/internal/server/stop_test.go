@@ -6,9 +6,9 @@ import (
 	"oncegate/config"
 )
 
-// B67 What `check` reckons for the end of a process is what stopping it can take.
-func TestAfterDrain(t *testing.T) {
-	if took := lastAnswers + lastOperators + lastEvidence + lastTelemetry + lastProbes + lastLog; took > config.AfterDrain {
-		t.Errorf("%s after the drain, and check reckons with %s", took, config.AfterDrain)
+// Validation of drain_timeout assumes that the rest of shutdown fits in config.AfterDrain.
+func TestShutdownFitsTimeBudget(t *testing.T) {
+	if took := responseStopTimeout + adminStopTimeout + deliveryLogStopTimeout + telemetryStopTimeout + healthStopTimeout + logStopTimeout; took > config.AfterDrain {
+		t.Errorf("shutdown can take %s after draining, but config.AfterDrain is %s", took, config.AfterDrain)
 	}
 }

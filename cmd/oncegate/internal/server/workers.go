@@ -9,8 +9,9 @@ import (
 	"oncegate/config"
 )
 
-// startWorkers has the inbox delivered, unless it holds events that nothing would deliver.
-// Where the store is away, or slow to count, the metric alone tells of those.
+// startWorkers starts the inbox workers. It fails if the inbox has events that no route
+// would deliver, unless DropRoutes is set. If the store is down or slow, it skips that
+// check, and only a metric reports such events.
 func (s *service) startWorkers(ctx context.Context, c *config.Config) error {
 	counting, cancel := context.WithTimeout(ctx, c.StoreTimeout)
 	defer cancel()
@@ -22,10 +23,11 @@ func (s *service) startWorkers(ctx context.Context, c *config.Config) error {
 	case err != nil && s.DropRoutes:
 		return fmt.Errorf("--drop-routes: %w", err)
 	case err != nil:
-		s.log.Debug("the inbox is counted later", "error", err)
+		s.log.Debug("could not count inbox events at startup", "error", err)
 	case len(unrouted) > 0 && !s.DropRoutes:
-		return fmt.Errorf("the inbox holds acknowledged events of scope %s, which no route has: their sender will not send them again; "+
-			"put the route back (one that was renamed says scope: %s), or start with --drop-routes, which makes them dead",
+		return fmt.Errorf("the inbox has undelivered events in scope %s, which no route uses, and the provider will not resend "+
+			"them; restore the route (set scope: %s if you renamed it), or start with --drop-routes to mark them "+
+			"as dead",
 			strings.Join(unrouted, ", "), unrouted[0])
 	}
 	for _, scope := range unrouted {
@@ -33,7 +35,7 @@ func (s *service) startWorkers(ctx context.Context, c *config.Config) error {
 		if err != nil {
 			return fmt.Errorf("--drop-routes: scope %s: %w", scope, err)
 		}
-		s.log.Warn("events that no route would deliver are dead now", "scope", scope, "events", n)
+		s.log.Warn("marked events without a route as dead", "scope", scope, "events", n)
 	}
 	if err := s.tel.ObserveInbox(s.inbox.Status); err != nil {
 		return err
@@ -42,14 +44,14 @@ func (s *service) startWorkers(ctx context.Context, c *config.Config) error {
 	return nil
 }
 
-// strandsNothing refuses a reload that takes the route from events that wait: nothing would
-// deliver them, and the next start would fail.
-func (s *service) strandsNothing(c *config.Config) error {
+// checkInboxRoutesKept returns an error if c removes a route that still has inbox events.
+// Nothing would deliver them, and the next start would fail.
+func (s *service) checkInboxRoutesKept(c *config.Config) error {
 	for scope, status := range s.inbox.Status() {
 		kept := slices.ContainsFunc(c.RoutesAndQueues(), func(r *config.Route) bool { return r.Scope == scope })
 		if status.Routed && status.Events > status.Dead && !kept {
-			return fmt.Errorf("the inbox holds acknowledged events of scope %s, which no route would have; "+
-				"keep the route until it is drained (one that is renamed says scope: %[1]s)", scope)
+			return fmt.Errorf("the inbox has undelivered events in scope %s, which no route would use; keep the route "+
+				"until it is drained, or set scope: %[1]s if you are renaming it", scope)
 		}
 	}
 	return nil

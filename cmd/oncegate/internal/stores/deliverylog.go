@@ -10,31 +10,32 @@ import (
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
-// redisEvidence bounds the file of evidence that stands beside Redis, in bytes. A
-// replica's state folder is often small, and full it has no room for the journal:
-// a Kubernetes pod is evicted for it.
-const redisEvidence = 512 << 20
+// maxLogSizeWithRedis limits the delivery log file, in bytes, when claims are in Redis. A
+// replica's state folder is often small. Filling it would leave no space for the journal,
+// and Kubernetes would evict the pod.
+const maxLogSizeWithRedis = 512 << 20
 
-// sqliteEvidence bounds the file beside SQLite's, in bytes, and freeForClaims is
-// what either leaves free of its disk.
+// maxLogSizeWithSQLite limits the delivery log file when claims are in SQLite. minFreeDisk
+// is the disk space that the file must leave free. Both are in bytes.
 const (
-	sqliteEvidence = 4 << 30
-	freeForClaims  = 64 << 20
+	maxLogSizeWithSQLite = 4 << 30
+	minFreeDisk          = 64 << 20
 )
 
-// OpenDeliveryLog returns where the configuration's evidence is kept; nil where none
-// is. A database keeps it beside the claims, in a table of its own; SQLite in a
-// file of its own, so that no claim waits for it. Redis, whose memory is too dear
-// for it, leaves it to a file in the state folder: what that replica has seen.
+// OpenDeliveryLog opens the delivery log. It returns nil if the log is disabled.
+//
+// PostgreSQL and MySQL keep the log in a separate table. SQLite uses a separate file, so
+// that claims never wait for it. With Redis, memory is too expensive, so each replica logs
+// its own deliveries to a SQLite file in its state folder.
 func OpenDeliveryLog(c *config.Config) (*sqllog.Store, error) {
-	if c.EvidenceRetention == 0 {
+	if c.DeliveryLogRetention == 0 {
 		return nil, nil
 	}
 	ring, err := Keyring(c)
 	if err != nil {
 		return nil, err
 	}
-	o := sqllog.Options{NoMigrate: c.Store.Migrate == "never", Ring: ring}
+	o := sqllog.Options{NoMigrate: c.Store.Migrate == "never", Keyring: ring}
 	switch {
 	case c.Store.Kind == "postgres":
 		return sqllog.Postgres(c.Store.URL, c.Store.Schema, o)
@@ -45,35 +46,36 @@ func OpenDeliveryLog(c *config.Config) (*sqllog.Store, error) {
 		}
 		return sqllog.MySQL(connector, o), nil
 	}
-	o.Most, o.Reserve = sqliteEvidence, freeForClaims
+	o.MaxSize, o.MinFreeDisk = maxLogSizeWithSQLite, minFreeDisk
 	if c.Store.Kind == "redis" {
-		o.Most = redisEvidence
+		o.MaxSize = maxLogSizeWithRedis
 	}
-	return sqllog.SQLite(evidencePath(c), o)
+	return sqllog.SQLite(deliveryLogPath(c), o)
 }
 
-// OpenExistingDeliveryLog is OpenDeliveryLog for a command that only looks, and makes nothing. Nil too
-// where nothing was ever kept in SQLite, whose file is made a second after the first start.
+// OpenExistingDeliveryLog is like OpenDeliveryLog, but never creates files or tables. It
+// returns nil if a SQLite log has not been created yet.
 func OpenExistingDeliveryLog(ctx context.Context, c *config.Config) (*sqllog.Store, error) {
-	looking := *c
-	looking.Store.Migrate = "never"
-	store, err := OpenDeliveryLog(&looking)
+	noMigrate := *c
+	noMigrate.Store.Migrate = "never"
+	store, err := OpenDeliveryLog(&noMigrate)
 	if store == nil || err != nil {
 		return nil, err
 	}
-	if store.Unmade(ctx) {
+	if store.Uninitialized(ctx) {
 		return nil, store.Close()
 	}
 	return store, nil
 }
 
-// evidencePath is the file of evidence; empty where it lies in a database.
-func evidencePath(c *config.Config) string {
+// deliveryLogPath returns the path of the SQLite delivery log, or "" if the log is on a
+// database server.
+func deliveryLogPath(c *config.Config) string {
 	switch c.Store.Kind {
 	case "sqlite":
-		return strings.TrimSuffix(c.Store.Path, ".db") + "-evidence.db"
+		return strings.TrimSuffix(c.Store.Path, ".db") + "-deliveries.db"
 	case "redis":
-		return filepath.Join(c.StateDir, "evidence.db")
+		return filepath.Join(c.StateDir, "deliveries.db")
 	}
 	return ""
 }

@@ -20,16 +20,15 @@ import (
 	"oncegate/lock/storecheck"
 )
 
-// A Backend is a store as the commands use it.
+// A Backend is a claim store that can check its settings and migrate its schema.
 type Backend interface {
 	storecheck.Backend
-	// Migrate makes or changes the tables that the store needs.
+	// Migrate creates or upgrades the store's tables.
 	Migrate(ctx context.Context) error
 }
 
-// New returns the store that the configuration names. It connects to
-// nothing yet. The largest event that is kept takes so many bytes. This is the one
-// place where a kind of store becomes a driver.
+// New returns the driver for s without connecting. largest is the size, in bytes, of the
+// largest event that will be stored.
 func New(s config.Store, largest int64) (Backend, error) {
 	switch s.Kind {
 	case "sqlite":
@@ -41,28 +40,28 @@ func New(s config.Store, largest int64) (Backend, error) {
 			URL: s.URL, Schema: s.Schema, Pool: s.Pool, Mode: pgMode(s.ExecMode), NoMigrate: s.Migrate == "never",
 		})
 	case "mysql":
-		return mysqllock.Open(mysqllock.Options{URL: s.URL, Pool: s.Pool, NoMigrate: s.Migrate == "never", Largest: largest})
+		return mysqllock.Open(mysqllock.Options{URL: s.URL, Pool: s.Pool, NoMigrate: s.Migrate == "never", MaxRecordSize: largest})
 	case "redis":
-		store, err := redislock.Open(redislock.Options{URL: s.URL, Pool: s.Pool, Replicas: s.Replicas, Largest: largest})
+		store, err := redislock.Open(redislock.Options{URL: s.URL, Pool: s.Pool, Replicas: s.Replicas, MaxRecordSize: largest})
 		return redisBackend{store}, err
 	}
 	return nil, fmt.Errorf("store %s: stores of kind %s are not available in this version", s, s.Kind)
 }
 
-// Open returns the configuration's store, with what is encrypted in it.
+// Open returns the configured store, wrapped with encryption if keys are configured.
 func Open(c *config.Config) (Backend, error) {
 	ring, err := Keyring(c)
 	if err != nil {
 		return nil, err
 	}
-	b, err := New(c.Store, c.LargestKept())
+	b, err := New(c.Store, c.MaxStoredBytes())
 	if err != nil || ring == nil {
 		return b, err
 	}
 	return encryption.Wrap(b, ring), nil
 }
 
-// Keyring holds the keys that the configuration names; nil where it names none.
+// Keyring returns the configured encryption keys, or nil if there are none.
 func Keyring(c *config.Config) (*encryption.Keyring, error) {
 	if len(c.EncryptionKeys) == 0 {
 		return nil, nil
@@ -74,10 +73,10 @@ func Keyring(c *config.Config) (*encryption.Keyring, error) {
 	return encryption.NewKeyring(keys)
 }
 
-// pgMode is what the configuration's word means to the driver, which knows three
-// ways: find out by itself, always prepare statements, never.
-func pgMode(word string) pglock.Mode {
-	switch word {
+// pgMode converts store.exec_mode to the driver's choice about prepared statements: detect,
+// always or never.
+func pgMode(execMode string) pglock.Mode {
+	switch execMode {
 	case "", "auto":
 		return pglock.ModeAuto
 	case "cache_statement":
@@ -86,22 +85,22 @@ func pgMode(word string) pglock.Mode {
 	return pglock.ModeExec
 }
 
-// A redisBackend has no tables to make.
+// A redisBackend adds a Migrate method to the Redis store.
 type redisBackend struct{ *redislock.Store }
 
-// Migrate sees that the server answers.
+// Migrate only checks the connection, because Redis has no tables.
 func (b redisBackend) Migrate(ctx context.Context) error {
 	_, err := b.Check(ctx)
 	return err
 }
 
-// A sqliteBackend also makes the folder that holds the file.
+// A sqliteBackend creates the database file's folder when needed.
 type sqliteBackend struct {
 	*sqlitelock.Store
 	path string
 }
 
-// Check makes the folder first.
+// Check creates the folder and checks the database.
 func (b sqliteBackend) Check(ctx context.Context) ([]lock.Weakness, error) {
 	if err := b.makeFolder(); err != nil {
 		return nil, err
@@ -109,7 +108,7 @@ func (b sqliteBackend) Check(ctx context.Context) ([]lock.Weakness, error) {
 	return b.Store.Check(ctx)
 }
 
-// Migrate makes the folder first.
+// Migrate creates the folder and migrates the database.
 func (b sqliteBackend) Migrate(ctx context.Context) error {
 	if err := b.makeFolder(); err != nil {
 		return err
@@ -119,42 +118,41 @@ func (b sqliteBackend) Migrate(ctx context.Context) error {
 
 func (b sqliteBackend) makeFolder() error {
 	if err := os.MkdirAll(filepath.Dir(b.path), 0o700); err != nil {
-		return fmt.Errorf("%w: its folder can't be made: %w", lock.ErrUnavailable, err)
+		return fmt.Errorf("%w: could not create the database folder: %w", lock.ErrUnavailable, err)
 	}
 	return nil
 }
 
-// seenFile says what to do where SQLite's file is not there, or in a folder of
-// another user's.
-func seenFile(path string) error {
+// checkSQLiteFile returns an error with advice if the database file is missing or
+// inaccessible.
+func checkSQLiteFile(path string) error {
 	_, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w; serve makes the file when it first runs, in the folder that state_dir names", err)
+		return fmt.Errorf("%w; oncegate serve creates this file in state_dir when it first starts", err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w; run this as root or as the user that serve runs as, or ask the running oncegate, with --admin http://127.0.0.1:9181", err)
+		return fmt.Errorf("%w; run this as root or as oncegate's user, or query the running oncegate with --admin http://127.0.0.1:9181", err)
 	}
 	return err
 }
 
-// WithExisting opens the configuration's store for a command that only looks, and
-// closes it. Such a command makes no store and changes no tables: oncegate may be
-// running, in another version.
+// WithExisting opens the configured store, calls do, and closes the store. It never creates
+// or migrates tables, because a different version of oncegate may be using them.
 func WithExisting(ctx context.Context, c *config.Config, do func(context.Context, Backend) error) (err error) {
 	if c.Store.Kind == "sqlite" {
-		if err := seenFile(c.Store.Path); err != nil {
+		if err := checkSQLiteFile(c.Store.Path); err != nil {
 			return fmt.Errorf("%w: %w", lock.ErrUnavailable, err)
 		}
 	}
-	looking := *c
-	looking.Store.Migrate = "never"
-	store, err := Open(&looking)
+	noMigrate := *c
+	noMigrate.Store.Migrate = "never"
+	store, err := Open(&noMigrate)
 	if err != nil {
 		return err
 	}
 	defer func() {
-		if closing := store.Close(); err == nil {
-			err = closing
+		if closeErr := store.Close(); err == nil {
+			err = closeErr
 		}
 	}()
 	return do(ctx, store)

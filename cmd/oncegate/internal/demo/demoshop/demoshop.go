@@ -1,16 +1,11 @@
-// Package demoshop is the careless little web shop of `oncegate demo`.
+// Package demoshop is the sample web shop that `oncegate demo` runs.
 //
-// It does what many shops do with a Stripe webhook: it checks the signature,
-// charges the customer, enrols them in the course, and answers 200. It takes
-// care of nothing else: an event that comes twice is charged twice, an answer
-// that is lost is work done again. With oncegate in front of it, neither
-// happens, and the shop stays as it is.
+// For each Stripe webhook, the shop verifies the signature, charges the customer and enrols
+// them in a course. It does not detect duplicates, so an event that arrives twice is charged
+// twice. The demo counts the charges with [Shop.Effects].
 //
-// The signature check is the shop's own and shares nothing with oncegate's, so
-// that a delivery which arrives with one byte changed is refused here.
-//
-// [Shop.Effects] tells what has been done for each event: the independent ledger
-// by which the demo is judged.
+// The signature check shares no code with oncegate's, so it independently confirms that
+// oncegate forwards the body unchanged.
 package demoshop
 
 import (
@@ -26,12 +21,11 @@ import (
 // An Effect is what the shop did for one event.
 type Effect struct {
 	Event string
-	// Runs counts how often the handler ran for it; Charges and Enrolments what
-	// the customer got. In a careful shop all three are 1.
+	// Each of these counts is 1 if the event took effect exactly once.
 	Runs, Charges, Enrolments int
 }
 
-// Bounds of the demo's shop: it keeps everything in memory.
+// The shop keeps everything in memory, so it limits its input.
 const (
 	maxBody   = 1 << 20
 	maxEvents = 10_000
@@ -42,15 +36,15 @@ type Shop struct {
 	secret string
 	work   time.Duration
 
-	mu      sync.Mutex // guards what follows
-	effects map[string]*Effect
-	order   []string // of first runs
-	charges int
-	refused int
+	mu       sync.Mutex // guards the fields below
+	effects  map[string]*Effect
+	order    []string // event IDs, in order of first run
+	charges  int
+	rejected int
 }
 
-// New returns a shop that trusts deliveries signed with secret and takes work
-// over each, as an app does that talks to a database and a mail server.
+// New returns a shop that accepts webhooks signed with secret. Each takes the duration work
+// to process, which simulates database and mail calls.
 func New(secret string, work time.Duration) *Shop {
 	return &Shop{secret: secret, work: work, effects: map[string]*Effect{}}
 }
@@ -66,14 +60,14 @@ func (s *Shop) Effects() []Effect {
 	return all
 }
 
-// Refused returns how many deliveries had no valid signature.
-func (s *Shop) Refused() int {
+// Rejected returns how many deliveries had no valid signature.
+func (s *Shop) Rejected() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.refused
+	return s.rejected
 }
 
-// ServeHTTP answers the webhook, and a front page that shows what was done.
+// ServeHTTP serves the webhook and a front page that lists the charges.
 func (s *Shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/stripe/webhook" && r.Method == http.MethodPost:
@@ -93,7 +87,7 @@ func (s *Shop) webhook(w http.ResponseWriter, r *http.Request) {
 	}
 	if err := check(r.Header.Get("Stripe-Signature"), body, s.secret, time.Now()); err != nil {
 		s.mu.Lock()
-		s.refused++
+		s.rejected++
 		s.mu.Unlock()
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
@@ -107,25 +101,24 @@ func (s *Shop) webhook(w http.ResponseWriter, r *http.Request) {
 	}
 	charge, ok := s.charge(event.ID)
 	if !ok {
-		http.Error(w, "the demo's shop keeps no more events; start it anew", http.StatusInsufficientStorage)
+		http.Error(w, "the demo shop is full; restart the demo", http.StatusInsufficientStorage)
 		return
 	}
-	// Like PHP, the shop works on when the sender has hung up.
+	// Like PHP, the shop keeps working if the client disconnects.
 	time.Sleep(s.work)
 	s.enrol(event.ID)
-	answer, err := json.Marshal(map[string]string{"received": event.ID, "charge": fmt.Sprintf("ch_%d", charge)})
+	response, err := json.Marshal(map[string]string{"received": event.ID, "charge": fmt.Sprintf("ch_%d", charge)})
 	if err != nil {
-		http.Error(w, "no answer", http.StatusInternalServerError)
+		http.Error(w, "could not encode the response", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	// To whom it can't be written any more, the shop owes nothing: what was
-	// done is done.
-	_, _ = w.Write(answer)
+	// A failed write does not undo the charge.
+	_, _ = w.Write(response)
 }
 
-// charge takes the customer's money and returns the charge's number, new for
-// every run: so a second run can be told by its answer.
+// charge records a charge and returns its unique number, which makes a second run's response
+// differ from the first. ok is false if the shop is full.
 func (s *Shop) charge(event string) (number int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,11 +143,11 @@ func (s *Shop) enrol(event string) {
 	s.effects[event].Enrolments++
 }
 
-// front lists the last events.
+// front lists the most recent events.
 func (s *Shop) front(w http.ResponseWriter) {
 	effects := s.Effects()
 	var page strings.Builder
-	fmt.Fprintf(&page, "The careless shop. Events: %d.\n\n%-40s %8s %8s\n", len(effects), "event", "charged", "enrolled")
+	fmt.Fprintf(&page, "Demo shop. Events: %d.\n\n%-40s %8s %8s\n", len(effects), "event", "charged", "enrolled")
 	for _, e := range effects[max(0, len(effects)-50):] {
 		fmt.Fprintf(&page, "%-40.40q %8d %8d\n", e.Event, e.Charges, e.Enrolments)
 	}

@@ -28,35 +28,35 @@ func post(s *Shop, body, signature string) *httptest.ResponseRecorder {
 	return w
 }
 
-func TestCareless(t *testing.T) {
+func TestShopChargesForEveryDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(secret, 200*time.Millisecond)
 		body := `{"id":"evt_1","type":"invoice.paid"}`
 		began := time.Now()
-		var answers [5]string
+		var responses [5]string
 		var wg sync.WaitGroup
-		for i := range answers {
+		for i := range responses {
 			wg.Go(func() {
 				w := post(s, body, signed(body, time.Now()))
-				answers[i] = w.Body.String()
+				responses[i] = w.Body.String()
 				if w.Code != 200 {
-					t.Errorf("%d %s", w.Code, w.Body)
+					t.Errorf("response = %d %s, want 200", w.Code, w.Body)
 				}
 			})
 		}
 		wg.Wait()
 		if took := time.Since(began); took != 200*time.Millisecond {
-			t.Errorf("took %v", took)
+			t.Errorf("took %v, want 200ms", took)
 		}
 		if got := s.Effects(); len(got) != 1 || got[0] != (Effect{"evt_1", 5, 5, 5}) {
-			t.Errorf("%+v", got)
+			t.Errorf("Effects() = %+v, want one event with five runs", got)
 		}
 		distinct := map[string]bool{}
-		for _, a := range answers {
+		for _, a := range responses {
 			distinct[a] = true
 		}
 		if len(distinct) != 5 {
-			t.Errorf("second runs can't be told by their answers: %v", answers)
+			t.Errorf("responses are not all different: %v", responses)
 		}
 	})
 }
@@ -69,16 +69,16 @@ func TestEffectsAreKeptByEvent(t *testing.T) {
 	}
 	got := s.Effects()
 	if len(got) != 2 || got[0] != (Effect{"evt_2", 2, 2, 2}) || got[1] != (Effect{"evt_1", 1, 1, 1}) {
-		t.Errorf("%+v", got)
+		t.Errorf("Effects() = %+v, want evt_2 twice and evt_1 once", got)
 	}
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
 	if !strings.Contains(w.Body.String(), `"evt_2"`) {
-		t.Errorf("front page: %s", w.Body)
+		t.Errorf("front page does not list evt_2: %s", w.Body)
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidRequestsAreRejected(t *testing.T) {
 	s := New(secret, 0)
 	body := `{"id":"evt_1"}`
 	for name, c := range map[string][2]string{
@@ -89,20 +89,20 @@ func TestRefused(t *testing.T) {
 		"body too large": {strings.Repeat(" ", maxBody+1), ""},
 	} {
 		if w := post(s, c[0], c[1]); w.Code != 400 {
-			t.Errorf("%s: %d", name, w.Code)
+			t.Errorf("%s: status = %d, want 400", name, w.Code)
 		}
 	}
 	if got := s.Effects(); len(got) != 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("Effects() = %+v, want none", got)
 	}
-	if s.Refused() != 2 {
-		t.Errorf("refused %d", s.Refused())
+	if s.Rejected() != 2 {
+		t.Errorf("Rejected() = %d, want 2", s.Rejected())
 	}
 	for _, target := range []string{"/stripe/webhook", "/x"} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
 		if w.Code != 404 {
-			t.Errorf("GET %s: %d", target, w.Code)
+			t.Errorf("GET %s: status = %d, want 404", target, w.Code)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 	body := `{"id":"evt_1"}`
 	if w := post(s, body, signed(body, time.Now())); w.Code != 507 {
-		t.Errorf("%d", w.Code)
+		t.Errorf("status = %d, want 507", w.Code)
 	}
 }
 
@@ -128,16 +128,16 @@ func TestCheck(t *testing.T) {
 		late         time.Duration
 		want         error
 	}{
-		{"right", "t=1700000000,v1=" + v1, 0, nil},
-		{"others beside it", "t=1700000000,v0=00,v1=00, v1=" + v1, 0, nil},
+		{"valid", "t=1700000000,v1=" + v1, 0, nil},
+		{"several signatures", "t=1700000000,v0=00,v1=00, v1=" + v1, 0, nil},
 		{"just in time", "t=1700000000,v1=" + v1, 5 * time.Minute, nil},
 		{"late", "t=1700000000,v1=" + v1, 5*time.Minute + time.Second, errStale},
 		{"early", "t=1700000000,v1=" + v1, -5*time.Minute - time.Second, errStale},
 		{"no time", "v1=" + v1, 0, errUnsigned},
-		{"time is no number", "t=1e9,v1=" + v1, 0, errUnsigned},
+		{"malformed time", "t=1e9,v1=" + v1, 0, errUnsigned},
 		{"only v0", "t=1700000000,v0=" + v1, 0, errUnsigned},
 		{"other time", "t=1700000001,v1=" + v1, 0, errWrong},
-		{"cut", "t=1700000000,v1=" + v1[:62], 0, errWrong},
+		{"truncated", "t=1700000000,v1=" + v1[:62], 0, errWrong},
 		{"empty", "t=1700000000,v1=", 0, errWrong},
 		{"not hex", "t=1700000000,v1=zz", 0, errWrong},
 	} {

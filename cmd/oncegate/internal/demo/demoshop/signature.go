@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// tolerance is how old a signature may be, or how far in the future: what
-// Stripe's own libraries take.
+// tolerance is the maximum difference between a signature's timestamp and the clock.
+// Stripe's libraries use the same value.
 const tolerance = 5 * time.Minute
 
 var (
-	errUnsigned = errors.New("no Stripe-Signature with a time and a v1")
+	errUnsigned = errors.New("missing Stripe-Signature header with t and v1 values")
 	errStale    = errors.New("signed too long ago, or in the future")
 	errWrong    = errors.New("signature does not match")
 )

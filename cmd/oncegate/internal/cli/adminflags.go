@@ -1,0 +1,188 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/user"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"oncegate/admin"
+	"oncegate/admin/api"
+	"oncegate/cmd/oncegate/internal/server"
+	"oncegate/cmd/oncegate/internal/stores"
+	"oncegate/config"
+	"oncegate/lock"
+)
+
+// adminAPI is implemented by admin.Service, which opens the store directly, and by
+// api.Client, which calls a running oncegate.
+type adminAPI interface {
+	Find(ctx context.Context, q admin.Query) (admin.Page, error)
+	ShowKey(ctx context.Context, scope, key string, body bool) ([]*admin.History, error)
+	Decide(ctx context.Context, d admin.Decision) ([]admin.Outcome, error)
+	ObjectLocks(ctx context.Context, key string) (admin.ObjectLocks, error)
+	ReleaseObjectLock(ctx context.Context, d admin.ObjectLockDecision) (admin.ObjectLockOutcome, error)
+	Stats(ctx context.Context, within time.Duration) (*admin.Stats, error)
+	Report(ctx context.Context, within, bucket time.Duration) (*admin.Report, error)
+	Request(ctx context.Context, scope string, digest lock.Digest) (*admin.Request, error)
+	Inboxes(ctx context.Context) ([]admin.Inbox, error)
+	Queues(ctx context.Context) ([]admin.QueueStatus, error)
+	Control(ctx context.Context, c admin.Control) (scope string, err error)
+	DashboardURL(ctx context.Context) (string, error)
+}
+
+// adminFlags choose between opening the store and calling the admin API.
+type adminFlags struct {
+	configFlags
+	admin, tokenFile string
+	asJSON           bool
+}
+
+func (f *adminFlags) add(cmd *cobra.Command) {
+	f.configFlags.add(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&f.admin, "admin", "", "use the admin API at this `URL` instead of opening the store; needs no configuration")
+	flags.StringVar(&f.tokenFile, "token-file", "", "a `file` with the admin token (default $ONCEGATE_ADMIN_TOKEN, or the token in the state folder)")
+	flags.BoolVar(&f.asJSON, "json", false, "print JSON, one object per line")
+}
+
+// errAskRunning is a hint that accompanies configuration errors, because an operator's shell
+// often lacks the service's environment variables.
+var errAskRunning = errors.New("to query a running oncegate instead, pass --admin http://127.0.0.1:9181")
+
+// withAdmin calls do with a time limit and the adminAPI that the flags select.
+func (p *program) withAdmin(ctx context.Context, f *adminFlags, do func(context.Context, adminAPI) error) error {
+	limit := commandTime
+	if f.admin != "" {
+		limit = apiTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if f.admin != "" {
+		client, err := p.client(f)
+		if err != nil {
+			return err
+		}
+		return do(ctx, client)
+	}
+	return p.withLocalAdmin(ctx, &f.configFlags, func(ctx context.Context, d *admin.Service) error { return do(ctx, d) })
+}
+
+// withLocalAdmin calls do with a Service that opens the store directly.
+func (p *program) withLocalAdmin(ctx context.Context, f *configFlags, do func(context.Context, *admin.Service) error) error {
+	c, err := p.loadForAdmin(f)
+	if err != nil {
+		return fmt.Errorf("%w; %w", err, errAskRunning)
+	}
+	return stores.WithExisting(ctx, c, func(ctx context.Context, store stores.Backend) error {
+		deliveryLog, err := stores.OpenExistingDeliveryLog(ctx, c)
+		if err != nil {
+			return err
+		}
+		direct := server.NewAdmin(store, store, nil, func() *config.Config { return c })
+		if deliveryLog == nil {
+			return do(ctx, direct)
+		}
+		direct.DeliveryLog = deliveryLog
+		return errors.Join(do(ctx, direct), deliveryLog.Close())
+	})
+}
+
+// loadForAdmin loads the configuration for a command that neither verifies nor signs
+// requests, so that operators can run it without access to the signing secrets.
+func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
+	o := p.find(f.options(p.env))
+	if f.needSecrets {
+		return config.Load(o)
+	}
+	return config.LoadWithoutSecrets(o)
+}
+
+// Time limits for direct store access and for API calls, which may have to wait for the app.
+const (
+	commandTime = 30 * time.Second
+	apiTime     = 10 * time.Minute
+)
+
+// client returns a client for the admin API at --admin.
+func (p *program) client(f *adminFlags) (*api.Client, error) {
+	at, err := url.Parse(f.admin)
+	if err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Host == "" {
+		return nil, &usageError{errors.New("--admin must be a URL, such as http://127.0.0.1:9181")}
+	}
+	token, err := p.token(f)
+	if err != nil {
+		return nil, err
+	}
+	return &api.Client{URL: at, Token: token, HTTP: http.DefaultClient}, nil
+}
+
+// token returns the admin token from --token-file, the environment or the state folder, in
+// that order.
+func (p *program) token(f *adminFlags) (string, error) {
+	if f.tokenFile != "" {
+		text, err := os.ReadFile(f.tokenFile)
+		if err != nil {
+			return "", &usageError{fmt.Errorf("--token-file: %w", err)}
+		}
+		return strings.TrimSpace(string(text)), nil
+	}
+	for _, variable := range p.env {
+		if value, ok := strings.CutPrefix(variable, "ONCEGATE_ADMIN_TOKEN="); ok && value != "" {
+			return value, nil
+		}
+	}
+	dir, err := config.StateDir(p.find(f.options(p.env)))
+	if err != nil {
+		return "", err
+	}
+	token, err := api.ReadToken(dir)
+	if err != nil {
+		return "", fmt.Errorf("%w; provide the token with --token-file or ONCEGATE_ADMIN_TOKEN, or its folder with --state-dir", err)
+	}
+	return token, nil
+}
+
+// throughAPI defaults --admin to the configured admin address. It is for operations that
+// only a running oncegate can perform.
+func (p *program) throughAPI(f *adminFlags) error {
+	if f.admin != "" {
+		return nil
+	}
+	c, err := p.loadForAdmin(&f.configFlags)
+	if err != nil {
+		return fmt.Errorf("%w; %w", err, errAskRunning)
+	}
+	f.admin = admin.LocalURL(c.Admin)
+	return nil
+}
+
+// operatorName returns the name to record in the audit log: the value of --as, or the
+// current user.
+func operatorName(as string) string {
+	if as != "" {
+		return as
+	}
+	if u, err := user.Current(); err == nil {
+		return u.Username
+	}
+	return fmt.Sprintf("uid %d", os.Getuid())
+}
+
+// adminError wraps an error from an adminAPI so that it maps to the right exit code.
+func adminError(err error) error {
+	switch {
+	case errors.Is(err, admin.ErrQuery):
+		return &usageError{err}
+	case errors.Is(err, admin.ErrNotFound):
+		return fmt.Errorf("%w: %w", errNotFound, err)
+	}
+	return err
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"runtime"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+func (p *program) dashboardCommand() *cobra.Command {
+	var flags adminFlags
+	var as string
+	cmd := &cobra.Command{
+		Use:   "dashboard",
+		Short: "Open the dashboard in a browser",
+		Long: `Get a login link from a running oncegate, print it, and open it in $BROWSER or the
+default browser. The link works once, expires after two minutes, and does not
+contain the admin token.
+
+To reach a remote oncegate, first forward its admin port with one of these:
+  ssh -N -L 9181:127.0.0.1:9181 SERVER
+  kubectl port-forward POD 9181`,
+		Example: `  oncegate dashboard
+  oncegate dashboard --admin http://127.0.0.1:9181 --token-file admin.token`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := p.throughAPI(&flags); err != nil {
+				return err
+			}
+			client, err := p.client(&flags)
+			if err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), commandTime)
+			defer cancel()
+			link, err := client.Login(ctx, operatorName(as))
+			if err != nil {
+				return err
+			}
+			if flags.asJSON {
+				return printJSON(p, []map[string]string{{"url": link}})
+			}
+			fmt.Fprintln(p.stdout, link)
+			if browser := p.browser(); browser != "" && exec.CommandContext(cmd.Context(), browser, link).Run() != nil {
+				fmt.Fprintln(p.stderr, "could not start a browser; open the link yourself")
+			}
+			return nil
+		},
+	}
+	flags.add(cmd)
+	cmd.Flags().StringVar(&as, "as", "", "the `name` to record in the audit log (default: your user name)")
+	return cmd
+}
+
+// browser returns the program that opens links. It returns "" if $BROWSER is unset and
+// standard output is not a terminal.
+func (p *program) browser() string {
+	for _, variable := range p.env {
+		if name, ok := strings.CutPrefix(variable, "BROWSER="); ok {
+			return name
+		}
+	}
+	switch {
+	case !isTerminal(p.stdout):
+		return ""
+	case runtime.GOOS == "darwin":
+		return "open"
+	}
+	return "xdg-open"
+}

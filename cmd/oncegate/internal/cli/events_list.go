@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"oncegate/admin"
+	"oncegate/admin/display"
+	"oncegate/telemetry/outcome"
+)
+
+type listFlags struct {
+	adminFlags
+	filter filterFlags
+	limit  int
+}
+
+func (p *program) eventsListCommand() *cobra.Command {
+	var flags listFlags
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List and search events",
+		Long: `List events, most recently changed first. Events that you select with
+--needs-attention, --unfinished, --cause, or the status held or unknown are instead
+sorted by when their provider stops retrying.
+
+CAUSE is the reason for the event's status. EFFECT is "possible" if an unfinished
+event may already have taken effect, and "earlier" if an attempt before the last one
+may have. Long values are truncated. --json prints all fields in full.`,
+		Example: `  oncegate events list --tag order=4471
+  oncegate events list --needs-attention
+  oncegate events list --status held --cause timeout --since 14:00`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return p.listEvents(cmd.Context(), &flags) },
+	}
+	flags.add(cmd)
+	flags.filter.add(cmd)
+	cmd.Flags().IntVar(&flags.limit, "limit", 50, "the maximum number of events to list")
+	return cmd
+}
+
+func (p *program) listEvents(ctx context.Context, flags *listFlags) error {
+	q, err := flags.filter.toQuery(flags.limit)
+	if err != nil {
+		return err
+	}
+	var page admin.Page
+	err = p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, d adminAPI) (err error) {
+		page, err = d.Find(ctx, q)
+		return adminError(err)
+	})
+	if err != nil {
+		return err
+	}
+	if flags.asJSON {
+		err = printJSON(p, page.Events)
+	} else {
+		err = p.printEvents(page.Events)
+	}
+	if err != nil {
+		return err
+	}
+	if q.NeedsAttention && !flags.asJSON && page.Totals != nil && page.Totals.Count > 0 {
+		fmt.Fprintf(p.stderr, "%s. %s\n", display.Headline(&page.Totals.Sum), display.Stakes(&page.Totals.Sum))
+	}
+	if page.More {
+		fmt.Fprintln(p.stderr, "more events match; you can raise --limit to", admin.MaxLimit)
+	}
+	return nil
+}
+
+func (p *program) printEvents(events []admin.Event) error {
+	if len(events) == 0 {
+		_, err := fmt.Fprintln(p.stdout, "no events")
+		return err
+	}
+	rows := [][]string{{"SCOPE", "EVENT KEY", "STATUS", "CAUSE", "EFFECT", "DELIVERIES", "CHANGED", "TAGS"}}
+	for i := range events {
+		e := &events[i]
+		rows = append(rows, []string{
+			e.Scope, orDash(e.Key), string(e.Status), orDash(e.Cause), effectCell(e),
+			strconv.Itoa(e.Deliveries), since(e.Changed), orDash(tagsCell(e)),
+		})
+	}
+	return writeTable(p.stdout, rows)
+}
+
+func effectCell(e *admin.Event) string {
+	switch {
+	case display.EarlierEffectPossible(e) && e.Status != admin.StatusDead && e.Status != admin.StatusPending:
+		return "earlier"
+	case e.MayHaveEffect:
+		return "possible"
+	}
+	return "-"
+}
+
+// tagsCell lists the order and the amount first, so that they survive truncation.
+func tagsCell(e *admin.Event) string {
+	var tags []string
+	if e.Amount != "" {
+		tags = append(tags, e.Amount)
+	}
+	for _, tag := range e.Tags {
+		switch name, _, _ := strings.Cut(tag, "="); {
+		case name == outcome.TagOrder:
+			tags = slices.Insert(tags, 0, tag)
+		case e.Amount == "" || name != outcome.TagAmount && name != outcome.TagAmountMinor && name != outcome.TagCurrency:
+			tags = append(tags, tag)
+		}
+	}
+	return strings.Join(tags, " ")
+}

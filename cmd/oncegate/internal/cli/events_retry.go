@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"oncegate/admin"
+)
+
+func (p *program) eventsRetryCommand() *cobra.Command {
+	var flags decideFlags
+	cmd := &cobra.Command{
+		Use:   "retry [KEY]",
+		Short: "Run an event again",
+		Long: `Run an event again in one of three ways, and report which was used:
+
+  - If the event is in the inbox, schedule it for delivery now.
+  - If its request is stored, re-sign and send it. oncegate must be running.
+  - Otherwise, let the provider's next delivery reach the app.
+
+If the event may already have taken effect, you are asked to confirm. Without a
+terminal, pass --yes. Check the app first, because a retry could repeat the effect.
+
+Stored requests are sent one at a time, and the command stops after three failures.
+Events from one batch share a request, so retry them together. The app receives the
+whole batch unless the route sets batch: split.` + decideHelp,
+		Example: `  oncegate events retry evt_1NxV --reason "no charge found"
+  oncegate events retry --status dead --may-have-effect no --reason "handler fixed" --yes --all`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return p.decide(cmd.Context(), admin.ActionRetry, &flags, args)
+		},
+	}
+	flags.add(cmd)
+	cmd.Flags().BoolVar(&flags.force, "force", false, "retry even if the app may still be running the last attempt")
+	cmd.Flags().BoolVar(&flags.nextDelivery, "next-delivery", false, "wait for the provider's next delivery even if the request is stored (not for inbox events)")
+	cmd.Flags().Float64Var(&flags.rate, "rate", 0, "send at most this `number` of stored requests per second")
+	return cmd
+}
+
+// mayDuplicate reports whether the decision could make e take effect a second time.
+func (r *decisionRun) mayDuplicate(e admin.Event) bool {
+	return r.request.Action == admin.ActionRetry && e.RetryMayDuplicate
+}
+
+// confirmRetry retries r.unconfirmed if the user agrees. No time limit runs during the
+// prompt. The retry names the version that was shown, so it fails if the event has changed.
+func (r *decisionRun) confirmRetry(ctx context.Context) error {
+	e := r.unconfirmed
+	warning := fmt.Sprintf("event %s is %s and may already have taken effect", printable(e.Key), e.Status)
+	if !r.interactive {
+		return &usageError{fmt.Errorf("%s; nothing was changed. Check the app, then pass --yes to retry it anyway", warning)}
+	}
+	fmt.Fprintf(r.stderr, "The %s. Retry it anyway? [y/N] ", warning)
+	line, err := bufio.NewReader(r.stdin).ReadString('\n')
+	reply := strings.ToLower(strings.TrimSpace(line))
+	if err != nil || reply != "y" && reply != "yes" {
+		return errors.New("retry cancelled; nothing was changed")
+	}
+	return r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, d adminAPI) error {
+		return r.applyPage(ctx, d, admin.Page{Events: []admin.Event{*e}})
+	})
+}
+
+// queueResends queues the events whose stored request must be sent, and returns the others.
+// Only a running oncegate can send a request, so this switches the run to the admin API.
+func (r *decisionRun) queueResends(ctx context.Context, events []admin.Event) (rest []admin.Event, err error) {
+	if r.request.Action != admin.ActionRetry || r.request.NextDelivery {
+		return events, nil
+	}
+	var toSend []admin.Event
+	for _, e := range events {
+		if e.RetryMethod == admin.RetrySend {
+			toSend = append(toSend, e)
+		} else {
+			rest = append(rest, e)
+		}
+	}
+	if len(toSend) == 0 {
+		return rest, nil
+	}
+	if err := r.throughAPI(&r.flags.adminFlags); err != nil {
+		return nil, err
+	}
+	err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, d adminAPI) error {
+		return r.resends.add(ctx, d, toSend)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("no stored request was sent: %w; sending needs a running oncegate, but --next-delivery does not", err)
+	}
+	return rest, nil
+}
+
+// A resendQueue groups events from all pages by their stored request. The events of a batch
+// share one request, and retrying them in separate calls would send it several times.
+type resendQueue struct {
+	groups [][]admin.Event
+	index  map[[sha256.Size]byte]int // from a request's hash to its position in groups
+}
+
+func (q *resendQueue) add(ctx context.Context, d adminAPI, events []admin.Event) error {
+	if q.index == nil {
+		q.index = map[[sha256.Size]byte]int{}
+	}
+	for _, e := range events {
+		i := len(q.groups)
+		switch stored, err := d.Request(ctx, e.Scope, e.Digest); {
+		case errors.Is(err, admin.ErrNoRequest):
+		// Give the event its own group. The retry will report the problem.
+		case err != nil:
+			return err
+		default:
+			sum := sha256.Sum256(fmt.Appendf(stored.Body, "%q%q%q", e.Scope, stored.Target, stored.Header))
+			if known, ok := q.index[sum]; ok && len(q.groups[known]) < admin.MaxDecisionEvents {
+				i = known
+			}
+			q.index[sum] = i
+		}
+		if i == len(q.groups) {
+			q.groups = append(q.groups, nil)
+		}
+		q.groups[i] = append(q.groups[i], admin.Event{Scope: e.Scope, Key: e.Key, Digest: e.Digest, Version: e.Version})
+	}
+	return nil
+}
+
+// resendAll makes one API call for each queued request. That way results are printed as they
+// arrive, and a lost reply leaves the outcome of only one request unknown.
+func (r *decisionRun) resendAll(ctx context.Context) (err error) {
+	failures, next := 0, time.Now()
+	for _, events := range r.resends.groups {
+		if err != nil || failures >= admin.MaxFailures {
+			r.failed += len(events)
+			note := "skipped: three earlier retries failed"
+			if err != nil {
+				note = "skipped: the command was interrupted"
+			}
+			_ = r.printResult(note, events...) // the command fails in any case
+			continue
+		}
+		select {
+		case <-time.After(time.Until(next)):
+		case <-ctx.Done():
+		}
+		if r.request.Rate > 0 {
+			next = time.Now().Add(admin.Seconds(1 / r.request.Rate))
+		}
+		err = r.withAdmin(ctx, &r.flags.adminFlags, func(ctx context.Context, d adminAPI) error {
+			outcomes, err := r.apply(ctx, d, events)
+			if slices.ContainsFunc(outcomes, func(o admin.Outcome) bool { return o.Failed() }) {
+				failures++
+			}
+			return err
+		})
+		if errors.Is(err, admin.ErrQuery) {
+			return err
+		} else if err != nil {
+			err = errors.Join(err, r.printResult("the retry may have run; check with oncegate events show", events...))
+		}
+	}
+	return err
+}

@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"oncegate/cmd/oncegate/internal/stores"
+	"oncegate/config"
+)
+
+func (p *program) migrateCommand() *cobra.Command {
+	var flags configFlags
+	var limit time.Duration
+	cmd := &cobra.Command{
+		Use:   "migrate",
+		Short: "Create or upgrade the store's tables",
+		Long: `Create or upgrade the tables that this version of oncegate needs. serve does this at
+startup, unless the configuration sets store.migrate: never. It is safe to run this
+command repeatedly, and while oncegate is running.`,
+		Example: `  oncegate store migrate --config oncegate.yaml`,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := p.loadForAdmin(&flags)
+			if err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), limit)
+			defer cancel()
+			if err := migrate(ctx, c); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(p.stdout, "%s is up to date\n", c.Store)
+			return err
+		},
+	}
+	flags.add(cmd)
+	cmd.Flags().DurationVar(&limit, "timeout", 5*time.Minute, "the time limit for the migration")
+	return cmd
+}
+
+func migrate(ctx context.Context, c *config.Config) (err error) {
+	store, err := stores.New(c.Store, c.MaxStoredBytes())
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if closeErr := store.Close(); err == nil {
+			err = closeErr
+		}
+	}()
+	if err := store.Migrate(ctx); err != nil {
+		return err
+	}
+	return migrateDeliveryLog(ctx, c)
+}
+
+func migrateDeliveryLog(ctx context.Context, c *config.Config) (err error) {
+	store, err := stores.OpenDeliveryLog(c)
+	if store == nil || err != nil {
+		return err
+	}
+	defer func() {
+		if closeErr := store.Close(); err == nil {
+			err = closeErr
+		}
+	}()
+	return store.Migrate(ctx)
+}

@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"unicode/utf8"
+)
+
+// Table dimensions, in characters.
+const (
+	maxTableWidth  = 120
+	minColumnWidth = 10 // columns are not truncated below this
+	columnGap      = 2
+)
+
+// writeTable writes rows of equal length as aligned columns. Cells may contain untrusted
+// text. They are truncated if the table would be wider than maxTableWidth.
+func writeTable(w io.Writer, rows [][]string) error {
+	widths := columnWidths(rows)
+	table := tabwriter.NewWriter(w, 0, 0, columnGap, ' ', 0)
+	for _, row := range rows {
+		cells := make([]string, len(row))
+		for i, cell := range row {
+			cells[i] = printable(cell)
+			if runes := []rune(cells[i]); len(runes) > widths[i] {
+				cells[i] = string(runes[:widths[i]-1]) + "…"
+			}
+		}
+		fmt.Fprintln(table, strings.Join(cells, "\t"))
+	}
+	return table.Flush()
+}
+
+// columnWidths fits the columns into maxTableWidth. It narrows the last column first,
+// because that is the least important, and then whichever column is widest.
+func columnWidths(rows [][]string) []int {
+	widths := make([]int, len(rows[0]))
+	last := len(widths) - 1
+	total := last * columnGap
+	for i := range widths {
+		for _, row := range rows {
+			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
+		}
+		total += widths[i]
+	}
+	for ; total > maxTableWidth; total-- {
+		i := last
+		if widths[i] <= minColumnWidth {
+			i = slices.Index(widths, slices.Max(widths))
+		}
+		if widths[i] <= minColumnWidth {
+			break
+		}
+		widths[i]--
+	}
+	return widths
+}
+
+// printJSON prints one JSON object per line.
+func printJSON[T any](p *program, list []T) error {
+	out := json.NewEncoder(p.stdout)
+	for i := range list {
+		if err := out.Encode(&list[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"oncegate/admin"
+	"oncegate/lock"
+)
+
+func TestTablesFit120Columns(t *testing.T) {
+	long := strings.Repeat("é", 200)
+	counts := map[admin.EventStatus]int{}
+	for _, status := range admin.Statuses() {
+		counts[admin.EventStatus(status)] = 1e8
+	}
+	stats := &admin.Stats{
+		DeliveryLog: true,
+		Routes:      []admin.RouteStats{{Route: long, Provider: long, Deliveries: 1e9}},
+		Events:      map[string]map[admin.EventStatus]int{long: counts},
+	}
+	for name, write := range map[string]func(*program) error{
+		"events": func(p *program) error {
+			return p.printEvents([]admin.Event{{Scope: long, Key: long, Status: admin.StatusDiscarded, Tags: []string{"order=" + long}}})
+		},
+		"locks": func(p *program) error {
+			return p.printLocks(admin.ObjectLocks{Locks: []admin.ObjectLock{{Key: long, Holder: long}}}, false)
+		},
+		"inboxes":   func(p *program) error { return p.printInboxTable([]admin.Inbox{{Scope: long}}) },
+		"status":    func(p *program) error { return p.printStatus(&statusResult{Stats: stats}, &statusFlags{}) },
+		"providers": func(p *program) error { return p.listProviders(nil) },
+	} {
+		var out strings.Builder
+		if err := write(&program{stdout: &out}); err != nil || out.Len() == 0 {
+			t.Fatalf("%s: wrote %d bytes, error %v", name, out.Len(), err)
+		}
+		for line := range strings.SplitSeq(out.String(), "\n") {
+			if width := utf8.RuneCountInString(line); width > 120 {
+				t.Errorf("%s: line is %d columns wide: %s", name, width, line)
+			}
+		}
+	}
+}
+
+// Operators copy keys from the table, so tags must be truncated first.
+func TestEventTableKeepsKeysWhole(t *testing.T) {
+	const key = "72d3162e-cc78-11e3-81ab-4c9367dc0958"
+	event := admin.Event{
+		Scope: "github", Key: key, Status: admin.StatusHeld, Cause: lock.ReasonResponded, MayHaveEffect: true,
+		Changed: time.Now(), Tags: []string{"note=" + strings.Repeat("x", 200), "order=4471"},
+	}
+	var out strings.Builder
+	if err := (&program{stdout: &out}).printEvents([]admin.Event{event}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{key, "held", "possible", "order=4471"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("table lacks %q:\n%s", want, &out)
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"oncegate/admin/api"
+	"oncegate/cmd/oncegate/internal/demo/demoshop"
+	"oncegate/cmd/oncegate/internal/server"
+	"oncegate/config"
+)
+
+// Parameters of the demo. demoWork is the shop's processing time for one webhook.
+const (
+	demoEvents   = 100
+	demoCopies   = 5
+	demoParallel = 64
+	demoWork     = 50 * time.Millisecond
+	demoSecret   = "whsec_of_the_demo_alone_9x"
+	demoPath     = "/stripe/webhook"
+)
+
+// An environment contains the demo's servers: two shops, and oncegate in front of one of
+// them.
+type environment struct {
+	unprotected, protected *shopServer
+	stopServer             func() error // nil until the server has started
+	route                  *config.Route
+	front                  *url.URL // the webhook URL that goes through oncegate
+	health                 string
+	admin, token           string // the admin address and the path of its token file
+	config, log            string // file paths
+	logFile                *os.File
+}
+
+// newEnvironment starts the servers, with their files in dir. If it fails, nothing is left
+// running.
+func newEnvironment(ctx context.Context, dir, version string) (s *environment, err error) {
+	s = &environment{config: filepath.Join(dir, "oncegate.yaml"), log: filepath.Join(dir, "oncegate.log")}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, s.close())
+		}
+	}()
+	if s.unprotected, err = openShop(); err != nil {
+		return s, err
+	}
+	if s.protected, err = openShop(); err != nil {
+		return s, err
+	}
+	if s.logFile, err = os.OpenFile(s.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err != nil {
+		return s, err
+	}
+	s.stopServer, err = server.StartLocal(ctx, version, s.logFile, func(at server.Addresses) (*config.Config, error) {
+		return s.configure(dir, at)
+	})
+	return s, err
+}
+
+// configure writes a configuration file for the given addresses and loads it.
+// The commands that the demo suggests read the same file.
+func (s *environment) configure(dir string, at server.Addresses) (*config.Config, error) {
+	text := fmt.Sprintf(`version: 1
+listen: %s
+health: %s
+admin: %s
+state_dir: %q
+upstream: http://%s
+store_timeout: 10s
+drain_timeout: 5s
+store_requests: until-done
+routes:
+  stripe:
+    path: %s
+    provider: stripe
+    secrets: %s
+    tags: {order: {json: /id}}
+`, at.Public, at.Health, at.Admin, dir, s.protected.url.Host, demoPath, demoSecret)
+	if err := os.WriteFile(s.config, []byte(text), 0o600); err != nil {
+		return nil, err
+	}
+	c, err := config.Load(config.Options{Path: s.config})
+	if err != nil {
+		return nil, err
+	}
+	s.route = c.Routes[0]
+	s.front = &url.URL{Scheme: "http", Host: at.Public, Path: demoPath}
+	s.health, s.admin, s.token = at.Health, at.Admin, filepath.Join(dir, api.TokenFile)
+	return c, nil
+}
+
+// close stops oncegate and then the shops.
+func (s *environment) close() (err error) {
+	if s.stopServer != nil {
+		err = s.stopServer()
+	}
+	for _, shop := range []*shopServer{s.unprotected, s.protected} {
+		if shop != nil {
+			err = errors.Join(err, shop.close())
+		}
+	}
+	if s.logFile != nil {
+		err = errors.Join(err, s.logFile.Close())
+	}
+	return err
+}
+
+// A shopServer serves a shop on a free port.
+type shopServer struct {
+	*demoshop.Shop
+	url    *url.URL // the webhook URL
+	server *http.Server
+	wg     sync.WaitGroup
+	err    error // the result of Serve; read only after wg.Wait
+}
+
+func openShop() (*shopServer, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	s := &shopServer{Shop: demoshop.New(demoSecret, demoWork)}
+	s.url = &url.URL{Scheme: "http", Host: l.Addr().String(), Path: demoPath}
+	s.server = &http.Server{Handler: s.Shop, ReadHeaderTimeout: 10 * time.Second}
+	s.wg.Go(func() { s.err = s.server.Serve(l) })
+	return s, nil
+}
+
+func (s *shopServer) close() error {
+	err := s.server.Close()
+	s.wg.Wait()
+	if !errors.Is(s.err, http.ErrServerClosed) {
+		err = errors.Join(err, s.err)
+	}
+	return err
+}

@@ -1,0 +1,28 @@
+package config
+
+import (
+	"regexp"
+	"slices"
+
+	"oncegate/internal/strictyaml"
+)
+
+// signingField matches the settings that are used only to verify or sign requests.
+var signingField = regexp.MustCompile(`^(routes|queues)\.[^.]+\.(verify\b.*\.)?(secrets|test_key|params)\b`)
+
+// LoadWithoutSecrets is like [Load], but tolerates signing secrets that are missing or
+// unreadable. It is for commands that only work with the store.
+//
+// A route whose secrets failed to load has no Verifier. The result must therefore never be
+// used to serve traffic or to redact stored requests.
+func LoadWithoutSecrets(o Options) (*Config, error) {
+	l := &loader{options: o, set: map[string]string{}}
+	config := l.load()
+	l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool { return signingField.MatchString(f.Field) })
+	l.hideValues()
+	l.errs.Sort()
+	if err := l.errs.Err(); err != nil {
+		return nil, err
+	}
+	return config, nil
+}
