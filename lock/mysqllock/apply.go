@@ -13,13 +13,12 @@ import (
 	"oncegate/lock/internal/timestamps"
 )
 
-// rounds bounds how often the changes of a batch are made again because others
-// were at work on the same rows at the same time.
-const rounds = 8
+// maxRounds limits how often a batch is retried after conflicts with concurrent writers.
+const maxRounds = 8
 
-var errRestless = fmt.Errorf("others changed the same records each time: %w", lock.ErrUnavailable)
+var errContended = fmt.Errorf("gave up after repeated conflicts with concurrent writers: %w", lock.ErrUnavailable)
 
-// Apply implements lock.Store. A batch that is too large for one statement is cut.
+// Apply implements lock.Store. It splits a batch that is too large for one statement.
 func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	results, err := s.apply(ctx, batch)
 	if len(batch) < 2 || !errors.Is(err, lock.ErrTooLarge) {
@@ -40,11 +39,11 @@ func (s *Store) apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	if len(batch) == 0 {
 		return nil, nil
 	}
-	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), open: recordsort.Of(batch)}
-	for round := 0; len(a.open) > 0; round++ {
-		if round == rounds {
-			for _, i := range a.open {
-				a.results[i] = lock.Result{Err: errRestless}
+	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), pending: recordsort.Of(batch)}
+	for round := 0; len(a.pending) > 0; round++ {
+		if round == maxRounds {
+			for _, i := range a.pending {
+				a.results[i] = lock.Result{Err: errContended}
 			}
 			break
 		}
@@ -55,95 +54,100 @@ func (s *Store) apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	return a.results, nil
 }
 
-// A batchWrite is a batch on its way.
+// A batchWrite tracks the progress of one batch.
 type batchWrite struct {
 	s       *Store
 	batch   []lock.Change
 	results []lock.Result
-	open    []int // the places that have no result yet, in order of their keys
+	pending []int // indexes of the changes that have no result yet, sorted by key
 }
 
-// round makes the open changes, and then looks at what refused some.
+// round writes the pending changes, then reads the current row for each rejected change. A
+// change stays pending if its expected version matches that row.
 func (a *batchWrite) round(ctx context.Context, round int) error {
-	refused := a.open
+	rejected := a.pending
 	err := a.s.write(ctx, "apply", func() (err error) {
-		refused, err = a.write(ctx, round)
-		if raced(err) {
-			refused, err = a.open, nil // nothing was changed
+		rejected, err = a.write(ctx, round)
+		if isConflict(err) {
+			rejected, err = a.pending, nil // nothing was changed
 		}
 		return err
 	})
-	if err != nil || len(refused) == 0 {
-		a.open = nil
+	if err != nil || len(rejected) == 0 {
+		a.pending = nil
 		return err
 	}
-	var stand []columns.Row
+	var current []columns.Row
 	err = a.s.write(ctx, "apply", func() (err error) {
-		stand, err = a.s.rows(ctx, recordsort.Keys(a.batch, refused))
+		current, err = a.s.rows(ctx, recordsort.Keys(a.batch, rejected))
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	a.open = nil
-	for n, i := range refused {
-		var holds bool
-		a.results[i].Standing, holds = stand[n].Against(&a.batch[i])
-		if holds {
-			a.open = append(a.open, i)
+	a.pending = nil
+	for n, i := range rejected {
+		var matches bool
+		a.results[i].Current, matches = current[n].Against(&a.batch[i])
+		if matches {
+			a.pending = append(a.pending, i)
 		}
 	}
 	return nil
 }
 
-// write hopes in the first round that every expectation holds, which takes one statement.
-func (a *batchWrite) write(ctx context.Context, round int) (refused []int, err error) {
-	begins := !slices.ContainsFunc(a.open, func(i int) bool { return a.batch[i].Expect != lock.None })
-	turns := slices.ContainsFunc(a.open, func(i int) bool { return a.batch[i].Next.Role == lock.RoleTurn }) // whose rows stay
+// write applies the pending changes and returns the indexes of those that were rejected.
+// Where possible, the first round assumes that all expected versions match, which needs only
+// one statement.
+func (a *batchWrite) write(ctx context.Context, round int) (rejected []int, err error) {
+	begins := !slices.ContainsFunc(a.pending, func(i int) bool { return a.batch[i].Expect != lock.None })
+	// Object locks leave expired rows behind, so a plain INSERT would usually fail for
+	// them.
+	objectLocks := slices.ContainsFunc(a.pending, func(i int) bool { return a.batch[i].Next.Role == lock.RoleObject })
 	switch {
-	case round == 0 && (!begins || turns) && a.s.learned.returning.Load():
+	case round == 0 && (!begins || objectLocks) && a.s.server.returning.Load():
 		return a.upsertAll(ctx)
 	case round == 0 && begins:
 		return a.insertAll(ctx)
 	}
-	return a.change(ctx)
+	return a.writeInTransaction(ctx)
 }
 
-// insertAll makes a batch of nothing but begins, all of keys that are new.
-func (a *batchWrite) insertAll(ctx context.Context) (refused []int, err error) {
+// insertAll inserts all pending changes. It fails if any of the keys exists.
+func (a *batchWrite) insertAll(ctx context.Context) (rejected []int, err error) {
 	q := a.newStatement()
-	for _, i := range a.open {
+	for _, i := range a.pending {
 		c := &a.batch[i]
-		a.results[i].Standing = q.row("INSERT", c, timestamps.Moments{}, 0).Applied(c)
+		a.results[i].Current = q.row("INSERT", c, timestamps.Moments{}, 0).Applied(c)
 	}
 	return nil, a.s.exec(ctx, a.s.db, q)
 }
 
 func (a *batchWrite) newStatement() *statement {
 	q := new(statement)
-	q.Grow(1536 + 768*len(a.open))
+	q.Grow(1536 + 768*len(a.pending))
 	return q
 }
 
-// change makes those changes whose expectation holds, in one transaction, and returns the
-// others. Each statement is sent by itself: with several in one text, a Galera cluster's
-// histories are not linearizable.
-func (a *batchWrite) change(ctx context.Context) (refused []int, err error) {
+// writeInTransaction applies the changes whose expected version matches, and returns the
+// indexes of the others. It sends each statement separately, because multi-statement queries
+// are not linearizable on a Galera cluster.
+func (a *batchWrite) writeInTransaction(ctx context.Context) (rejected []int, err error) {
 	err = a.s.transact(ctx, func(tx *sql.Tx) error {
-		stand, at, err := a.lock(ctx, tx)
+		current, at, err := a.lock(ctx, tx)
 		if err != nil {
 			return err
 		}
 		inserts, replaces := a.newStatement(), a.newStatement()
-		for _, i := range a.open {
+		for _, i := range a.pending {
 			c := &a.batch[i]
-			switch old, there := stand[c.Next.Key]; {
-			case !old.admits(c):
-				refused = append(refused, i)
-			case there:
-				a.results[i].Standing = replaces.row("REPLACE", c, old.at, at).Applied(c)
+			switch old, exists := current[c.Next.Key]; {
+			case !old.matches(c):
+				rejected = append(rejected, i)
+			case exists:
+				a.results[i].Current = replaces.row("REPLACE", c, old.at, at).Applied(c)
 			default:
-				a.results[i].Standing = inserts.row("INSERT", c, old.at, at).Applied(c)
+				a.results[i].Current = inserts.row("INSERT", c, old.at, at).Applied(c)
 			}
 		}
 		if err := a.s.exec(ctx, tx, inserts); err != nil {
@@ -151,37 +155,38 @@ func (a *batchWrite) change(ctx context.Context) (refused []int, err error) {
 		}
 		return a.s.exec(ctx, tx, replaces)
 	})
-	return refused, err
+	return rejected, err
 }
 
-// A lockedRow is locked by the transaction that looked at it. The zero value is no row.
+// A lockedRow is a row that the current transaction has locked. The zero value means that
+// the row does not exist.
 type lockedRow struct {
 	version lock.Version
-	over    bool
+	expired bool
 	at      timestamps.Moments // First, Last and Expires
 }
 
-// admits reports whether what c expects holds.
-func (h *lockedRow) admits(c *lock.Change) bool {
+// matches reports whether the row has the version that c expects.
+func (h *lockedRow) matches(c *lock.Change) bool {
 	switch {
 	case h.version == c.Next.Version:
 		return false
-	case h.over:
+	case h.expired:
 		return c.Expect == lock.None
 	}
 	return h.version == c.Expect
 }
 
-// lock locks the rows that are there under the open keys. At is the
-// server's time, where there is any such row.
-func (a *batchWrite) lock(ctx context.Context, tx *sql.Tx) (stand map[lock.Key]lockedRow, at int64, err error) {
+// lock locks the existing rows of the pending changes. It also returns the server's time, or
+// 0 if there are no such rows.
+func (a *batchWrite) lock(ctx context.Context, tx *sql.Tx) (current map[lock.Key]lockedRow, at int64, err error) {
 	rows, err := tx.QueryContext(ctx, `SELECT `+columns.Key+`, version, role, state, mark, coalesce(expires_at, 0), first_seen, last_seen, `+
-		now+` FROM `+byKey+` WHERE `+whereKeys(recordsort.Keys(a.batch, a.open))+` FOR UPDATE`)
+		now+` FROM `+byKey+` WHERE `+whereKeys(recordsort.Keys(a.batch, a.pending))+` FOR UPDATE`)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer rows.Close()
-	stand = make(map[lock.Key]lockedRow, len(a.open))
+	current = make(map[lock.Key]lockedRow, len(a.pending))
 	var r lock.Record
 	var m timestamps.Moments
 	var role, state, mark int64
@@ -193,7 +198,7 @@ func (a *batchWrite) lock(ctx context.Context, tx *sql.Tx) (stand map[lock.Key]l
 		copy(r.Digest[:], digest)
 		copy(r.Version[:], version)
 		r.Role, r.State, r.Mark = lock.RoleOf(role), lock.StateOf(state), lock.MarkOf(mark)
-		stand[r.Key] = lockedRow{r.Version, m.Over(at) && !r.Newer(), m}
+		current[r.Key] = lockedRow{r.Version, m.Expired(at) && !r.Newer(), m}
 	}
-	return stand, at, rows.Err()
+	return current, at, rows.Err()
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -9,7 +11,7 @@ import (
 	"oncegate/lock/mysqllock"
 )
 
-// B59: a backlog is purged where no statement may take longer than 2 s.
+// A large backlog of expired records must be purged despite a statement timeout.
 func TestBackground(t *testing.T) {
 	server := testenv.MariaDB(t, "--max-statement-time=10")
 	database := server.Database(t)
@@ -21,7 +23,7 @@ func TestBackground(t *testing.T) {
 			exec(t, raw(t, dsn), fmt.Sprintf(`SET STATEMENT max_statement_time = 0 FOR INSERT INTO oncegate_claims
 				SELECT namespace, scope, unhex(sha2(seq, 256)), first_seen, last_seen, written_at, lease_until, runs_until,
 					expires_at - 1000000000000, due_at, role, state, mark, version,
-					reason, key_text, tags, record, answer_body, request
+					reason, key_text, tags, record, response_body, request
 				FROM oncegate_claims, seq_1_to_%d`, n))
 		},
 		Stored: func(t testing.TB) int { return stored(t, raw(t, dsn)) },

@@ -9,7 +9,7 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// List implements lock.Catalog. Its records lack AnswerBody, and what is in Request.
+// List implements lock.Catalog. The records omit ResponseBody and the contents of Request.
 func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	var records []lock.Record
 	q := listQuery(&f, after, limit)
@@ -39,7 +39,7 @@ var dialect = columns.Dialect{
 		}
 		return now + ` - ?`, []any{d.Microseconds()}
 	},
-	Why: func(why string) (string, []any) {
+	Reason: func(why string) (string, []any) {
 		return `substring_index(reason, ': ', 1) = ?`, []any{[]byte(why)}
 	},
 }
@@ -50,36 +50,36 @@ func listQuery(f *lock.Filter, after lock.Cursor, limit int) *columns.Query {
 	if columns.Open(f) {
 		q.Add(` FORCE INDEX (claims_state)`)
 	}
-	q.Add(` WHERE namespace = ? AND `+within, []byte(f.Namespace))
+	q.Add(` WHERE namespace = ? AND `+unexpired, []byte(f.Namespace))
 	if f.State != lock.StateReleased && columns.Open(f) {
-		q.Add(` AND expires_at IS NULL`) // as they all are: so the index has them in order
+		// This is true of all such rows, but lets the server read them in index order.
+		q.Add(` AND expires_at IS NULL`)
 	}
 	dialect.Select(q, f, after)
 	q.Order(f, limit)
 	return q
 }
 
-// Count implements lock.Catalog. It reads no record that is within its retention,
-// but the index, which knows the scope, state and expiry of each.
+// Count implements lock.Catalog. It counts unexpired records from the index alone.
 func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error) {
-	all, over := map[lock.ScopeState]int{}, map[lock.ScopeState]int{}
+	all, expired := map[lock.ScopeState]int{}, map[lock.ScopeState]int{}
 	err := s.read(ctx, "count", func() error {
 		if err := s.countBy(ctx, all, `FORCE INDEX (claims_state) WHERE namespace = ?`, namespace); err != nil {
 			return err
 		}
-		return s.countBy(ctx, over, `FORCE INDEX (claims_state) WHERE namespace = ? AND `+pastRetention, namespace)
+		return s.countBy(ctx, expired, `FORCE INDEX (claims_state) WHERE namespace = ? AND `+pastRetention, namespace)
 	})
 	if err != nil {
 		return lock.Counts{}, err
 	}
 	counts := lock.Counts{Claims: map[lock.ScopeState]int{}}
 	for k, n := range all {
-		counts.Add(k, n-over[k], over[k])
+		counts.Add(k, n-expired[k], expired[k])
 	}
 	return counts, nil
 }
 
-// countBy counts what a clause selects, by scope and state.
+// countBy counts the rows that match clause, grouped by scope and state.
 func (s *Store) countBy(ctx context.Context, counts map[lock.ScopeState]int, clause, namespace string) error {
 	clear(counts)
 	q := &columns.Query{}

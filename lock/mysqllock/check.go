@@ -12,36 +12,36 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// needs are the settings that a server's promise hangs on, and the values that
-// keep it: MariaDB's and MySQL's.
-var needs = []struct {
-	setting, weakness, sound, advice string
+// requiredSettings lists the server settings that the store depends on, with their safe
+// values on MariaDB and MySQL.
+var requiredSettings = []struct {
+	setting, weakness, safe, advice string
 }{
-	{"innodb_flush_log_at_trx_commit", "flush", "1 3", "commits are lost with the power, or with the server; set it to 1"},
-	{"innodb_doublewrite", "doublewrite", "ON 1 DETECT_AND_RECOVER", "a page half written is lost; set it to ON"},
-	{"read_only", "read_only", "OFF 0", "nothing can be written: it is a replica, or was made read-only; connect to the primary"},
-	{"sync_binlog", "binlog", "1", "a replica that takes over may lack the last commits; set it to 1"},
+	{"innodb_flush_log_at_trx_commit", "flush", "1 3", "a crash or power failure can lose commits; set it to 1"},
+	{"innodb_doublewrite", "doublewrite", "ON 1 DETECT_AND_RECOVER", "a crash can corrupt a partly written page; set it to ON"},
+	{"read_only", "read_only", "OFF 0", "the server is a replica or is read-only; connect to the primary"},
+	{"sync_binlog", "binlog", "1", "a failover can lose recent commits; set it to 1"},
 }
 
 const (
-	// leastPacket is room for the largest request that is kept by default, and an
-	// answer; so is MariaDB's own default.
-	leastPacket = 16 << 20
-	// byDefault is what they take together.
-	byDefault = 6 << 20
+	// minPacket is enough for a record of defaultRecordSize. It is also MariaDB's default.
+	minPacket = 16 << 20
+	// defaultRecordSize is the sum of the default size limits for a stored request and
+	// response.
+	defaultRecordSize = 6 << 20
 )
 
-// PacketFor is how large a packet must be allowed for a request and an answer of so
-// many bytes: they are sent in hex.
+// PacketFor returns the max_allowed_packet needed to store a request and response that total
+// largest bytes. Values are sent in hex, which doubles their size.
 func PacketFor(largest int64) int64 {
-	if largest <= byDefault {
-		return leastPacket
+	if largest <= defaultRecordSize {
+		return minPacket
 	}
-	return min(2*largest+4<<20, mostPacket)
+	return min(2*largest+4<<20, maxPacket)
 }
 
-// Check implements lock.Checker. Its names are flush, doublewrite, read_only,
-// binlog, packet and engine.
+// Check implements lock.Checker. It can report flush, doublewrite, read_only, binlog, packet
+// and engine.
 func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	settings := map[string]string{}
 	var engine string
@@ -62,33 +62,34 @@ func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	})
 	if errors.Is(err, sql.ErrNoRows) {
 		s.calls.Forget()
-		return nil, fmt.Errorf("mysql: check: the table oncegate_claims is gone: %w", lock.ErrUnfit)
+		return nil, fmt.Errorf("mysql: check: table oncegate_claims does not exist: %w", lock.ErrUnusable)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if !strings.EqualFold(settings["log_bin"], "ON") {
-		settings["sync_binlog"] = "1" // there is none to be synced
+		settings["sync_binlog"] = "1" // irrelevant without a binary log
 	}
 	var found []lock.Weakness
-	for _, n := range needs {
+	for _, n := range requiredSettings {
 		value, known := settings[n.setting]
 		switch {
 		case !known:
-			found = append(found, lock.Weakness{Name: n.weakness, Unknown: true, Detail: "the server does not tell " + n.setting})
-		case !strings.Contains(" "+n.sound+" ", " "+value+" "):
+			found = append(found, lock.Weakness{Name: n.weakness, Unknown: true, Detail: "the server does not report " + n.setting})
+		case !strings.Contains(" "+n.safe+" ", " "+value+" "):
 			found = append(found, lock.Weakness{Name: n.weakness, Detail: fmt.Sprintf("%s is %s: %s", n.setting, value, n.advice)})
 		}
 	}
 	if n, err := strconv.Atoi(settings["max_allowed_packet"]); err != nil {
-		found = append(found, lock.Weakness{Name: "packet", Unknown: true, Detail: "the server does not tell max_allowed_packet"})
-	} else if need := PacketFor(s.options.Largest); int64(n) < need {
+		found = append(found, lock.Weakness{Name: "packet", Unknown: true, Detail: "the server does not report max_allowed_packet"})
+	} else if need := PacketFor(s.options.MaxRecordSize); int64(n) < need {
 		found = append(found, lock.Weakness{Name: "packet", Detail: fmt.Sprintf(
-			"max_allowed_packet is %d bytes: of an event as large as max_body and max_answer allow, answer or request can't be kept; set it to %d or more, or these lower", n, need)})
+			"max_allowed_packet is %d bytes, which is too small for the largest allowed request and "+
+				"response; set it to %d or more, or lower max_body and max_stored_response", n, need)})
 	}
 	if !strings.EqualFold(engine, "InnoDB") {
 		found = append(found, lock.Weakness{Name: "engine", Detail: "the table's engine is " + engine +
-			", which has no transactions: ALTER TABLE oncegate_claims ENGINE=InnoDB"})
+			", which does not support transactions; run ALTER TABLE oncegate_claims ENGINE=InnoDB"})
 	}
 	return found, nil
 }

@@ -16,15 +16,15 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-var errURL = errors.New("mysql: the url can't be read: it must look like mysql://user:password@host:3306/database, " +
-	"with special characters percent-encoded and known parameters only")
+var errURL = errors.New("mysql: invalid URL: use the form mysql://user:password@host:3306/database, " +
+	"percent-encode special characters, and check the parameter names")
 
-// Connector returns what connects as a Store with these options does, for other
-// tables beside the claims. Pool and NoMigrate say nothing here.
+// Connector returns a connector with the same connection settings as a Store, for access to
+// other tables in the database. It ignores Pool and NoMigrate.
 func Connector(o Options) (driver.Connector, error) { return newConnector(&o, new(serverInfo)) }
 
-// newConnector reads the options. Each new connection is noted in l. What the libraries say of a URL may hold the
-// password, so it is left out.
+// newConnector returns a connector that records the server's properties in l. It does not
+// wrap URL parsing errors, because they may contain the password.
 func newConnector(o *Options, l *serverInfo) (driver.Connector, error) {
 	config, err := parse(o.URL)
 	if err != nil {
@@ -37,17 +37,17 @@ func newConnector(o *Options, l *serverInfo) (driver.Connector, error) {
 		config.Timeout = 5 * time.Second
 	}
 	config.RejectReadOnly = true    // after a failover, try another connection
-	config.InterpolateParams = true // saves the trip that prepares
+	config.InterpolateParams = true // avoids a round trip to prepare each statement
 	if config.MaxAllowedPacket == mysql.NewConfig().MaxAllowedPacket {
-		config.MaxAllowedPacket = mostPacket // the server's is what counts
+		config.MaxAllowedPacket = maxPacket // only the server's limit should apply
 	}
 	config.Logger = &mysql.NopLogger{}
 	if config.Params == nil {
 		config.Params = map[string]string{}
 	}
-	// What does not fit is refused, not cut; each statement and each commit ends what
-	// it ends; and no answer leaves rows out. An administrator may have set other
-	// defaults, for other programs.
+	// Override server defaults that may have been changed for other programs. We need errors
+	// instead of truncated values, autocommit, no chained transactions and no implicit row
+	// limit.
 	config.Params["sql_mode"] = "'STRICT_ALL_TABLES'"
 	config.Params["autocommit"] = "1"
 	config.Params["completion_type"] = "'NO_CHAIN'"
@@ -78,9 +78,8 @@ func parse(text string) (*mysql.Config, error) {
 	if err != nil || u.Scheme != "mysql" || u.Hostname() == "" || strings.Trim(u.Path, "/") == "" {
 		return nil, errURL
 	}
-	// The library reads its own form, which has no escapes but for the
-	// database's name; the parts that need some are set afterwards. Not the
-	// address: from that it takes the name that a certificate must have.
+	// The driver's DSN format cannot escape credentials, so they are set after parsing. The
+	// address must be in the DSN, because the driver derives the TLS server name from it.
 	config, err := mysql.ParseDSN("tcp(" + net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "3306")) + ")/?" + u.RawQuery)
 	if err != nil {
 		return nil, err
@@ -91,54 +90,56 @@ func parse(text string) (*mysql.Config, error) {
 	return config, nil
 }
 
-// mostPacket is the largest value that servers take for max_allowed_packet.
-const mostPacket = 1 << 30
+// maxPacket is the largest valid value of max_allowed_packet.
+const maxPacket = 1 << 30
 
 // A connector sets up each new connection.
 type connector struct {
 	driver.Connector
-	learned *serverInfo
-	most    int64 // the largest packet that the driver sends
+	server *serverInfo
+	limit  int64 // the largest packet that the driver sends
 }
 
-// A serverInfo is what new connections have told.
+// A serverInfo contains the server properties that were read on connecting, and callbacks
+// for new connections.
 type serverInfo struct {
-	packet    atomic.Int64 // how large a statement may be; 0: that is not known yet
+	packet    atomic.Int64 // maximum statement size in bytes; 0 until known
 	returning atomic.Bool  // see hasReturning
-	connected func()       // of each; nil: nobody is
-	// endsIdle is told of each that the server will end when it idles. Nil: they are not the
-	// store's own, and have no transactions.
-	endsIdle func()
+	connected func()       // called for each new connection; may be nil
+	// onIdleTimeout is called for each connection that the server will close when it is
+	// idle. It is nil for connections from Connector, which run no transactions and need no
+	// timeout.
+	onIdleTimeout func()
 }
 
-// setup is told to each new connection. At the servers' own default of isolation, a
-// look at a row that is not there locks the gap around it. On a node of a Galera
-// cluster, what others have committed is there a little later, unless one waits for
-// it: a settle would not find its own begin.
+// setup is run on each new connection. READ COMMITTED avoids the gap locks that the default
+// isolation level takes for missing rows. wsrep_sync_wait makes a Galera node catch up with
+// other nodes before a read. Without it, a settle might not find the claim.
 var setup = []string{"SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "SET SESSION wsrep_sync_wait = 1"}
 
-// A replica that vanishes in a transaction would keep its rows locked until TCP gives up, for
-// hours. MySQL can't tell such a connection from one that idles in the pool, so there the pool
-// lets go of them after mostIdle.
+// If oncegate's host disappears during a transaction, its rows stay locked until TCP times
+// out, which can take hours. MariaDB can time out idle transactions. MySQL can only time out
+// idle connections, so there the pool closes them first, after maxIdle.
 const (
 	limitTransaction = "SET SESSION idle_transaction_timeout = 5"
 	limitConnection  = "SET SESSION wait_timeout = 30"
-	mostIdle         = 25 * time.Second
+	maxIdle          = 25 * time.Second
 )
 
-// limitIdling sets the first of these that is taken. A pooler may refuse both; a connection that
-// is lost fails its next statement too.
-func (c connector) limitIdling(ctx context.Context, e driver.ExecerContext) {
+// setIdleTimeout sets the first timeout that the server supports. Errors are ignored: a
+// pooler may reject both statements, and a broken connection also fails its next statement.
+func (c connector) setIdleTimeout(ctx context.Context, e driver.ExecerContext) {
 	if _, err := e.ExecContext(ctx, limitTransaction, nil); err == nil {
 		return
 	}
 	if _, err := e.ExecContext(ctx, limitConnection, nil); err == nil {
-		c.learned.endsIdle()
+		c.server.onIdleTimeout()
 	}
 }
 
-// hasReturning asks whether INSERT ... RETURNING may be used: by MariaDB from 10.11 on, which
-// alone reads the comment, and not on a Galera node, which runs a statement again by itself.
+// hasReturning selects 1 if INSERT ... RETURNING is safe to use. Only MariaDB 10.11 and
+// later execute the comment. Galera nodes are excluded because they retry statements
+// automatically.
 const hasReturning = "SELECT 0 /*M!101100 + (@@global.wsrep_on = 0) */"
 
 // Connect implements driver.Connector.
@@ -149,38 +150,38 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	}
 	e, ok := conn.(driver.ExecerContext)
 	if !ok {
-		return nil, errors.Join(errors.New("the driver can't execute"), conn.Close())
+		return nil, errors.Join(errors.New("the driver does not implement driver.ExecerContext"), conn.Close())
 	}
 	for _, statement := range setup {
-		// MySQL, which is never a Galera node under that name, knows no such variable.
-		if _, err := e.ExecContext(ctx, statement, nil); err != nil && numberOf(err) != unknownVariable {
+		// MySQL does not have the wsrep_sync_wait variable.
+		if _, err := e.ExecContext(ctx, statement, nil); err != nil && errorNumber(err) != unknownVariable {
 			return nil, errors.Join(err, conn.Close())
 		}
 	}
-	if c.learned.endsIdle != nil {
-		c.limitIdling(ctx, e)
+	if c.server.onIdleTimeout != nil {
+		c.setIdleTimeout(ctx, e)
 	}
-	packet, err := number(ctx, conn, "SELECT @@max_allowed_packet")
+	packet, err := queryInt(ctx, conn, "SELECT @@max_allowed_packet")
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	returning, err := number(ctx, conn, hasReturning)
-	if err != nil && numberOf(err) != unknownVariable {
+	returning, err := queryInt(ctx, conn, hasReturning)
+	if err != nil && errorNumber(err) != unknownVariable {
 		return nil, errors.Join(err, conn.Close())
 	}
-	c.learned.returning.Store(returning == 1)
-	c.learned.packet.Store(min(packet, c.most))
-	if c.learned.connected != nil {
-		c.learned.connected()
+	c.server.returning.Store(returning == 1)
+	c.server.packet.Store(min(packet, c.limit))
+	if c.server.connected != nil {
+		c.server.connected()
 	}
 	return conn, nil
 }
 
-// number asks a new connection for a number.
-func number(ctx context.Context, conn driver.Conn, statement string) (n int64, err error) {
+// queryInt runs a query that returns one integer.
+func queryInt(ctx context.Context, conn driver.Conn, statement string) (n int64, err error) {
 	q, ok := conn.(driver.QueryerContext)
 	if !ok {
-		return 0, errors.New("the driver can't query")
+		return 0, errors.New("the driver does not implement driver.QueryerContext")
 	}
 	rows, err := q.QueryContext(ctx, statement, nil)
 	if err != nil {
@@ -199,5 +200,5 @@ func number(ctx context.Context, conn driver.Conn, statement string) (n int64, e
 	case []byte:
 		return strconv.ParseInt(string(v), 10, 64)
 	}
-	return 0, fmt.Errorf("%s: %T is no number", statement, row[0])
+	return 0, fmt.Errorf("%s: got %T, want an integer", statement, row[0])
 }

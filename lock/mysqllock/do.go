@@ -7,33 +7,32 @@ import (
 	"database/sql"
 )
 
-// write runs f, and read runs it on a connection that is not reserved for
-// writing. Both bring the tables up to date first, where that has not been
-// done, and run f once more where a connection turns out to be lost, so f must
-// be safe to repeat. doing is for the error.
-func (s *Store) write(ctx context.Context, doing string, f func() error) error {
-	return s.calls.Write(ctx, doing, s.once(f))
+// write runs f, after migrating the tables if necessary. If the connection is lost, it
+// retries f once, so f must be idempotent. op names the operation in errors.
+//
+// read does the same, but does not use the connections that are reserved for writes.
+func (s *Store) write(ctx context.Context, op string, f func() error) error {
+	return s.calls.Write(ctx, op, s.once(f))
 }
 
-func (s *Store) read(ctx context.Context, doing string, f func() error) error {
-	return s.calls.Read(ctx, doing, s.once(f))
+func (s *Store) read(ctx context.Context, op string, f func() error) error {
+	return s.calls.Read(ctx, op, s.once(f))
 }
 
 func (s *Store) once(f func() error) func() (lost bool, err error) {
 	return func() (bool, error) {
 		err := f()
-		if err == nil || !lost(err) {
+		if err == nil || !isConnectionLost(err) {
 			return false, err
 		}
-		// Those that idle lead to where this one led.
+		// Close the idle connections too, because they go to the same server.
 		s.db.SetMaxIdleConns(0)
 		s.db.SetMaxIdleConns(s.options.Pool)
 		return true, err
 	}
 }
 
-// gone reports whether a table is not there any more.
-func gone(err error) bool { return numberOf(err) == noTable }
+func isMissingTable(err error) bool { return errorNumber(err) == noTable }
 
 // transact runs f in a transaction.
 func (s *Store) transact(ctx context.Context, f func(*sql.Tx) error) error {
@@ -42,8 +41,8 @@ func (s *Store) transact(ctx context.Context, f func(*sql.Tx) error) error {
 		return err
 	}
 	if err := f(tx); err != nil {
-		// Where a rollback fails the connection is closed, which undoes
-		// the transaction as well.
+		// If the rollback fails, the connection is closed, which also aborts the
+		// transaction.
 		if rollback := tx.Rollback(); !errors.Is(rollback, sql.ErrTxDone) {
 			return errors.Join(err, rollback)
 		}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -7,16 +9,17 @@ import (
 	"oncegate/lock/mysqllock"
 )
 
-// C12: an app's migrate:fresh in a shared database, and less than that.
+// An app that shares the database may drop our tables, for example with Laravel's
+// migrate:fresh.
 func TestTableDropped(t *testing.T) {
 	server := servers.MariaDB(t)
 	for name, statement := range map[string]string{
-		"the claims": "DROP TABLE oncegate_claims",
-		"all":        "DROP TABLE oncegate_claims, oncegate_migrations",
+		"claims table": "DROP TABLE oncegate_claims",
+		"all tables":   "DROP TABLE oncegate_claims, oncegate_migrations",
 	} {
-		t.Run("C12 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			database := server.Database(t)
-			s := opened(t, mysqllock.Options{URL: server.URL(database)})
+			s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 			locktest.Dropped(t, s, func() { exec(t, raw(t, server.DSN(database)), statement) })
 		})
 	}

@@ -8,8 +8,8 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// Due implements lock.Catalog. Where the server can (MySQL 8, MariaDB 10.6), it leaves out
-// what another replica is reading or beginning in this moment.
+// Due implements lock.Catalog. On MySQL 8, MariaDB 10.6 and later, it skips rows that
+// another replica has locked.
 func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) (due []lock.Record, err error) {
 	q, skips := &columns.Query{}, !s.noSkipLocked.Load()
 	q.Add(`SELECT `+columns.Due+`, `+columns.Moments+`, `+now+` FROM oncegate_claims FORCE INDEX (claims_due)
@@ -26,15 +26,15 @@ func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) (du
 			return err
 		})
 	})
-	if skips && numberOf(err) == syntaxError {
+	if skips && errorNumber(err) == syntaxError {
 		s.noSkipLocked.Store(true)
 		return s.Due(ctx, namespace, scope, limit)
 	}
 	return due, err
 }
 
-// Backlogs implements lock.Catalog. The states, those that can be acknowledged, lead into the
-// index.
+// Backlogs implements lock.Catalog. The query lists all states of inbox events so that it
+// can use the claims_state index.
 func (s *Store) Backlogs(ctx context.Context, namespace string) (backlogs lock.Backlogs, err error) {
 	q := &columns.Query{}
 	q.Add(columns.Backlog+now+` - min(due_at) FROM oncegate_claims FORCE INDEX (claims_state)

@@ -12,10 +12,9 @@ import (
 	"oncegate/lock"
 )
 
-// numberOf returns the number of what the server said; see "Server Error
-// Message Reference" in MySQL's manual, and "MariaDB Error Codes". It is 0 for
-// all that the server did not say.
-func numberOf(err error) uint16 {
+// errorNumber returns the server's error number, or 0 if err did not come from the server.
+// See "Server Error Message Reference" in the MySQL manual, and "MariaDB Error Codes".
+func errorNumber(err error) uint16 {
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		return e.Number
 	}
@@ -23,17 +22,16 @@ func numberOf(err error) uint16 {
 }
 
 const (
-	nullRefused     = 1048
+	nullRejected    = 1048
 	syntaxError     = 1064
 	noTable         = 1146
 	unknownVariable = 1193
 	outOfRange      = 1690
 )
 
-// tooLarge reports whether what was sent is more than the server takes, or the
-// driver would send it.
+// tooLarge reports whether a statement exceeded a size limit of the server or the driver.
 func tooLarge(err error) bool {
-	switch numberOf(err) {
+	switch errorNumber(err) {
 	case 1153, 1301, // larger than max_allowed_packet
 		1118, // a row larger than the redo log allows
 		1197: // a transaction larger than max_binlog_cache_size
@@ -42,43 +40,43 @@ func tooLarge(err error) bool {
 	return errors.Is(err, mysql.ErrPktTooLarge) || errors.Is(err, lock.ErrTooLarge)
 }
 
-// failed wraps what the library or the server said. Where the server answers
-// but can't serve as a store it is unfit. A statement that is wrong in itself
-// is neither. All else counts as out of reach.
-func failed(doing string, err error) error {
+// wrapError classifies err as lock.ErrTooLarge, lock.ErrUnusable (the server is reachable
+// but misconfigured) or, by default, lock.ErrUnavailable. An invalid statement gets no
+// classification.
+func wrapError(op string, err error) error {
 	if tooLarge(err) {
-		return fmt.Errorf("mysql: %s: %w: %w", doing, lock.ErrTooLarge, err)
+		return fmt.Errorf("mysql: %s: %w: %w", op, lock.ErrTooLarge, err)
 	}
-	switch numberOf(err) {
-	case 1044, 1142, 1143, 1227, // no right to the database, table, column, or at all
+	switch errorNumber(err) {
+	case 1044, 1142, 1143, 1227, // access denied
 		1049,             // no such database
 		1054,             // no such column
 		1146,             // no such table
 		1290, 1792, 1836, // read-only
-		1665: // the binary log can't take READ COMMITTED
-		return fmt.Errorf("mysql: %s: %w: %w", doing, lock.ErrUnfit, err)
+		1665: // the binary log format does not support READ COMMITTED
+		return fmt.Errorf("mysql: %s: %w: %w", op, lock.ErrUnusable, err)
 	case syntaxError,
-		1062,                    // duplicate key
-		nullRefused, 1264, 1366, // out of range, wrong value
+		1062,                     // duplicate key
+		nullRejected, 1264, 1366, // out of range, wrong value
 		1406: // too long
-		return fmt.Errorf("mysql: %s: %w", doing, err)
+		return fmt.Errorf("mysql: %s: %w", op, err)
 	}
-	if errors.Is(err, lock.ErrUnfit) || errors.Is(err, lock.ErrUnavailable) {
-		return fmt.Errorf("mysql: %s: %w", doing, err)
+	if errors.Is(err, lock.ErrUnusable) || errors.Is(err, lock.ErrUnavailable) {
+		return fmt.Errorf("mysql: %s: %w", op, err)
 	}
-	return fmt.Errorf("mysql: %s: %w: %w", doing, lock.ErrUnavailable, err)
+	return fmt.Errorf("mysql: %s: %w: %w", op, lock.ErrUnavailable, err)
 }
 
-// lost reports whether the connection broke, so that another may serve.
-func lost(err error) bool {
+// isConnectionLost reports whether a retry on another connection may succeed.
+func isConnectionLost(err error) bool {
 	if tooLarge(err) {
 		return false
 	}
-	switch numberOf(err) {
+	switch errorNumber(err) {
 	case 0:
 	case 1053, 1927, // the server shuts down; the connection was killed
-		4031, // MySQL has ended it for idling
-		1047: // a Galera node that has lost its cluster, or not yet found it
+		4031, // MySQL closed an idle connection
+		1047: // the Galera node is not connected to its cluster
 		return true
 	default:
 		return false
@@ -88,12 +86,12 @@ func lost(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// raced reports whether a transaction was undone because of others at work on
-// the same rows, so that it may be made again.
-func raced(err error) bool {
-	switch numberOf(err) {
-	case 1062, // somebody else inserted the row first
-		1205, 1213, // the lock did not come in time; deadlock
+// isConflict reports whether a transaction failed because of a concurrent writer and can be
+// retried.
+func isConflict(err error) bool {
+	switch errorNumber(err) {
+	case 1062, // duplicate key
+		1205, 1213, // lock wait timeout; deadlock
 		1020: // MariaDB: the row has changed since it was read
 		return true
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -19,8 +21,7 @@ import (
 	"oncegate/lock/mysqllock"
 )
 
-// galera starts a Galera cluster of n nodes. All begin empty, so that none has to
-// be sent what another holds.
+// galera starts a Galera cluster with n empty nodes.
 func galera(t *testing.T, n int) (nodes []*testenv.MariaDBServer) {
 	t.Helper()
 	const library = "/usr/lib/galera/libgalera_smm.so"
@@ -45,13 +46,13 @@ func galera(t *testing.T, n int) (nodes []*testenv.MariaDBServer) {
 	return nodes
 }
 
-// The suite must pass where each process speaks with another node of a cluster. What
-// one node has committed is not yet there on the other: the store waits for it.
+// The conformance suite must pass when stores connect to different nodes, although commits
+// reach the other nodes with a delay.
 func TestGalera(t *testing.T) {
 	nodes := galera(t, 2)
 	database := nodes[0].Database(t)
 	url := func(i int) string { return nodes[i%len(nodes)].URL(database) }
-	if err := opened(t, mysqllock.Options{URL: url(0)}).Migrate(t.Context()); err != nil {
+	if err := openWithCleanup(t, mysqllock.Options{URL: url(0)}).Migrate(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	admin := raw(t, nodes[0].DSN(database)+"?wsrep_sync_wait=7")
@@ -63,26 +64,26 @@ func TestGalera(t *testing.T) {
 				n++
 				return open(t, mysqllock.Options{URL: url(n)})
 			},
-			Pass:    func(t testing.TB, d time.Duration) { pass(t, admin, d) },
+			Pass:    func(t testing.TB, d time.Duration) { advanceTime(t, admin, d) },
 			Stored:  func(t testing.TB) int { return stored(t, admin) },
 			Rewrite: func(t testing.TB, column string, n int) { rewrite(t, admin, column, n) },
 		}
 	})
-	t.Run("B64 by a node that did not begin it", func(t *testing.T) {
+	t.Run("lost replies on the second node", func(t *testing.T) {
 		empty(t, admin)
 		proxy := locktest.NewProxy(t, nodes[1].Addr)
 		through := strings.Replace(url(1), nodes[1].Addr, proxy.Addr, 1)
-		locktest.LostReplies(t, opened(t, mysqllock.Options{URL: through}), proxy)
+		locktest.LostReplies(t, openWithCleanup(t, mysqllock.Options{URL: through}), proxy)
 	})
-	t.Run("B56 1047 a node that has lost its cluster", func(t *testing.T) {
-		s := opened(t, mysqllock.Options{URL: url(0)})
+	t.Run("node loses quorum", func(t *testing.T) {
+		s := openWithCleanup(t, mysqllock.Options{URL: url(0)})
 		e := locktest.Begin("e")
 		locktest.MustApply(t, s, e)
 		nodes[1].Kill(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		err := error(nil)
-		for err == nil && ctx.Err() == nil { // until it has noticed
+		for err == nil && ctx.Err() == nil { // until the node detects the failure
 			time.Sleep(50 * time.Millisecond)
 			_, err = s.Read(ctx, []lock.Key{e.Next.Key})
 		}
@@ -93,7 +94,7 @@ func TestGalera(t *testing.T) {
 			t.Fatalf("apply: %v", err)
 		}
 		exec(t, admin, "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=1'")
-		for done := locktest.Settle(e); ctx.Err() == nil; { // until it serves again
+		for done := locktest.Settle(e); ctx.Err() == nil; { // until the node accepts writes again
 			results, err := s.Apply(ctx, []lock.Change{done})
 			if err == nil && results[0].Applied(done) {
 				return
@@ -103,7 +104,8 @@ func TestGalera(t *testing.T) {
 	})
 }
 
-// empty removes all records, also where the other node is still told of some.
+// empty deletes all records. It retries on conflicts with writes that are still being
+// replicated.
 func empty(t testing.TB, db *sql.DB) {
 	t.Helper()
 	for {

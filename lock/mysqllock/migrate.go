@@ -10,19 +10,16 @@ import (
 	"oncegate/lock/internal/schema"
 )
 
-// A migration only ever adds, so that the release before it goes on working on
-// the new tables. It is one statement, which the server makes whole or not at
-// all, and which does nothing where another replica came first.
+// Migrations must be additive, so that the previous release still works with the new schema.
+// Each must be one atomic statement that does nothing if another replica has already run it.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS
 
-// newest is the number of the newest migration.
-const newest = 1
+const schemaVersion = 1
 
-// Migrate brings the tables up to date, whatever Options say. It needs the
-// CREATE privilege; Store's other methods need no more than SELECT, INSERT,
-// UPDATE and DELETE.
+// Migrate creates or updates the tables, even if Options.NoMigrate is set. It needs the
+// CREATE privilege. The other methods need only SELECT, INSERT, UPDATE and DELETE.
 func (s *Store) Migrate(ctx context.Context) error {
 	done, err := s.calls.Begin()
 	if err != nil {
@@ -34,17 +31,17 @@ func (s *Store) Migrate(ctx context.Context) error {
 
 func (s *Store) migrate(ctx context.Context, allowed bool) error {
 	return s.calls.Twice(ctx, "migrate", s.once(func() error {
-		return schema.Migrate(ctx, tables{s.db}, migrations, newest, allowed)
+		return schema.Migrate(ctx, tables{s.db}, migrations, schemaVersion, allowed)
 	}))
 }
 
-// The tables are a schema.Database.
+// tables implements schema.Database.
 type tables struct{ db *sql.DB }
 
 // Version implements schema.Database.
 func (t tables) Version(ctx context.Context) (version int, err error) {
 	err = t.db.QueryRowContext(ctx, "SELECT coalesce(max(version), 0) FROM oncegate_migrations").Scan(&version)
-	if gone(err) {
+	if isMissingTable(err) {
 		return 0, nil
 	}
 	if err != nil || version == 0 {
@@ -55,8 +52,8 @@ func (t tables) Version(ctx context.Context) (version int, err error) {
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		err = nil
-	case gone(err):
-		version, err = 0, nil // somebody has dropped it
+	case isMissingTable(err):
+		version, err = 0, nil // the claims table was dropped
 	}
 	return version, err
 }
@@ -65,7 +62,7 @@ func (t tables) Version(ctx context.Context) (version int, err error) {
 func (t tables) Apply(ctx context.Context, n int, script string) error {
 	for _, statement := range []string{
 		`CREATE TABLE IF NOT EXISTS oncegate_migrations (
-			version INT PRIMARY KEY, made_at TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP) ENGINE=InnoDB`,
+			version INT PRIMARY KEY, applied_at TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP) ENGINE=InnoDB`,
 		script,
 		fmt.Sprintf("INSERT IGNORE INTO oncegate_migrations (version) VALUES (%d)", n),
 	} {

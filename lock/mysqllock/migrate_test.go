@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -15,11 +17,11 @@ import (
 
 func TestMigrate(t *testing.T) {
 	server := servers.MariaDB(t)
-	t.Run("B60 ten replicas that start at once", func(t *testing.T) {
+	t.Run("ten replicas that start at once", func(t *testing.T) {
 		database := server.Database(t)
 		var wg sync.WaitGroup
 		for i := range 10 {
-			s := opened(t, mysqllock.Options{URL: server.URL(database), Pool: 2})
+			s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database), Pool: 2})
 			wg.Go(func() {
 				if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin(fmt.Sprint(i))}); err != nil {
 					t.Error(err)
@@ -30,12 +32,12 @@ func TestMigrate(t *testing.T) {
 		var n int
 		err := raw(t, server.DSN(database)).QueryRow("SELECT count(*) FROM oncegate_migrations").Scan(&n)
 		if err != nil || n != 1 {
-			t.Errorf("%d migrations were made; %v", n, err)
+			t.Errorf("got %d migrations, want 1 (error: %v)", n, err)
 		}
 	})
-	t.Run("never", func(t *testing.T) {
-		s := opened(t, mysqllock.Options{URL: server.URL(server.Database(t)), NoMigrate: true})
-		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("e")}); !errors.Is(err, lock.ErrUnfit) {
+	t.Run("NoMigrate requires an explicit Migrate", func(t *testing.T) {
+		s := openWithCleanup(t, mysqllock.Options{URL: server.URL(server.Database(t)), NoMigrate: true})
+		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("e")}); !errors.Is(err, lock.ErrUnusable) {
 			t.Fatal(err)
 		}
 		if err := s.Migrate(t.Context()); err != nil {
@@ -43,15 +45,15 @@ func TestMigrate(t *testing.T) {
 		}
 		locktest.MustApply(t, s, locktest.Begin("e"))
 	})
-	t.Run("serve needs fewer rights than migrate", func(t *testing.T) {
+	t.Run("serving needs no DDL privileges", func(t *testing.T) {
 		database := server.Database(t)
-		if err := opened(t, mysqllock.Options{URL: server.URL(database)}).Migrate(t.Context()); err != nil {
+		if err := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)}).Migrate(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		exec(t, raw(t, server.DSN(database)),
 			fmt.Sprintf("CREATE USER '%s'@'%%' IDENTIFIED BY 'one'", database),
 			fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %[1]s.* TO '%[1]s'@'%%'", database))
-		s := opened(t, mysqllock.Options{URL: strings.Replace(server.URL(database), "once:once@", database+":one@", 1)})
+		s := openWithCleanup(t, mysqllock.Options{URL: strings.Replace(server.URL(database), "once:once@", database+":one@", 1)})
 		e := locktest.Begin("e")
 		locktest.MustApply(t, s, e)
 		locktest.MustApply(t, s, locktest.Settle(e))
@@ -62,18 +64,18 @@ func TestMigrate(t *testing.T) {
 			t.Errorf("check: %v, %v", found, err)
 		}
 	})
-	t.Run("the release before goes on working on newer tables", func(t *testing.T) { testReleaseBeforeGoesOnWorkingOnNewerTables(t, server) })
+	t.Run("an older release works with a newer schema", func(t *testing.T) { testNewerSchema(t, server) })
 }
 
-func testReleaseBeforeGoesOnWorkingOnNewerTables(t *testing.T, server *testenv.MariaDBServer) {
+func testNewerSchema(t *testing.T, server *testenv.MariaDBServer) {
 	database := server.Database(t)
-	before := opened(t, mysqllock.Options{URL: server.URL(database)})
+	before := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 	e := locktest.Begin("e")
 	locktest.MustApply(t, before, e)
 	admin := raw(t, server.DSN(database))
 	exec(t, admin, "INSERT INTO oncegate_migrations (version) VALUES (1000)")
 	exec(t, admin, "ALTER TABLE oncegate_claims ADD COLUMN later INT NOT NULL DEFAULT 7, ADD KEY (later)")
-	after := opened(t, mysqllock.Options{URL: server.URL(database), NoMigrate: true})
+	after := openWithCleanup(t, mysqllock.Options{URL: server.URL(database), NoMigrate: true})
 	for i, s := range []*mysqllock.Store{before, after} {
 		locktest.MustApply(t, s, locktest.Begin(fmt.Sprint("of ", i)))
 		e = locktest.Settle(e)

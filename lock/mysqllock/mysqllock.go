@@ -1,38 +1,32 @@
-// Package mysqllock is the store in MariaDB or MySQL, for any number of
-// replicas.
+// Package mysqllock implements lock.Store on MariaDB and MySQL. Any number of oncegate
+// replicas can share the database.
 //
 //	s, err := mysqllock.Open(mysqllock.Options{URL: "mysql://once:secret@db/shop"})
-//	if err != nil { ... } // the URL can't be read
+//	if err != nil { ... } // invalid options
 //	defer s.Close()
 //
-// # What it promises
+// # Durability
 //
-// All of lock.Store, on InnoDB. A change that was applied survives what a
-// commit on that server survives; see Check for what it must be set to.
+// An applied change is as durable as any InnoDB commit on the server. [Store.Check] reports
+// unsafe settings. Leases use the server's clock, in UTC.
 //
-// # How a batch is made
+// # Batches
 //
-// A batch of nothing but begins is one INSERT, and on MariaDB any batch is. It fails as
-// a whole where an expectation does not hold. Then, and for other batches on MySQL and
-// Galera, rows are locked and looked at first, then written, in one transaction. Nothing
-// counts affected rows, which mean different things on different connections.
+// A batch that only creates records is a single INSERT. On MariaDB, so is any other batch.
+// The whole statement fails if an expected version does not match. In that case, and for
+// updates on MySQL and Galera, the store locks, reads and writes the rows in a transaction.
+// Apply never relies on affected-row counts, whose meaning depends on connection flags.
 //
 // # Galera
 //
-// On a cluster's nodes a transaction may be undone at its commit, as after a
-// deadlock, and is made again. Each connection waits for what was committed on other
-// nodes before it reads, so that replicas may speak with different ones.
-//
-// # Time
-//
-// The store's clock is the server's, in UTC.
+// Galera may abort a transaction at commit, and the store then retries it. Each read waits
+// for the commits of other nodes, so replicas may connect to different nodes.
 //
 // # Connections
 //
-// Open connects to nothing: the first call does, and makes the tables where
-// they are missing. Some connections of the pool are kept from reads, so that
-// those who wait can't hold up those who renew and settle. Work on a connection
-// that turns out to be lost is done once more on a new one.
+// The store connects and creates missing tables on first use. Part of the pool is reserved
+// for writes, so that polling reads cannot delay renewals and settles. If a connection is
+// lost, the operation is retried once on a new one.
 package mysqllock
 
 import (
@@ -47,68 +41,67 @@ import (
 	"oncegate/lock/internal/callguard"
 )
 
-// Options say where the server is and how to speak with it.
+// Options configures a Store.
 type Options struct {
 	// URL is mysql://user:password@host:port/database, with the parameters
 	// of go-sql-driver.
 	URL string
-	// Password, if not nil, is asked for the password before each new
-	// connection, so that it may change. It must not block for long.
+	// Password, if not nil, is called for each new connection, which allows password
+	// rotation. It should return quickly.
 	Password func(context.Context) (string, error)
-	// TLS, if not nil, takes the place of what URL says of TLS.
+	// TLS, if not nil, overrides the TLS settings in URL.
 	TLS *tls.Config
-	// Pool is the most connections at a time, at least 2. Zero means 4.
+	// Pool is the maximum number of connections. It must be at least 2. Zero means 4.
 	Pool int
-	// Largest is how large a request and an answer that are kept together can be, as
-	// far as Check minds. Zero means 6 MiB.
-	Largest int64
-	// NoMigrate refuses tables that are missing or older than this program,
-	// instead of making them: Migrate then must have been called.
+	// MaxRecordSize is the largest combined size of a stored request and response, in bytes.
+	// Only Check uses it. Zero means 6 MiB.
+	MaxRecordSize int64
+	// NoMigrate disables automatic migration. If the tables are missing or outdated, calls
+	// fail until Migrate is called.
 	NoMigrate bool
 }
 
-// A Store keeps records in MariaDB or MySQL.
+// A Store keeps records in MariaDB or MySQL. It is safe for concurrent use.
 type Store struct {
-	noSkipLocked atomic.Bool // the server does not know that clause
+	noSkipLocked atomic.Bool // the server does not support SKIP LOCKED
 
 	options Options
 	db      *sql.DB
 	calls   callguard.Wrapper
-	learned *serverInfo
+	server  *serverInfo
 }
 
-// Open returns the store that the options describe. It connects to nothing
-// yet.
+// Open validates the options and returns a Store. It does not connect to the server.
 func Open(o Options) (*Store, error) {
 	if o.Pool == 0 {
 		o.Pool = 4
 	}
 	if o.Pool < 2 {
-		return nil, fmt.Errorf("mysql: a pool of %d is too small: one connection reads, so at least one more must write", o.Pool)
+		return nil, fmt.Errorf("mysql: pool size %d is too small: use at least 2, because one connection is reserved for writes", o.Pool)
 	}
-	learned := new(serverInfo)
-	connector, err := newConnector(&o, learned)
+	server := new(serverInfo)
+	connector, err := newConnector(&o, server)
 	if err != nil {
 		return nil, err
 	}
 	s := &Store{
 		options: o,
-		learned: learned,
+		server:  server,
 		db:      sql.OpenDB(connector),
-		calls:   callguard.Wrapper{Failed: failed, Gone: gone},
+		calls:   callguard.Wrapper{Failed: wrapError, Gone: isMissingTable},
 	}
 	s.calls.Pool(o.Pool)
 	s.calls.Prepare = func(ctx context.Context) error { return s.migrate(ctx, !o.NoMigrate) }
 	s.db.SetMaxOpenConns(o.Pool)
 	s.db.SetMaxIdleConns(o.Pool)
 	s.db.SetConnMaxIdleTime(5 * time.Minute)
-	learned.endsIdle = func() { s.db.SetConnMaxIdleTime(mostIdle) }
+	server.onIdleTimeout = func() { s.db.SetConnMaxIdleTime(maxIdle) }
 	s.db.SetConnMaxLifetime(time.Hour)
 	return s, nil
 }
 
 // OnConnect implements lock.ConnectNotifier.
-func (s *Store) OnConnect(reported func()) { s.learned.connected = reported }
+func (s *Store) OnConnect(callback func()) { s.server.connected = callback }
 
 // Close implements lock.Store.
 func (s *Store) Close() error {

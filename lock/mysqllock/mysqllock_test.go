@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -19,24 +21,23 @@ var servers testenv.Set
 
 func TestMain(m *testing.M) { os.Exit(servers.Run(m)) }
 
-// hostile is what an administrator may have set for other programs.
-var hostile = []string{
+// unusualSettings are server defaults that an administrator might set for other programs.
+var unusualSettings = []string{
 	"--sql-mode=ANSI_QUOTES,PIPES_AS_CONCAT,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH", "--transaction-isolation=SERIALIZABLE",
 	"--character-set-server=latin1", "--collation-server=latin1_german1_ci", "--default-time-zone=+13:00", "--autocommit=0",
 	"--completion-type=CHAIN", "--init-connect=SET sql_select_limit = 1, autocommit = 0", "--lower-case-table-names=1",
 	"--innodb-lock-wait-timeout=1", "--innodb-rollback-on-timeout",
 }
 
-// The suite must pass whichever way the connection counts affected rows, and whatever
-// an administrator has made the default.
+// The conformance suite must pass regardless of connection parameters and server defaults.
 func TestStore(t *testing.T) {
 	for parameters, server := range map[string]*testenv.MariaDBServer{
 		"": servers.MariaDB(t), "?clientFoundRows=true": servers.MariaDB(t),
-		"?collation=utf8mb4_unicode_ci&loc=Asia%2FTokyo&parseTime=true": testenv.MariaDB(t, hostile...),
+		"?collation=utf8mb4_unicode_ci&loc=Asia%2FTokyo&parseTime=true": testenv.MariaDB(t, unusualSettings...),
 	} {
 		t.Run("parameters "+parameters, func(t *testing.T) {
 			database := server.Database(t)
-			if err := opened(t, mysqllock.Options{URL: server.URL(database)}).Migrate(t.Context()); err != nil {
+			if err := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)}).Migrate(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			locktest.Run(t, func(t testing.TB) locktest.Place {
@@ -45,7 +46,7 @@ func TestStore(t *testing.T) {
 					Open: func(t testing.TB) locktest.Store {
 						return open(t, mysqllock.Options{URL: server.URL(database) + parameters})
 					},
-					Pass:    func(t testing.TB, d time.Duration) { pass(t, raw(t, server.DSN(database)), d) },
+					Pass:    func(t testing.TB, d time.Duration) { advanceTime(t, raw(t, server.DSN(database)), d) },
 					Stored:  func(t testing.TB) int { return stored(t, raw(t, server.DSN(database))) },
 					Rewrite: func(t testing.TB, column string, n int) { rewrite(t, raw(t, server.DSN(database)), column, n) },
 				}
@@ -104,8 +105,8 @@ func stored(t testing.TB, db *sql.DB) (n int) {
 	return n
 }
 
-// pass moves all moments into the past.
-func pass(t testing.TB, db *sql.DB, d time.Duration) {
+// advanceTime simulates the passing of d by moving all stored timestamps back.
+func advanceTime(t testing.TB, db *sql.DB, d time.Duration) {
 	t.Helper()
 	var set []string
 	for _, column := range []string{

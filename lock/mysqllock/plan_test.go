@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -10,7 +12,7 @@ import (
 func TestWaitingIsIndexed(t *testing.T) {
 	server := servers.MariaDB(t)
 	database := server.Database(t)
-	s, admin := opened(t, mysqllock.Options{URL: server.URL(database)}), raw(t, server.DSN(database))
+	s, admin := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)}), raw(t, server.DSN(database))
 	exec(t, admin, "SET GLOBAL userstat = 1")
 	locktest.FillCrowd(t, s)
 	locktest.ListWaiting(t, s)
@@ -20,7 +22,7 @@ func TestWaitingIsIndexed(t *testing.T) {
 	var read int
 	err := admin.QueryRow(`SELECT rows_read FROM information_schema.table_statistics
 		WHERE table_schema = database() AND table_name = 'oncegate_claims'`).Scan(&read)
-	if err != nil || read > 2*locktest.Crowd+100 { // a settle locks its row, and replaces it
-		t.Errorf("%d rows were read, %v", read, err)
+	if err != nil || read > 2*locktest.Crowd+100 { // each settle may read its row twice
+		t.Errorf("read %d rows, which suggests a table scan (error: %v)", read, err)
 	}
 }

@@ -8,14 +8,13 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// Purge implements lock.Catalog. It looks for what is past its retention without
-// locking anything, by the index that is there for it, and then removes that by
-// its keys: a DELETE that looks for itself reads and locks the whole table where
-// much of it is to go, and all who claim wait for it.
+// Purge implements lock.Catalog. It finds expired records without locking and then deletes
+// them by key. A single DELETE would scan and lock the whole table when many rows have
+// expired, which would block new claims.
 func (s *Store) Purge(ctx context.Context, namespace string, limit int) (p lock.PurgeResult, err error) {
 	var keys []lock.Key
 	err = s.write(ctx, "purge", func() (err error) {
-		keys, err = s.over(ctx, namespace, limit)
+		keys, err = s.expiredKeys(ctx, namespace, limit)
 		return err
 	})
 	if err != nil || len(keys) == 0 {
@@ -29,8 +28,8 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (p lock.
 	return p, err
 }
 
-// over returns the keys of up to limit records past their retention.
-func (s *Store) over(ctx context.Context, namespace string, limit int) (keys []lock.Key, err error) {
+// expiredKeys returns the keys of up to limit expired records.
+func (s *Store) expiredKeys(ctx context.Context, namespace string, limit int) (keys []lock.Key, err error) {
 	q := &columns.Query{}
 	q.Add(`SELECT scope, digest FROM oncegate_claims FORCE INDEX (claims_state)
 		WHERE namespace = ? AND `+pastRetention+` LIMIT ?`, []byte(namespace), limit)
@@ -45,14 +44,14 @@ func (s *Store) over(ctx context.Context, namespace string, limit int) (keys []l
 	return keys, err
 }
 
-// remove removes those records that still are past their retention. Where others
-// are at work on the same rows it tries again, as this can be left to any time.
+// remove deletes the given records if they are still expired. It retries after a conflict
+// with another writer.
 func (s *Store) remove(ctx context.Context, keys []lock.Key) (int, error) {
 	where := whereKeys(keys)
 	for try := 0; ; try++ {
 		result, err := s.db.ExecContext(ctx, `DELETE c FROM oncegate_claims c FORCE INDEX (PRIMARY)
 			WHERE (`+where+`) AND `+pastRetention)
-		if raced(err) && try < rounds {
+		if isConflict(err) && try < maxRounds {
 			continue
 		}
 		if err != nil {

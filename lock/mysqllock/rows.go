@@ -7,18 +7,18 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// now is the server's time in microseconds since 1970, the same all through a
-// statement. It asks nothing of the session's time zone.
+// now is an SQL expression for the server's time in Unix microseconds. It is constant within
+// a statement and independent of the session's time zone.
 const now = `timestampdiff(MICROSECOND, '1970-01-01', utc_timestamp(6))`
 
-// pastRetention is what rows are that are past their retention, and within what they are
-// that are not. The states, those that can expire, lead into the index.
+// SQL conditions on a row's retention period. pastRetention lists the states that can expire
+// so that queries can use the claims_state index.
 var (
 	pastRetention = `(state IN (0, 2, 3, 5) AND expires_at <= ` + now + ` AND ` + columns.Known("") + `)`
-	within        = `(expires_at IS NULL OR expires_at > ` + now + ` OR NOT ` + columns.Known("") + `)`
+	unexpired     = `(expires_at IS NULL OR expires_at > ` + now + ` OR NOT ` + columns.Known("") + `)`
 )
 
-// rows returns what lies under each key.
+// rows returns the row for each key, or a zero Row if there is none.
 func (s *Store) rows(ctx context.Context, keys []lock.Key) ([]columns.Row, error) {
 	found, err := s.db.QueryContext(ctx, `SELECT `+columns.Plain+`, `+columns.Moments+`, `+now+` FROM `+byKey+` WHERE `+whereKeys(keys))
 	if err != nil {

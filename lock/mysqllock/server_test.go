@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -14,7 +16,7 @@ import (
 	"oncegate/lock/mysqllock"
 )
 
-func opened(t *testing.T, o mysqllock.Options) *mysqllock.Store {
+func openWithCleanup(t *testing.T, o mysqllock.Options) *mysqllock.Store {
 	t.Helper()
 	s := open(t, o)
 	t.Cleanup(func() {
@@ -25,15 +27,14 @@ func opened(t *testing.T, o mysqllock.Options) *mysqllock.Store {
 	return s
 }
 
-// 1213: transactions that lock the same rows in opposite orders. The server
-// undoes one of them, which is then made again.
+// Apply must succeed when it deadlocks with another transaction (error 1213).
 func TestDeadlock(t *testing.T) {
 	server := servers.MariaDB(t)
 	database := server.Database(t)
-	s := opened(t, mysqllock.Options{URL: server.URL(database)})
+	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 	one, two := locktest.Begin("one"), locktest.Begin("two")
 	locktest.MustApply(t, s, one, two)
-	// The store locks in the order of the digests, this session against it.
+	// The store locks rows in digest order, so this session uses the opposite order.
 	low, high := one, two
 	if string(one.Next.Digest[:]) > string(two.Next.Digest[:]) {
 		low, high = two, one
@@ -50,9 +51,9 @@ func TestDeadlock(t *testing.T) {
 		t.Fatal(err)
 	}
 	batch := []lock.Change{locktest.Settle(one), locktest.Settle(two)}
-	reported := applying(t, s, batch)
+	reported := applyAsync(t, s, batch)
 	lockWait(t, raw(t, server.DSN(database)))
-	held := hold(low) // closes the circle: one of the two is undone
+	held := hold(low) // completes the deadlock; the server aborts one transaction
 	if held == nil {
 		held = tx.Rollback()
 	}
@@ -61,17 +62,16 @@ func TestDeadlock(t *testing.T) {
 	}
 }
 
-// B32: another session holds an insert of the key that is not committed. It
-// commits, or rolls back: the begin that waits for it is told what stands, and
-// never nothing.
+// A begin that waits for another session's uncommitted insert must return an existing
+// record: the other session's after a commit, or its own after a rollback.
 func TestConflict(t *testing.T) {
 	server := servers.MariaDB(t)
 	database := server.Database(t)
-	s := opened(t, mysqllock.Options{URL: server.URL(database)})
+	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 	locktest.MustApply(t, s, locktest.Begin("model"))
 	waiting := raw(t, server.DSN(database))
 	for _, end := range []string{"COMMIT", "ROLLBACK"} {
-		t.Run("B32 "+end, func(t *testing.T) {
+		t.Run(end, func(t *testing.T) {
 			c := locktest.Begin(end)
 			tx, err := raw(t, server.DSN(database)).Begin()
 			if err != nil {
@@ -80,7 +80,7 @@ func TestConflict(t *testing.T) {
 			if _, err := tx.Exec(`INSERT INTO oncegate_claims
 				SELECT namespace, scope, ?, first_seen, last_seen, written_at, lease_until, runs_until, expires_at, due_at,
 					role, state, mark, 'another version.', reason,
-					key_text, tags, record, answer_body, request
+					key_text, tags, record, response_body, request
 				FROM oncegate_claims LIMIT 1`, c.Next.Digest[:]); err != nil {
 				t.Fatal(err)
 			}
@@ -101,8 +101,8 @@ func TestConflict(t *testing.T) {
 				t.Fatal(err)
 			}
 			r := <-reported
-			if r.Err != nil || !r.Standing.Exists() || r.Applied(c) != (end == "ROLLBACK") {
-				t.Fatalf("told %x, applied %v, %v", r.Standing.Version, r.Applied(c), r.Err)
+			if r.Err != nil || !r.Current.Exists() || r.Applied(c) != (end == "ROLLBACK") {
+				t.Fatalf("unexpected result: version %x, applied %v, error %v", r.Current.Version, r.Applied(c), r.Err)
 			}
 		})
 	}
@@ -117,13 +117,13 @@ func kill(t *testing.T, admin *sql.DB, user string) {
 	}
 	for id := range strings.SplitSeq(ids, ",") {
 		if _, err := admin.Exec("KILL " + id); err != nil {
-			t.Log("it has ended by itself: ", err)
+			t.Log("the connection had already closed: ", err)
 		}
 	}
 }
 
-// lockWait waits until a transaction waits for another's lock. The server looks
-// anew only where nobody has asked for 100 ms.
+// lockWait waits until a transaction is blocked on a lock. It polls slowly, because the
+// server refreshes innodb_trx only after 100 ms without reads.
 func lockWait(t *testing.T, db *sql.DB) {
 	t.Helper()
 	for start, n := time.Now(), 0; n == 0; time.Sleep(150 * time.Millisecond) {
@@ -131,36 +131,35 @@ func lockWait(t *testing.T, db *sql.DB) {
 			t.Fatal(err)
 		}
 		if time.Since(start) > 20*time.Second {
-			t.Fatal("nobody waits")
+			t.Fatal("timed out waiting for a blocked transaction")
 		}
 	}
 }
 
-// The server is away when the store is opened, comes, goes and comes again.
+// The store must recover from outages, including one at startup.
 func TestOutage(t *testing.T) {
 	server := testenv.MariaDB(t)
 	database := server.Database(t)
-	t.Cleanup(func() { // the database is dropped after this
+	t.Cleanup(func() { // a later cleanup needs the server to drop the database
 		if server.Pid() == 0 {
 			server.Start(t)
 		}
 	})
 	server.Stop(t)
-	locktest.Outage(t, opened(t, mysqllock.Options{URL: server.URL(database)}), server)
+	locktest.Outage(t, openWithCleanup(t, mysqllock.Options{URL: server.URL(database)}), server)
 }
 
-// B56: connections that lead to a server that has become read-only, or that
-// the server ended, are replaced.
+// The store must replace connections that were killed or whose server became read-only.
 func TestFailover(t *testing.T) {
 	server := testenv.MariaDB(t)
 	database := server.Database(t)
 	admin := raw(t, server.DSN(database))
 	user := database
 	exec(t, admin, "CREATE USER "+user+" IDENTIFIED BY 'one'", "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, INDEX ON "+database+".* TO "+user)
-	s := opened(t, mysqllock.Options{URL: strings.Replace(server.URL(database), "once:once@", user+":one@", 1)})
+	s := openWithCleanup(t, mysqllock.Options{URL: strings.Replace(server.URL(database), "once:once@", user+":one@", 1)})
 	locktest.MustApply(t, s, locktest.Begin("a"))
 
-	t.Run("B56 a server that has become read-only", func(t *testing.T) {
+	t.Run("a server that has become read-only", func(t *testing.T) {
 		exec(t, admin, "SET GLOBAL read_only = ON")
 		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("b")}); !errors.Is(err, lock.ErrUnavailable) {
 			t.Errorf("a read-only server: %v", err)
@@ -168,7 +167,7 @@ func TestFailover(t *testing.T) {
 		exec(t, admin, "SET GLOBAL read_only = OFF")
 		locktest.MustApply(t, s, locktest.Begin("b"))
 	})
-	t.Run("B56 1927 connections ended by the server", func(t *testing.T) {
+	t.Run("connections killed by the server", func(t *testing.T) {
 		kill(t, admin, user)
 		locktest.MustApply(t, s, locktest.Begin("c"))
 		if _, err := s.Read(t.Context(), []lock.Key{{}}); err != nil {
@@ -183,7 +182,7 @@ func TestPassword(t *testing.T) {
 	admin := raw(t, server.DSN(database))
 	exec(t, admin, "CREATE USER 'shop'@'%' IDENTIFIED BY 'p@ss/1'", "GRANT ALL ON "+database+".* TO 'shop'@'%'")
 	password := "p@ss/1"
-	s := opened(t, mysqllock.Options{
+	s := openWithCleanup(t, mysqllock.Options{
 		URL:      strings.Replace(server.URL(database), "once:once@", "shop:n%40ne@", 1),
 		Password: func(context.Context) (string, error) { return password, nil },
 	})
@@ -201,7 +200,7 @@ func TestPassword(t *testing.T) {
 func TestCheck(t *testing.T) {
 	server := testenv.MariaDB(t)
 	database := server.Database(t)
-	s := opened(t, mysqllock.Options{URL: server.URL(database)})
+	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 	names := func() string {
 		t.Helper()
 		found, err := s.Check(t.Context())
@@ -215,29 +214,14 @@ func TestCheck(t *testing.T) {
 		return strings.Join(all, " ")
 	}
 	if got := names(); got != "" {
-		t.Errorf("a sound server is weak in %s", got)
+		t.Errorf("Check reported %s for a correctly configured server", got)
 	}
 	admin := raw(t, server.DSN(database))
 	exec(t, admin, "SET GLOBAL innodb_flush_log_at_trx_commit = 2")
 	exec(t, admin, "SET GLOBAL read_only = ON")
 	exec(t, admin, "ALTER TABLE oncegate_claims ENGINE=MyISAM")
 	if got := names(); got != "flush read_only engine" {
-		t.Errorf("a weak server is weak in %q", got)
-	}
-}
-
-func TestOptions(t *testing.T) {
-	for _, o := range []mysqllock.Options{
-		{URL: "mysql://user:s3cr%t@host/db"},
-		{URL: "mysql://user:s3cret@host/db?timeout=x"},
-		{URL: "mysql://user:s3cret@host/"},
-		{URL: "postgres://user:s3cret@host/db"},
-		{URL: "mysql://user:s3cret@host/db", Pool: 1},
-	} {
-		_, err := mysqllock.Open(o)
-		if err == nil || strings.Contains(err.Error(), "s3cr") {
-			t.Errorf("%+v: %v", o, err)
-		}
+		t.Errorf("Check reported %q, want flush, read_only and engine", got)
 	}
 }
 
@@ -245,7 +229,7 @@ func TestLostReplies(t *testing.T) {
 	server := servers.MariaDB(t)
 	proxy := locktest.NewProxy(t, server.Addr)
 	url := strings.Replace(server.URL(server.Database(t)), server.Addr, proxy.Addr, 1)
-	locktest.LostReplies(t, opened(t, mysqllock.Options{URL: url}), proxy)
+	locktest.LostReplies(t, openWithCleanup(t, mysqllock.Options{URL: url}), proxy)
 }
 
 func TestReadsDoNotStarveWrites(t *testing.T) {
@@ -253,12 +237,13 @@ func TestReadsDoNotStarveWrites(t *testing.T) {
 	for _, pool := range []int{2, 8} {
 		proxy := locktest.NewProxy(t, server.Addr)
 		url := strings.Replace(server.URL(server.Database(t)), server.Addr, proxy.Addr, 1)
-		locktest.ReadsDoNotStarveWrites(t, opened(t, mysqllock.Options{URL: url, Pool: pool}), proxy, pool-max(1, pool/4))
+		locktest.ReadsDoNotStarveWrites(t, openWithCleanup(t, mysqllock.Options{URL: url, Pool: pool}), proxy, pool-max(1, pool/4))
 	}
 }
 
-// applying sends a batch, and tells when all of it is applied, or why it is not.
-func applying(t *testing.T, s lock.Store, batch []lock.Change) <-chan error {
+// applyAsync applies a batch in the background. The channel receives nil if every change was
+// applied.
+func applyAsync(t *testing.T, s lock.Store, batch []lock.Change) <-chan error {
 	reported := make(chan error, 1)
 	go func() {
 		results, err := s.Apply(t.Context(), batch)

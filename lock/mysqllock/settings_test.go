@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -14,16 +16,15 @@ import (
 	"oncegate/lock/mysqllock"
 )
 
-// What an administrator has made a user's default must not keep what is committed
-// from being so, nor rows from being seen.
+// Unusual session defaults must not leave writes uncommitted or hide rows.
 func TestDefaults(t *testing.T) {
-	server := testenv.MariaDB(t, hostile...)
+	server := testenv.MariaDB(t, unusualSettings...)
 	database := server.Database(t)
 	admin := raw(t, server.DSN(database))
-	// init_connect is for those who may not do everything.
+	// init_connect applies only to users without the SUPER privilege.
 	exec(t, admin, "CREATE USER 'shop'@'%' IDENTIFIED BY 'one'", "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, INDEX ON "+database+".* TO 'shop'@'%'")
 	url := "mysql://shop:one@" + server.Addr + "/" + database
-	s := opened(t, mysqllock.Options{URL: url, Pool: 2})
+	s := openWithCleanup(t, mysqllock.Options{URL: url, Pool: 2})
 	var events, done []lock.Change
 	var keys []lock.Key
 	for i := range 10 {
@@ -33,28 +34,27 @@ func TestDefaults(t *testing.T) {
 	locktest.MustApply(t, s, events...)
 	locktest.MustApply(t, s, done...)
 	locktest.MustApply(t, s, locktest.Begin("one more, by itself"))
-	server.Kill(t) // what is not committed is gone
+	server.Kill(t) // discards uncommitted writes
 	server.Start(t)
-	got, err := opened(t, mysqllock.Options{URL: url}).Read(t.Context(), keys)
+	got, err := openWithCleanup(t, mysqllock.Options{URL: url}).Read(t.Context(), keys)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, r := range got {
 		if r.State != lock.StateDone {
-			t.Errorf("%d is %s", i, r.State)
+			t.Errorf("record %d is %s, want done", i, r.State)
 		}
 	}
 	if n := stored(t, admin); n != 11 {
-		t.Errorf("%d records are stored", n)
+		t.Errorf("got %d records, want 11", n)
 	}
 }
 
-// 1205: another session does not let go of a row. The change is made again as long as
-// there is time, and when there is none, nothing of it is there.
+// After a lock wait timeout (error 1205), Apply retries until its context ends.
 func TestLockWait(t *testing.T) {
 	server := testenv.MariaDB(t, "--innodb-lock-wait-timeout=1")
 	database := server.Database(t)
-	s := opened(t, mysqllock.Options{URL: server.URL(database)})
+	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 	one, two := locktest.Begin("one"), locktest.Begin("two")
 	locktest.MustApply(t, s, one, two)
 	tx, err := raw(t, server.DSN(database)).Begin()
@@ -68,7 +68,7 @@ func TestLockWait(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 	defer cancel()
 	if _, err := s.Apply(ctx, batch); !errors.Is(err, lock.ErrUnavailable) {
-		t.Errorf("behind a lock: %v", err)
+		t.Errorf("Apply on a locked row = %v, want ErrUnavailable", err)
 	}
 	waits := func() (n int) {
 		if err := tx.QueryRow("SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_waits'").Scan(new(string), &n); err != nil {
@@ -77,8 +77,8 @@ func TestLockWait(t *testing.T) {
 		return n
 	}
 	before := waits()
-	reported := applying(t, s, batch)
-	testenv.Eventually(t, "it waits again, after 1205", func() bool { return waits() >= before+2 })
+	reported := applyAsync(t, s, batch)
+	testenv.Eventually(t, "Apply retries after the lock wait timeout", func() bool { return waits() >= before+2 })
 	if err := tx.Rollback(); err != nil {
 		t.Fatal(err)
 	}
@@ -87,14 +87,14 @@ func TestLockWait(t *testing.T) {
 	}
 }
 
-// A replica vanishes while its transaction holds a row, and the server hears nothing of that.
-func TestVanishedInTransaction(t *testing.T) {
+// If a replica disappears during a transaction, the server must release its row locks.
+func TestAbandonedTransactionReleasesLocks(t *testing.T) {
 	server := servers.MariaDB(t)
 	database := server.Database(t)
-	s := opened(t, mysqllock.Options{URL: server.URL(database)})
+	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 	e := locktest.Begin("e")
 	locktest.MustApply(t, s, e)
-	tx, err := opened(t, mysqllock.Options{URL: server.URL(database)}).Pool().BeginTx(t.Context(), nil)
+	tx, err := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)}).Pool().BeginTx(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,12 +110,12 @@ func TestVanishedInTransaction(t *testing.T) {
 	}
 }
 
-// The server dies in the middle of a batch's transaction, and comes back: nothing of
-// the batch is there, and it is made when it is sent again.
+// If the server crashes during a batch, none of the batch is applied, and resending it
+// succeeds.
 func TestKilledInBatch(t *testing.T) {
 	server := testenv.MariaDB(t)
 	database := server.Database(t)
-	s := opened(t, mysqllock.Options{URL: server.URL(database)})
+	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(database)})
 	one, two := locktest.Begin("one"), locktest.Begin("two")
 	locktest.MustApply(t, s, one, two)
 	db := raw(t, server.DSN(database))
@@ -139,65 +139,65 @@ func TestKilledInBatch(t *testing.T) {
 	lockWait(t, raw(t, server.DSN(database)))
 	server.Kill(t)
 	if err := <-reported; !errors.Is(err, lock.ErrUnavailable) {
-		t.Errorf("a server that died: %v", err)
+		t.Errorf("Apply during a crash = %v, want ErrUnavailable", err)
 	}
 	server.Start(t)
 	got, err := s.Read(t.Context(), []lock.Key{one.Next.Key, two.Next.Key})
 	if err != nil || got[0].State != lock.StateRunning || got[1].State != lock.StateRunning {
-		t.Errorf("afterwards there is %v, %v", got, err)
+		t.Errorf("records after the restart = %v, %v; want both running", got, err)
 	}
 	locktest.MustApply(t, s, batch...)
 }
 
-// What the server takes for too large is refused, and breaks nothing else.
+// Oversized writes must fail with ErrTooLarge and leave the store usable.
 func TestPacket(t *testing.T) {
 	server := testenv.MariaDB(t, "--max-allowed-packet=1M")
-	s := opened(t, mysqllock.Options{URL: server.URL(server.Database(t))})
+	s := openWithCleanup(t, mysqllock.Options{URL: server.URL(server.Database(t))})
 	e := locktest.Begin("e")
 	locktest.MustApply(t, s, e)
 	large := locktest.Settle(e)
-	large.Next.AnswerBody = make([]byte, 2<<20)
+	large.Next.ResponseBody = make([]byte, 2<<20)
 	if _, err := s.Apply(t.Context(), []lock.Change{large}); !errors.Is(err, lock.ErrTooLarge) || errors.Is(err, lock.ErrUnavailable) {
-		t.Errorf("an answer larger than a packet: %v", err)
+		t.Errorf("Apply with an oversized response = %v, want ErrTooLarge", err)
 	}
-	t.Run("C10 a statement that the driver would send in parts is refused: its row could not be read", func(t *testing.T) {
+	t.Run("columns that fit separately but not together are rejected", func(t *testing.T) {
 		e := locktest.Begin("two columns")
 		locktest.MustApply(t, s, e)
 		large := locktest.Settle(e)
-		large.Next.AnswerBody, large.Next.Request = make([]byte, 400<<10), make([]byte, 400<<10)
+		large.Next.ResponseBody, large.Next.Request = make([]byte, 400<<10), make([]byte, 400<<10)
 		if _, err := s.Apply(t.Context(), []lock.Change{large}); !errors.Is(err, lock.ErrTooLarge) {
-			t.Errorf("got %v", err)
+			t.Errorf("unexpected error: %v", err)
 		}
 		if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); err != nil {
 			t.Error(err)
 		}
 	})
-	t.Run("C10 a request counts although it is not sent: the next write sends it", func(t *testing.T) {
+	t.Run("an unchanged request counts towards the size", func(t *testing.T) {
 		e := locktest.Begin("kept")
 		e.Next.Request = make([]byte, 400<<10)
 		locktest.MustApply(t, s, e)
 		large := locktest.Settle(e)
-		large.Next.AnswerBody, large.Next.Request, large.SameRequest = make([]byte, 400<<10), e.Next.Request, true
+		large.Next.ResponseBody, large.Next.Request, large.SameRequest = make([]byte, 400<<10), e.Next.Request, true
 		if _, err := s.Apply(t.Context(), []lock.Change{large}); !errors.Is(err, lock.ErrTooLarge) {
-			t.Errorf("got %v", err)
+			t.Errorf("unexpected error: %v", err)
 		}
 	})
-	t.Run("C10 a batch that is too large is cut", func(t *testing.T) {
-		var events, endings []lock.Change
+	t.Run("an oversized batch is split", func(t *testing.T) {
+		var events, settles []lock.Change
 		for i := range 20 {
 			e := locktest.Begin(fmt.Sprint("of a batch ", i))
 			e.Next.Request = make([]byte, 100<<10)
 			end := locktest.Settle(e)
-			end.Next.AnswerBody, end.Next.Request = make([]byte, 100<<10), nil
-			events, endings = append(events, e), append(endings, end)
+			end.Next.ResponseBody, end.Next.Request = make([]byte, 100<<10), nil
+			events, settles = append(events, e), append(settles, end)
 		}
 		locktest.MustApply(t, s, events...)
-		locktest.MustApply(t, s, endings...)
+		locktest.MustApply(t, s, settles...)
 	})
-	t.Run("C10 an event larger than a packet is settled, and replayed", func(t *testing.T) { testEventLargerThanPacketIsSettled(t, s) })
-	t.Run("C10 what the server allows is learned with each connection", func(t *testing.T) {
+	t.Run("an oversized event can still be settled", func(t *testing.T) { testEventLargerThanPacketIsSettled(t, s) })
+	t.Run("new connections pick up a changed limit", func(t *testing.T) {
 		exec(t, raw(t, server.DSN("")), "SET GLOBAL max_allowed_packet = 8 * 1024 * 1024")
-		s := opened(t, mysqllock.Options{URL: server.URL(server.Database(t)), Largest: 2 << 20})
+		s := openWithCleanup(t, mysqllock.Options{URL: server.URL(server.Database(t)), MaxRecordSize: 2 << 20})
 		e := locktest.Begin("e")
 		e.Next.Request = make([]byte, 3<<20)
 		locktest.MustApply(t, s, e)
@@ -218,7 +218,7 @@ func testEventLargerThanPacketIsSettled(t *testing.T, s *mysqllock.Store) {
 		}
 	}()
 	p := &lock.Policy{Lease: time.Minute, Retention: time.Hour, KeepRequest: true}
-	ask := func(text string) *lock.Request {
+	request := func(text string) *lock.Request {
 		return &lock.Request{
 			Items:   []lock.Item{{Key: lock.KeyOf("shop", "large", text), Text: text}},
 			Policy:  p,
@@ -226,28 +226,28 @@ func testEventLargerThanPacketIsSettled(t *testing.T, s *mysqllock.Store) {
 		}
 	}
 	body := make([]byte, 300<<10)
-	for text, end := range map[string]lock.Ending{
-		"done":      {State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: &lock.Answer{Status: 201, Body: body}},
-		"oversized": {State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: &lock.Answer{Status: 201, Body: make([]byte, 3<<20)}},
-		"unknown":   {State: lock.StateUnknown, Reason: lock.ReasonAnswered, Answered: true},
+	for text, end := range map[string]lock.Outcome{
+		"done":      {State: lock.StateDone, Reason: lock.ReasonResponded, Response: &lock.Response{Status: 201, Body: body}},
+		"oversized": {State: lock.StateDone, Reason: lock.ReasonResponded, Response: &lock.Response{Status: 201, Body: make([]byte, 3<<20)}},
+		"unknown":   {State: lock.StateUnknown, Reason: lock.ReasonResponded, Responded: true},
 	} {
 		began := time.Now()
-		d := g.Begin(t.Context(), ask(text))
+		d := g.Begin(t.Context(), request(text))
 		if d.Verdict != lock.Run {
 			t.Fatalf("%s: verdict %d, %v", text, d.Verdict, d.Err)
 		}
-		if got := d.Attempt.Settle(end); got != lock.SettleStands {
+		if got := d.Attempt.Settle(end); got != lock.SettleSaved {
 			t.Errorf("%s: settle %d", text, got)
 		}
-		got, err := s.Read(t.Context(), []lock.Key{ask(text).Items[0].Key})
+		got, err := s.Read(t.Context(), []lock.Key{request(text).Items[0].Key})
 		if err != nil || got[0].State != end.State || got[0].Request != nil {
-			t.Fatalf("%s: stands as %s, %v", text, got[0].State, err)
+			t.Fatalf("%s: unexpected record in state %s (error: %v)", text, got[0].State, err)
 		}
-		answer, err := got[0].StoredAnswer()
-		if err != nil || answer.Stub != (text == "oversized") || text == "done" && len(answer.Body) != len(body) {
-			t.Errorf("%s: answer of %d bytes, stub %v, %v", text, len(answer.Body), answer.Stub, err)
+		reply, err := got[0].StoredResponse()
+		if err != nil || reply.Stub != (text == "oversized") || text == "done" && len(reply.Body) != len(body) {
+			t.Errorf("%s: got a response of %d bytes, stub %v, error %v", text, len(reply.Body), reply.Stub, err)
 		}
-		if took := time.Since(began); took > 30*time.Second { // it was tried until the time was over
+		if took := time.Since(began); took > 30*time.Second { // a long time means that the write was retried until it timed out
 			t.Errorf("%s took %v", text, took)
 		}
 	}

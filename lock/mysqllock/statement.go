@@ -11,20 +11,19 @@ import (
 	"oncegate/lock/internal/timestamps"
 )
 
-// A statement is SQL with its values written out, and a columns.Writer.
+// A statement builds SQL with literal values. It implements columns.Writer.
 type statement struct {
 	mysqltext.Builder
 	encoder columns.Encoder
-	omitted int // bytes of text that requests which are kept would have taken
+	omitted int // bytes saved by not resending unchanged stored requests
 }
 
-// byKey is the table, of which only the rows under some keys are looked at: by
-// the primary key, and not by another index that has the namespace in front,
-// whatever the servers think of how many rows that may be.
+// byKey is the table reference for lookups by key. Without the hint, the optimizer may
+// choose another index that starts with the namespace.
 const byKey = `oncegate_claims FORCE INDEX (PRIMARY)`
 
-// whereKeys returns a condition that the rows under these keys meet, one at least. It is no
-// list of rows, for which the servers don't all use the primary key.
+// whereKeys returns an SQL condition that matches keys, which must not be empty. It avoids
+// IN with row constructors, for which some servers do not use the primary key.
 func whereKeys(keys []lock.Key) string {
 	var q mysqltext.Builder
 	q.Grow(128 + 72*len(keys))
@@ -46,8 +45,8 @@ func whereKeys(keys []lock.Key) string {
 	return q.String()
 }
 
-// row adds, to an INSERT or a REPLACE, the row that c makes over one with the old moments.
-// At is the server's time as it has said it in this transaction; 0: it has not.
+// row appends the row for c to an INSERT or REPLACE. old contains the timestamps of the
+// existing row. at is the server's time if this transaction has read it, and otherwise 0.
 func (q *statement) row(verb string, c *lock.Change, old timestamps.Moments, at int64) timestamps.Moments {
 	if q.Len() == 0 {
 		q.Add(verb + " INTO oncegate_claims (" + columns.Plain + ", written_at, lease_until, runs_until, due_at, expires_at, first_seen, last_seen) VALUES (")
@@ -58,7 +57,7 @@ func (q *statement) row(verb string, c *lock.Change, old timestamps.Moments, at 
 	columns.WriteKey(q, &r.Key)
 	q.Blob(r.Version[:])
 	kept := at == 0 && c.Expect != lock.None // see upsertAll
-	q.encoder.WriteButRequest(q, r)
+	q.encoder.WriteWithoutRequest(q, r)
 	if kept && c.SameRequest {
 		q.Text("")
 		q.omitted += 2 * len(r.Request)
@@ -67,17 +66,17 @@ func (q *statement) row(verb string, c *lock.Change, old timestamps.Moments, at 
 	}
 	base := ""
 	if at == 0 {
-		base = "written_at+" // a value may name a column that was set before it
+		base = "written_at+" // a value can refer to an earlier column
 		q.Add(now + ",")
 	} else {
 		q.Int(at)
 	}
 	for _, t := range [...]struct {
-		moment     int64
+		timestamp  int64
 		null, kept bool
 	}{
-		{moment: m.Lease}, {moment: m.Runs}, {moment: m.Due, null: r.Due == 0}, {moment: m.Expires, null: !r.Expires()},
-		{moment: m.First, kept: kept}, {moment: m.Last, kept: kept && !c.Seen},
+		{timestamp: m.Lease}, {timestamp: m.Runs}, {timestamp: m.Due, null: r.Due == 0}, {timestamp: m.Expires, null: !r.Expires()},
+		{timestamp: m.First, kept: kept}, {timestamp: m.Last, kept: kept && !c.Seen},
 	} {
 		switch {
 		case t.null:
@@ -86,7 +85,7 @@ func (q *statement) row(verb string, c *lock.Change, old timestamps.Moments, at 
 			q.Int(0)
 		default:
 			q.Add(base)
-			q.Int(t.moment)
+			q.Int(t.timestamp)
 		}
 	}
 	q.EndList(")")
@@ -99,19 +98,19 @@ type execer interface {
 
 // exec sends a statement, unless it is empty.
 func (s *Store) exec(ctx context.Context, by execer, q *statement) error {
-	if err := s.fits(q); err != nil || q.Len() == 0 {
+	if err := s.checkSize(q); err != nil || q.Len() == 0 {
 		return err
 	}
 	_, err := by.ExecContext(ctx, q.String())
 	return err
 }
 
-// fits is an ErrTooLarge where a statement is more than a packet: the server would end the
-// connection, which looks like an outage. What is omitted counts, or an attempt could begin whose
-// renewals and settle don't fit.
-func (s *Store) fits(q *statement) error {
-	if size, packet := int64(q.Len()+q.omitted+64), s.learned.packet.Load(); packet > 0 && size > packet {
-		return fmt.Errorf("%d bytes, and max_allowed_packet is %d: %w", size, packet, lock.ErrTooLarge)
+// checkSize returns lock.ErrTooLarge if q exceeds max_allowed_packet. The server would close
+// the connection instead, which looks like an outage. Omitted requests count towards the
+// size. Otherwise an attempt could begin that is too large to renew or settle.
+func (s *Store) checkSize(q *statement) error {
+	if size, packet := int64(q.Len()+q.omitted+64), s.server.packet.Load(); packet > 0 && size > packet {
+		return fmt.Errorf("the statement has %d bytes, but max_allowed_packet is %d: %w", size, packet, lock.ErrTooLarge)
 	}
 	return nil
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package mysqllock_test
 
 import (
@@ -20,7 +22,8 @@ import (
 	"oncegate/lock/mysqllock"
 )
 
-// The certificate is held to the URL's host. tls=test is tls=true with other roots.
+// The server's certificate must be verified against the URL's host. tls=test is tls=true
+// with our root certificate.
 func TestTLS(t *testing.T) {
 	file, roots := certificate(t, "localhost")
 	if err := mysql.RegisterTLSConfig("test", &tls.Config{RootCAs: roots}); err != nil {
@@ -28,15 +31,15 @@ func TestTLS(t *testing.T) {
 	}
 	server := testenv.MariaDB(t, "--ssl-cert="+file, "--ssl-key="+file)
 	url := server.URL(server.Database(t)) + "?tls=test"
-	if _, err := opened(t, mysqllock.Options{URL: strings.Replace(url, "127.0.0.1", "localhost", 1)}).Now(t.Context()); err != nil {
-		t.Errorf("by the certificate's name: %v", err)
+	if _, err := openWithCleanup(t, mysqllock.Options{URL: strings.Replace(url, "127.0.0.1", "localhost", 1)}).Now(t.Context()); err != nil {
+		t.Errorf("connecting with the certificate's host name: %v", err)
 	}
-	if _, err := opened(t, mysqllock.Options{URL: url}).Now(t.Context()); !errors.As(err, new(x509.HostnameError)) {
-		t.Errorf("by another name: %v", err)
+	if _, err := openWithCleanup(t, mysqllock.Options{URL: url}).Now(t.Context()); !errors.As(err, new(x509.HostnameError)) {
+		t.Errorf("connecting with another host name: got %v, want a HostnameError", err)
 	}
 }
 
-// certificate writes a file with a key and its certificate, which signs itself.
+// certificate writes a private key and a self-signed certificate to one file.
 func certificate(t *testing.T, name string) (file string, roots *x509.CertPool) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -13,18 +13,18 @@ import (
 	"oncegate/lock/internal/recordsort"
 )
 
-// rounds bounds how often a change is made again because nobody can say what
-// stands: what refused it was gone when it was looked at.
-const rounds = 5
+// maxRounds limits retries. A rejected change is retried if the conflicting row is gone by
+// the time that we read it.
+const maxRounds = 5
 
-var errRestless = fmt.Errorf("what stands changed each time it was looked at: %w", lock.ErrUnavailable)
+var errContended = fmt.Errorf("gave up after repeated conflicts with concurrent writers: %w", lock.ErrUnavailable)
 
-// A batchWrite is a batch on its way.
+// A batchWrite tracks the progress of one batch.
 type batchWrite struct {
 	s       *Store
 	batch   []lock.Change
 	results []lock.Result
-	open    []int // the places that have no result yet, in order of their keys
+	pending []int // indexes of the changes that have no result yet, sorted by key
 }
 
 // Apply implements lock.Store.
@@ -32,53 +32,55 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	if len(batch) == 0 {
 		return nil, nil
 	}
-	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), open: recordsort.Of(batch)}
-	for round := 0; round < rounds && len(a.open) > 0; round++ {
+	a := &batchWrite{s: s, batch: batch, results: make([]lock.Result, len(batch)), pending: recordsort.Of(batch)}
+	for round := 0; round < maxRounds && len(a.pending) > 0; round++ {
 		if err := s.write(ctx, "apply", func(c *pgx.Conn) error { return a.round(ctx, c) }); err != nil {
 			return nil, err
 		}
 	}
-	for _, i := range a.open {
-		a.results[i] = lock.Result{Err: errRestless}
+	for _, i := range a.pending {
+		a.results[i] = lock.Result{Err: errContended}
 	}
-	s.rested.publish(batch, a.results)
+	s.notifier.publish(batch, a.results)
 	return a.results, nil
 }
 
-// round makes the open changes, and then looks at what refused some.
+// round writes the pending changes, then reads the current row for each rejected change.
 func (a *batchWrite) round(ctx context.Context, c *pgx.Conn) error {
 	switch err := a.transact(ctx, c); {
 	case err == nil:
-		a.open = slices.DeleteFunc(a.open, func(i int) bool { return a.results[i].Standing.Exists() })
-	case !noRecord(err):
+		a.pending = slices.DeleteFunc(a.pending, func(i int) bool { return a.results[i].Current.Exists() })
+	case !isMissingRecord(err):
 		return err
 	}
-	if len(a.open) == 0 {
+	if len(a.pending) == 0 {
 		return nil
 	}
-	return a.look(ctx, c)
+	return a.readConflicts(ctx, c)
 }
 
-// look finds what stands for the open changes. Those stay open whose expectation holds.
-func (a *batchWrite) look(ctx context.Context, c *pgx.Conn) error {
-	rows, err := a.s.rows(ctx, c, recordsort.Keys(a.batch, a.open))
+// readConflicts reads the current row for each pending change. A change stays pending if its
+// expected version matches that row.
+func (a *batchWrite) readConflicts(ctx context.Context, c *pgx.Conn) error {
+	rows, err := a.s.rows(ctx, c, recordsort.Keys(a.batch, a.pending))
 	if err != nil {
 		return err
 	}
 	var again []int
 	var writes pgx.Batch
-	for n, i := range a.open {
-		var holds bool
-		a.results[i].Standing, holds = rows[n].Against(&a.batch[i])
-		if holds {
+	for n, i := range a.pending {
+		var matches bool
+		a.results[i].Current, matches = rows[n].Against(&a.batch[i])
+		if matches {
 			again = append(again, i)
 		}
 		switch r := &rows[n].Record; {
 		case r.Version == a.batch[i].Next.Version:
-			// An earlier transaction made it, whose caller's time may have been over while
-			// it waited for a synchronous standby. Only one that writes waits for that.
+			// An earlier call applied this change, but may have timed out while waiting for
+			// a synchronous standby. Rewrite the row, because only a write waits for the
+			// standby.
 			writes.Queue(a.s.sql.confirm, r.Namespace, r.Scope, r.Digest[:], r.Version[:])
-		case holds && rows[n].Over:
+		case matches && rows[n].Expired:
 			writes.Queue(a.s.sql.remove, r.Namespace, r.Scope, r.Digest[:], r.Version[:])
 		}
 	}
@@ -87,11 +89,11 @@ func (a *batchWrite) look(ctx context.Context, c *pgx.Conn) error {
 			return err
 		}
 	}
-	a.open = again
+	a.pending = again
 	return nil
 }
 
-// rows returns what lies under each key.
+// rows returns the row for each key, or a zero Row if there is none.
 func (s *Store) rows(ctx context.Context, c *pgx.Conn, keys []lock.Key) ([]columns.Row, error) {
 	rows := make([]columns.Row, len(keys))
 	var b pgx.Batch

@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -9,7 +11,7 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// B59: a backlog is purged where no statement may take longer than 2 s.
+// A large backlog of expired records must be purged despite a statement timeout.
 func TestBackground(t *testing.T) {
 	p := testenv.Postgres(t, "statement_timeout=10s")
 	database := p.Database(t)
@@ -21,7 +23,7 @@ func TestBackground(t *testing.T) {
 				INSERT INTO oncegate_claims
 				SELECT first_seen, last_seen, written_at, opened_at, lease_until, runs_until, now() - interval '1 s', due_at,
 					role, state, mark, waiting, namespace, scope, sha256(i::text::bytea), version,
-					reason, key_text, tags, record, answer_body, request
+					reason, key_text, tags, record, response_body, request
 				FROM oncegate_claims, generate_series(1, %d) i;
 				ANALYZE oncegate_claims`, n))
 		},

@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -16,8 +18,8 @@ func BenchmarkBeginAndSettle(b *testing.B) {
 	}, testenv.Meter)
 }
 
-// BenchmarkDuplicate measures the one question of a duplicate: a begin that is
-// refused.
+// BenchmarkDuplicate measures the store call for a duplicate delivery, which is a rejected
+// begin.
 func BenchmarkDuplicate(b *testing.B) {
 	p := servers.Postgres(b)
 	s := open(b, pglock.Options{URL: p.URL(p.Database(b))})

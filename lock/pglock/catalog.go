@@ -11,12 +11,13 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// List implements lock.Catalog. Its records lack AnswerBody, and what is in Request. A
-// listing of what is running or waiting, or of leases that are over, is quick
-// however large the table, but for the walk of an openSet; any other may go through all of it.
+// List implements lock.Catalog. The records omit ResponseBody and the contents of Request.
+//
+// Listing waiting claims uses an index. Listing running claims or expired leases is also
+// fast, after one initial scan (see runningSet). Other filters may read the whole table.
 func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
-	if f.LeaseOver || f.State == lock.StateRunning && !f.Recent {
-		return s.listOpen(ctx, &f, after, limit)
+	if f.LeaseExpired || f.State == lock.StateRunning && !f.Recent {
+		return s.listRunning(ctx, &f, after, limit)
 	}
 	return s.listAll(ctx, s.listQuery(&f, after, nil, limit))
 }
@@ -24,7 +25,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 func (s *Store) listAll(ctx context.Context, q *columns.Query) ([]lock.Record, error) {
 	var records []lock.Record
 	err := s.read(ctx, "list", func(c *pgx.Conn) (err error) {
-		rows, err := plannedAnew(ctx, c, q)
+		rows, err := queryUnprepared(ctx, c, q)
 		if err != nil {
 			return err
 		}
@@ -40,8 +41,9 @@ func (s *Store) listAll(ctx context.Context, q *columns.Query) ([]lock.Record, e
 	return records, nil
 }
 
-// plannedAnew runs a query without preparing it: a plan that was made for a small table would be kept.
-func plannedAnew(ctx context.Context, c *pgx.Conn, q *columns.Query) (pgx.Rows, error) {
+// queryUnprepared runs q without preparing it. The server could otherwise keep using a plan
+// that it chose while the table was small.
+func queryUnprepared(ctx context.Context, c *pgx.Conn, q *columns.Query) (pgx.Rows, error) {
 	return c.Query(ctx, q.Text(), append([]any{pgx.QueryExecModeExec}, q.Args...)...)
 }
 
@@ -59,10 +61,11 @@ var dialect = columns.Dialect{
 		}
 		return `now() - ? * interval '1 microsecond'`, []any{d.Microseconds()}
 	},
-	Why: func(why string) (string, []any) { return `split_part(reason, ': ', 1) = ?`, []any{why} },
+	Reason: func(why string) (string, []any) { return `split_part(reason, ': ', 1) = ?`, []any{why} },
 }
 
-// parameter is the n-th, of a type that the server need not guess.
+// parameter returns the placeholder for parameter n, with a cast where the server might
+// infer the wrong type.
 func parameter(n int, value any) string {
 	switch value.(type) {
 	case int64:
@@ -73,10 +76,10 @@ func parameter(n int, value any) string {
 	return fmt.Sprintf("$%d", n)
 }
 
-// listQuery lists what f selects, of these places only where there are some.
-func (s *Store) listQuery(f *lock.Filter, after lock.Cursor, of []place, limit int) *columns.Query {
-	q := s.selectOf(s.sql.list, f.Namespace, of)
-	q.Add(` AND ` + within)
+// listQuery builds the query for f. If only is not nil, the query is limited to those rows.
+func (s *Store) listQuery(f *lock.Filter, after lock.Cursor, only []rowKey, limit int) *columns.Query {
+	q := s.selectFrom(s.sql.list, f.Namespace, only)
+	q.Add(` AND ` + unexpired)
 	if f.State.Waiting() {
 		q.Add(` AND waiting`)
 	}
@@ -84,22 +87,23 @@ func (s *Store) listQuery(f *lock.Filter, after lock.Cursor, of []place, limit i
 		q.Add(` AND ` + hasDue)
 	}
 	if f.State == lock.StateRunning && f.Recent {
-		q.Add(` AND opened_at >= now() - ` + recently)
+		q.Add(` AND opened_at >= now() - ` + recentWindow)
 	}
 	dialect.Select(q, f, after)
 	q.Order(f, limit)
 	return q
 }
 
-// selectOf begins a query of a namespace's records, of these places only where there are some.
-// OFFSET 0 has them looked up one by one; see unindexedNamespace.
-func (s *Store) selectOf(selection, namespace string, of []place) *columns.Query {
+// selectFrom starts a query for the records in a namespace. If only is not nil, the query is
+// limited to those rows. OFFSET 0 forces one index lookup for each; see unindexedNamespace
+// for the reason.
+func (s *Store) selectFrom(selection, namespace string, only []rowKey) *columns.Query {
 	q := &columns.Query{Number: parameter}
-	if of == nil {
+	if only == nil {
 		q.Add(selection+` FROM `+s.sql.claims+` WHERE namespace = ?`, namespace)
 		return q
 	}
-	scopes, digests := columnsOf(of)
+	scopes, digests := columnsOf(only)
 	q.Add(selection+` FROM unnest(?::text[], ?::bytea[]) given (s, d),
 		LATERAL (SELECT * FROM `+s.sql.claims+` WHERE namespace = ? AND scope = s AND digest = d OFFSET 0) c WHERE true`, scopes, digests, namespace)
 	return q

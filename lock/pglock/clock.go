@@ -7,11 +7,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Now returns the time of the server's clock, for a person to compare. The claim
-// protocol has no use for it: durations alone cross its seam.
+// Now returns the server's time, for diagnosing clock skew. The claim protocol does not use
+// it.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	var now int64
-	err := s.read(ctx, "ask for the time", func(c *pgx.Conn) error {
+	err := s.read(ctx, "get server time", func(c *pgx.Conn) error {
 		return c.QueryRow(ctx, `SELECT `+micros("clock_timestamp()")).Scan(&now)
 	})
 	if err != nil {

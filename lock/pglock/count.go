@@ -13,10 +13,9 @@ import (
 // countPages is how many pages of the table one statement counts: 32 MiB.
 const countPages = 4096
 
-// Count implements lock.Catalog. It reads the table from its first page to its
-// last, some pages at a time, so that it needs no long statement, holds up no
-// other reader and no vacuum. A record that is moved meanwhile may be counted
-// twice or not at all. What can't be read by pages is counted in one statement.
+// Count implements lock.Catalog. It scans the table in ranges of pages, so that no long
+// statement delays other readers or vacuum. A row that moves during the scan may be counted
+// twice or missed. If the server cannot scan page ranges, Count uses one statement.
 func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error) {
 	counts := lock.Counts{Claims: map[lock.ScopeState]int{}}
 	var pages int64
@@ -31,7 +30,7 @@ func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error
 		where := ""
 		if pages > countPages {
 			where = fmt.Sprintf(` AND ctid >= '(%d,0)'`, from)
-			if from+countPages < pages { // the last one takes in what was added
+			if from+countPages < pages { // the last range is open-ended, to include new pages
 				where += fmt.Sprintf(` AND ctid < '(%d,0)'`, from+countPages)
 			}
 		}
@@ -42,13 +41,13 @@ func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error
 	return counts, nil
 }
 
-// pages is how many pages the table has; 0 where ranges of them can't be read,
-// as before PostgreSQL 14 and on servers that only speak its protocol.
+// pages returns the number of pages in the table. It returns 0 if the server cannot scan
+// page ranges, which requires PostgreSQL 14.
 func (s *Store) pages(ctx context.Context, c *pgx.Conn) (pages int64, err error) {
 	err = c.QueryRow(ctx, `SELECT CASE WHEN current_setting('server_version_num')::int8 < 140000 THEN 0
 			ELSE pg_relation_size($1::text::regclass) / current_setting('block_size')::int8 END
 		FROM `+s.sql.claims+` WHERE ctid >= '(0,0)' LIMIT 1`, s.sql.claims).Scan(&pages)
-	switch state := stateOf(err); {
+	switch state := sqlState(err); {
 	case errors.Is(err, pgx.ErrNoRows):
 		return 0, nil
 	case len(state) == 5 && (state[:2] == "42" || state[:2] == "0A"): // there is no such function, column or feature
@@ -57,21 +56,21 @@ func (s *Store) pages(ctx context.Context, c *pgx.Conn) (pages int64, err error)
 	return pages, err
 }
 
-// countWhere adds the records that a clause selects besides.
+// countWhere adds the records that match clause to counts.
 func (s *Store) countWhere(ctx context.Context, counts *lock.Counts, namespace, clause string) error {
 	some := lock.Counts{}
 	err := s.read(ctx, "count", func(c *pgx.Conn) error {
 		some = lock.Counts{Claims: map[lock.ScopeState]int{}}
-		// Not prepared: the next range is another text.
-		rows, err := c.Query(ctx, `SELECT scope, state::int8, count(*) FILTER (WHERE `+within+`), count(*) FILTER (WHERE `+over+`)
+		// Do not prepare the statement, because its text differs for each range.
+		rows, err := c.Query(ctx, `SELECT scope, state::int8, count(*) FILTER (WHERE `+unexpired+`), count(*) FILTER (WHERE `+pastRetention+`)
 			FROM `+s.sql.claims+` WHERE namespace = $1`+clause+` GROUP BY scope, state`, pgx.QueryExecModeExec, namespace)
 		if err != nil {
 			return err
 		}
 		var scope string
-		var state, within, over int64
-		_, err = pgx.ForEachRow(rows, []any{&scope, &state, &within, &over}, func() error {
-			some.Add(lock.ScopeState{Scope: scope, State: lock.StateOf(state)}, int(within), int(over))
+		var state, unexpired, expired int64
+		_, err = pgx.ForEachRow(rows, []any{&scope, &state, &unexpired, &expired}, func() error {
+			some.Add(lock.ScopeState{Scope: scope, State: lock.StateOf(state)}, int(unexpired), int(expired))
 			return nil
 		})
 		return err
@@ -82,6 +81,6 @@ func (s *Store) countWhere(ctx context.Context, counts *lock.Counts, namespace, 
 	for k, n := range some.Claims {
 		counts.Add(k, n, 0)
 	}
-	counts.Over += some.Over
+	counts.Expired += some.Expired
 	return nil
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -11,8 +13,7 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// B59: a table of many pages is counted a part at a time, by ranges of its pages,
-// so that a limit on statements is no limit on the table; and nothing is left out.
+// Count must be exact for a table that it scans in several page ranges.
 func TestCount(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
@@ -24,7 +25,7 @@ func TestCount(t *testing.T) {
 		SELECT first_seen, last_seen, written_at, opened_at, lease_until, runs_until,
 			CASE i % 3 WHEN 0 THEN now() - interval '1 s' WHEN 1 THEN now() + interval '1 day' END, due_at,
 			role, 2, mark, waiting, CASE i % 2 WHEN 0 THEN namespace ELSE 'other' END, scope,
-			sha256(i::text::bytea), version, reason, repeat('k', 400), tags, record, answer_body, request
+			sha256(i::text::bytea), version, reason, repeat('k', 400), tags, record, response_body, request
 		FROM oncegate_claims, generate_series(1, 60000) i;
 		ANALYZE oncegate_claims`)
 	got, err := s.Count(t.Context(), c.Next.Namespace)
@@ -32,7 +33,7 @@ func TestCount(t *testing.T) {
 		t.Fatal(err)
 	}
 	done := lock.ScopeState{Scope: c.Next.Scope, State: lock.StateDone}
-	if got.Claims[done] != 20_000 || len(got.Claims) != 2 || got.Over != 10_000 {
+	if got.Claims[done] != 20_000 || len(got.Claims) != 2 || got.Expired != 10_000 {
 		t.Errorf("counted %+v", got)
 	}
 	conn, err := pgx.Connect(t.Context(), p.URL(database))
@@ -42,15 +43,15 @@ func TestCount(t *testing.T) {
 	defer conn.Close(t.Context())
 	var pages int
 	if err := conn.QueryRow(t.Context(), `SELECT pg_relation_size('oncegate_claims') / 8192`).Scan(&pages); err != nil || pages < 4097 {
-		t.Fatalf("%d pages are one part, %v", pages, err)
+		t.Fatalf("the table has only %d pages, so it needs only one range (error: %v)", pages, err)
 	}
-	if plan := explained(t, conn, `SELECT count(*) FROM oncegate_claims WHERE namespace = 'shop' AND ctid >= '(0,0)' AND ctid < '(4096,0)'`); plan != "Tid Range Scan" {
-		t.Errorf("a part is read by a %s", plan)
+	if plan := scanType(t, conn, `SELECT count(*) FROM oncegate_claims WHERE namespace = 'shop' AND ctid >= '(0,0)' AND ctid < '(4096,0)'`); plan != "Tid Range Scan" {
+		t.Errorf("a page range uses a %s, want a Tid Range Scan", plan)
 	}
 }
 
-// explained is the kind of the node that a plan of an aggregate reads from.
-func explained(t *testing.T, c *pgx.Conn, query string) (node string) {
+// scanType returns the type of the scan node in the plan of an aggregate query.
+func scanType(t *testing.T, c *pgx.Conn, query string) (node string) {
 	t.Helper()
 	var plans []struct {
 		Plan struct {

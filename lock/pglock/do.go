@@ -7,20 +7,21 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// write runs f on a connection of the pool, and read on one that is not
-// reserved for writing. Both bring the tables up to date first, where that has
-// not been done, and run f once more on a new connection where the first turns
-// out to be lost, so f must be safe to repeat. doing is for the error.
-func (s *Store) write(ctx context.Context, doing string, f func(*pgx.Conn) error) error {
-	return s.calls.Write(ctx, doing, s.once(ctx, f))
+// write runs f on a pooled connection, after migrating the tables if necessary. If the
+// connection is lost, it retries f once, so f must be idempotent. op names the operation in
+// errors.
+//
+// read does the same, but does not use the connections that are reserved for writes.
+func (s *Store) write(ctx context.Context, op string, f func(*pgx.Conn) error) error {
+	return s.calls.Write(ctx, op, s.once(ctx, f))
 }
 
-func (s *Store) read(ctx context.Context, doing string, f func(*pgx.Conn) error) error {
-	return s.calls.Read(ctx, doing, s.once(ctx, f))
+func (s *Store) read(ctx context.Context, op string, f func(*pgx.Conn) error) error {
+	return s.calls.Read(ctx, op, s.once(ctx, f))
 }
 
-// once returns what runs f on a connection, and reports whether an error means that
-// the connection is of no more use, so that another may serve.
+// once returns a function that runs f on a connection and reports whether a failure should
+// be retried on a new connection.
 func (s *Store) once(ctx context.Context, f func(*pgx.Conn) error) func() (lost bool, err error) {
 	return func() (lost bool, err error) {
 		c, err := s.pool.Acquire(ctx)
@@ -32,26 +33,25 @@ func (s *Store) once(ctx context.Context, f func(*pgx.Conn) error) func() (lost 
 			return false, nil
 		}
 		switch {
-		case s.options.Mode == ModeAuto && unprepared(err):
-			s.bare.Store(true)
+		case s.options.Mode == ModeAuto && isPreparedStatementError(err):
+			s.unprepared.Store(true)
 			discard(ctx, c)
-		case leadsNowhere(err):
+		case needsReconnect(err):
 			discard(ctx, c)
 		case !c.Conn().IsClosed():
 			return false, err
 		}
-		// Those that idle lead to where this one led.
+		// Close the idle connections too, because they go to the same server.
 		s.pool.Reset()
 		return true, err
 	}
 }
 
-// discard closes a connection, so that the pool drops it. What the server
-// makes of the farewell does not matter.
+// discard closes a connection, so that the pool drops it.
 func discard(ctx context.Context, c *pgxpool.Conn) { _ = c.Conn().Close(ctx) }
 
-// gone reports whether the table or its schema is not there any more.
-func gone(err error) bool {
-	state := stateOf(err)
+// isMissingTable reports whether err means that the table or its schema does not exist.
+func isMissingTable(err error) bool {
+	state := sqlState(err)
 	return state == "42P01" || state == "3F000" // undefined_table, invalid_schema_name
 }

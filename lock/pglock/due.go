@@ -9,8 +9,7 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// Due implements lock.Catalog. It leaves out what another replica is reading or beginning in
-// this moment.
+// Due implements lock.Catalog. It skips rows that another replica has locked.
 func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) ([]lock.Record, error) {
 	q := &columns.Query{Number: parameter}
 	q.Add(s.sql.due+` WHERE namespace = ? AND scope = ? AND due_at <= now() ORDER BY due_at LIMIT ? FOR UPDATE SKIP LOCKED`,
@@ -37,6 +36,7 @@ func (s *Store) Backlogs(ctx context.Context, namespace string) (backlogs lock.B
 	return backlogs, err
 }
 
-// hasDue is IS NOT NULL as a range: of a table that was not analysed yet the planner takes
-// that for few rows, and the other for nearly all.
+// hasDue is equivalent to IS NOT NULL. Until a table has been analyzed, the planner assumes
+// that IS NOT NULL matches nearly all rows and ignores the index. It assumes that a range
+// matches few.
 const hasDue = `due_at BETWEEN '-infinity' AND 'infinity'`

@@ -12,18 +12,16 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A migration only ever adds, so that the release before it goes on working on
-// the new tables.
+// Migrations must be additive, so that the previous release still works with the new schema.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS
 
-// newest is the number of the newest migration.
-const newest = 1
+const schemaVersion = 1
 
-// Migrate brings the tables up to date, whatever Options say. It needs the
-// right to make tables, and the schema where that is missing; Store's other
-// methods need no more than SELECT, INSERT, UPDATE and DELETE.
+// Migrate creates or updates the tables, even if Options.NoMigrate is set. It needs
+// permission to create tables, and to create the schema if that is missing. The other
+// methods need only SELECT, INSERT, UPDATE and DELETE.
 func (s *Store) Migrate(ctx context.Context) error {
 	done, err := s.calls.Begin()
 	if err != nil {
@@ -33,26 +31,25 @@ func (s *Store) Migrate(ctx context.Context) error {
 	return s.migrate(ctx, true)
 }
 
-// migrate sees to it that the tables are there. Any number of processes may do
-// so at once, without any lock but the rows of the table of migrations: who
-// comes second to a step fails, and looks again.
+// migrate brings the schema up to date. Several processes may call it at once: they conflict
+// on a row in the migrations table, and the losers retry.
 func (s *Store) migrate(ctx context.Context, allowed bool) error {
 	for try := 0; ; try++ {
 		err := s.calls.Twice(ctx, "migrate", s.once(ctx, func(c *pgx.Conn) error {
-			return schema.Migrate(ctx, &tables{s, c}, migrations, newest, allowed)
+			return schema.Migrate(ctx, &tables{s, c}, migrations, schemaVersion, allowed)
 		}))
-		if err == nil || !raced(err) || try == 100 {
+		if err == nil || !isConflict(err) || try == 100 {
 			return err
 		}
 		select {
 		case <-time.After(time.Duration(try) * time.Millisecond):
 		case <-ctx.Done():
-			return failed("migrate", ctx.Err())
+			return wrapError("migrate", ctx.Err())
 		}
 	}
 }
 
-// The tables are a schema.Database, by a connection.
+// tables implements schema.Database.
 type tables struct {
 	s *Store
 	c *pgx.Conn
@@ -60,16 +57,16 @@ type tables struct {
 
 // Version implements schema.Database.
 func (t *tables) Version(ctx context.Context) (version int, err error) {
-	err = t.c.QueryRow(ctx, "SELECT coalesce(max(version), 0) FROM "+t.s.sql.marks).Scan(&version)
-	if gone(err) {
+	err = t.c.QueryRow(ctx, "SELECT coalesce(max(version), 0) FROM "+t.s.sql.migrations).Scan(&version)
+	if isMissingTable(err) {
 		return 0, nil
 	}
 	if err != nil || version == 0 {
 		return 0, err
 	}
-	there, err := t.s.there(ctx, t.c)
-	if !there {
-		version = 0 // somebody has dropped it
+	exists, err := t.s.claimsTableExists(ctx, t.c)
+	if !exists {
+		version = 0 // the claims table was dropped
 	}
 	return version, err
 }
@@ -77,43 +74,44 @@ func (t *tables) Version(ctx context.Context) (version int, err error) {
 // Apply implements schema.Database.
 func (t *tables) Apply(ctx context.Context, n int, script string) error {
 	if n == schema.First {
-		if err := t.s.makeMarks(ctx, t.c); err != nil {
+		if err := t.s.createMigrationsTable(ctx, t.c); err != nil {
 			return err
 		}
 	}
-	// Several statements without parameters are one transaction. Its
-	// first one is refused to all but the first who come here.
-	text := fmt.Sprintf("DELETE FROM %[1]s WHERE version >= %[2]d;\nINSERT INTO %[1]s (version) VALUES (%[2]d);\n%[3]s", t.s.sql.marks, n,
+	// A multi-statement query runs as one transaction. If processes race, the INSERT
+	// succeeds in only one of them.
+	text := fmt.Sprintf("DELETE FROM %[1]s WHERE version >= %[2]d;\nINSERT INTO %[1]s (version) VALUES (%[2]d);\n%[3]s", t.s.sql.migrations, n,
 		strings.ReplaceAll(script, ":claims", t.s.sql.claims))
 	_, err := t.c.PgConn().Exec(ctx, text).ReadAll()
 	return err
 }
 
-// makeMarks makes the table of migrations, and the schema. It asks for nothing
-// that is there, so that it needs no right to make it.
-func (s *Store) makeMarks(ctx context.Context, c *pgx.Conn) error {
+// createMigrationsTable creates the migrations table and its schema. It first checks whether
+// the schema exists, because even CREATE SCHEMA IF NOT EXISTS requires the CREATE privilege.
+func (s *Store) createMigrationsTable(ctx context.Context, c *pgx.Conn) error {
 	if s.options.Schema != "" {
-		var there bool
-		err := c.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1)", s.options.Schema).Scan(&there)
+		var exists bool
+		err := c.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1)", s.options.Schema).Scan(&exists)
 		if err != nil {
 			return err
 		}
-		if !there {
+		if !exists {
 			if _, err := c.Exec(ctx, "CREATE SCHEMA IF NOT EXISTS "+s.sql.schema); err != nil {
 				return err
 			}
 		}
 	}
-	_, err := c.Exec(ctx, "CREATE TABLE IF NOT EXISTS "+s.sql.marks+
-		" (version integer PRIMARY KEY, made_at timestamptz NOT NULL DEFAULT now())")
+	_, err := c.Exec(ctx, "CREATE TABLE IF NOT EXISTS "+s.sql.migrations+
+		" (version integer PRIMARY KEY, applied_at timestamptz NOT NULL DEFAULT now())")
 	return err
 }
 
-// there reports whether the table of claims is. Who can't tell is taken to have it.
-func (s *Store) there(ctx context.Context, c *pgx.Conn) (there bool, err error) {
-	err = c.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", s.sql.claims).Scan(&there)
-	if untold(err) {
+// claimsTableExists reports whether the claims table exists. It assumes so if the server
+// does not support the query.
+func (s *Store) claimsTableExists(ctx context.Context, c *pgx.Conn) (exists bool, err error) {
+	err = c.QueryRow(ctx, "SELECT to_regclass($1) IS NOT NULL", s.sql.claims).Scan(&exists)
+	if isUnsupported(err) {
 		return true, nil
 	}
-	return there, err
+	return exists, err
 }

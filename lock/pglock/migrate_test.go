@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -15,11 +17,11 @@ import (
 
 func TestMigrate(t *testing.T) {
 	p := servers.Postgres(t)
-	t.Run("B60 ten replicas that start at once", func(t *testing.T) {
+	t.Run("ten replicas that start at once", func(t *testing.T) {
 		database := p.Database(t)
 		var wg sync.WaitGroup
 		for range 10 {
-			s := opened(t, pglock.Options{URL: p.URL(database), Schema: "once", Pool: 2})
+			s := openWithCleanup(t, pglock.Options{URL: p.URL(database), Schema: "once", Pool: 2})
 			wg.Go(func() {
 				if _, err := s.Read(t.Context(), []lock.Key{{}}); err != nil {
 					t.Error(err)
@@ -30,13 +32,13 @@ func TestMigrate(t *testing.T) {
 		var n int
 		err := session(t, p.URL(database)).QueryRow(t.Context(), "SELECT count(*) FROM once.oncegate_migrations").Scan(&n)
 		if err != nil || n != 1 {
-			t.Errorf("%d migrations were made; %v", n, err)
+			t.Errorf("got %d migrations, want 1 (error: %v)", n, err)
 		}
 	})
-	t.Run("never", func(t *testing.T) {
+	t.Run("NoMigrate requires an explicit Migrate", func(t *testing.T) {
 		database := p.Database(t)
-		s := opened(t, pglock.Options{URL: p.URL(database), NoMigrate: true})
-		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("e")}); !errors.Is(err, lock.ErrUnfit) {
+		s := openWithCleanup(t, pglock.Options{URL: p.URL(database), NoMigrate: true})
+		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("e")}); !errors.Is(err, lock.ErrUnusable) {
 			t.Fatal(err)
 		}
 		if err := s.Migrate(t.Context()); err != nil {
@@ -44,28 +46,28 @@ func TestMigrate(t *testing.T) {
 		}
 		locktest.MustApply(t, s, locktest.Begin("e"))
 	})
-	t.Run("serve needs fewer rights than migrate", func(t *testing.T) { testServeNeedsFewerRightsThanMigrate(t, p) })
-	t.Run("the release before goes on working on newer tables", func(t *testing.T) { testReleaseBeforeGoesOnWorkingOnNewerTables(t, p) })
-	t.Run("the tables vanish", func(t *testing.T) {
+	t.Run("serving needs no DDL privileges", func(t *testing.T) { testLimitedPrivileges(t, p) })
+	t.Run("an older release works with a newer schema", func(t *testing.T) { testNewerSchema(t, p) })
+	t.Run("a dropped table is reported", func(t *testing.T) {
 		database := p.Database(t)
-		s := opened(t, pglock.Options{URL: p.URL(database)})
+		s := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 		locktest.MustApply(t, s, locktest.Begin("e"))
 		p.Exec(t, database, "DROP TABLE oncegate_claims")
-		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("f")}); !errors.Is(err, lock.ErrUnfit) {
+		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("f")}); !errors.Is(err, lock.ErrUnusable) {
 			t.Fatal(err)
 		}
 	})
 }
 
-func testServeNeedsFewerRightsThanMigrate(t *testing.T, p *testenv.PostgresServer) {
+func testLimitedPrivileges(t *testing.T, p *testenv.PostgresServer) {
 	database := p.Database(t)
-	if err := opened(t, pglock.Options{URL: p.URL(database), Schema: "once"}).Migrate(t.Context()); err != nil {
+	if err := openWithCleanup(t, pglock.Options{URL: p.URL(database), Schema: "once"}).Migrate(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	p.Exec(t, database, "CREATE ROLE "+database+" LOGIN PASSWORD 'one'; GRANT USAGE ON SCHEMA once TO "+database+
 		"; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA once TO "+database)
 	t.Cleanup(func() { p.Exec(t, database, "DROP OWNED BY "+database+"; DROP ROLE "+database) })
-	s := opened(t, pglock.Options{URL: strings.Replace(p.URL(database), "once:once@", database+":one@", 1), Schema: "once"})
+	s := openWithCleanup(t, pglock.Options{URL: strings.Replace(p.URL(database), "once:once@", database+":one@", 1), Schema: "once"})
 	e := locktest.Begin("e")
 	locktest.MustApply(t, s, e)
 	locktest.MustApply(t, s, locktest.Settle(e))
@@ -77,15 +79,15 @@ func testServeNeedsFewerRightsThanMigrate(t *testing.T, p *testenv.PostgresServe
 	}
 }
 
-func testReleaseBeforeGoesOnWorkingOnNewerTables(t *testing.T, p *testenv.PostgresServer) {
+func testNewerSchema(t *testing.T, p *testenv.PostgresServer) {
 	database := p.Database(t)
-	before := opened(t, pglock.Options{URL: p.URL(database)})
+	before := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 	e := locktest.Begin("e")
 	locktest.MustApply(t, before, e)
 	p.Exec(t, database, `INSERT INTO oncegate_migrations (version) VALUES (1000);
 			ALTER TABLE oncegate_claims ADD COLUMN later integer NOT NULL DEFAULT 7;
 			CREATE INDEX ON oncegate_claims (later)`)
-	after := opened(t, pglock.Options{URL: p.URL(database), NoMigrate: true})
+	after := openWithCleanup(t, pglock.Options{URL: p.URL(database), NoMigrate: true})
 	for i, s := range []*pglock.Store{before, after} {
 		locktest.MustApply(t, s, locktest.Begin(fmt.Sprint("of ", i)))
 		e = locktest.Settle(e)
@@ -119,20 +121,20 @@ func TestCheck(t *testing.T) {
 		return strings.Join(all, " ")
 	}
 	sound := servers.Postgres(t)
-	if got := names(opened(t, pglock.Options{URL: sound.URL(sound.Database(t))})); got != "" {
-		t.Errorf("a sound server is weak in %s", got)
+	if got := names(openWithCleanup(t, pglock.Options{URL: sound.URL(sound.Database(t))})); got != "" {
+		t.Errorf("Check reported %s for a correctly configured server", got)
 	}
 	weak := testenv.Postgres(t, "fsync=off", "full_page_writes=off", "synchronous_commit=off")
 	database := weak.Database(t)
-	s := opened(t, pglock.Options{URL: weak.URL(database)})
+	s := openWithCleanup(t, pglock.Options{URL: weak.URL(database)})
 	if got := names(s); got != "fsync full_page_writes synchronous_commit" {
-		t.Errorf("a weak server is weak in %q", got)
+		t.Errorf("with unsafe server settings, Check reported %q", got)
 	}
 	weak.Exec(t, database, "ALTER TABLE oncegate_claims SET UNLOGGED; "+
 		"ALTER DATABASE "+database+" SET default_transaction_isolation = 'serializable'; "+
 		"ALTER DATABASE "+database+" SET default_transaction_read_only = on; "+
 		"ALTER DATABASE "+database+" SET synchronous_commit = on")
-	if got := names(opened(t, pglock.Options{URL: weak.URL(database)})); got != "fsync full_page_writes isolation read_only unlogged" {
-		t.Errorf("a weaker server is weak in %q", got)
+	if got := names(openWithCleanup(t, pglock.Options{URL: weak.URL(database)})); got != "fsync full_page_writes isolation read_only unlogged" {
+		t.Errorf("with unsafe database settings, Check reported %q", got)
 	}
 }

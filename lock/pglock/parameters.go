@@ -8,18 +8,19 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// parameters are those of a change, in the order in which arguments.add writes them.
+// parameters lists the SQL parameters of a change, in the order in which arguments.add
+// writes them.
 var parameters = []pgarray.Column{
 	{Name: "namespace", Type: pgarray.Text}, {Name: "scope", Type: pgarray.Text}, {Name: "digest", Type: pgarray.Blob},
 	{Name: "version", Type: pgarray.Blob}, {Name: "role", Type: pgarray.Int}, {Name: "state", Type: pgarray.Int},
 	{Name: "mark", Type: pgarray.Int}, {Name: "key_text", Type: pgarray.Text}, {Name: "reason", Type: pgarray.Text},
-	{Name: "tags", Type: pgarray.Blob}, {Name: "record", Type: pgarray.Blob}, {Name: "answer_body", Type: pgarray.Blob},
+	{Name: "tags", Type: pgarray.Blob}, {Name: "record", Type: pgarray.Blob}, {Name: "response_body", Type: pgarray.Blob},
 	{Name: "request", Type: pgarray.Blob}, {Name: "lease", Type: pgarray.Interval}, {Name: "runs", Type: pgarray.Interval},
 	{Name: "due", Type: pgarray.Interval}, {Name: "retain", Type: pgarray.Interval}, {Name: "seen", Type: pgarray.Bool},
 	{Name: "waiting", Type: pgarray.Bool},
 }
 
-// arguments are the values of the parameters for some changes.
+// arguments contains the encoded parameter values for a batch.
 type arguments struct {
 	pgarray.Builder
 	encoder columns.Encoder

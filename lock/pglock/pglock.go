@@ -1,32 +1,27 @@
-// Package pglock is the store in PostgreSQL, for any number of replicas.
+// Package pglock implements lock.Store on PostgreSQL. Any number of oncegate replicas can
+// share the database.
 //
 //	s, err := pglock.Open(pglock.Options{URL: "postgres://once@db/shop"})
-//	if err != nil { ... } // the URL is no URL of PostgreSQL's
+//	if err != nil { ... } // invalid options
 //	defer s.Close()
 //
-// # What it promises
+// # Durability
 //
-// All of lock.Store. A batch is one statement and one round trip; a second one
-// reads what stands where changes were refused. A change that was applied survives
-// what a commit on that server survives. See Check for what a server must be set
-// to. The isolation level that counts is READ COMMITTED, the server's default.
-//
-// # Time
-//
-// The store's clock is the server's now().
+// A batch is one statement and one round trip. If changes are rejected, a second round trip
+// reads the current records. An applied change is as durable as any commit on the server.
+// The store requires READ COMMITTED, the default isolation level. [Store.Check] reports
+// unsafe settings. Leases use the server's now().
 //
 // # Connections
 //
-// Open connects to nothing: the first call does, and makes the tables where
-// they are missing. Nothing here needs a session of its own: no SET, no
-// advisory lock, no temporary table. So the store works behind PgBouncer in
-// transaction mode and behind RDS Proxy; where prepared statements turn out
-// not to work, it goes on without them. Some connections of the pool are kept
-// from reads, so that those who wait can't hold up those who renew and settle.
+// The store connects and creates missing tables on first use. It needs no session state,
+// such as SET, advisory locks or temporary tables, so it works behind PgBouncer in
+// transaction mode and behind RDS Proxy. If prepared statements fail, it stops using them.
+// Part of the pool is reserved for writes, so that polling reads cannot delay renewals and
+// settles.
 //
-// A connection that turns out to be lost, or to lead to a server that has
-// become read-only, is closed together with the idle ones, and the work is done
-// once more on a new one. That is safe because every change is.
+// If a connection is lost or its server becomes read-only, the store resets the pool and
+// retries the operation once. This is safe because changes are idempotent.
 package pglock
 
 import (
@@ -45,88 +40,89 @@ import (
 	"oncegate/lock/internal/callguard"
 )
 
-// Options say where the server is and how to speak with it.
+// Options configures a Store.
 type Options struct {
-	// URL is a connection string of PostgreSQL's; it may name several hosts.
+	// URL is a PostgreSQL connection string. It may list several hosts.
 	URL string
-	// Password, if not nil, is asked for the password before each new
-	// connection, so that it may change. It must not block for long.
+	// Password, if not nil, is called for each new connection, which allows password
+	// rotation. It should return quickly.
 	Password func(context.Context) (string, error)
-	// TLS, if not nil, takes the place of what URL says of TLS.
+	// TLS, if not nil, overrides the TLS settings in URL.
 	TLS *tls.Config
-	// Schema holds the tables. Empty means the first of the search path.
+	// Schema is the schema that contains the tables. If it is empty, the search path is
+	// used.
 	Schema string
-	// Pool is the most connections at a time, at least 2. Zero means 4.
+	// Pool is the maximum number of connections. It must be at least 2. Zero means 4.
 	Pool int
-	// Mode says how statements are sent. Zero is ModeAuto.
+	// Mode defaults to ModeAuto.
 	Mode Mode
-	// NoMigrate refuses tables that are missing or older than this program,
-	// instead of making them: Migrate then must have been called.
+	// NoMigrate disables automatic migration. If the tables are missing or outdated, calls
+	// fail until Migrate is called.
 	NoMigrate bool
 }
 
-// A Mode is a way of sending statements.
+// A Mode controls the use of prepared statements.
 type Mode uint8
 
 const (
-	// ModeAuto prepares each statement once per connection, and leaves that
-	// for good when the server turns out not to keep them.
+	// ModeAuto uses prepared statements, but switches to ModeExec permanently if the server
+	// loses them.
 	ModeAuto Mode = iota
-	// ModePrepare always prepares.
+	// ModePrepare always uses prepared statements.
 	ModePrepare
-	// ModeExec never does, nor does it LISTEN: for poolers that forbid it.
+	// ModeExec uses neither prepared statements nor LISTEN, for poolers that do not support
+	// them.
 	ModeExec
 )
 
-// A Store keeps records in PostgreSQL.
+// A Store keeps records in PostgreSQL. It is safe for concurrent use.
 type Store struct {
-	options Options
-	pool    *pgxpool.Pool
-	sql     statements
-	calls   callguard.Wrapper
-	bare    atomic.Bool // statements are not prepared
+	options    Options
+	pool       *pgxpool.Pool
+	sql        statements
+	calls      callguard.Wrapper
+	unprepared atomic.Bool // statements are not prepared
 
 	arguments sync.Pool // of *arguments
 
-	mu     sync.Mutex         // guards what follows
-	purges map[string]purge   // by namespace
-	opens  map[string]openSet // by namespace
+	mu      sync.Mutex            // guards the two maps
+	purges  map[string]purge      // by namespace
+	running map[string]runningSet // by namespace
 
-	connected func() // of each new connection; nil: nobody is
+	connected func() // called for each new connection; may be nil
 
-	watchers atomic.Int64 // how many Watches are known to work
-	rested   notifier
+	watchers atomic.Int64 // number of Watch calls that are receiving notifications
+	notifier notifier
 }
 
-// Open returns the store that the options describe. It connects to nothing
-// yet.
+// Open validates the options and returns a Store. It does not connect to the server.
 func Open(o Options) (*Store, error) {
 	config, err := pgxpool.ParseConfig(o.URL)
 	if err != nil {
-		// The library's words may hold the password.
-		return nil, errors.New("postgres: the url can't be read: it must look like " +
-			"postgres://user@host:5432/database, with special characters percent-encoded and known parameters only")
+		// Do not wrap err, because it may contain the password.
+		return nil, errors.New("postgres: invalid URL: use the form postgres://user@host:5432/database, " +
+			"percent-encode special characters, and check the parameter names")
 	}
 	if o.Pool == 0 {
 		o.Pool = 4
 	}
 	if o.Pool < 2 {
-		return nil, fmt.Errorf("postgres: a pool of %d is too small: one connection reads, so at least one more must write", o.Pool)
+		return nil, fmt.Errorf("postgres: pool size %d is too small: use at least 2, because one connection is reserved for writes", o.Pool)
 	}
 	s := &Store{
 		options: o,
 		sql:     statementsFor(o.Schema),
-		calls:   callguard.Wrapper{Failed: failed, Gone: gone},
+		calls:   callguard.Wrapper{Failed: wrapError, Gone: isMissingTable},
 		purges:  map[string]purge{},
-		opens:   map[string]openSet{},
+		running: map[string]runningSet{},
 	}
 	s.calls.Pool(o.Pool)
 	s.calls.Prepare = func(ctx context.Context) error { return s.migrate(ctx, !o.NoMigrate) }
-	s.bare.Store(o.Mode == ModeExec)
+	s.unprepared.Store(o.Mode == ModeExec)
 	if s.pool, err = s.newPool(config); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
-	s.rested.start(s)
+	s.notifier.start(s)
 	return s, nil
 }
 
@@ -158,12 +154,12 @@ func (s *Store) newPool(config *pgxpool.Config) (*pgxpool.Pool, error) {
 }
 
 // OnConnect implements lock.ConnectNotifier.
-func (s *Store) OnConnect(reported func()) { s.connected = reported }
+func (s *Store) OnConnect(callback func()) { s.connected = callback }
 
 // beforeConnect completes the configuration of one new connection.
 func (s *Store) beforeConnect(ctx context.Context, cc *pgx.ConnConfig) error {
 	cc.DefaultQueryExecMode = pgx.QueryExecModeCacheStatement
-	if s.bare.Load() {
+	if s.unprepared.Load() {
 		cc.DefaultQueryExecMode = pgx.QueryExecModeExec
 	}
 	if s.options.Password == nil {
@@ -179,7 +175,7 @@ func (s *Store) beforeConnect(ctx context.Context, cc *pgx.ConnConfig) error {
 
 // Close implements lock.Store.
 func (s *Store) Close() error {
-	s.rested.stop()
+	s.notifier.stop()
 	s.calls.Close()
 	s.pool.Close()
 	return nil

@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -20,19 +22,19 @@ func TestStore(t *testing.T) {
 	suite(t, pglock.Options{URL: p.URL(database), Schema: "Once's own"}, p, database)
 }
 
-// suite runs the suite on one table, which is emptied for each case.
+// suite runs the conformance suite on one table, which is emptied for each case.
 func suite(t *testing.T, o pglock.Options, p *testenv.PostgresServer, database string) {
-	if err := opened(t, o).Migrate(t.Context()); err != nil {
+	if err := openWithCleanup(t, o).Migrate(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	locktest.Run(t, func(t testing.TB) locktest.Place {
 		p.Exec(t, database, fmt.Sprintf("DELETE FROM %q.oncegate_claims", o.Schema))
-		return newPlace(o, p, database)
+		return newFixture(o, p, database)
 	})
 }
 
-// newPlace returns a place in the schema that the options name.
-func newPlace(o pglock.Options, p *testenv.PostgresServer, database string) locktest.Place {
+// newFixture returns the conformance suite's fixture for the schema in o.
+func newFixture(o pglock.Options, p *testenv.PostgresServer, database string) locktest.Place {
 	return locktest.Place{
 		Open: func(t testing.TB) locktest.Store { return open(t, o) },
 		Pass: func(t testing.TB, d time.Duration) {

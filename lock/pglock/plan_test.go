@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -10,15 +12,17 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// early is how often a statement runs on the tiny table: the server settles on a plan after five runs.
+// early is the number of executions on the tiny table. PostgreSQL caches a generic plan
+// after five.
 const early = 8
 
-// onTinyTables runs a test on tables of one running claim, whose statistics stay as they are.
+// onTinyTables runs test on tables that contain one running claim and have autovacuum
+// disabled.
 func onTinyTables(t *testing.T, p *testenv.PostgresServer, test func(t *testing.T, s *pglock.Store, database string)) {
 	for name, statement := range map[string]string{"never analysed": "", "analysed while tiny": "ANALYZE oncegate_claims"} {
 		t.Run(name, func(t *testing.T) {
 			database := p.Database(t)
-			s := opened(t, pglock.Options{URL: p.URL(database)})
+			s := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 			locktest.MustApply(t, s, locktest.Begin("first"))
 			p.Exec(t, database, "ALTER TABLE oncegate_claims SET (autovacuum_enabled = false); "+statement)
 			test(t, s, database)
@@ -26,9 +30,9 @@ func onTinyTables(t *testing.T, p *testenv.PostgresServer, test func(t *testing.
 	}
 }
 
-// Statements are prepared while the table is tiny, and then it grows. Neither changes nor
-// listings of what waits read through it, and settles in batches are HOT.
-func TestPlansDoNotTurn(t *testing.T) {
+// Statements that were prepared on a tiny table must not scan it after it has grown. Batched
+// settles must be HOT updates.
+func TestPlansStayEfficientAsTableGrows(t *testing.T) {
 	p := servers.Postgres(t)
 	onTinyTables(t, p, func(t *testing.T, s *pglock.Store, database string) {
 		for i := range early {
@@ -38,7 +42,7 @@ func TestPlansDoNotTurn(t *testing.T) {
 		}
 		locktest.FillCrowd(t, s)
 		locktest.ListWaiting(t, s)
-		updates, hot, read := counted(t, s, p.URL(database), early+locktest.Crowd+2)
+		updates, hot, read := tableStats(t, s, p.URL(database), early+locktest.Crowd+2)
 		t.Logf("%d updates, %d of them HOT; %d rows read", updates, hot, read)
 		if read > updates+100 || hot < locktest.Crowd*85/100 {
 			t.Error("too many rows were read, or too few updates were HOT")
@@ -46,12 +50,12 @@ func TestPlansDoNotTurn(t *testing.T) {
 	})
 }
 
-// grown is how many done claims growing adds.
+// grown is the number of done claims that beforeAndAfterGrowth adds.
 const grown = 20_000
 
-// growing does something on a tiny table, and again when that has grown by claims that were opened
-// some seconds ago. No more than so many rows, or entries of an index, may be read.
-func growing(t *testing.T, most int, do func(*testing.T, *pglock.Store)) {
+// beforeAndAfterGrowth calls do on a tiny table, adds many recent claims, and calls do
+// again. It fails if more than limit rows or index entries were read.
+func beforeAndAfterGrowth(t *testing.T, limit int, do func(*testing.T, *pglock.Store)) {
 	p := servers.Postgres(t)
 	onTinyTables(t, p, func(t *testing.T, s *pglock.Store, database string) {
 		for range early {
@@ -62,15 +66,16 @@ func growing(t *testing.T, most int, do func(*testing.T, *pglock.Store)) {
 				now() + interval '1 d', due_at, role, 2, mark, waiting, namespace, scope, sha256(i::text::bytea), version, reason, key_text
 			FROM oncegate_claims, generate_series(1, %d) i`, grown))
 		do(t, s)
-		if _, _, read := counted(t, s, p.URL(database), 0); read > most {
-			t.Errorf("%d were read", read)
+		if _, _, read := tableStats(t, s, p.URL(database), 0); read > limit {
+			t.Errorf("read %d rows, which is over the limit", read)
 		}
 	})
 }
 
-// The sweep asks what is running every few seconds, and not about the whole last minute each time.
-func TestLookingForOpenReadsLittle(t *testing.T) {
-	growing(t, grown/10, func(t *testing.T, s *pglock.Store) {
+// The sweep lists running claims every few seconds. It must not reread the whole last minute
+// each time.
+func TestListRunningReadsFewRows(t *testing.T) {
+	beforeAndAfterGrowth(t, grown/10, func(t *testing.T, s *pglock.Store) {
 		if got := runningKeys(t, s, 9); got != "first" {
 			t.Errorf("listed %q", got)
 		}
@@ -78,7 +83,7 @@ func TestLookingForOpenReadsLittle(t *testing.T) {
 }
 
 func TestPurgeReadsTheTableOnce(t *testing.T) {
-	growing(t, 4*grown, func(t *testing.T, s *pglock.Store) { // a step finds its end, and then what has expired
+	beforeAndAfterGrowth(t, 4*grown, func(t *testing.T, s *pglock.Store) { // each step reads its range twice: to find the end, and to delete
 		s.PurgeNow()
 		for more := true; more; {
 			p, err := s.Purge(t.Context(), "shop", 100)
@@ -90,10 +95,10 @@ func TestPurgeReadsTheTableOnce(t *testing.T) {
 	})
 }
 
-// counted closes the store, and returns what the server has counted of its table, once that is
-// so many updates.
-func counted(t *testing.T, s *pglock.Store, url string, awaited int) (updates, hot, read int) {
-	s.Close() // its sessions report what they counted when they end
+// tableStats closes the store and returns the table's statistics once they show at least
+// awaited updates.
+func tableStats(t *testing.T, s *pglock.Store, url string, awaited int) (updates, hot, read int) {
+	s.Close() // sessions flush their statistics when they end
 	c := session(t, url)
 	testenv.Eventually(t, "the sessions have ended and reported", func() bool {
 		var sessions int

@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock
 
 import (
@@ -10,13 +12,12 @@ import (
 	"oncegate/lock"
 )
 
-// Servers are what the tests of this package share.
+// Servers contains the database servers that this package's tests share.
 var Servers testenv.Set
 
 func TestMain(m *testing.M) { os.Exit(Servers.Run(m)) }
 
-// B57: reads that hang, as many as there are, leave a connection to those who
-// renew and settle.
+// However many reads hang, a connection must remain available for writes.
 func TestReadsDoNotStarveWrites(t *testing.T) {
 	p := Servers.Postgres(t)
 	for _, pool := range []int{2, 4, 9} {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -14,9 +16,8 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// B55: the whole suite through PgBouncer in transaction mode, with few
-// sessions for all stores. In mode auto the store finds out by itself that
-// prepared statements don't last there.
+// The conformance suite must pass through PgBouncer in transaction mode. ModeAuto has to
+// detect that prepared statements do not work there.
 func TestStoreBehindPgBouncer(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
@@ -24,14 +25,14 @@ func TestStoreBehindPgBouncer(t *testing.T) {
 	suite(t, pglock.Options{URL: b.URL(database), Schema: "once"}, p, database)
 }
 
-// B55: two replicas keep on through a restart of PgBouncer. Each call is told
-// to be without an outcome or has one, and every event ends done exactly once.
+// Two stores keep working while PgBouncer restarts. Each call succeeds or returns
+// ErrUnavailable, and every event ends up done.
 func TestPgBouncerRestart(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
 	b := testenv.PgBouncer(t, p, "default_pool_size = 5")
 	const workers, events = 8, 60
-	stores := []*pglock.Store{opened(t, pglock.Options{URL: b.URL(database)}), opened(t, pglock.Options{URL: b.URL(database)})}
+	stores := []*pglock.Store{openWithCleanup(t, pglock.Options{URL: b.URL(database)}), openWithCleanup(t, pglock.Options{URL: b.URL(database)})}
 	half := make(chan struct{}, workers)
 	var wg sync.WaitGroup
 	for w := range workers {
@@ -41,8 +42,8 @@ func TestPgBouncerRestart(t *testing.T) {
 					half <- struct{}{}
 				}
 				e := locktest.Begin(fmt.Sprint(w, "-", i))
-				insist(t, stores[w%2], e)
-				insist(t, stores[(w+1)%2], locktest.Settle(e))
+				applyWithRetry(t, stores[w%2], e)
+				applyWithRetry(t, stores[(w+1)%2], locktest.Settle(e))
 			}
 		})
 	}
@@ -56,8 +57,8 @@ func TestPgBouncerRestart(t *testing.T) {
 	}
 }
 
-// insist sends a change until it is known to stand.
-func insist(t *testing.T, s *pglock.Store, c lock.Change) {
+// applyWithRetry resends a change until it is applied.
+func applyWithRetry(t *testing.T, s *pglock.Store, c lock.Change) {
 	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		results, err := s.Apply(ctx, []lock.Change{c})
@@ -66,7 +67,7 @@ func insist(t *testing.T, s *pglock.Store, c lock.Change) {
 		case err == nil && results[0].Applied(c):
 			return
 		case err == nil:
-			t.Errorf("refused over %v", results[0].Standing.State)
+			t.Errorf("the change was rejected; the record is %v", results[0].Current.State)
 			return
 		case !errors.Is(err, lock.ErrUnavailable) || time.Since(start) > 30*time.Second:
 			t.Errorf("apply: %v", err)
@@ -78,12 +79,12 @@ func insist(t *testing.T, s *pglock.Store, c lock.Change) {
 func TestWatch(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
-	a, b := opened(t, pglock.Options{URL: p.URL(database)}), opened(t, pglock.Options{URL: p.URL(database)})
+	a, b := openWithCleanup(t, pglock.Options{URL: p.URL(database)}), openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 
 	ctx, cancel := context.WithCancel(t.Context())
-	rested, ended := make(chan lock.Digest, 1000), make(chan error, 2)
+	settled, ended := make(chan lock.Digest, 1000), make(chan error, 2)
 	for _, s := range []*pglock.Store{a, b} {
-		go func() { ended <- s.Watch(ctx, func(d lock.Digest) { rested <- d }) }()
+		go func() { ended <- s.Watch(ctx, func(d lock.Digest) { settled <- d }) }()
 	}
 	reported := func() bool {
 		e := locktest.Begin(fmt.Sprint(time.Now().UnixNano()))
@@ -92,7 +93,7 @@ func TestWatch(t *testing.T) {
 		after := time.After(time.Second)
 		for n := 0; n < 2; {
 			select {
-			case d := <-rested:
+			case d := <-settled:
 				if d == e.Next.Digest {
 					n++
 				}
@@ -104,7 +105,7 @@ func TestWatch(t *testing.T) {
 	}
 	for start := time.Now(); !reported(); {
 		if time.Since(start) > time.Minute {
-			t.Fatal("the two watches are told nothing")
+			t.Fatal("timed out waiting for both watchers to be notified")
 		}
 	}
 	cancel()
@@ -126,12 +127,12 @@ func TestWatchEnds(t *testing.T) {
 		{URL: p.URL(database), Mode: pglock.ModeExec},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		if err := opened(t, o).Watch(ctx, none); err == nil || ctx.Err() != nil {
-			t.Errorf("watch where nothing can come through: %v", err)
+		if err := openWithCleanup(t, o).Watch(ctx, none); err == nil || ctx.Err() != nil {
+			t.Errorf("Watch without LISTEN support = %v, want a prompt error", err)
 		}
 		cancel()
 	}
-	t.Run("with the store", func(t *testing.T) {
+	t.Run("when the store closes", func(t *testing.T) {
 		s := open(t, pglock.Options{URL: p.URL(database)})
 		ended := make(chan error)
 		go func() { ended <- s.Watch(t.Context(), none) }()
@@ -142,8 +143,8 @@ func TestWatchEnds(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	t.Run("with its connection", func(t *testing.T) {
-		s := opened(t, pglock.Options{URL: p.URL(database)})
+	t.Run("when the connection is lost", func(t *testing.T) {
+		s := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 		ended := make(chan error)
 		go func() { ended <- s.Watch(t.Context(), none) }()
 		for {

@@ -10,42 +10,41 @@ import (
 	"oncegate/lock"
 )
 
-// A purge is how far the purge of a namespace has come.
+// A purge tracks the progress of one purge pass over a namespace.
 type purge struct {
-	// at is the moment at which the records were opened that the last step looked
-	// at last; some that were opened just then may be left, unless past is set.
-	at     time.Time
-	past   bool
-	took   time.Duration // what this pass has taken up to now
-	kept   int           // about how many records it has looked at and left
-	rested time.Time     // when the next pass may begin, by our own clock
+	// at is the opened_at value where the previous step stopped. past is true if all rows
+	// with exactly that value have been examined.
+	at       time.Time
+	past     bool
+	took     time.Duration // time spent on this pass so far
+	kept     int           // approximate number of rows examined and not deleted
+	nextPass time.Time     // earliest start of the next pass, on the local clock
 }
 
 const (
-	// rest is how much longer a pass over a namespace is waited for than one takes.
-	rest = 20
-	// Or it is waited for by the records that it left, up to mostRest: a pass is in the way of
-	// commits, and in most tables it finds little.
-	restPerKept, mostRest = 10 * time.Millisecond, 5 * time.Minute
+	// pauseFactor is the minimum ratio of the pause after a pass to the duration of the
+	// pass.
+	pauseFactor = 20
+	// The pause also grows with the number of remaining rows, up to maxPause, because a pass
+	// slows down commits and usually deletes little.
+	pausePerRow, maxPause = 10 * time.Millisecond, 5 * time.Minute
 )
 
-// pause is how long after this pass the next may begin.
+// pause returns the time to wait before the next pass.
 func (p *purge) pause() time.Duration {
-	return max(rest*p.took, min(time.Duration(p.kept)*restPerKept, mostRest))
+	return max(pauseFactor*p.took, min(time.Duration(p.kept)*pausePerRow, maxPause))
 }
 
-// Purge implements lock.Catalog. No index knows what is past retention, for it
-// would cost every settle; so a purge walks the records in the order in which they
-// were opened, which is about the order in which they lie there. A step is a short
-// transaction that waits for nobody's locks. After a pass over the whole table the
-// next one waits for twenty times as long as this one took, or a second for each hundred
-// records that were left, up to five minutes: so a large table is not read all the time.
+// Purge implements lock.Catalog. An index on expires_at would slow down every settle, so
+// Purge scans in order of opened_at, which is close to the physical order. Each call is a
+// short transaction that skips locked rows. After a complete pass, calls do nothing for a
+// while, so that a large table is not scanned continuously.
 func (s *Store) Purge(ctx context.Context, namespace string, limit int) (lock.PurgeResult, error) {
 	start := time.Now()
 	s.mu.Lock()
 	p := s.purges[namespace]
 	s.mu.Unlock()
-	if start.Before(p.rested) {
+	if start.Before(p.nextPass) {
 		return lock.PurgeResult{}, nil
 	}
 	next := p
@@ -61,7 +60,7 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (lock.Pu
 	}
 	next.took += time.Since(start)
 	if end {
-		next = purge{rested: time.Now().Add(next.pause())}
+		next = purge{nextPass: time.Now().Add(next.pause())}
 	} else {
 		next.kept += limit - removed
 	}
@@ -71,15 +70,15 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (lock.Pu
 	return lock.PurgeResult{Removed: removed, More: !end}, nil
 }
 
-// purgeStep looks at the next records, up to limit and those that were opened at the
-// same moment as the last, removes up to limit of them, moves p on, and reports
-// whether that is the end of the table.
+// purgeStep examines the next limit rows, plus any with the same opened_at as the last of
+// them. It deletes up to limit expired rows, advances p, and reports whether it reached the
+// end of the table.
 func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p *purge, limit int) (removed int, end bool, err error) {
 	from := "opened_at >= $1"
 	if p.past {
 		from = "opened_at > $1"
 	}
-	// Neither statement is prepared; see plannedAnew.
+	// Neither statement is prepared; see queryUnprepared.
 	until, err := s.openedNth(ctx, c, from, p.at, limit)
 	end = errors.Is(err, pgx.ErrNoRows)
 	if err != nil && !end {
@@ -89,10 +88,11 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 	if !end {
 		from, args = from+" AND opened_at <= $4", append(args, time.UnixMicro(until))
 	}
-	// Not a subquery: that may be run again for each row, and find others.
+	// Use a materialized CTE. A subquery could be evaluated again for each row and select
+	// different rows.
 	rows, err := c.Query(ctx, `WITH gone AS MATERIALIZED (
 			SELECT namespace, scope, digest FROM `+s.sql.claims+`
-			WHERE `+from+` AND `+unindexedNamespace+` = $2 AND `+over+`
+			WHERE `+from+` AND `+unindexedNamespace+` = $2 AND `+pastRetention+`
 			ORDER BY opened_at LIMIT $3::int8 FOR UPDATE SKIP LOCKED)
 		DELETE FROM `+s.sql.claims+` c USING gone
 		WHERE c.namespace = gone.namespace AND c.scope = gone.scope AND c.digest = gone.digest
@@ -115,8 +115,8 @@ func (s *Store) purgeStep(ctx context.Context, c *pgx.Conn, namespace string, p 
 	return removed, end, nil
 }
 
-// openedNth is when the n-th record was opened, in Unix microseconds, of those that a condition
-// on a moment selects. The error is pgx.ErrNoRows where they are fewer.
+// openedNth returns the opened_at value, in Unix microseconds, of the nth row that matches
+// the condition from. It returns pgx.ErrNoRows if fewer rows match.
 func (s *Store) openedNth(ctx context.Context, c *pgx.Conn, from string, at time.Time, n int) (opened int64, err error) {
 	err = c.QueryRow(ctx, `SELECT `+micros("opened_at")+` FROM `+s.sql.claims+` WHERE `+from+` ORDER BY opened_at OFFSET $2::int8 LIMIT 1`,
 		pgx.QueryExecModeExec, at, int64(n-1)).Scan(&opened)

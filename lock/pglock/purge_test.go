@@ -20,16 +20,3 @@ func TestPauseAfterAPass(t *testing.T) {
 		}
 	}
 }
-
-// NextPurge is when a namespace's next pass may begin.
-func (s *Store) NextPurge(namespace string) time.Time { return s.purges[namespace].rested }
-
-// PurgeNow ends the pause after a pass.
-func (s *Store) PurgeNow() { clear(s.purges) }
-
-// LookedEarlier moves back the last look for what is running.
-func (s *Store) LookedEarlier(namespace string, by time.Duration) {
-	o := s.opens[namespace]
-	o.looked, o.anew = o.looked.Add(-by), o.anew.Add(-by)
-	s.opens[namespace] = o
-}

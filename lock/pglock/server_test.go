@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -17,7 +19,7 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// session is a connection apart from the store.
+// session opens a connection that bypasses the store.
 func session(t *testing.T, url string) *pgx.Conn {
 	t.Helper()
 	c, err := pgx.Connect(t.Context(), url)
@@ -35,7 +37,7 @@ func exec(t *testing.T, c *pgx.Conn, statement string, args ...any) {
 	}
 }
 
-func opened(t *testing.T, o pglock.Options) *pglock.Store {
+func openWithCleanup(t *testing.T, o pglock.Options) *pglock.Store {
 	t.Helper()
 	s := open(t, o)
 	t.Cleanup(func() {
@@ -60,20 +62,19 @@ func blocked(t *testing.T, c *pgx.Conn) {
 			return
 		}
 	}
-	t.Fatal("nobody waits")
+	t.Fatal("timed out waiting for a blocked statement")
 }
 
-// B32: another session holds an insert of the key that is not committed. It
-// commits, or rolls back: the begin that waits for it is told what stands, and
-// never nothing.
+// A begin that waits for another session's uncommitted insert must return an existing
+// record: the other session's after a commit, or its own after a rollback.
 func TestConflict(t *testing.T) {
 	p := servers.Postgres(t)
 	url := p.URL(p.Database(t))
-	s := opened(t, pglock.Options{URL: url})
+	s := openWithCleanup(t, pglock.Options{URL: url})
 	locktest.MustApply(t, s, locktest.Begin("first"))
 	other, look := session(t, url), session(t, url)
 	for _, end := range []string{"COMMIT", "ROLLBACK"} {
-		t.Run("B32 "+end, func(t *testing.T) {
+		t.Run(end, func(t *testing.T) {
 			c := locktest.Begin(end)
 			exec(t, other, "BEGIN")
 			exec(t, other, `INSERT INTO oncegate_claims SELECT (r).* FROM (
@@ -90,20 +91,20 @@ func TestConflict(t *testing.T) {
 			blocked(t, look)
 			exec(t, other, end)
 			r := <-reported
-			if r.Err != nil || !r.Standing.Exists() || r.Applied(c) != (end == "ROLLBACK") {
-				t.Fatalf("told %x, applied %v, %v", r.Standing.Version, r.Applied(c), r.Err)
+			if r.Err != nil || !r.Current.Exists() || r.Applied(c) != (end == "ROLLBACK") {
+				t.Fatalf("unexpected result: version %x, applied %v, error %v", r.Current.Version, r.Applied(c), r.Err)
 			}
 		})
 	}
 }
 
-// B56: pooled connections lead to a server that has become read-only, or are
-// ended by it. The work is done once more on a new one, and nobody notices.
+// If pooled connections are terminated or become read-only, the store must retry on a new
+// connection without returning an error.
 func TestFailover(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
 	url := p.URL(database)
-	s := opened(t, pglock.Options{URL: url})
+	s := openWithCleanup(t, pglock.Options{URL: url})
 	locktest.MustApply(t, s, locktest.Begin("first"))
 	admin := session(t, url)
 	endAll := func() {
@@ -114,7 +115,7 @@ func TestFailover(t *testing.T) {
 		name   string
 		breaks func()
 	}{
-		{"B56 25006 connections that stayed on a read-only server", func() {
+		{"read-only connections", func() {
 			exec(t, admin, "ALTER DATABASE "+database+" SET default_transaction_read_only = on")
 			endAll()
 			var wg sync.WaitGroup
@@ -123,12 +124,12 @@ func TestFailover(t *testing.T) {
 			}
 			wg.Wait()
 			_, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("refused")})
-			if !errors.Is(err, lock.ErrUnfit) {
+			if !errors.Is(err, lock.ErrUnusable) {
 				t.Fatalf("on a server that stays read-only: %v", err)
 			}
 			exec(t, admin, "ALTER DATABASE "+database+" RESET default_transaction_read_only")
 		}},
-		{"B56 57P01 connections ended by the server", endAll},
+		{"terminated connections", endAll},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.breaks()
@@ -150,27 +151,27 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// The server is away when the store is opened, comes, goes and comes again.
+// The store must recover from outages, including one at startup.
 func TestOutage(t *testing.T) {
 	p := testenv.Postgres(t)
 	database := p.Database(t)
-	t.Cleanup(func() { // the database is dropped after this
+	t.Cleanup(func() { // a later cleanup needs the server to drop the database
 		if p.Pid() == 0 {
 			p.Start(t)
 		}
 	})
 	p.Stop(t)
-	locktest.Outage(t, opened(t, pglock.Options{URL: p.URL(database)}), p)
+	locktest.Outage(t, openWithCleanup(t, pglock.Options{URL: p.URL(database)}), p)
 }
 
-// A settle changes no indexed column, and finds room in its page.
+// A settle must be a HOT update: it changes no indexed column and fits into the same page.
 func TestSettlesAreHOT(t *testing.T) {
 	p := servers.Postgres(t)
 	url := p.URL(p.Database(t))
-	s := opened(t, pglock.Options{URL: url})
+	s := openWithCleanup(t, pglock.Options{URL: url})
 	const events = 400
 	var running []lock.Change
-	for i := range events + 10 { // ten are under way at a time
+	for i := range events + 10 { // keep ten claims running at a time
 		if i < events {
 			e := locktest.Begin(fmt.Sprint("evt_1MqqbKLt4dXK03v5qaIbiNCC", i))
 			locktest.MustApply(t, s, e)
@@ -178,12 +179,12 @@ func TestSettlesAreHOT(t *testing.T) {
 		}
 		if i >= 10 {
 			e := locktest.Settle(running[0])
-			e.Next.AnswerBody = []byte("Webhook Handled")
+			e.Next.ResponseBody = []byte("Webhook Handled")
 			locktest.MustApply(t, s, e)
 			running = running[1:]
 		}
 	}
-	s.Close() // its sessions report what they counted when they end
+	s.Close() // sessions flush their statistics when they end
 	c := session(t, url)
 	var updates, hot int
 	for start := time.Now(); updates < events && time.Since(start) < time.Minute; time.Sleep(20 * time.Millisecond) {
@@ -198,14 +199,14 @@ func TestSettlesAreHOT(t *testing.T) {
 	}
 }
 
-// The password is asked for before each connection.
+// Options.Password is called for each new connection.
 func TestPassword(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
 	p.Exec(t, database, "CREATE ROLE "+database+" LOGIN PASSWORD 'one'; GRANT CREATE ON DATABASE "+database+" TO "+database)
 	t.Cleanup(func() { p.Exec(t, database, "DROP OWNED BY "+database+"; DROP ROLE "+database) })
 	password := "one"
-	s := opened(t, pglock.Options{
+	s := openWithCleanup(t, pglock.Options{
 		URL:      strings.Replace(p.URL(database), "once:once@", database+"@", 1),
 		Schema:   "own",
 		Password: func(context.Context) (string, error) { return password, nil },
@@ -224,24 +225,10 @@ func TestPassword(t *testing.T) {
 	locktest.MustApply(t, s, locktest.Begin("b"))
 }
 
-func TestOptions(t *testing.T) {
-	for _, o := range []pglock.Options{
-		{URL: "postgres://user:s3cr%t@host/db"},
-		{URL: "postgres://user:s3cret@host:port/db"},
-		{URL: "host=h password=s3cret port=x"},
-		{URL: "postgres://user:s3cret@host/db", Pool: 1},
-	} {
-		_, err := pglock.Open(o)
-		if err == nil || strings.Contains(err.Error(), "s3cr") {
-			t.Errorf("%+v: %v", o, err)
-		}
-	}
-}
-
 func TestLostReplies(t *testing.T) {
 	p := servers.Postgres(t)
 	url := p.URL(p.Database(t))
 	server := fmt.Sprintf("127.0.0.1:%d", p.Port)
 	proxy := locktest.NewProxy(t, server)
-	locktest.LostReplies(t, opened(t, pglock.Options{URL: strings.Replace(url, server, proxy.Addr, 1)}), proxy)
+	locktest.LostReplies(t, openWithCleanup(t, pglock.Options{URL: strings.Replace(url, server, proxy.Addr, 1)}), proxy)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -15,12 +17,12 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// as makes the store's tables in a database of their own, and a user for it with
-// settings of its own. It returns a store that speaks as that user.
-func as(t *testing.T, p *testenv.PostgresServer, settings ...string) (s *pglock.Store, database string) {
+// openAsUser creates a database and an unprivileged user with the given settings, and
+// returns a store that connects as that user.
+func openAsUser(t *testing.T, p *testenv.PostgresServer, settings ...string) (s *pglock.Store, database string) {
 	t.Helper()
 	database = p.Database(t)
-	if err := opened(t, pglock.Options{URL: p.URL(database), Schema: "once"}).Migrate(t.Context()); err != nil {
+	if err := openWithCleanup(t, pglock.Options{URL: p.URL(database), Schema: "once"}).Migrate(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	p.Exec(t, database, "CREATE ROLE "+database+" LOGIN PASSWORD 'one'; GRANT USAGE ON SCHEMA once TO "+database+
@@ -30,11 +32,11 @@ func as(t *testing.T, p *testenv.PostgresServer, settings ...string) (s *pglock.
 		p.Exec(t, database, "ALTER ROLE "+database+" SET "+set)
 	}
 	url := strings.Replace(p.URL(database), "once:once@", database+":one@", 1)
-	return opened(t, pglock.Options{URL: url, Schema: "once"}), database
+	return openWithCleanup(t, pglock.Options{URL: url, Schema: "once"}), database
 }
 
-// What an administrator sets for oncegate's user counts, not only what the server has.
-func TestCheckOfUser(t *testing.T) {
+// Check must consider per-user settings as well as the server's.
+func TestCheckUserSettings(t *testing.T) {
 	p := servers.Postgres(t)
 	for set, want := range map[string]string{
 		"synchronous_commit = off":                          "synchronous_commit",
@@ -44,44 +46,44 @@ func TestCheckOfUser(t *testing.T) {
 		"statement_timeout = '1min'":                        "",
 	} {
 		t.Run(set, func(t *testing.T) {
-			s, _ := as(t, p, set)
+			s, _ := openAsUser(t, p, set)
 			if got := locktest.Weaknesses(t, s); got != want {
-				t.Errorf("weak in %q, not %q", got, want)
+				t.Errorf("Check reported %q, want %q", got, want)
 			}
 		})
 	}
 	t.Run("row security that hides records", func(t *testing.T) {
-		s, database := as(t, p)
+		s, database := openAsUser(t, p)
 		e := locktest.Begin("e")
 		locktest.MustApply(t, s, e)
 		p.Exec(t, database, "ALTER TABLE once.oncegate_claims ENABLE ROW LEVEL SECURITY")
 		if got := locktest.Weaknesses(t, s); got != "row_security" {
-			t.Errorf("weak in %q", got)
+			t.Errorf("unexpected Check result %q", got)
 		}
-		// Whoever accepts that: the key is still there, and nobody else gets it.
+		// Even if this risk is accepted, a hidden record must not be claimed again.
 		p.Exec(t, database, "CREATE POLICY hides ON once.oncegate_claims USING (false) WITH CHECK (true)")
-		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("e")}); !errors.Is(err, lock.ErrUnfit) {
+		if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("e")}); !errors.Is(err, lock.ErrUnusable) {
 			t.Errorf("a claim on a hidden record: %v", err)
 		}
 	})
-	t.Run("a copy that a subscription fills", func(t *testing.T) {
-		s, database := as(t, p)
+	t.Run("logical replication subscriber", func(t *testing.T) {
+		s, database := openAsUser(t, p)
 		p.Exec(t, database, "CREATE SUBSCRIPTION s_"+database+" CONNECTION 'dbname=elsewhere' PUBLICATION p WITH (connect = false, slot_name = NONE)")
 		t.Cleanup(func() { p.Exec(t, database, "DROP SUBSCRIPTION s_"+database) })
 		p.Exec(t, database, "INSERT INTO pg_subscription_rel (srsubid, srrelid, srsubstate) SELECT oid, 'once.oncegate_claims'::regclass, 'r' FROM pg_subscription")
 		if got := locktest.Weaknesses(t, s); got != "subscription" {
-			t.Errorf("weak in %q", got)
+			t.Errorf("unexpected Check result %q", got)
 		}
 	})
 }
 
-// Under an isolation that was accepted, changes at the same time may fail, and none is
-// made twice.
+// At stricter isolation levels, concurrent begins may fail, but exactly one must get the
+// claim.
 func TestIsolation(t *testing.T) {
 	p := servers.Postgres(t)
 	for _, level := range []string{"repeatable read", "serializable"} {
 		t.Run(level, func(t *testing.T) {
-			s, _ := as(t, p, "default_transaction_isolation = '"+level+"'")
+			s, _ := openAsUser(t, p, "default_transaction_isolation = '"+level+"'")
 			for round := range 5 {
 				var wg sync.WaitGroup
 				var mu sync.Mutex // guards applied
@@ -89,7 +91,7 @@ func TestIsolation(t *testing.T) {
 				for range 8 {
 					wg.Go(func() {
 						c := locktest.Begin(fmt.Sprint("e", round))
-						for { // as a Gate does
+						for { // retry, as a Gate does
 							results, err := s.Apply(t.Context(), []lock.Change{c})
 							if err == nil {
 								mu.Lock()
@@ -108,15 +110,14 @@ func TestIsolation(t *testing.T) {
 				}
 				wg.Wait()
 				if applied != 1 {
-					t.Fatalf("%d have the claim", applied)
+					t.Fatalf("%d callers got the claim, want 1", applied)
 				}
 			}
 		})
 	}
 }
 
-// Limits on the time of a session or statement end what is under way, and nothing of
-// it is there; what comes next is done.
+// Server timeouts abort the current call cleanly, and later calls succeed.
 func TestTimeouts(t *testing.T) {
 	p := servers.Postgres(t)
 	for state, set := range map[string]string{
@@ -124,29 +125,29 @@ func TestTimeouts(t *testing.T) {
 		"55P03 lock_timeout":      "lock_timeout = '2s'",
 	} {
 		t.Run(state, func(t *testing.T) {
-			s, database := as(t, p, set)
+			s, database := openAsUser(t, p, set)
 			e := locktest.Begin("e")
 			locktest.MustApply(t, s, e)
 			c := session(t, p.URL(database))
 			exec(t, c, "BEGIN")
 			exec(t, c, "SELECT FROM once.oncegate_claims FOR UPDATE")
 			if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnavailable) {
-				t.Errorf("behind another's lock: %v", err)
+				t.Errorf("Apply on a locked row = %v, want ErrUnavailable", err)
 			}
 			exec(t, c, "ROLLBACK")
 			locktest.MustApply(t, s, locktest.Settle(e))
 		})
 	}
-	t.Run("B57 idle_in_transaction_session_timeout ends nothing", func(t *testing.T) {
-		s, _ := as(t, p, "idle_in_transaction_session_timeout = '1ms'")
+	t.Run("idle_in_transaction_session_timeout has no effect", func(t *testing.T) {
+		s, _ := openAsUser(t, p, "idle_in_transaction_session_timeout = '1ms'")
 		for i := range 50 {
 			e := locktest.Begin(fmt.Sprint(i))
 			locktest.MustApply(t, s, e)
 			locktest.MustApply(t, s, locktest.Settle(e))
 		}
 	})
-	t.Run("B56 57P05 idle_session_timeout", func(t *testing.T) {
-		s, database := as(t, p, "idle_session_timeout = '500ms'")
+	t.Run("57P05 idle_session_timeout", func(t *testing.T) {
+		s, database := openAsUser(t, p, "idle_session_timeout = '500ms'")
 		c := session(t, p.URL(database))
 		for i := range 2 {
 			locktest.MustApply(t, s, locktest.Begin(fmt.Sprint(i)))
@@ -160,11 +161,11 @@ func TestTimeouts(t *testing.T) {
 	})
 }
 
-// The name of the schema counts, and no search path.
+// Options.Schema takes precedence over the search path.
 func TestSearchPath(t *testing.T) {
 	p := servers.Postgres(t)
 	t.Run("another table of the same name comes first", func(t *testing.T) {
-		s, database := as(t, p, "search_path = shadow, once")
+		s, database := openAsUser(t, p, "search_path = shadow, once")
 		p.Exec(t, database, "CREATE SCHEMA shadow; CREATE TABLE shadow.oncegate_claims (nothing int); "+
 			"CREATE TABLE shadow.oncegate_migrations (version int); INSERT INTO shadow.oncegate_migrations VALUES (99); "+
 			"GRANT USAGE ON SCHEMA shadow TO public; GRANT ALL ON ALL TABLES IN SCHEMA shadow TO public")
@@ -178,15 +179,15 @@ func TestSearchPath(t *testing.T) {
 	t.Run("no schema at all", func(t *testing.T) {
 		database := p.Database(t)
 		p.Exec(t, database, "ALTER DATABASE "+database+" SET search_path = ''")
-		s := opened(t, pglock.Options{URL: p.URL(database)})
+		s := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		if _, err := s.Read(ctx, []lock.Key{{}}); !errors.Is(err, lock.ErrUnfit) {
-			t.Errorf("with no schema to make tables in: %v", err)
+		if _, err := s.Read(ctx, []lock.Key{{}}); !errors.Is(err, lock.ErrUnusable) {
+			t.Errorf("Read without a schema = %v, want ErrUnusable", err)
 		}
 	})
-	t.Run("none but the schema's name", func(t *testing.T) {
-		s, _ := as(t, p, "search_path = ''")
+	t.Run("explicit schema with an empty search path", func(t *testing.T) {
+		s, _ := openAsUser(t, p, "search_path = ''")
 		e := locktest.Begin("e")
 		locktest.MustApply(t, s, e)
 		locktest.MustApply(t, s, locktest.Settle(e))
@@ -194,7 +195,7 @@ func TestSearchPath(t *testing.T) {
 			t.Error(err)
 		}
 		if got := locktest.Weaknesses(t, s); got != "" {
-			t.Errorf("weak in %q", got)
+			t.Errorf("unexpected Check result %q", got)
 		}
 	})
 }
@@ -204,7 +205,7 @@ func TestAnotherDateStyle(t *testing.T) {
 	for _, mode := range []pglock.Mode{pglock.ModePrepare, pglock.ModeExec} {
 		database := p.Database(t)
 		p.Exec(t, database, "ALTER DATABASE "+database+" SET datestyle = 'German, DMY'")
-		s := opened(t, pglock.Options{URL: p.URL(database), Mode: mode})
+		s := openWithCleanup(t, pglock.Options{URL: p.URL(database), Mode: mode})
 		for _, key := range []string{"a", "b", "c"} {
 			locktest.MustApply(t, s, locktest.Begin(key))
 		}
@@ -214,14 +215,14 @@ func TestAnotherDateStyle(t *testing.T) {
 			}
 		}
 		if now, err := s.Now(t.Context()); err != nil || time.Since(now).Abs() > time.Minute {
-			t.Errorf("it is %v; %v", now, err)
+			t.Errorf("Now = %v, %v; want the current time", now, err)
 		}
 		p.Exec(t, database, "UPDATE oncegate_claims SET state = 2, expires_at = now()")
 		if err := lock.PurgeAll(t.Context(), s, "shop", 2, func(int, error) {}); err != nil {
 			t.Error(err)
 		}
 		if n := stored(t, p.URL(database), "oncegate_claims"); n != 0 {
-			t.Errorf("%d are left", n)
+			t.Errorf("%d records remain after the purge", n)
 		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -12,12 +14,12 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// B63, B64: the synchronous standby is away. What was committed here alone, while the
-// caller's time was over, is sent again; and it still does not count.
+// While the synchronous standby is down, a change can time out after it has committed
+// locally. Resending it must fail too, because it is still not replicated.
 func TestSynchronousStandby(t *testing.T) {
 	server := testenv.Postgres(t)
 	database := server.Database(t)
-	s := opened(t, pglock.Options{URL: server.URL(database)})
+	s := openWithCleanup(t, pglock.Options{URL: server.URL(database)})
 	begun := locktest.Begin("begun")
 	locktest.MustApply(t, s, begun)
 	admin := session(t, server.URL(database))
@@ -33,14 +35,14 @@ func TestSynchronousStandby(t *testing.T) {
 	}
 	exec(t, admin, "SET synchronous_commit = local")
 	standby("away")
-	// Commits begin to wait when the checkpointer too has read the setting.
+	// Commits start waiting only after the checkpointer process has reloaded the setting.
 	exec(t, admin, "CHECKPOINT")
 	exec(t, admin, "CHECKPOINT")
 	for _, c := range []lock.Change{locktest.Begin("new"), locktest.Settle(begun)} {
 		for again := false; ; {
 			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 			if _, err := s.Apply(ctx, []lock.Change{c}); !errors.Is(err, lock.ErrUnavailable) {
-				t.Errorf("%s, sent again: %t: %v", c.Next.Text, again, err)
+				t.Errorf("Apply of %s (resent: %t) = %v, want ErrUnavailable", c.Next.Text, again, err)
 			}
 			cancel()
 			if again {
@@ -50,10 +52,10 @@ func TestSynchronousStandby(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			again = got[0].Version == c.Next.Version // it is committed here
+			again = got[0].Version == c.Next.Version // committed locally
 		}
 	}
-	locktest.Uncopied(t, s)
+	locktest.Unreplicated(t, s)
 	standby("")
 	locktest.MustApply(t, s, locktest.Begin("another"))
 }

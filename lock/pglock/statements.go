@@ -10,31 +10,30 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// statements are the texts of what is sent, with the names of the tables.
+// statements contains the table names and SQL statements for one schema.
 type statements struct {
-	schema string // quoted; empty where none was given
-	claims string // quoted
-	marks  string // quoted: the table of migrations
+	schema     string // quoted; may be empty
+	claims     string // quoted
+	migrations string // quoted
 
-	begin, change, changeAll   string // of parameters
+	begin, change, changeAll   string // see parameters for their arguments
 	confirm, remove, read, due string
 	list                       string // without its FROM
 }
 
-// within is what rows are that are not past their retention, and over what they are
-// that are.
+// SQL conditions on a row's retention period.
 var (
-	over   = `(expires_at <= now() AND ` + columns.Known("") + `)`
-	within = `(expires_at IS NULL OR expires_at > now() OR NOT ` + columns.Known("") + `)`
+	pastRetention = `(expires_at <= now() AND ` + columns.Known("") + `)`
+	unexpired     = `(expires_at IS NULL OR expires_at > now() OR NOT ` + columns.Known("") + `)`
 )
 
-// unindexedNamespace is the namespace, for a statement that is to go by another index. The planner
-// takes one that has grown since the table was last analysed for a few rows, and would read its
-// whole part of the primary key.
+// unindexedNamespace is an expression for the namespace that prevents use of the primary
+// key. If a namespace has grown since the last ANALYZE, the planner underestimates it and
+// would scan all its rows instead of using a better index.
 const unindexedNamespace = `namespace || ''`
 
 func statementsFor(schema string) statements {
-	s := statements{claims: table(schema, "oncegate_claims"), marks: table(schema, "oncegate_migrations")}
+	s := statements{claims: table(schema, "oncegate_claims"), migrations: table(schema, "oncegate_migrations")}
 	if schema != "" {
 		s.schema = pgx.Identifier{schema}.Sanitize()
 	}
@@ -42,10 +41,10 @@ func statementsFor(schema string) statements {
 	s.begin = row + `DO NOTHING`
 	s.change, s.changeAll = row+orUpdate(), arrays+orUpdate()
 
-	// Parameters: the key, and of the first two the version that stands.
+	// The parameters are the key and, for confirm and remove, the current version.
 	const byKey = ` WHERE namespace = $1 AND scope = $2 AND digest = $3`
 	s.confirm = `UPDATE ` + s.claims + ` SET written_at = written_at` + byKey + ` AND version = $4`
-	s.remove = `DELETE FROM ` + s.claims + byKey + ` AND version = $4 AND ` + over
+	s.remove = `DELETE FROM ` + s.claims + byKey + ` AND version = $4 AND ` + pastRetention
 	times := each(columns.Times+", now()", "coalesce("+micros("%s")+", 0)")
 	s.read = `SELECT ` + columns.Plain + `, ` + times + ` FROM ` + s.claims + byKey
 	s.due = `SELECT ` + columns.Due + `, ` + times + ` FROM ` + s.claims
@@ -53,9 +52,9 @@ func statementsFor(schema string) statements {
 	return s
 }
 
-// insert is how every change starts, a settle too: ON CONFLICT finds its row by the primary
-// key, and the planner has no say. An UPDATE that was prepared while the table was small
-// would read all of it until it is next analysed.
+// insert returns the start of a write statement. Updates also use INSERT, because ON
+// CONFLICT always finds the row by its primary key. An UPDATE that was prepared while the
+// table was small would scan the whole table until the next ANALYZE.
 func insert(claims, given string) string {
 	return `INSERT INTO ` + claims + ` AS c (` + columns.Plain + `, ` + columns.Times + `, opened_at, waiting)
 	SELECT ` + columns.Plain + `, now() + lease, now() + runs, now() + due, now() + retain,
@@ -64,11 +63,13 @@ func insert(claims, given string) string {
 	ON CONFLICT (` + columns.Key + `) `
 }
 
-// orUpdate ends an insert whose changes may expect a version. This clause sees nothing but
-// the proposed row, so that version comes behind the new one, in the same column. Where
-// such a row meets no record and is inserted, the cast at the end fails and undoes the
-// transaction: see noRecord. A change that expects none replaces a row past its retention,
-// which is what an object's last turn has left.
+// orUpdate returns the ON CONFLICT action that implements compare-and-set. The action can
+// see only the existing and proposed rows, so the expected version is appended to the new
+// one in the version column.
+//
+// If a change expects a version but is inserted as a new row, the final cast fails and
+// aborts the transaction (see isMissingRecord). A change that expects no record replaces an
+// expired row, such as a released object lock.
 func orUpdate() string {
 	return `DO UPDATE SET ` + each(columns.Content+", lease_until, runs_until, due_at, expires_at, written_at, waiting", "%[1]s = excluded.%[1]s") + `,
 		version = substr(excluded.version, 1, 16),
@@ -82,11 +83,14 @@ func orUpdate() string {
 		(CASE WHEN length(version) > 16 THEN 'oncegate: the record to be changed is gone' END)::int4`
 }
 
-// micros is a moment in Unix microseconds. As text, which is how a statement answers that was not
-// prepared, a moment would be in the server's DateStyle.
-func micros(moment string) string { return `(extract(epoch FROM ` + moment + `) * 1000000)::int8` }
+// micros returns an SQL expression that converts a timestamp to Unix microseconds.
+// Unprepared statements return timestamps as text, whose format depends on the server's
+// DateStyle.
+func micros(timestamp string) string {
+	return `(extract(epoch FROM ` + timestamp + `) * 1000000)::int8`
+}
 
-// each formats each name of a list.
+// each applies format to each name in a comma-separated list.
 func each(list, format string) string {
 	names := strings.Split(list, ", ")
 	for i, name := range names {

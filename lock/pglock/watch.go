@@ -15,44 +15,45 @@ import (
 )
 
 const (
-	channel = "oncegate_rested"
-	// probeTime bounds how long a notification may take to come round.
+	channel = "oncegate_settled"
+	// probeTime is the timeout for sending a notification or receiving the test
+	// notification.
 	probeTime = 2 * time.Second
-	// A notification may have less than 8000 bytes: see NOTIFY in the manual.
+	// A NOTIFY payload must be shorter than 8000 bytes.
 	perNotification = 100
-	// maxRested bounds what waits to be told. What is more is not told:
-	// those who wait find it by asking.
-	maxRested = 1000
-	// notifyPause follows each notification, which costs the server about as much as a
-	// batch of claims. Those who wait ask every 25 ms at first.
+	// maxQueued limits the queue of digests to announce. Further digests are dropped, and
+	// waiting requests find the result by polling.
+	maxQueued = 1000
+	// notifyPause is the delay between notifications, each of which costs the server about
+	// as much as a batch of claims. It is just below the initial polling interval of 25 ms.
 	notifyPause = 20 * time.Millisecond
 )
 
-var errNoListen = errors.New("postgres: notifications do not come through, so those who wait must ask")
+var errNoListen = errors.New("postgres: LISTEN/NOTIFY is not available, so waiting requests will poll")
 
-// Watch implements lock.Watcher, with LISTEN on a connection of its own. It
-// ends at once where that does not work, as behind a pooler in transaction
-// mode. Replicas tell each other what came to rest only while they watch.
-func (s *Store) Watch(ctx context.Context, rested func(lock.Digest)) error {
+// Watch implements lock.Watcher by running LISTEN on a dedicated connection. It returns an
+// error if notifications do not arrive, for example behind a pooler in transaction mode. A
+// Store announces its own settled claims only while Watch is running.
+func (s *Store) Watch(ctx context.Context, settled func(lock.Digest)) error {
 	done, err := s.calls.Begin()
 	if err != nil {
 		return err
 	}
 	defer done()
-	if s.options.Mode == ModeExec || s.bare.Load() {
+	if s.options.Mode == ModeExec || s.unprepared.Load() {
 		return errNoListen
 	}
-	ctx, cancel := s.rested.during(ctx)
+	ctx, cancel := s.notifier.during(ctx)
 	defer cancel()
 	config := s.pool.Config().ConnConfig
 	if err := s.beforeConnect(ctx, config); err != nil {
-		return failed("watch", err)
+		return wrapError("watch", err)
 	}
 	c, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
-		return failed("watch", err)
+		return wrapError("watch", err)
 	}
-	// The server drops what it listens for with the connection.
+	// Closing the connection also ends the LISTEN.
 	defer func() { _ = c.Close(context.WithoutCancel(ctx)) }()
 	if err := s.listen(ctx, c); err != nil {
 		return err
@@ -62,18 +63,18 @@ func (s *Store) Watch(ctx context.Context, rested func(lock.Digest)) error {
 	for {
 		n, err := c.WaitForNotification(ctx)
 		if err != nil {
-			return failed("watch", err)
+			return wrapError("watch", err)
 		}
 		for _, d := range digests(n.Payload) {
-			rested(d)
+			settled(d)
 		}
 	}
 }
 
-// listen listens, and makes sure that what is sent from elsewhere arrives.
+// listen runs LISTEN and verifies that a notification from another connection arrives.
 func (s *Store) listen(ctx context.Context, c *pgx.Conn) error {
 	if _, err := c.Exec(ctx, "LISTEN "+channel); err != nil {
-		return failed("watch", err)
+		return wrapError("watch", err)
 	}
 	probe := "probe " + hex.EncodeToString(newProbe())
 	if err := s.notify(ctx, probe); err != nil {
@@ -87,7 +88,7 @@ func (s *Store) listen(ctx context.Context, c *pgx.Conn) error {
 		case err != nil && ctx.Err() == nil && waiting.Err() != nil:
 			return errNoListen
 		case err != nil:
-			return failed("watch", err)
+			return wrapError("watch", err)
 		case n.Payload == probe:
 			return nil
 		}
@@ -99,8 +100,8 @@ func newProbe() []byte {
 	return t[:]
 }
 
-// notify sends one notification, in a transaction of its own: in one that
-// writes, the server would let no other that notifies commit at the same time.
+// notify sends a notification in its own transaction. PostgreSQL serializes the commits of
+// transactions that notify, which would slow down writes.
 func (s *Store) notify(ctx context.Context, payload string) error {
 	return s.read(ctx, "notify", func(c *pgx.Conn) error {
 		_, err := c.Exec(ctx, "SELECT pg_notify($1, $2)", channel, payload)
@@ -108,7 +109,7 @@ func (s *Store) notify(ctx context.Context, payload string) error {
 	})
 }
 
-// digests reads a payload; what is no digest is left out.
+// digests parses a notification payload and ignores words that are not digests.
 func digests(payload string) (all []lock.Digest) {
 	for word := range strings.FieldsSeq(payload) {
 		b, err := hex.DecodeString(word)
@@ -119,14 +120,14 @@ func digests(payload string) (all []lock.Digest) {
 	return all
 }
 
-// A notifier tells other replicas what came to rest. One goroutine sends, so that
-// no change waits for it.
+// A notifier announces settled claims to other replicas. It sends in the background, so that
+// writes do not wait.
 type notifier struct {
 	store *Store
-	ctx   context.Context // over when the store closes
+	ctx   context.Context // canceled when the store closes
 	end   context.CancelFunc
 	ended chan struct{}
-	wake  chan struct{} // holds one
+	wake  chan struct{} // capacity 1
 
 	mu      sync.Mutex // guards waiting
 	waiting []lock.Digest
@@ -139,20 +140,20 @@ func (r *notifier) start(s *Store) {
 	go r.send()
 }
 
-// stop ends the sender and every Watch, and waits for the former.
+// stop cancels all Watch calls and waits for the sending goroutine to exit.
 func (r *notifier) stop() {
 	r.end()
 	<-r.ended
 }
 
-// during returns a context that is over with ctx or with the store.
+// during returns a child of ctx that is also canceled when the store closes.
 func (r *notifier) during(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(r.ctx, func() { cancel(fmt.Errorf("the store was closed: %w", lock.ErrUnavailable)) })
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// publish takes down what a batch brought to rest, if anybody may listen.
+// publish queues a notification for each claim that the batch settled.
 func (r *notifier) publish(batch []lock.Change, results []lock.Result) {
 	if r.store.watchers.Load() == 0 {
 		return
@@ -162,7 +163,7 @@ func (r *notifier) publish(batch []lock.Change, results []lock.Result) {
 	for i := range batch {
 		switch batch[i].Next.State {
 		case lock.StateDone, lock.StateReleased, lock.StateUnknown:
-			if results[i].Applied(batch[i]) && len(r.waiting) < maxRested {
+			if results[i].Applied(batch[i]) && len(r.waiting) < maxQueued {
 				r.waiting = append(r.waiting, batch[i].Next.Digest)
 			}
 		}
@@ -170,7 +171,7 @@ func (r *notifier) publish(batch []lock.Change, results []lock.Result) {
 	if len(r.waiting) > 0 {
 		select {
 		case r.wake <- struct{}{}:
-		default: // it is awake
+		default: // already signaled
 		}
 	}
 }
@@ -188,7 +189,7 @@ func (r *notifier) send() {
 			err := r.store.notify(ctx, payload)
 			cancel()
 			if err != nil {
-				break // it was a hint, and those who wait ask anyway
+				break // notifications are optional, because waiting requests also poll
 			}
 			time.Sleep(notifyPause)
 		}

@@ -12,12 +12,13 @@ import (
 	"oncegate/lock/internal/timestamps"
 )
 
-// perRun bounds the changes of one run, during which the server serves nobody else.
-const perRun = 256
+// changesPerCall limits the size of one script call, because a script blocks all other
+// clients.
+const changesPerCall = 256
 
 var (
-	errAnswer = fmt.Errorf("the server's answer has another form than the script's: %w", lock.ErrUnfit)
-	errFull   = fmt.Errorf("redis: apply: %w: it uses more than its maxmemory", lock.ErrUnavailable)
+	errBadReply = fmt.Errorf("unexpected reply from the server: %w", lock.ErrUnusable)
+	errFull     = fmt.Errorf("redis: apply: %w: the server has reached its maxmemory limit", lock.ErrUnavailable)
 )
 
 // Apply implements lock.Store.
@@ -27,18 +28,18 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	}
 	results := make([]lock.Result, len(batch))
 	slotted := s.slotted.Load()
-	var runs []run
-	for at, places := range byShard(batch, slotted) {
-		for places := range slices.Chunk(places, perRun) {
-			r, err := s.changes(at, batch, places)
+	var calls []scriptCall
+	for at, indexes := range byShard(batch, slotted) {
+		for indexes := range slices.Chunk(indexes, changesPerCall) {
+			r, err := s.applyCall(at, batch, indexes)
 			if err != nil {
 				return nil, err
 			}
-			r.replied = func(reply string) error { return changed(reply, batch, places, results) }
-			runs = append(runs, r)
+			r.onReply = func(reply string) error { return parseApplyReply(reply, batch, indexes, results) }
+			calls = append(calls, r)
 		}
 	}
-	err := s.write(ctx, "apply", s.applyScript, runs)
+	err := s.write(ctx, "apply", s.applyScript, calls)
 	if err == nil {
 		return results, nil
 	}
@@ -49,36 +50,37 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	return nil, err
 }
 
-// byShard returns the places of a batch that may share a run.
+// byShard groups the indexes of a batch by shard. The changes in a group can share a script
+// call.
 func byShard(batch []lock.Change, slotted bool) map[shard][]int {
-	places := map[shard][]int{}
+	indexes := map[shard][]int{}
 	for i := range batch {
 		at := shard{batch[i].Next.Namespace, anySlot}
 		if slotted {
 			at.slot = int(batch[i].Next.Digest[0])
 		}
-		places[at] = append(places[at], i)
+		indexes[at] = append(indexes[at], i)
 	}
-	return places
+	return indexes
 }
 
-// changes is the run of apply.lua for some places of a batch.
-func (s *Store) changes(at shard, batch []lock.Change, places []int) (run, error) {
+// applyCall builds the call of apply.lua for the changes at the given indexes.
+func (s *Store) applyCall(at shard, batch []lock.Change, indexes []int) (scriptCall, error) {
 	var absent []any
 	if at.slot != anySlot {
 		absent = []any{s.absentKey(at)}
 	}
-	r := newRun(2+len(places)+len(absent), 5+3*len(places))
+	r := newCall(2+len(indexes)+len(absent), 5+3*len(indexes))
 	r.add(s.runningKey(at), s.waitingKey(at))
 	size := 0
-	for _, i := range places {
+	for _, i := range indexes {
 		r.add(s.key(&batch[i].Next.Key))
 		size += batch[i].Size()
 	}
 	r.add(absent...)
-	r.add(s.options.Replicas > 0, int(lock.LastRole), int(lock.LastState), int(lock.KnownMarks), draining(batch, places))
-	values := make([]byte, 0, size/2) // Size is generous
-	for _, i := range places {
+	r.add(s.options.Replicas > 0, int(lock.LastRole), int(lock.LastState), int(lock.KnownMarks), drainFlags(batch, indexes))
+	values := make([]byte, 0, size/2) // Size overestimates
+	for _, i := range indexes {
 		c := &batch[i]
 		expect, lifetime := any(""), any("")
 		switch {
@@ -94,9 +96,10 @@ func (s *Store) changes(at shard, batch []lock.Change, places []int) (run, error
 			lifetime = ttl(&c.Next)
 		}
 		value := appendValue(values, &c.Next)
-		// A server that is sent more ends the connection before it is read to its end.
-		if most := s.bulk.Load(); most > 0 && int64(stampSize+len(value)) > most {
-			return run{}, fmt.Errorf("redis: apply: %d bytes, and proto-max-bulk-len is %d: %w", len(value), most, lock.ErrTooLarge)
+		// Redis would close the connection on an oversized value, which looks like an
+		// outage.
+		if limit := s.bulk.Load(); limit > 0 && int64(stampSize+len(value)) > limit {
+			return scriptCall{}, fmt.Errorf("redis: apply: the record has %d bytes, but proto-max-bulk-len is %d: %w", len(value), limit, lock.ErrTooLarge)
 		}
 		r.add(expect, value, lifetime)
 		values = value[len(value):]
@@ -104,9 +107,10 @@ func (s *Store) changes(at shard, batch []lock.Change, places []int) (run, error
 	return r, nil
 }
 
-// draining tells apply.lua which changes drain the inbox.
-func draining(batch []lock.Change, places []int) (flags []byte) {
-	for n, i := range places {
+// drainFlags encodes Change.Drains for apply.lua, as one byte per change without trailing
+// zeros.
+func drainFlags(batch []lock.Change, indexes []int) (flags []byte) {
+	for n, i := range indexes {
 		if batch[i].Drains {
 			flags = append(append(flags, make([]byte, n-len(flags))...), 1)
 		}
@@ -114,36 +118,36 @@ func draining(batch []lock.Change, places []int) (flags []byte) {
 	return flags
 }
 
-// changed reads what apply.lua returned.
-func changed(reply string, batch []lock.Change, places []int, results []lock.Result) (err error) {
-	now, reply := moment(reply), reply[momentSize:]
-	for _, i := range places {
-		c, r := &batch[i], &results[i].Standing
-		results[i] = (lock.Result{})
-		switch { // the run may have been made before
+// parseApplyReply decodes the reply of apply.lua into results.
+func parseApplyReply(reply string, batch []lock.Change, indexes []int, results []lock.Result) (err error) {
+	now, reply := parseMicros(reply), reply[timeSize:]
+	for _, i := range indexes {
+		c, r := &batch[i], &results[i].Current
+		results[i] = lock.Result{} // clear the result of an earlier try
+		switch {
 		case len(reply) > 0 && reply[0] == 'F':
 			results[i].Err, reply = errFull, reply[1:]
 		case len(reply) > 0 && reply[0] == 'B':
 			*r, reply = timestamps.Moments{}.Applied(c), reply[1:]
 		case len(reply) > stampSize && reply[0] == 'C':
-			*r, reply = stamp(reply[1:]).Applied(c), reply[1+stampSize:]
+			*r, reply = parseStamp(reply[1:]).Applied(c), reply[1+stampSize:]
 		case len(reply) > 4 && reply[0] == 'R':
 			value, rest, ok := cutSized(reply[1:])
 			if !ok {
-				return errAnswer
+				return errBadReply
 			}
 			if *r, _, err = decode(&c.Next.Key, value, now); err != nil {
 				return err
 			}
 			reply = rest
 		default:
-			return errAnswer
+			return errBadReply
 		}
 	}
 	return nil
 }
 
-// cutSized cuts off a string that has its length in front.
+// cutSized splits a length-prefixed string from the start of s.
 func cutSized(s string) (sized, rest string, ok bool) {
 	if len(s) < 4 {
 		return "", "", false
@@ -162,20 +166,20 @@ func (s *Store) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error
 		return nil, nil
 	}
 	records := make([]lock.Record, len(keys))
-	runs := make([]run, len(keys))
+	calls := make([]scriptCall, len(keys))
 	for i := range keys {
-		runs[i] = newRun(1, 0)
-		runs[i].add(s.key(&keys[i]))
-		runs[i].replied = func(reply string) (err error) {
-			var over bool
-			records[i], over, err = decode(&keys[i], reply[momentSize:], moment(reply))
-			if over {
+		calls[i] = newCall(1, 0)
+		calls[i].add(s.key(&keys[i]))
+		calls[i].onReply = func(reply string) (err error) {
+			var expired bool
+			records[i], expired, err = decode(&keys[i], reply[timeSize:], parseMicros(reply))
+			if expired {
 				records[i] = lock.Record{}
 			}
 			return err
 		}
 	}
-	if err := s.read(ctx, "read", s.readScript, runs); err != nil {
+	if err := s.read(ctx, "read", s.readScript, calls); err != nil {
 		return nil, err
 	}
 	return records, nil

@@ -1,29 +1,31 @@
--- Makes each change whose expectation holds. value.go says how a value is laid out.
+-- Applies each change whose expected version matches. See value.go for the value layout.
 --
--- KEYS: the set of what is running, the sorted set of what is waiting, the records, and in a
--- cluster absentKey.
--- ARGV: '1' if replicas are waited for; the highest role, state and mark that this
--- release knows; a byte for each change up to the last that drains the inbox, 1 if it does;
--- then for each record
---   the version that is expected, and a byte more if a delivery caused the change;
---     '' for no record
---   the value without its stamp
---   its TTL in milliseconds; '' for none. What is acknowledged has none, and says here
---     in how many microseconds it is due.
+-- KEYS: the running set, the waiting sorted set, the record keys and, in a cluster, absentKey.
+-- ARGV[1]: '1' if the caller waits for replicas.
+-- ARGV[2..4]: the highest role, state and mark that this release supports.
+-- ARGV[5]: one byte per change, which is 1 if the change drains the inbox (see drainFlags).
+-- Then three arguments per change:
+--   1. The expected version, or '' for no record. An extra byte means "update last seen".
+--   2. The new value, without its stamp.
+--   3. The TTL in milliseconds, or '' for none. Inbox events never expire, so for them
+--      this is the number of microseconds until the event is due.
 --
--- Returns one string: now, and for each change 'B' (begun), 'C' and the stamp (changed),
--- 'R' and the value that stands with its length in front (refused), or 'F' (no room).
+-- Returns one string: the server's time, followed by one of these for each change:
+--   'B'                                  the record was created
+--   'C', stamp                           the change was applied
+--   'R', length-prefixed current value   the change was rejected
+--   'F'                                  the server is out of memory
 --
--- Nothing is undone after an error, so no record may cause one.
+-- Redis does not roll back a failed script, so no stored value may cause an error.
 local call, sub, byte = redis.call, string.sub, string.byte
 local FORMAT, HEAD, RUNNING, RELEASED, UNKNOWN = 1, 55, 1, 3, 4
 local t = call('TIME')
 local now = t[1] * 1000000 + t[2]
-local moment = struct.pack('<d', now)
-local fresh = string.char(FORMAT) .. moment .. moment .. moment
-local started, ended, counts, reply = {}, {}, {}, {moment}
+local packedNow = struct.pack('<d', now)
+local fresh = string.char(FORMAT) .. packedNow .. packedNow .. packedNow
+local started, ended, counts, reply = {}, {}, {}, {packedNow}
 
-local function over(head)
+local function expired(head)
 	local written, _, state, role, mark, retain = struct.unpack('<dc16BBI4d', head, 18)
 	return retain > 0 and written + retain <= now and role <= tonumber(ARGV[2]) and state <= tonumber(ARGV[3])
 		and mark <= tonumber(ARGV[4]) and (state > 0 or role > 0)
@@ -46,8 +48,8 @@ local function count(field, n)
 	counts[field] = (counts[field] or 0) + n
 end
 
--- Puts an acknowledged record that stands into the inbox's indexes, or, without a due time,
--- takes it out. due.go names them; they lie in the slot of KEYS[2].
+-- Adds a stored event to the inbox indexes, or removes it if due is nil. The index keys are
+-- defined in due.go and are in the same slot as KEYS[2].
 local function inbox(key, state, due)
 	local scope, sign = string.match(key, '^.*:([^:]*):'), due and 1 or -1
 	if due then
@@ -59,14 +61,15 @@ local function inbox(key, state, due)
 	count('0:' .. scope, sign * call('STRLEN', key))
 end
 
-local function refuse(value)
+local function reject(value)
 	return 'R' .. struct.pack('<I4', #value) .. value
 end
 
--- A full server refuses no script that has begun with a removal: so its inbox still drains. What
--- is new in the same batch must then be refused here. Neither command changes anything.
+-- Once a script has run a delete command, Redis lets it write even above maxmemory. We use
+-- this so that the inbox can still drain. The script must then reject new records itself, so
+-- ZADD first tests whether memory is full. Neither command changes any data.
 local full
-local function makeWay()
+local function bypassMemoryLimit()
 	if full == nil then
 		full = type(redis.pcall('ZADD', KEYS[2], 'XX', '0', '')) == 'table'
 		call('ZREM', KEYS[2], '')
@@ -82,51 +85,51 @@ end
 
 local function change(key, expect, value, ttl, i)
 	local due
-	if byte(value, 20) % 2 == 1 then -- the mark of what is acknowledged
+	if byte(value, 20) % 2 == 1 then -- the inbox has acknowledged this event
 		due, ttl = ttl, ''
 	elseif expect == '' and ttl == '' and not full and call('SET', key, fresh .. value, 'NX') then
 		index(key, nil, byte(value, 17), ttl)
 		return 'B'
 	end
 	local head = redis.pcall('GETRANGE', key, '0', '54')
-	local stands, old = '', nil
+	local current, old = '', nil
 	if head ~= '' then
 		if type(head) ~= 'string' then
-			return refuse('of another type')
+			return reject('of another type')
 		elseif #head < HEAD or byte(head) ~= FORMAT then
-			return refuse(call('GET', key))
+			return reject(call('GET', key))
 		end
-		stands, old = sub(head, 26, 41), byte(head, 42)
-		if stands ~= expect and stands == sub(value, 1, 16) then
+		current, old = sub(head, 26, 41), byte(head, 42)
+		if current ~= expect and current == sub(value, 1, 16) then
 			local whole = call('GET', key)
 			if ARGV[1] == '1' then
-				-- Replicas are waited for up to what this connection has written last, so
-				-- that is written once more: it may have been another that wrote it first.
-				makeWay()
+				-- WAIT covers only writes from this connection. Another connection may have
+				-- applied this change, so write the value again.
+				bypassMemoryLimit()
 				call('SET', key, whole, 'KEEPTTL')
 			end
-			return refuse(whole)
+			return reject(whole)
 		end
-		if old ~= RUNNING and over(head) then
-			stands = ''
+		if old ~= RUNNING and expired(head) then
+			current = ''
 		end
 	end
 	local stamp
-	if stands == expect then
-		stamp = stands == '' and fresh or sub(head, 1, 17) .. moment
-	elseif stands == sub(expect, 1, 16) then
-		stamp = sub(head, 1, 9) .. moment .. moment
+	if current == expect then
+		stamp = current == '' and fresh or sub(head, 1, 17) .. packedNow
+	elseif current == sub(expect, 1, 16) then
+		stamp = sub(head, 1, 9) .. packedNow .. packedNow
 	else
-		return refuse(stands == '' and '' or call('GET', key))
+		return reject(current == '' and '' or call('GET', key))
 	end
 	if old and byte(head, 45) % 2 == 1 then
-		makeWay()
+		bypassMemoryLimit()
 		inbox(key, old)
 	elseif full and old ~= RUNNING and byte(ARGV[5], i) ~= 1 then
 		return 'F'
 	end
 	if put(old == RUNNING and redis.pcall or call, key, stamp .. value, ttl).err then
-		makeWay() -- what was let begin must be able to end
+		bypassMemoryLimit() -- a running attempt must be able to settle even if memory is full
 		put(call, key, stamp .. value, ttl)
 	end
 	index(key, old, byte(value, 17), ttl)
@@ -137,7 +140,7 @@ local function change(key, expect, value, ttl, i)
 end
 
 if ARGV[5] ~= '' then
-	makeWay()
+	bypassMemoryLimit()
 end
 for i = 1, (#ARGV - 5) / 3 do
 	reply[i + 1] = change(KEYS[i + 2], ARGV[3 * i + 3], ARGV[3 * i + 4], ARGV[3 * i + 5], i)

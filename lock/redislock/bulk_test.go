@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -10,11 +12,11 @@ import (
 	"oncegate/lock/redislock"
 )
 
-// C10: what the server would end the connection for is told apart from one that is
-// out of reach.
-func TestBulk(t *testing.T) {
+// A value above proto-max-bulk-len must fail with ErrTooLarge instead of looking like an
+// outage.
+func TestValueTooLarge(t *testing.T) {
 	server := testenv.Redis(t, "proto-max-bulk-len 1mb")
-	s := opened(t, redislock.Options{URL: server.URL, Largest: 8 << 20})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL, MaxRecordSize: 8 << 20})
 	found, err := s.Check(t.Context())
 	if err != nil || len(found) != 1 || found[0].Name != "packet" {
 		t.Errorf("found %v, %v", found, err)
@@ -22,9 +24,9 @@ func TestBulk(t *testing.T) {
 	e := locktest.Begin("e")
 	locktest.MustApply(t, s, e)
 	large := locktest.Settle(e)
-	large.Next.AnswerBody = make([]byte, 2<<20)
+	large.Next.ResponseBody = make([]byte, 2<<20)
 	if _, err := s.Apply(t.Context(), []lock.Change{large}); !errors.Is(err, lock.ErrTooLarge) || errors.Is(err, lock.ErrUnavailable) {
-		t.Errorf("got %v", err)
+		t.Errorf("unexpected error: %v", err)
 	}
 	locktest.MustApply(t, s, locktest.Settle(e))
 }

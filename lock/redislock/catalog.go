@@ -16,18 +16,17 @@ import (
 )
 
 const (
-	// perLook is how many records are read at a time.
-	perLook = 64
-	// perScan is how many keys a server is asked to go through at a time.
+	// perRead is how many records are read at a time.
+	perRead = 64
+	// perScan is the COUNT argument for SCAN.
 	perScan = 1000
-	// mostKeys bounds the keys that are held while others are gone through.
-	mostKeys = 20000
+	// maxKeys limits the number of keys that one pass of List returns, to bound memory use.
+	maxKeys = 20000
 )
 
-// List implements lock.Catalog. A listing of what is running or waiting, or of
-// leases that are over, looks at just those. Any other goes through all keys of
-// the database, for Redis has no order of its own: that is for people, not for
-// a loop. One of another state reads whole records of that state alone.
+// List implements lock.Catalog. Filters for running, waiting and inbox events and for
+// expired leases use indexes. Other filters scan every key in the database, so they suit
+// operators' queries but not background loops.
 func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	var records []lock.Record
 	for f.Newest || len(records) < limit {
@@ -35,7 +34,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 		if err != nil {
 			return nil, err
 		}
-		for chunk := range slices.Chunk(keys, perLook) {
+		for chunk := range slices.Chunk(keys, perRead) {
 			found, err := s.Read(ctx, chunk)
 			if err != nil {
 				return nil, err
@@ -64,8 +63,8 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 	return records, nil
 }
 
-// keys returns the first of the keys after the cursor, in order, that f may
-// select by what a key tells, and whether these are all.
+// keys returns up to maxKeys sorted keys after the cursor that may match f. all reports
+// whether the list is complete.
 func (s *Store) keys(ctx context.Context, f *lock.Filter, after lock.Cursor) (keys []lock.Key, all bool, err error) {
 	start := lock.Key{Namespace: f.Namespace, Scope: after.Scope, Digest: after.Digest}
 	all = true
@@ -76,14 +75,14 @@ func (s *Store) keys(ctx context.Context, f *lock.Filter, after lock.Cursor) (ke
 			return
 		}
 		keys = append(keys, k)
-		if len(keys) >= 2*mostKeys {
-			keys, all = first(keys), false
+		if len(keys) >= 2*maxKeys {
+			keys, all = firstKeys(keys), false
 		}
 	}
 	switch {
 	case f.State == lock.StateAccepted, f.State == lock.StateDead:
-		err = s.acknowledged(ctx, f, take)
-	case f.LeaseOver, f.State == lock.StateRunning, f.State.Waiting():
+		err = s.inboxKeys(ctx, f, take)
+	case f.LeaseExpired, f.State == lock.StateRunning, f.State.Waiting():
 		err = s.indexed(ctx, f, take)
 	default:
 		err = s.scan(ctx, f.Namespace, f.State, take)
@@ -93,24 +92,25 @@ func (s *Store) keys(ctx context.Context, f *lock.Filter, after lock.Cursor) (ke
 	}
 	slices.SortFunc(keys, compare)
 	keys = slices.Compact(keys)
-	if len(keys) > mostKeys {
-		keys, all = keys[:mostKeys], false
+	if len(keys) > maxKeys {
+		keys, all = keys[:maxKeys], false
 	}
 	return keys, all, nil
 }
 
-// first returns the first mostKeys of the keys, in order.
-func first(keys []lock.Key) []lock.Key {
+// firstKeys sorts and deduplicates keys, and returns at most maxKeys of them.
+func firstKeys(keys []lock.Key) []lock.Key {
 	slices.SortFunc(keys, compare)
 	keys = slices.Compact(keys)
-	return keys[:min(len(keys), mostKeys)]
+	return keys[:min(len(keys), maxKeys)]
 }
 
 func compare(a, b lock.Key) int {
 	return cmp.Or(cmp.Compare(a.Scope, b.Scope), bytes.Compare(a.Digest[:], b.Digest[:]))
 }
 
-// indexed calls each with the keys in the indexes of f's state: running, unless it is waiting.
+// indexed calls each for the keys in the waiting index if f selects unknown or released
+// claims, and in the running index otherwise.
 func (s *Store) indexed(ctx context.Context, f *lock.Filter, each func(string)) error {
 	return s.reading(ctx, "list", func() error {
 		p := s.client.Pipeline()
@@ -137,11 +137,11 @@ func (s *Store) indexed(ctx context.Context, f *lock.Filter, each func(string)) 
 	})
 }
 
-// scan calls each with every key of the namespace's records in a state, or in
-// any, some more than once.
+// scan calls each for every key in the namespace whose record has the given state. StateNone
+// matches all states. Keys may be repeated.
 func (s *Store) scan(ctx context.Context, namespace string, state lock.State, each func(string)) error {
 	return s.reading(ctx, "list", func() error {
-		var mu sync.Mutex // guards each, which a cluster's nodes call
+		var mu sync.Mutex // serializes calls to each, because cluster nodes are scanned concurrently
 		node := func(ctx context.Context, c *redis.Client) error {
 			for cursor := uint64(0); ; {
 				keys, next, err := c.Scan(ctx, cursor, s.pattern(namespace), perScan).Result()
@@ -168,12 +168,12 @@ func (s *Store) scan(ctx context.Context, namespace string, state lock.State, ea
 		case *redis.Client:
 			return node(ctx, c)
 		default:
-			return errAnswer
+			return errBadReply
 		}
 	})
 }
 
-// inState returns those of the keys whose records are in a state.
+// inState returns the keys whose records have the given state.
 func (s *Store) inState(ctx context.Context, keys []string, state lock.State) (those []string, err error) {
 	states, err := s.states(ctx, keys)
 	for i := range states {
@@ -189,21 +189,21 @@ func matches(r *lock.Record, f *lock.Filter) bool {
 	switch {
 	case f.State != lock.StateNone && f.State != r.State,
 		f.Role != lock.RoleEvent && f.Role != r.Role,
-		!strings.Contains(r.Text, f.TextPart),
+		!strings.Contains(r.Text, f.TextContains),
 		f.Tag != "" && !slices.Contains(r.Tags, f.Tag),
 		f.Newer && !r.Newer(),
-		f.LeaseOver && (r.State != lock.StateRunning || r.Lease > 0),
-		f.RunsOver && r.RunsUntil > 0,
+		f.LeaseExpired && (r.State != lock.StateRunning || r.Lease > 0),
+		f.AppFinished && r.RunsUntil > 0,
 		f.SeenWithin > 0 && r.LastSeen > f.SeenWithin,
 		f.NotSeenFor > 0 && r.LastSeen < f.NotSeenFor,
-		f.Why != "" && f.Why != r.Why():
+		f.Reason != "" && f.Reason != r.ReasonCode():
 		return false
 	}
 	return true
 }
 
-// Purge implements lock.Catalog. The server removes records by itself; here the released
-// ones among them leave their index.
+// Purge implements lock.Catalog. Redis expires the records itself, so Purge only removes
+// their entries from the waiting index.
 func (s *Store) Purge(ctx context.Context, namespace string, _ int) (lock.PurgeResult, error) {
 	now, err := s.Now(ctx)
 	if err != nil {

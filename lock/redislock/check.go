@@ -15,26 +15,27 @@ import (
 	"oncegate/lock"
 )
 
-// Check implements lock.Checker. Its names are eviction, persistence, fsync,
-// read_only and packet. Of a cluster it asks every primary.
+// Check implements lock.Checker. It can report eviction, persistence, fsync, read_only and
+// packet. In a cluster, it checks every primary.
 func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
-	var mu sync.Mutex // guards found, to which a cluster's nodes add
+	var mu sync.Mutex // guards found, because cluster nodes are checked concurrently
 	var found []lock.Weakness
 	err := s.reading(ctx, "check", func() error {
 		found = nil
 		node := func(ctx context.Context, c *redis.Client) error {
-			facts, err := factsOf(ctx, c)
+			info, err := readServerInfo(ctx, c)
 			if err != nil {
 				return err
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			found = append(found, facts.weaknesses(c.Options().Addr)...)
-			if bulk, err := strconv.ParseInt(facts["proto-max-bulk-len"], 10, 64); err == nil {
+			found = append(found, info.weaknesses(c.Options().Addr)...)
+			if bulk, err := strconv.ParseInt(info["proto-max-bulk-len"], 10, 64); err == nil {
 				s.bulk.Store(bulk)
-				if need := max(s.options.Largest, 6<<20) + 1<<20; bulk < need {
+				if need := max(s.options.MaxRecordSize, 6<<20) + 1<<20; bulk < need {
 					found = append(found, lock.Weakness{Name: "packet", Detail: fmt.Sprintf(
-						"%s: proto-max-bulk-len is %d bytes: of an event as large as max_body and max_answer allow, answer or request can't be kept; set it to %d or more, or these lower",
+						"%s: proto-max-bulk-len is %d bytes, which is too small for the largest allowed request and "+
+							"response; set it to %d or more, or lower max_body and max_stored_response",
 						c.Options().Addr, bulk, need)})
 				}
 			}
@@ -46,7 +47,7 @@ func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 		case *redis.Client:
 			return node(ctx, c)
 		default:
-			return errAnswer
+			return errBadReply
 		}
 	})
 	if err != nil {
@@ -58,17 +59,17 @@ func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	return found, nil
 }
 
-// facts are what a server says of itself; what it does not say is missing.
-type facts map[string]string
+// serverInfo contains the values that a server reports through INFO and CONFIG GET.
+type serverInfo map[string]string
 
-// factsOf asks what INFO says, which hardly any host forbids, and then CONFIG,
-// which many do.
-func factsOf(ctx context.Context, c *redis.Client) (facts, error) {
+// readServerInfo runs INFO and CONFIG GET. Many hosted services disable CONFIG, so a
+// rejected CONFIG command is not an error.
+func readServerInfo(ctx context.Context, c *redis.Client) (serverInfo, error) {
 	info, err := c.Info(ctx).Result()
 	if err != nil {
 		return nil, err
 	}
-	f := facts{}
+	f := serverInfo{}
 	for lines := bufio.NewScanner(strings.NewReader(info)); lines.Scan(); {
 		if name, value, is := strings.Cut(lines.Text(), ":"); is {
 			f[name] = value
@@ -77,7 +78,7 @@ func factsOf(ctx context.Context, c *redis.Client) (facts, error) {
 	for _, name := range []string{"appendfsync", "no-appendfsync-on-rewrite", "save", "proto-max-bulk-len"} {
 		values, err := c.ConfigGet(ctx, name).Result()
 		if err != nil {
-			if _, refused := errors.AsType[redis.Error](err); refused {
+			if _, rejected := errors.AsType[redis.Error](err); rejected {
 				continue
 			}
 			return nil, err
@@ -89,37 +90,37 @@ func factsOf(ctx context.Context, c *redis.Client) (facts, error) {
 	return f, nil
 }
 
-func (f facts) weaknesses(server string) (found []lock.Weakness) {
-	say := func(name, detail string, unknown bool) {
+func (f serverInfo) weaknesses(server string) (found []lock.Weakness) {
+	report := func(name, detail string, unknown bool) {
 		found = append(found, lock.Weakness{Name: name, Detail: server + ": " + detail, Unknown: unknown})
 	}
 	switch policy, known := f["maxmemory_policy"]; {
 	case !known:
-		say("eviction", "it does not tell its maxmemory-policy, which must be noeviction", true)
+		report("eviction", "the server does not report maxmemory-policy; make sure that it is noeviction", true)
 	case policy != "noeviction":
-		say("eviction", fmt.Sprintf("maxmemory-policy is %s, so it drops claims when memory is short; set noeviction", policy), false)
+		report("eviction", fmt.Sprintf("maxmemory-policy is %s, so claims can be evicted when memory is low; set it to noeviction", policy), false)
 	}
 	switch f["aof_enabled"] {
 	case "1":
 		switch fsync, known := f["appendfsync"]; {
 		case !known:
-			say("fsync", "it does not tell its appendfsync, which must be always", true)
+			report("fsync", "the server does not report appendfsync; make sure that it is set to always", true)
 		case fsync != "always":
-			say("fsync", fmt.Sprintf("appendfsync is %s, so the last changes are lost with the power; set always", fsync), false)
+			report("fsync", fmt.Sprintf("appendfsync is %s, so a power failure can lose recent writes; set it to always", fsync), false)
 		case f["no-appendfsync-on-rewrite"] == "yes":
-			say("fsync", "no-appendfsync-on-rewrite is yes, so changes made during a rewrite are lost with the power; set no", false)
+			report("fsync", "no-appendfsync-on-rewrite is yes, so a power failure during a rewrite can lose writes; set it to no", false)
 		}
 	case "0":
-		detail := "it keeps nothing on disk, so a restart forgets all claims; set appendonly yes"
+		detail := "persistence is off, so a restart loses all claims; set appendonly yes"
 		if f["save"] != "" {
-			detail = "it keeps snapshots alone, so a restart forgets the claims since the last; set appendonly yes"
+			detail = "the server saves only snapshots, so a restart can lose all claims since the last one; set appendonly yes"
 		}
-		say("persistence", detail, false)
+		report("persistence", detail, false)
 	default:
-		say("persistence", "it does not tell whether it keeps anything on disk; it must have appendonly yes", true)
+		report("persistence", "the server does not report whether persistence is on; make sure that it has appendonly yes", true)
 	}
 	if role := f["role"]; role != "" && role != "master" {
-		say("read_only", "it is a replica, where nothing can be written; connect to the primary", false)
+		report("read_only", "the server is a read-only replica; connect to the primary", false)
 	}
 	return found
 }

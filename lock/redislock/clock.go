@@ -5,10 +5,9 @@ import (
 	"time"
 )
 
-// Now returns the time of the server's clock, for a person to compare. The claim
-// protocol has no use for it: durations alone cross its seam.
+// Now returns the server's time. The claim protocol does not use it.
 func (s *Store) Now(ctx context.Context) (now time.Time, err error) {
-	err = s.reading(ctx, "ask for the time", func() (err error) {
+	err = s.reading(ctx, "get server time", func() (err error) {
 		now, err = s.client.Time(ctx).Result()
 		return err
 	})

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -18,7 +20,7 @@ import (
 func cluster(t *testing.T) (primaries, replicas []*testenv.RedisServer) {
 	t.Helper()
 	const slots, n = 16384, 3
-	bus := map[*redis.Client]int{} // the ports on which nodes speak with each other
+	bus := map[*redis.Client]int{} // cluster bus ports
 	node := func(servers *[]*testenv.RedisServer, clients *[]*redis.Client) {
 		port := testenv.Port(t)
 		server := testenv.Redis(t, "cluster-enabled yes", "cluster-node-timeout 5000", "appendonly no",
@@ -46,7 +48,7 @@ func cluster(t *testing.T) (primaries, replicas []*testenv.RedisServer) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			// Refused until the replica has heard of its primary.
+			// This fails until the replica has discovered its primary.
 			if followers[i].ClusterReplicate(t.Context(), id).Err() != nil {
 				return false
 			}
@@ -70,11 +72,11 @@ func cluster(t *testing.T) (primaries, replicas []*testenv.RedisServer) {
 	return primaries, replicas
 }
 
-func await(t *testing.T, holds func() bool) {
+func await(t *testing.T, matches func() bool) {
 	t.Helper()
-	for start := time.Now(); !holds(); time.Sleep(50 * time.Millisecond) {
+	for start := time.Now(); !matches(); time.Sleep(50 * time.Millisecond) {
 		if time.Since(start) > 60*time.Second {
-			t.Fatal("waited for nothing")
+			t.Fatal("timed out waiting for the condition")
 		}
 	}
 }
@@ -91,7 +93,7 @@ func TestCluster(t *testing.T) {
 				Open: func(t testing.TB) locktest.Store { return open(t, redislock.Options{URL: url, Prefix: prefix}) },
 				Pass: func(t testing.TB, d time.Duration) {
 					for _, node := range nodes {
-						pass(t, raw(t, node.Addr), prefix, d)
+						advanceTime(t, raw(t, node.Addr), prefix, d)
 					}
 				},
 				Stored: func(t testing.TB) (sum int) {
@@ -108,8 +110,8 @@ func TestCluster(t *testing.T) {
 			}
 		})
 	})
-	t.Run("replicas follow, on every node", func(t *testing.T) {
-		s := opened(t, redislock.Options{URL: url, Prefix: "replicas:", Replicas: 1})
+	t.Run("writes wait for replicas on every node", func(t *testing.T) {
+		s := openWithCleanup(t, redislock.Options{URL: url, Prefix: "replicas:", Replicas: 1})
 		var batch []lock.Change
 		for i := range 20 {
 			batch = append(batch, locktest.Begin(fmt.Sprint(i)))
@@ -117,9 +119,9 @@ func TestCluster(t *testing.T) {
 		locktest.MustApply(t, s, batch...)
 	})
 	t.Run("every primary is checked", func(t *testing.T) {
-		s := opened(t, redislock.Options{URL: url})
+		s := openWithCleanup(t, redislock.Options{URL: url})
 		if got := locktest.Weaknesses(t, s); got != "persistence persistence persistence" {
-			t.Errorf("weak in %q", got)
+			t.Errorf("unexpected Check result %q", got)
 		}
 	})
 }

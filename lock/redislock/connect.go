@@ -11,15 +11,15 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-var errURL = errors.New("redis: the url can't be read: it must look like redis://user:password@host:6379/0 " +
-	"(or rediss, redis+cluster, redis+sentinel with ?master_name=...), with special characters percent-encoded and known parameters only")
+var errURL = errors.New("redis: invalid URL: use the form redis://user:password@host:6379/0 (or rediss, redis+cluster, or " +
+	"redis+sentinel with ?master_name=...), percent-encode special characters, and check the parameter " +
+	"names")
 
-// answerTime bounds how long an answer may take where the call's context does
-// not.
-const answerTime = 10 * time.Second
+// replyTimeout is the socket timeout, unless the call's context has an earlier deadline.
+const replyTimeout = 10 * time.Second
 
-// NewClient returns a client that sends nothing twice, for the caller to close. What the
-// library says of a URL may hold the password, so it is left out of the error.
+// NewClient returns a client with automatic retries disabled. The caller must close it.
+// Errors do not quote the URL, because it may contain a password.
 func NewClient(o *Options) (redis.UniversalClient, error) {
 	scheme, rest, _ := strings.Cut(o.URL, "://")
 	scheme, kind, _ := strings.Cut(scheme, "+")
@@ -47,8 +47,8 @@ func NewClient(o *Options) (redis.UniversalClient, error) {
 		if err != nil || c.MasterName == "" {
 			return nil, errURL
 		}
-		// The library tells the URL's user to the sentinels alone. A server that wants
-		// no password takes any.
+		// go-redis sends the URL's credentials only to the sentinels. Use them for the
+		// primary too. A server that requires no password accepts any.
 		if c.Password == "" {
 			c.Username, c.Password = cmp.Or(c.Username, c.SentinelUsername), c.SentinelPassword
 		}
@@ -59,8 +59,7 @@ func NewClient(o *Options) (redis.UniversalClient, error) {
 	return nil, errURL
 }
 
-// sharedOptions are the options that the library's three clients share, in structs that
-// share nothing.
+// sharedOptions points to the fields that go-redis's three option types have in common.
 type sharedOptions struct {
 	retries, dialRetries, pool *int
 	contextTimeout, anonymous  *bool
@@ -70,12 +69,11 @@ type sharedOptions struct {
 	onConnect                  *func(context.Context, *redis.Conn) error
 }
 
-// setUp tells a client to send nothing again by itself, and to end with the call's
-// context, beside what the options say.
+// setUp copies o into c, disables automatic retries and enables context deadlines.
 func (o *Options) setUp(c sharedOptions, user string) {
 	*c.retries, *c.dialRetries, *c.pool = -1, 1, o.Pool
 	*c.contextTimeout, *c.anonymous = true, true
-	*c.readTimeout, *c.writeTimeout = answerTime, answerTime
+	*c.readTimeout, *c.writeTimeout = replyTimeout, replyTimeout
 	*c.credentials = credentials(o, user)
 	*c.onConnect = func(context.Context, *redis.Conn) error {
 		if o.connected != nil {
@@ -88,7 +86,7 @@ func (o *Options) setUp(c sharedOptions, user string) {
 	}
 }
 
-// credentials is nil where the URL says all.
+// credentials returns a credentials provider, or nil if Options.Password is not set.
 func credentials(o *Options, user string) func(context.Context) (string, string, error) {
 	if o.Password == nil {
 		return nil

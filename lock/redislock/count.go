@@ -9,13 +9,12 @@ import (
 	"oncegate/lock"
 )
 
-// mostSeen bounds the keys that a count remembers, to count none twice.
-const mostSeen = 1 << 16
+// maxSeen limits the number of keys that Count remembers in order to skip duplicates.
+const maxSeen = 1 << 16
 
-// Count implements lock.Catalog. It goes through all keys of the database, once,
-// a thousand at a time. A server that is making more or less room for its keys
-// may name one twice; beyond the first 65 536 that is counted twice. What is past
-// its retention is gone by itself.
+// Count implements lock.Catalog by scanning all keys in the database. SCAN can repeat keys
+// while Redis resizes its hash table, so counts above 65,536 may be slightly too high.
+// Counts.Expired is always zero, because Redis deletes expired records itself.
 func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error) {
 	counts := lock.Counts{Claims: map[lock.ScopeState]int{}}
 	seen := map[lock.Key]bool{}
@@ -26,7 +25,7 @@ func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error
 			if !ok || k.Namespace != namespace || seen[k] {
 				continue
 			}
-			if len(seen) < mostSeen {
+			if len(seen) < maxSeen {
 				seen[k] = true
 			}
 			keys = append(keys, k)
@@ -39,10 +38,10 @@ func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error
 	return counts, nil
 }
 
-// pages calls each with the keys of the namespace's records, page by page. Unlike
-// scan it lets other readers go on in between.
+// pages calls each for every page of keys in the namespace. Unlike scan, it lets other reads
+// run between pages.
 func (s *Store) pages(ctx context.Context, namespace string, each func([]string) error) error {
-	var mu sync.Mutex // guards each, which a cluster's nodes call
+	var mu sync.Mutex // serializes calls to each, because cluster nodes are scanned concurrently
 	node := func(ctx context.Context, c *redis.Client) error {
 		for cursor := uint64(0); ; {
 			var page []string
@@ -64,16 +63,16 @@ func (s *Store) pages(ctx context.Context, namespace string, each func([]string)
 	switch c := s.client.(type) {
 	case *redis.ClusterClient:
 		if err := c.ForEachMaster(ctx, node); err != nil {
-			return failed("count", err)
+			return wrapError("count", err)
 		}
 		return nil
 	case *redis.Client:
 		return node(ctx, c)
 	}
-	return failed("count", errAnswer)
+	return wrapError("count", errBadReply)
 }
 
-// countStates adds the states of the records under these keys.
+// countStates adds the records with the given keys to counts.
 func (s *Store) countStates(ctx context.Context, keys []lock.Key, counts *lock.Counts) error {
 	texts := make([]string, len(keys))
 	for i := range keys {
@@ -88,18 +87,18 @@ func (s *Store) countStates(ctx context.Context, keys []lock.Key, counts *lock.C
 		return err
 	}
 	for i, state := range states {
-		if state != gone {
+		if state != stateMissing {
 			counts.Add(lock.ScopeState{Scope: keys[i].Scope, State: lock.State(state)}, 1, 0)
 		}
 	}
 	return nil
 }
 
-// gone is no state: the record is not there any more.
-const gone = -1
+// stateMissing means that a record no longer exists.
+const stateMissing = -1
 
-// states are the states of the records under these keys, as the server names
-// them. Of one in another form it is that of a newer release's.
+// states returns the state of the record at each Redis key. A value in an unknown format is
+// reported as StateNewer.
 func (s *Store) states(ctx context.Context, keys []string) ([]int, error) {
 	if len(keys) == 0 {
 		return nil, nil
@@ -116,7 +115,7 @@ func (s *Store) states(ctx context.Context, keys []string) ([]int, error) {
 	for i, one := range requested {
 		switch head := one.Val(); {
 		case head == "":
-			states[i] = gone
+			states[i] = stateMissing
 		case head[0] != format || len(head) <= atState:
 			states[i] = int(lock.StateNewer)
 		default:

@@ -13,17 +13,17 @@ import (
 	"oncegate/lock"
 )
 
-// dueKey is that of the sorted set of the keys of what is acknowledged in a scope. A score is
-// the due time, in microseconds since 1970. apply.lua makes the same name.
+// dueKey returns the key of the sorted set that indexes a scope's inbox events. Scores are
+// due times in Unix microseconds. apply.lua builds the same key.
 func (s *Store) dueKey(at shard, scope string) string {
 	return s.waitingKey(at) + "/due/" + escaped(scope)
 }
 
-// backlogKey is that of the hash that counts them, in fields "<state>:<scope>", and their
-// bytes, as if these were in state 0.
+// backlogKey returns the key of the hash that counts inbox events. The field
+// "<state>:<scope>" is a number of events, and "0:<scope>" is their total size in bytes.
 func (s *Store) backlogKey(at shard) string { return s.waitingKey(at) + "/backlog" }
 
-// shards are those whose indexes are written on this kind of server.
+// shards returns the shards in use: 256 in a cluster, and one otherwise.
 func (s *Store) shards(ctx context.Context, namespace string) ([]shard, error) {
 	if err := s.probe(ctx, namespace); err != nil {
 		return nil, err
@@ -38,16 +38,17 @@ func (s *Store) shards(ctx context.Context, namespace string) ([]shard, error) {
 	return all, nil
 }
 
-// probe finds a cluster behind one address, as Apply does, for a process that has not written.
-// It asks by a script, since some such hosts let a plain command span slots.
+// probe detects a cluster behind a single address. Apply does too, but this process may not
+// have written yet. The probe is a script, because some such services allow plain commands
+// to span slots.
 func (s *Store) probe(ctx context.Context, namespace string) error {
 	if s.slotted.Load() || s.probed.Load() {
 		return nil
 	}
-	r := newRun(2, 0)
+	r := newCall(2, 0)
 	r.add(s.absentKey(shard{namespace, anySlot}), s.absentKey(shard{namespace, 0}))
-	r.replied = func(string) error { return nil }
-	err := s.read(ctx, "probe", s.readScript, []run{r})
+	r.onReply = func(string) error { return nil }
+	err := s.read(ctx, "probe", s.readScript, []scriptCall{r})
 	if redis.HasErrorPrefix(err, codeCrossSlot) {
 		s.slotted.Store(true)
 		return nil
@@ -56,13 +57,13 @@ func (s *Store) probe(ctx context.Context, namespace string) error {
 	return err
 }
 
-// inShards sends a command for each shard, in one pipeline, and returns them answered.
-func inShards[C any](ctx context.Context, s *Store, doing, namespace string, send func(redis.Pipeliner, shard) C) (commands []C, err error) {
+// inShards sends one command per shard in a pipeline and returns the completed commands.
+func inShards[C any](ctx context.Context, s *Store, op, namespace string, send func(redis.Pipeliner, shard) C) (commands []C, err error) {
 	shards, err := s.shards(ctx, namespace)
 	if err != nil {
 		return nil, err
 	}
-	err = s.reading(ctx, doing, func() error {
+	err = s.reading(ctx, op, func() error {
 		p := s.client.Pipeline()
 		commands = nil
 		for _, at := range shards {
@@ -81,19 +82,19 @@ func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) ([]
 		return nil, err
 	}
 	each, longest := limit, lock.MaxDueRequest
-	if len(shards) > 1 { // digests spread evenly, so no slot has many of the first
+	if len(shards) > 1 { // digests are evenly distributed, so a few events from each slot are enough
 		each, longest = min(limit, 8), 0
 	}
-	runs, found := make([]run, len(shards)), make([][]lock.Record, len(shards))
+	calls, found := make([]scriptCall, len(shards)), make([][]lock.Record, len(shards))
 	for i, at := range shards {
-		runs[i] = newRun(3, 3)
-		runs[i].add(s.dueKey(at, scope), s.backlogKey(at), s.absentKey(at), escaped(scope), each, longest)
-		runs[i].replied = func(reply string) (err error) {
-			found[i], err = s.due(reply)
+		calls[i] = newCall(3, 3)
+		calls[i].add(s.dueKey(at, scope), s.backlogKey(at), s.absentKey(at), escaped(scope), each, longest)
+		calls[i].onReply = func(reply string) (err error) {
+			found[i], err = s.parseDueReply(reply)
 			return err
 		}
 	}
-	if err := s.read(ctx, "due", s.dueScript, runs); err != nil {
+	if err := s.read(ctx, "due", s.dueScript, calls); err != nil {
 		return nil, err
 	}
 	due := slices.Concat(found...)
@@ -101,26 +102,28 @@ func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) ([]
 	return due[:min(len(due), limit)], nil
 }
 
-// due reads what due.lua returned.
-func (s *Store) due(reply string) (due []lock.Record, err error) {
-	now, reply := moment(reply), reply[momentSize:]
-	for len(reply) > momentSize {
-		text, rest, _ := cutSized(reply[momentSize:])
+// parseDueReply decodes the reply of due.lua.
+func (s *Store) parseDueReply(reply string) (due []lock.Record, err error) {
+	now, reply := parseMicros(reply), reply[timeSize:]
+	for len(reply) > timeSize {
+		text, rest, _ := cutSized(reply[timeSize:])
 		value, rest, whole := cutSized(rest)
 		k, ok := s.parseKey(text)
 		if !whole || !ok {
-			return nil, errAnswer
+			return nil, errBadReply
 		}
 		r, _, err := decode(&k, value, now)
-		if err != nil || r.Request == nil { // who reads it by its key hears what is wrong with it
-			r = lock.Record{Key: k, Due: time.Duration(moment(reply)-now) * time.Microsecond, Clock: time.Duration(now) * time.Microsecond}
+		// Return only the key and due time. The caller then reads the record and sees any
+		// decoding error.
+		if err != nil || r.Request == nil {
+			r = lock.Record{Key: k, Due: time.Duration(parseMicros(reply)-now) * time.Microsecond, Clock: time.Duration(now) * time.Microsecond}
 		}
 		due, reply = append(due, r), rest
 	}
 	return due, nil
 }
 
-// Backlogs implements lock.Catalog. It reads counters, and no record.
+// Backlogs implements lock.Catalog. It uses counters instead of scanning the records.
 func (s *Store) Backlogs(ctx context.Context, namespace string) (lock.Backlogs, error) {
 	hashes, err := inShards(ctx, s, "backlog", namespace, func(p redis.Pipeliner, at shard) *redis.MapStringStringCmd {
 		return p.HGetAll(ctx, s.backlogKey(at))
@@ -135,7 +138,7 @@ func (s *Store) Backlogs(ctx context.Context, namespace string) (lock.Backlogs, 
 			state, noState := strconv.ParseInt(number, 10, 64)
 			switch n, noCount := strconv.ParseInt(value, 10, 64); {
 			case noState != nil, noCount != nil:
-				return nil, failed("backlog", errAnswer)
+				return nil, wrapError("backlog", errBadReply)
 			case state == 0:
 				backlogs.Add(unescaped(scope), lock.StateNone, 0, n, 0)
 			default:
@@ -155,9 +158,9 @@ func (s *Store) Backlogs(ctx context.Context, namespace string) (lock.Backlogs, 
 	return backlogs, nil
 }
 
-// acknowledged calls each with the keys of what may be in f's state, accepted or dead: of what
-// is due at some time, or never.
-func (s *Store) acknowledged(ctx context.Context, f *lock.Filter, each func(string)) error {
+// inboxKeys calls each for the keys that may match f.State, which is accepted or dead. Dead
+// letters are recognized by a due time in the far future.
+func (s *Store) inboxKeys(ctx context.Context, f *lock.Filter, each func(string)) error {
 	backlogs, err := s.Backlogs(ctx, f.Namespace)
 	if err != nil {
 		return err
@@ -170,7 +173,7 @@ func (s *Store) acknowledged(ctx context.Context, f *lock.Filter, each func(stri
 		}
 		for more := f.Scope == "" || f.Scope == scope; more; by.Offset += perScan {
 			sets, err := inShards(ctx, s, "list", f.Namespace, func(p redis.Pipeliner, at shard) *redis.StringSliceCmd {
-				return p.ZRevRangeByScore(ctx, s.dueKey(at, scope), by) // workers take from the other end
+				return p.ZRevRangeByScore(ctx, s.dueKey(at, scope), by) // in reverse, so that workers removing events do not shift the offsets
 			})
 			if err != nil {
 				return err

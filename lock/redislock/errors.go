@@ -11,36 +11,36 @@ import (
 	"oncegate/lock"
 )
 
-// The first word of what a server says is its code.
+// Redis error codes, which are the first word of an error reply.
 const (
-	codeNoScript  = "NOSCRIPT"  // the script must be sent whole
-	codeReadOnly  = "READONLY"  // a replica
-	codeCrossSlot = "CROSSSLOT" // the keys of a script lie in several slots
+	codeNoScript  = "NOSCRIPT"  // the server has not cached the script
+	codeReadOnly  = "READONLY"  // the server is a replica
+	codeCrossSlot = "CROSSSLOT" // the script's keys are in different slots
 )
 
-// failed wraps what the library or the server said. Where the server answers
-// but can't serve as a store it is unfit. All else counts as out of reach: it
-// is loading, full, moving, or not there.
-func failed(doing string, err error) error {
-	if errors.Is(err, lock.ErrUnfit) || errors.Is(err, lock.ErrUnavailable) {
-		return fmt.Errorf("redis: %s: %w", doing, err)
+// wrapError classifies err as lock.ErrUnusable if the server is reachable but misconfigured.
+// Everything else, including a server that is loading or out of memory, is
+// lock.ErrUnavailable.
+func wrapError(op string, err error) error {
+	if errors.Is(err, lock.ErrUnusable) || errors.Is(err, lock.ErrUnavailable) {
+		return fmt.Errorf("redis: %s: %w", op, err)
 	}
 	kind := lock.ErrUnavailable
 	for _, code := range []string{
-		codeReadOnly, "NOPERM", // no right to a command or key
-		"MISCONF",   // it can't write to its disk
-		"WRONGTYPE", // somebody else's key
+		codeReadOnly, "NOPERM", // no permission for a command or key
+		"MISCONF",   // the server cannot write to its disk
+		"WRONGTYPE", // the key belongs to another program
 	} {
 		if redis.HasErrorPrefix(err, code) {
-			kind = lock.ErrUnfit
+			kind = lock.ErrUnusable
 		}
 	}
-	return fmt.Errorf("redis: %s: %w: %w", doing, kind, err)
+	return fmt.Errorf("redis: %s: %w: %w", op, kind, err)
 }
 
-// lost reports whether the connection broke, or leads to a server that can't
-// write any more, so that another may serve.
-func lost(err error) bool {
+// isConnectionLost reports whether the connection broke or its server became read-only. A
+// retry on a new connection may then succeed.
+func isConnectionLost(err error) bool {
 	if redis.HasErrorPrefix(err, codeReadOnly) {
 		return true
 	}

@@ -1,6 +1,8 @@
+//go:build integration
+
 package redislock
 
 import "oncegate/lock"
 
-// KeyOf is where a record lies.
+// KeyOf returns the Redis key of a record.
 func (s *Store) KeyOf(k lock.Key) string { return s.key(&k) }

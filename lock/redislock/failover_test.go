@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -16,44 +18,43 @@ import (
 	"oncegate/lock/redislock"
 )
 
-// insist sends a change until it is answered, as a Gate does. Each error must say
-// that the store is out of reach or, as a replica does, unfit; and no answer that
-// another's record stands.
-func insist(t *testing.T, s *redislock.Store, c lock.Change) {
+// applyWithRetry resends a change until Apply succeeds, as a Gate does. The change must be
+// applied, and the only allowed errors are ErrUnavailable and, from a replica, ErrUnusable.
+func applyWithRetry(t *testing.T, s *redislock.Store, c lock.Change) {
 	t.Helper()
 	await(t, func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		results, err := s.Apply(ctx, []lock.Change{c})
-		if err != nil && !errors.Is(err, lock.ErrUnavailable) && !errors.Is(err, lock.ErrUnfit) {
+		if err != nil && !errors.Is(err, lock.ErrUnavailable) && !errors.Is(err, lock.ErrUnusable) {
 			t.Errorf("%s: %v", c.Next.Text, err)
 		}
 		if err == nil && !results[0].Applied(c) {
-			t.Errorf("%s was told of another: %+v", c.Next.Text, results[0])
+			t.Errorf("the change for %s was rejected: %+v", c.Next.Text, results[0])
 		}
 		return err == nil || t.Failed()
 	})
 }
 
-// inFlight has events begun and settled all the while something happens, and wants
-// each of them to be done afterwards.
-func inFlight(t *testing.T, s *redislock.Store, name string, happens func()) {
+// underLoad begins and settles events while disrupt runs, and then checks that all of them
+// are done.
+func underLoad(t *testing.T, s *redislock.Store, name string, disrupt func()) {
 	t.Helper()
 	var wg sync.WaitGroup
 	var mu sync.Mutex // guards keys
 	var keys []lock.Key
-	over := make(chan struct{})
+	stop := make(chan struct{})
 	for worker := range 8 {
 		wg.Go(func() {
 			for i := 0; ; i++ {
 				select {
-				case <-over:
+				case <-stop:
 					return
 				default:
 				}
 				c := locktest.Begin(fmt.Sprintf("%s %d %d", name, worker, i))
-				insist(t, s, c)
-				insist(t, s, locktest.Settle(c))
+				applyWithRetry(t, s, c)
+				applyWithRetry(t, s, locktest.Settle(c))
 				mu.Lock()
 				keys = append(keys, c.Next.Key)
 				mu.Unlock()
@@ -66,10 +67,10 @@ func inFlight(t *testing.T, s *redislock.Store, name string, happens func()) {
 		return len(keys)
 	}
 	await(t, func() bool { return count() > 100 })
-	happens()
+	disrupt()
 	n := count()
 	await(t, func() bool { return count() > n+100 })
-	close(over)
+	close(stop)
 	wg.Wait()
 	got, err := s.Read(t.Context(), keys)
 	if err != nil {
@@ -82,7 +83,7 @@ func inFlight(t *testing.T, s *redislock.Store, name string, happens func()) {
 		}
 	}
 	if forgotten > 0 {
-		t.Errorf("%d of %d events are forgotten", forgotten, len(keys))
+		t.Errorf("%d of %d events were lost", forgotten, len(keys))
 	}
 }
 
@@ -92,45 +93,44 @@ func primary(t *testing.T, server *testenv.RedisServer) bool {
 	return err == nil && strings.Contains(info, "role:master")
 }
 
-// B63: nodes of a cluster change their parts and die while events are claimed. As a
-// change counts once a replica has it, none is forgotten.
+// With Options.Replicas set, no event is lost when cluster nodes fail over under load.
 func TestClusterFailover(t *testing.T) {
 	primaries, replicas := cluster(t)
 	url := "redis+cluster://" + primaries[1].Addr + "?addr=" + primaries[2].Addr
-	s := opened(t, redislock.Options{URL: url, Replicas: 1})
-	t.Run("B63 MOVED: a replica takes over, and is asked to", func(t *testing.T) {
+	s := openWithCleanup(t, redislock.Options{URL: url, Replicas: 1})
+	t.Run("manual failover", func(t *testing.T) {
 		var since time.Time
-		inFlight(t, s, "moved", func() {
+		underLoad(t, s, "moved", func() {
 			do(t, raw(t, replicas[0].Addr), "CLUSTER", "FAILOVER")
 			await(t, func() bool { return primary(t, replicas[0]) })
 			since = time.Now()
 		})
-		// The client library looks for itself once a minute.
+		// Without our help, go-redis reloads the slot map only once a minute.
 		if took := time.Since(since); took > 40*time.Second {
 			t.Errorf("it took %v to find the new primary", took)
 		}
 	})
-	t.Run("B63 CLUSTERDOWN: a primary dies", func(t *testing.T) {
+	t.Run("primary crashes", func(t *testing.T) {
 		replicaOfReplica := raw(t, replicas[0].Addr)
-		await(t, func() bool { // has the old primary as its replica
+		await(t, func() bool { // until the old primary has become a replica
 			info, err := replicaOfReplica.Info(t.Context(), "replication").Result()
 			return err == nil && strings.Contains(info, "connected_slaves:1")
 		})
-		inFlight(t, s, "down", func() {
+		underLoad(t, s, "down", func() {
 			replicas[0].Kill(t)
 			await(t, func() bool { return primary(t, primaries[0]) })
-			// It has no replica now, so that nothing of its slots would count.
+			// Writes to the new primary cannot succeed until it has a replica again.
 			replicas[0].Start(t)
 		})
 	})
 }
 
-// A server that can't save what it keeps lets nothing be written, and is written to
-// again when it can.
+// Redis rejects writes with MISCONF while it cannot save to disk. The store must report this
+// and then recover.
 func TestMisconf(t *testing.T) {
 	server := testenv.Redis(t, "appendonly no", "save 3600 1000000")
 	admin := raw(t, server.Addr)
-	s := opened(t, redislock.Options{URL: server.URL})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
 	e := locktest.Begin("e")
 	locktest.MustApply(t, s, e)
 	save := func(works bool) {
@@ -144,25 +144,25 @@ func TestMisconf(t *testing.T) {
 				strings.Contains(info, "rdb_last_bgsave_status:ok") == works
 		})
 	}
-	mode(t, server.Dir, 0o500)
+	chmod(t, server.Dir, 0o500)
 	save(false)
-	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnfit) {
-		t.Errorf("where it can't save: %v", err)
+	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnusable) {
+		t.Errorf("Apply after a failed save = %v, want ErrUnusable", err)
 	}
 	got, err := s.Read(t.Context(), []lock.Key{e.Next.Key})
 	if err != nil || got[0].Version != e.Next.Version {
 		t.Errorf("read %+v, %v", got, err)
 	}
-	mode(t, server.Dir, 0o700)
+	chmod(t, server.Dir, 0o700)
 	save(true)
 	locktest.MustApply(t, s, locktest.Settle(e))
 }
 
-// B63: a server that starts again, and reads what it kept, is out of reach until it
-// has: what is there is never taken for absent.
+// While a restarted server is loading its data, reads must fail instead of reporting records
+// as missing.
 func TestLoading(t *testing.T) {
 	server := testenv.Redis(t, "key-load-delay 20000", "loading-process-events-interval-bytes 1024")
-	s := opened(t, redislock.Options{URL: server.URL})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
 	events := make([]lock.Change, 100)
 	for i := range events {
 		events[i] = locktest.Settle(locktest.Begin(strconv.Itoa(i)))
@@ -170,7 +170,7 @@ func TestLoading(t *testing.T) {
 	}
 	locktest.MustApply(t, s, events...)
 	admin := raw(t, server.Addr)
-	do(t, admin, "BGREWRITEAOF") // what is rewritten is read slowly, as asked for above
+	do(t, admin, "BGREWRITEAOF") // key-load-delay slows down the loading of the rewritten file
 	await(t, func() bool {
 		info, err := admin.Info(t.Context(), "persistence").Result()
 		return err == nil && strings.Contains(info, "aof_rewrite_in_progress:0")
@@ -196,9 +196,9 @@ func TestLoading(t *testing.T) {
 	})
 	<-started
 	if loading == 0 {
-		t.Error("it was never seen loading")
+		t.Error("the server never returned LOADING")
 	}
 	for _, e := range events {
-		insist(t, s, e)
+		applyWithRetry(t, s, e)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -12,23 +14,24 @@ import (
 	"oncegate/lock/redislock"
 )
 
-// What a worker writes beside an event is taken by a full server too.
+// A server at maxmemory must accept the extra records that inbox workers write, such as
+// object locks.
 func TestFullServerDrains(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		object string
-		lost   bool // the second event was listed for its object, and never stored
-		turn   bool
-		newest bool
+		name       string
+		object     string
+		lost       bool // the second event was listed for its object, and never stored
+		objectLock bool
+		newest     bool
 	}{
 		{name: "in order", object: "order:7"},
-		{name: "past one that was not stored", object: "order:7", lost: true},
-		{name: "by turns", turn: true},
-		{name: "the newest", newest: true},
+		{name: "skipping an event that was never stored", object: "order:7", lost: true},
+		{name: "with an object lock", objectLock: true},
+		{name: "with newest_by", newest: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			server := testenv.Redis(t)
-			s := opened(t, redislock.Options{URL: server.URL})
+			s := openWithCleanup(t, redislock.Options{URL: server.URL})
 			g, admin := locktest.Gate(t, s, 5*time.Second), raw(t, server.Addr)
 			events := []string{"first", "second", "third"}
 			for _, id := range events {
@@ -42,12 +45,13 @@ func TestFullServerDrains(t *testing.T) {
 			}
 			do(t, admin, "CONFIG", "SET", "maxmemory", "1")
 			if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("new")}); err == nil {
-				t.Fatal("it is not full")
+				t.Fatal("the server accepted a new claim despite maxmemory")
 			}
 			for i, id := range events {
 				req := locktest.Delivery(id)
-				if c.turn { // with a delay it has a round trip of its own, as in a cluster it has a run
-					req.Turns, req.Delay = []lock.Turn{{Kind: "order", Object: "7", Wait: 5 * time.Second}}, time.Nanosecond
+				// The delay puts the object lock into a separate script call, as a cluster would.
+				if c.objectLock {
+					req.ObjectLocks, req.Delay = []lock.ObjectLock{{Kind: "order", Object: "7", Wait: 5 * time.Second}}, time.Nanosecond
 				}
 				deliver(t, g, req, func(a *lock.Attempt) (err error) {
 					if c.newest {
@@ -60,12 +64,13 @@ func TestFullServerDrains(t *testing.T) {
 	}
 }
 
-// A worker begins the other events of a batch without having read them.
+// A worker claims all events of a batch, including ones that are not in the inbox. This must
+// work at maxmemory too.
 func TestFullServerDrainsABatch(t *testing.T) {
 	for _, gone := range []bool{false, true} {
-		t.Run(fmt.Sprint("what is done has expired: ", gone), func(t *testing.T) {
+		t.Run(fmt.Sprint("done record expired: ", gone), func(t *testing.T) {
 			server := testenv.Redis(t)
-			s := opened(t, redislock.Options{URL: server.URL})
+			s := openWithCleanup(t, redislock.Options{URL: server.URL})
 			g, admin := locktest.Gate(t, s, 5*time.Second), raw(t, server.Addr)
 			done, req := locktest.Delivery("a"), locktest.Delivery("b")
 			if done.Items[0].Key.Digest.String() > req.Items[0].Key.Digest.String() {
@@ -90,7 +95,7 @@ func TestFullServerDrainsABatch(t *testing.T) {
 	}
 }
 
-// deliver does what a worker does with an event that is due.
+// deliver runs a due event as an inbox worker would.
 func deliver(t *testing.T, g *lock.Gate, req *lock.Request, beforeStart func(*lock.Attempt) error) {
 	t.Helper()
 	req.Policy.Schedule = &lock.Schedule{Backoff: []time.Duration{time.Hour}, StuckFor: time.Hour}
@@ -104,8 +109,8 @@ func deliver(t *testing.T, g *lock.Gate, req *lock.Request, beforeStart func(*lo
 		t.Fatal(d.Verdict, d.Err)
 	}
 	err = errors.Join(d.Attempt.Await(), beforeStart(d.Attempt), d.Attempt.Start())
-	d.Attempt.Settle(lock.Ending{State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: &lock.Answer{Status: 200}})
+	d.Attempt.Settle(lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: &lock.Response{Status: 200}})
 	if _, _, next := g.Advance(req.Due, req.Policy); err != nil || next != nil {
-		t.Fatalf("%s: %v; the next: %v", req.Items[0].Text, err, next)
+		t.Fatalf("%s: attempt error %v, Advance error %v", req.Items[0].Text, err, next)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -14,19 +16,19 @@ import (
 
 func TestWaitingIsIndexed(t *testing.T) {
 	server := testenv.Redis(t)
-	s, admin := opened(t, redislock.Options{URL: server.URL}), raw(t, server.Addr)
+	s, admin := openWithCleanup(t, redislock.Options{URL: server.URL}), raw(t, server.Addr)
 	locktest.FillCrowd(t, s)
 	do(t, admin, "CONFIG", "RESETSTAT")
 	locktest.ListWaiting(t, s)
 	if stats := admin.Info(t.Context(), "commandstats").Val(); strings.Contains(stats, "cmdstat_scan") || !strings.Contains(stats, "cmdstat_get:calls=12,") {
-		t.Errorf("listings took\n%s", stats)
+		t.Errorf("listings did not use the indexes; command statistics:\n%s", stats)
 	}
 }
 
-// What is done leaves the indexes at once, and what is released when it has expired.
+// Done claims leave the indexes immediately, and released claims leave when they expire.
 func TestIndexesEmpty(t *testing.T) {
 	server := testenv.Redis(t)
-	s, admin := opened(t, redislock.Options{URL: server.URL}), raw(t, server.Addr)
+	s, admin := openWithCleanup(t, redislock.Options{URL: server.URL}), raw(t, server.Addr)
 	for _, states := range [][]lock.State{{lock.StateDone}, {lock.StateUnknown, lock.StateDone}, {lock.StateReleased}} {
 		c := locktest.Begin(fmt.Sprintf("%d", states))
 		locktest.MustApply(t, s, c)
@@ -44,32 +46,32 @@ func TestIndexesEmpty(t *testing.T) {
 	})
 }
 
-// Some hosts give one address for what is a cluster, where a script has one slot.
+// Some services put a cluster behind a single address. Scripts are then limited to one slot.
 func TestClusterBehindOneAddress(t *testing.T) {
 	node := testenv.Redis(t, "cluster-enabled yes", fmt.Sprint("cluster-port ", testenv.Port(t)))
 	admin := raw(t, node.Addr)
 	do(t, admin, "CLUSTER", "ADDSLOTSRANGE", 0, 16383)
 	await(t, func() bool { return strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
-	s := opened(t, redislock.Options{URL: node.URL})
+	s := openWithCleanup(t, redislock.Options{URL: node.URL})
 	locktest.FillCrowd(t, s)
 	locktest.ListWaiting(t, s)
 
 	locktest.MustApply(t, s, accepted(locktest.Begin("e")))
-	reader := func() *redislock.Store { return opened(t, redislock.Options{URL: node.URL}) }
+	reader := func() *redislock.Store { return openWithCleanup(t, redislock.Options{URL: node.URL}) }
 	if due, err := reader().Due(t.Context(), "shop", "stripe", 10); len(due) != 1 || err != nil {
-		t.Errorf("for one that has not written, %d are due, %v", len(due), err)
+		t.Errorf("a new store found %d due events, want 1 (error: %v)", len(due), err)
 	}
 	if all, err := reader().Backlogs(t.Context(), "shop"); all["stripe"].Accepted != 1 || err != nil {
-		t.Errorf("for one that has not written, the backlog is %+v, %v", all, err)
+		t.Errorf("a new store reports the backlog %+v, want 1 event (error: %v)", all, err)
 	}
 }
 
-func TestAcknowledgedThatIsGoneLeavesTheInbox(t *testing.T) {
+func TestDeletedEventLeavesInboxIndex(t *testing.T) {
 	server := testenv.Redis(t)
-	s, admin := opened(t, redislock.Options{URL: server.URL}), raw(t, server.Addr)
+	s, admin := openWithCleanup(t, redislock.Options{URL: server.URL}), raw(t, server.Addr)
 	locktest.MustApply(t, s, accepted(locktest.Begin("e")))
 	do(t, admin, "DEL", admin.Keys(t.Context(), "*:stripe:*").Val()[0])
 	if due, err := s.Due(t.Context(), "shop", "stripe", 10); len(due) != 0 || err != nil || admin.DBSize(t.Context()).Val() != 0 {
-		t.Errorf("%d are due, %v; there are the keys %v", len(due), err, admin.Keys(t.Context(), "*").Val())
+		t.Errorf("got %d due events, error %v and keys %v; want none", len(due), err, admin.Keys(t.Context(), "*").Val())
 	}
 }

@@ -8,20 +8,20 @@ import (
 	"oncegate/lock"
 )
 
-// A record lies under <prefix>{7f}:<namespace>:<scope>:<digest>. What is in
-// braces, the digest's first byte, says which slot of a cluster holds it: one
-// of 256, so that there can be indexes beside the records of each slot, which one
-// script changes together with them.
+// Record keys have the form <prefix>{7f}:<namespace>:<scope>:<digest>. The hash tag in
+// braces is the first byte of the digest, which spreads the records over 256 cluster slots.
+// Each slot has its own indexes, so that one script can update a record and its indexes
+// atomically.
 
-// A shard is the records that share their indexes.
+// A shard is a group of records that share indexes.
 type shard struct {
 	namespace string
 	slot      int // the first byte of their digests, or anySlot
 }
 
-// anySlot is that of all records where there is no cluster. Listings read the indexes of
-// every slot and of this one, so records may move from one kind of server to the other; but
-// not those of an inbox, whose indexes are read only as this kind of server writes them.
+// anySlot identifies the single shard of a server that is not a cluster. List reads the
+// indexes of both layouts, so claims can be moved between a single server and a cluster.
+// Inbox events cannot, because their indexes are read only in the current layout.
 const anySlot = 256
 
 func (s *Store) appendShard(b []byte, at shard) []byte {
@@ -40,25 +40,25 @@ func (s *Store) key(k *lock.Key) string {
 	return string(base64.RawURLEncoding.AppendEncode(b, k.Digest[:]))
 }
 
-// runningKey is that of the set of the keys of what is running.
+// runningKey returns the key of the set that indexes running claims.
 func (s *Store) runningKey(at shard) string {
 	return string(s.appendShard(make([]byte, 0, 128), at)) + ":running"
 }
 
-// waitingKey is that of the sorted set of the keys of what is unknown or released. A score
-// says when the key expires, in milliseconds since 1970; it is infinite for never.
+// waitingKey returns the key of the sorted set that indexes unknown and released claims.
+// Scores are expiry times in Unix milliseconds, or +inf for no expiry.
 func (s *Store) waitingKey(at shard) string {
 	return string(s.appendShard(make([]byte, 0, 128), at)) + ":waiting"
 }
 
-// absentKey is never written. A cluster runs no script that names it beside other keys while
-// their slot moves. One that touches keys which it has not named must: they may be on the other
-// node, and it would take them for missing, or fail half way.
+// absentKey returns a key that never exists. While a slot is being migrated, Redis Cluster
+// rejects multi-key scripts that declare a missing key. Scripts that access undeclared keys
+// rely on this rejection, because those keys might be on the other node.
 func (s *Store) absentKey(at shard) string {
 	return string(s.appendShard(make([]byte, 0, 128), at)) + ":absent"
 }
 
-// parseKey is the inverse of key; it fails for what is none.
+// parseKey is the inverse of key. It returns false if text is not a record key.
 func (s *Store) parseKey(text string) (k lock.Key, ok bool) {
 	text, ok = strings.CutPrefix(text, s.options.Prefix)
 	parts := strings.Split(text, ":")
@@ -72,14 +72,14 @@ func (s *Store) parseKey(text string) (k lock.Key, ok bool) {
 	return lock.Key{Namespace: unescaped(parts[1]), Scope: unescaped(parts[2]), Digest: lock.Digest(digest)}, true
 }
 
-// pattern matches the keys of a namespace's records, and no others but by way
-// of letters that a pattern can't name.
+// pattern returns a SCAN pattern for the records in a namespace. It may match other keys
+// too, so callers check the results with parseKey.
 func (s *Store) pattern(namespace string) string {
-	return literal(s.options.Prefix) + "{??}:" + literal(escaped(namespace)) + ":*:*"
+	return escapeGlob(s.options.Prefix) + "{??}:" + escapeGlob(escaped(namespace)) + ":*:*"
 }
 
-// literal quotes what a pattern would read as a sign.
-func literal(text string) string {
+// escapeGlob escapes the characters that are special in a SCAN pattern.
+func escapeGlob(text string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, `]`, `\]`, `^`, `\^`).Replace(text)
 }
 

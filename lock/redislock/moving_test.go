@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -16,14 +18,14 @@ import (
 	"oncegate/lock/redislock"
 )
 
-// A move is a slot on its way from one node to another.
+// A move is the migration of a slot from one node to another.
 type move struct {
 	t              *testing.T
 	slot           int
 	source, target *redis.Client
 }
 
-// beginMove sets the slot of c's record on its way. No key has moved yet.
+// beginMove starts migrating the slot of c's record, without moving any keys yet.
 func beginMove(t *testing.T, nodes []*testenv.RedisServer, c lock.Change) move {
 	t.Helper()
 	slot, err := raw(t, nodes[0].Addr).ClusterKeySlot(t.Context(), fmt.Sprintf("{%02x}", c.Next.Digest[0])).Result()
@@ -59,7 +61,7 @@ func (m move) migrate(key string) {
 	do(m.t, m.source, "MIGRATE", host, port, key, 0, 5000, "REPLACE")
 }
 
-// end moves what is left, and hands the slot over.
+// end moves the remaining keys and completes the migration.
 func (m move) end() {
 	for _, key := range m.left() {
 		m.migrate(key)
@@ -69,7 +71,7 @@ func (m move) end() {
 	}
 }
 
-// beginIn is the begin of an event whose digest has that first byte.
+// beginIn returns a begin for an event whose digest starts with the byte slot.
 func beginIn(slot byte, name string) lock.Change {
 	for n := 0; ; n++ {
 		if c := locktest.Begin(name + strconv.Itoa(n)); c.Next.Digest[0] == slot {
@@ -78,22 +80,22 @@ func beginIn(slot byte, name string) lock.Change {
 	}
 }
 
-// accepted makes c the accept of an event that is due.
+// accepted converts c into a change that stores a due inbox event.
 func accepted(c lock.Change) lock.Change {
 	c.Next.State, c.Next.Mark, c.Next.Due = lock.StateAccepted, lock.MarkAcknowledged, -time.Minute
 	return c
 }
 
-// B63: a slot is on its way from one node to another. What is asked of it is sent on
-// (ASK), or refused for the moment (TRYAGAIN), and never answered wrongly.
+// During a slot migration, calls may be redirected (ASK) or fail temporarily (TRYAGAIN), but
+// must never return a wrong result.
 func TestSlotMigration(t *testing.T) {
 	nodes, _ := cluster(t)
-	s := opened(t, redislock.Options{URL: "redis+cluster://" + nodes[0].Addr})
+	s := openWithCleanup(t, redislock.Options{URL: "redis+cluster://" + nodes[0].Addr})
 	old, e := beginIn(0, "old"), beginIn(0, "new")
 	locktest.MustApply(t, s, old)
 	m := beginMove(t, nodes, old)
 	for moved := 0; ; moved++ {
-		// With some of its keys here and some there.
+		// The slot's keys are now split between the two nodes.
 		results, err := s.Apply(t.Context(), []lock.Change{e})
 		if err != nil && !errors.Is(err, lock.ErrUnavailable) || err == nil && !results[0].Applied(e) {
 			t.Errorf("with %d keys moved: %+v, %v", moved, results, err)
@@ -109,11 +111,11 @@ func TestSlotMigration(t *testing.T) {
 		m.migrate(left[0])
 	}
 	m.end()
-	insist(t, s, e)
-	insist(t, s, locktest.Settle(old))
+	applyWithRetry(t, s, e)
+	applyWithRetry(t, s, locktest.Settle(old))
 }
 
-// Whichever keys of a slot move first, what is acknowledged stays in the inbox.
+// An inbox event must survive a slot migration, whichever keys move first.
 func TestInboxInAMovingSlot(t *testing.T) {
 	nodes, _ := cluster(t)
 	for i, c := range []struct {
@@ -126,8 +128,9 @@ func TestInboxInAMovingSlot(t *testing.T) {
 		{"the counts", func(key string) bool { return strings.HasSuffix(key, "/backlog") }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := opened(t, redislock.Options{URL: "redis+cluster://" + nodes[0].Addr, Prefix: fmt.Sprint("case", i, ":")})
-			// With the other two, each key that a change names is there.
+			s := openWithCleanup(t, redislock.Options{URL: "redis+cluster://" + nodes[0].Addr, Prefix: fmt.Sprint("case", i, ":")})
+			// The running and unknown claims make the index keys that the script declares
+			// exist.
 			e, running, unknown := accepted(beginIn(byte(i), "e")), beginIn(byte(i), "running"), beginIn(byte(i), "unknown")
 			unknown.Next.State = lock.StateUnknown
 			locktest.MustApply(t, s, e, running, unknown)
@@ -148,9 +151,9 @@ func TestInboxInAMovingSlot(t *testing.T) {
 			}
 			m.end()
 			if due, err := s.Due(t.Context(), "shop", "stripe", 10); len(due) != 1 || err != nil {
-				t.Errorf("%d are due, %v", len(due), err)
+				t.Errorf("got %d due events, want 1 (error: %v)", len(due), err)
 			}
-			insist(t, s, begin)
+			applyWithRetry(t, s, begin)
 			if all, err := s.Backlogs(t.Context(), "shop"); all["stripe"].Events != 1 || all["stripe"].Accepted != 0 || err != nil {
 				t.Errorf("the backlog is %+v, %v", all, err)
 			}

@@ -1,35 +1,28 @@
-// Package redislock is the store in Redis: one server, a Sentinel set, or a
+// Package redislock implements lock.Store on a single Redis server, Redis Sentinel or Redis
 // Cluster.
 //
 //	s, err := redislock.Open(redislock.Options{URL: "redis://cache:6379/0"})
-//	if err != nil { ... } // the URL can't be read
+//	if err != nil { ... } // invalid options
 //	defer s.Close()
 //
-// # What it promises
+// # Durability
 //
-// All of lock.Store, as long as the server loses nothing. A change that was
-// applied survives the loss of the process and of the power where appendfsync
-// is always. It may not survive a failover: replicas follow behind, and what
-// the new primary has not seen is forgotten, unless Options.Replicas says to
-// wait for them, which makes that unlikely but not impossible. Who needs more
-// takes another store. See Check.
+// With "appendfsync always", an applied change survives a crash or power failure. It may not
+// survive a failover, because replication is asynchronous. Options.Replicas makes such a
+// loss unlikely but not impossible. Use another store if that is not enough. [Store.Check]
+// reports unsafe settings.
 //
-// # How a record lies there
+// # Data layout
 //
-// A record is one string, and a batch is one run of a script: in a cluster one for
-// each slot, in one pipeline. A record outlives its lease: only the retention of
-// what is at rest is a TTL, so there is no record to purge.
-//
-// # Time
-//
-// The store's clock is the server's TIME.
+// A record is one Redis string. A batch is one script call or, in a cluster, a pipeline with
+// one call per slot. Leases use the server's TIME and are not TTLs, because a record must
+// outlive its lease. Only retention periods are TTLs.
 //
 // # Connections
 //
-// Open connects to nothing. Some connections of the pool are kept from reads,
-// so that those who wait can't hold up those who renew and settle. The client
-// library does not send anything again by itself; work on a connection that
-// turns out to be lost is done once more on a new one.
+// The store connects on first use. Part of the pool is reserved for writes, so that polling
+// reads cannot delay renewals and settles. The client library's retries are disabled. If a
+// connection is lost, the store retries the operation once on a new one.
 package redislock
 
 import (
@@ -44,62 +37,64 @@ import (
 	"oncegate/lock/internal/callguard"
 )
 
-// Options say where the server is and how to speak with it.
+// Options configures a Store.
 type Options struct {
-	// URL is redis:// or rediss:// for one server, and redis+cluster:// or
-	// rediss+cluster:// for a cluster, with further nodes as ?addr=host:port.
-	// A Sentinel set is redis+sentinel://sentinel:26379/0?master_name=name,
-	// with further sentinels as &addr=host:port. User and password are for
-	// sentinels and primary alike, unless &username= or &password= say the
-	// primary's. Its other parameters are go-redis's.
+	// URL has one of these forms. Use rediss instead of redis for TLS.
+	//
+	//	redis://host:6379/0
+	//	redis+cluster://host:6379?addr=host2:6379
+	//	redis+sentinel://host:26379/0?master_name=name&addr=host2:26379
+	//
+	// With Sentinel, the credentials apply to both the sentinels and the primary, unless the
+	// username and password parameters set the primary's. Other parameters are passed to
+	// go-redis.
 	URL string
-	// Password, if not nil, is asked for the password before each new
-	// connection, so that it may change. It must not block for long.
+	// Password, if not nil, is called for each new connection, which allows password
+	// rotation. It should return quickly.
 	Password func(context.Context) (string, error)
-	// TLS, if not nil, takes the place of what URL says of TLS.
+	// TLS, if not nil, overrides the TLS settings in URL.
 	TLS *tls.Config
-	// Pool is the most connections at a time, to each node, at least 2. Zero
-	// means 8.
+	// Pool is the maximum number of connections per node. It must be at least 2. Zero means
+	// 8.
 	Pool int
-	// Prefix begins every key. Empty means "oncegate:".
+	// Prefix is prepended to every key. Empty means "oncegate:".
 	Prefix string
-	// Replicas is how many replicas must have a change before it counts as
-	// applied: on their disks where the server has WAITAOF, which they then must
-	// be set up for. Where they don't follow in time nobody knows whether it was.
+	// Replicas is the number of Redis replicas that must confirm each change. If the server
+	// supports WAITAOF, they must write it to disk, which requires appendonly. If they do
+	// not confirm in time, Apply fails, although the change may have been applied.
 	Replicas int
-	// Largest is how large a request and an answer that are kept together can be, as
-	// far as Check minds. Zero means 6 MiB.
-	Largest int64
+	// MaxRecordSize is the largest combined size of a stored request and response, in bytes.
+	// Only Check uses it. Zero means 6 MiB.
+	MaxRecordSize int64
 
-	connected func() // of each new connection; nil: nobody is
+	connected func() // called for each new connection; may be nil
 }
 
-// A Store keeps records in Redis.
+// A Store keeps records in Redis. It is safe for concurrent use.
 type Store struct {
 	options Options
 	client  redis.UniversalClient
 	calls   callguard.Wrapper
-	waitAOF atomic.Int32 // what is known of the server's WAITAOF
-	bulk    atomic.Int64 // the largest value that the server takes; 0: that is not known
+	waitAOF atomic.Int32 // whether the server supports WAITAOF
+	bulk    atomic.Int64 // the server's proto-max-bulk-len; 0 until known
 	slotted atomic.Bool  // a script may touch the keys of one slot only
-	probed  atomic.Bool  // the server has shown that it may touch others
+	probed  atomic.Bool  // probe has confirmed that scripts can span slots
 
 	applyScript, readScript, dueScript script
 }
 
-// Open returns the store that the options describe. It connects to nothing
-// yet.
+// Open validates the options and returns a Store. It does not connect to the server.
 func Open(o Options) (*Store, error) {
 	if o.Pool == 0 {
 		o.Pool = 8
 	}
 	if o.Pool < 2 {
-		return nil, fmt.Errorf("redis: a pool of %d is too small: one connection reads, so at least one more must write", o.Pool)
+		return nil, fmt.Errorf("redis: pool size %d is too small: use at least 2, because one connection is reserved for writes", o.Pool)
 	}
 	if o.Prefix == "" {
 		o.Prefix = "oncegate:"
 	}
-	s := &Store{options: o, calls: callguard.Wrapper{Failed: failed}, applyScript: newScript(applyText), readScript: newScript(readText), dueScript: newScript(dueText)}
+	s := &Store{options: o, calls: callguard.Wrapper{Failed: wrapError}, applyScript: newScript(applyText), readScript: newScript(readText), dueScript: newScript(dueText)}
 	s.calls.Pool(o.Pool)
 	client, err := NewClient(&s.options)
 	if err != nil {
@@ -112,7 +107,7 @@ func Open(o Options) (*Store, error) {
 }
 
 // OnConnect implements lock.ConnectNotifier.
-func (s *Store) OnConnect(reported func()) { s.options.connected = reported }
+func (s *Store) OnConnect(callback func()) { s.options.connected = callback }
 
 // Close implements lock.Store.
 func (s *Store) Close() error {

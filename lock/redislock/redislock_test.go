@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -20,17 +22,18 @@ var servers testenv.Set
 
 func TestMain(m *testing.M) { os.Exit(servers.Run(m)) }
 
-func TestStore(t *testing.T) { locktest.Run(t, places(servers.Redis(t))) }
+func TestStore(t *testing.T) { locktest.Run(t, fixtures(servers.Redis(t))) }
 
-// places are empty places on a server.
-func places(server *testenv.RedisServer) func(testing.TB) locktest.Place {
+// fixtures returns a function that creates conformance fixtures, each with its own key
+// prefix.
+func fixtures(server *testenv.RedisServer) func(testing.TB) locktest.Place {
 	n := 0
 	return func(testing.TB) locktest.Place {
 		n++
 		prefix := fmt.Sprintf("case[%d]*:", n)
 		return locktest.Place{
 			Open:    func(t testing.TB) locktest.Store { return open(t, redislock.Options{URL: server.URL, Prefix: prefix}) },
-			Pass:    func(t testing.TB, d time.Duration) { pass(t, raw(t, server.Addr), prefix, d) },
+			Pass:    func(t testing.TB, d time.Duration) { advanceTime(t, raw(t, server.Addr), prefix, d) },
 			Stored:  func(t testing.TB) int { return len(records(t, raw(t, server.Addr), prefix)) },
 			Rewrite: func(t testing.TB, column string, n int) { rewrite(t, raw(t, server.Addr), prefix, column, n) },
 		}
@@ -46,7 +49,7 @@ func open(t testing.TB, o redislock.Options) *redislock.Store {
 	return s
 }
 
-func opened(t *testing.T, o redislock.Options) *redislock.Store {
+func openWithCleanup(t *testing.T, o redislock.Options) *redislock.Store {
 	t.Helper()
 	s := open(t, o)
 	t.Cleanup(func() {
@@ -57,7 +60,7 @@ func opened(t *testing.T, o redislock.Options) *redislock.Store {
 	return s
 }
 
-// raw is a client apart from the store.
+// raw returns a client that bypasses the store.
 func raw(t testing.TB, addr string) *redis.Client {
 	t.Helper()
 	c := redis.NewClient(&redis.Options{Addr: addr, DisableIdentity: true})
@@ -80,8 +83,8 @@ func records(t testing.TB, c *redis.Client, prefix string) (keys []string) {
 	return keys
 }
 
-// rewrite sets a field in the head of each record.
-// What a newer release writes is the server's to remove when that says.
+// rewrite sets a field in every record, to simulate a newer release. It also removes the
+// TTL.
 func rewrite(t testing.TB, c *redis.Client, prefix, column string, n int) {
 	t.Helper()
 	const stateAt = 41
@@ -104,8 +107,8 @@ func rewrite(t testing.TB, c *redis.Client, prefix, column string, n int) {
 	}
 }
 
-// pass moves the moments in each record, and its TTL, into the past.
-func pass(t testing.TB, c *redis.Client, prefix string, d time.Duration) {
+// advanceTime simulates the passing of d by adjusting the timestamps and TTL of each record.
+func advanceTime(t testing.TB, c *redis.Client, prefix string, d time.Duration) {
 	t.Helper()
 	const script = `
 		local v, ttl = redis.call('GET', KEYS[1]), redis.call('PTTL', KEYS[1])

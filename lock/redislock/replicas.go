@@ -11,69 +11,70 @@ import (
 	"oncegate/lock"
 )
 
-// A replication says how many replicas must have what is written: in memory, or also
-// on their disks.
+// A replication specifies how many replicas must confirm a write, and whether it must be on
+// their disks.
 type replication struct {
 	replicas int
 	onDisk   bool
 }
 
-// What is known of the server's WAITAOF, which Redis has had since 7.2.
+// Values of Store.waitAOF. WAITAOF was added in Redis 7.2.
 const (
-	notRequested int32 = iota
-	hasNone
-	hasWaitAOF
+	waitAOFUnknown int32 = iota
+	waitAOFUnsupported
+	waitAOFSupported
 )
 
-// following asks the server once whether it has WAITAOF. One that does not let
-// itself be asked is taken to have none.
-func (s *Store) following(ctx context.Context) (replication, error) {
+// requiredReplication returns the confirmation that writes must wait for. It checks once
+// whether the server supports WAITAOF, and assumes not if COMMAND INFO is rejected.
+func (s *Store) requiredReplication(ctx context.Context) (replication, error) {
 	f := replication{replicas: s.options.Replicas}
 	if f.replicas == 0 {
 		return f, nil
 	}
 	known := s.waitAOF.Load()
-	if known == notRequested {
-		known = hasNone
+	if known == waitAOFUnknown {
+		known = waitAOFUnsupported
 		about, err := s.client.Do(ctx, "COMMAND", "INFO", "WAITAOF").Slice()
-		if _, refused := errors.AsType[redis.Error](err); err != nil && !refused {
+		if _, rejected := errors.AsType[redis.Error](err); err != nil && !rejected {
 			return f, err
 		}
 		if len(about) == 1 && about[0] != nil {
-			known = hasWaitAOF
+			known = waitAOFSupported
 		}
 		s.waitAOF.Store(known)
 	}
-	f.onDisk = known == hasWaitAOF
+	f.onDisk = known == waitAOFSupported
 	return f, nil
 }
 
-// command asks for up to limit until the replicas have followed.
+// command returns the WAIT or WAITAOF command with the given timeout.
 func (f replication) command(limit time.Duration) []any {
 	if f.onDisk {
-		return []any{"WAITAOF", 0, f.replicas, limit.Milliseconds()} // our own disk is seen to by Check
+		return []any{"WAITAOF", 0, f.replicas, limit.Milliseconds()} // Check covers the primary's own disk
 	}
 	return []any{"WAIT", f.replicas, limit.Milliseconds()}
 }
 
-// followed judges what that was answered. A server that refuses WAITAOF may be an
-// older one that has taken over, so it is asked anew the next time.
-func (s *Store) followed(answer *redis.Cmd, f replication) (err error) {
+// checkReplicated returns an error unless enough replicas confirmed the write. If WAITAOF is
+// rejected, an older server may have become the primary, so support is checked again on the
+// next write.
+func (s *Store) checkReplicated(reply *redis.Cmd, f replication) (err error) {
 	n, where := int64(0), ""
 	if f.onDisk {
-		where = " on its disk"
+		where = " on disk"
 		var both []int64
-		if both, err = answer.Int64Slice(); err == nil && len(both) != 2 {
-			err = errAnswer
+		if both, err = reply.Int64Slice(); err == nil && len(both) != 2 {
+			err = errBadReply
 		}
 		if err == nil {
 			n = both[1]
 		}
-		if _, refused := errors.AsType[redis.Error](err); refused {
-			s.waitAOF.Store(notRequested)
+		if _, rejected := errors.AsType[redis.Error](err); rejected {
+			s.waitAOF.Store(waitAOFUnknown)
 		}
 	} else {
-		n, err = answer.Int64()
+		n, err = reply.Int64()
 	}
 	if err == nil && n < int64(f.replicas) {
 		err = fmt.Errorf("%d of %d replicas have the change%s: %w", n, f.replicas, where, lock.ErrUnavailable)
@@ -81,17 +82,16 @@ func (s *Store) followed(answer *redis.Cmd, f replication) (err error) {
 	return err
 }
 
-// byNode says which client is to send which runs. One client sends them all,
-// and a cluster's finds the nodes by itself; but a question about replicas is
-// only worth something on the connection that wrote, so that a cluster's nodes
-// are then asked one by one.
-func (s *Store) byNode(ctx context.Context, runs []run, f replication) (map[redis.Cmdable][]run, error) {
+// byNode groups calls by the client that should send them. A cluster client normally routes
+// commands itself. But WAIT must use the same connection as the write, so calls that wait
+// for replicas are sent directly to each node.
+func (s *Store) byNode(ctx context.Context, calls []scriptCall, f replication) (map[redis.Cmdable][]scriptCall, error) {
 	cluster, is := s.client.(*redis.ClusterClient)
 	if !is || f.replicas == 0 {
-		return map[redis.Cmdable][]run{s.client: runs}, nil
+		return map[redis.Cmdable][]scriptCall{s.client: calls}, nil
 	}
-	groups := map[redis.Cmdable][]run{}
-	for _, r := range runs {
+	groups := map[redis.Cmdable][]scriptCall{}
+	for _, r := range calls {
 		node, err := cluster.MasterForKey(ctx, fmt.Sprint(r.command[firstKey]))
 		if err != nil {
 			return nil, err
@@ -101,20 +101,20 @@ func (s *Store) byNode(ctx context.Context, runs []run, f replication) (map[redi
 	return groups, nil
 }
 
-// relearn has a cluster's client ask anew which node has which slots. It does so by
-// itself where it chooses the node, and not for minutes where byNode does.
-func (s *Store) relearn(ctx context.Context) {
+// reloadSlots refreshes a cluster client's slot map. When byNode bypasses the client's
+// routing, the client would otherwise take minutes to notice a change.
+func (s *Store) reloadSlots(ctx context.Context) {
 	if cluster, is := s.client.(*redis.ClusterClient); is {
 		cluster.ReloadState(ctx)
 	}
 }
 
-// waitTime is how long replicas may take: as long as the call may, but for what
-// it takes to say so.
+// waitTime returns the timeout for WAIT. It leaves a tenth of the remaining time for the
+// reply.
 func waitTime(ctx context.Context) time.Duration {
 	deadline, set := ctx.Deadline()
 	if !set {
-		return answerTime / 2
+		return replyTimeout / 2
 	}
-	return max(time.Until(deadline)*9/10, time.Millisecond) // 0 would be for ever
+	return max(time.Until(deadline)*9/10, time.Millisecond) // 0 would mean no timeout
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -13,9 +15,9 @@ import (
 	"oncegate/lock/redislock"
 )
 
-// B63, B64: a change that no replica has is sent again, on the same connection and on
-// others. It stands already, so that nothing is written; and it still does not count.
-func TestReplicasSentAgain(t *testing.T) {
+// Resending an unreplicated change must keep failing on any connection, although the primary
+// already has it.
+func TestResendWaitsForReplicas(t *testing.T) {
 	for name, start := range map[string]func(testing.TB, ...string) *testenv.RedisServer{
 		"WAIT":    testenv.Redis,
 		"WAITAOF": testenv.Valkey,
@@ -27,7 +29,7 @@ func TestReplicasSentAgain(t *testing.T) {
 				t.Fatal(err)
 			}
 			replica := start(t, "replicaof "+host+" "+port)
-			s := opened(t, redislock.Options{URL: primary.URL, Replicas: 1})
+			s := openWithCleanup(t, redislock.Options{URL: primary.URL, Replicas: 1})
 			apply := func(s *redislock.Store, c lock.Change) error {
 				ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 				defer cancel()
@@ -40,13 +42,13 @@ func TestReplicasSentAgain(t *testing.T) {
 			for _, where := range []string{"", ", again", ", on another connection"} {
 				through := s
 				if where == ", on another connection" {
-					through = opened(t, redislock.Options{URL: primary.URL, Replicas: 1})
+					through = openWithCleanup(t, redislock.Options{URL: primary.URL, Replicas: 1})
 				}
 				if err := apply(through, e); !errors.Is(err, lock.ErrUnavailable) {
 					t.Errorf("sent%s: %v", where, err)
 				}
 			}
-			locktest.Uncopied(t, s)
+			locktest.Unreplicated(t, s)
 			replica.Resume(t)
 			await(t, func() bool { return apply(s, e) == nil })
 			replica.Kill(t)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -12,9 +14,8 @@ import (
 	"oncegate/lock/redislock"
 )
 
-// B63: the primary of a Sentinel set dies while events are claimed, and comes back as
-// the replica of the one that took its place. The store goes on by itself, and as a
-// change counts once a replica has it, nothing is forgotten.
+// With Options.Replicas set, the store follows a Sentinel failover under load and loses no
+// event.
 func TestSentinel(t *testing.T) {
 	first := testenv.Redis(t, "repl-diskless-sync-delay 0")
 	host, port, err := net.SplitHostPort(first.Addr)
@@ -25,16 +26,16 @@ func TestSentinel(t *testing.T) {
 	at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	sentinel(t, at, host, port)
 	url := "redis+sentinel://" + at + "/0?master_name=main"
-	s := opened(t, redislock.Options{URL: url, Replicas: 1})
+	s := openWithCleanup(t, redislock.Options{URL: url, Replicas: 1})
 	// The sentinel must know the replica that it is to promote.
 	await(t, func() bool {
 		n, err := raw(t, at).Do(t.Context(), "SENTINEL", "REPLICAS", "main").Slice()
 		return err == nil && len(n) == 1
 	})
-	inFlight(t, s, "failover", func() {
+	underLoad(t, s, "failover", func() {
 		first.Kill(t)
 		await(t, func() bool { return primary(t, second) })
-		first.Start(t) // until then there is no replica, and nothing counts
+		first.Start(t) // writes cannot succeed until the new primary has a replica
 	})
 }
 
@@ -42,13 +43,13 @@ func TestSentinelLogin(t *testing.T) {
 	const password, user = "requirepass one", "user app on >one ~* &* +@all"
 	for _, c := range []struct{ name, primary, sentinel, login, query string }{
 		{"the primary has a password", password, "", ":one", ""},
-		{"the sentinels have one", "", password, ":one", ""},
-		{"both have it", password, password, ":one", ""},
+		{"the sentinels have a password", "", password, ":one", ""},
+		{"both have the same password", password, password, ":one", ""},
 		{"both have the user", user + "\nrequirepass two", user, "app:one", ""},
 		{"each has its own password", "requirepass two", password, ":one", "&password=two"},
 		{"the sentinels have a user, the primary a password", "requirepass two", user, "app:one", "&password=two"},
-		{"the primary alone has a user", user + "\nrequirepass two", "", ":one", "&username=app"},
-		{"the sentinels alone have one", "", user, "app:one", "&username=default"},
+		{"only the primary has a user", user + "\nrequirepass two", "", ":one", "&username=app"},
+		{"only the sentinels have a user", "", user, "app:one", "&username=default"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			host, port, err := net.SplitHostPort(testenv.Redis(t, c.primary).Addr)
@@ -57,7 +58,7 @@ func TestSentinelLogin(t *testing.T) {
 			}
 			at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 			sentinel(t, at, host, port, c.sentinel)
-			s := opened(t, redislock.Options{URL: "redis+sentinel://" + c.login + "@" + at + "/0?master_name=main" + c.query})
+			s := openWithCleanup(t, redislock.Options{URL: "redis+sentinel://" + c.login + "@" + at + "/0?master_name=main" + c.query})
 			if _, err := s.Now(t.Context()); err != nil {
 				t.Error(err)
 			}
@@ -65,8 +66,7 @@ func TestSentinelLogin(t *testing.T) {
 	}
 }
 
-// sentinel starts a Sentinel that watches one primary, under the name "main",
-// and decides alone.
+// sentinel starts a Sentinel with a quorum of 1 that monitors one primary, named "main".
 func sentinel(t *testing.T, at, host, port string, directives ...string) {
 	t.Helper()
 	path, err := exec.LookPath("redis-server")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -28,7 +30,7 @@ func do(t *testing.T, c *redis.Client, command ...any) {
 func TestLostReplies(t *testing.T) {
 	t.Run("one server", func(t *testing.T) {
 		p := locktest.NewProxy(t, servers.Redis(t).Addr)
-		locktest.LostReplies(t, opened(t, redislock.Options{URL: "redis://" + p.Addr, Prefix: "lost:"}), p)
+		locktest.LostReplies(t, openWithCleanup(t, redislock.Options{URL: "redis://" + p.Addr, Prefix: "lost:"}), p)
 	})
 	t.Run("a cluster", func(t *testing.T) {
 		node := testenv.Redis(t, "cluster-enabled yes", fmt.Sprint("cluster-port ", testenv.Port(t)))
@@ -38,26 +40,26 @@ func TestLostReplies(t *testing.T) {
 		do(t, admin, "CONFIG", "SET", "cluster-announce-ip", "127.0.0.1", "cluster-announce-port", port)
 		do(t, admin, "CLUSTER", "ADDSLOTSRANGE", 0, 16383)
 		await(t, func() bool { return strings.Contains(admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
-		locktest.LostReplies(t, opened(t, redislock.Options{URL: "redis+cluster://" + p.Addr}), p)
+		locktest.LostReplies(t, openWithCleanup(t, redislock.Options{URL: "redis+cluster://" + p.Addr}), p)
 	})
 	t.Run("a Sentinel set", func(t *testing.T) {
 		p := locktest.NewProxy(t, testenv.Redis(t).Addr)
 		host, port, _ := strings.Cut(p.Addr, ":")
 		at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 		sentinel(t, at, host, port)
-		locktest.LostReplies(t, opened(t, redislock.Options{URL: "redis+sentinel://" + at + "/0?master_name=main"}), p)
+		locktest.LostReplies(t, openWithCleanup(t, redislock.Options{URL: "redis+sentinel://" + at + "/0?master_name=main"}), p)
 	})
 }
 
 func TestReadsDoNotStarveWrites(t *testing.T) {
 	p := locktest.NewProxy(t, servers.Redis(t).Addr)
-	locktest.ReadsDoNotStarveWrites(t, opened(t, redislock.Options{URL: "redis://" + p.Addr, Prefix: "starve:", Pool: 8}), p, 6)
+	locktest.ReadsDoNotStarveWrites(t, openWithCleanup(t, redislock.Options{URL: "redis://" + p.Addr, Prefix: "starve:", Pool: 8}), p, 6)
 }
 
-// A server that has forgotten the scripts is told them again.
+// The store must resend its scripts after the server's script cache is flushed.
 func TestNoScript(t *testing.T) {
 	server := testenv.Redis(t)
-	s := opened(t, redislock.Options{URL: server.URL})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
 	a, b := locktest.Begin("a"), locktest.Begin("b")
 	locktest.MustApply(t, s, a)
 	do(t, raw(t, server.Addr), "SCRIPT", "FLUSH")
@@ -69,32 +71,31 @@ func TestNoScript(t *testing.T) {
 	}
 }
 
-// The server is away when the store is opened, comes, goes and comes again.
-// B63: what it was told is on its disk.
+// The store must recover from outages, including one at startup, without losing records.
 func TestOutage(t *testing.T) {
 	server := testenv.Redis(t)
 	server.Stop(t)
-	locktest.Outage(t, opened(t, redislock.Options{URL: server.URL}), server)
+	locktest.Outage(t, openWithCleanup(t, redislock.Options{URL: server.URL}), server)
 }
 
-// B56: the primary was made a replica while connections to it were open.
+// Writes must fail while the primary is demoted to a replica, and succeed again afterwards.
 func TestReadOnly(t *testing.T) {
 	server, other := testenv.Redis(t), testenv.Redis(t)
-	s := opened(t, redislock.Options{URL: server.URL})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
 	locktest.MustApply(t, s, locktest.Begin("a"))
 	host, port, err := net.SplitHostPort(other.Addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	do(t, raw(t, server.Addr), "REPLICAOF", host, port)
-	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("b")}); !errors.Is(err, lock.ErrUnfit) {
+	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("b")}); !errors.Is(err, lock.ErrUnusable) {
 		t.Fatal(err)
 	}
 	do(t, raw(t, server.Addr), "REPLICAOF", "NO", "ONE")
 	locktest.MustApply(t, s, locktest.Begin("b"))
 }
 
-// Replicas that must have a change, and don't.
+// With Options.Replicas set, a write succeeds only if a replica confirms it.
 func TestReplicas(t *testing.T) {
 	primary := testenv.Redis(t, "repl-diskless-sync-delay 0")
 	host, port, err := net.SplitHostPort(primary.Addr)
@@ -102,7 +103,7 @@ func TestReplicas(t *testing.T) {
 		t.Fatal(err)
 	}
 	replica := testenv.Redis(t, "replicaof "+host+" "+port, "appendonly no")
-	enough := opened(t, redislock.Options{URL: primary.URL, Replicas: 1})
+	enough := openWithCleanup(t, redislock.Options{URL: primary.URL, Replicas: 1})
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		_, err := enough.Apply(ctx, []lock.Change{locktest.Begin("first")})
@@ -123,7 +124,7 @@ func TestReplicas(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if _, err := enough.Apply(ctx, []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnavailable) {
-		t.Errorf("with no replica that follows: %v", err)
+		t.Errorf("Apply with a paused replica = %v, want ErrUnavailable", err)
 	}
 	replica.Resume(t)
 }
@@ -133,7 +134,7 @@ func TestPassword(t *testing.T) {
 	admin := raw(t, server.Addr)
 	do(t, admin, "ACL", "SETUSER", "shop", "on", "~*", "+@all", "-config", ">p@ss/1")
 	password := "p@ss/1"
-	s := opened(t, redislock.Options{
+	s := openWithCleanup(t, redislock.Options{
 		URL:      "redis://shop@" + server.Addr,
 		Password: func(context.Context) (string, error) { return password, nil },
 	})
@@ -146,19 +147,19 @@ func TestPassword(t *testing.T) {
 	}
 	password = "zwei"
 	locktest.MustApply(t, s, locktest.Begin("b"))
-	// B62: this user may not ask for settings.
+	// This user may not run CONFIG GET.
 	if got := locktest.Weaknesses(t, s); got != "fsync?" {
-		t.Errorf("a server that does not tell is weak in %q", got)
+		t.Errorf("without CONFIG, Check reported %q, want fsync as unknown", got)
 	}
 }
 
-// What others keep in the same database, and what is no record of ours.
+// Other programs' keys are ignored, but foreign data under a record's key is an error.
 func TestForeignKeys(t *testing.T) {
 	server := testenv.Redis(t)
 	admin := raw(t, server.Addr)
 	do(t, admin, "SET", "oncegate:{00}:shop:stripe:not-a-digest", "x")
 	do(t, admin, "SET", "somebody:else", "x")
-	s := opened(t, redislock.Options{URL: server.URL})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
 	e := locktest.Begin("e")
 	locktest.MustApply(t, s, e)
 	got, err := s.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 10)
@@ -168,19 +169,18 @@ func TestForeignKeys(t *testing.T) {
 	for _, k := range admin.Keys(t.Context(), "oncegate:{*}:shop:stripe:*").Val() {
 		do(t, admin, "SET", k, "nonsense")
 	}
-	if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); !errors.Is(err, lock.ErrUnfit) {
-		t.Errorf("read of what is no record: %v", err)
+	if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); !errors.Is(err, lock.ErrUnusable) {
+		t.Errorf("Read of foreign data = %v, want ErrUnusable", err)
 	}
-	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnfit) {
-		t.Errorf("change of what is no record: %v", err)
+	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(e)}); !errors.Is(err, lock.ErrUnusable) {
+		t.Errorf("Apply on foreign data = %v, want ErrUnusable", err)
 	}
 }
 
-// TestScatteredExpiry: what was settled in one rush is not removed in one, nor
-// before its time.
+// Records that are settled together must expire at different times, and never early.
 func TestScatteredExpiry(t *testing.T) {
 	server := testenv.Redis(t)
-	s := opened(t, redislock.Options{URL: server.URL, Prefix: "scattered:"})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL, Prefix: "scattered:"})
 	var begins, settles []lock.Change
 	for i := range 64 {
 		begins = append(begins, locktest.Begin(fmt.Sprint("evt_", i)))
@@ -198,28 +198,11 @@ func TestScatteredExpiry(t *testing.T) {
 		minutes[ttl/(retention/64/8)] = true
 	}
 	if len(minutes) < 6 {
-		t.Errorf("in %d eighths of the time", len(minutes))
+		t.Errorf("TTLs fall into only %d of 8 buckets", len(minutes))
 	}
 }
 
-func TestOptions(t *testing.T) {
-	for _, o := range []redislock.Options{
-		{URL: "redis://user:s3cr%t@host"},
-		{URL: "redis://user:s3cret@host/db"},
-		{URL: "redis+ring://user:s3cret@host"},
-		{URL: "redis+sentinel://user:s3cret@host"},
-		{URL: "mysql://user:s3cret@host/db"},
-		{URL: "redis://user:s3cret@host", Pool: 1},
-	} {
-		_, err := redislock.Open(o)
-		if err == nil || strings.Contains(err.Error(), "s3cr") {
-			t.Errorf("%+v: %v", o, err)
-		}
-	}
-}
-
-// mode lets a server write to its folder, or not.
-func mode(t *testing.T, dir string, m os.FileMode) {
+func chmod(t *testing.T, dir string, m os.FileMode) {
 	t.Helper()
 	if err := os.Chmod(dir, m); err != nil {
 		t.Fatal(err)

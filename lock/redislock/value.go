@@ -11,26 +11,26 @@ import (
 	"oncegate/lock/internal/timestamps"
 )
 
-// A record is one string:
+// A record is stored as one string with three sections:
 //
-//	stamp  format (1 byte), first seen, last seen, written (8 each): the script writes it
-//	head   version (16), state (1), role (1), mark (4), retention (8): the script reads it
-//	rest   the other fields, in package lock's encoding
+//	stamp  format (1 byte), first seen, last seen, written (8 each); set by apply.lua
+//	head   version (16), state (1), role (1), mark (4), retention (8); read by apply.lua
+//	rest   the other fields, as encoded by lock.Record.Encode
 //
-// Moments and the retention are microseconds, as doubles, which are exact until the year
-// 2255. Numbers are little-endian. All durations count from when the record was written.
+// Timestamps and the retention are float64 microseconds, which are exact until the year
+// 2255. Numbers are little-endian. Durations are relative to the time of the write.
 const (
-	format     = 1
-	momentSize = 8
-	stampSize  = 1 + 3*momentSize
-	atState    = stampSize + len(lock.Version{})
-	atRole     = atState + 1
-	atMark     = atRole + 1
-	atRetain   = atMark + 4
-	atRest     = atRetain + momentSize
+	format    = 1
+	timeSize  = 8
+	stampSize = 1 + 3*timeSize
+	atState   = stampSize + len(lock.Version{})
+	atRole    = atState + 1
+	atMark    = atRole + 1
+	atRetain  = atMark + 4
+	atRest    = atRetain + timeSize
 )
 
-// appendValue appends head and rest.
+// appendValue appends the encoding of r, without the stamp section.
 func appendValue(b []byte, r *lock.Record) []byte {
 	var retain int64
 	if r.Expires() {
@@ -44,51 +44,50 @@ func appendValue(b []byte, r *lock.Record) []byte {
 	return rest.Encode(b)
 }
 
-// ttl is how long the server keeps a record that expires. That is longer than it is there,
-// for its value decides; by up to a 64th, at random: what was claimed in one rush is not to
-// leave in one, for which Redis holds up all others.
+// ttl returns the Redis TTL for a record. It is slightly longer than the retention in the
+// value, which is authoritative. Up to 1/64 is added at random, because Redis stalls when
+// many keys expire at once.
 func ttl(r *lock.Record) (milliseconds int64) {
 	retain := r.Retain.Milliseconds()
 	return retain + retain/64*int64(binary.BigEndian.Uint16(r.Version[14:]))/math.MaxUint16 + 1000
 }
 
-// moment reads the one that s begins with.
-func moment(s string) int64 {
-	return int64(math.Float64frombits(binary.LittleEndian.Uint64([]byte(s[:momentSize]))))
+// parseMicros decodes the float64 microseconds at the start of s.
+func parseMicros(s string) int64 {
+	return int64(math.Float64frombits(binary.LittleEndian.Uint64([]byte(s[:timeSize]))))
 }
 
-// stamp reads the one that s begins with.
-func stamp(s string) timestamps.Moments {
-	return timestamps.Moments{First: moment(s[1:]), Last: moment(s[1+momentSize:]), Written: moment(s[1+2*momentSize:])}
+// parseStamp decodes the stamp section at the start of s.
+func parseStamp(s string) timestamps.Moments {
+	return timestamps.Moments{First: parseMicros(s[1:]), Last: parseMicros(s[1+timeSize:]), Written: parseMicros(s[1+2*timeSize:])}
 }
 
-// decode returns the record in a value at the server's time, and whether it is past its
-// retention. No value is no record. An error is an ErrUnfit.
-func decode(k *lock.Key, value string, now int64) (r lock.Record, over bool, err error) {
+// decode parses a stored value and reports whether the record has expired at server time
+// now. An empty value yields the zero Record. Errors wrap lock.ErrUnusable.
+func decode(k *lock.Key, value string, now int64) (r lock.Record, expired bool, err error) {
 	switch {
 	case value == "":
 		return r, false, nil
 	case value[0] > format && value[0] < ' ':
-		// A newer release's. Its version is made of what is there, so that it is another
-		// when that is.
+		// A newer release wrote this value. Use its hash as the version, so that the version
+		// changes whenever the value does.
 		sum := sha256.Sum256([]byte(value))
 		return lock.Record{Key: *k, State: lock.StateNewer, Version: lock.Version(sum[:])}, false, nil
 	case value[0] != format || len(value) < atRest:
-		return r, false, fmt.Errorf("a key holds what another program has written: "+
-			"remove the keys with oncegate's prefix, or take another database: %w", lock.ErrUnfit)
+		return r, false, fmt.Errorf("a key contains data from another program; remove the keys with oncegate's prefix, or use another database: %w", lock.ErrUnusable)
 	}
 	b := []byte(value)
 	r = lock.Record{
 		Key: *k, Version: lock.Version(b[stampSize:]), State: lock.State(b[atState]), Role: lock.Role(b[atRole]),
-		Mark: lock.Mark(binary.LittleEndian.Uint32(b[atMark:])), Retain: time.Duration(moment(value[atRetain:])) * time.Microsecond,
+		Mark: lock.Mark(binary.LittleEndian.Uint32(b[atMark:])), Retain: time.Duration(parseMicros(value[atRetain:])) * time.Microsecond,
 	}
-	known := !r.Newer() // by the head alone, as the script judges it
+	known := !r.Newer() // use only the head section, as apply.lua does
 	if err := r.Decode(b[atRest:]); err != nil {
 		return lock.Record{}, false, err
 	}
-	written := stamp(value)
+	written := parseStamp(value)
 	at := timestamps.Of(&lock.Change{Expect: r.Version, Next: r}, written, written.Written)
 	at.Publish(&r, now)
 	r.Clock = time.Duration(now) * time.Microsecond
-	return r, known && at.Over(now), nil
+	return r, known && at.Expired(now), nil
 }

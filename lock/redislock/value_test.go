@@ -7,11 +7,11 @@ import (
 	"oncegate/lock"
 )
 
-// FuzzDecode: whatever a server says, the error is ours and there is no panic.
+// Decoding arbitrary server replies must not panic, and may fail only with ErrUnusable.
 func FuzzDecode(f *testing.F) {
 	n := lock.Record{
 		Key: lock.KeyOf("n", "s", "t"), Text: "t", State: lock.StateDone, Tags: []string{"a=1", ""}, Attempt: 3,
-		Names: lock.Digest{1}, Reason: lock.ReasonAnswered, AnswerBody: []byte{0, 1}, Request: []byte("r"), Token: lock.NewToken(),
+		AliasOf: lock.Digest{1}, Reason: lock.ReasonResponded, ResponseBody: []byte{0, 1}, Request: []byte("r"), Token: lock.NewToken(),
 	}
 	value := appendValue(append([]byte{format}, make([]byte, stampSize-1)...), &n)
 	f.Add(string(value))
@@ -19,9 +19,9 @@ func FuzzDecode(f *testing.F) {
 	f.Add(string(append([]byte{'R', byte(len(value)), 0, 0, 0}, value...)))
 	f.Fuzz(func(t *testing.T, text string) {
 		_, _, asValue := decode(&n.Key, text, 1)
-		asReply := changed("a moment"+text, []lock.Change{{Next: n}}, []int{0}, make([]lock.Result, 1))
+		asReply := parseApplyReply("a moment"+text, []lock.Change{{Next: n}}, []int{0}, make([]lock.Result, 1))
 		for _, err := range []error{asValue, asReply} {
-			if err != nil && !errors.Is(err, lock.ErrUnfit) {
+			if err != nil && !errors.Is(err, lock.ErrUnusable) {
 				t.Fatal(err)
 			}
 		}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -16,11 +18,11 @@ import (
 )
 
 func TestValkey(t *testing.T) {
-	locktest.Run(t, places(testenv.Valkey(t)))
+	locktest.Run(t, fixtures(testenv.Valkey(t)))
 }
 
-// B63: where the server has WAITAOF, replicas must have a change on their disks;
-// and an older server that takes over is waited for as it can be.
+// If the server supports WAITAOF, replicas must write each change to disk. After a failover
+// to an older server, the store must fall back to WAIT.
 func TestReplicasOnDisk(t *testing.T) {
 	primary := testenv.Valkey(t, "repl-diskless-sync-delay 0")
 	host, port, err := net.SplitHostPort(primary.Addr)
@@ -28,7 +30,7 @@ func TestReplicasOnDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	replica := testenv.Valkey(t, "replicaof "+host+" "+port)
-	s := opened(t, redislock.Options{URL: primary.URL, Replicas: 1})
+	s := openWithCleanup(t, redislock.Options{URL: primary.URL, Replicas: 1})
 	apply := func(c lock.Change) error {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -37,7 +39,7 @@ func TestReplicasOnDisk(t *testing.T) {
 	}
 	await(t, func() bool { return apply(locktest.Begin("first")) == nil })
 
-	t.Run("B63 a replica that has it, but not on its disk", func(t *testing.T) {
+	t.Run("replica without appendonly", func(t *testing.T) {
 		do(t, raw(t, replica.Addr), "CONFIG", "SET", "appendonly", "no")
 		if err := apply(locktest.Begin("in memory")); !errors.Is(err, lock.ErrUnavailable) {
 			t.Errorf("with a replica that keeps nothing on disk: %v", err)
@@ -45,15 +47,15 @@ func TestReplicasOnDisk(t *testing.T) {
 		do(t, raw(t, replica.Addr), "CONFIG", "SET", "appendonly", "yes")
 		await(t, func() bool { return apply(locktest.Begin("on disk")) == nil })
 	})
-	t.Run("B63 a replica that does not follow", func(t *testing.T) {
+	t.Run("paused replica", func(t *testing.T) {
 		replica.Pause(t)
 		if err := apply(locktest.Begin("alone")); !errors.Is(err, lock.ErrUnavailable) {
-			t.Errorf("with no replica that follows: %v", err)
+			t.Errorf("Apply with a paused replica = %v, want ErrUnavailable", err)
 		}
 		replica.Resume(t)
 		await(t, func() bool { return apply(locktest.Begin("followed")) == nil })
 	})
-	t.Run("B63 a server without it takes over", func(t *testing.T) {
+	t.Run("failover to a server without WAITAOF", func(t *testing.T) {
 		primary.Stop(t)
 		file, err := os.OpenFile(filepath.Join(primary.Dir, "redis.conf"), os.O_APPEND|os.O_WRONLY, 0)
 		if err != nil {
@@ -66,5 +68,5 @@ func TestReplicasOnDisk(t *testing.T) {
 		primary.Start(t)
 		await(t, func() bool { return apply(locktest.Begin("taken over")) == nil })
 	})
-	replica.Kill(t) // it does not end while it writes its log anew, as after a sync
+	replica.Kill(t) // it would not shut down during the AOF rewrite that follows a sync
 }

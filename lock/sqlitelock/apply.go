@@ -13,8 +13,9 @@ import (
 	"oncegate/lock/internal/timestamps"
 )
 
-// OR FAIL spares a statement a journal of its own: after any error the transaction is rolled
-// back. RETURNING would make a table for each run; selectExpected does without.
+// OR FAIL avoids a statement journal, which we do not need because any error rolls back the
+// transaction. We use selectExpected instead of RETURNING, which would create a temporary
+// table each time.
 const (
 	written      = `version, ` + columns.Content + `, ` + columns.Times
 	values       = `?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?`
@@ -26,15 +27,15 @@ const (
 )
 
 var (
-	// within is what rows are that are not past their retention, and over what they
-	// are that are. Its parameter is now.
-	within = `(expires_at IS NULL OR expires_at > ? OR NOT ` + columns.Known("") + `)`
-	over   = `(expires_at <= ? AND ` + columns.Known("") + `)`
+	// SQL conditions on a row's retention period. Their parameter is the current time.
+	unexpired     = `(expires_at IS NULL OR expires_at > ? OR NOT ` + columns.Known("") + `)`
+	pastRetention = `(expires_at <= ? AND ` + columns.Known("") + `)`
 
 	// Parameters: the key, the version, now.
-	expected       = `namespace = ? AND scope = ? AND digest = ? AND version = ? AND ` + within
+	expected       = `namespace = ? AND scope = ? AND digest = ? AND version = ? AND ` + unexpired
 	selectExpected = `SELECT rowid, first_seen, last_seen FROM claims WHERE ` + expected
-	// Parameters: what is written, what selectExpected returns, and what that takes.
+	// Parameters: the new values, the results of selectExpected, and the parameters of
+	// selectExpected.
 	updateRecord = `UPDATE OR FAIL claims NOT INDEXED SET (` + written + `) = (` + values + `)
 		WHERE rowid = ? AND first_seen = ? AND last_seen = ? AND ` + expected
 )
@@ -44,44 +45,43 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	if len(batch) == 0 {
 		return nil, nil
 	}
-	owned := own(batch)
+	owned := cloneBatch(batch)
 	var results []lock.Result
 	err := s.transact(ctx, func(w *writer) error {
 		results = make([]lock.Result, len(owned))
 		now := time.Now().UnixMicro()
 		for i := range owned {
 			var err error
-			if results[i].Standing, err = w.apply(&owned[i], now); err != nil {
+			if results[i].Current, err = w.apply(&owned[i], now); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
 	if err != nil {
-		return nil, failed("apply", err)
+		return nil, wrapError("apply", err)
 	}
 	return results, nil
 }
 
-// own copies the blobs of a batch: a caller whose time is over leaves while
-// the writer may still be reading them. Tags are encoded by the writer, so
-// their list is copied as well.
-func own(batch []lock.Change) []lock.Change {
+// cloneBatch returns a deep copy of batch. A caller that times out may reuse its slices
+// while the writer goroutine is still reading them.
+func cloneBatch(batch []lock.Change) []lock.Change {
 	owned := append([]lock.Change(nil), batch...)
 	for i := range owned {
 		r := &owned[i].Next
-		r.AnswerHeader = bytes.Clone(r.AnswerHeader)
-		r.AnswerBody = bytes.Clone(r.AnswerBody)
+		r.ResponseHeader = bytes.Clone(r.ResponseHeader)
+		r.ResponseBody = bytes.Clone(r.ResponseBody)
 		r.Request = bytes.Clone(r.Request)
 		r.Tags = append([]string(nil), r.Tags...)
 	}
 	return owned
 }
 
-// apply makes one change, inside a transaction, and returns what stands then.
+// apply applies one change inside a transaction and returns the resulting record.
 func (w *writer) apply(c *lock.Change, now int64) (lock.Record, error) {
 	if c.Scrub {
-		w.log.forgotten.Store(true) // nobody can empty the log before the commit
+		w.log.needsScrub.Store(true) // safe before the commit, because our write lock prevents truncation
 	}
 	change := w.update
 	if c.Expect == lock.None {
@@ -95,35 +95,36 @@ func (w *writer) apply(c *lock.Change, now int64) (lock.Record, error) {
 	if err != nil {
 		return lock.Record{}, err
 	}
-	if standing, holds := row.Against(c); !holds || c.Expect != lock.None {
-		return standing, nil
+	if current, matches := row.Against(c); !matches || c.Expect != lock.None {
+		return current, nil
 	}
-	// A begin has met a record that is past its retention.
+	// An expired record blocked the insert. Delete it and try again.
 	columns.WriteKey(w.deleteRecord, &c.Next.Key)
 	if _, err := w.deleteRecord.Exec(); err != nil {
 		return lock.Record{}, err
 	}
 	if at, changed, err = change(c, now); err == nil && changed == 0 {
-		err = unfit("the table drops what is written: remove the trigger or index that was added to it")
+		err = unusable("the claims table ignored an insert; remove any trigger or index that was added to it")
 	}
 	return at.Applied(c), err
 }
 
-// insert and update change no row where what they expect doesn't hold.
+// insert creates the record for c. It changes no rows if the key already exists.
 func (w *writer) insert(c *lock.Change, now int64) (at timestamps.Moments, changed int, err error) {
 	at = timestamps.Of(c, at, now)
 	columns.WriteKey(w.insertRecord, &c.Next.Key)
 	w.bind(w.insertRecord, &c.Next, at)
 	changed, err = w.insertRecord.Exec()
 	if changed > 0 {
-		w.recent[c.Next.Version[0]] = place{c.Next.Version, w.conn.LastRowID(), at}
+		w.recent[c.Next.Version[0]] = rowHint{c.Next.Version, w.conn.LastRowID(), at}
 	}
 	return at, changed, err
 }
 
-// A place is where a version of a record was put. It spares the settle a search by the key, and
-// is only a hint, which the update checks: the row may have been changed since, or rolled back.
-type place struct {
+// A rowHint remembers the rowid of an inserted record, so that a settle can skip the key
+// lookup. The update verifies the hint, because the row may have been changed or rolled
+// back.
+type rowHint struct {
 	version lock.Version
 	rowid   int64
 	at      timestamps.Moments
@@ -136,7 +137,7 @@ func (w *writer) update(c *lock.Change, now int64) (at timestamps.Moments, chang
 		}
 	}
 	bindExpected(w.selectExpected, c, now)
-	var p place
+	var p rowHint
 	err = w.selectExpected.QueryRow().Scan(&p.rowid, &p.at.First, &p.at.Last)
 	if errors.Is(err, sql.ErrNoRows) {
 		return at, 0, nil
@@ -147,7 +148,7 @@ func (w *writer) update(c *lock.Change, now int64) (at timestamps.Moments, chang
 	return w.updateAt(&p, c, now)
 }
 
-func (w *writer) updateAt(p *place, c *lock.Change, now int64) (at timestamps.Moments, changed int, err error) {
+func (w *writer) updateAt(p *rowHint, c *lock.Change, now int64) (at timestamps.Moments, changed int, err error) {
 	at = timestamps.Of(c, p.at, now)
 	w.bind(w.updateRecord, &c.Next, at)
 	w.updateRecord.Int(p.rowid)
@@ -168,11 +169,11 @@ func bindExpected(s *sqliteconn.Stmt, c *lock.Change, now int64) {
 func (w *writer) bind(s *sqliteconn.Stmt, r *lock.Record, at timestamps.Moments) {
 	s.Blob(r.Version[:])
 	w.encoder.WriteContent(s, r)
-	for _, moment := range [...]int64{at.Lease, at.Runs, at.Due, at.Expires, at.First, at.Last, at.Written} {
-		if moment == 0 {
+	for _, timestamp := range [...]int64{at.Lease, at.Runs, at.Due, at.Expires, at.First, at.Last, at.Written} {
+		if timestamp == 0 {
 			s.Null()
 		} else {
-			s.Int(moment)
+			s.Int(timestamp)
 		}
 	}
 }

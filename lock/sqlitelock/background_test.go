@@ -8,7 +8,7 @@ import (
 	"oncegate/lock/sqlitelock"
 )
 
-// B59: a backlog is purged beside claims.
+// A large backlog of expired records must be purged while new claims are written.
 func TestBackground(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "claims.db")
 	locktest.Background(t, locktest.BackgroundPlace{

@@ -16,7 +16,7 @@ func BenchmarkBeginAndSettle(b *testing.B) {
 	}, testenv.Meter)
 }
 
-// BenchmarkRead measures the one question of a duplicate.
+// BenchmarkRead measures the store call for a duplicate delivery.
 func BenchmarkRead(b *testing.B) {
 	s := sqlitelock.Open(filepath.Join(b.TempDir(), "claims.db"), sqlitelock.Options{})
 	defer s.Close()

@@ -9,7 +9,7 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// List implements lock.Catalog. Its records lack AnswerBody, and what is in Request.
+// List implements lock.Catalog. The records omit ResponseBody and the contents of Request.
 func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	var records []lock.Record
 	err := s.query(ctx, listQuery(&f, after, limit, time.Now().UnixMicro()), func(rows *sql.Rows) error {
@@ -18,18 +18,18 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 		return err
 	})
 	if err != nil {
-		return nil, failed("list", err)
+		return nil, wrapError("list", err)
 	}
 	return records, nil
 }
 
-// dialectAt speaks of the moments before now, in microseconds.
+// dialectAt returns the SQLite dialect, with now (in Unix microseconds) as the current time.
 func dialectAt(now int64) columns.Dialect {
 	return columns.Dialect{
 		After:    columns.AfterRow,
 		Contains: func(column string) string { return `instr(` + column + `, ?) > 0` },
 		Ago:      func(d time.Duration) (string, []any) { return `?`, []any{now - d.Microseconds()} },
-		Why: func(why string) (string, []any) {
+		Reason: func(why string) (string, []any) {
 			return `(reason = ? OR substr(reason, 1, ?) = ?)`, []any{why, len(why) + 2, why + ": "}
 		},
 	}
@@ -41,7 +41,7 @@ func listQuery(f *lock.Filter, after lock.Cursor, limit int, now int64) *columns
 	if columns.Open(f) {
 		from = `claims INDEXED BY claims_open WHERE state <> 2 AND state <> 0 AND`
 	}
-	q.Add(`SELECT `+columns.Listed+`, `+columns.Moments+`, ? FROM `+from+` namespace = ? AND `+within, now, f.Namespace, now)
+	q.Add(`SELECT `+columns.Listed+`, `+columns.Moments+`, ? FROM `+from+` namespace = ? AND `+unexpired, now, f.Namespace, now)
 	dialect.Select(q, f, after)
 	q.Order(f, limit)
 	return q
@@ -51,28 +51,27 @@ func listQuery(f *lock.Filter, after lock.Cursor, limit int, now int64) *columns
 func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error) {
 	counts := lock.Counts{Claims: map[lock.ScopeState]int{}}
 	q := &columns.Query{}
-	q.Add(`SELECT scope, state, count(*), coalesce(sum(`+over+`), 0) FROM claims WHERE namespace = ? GROUP BY scope, state`,
+	q.Add(`SELECT scope, state, count(*), coalesce(sum(`+pastRetention+`), 0) FROM claims WHERE namespace = ? GROUP BY scope, state`,
 		time.Now().UnixMicro(), namespace)
 	err := s.query(ctx, q, func(rows *sql.Rows) error {
 		var k lock.ScopeState
 		var state int64
-		var n, over int
-		err := rows.Scan(&k.Scope, &state, &n, &over)
+		var n, expired int
+		err := rows.Scan(&k.Scope, &state, &n, &expired)
 		k.State = lock.StateOf(state)
-		counts.Add(k, n-over, over)
+		counts.Add(k, n-expired, expired)
 		return err
 	})
 	if err != nil {
-		return lock.Counts{}, failed("count", err)
+		return lock.Counts{}, wrapError("count", err)
 	}
 	return counts, nil
 }
 
-// purgeStep is how many records are removed in a transaction at the most: claims
-// wait for it.
+// purgeStep limits the deletions in one transaction, because it blocks other writes.
 const purgeStep = 32
 
-var purge = `DELETE FROM claims WHERE rowid IN (SELECT rowid FROM claims WHERE namespace = ? AND ` + over + ` ORDER BY expires_at LIMIT ?)`
+var purge = `DELETE FROM claims WHERE rowid IN (SELECT rowid FROM claims WHERE namespace = ? AND ` + pastRetention + ` ORDER BY expires_at LIMIT ?)`
 
 // Purge implements lock.Catalog.
 func (s *Store) Purge(ctx context.Context, namespace string, limit int) (lock.PurgeResult, error) {
@@ -86,7 +85,7 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (lock.Pu
 		return err
 	})
 	if err != nil {
-		return lock.PurgeResult{}, failed("purge", err)
+		return lock.PurgeResult{}, wrapError("purge", err)
 	}
 	return lock.PurgeResult{Removed: n, More: n == limit}, nil
 }

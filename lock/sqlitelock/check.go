@@ -6,8 +6,8 @@ import (
 	"oncegate/lock"
 )
 
-// Check implements lock.Checker. Its name is filesystem. What can't be had at all (a write-ahead log,
-// say) fails every call instead, as an ErrUnfit.
+// Check implements lock.Checker. It can report filesystem. Fatal problems, such as missing
+// support for a write-ahead log, instead make every call fail with lock.ErrUnusable.
 func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	done, err := s.calls.Begin()
 	if err != nil {
@@ -22,13 +22,13 @@ func (s *Store) Check(ctx context.Context) ([]lock.Weakness, error) {
 	case !known:
 		return []lock.Weakness{{
 			Name: "filesystem", Unknown: true,
-			Detail: "the kind of the file system that holds " + s.path + " could not be learned; it must be a local one",
+			Detail: "could not determine the file system type of " + s.path + "; make sure that it is on a local disk",
 		}}, nil
 	case kind != "":
 		return []lock.Weakness{{
 			Name: "filesystem",
-			Detail: s.path + " lies on " + kind + ", where locks and syncs may not hold: " +
-				"move state_dir to a local disk, or take another store",
+			Detail: s.path + " is on " + kind + ", where file locks and fsync may be unreliable; " +
+				"move state_dir to a local disk, or use another store",
 		}}, nil
 	}
 	return nil, nil

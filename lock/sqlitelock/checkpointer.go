@@ -9,36 +9,34 @@ import (
 )
 
 const (
-	// betweenCheckpoints is how long the log is left alone after a commit or a
-	// checkpoint. A commit beside a checkpoint waits for the disk behind it, so many
-	// small ones, whose pages are soon written, are felt less than a few large ones.
+	// betweenCheckpoints is the delay before each checkpoint. Commits compete with
+	// checkpoints for the disk, so many small checkpoints affect latency less than a few
+	// large ones.
 	betweenCheckpoints = 60 * time.Millisecond
-	// emptyAfter is how long nobody has written when the log may be emptied, and
-	// emptyEvery how often it is where nothing was forgotten.
-	emptyAfter = time.Second
-	emptyEvery = 10 * time.Minute
-	// closeLimit is how long close tries to empty the log.
+	// The log is truncated after truncateAfter without writes. Unless it contains erased
+	// data, this happens at most once per truncateEvery.
+	truncateAfter = time.Second
+	truncateEvery = 10 * time.Minute
+	// closeLimit is how long close tries to truncate the log.
 	closeLimit = 2 * time.Second
-	// longLog is from how many pages on (8 MiB) the log is to begin anew.
+	// longLog is the size in pages (8 MiB) above which the log should be restarted.
 	longLog = 2048
 )
 
-// A checkpointer moves what was committed from the write-ahead log into the file,
-// beside the writer: left to commits, one claim in a hundred or so would wait for
-// the pages of all those before it. The log begins anew only when all of it was
-// moved, which never is so beside a busy writer: the last few pages the writer
-// moves itself, between two transactions (see finish).
+// A checkpointer copies committed pages from the write-ahead log into the database in the
+// background. With SQLite's automatic checkpoints, about one commit in a hundred would have
+// to do this work. The log restarts only when all of it has been copied, which never happens
+// beside a busy writer. The writer therefore copies the last pages itself (see finish).
 //
-// What was forgotten is not to be found in the log, so it is emptied then. Otherwise
-// its file is used again: a commit that makes it longer waits for the file system's
-// journal too.
+// The log is truncated promptly if it contains erased data. Otherwise its file is reused,
+// because a commit that grows the file must also wait for the file system's journal.
 type checkpointer struct {
-	notified  chan struct{}
-	almost    atomic.Bool // all but a few pages of a long log were moved
-	forgotten atomic.Bool // the log holds what a change with Scrub has replaced
-	quit      context.CancelFunc
-	done      chan struct{}    // closed when the goroutine has ended
-	conn      *sqliteconn.Conn // that goroutine's
+	notified   chan struct{}
+	almostDone atomic.Bool // all but a few pages of a long log have been copied
+	needsScrub atomic.Bool // the log contains data that a change with Scrub erased
+	quit       context.CancelFunc
+	done       chan struct{}    // closed when the goroutine has ended
+	conn       *sqliteconn.Conn // used only by the goroutine, and then by close
 }
 
 func startCheckpointer(path string) (*checkpointer, error) {
@@ -52,7 +50,7 @@ func startCheckpointer(path string) (*checkpointer, error) {
 	return c, nil
 }
 
-// notify says that there is something to move.
+// notify signals that a transaction has committed.
 func (c *checkpointer) notify() {
 	select {
 	case c.notified <- struct{}{}:
@@ -63,11 +61,11 @@ func (c *checkpointer) notify() {
 func (c *checkpointer) run(ctx context.Context) {
 	defer close(c.done)
 	var emptied time.Time
-	for idle := time.NewTimer(emptyAfter); ; idle.Reset(emptyAfter) {
+	for idle := time.NewTimer(truncateAfter); ; idle.Reset(truncateAfter) {
 		select {
 		case <-c.notified:
 		case <-idle.C:
-			if (c.forgotten.Load() || time.Since(emptied) > emptyEvery) && c.empty() {
+			if (c.needsScrub.Load() || time.Since(emptied) > truncateEvery) && c.truncate() {
 				emptied = time.Now()
 			}
 			continue
@@ -76,9 +74,9 @@ func (c *checkpointer) run(ctx context.Context) {
 		}
 		select {
 		case <-time.After(betweenCheckpoints):
-			c.move()
-			if c.forgotten.Load() { // a server may never be idle
-				c.empty()
+			c.checkpoint()
+			if c.needsScrub.Load() { // a server may never be idle
+				c.truncate()
 			}
 		case <-ctx.Done():
 			return
@@ -86,9 +84,9 @@ func (c *checkpointer) run(ctx context.Context) {
 	}
 }
 
-// move makes a checkpoint. Where one fails, what was committed is as safe in the log, and
-// the next one, a commit from some size on, or the last Close moves it.
-func (c *checkpointer) move() {
+// checkpoint copies the log into the database. Errors are ignored, because the data stays
+// safe in the log until a later checkpoint.
+func (c *checkpointer) checkpoint() {
 	// If the log is long, a second pass copies the pages that were committed during the
 	// first. That leaves few pages for the writer to copy in finish.
 	for range 2 {
@@ -96,35 +94,37 @@ func (c *checkpointer) move() {
 			return
 		}
 	}
-	c.almost.Store(true)
+	c.almostDone.Store(true)
 }
 
-// finish moves what is left of a log that was almost moved. The writer calls it outside a
-// transaction, with its own connection.
+// finish copies the remaining pages of a long log. The writer calls it between transactions,
+// with its own connection.
 func (c *checkpointer) finish(writer *sqliteconn.Conn) {
-	if c.almost.CompareAndSwap(true, false) {
-		_, _ = writer.Checkpoint(sqliteconn.Passive) // see move
+	if c.almostDone.CompareAndSwap(true, false) {
+		_, _ = writer.Checkpoint(sqliteconn.Passive) // a failure is harmless; see checkpoint
 	}
 }
 
-// empty empties the log, and reports whether it could: nobody must read or write.
-func (c *checkpointer) empty() bool {
-	forgotten := c.forgotten.Swap(false)
+// truncate empties the log and reports whether it succeeded. It fails while another
+// connection is reading or writing.
+func (c *checkpointer) truncate() bool {
+	forgotten := c.needsScrub.Swap(false)
 	_, err := c.conn.Checkpoint(sqliteconn.Truncate)
 	if err != nil && forgotten {
-		c.forgotten.Store(true)
+		c.needsScrub.Store(true)
 	}
 	return err == nil
 }
 
-// close ends the checkpointer, after the checkpoint that is under way. A command that
-// forgets an event ends at once, while the server keeps the log.
+// close stops the checkpointer and truncates the log if it contains erased data. This
+// matters for a command that erases an event and exits while a server keeps the log open.
 func (c *checkpointer) close() {
 	c.quit()
 	<-c.done
-	if c.forgotten.Load() && c.conn.Exec("PRAGMA busy_timeout(200)") == nil {
-		// That waits for the server's writer, but not for its checkpoint.
-		for began := time.Now(); !c.empty() && time.Since(began) < closeLimit; {
+	if c.needsScrub.Load() && c.conn.Exec("PRAGMA busy_timeout(200)") == nil {
+		// busy_timeout waits for another process's writes but not for its checkpoints, so
+		// retry.
+		for began := time.Now(); !c.truncate() && time.Since(began) < closeLimit; {
 			time.Sleep(betweenCheckpoints / 4)
 		}
 	}

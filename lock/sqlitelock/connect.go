@@ -15,11 +15,9 @@ import (
 	"oncegate/internal/sqliteconn"
 )
 
-// What connections are told. A wait for another process's lock ends with the
-// call's context, or after a minute; a checkpoint doesn't wait. A log that grew is
-// cut to 64 MiB. What is removed is overwritten: an operator who forgets an event
-// may have to. A commit moves the log only from 32 MiB on (8192 pages), which the
-// checkpointer is to keep it below.
+// Pragmas for each kind of connection. secure_delete overwrites deleted data, so that
+// operators can erase personal data. The automatic checkpoint at 8192 pages (32 MiB) is only
+// a fallback, because the checkpointer normally keeps the log smaller.
 var (
 	synced        = []string{"synchronous(FULL)", "fullfsync(1)", "checkpoint_fullfsync(1)"}
 	waiting       = slices.Concat([]string{"busy_timeout(60000)"}, synced)
@@ -29,12 +27,13 @@ var (
 )
 
 // connect returns a pool of connections to the file. It opens none yet.
-func connect(path string, pragmas []string, most int) (*sql.DB, error) {
+func connect(path string, pragmas []string, limit int) (*sql.DB, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
 		return nil, err
 	}
-	// As SQLite's own builds do: a commit need not wait for the file's timestamps.
+	// Use fdatasync, as standard SQLite builds do, so that commits do not wait for file
+	// timestamps.
 	if _, err := sqlite.Fdatasync(true); err != nil && !errors.Is(err, sqlite.ErrFdatasyncUnavailable) {
 		return nil, err
 	}
@@ -45,15 +44,14 @@ func connect(path string, pragmas []string, most int) (*sql.DB, error) {
 		return nil, err
 	}
 	db := sql.OpenDB(connector)
-	db.SetMaxOpenConns(most)
-	db.SetMaxIdleConns(most)
+	db.SetMaxOpenConns(limit)
+	db.SetMaxIdleConns(limit)
 	return db, nil
 }
 
-// prepare makes a file fit: it is there, has a write-ahead log, and a schema
-// that this program can use. While another process opens or closes the file as
-// the first or the last, SQLite refuses at once where it otherwise waits, so
-// prepare tries again until ctx is over.
+// prepare ensures that the file exists, uses a write-ahead log and has a supported schema.
+// It retries until ctx is done, because SQLite ignores busy_timeout while another process
+// opens the first connection or closes the last one.
 func prepare(ctx context.Context, path string, db *sql.DB, migrate bool) error {
 	for {
 		err := tryPrepare(ctx, path, db, migrate)
@@ -72,19 +70,19 @@ func prepare(ctx context.Context, path string, db *sql.DB, migrate bool) error {
 
 func tryPrepare(ctx context.Context, path string, db *sql.DB, migrate bool) error {
 	if err := sqliteconn.CreateFile(path); err != nil {
-		return failed("make the file", err)
+		return wrapError("create file", err)
 	}
 	conn, err := db.Conn(ctx)
 	if err != nil {
-		return failed("open", err)
+		return wrapError("open", err)
 	}
 	defer conn.Close()
 	var mode string
 	if err := conn.QueryRowContext(ctx, "PRAGMA journal_mode").Scan(&mode); err != nil {
-		return failed("open", err)
+		return wrapError("open", err)
 	}
 	if mode != "wal" {
-		return unfit(fmt.Sprintf("the file can't have a write-ahead log (journal_mode is %s): keep it on a local file system", mode))
+		return unusable(fmt.Sprintf("cannot enable the write-ahead log (journal_mode is %s); move the file to a local file system", mode))
 	}
 	return migrateTo(ctx, conn, migrate)
 }

@@ -23,7 +23,7 @@ func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) ([]
 		return err
 	})
 	if err != nil {
-		return nil, failed("due", err)
+		return nil, wrapError("due", err)
 	}
 	return due, nil
 }
@@ -33,7 +33,7 @@ func (s *Store) Backlogs(ctx context.Context, namespace string) (lock.Backlogs, 
 	backlogs, q := lock.Backlogs{}, &columns.Query{}
 	q.Add(columns.Backlog+`? - min(due_at)`+acknowledged+` GROUP BY scope`, time.Now().UnixMicro(), namespace)
 	if err := s.query(ctx, q, func(rows *sql.Rows) error { return columns.ScanBacklog(rows, backlogs) }); err != nil {
-		return nil, failed("backlog", err)
+		return nil, wrapError("backlog", err)
 	}
 	return backlogs, nil
 }

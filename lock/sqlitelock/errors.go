@@ -10,32 +10,32 @@ import (
 	"oncegate/lock"
 )
 
-// failed wraps what the library or the system said. Unless the file itself is
-// wrong, the store counts as out of reach: locked, full, its time over.
-func failed(doing string, err error) error {
+// wrapError classifies err as lock.ErrTooLarge, lock.ErrUnusable (the file is read-only,
+// corrupt or has the wrong schema) or, by default, lock.ErrUnavailable.
+func wrapError(op string, err error) error {
 	kind := lock.ErrUnavailable
 	switch sqliteconn.Code(err) {
 	case sqlite3.SQLITE_READONLY, sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_AUTH,
-		sqlite3.SQLITE_ERROR: // no such table or column: other tables than this release knows
-		kind = lock.ErrUnfit
+		sqlite3.SQLITE_ERROR: // missing table or column
+		kind = lock.ErrUnusable
 	case sqlite3.SQLITE_TOOBIG:
 		kind = lock.ErrTooLarge
 	}
-	if errors.Is(err, lock.ErrUnfit) {
-		return fmt.Errorf("sqlite: %s: %w", doing, err)
+	if errors.Is(err, lock.ErrUnusable) {
+		return fmt.Errorf("sqlite: %s: %w", op, err)
 	}
-	return fmt.Errorf("sqlite: %s: %w: %w", doing, kind, err)
+	return fmt.Errorf("sqlite: %s: %w: %w", op, kind, err)
 }
 
-// lacksTable reports whether what the statements name is not there any more: nothing
-// else can be wrong with them.
-func lacksTable(err error) bool {
+// isMissingTable reports whether a table or column is missing. For our fixed statements,
+// SQLITE_ERROR has no other cause.
+func isMissingTable(err error) bool {
 	return sqliteconn.Code(err) == sqlite3.SQLITE_ERROR
 }
 
-// busy reports whether another connection's lock was in the way.
+// busy reports whether another connection had locked the database.
 func busy(err error) bool {
 	return sqliteconn.Code(err) == sqlite3.SQLITE_BUSY
 }
 
-func unfit(what string) error { return fmt.Errorf("sqlite: %w: %s", lock.ErrUnfit, what) }
+func unusable(what string) error { return fmt.Errorf("sqlite: %w: %s", lock.ErrUnusable, what) }

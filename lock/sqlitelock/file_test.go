@@ -21,22 +21,22 @@ func TestFile(t *testing.T) {
 		name string
 		run  func(*testing.T, string)
 	}{
-		{"its owner alone can read it", ownerAlone},
-		{"a folder that comes later is found", folderLater},
-		{"another program's database is unfit", anothersDatabase},
-		{"what is no database is unfit", noDatabase},
+		{"only the owner can read the files", ownerOnly},
+		{"the directory can be created later", folderLater},
+		{"another program's database is rejected", foreignDatabase},
+		{"a file that is not a database is rejected", noDatabase},
 		{"tables are not created when migration is disabled", noMigrate},
 		{"a newer schema is used", newerSchema},
-		{"a writer elsewhere makes a call wait no longer than its context", lockedElsewhere},
-		{"B32 an insert elsewhere that is committed, or not", conflict},
-		{"B57 a long reader holds up no writer", longReader},
-		{"what was forgotten is not in the file any more", forgotten},
-		{"what was forgotten is not in the log any more", forgottenInLog},
-		{"nor where the writer is never idle", forgottenBesideWrites},
-		{"nor where another process forgets, and ends at once", forgottenElsewhere},
-		{"the log is moved beside commits", movedBeside},
-		{"the log of a busy writer begins anew", beginsAnew},
-		{"many stores may make the file at once", openedAtOnce},
+		{"waiting for another writer respects the context", lockedElsewhere},
+		{"a concurrent insert commits or rolls back", conflict},
+		{"a long read does not block writes", longReader},
+		{"erased data is removed from the database file", erasedFromFile},
+		{"erased data is removed from the log", erasedFromLog},
+		{"erased data is removed while writes continue", erasedDuringWrites},
+		{"erased data is removed on close while another connection is open", erasedOnClose},
+		{"checkpoints run in the background", backgroundCheckpoint},
+		{"the log restarts under continuous writes", logRestarts},
+		{"several stores can create the file concurrently", openedAtOnce},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, filepath.Join(t.TempDir(), "claims.db")) })
 	}
@@ -53,7 +53,7 @@ func open(t *testing.T, path string, o sqlitelock.Options) *sqlitelock.Store {
 	return s
 }
 
-// apply sends one change with two seconds for it.
+// apply applies one change with a generous timeout.
 func apply(s *sqlitelock.Store, c lock.Change) error { return applyWithin(time.Minute, s, c) }
 
 func applyWithin(limit time.Duration, s *sqlitelock.Store, c lock.Change) error {
@@ -63,7 +63,7 @@ func applyWithin(limit time.Duration, s *sqlitelock.Store, c lock.Change) error 
 	return err
 }
 
-func ownerAlone(t *testing.T, path string) {
+func ownerOnly(t *testing.T, path string) {
 	if err := apply(open(t, path, sqlitelock.Options{}), locktest.Begin("e")); err != nil {
 		t.Fatal(err)
 	}
@@ -98,13 +98,13 @@ func folderLater(t *testing.T, path string) {
 	}
 }
 
-func anothersDatabase(t *testing.T, path string) {
+func foreignDatabase(t *testing.T, path string) {
 	db := raw(t, path)
 	defer db.Close()
 	if _, err := db.Exec("CREATE TABLE users (id)"); err != nil {
 		t.Fatal(err)
 	}
-	if err := apply(open(t, path, sqlitelock.Options{}), locktest.Begin("e")); !errors.Is(err, lock.ErrUnfit) {
+	if err := apply(open(t, path, sqlitelock.Options{}), locktest.Begin("e")); !errors.Is(err, lock.ErrUnusable) {
 		t.Fatal(err)
 	}
 }
@@ -114,14 +114,14 @@ func noDatabase(t *testing.T, path string) {
 		"which is a hundred bytes"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := apply(open(t, path, sqlitelock.Options{}), locktest.Begin("e")); !errors.Is(err, lock.ErrUnfit) {
+	if err := apply(open(t, path, sqlitelock.Options{}), locktest.Begin("e")); !errors.Is(err, lock.ErrUnusable) {
 		t.Fatal(err)
 	}
 }
 
 func noMigrate(t *testing.T, path string) {
 	s := open(t, path, sqlitelock.Options{NoMigrate: true})
-	if err := apply(s, locktest.Begin("e")); !errors.Is(err, lock.ErrUnfit) {
+	if err := apply(s, locktest.Begin("e")); !errors.Is(err, lock.ErrUnusable) {
 		t.Fatal(err)
 	}
 	if err := s.Migrate(t.Context()); err != nil {
@@ -161,8 +161,8 @@ func newerSchema(t *testing.T, path string) {
 	}
 }
 
-// B32: another process holds an insert of the key that is not committed. It
-// commits, or rolls back: the begin that waits for it is told what stands.
+// A begin that waits for another connection's uncommitted insert must return an existing
+// record: the other connection's after a commit, or its own after a rollback.
 func conflict(t *testing.T, path string) {
 	s := open(t, path, sqlitelock.Options{})
 	if err := apply(s, locktest.Begin("model")); err != nil {
@@ -188,19 +188,18 @@ func conflict(t *testing.T, path string) {
 		}()
 		select {
 		case r := <-reported:
-			t.Fatalf("told %v before the other was done", r)
+			t.Fatalf("Apply returned %v before the other transaction ended", r)
 		case <-time.After(50 * time.Millisecond):
 		}
 		if _, err := db.Exec(end); err != nil {
 			t.Fatal(err)
 		}
-		if r := <-reported; r.Err != nil || !r.Standing.Exists() || r.Applied(c) != (end == "ROLLBACK") {
-			t.Errorf("%s: told %x, applied %v, %v", end, r.Standing.Version, r.Applied(c), r.Err)
+		if r := <-reported; r.Err != nil || !r.Current.Exists() || r.Applied(c) != (end == "ROLLBACK") {
+			t.Errorf("%s: unexpected result: version %x, applied %v, error %v", end, r.Current.Version, r.Applied(c), r.Err)
 		}
 	}
 }
 
-// B57: who reads for long, another process too, holds up no writer.
 func longReader(t *testing.T, path string) {
 	s := open(t, path, sqlitelock.Options{})
 	if err := apply(s, locktest.Begin("e")); err != nil {
@@ -239,10 +238,10 @@ func lockedElsewhere(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	if waited := time.Since(start); waited > 10*time.Second {
-		t.Errorf("waited %v of 500ms", waited)
+		t.Errorf("Apply took %v with a timeout of 500ms", waited)
 	}
 	if _, err := s.Read(t.Context(), []lock.Key{{}}); err != nil {
-		t.Errorf("read beside a writer: %v", err)
+		t.Errorf("Read during another write: %v", err)
 	}
 	if _, err := db.Exec("ROLLBACK"); err != nil {
 		t.Fatal(err)
@@ -266,10 +265,10 @@ func openedAtOnce(t *testing.T, path string) {
 	wg.Wait()
 }
 
-// forgotten fills pages of its own with a body, has a tombstone take its place,
-// and looks for the body in the file. Closing writes the log into the file.
-func forgotten(t *testing.T, path string) {
-	holds := func(c lock.Change) bool {
+// erasedFromFile replaces a large response with a tombstone and searches the file for the
+// response. Closing the store checkpoints the log into the file.
+func erasedFromFile(t *testing.T, path string) {
+	matches := func(c lock.Change) bool {
 		s := sqlitelock.Open(path, sqlitelock.Options{})
 		if results, err := s.Apply(context.Background(), []lock.Change{c}); err != nil || !results[0].Applied(c) {
 			t.Fatalf("apply: %v", err)
@@ -285,26 +284,26 @@ func forgotten(t *testing.T, path string) {
 	}
 	done := locktest.Begin("evt_1")
 	done.Next.State = lock.StateDone
-	done.Next.AnswerBody = bytes.Repeat([]byte("CANARY"), 10_000)
-	if !holds(done) {
-		t.Fatal("the body never was in the file: this shows nothing")
+	done.Next.ResponseBody = bytes.Repeat([]byte("CANARY"), 10_000)
+	if !matches(done) {
+		t.Fatal("test setup failed: the body was never in the file")
 	}
 	forget := locktest.Begin("evt_1")
 	forget.Expect = done.Next.Version
 	forget.Next.State = lock.StateTombstone
-	if holds(forget) {
+	if matches(forget) {
 		t.Error("the body is still in the file")
 	}
 }
 
-// withBody is a done record with a body that is easily found.
+// withBody returns a done record whose response body is easy to search for.
 func withBody(text string) lock.Change {
 	c := locktest.Begin(text)
-	c.Next.State, c.Next.AnswerBody = lock.StateDone, bytes.Repeat([]byte("CANARY"), 1000)
+	c.Next.State, c.Next.ResponseBody = lock.StateDone, bytes.Repeat([]byte("CANARY"), 1000)
 	return c
 }
 
-func fileHolds(t *testing.T, path string) bool {
+func containsCanary(t *testing.T, path string) bool {
 	t.Helper()
 	file, err := os.ReadFile(path)
 	if err != nil {
@@ -317,12 +316,12 @@ func until(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for start := time.Now(); !is(); time.Sleep(10 * time.Millisecond) {
 		if time.Since(start) > time.Minute {
-			t.Fatal("not after a minute: " + what)
+			t.Fatal("timed out waiting until " + what)
 		}
 	}
 }
 
-func forgottenInLog(t *testing.T, path string) {
+func erasedFromLog(t *testing.T, path string) {
 	s := open(t, path, sqlitelock.Options{})
 	locktest.MustApply(t, s, locktest.Begin("evt_0"))
 	until(t, "the log was emptied after the start", func() bool {
@@ -334,25 +333,25 @@ func forgottenInLog(t *testing.T, path string) {
 	forget := locktest.Begin("evt_1")
 	forget.Expect, forget.Next.State, forget.Scrub = done.Next.Version, lock.StateTombstone, true
 	locktest.MustApply(t, s, forget)
-	until(t, "neither file holds the body", func() bool { return !fileHolds(t, path) && !fileHolds(t, path+"-wal") })
+	until(t, "neither file holds the body", func() bool { return !containsCanary(t, path) && !containsCanary(t, path+"-wal") })
 }
 
-// forgottenBesideWrites has a body so long that later commits don't write over it.
-func forgottenBesideWrites(t *testing.T, path string) {
+// erasedDuringWrites uses a body that is too large for later commits to overwrite by chance.
+func erasedDuringWrites(t *testing.T, path string) {
 	s, done, erase := open(t, path, sqlitelock.Options{}), withBody("evt_1"), locktest.Begin("evt_1")
-	done.Next.AnswerBody = bytes.Repeat(done.Next.AnswerBody, 100)
+	done.Next.ResponseBody = bytes.Repeat(done.Next.ResponseBody, 100)
 	locktest.MustApply(t, s, done)
 	erase.Expect, erase.Next.State, erase.Scrub = done.Next.Version, lock.StateDone, true
 	locktest.MustApply(t, s, erase)
 	until(t, "neither file holds the body", func() bool {
 		locktest.MustApply(t, s, locktest.Begin(time.Now().String()))
-		time.Sleep(200 * time.Millisecond) // less than counts as idle
-		return !fileHolds(t, path) && !fileHolds(t, path+"-wal")
+		time.Sleep(200 * time.Millisecond) // too short for the store to count as idle
+		return !containsCanary(t, path) && !containsCanary(t, path+"-wal")
 	})
 }
 
-func forgottenElsewhere(t *testing.T, path string) {
-	server := raw(t, path) // keeps the log, and never empties it
+func erasedOnClose(t *testing.T, path string) {
+	server := raw(t, path) // keeps the log open and never truncates it
 	defer server.Close()
 	s, done, forget := open(t, path, sqlitelock.Options{}), withBody("evt_1"), locktest.Begin("evt_1")
 	locktest.MustApply(t, s, done)
@@ -361,34 +360,34 @@ func forgottenElsewhere(t *testing.T, path string) {
 	}
 	forget.Expect, forget.Next.State, forget.Scrub = done.Next.Version, lock.StateTombstone, true
 	locktest.MustApply(t, s, forget)
-	if err := s.Close(); err != nil || fileHolds(t, path+"-wal") || fileHolds(t, path) {
+	if err := s.Close(); err != nil || containsCanary(t, path+"-wal") || containsCanary(t, path) {
 		t.Errorf("the body is still there (%v)", err)
 	}
 }
 
-func movedBeside(t *testing.T, path string) {
+func backgroundCheckpoint(t *testing.T, path string) {
 	s := open(t, path, sqlitelock.Options{})
 	locktest.MustApply(t, s, withBody("evt_1"))
-	until(t, "the file holds the body", func() bool { return fileHolds(t, path) })
+	until(t, "the file holds the body", func() bool { return containsCanary(t, path) })
 }
 
-// beginsAnew writes without a pause: of a log that never began anew, the file would
-// be as long as all that was written.
-func beginsAnew(t *testing.T, path string) {
+// logRestarts writes continuously. If the log never restarted, it would grow to the total
+// size of all writes.
+func logRestarts(t *testing.T, path string) {
 	const events, body = 320, 256 << 10
 	s := open(t, path, sqlitelock.Options{})
-	most := int64(0)
+	limit := int64(0)
 	for i := range events {
 		c := withBody(fmt.Sprint("evt_", i))
-		c.Next.AnswerBody = make([]byte, body)
+		c.Next.ResponseBody = make([]byte, body)
 		locktest.MustApply(t, s, c)
 		info, err := os.Stat(path + "-wal")
 		if err != nil {
 			t.Fatal(err)
 		}
-		most = max(most, info.Size())
+		limit = max(limit, info.Size())
 	}
-	if most > events*body*9/10 {
-		t.Errorf("the log grew to %d MiB", most>>20)
+	if limit > events*body*9/10 {
+		t.Errorf("the log grew to %d MiB", limit>>20)
 	}
 }

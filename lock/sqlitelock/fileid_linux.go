@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// surelySame reports whether the file at name is the one that info describes, where it can
-// tell without asking for timestamps. Since Linux 6.13 the write after such a question gets a
-// finer one, and the commit has an inode to write.
-func surelySame(name string, info os.FileInfo) bool {
+// sameInode reports whether name is known to be the file that info describes. It avoids
+// os.Stat: since Linux 6.13, reading a file's timestamps makes the next write update the
+// inode, which slows down the commit.
+func sameInode(name string, info os.FileInfo) bool {
 	was, ok := info.Sys().(*syscall.Stat_t)
 	var now unix.Statx_t
 	return ok && unix.Statx(unix.AT_FDCWD, name, 0, unix.STATX_INO, &now) == nil &&

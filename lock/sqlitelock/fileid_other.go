@@ -4,4 +4,4 @@ package sqlitelock
 
 import "os"
 
-func surelySame(string, os.FileInfo) bool { return false }
+func sameInode(string, os.FileInfo) bool { return false }

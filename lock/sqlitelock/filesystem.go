@@ -1,6 +1,6 @@
 package sqlitelock
 
-// NetworkFileSystem names the network file system that a path lies on, on which
-// no store may lie; the empty name is that of a local one. Where the kind can't
-// be learned, known is false.
+// NetworkFileSystem returns the type of network file system that contains path, such as
+// "NFS", or "" for a local one. SQLite is unsafe on network file systems. known is false if
+// the type cannot be determined.
 func NetworkFileSystem(path string) (name string, known bool) { return networkFileSystem(path) }

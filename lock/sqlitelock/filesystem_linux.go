@@ -2,8 +2,6 @@ package sqlitelock
 
 import "golang.org/x/sys/unix"
 
-// networkFileSystem names the network file system that path lies on; the empty
-// name is that of a local one.
 func networkFileSystem(path string) (name string, known bool) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(path, &s); err != nil {

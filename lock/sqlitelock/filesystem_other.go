@@ -2,5 +2,5 @@
 
 package sqlitelock
 
-// networkFileSystem is known on Linux alone.
+// networkFileSystem is implemented only on Linux.
 func networkFileSystem(string) (name string, known bool) { return "", false }

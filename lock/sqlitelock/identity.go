@@ -9,12 +9,12 @@ import (
 	"oncegate/lock"
 )
 
-// files are the file and the two beside it, as they were when a connection was made
-// to them. SQLite goes on with what it has opened, whatever has come to lie at the
-// path since: what is written there would be gone with the process.
+// files records the identity of the database, -wal and -shm files when they were opened. If
+// one is deleted or replaced, SQLite keeps writing to the old file, and those writes are
+// lost when the process exits.
 type files map[string]os.FileInfo
 
-// filesAt looks at the files. The two beside it may not be there.
+// filesAt stats the database files. The -wal and -shm files may be missing.
 func filesAt(path string) (files, error) {
 	f := files{}
 	for _, name := range []string{path, path + "-wal", path + "-shm"} {
@@ -29,28 +29,28 @@ func filesAt(path string) (files, error) {
 	return f, nil
 }
 
-// check is an ErrUnfit where other files lie there now, or none.
+// check returns lock.ErrUnusable if a file has been removed or replaced.
 func (f files) check() error {
 	for name, info := range f {
-		if surelySame(name, info) {
+		if sameInode(name, info) {
 			continue
 		}
 		now, err := os.Stat(name)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			return unfit(name + " was removed while it was in use: nothing is claimed any more; put it back where it can be had, and start oncegate again")
+			return unusable(name + " was removed while it was in use, so no events can be claimed; restore the file if possible and restart oncegate")
 		case err != nil:
 			return fmt.Errorf("sqlite: %w: %w", lock.ErrUnavailable, err)
 		case !os.SameFile(info, now):
-			return unfit(name + " was replaced while it was in use: nothing is claimed any more; see that the right one is there, and start oncegate again")
+			return unusable(name + " was replaced while it was in use, so no events can be claimed; check that it is the correct file and restart oncegate")
 		}
 	}
 	return nil
 }
 
-// same is an ErrUnfit where the file at the path is not the one that was opened
-// first, and keeps it where it is the first.
-func (s *Store) same(now files) error {
+// checkSameFile remembers the database file on the first call. Later calls return
+// lock.ErrUnusable if the file has been removed or replaced.
+func (s *Store) checkSameFile(now files) error {
 	first := files{s.path: now[s.path]}
 	if s.first.CompareAndSwap(nil, &first) {
 		return nil

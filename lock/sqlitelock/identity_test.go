@@ -12,7 +12,6 @@ import (
 	"oncegate/lock/sqlitelock"
 )
 
-// copyFile makes another file of the same content.
 func copyFile(t *testing.T, from, to string) {
 	t.Helper()
 	data, err := os.ReadFile(from)
@@ -24,7 +23,7 @@ func copyFile(t *testing.T, from, to string) {
 	}
 }
 
-// C13: what was opened is not what lies there any more.
+// The store must stop working if its files are removed or replaced while they are open.
 func TestFileReplaced(t *testing.T) {
 	rename := func(t *testing.T, from, to string) {
 		t.Helper()
@@ -50,17 +49,17 @@ func TestFileReplaced(t *testing.T) {
 		"the index of the log is removed": func(t *testing.T, path string) { rename(t, path+"-shm", path+".gone") },
 	} {
 		for _, opened := range []string{"reader and writer", "writer"} {
-			t.Run("C13 "+name+", "+opened, func(t *testing.T) { test(t, opened, replace, name) })
+			t.Run(name+", "+opened, func(t *testing.T) { testFileReplaced(t, opened, replace, name) })
 		}
 	}
-	t.Run("C13 the file is put back", func(t *testing.T) {
+	t.Run("the file is put back", func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "claims.db")
 		s := open(t, path, sqlitelock.Options{})
 		if err := apply(s, locktest.Begin("e")); err != nil {
 			t.Fatal(err)
 		}
 		rename(t, path, path+".gone")
-		if err := apply(s, locktest.Begin("other")); !errors.Is(err, lock.ErrUnfit) {
+		if err := apply(s, locktest.Begin("other")); !errors.Is(err, lock.ErrUnusable) {
 			t.Errorf("a begin: %v", err)
 		}
 		rename(t, path+".gone", path)
@@ -70,7 +69,7 @@ func TestFileReplaced(t *testing.T) {
 	})
 }
 
-func test(t *testing.T, opened string, replace func(t *testing.T, path string), name string) {
+func testFileReplaced(t *testing.T, opened string, replace func(t *testing.T, path string), name string) {
 	dir := filepath.Join(t.TempDir(), "state")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -88,24 +87,23 @@ func test(t *testing.T, opened string, replace func(t *testing.T, path string), 
 	}
 	replace(t, path)
 	for range 2 {
-		if err := apply(s, locktest.Begin("other")); !errors.Is(err, lock.ErrUnfit) || !strings.Contains(err.Error(), "start oncegate again") {
-			t.Errorf("a begin: %v", err)
+		if err := apply(s, locktest.Begin("other")); !errors.Is(err, lock.ErrUnusable) || !strings.Contains(err.Error(), "restart oncegate") {
+			t.Errorf("Apply = %v, want ErrUnusable with advice to restart", err)
 		}
-		if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); !errors.Is(err, lock.ErrUnfit) && (opened != "writer" || !strings.HasPrefix(name, "the log") && !strings.HasPrefix(name, "the index")) {
-			t.Errorf("a read: %v", err)
+		if _, err := s.Read(t.Context(), []lock.Key{e.Next.Key}); !errors.Is(err, lock.ErrUnusable) && (opened != "writer" || !strings.HasPrefix(name, "the log") && !strings.HasPrefix(name, "the index")) {
+			t.Errorf("Read = %v, want ErrUnusable", err)
 		}
 	}
-	if _, err := s.Check(t.Context()); !errors.Is(err, lock.ErrUnfit) && opened != "writer" {
-		t.Errorf("its examination: %v", err)
+	if _, err := s.Check(t.Context()); !errors.Is(err, lock.ErrUnusable) && opened != "writer" {
+		t.Errorf("Check = %v, want ErrUnusable", err)
 	}
 	if strings.Contains(name, "file is removed") {
 		if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("another was made in its place: %v", err)
+			t.Errorf("the store recreated the removed file (stat error: %v)", err)
 		}
 	}
 }
 
-// C12: somebody drops the table.
 func TestTableDropped(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "claims.db")
 	s := open(t, path, sqlitelock.Options{})

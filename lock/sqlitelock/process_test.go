@@ -18,7 +18,7 @@ import (
 
 const fileVariable = "SQLITELOCK_TEST_FILE"
 
-// TestMain makes this binary the counting process where the variable is set.
+// TestMain runs count instead of the tests if fileVariable is set.
 func TestMain(m *testing.M) {
 	if path := os.Getenv(fileVariable); path != "" {
 		if err := count(path); err != nil {
@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// count adds deliveries to a record for ever, and prints a line after each
-// that stands.
+// count increments a record's Deliveries forever, and prints a line after each successful
+// increment.
 func count(path string) error {
 	s := sqlitelock.Open(path, sqlitelock.Options{})
 	k := locktest.Begin("counter").Next.Key
@@ -53,8 +53,8 @@ func count(path string) error {
 	}
 }
 
-// Several processes count on one file, and are killed at any point: every
-// count that was told stands, and none was made over another.
+// Several processes increment a counter in one file and are killed at arbitrary points. No
+// reported increment may be lost.
 func TestProcesses(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "claims.db")
 	s := open(t, path, sqlitelock.Options{})
@@ -94,8 +94,8 @@ func TestProcesses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stands, told64 := int64(records[0].Deliveries), reported.Load()
-	if stands < told64 || stands > told64+processes {
-		t.Fatalf("%d counts were told and %d stand", told64, stands)
+	counter, acknowledged := int64(records[0].Deliveries), reported.Load()
+	if counter < acknowledged || counter > acknowledged+processes {
+		t.Fatalf("the processes reported %d increments, but the counter is %d", acknowledged, counter)
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// perRead is how many keys one statement reads. Each statement is a transaction, which costs
-// several times what a key does.
+// perRead is the number of keys read by one statement. Each statement is a transaction,
+// which costs several times as much as one lookup.
 const perRead = 8
 
-// Parameters: now, and the keys; NULL where there are fewer.
+// Parameters: the current time, then perRead keys, padded with NULLs.
 var selectRecords = `SELECT ` + columns.Plain + `, ` + columns.Moments + `, ? FROM (VALUES (?, ?, ?)` + strings.Repeat(`, (?, ?, ?)`, perRead-1) +
 	`) CROSS JOIN claims INDEXED BY claims_key ON namespace = column1 AND scope = column2 AND digest = column3`
 
@@ -31,7 +31,7 @@ func (s *Store) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error
 	records := make([]lock.Record, len(keys))
 	for i := 0; i < len(keys); i += perRead {
 		if err := from.read(ctx, keys[i:min(i+perRead, len(keys))], records[i:]); err != nil {
-			return nil, failed("read", err)
+			return nil, wrapError("read", err)
 		}
 	}
 	return records, nil
@@ -47,7 +47,7 @@ func (d *reader) read(ctx context.Context, keys []lock.Key, into []lock.Record) 
 		return err
 	}
 	defer rows.Close()
-	for i := 0; rows.Next(); i++ { // they come in the order of the keys, without those that are absent
+	for i := 0; rows.Next(); i++ { // rows arrive in the order of keys, and missing keys are skipped
 		row, err := columns.Scan(rows)
 		if err != nil {
 			return err
@@ -56,7 +56,7 @@ func (d *reader) read(ctx context.Context, keys []lock.Key, into []lock.Record) 
 			i++
 		}
 		if i == len(keys) {
-			return unfit("a read has found a record that it did not ask for")
+			return unusable("a query returned a record that was not requested")
 		}
 		into[i] = row.Read()
 	}

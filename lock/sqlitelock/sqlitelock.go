@@ -1,27 +1,20 @@
-// Package sqlitelock is the store in one SQLite file: no server, durable, one
-// host.
+// Package sqlitelock implements lock.Store on a local SQLite file.
 //
 //	s := sqlitelock.Open("/var/lib/oncegate/claims.db", sqlitelock.Options{})
 //	defer s.Close()
 //
-// # What it promises
+// # Durability
 //
-// All of lock.Store. A change that was applied survives the loss of the
-// process and of the power, as far as the disk keeps its own promise: every
-// batch is one transaction that is synced (WAL, synchronous=FULL) before Apply
-// returns. Several processes on one local file are right too. A network file
-// system is not a local file; see Check.
+// Each batch is one transaction that is synced to disk (WAL, synchronous=FULL) before Apply
+// returns. It survives a crash or power failure, provided that the disk honors fsync.
+// Several processes on one host can share the file. Network file systems are unsafe, and
+// [Store.Check] reports them. Leases use the host's clock.
 //
-// # Time
+// # Files
 //
-// The store's clock is the host's.
-//
-// # The file
-//
-// Open does not touch the file: the first call does, and makes it, readable by
-// its owner alone, where there is none. Where that fails the call fails, and
-// the next one tries again. Beside the file lie two more, ending in -wal and
-// -shm; they belong to it.
+// The store opens the file on first use. If the file is missing, it is created with access
+// for its owner only. If opening fails, the next call tries again. The -wal and -shm files
+// next to it are part of the database.
 package sqlitelock
 
 import (
@@ -34,16 +27,16 @@ import (
 	"oncegate/lock/internal/callguard"
 )
 
-// Options are the choices one has. The zero value is right for most.
+// Options configures a Store. The zero value is valid.
 type Options struct {
-	// NoMigrate refuses a file whose schema is older than this program,
-	// instead of bringing it up to date: Migrate then must have been called.
+	// NoMigrate disables automatic migration. If the schema is missing or outdated, calls
+	// fail until Migrate is called.
 	NoMigrate bool
-	// Readers is how many reads may go on at a time. Zero means 4.
+	// Readers is the maximum number of concurrent reads. Zero means 4.
 	Readers int
 }
 
-// A Store keeps records in one SQLite file.
+// A Store keeps records in one SQLite file. It is safe for concurrent use.
 type Store struct {
 	path    string
 	options Options
@@ -52,12 +45,11 @@ type Store struct {
 	stopped chan struct{} // closed when the writer has ended
 	first   atomic.Pointer[files]
 
-	opening chan struct{} // holds one while reader is looked at or opened
-	reader  *reader       // nil until the file was found fit
+	opening chan struct{} // a cancelable mutex that guards reader
+	reader  *reader       // nil until the file has been opened
 }
 
-// Open returns the store in the file at path. It does no more than that: see
-// the package comment.
+// Open returns a Store for the file at path. It does not access the file yet.
 func Open(path string, o Options) *Store {
 	if o.Readers <= 0 {
 		o.Readers = 4
@@ -85,7 +77,7 @@ func (s *Store) Close() error {
 	return s.reader.close()
 }
 
-// Migrate brings the file's schema up to date, whatever Options say.
+// Migrate creates or updates the schema, even if Options.NoMigrate is set.
 func (s *Store) Migrate(ctx context.Context) error {
 	done, err := s.calls.Begin()
 	if err != nil {
@@ -94,13 +86,13 @@ func (s *Store) Migrate(ctx context.Context) error {
 	defer done()
 	db, err := connect(s.path, writing, 1)
 	if err != nil {
-		return failed("open", err)
+		return wrapError("open", err)
 	}
 	defer db.Close()
 	return prepare(ctx, s.path, db, true)
 }
 
-// A reader is the pool of connections that read, and its statement.
+// A reader is a pool of read-only connections with a prepared statement.
 type reader struct {
 	db     *sql.DB
 	record *sql.Stmt
@@ -115,19 +107,19 @@ func (s *Store) reading(ctx context.Context) (*reader, error) {
 	case s.opening <- struct{}{}:
 		defer func() { <-s.opening }()
 	case <-ctx.Done():
-		return nil, failed("open", ctx.Err())
+		return nil, wrapError("open", ctx.Err())
 	}
 	if s.reader != nil {
 		return s.reader, s.reader.files.check()
 	}
-	if f := s.first.Load(); f != nil { // before anything is made in its place
+	if f := s.first.Load(); f != nil { // check first, because prepare would recreate a deleted file
 		if err := f.check(); err != nil {
 			return nil, err
 		}
 	}
 	db, err := connect(s.path, writing, 1)
 	if err != nil {
-		return nil, failed("open", err)
+		return nil, wrapError("open", err)
 	}
 	err = prepare(ctx, s.path, db, !s.options.NoMigrate)
 	db.Close()
@@ -135,16 +127,16 @@ func (s *Store) reading(ctx context.Context) (*reader, error) {
 		return nil, err
 	}
 	if db, err = connect(s.path, reading, s.options.Readers); err != nil {
-		return nil, failed("open", err)
+		return nil, wrapError("open", err)
 	}
 	stmt, err := db.PrepareContext(ctx, selectRecords)
 	if err != nil {
 		db.Close()
-		return nil, failed("open", err)
+		return nil, wrapError("open", err)
 	}
 	d := &reader{db: db, record: stmt}
 	if d.files, err = filesAt(s.path); err == nil {
-		err = s.same(d.files)
+		err = s.checkSameFile(d.files)
 	}
 	if err != nil {
 		return nil, errors.Join(err, d.close())

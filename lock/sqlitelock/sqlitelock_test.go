@@ -16,7 +16,7 @@ func TestStore(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "odd % name?#.db")
 		return locktest.Place{
 			Open: func(testing.TB) locktest.Store { return sqlitelock.Open(path, sqlitelock.Options{}) },
-			Pass: func(t testing.TB, d time.Duration) { pass(t, path, d) },
+			Pass: func(t testing.TB, d time.Duration) { advanceTime(t, path, d) },
 			Stored: func(t testing.TB) (n int) {
 				db := raw(t, path)
 				defer db.Close()
@@ -36,8 +36,8 @@ func TestStore(t *testing.T) {
 	})
 }
 
-// pass moves all moments into the past.
-func pass(t testing.TB, path string, d time.Duration) {
+// advanceTime simulates the passing of d by moving all stored timestamps back.
+func advanceTime(t testing.TB, path string, d time.Duration) {
 	t.Helper()
 	db := raw(t, path)
 	defer db.Close()

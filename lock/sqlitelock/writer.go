@@ -10,30 +10,30 @@ import (
 	"oncegate/lock/internal/columns"
 )
 
-// A job is one transaction that the writer is to make.
+// A job is a transaction for the writer goroutine to run.
 type job struct {
 	ctx  context.Context
 	do   func(*writer) error
-	done chan error // holds one
+	done chan error // capacity 1
 }
 
-// A writer is the connection that writes, with its statements. Nothing bounds what it does
-// inside a transaction: that is short, and is better ended than interrupted.
+// A writer is the write connection and its prepared statements. Transactions are short, so
+// they are not interrupted once they have begun.
 type writer struct {
 	conn    *sqliteconn.Conn
 	log     *checkpointer
 	files   files
 	encoder columns.Encoder
-	recent  [256]place // of records that were inserted, by their version's first byte
+	recent  [256]rowHint // indexed by the first byte of the version
 
 	commit, rollback                                *sqliteconn.Stmt
 	selectExpected, selectRecord                    *sqliteconn.Stmt
 	insertRecord, updateRecord, deleteRecord, purge *sqliteconn.Stmt
 }
 
-// transact has the writer make a transaction of what do does, and waits for
-// it, or for ctx. After an error nobody knows whether it was made; what do
-// writes then must not be read.
+// transact runs do in a transaction on the writer goroutine, and waits until it finishes or
+// ctx is done. After an error, the transaction may still commit and do may still be running,
+// so the caller must not read variables that do sets.
 func (s *Store) transact(ctx context.Context, do func(*writer) error) error {
 	done, err := s.calls.Begin()
 	if err != nil {
@@ -82,8 +82,7 @@ func (s *Store) write() {
 	}
 }
 
-// transaction makes one transaction. A connection that is not usable must be
-// closed.
+// transaction runs j. If usable is false, the caller must close the writer.
 func (w *writer) transaction(j *job) (usable bool, err error) {
 	if err := j.ctx.Err(); err != nil {
 		return true, err
@@ -91,7 +90,7 @@ func (w *writer) transaction(j *job) (usable bool, err error) {
 	if err := w.files.check(); err != nil {
 		return true, err
 	}
-	// Only here another process can make us wait, and only here ctx counts.
+	// Only Begin can block on another process, so only Begin needs the context.
 	if err := w.conn.Begin(j.ctx, time.Minute); err != nil {
 		return j.ctx.Err() != nil, err
 	}
@@ -103,11 +102,11 @@ func (w *writer) transaction(j *job) (usable bool, err error) {
 		}
 	}
 	_, rollback := w.rollback.Exec()
-	return rollback == nil && !lacksTable(err), errors.Join(err, rollback)
+	return rollback == nil && !isMissingTable(err), errors.Join(err, rollback)
 }
 
 func (s *Store) openWriter(ctx context.Context) (*writer, error) {
-	if f := s.first.Load(); f != nil { // before anything is made in its place
+	if f := s.first.Load(); f != nil { // check first, because prepare would recreate a deleted file
 		if err := f.check(); err != nil {
 			return nil, err
 		}
@@ -116,7 +115,7 @@ func (s *Store) openWriter(ctx context.Context) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer db.Close() // not before conn is open: the last connection takes the log with it
+	defer db.Close() // keep db open until conn is, because closing the last connection deletes the log
 	if err := prepare(ctx, s.path, db, !s.options.NoMigrate); err != nil {
 		return nil, err
 	}
@@ -153,7 +152,7 @@ func (s *Store) openWriter(ctx context.Context) (*writer, error) {
 		}
 	}
 	if w.files, err = filesAt(s.path); err == nil {
-		err = s.same(w.files)
+		err = s.checkSameFile(w.files)
 	}
 	if err != nil {
 		w.close()
@@ -162,7 +161,7 @@ func (s *Store) openWriter(ctx context.Context) (*writer, error) {
 	return w, nil
 }
 
-// close closes the connection, which ends a transaction that is under way.
+// close closes the connection and rolls back any open transaction.
 func (w *writer) close() {
 	w.log.close()
 	w.conn.Close()

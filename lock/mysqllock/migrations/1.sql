@@ -1,7 +1,7 @@
--- Text is kept as bytes, so that no collation has a say in what is equal.
--- Moments are microseconds since 1970 by the server's clock. Names are short
--- enough for the key; a key text is not, so its digest stands in for it. One
--- index serves listings, counts and the purge, and settles add to its end.
+-- Text is stored as bytes, so that comparisons do not depend on a collation.
+-- Timestamps are Unix microseconds on the server's clock. Event keys can be too
+-- long for the primary key, which therefore uses their digest. The claims_state
+-- index serves List, Count and Purge.
 --
 -- Only acknowledged events that are not done yet have a due time. MySQL has no
 -- partial indexes, so claims_due contains all other rows too. Its first_seen
@@ -25,7 +25,7 @@ CREATE TABLE IF NOT EXISTS oncegate_claims (
 	key_text    BLOB             NOT NULL,
 	tags        MEDIUMBLOB,
 	record      MEDIUMBLOB,
-	answer_body LONGBLOB,
+	response_body LONGBLOB,
 	request     LONGBLOB,
 	PRIMARY KEY (namespace, scope, digest),
 	KEY claims_state (namespace, state, expires_at),

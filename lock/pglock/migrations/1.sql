@@ -1,8 +1,10 @@
--- A settle to done leaves the columns of every index as they were, so it is a
--- HOT update: no index grows by it. That is why state and expiry have none. Half
--- of each page is left free for settles. When a record last came to be running
--- is opened_at: what runs now is among what was opened lately, but for a few
--- that one can remember. What is unknown or released is waiting.
+-- Settling a claim as done changes no indexed column, so PostgreSQL can use a heap-only
+-- tuple (HOT) update. This is why state and expires_at are not indexed, and why half of each
+-- page is left free.
+--
+-- opened_at is when the claim last started running. It is used to find running claims (see
+-- runningSet). waiting is true for the states in State.Waiting, such as unknown and
+-- released.
 CREATE TABLE :claims (
 	first_seen  timestamptz NOT NULL,
 	last_seen   timestamptz NOT NULL,
@@ -24,13 +26,13 @@ CREATE TABLE :claims (
 	key_text    text COLLATE "C" NOT NULL,
 	tags        bytea,
 	record      bytea,
-	answer_body bytea,
+	response_body bytea,
 	request     bytea,
 	PRIMARY KEY (namespace, scope, digest)
 ) WITH (fillfactor = 50);
 
--- Not with the namespace in front: a plan that was made before the table was
--- analysed might take it for the better way to one record.
+-- This index omits the namespace. Otherwise the planner might prefer it to the primary key
+-- until the table has been analyzed.
 CREATE INDEX ON :claims (opened_at);
 
 CREATE INDEX ON :claims (namespace, scope, digest) WHERE waiting;

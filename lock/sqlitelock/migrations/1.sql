@@ -1,7 +1,5 @@
--- Moments are microseconds since 1970 by the host's clock. What a settle
--- changes may be indexed here, for an update in place is not lost by it: the
--- one index keeps the few claims that are not done at hand among millions, the
--- other what is to be purged.
+-- Timestamps are Unix microseconds on the host's clock. The claims_open index finds the few
+-- claims that are not done, and claims_expiry finds those to purge.
 CREATE TABLE claims (
 	version     BLOB    NOT NULL,
 	first_seen  INTEGER NOT NULL,
@@ -21,7 +19,7 @@ CREATE TABLE claims (
 	key_text    TEXT    NOT NULL,
 	tags        BLOB,
 	record      BLOB,
-	answer_body BLOB,
+	response_body BLOB,
 	request     BLOB
 ) STRICT;
 

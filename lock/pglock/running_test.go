@@ -1,3 +1,5 @@
+//go:build integration
+
 package pglock_test
 
 import (
@@ -33,20 +35,19 @@ func runningKeys(t *testing.T, lists *pglock.Store, limit int) string {
 	}
 }
 
-// What is open is listed rightly again and again, though each listing but the
-// first looks only at what was opened since, and at what it remembers.
-func TestListOpen(t *testing.T) {
+// Repeated listings must stay correct, although they use cached keys and read only recently
+// opened rows.
+func TestListRunning(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
-	lists, works := opened(t, pglock.Options{URL: p.URL(database)}), opened(t, pglock.Options{URL: p.URL(database)})
+	lists, works := openWithCleanup(t, pglock.Options{URL: p.URL(database)}), openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 	want := func(texts string) {
 		t.Helper()
 		if got := runningKeys(t, lists, 2); got != texts {
-			t.Errorf("listed %q, not %q", got, texts)
+			t.Errorf("listed %q, want %q", got, texts)
 		}
 	}
-	// passed moves the moments that the index knows, further than any
-	// transaction takes.
+	// passed moves opened_at out of the range that a refresh reads.
 	passed := func() {
 		p.Exec(t, database, "UPDATE oncegate_claims SET opened_at = opened_at - interval '1 hour'")
 	}
@@ -63,19 +64,19 @@ func TestListOpen(t *testing.T) {
 	locktest.MustApply(t, works, e)
 	want("a c e")
 	passed()
-	again := done // an operator has it run once more
+	again := done // simulate an operator's retry
 	again.Expect, again.Next.Version = done.Next.Version, lock.NewVersion()
 	again.Next.State, again.Next.Attempt = lock.StateRunning, 2
 	locktest.MustApply(t, works, again)
 	want("a b c e")
 	passed()
 	var many []lock.Change
-	for i := range 1200 { // more than one statement asks about
+	for i := range 1200 { // more than keysPerQuery
 		many = append(many, locktest.Begin(fmt.Sprintf("m%04d", i)))
 	}
 	locktest.MustApply(t, works, many...)
 	if n := len(strings.Fields(runningKeys(t, lists, 100))); n != 1204 {
-		t.Errorf("%d are listed", n)
+		t.Errorf("listed %d claims, want 1204", n)
 	}
 	passed()
 	for i := range many {
@@ -85,13 +86,13 @@ func TestListOpen(t *testing.T) {
 	want("a b c e")
 }
 
-// A purge that is done rests, so that background work may call it all the time.
+// Purge pauses after a complete pass, so callers can invoke it as often as they like.
 func TestPurgePauses(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
-	s := opened(t, pglock.Options{URL: p.URL(database)})
+	s := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 	var batch []lock.Change
-	for i := range 6000 { // several strides
+	for i := range 6000 { // enough for several steps
 		c := locktest.Settle(locktest.Begin(fmt.Sprint(i)))
 		c.Expect = lock.None
 		batch = append(batch, c)
@@ -118,22 +119,22 @@ func TestPurgePauses(t *testing.T) {
 		t.Errorf("%d of %d were removed", removed, expired)
 	}
 	if pause := s.NextPurge("shop").Sub(start); pause < 15*time.Second {
-		t.Errorf("about 3000 were left, and the next pass comes after %v", pause)
+		t.Errorf("the pause is only %v with about 3000 rows remaining", pause)
 	}
 	p.Exec(t, database, "UPDATE oncegate_claims SET expires_at = now() - interval '1 s'")
 	if p, err := s.Purge(t.Context(), "shop", 1000); err != nil || p != (lock.PurgeResult{}) {
-		t.Errorf("right after a pass, another did %+v; %v", p, err)
+		t.Errorf("Purge directly after a pass = %+v, %v; want no work", p, err)
 	}
-	other := opened(t, pglock.Options{URL: p.URL(database)})
+	other := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 	if p, err := other.Purge(t.Context(), "shop", 1000); err != nil || p != (lock.PurgeResult{Removed: 1000, More: true}) {
 		t.Errorf("another store's first step did %+v; %v", p, err)
 	}
 }
 
-func TestRecentListsWhatIsRenewed(t *testing.T) {
+func TestRecentIncludesRenewedClaims(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
-	s := opened(t, pglock.Options{URL: p.URL(database)})
+	s := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 	long := locktest.Begin("long")
 	locktest.MustApply(t, s, long, locktest.Begin("abandoned"))
 	p.Exec(t, database, "UPDATE oncegate_claims SET opened_at = opened_at - interval '1 hour'")
@@ -145,15 +146,16 @@ func TestRecentListsWhatIsRenewed(t *testing.T) {
 	}
 }
 
-// A replica that leads again after a while walks through what was opened meanwhile.
-func TestListOpenAfterAPause(t *testing.T) {
+// A replica that becomes the leader again must find the claims that were opened in the
+// meantime.
+func TestListRunningAfterAPause(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
-	s := opened(t, pglock.Options{URL: p.URL(database)})
+	s := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 	runningKeys(t, s, 9)
 	locktest.MustApply(t, s, locktest.Begin("meanwhile"))
 	p.Exec(t, database, "UPDATE oncegate_claims SET opened_at = opened_at - interval '20 min'")
-	s.LookedEarlier("shop", 30*time.Minute)
+	s.AgeRunningSet("shop", 30*time.Minute)
 	if got := runningKeys(t, s, 9); got != "meanwhile" {
 		t.Errorf("listed %q", got)
 	}
@@ -162,9 +164,9 @@ func TestListOpenAfterAPause(t *testing.T) {
 func TestSlowCommitIsListed(t *testing.T) {
 	p := servers.Postgres(t)
 	database := p.Database(t)
-	s := opened(t, pglock.Options{URL: p.URL(database)})
+	s := openWithCleanup(t, pglock.Options{URL: p.URL(database)})
 	runningKeys(t, s, 9)
 	locktest.MustApply(t, s, locktest.Begin("slow"))
 	p.Exec(t, database, "UPDATE oncegate_claims SET opened_at = opened_at - interval '59.5 s'")
-	testenv.Eventually(t, "it is listed", func() bool { return runningKeys(t, s, 9) == "slow" })
+	testenv.Eventually(t, "the claim is listed", func() bool { return runningKeys(t, s, 9) == "slow" })
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package redislock_test
 
 import (
@@ -27,19 +29,19 @@ func TestCheck(t *testing.T) {
 		{[]string{"appendonly no"}, "persistence"},
 		{[]string{"appendonly no", "save 60 1"}, "persistence"},
 	} {
-		t.Run("B62 B63 "+strings.Join(c.directives, ", "), func(t *testing.T) {
+		t.Run(strings.Join(c.directives, ", "), func(t *testing.T) {
 			server := testenv.Redis(t, c.directives...)
-			if got := locktest.Weaknesses(t, opened(t, redislock.Options{URL: server.URL})); got != c.want {
-				t.Errorf("weak in %q, not %q", got, c.want)
+			if got := locktest.Weaknesses(t, openWithCleanup(t, redislock.Options{URL: server.URL})); got != c.want {
+				t.Errorf("Check reported %q, want %q", got, c.want)
 			}
 		})
 	}
 }
 
-// B62: a server that may not evict and is full refuses, and breaks nothing.
+// At maxmemory, new claims fail and existing records stay intact.
 func TestFull(t *testing.T) {
 	server := testenv.Redis(t, "maxmemory 3mb")
-	s := opened(t, redislock.Options{URL: server.URL})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
 	first := locktest.Begin("first")
 	locktest.MustApply(t, s, first)
 	for i := 0; ; i++ {
@@ -53,7 +55,7 @@ func TestFull(t *testing.T) {
 			break
 		}
 		if i > 100 {
-			t.Fatal("it is never full")
+			t.Fatal("the server never reached maxmemory")
 		}
 	}
 	got, err := s.Read(t.Context(), []lock.Key{first.Next.Key})
@@ -64,41 +66,40 @@ func TestFull(t *testing.T) {
 	locktest.MustApply(t, s, locktest.Settle(first))
 }
 
-// Only delivering makes room in a server that its inbox has filled.
-func TestFullInboxIsWorkedOff(t *testing.T) {
+// If the inbox has filled the server's memory, workers must still be able to deliver events
+// and free it.
+func TestInboxDrainsAtMaxmemory(t *testing.T) {
 	server := testenv.Redis(t)
-	s := opened(t, redislock.Options{URL: server.URL})
+	s := openWithCleanup(t, redislock.Options{URL: server.URL})
 	accept := locktest.Begin("stored")
 	accept.Next.State, accept.Next.Mark, accept.Next.Due = lock.StateAccepted, lock.MarkAcknowledged, lock.DueNow
 	locktest.MustApply(t, s, accept)
 	do(t, raw(t, server.Addr), "CONFIG", "SET", "maxmemory", "1")
 	if _, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("new")}); err == nil {
-		t.Fatal("it is not full")
+		t.Fatal("the server accepted a new claim despite maxmemory")
 	}
 	if due, err := s.Due(t.Context(), accept.Next.Namespace, accept.Next.Scope, 1); err != nil || len(due) != 1 {
-		t.Fatalf("%d are due: %v", len(due), err)
+		t.Fatalf("got %d due events, want 1 (error: %v)", len(due), err)
 	}
 	begin := lock.Change{Expect: accept.Next.Version, Next: accept.Next}
 	begin.Next.State, begin.Next.Version = lock.StateRunning, lock.NewVersion()
 	batch := []lock.Change{begin, locktest.Begin("new")}
 	if results, err := s.Apply(t.Context(), batch); err != nil || !results[0].Applied(begin) || !errors.Is(results[1].Err, lock.ErrUnavailable) {
-		t.Fatalf("a worker's begin, and a new event behind it: %+v, %v", results, err)
+		t.Fatalf("Apply = %+v, %v; want the worker's begin applied and the new event rejected", results, err)
 	}
 	batch[0], batch[1] = locktest.Begin("new"), locktest.Begin("for a worker")
 	batch[1].Drains = true
 	if results, err := s.Apply(t.Context(), batch); err != nil || results[0].Err == nil || !results[1].Applied(batch[1]) {
-		t.Fatalf("a new event, and what drains behind it: %+v, %v", results, err)
+		t.Fatalf("Apply = %+v, %v; want the new event rejected and the draining change applied", results, err)
 	}
 	settle := locktest.Settle(begin)
 	settle.Next.Normalize()
 	locktest.MustApply(t, s, settle)
 }
 
-// B63: a claim is made on a primary whose replica hears nothing of it. The primary
-// dies, and the replica takes its place: it knows of nothing, so another begins the
-// event. That is said in docs/reference/stores.md. What the first holder writes then is
-// refused, and the second's record stands.
-func TestFailoverForgets(t *testing.T) {
+// Without Options.Replicas, a failover can lose a claim, so a second attempt can begin (see
+// docs/reference/stores.md). The first holder's settle must then be rejected.
+func TestFailoverLosesUnreplicatedClaim(t *testing.T) {
 	primary := testenv.Redis(t, "repl-diskless-sync-delay 0")
 	link := locktest.NewProxy(t, primary.Addr)
 	host, port, err := net.SplitHostPort(link.Addr)
@@ -113,10 +114,10 @@ func TestFailoverForgets(t *testing.T) {
 	})
 	link.Hold()
 	first := locktest.Begin("e")
-	locktest.MustApply(t, opened(t, redislock.Options{URL: primary.URL}), first)
+	locktest.MustApply(t, openWithCleanup(t, redislock.Options{URL: primary.URL}), first)
 	primary.Kill(t)
 	do(t, promoted, "REPLICAOF", "NO", "ONE")
-	s := opened(t, redislock.Options{URL: replica.URL})
+	s := openWithCleanup(t, redislock.Options{URL: replica.URL})
 	second := locktest.Begin("e")
 	await(t, func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -125,8 +126,8 @@ func TestFailoverForgets(t *testing.T) {
 		return err == nil && results[0].Applied(second)
 	})
 	results, err := s.Apply(t.Context(), []lock.Change{locktest.Settle(first)})
-	if err != nil || results[0].Err != nil || results[0].Standing.Token != second.Next.Token {
-		t.Fatalf("the first holder was told %+v, %v", results, err)
+	if err != nil || results[0].Err != nil || results[0].Current.Token != second.Next.Token {
+		t.Fatalf("the first holder's settle = %+v, %v; want the second holder's record", results, err)
 	}
 	locktest.MustApply(t, s, locktest.Settle(second))
 	do(t, promoted, "FLUSHALL")
