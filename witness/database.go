@@ -15,34 +15,33 @@ import (
 	sqlitedriver "modernc.org/sqlite"
 )
 
-// A DatabaseSpec says where SQL is asked.
+// A DatabaseSpec configures the database that SQL witnesses query.
 type DatabaseSpec struct {
-	// URL is postgres://host:5432/name, mysql://host:3306/name (MariaDB too) or
-	// sqlite:///path/to/file. Parameters of the driver may follow.
+	// URL is postgres://host:5432/name, mysql://host:3306/name (also for MariaDB) or
+	// sqlite:///path/to/file. It may include driver parameters.
 	URL string `yaml:"url"`
-	// User and Password override those of the URL.
+	// User and Password override the credentials in the URL.
 	User     string `yaml:"user"`
 	Password string `yaml:"password"`
 }
 
-// A Database is where SQL is asked: some connections, made when they are needed.
-// It may be used concurrently.
+// A Database is a connection pool for SQL witnesses. It is safe for concurrent use.
 type Database struct {
 	db   *sql.DB
 	kind kind
 }
 
-// So many questions are asked at a time; more wait within their time.
-const mostConnections = 4
+// maxConnections limits concurrent queries. Further queries wait until their timeout.
+const maxConnections = 4
 
 var errURL = errors.New("must be postgres://host/name, mysql://host/name or sqlite:///path")
 
-// OpenDatabase checks where SQL is asked, and connects to nobody yet. Its error
-// holds no password.
+// OpenDatabase validates s and returns a Database that connects on first use. Its errors
+// never contain the password.
 func OpenDatabase(s DatabaseSpec) (*Database, error) {
 	u, err := url.Parse(s.URL)
 	if err != nil {
-		return nil, errURL // the parser's own error quotes the text
+		return nil, errURL // err would quote the URL, including the password
 	}
 	if s.User != "" || s.Password != "" {
 		user := s.User
@@ -68,9 +67,9 @@ func OpenDatabase(s DatabaseSpec) (*Database, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.db.SetMaxOpenConns(mostConnections)
+	d.db.SetMaxOpenConns(maxConnections)
 	d.db.SetMaxIdleConns(1)
-	d.db.SetConnMaxLifetime(5 * time.Minute) // so that a failover is followed
+	d.db.SetConnMaxLifetime(5 * time.Minute) // reconnect regularly, in case of a failover
 	return d, nil
 }
 
@@ -80,10 +79,10 @@ func (d *Database) Close() error { return d.db.Close() }
 func openPostgres(u *url.URL) (*sql.DB, error) {
 	config, err := pgx.ParseConfig(u.String())
 	if err != nil {
-		return nil, errors.New("is no address of a PostgreSQL database: postgres://host:5432/name?sslmode=verify-full")
+		return nil, errors.New("is not a valid PostgreSQL URL; use the form postgres://host:5432/name?sslmode=verify-full")
 	}
-	// Without named statements, so that a pooler may stand between; the server
-	// says what type each value has.
+	// This mode avoids named statements, which poolers may not support, but still gets the
+	// parameter types from the server.
 	config.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec
 	return stdlib.OpenDB(*config), nil
 }
@@ -91,20 +90,20 @@ func openPostgres(u *url.URL) (*sql.DB, error) {
 func openSQLite(u *url.URL) (*sql.DB, error) {
 	path := u.Path
 	if path == "" || u.Host != "" || !filepath.IsAbs(path) {
-		return nil, errors.New("needs the file's whole path: sqlite:///var/www/database.sqlite")
+		return nil, errors.New("must have an absolute path, as in sqlite:///var/www/database.sqlite")
 	}
 	at := url.URL{Scheme: "file", Path: filepath.ToSlash(path), RawQuery: url.Values{
 		"mode": {"ro"}, "_pragma": {"query_only(1)", "busy_timeout(2000)"},
 	}.Encode()}
 	connector, err := sqlitedriver.NewConnector(at.String())
 	if err != nil {
-		return nil, errors.New("is no path of a SQLite file")
+		return nil, errors.New("is not a valid SQLite file path")
 	}
 	return sql.OpenDB(connector), nil
 }
 
-// primary returns ErrReplica where the server is no primary.
-func (d *Database) primary(ctx context.Context, tx *sql.Tx) error {
+// checkPrimary returns ErrReplica if the server is a replica.
+func (d *Database) checkPrimary(ctx context.Context, tx *sql.Tx) error {
 	var replica bool
 	var err error
 	switch d.kind {
@@ -116,7 +115,7 @@ func (d *Database) primary(ctx context.Context, tx *sql.Tx) error {
 		return nil
 	}
 	if err != nil {
-		return failed("ask whether it is a replica", err)
+		return sanitizeError("check whether the server is a replica", err)
 	}
 	if replica {
 		return ErrReplica
@@ -124,19 +123,19 @@ func (d *Database) primary(ctx context.Context, tx *sql.Tx) error {
 	return nil
 }
 
-// ask asks the query with its values.
-func (q *query) ask(ctx context.Context, values map[string]any) (a Answer, err error) {
+// ask runs the query with the given values.
+func (q *query) ask(ctx context.Context, values map[string]any) (a Result, err error) {
 	ctx, cancel := context.WithTimeout(ctx, q.timeout)
 	defer cancel()
 	tx, err := q.db.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: q.db.kind != sqlite})
 	if err != nil {
-		return Unknown, failed("connect", err)
+		return Unknown, sanitizeError("connect", err)
 	}
 	defer func() {
-		// It wrote nothing; a connection that can't even say so is dropped.
+		// The transaction is read-only, so a failed rollback loses nothing.
 		_ = tx.Rollback()
 	}()
-	if err := q.db.primary(ctx, tx); err != nil {
+	if err := q.db.checkPrimary(ctx, tx); err != nil {
 		return Unknown, err
 	}
 	args := make([]any, len(q.args))
@@ -145,40 +144,41 @@ func (q *query) ask(ctx context.Context, values map[string]any) (a Answer, err e
 	}
 	rows, err := tx.QueryContext(ctx, q.text, args...)
 	if err != nil {
-		return Unknown, failed("query", err)
+		return Unknown, sanitizeError("query", err)
 	}
 	defer rows.Close()
 	if !rows.Next() {
 		if err := rows.Err(); err != nil {
-			return Unknown, failed("query", err)
+			return Unknown, sanitizeError("query", err)
 		}
 		return No, nil
 	}
 	return q.row(rows)
 }
 
-// row makes yes of a row that says so.
-func (q *query) row(rows *sql.Rows) (Answer, error) {
+// row returns Yes for the current row, or ErrEmptyRow if its first column is 0, false or
+// NULL.
+func (q *query) row(rows *sql.Rows) (Result, error) {
 	columns, err := rows.Columns()
 	if err != nil || len(columns) == 0 {
-		return Unknown, failed("query", errors.Join(err, ErrEmptyRow))
+		return Unknown, sanitizeError("query", errors.Join(err, ErrEmptyRow))
 	}
 	into := make([]any, len(columns))
 	for i := range into {
 		into[i] = new(any)
 	}
 	if err := rows.Scan(into...); err != nil {
-		return Unknown, failed("query", err)
+		return Unknown, sanitizeError("query", err)
 	}
-	if saysNothing(*into[0].(*any)) {
+	if isZeroValue(*into[0].(*any)) {
 		return Unknown, ErrEmptyRow
 	}
 	return Yes, nil
 }
 
-// saysNothing reports whether a value is 0, false or NULL. Drivers give decimals, money and
-// JSON as text, and MySQL's bits as bytes.
-func saysNothing(v any) bool {
+// isZeroValue reports whether a value is 0, false or NULL. Drivers return decimals, money
+// and JSON as text, and MySQL's BIT values as bytes.
+func isZeroValue(v any) bool {
 	text := fmt.Sprint(v)
 	if b, ok := v.([]byte); ok {
 		text = string(b)

@@ -1,8 +1,7 @@
-// Package witness asks whether an event has had its effect.
+// Package witness checks whether an event has taken effect.
 //
-// When the outcome of an attempt is unknown, there is often somebody who knows:
-// the table into which the app writes the payment, or an address that tells. A
-// list of rules says whom to ask, and with which values of the delivery:
+// When the outcome of an attempt is unknown, the app's database or an HTTP endpoint can
+// often resolve it. Rules specify the query and the request values that it uses:
 //
 //	witness:
 //	  - when: {json: /type, in: [invoice.paid]}
@@ -13,34 +12,29 @@
 //	    http: http://127.0.0.1:8000/effects/{refund}
 //	  - otherwise: retry
 //
-// The first rule whose condition holds is asked; a rule without a condition
-// always holds. Where none holds, the answer is [Hold]: nobody guesses.
+// The first matching rule is used. A rule without a condition always matches. If no rule
+// matches, the result is [Hold].
 //
 // # SQL
 //
-// A row means yes, none means no. The statement runs in a read-only transaction;
-// its values are bound, never put into its text; a time limit holds. A text is
-// bound as text, and a JSON number that fits 64 bits as a number, so compare
-// with a column of the same kind: MySQL finds that the text 'pi_1' equals the
-// number 0. A row whose first column is 0, false or NULL is neither yes nor no:
-// such is the answer of SELECT count(*) where there is nothing, and it is an
-// error rather than a wrong yes.
+// A row means yes, and no row means no. The statement runs in a read-only transaction with a
+// timeout, and values are bound as parameters. Compare each value with a column of the same
+// type: in MySQL, the string 'pi_1' equals the number 0. A row whose first column is 0,
+// false or NULL is an error, so that SELECT count(*) cannot produce a false yes.
 //
-// A replica may lag, so its "no" is worth nothing and its "yes" is not asked
-// for: a PostgreSQL server in recovery and a MySQL or MariaDB server that is
-// read-only are refused. Where reads may go to a replica that is neither
-// (logical replication, a proxy that splits reads), use an address that does not.
+// A lagging replica could produce a false no. PostgreSQL servers in recovery and read-only
+// MySQL or MariaDB servers are therefore rejected. Logical replicas and proxies that route
+// reads to replicas cannot be detected, so do not use them.
 //
 // # HTTP
 //
-// A GET: 2xx means yes, 404 means no, and all else that it is not known.
-// Redirects are not followed. Values are escaped for the place where they stand,
-// in the path or the query; a value that would be a dot segment is refused. A
-// wrong address answers 404 to everything: try it with an event that is known to
-// have had its effect.
+// The witness sends a GET request. 2xx means yes, 404 means no, and any other status is
+// inconclusive. Redirects are not followed. Values are URL-escaped, and the path values "."
+// and ".." are rejected. A wrong URL returns 404 for every event, so test it with an event
+// that is known to have taken effect.
 //
-// # What a "no" is worth
+// # Acting on a no
 //
-// A "no" says that the effect can't be seen now. That the app can't be working on
-// it any more, and that nobody else has begun, is for the caller to see to.
+// A no means only that the effect is not visible yet. Before retrying, the caller must
+// ensure that the app has finished and that no other attempt has begun.
 package witness

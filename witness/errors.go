@@ -11,22 +11,20 @@ import (
 )
 
 var (
-	// ErrReplica says that the database is a replica, which may lag.
-	ErrReplica = errors.New("the database is a replica, whose word is worth nothing; ask the primary")
-	// ErrEmptyRow says that a query's row is 0, false or NULL.
+	// ErrReplica means that the database is a replica, which may lag.
+	ErrReplica = errors.New("the database is a replica, so its data may be out of date; point witness_db at the primary")
+	// ErrEmptyRow means that the first column of the query's result is 0, false or NULL.
 	ErrEmptyRow = errors.New("the row's first column is 0, false or NULL; select the rows that exist (SELECT 1 FROM ...), not a count")
-	// ErrValue says that a value which the question needs is not in the delivery,
-	// or can't stand where it is to stand.
-	ErrValue = errors.New("a value of the question can't be used")
-	// ErrStatus says that an HTTP witness gave an answer that is neither yes nor
-	// no.
-	ErrStatus = errors.New("neither 2xx nor 404")
-	// ErrTimeout says that there was no answer in time.
-	ErrTimeout = errors.New("no answer in time")
+	// ErrValue means that a value for the query is missing from the request or is unsafe to
+	// use in a URL.
+	ErrValue = errors.New("missing or invalid witness value")
+	// ErrStatus means that an HTTP witness returned a status other than 2xx or 404.
+	ErrStatus = errors.New("expected 2xx or 404")
+	// ErrTimeout means that the witness did not respond in time.
+	ErrTimeout = errors.New("the witness timed out")
 )
 
-// An Error says which rule's question failed, and why. It never holds any of the
-// delivery's values.
+// An Error reports which rule failed and why. It never contains values from the request.
 type Error struct {
 	Rule int // counted from 0
 	Err  error
@@ -37,8 +35,8 @@ func (e *Error) Error() string { return fmt.Sprintf("witness[%d]: %v", e.Rule, e
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// A SQLError is what a database said: its code alone, for its text may hold the
-// delivery's values.
+// A SQLError is a database error. It omits the database's message, which may contain values
+// from the request.
 type SQLError struct {
 	Step string
 	Code string // SQLSTATE, or the number of MySQL's or SQLite's error
@@ -46,8 +44,8 @@ type SQLError struct {
 
 func (e *SQLError) Error() string { return fmt.Sprintf("%s: database error %s", e.Step, e.Code) }
 
-// failed translates a driver's error.
-func failed(step string, err error) error {
+// sanitizeError converts a driver's error to one that contains no request values.
+func sanitizeError(step string, err error) error {
 	var pg *pgconn.PgError
 	var my *mysqldriver.MySQLError
 	var lite *sqlitedriver.Error

@@ -16,11 +16,10 @@ func openMySQL(u *url.URL) (*sql.DB, error) {
 	if u.RawQuery != "" {
 		query = "?" + u.RawQuery
 	}
-	// The driver has a form of its own; user and password are set apart from it,
-	// for they may hold anything.
+	// The driver's DSN format cannot escape credentials, so they are set after parsing.
 	config, err := mysqldriver.ParseDSN("tcp(" + u.Host + ")/" + strings.TrimPrefix(u.EscapedPath(), "/") + query)
 	if err != nil {
-		return nil, errors.New("is no address of a MySQL database: mysql://host:3306/name?tls=true")
+		return nil, errors.New("is not a valid MySQL URL; use the form mysql://host:3306/name?tls=true")
 	}
 	config.User = u.User.Username()
 	config.Passwd, _ = u.User.Password()
@@ -28,14 +27,13 @@ func openMySQL(u *url.URL) (*sql.DB, error) {
 	config.Logger = &mysqldriver.NopLogger{}
 	connector, err := mysqldriver.NewConnector(config)
 	if err != nil {
-		return nil, errors.New("is no address of a MySQL database: mysql://host:3306/name?tls=true")
+		return nil, errors.New("is not a valid MySQL URL; use the form mysql://host:3306/name?tls=true")
 	}
 	return sql.OpenDB(syncConnector{connector}), nil
 }
 
-// A syncConnector makes connections that, on a node of a Galera cluster, wait for
-// what other nodes have committed before they look: else an effect that the app has
-// committed elsewhere is there a little later, and the answer is a wrong no.
+// A syncConnector makes Galera nodes catch up with the cluster before each read. Otherwise
+// the witness could miss an effect that the app committed on another node.
 type syncConnector struct{ driver.Connector }
 
 const unknownVariable = 1193
@@ -48,11 +46,11 @@ func (c syncConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	}
 	e, ok := conn.(driver.ExecerContext)
 	if !ok {
-		return nil, errors.Join(errors.New("the driver can't execute"), conn.Close())
+		return nil, errors.Join(errors.New("the driver does not implement driver.ExecerContext"), conn.Close())
 	}
 	_, err = e.ExecContext(ctx, "SET SESSION wsrep_sync_wait = 1", nil)
-	if stated, is := errors.AsType[*mysqldriver.MySQLError](err); err != nil && !(is && stated.Number == unknownVariable) {
+	if serverErr, is := errors.AsType[*mysqldriver.MySQLError](err); err != nil && !(is && serverErr.Number == unknownVariable) {
 		return nil, errors.Join(err, conn.Close())
 	}
-	return conn, nil // MySQL knows no such variable: it is no Galera node
+	return conn, nil // servers without Galera support do not have the variable
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A kind of database, as far as its SQL differs.
+// A kind is an SQL dialect.
 type kind uint8
 
 const (
@@ -16,23 +16,23 @@ const (
 	sqlite
 )
 
-// A query is a statement with its values' places marked as the driver wants them.
+// A query is an SQL statement that uses the driver's placeholder syntax.
 type query struct {
 	db      *Database
 	timeout time.Duration
 	text    string
-	args    []string // the value's name at each place
-	names   []string // each name once
+	args    []string // the name of each parameter, in order
+	names   []string // the distinct names
 }
 
 var (
-	errNotOneSelect = errors.New("must be one SELECT statement")
-	errOwnPlace     = errors.New("must name its values as :name; ? and $1 are for the driver")
-	errUnended      = errors.New("has a quotation or comment that does not end")
+	errNotOneSelect      = errors.New("must be one SELECT statement")
+	errDriverPlaceholder = errors.New("must use :name placeholders instead of ? or $1")
+	errUnterminated      = errors.New("has an unterminated quote or comment")
 )
 
-// parseQuery marks the values' places in a statement. It looks at no more of the
-// language than quotations, comments and casts, so as to know what is a place.
+// parseQuery replaces each :name with the driver's placeholder. It parses only quotes,
+// comments and casts, in which a colon is not a placeholder.
 func parseQuery(text string, k kind) (*query, error) {
 	p := &parser{text: strings.TrimSpace(text), kind: k, query: &query{}}
 	p.text = strings.TrimSpace(strings.TrimSuffix(p.text, ";"))
@@ -72,9 +72,9 @@ func (p *parser) step() error {
 	case strings.HasPrefix(rest, "::"):
 		return p.copy(2)
 	case c == ':':
-		return p.place(rest)
+		return p.placeholder(rest)
 	case c == '?' && p.kind != postgres:
-		return errOwnPlace
+		return errDriverPlaceholder
 	case c == ';':
 		return errNotOneSelect
 	}
@@ -87,8 +87,8 @@ func (p *parser) copy(n int) error {
 	return nil
 }
 
-// quoted copies a quotation. A quote doubled in it makes two of it, which is as
-// well.
+// quoted copies a quoted string or identifier. A doubled quote is read as two adjacent
+// strings, which gives the same output.
 func (p *parser) quoted(quote byte) error {
 	for i := p.at + 1; i < len(p.text); i++ {
 		switch {
@@ -100,10 +100,10 @@ func (p *parser) quoted(quote byte) error {
 			return p.copy(i + 1 - p.at)
 		}
 	}
-	return errUnended
+	return errUnterminated
 }
 
-// escapes reports whether the quotation at hand is one of PostgreSQL's E'...'.
+// escapes reports whether the current quote starts a PostgreSQL E'...' string.
 func (p *parser) escapes() bool {
 	if p.at == 0 || p.text[p.at-1]|0x20 != 'e' {
 		return false
@@ -111,7 +111,7 @@ func (p *parser) escapes() bool {
 	return p.at == 1 || !isNameByte(p.text[p.at-2]|0x20)
 }
 
-// upTo copies up to a mark; the end of the text will do where it may.
+// upTo copies the text up to and including mark. If orEnd is true, mark may be missing.
 func (p *parser) upTo(mark string, orEnd bool) error {
 	n := strings.Index(p.text[p.at:], mark)
 	switch {
@@ -120,35 +120,35 @@ func (p *parser) upTo(mark string, orEnd bool) error {
 	case orEnd:
 		return p.copy(len(p.text) - p.at)
 	}
-	return errUnended
+	return errUnterminated
 }
 
-// dollar copies a dollar quotation of PostgreSQL's.
+// dollar copies a PostgreSQL dollar-quoted string.
 func (p *parser) dollar(rest string) error {
 	n := 1
 	for n < len(rest) && isNameByte(rest[n]|0x20) {
 		n++
 	}
 	if n == len(rest) || rest[n] != '$' {
-		return errOwnPlace
+		return errDriverPlaceholder
 	}
 	tag := rest[:n+1]
 	end := strings.Index(rest[n+1:], tag)
 	if end < 0 {
-		return errUnended
+		return errUnterminated
 	}
 	return p.copy(len(tag) + end + len(tag))
 }
 
-// place replaces :name by the driver's mark.
-func (p *parser) place(rest string) error {
+// placeholder replaces :name with the driver's placeholder.
+func (p *parser) placeholder(rest string) error {
 	n := 1
 	for n < len(rest) && isNameByte(rest[n]) {
 		n++
 	}
 	name := rest[1:n]
 	if !isName(name) {
-		return p.copy(1) // such as a slice of an array, a[1:2]
+		return p.copy(1) // not a placeholder, as in the array slice a[1:2]
 	}
 	p.at += n
 	q := p.query
@@ -172,8 +172,7 @@ func (p *parser) place(rest string) error {
 	return nil
 }
 
-// isName reports whether s is lower-case letters, digits and underscores, a
-// letter first.
+// isName reports whether s matches [a-z][a-z0-9_]*.
 func isName(s string) bool {
 	if s == "" || s[0] < 'a' || s[0] > 'z' {
 		return false

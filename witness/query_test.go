@@ -30,13 +30,12 @@ func TestParseQuery(t *testing.T) {
 			continue
 		}
 		if q.text != c.want || !slices.Equal(q.args, c.args) {
-			t.Errorf("%s\nbecomes %s %q\nnot     %s %q", c.text, q.text, q.args, c.want, c.args)
+			t.Errorf("parseQuery(%s)\n got %s %q\nwant %s %q", c.text, q.text, q.args, c.want, c.args)
 		}
 	}
 }
 
-// FuzzParseQuery parses any text: its error is one of ours, and what it replaced
-// are the places alone.
+// For any input, parseQuery must return a known error or a query with valid placeholders.
 func FuzzParseQuery(f *testing.F) {
 	f.Add("SELECT ':a', :a -- x\n FROM t", uint8(1))
 	f.Add("SELECT $x$ :a $x$, E'\\'' /* */", uint8(1))
@@ -44,14 +43,14 @@ func FuzzParseQuery(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, k uint8) {
 		q, err := parseQuery(text, kind(k%3+1))
 		if err != nil {
-			if !errors.Is(err, errNotOneSelect) && !errors.Is(err, errOwnPlace) && !errors.Is(err, errUnended) {
-				t.Errorf("%v", err)
+			if !errors.Is(err, errNotOneSelect) && !errors.Is(err, errDriverPlaceholder) && !errors.Is(err, errUnterminated) {
+				t.Errorf("unexpected error: %v", err)
 			}
 			return
 		}
 		for _, name := range q.args {
 			if !isName(name) {
-				t.Errorf("%q is no name", name)
+				t.Errorf("%q is not a valid name", name)
 			}
 		}
 		if strings.Contains(strings.ToLower(q.text), "$0") && !strings.Contains(strings.ToLower(text), "$0") {

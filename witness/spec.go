@@ -9,42 +9,43 @@ import (
 	"oncegate/keyextract"
 )
 
-// DefaultTimeout bounds one question where Options don't.
+// DefaultTimeout is the default for Options.Timeout.
 const DefaultTimeout = 2 * time.Second
 
-// A Spec is one rule. It has one of SQL, HTTP and Otherwise.
+// A Spec is one witness rule. It must set exactly one of SQL, HTTP and Otherwise.
 type Spec struct {
-	// When says for which deliveries the rule is. Without it: for all.
+	// When selects the events that the rule applies to. If it is omitted, the rule applies
+	// to all events.
 	When *keyextract.Condition `yaml:"when"`
-	// With names the values of the delivery that the question needs. A name is
-	// lower-case letters, digits and underscores, and begins with a letter. All
-	// must be used, and must be there: without one of them it is not known.
-	With map[string]keyextract.Part `yaml:"with"`
-	// SQL is one SELECT statement, with :name for each value.
+	// With maps names to the request values that the query uses. A name starts with a letter
+	// and contains lowercase letters, digits and underscores. The query must use every name.
+	// If a value is missing from the request, the outcome stays unknown.
+	With map[string]keyextract.Selector `yaml:"with"`
+	// SQL is one SELECT statement, with a :name placeholder for each value. A row means that
+	// the event took effect.
 	SQL string `yaml:"sql"`
-	// HTTP is the address to ask, with {name} for each value, in its path or
-	// query.
+	// HTTP is a URL to GET, with a {name} placeholder in its path or query for each value. A
+	// 2xx response means that the event took effect, and 404 means that it did not.
 	HTTP string `yaml:"http"`
-	// Otherwise is what happens where nobody can be asked: retry or hold. It
-	// stands alone, as the last rule.
+	// Otherwise is the policy for events that match no other rule: retry or hold. It must be
+	// the only setting of the last rule.
 	Otherwise string `yaml:"otherwise"`
 }
 
-// Options are what rules are compiled with.
+// Options configures Compile.
 type Options struct {
-	// Database is where SQL is asked; nil where no rule has any. It stays the
-	// caller's to close.
+	// Database is required if any rule uses SQL. The caller must close it.
 	Database *Database
-	// Timeout bounds one question. Default DefaultTimeout.
+	// Timeout limits each query or HTTP request. Zero means DefaultTimeout.
 	Timeout time.Duration
 }
 
-// Faults are all that is wrong with a list of rules, one a line.
-type Faults []string
+// SpecErrors lists all validation errors in a set of rules.
+type SpecErrors []string
 
-func (f Faults) Error() string { return strings.Join(f, "\n") }
+func (f SpecErrors) Error() string { return strings.Join(f, "\n") }
 
-// Rules are compiled rules. They don't change, and may be used concurrently.
+// Rules is a compiled list of rules. It is safe for concurrent use.
 type Rules struct {
 	rules []rule
 	web   *web
@@ -52,15 +53,15 @@ type Rules struct {
 
 // A rule is one compiled Spec.
 type rule struct {
-	when  *keyextract.Match // nil: always
+	when  *keyextract.Match // nil matches everything
 	with  *keyextract.Rules
 	sql   *query
 	http  *address
-	other Answer
+	other Result
 }
 
-// Compile checks rules and makes them ready. It asks nobody. Its error is of
-// type Faults.
+// Compile validates and compiles rules without connecting to anything. The error has type
+// SpecErrors.
 func Compile(specs []Spec, o Options) (*Rules, error) {
 	if o.Timeout == 0 {
 		o.Timeout = DefaultTimeout
@@ -68,27 +69,27 @@ func Compile(specs []Spec, o Options) (*Rules, error) {
 	c := &compiler{o: o}
 	r := &Rules{web: newWeb(o.Timeout)}
 	if len(specs) == 0 {
-		c.fault("witness", "has no rules")
+		c.errorf("witness", "has no rules")
 	}
 	for i, s := range specs {
 		r.rules = append(r.rules, c.rule(fmt.Sprintf("witness[%d]", i), s, i == len(specs)-1))
 	}
-	if len(c.faults) > 0 {
-		return nil, c.faults
+	if len(c.errs) > 0 {
+		return nil, c.errs
 	}
 	return r, nil
 }
 
-// Close drops idle connections to those who were asked by HTTP.
+// Close closes idle HTTP connections.
 func (r *Rules) Close() { r.web.client.CloseIdleConnections() }
 
 type compiler struct {
-	o      Options
-	faults Faults
+	o    Options
+	errs SpecErrors
 }
 
-func (c *compiler) fault(field, format string, args ...any) {
-	c.faults = append(c.faults, field+" "+fmt.Sprintf(format, args...))
+func (c *compiler) errorf(field, format string, args ...any) {
+	c.errs = append(c.errs, field+" "+fmt.Sprintf(format, args...))
 }
 
 func (c *compiler) rule(field string, s Spec, last bool) (r rule) {
@@ -99,19 +100,19 @@ func (c *compiler) rule(field string, s Spec, last bool) (r rule) {
 		}
 	}
 	if requested != 1 {
-		c.fault(field, "needs one of sql, http and otherwise")
+		c.errorf(field, "must set exactly one of sql, http and otherwise")
 		return r
 	}
 	if s.Otherwise != "" {
 		return c.otherwise(field, s, last)
 	}
 	if s.When == nil && !last {
-		c.fault(field+".when", "is missing, so that later rules are never looked at")
+		c.errorf(field+".when", "is missing, so the rules after this one can never match")
 	}
 	if s.When != nil {
 		m, err := keyextract.CompileCondition(*s.When)
 		if err != nil {
-			c.fault(field+".when", "%v", err)
+			c.errorf(field+".when", "%v", err)
 		}
 		r.when = m
 	}
@@ -120,29 +121,29 @@ func (c *compiler) rule(field string, s Spec, last bool) (r rule) {
 	} else {
 		r.http = c.http(field, s)
 	}
-	if len(s.With) > 0 { // else the question has a fault
+	if len(s.With) > 0 { // an empty With has already been reported
 		r.with = c.with(field+".with", s.With)
 	}
 	return r
 }
 
-// with compiles where the question's values stand.
-func (c *compiler) with(field string, parts map[string]keyextract.Part) *keyextract.Rules {
-	for name := range parts {
+// with compiles the selectors for a rule's values.
+func (c *compiler) with(field string, selectors map[string]keyextract.Selector) *keyextract.Rules {
+	for name := range selectors {
 		if !isName(name) {
-			c.fault(field, "%q is no name: lower-case letters, digits and underscores, a letter first", name)
+			c.errorf(field, "%q is not a valid name; start with a letter, and use only lowercase letters, digits and underscores", name)
 		}
 	}
-	with, err := keyextract.Compile(keyextract.Spec{Named: parts})
+	with, err := keyextract.Compile(keyextract.Spec{Named: selectors})
 	if err != nil {
-		c.fault(field, "%v", err)
+		c.errorf(field, "%v", err)
 	}
 	return with
 }
 
 func (c *compiler) otherwise(field string, s Spec, last bool) (r rule) {
 	if !last || s.When != nil || s.With != nil {
-		c.fault(field+".otherwise", "stands alone, as the last rule")
+		c.errorf(field+".otherwise", "must be the only setting of the last rule")
 	}
 	switch s.Otherwise {
 	case "retry":
@@ -150,7 +151,7 @@ func (c *compiler) otherwise(field string, s Spec, last bool) (r rule) {
 	case "hold":
 		r.other = Hold
 	default:
-		c.fault(field+".otherwise", "must be retry or hold")
+		c.errorf(field+".otherwise", "must be retry or hold")
 	}
 	return r
 }
@@ -158,16 +159,16 @@ func (c *compiler) otherwise(field string, s Spec, last bool) (r rule) {
 func (c *compiler) sql(rule string, s Spec) *query {
 	field := rule + ".sql"
 	if c.o.Database == nil {
-		c.fault(field, "needs a witness_db to ask")
+		c.errorf(field, "requires witness_db to be set")
 		return nil
 	}
 	q, err := parseQuery(s.SQL, c.o.Database.kind)
 	if err != nil {
-		c.fault(field, "%v", err)
+		c.errorf(field, "%v", err)
 		return nil
 	}
 	q.db, q.timeout = c.o.Database, c.o.Timeout
-	c.used(rule, "sql", s, q.names, ":%s")
+	c.checkNames(rule, "sql", s, q.names, ":%s")
 	return q
 }
 
@@ -175,41 +176,41 @@ func (c *compiler) http(rule string, s Spec) *address {
 	field := rule + ".http"
 	a, err := parseAddress(s.HTTP)
 	if err != nil {
-		c.fault(field, "%v", err)
+		c.errorf(field, "%v", err)
 		return nil
 	}
 	if u, err := url.Parse(s.HTTP); err == nil && u.User != nil {
-		c.fault(field, "must not hold a password")
+		c.errorf(field, "must not contain a user name or password")
 	}
-	c.used(rule, "http", s, a.names, "{%s}")
+	c.checkNames(rule, "http", s, a.names, "{%s}")
 	return a
 }
 
-// used faults names that are asked for and not given, or given and not asked
-// for. A name stands in the question as place says.
-func (c *compiler) used(rule, question string, s Spec, names []string, place string) {
+// checkNames reports names that are used but not defined in With, or defined but not used.
+// placeholder is the format of a name in the query.
+func (c *compiler) checkNames(rule, question string, s Spec, names []string, placeholder string) {
 	field := rule + "." + question
-	requested, places := map[string]bool{}, make([]string, len(names))
+	requested, placeholders := map[string]bool{}, make([]string, len(names))
 	for i, n := range names {
-		requested[n], places[i] = true, fmt.Sprintf(place, n)
+		requested[n], placeholders[i] = true, fmt.Sprintf(placeholder, n)
 	}
 	switch {
 	case len(s.With) == 0 && len(names) == 0:
-		c.fault(field, "asks for no value of the delivery, so that all events would get one answer; write "+place+" where a value belongs, and say under with where it stands", "name")
+		c.errorf(field, "uses no value from the request, so every event would get the same result; add a "+placeholder+" placeholder and define it under `with`", "name")
 		return
 	case len(s.With) == 0:
-		c.fault(rule+".with", "is missing: %s asks for %s; say where it stands in the delivery, as in with: {%s: {json: /data/object/id}}",
-			question, strings.Join(places, ", "), names[0])
+		c.errorf(rule+".with", "is missing: %s uses %s; define where to find it in the request, as in with: {%s: {json: /data/object/id}}",
+			question, strings.Join(placeholders, ", "), names[0])
 		return
 	}
 	for i, n := range names {
 		if _, ok := s.With[n]; !ok {
-			c.fault(field, "asks for %s, which with does not name", places[i])
+			c.errorf(field, "uses %s, which is not defined under `with`", placeholders[i])
 		}
 	}
 	for n := range s.With {
 		if !requested[n] {
-			c.fault(field, "does not use %s", n)
+			c.errorf(field, "does not use %s, which is defined under `with`", n)
 		}
 	}
 }

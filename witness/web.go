@@ -12,87 +12,87 @@ import (
 	"time"
 )
 
-// An address is a URL with places for values: texts[0], names[0], texts[1], ...
+// An address is a URL template: texts[0], placeholders[0], texts[1], and so on.
 type address struct {
-	texts  []string
-	places []string // the name at each place
-	names  []string // each once
-	query  int      // the first place that stands in the query
+	texts        []string
+	placeholders []string // the name of each placeholder, in order
+	names        []string // the distinct names
+	query        int      // index of the first placeholder in the query string
 }
 
 var (
-	errAddress   = errors.New("must be an http or https address")
-	errPlace     = errors.New("may have {name} in its path and query only, a name being lower-case letters, digits and underscores")
-	errPathPlace = errors.New("must not have a fragment")
+	errAddress     = errors.New("must be an http or https URL")
+	errPlaceholder = errors.New("can have {name} placeholders only in its path and query, and names must use lowercase letters, digits and underscores")
+	errFragment    = errors.New("must not have a fragment")
 )
 
-// parseAddress finds the places in an address.
+// parseAddress parses a URL template.
 func parseAddress(text string) (*address, error) {
 	a := &address{query: -1}
 	for rest := text; ; {
 		before, after, found := strings.Cut(rest, "{")
 		if strings.Contains(before, "}") {
-			return nil, errPlace
+			return nil, errPlaceholder
 		}
 		a.texts = append(a.texts, before)
 		if strings.Contains(before, "?") && a.query < 0 {
-			a.query = len(a.places)
+			a.query = len(a.placeholders)
 		}
 		if !found {
 			break
 		}
 		name, after, found := strings.Cut(after, "}")
 		if !found || !isName(name) {
-			return nil, errPlace
+			return nil, errPlaceholder
 		}
-		a.places = append(a.places, name)
+		a.placeholders = append(a.placeholders, name)
 		if !slices.Contains(a.names, name) {
 			a.names = append(a.names, name)
 		}
 		rest = after
 	}
 	if a.query < 0 {
-		a.query = len(a.places)
+		a.query = len(a.placeholders)
 	}
 	u, err := url.Parse(strings.Join(a.texts, "x"))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, errAddress
 	}
 	if u.Fragment != "" {
-		return nil, errPathPlace
+		return nil, errFragment
 	}
 	head := u.Scheme + "://" + u.Host
 	if u.User != nil {
 		head = u.Scheme + "://" + u.User.String() + "@" + u.Host
 	}
-	if len(a.places) > 0 && !strings.HasPrefix(a.texts[0], head+"/") && !strings.HasPrefix(a.texts[0], head+"?") {
-		return nil, errPlace
+	if len(a.placeholders) > 0 && !strings.HasPrefix(a.texts[0], head+"/") && !strings.HasPrefix(a.texts[0], head+"?") {
+		return nil, errPlaceholder
 	}
 	return a, nil
 }
 
-// with returns the address with values in their places.
+// with returns the URL with the placeholders replaced by escaped values.
 func (a *address) with(values map[string]any) (string, error) {
 	var b strings.Builder
 	for i, text := range a.texts {
 		b.WriteString(text)
-		if i == len(a.places) {
+		if i == len(a.placeholders) {
 			break
 		}
-		v := fmt.Sprint(values[a.places[i]])
+		v := fmt.Sprint(values[a.placeholders[i]])
 		if i >= a.query {
 			b.WriteString(url.QueryEscape(v))
 			continue
 		}
 		if v == "." || v == ".." {
-			return "", fmt.Errorf("%w: %s would be a dot segment", ErrValue, a.places[i])
+			return "", fmt.Errorf("%w: %s cannot be '.' or '..' in a URL path", ErrValue, a.placeholders[i])
 		}
 		b.WriteString(url.PathEscape(v))
 	}
 	return b.String(), nil
 }
 
-// web asks by HTTP.
+// web is the client for HTTP witnesses.
 type web struct {
 	client  *http.Client
 	timeout time.Duration
@@ -105,8 +105,8 @@ func newWeb(timeout time.Duration) *web {
 	}}
 }
 
-// ask asks at an address.
-func (w *web) ask(ctx context.Context, a *address, values map[string]any) (Answer, error) {
+// ask sends the GET request and interprets the status.
+func (w *web) ask(ctx context.Context, a *address, values map[string]any) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
 	at, err := a.with(values)
@@ -115,15 +115,15 @@ func (w *web) ask(ctx context.Context, a *address, values map[string]any) (Answe
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
 	if err != nil {
-		return Unknown, fmt.Errorf("%w: the address", ErrValue) // the cause quotes it
+		return Unknown, fmt.Errorf("%w: the resulting URL is invalid", ErrValue) // err would quote request values
 	}
 	r.Header.Set("User-Agent", "oncegate")
 	resp, err := w.client.Do(r)
 	if err != nil {
-		return Unknown, unreached(err)
+		return Unknown, stripURL(err)
 	}
 	defer resp.Body.Close()
-	// What it says beside its status is of no interest, but for the connection.
+	// Drain the body, so that the connection can be reused.
 	_, _ = io.CopyN(io.Discard, resp.Body, 16<<10)
 	switch {
 	case resp.StatusCode >= 200 && resp.StatusCode < 300:
@@ -134,9 +134,9 @@ func (w *web) ask(ctx context.Context, a *address, values map[string]any) (Answe
 	return Unknown, fmt.Errorf("status %d: %w", resp.StatusCode, ErrStatus)
 }
 
-// unreached drops the address from an error of the client's, for it holds the
-// delivery's values.
-func unreached(err error) error {
+// stripURL removes the URL from an HTTP client error, because it contains values from the
+// request.
+func stripURL(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
 		err = u.Err

@@ -8,52 +8,54 @@ import (
 	"oncegate/keyextract"
 )
 
-// An Answer is what a witness says.
-type Answer uint8
+// A Result is the conclusion of a witness check.
+type Result uint8
 
 const (
-	// Unknown: it could not be learned; ask again.
-	Unknown Answer = iota
-	// Yes: the effect exists.
+	// Unknown means that the check failed and should be repeated.
+	Unknown Result = iota
+	// Yes means that the event took effect.
 	Yes
-	// No: the effect can't be seen.
+	// No means that no effect is visible.
 	No
-	// Retry: nobody can be asked; go on as with on_unknown: retry.
+	// Retry means that no query applies and the event should be handled as with "on_unknown:
+	// retry".
 	Retry
-	// Hold: nobody can be asked; go on as with on_unknown: hold.
+	// Hold means that no query applies and the event should be handled as with "on_unknown:
+	// hold".
 	Hold
 )
 
-// String returns the answer's word.
-func (a Answer) String() string { return [...]string{"unknown", "yes", "no", "retry", "hold"}[a] }
+// String returns the result's name in lowercase.
+func (a Result) String() string { return [...]string{"unknown", "yes", "no", "retry", "hold"}[a] }
 
-// Ask asks, by the first rule that is for the delivery, whether the event has
-// had its effect. Where the answer is Unknown, the error, an *Error, says why.
-func (r *Rules) Ask(ctx context.Context, doc *keyextract.Document) (Answer, error) {
+// Ask uses the first matching rule to check whether the event took effect. If the result is
+// Unknown, the error is an *Error.
+func (r *Rules) Ask(ctx context.Context, doc *keyextract.Document) (Result, error) {
 	for i := range r.rules {
 		rule := &r.rules[i]
 		if rule.when != nil {
-			holds, err := rule.when.Holds(doc)
+			matches, err := rule.when.Matches(doc)
 			if err != nil {
 				return Unknown, &Error{i, err}
 			}
-			if !holds {
+			if !matches {
 				continue
 			}
 		}
 		if rule.other != Unknown {
 			return rule.other, nil
 		}
-		answer, err := r.ask(ctx, rule, doc)
+		result, err := r.ask(ctx, rule, doc)
 		if err != nil {
 			return Unknown, &Error{i, err}
 		}
-		return answer, nil
+		return result, nil
 	}
 	return Hold, nil
 }
 
-func (r *Rules) ask(ctx context.Context, rule *rule, doc *keyextract.Document) (Answer, error) {
+func (r *Rules) ask(ctx context.Context, rule *rule, doc *keyextract.Document) (Result, error) {
 	found, err := rule.with.Extract(doc)
 	if err != nil {
 		return Unknown, err
@@ -63,7 +65,7 @@ func (r *Rules) ask(ctx context.Context, rule *rule, doc *keyextract.Document) (
 	for _, name := range names {
 		v, ok := found.Named[name]
 		if !ok || v.Text == "" {
-			return Unknown, fmt.Errorf("%w: %s is not in the delivery", ErrValue, name)
+			return Unknown, fmt.Errorf("%w: %s was not found in the request", ErrValue, name)
 		}
 		values[name] = rule.value(v)
 	}
@@ -73,7 +75,7 @@ func (r *Rules) ask(ctx context.Context, rule *rule, doc *keyextract.Document) (
 	return r.web.ask(ctx, rule.http, values)
 }
 
-// names returns the names of the values that the question needs.
+// names returns the names of the values that the rule uses.
 func (r *rule) names() []string {
 	if r.sql != nil {
 		return r.sql.names
@@ -81,8 +83,8 @@ func (r *rule) names() []string {
 	return r.http.names
 }
 
-// value makes of a value what is bound. PostgreSQL reads a text as whatever the
-// place needs, exactly; elsewhere a number is one, as far as it fits.
+// value converts v to a query parameter. PostgreSQL converts text to the required type
+// without loss. Other databases get booleans and 64-bit integers as such.
 func (r *rule) value(v keyextract.Value) any {
 	if r.sql == nil || r.sql.db.kind == postgres {
 		return v.Text

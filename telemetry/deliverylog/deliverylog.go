@@ -1,42 +1,35 @@
-// Package deliverylog keeps what happened to each event: a record for each
-// delivery that had an event key, and one for each decision of an operator.
+// Package deliverylog records the history of each event: its deliveries, inbox attempts,
+// witness results and operators' decisions.
 //
-//	recorder := evidence.NewRecorder(evidence.Options{Namespace: "shop", Store: store, Log: log})
+//	recorder := deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: store, Log: log})
 //	defer recorder.Close(ctx)
-//	recorder.Record(&outcome)            // from the one sink of all outcomes
-//	entries, err := store.Find(ctx, evidence.Query{Namespace: "shop", Key: key})
+//	recorder.Record(&outcome)
+//	entries, err := store.Find(ctx, deliverylog.Query{Namespace: "shop", Digest: key.Digest, Limit: 100})
 //
-// # Beside the way, never in it
+// # Buffering
 //
-// Record puts an outcome into memory and returns. A goroutine writes what has
-// gathered, once a second or 4096 entries. So a replay is as fast with
-// evidence as without, and a store that is out costs nothing but evidence.
+// Record only updates a buffer. A goroutine writes the buffer once a second, or when it has
+// 4096 entries. A slow or unavailable log store therefore never delays a delivery.
 //
-// # Bounded
+// Deliveries of one event with the same result, status, attempt and sender share an entry
+// with a counter, so a flood of duplicates needs few rows. Entries are dropped if the buffer
+// is full or the store rejects their data. [Recorder.Dropped] counts both cases.
 //
-// Deliveries of one event that are alike (same result, status, attempt and
-// sender) share an entry, which counts them: a storm of a million duplicates is
-// one row that is written anew once a second. Entries in memory are bounded in
-// number and bytes. What does not fit is not written, nor what the store refuses for
-// what it holds; Dropped counts both.
+// # Unauthenticated requests
 //
-// # What is not evidence
+// A request that is rejected before its event key is known could come from anyone, so it
+// gets no entry. The most recent ones are kept in memory (see [Recorder.Rejections]).
+// Observed routes log deliveries that have a valid event key. Entries for unauthenticated
+// deliveries are rate-limited, so that an attacker cannot fill the store.
 //
-// A delivery that was refused before it had an event key could be anybody's. It
-// gets no entry: it is counted, and the last few are kept in memory (Refused), of
-// which replicas show each other a bounded number.
-// One of an observed route is evidence where it has an event
-// key that enforcing would have taken; what nothing proves there is bounded in
-// bytes, for each route and for all, for a stranger could fill the store with it.
+// # Personal data
 //
-// # What an entry holds
-//
-// Of the request no body, no header but those that say which try this is, no
-// credential. Of the app's answer to an attempt its status, the headers that a
-// claim keeps, and, where the route lets it be kept, the first of its body. The
-// sender's address, and an operator's name and reason, are personal data: they
-// go with the entry's retention, and with Forget. Where there is a key, all of
-// it but what one selects and counts by is encrypted in the store (Facts).
+// Entries never contain request bodies or credentials. The only request headers in them are
+// the provider's retry headers. They contain the status and stored headers of the app's
+// response and, if the route allows it, the start of the body. They also contain the
+// sender's address, or an operator's name and reason. Entries are deleted when their
+// retention ends or by Store.Forget. If an encryption key is configured, [Details] are
+// encrypted.
 package deliverylog
 
 import (
@@ -49,100 +42,99 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A Kind says what an entry is about.
+// A Kind is the type of an entry.
 type Kind uint8
 
 const (
-	// KindDelivery: one delivery, or several that are alike.
+	// KindDelivery is one delivery or several similar ones.
 	KindDelivery Kind = iota
-	// KindDecision: what an operator decided. Result is the verb.
+	// KindDecision is an operator's decision. Result is the action.
 	KindDecision
-	// KindWitness: what a witness said when it was asked. Result is its word.
+	// KindWitness is a witness query. Result is what the witness reported.
 	KindWitness
-	// KindAttempt: the inbox's attempt at a stored event, which is no sender's delivery.
+	// KindAttempt is an inbox worker's attempt to deliver a stored event.
 	KindAttempt
 )
 
-// An ID names an entry: when it began, so that an index of IDs grows at its end, and a
-// random value. Writing an entry whose ID is there already replaces it,
-// so that every write may be repeated.
+// An ID identifies an entry. It is a timestamp followed by random bytes, so that new IDs are
+// appended to the index. Writing an existing ID replaces the entry, which makes writes
+// idempotent.
 type ID [16]byte
 
-// An Entry is what is known of one delivery, or of Count that are alike.
+// An Entry describes Count similar deliveries, or another occurrence of the given Kind.
 type Entry struct {
 	ID  ID
 	Key lock.Key
-	// First and Last are when the first and the last of them arrived, by the
-	// clock of the host that took them; kept to the microsecond.
+	// First and Last are the arrival times of the first and last delivery, on the receiving
+	// host's clock. They are stored with microsecond precision.
 	First, Last time.Time
 	Count       int
 	Kind        Kind
 	Route       string
 	Provider    string
 	Result      string
-	Status      int // 0: nobody was left to answer
-	// Duplicate says that the event had been seen before; Late that this was
-	// longer ago than LateAfter.
+	Status      int // HTTP status; 0 if no response was sent
+	// Duplicate is true if the event had been seen before. Late is true if it was first seen
+	// more than LateAfter ago.
 	Duplicate, Late bool
-	// Tags are the event's, as name=value, on its first delivery. A store keeps hashes of
-	// their values to search by, and does not return them.
+	// Tags are the event's tags as name=value, and are set only for its first delivery. A
+	// store indexes hashes of the values and does not return the tags.
 	Tags []string
-	Facts
+	Details
 }
 
-// Facts are what an entry says besides. All of it may be zero. A store encrypts
-// them where it was given a key.
-type Facts struct {
-	Text      string  `json:"key,omitempty"`         // the event key
-	Attempt   int     `json:"attempt,omitempty"`     // the attempt that it made, or whose answer it got
-	AppStatus int     `json:"app_status,omitempty"`  // what the app answered to the attempt
-	Answer    *Answer `json:"answer,omitempty"`      // the rest of that answer, as far as it may be kept
-	SecondRun bool    `json:"second_run,omitempty"`  // the attempt followed one that may have taken effect
-	Differs   bool    `json:"differs,omitempty"`     // the payload was not the one that the claim began with
-	Stub      bool    `json:"stub,omitempty"`        // the replayed answer had lost its body
-	Total     int64   `json:"total_us,omitempty"`    // the longest that one of them took, in microseconds
-	Waited    int64   `json:"waited_us,omitempty"`   // the longest wait for another's attempt, in microseconds
-	Upstream  int64   `json:"upstream_us,omitempty"` // the longest that the app took, in microseconds
-	Remote    string  `json:"remote,omitempty"`      // the sender's address, behind trusted proxies
-	Retry     string  `json:"retry,omitempty"`       // what the sender's headers say of which try this is
-	Payload   string  `json:"payload,omitempty"`     // the SHA-256 of the first one's body, in hex
-	Error     string  `json:"error,omitempty"`       // the kind of failure, in a word
-	Detail    string  `json:"detail,omitempty"`      // the failure, in oncegate's own words
-	Who       string  `json:"who,omitempty"`         // who decided
-	Why       string  `json:"why,omitempty"`         // the reason that they gave
-	State     string  `json:"state,omitempty"`       // what the claim became by the decision
-	Sealed    bool    `json:"sealed,omitempty"`      // the other facts can't be read: their key is missing
+// Details contains the optional fields of an entry. A store encrypts them if it has a key.
+type Details struct {
+	Text       string    `json:"key,omitempty"`         // the event key
+	Attempt    int       `json:"attempt,omitempty"`     // the number of the attempt that was made or replayed
+	AppStatus  int       `json:"app_status,omitempty"`  // the HTTP status of the app's response
+	Response   *Response `json:"response,omitempty"`    // the stored part of the app's response
+	SecondRun  bool      `json:"second_run,omitempty"`  // the attempt followed one that may have taken effect
+	Differs    bool      `json:"differs,omitempty"`     // the payload differed from the one recorded in the claim
+	Stub       bool      `json:"stub,omitempty"`        // the response was replayed without its body
+	Total      int64     `json:"total_us,omitempty"`    // the longest total time of these deliveries, in microseconds
+	Waited     int64     `json:"waited_us,omitempty"`   // the longest wait for a running attempt, in microseconds
+	Upstream   int64     `json:"upstream_us,omitempty"` // the app's longest response time, in microseconds
+	Remote     string    `json:"remote,omitempty"`      // the sender's IP address
+	Retry      string    `json:"retry,omitempty"`       // the provider's retry headers
+	Payload    string    `json:"payload,omitempty"`     // the SHA-256 of the first delivery's body, in hex
+	Error      string    `json:"error,omitempty"`       // a short error code
+	Detail     string    `json:"detail,omitempty"`      // the error message
+	Who        string    `json:"who,omitempty"`         // the operator who made the decision
+	Why        string    `json:"why,omitempty"`         // the operator's reason
+	State      string    `json:"state,omitempty"`       // the event's status after the decision
+	Unreadable bool      `json:"unreadable,omitempty"`  // the other details are corrupt, or their encryption key is missing
 }
 
-// An Answer is what is kept of the app's answer to one attempt.
-type Answer struct {
-	Header []Line `json:"header,omitempty"` // the lines that a claim would keep
-	Size   int    `json:"size"`             // bytes of its body; of one too large to be kept, those that were read
-	Kept   int    `json:"kept,omitempty"`   // how many of them are kept
-	Body   []byte `json:"body,omitempty"`   // the bytes that are kept
+// A Response is the stored part of the app's response to one attempt.
+type Response struct {
+	Header []HeaderLine `json:"header,omitempty"` // the stored headers
+	Size   int          `json:"size"`             // the body size in bytes; for an oversized body, the number of bytes read
+	Stored int          `json:"stored,omitempty"` // the number of body bytes stored
+	Body   []byte       `json:"body,omitempty"`   // the start of the body
 }
 
-// A Line is one header line.
-type Line struct {
+// A HeaderLine is one header line.
+type HeaderLine struct {
 	Name  string `json:"name"`  // the header's name
-	Value string `json:"value"` // its value
+	Value string `json:"value"` // the header's value
 }
 
-// answerOf is what an outcome says of the app's answer; nil where there was none.
-func answerOf(o *outcome.Outcome) *Answer {
-	if o.AppAnswer == nil {
+// responseOf returns the app's response from o, or nil if there was none.
+func responseOf(o *outcome.Outcome) *Response {
+	if o.AppResponse == nil {
 		return nil
 	}
-	a := &Answer{Size: o.AppSize, Kept: len(o.AppAnswer.Body), Body: o.AppAnswer.Body}
-	a.Header = slices.Grow(a.Header, len(o.AppAnswer.Header))
-	for _, l := range o.AppAnswer.Header {
-		a.Header = append(a.Header, Line(l))
+	a := &Response{Size: o.AppSize, Stored: len(o.AppResponse.Body), Body: o.AppResponse.Body}
+	a.Header = slices.Grow(a.Header, len(o.AppResponse.Header))
+	for _, l := range o.AppResponse.Header {
+		a.Header = append(a.Header, HeaderLine(l))
 	}
 	return a
 }
 
-// size is how many bytes it takes in memory.
-func (a *Answer) size() int {
+// size returns the approximate memory use in bytes.
+func (a *Response) size() int {
 	if a == nil {
 		return 0
 	}
@@ -153,49 +145,49 @@ func (a *Answer) size() int {
 	return n
 }
 
-// LateAfter is how long after an event's first delivery a duplicate is late: by
-// then, what remembers events for minutes has forgotten them.
+// LateAfter is the time after an event's first delivery from which a duplicate counts as
+// late. Deduplication with a short window would miss such duplicates.
 const LateAfter = 5 * time.Minute
 
-// ErrBadEntry says that a store will never take one of the entries, for what it holds.
-var ErrBadEntry = errors.New("the store refuses what an entry holds")
+// ErrBadEntry means that a store rejected the data in an entry, so retrying will not help.
+var ErrBadEntry = errors.New("the database rejected the data in an entry")
 
-// A Store keeps entries. Its clock is that of those who write.
+// A Store persists entries. It uses the callers' timestamps instead of its own clock.
 //
-// An error means "not known whether written"; the same call may be repeated. It
-// is a lock.ErrUnavailable where the store is out of reach. All methods may be
-// called concurrently; slices stay their owner's.
+// A write that returns an error may still have been applied, and is safe to repeat. If the
+// store is unreachable, errors wrap lock.ErrUnavailable. Methods are safe for concurrent use
+// and do not retain or modify slices.
 type Store interface {
-	// Write adds entries, or replaces those whose ID is there. Where one of them is at
-	// fault, its error is ErrBadEntry.
+	// Write adds entries, replacing any with the same ID. It returns ErrBadEntry if an entry
+	// has invalid data.
 	Write(ctx context.Context, entries []Entry) error
-	// Find returns up to q.Limit entries, the newest of them, in the order in
-	// which they began.
+	// Find returns the newest q.Limit matching entries, sorted by First in ascending order.
 	Find(ctx context.Context, q Query) ([]Entry, error)
-	// Figures sums up the deliveries that came since.
+	// Figures counts the deliveries since the given time, by route and result.
 	Figures(ctx context.Context, namespace string, since time.Time) ([]Figure, error)
 	// Forget removes all entries about a key.
 	Forget(ctx context.Context, key lock.Key) error
-	// Scrub takes what was replaced or removed out of the store's log, where it can.
+	// Scrub removes replaced and deleted data from the write-ahead log, if the store
+	// supports that.
 	Scrub(ctx context.Context) error
-	// Purge removes up to limit entries whose last delivery came before, and
-	// says how many it removed.
+	// Purge deletes up to limit entries whose Last is earlier than before, and returns the
+	// number deleted.
 	Purge(ctx context.Context, namespace string, before time.Time, limit int) (int, error)
 	Close() error
 }
 
-// A Query selects entries; zero fields select all.
+// A Query selects entries. Optional fields with zero values match everything.
 type Query struct {
 	Namespace string // required
 	Scope     string
 	Digest    lock.Digest
 	Result    string
-	// TagValue selects the entries of events that have a tag with this value, and perhaps of
-	// a few others; of more events than Limit, some of the last days. A number sign before
-	// it makes no difference. Types, amounts and currencies are not found by it.
+	// TagValue selects events that have a tag with this value, ignoring a leading "#". Hash
+	// collisions can cause false matches. If more than Limit events match, recent days are
+	// preferred. Type, amount and currency tags are not searchable.
 	TagValue     string
-	Decisions    bool      // those of KindDecision
-	Since, Until time.Time // bound Last, and are included
+	Decisions    bool      // select only KindDecision
+	Since, Until time.Time // inclusive bounds on Last
 	Limit        int       // required
 }
 

@@ -14,11 +14,11 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// Options say what NewRecorder needs.
+// Options configures a Recorder.
 type Options struct {
 	Namespace string
-	// Store is where entries are written to. Nil: none is kept, and only what was
-	// refused is sampled. The caller closes it, after the Recorder.
+	// Store receives the entries. If it is nil, only rejection samples are kept. The caller
+	// must close it after closing the Recorder.
 	Store Store
 	// Retention is how long entries are kept after their last delivery.
 	Retention time.Duration
@@ -29,25 +29,25 @@ const (
 	writeEvery = time.Second
 	writeTime  = 10 * time.Second
 	purgeEvery = time.Minute
-	// What is removed after a write, beyond as much as that has added.
-	purgeMost  = 4096
+	// Each purge deletes up to maxPurge more entries than the preceding write added.
+	maxPurge   = 4096
 	purgeBatch = 1024
-	// An entry takes in what is alike for this long, and then another begins. A
-	// witness that can't tell is asked again and again, for days.
+	// Similar deliveries within one window share an entry. The window for witness results is
+	// longer, because an inconclusive witness may be polled for days.
 	window        = time.Minute
 	witnessWindow = time.Hour
-	// What may be in memory.
-	mostEntries = 16 << 10
-	mostBytes   = 16 << 20
-	// So many entries are written together, and at once when they have gathered.
-	batch = mostEntries / 4
-	// What an entry takes besides its texts.
+	// Limits on the buffer.
+	maxEntries = 16 << 10
+	maxBytes   = 16 << 20
+	// batch is the number of unwritten entries that triggers an immediate write.
+	batch = maxEntries / 4
+	// entryBytes estimates the size of an entry without its strings.
 	entryBytes = 512
-	// Items of one delivery that get an entry each.
-	mostItems = 256
+	// maxItems limits the number of events logged for one batch delivery.
+	maxItems = 256
 )
 
-// A group is what deliveries that share an entry have in common.
+// A group contains the fields that must be equal for deliveries to share an entry.
 type group struct {
 	kind              Kind
 	scope, key, route string
@@ -57,7 +57,7 @@ type group struct {
 	duplicate, late   bool
 }
 
-// window is how long an entry of the group takes in what is alike.
+// window returns how long similar deliveries are merged into one entry.
 func (g *group) window() time.Duration {
 	if g.kind == KindWitness {
 		return witnessWindow
@@ -65,8 +65,8 @@ func (g *group) window() time.Duration {
 	return window
 }
 
-// recurs reports whether another delivery may be alike: an attempt is fresh once, and an event
-// is stored once.
+// recurs reports whether another delivery could belong to the same group. Each attempt runs
+// only once, and each event is stored only once.
 func (g *group) recurs() bool {
 	return g.result != outcome.Fresh && (g.result != outcome.Accepted || g.duplicate)
 }
@@ -75,37 +75,37 @@ func (g *group) recurs() bool {
 type bufferedEntry struct {
 	Entry
 	group group
-	dirty bool // it has to be written
-	held  bool // it counts against the bounds
+	dirty bool // has unwritten changes
+	held  bool // counted towards the buffer limits
 }
 
-// A Recorder gathers evidence and writes it behind. Its methods may be called
-// concurrently.
+// A Recorder buffers entries and writes them in the background. It is safe for concurrent
+// use.
 type Recorder struct {
-	o       Options
-	dropped atomic.Int64
-	purged  atomic.Int64 // see Purged; in Unix nanoseconds
-	refused refusalRing
-	full    chan struct{} // holds one: a batch has gathered
-	stop    context.CancelFunc
-	done    sync.WaitGroup
-	// badEntry says that the store has refused one.
+	o        Options
+	dropped  atomic.Int64
+	purged   atomic.Int64 // see Purged; in Unix nanoseconds
+	rejected rejectionRing
+	full     chan struct{} // signals that a batch is ready; capacity 1
+	stop     context.CancelFunc
+	done     sync.WaitGroup
+	// badEntry logs only the first rejected entry.
 	badEntry sync.Once
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	groups map[group]*bufferedEntry
-	dirty  []*bufferedEntry // in the order in which they became so
-	// What is held.
+	dirty  []*bufferedEntry // entries to write, oldest first
+	// The current size of the buffer.
 	entries, bytes int
 	closed         bool
-	// What is unproven, of each route and of all.
-	unproven    map[string]*allowance
-	unprovenAll allowance
+	// Rate limits for unauthenticated deliveries, per route and in total.
+	unauthenticated    map[string]*allowance
+	unauthenticatedAll allowance
 }
 
 // NewRecorder returns a Recorder that writes until it is closed.
 func NewRecorder(o Options) *Recorder {
-	r := &Recorder{o: o, full: make(chan struct{}, 1), groups: map[group]*bufferedEntry{}, unproven: map[string]*allowance{}}
+	r := &Recorder{o: o, full: make(chan struct{}, 1), groups: map[group]*bufferedEntry{}, unauthenticated: map[string]*allowance{}}
 	ctx, stop := context.WithCancel(context.Background())
 	r.stop = stop
 	if o.Store != nil {
@@ -115,28 +115,28 @@ func NewRecorder(o Options) *Recorder {
 	return r
 }
 
-// Record takes in an outcome. It only touches memory.
+// Record adds an outcome to the buffer. It does no I/O.
 func (r *Recorder) Record(o *outcome.Outcome) {
-	left := r.o.Store != nil || o.Result != outcome.Observed // a trace, in evidence or in a claim
+	left := r.o.Store != nil || o.Result != outcome.Observed // the delivery appears in the log or in a claim
 	if o.Key == "" || !left {
-		r.refused.note(o)
+		r.rejected.note(o)
 		return
 	}
 	if r.o.Store == nil {
 		return
 	}
-	r.item(o, o.Key)
+	r.recordEvent(o, o.Key)
 	for i, key := range o.MoreKeys {
-		if i == mostItems {
+		if i == maxItems {
 			r.dropped.Add(int64(len(o.MoreKeys) - i))
 			return
 		}
-		r.item(o, key)
+		r.recordEvent(o, key)
 	}
 }
 
-// item takes in an outcome as evidence about one event.
-func (r *Recorder) item(o *outcome.Outcome, key string) {
+// recordEvent records an outcome for one event key.
+func (r *Recorder) recordEvent(o *outcome.Outcome, key string) {
 	attempt := o.Attempt
 	if o.Attempts != nil {
 		attempt = o.Attempts[key]
@@ -148,28 +148,28 @@ func (r *Recorder) item(o *outcome.Outcome, key string) {
 	if o.FromInbox {
 		g.kind = KindAttempt
 	}
-	r.gather(g, o)
+	r.add(g, o)
 }
 
-// Witnessed takes in what a witness said about an event. It only touches memory.
-func (r *Recorder) Witnessed(key lock.Key, text string, stated lock.WitnessResult, err error) {
+// RecordWitness adds a witness result to the buffer. It does no I/O.
+func (r *Recorder) RecordWitness(key lock.Key, text string, result lock.WitnessResult, err error) {
 	if r.o.Store == nil {
 		return
 	}
-	o := outcome.Outcome{Result: outcome.Result(stated.String()), At: time.Now()}
+	o := outcome.Outcome{Result: outcome.Result(result.String()), At: time.Now()}
 	if err != nil {
 		o.Detail = err.Error()
 	}
-	r.gather(group{kind: KindWitness, scope: key.Scope, key: text, result: o.Result}, &o)
+	r.add(group{kind: KindWitness, scope: key.Scope, key: text, result: o.Result}, &o)
 }
 
-// gather takes in an outcome as one of a group.
-func (r *Recorder) gather(g group, o *outcome.Outcome) {
+// add merges an outcome into its group's entry, creating the entry if necessary.
+func (r *Recorder) add(g group, o *outcome.Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.groups[g]
 	if e == nil || o.At.Sub(e.First) >= g.window() {
-		e = r.begin(g, o)
+		e = r.newEntry(g, o)
 		if e == nil {
 			r.dropped.Add(1)
 			return
@@ -194,13 +194,14 @@ func (r *Recorder) gather(g group, o *outcome.Outcome) {
 	}
 }
 
-// begin makes an entry for a group; nil where there is no room.
-func (r *Recorder) begin(g group, o *outcome.Outcome) *bufferedEntry {
+// newEntry adds an entry for a group. It returns nil if a limit has been reached or the
+// Recorder is closed.
+func (r *Recorder) newEntry(g group, o *outcome.Outcome) *bufferedEntry {
 	e := &bufferedEntry{group: g, Entry: Entry{
 		ID: newID(o.At), First: o.At, Last: o.At, Kind: g.kind,
 		Route: o.Route, Provider: o.Provider, Result: string(o.Result), Status: o.Status, Duplicate: o.Duplicate, Late: g.late,
-		Facts: Facts{
-			Text: g.key, Attempt: g.attempt, AppStatus: o.AppStatus, Answer: answerOf(o), SecondRun: o.SecondRun, Differs: o.Differs, Stub: o.Stub,
+		Details: Details{
+			Text: g.key, Attempt: g.attempt, AppStatus: o.AppStatus, Response: responseOf(o), SecondRun: o.SecondRun, Differs: o.Differs, Stub: o.Stub,
 			Retry: o.Retry, Error: string(o.Error), Detail: outcome.Cut(o.Detail),
 		},
 	}}
@@ -214,11 +215,11 @@ func (r *Recorder) begin(g group, o *outcome.Outcome) *bufferedEntry {
 	if o.Payload != (lock.Digest{}) {
 		e.Payload = o.Payload.String()
 	}
-	if r.closed || r.entries >= mostEntries || r.bytes+e.size() > mostBytes || o.Unproven && !r.unprovenRoom(o.At, e) {
+	if r.closed || r.entries >= maxEntries || r.bytes+e.size() > maxBytes || o.Unauthenticated && !r.allowUnauthenticated(o.At, e) {
 		return nil
 	}
 	if old := r.groups[g]; old != nil && !old.dirty {
-		r.drop(old) // one that is dirty is held until it is written
+		r.drop(old) // a dirty entry is released after it has been written
 	}
 	if g.recurs() {
 		r.groups[g] = e
@@ -244,15 +245,15 @@ func (r *Recorder) drop(e *bufferedEntry) {
 }
 
 func (e *bufferedEntry) size() int {
-	n := entryBytes + 2*len(e.Text) + len(e.Retry) + len(e.Detail) + e.Answer.size()
+	n := entryBytes + 2*len(e.Text) + len(e.Retry) + len(e.Detail) + e.Response.size()
 	for _, tag := range e.Tags {
 		n += len(tag)
 	}
 	return n
 }
 
-// Decided completes the entry of an operator's decision: made now.
-func Decided(e Entry) Entry {
+// NewDecision returns e as an audit log entry, with a new ID and the current time.
+func NewDecision(e Entry) Entry {
 	e.First = time.Now()
 	e.ID, e.Kind, e.Count = newID(e.First), KindDecision, 1
 	e.Last = e.First
@@ -265,25 +266,24 @@ func newID(at time.Time) (id ID) {
 	return id
 }
 
-// Dropped is how many deliveries' evidence was not written, since the start.
+// Dropped returns the total number of deliveries that could not be logged.
 func (r *Recorder) Dropped() int64 { return r.dropped.Load() }
 
-// Purged is when what is past retention was last removed, or there was nothing to
-// remove. Before that it is the start, so that a purge which never succeeds is overdue
-// too; zero: there is no store.
-func (r *Recorder) Purged() time.Time {
+// LastPurge returns the time of the last successful purge. Until there is one, it returns
+// the start time, so that alerts also detect a purge that never succeeds. Without a store,
+// it returns the zero time.
+func (r *Recorder) LastPurge() time.Time {
 	if at := r.purged.Load(); at != 0 {
 		return time.Unix(0, at)
 	}
 	return time.Time{}
 }
 
-// Refused returns samples of the deliveries that were refused last, the newest
-// first.
-func (r *Recorder) Refused() []RefusalSample { return r.refused.samples() }
+// Rejections returns samples of recently rejected deliveries, newest first.
+func (r *Recorder) Rejections() []RejectionSample { return r.rejected.samples() }
 
-// Close writes what has gathered until ctx is over. What is left then counts as
-// dropped, and is logged.
+// Close writes the buffered entries until ctx is done or a write fails. It counts the rest
+// as dropped and logs a warning.
 func (r *Recorder) Close(ctx context.Context) {
 	r.mu.Lock()
 	r.closed = true
@@ -306,7 +306,7 @@ func (r *Recorder) Close(ctx context.Context) {
 	}
 	if lost > 0 {
 		r.dropped.Add(int64(lost))
-		r.o.Log.Warn("evidence could not be written before the end", "deliveries", lost)
+		r.o.Log.Warn("could not flush the delivery log before shutdown", "deliveries", lost)
 	}
 	r.dirty = nil
 }

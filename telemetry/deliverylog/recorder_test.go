@@ -18,27 +18,27 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A table is a store in memory that can be out.
-type table struct {
+// A fakeStore is an in-memory Store that can simulate failures.
+type fakeStore struct {
 	deliverylog.Store
-	mu      sync.Mutex // guards what follows
-	rows    map[deliverylog.ID]deliverylog.Entry
-	out     bool
-	lost    bool // written, and the reply lost
-	written int
-	purged  time.Time
-	old     int // rows past retention
-	kept    bool
-	// meanwhile is called while rows are written, if it is there.
+	mu         sync.Mutex // guards the fields below
+	rows       map[deliverylog.ID]deliverylog.Entry
+	down       bool
+	lost       bool // writes succeed but return an error
+	written    int
+	purged     time.Time
+	old        int // rows past retention
+	purgeFails bool
+	// meanwhile, if not nil, is called during each Write.
 	meanwhile func()
 }
 
 var errOut = errors.New("out")
 
-func (s *table) Write(_ context.Context, entries []deliverylog.Entry) error {
+func (s *fakeStore) Write(_ context.Context, entries []deliverylog.Entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.out {
+	if s.down {
 		return errOut
 	}
 	if s.meanwhile != nil {
@@ -54,10 +54,10 @@ func (s *table) Write(_ context.Context, entries []deliverylog.Entry) error {
 	return nil
 }
 
-func (s *table) Purge(_ context.Context, _ string, before time.Time, limit int) (int, error) {
+func (s *fakeStore) Purge(_ context.Context, _ string, before time.Time, limit int) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.kept {
+	if s.purgeFails {
 		return 0, errOut
 	}
 	s.purged = before
@@ -66,35 +66,34 @@ func (s *table) Purge(_ context.Context, _ string, before time.Time, limit int) 
 	return n, nil
 }
 
-// left is how many rows are past retention.
-func (s *table) left() int {
+// left returns the number of expired rows that have not been purged.
+func (s *fakeStore) left() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.old
 }
 
-func (s *table) set(out, lost bool) {
+func (s *fakeStore) set(out, lost bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.out, s.lost = out, lost
+	s.down, s.lost = out, lost
 }
 
-// all returns what is there.
-func (s *table) all() map[deliverylog.ID]deliverylog.Entry {
+func (s *fakeStore) all() map[deliverylog.ID]deliverylog.Entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.rows)
 }
 
-// writes is how many entries were written, again ones too.
-func (s *table) writes() int {
+// writes returns the number of entries written, including rewrites.
+func (s *fakeStore) writes() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.written
 }
 
-// deliveries is how many the rows stand for.
-func (s *table) deliveries() (n int) {
+// deliveries returns the sum of the rows' counts.
+func (s *fakeStore) deliveries() (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.rows {
@@ -103,11 +102,11 @@ func (s *table) deliveries() (n int) {
 	return n
 }
 
-// bubble runs a test with a recorder in a bubble of its own time.
-func bubble(t *testing.T, name string, test func(t *testing.T, r *deliverylog.Recorder, s *table)) {
+// bubble runs a subtest with a new Recorder and a fake clock.
+func bubble(t *testing.T, name string, test func(t *testing.T, r *deliverylog.Recorder, s *fakeStore)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &table{rows: map[deliverylog.ID]deliverylog.Entry{}}
+			s := &fakeStore{rows: map[deliverylog.ID]deliverylog.Entry{}}
 			r := deliverylog.NewRecorder(deliverylog.Options{Namespace: "shop", Store: s, Retention: time.Hour, Log: slog.New(slog.DiscardHandler)})
 			test(t, r, s)
 			r.Close(t.Context())
@@ -123,43 +122,43 @@ func anOutcome(key string, result outcome.Result) outcome.Outcome {
 }
 
 func TestRecorder(t *testing.T) {
-	bubble(t, "a storm is one row that counts", testStormIsOneRowThatCounts)
-	bubble(t, "so is one on an inbox", testStormOnAnInbox)
-	bubble(t, "another result, sender or minute is another row", testAnotherResult)
-	bubble(t, "an outage and lost replies cost nothing and count nothing twice", testOutageAndLostRepliesCostNothingAndCountNothingTwice)
-	bubble(t, "what does not fit is dropped and counted", testWhatDoesNotFitIsDroppedAndCounted)
-	bubble(t, "long keys are bounded in bytes", testLongKeysAreBoundedInBytes)
-	bubble(t, "a storm that comes while rows are written does not make more of them", testStormDuringWrite)
-	bubble(t, "a batch is evidence about each of its events", testBatchIsEvidenceAboutEachOfItsEvents)
-	bubble(t, "C09 of a batch's events each has its own number", testAttemptNumbersInBatch)
-	bubble(t, "what a witness said", testWitnessResult)
-	bubble(t, "B59 a witness that is asked for a day leaves a row an hour", testWitnessRowPerHour)
-	bubble(t, "the end writes what is left", testEndWritesWhatIsLeft)
-	bubble(t, "what is past retention is removed", testWhatIsPastRetentionIsRemoved)
-	bubble(t, "B59 what is past retention is removed as fast as it came", testPurgeKeepsUp)
-	bubble(t, "B59 a purge that never succeeds is overdue from the start", testPurgeNeverSucceeds)
-	bubble(t, "an observed delivery is evidence as any other", testObservedDeliveryIsEvidenceAsAnyOther)
+	bubble(t, "duplicates share one row", testDuplicatesShareRow)
+	bubble(t, "duplicates of an inbox event share one row", testInboxDuplicates)
+	bubble(t, "a different status, sender or minute starts a new row", testAnotherResult)
+	bubble(t, "store failures neither lose nor duplicate entries", testStoreFailures)
+	bubble(t, "entries are dropped and counted when the buffer is full", testBufferOverflow)
+	bubble(t, "long keys count towards the buffer size", testLongKeysAreBoundedInBytes)
+	bubble(t, "duplicates during a write do not cause extra writes", testDuplicatesDuringWrite)
+	bubble(t, "each event in a batch gets an entry", testBatchEntries)
+	bubble(t, "each event in a batch has its own attempt number", testAttemptNumbersInBatch)
+	bubble(t, "witness results are recorded", testWitnessResult)
+	bubble(t, "repeated witness results use one row per hour", testWitnessRowPerHour)
+	bubble(t, "Close flushes the buffer", testCloseFlushes)
+	bubble(t, "expired entries are purged", testRetention)
+	bubble(t, "purging keeps up with a large backlog", testPurgeKeepsUp)
+	bubble(t, "LastPurge stays at the start time while purges fail", testPurgeNeverSucceeds)
+	bubble(t, "observed deliveries are recorded", testObservedDelivery)
 	for name, long := range map[string]int{"short": 8, "of 12 kB": 12 << 10} {
-		bubble(t, "S08 what nothing proves can't fill the store, keys "+name, func(t *testing.T, r *deliverylog.Recorder, s *table) { testUnprovenIsBounded(t, r, s, long) })
+		bubble(t, "unauthenticated deliveries are rate-limited, keys "+name, func(t *testing.T, r *deliverylog.Recorder, s *fakeStore) { testUnauthenticatedIsBounded(t, r, s, long) })
 	}
-	bubble(t, "many events a second, for long, are all written", testSustainedRate)
-	bubble(t, "more in a second than memory holds are all written", testRush)
-	bubble(t, "what the app answered is kept with its attempt, and bounded", testWhatAppAnsweredIsKeptWithItsAttempt)
-	bubble(t, "what is refused leaves no trace but a sample", testWhatIsRefusedLeavesNoTraceButSample)
+	bubble(t, "nothing is dropped at a sustained high rate", testSustainedRate)
+	bubble(t, "nothing is dropped in a burst larger than the buffer", testBurst)
+	bubble(t, "the app's response is stored and counts towards the buffer size", testAppResponse)
+	bubble(t, "rejected deliveries are only sampled", testRejectionSamples)
 }
 
-func testUnprovenIsBounded(t *testing.T, r *deliverylog.Recorder, s *table, long int) {
+func testUnauthenticatedIsBounded(t *testing.T, r *deliverylog.Recorder, s *fakeStore, long int) {
 	const minutes, each = 100, 60
 	for minute := range minutes {
 		for i := range each {
 			for route := range 8 {
 				o := anOutcome(fmt.Sprintf("%d_%d_%d_%s", minute, i, route, strings.Repeat("x", long)), outcome.Observed)
-				o.Unproven, o.Route = true, fmt.Sprint("route", route)
+				o.Unauthenticated, o.Route = true, fmt.Sprint("route", route)
 				r.Record(&o)
 			}
 		}
-		proven := anOutcome(fmt.Sprint("evt_mine", minute), outcome.Fresh)
-		r.Record(&proven)
+		authenticated := anOutcome(fmt.Sprint("evt_mine", minute), outcome.Fresh)
+		r.Record(&authenticated)
 		time.Sleep(time.Minute)
 	}
 	all, byRoute, mine := 0, map[string]int{}, 0
@@ -172,23 +171,23 @@ func testUnprovenIsBounded(t *testing.T, r *deliverylog.Recorder, s *table, long
 		all += size
 		byRoute[e.Route] += size
 	}
-	if most := 16<<20 + minutes*32<<10; all > most || all == 0 {
-		t.Errorf("%d bytes of all, at most %d", all, most)
+	if limit := 16<<20 + minutes*32<<10; all > limit || all == 0 {
+		t.Errorf("logged %d bytes in total, want between 1 and %d", all, limit)
 	}
 	for route, n := range byRoute {
-		if most := 4<<20 + minutes*8<<10; n > most {
-			t.Errorf("%d bytes of %s, at most %d", n, route, most)
+		if limit := 4<<20 + minutes*8<<10; n > limit {
+			t.Errorf("logged %d bytes for %s, want at most %d", n, route, limit)
 		}
 	}
 	if mine != minutes {
-		t.Errorf("%d of %d that are proven", mine, minutes)
+		t.Errorf("logged %d of %d authenticated deliveries", mine, minutes)
 	}
 	if s.deliveries()+int(r.Dropped()) != minutes*(8*each+1) {
 		t.Errorf("%d written, %d dropped", s.deliveries(), r.Dropped())
 	}
 }
 
-func testStormIsOneRowThatCounts(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testDuplicatesShareRow(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	first := anOutcome("evt_1", outcome.Fresh)
 	r.Record(&first)
 	for range 20 {
@@ -204,12 +203,12 @@ func testStormIsOneRowThatCounts(t *testing.T, r *deliverylog.Recorder, s *table
 	}
 	for _, e := range s.all() {
 		if e.Key != lock.KeyOf("shop", "stripe", "evt_1") || e.Route != "stripe" || e.Remote != "192.0.2.1" {
-			t.Errorf("%+v", e)
+			t.Errorf("unexpected entry %+v", e)
 		}
 	}
 }
 
-func testStormOnAnInbox(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testInboxDuplicates(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	for i := range 100 {
 		o := anOutcome("evt_1", outcome.Accepted)
 		o.Duplicate = i > 0
@@ -221,7 +220,7 @@ func testStormOnAnInbox(t *testing.T, r *deliverylog.Recorder, s *table) {
 	}
 }
 
-func testAnotherResult(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testAnotherResult(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	for _, change := range []func(*outcome.Outcome){
 		func(*outcome.Outcome) {},
 		func(o *outcome.Outcome) { o.Status = 500 },
@@ -239,7 +238,7 @@ func testAnotherResult(t *testing.T, r *deliverylog.Recorder, s *table) {
 	}
 }
 
-func testOutageAndLostRepliesCostNothingAndCountNothingTwice(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testStoreFailures(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	s.set(true, false)
 	for i := range 1000 {
 		o := anOutcome(fmt.Sprint("evt_", i%700), outcome.Replay)
@@ -258,7 +257,7 @@ func testOutageAndLostRepliesCostNothingAndCountNothingTwice(t *testing.T, r *de
 	}
 }
 
-func testWhatDoesNotFitIsDroppedAndCounted(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testBufferOverflow(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	s.set(true, false)
 	for i := range 50_000 {
 		o := anOutcome(fmt.Sprint("evt_", i), outcome.Replay)
@@ -275,11 +274,11 @@ func testWhatDoesNotFitIsDroppedAndCounted(t *testing.T, r *deliverylog.Recorder
 	dropped := r.Dropped()
 	r.Record(&o)
 	if r.Dropped() != dropped {
-		t.Error("there is no room again")
+		t.Error("entries are still dropped after the store has recovered")
 	}
 }
 
-func testLongKeysAreBoundedInBytes(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testLongKeysAreBoundedInBytes(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	s.set(true, false)
 	for i := range 4000 {
 		o := anOutcome(fmt.Sprint("evt_", i, strings.Repeat("x", 16<<10)), outcome.Replay)
@@ -291,7 +290,7 @@ func testLongKeysAreBoundedInBytes(t *testing.T, r *deliverylog.Recorder, s *tab
 	s.set(false, false)
 }
 
-func testStormDuringWrite(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testDuplicatesDuringWrite(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	o := anOutcome("evt_1", outcome.Replay)
 	r.Record(&o)
 	s.mu.Lock()
@@ -306,7 +305,7 @@ func testStormDuringWrite(t *testing.T, r *deliverylog.Recorder, s *table) {
 	s.mu.Unlock()
 }
 
-func testBatchIsEvidenceAboutEachOfItsEvents(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testBatchEntries(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	o := anOutcome("evt_1", outcome.Fresh)
 	o.MoreKeys = []string{"evt_2", "evt_3"}
 	r.Record(&o)
@@ -316,7 +315,7 @@ func testBatchIsEvidenceAboutEachOfItsEvents(t *testing.T, r *deliverylog.Record
 	}
 }
 
-func testAttemptNumbersInBatch(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testAttemptNumbersInBatch(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	o := anOutcome("evt_1", outcome.Fresh)
 	o.MoreKeys, o.Attempt, o.Attempts = []string{"evt_2", "evt_3"}, 3, map[string]int{"evt_1": 1, "evt_3": 3}
 	r.Record(&o)
@@ -328,35 +327,35 @@ func testAttemptNumbersInBatch(t *testing.T, r *deliverylog.Recorder, s *table) 
 	}
 }
 
-func testWitnessResult(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testWitnessResult(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	key := lock.KeyOf("shop", "stripe", "evt_1")
 	for range 3 {
-		r.Witnessed(key, "evt_1", lock.WitnessNothing, errOut)
+		r.RecordWitness(key, "evt_1", lock.WitnessInconclusive, errOut)
 	}
-	r.Witnessed(key, "evt_1", lock.WitnessYes, nil)
+	r.RecordWitness(key, "evt_1", lock.WitnessYes, nil)
 	time.Sleep(2 * time.Second)
 	if len(s.all()) != 2 || s.deliveries() != 4 {
 		t.Errorf("%+v", s.all())
 	}
 	for _, e := range s.all() {
-		if e.Kind != deliverylog.KindWitness || e.Key != key || (e.Result == "nothing") != (e.Detail == "out") {
-			t.Errorf("%+v", e)
+		if e.Kind != deliverylog.KindWitness || e.Key != key || (e.Result == "inconclusive") != (e.Detail == "out") {
+			t.Errorf("unexpected entry %+v", e)
 		}
 	}
 }
 
-func testWitnessRowPerHour(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testWitnessRowPerHour(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	key := lock.KeyOf("shop", "stripe", "evt_1")
 	for range 24 * 360 {
-		r.Witnessed(key, "evt_1", lock.WitnessNothing, errOut)
+		r.RecordWitness(key, "evt_1", lock.WitnessInconclusive, errOut)
 		time.Sleep(10 * time.Second)
 	}
 	if n := len(s.all()); n != 24 || s.deliveries() != 24*360 {
-		t.Errorf("%d rows for %d questions", n, s.deliveries())
+		t.Errorf("got %d rows for %d witness queries, want 24 rows", n, s.deliveries())
 	}
 }
 
-func testEndWritesWhatIsLeft(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testCloseFlushes(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	o := anOutcome("evt_1", outcome.Fresh)
 	r.Record(&o)
 	r.Close(t.Context())
@@ -365,26 +364,26 @@ func testEndWritesWhatIsLeft(t *testing.T, r *deliverylog.Recorder, s *table) {
 	}
 }
 
-func testWhatIsPastRetentionIsRemoved(t *testing.T, _ *deliverylog.Recorder, s *table) {
+func testRetention(t *testing.T, _ *deliverylog.Recorder, s *fakeStore) {
 	time.Sleep(2 * time.Minute)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if age := time.Since(s.purged); age < time.Hour || age > 62*time.Minute {
-		t.Errorf("removed what is older than %s", age)
+		t.Errorf("purged entries older than %s, want about 1h", age)
 	}
 }
 
-func testPurgeNeverSucceeds(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testPurgeNeverSucceeds(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	s.mu.Lock()
-	s.kept = true
+	s.purgeFails = true
 	s.mu.Unlock()
 	time.Sleep(time.Hour)
-	if time.Since(r.Purged()) != time.Hour {
-		t.Errorf("removed last at %v", r.Purged())
+	if time.Since(r.LastPurge()) != time.Hour {
+		t.Errorf("LastPurge = %v, want the start time", r.LastPurge())
 	}
 }
 
-func testPurgeKeepsUp(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testPurgeKeepsUp(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	s.mu.Lock()
 	s.old = 100_000
 	s.mu.Unlock()
@@ -395,39 +394,39 @@ func testPurgeKeepsUp(t *testing.T, r *deliverylog.Recorder, s *table) {
 		time.Sleep(time.Second)
 	}
 	if n := s.left(); n != 0 {
-		t.Errorf("%d are left after a minute", n)
+		t.Errorf("%d expired rows remain after a minute", n)
 	}
-	if time.Since(r.Purged()) > time.Minute {
-		t.Errorf("removed last at %v", r.Purged())
+	if time.Since(r.LastPurge()) > time.Minute {
+		t.Errorf("LastPurge = %v, want a time within the last minute", r.LastPurge())
 	}
 	s.mu.Lock()
-	s.kept = true
+	s.purgeFails = true
 	s.mu.Unlock()
 	time.Sleep(10 * time.Minute)
-	if age := time.Since(r.Purged()); age < 9*time.Minute {
-		t.Errorf("a purge that fails counts as one that did its work %v ago", age)
+	if age := time.Since(r.LastPurge()); age < 9*time.Minute {
+		t.Errorf("LastPurge was %v ago, so failed purges have updated it", age)
 	}
 	o := anOutcome("evt_1", outcome.Fresh)
 	r.Record(&o)
 	time.Sleep(2 * time.Second)
 	if s.deliveries() != 1 {
-		t.Error("what can't be removed keeps what is new from being written")
+		t.Error("a failing purge blocked new writes")
 	}
 }
 
-func testObservedDeliveryIsEvidenceAsAnyOther(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testObservedDelivery(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	for range 1000 {
 		o := anOutcome("evt_1", outcome.Observed)
 		o.Attempt = 0
 		r.Record(&o)
 	}
 	time.Sleep(2 * time.Second)
-	if len(s.all()) != 1 || s.deliveries() != 1000 || len(r.Refused()) != 0 {
-		t.Errorf("%d rows for %d deliveries, %d samples", len(s.all()), s.deliveries(), len(r.Refused()))
+	if len(s.all()) != 1 || s.deliveries() != 1000 || len(r.Rejections()) != 0 {
+		t.Errorf("%d rows for %d deliveries, %d samples", len(s.all()), s.deliveries(), len(r.Rejections()))
 	}
 }
 
-func testSustainedRate(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testSustainedRate(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	const seconds, each = 90, 2000
 	for second := range seconds {
 		for i := range each {
@@ -442,7 +441,7 @@ func testSustainedRate(t *testing.T, r *deliverylog.Recorder, s *table) {
 	}
 }
 
-func testRush(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testBurst(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	const events = 20_000
 	for i := range events {
 		o := anOutcome(fmt.Sprint("evt_", i), outcome.Fresh)
@@ -457,22 +456,22 @@ func testRush(t *testing.T, r *deliverylog.Recorder, s *table) {
 	}
 }
 
-func testWhatAppAnsweredIsKeptWithItsAttempt(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testAppResponse(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	o := anOutcome("evt_1", outcome.Failed)
 	o.AppStatus, o.AppSize = 500, 9000
-	o.AppAnswer = &lock.Answer{Status: 500, Header: []lock.Line{{Name: "Content-Type", Value: "text/html"}}, Body: []byte("oops")}
+	o.AppResponse = &lock.Response{Status: 500, Header: []lock.HeaderField{{Name: "Content-Type", Value: "text/html"}}, Body: []byte("oops")}
 	r.Record(&o)
 	time.Sleep(2 * time.Second)
 	for _, e := range s.all() {
-		a := e.Answer
-		if a == nil || a.Size != 9000 || a.Kept != 4 || string(a.Body) != "oops" || a.Header[0].Value != "text/html" || e.AppStatus != 500 {
+		a := e.Response
+		if a == nil || a.Size != 9000 || a.Stored != 4 || string(a.Body) != "oops" || a.Header[0].Value != "text/html" || e.AppStatus != 500 {
 			t.Errorf("%+v", a)
 		}
 	}
 	s.set(true, false)
 	for i := range 10_000 {
 		o := anOutcome(fmt.Sprint("evt_", i), outcome.Failed)
-		o.AppAnswer = &lock.Answer{Body: make([]byte, 4<<10)}
+		o.AppResponse = &lock.Response{Body: make([]byte, 4<<10)}
 		r.Record(&o)
 	}
 	if n := r.Dropped(); n < 6000 {
@@ -481,7 +480,7 @@ func testWhatAppAnsweredIsKeptWithItsAttempt(t *testing.T, r *deliverylog.Record
 	s.set(false, false)
 }
 
-func testWhatIsRefusedLeavesNoTraceButSample(t *testing.T, r *deliverylog.Recorder, s *table) {
+func testRejectionSamples(t *testing.T, r *deliverylog.Recorder, s *fakeStore) {
 	for i := range 1000 {
 		o := outcome.Outcome{Route: "stripe", Result: outcome.Unverified, Status: 401, At: time.Now(), Detail: fmt.Sprint(i)}
 		r.Record(&o)
@@ -489,16 +488,16 @@ func testWhatIsRefusedLeavesNoTraceButSample(t *testing.T, r *deliverylog.Record
 	watched := anOutcome("", outcome.Observed)
 	r.Record(&watched)
 	time.Sleep(2 * time.Second)
-	samples := r.Refused()
+	samples := r.Rejections()
 	if len(s.all()) != 0 || len(samples) != 256 || samples[0].Result != "observed" || samples[1].Detail != "999" || samples[255].Detail != "745" {
 		t.Errorf("%d rows, %d samples, the first %+v", len(s.all()), len(samples), samples[:2])
 	}
 }
 
-// What evidence costs a replay, in its way.
+// BenchmarkRecord measures the latency that logging adds to a replayed delivery.
 func BenchmarkRecord(b *testing.B) {
 	r := deliverylog.NewRecorder(deliverylog.Options{
-		Namespace: "shop", Store: &table{rows: map[deliverylog.ID]deliverylog.Entry{}}, Retention: time.Hour, Log: slog.New(slog.DiscardHandler),
+		Namespace: "shop", Store: &fakeStore{rows: map[deliverylog.ID]deliverylog.Entry{}}, Retention: time.Hour, Log: slog.New(slog.DiscardHandler),
 	})
 	defer r.Close(context.Background())
 	b.ReportAllocs()

@@ -11,14 +11,13 @@ import (
 	"oncegate/lock"
 )
 
-// run writes what gathers, and removes what is past retention, until ctx is
-// over.
+// run writes buffered entries and purges expired ones until ctx is done.
 func (r *Recorder) run(ctx context.Context) {
 	tick := time.NewTicker(writeEvery)
 	defer tick.Stop()
-	writing := failureLog{log: r.o.Log, fails: "evidence can't be written; it is gathered in memory as far as there is room", works: "evidence is written again"}
-	purging := failureLog{log: r.o.Log, fails: "evidence past its retention can't be removed", works: "evidence past its retention is removed again"}
-	var next time.Time // the first round purges, and so makes the table
+	writing := failureLog{log: r.o.Log, fails: "cannot write the delivery log; buffering entries in memory", works: "delivery log writes have recovered"}
+	purging := failureLog{log: r.o.Log, fails: "cannot purge expired delivery log entries", works: "delivery log purging has recovered"}
+	var next time.Time // purge in the first round, which also creates the tables
 	for {
 		select {
 		case <-tick.C:
@@ -31,12 +30,12 @@ func (r *Recorder) run(ctx context.Context) {
 		written, err := r.write(work)
 		r.sweep(time.Now())
 		if ctx.Err() == nil {
-			writing.reported(err, "dropped", r.Dropped())
+			writing.report(err, "dropped", r.Dropped())
 		}
 		if now := time.Now(); err == nil && !now.Before(next) {
-			more, err := r.purge(work, now, purgeMost+written)
+			more, err := r.purge(work, now, maxPurge+written)
 			if ctx.Err() == nil {
-				purging.reported(err)
+				purging.report(err)
 			}
 			if !more {
 				next = now.Add(purgeEvery)
@@ -46,10 +45,9 @@ func (r *Recorder) run(ctx context.Context) {
 	}
 }
 
-// purge removes what is past retention, about most entries, and reports
-// whether there is more.
-func (r *Recorder) purge(ctx context.Context, now time.Time, most int) (more bool, err error) {
-	for removed := 0; removed < most; {
+// purge deletes up to about limit expired entries and reports whether more may remain.
+func (r *Recorder) purge(ctx context.Context, now time.Time, limit int) (more bool, err error) {
+	for removed := 0; removed < limit; {
 		n, err := r.o.Store.Purge(ctx, r.o.Namespace, now.Add(-r.o.Retention), purgeBatch)
 		if err != nil {
 			return false, err
@@ -63,70 +61,71 @@ func (r *Recorder) purge(ctx context.Context, now time.Time, most int) (more boo
 	return true, nil
 }
 
-// A failureLog says once that something fails, and once that it works again.
+// A failureLog logs once when an operation starts to fail, and once when it recovers.
 type failureLog struct {
 	log          *slog.Logger
 	fails, works string
-	now          bool
+	failing      bool
 }
 
-func (f *failureLog) reported(err error, more ...any) {
+func (f *failureLog) report(err error, more ...any) {
 	switch {
-	case err != nil && !f.now:
+	case err != nil && !f.failing:
 		f.log.Warn(f.fails, "error", err)
-	case err == nil && f.now:
+	case err == nil && f.failing:
 		f.log.Info(f.works, more...)
 	}
-	f.now = err != nil
+	f.failing = err != nil
 }
 
-// write writes what has gathered up to now, and says how
-// much. What could not be written is written with the next call, and so is what comes
-// meanwhile: in a storm that is the same entry, again and again.
+// write writes the entries that are dirty now and returns the number written. Entries that
+// fail or change meanwhile are left for the next call. Otherwise a flood of duplicates would
+// keep this loop rewriting one entry.
 func (r *Recorder) write(ctx context.Context) (written int, err error) {
 	r.mu.Lock()
 	gathered := len(r.dirty)
 	r.mu.Unlock()
-	room := new([]Entry)
+	buf := new([]Entry)
 	if gathered >= batch {
-		room = entryLists.Get().(*[]Entry)
-		defer func() { clear((*room)[:cap(*room)]); entryLists.Put(room) }()
+		buf = entryLists.Get().(*[]Entry)
+		defer func() { clear((*buf)[:cap(*buf)]); entryLists.Put(buf) }()
 	}
-	for left, most := gathered, 2*batch; left > 0; {
-		taken, entries := r.take(min(left, most), *room)
-		*room = entries
+	for left, limit := gathered, 2*batch; left > 0; {
+		taken, entries := r.take(min(left, limit), *buf)
+		*buf = entries
 		if len(entries) == 0 {
 			return written, nil
 		}
 		switch err := r.o.Store.Write(ctx, entries); {
 		case err == nil:
-			written, most = written+len(entries), min(2*most, 2*batch)
+			written, limit = written+len(entries), min(2*limit, 2*batch)
 		case !errors.Is(err, ErrBadEntry):
-			r.giveBack(taken)
+			r.requeue(taken)
 			return written, err
-		case len(taken) > 1: // halved until the one at fault is alone
-			r.giveBack(taken)
-			most = len(taken) / 2
+		case len(taken) > 1: // halve the batch until the bad entry is isolated
+			r.requeue(taken)
+			limit = len(taken) / 2
 			continue
 		default:
 			r.giveUp(taken[0], err)
 		}
 		left -= len(entries)
-		r.tidy(taken)
+		r.releaseWritten(taken)
 	}
 	return written, nil
 }
 
-// entryLists are megabytes each. Only a rush uses them, so that they are let go after it.
+// entryLists pools buffers of several megabytes. Only large writes use it, so the memory is
+// freed when the load drops.
 var entryLists = sync.Pool{New: func() any { return new([]Entry) }}
 
-// take takes up to most of what has to be written, and copies it into room as it stands.
-func (r *Recorder) take(most int, room []Entry) (taken []*bufferedEntry, entries []Entry) {
+// take removes up to limit entries from the dirty list and copies them into buf.
+func (r *Recorder) take(limit int, buf []Entry) (taken []*bufferedEntry, entries []Entry) {
 	r.mu.Lock()
-	n := min(len(r.dirty), most)
+	n := min(len(r.dirty), limit)
 	taken = append(taken, r.dirty[:n]...)
 	r.dirty = slices.Delete(r.dirty, 0, n)
-	entries = slices.Grow(room[:0], n)
+	entries = slices.Grow(buf[:0], n)
 	for _, e := range taken {
 		e.dirty = false
 		entries = append(entries, e.Entry)
@@ -139,13 +138,13 @@ func (r *Recorder) take(most int, room []Entry) (taken []*bufferedEntry, entries
 	return taken, entries
 }
 
-// giveBack makes a batch that could not be written the next one.
-func (r *Recorder) giveBack(taken []*bufferedEntry) {
+// requeue puts a failed batch back at the front of the dirty list.
+func (r *Recorder) requeue(taken []*bufferedEntry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	again := make([]*bufferedEntry, 0, len(taken)+len(r.dirty))
 	for _, e := range taken {
-		if !e.dirty { // else it came again meanwhile, and is on the list
+		if !e.dirty { // an entry that changed during the write is already on the list
 			e.dirty = true
 			r.hold(e)
 			again = append(again, e)
@@ -154,23 +153,23 @@ func (r *Recorder) giveBack(taken []*bufferedEntry) {
 	r.dirty = append(again, r.dirty...)
 }
 
-// giveUp counts an entry that the store will never take as dropped.
+// giveUp drops an entry that the store has rejected.
 func (r *Recorder) giveUp(e *bufferedEntry, err error) {
 	r.badEntry.Do(func() {
-		r.o.Log.Warn("evidence that the store refuses is dropped; this is said once", "scope", e.Key.Scope, "error", err)
+		r.o.Log.Warn("dropped a delivery log entry that the database rejected; further drops are only counted", "scope", e.Key.Scope, "error", err)
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.groups[e.group] == e {
 		delete(r.groups, e.group)
 	}
-	if !e.dirty { // else it came again meanwhile, and is counted when it is refused again
+	if !e.dirty { // an entry that changed during the write is counted when it is rejected again
 		r.dropped.Add(int64(e.Count))
 	}
 }
 
-// tidy lets go of what was written and has been replaced meanwhile.
-func (r *Recorder) tidy(written []*bufferedEntry) {
+// releaseWritten frees written entries that no further delivery can be merged into.
+func (r *Recorder) releaseWritten(written []*bufferedEntry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range written {
@@ -180,13 +179,12 @@ func (r *Recorder) tidy(written []*bufferedEntry) {
 	}
 }
 
-// sweep lets go of what is written and takes in nothing more; where memory is
-// half full, of all that is written: what is alike and comes later gets another
-// row.
+// sweep frees written entries whose window has ended. If the buffer is more than half full,
+// it frees all written entries, and later duplicates start new rows.
 func (r *Recorder) sweep(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	crowded := r.entries > mostEntries/2 || r.bytes > mostBytes/2
+	crowded := r.entries > maxEntries/2 || r.bytes > maxBytes/2
 	for g, e := range r.groups {
 		if !e.dirty && (crowded || now.Sub(e.First) >= e.group.window()) {
 			delete(r.groups, g)

@@ -14,7 +14,8 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// BenchmarkFresh measures all that evidence costs of a fresh delivery, from Record to the row.
+// BenchmarkFresh measures the total cost of logging a new event, including the database
+// write.
 func BenchmarkFresh(b *testing.B) {
 	for name, kind := range kinds {
 		b.Run(name, func(b *testing.B) {
@@ -26,7 +27,7 @@ func BenchmarkFresh(b *testing.B) {
 			o := outcome.Outcome{
 				Route: "stripe", Provider: "stripe", Scope: "stripe", Result: outcome.Fresh, Status: 200, AppStatus: 200, Attempt: 1,
 				Remote: netip.MustParseAddr("192.0.2.1"), Payload: lock.Digest{1}, Total: time.Millisecond, Upstream: time.Millisecond,
-				AppAnswer: &lock.Answer{Header: []lock.Line{{Name: "Content-Type", Value: "application/json"}}}, AppSize: 17,
+				AppResponse: &lock.Response{Header: []lock.HeaderField{{Name: "Content-Type", Value: "application/json"}}}, AppSize: 17,
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
@@ -40,7 +41,7 @@ func BenchmarkFresh(b *testing.B) {
 				}
 				r.Close(b.Context())
 				if r.Dropped() > 0 {
-					b.Fatal("evidence was dropped")
+					b.Fatal("entries were dropped")
 				}
 			}
 		})

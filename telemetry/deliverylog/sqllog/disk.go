@@ -7,18 +7,18 @@ import (
 	"oncegate/internal/disk"
 )
 
-// leavesRoom refuses to write where little is left of the disk. Evidence grows
-// with what comes; claims on the same disk must not stop for it.
-func (s *Store) leavesRoom() error {
-	if s.file == "" || s.options.Reserve == 0 {
+// checkDiskSpace returns an error if the disk is nearly full, so that the delivery log
+// cannot use up the space that claims need.
+func (s *Store) checkDiskSpace() error {
+	if s.file == "" || s.options.MinFreeDisk == 0 {
 		return nil
 	}
 	free, known, err := disk.Free(filepath.Dir(s.file))
 	if err != nil {
-		return fmt.Errorf("evidence: how much of the disk is free: %w", err)
+		return fmt.Errorf("delivery log: check free disk space: %w", err)
 	}
-	if known && free < uint64(s.options.Reserve) {
-		return fmt.Errorf("evidence: the disk of %s has less than %d MiB left, which claims need; make room there", s.file, s.options.Reserve>>20)
+	if known && free < uint64(s.options.MinFreeDisk) {
+		return fmt.Errorf("delivery log: not writing to %s, because the last %d MiB of the disk are reserved for claims; free some disk space", s.file, s.options.MinFreeDisk>>20)
 	}
 	return nil
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package sqllog_test
 
 import (
@@ -17,8 +19,7 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A sharedDatabase is a database that several stores of evidence use, and whose table can be
-// dropped.
+// A sharedDatabase opens stores on one database and can drop their table.
 type sharedDatabase struct {
 	open func(o sqllog.Options) *sqllog.Store
 	drop func()
@@ -33,7 +34,7 @@ func sharedStores() map[string]func(t *testing.T) sharedDatabase {
 				func(o sqllog.Options) *sqllog.Store {
 					return must(t)(sqllog.Postgres(server.URL(database), "", o))
 				},
-				func() { server.Exec(t, database, "DROP TABLE oncegate_evidence") },
+				func() { server.Exec(t, database, "DROP TABLE oncegate_delivery_log") },
 			}
 		},
 		"mariadb": func(t *testing.T) sharedDatabase {
@@ -47,7 +48,7 @@ func sharedStores() map[string]func(t *testing.T) sharedDatabase {
 				func() {
 					db, err := sql.Open("mysql", server.DSN(database))
 					if err == nil {
-						_, err = db.Exec("DROP TABLE oncegate_evidence")
+						_, err = db.Exec("DROP TABLE oncegate_delivery_log")
 						db.Close()
 					}
 					if err != nil {
@@ -59,12 +60,12 @@ func sharedStores() map[string]func(t *testing.T) sharedDatabase {
 	}
 }
 
-// TestTableDropped: an app's migrate:fresh in a shared database drops evidence's table
-// while it is used. It is made again, and that is told.
+// An app that shares the database may drop the table, for example with Laravel's
+// migrate:fresh. The store must log this and recreate the table.
 func TestTableDropped(t *testing.T) {
 	for name, of := range sharedStores() {
-		t.Run("C12 "+name, func(t *testing.T) { testTableIsMadeAgain(t, of) })
-		t.Run("C12 "+name+", where it may not be made", func(t *testing.T) {
+		t.Run(name, func(t *testing.T) { testTableIsRecreated(t, of) })
+		t.Run(name+" with NoMigrate", func(t *testing.T) {
 			in := of(t)
 			if err := in.open(sqllog.Options{}).Migrate(t.Context()); err != nil {
 				t.Fatal(err)
@@ -76,7 +77,7 @@ func TestTableDropped(t *testing.T) {
 			in.drop()
 			_, gone := s.Purge(t.Context(), "shop", time.Now(), 1)
 			_, again := s.Purge(t.Context(), "shop", time.Now(), 1)
-			if gone == nil || again == nil || !strings.Contains(again.Error(), "oncegate migrate") {
+			if gone == nil || again == nil || !strings.Contains(again.Error(), "oncegate store migrate") {
 				t.Errorf("%v; %v", gone, again)
 			}
 			if err := s.Migrate(t.Context()); err != nil {
@@ -89,14 +90,14 @@ func TestTableDropped(t *testing.T) {
 	}
 }
 
-func testTableIsMadeAgain(t *testing.T, of func(*testing.T) sharedDatabase) {
+func testTableIsRecreated(t *testing.T, of func(*testing.T) sharedDatabase) {
 	in := of(t)
 	log := &lines{}
 	r := deliverylog.NewRecorder(deliverylog.Options{
 		Namespace: "shop", Store: in.open(sqllog.Options{}), Retention: time.Hour, Log: slog.New(slog.NewTextHandler(log, nil)),
 	})
 	defer r.Close(t.Context())
-	started := r.Purged() // Until the first purge, Purged returns the start time.
+	started := r.LastPurge() // the start time, until the first purge
 	look := in.open(sqllog.Options{})
 	comes := func(key string) {
 		r.Record(&outcome.Outcome{Scope: "acme", Key: key, Route: "acme", Result: "fresh", Status: 200, At: time.Now()})
@@ -109,33 +110,34 @@ func testTableIsMadeAgain(t *testing.T, of func(*testing.T) sharedDatabase) {
 				return
 			}
 			if time.Now().After(end) {
-				t.Fatalf("%s is not written: %v; the log says %q", key, err, log)
+				t.Fatalf("%s was not written: %v; log: %q", key, err, log)
 			}
 		}
 	}
 	comes("evt_1")
 	arrives("evt_1")
-	testenv.Eventually(t, "the first purge, which would meet the loss before a write does", func() bool { return r.Purged().After(started) })
+	testenv.Eventually(t, "the first purge has run, so that a write notices the dropped table first", func() bool { return r.LastPurge().After(started) })
 	in.drop()
 	comes("evt_2")
-	for end := time.Now().Add(30 * time.Second); !strings.Contains(log.String(), "evidence is written again"); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) { // before anybody looks, who would make the table
-			t.Fatalf("it is not made again; the log says %q", log)
+	for end := time.Now().Add(30 * time.Second); !strings.Contains(log.String(), "delivery log writes have recovered"); time.Sleep(20 * time.Millisecond) {
+		// Watch the log instead of calling Find, which would recreate the table itself.
+		if time.Now().After(end) {
+			t.Fatalf("the table was not recreated; log: %q", log)
 		}
 	}
 	arrives("evt_2")
 	if _, err := look.Figures(t.Context(), "shop", time.UnixMicro(0)); err != nil {
 		t.Error(err)
 	}
-	if stated := log.String(); !strings.Contains(stated, "the table is gone, and all evidence with it") {
-		t.Errorf("the log says %q", stated)
+	if result := log.String(); !strings.Contains(result, "the table was dropped and its entries are lost") {
+		t.Errorf("the log does not mention the dropped table: %q", result)
 	}
 	if n := r.Dropped(); n != 0 {
 		t.Errorf("%d were dropped", n)
 	}
 }
 
-// lines is a log that is read while it is written.
+// lines is a log buffer that is safe for concurrent use.
 type lines struct {
 	mu sync.Mutex
 	b  bytes.Buffer

@@ -35,7 +35,8 @@ func TestLookup(t *testing.T) {
 		finds(deliverylog.Query{TagValue: "cus_1", Until: now.Add(-time.Hour)}, "old")
 		finds(deliverylog.Query{TagValue: "EUR"})
 
-		// A tag that outlived its entry would lead to the one that is written in its place.
+		// Rewrite the entries without tags. If Purge or Forget left a tag row behind, the
+		// search would find them.
 		entries[1].Tags, entries[2].Tags = nil, nil
 		_, err := s.Purge(t.Context(), "shop", now.Add(-time.Hour), 10)
 		finds(deliverylog.Query{TagValue: "cus_1"}, "new")
@@ -46,7 +47,7 @@ func TestLookup(t *testing.T) {
 	})
 }
 
-func TestStepBackInTimeReadsNoMoreThanItReturns(t *testing.T) {
+func TestUntilQueryReadsFewRows(t *testing.T) {
 	onStores(t, func(t *testing.T, open opener) {
 		s, now := open(sqllog.Options{}), time.Now().Truncate(time.Second)
 		entries := make([]deliverylog.Entry, 1000)

@@ -13,7 +13,7 @@ import (
 
 func inFile(t *testing.T) *Store {
 	t.Helper()
-	s, err := SQLite(filepath.Join(t.TempDir(), "evidence.db"), Options{})
+	s, err := SQLite(filepath.Join(t.TempDir(), "deliveries.db"), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,8 @@ func inFile(t *testing.T) *Store {
 	return s
 }
 
-// SQLite has no statistics, and would rather read all entries in order than sort a few.
+// Without statistics, SQLite tends to scan the time index to avoid a sort. It must use the
+// key index.
 func TestEventIsFoundByItsIndex(t *testing.T) {
 	s := inFile(t)
 	if err := s.Migrate(t.Context()); err != nil {
@@ -29,15 +30,15 @@ func TestEventIsFoundByItsIndex(t *testing.T) {
 	}
 	var number int
 	var plan string
-	err := s.db.QueryRow(s.dialect.text("EXPLAIN QUERY PLAN SELECT * FROM @ WHERE "+ofEvent+" ORDER BY last_at DESC LIMIT 9"), "shop", 1, []byte{1}).
+	err := s.db.QueryRow(s.dialect.expand("EXPLAIN QUERY PLAN SELECT * FROM @ WHERE "+ofEvent+" ORDER BY last_at DESC LIMIT 9"), "shop", 1, []byte{1}).
 		Scan(&number, &number, &number, &plan)
-	if err != nil || !strings.Contains(plan, "oncegate_evidence_key") {
+	if err != nil || !strings.Contains(plan, "oncegate_delivery_log_key") {
 		t.Errorf("%s, %v", plan, err)
 	}
 }
 
-func TestTagsMakeRoomToo(t *testing.T) {
-	s, err := SQLite(filepath.Join(t.TempDir(), "evidence.db"), Options{Most: 16 * pageSize})
+func TestTagsAreEvicted(t *testing.T) {
+	s, err := SQLite(filepath.Join(t.TempDir(), "deliveries.db"), Options{MaxSize: 16 * pageSize})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +54,8 @@ func TestTagsMakeRoomToo(t *testing.T) {
 	}
 }
 
-// RowsRead is how many MySQL has read for the store's one idle connection; 0 of other databases.
+// RowsRead returns the number of rows that MySQL has read on the store's idle connection. It
+// returns 0 for other databases.
 func (s *Store) RowsRead(t *testing.T) (n int) {
 	if s.dialect.byTime == "" {
 		return 0

@@ -11,15 +11,16 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-const columns = "id, namespace, scope, digest, first_at, last_at, number, kind, route, provider, result, status, again, late, facts"
+const columns = "id, namespace, scope, digest, first_at, last_at, deliveries, kind, route, provider, result, status, is_duplicate, late, details"
 
 const (
-	// ofNamespace is spelled so that no planner can take the index of times for the better one.
+	// ofNamespace uses nullif to stop the planner from choosing the (namespace, last_at)
+	// index.
 	ofNamespace = "nullif(namespace, '') = ?"
 	ofEvent     = ofNamespace + " AND digest_prefix = ? AND digest = ?"
 )
 
-// Find implements evidence.Store.
+// Find implements deliverylog.Store.
 func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []deliverylog.Entry, err error) {
 	if err := s.makeReady(ctx); err != nil {
 		return nil, err
@@ -30,7 +31,7 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	} else if q.TagValue != "" {
 		prefixes, err := s.tagged(ctx, &q)
 		if err != nil {
-			return nil, s.failed("find", err)
+			return nil, s.wrapError("find", err)
 		}
 		if len(prefixes) == 0 {
 			return nil, nil
@@ -58,9 +59,9 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	if q.Digest == (lock.Digest{}) && q.TagValue == "" && !q.Decisions {
 		from, order = "@"+s.dialect.byTime, "last_at DESC" // in any other order MySQL sorts the table
 	}
-	rows, err := s.db.QueryContext(ctx, s.dialect.text("SELECT "+columns+" FROM "+from+" WHERE "+strings.Join(where, " AND ")+" ORDER BY "+order+" LIMIT ?"), args...)
+	rows, err := s.db.QueryContext(ctx, s.dialect.expand("SELECT "+columns+" FROM "+from+" WHERE "+strings.Join(where, " AND ")+" ORDER BY "+order+" LIMIT ?"), args...)
 	if err != nil {
-		return nil, s.failed("find", err)
+		return nil, s.wrapError("find", err)
 	}
 	defer rows.Close()
 	for rows.Next() {
@@ -71,72 +72,72 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 		entries = append(entries, e)
 	}
 	if err := rows.Err(); err != nil {
-		return nil, s.failed("find", err)
+		return nil, s.wrapError("find", err)
 	}
 	slices.SortStableFunc(entries, func(a, b deliverylog.Entry) int { return a.First.Compare(b.First) })
 	return entries, nil
 }
 
 func (s *Store) scan(rows *sql.Rows) (e deliverylog.Entry, err error) {
-	var id, digest, facts []byte
+	var id, digest, details []byte
 	var first, last, count int64
-	var again, late, kind int
+	var duplicate, late, kind int
 	err = rows.Scan(&id, &e.Key.Namespace, &e.Key.Scope, &digest, &first, &last, &count, &kind,
-		&e.Route, &e.Provider, &e.Result, &e.Status, &again, &late, &facts)
+		&e.Route, &e.Provider, &e.Result, &e.Status, &duplicate, &late, &details)
 	if err != nil {
-		return e, s.failed("find", err)
+		return e, s.wrapError("find", err)
 	}
 	copy(e.ID[:], id)
 	copy(e.Key.Digest[:], digest)
 	e.First, e.Last = time.UnixMicro(first).UTC(), time.UnixMicro(last).UTC()
-	e.Count, e.Kind, e.Duplicate, e.Late = int(count), deliverylog.Kind(kind), again != 0, late != 0
-	s.unseal(&e, facts)
+	e.Count, e.Kind, e.Duplicate, e.Late = int(count), deliverylog.Kind(kind), duplicate != 0, late != 0
+	s.unseal(&e, details)
 	return e, nil
 }
 
-// Figures implements evidence.Store.
+// Figures implements deliverylog.Store.
 func (s *Store) Figures(ctx context.Context, namespace string, since time.Time) (figures []deliverylog.Figure, err error) {
 	if err := s.makeReady(ctx); err != nil {
 		return nil, err
 	}
-	rows, err := s.db.QueryContext(ctx, s.dialect.text(`SELECT route, provider, result, sum(number), sum(number * again), sum(number * late)
+	rows, err := s.db.QueryContext(ctx, s.dialect.expand(`SELECT route, provider, result, sum(deliveries), sum(deliveries * is_duplicate), sum(deliveries * late)
 		FROM @ WHERE namespace = ? AND kind = 0 AND last_at >= ? GROUP BY route, provider, result ORDER BY route, provider, result`),
 		namespace, since.UnixMicro())
 	if err != nil {
-		return nil, s.failed("sum up", err)
+		return nil, s.wrapError("count deliveries", err)
 	}
 	defer rows.Close()
 	for rows.Next() {
 		var f deliverylog.Figure
 		if err := rows.Scan(&f.Route, &f.Provider, &f.Result, &f.Deliveries, &f.Duplicates, &f.Late); err != nil {
-			return nil, s.failed("sum up", err)
+			return nil, s.wrapError("count deliveries", err)
 		}
 		figures = append(figures, f)
 	}
 	if err := rows.Err(); err != nil {
-		return nil, s.failed("sum up", err)
+		return nil, s.wrapError("count deliveries", err)
 	}
 	return figures, nil
 }
 
-// Forget implements evidence.Store.
+// Forget implements deliverylog.Store.
 func (s *Store) Forget(ctx context.Context, key lock.Key) error {
 	if err := s.makeReady(ctx); err != nil {
 		return err
 	}
-	if err := s.forgetPostings(ctx, key.Namespace, key.Digest); err != nil {
-		return s.failed("forget", err)
+	if err := s.forgetTagRows(ctx, key.Namespace, key.Digest); err != nil {
+		return s.wrapError("forget", err)
 	}
-	_, err := s.db.ExecContext(ctx, s.dialect.text("DELETE FROM @ WHERE "+ofEvent+" AND scope = ?"),
+	_, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE "+ofEvent+" AND scope = ?"),
 		key.Namespace, prefixOf(key.Digest), key.Digest[:], key.Scope)
 	if err != nil {
-		return s.failed("forget", err)
+		return s.wrapError("forget", err)
 	}
 	return s.Scrub(ctx)
 }
 
-// Scrub implements evidence.Store. It empties SQLite's write-ahead log; where somebody keeps
-// reading that, the next time will do. A server's log is its own affair.
+// Scrub implements deliverylog.Store by truncating SQLite's write-ahead log. If a reader
+// prevents that, a later call truncates it. On other databases, Scrub does nothing.
 func (s *Store) Scrub(ctx context.Context) error {
 	if s.file == "" {
 		return nil
@@ -146,54 +147,53 @@ func (s *Store) Scrub(ctx context.Context) error {
 	}
 	var busy, pages, moved int
 	if err := s.db.QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &pages, &moved); err != nil {
-		return s.failed("empty the log", err)
+		return s.wrapError("truncate write-ahead log", err)
 	}
 	return nil
 }
 
-// Purge implements evidence.Store. It looks without locking anything, and then
-// removes what it found by its IDs: a DELETE that looks for itself locks what it
-// passes, and writes would wait for it.
+// Purge implements deliverylog.Store. It finds old entries without locking and then deletes
+// them by ID. A single DELETE would lock every row that it scans and block writes.
 func (s *Store) Purge(ctx context.Context, namespace string, before time.Time, limit int) (int, error) {
 	if err := s.makeReady(ctx); err != nil {
 		return 0, err
 	}
-	if err := s.purgePostings(ctx, namespace, hourOf(before)); err != nil {
-		return 0, s.failed("purge", err)
+	if err := s.purgeTagRows(ctx, namespace, hourOf(before)); err != nil {
+		return 0, s.wrapError("purge", err)
 	}
-	ids, err := s.over(ctx, namespace, before, limit)
+	ids, err := s.expiredIDs(ctx, namespace, before, limit)
 	if err != nil || len(ids) == 0 {
 		return 0, err
 	}
-	done, err := s.db.ExecContext(ctx, s.dialect.text("DELETE FROM @ WHERE id IN ("+strings.Repeat("?, ", len(ids)-1)+"?) AND last_at < ?"),
+	done, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE id IN ("+strings.Repeat("?, ", len(ids)-1)+"?) AND last_at < ?"),
 		append(ids, before.UnixMicro())...)
 	if err != nil {
-		return 0, s.failed("purge", err)
+		return 0, s.wrapError("purge", err)
 	}
 	n, err := done.RowsAffected()
 	if err != nil {
-		return 0, s.failed("purge", err)
+		return 0, s.wrapError("purge", err)
 	}
 	return int(n), nil
 }
 
-// over returns the IDs of up to limit entries whose last delivery came before.
-func (s *Store) over(ctx context.Context, namespace string, before time.Time, limit int) (ids []any, err error) {
-	rows, err := s.db.QueryContext(ctx, s.dialect.text("SELECT id FROM @ WHERE namespace = ? AND last_at < ? ORDER BY last_at LIMIT ?"),
+// expiredIDs returns the IDs of up to limit entries whose Last is earlier than before.
+func (s *Store) expiredIDs(ctx context.Context, namespace string, before time.Time, limit int) (ids []any, err error) {
+	rows, err := s.db.QueryContext(ctx, s.dialect.expand("SELECT id FROM @ WHERE namespace = ? AND last_at < ? ORDER BY last_at LIMIT ?"),
 		namespace, before.UnixMicro(), int64(limit))
 	if err != nil {
-		return nil, s.failed("purge", err)
+		return nil, s.wrapError("purge", err)
 	}
 	defer rows.Close()
 	for rows.Next() {
 		var id []byte
 		if err := rows.Scan(&id); err != nil {
-			return nil, s.failed("purge", err)
+			return nil, s.wrapError("purge", err)
 		}
 		ids = append(ids, id)
 	}
 	if err := rows.Err(); err != nil {
-		return nil, s.failed("purge", err)
+		return nil, s.wrapError("purge", err)
 	}
 	return ids, nil
 }

@@ -10,33 +10,35 @@ import (
 	"oncegate/internal/sqliteconn"
 )
 
-// lockTime is how long another process's lock on SQLite's file is waited for.
+// lockTime is how long to wait for another process to unlock the SQLite file.
 const lockTime = 5 * time.Second
 
-// A sqliteWriter is the connection that inserts. It is opened by the first write, and anew
-// after one that failed.
+// A sqliteWriter is the connection used for inserts. It is opened on the first write and
+// reopened after a failure.
 type sqliteWriter struct {
 	pragmas    []string
-	turn       chan struct{} // holds one while somebody uses what follows
+	sem        chan struct{} // a cancelable mutex that guards the fields below
 	conn       *sqliteconn.Conn
 	statements map[sqliteInsert]*sqliteconn.Stmt
 	closed     bool
 }
 
-// A sqliteInsert is a statement that inserts so many rows.
+// A sqliteInsert describes an INSERT with a fixed number of rows. It is the key of the
+// statement cache.
 type sqliteInsert struct {
 	into, row, orElse string
 	rows              int
 }
 
-// rowsAtOnce go in one statement, which keeps its place in the indexes that grow at their end.
-const rowsAtOnce = 32
+// rowsPerInsert is the size of a multi-row INSERT, which is faster because SQLite keeps its
+// index cursors between rows.
+const rowsPerInsert = 32
 
 func (s *Store) insertSQLite(ctx context.Context, rows []row) (err error) {
 	w := s.writer
 	select {
-	case w.turn <- struct{}{}:
-		defer func() { <-w.turn }()
+	case w.sem <- struct{}{}:
+		defer func() { <-w.sem }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -50,7 +52,7 @@ func (s *Store) insertSQLite(ctx context.Context, rows []row) (err error) {
 		w.statements = map[sqliteInsert]*sqliteconn.Stmt{}
 	}
 	if err = s.transactSQLite(ctx, rows); err != nil {
-		w.disconnect() // which rolls back
+		w.disconnect() // this rolls back the transaction
 	}
 	return err
 }
@@ -62,20 +64,20 @@ func (s *Store) transactSQLite(ctx context.Context, rows []row) error {
 	if err := insertBound(s, entriesInto, oneRow, rows, onConflict); err != nil {
 		return err
 	}
-	if err := insertBound(s, postingsInto, "(?, ?, ?, ?)", postingsOf(rows), " ON CONFLICT DO NOTHING"); err != nil {
+	if err := insertBound(s, tagRowsInto, "(?, ?, ?, ?)", tagRowsOf(rows), " ON CONFLICT DO NOTHING"); err != nil {
 		return err
 	}
 	return s.writer.conn.Exec("COMMIT")
 }
 
-// insertBound inserts rowsAtOnce rows at a time. Where one of them was there already it writes
-// these again one by one, with orElse: a statement of many rows that may update would need a
-// journal of its own, which costs more than it saves.
+// insertBound inserts rows in chunks. If a chunk contains an existing row, it writes that
+// chunk again row by row, with the conflict clause orElse. A multi-row upsert would be
+// slower, because it needs a statement journal.
 func insertBound[R writable](s *Store, into, row string, rows []R, orElse string) error {
-	many := sqliteInsert{"INSERT OR IGNORE " + into, row, "", rowsAtOnce}
+	many := sqliteInsert{"INSERT OR IGNORE " + into, row, "", rowsPerInsert}
 	one := sqliteInsert{"INSERT OR FAIL " + into, row, orElse, 1}
-	for some := range slices.Chunk(rows, rowsAtOnce) {
-		if len(some) == rowsAtOnce {
+	for some := range slices.Chunk(rows, rowsPerInsert) {
+		if len(some) == rowsPerInsert {
 			if inserted, err := execBound(s, many, some); err != nil {
 				return err
 			} else if inserted == len(some) {
@@ -95,7 +97,7 @@ func execBound[R writable](s *Store, insert sqliteInsert, rows []R) (changed int
 	statement := s.writer.statements[insert]
 	if statement == nil {
 		text := insert.into + "VALUES " + strings.Repeat(insert.row+", ", insert.rows-1) + insert.row + insert.orElse
-		if statement, err = s.writer.conn.Prepare(s.dialect.text(text)); err != nil {
+		if statement, err = s.writer.conn.Prepare(s.dialect.expand(text)); err != nil {
 			return 0, err
 		}
 		s.writer.statements[insert] = statement
@@ -114,8 +116,8 @@ func (w *sqliteWriter) disconnect() {
 }
 
 func (w *sqliteWriter) close() {
-	w.turn <- struct{}{}
-	defer func() { <-w.turn }()
+	w.sem <- struct{}{}
+	defer func() { <-w.sem }()
 	w.closed = true
 	w.disconnect()
 }

@@ -1,21 +1,18 @@
-// Package sqllog keeps evidence in a table: in an SQLite file of its own,
-// in PostgreSQL, or in MariaDB and MySQL.
+// Package sqllog stores the delivery log in SQLite, PostgreSQL, MariaDB or MySQL.
 //
-//	s, err := sqllog.SQLite("/var/lib/oncegate/evidence.db", sqllog.Options{})
+//	s, err := sqllog.SQLite("/var/lib/oncegate/deliveries.db", sqllog.Options{})
 //	if err != nil { ... }
 //	defer s.Close()
 //
-// Evidence is written behind, and its loss loses no event. So it has
-// connections, and on SQLite a file and a sync mode, of its own: however much of
-// it there is, no claim waits for it.
+// The log has its own connections, so claims never wait for it. On SQLite it also has its
+// own file, which is synced less often, because losing a log entry does not lose an event.
 //
-// What an entry says besides what one selects and counts by is JSON in one column,
-// encrypted where there is a key. Time, counts, route, provider, result and status
-// are in clear, and a digest in the place of the event key. A second table leads from
-// hashes of tags to events.
+// Times, counts, route, provider, result, status and the digest of the event key are plain
+// columns. The other fields are stored as JSON, which is encrypted if a key is configured. A
+// second table maps hashes of tag values to events.
 //
-// Nothing is connected to before the first call, which also makes the table.
-// Statements are not prepared, so that a pooler in transaction mode serves.
+// A Store connects and creates its tables on first use. It works behind a pooler in
+// transaction mode, because it prepares no statements on the server.
 package sqllog
 
 import (
@@ -42,29 +39,30 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// Options are the choices one has.
+// Options configures a Store.
 type Options struct {
-	// NoMigrate makes neither file nor table: Migrate then must have been called.
+	// NoMigrate disables automatic creation of the file and tables. Call Migrate to create
+	// them.
 	NoMigrate bool
-	// Ring encrypts what entries say. Nil: nothing is encrypted.
-	Ring *encryption.Keyring
-	// Most bounds SQLite's file, in bytes, but for some MB that its log takes beside
-	// it: when it is full, the oldest entries make room. 0: nothing does.
-	Most int64
-	// Reserve is how many bytes evidence leaves free on the disk of SQLite's file:
-	// the claims beside it need them more. 0: none.
-	Reserve int64
+	// Keyring, if not nil, encrypts the details of each entry.
+	Keyring *encryption.Keyring
+	// MaxSize limits the SQLite file in bytes, excluding the write-ahead log. When the file
+	// is full, the oldest entries are deleted. Zero means no limit.
+	MaxSize int64
+	// MinFreeDisk is the number of bytes to leave free for claims on the SQLite file's disk.
+	// Below it, writes fail. Zero disables the check.
+	MinFreeDisk int64
 }
 
-// A Store keeps evidence in a table.
+// A Store implements deliverylog.Store. It is safe for concurrent use.
 type Store struct {
 	options Options
 	db      *sql.DB
 	dialect dialect
-	file    string // SQLite's; else empty
+	file    string // SQLite only
 	tables  *lazyinit.Setup
 
-	writer   *sqliteWriter // nil of other databases
+	writer   *sqliteWriter // SQLite only
 	builders sync.Pool     // of *pgarray.Builder or *mysqltext.Builder
 }
 
@@ -75,37 +73,38 @@ func newStore(db *sql.DB, d dialect, o Options) *Store {
 	return &Store{options: o, db: db, dialect: d, tables: lazyinit.New()}
 }
 
-// pageSize is that of SQLite's files, in bytes, unless one says otherwise.
+// pageSize is SQLite's default page size in bytes.
 const pageSize = 4096
 
-// SQLite keeps evidence in the file at path, which is made where there is none,
-// readable by its owner alone.
+// SQLite returns a Store for the file at path. A missing file is created on first use, with
+// access for its owner only.
 func SQLite(path string, o Options) (*Store, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
-		return nil, fmt.Errorf("evidence: %w", err)
+		return nil, fmt.Errorf("delivery log: %w", err)
 	}
 	pragmas := []string{"busy_timeout(5000)", "journal_mode(WAL)", "synchronous(NORMAL)", "secure_delete(1)", "journal_size_limit(16777216)"}
-	if o.Most > 0 {
-		pragmas = append(pragmas, fmt.Sprintf("max_page_count(%d)", o.Most/pageSize))
+	if o.MaxSize > 0 {
+		pragmas = append(pragmas, fmt.Sprintf("max_page_count(%d)", o.MaxSize/pageSize))
 	}
 	at := url.URL{Scheme: "file", Path: filepath.ToSlash(abs), RawQuery: url.Values{"_pragma": pragmas}.Encode()}
 	connector, err := sqlite.NewConnector(at.String())
 	if err != nil {
-		return nil, fmt.Errorf("evidence: %w", err)
+		return nil, fmt.Errorf("delivery log: %w", err)
 	}
 	s := newStore(sql.OpenDB(connector), sqliteDialect, o)
 	s.file = abs
-	// Room for the pages of one write, so that none is written twice.
-	s.writer = &sqliteWriter{pragmas: append(pragmas, "cache_size(-8192)", "wal_autocheckpoint(4000)"), turn: make(chan struct{}, 1)}
+	// The cache fits all pages of one write, so that no page is written twice.
+	s.writer = &sqliteWriter{pragmas: append(pragmas, "cache_size(-8192)", "wal_autocheckpoint(4000)"), sem: make(chan struct{}, 1)}
 	return s, nil
 }
 
-// Postgres keeps evidence beside the claims.
+// Postgres returns a Store for a PostgreSQL connection string. If schema is empty, the
+// search path is used.
 func Postgres(text, schema string, o Options) (*Store, error) {
-	pool, err := pgxpool.ParseConfig(text) // which takes the pool's parameters out
+	pool, err := pgxpool.ParseConfig(text) // unlike pgx.ParseConfig, this removes pool_* parameters
 	if err != nil {
-		return nil, errors.New("evidence: the url of PostgreSQL can't be read") // the library's words may hold the password
+		return nil, errors.New("delivery log: invalid PostgreSQL URL") // err may contain the password
 	}
 	config := pool.ConnConfig
 	config.DefaultQueryExecMode = pgx.QueryExecModeExec
@@ -113,7 +112,7 @@ func Postgres(text, schema string, o Options) (*Store, error) {
 		config.ConnectTimeout = 5 * time.Second
 	}
 	if _, set := config.RuntimeParams["application_name"]; !set {
-		config.RuntimeParams["application_name"] = "oncegate evidence"
+		config.RuntimeParams["application_name"] = "oncegate delivery log"
 	}
 	d := postgresDialect
 	if schema != "" {
@@ -122,10 +121,10 @@ func Postgres(text, schema string, o Options) (*Store, error) {
 	return newStore(stdlib.OpenDB(*config), d, o), nil
 }
 
-// MySQL keeps evidence in the database that the connector leads to.
+// MySQL returns a Store for a MariaDB or MySQL database.
 func MySQL(c driver.Connector, o Options) *Store { return newStore(sql.OpenDB(c), mysqlDialect, o) }
 
-// Close implements evidence.Store.
+// Close implements deliverylog.Store.
 func (s *Store) Close() error {
 	if s.writer != nil {
 		s.writer.close()
@@ -133,26 +132,24 @@ func (s *Store) Close() error {
 	return s.db.Close()
 }
 
-// failed says what could not be done. The difference that callers need is only
-// that it could not.
-func failed(doing string, err error) error {
-	return fmt.Errorf("evidence: %s: %w: %w", doing, lock.ErrUnavailable, err)
+// wrapError wraps err in lock.ErrUnavailable. Callers do not need a finer classification.
+func wrapError(op string, err error) error {
+	return fmt.Errorf("delivery log: %s: %w: %w", op, lock.ErrUnavailable, err)
 }
 
-// failed says what could not be done with the table. Where that is gone, dropped with an
-// app's own in a shared database, the next call makes it again.
-func (s *Store) failed(doing string, err error) error {
-	if gone(err) {
+// wrapError wraps a query error. If the table is missing, it also arranges for the next call
+// to recreate it. An app that shares the database may have dropped all tables.
+func (s *Store) wrapError(op string, err error) error {
+	if isMissingTable(err) {
 		s.tables.Forget()
-		err = fmt.Errorf("the table is gone, and all evidence with it: %w", err)
+		err = fmt.Errorf("the table was dropped and its entries are lost: %w", err)
 	}
-	return failed(doing, err)
+	return wrapError(op, err)
 }
 
-// gone reports whether the database says that there is no such table.
-func gone(err error) bool {
+func isMissingTable(err error) bool {
 	if lite, ok := errors.AsType[*sqlite.Error](err); ok {
-		return strings.Contains(lite.Error(), "no such table") // which has no code of its own
+		return strings.Contains(lite.Error(), "no such table") // SQLite has no specific code for this
 	}
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return pg.Code == "42P01" || pg.Code == "3F000" // undefined_table, invalid_schema_name
@@ -161,8 +158,8 @@ func gone(err error) bool {
 	return ok && my.Number == 1146 // ER_NO_SUCH_TABLE
 }
 
-// badData reports whether a server refuses a statement for its values: by SQLSTATE a data
-// exception, a violated constraint, or a limit exceeded.
+// badData reports whether the server rejected a statement's values: SQLSTATE class 22 (data
+// exception), 23 (constraint violation) or 54 (limit exceeded).
 func badData(err error) bool {
 	var state string
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {

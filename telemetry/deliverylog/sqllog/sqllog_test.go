@@ -5,52 +5,32 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
-	"oncegate/internal/testenv"
 	"oncegate/lock"
-	"oncegate/lock/mysqllock"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
-var servers testenv.Set
-
-func TestMain(m *testing.M) { os.Exit(servers.Run(m)) }
-
-// An opener opens a store on one table, as one more process does.
+// An opener opens another Store on the same database, as a second process would.
 type opener func(o sqllog.Options) *sqllog.Store
 
-// kinds make an empty database each.
+// kinds maps database types to functions that create an empty database. The integration
+// build adds the servers.
 var kinds = map[string]func(t testing.TB) opener{
 	"sqlite": func(t testing.TB) opener {
-		path := filepath.Join(t.TempDir(), "deep", "evidence.db")
+		path := filepath.Join(t.TempDir(), "deep", "deliveries.db")
 		return func(o sqllog.Options) *sqllog.Store { return must(t)(sqllog.SQLite(path, o)) }
-	},
-	"postgres": func(t testing.TB) opener {
-		server := servers.Postgres(t)
-		database := server.Database(t)
-		return func(o sqllog.Options) *sqllog.Store {
-			return must(t)(sqllog.Postgres(server.URL(database), "", o))
-		}
-	},
-	"mariadb": func(t testing.TB) opener {
-		server := servers.MariaDB(t)
-		database := server.Database(t)
-		return func(o sqllog.Options) *sqllog.Store {
-			c, err := mysqllock.Connector(mysqllock.Options{URL: server.URL(database)})
-			return must(t)(sqllog.MySQL(c, o), err)
-		}
 	},
 }
 
-// onStores runs a test on each kind of database, with an empty one.
+// onStores runs a test on an empty database of each type.
 func onStores(t *testing.T, test func(t *testing.T, open opener)) {
 	for name, kind := range kinds {
 		t.Run(name, func(t *testing.T) { test(t, kind(t)) })
@@ -74,18 +54,18 @@ func entry(n int, key string, at time.Time) deliverylog.Entry {
 	return deliverylog.Entry{
 		ID: deliverylog.ID([]byte(fmt.Sprintf("%016d", n))), Key: lock.KeyOf("shop", "stripe", key), First: at, Last: at, Count: 1,
 		Route: "stripe", Provider: "stripe", Result: "replay", Status: 200, Duplicate: true,
-		Facts: deliverylog.Facts{Text: key, Attempt: 1, Remote: "2001:db8::1", Retry: "x-slack-retry-num: 2", Detail: "naïve \x00?"},
+		Details: deliverylog.Details{Text: key, Attempt: 1, Remote: "2001:db8::1", Retry: "x-slack-retry-num: 2", Detail: "naïve \x00?"},
 	}
 }
 
 func testStore(t *testing.T, open opener) {
 	ctx := t.Context()
-	s, other := open(sqllog.Options{}), open(sqllog.Options{}) // two processes, which make the table at once
+	s, other := open(sqllog.Options{}), open(sqllog.Options{}) // these race to create the tables
 	now := time.Now().UTC().Truncate(time.Microsecond)
 	write := func(s *sqllog.Store, entries ...deliverylog.Entry) {
 		t.Helper()
 		var err error
-		for range 3 { // who comes second to making the table may fail once
+		for range 3 { // the loser of that race may fail once
 			if err = s.Write(ctx, entries); err == nil {
 				return
 			}
@@ -106,21 +86,21 @@ func testStore(t *testing.T, open opener) {
 	}
 	first := entry(1, "evt_1", now.Add(-time.Hour))
 	first.Result, first.Duplicate, first.AppStatus = "fresh", false, 201
-	first.Answer = &deliverylog.Answer{Header: []deliverylog.Line{{Name: "Content-Type", Value: "text/plain"}}, Size: 3, Kept: 3, Body: []byte{0, 0xff, '\n'}}
+	first.Response = &deliverylog.Response{Header: []deliverylog.HeaderLine{{Name: "Content-Type", Value: "text/plain"}}, Size: 3, Stored: 3, Body: []byte{0, 0xff, '\n'}}
 	again := entry(2, "evt_1", now)
 	again.Late = true
 	foreign := entry(3, "evt_1", now)
 	foreign.Key.Namespace = "other"
-	refused := entry(4, "evt_2", now.Add(-2*time.Hour))
-	refused.Result, refused.Status, refused.Provider = "held", 503, ""
+	rejected := entry(4, "evt_2", now.Add(-2*time.Hour))
+	rejected.Result, rejected.Status, rejected.Provider = "held", 503, ""
 	go func() { _ = other.Write(context.WithoutCancel(ctx), []deliverylog.Entry{foreign}) }()
-	write(s, first, again, refused)
+	write(s, first, again, rejected)
 	write(other, foreign)
 
 	if got, want := find(deliverylog.Query{Scope: "stripe", Digest: first.Key.Digest}), []deliverylog.Entry{first, again}; !reflect.DeepEqual(got, want) {
 		t.Errorf("found\n%+v, want\n%+v", got, want)
 	}
-	t.Run("an entry is replaced, whoever writes it", func(t *testing.T) {
+	t.Run("any replica can replace an entry", func(t *testing.T) {
 		again.Count, again.Last, again.Total = 1_000_000, now.Add(time.Second), 17
 		write(other, again)
 		write(s, again)
@@ -132,9 +112,9 @@ func testStore(t *testing.T, open opener) {
 	t.Run("figures", func(t *testing.T) { testFigures(t, s, ctx, now) })
 	t.Run("purge", func(t *testing.T) { testPurge(t, s, ctx, now) })
 	t.Run("forget", func(t *testing.T) { testForget(t, s, ctx, again, find) })
-	t.Run("many at once", func(t *testing.T) { testManyAtOnce(t, now, write, s, find) })
-	t.Run("many that are large", func(t *testing.T) { testManyThatAreLarge(t, now, write, s, find) })
-	t.Run("out of reach", func(t *testing.T) { testOutOfReach(t, ctx, s, first) })
+	t.Run("many entries", func(t *testing.T) { testManyAtOnce(t, now, write, s, find) })
+	t.Run("large entries", func(t *testing.T) { testManyThatAreLarge(t, now, write, s, find) })
+	t.Run("canceled context", func(t *testing.T) { testCanceledContext(t, ctx, s, first) })
 }
 
 func testFind(t *testing.T, now time.Time, find func(q deliverylog.Query) []deliverylog.Entry) {
@@ -156,7 +136,7 @@ func testFigures(t *testing.T, s *sqllog.Store, ctx context.Context, now time.Ti
 		t.Errorf("%+v, %v", got, err)
 	}
 	if got, err := s.Figures(ctx, "shop", now.Add(-time.Minute)); err != nil || len(got) != 1 {
-		t.Errorf("of the last minute: %+v, %v", got, err)
+		t.Errorf("Figures for the last minute = %+v, %v", got, err)
 	}
 }
 
@@ -165,7 +145,7 @@ func testPurge(t *testing.T, s *sqllog.Store, ctx context.Context, now time.Time
 		t.Errorf("%d, %v", n, err)
 	}
 	if n, err := s.Purge(ctx, "shop", now.Add(time.Hour), 1); n != 1 || err != nil {
-		t.Errorf("%d, %v: more than the limit", n, err)
+		t.Errorf("Purge with a limit of 1 = %d, %v", n, err)
 	}
 }
 
@@ -174,10 +154,10 @@ func testForget(t *testing.T, s *sqllog.Store, ctx context.Context, again delive
 		t.Fatal(err)
 	}
 	if got := find(deliverylog.Query{}); len(got) != 0 {
-		t.Errorf("left: %+v", got)
+		t.Errorf("entries remain after Forget: %+v", got)
 	}
 	if got, err := s.Find(ctx, deliverylog.Query{Namespace: "other", Limit: 9}); err != nil || len(got) != 1 {
-		t.Errorf("of another namespace: %+v, %v", got, err)
+		t.Errorf("entries in another namespace = %+v, %v; want 1", got, err)
 	}
 }
 
@@ -188,9 +168,9 @@ func testManyAtOnce(t *testing.T, now time.Time, write func(s *sqllog.Store, ent
 	}
 	write(s, many...)
 	if got := find(deliverylog.Query{Limit: 2000}); len(got) != 1000 {
-		t.Errorf("%d of them", len(got))
+		t.Errorf("found %d entries, want 1000", len(got))
 	}
-	for i := range 100 { // every other one has been written before
+	for i := range 100 { // mix new and existing IDs
 		many[i].Count = 2
 		if i%2 == 0 {
 			many[i].ID[0] = 'n'
@@ -202,7 +182,7 @@ func testManyAtOnce(t *testing.T, now time.Time, write func(s *sqllog.Store, ent
 		sum += e.Count
 	}
 	if want := 1000 + 50*2 + 50; sum != want {
-		t.Errorf("with new ones and replaced ones %d deliveries, want %d", sum, want)
+		t.Errorf("got %d deliveries after a mixed write, want %d", sum, want)
 	}
 }
 
@@ -210,20 +190,37 @@ func testManyThatAreLarge(t *testing.T, now time.Time, write func(s *sqllog.Stor
 	var large []deliverylog.Entry
 	for i := range 600 {
 		e := entry(5000+i, "evt_large", now)
-		e.Answer = &deliverylog.Answer{Size: 4096, Kept: 4096, Body: bytes.Repeat([]byte{byte(i)}, 4096)}
+		e.Response = &deliverylog.Response{Size: 4096, Stored: 4096, Body: bytes.Repeat([]byte{byte(i)}, 4096)}
 		large = append(large, e)
 	}
 	write(s, large...)
 	got := find(deliverylog.Query{Digest: large[0].Key.Digest, Limit: 1000})
-	if len(got) != len(large) || !reflect.DeepEqual(got[0].Answer, large[0].Answer) {
-		t.Errorf("%d of them", len(got))
+	if len(got) != len(large) || !reflect.DeepEqual(got[0].Response, large[0].Response) {
+		t.Errorf("found %d entries, want 600 with intact responses", len(got))
 	}
 }
 
-func testOutOfReach(t *testing.T, ctx context.Context, s *sqllog.Store, first deliverylog.Entry) {
-	over, cancel := context.WithCancel(ctx)
+func testCanceledContext(t *testing.T, ctx context.Context, s *sqllog.Store, first deliverylog.Entry) {
+	expired, cancel := context.WithCancel(ctx)
 	cancel()
-	if err := s.Write(over, []deliverylog.Entry{first}); !errors.Is(err, lock.ErrUnavailable) {
-		t.Errorf("got %v", err)
+	if err := s.Write(expired, []deliverylog.Entry{first}); !errors.Is(err, lock.ErrUnavailable) {
+		t.Errorf("unexpected error: %v", err)
 	}
+}
+
+// The claims API uses the scope as the route name, and scopes can be twice as long as route
+// names.
+func TestLongNames(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		s, e := open(sqllog.Options{}), entry(1, "evt_1", time.Now())
+		e.Key = lock.KeyOf(strings.Repeat("n", 64), strings.Repeat("s", 128), "evt_1")
+		e.Route, e.Provider = e.Key.Scope, strings.Repeat("€", 30)
+		if err := s.Write(t.Context(), []deliverylog.Entry{e}); err != nil {
+			t.Fatal(err)
+		}
+		found, err := s.Find(t.Context(), deliverylog.Query{Namespace: e.Key.Namespace, Scope: e.Key.Scope, Digest: e.Key.Digest, Limit: 1})
+		if err != nil || len(found) != 1 || found[0].Key != e.Key || found[0].Route[:64] != e.Route[:64] || !utf8.ValidString(found[0].Provider) {
+			t.Errorf("found %+v, %v", found, err)
+		}
+	})
 }

@@ -15,29 +15,29 @@ import (
 	"oncegate/internal/sqliteconn"
 )
 
-// Migrate makes the table where it is missing, whatever Options say.
+// Migrate creates missing tables, even if Options.NoMigrate is set.
 func (s *Store) Migrate(ctx context.Context) error { return s.prepare(ctx, true) }
 
-// Unmade reports whether nothing was ever kept in SQLite, since nobody has made the file and its
-// tables, or has finished to. It makes nothing. Where it can't tell it says no, and the next call
-// says why; so it does of a server, whose tables an app may have dropped with all they knew.
-func (s *Store) Unmade(ctx context.Context) bool {
+// Uninitialized reports whether the SQLite file or its tables have not been created yet, so
+// that the log is known to be empty. It creates nothing, and returns false if the check
+// fails. For database servers it always returns false, because a missing table there may
+// have been dropped with its data.
+func (s *Store) Uninitialized(ctx context.Context) bool {
 	if s.file == "" {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, lockTime)
 	defer cancel()
-	if err := s.prepare(ctx, false); !gone(err) {
+	if err := s.prepare(ctx, false); !isMissingTable(err) {
 		return errors.Is(err, fs.ErrNotExist)
 	}
-	err := s.db.QueryRowContext(ctx, s.dialect.text("SELECT 1 FROM @ LIMIT 1")).Scan(new(int))
-	return gone(err) || errors.Is(err, sql.ErrNoRows)
+	err := s.db.QueryRowContext(ctx, s.dialect.expand("SELECT 1 FROM @ LIMIT 1")).Scan(new(int))
+	return isMissingTable(err) || errors.Is(err, sql.ErrNoRows)
 }
 
 func (s *Store) makeReady(ctx context.Context) error { return s.prepare(ctx, !s.options.NoMigrate) }
 
-// prepare sees to it that the table is there. Any number of processes may do so
-// at once.
+// prepare ensures that the tables exist. Several processes may call it at once.
 func (s *Store) prepare(ctx context.Context, allowed bool) error {
 	return s.tables.Do(ctx, func() error { return s.findOrMake(ctx, allowed) })
 }
@@ -45,52 +45,53 @@ func (s *Store) prepare(ctx context.Context, allowed bool) error {
 func (s *Store) findOrMake(ctx context.Context, allowed bool) error {
 	if s.file != "" {
 		if err := s.makeFile(allowed); err != nil {
-			return failed("open", err)
+			return wrapError("open", err)
 		}
 	}
-	// Looked for first: who may not make tables may still use this one.
+	// Check first, so that a user without the CREATE privilege can use existing tables.
 	if err := cmp.Or(s.probe(ctx, "digest_prefix FROM @"), s.probe(ctx, "hash FROM #")); err != nil {
 		if !allowed {
-			return failed("look for the table; `oncegate migrate` makes it", err)
+			return wrapError("find tables (run `oncegate migrate` to create them)", err)
 		}
-		if err := s.makeTable(ctx); err != nil {
-			return failed("make the table", err)
+		if err := s.createTables(ctx); err != nil {
+			return wrapError("create tables", err)
 		}
 	}
 	return nil
 }
 
-// probe fails unless a table is there, with a column.
+// probe returns an error if a table or column is missing. Its argument has the form "column
+// FROM table".
 func (s *Store) probe(ctx context.Context, column string) error {
-	return s.insist(ctx, "SELECT "+column+" WHERE namespace = ''")
+	return s.execRetryBusy(ctx, "SELECT "+column+" WHERE namespace = ''")
 }
 
-// insist runs a statement on a database that may be new. While another process gives a
-// file its log, SQLite refuses at once where it otherwise waits.
-func (s *Store) insist(ctx context.Context, statement string) error {
+// execRetryBusy runs a statement and retries on SQLITE_BUSY. SQLite ignores busy_timeout
+// while another process switches a new file to WAL mode.
+func (s *Store) execRetryBusy(ctx context.Context, statement string) error {
 	for end := time.Now().Add(lockTime); ; time.Sleep(5 * time.Millisecond) {
-		_, err := s.db.ExecContext(ctx, s.dialect.text(statement))
+		_, err := s.db.ExecContext(ctx, s.dialect.expand(statement))
 		if sqliteconn.Code(err) != sqlite3.SQLITE_BUSY || time.Now().After(end) {
 			return err
 		}
 	}
 }
 
-// makeTable begins anew where it fails: in PostgreSQL what is made IF NOT EXISTS
-// fails all the same where another process makes it at the same moment. Each
-// statement can, once; afterwards it exists.
-func (s *Store) makeTable(ctx context.Context) (err error) {
+// createTables creates the tables and indexes, with retries. In PostgreSQL, CREATE IF NOT
+// EXISTS fails if another process creates the object concurrently. That can happen once for
+// each statement.
+func (s *Store) createTables(ctx context.Context) (err error) {
 	for range 1 + len(s.dialect.tables) {
-		if err = s.tryTable(ctx); err == nil {
+		if err = s.tryCreateTables(ctx); err == nil {
 			break
 		}
 	}
 	return err
 }
 
-func (s *Store) tryTable(ctx context.Context) error {
+func (s *Store) tryCreateTables(ctx context.Context) error {
 	for _, statement := range s.dialect.tables {
-		if err := s.insist(ctx, statement); err != nil {
+		if err := s.execRetryBusy(ctx, statement); err != nil {
 			return err
 		}
 	}

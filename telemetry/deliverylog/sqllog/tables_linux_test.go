@@ -10,10 +10,10 @@ import (
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
-// Without its lock on the file, a command that ends takes itself for the last user, and
-// removes the log that this process still writes to.
+// If the store lost its POSIX lock, another process could conclude that it is the last user
+// of the database and delete the write-ahead log.
 func TestPreparingAgainKeepsTheLock(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "evidence.db")
+	path := filepath.Join(t.TempDir(), "deliveries.db")
 	for range 2 {
 		if err := must(t)(sqllog.SQLite(path, sqllog.Options{})).Migrate(t.Context()); err != nil {
 			t.Fatal(err)
@@ -24,7 +24,8 @@ func TestPreparingAgainKeepsTheLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	other := unix.Flock_t{Type: unix.F_WRLCK} // of an open file, so that the process's own are in its way
+	// Unlike F_GETLK, F_OFD_GETLK also reports the locks of this process.
+	other := unix.Flock_t{Type: unix.F_WRLCK}
 	if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &other); err != nil || other.Type == unix.F_UNLCK {
 		t.Errorf("no lock is held: %v", err)
 	}

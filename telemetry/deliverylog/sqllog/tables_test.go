@@ -14,51 +14,54 @@ import (
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
-func TestUnmade(t *testing.T) {
+func TestUninitialized(t *testing.T) {
 	onStores(t, func(t *testing.T, open opener) {
-		maker := open(sqllog.Options{})
-		write := func() error { return maker.Write(t.Context(), []deliverylog.Entry{entry(1, "evt_1", time.Now())}) }
-		run := func(statement string) func() error { return func() error { return maker.Exec(t.Context(), statement) } }
+		creator := open(sqllog.Options{})
+		write := func() error { return creator.Write(t.Context(), []deliverylog.Entry{entry(1, "evt_1", time.Now())}) }
+		run := func(statement string) func() error {
+			return func() error { return creator.Exec(t.Context(), statement) }
+		}
 		for _, step := range []struct {
-			state  string
-			reach  func() error
-			unmade bool
+			state         string
+			reach         func() error
+			uninitialized bool
 		}{
 			{"nothing", func() error { return nil }, true},
-			{"both tables", func() error { return maker.Migrate(t.Context()) }, false},
+			{"both tables", func() error { return creator.Migrate(t.Context()) }, false},
 			{"an entry", write, false},
 			{"an entry, and no table of tags", run("DROP TABLE #"), false},
-			{"the first table alone", run("DELETE FROM @"), true},
+			{"only an empty entries table", run("DELETE FROM @"), true},
 			{"no table", run("DROP TABLE @"), true},
-			{"no table after a look", func() error { return nil }, true},
+			{"still no table after the previous check", func() error { return nil }, true},
 		} {
 			if err := step.reach(); err != nil {
 				t.Fatalf("%s: %v", step.state, err)
 			}
-			if got := open(sqllog.Options{}).Unmade(t.Context()); got != (step.unmade && path.Base(t.Name()) == "sqlite") {
-				t.Errorf("with %s: %t", step.state, got)
+			if got := open(sqllog.Options{}).Uninitialized(t.Context()); got != (step.uninitialized && path.Base(t.Name()) == "sqlite") {
+				t.Errorf("with %s: Uninitialized = %t", step.state, got)
 			}
 		}
 	})
 }
 
-// Whenever a command comes while replicas make the file, it finds nothing kept, or can read.
-func TestLookWhileTheFileIsMade(t *testing.T) {
+// While replicas create the file, a reader must either see it as uninitialized or be able to
+// query it.
+func TestReadDuringFileCreation(t *testing.T) {
 	for range 30 {
 		open := kinds["sqlite"](t)
 		var wg sync.WaitGroup
 		for range 3 {
-			maker, looker := open(sqllog.Options{}), open(sqllog.Options{NoMigrate: true})
+			creator, reader := open(sqllog.Options{}), open(sqllog.Options{NoMigrate: true})
 			wg.Go(func() {
-				if err := maker.Migrate(t.Context()); err != nil {
+				if err := creator.Migrate(t.Context()); err != nil {
 					t.Error(err)
 				}
 			})
 			wg.Go(func() {
-				for looker.Unmade(t.Context()) && !t.Failed() {
+				for reader.Uninitialized(t.Context()) && !t.Failed() {
 					runtime.Gosched()
 				}
-				if _, err := looker.Find(t.Context(), deliverylog.Query{Namespace: "shop", Limit: 1}); err != nil {
+				if _, err := reader.Find(t.Context(), deliverylog.Query{Namespace: "shop", Limit: 1}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -67,9 +70,9 @@ func TestLookWhileTheFileIsMade(t *testing.T) {
 	}
 }
 
-// Another process has begun to write to the new file, which has no log yet.
+// Migrate must wait if another process has locked a new file that is not in WAL mode yet.
 func TestNewFileIsBusy(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "evidence.db")
+	file := filepath.Join(t.TempDir(), "deliveries.db")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

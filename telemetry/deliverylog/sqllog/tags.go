@@ -16,18 +16,18 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A posting is a row of the table of tags: it leads from the hash of a tag's value to the
-// prefix of an event's digest. The hour comes first in its key, so that a write touches few
-// pages however large the table is, and retention removes a range. A search asks each hour.
-type posting struct {
+// A tagRow maps the hash of a tag value to the prefix of an event's digest. Its primary key
+// has the hour before the hash, so that writes touch few pages and purges delete a range. A
+// search must therefore look up each hour.
+type tagRow struct {
 	namespace          string
 	hour, hash, prefix int64
 }
 
 const (
-	postingsInto = "INTO # (namespace, hour, hash, digest_prefix) "
-	// What one statement takes at most.
-	hoursAtOnce, postingsAtOnce = 48, 2048
+	tagRowsInto = "INTO # (namespace, hour, hash, digest_prefix) "
+	// Limits for one statement.
+	hoursPerQuery, tagRowsPerQuery = 48, 2048
 )
 
 func hourOf(t time.Time) int64 { return t.Unix() / 3600 }
@@ -36,32 +36,34 @@ func hashOf(value string) int64 {
 	return int64(int32(crc32.ChecksumIEEE([]byte(strings.TrimPrefix(value, "#")))))
 }
 
-// postingsOf returns them in the key's order, in which two writers can't deadlock.
-func postingsOf(rows []row) []posting {
-	all := make([]posting, 0, len(rows))
+// tagRowsOf returns the tag rows for the entries. They are sorted by primary key, so that
+// concurrent writers cannot deadlock.
+func tagRowsOf(rows []row) []tagRow {
+	all := make([]tagRow, 0, len(rows))
 	for _, r := range rows {
 		for _, tag := range r.Tags {
 			switch name, value, _ := strings.Cut(tag, "="); name {
-			case "type", outcome.TagCurrency, outcome.TagAmount, outcome.TagAmountMinor: // so many share these that an index is of no use
+			case "type", outcome.TagCurrency, outcome.TagAmount, outcome.TagAmountMinor: // too common to be worth indexing
 			default:
-				all = append(all, posting{r.Key.Namespace, hourOf(r.First), hashOf(value), prefixOf(r.Key.Digest)})
+				all = append(all, tagRow{r.Key.Namespace, hourOf(r.First), hashOf(value), prefixOf(r.Key.Digest)})
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b posting) int {
+	slices.SortFunc(all, func(a, b tagRow) int {
 		return cmp.Or(cmp.Compare(a.hour, b.hour), cmp.Compare(a.hash, b.hash), cmp.Compare(a.prefix, b.prefix))
 	})
 	return all
 }
 
-func (p posting) write(w valueWriter) {
+func (p tagRow) write(w valueWriter) {
 	w.Text(p.namespace)
 	w.Int(p.hour)
 	w.Int(p.hash)
 	w.Int(p.prefix)
 }
 
-// tagged returns the prefixes that a query's TagValue leads to, from the last hours back.
+// tagged returns the digest prefixes of events that match q.TagValue, searching recent hours
+// first.
 func (s *Store) tagged(ctx context.Context, q *deliverylog.Query) (prefixes []int64, err error) {
 	until := int64(math.MaxInt32)
 	if !q.Until.IsZero() {
@@ -72,7 +74,7 @@ func (s *Store) tagged(ctx context.Context, q *deliverylog.Query) (prefixes []in
 		if err != nil || len(hours) == 0 {
 			return prefixes, err
 		}
-		for until = hours[0] - 1; len(hours) < hoursAtOnce; until-- {
+		for until = hours[0] - 1; len(hours) < hoursPerQuery; until-- {
 			hours = append(hours, until)
 		}
 		found, err := s.integers(ctx, "SELECT digest_prefix FROM # WHERE namespace = ? AND hour IN "+list(hours)+" AND hash = ? LIMIT ?",
@@ -85,36 +87,37 @@ func (s *Store) tagged(ctx context.Context, q *deliverylog.Query) (prefixes []in
 	return prefixes, nil
 }
 
-// forgetPostings removes those of an event, which its entries lead to.
-func (s *Store) forgetPostings(ctx context.Context, namespace string, digest lock.Digest) error {
+// forgetTagRows deletes an event's tag rows. It needs the event's entries to find their
+// hours.
+func (s *Store) forgetTagRows(ctx context.Context, namespace string, digest lock.Digest) error {
 	prefix := prefixOf(digest)
-	hours, err := s.integers(ctx, "SELECT first_at FROM @ WHERE "+ofEvent+" AND again = 0", namespace, prefix, digest[:])
+	hours, err := s.integers(ctx, "SELECT first_at FROM @ WHERE "+ofEvent+" AND is_duplicate = 0", namespace, prefix, digest[:])
 	if err != nil || len(hours) == 0 {
 		return err
 	}
 	for i, micros := range hours {
 		hours[i] = hourOf(time.UnixMicro(micros))
 	}
-	_, err = s.db.ExecContext(ctx, s.dialect.text("DELETE FROM # WHERE namespace = ? AND hour IN "+list(hours)+" AND digest_prefix = ?"), namespace, prefix)
+	_, err = s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM # WHERE namespace = ? AND hour IN "+list(hours)+" AND digest_prefix = ?"), namespace, prefix)
 	return err
 }
 
-// purgePostings removes those of the hours before one, in short statements.
-func (s *Store) purgePostings(ctx context.Context, namespace string, before int64) error {
+// purgeTagRows deletes the tag rows older than the given hour, in small batches.
+func (s *Store) purgeTagRows(ctx context.Context, namespace string, before int64) error {
 	for {
-		done, err := s.db.ExecContext(ctx, s.dialect.text(s.dialect.purgePostings), namespace, before, postingsAtOnce)
+		done, err := s.db.ExecContext(ctx, s.dialect.expand(s.dialect.purgeTagRows), namespace, before, tagRowsPerQuery)
 		if err != nil {
 			return err
 		}
-		if n, err := done.RowsAffected(); err != nil || n < postingsAtOnce {
+		if n, err := done.RowsAffected(); err != nil || n < tagRowsPerQuery {
 			return err
 		}
 	}
 }
 
-// integers returns a query's one column, without its NULLs.
+// integers runs a single-column query and returns the values that are not NULL.
 func (s *Store) integers(ctx context.Context, text string, args ...any) (all []int64, err error) {
-	rows, err := s.db.QueryContext(ctx, s.dialect.text(text), args...)
+	rows, err := s.db.QueryContext(ctx, s.dialect.expand(text), args...)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +134,7 @@ func (s *Store) integers(ctx context.Context, text string, args ...any) (all []i
 	return all, rows.Err()
 }
 
-// list writes one number or more for IN.
+// list formats a non-empty list of numbers for an IN clause.
 func list(numbers []int64) string {
 	var text []byte
 	for _, n := range numbers {

@@ -11,7 +11,7 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-func TestFewAreWrittenInSteps(t *testing.T) {
+func TestSmallWritesUseSteps(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		entries int
@@ -20,9 +20,9 @@ func TestFewAreWrittenInSteps(t *testing.T) {
 		want    []int // rows of each transaction
 	}{
 		{"on a server", 100, time.Millisecond, nil, []int{32, 32, 32, 4}},
-		{"no empty one at the end", 64, time.Millisecond, nil, []int{32, 32}},
-		{"a server that is far away", 1000, 60 * time.Millisecond, nil, []int{32, 32, 936}},
-		{"a rush", few + 1, time.Millisecond, nil, []int{few + 1}},
+		{"no empty final step", 64, time.Millisecond, nil, []int{32, 32}},
+		{"a slow server", 1000, 60 * time.Millisecond, nil, []int{32, 32, 936}},
+		{"a large write", maxStepped + 1, time.Millisecond, nil, []int{maxStepped + 1}},
 		{"SQLite", 100, time.Millisecond, &sqliteWriter{}, []int{100}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -12,17 +12,17 @@ import (
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
-// A file that may grow no more takes what is new, and the oldest goes.
-func TestOldestMakesRoom(t *testing.T) {
+// When the file reaches MaxSize, new entries replace the oldest ones.
+func TestOldestEntriesAreEvicted(t *testing.T) {
 	const (
-		most  = 512 << 10
+		limit = 512 << 10
 		batch = 125
 	)
-	path := filepath.Join(t.TempDir(), "evidence.db")
-	s := must(t)(sqllog.SQLite(path, sqllog.Options{Most: most}))
+	path := filepath.Join(t.TempDir(), "deliveries.db")
+	s := must(t)(sqllog.SQLite(path, sqllog.Options{MaxSize: limit}))
 	began := time.Now().UTC().Truncate(time.Microsecond)
 	n := 0
-	for range 40 { // some four times what fits
+	for range 40 { // about four times the file's capacity
 		var entries []deliverylog.Entry
 		for range batch {
 			e := entry(0, fmt.Sprint("evt_", n), began.Add(time.Duration(n)*time.Millisecond))
@@ -42,22 +42,22 @@ func TestOldestMakesRoom(t *testing.T) {
 	}
 	kept := map[string]bool{}
 	for _, e := range found {
-		kept[e.Facts.Text] = true
+		kept[e.Details.Text] = true
 	}
 	t.Logf("%d of %d entries are kept", len(found), n)
 	if len(found) < n/10 || len(found) > n/2 {
 		t.Errorf("%d of %d entries are kept", len(found), n)
 	}
-	// One after the other, up to the last one.
+	// The remaining entries must be exactly the newest ones.
 	for i := n - len(found); i < n; i++ {
 		if !kept[fmt.Sprint("evt_", i)] {
-			t.Fatalf("evt_%d is gone, and older ones are there", i)
+			t.Fatalf("evt_%d was evicted before older entries", i)
 		}
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if info, err := os.Stat(path); err != nil || info.Size() > most {
-		t.Errorf("the file has %d bytes, and may have %d (%v)", info.Size(), most, err)
+	if info, err := os.Stat(path); err != nil || info.Size() > limit {
+		t.Errorf("the file has %d bytes, want at most %d (error: %v)", info.Size(), limit, err)
 	}
 }

@@ -29,19 +29,20 @@ func ring(t *testing.T, ids ...string) *encryption.Keyring {
 	return r
 }
 
-// What entries say is encrypted under the first key of a ring, and read under any.
+// Details are encrypted with the first key of a keyring, and can be read by any keyring that
+// contains that key.
 func TestKeys(t *testing.T) {
 	onStores(t, func(t *testing.T, open opener) {
 		bare := open(sqllog.Options{})
-		one := open(sqllog.Options{Ring: ring(t, "k1")})
-		both := open(sqllog.Options{Ring: ring(t, "k2", "k1")})
-		two := open(sqllog.Options{Ring: ring(t, "k2")})
+		one := open(sqllog.Options{Keyring: ring(t, "k1")})
+		both := open(sqllog.Options{Keyring: ring(t, "k2", "k1")})
+		two := open(sqllog.Options{Keyring: ring(t, "k2")})
 		now := time.Now().UTC().Truncate(time.Microsecond)
 		written := map[*sqllog.Store]deliverylog.Entry{}
 		for i, s := range []*sqllog.Store{bare, one, both} {
 			e := entry(i+1, "evt_canary", now.Add(time.Duration(i)*time.Second))
 			e.Remote, e.Who, e.Why = "198.51.100.7", "alice canary", "why canary"
-			e.Answer = &deliverylog.Answer{Header: []deliverylog.Line{{Name: "Link", Value: "canary"}}, Size: 6, Kept: 6, Body: []byte("canary")}
+			e.Response = &deliverylog.Response{Header: []deliverylog.HeaderLine{{Name: "Link", Value: "canary"}}, Size: 6, Stored: 6, Body: []byte("canary")}
 			if err := s.Write(t.Context(), []deliverylog.Entry{e}); err != nil {
 				t.Fatal(err)
 			}
@@ -56,7 +57,7 @@ func TestKeys(t *testing.T) {
 			return found
 		}
 		sealed := func(e deliverylog.Entry) deliverylog.Entry {
-			e.Facts = deliverylog.Facts{Sealed: true}
+			e.Details = deliverylog.Details{Unreadable: true}
 			return e
 		}
 		before, old, young := written[bare], written[one], written[both]
@@ -73,7 +74,7 @@ func TestKeys(t *testing.T) {
 				t.Errorf("%s: found\n%+v, want\n%+v", name, got, c.want)
 			}
 		}
-		t.Run("what is written anew is encrypted under the new key", func(t *testing.T) {
+		t.Run("a rewritten entry uses the new key", func(t *testing.T) {
 			old.Count, old.Last = 2, old.Last.Add(time.Minute)
 			if err := both.Write(t.Context(), []deliverylog.Entry{old}); err != nil {
 				t.Fatal(err)
@@ -82,7 +83,7 @@ func TestKeys(t *testing.T) {
 				t.Errorf("found %+v", got)
 			}
 		})
-		t.Run("what one counts by is in clear", func(t *testing.T) {
+		t.Run("counts are readable without a key", func(t *testing.T) {
 			figures, err := bare.Figures(t.Context(), "shop", time.UnixMicro(0))
 			if err != nil || len(figures) != 1 || figures[0].Deliveries != 4 {
 				t.Errorf("%+v, %v", figures, err)
@@ -91,14 +92,14 @@ func TestKeys(t *testing.T) {
 	})
 }
 
-// B72 With a key no word of an entry is in the file, and an entry that is moved to
-// another, or changed, can't be read.
-func TestSealedFile(t *testing.T) {
-	path := t.TempDir() + "/evidence.db"
-	s := must(t)(sqllog.SQLite(path, sqllog.Options{Ring: ring(t, "k1")}))
+// Encrypted details contain no plaintext, and are unreadable if they are modified or copied
+// to another entry.
+func TestEncryptedDetailsAreAuthenticated(t *testing.T) {
+	path := t.TempDir() + "/deliveries.db"
+	s := must(t)(sqllog.SQLite(path, sqllog.Options{Keyring: ring(t, "k1")}))
 	for i := range 2 {
 		e := entry(i, fmt.Sprint("evt_canary", i), time.Now().Add(time.Duration(i)*time.Second))
-		e.Remote, e.Why, e.Retry, e.Answer = "canary", "canary", "canary", &deliverylog.Answer{Size: 6, Kept: 6, Body: []byte("canary")}
+		e.Remote, e.Why, e.Retry, e.Response = "canary", "canary", "canary", &deliverylog.Response{Size: 6, Stored: 6, Body: []byte("canary")}
 		if err := s.Write(t.Context(), []deliverylog.Entry{e}); err != nil {
 			t.Fatal(err)
 		}
@@ -109,31 +110,31 @@ func TestSealedFile(t *testing.T) {
 	}
 	defer db.Close()
 	var id, first, second []byte
-	if err := db.QueryRow(`SELECT a.id, a.facts, b.facts FROM oncegate_evidence a, oncegate_evidence b WHERE a.id < b.id`).Scan(&id, &first, &second); err != nil {
+	if err := db.QueryRow(`SELECT a.id, a.details, b.details FROM oncegate_delivery_log a, oncegate_delivery_log b WHERE a.id < b.id`).Scan(&id, &first, &second); err != nil {
 		t.Fatal(err)
 	}
 	for _, clear := range []string{"canary", "naïve"} {
 		if bytes.Contains(first, []byte(clear)) {
-			t.Errorf("in clear: %q", first)
+			t.Errorf("the stored details contain plaintext: %q", first)
 		}
 	}
 	cut := bytes.Clone(first)
 	cut[len(cut)-1] ^= 1
-	for name, facts := range map[string][]byte{"another's": second, "changed": cut, "cut": first[:20], "nothing": {}} {
-		if _, err := db.Exec("UPDATE oncegate_evidence SET facts = ? WHERE id = ?", facts, id); err != nil {
+	for name, details := range map[string][]byte{"from another entry": second, "changed": cut, "cut": first[:20], "nothing": {}} {
+		if _, err := db.Exec("UPDATE oncegate_delivery_log SET details = ? WHERE id = ?", details, id); err != nil {
 			t.Fatal(err)
 		}
 		found, err := s.Find(t.Context(), deliverylog.Query{Namespace: "shop", Limit: 9})
-		if err != nil || len(found) != 2 || !found[0].Sealed || found[1].Sealed {
+		if err != nil || len(found) != 2 || !found[0].Unreadable || found[1].Unreadable {
 			t.Errorf("%s: %+v, %v", name, found, err)
 		}
 	}
 }
 
-// B72 What is forgotten is nowhere in the files, while they stay open.
-func TestForgottenInFile(t *testing.T) {
+// Forget must remove the data from all SQLite files, even while they are open.
+func TestForgetScrubsFiles(t *testing.T) {
 	dir := t.TempDir()
-	s := must(t)(sqllog.SQLite(dir+"/evidence.db", sqllog.Options{}))
+	s := must(t)(sqllog.SQLite(dir+"/deliveries.db", sqllog.Options{}))
 	for i := range 50 {
 		e := entry(i, fmt.Sprint("evt_", i%2), time.Now())
 		e.Remote = fmt.Sprint("canary", i%2)
@@ -154,7 +155,7 @@ func TestForgottenInFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if bytes.Contains(text, []byte("canary1")) {
-			t.Errorf("%s still has what was forgotten", file)
+			t.Errorf("%s still contains the erased data", file)
 		}
 	}
 }

@@ -1,0 +1,65 @@
+package deliverylog
+
+import (
+	"sync"
+	"time"
+
+	"oncegate/telemetry/outcome"
+)
+
+// maxRejected is the number of rejection samples kept in memory.
+const maxRejected = 256
+
+// A RejectionSample describes a delivery that has no log entry, because it was rejected or
+// forwarded without a claim. It contains no text that the sender controls.
+type RejectionSample struct {
+	At        time.Time `json:"at"`                  // when the delivery arrived
+	Route     string    `json:"route"`               // the route's name
+	Result    string    `json:"result"`              // the delivery's result
+	Status    int       `json:"status"`              // the HTTP status returned to the sender
+	Rejection string    `json:"rejection,omitempty"` // on an observed route, why the delivery would have been rejected in enforce mode
+	Remote    string    `json:"remote,omitempty"`    // the sender's address
+	Error     string    `json:"error,omitempty"`     // a short error code
+	Detail    string    `json:"detail,omitempty"`    // the error message
+}
+
+// A rejectionRing is a ring buffer of the most recent samples.
+type rejectionRing struct {
+	mu   sync.Mutex // guards the fields below
+	ring []outcome.Outcome
+	next int
+}
+
+func (r *rejectionRing) note(o *outcome.Outcome) {
+	kept := outcome.Outcome{
+		At: o.At, Route: o.Route, Result: o.Result, Status: o.Status, Remote: o.Remote,
+		Rejection: o.Rejection, Error: o.Error, Detail: outcome.Cut(o.Detail),
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.ring) < maxRejected {
+		r.ring = append(r.ring, kept)
+		return
+	}
+	r.ring[r.next] = kept
+	r.next = (r.next + 1) % maxRejected
+}
+
+// samples returns the samples, newest first.
+func (r *rejectionRing) samples() []RejectionSample {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	out := make([]RejectionSample, 0, len(r.ring))
+	for i := len(r.ring) - 1; i >= 0; i-- {
+		o := &r.ring[(r.next+i)%len(r.ring)]
+		s := RejectionSample{
+			At: o.At.UTC(), Route: o.Route, Result: string(o.Result), Status: o.Status,
+			Rejection: string(o.Rejection), Error: string(o.Error), Detail: o.Detail,
+		}
+		if o.Remote.IsValid() {
+			s.Remote = o.Remote.String()
+		}
+		out = append(out, s)
+	}
+	return out
+}

@@ -1,0 +1,40 @@
+package sqllog
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
+)
+
+// seal encodes an entry's details as JSON, and encrypts them if a key is configured.
+func (s *Store) seal(e *deliverylog.Entry) ([]byte, error) {
+	details, err := json.Marshal(&e.Details)
+	if err == nil && s.options.Keyring != nil {
+		details, err = s.options.Keyring.SealFacts(lock.Seal(details), &e.Key, e.ID)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("delivery log: %w", err)
+	}
+	return details, nil
+}
+
+// unseal decodes stored details into e. If they are corrupt or their key is missing, it sets
+// Unreadable instead of failing, because the rest of the entry is still useful.
+func (s *Store) unseal(e *deliverylog.Entry, stored []byte) {
+	text := stored
+	if len(stored) == 0 || stored[0] != '{' {
+		if s.options.Keyring != nil {
+			stored = s.options.Keyring.OpenFacts(stored, &e.Key, e.ID)
+		}
+		var err error
+		if text, err = lock.Unseal(stored); err != nil {
+			e.Details = deliverylog.Details{Unreadable: true}
+			return
+		}
+	}
+	if err := json.Unmarshal(text, &e.Details); err != nil {
+		e.Details = deliverylog.Details{Unreadable: true}
+	}
+}

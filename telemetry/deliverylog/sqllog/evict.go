@@ -1,0 +1,65 @@
+package sqllog
+
+import (
+	"context"
+	"time"
+
+	sqlite3 "modernc.org/sqlite/lib"
+
+	"oncegate/internal/sqliteconn"
+)
+
+const (
+	// An eviction deletes 1/evictDivisor of the entries, but at most maxEvicted, so that it
+	// takes only a second or two even in a large file.
+	evictDivisor = 16
+	maxEvicted   = 4 * evictBatch
+	// evictBatch limits the rows in one DELETE, and therefore the growth of the write-ahead
+	// log.
+	evictBatch = 2048
+	// evictTries limits the evictions for one INSERT. Several may be needed, because the
+	// first ones free few whole pages.
+	evictTries = 4
+)
+
+// full reports whether err means that the SQLite file cannot grow.
+func full(err error) bool {
+	return sqliteconn.Code(err) == sqlite3.SQLITE_FULL
+}
+
+// insertOrEvict calls exec. If the file has reached its size limit, it deletes the
+// namespace's oldest entries and retries.
+func (s *Store) insertOrEvict(ctx context.Context, namespace string, exec func() error) error {
+	err := exec()
+	for range evictTries {
+		if s.options.MaxSize == 0 || !full(err) {
+			return err
+		}
+		if err := s.evictOldest(ctx, namespace); err != nil {
+			return err
+		}
+		err = exec()
+	}
+	return err
+}
+
+func (s *Store) evictOldest(ctx context.Context, namespace string) error {
+	var n int64
+	count := s.dialect.expand("SELECT count(*) FROM (SELECT 1 FROM @ WHERE namespace = ? LIMIT ?)")
+	if err := s.db.QueryRowContext(ctx, count, namespace, evictDivisor*maxEvicted).Scan(&n); err != nil {
+		return err
+	}
+	for left := min(n/evictDivisor+1, maxEvicted); left > 0; left -= evictBatch {
+		if _, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE rowid IN (SELECT rowid FROM @ WHERE namespace = ? ORDER BY last_at LIMIT ?)"),
+			namespace, min(left, evictBatch)); err != nil {
+			return err
+		}
+	}
+	// Tags are deleted in whole hours. Include the hour of the oldest remaining entry,
+	// because a flood can fill the file several times within one hour.
+	oldest, err := s.integers(ctx, "SELECT coalesce(min(last_at), ?) FROM @ WHERE namespace = ?", time.Now().UnixMicro(), namespace)
+	if err != nil {
+		return err
+	}
+	return s.purgeTagRows(ctx, namespace, hourOf(time.UnixMicro(oldest[0]))+1)
+}
