@@ -1,7 +1,7 @@
-// Package claims is the client of oncegate's claims API, by which a consumer that is no
-// HTTP handler (a queue worker, a cron job) lets each message take effect once.
+// Package claims is the Go client of oncegate's claims API. Queue workers and cron jobs use
+// it to make each message take effect once.
 //
-// # Begin, work, settle, and only then acknowledge
+// Begin a claim, do the work, settle the claim, and only then acknowledge the message:
 //
 //	client := claims.NewClient(claims.DefaultAddress, "")
 //	defer client.Close()
@@ -10,7 +10,7 @@
 //	switch claim.Result {
 //	case claims.Run:
 //		enrol(message)
-//		_, err = client.Settle(ctx, claims.SettleRequest{Handle: claim.Handle, Ending: claims.EndDone})
+//		_, err = client.Settle(ctx, claims.SettleRequest{Handle: claim.Handle, Outcome: claims.OutcomeDone})
 //		...
 //		message.Ack()
 //	case claims.Done:
@@ -19,7 +19,7 @@
 //		message.Nack(claim.RetryAfter.Duration())
 //	}
 //
-// The types are the API's messages; docs/guides/jobs.md describes it.
+// See docs/guides/jobs.md for a description of the API.
 package claims
 
 import (
@@ -28,160 +28,171 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// DefaultAddress is where the API listens unless the configuration says otherwise.
+// DefaultAddress is the default address of the claims API.
 const DefaultAddress = "unix:/run/oncegate/claims.sock"
 
-// Bounds of a call.
+// Limits on API calls.
 const (
-	MaxItems  = 100      // in one call
-	MaxBody   = 1 << 20  // bytes of one call
-	MaxKey    = 1024     // bytes
-	MaxAnswer = 64 << 10 // bytes; of a larger answer nothing is kept
-	MaxData   = 16 << 10 // bytes
-	MaxWait   = 10 * time.Minute
+	MaxItems    = 100      // items per call
+	MaxBody     = 1 << 20  // bytes per call
+	MaxKey      = 1024     // bytes
+	MaxResponse = 64 << 10 // bytes; a larger response is not stored
+	MaxData     = 16 << 10 // bytes
+	MaxWait     = 10 * time.Minute
 )
 
-// Seconds are a duration as the API writes it.
+// Seconds is the API's representation of a duration.
 type Seconds float64
 
-// SecondsOf returns d to the millisecond, and 0 for less.
+// SecondsOf converts d, rounding down to milliseconds. Negative durations become 0.
 func SecondsOf(d time.Duration) Seconds { return Seconds(max(0, d.Milliseconds())) / 1000 }
 
 // Duration returns s as a time.Duration.
 func (s Seconds) Duration() time.Duration { return time.Duration(s * Seconds(time.Second)) }
 
-// A Renewal says who keeps a running claim's lease.
+// A Renewal selects who renews the lease of a running claim.
 type Renewal string
 
 const (
-	// ByClient, the default: the client calls renew within each lease.
+	// ByClient means that the client calls Renew before each lease expires. It is the
+	// default.
 	ByClient Renewal = "client"
-	// ByConnection: oncegate renews while the call's connection is open, up to the app
-	// limit. Its end without a settle makes the claim unknown at once.
+	// ByConnection means that oncegate renews the lease while the connection is open, up to
+	// the app limit. If the connection closes before the claim is settled, the claim becomes
+	// unknown.
 	ByConnection Renewal = "connection"
 )
 
-// A BeginRequest asks whether the work for a key may be done.
+// A BeginRequest asks for the claim on a key.
 type BeginRequest struct {
 	Scope string `json:"scope"`
 	// Key is the message's stable ID, in visible ASCII.
 	Key string `json:"key"`
-	// Token is 16 to 128 random characters, new for each try. The same token is given the
-	// same run again, so it is repeated only while the work has not begun. A Client makes
-	// one where it is empty.
+	// Token identifies one try and has 16 to 128 random characters. If it is empty, Client
+	// generates one. Repeating a token returns Run again, so never reuse it after the work
+	// has started.
 	Token string `json:"token"`
-	// Payload is the SHA-256 of the message, in hex. Empty: it is not compared.
+	// Payload is the SHA-256 of the message, in hex. If it is empty, payloads are not
+	// compared.
 	Payload string `json:"payload,omitzero"`
-	// Wait is how long to wait for another's attempt. Nil: the scope's.
+	// Wait is how long to wait for a running attempt to finish. Nil means the scope's
+	// setting.
 	Wait *Seconds `json:"wait,omitzero"`
-	// AppLimit is the longest that the work can take. Zero: the scope's, which is the most.
+	// AppLimit is the longest time that the work can take. The scope's app_limit is both the
+	// default and the maximum.
 	AppLimit Seconds `json:"app_limit,omitzero"`
 	Renew    Renewal `json:"renew,omitzero"`
-	// Holder tells others who works on it, such as a host and a process ID.
+	// Holder identifies the worker to other clients, for example by host name and process
+	// ID.
 	Holder string `json:"holder,omitzero"`
-	// Tags are what operators can search by; at most 8.
+	// Tags are up to 8 values that operators can search for.
 	Tags map[string]string `json:"tags,omitzero"`
-	// Data is for the scope's witness, and is kept only where there is one.
+	// Data is JSON for the scope's witness. It is stored only if the scope has a witness.
 	Data jsontext.Value `json:"data,omitzero"`
 }
 
-// A RenewRequest keeps a claim for another lease; ByConnection, it ties it to this connection.
+// A RenewRequest extends a claim's lease. With ByConnection, it also ties the claim to the
+// current connection.
 type RenewRequest struct {
 	Handle string  `json:"handle"`
 	Renew  Renewal `json:"renew,omitzero"`
 }
 
-// An Ending says how the work ended.
-type Ending string
+// An Outcome is the result of the work.
+type Outcome string
 
 const (
-	EndDone     Ending = "done"     // it took effect
-	EndReleased Ending = "released" // it took none, and may be tried again
-	EndUnknown  Ending = "unknown"  // it has stopped, and may have taken effect
+	OutcomeDone     Outcome = "done"     // the work took effect
+	OutcomeReleased Outcome = "released" // the work had no effect and may be retried
+	OutcomeUnknown  Outcome = "unknown"  // the work has stopped and may have taken effect
 )
 
-// A SettleRequest ends an attempt. It may be repeated.
+// A SettleRequest records the outcome of an attempt. It is safe to repeat.
 type SettleRequest struct {
-	Handle string `json:"handle"`
-	Ending Ending `json:"ending"`
-	// Answer is what later begins are given; for EndDone.
-	Answer string `json:"answer,omitzero"`
-	// Detail goes to the log and to evidence, cut at 256 bytes.
+	Handle  string  `json:"handle"`
+	Outcome Outcome `json:"outcome"`
+	// Response is returned to later Begin calls for the same key. It applies only to
+	// OutcomeDone.
+	Response string `json:"response,omitzero"`
+	// Detail is written to the log and the delivery log. It is truncated to 256 bytes.
 	Detail string `json:"detail,omitzero"`
 }
 
-// A PeekRequest asks how a claim stands, and changes nothing.
+// A PeekRequest asks for the state of a claim without changing it.
 type PeekRequest struct {
 	Scope string `json:"scope"`
 	Key   string `json:"key"`
 }
 
-// An UnclaimedRequest tells of work that was done without a claim, so that it is counted.
+// An UnclaimedRequest reports work that ran without a claim, so that it appears in metrics.
 type UnclaimedRequest struct {
 	Scope  string `json:"scope"`
 	Detail string `json:"detail,omitzero"`
 }
 
-// A Result is the one word that answers an item.
+// A Result is the status code of a Reply.
 type Result string
 
-// Of begin and peek.
+// Results of Begin and Peek.
 const (
-	Run      Result = "run"      // do the work, and settle
-	Free     Result = "free"     // peek: a begin would run
-	Done     Result = "done"     // it has taken effect
-	Busy     Result = "busy"     // another attempt runs
-	Settling Result = "settling" // an attempt ended unknown, which will resolve itself
-	Held     Result = "held"     // an attempt ended unknown, and an operator must decide
-	Mismatch Result = "mismatch" // the key was begun with another payload
+	Run      Result = "run"      // do the work, then settle the claim
+	Free     Result = "free"     // Peek only: Begin would return Run
+	Done     Result = "done"     // the work has already taken effect
+	Busy     Result = "busy"     // another attempt is running
+	Settling Result = "settling" // the last outcome is unknown and will be resolved automatically
+	Held     Result = "held"     // the last outcome is unknown and an operator must decide
+	Mismatch Result = "mismatch" // the key was already used with a different payload
 )
 
-// Of renew and settle.
+// Results of Renew and Settle.
 const (
-	Stands  Result = "stands"  // the store has it
-	Pending Result = "pending" // oncegate has it, and writes it when it can
-	Late    Result = "late"    // done stands, although the claim had been taken over
-	Lost    Result = "lost"    // the attempt is over or taken over; this counts for nothing
+	Saved   Result = "saved"   // the change is in the store
+	Pending Result = "pending" // oncegate will write the change when the store is available
+	Late    Result = "late"    // done was saved, although another attempt had taken over the claim
+	Lost    Result = "lost"    // the attempt has ended or was taken over, and the call had no effect
 )
 
-// Of any call.
+// Results of any call.
 const (
-	Unavailable Result = "unavailable" // the store is away, or claims are paused: ask again
-	Overload    Result = "overload"    // too much is in flight: ask again
-	Invalid     Result = "invalid"     // the call is not well formed
-	Forbidden   Result = "forbidden"   // not this client, or not this scope
+	Unavailable Result = "unavailable" // the store is down or claims are paused; retry later
+	Overload    Result = "overload"    // oncegate is at capacity; retry later
+	Invalid     Result = "invalid"     // the request is malformed
+	Forbidden   Result = "forbidden"   // the client is not authorized for this scope
 )
 
-// A Reply answers one item. Fields that do not apply are zero.
+// A Reply is the result for one item of a call. Fields that do not apply are zero.
 type Reply struct {
 	Result Result `json:"result"`
-	// Handle stands for the attempt, on every replica. It belongs in no log.
+	// Handle identifies the attempt in Renew and Settle, on any replica. Treat it as a
+	// secret and do not log it.
 	Handle  string `json:"handle,omitzero"`
 	Attempt int    `json:"attempt,omitzero"`
-	// SecondRun says that an earlier attempt may have taken effect.
+	// SecondRun is true if an earlier attempt may have taken effect.
 	SecondRun bool `json:"second_run,omitzero"`
-	// Lease is how long the claim lives without renewal.
+	// Lease is how long the claim stays valid without renewal.
 	Lease Seconds `json:"lease,omitzero"`
-	// MayRunFor is what is left of the app limit: of this attempt, or of the one in the way.
+	// MayRunFor is the remaining app limit of this attempt, or of the attempt that blocks
+	// it.
 	MayRunFor Seconds `json:"may_run_for,omitzero"`
-	Answer    string  `json:"answer,omitzero"`
-	// AnswerDropped says that the answer was too large to keep.
-	AnswerDropped bool    `json:"answer_dropped,omitzero"`
-	RetryAfter    Seconds `json:"retry_after,omitzero"`
-	// Holder is who made the last attempt.
+	Response  string  `json:"response,omitzero"`
+	// ResponseDropped is true if the response was too large to store.
+	ResponseDropped bool    `json:"response_dropped,omitzero"`
+	RetryAfter      Seconds `json:"retry_after,omitzero"`
+	// Holder identifies the worker that made the last attempt.
 	Holder string `json:"holder,omitzero"`
-	// Error says what is wrong, for a person.
+	// Error is a human-readable error message.
 	Error string `json:"error,omitzero"`
 }
 
-// A Status says whether to take work, and what the client's scopes say.
+// A Status reports whether oncegate is ready, and lists the scopes that the client may use.
 type Status struct {
-	// Ready is false while the store is away, or claims are paused.
+	// Ready is false while the store is down or claims are paused.
 	Ready  bool             `json:"ready"`
 	Scopes map[string]Scope `json:"scopes"`
 }
 
-// A Scope is what a client needs to know of one; see docs/reference/configuration.md.
+// A Scope contains the settings that clients need. Value and For are the unique_by and
+// unique_for settings. See docs/reference/configuration.md.
 type Scope struct {
 	AppLimit          Seconds  `json:"app_limit"`
 	Wait              Seconds  `json:"wait"`

@@ -19,39 +19,41 @@ import (
 )
 
 var (
-	// ErrUnreachable says that oncegate did not answer before the context was over.
-	ErrUnreachable = errors.New("the claims API does not answer")
-	// ErrRefused says that a call was invalid or forbidden. Asking again is of no use.
-	ErrRefused = errors.New("the claims API refuses the call")
+	// ErrUnreachable means that oncegate did not respond before the context ended.
+	ErrUnreachable = errors.New("cannot reach the claims API")
+	// ErrRejected means that a call was invalid or forbidden. Retrying will not help.
+	ErrRejected = errors.New("the claims API rejected the call")
 
-	errTooLarge = fmt.Errorf("%w: it has more than %d bytes", ErrRefused, MaxBody)
+	errTooLarge = fmt.Errorf("%w: the request is larger than %d bytes", ErrRejected, MaxBody)
 )
 
 const (
 	firstPause = 10 * time.Millisecond
 	maxPause   = 500 * time.Millisecond
-	maxReply   = 8 * MaxItems * MaxAnswer // JSON writes some bytes as six
-	maxDetail  = 1 << 10                  // more than is kept, so that oncegate says that it has cut it
+	maxReply   = 8 * MaxItems * MaxResponse // JSON escaping can expand a byte to six
+	maxDetail  = 1 << 10                    // above the server's limit, so that the server marks the truncation
 )
 
-// A Client talks to one oncegate over one connection, since claims may live by that. Its
-// methods may be called concurrently, and take turns: each worker has a Client of its own.
+// A Client calls the claims API over a single connection, because claims can be tied to that
+// connection. It is safe for concurrent use, but calls run one at a time, so give each
+// worker its own Client.
 //
-// Every call may be repeated, and is, on a new connection, until it is answered or its
-// context is over. Errors are ErrUnreachable or ErrRefused, wrapped.
+// A failed call is retried, reconnecting if necessary, until its context ends. Errors wrap
+// ErrUnreachable or ErrRejected.
 type Client struct {
 	// Dial makes a connection. It may be replaced before the first call.
 	Dial func(context.Context) (net.Conn, error)
 
-	authorization string // a header line, or nothing
+	authorization string // a complete header line, or empty
 
-	mu   sync.Mutex // guards what follows; held through a call
+	mu   sync.Mutex // guards conn and in; held for the whole call
 	conn net.Conn
 	in   *bufio.Reader
 }
 
-// NewClient returns a Client of unix:/path or host:port, which connects with its first
-// call. The token is one of claims_tokens, or empty where the socket's user is let in.
+// NewClient returns a Client for an address of the form unix:/path or host:port. It connects
+// on first use. token is one of claims_tokens. It may be empty if the caller's Unix user is
+// authorized on the socket.
 func NewClient(address, token string) *Client {
 	network := "tcp"
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
@@ -65,14 +67,14 @@ func NewClient(address, token string) *Client {
 	return c
 }
 
-// Begin asks for one claim. Where the result is Run, the caller settles it.
+// Begin asks for a claim. If the result is Run, the caller must do the work and call Settle.
 func (c *Client) Begin(ctx context.Context, b BeginRequest) (Reply, error) {
 	b.complete()
 	return call[Reply](ctx, c, "POST /v1/begin", &b)
 }
 
-// BeginAll asks for up to MaxItems claims, and answers each apart, in their order. All
-// waits end as soon as one item may run.
+// BeginAll asks for up to MaxItems claims and returns one reply for each, in order. As soon
+// as one item may run, the others stop waiting.
 func (c *Client) BeginAll(ctx context.Context, items []BeginRequest) ([]Reply, error) {
 	items = slices.Clone(items)
 	for i := range items {
@@ -87,23 +89,24 @@ func (b *BeginRequest) complete() {
 	}
 }
 
-// Renew keeps a claim. Where the result is Lost, the work should stop.
+// Renew extends a claim's lease. If the result is Lost, the caller should stop the work.
 func (c *Client) Renew(ctx context.Context, r RenewRequest) (Reply, error) {
 	return call[Reply](ctx, c, "POST /v1/renew", &r)
 }
 
-// Settle ends an attempt. After Unavailable or Overload it is to be called again.
+// Settle records the outcome of an attempt. If the result is Unavailable or Overload, call
+// it again.
 func (c *Client) Settle(ctx context.Context, s SettleRequest) (Reply, error) {
-	s.bound()
+	s.truncate()
 	return call[Reply](ctx, c, "POST /v1/settle", &s)
 }
 
-// SettleAll is Settle for up to MaxItems attempts, in several calls where they are too large
-// for one. After an error some may be settled, and all may be repeated.
+// SettleAll settles up to MaxItems attempts, using several calls if the request would be too
+// large. After an error, some may have been settled, and it is safe to repeat them all.
 func (c *Client) SettleAll(ctx context.Context, items []SettleRequest) ([]Reply, error) {
 	items = slices.Clone(items)
 	for i := range items {
-		items[i].bound()
+		items[i].truncate()
 	}
 	replies, err := call[[]Reply](ctx, c, "POST /v1/settle", items)
 	if !errors.Is(err, errTooLarge) || len(items) < 2 {
@@ -119,24 +122,25 @@ func (c *Client) SettleAll(ctx context.Context, items []SettleRequest) ([]Reply,
 	return replies, nil
 }
 
-// bound leaves out what oncegate would not keep, so that the call is not too large to be
-// taken. An answer that is too large stays so: a part must not pass for the whole.
-func (s *SettleRequest) bound() {
-	s.Answer, s.Detail = s.Answer[:min(len(s.Answer), MaxAnswer+1)], s.Detail[:min(len(s.Detail), maxDetail)]
+// truncate removes data that the server would discard, to keep the request within MaxBody.
+// An oversized response stays one byte too long, so that the server drops it instead of
+// storing a fragment.
+func (s *SettleRequest) truncate() {
+	s.Response, s.Detail = s.Response[:min(len(s.Response), MaxResponse+1)], s.Detail[:min(len(s.Detail), maxDetail)]
 }
 
-// Peek says how a claim stands.
+// Peek returns the state of a claim without changing it.
 func (c *Client) Peek(ctx context.Context, p PeekRequest) (Reply, error) {
 	return call[Reply](ctx, c, "POST /v1/peek", &p)
 }
 
-// Status says whether to take work.
+// Status reports whether oncegate is ready and which scopes the client may use.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	return call[Status](ctx, c, "GET /v1/status", nil)
 }
 
-// Close ends the connection: claims that live by it become unknown. A later call makes
-// another.
+// Close closes the connection. Unsettled claims that use ByConnection become unknown. A
+// later call opens a new connection.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -156,7 +160,7 @@ func call[T any](ctx context.Context, c *Client, operation string, message any) 
 	err = ctx.Err()
 	start, next, reached := time.Now(), message, false
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
-		if err = c.try(ctx, operation, next, &reply); err == nil || errors.Is(err, ErrRefused) {
+		if err = c.try(ctx, operation, next, &reply); err == nil || errors.Is(err, ErrRejected) {
 			return reply, err
 		}
 		select {
@@ -165,20 +169,21 @@ func call[T any](ctx context.Context, c *Client, operation string, message any) 
 		}
 		reached = reached || !errors.As(err, new(dialError))
 		if !reached {
-			start = time.Now() // nobody has begun to wait
+			start = time.Now() // the wait starts only when the server is reached
 		}
-		next = repetition(message, time.Since(start))
+		next = forRetry(message, time.Since(start))
 	}
 	return reply, fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
 
-// A dialError says that a try has sent nothing.
+// A dialError is a failure to connect, which means that nothing was sent.
 type dialError struct{ error }
 
 func (e dialError) Unwrap() error { return e.error }
 
-// repetition returns a message as it is to be sent again: a begin waits for what is left.
-func repetition(message any, elapsed time.Duration) any {
+// forRetry returns the message to send on a retry. It subtracts the elapsed time from the
+// Wait of begin requests.
+func forRetry(message any, elapsed time.Duration) any {
 	switch m := message.(type) {
 	case *BeginRequest:
 		return new(m.after(elapsed))
@@ -196,18 +201,18 @@ func (b *BeginRequest) after(elapsed time.Duration) BeginRequest {
 	next := *b
 	if b.Wait != nil {
 		next.Wait = new(SecondsOf(b.Wait.Duration() - elapsed))
-	} else if elapsed >= time.Second { // how much of the scope's is left is not known here
+	} else if elapsed >= time.Second { // we do not know the scope's wait, so assume that it is used up
 		next.Wait = new(Seconds(0))
 	}
 	return next
 }
 
-// try makes a call once.
+// try sends the request once, without retries.
 func (c *Client) try(ctx context.Context, operation string, message, reply any) (err error) {
 	var body []byte
 	if message != nil {
 		if body, err = json.Marshal(message, jsontext.AllowInvalidUTF8(true)); err != nil {
-			return fmt.Errorf("%w: %w", ErrRefused, err)
+			return fmt.Errorf("%w: %w", ErrRejected, err)
 		}
 	}
 	if len(body) > MaxBody {
@@ -223,15 +228,15 @@ func (c *Client) try(ctx context.Context, operation string, message, reply any) 
 	case status >= http.StatusInternalServerError:
 		return fmt.Errorf("status %d", status)
 	}
-	var refusal Reply
-	if json.Unmarshal(body, &refusal) != nil {
-		return fmt.Errorf("%w: status %d; is this the address of `claims`?", ErrRefused, status)
+	var rejection Reply
+	if json.Unmarshal(body, &rejection) != nil {
+		return fmt.Errorf("%w: unexpected response with status %d; check that the address matches the `claims` setting", ErrRejected, status)
 	}
-	return fmt.Errorf("%w: %s", ErrRefused, refusal.Error)
+	return fmt.Errorf("%w: %s", ErrRejected, rejection.Error)
 }
 
-// exchange sends a request and reads its answer. It keeps the connection only where
-// another can follow.
+// exchange sends a request and reads the response. It closes the connection unless it can be
+// reused.
 func (c *Client) exchange(ctx context.Context, request []byte) (status int, body []byte, err error) {
 	conn := c.conn
 	if conn == nil {
@@ -243,18 +248,18 @@ func (c *Client) exchange(ctx context.Context, request []byte) (status int, body
 	stop, reusable := context.AfterFunc(ctx, func() { conn.Close() }), false
 	defer func() {
 		if !stop() || !reusable {
-			_ = c.disconnect() // the exchange says what there is to say
+			_ = c.disconnect() // a close error adds nothing to the result
 		}
 	}()
 	if _, err := conn.Write(request); err != nil {
 		return 0, nil, err
 	}
-	answer, err := http.ReadResponse(c.in, nil)
+	response, err := http.ReadResponse(c.in, nil)
 	if err != nil {
 		return 0, nil, err
 	}
-	defer answer.Body.Close()
-	body, err = io.ReadAll(io.LimitReader(answer.Body, maxReply))
-	reusable = err == nil && !answer.Close
-	return answer.StatusCode, body, err
+	defer response.Body.Close()
+	body, err = io.ReadAll(io.LimitReader(response.Body, maxReply))
+	reusable = err == nil && !response.Close
+	return response.StatusCode, body, err
 }

@@ -15,10 +15,10 @@ import (
 // A peer is a client's connection.
 type peer struct {
 	net.Conn
-	local   bool // it came by the Unix socket
+	local   bool // connected through the Unix socket
 	uid     uint32
 	hasUID  bool
-	release func() // gives its place back
+	release func() // frees the connection's slot
 }
 
 func (p *peer) Close() error {
@@ -26,11 +26,11 @@ func (p *peer) Close() error {
 	return p.Conn.Close()
 }
 
-// A peerListener accepts a bounded number of peers. One more is turned away, and none is
-// closed to make room: the one that is idle longest may be the longest job's.
+// A peerListener limits the number of open connections by closing new ones. It never evicts
+// an idle connection, which may belong to a long-running job.
 type peerListener struct {
 	net.Listener
-	places chan struct{}
+	slots chan struct{}
 }
 
 func newPeerListener(l net.Listener, limit int) *peerListener {
@@ -44,12 +44,12 @@ func (l *peerListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		select {
-		case l.places <- struct{}{}:
+		case l.slots <- struct{}{}:
 		default:
 			conn.Close()
 			continue
 		}
-		p := &peer{Conn: conn, release: sync.OnceFunc(func() { <-l.places })}
+		p := &peer{Conn: conn, release: sync.OnceFunc(func() { <-l.slots })}
 		if unix, ok := conn.(*net.UnixConn); ok {
 			p.local = true
 			p.uid, p.hasUID = peerUser(unix)
@@ -64,12 +64,12 @@ func withPeer(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, peerKey{}, conn)
 }
 
-// grant returns the scopes that a caller may use; nil for a stranger. Where the
-// configuration names nobody, the socket's permissions alone decide.
+// grant returns the scopes that a caller may use, or nil if the caller is not authenticated.
+// If no tokens or users are configured, anyone who can open the Unix socket has full access.
 func (t *table) grant(p *peer, authorization string) config.Grant {
 	switch scheme, token, _ := strings.Cut(authorization, " "); {
 	case strings.EqualFold(scheme, "Bearer"):
-		return t.tokens[sha256.Sum256([]byte(token))] // by digest, so that time tells nothing
+		return t.tokens[sha256.Sum256([]byte(token))] // compare hashes to prevent timing attacks
 	case p.local && len(t.tokens)+len(t.Claims.Users) == 0:
 		return config.Grant{"*"}
 	case p.hasUID:
@@ -78,7 +78,8 @@ func (t *table) grant(p *peer, authorization string) config.Grant {
 	return nil
 }
 
-// admit serves those who may use any scope. A stranger keeps no connection, whatever it asks.
+// admit authenticates and routes a request. It disconnects unauthenticated clients, so that
+// they cannot use up the connection slots.
 func (s *Server) admit(w http.ResponseWriter, r *http.Request) {
 	c := &call{request: r, table: s.table.Load(), peer: r.Context().Value(peerKey{}).(*peer)}
 	c.grant = c.table.grant(c.peer, r.Header.Get("Authorization"))
@@ -87,16 +88,16 @@ func (s *Server) admit(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		respond(w, http.StatusUnauthorized, claims.Reply{
-			Result: claims.Forbidden, Error: "send a token of claims_tokens, or come by the socket as a user of claims_users",
+			Result: claims.Forbidden, Error: "authentication failed: send a bearer token from claims_tokens, or connect to the Unix socket as a user in claims_users",
 		})
 	case serve == nil:
-		respond(w, http.StatusNotFound, invalid("there is no such call; GET /v1/openapi.json lists them"))
+		respond(w, http.StatusNotFound, invalid("unknown endpoint; see GET /v1/openapi.json"))
 	default:
 		serve(w, c)
 	}
 }
 
-// scope returns a scope that the caller may use; nil for any other.
+// scope returns the named scope, or nil if it does not exist or the caller may not use it.
 func (c *call) scope(name string) *config.Scope {
 	if !c.grant.Allows(name) {
 		return nil
@@ -105,5 +106,5 @@ func (c *call) scope(name string) *config.Scope {
 }
 
 func forbiddenScope() claims.Reply {
-	return claims.Reply{Result: claims.Forbidden, Error: "the scope is not under `scopes` in oncegate's configuration, or not this client's"}
+	return claims.Reply{Result: claims.Forbidden, Error: "the scope is not defined under `scopes` in oncegate's configuration, or this client may not use it"}
 }

@@ -46,19 +46,20 @@ func (s *Server) begin(c *call, b *claims.BeginRequest) claims.Reply {
 	}
 	if (d.Verdict == lock.Busy || d.Verdict == lock.Settling) && s.stopping.Err() != nil && time.Since(c.arrived) < req.Wait {
 		s.record(&out, outcome.Unavailable)
-		return claims.Reply{Result: claims.Unavailable, RetryAfter: 1, Error: "oncegate is stopping, and the wait is not over"}
+		return claims.Reply{Result: claims.Unavailable, RetryAfter: 1, Error: "oncegate is shutting down; retry the call to continue waiting"}
 	}
 	if d.Verdict != lock.Run {
 		return s.decline(c, &out, &d)
 	}
-	// Who has work waits for no more: two calls could wait for each other's.
+	// Once this call holds a claim, stop waiting for its other keys. Otherwise two calls
+	// could deadlock.
 	c.endWaits()
 	a := d.Attempt
 	if c.request.Context().Err() != nil || a.Start() != nil {
 		if repeated {
 			a.Suspend()
 		} else {
-			a.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent})
+			a.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent})
 		}
 		s.record(&out, outcome.Unreached)
 		return unavailable()
@@ -66,7 +67,7 @@ func (s *Server) begin(c *call, b *claims.BeginRequest) claims.Reply {
 	h := &hold{attempt: a, ticket: a.Ticket(), out: out, started: time.Now()}
 	s.keep(h, b.Renew, c)
 	return claims.Reply{
-		Result: claims.Run, Handle: seal(&h.ticket, secret), Attempt: h.ticket.Attempt, SecondRun: h.ticket.Mark&lock.MarkDoubt != 0,
+		Result: claims.Run, Handle: seal(&h.ticket, secret), Attempt: h.ticket.Attempt, SecondRun: h.ticket.Mark&lock.MarkUncertain != 0,
 		Lease: claims.SecondsOf(req.Policy.Lease), MayRunFor: claims.SecondsOf(req.Policy.AppLimit - stopTime),
 	}
 }
@@ -89,10 +90,10 @@ func (s *Server) unclaimed(c *call, u *claims.UnclaimedRequest) claims.Reply {
 		return forbiddenScope()
 	}
 	s.record(&outcome.Outcome{Scope: u.Scope, At: c.arrived, Verified: true, Detail: outcome.Cut(u.Detail)}, outcome.Unclaimed)
-	return claims.Reply{Result: claims.Stands}
+	return claims.Reply{Result: claims.Saved}
 }
 
-// verdicts has, for each decision without an attempt, the client's word and the operator's.
+// verdicts maps each verdict that starts no attempt to an API result and a telemetry result.
 var verdicts = [...]struct {
 	reply  claims.Result
 	result outcome.Result
@@ -105,14 +106,16 @@ var verdicts = [...]struct {
 	lock.Mismatch:    {claims.Mismatch, outcome.Mismatch},
 	lock.Unavailable: {claims.Unavailable, outcome.Unavailable},
 	lock.Closing:     {claims.Unavailable, outcome.Unavailable},
-	// The scope was a queue's or an inbox's, and no worker comes for what that has left.
+	// The event is left over from when this scope was an inbox or queue. No worker will
+	// deliver it now.
 	lock.Accepted: {claims.Held, outcome.Held},
 }
 
-// acceptedRetry is what a client is told whose key is a stored event's; the Gate names no time.
+// acceptedRetry is the RetryAfter for a key that belongs to an inbox event. The Gate does
+// not suggest one.
 const acceptedRetry = 5 * time.Minute
 
-// decline records and answers a begin that does not run.
+// decline records a begin call that did not get the claim, and returns its reply.
 func (s *Server) decline(c *call, out *outcome.Outcome, d *lock.Decision) claims.Reply {
 	out.Attempt, out.Duplicate, out.Age = d.Record.Attempt, d.Record.Exists(), d.Record.FirstSeen
 	out.Differs, out.Mismatch = d.Differs, d.Verdict == lock.Mismatch
@@ -138,14 +141,14 @@ func (s *Server) replyOf(c *call, d *lock.Decision) claims.Reply {
 	if d.Verdict == lock.Accepted {
 		reply.RetryAfter = claims.SecondsOf(acceptedRetry)
 	}
-	switch a := d.Answer; {
+	switch a := d.Response; {
 	case a == nil:
-	case a.Stub || len(a.Body) > claims.MaxAnswer: // an operator's may be
-		reply.AnswerDropped = true
-	case !s.reserveAnswer(c, int64(len(a.Body))):
+	case a.Stub || len(a.Body) > claims.MaxResponse: // an operator can store a larger response
+		reply.ResponseDropped = true
+	case !s.reserveResponse(c, int64(len(a.Body))):
 		return overload()
 	default:
-		reply.Answer = string(a.Body)
+		reply.Response = string(a.Body)
 	}
 	for _, tag := range d.Record.Tags {
 		if holder, ok := strings.CutPrefix(tag, holderTag+"="); ok {

@@ -21,37 +21,37 @@ import (
 )
 
 const (
-	smallBody      = 16 << 10 // is bounded by the number of connections alone
-	largeBodies    = 3 << 20  // all others together; decoded, they may take ten times as much
-	smallAnswer    = 1 << 10  // is bounded by max_in_flight alone
-	largeAnswers   = 1 << 20  // all others together; JSON writes some bytes as six
-	spareItems     = 2048     // of all arrays together, beside max_in_flight: each is a goroutine
-	lockRoundTrips = 4        // of store_timeout each: one more than the longest settle takes
+	smallBody      = 16 << 10 // bodies up to this size are limited only by the number of connections
+	largeBodies    = 3 << 20  // total size of larger bodies; decoding can need ten times as much
+	smallResponse  = 1 << 10  // responses up to this size are limited only by max_in_flight
+	largeResponses = 1 << 20  // total size of larger responses; JSON escaping can need six times as much
+	spareItems     = 2048     // array items allowed beyond max_in_flight; each needs a goroutine
+	lockRoundTrips = 4        // lock timeout in units of store_timeout; a settle needs up to 3
 )
 
-// A call is one request of a client that was let in.
+// A call is one authenticated request.
 type call struct {
 	request *http.Request
 	table   *table
 	peer    *peer
 	grant   config.Grant
 	arrived time.Time
-	// waits is over when its items are to wait for others no longer.
+	// waits is canceled when the call's items should stop waiting for other attempts.
 	waits    context.Context
 	endWaits context.CancelFunc
-	// lockWaits is over when they are to wait no longer for other calls about the same attempt.
-	// It outlasts the client, whose settle counts although it has left.
+	// lockWaits limits the wait for other calls on the same attempt. It is not canceled when
+	// the client disconnects, because the client's settle must still be recorded.
 	lockWaits context.Context
-	places    atomic.Int64 // of Server.inFlight, until it is answered
-	answers   atomic.Int64 // bytes of Server.answers, likewise
+	slots     atomic.Int64 // this call's share of Server.inFlight
+	responses atomic.Int64 // this call's share of Server.responses, in bytes
 }
 
-// An operation answers the calls of one method and path.
+// An operation handles one method and path.
 type operation func(http.ResponseWriter, *call)
 
-// verb serves a call of one item, or of an array of items, which are served side by side
-// and so share their round trips to the store.
-func verb[T any](s *Server, serve func(*call, *T) claims.Reply) operation {
+// endpoint returns an operation that accepts one item or an array. Array items are served
+// concurrently, so that they share round trips to the store.
+func endpoint[T any](s *Server, serve func(*call, *T) claims.Reply) operation {
 	return func(w http.ResponseWriter, c *call) {
 		size := c.request.ContentLength
 		if size < 0 || size > claims.MaxBody {
@@ -60,7 +60,8 @@ func verb[T any](s *Server, serve func(*call, *T) claims.Reply) operation {
 		body := http.MaxBytesReader(w, c.request.Body, claims.MaxBody)
 		if size > smallBody {
 			if !s.bodies.TryAcquire(size) {
-				_, _ = io.Copy(io.Discard, body) // unread, it would cost the connection, and its claims
+				// An unread body would close the connection and make its claims unknown.
+				_, _ = io.Copy(io.Discard, body)
 				respond(w, http.StatusServiceUnavailable, overload())
 				return
 			}
@@ -102,38 +103,39 @@ func verb[T any](s *Server, serve func(*call, *T) claims.Reply) operation {
 	}
 }
 
-// reserve takes a place among what is in flight until the call is answered, if there is one.
+// reserve takes a max_in_flight slot until the call ends. It returns false if none is free.
 func (s *Server) reserve(c *call) bool {
 	if s.inFlight.Add(1) > int64(c.table.MaxInFlight) {
 		s.inFlight.Add(-1)
 		return false
 	}
-	c.places.Add(1)
+	c.slots.Add(1)
 	return true
 }
 
-// reserveAnswer takes room for a stored answer until the client has read it, if there is any.
-func (s *Server) reserveAnswer(c *call, size int64) bool {
-	if size <= smallAnswer {
+// reserveResponse reserves memory for a stored response until the call ends. It returns
+// false if there is not enough.
+func (s *Server) reserveResponse(c *call, size int64) bool {
+	if size <= smallResponse {
 		return true
 	}
-	if !s.answers.TryAcquire(size) {
+	if !s.responses.TryAcquire(size) {
 		return false
 	}
-	c.answers.Add(size)
+	c.responses.Add(size)
 	return true
 }
 
 func (s *Server) release(c *call) {
-	s.inFlight.Add(-c.places.Load())
-	s.answers.Release(c.answers.Load())
+	s.inFlight.Add(-c.slots.Load())
+	s.responses.Release(c.responses.Load())
 }
 
-// decode reads one item or an array of them. Its error quotes no value.
+// decode reads one item or an array of items. Its errors never quote request values.
 func decode[T any](r io.Reader) (items []T, array bool, err error) {
 	body, err := io.ReadAll(r)
 	if err != nil {
-		return nil, false, fmt.Errorf("the body did not come whole, or has more than %d bytes", claims.MaxBody)
+		return nil, false, fmt.Errorf("the request body is incomplete or larger than %d bytes", claims.MaxBody)
 	}
 	strict := json.RejectUnknownMembers(true)
 	if jsontext.Value(body).Kind() != '[' {
@@ -146,7 +148,7 @@ func decode[T any](r io.Reader) (items []T, array bool, err error) {
 	}
 	for d.PeekKind() != ']' {
 		if len(items) == claims.MaxItems {
-			return nil, true, fmt.Errorf("a call has at most %d items", claims.MaxItems)
+			return nil, true, fmt.Errorf("a call can have at most %d items", claims.MaxItems)
 		}
 		var item T
 		if err := json.UnmarshalDecode(d, &item, strict); err != nil {
@@ -157,11 +159,11 @@ func decode[T any](r io.Reader) (items []T, array bool, err error) {
 	return items, true, nil
 }
 
-var errSyntax = errors.New("the body must be a JSON object or an array of them, in UTF-8, with no name twice")
+var errSyntax = errors.New("the body must be a JSON object or an array of objects, in UTF-8 and without duplicate fields")
 
 func describe(err error) error {
 	if semantic, ok := errors.AsType[*json.SemanticError](err); ok && semantic.JSONPointer != "" {
-		return fmt.Errorf("%s is no field of this call, or has the wrong type", outcome.Cut(string(semantic.JSONPointer)))
+		return fmt.Errorf("field %s is unknown or has the wrong type", outcome.Cut(string(semantic.JSONPointer)))
 	}
 	if err != nil {
 		return errSyntax
@@ -184,20 +186,22 @@ func invalid(format string, args ...any) claims.Reply {
 }
 
 func overload() claims.Reply {
-	return claims.Reply{Result: claims.Overload, RetryAfter: 1, Error: "too much is in flight: more claims than max_in_flight, or too many items or bytes"}
+	return claims.Reply{Result: claims.Overload, RetryAfter: 1, Error: "oncegate is overloaded: max_in_flight or a limit on concurrent items or bytes was reached; retry later"}
 }
 
 func unavailable() claims.Reply {
-	return claims.Reply{Result: claims.Unavailable, RetryAfter: 2, Error: "oncegate's store does not answer"}
+	return claims.Reply{Result: claims.Unavailable, RetryAfter: 2, Error: "oncegate's store is unavailable; retry later"}
 }
 
 func respond(w http.ResponseWriter, status int, message any) {
-	// Texts and finite numbers always marshal; an operator's answer may be any bytes.
+	// Marshal cannot fail on these types. Invalid UTF-8 is allowed because an operator can
+	// store any bytes as a response.
 	body, _ := json.Marshal(message, jsontext.AllowInvalidUTF8(true))
 	write(w, status, append(body, '\n'))
 }
 
-// write answers. Where that fails the connection ends, which says all there is to say.
+// write sends a JSON response. It ignores errors, because net/http then closes the
+// connection.
 func write(w http.ResponseWriter, status int, body []byte) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferTime))
 	h := w.Header()

@@ -1,20 +1,19 @@
-// Package claimsapi serves the claims API: the Gate, for consumers that are no HTTP
-// handlers. Package claims has its messages and its client, openapi.json its contract.
+// Package claimsapi serves the claims API, which gives queue workers and cron jobs access to
+// lock.Gate. Package claims contains the message types and the Go client, and openapi.json
+// specifies the API.
 //
-// # What this process remembers
+// The server is almost stateless. A client identifies its attempt by a handle, which is a
+// lock.Ticket with a MAC, so any replica can renew or settle any attempt. The server tracks
+// only the attempts that it renews on behalf of an open connection. These are called holds.
 //
-// Next to nothing. A handle is a lock.Ticket under a MAC, so any replica renews and
-// settles any attempt, and a client that renews by itself lives by the store's lease
-// alone. Only an attempt that is renewed by its connection stays in flight here, as a hold.
+// # Files
 //
-// # The files, in the order to read them
-//
-//	server.go listen.go           its start and its end
-//	table.go witness.go           the configuration, ready to serve
-//	access.go                     who calls
-//	peer_linux.go peer_other.go   what the system says of a socket
-//	call.go                       from a request to its items, and back
+//	server.go listen.go           startup and shutdown
+//	table.go witness.go           compiled configuration
+//	access.go                     authentication and connection limits
+//	peer_linux.go peer_other.go   Unix socket credentials
+//	call.go                       decoding, batching and memory limits
 //	validate.go begin.go          begin and peek
 //	settle.go                     renew and settle
-//	holds.go handle.go            where an attempt is between its calls
+//	holds.go handle.go            the state of an attempt between calls
 package claimsapi

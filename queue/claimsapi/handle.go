@@ -15,10 +15,15 @@ import (
 	"oncegate/lock"
 )
 
-var errHandle = errors.New("the handle is none that was given out for this store and namespace")
+var errHandle = errors.New("invalid handle: it was not issued for this store and namespace")
 
-// A handle is, in base64: an HMAC-SHA-256 of the rest; handleFormat; the ticket's token
-// and payload; its four numbers, of four bytes each; and its scope, key and tags, as lines.
+// A handle is the base64 encoding of:
+//
+//   - an HMAC-SHA-256 of everything after it
+//   - handleFormat
+//   - the ticket's token and payload digest
+//   - its mark and three counters, four bytes each
+//   - its scope, key and tags, separated by newlines
 const (
 	handleFormat = 1
 	handleHead   = sha256.Size + 1 + len(lock.Token{}) + len(lock.Digest{}) + 4*4
@@ -27,7 +32,7 @@ const (
 func seal(t *lock.Ticket, secret lock.Token) string {
 	b := append(make([]byte, sha256.Size, 256), handleFormat)
 	b = append(append(b, t.Token[:]...), t.Payload[:]...)
-	for _, n := range []int{int(t.Mark), t.Attempt, t.Unanswered, t.Deliveries} {
+	for _, n := range []int{int(t.Mark), t.Attempt, t.NoResponses, t.Deliveries} {
 		b = binary.BigEndian.AppendUint32(b, uint32(n))
 	}
 	b = append(b, t.Key.Scope+"\n"+t.Text...)
@@ -44,7 +49,7 @@ func mac(handle []byte, secret lock.Token) []byte {
 	return h.Sum(nil)
 }
 
-// ticketOf reads what seal wrote.
+// ticketOf decodes a handle that has already been authenticated.
 func ticketOf(b []byte, namespace string) *lock.Ticket {
 	lines := strings.Split(string(b[handleHead:]), "\n")
 	t := &lock.Ticket{Key: lock.KeyOf(namespace, lines[0], lines[1]), Text: lines[1], Tags: lines[2:]}
@@ -52,12 +57,12 @@ func ticketOf(b []byte, namespace string) *lock.Ticket {
 	b = b[copy(t.Token[:], b):]
 	b = b[copy(t.Payload[:], b):]
 	number := func(i int) int { return int(binary.BigEndian.Uint32(b[4*i:])) }
-	t.Mark, t.Attempt, t.Unanswered, t.Deliveries = lock.Mark(number(0)), number(1), number(2), number(3)
+	t.Mark, t.Attempt, t.NoResponses, t.Deliveries = lock.Mark(number(0)), number(1), number(2), number(3)
 	return t
 }
 
-// handles knows the secret under which the replicas of a namespace make handles. It is the
-// store's, so that nobody has to configure one.
+// handles caches the secret that authenticates handles. Replicas share the secret through
+// the store, so it needs no configuration.
 type handles struct {
 	gate      *lock.Gate
 	namespace string
@@ -66,15 +71,16 @@ type handles struct {
 }
 
 type secrets struct {
-	// previous differs where the store was emptied, and another replica made a new one.
+	// previous keeps existing handles valid if the store was emptied and another replica
+	// created a new secret.
 	current, previous lock.Token
 	fetched           time.Time
 }
 
-// secretTTL is how long handles are made under a secret without asking the store.
+// secretTTL is how long the secret is cached.
 const secretTTL = time.Minute
 
-// current returns the secret for a new handle. Its error is the store's.
+// current returns the secret for a new handle. It fails only if the store does.
 func (h *handles) current() (lock.Token, error) {
 	if s := h.known.Load(); s == nil || time.Since(s.fetched) > secretTTL {
 		if err := h.fetch(); err != nil {
@@ -84,7 +90,7 @@ func (h *handles) current() (lock.Token, error) {
 	return h.known.Load().current, nil
 }
 
-// open returns a handle's ticket. Its error is errHandle, or the store's.
+// open verifies a handle and returns its ticket. The error is errHandle or a store error.
 func (h *handles) open(handle string) (*lock.Ticket, error) {
 	b, err := base64.RawURLEncoding.DecodeString(handle)
 	if err != nil || len(b) < handleHead || b[sha256.Size] != handleFormat {

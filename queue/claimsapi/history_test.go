@@ -17,23 +17,23 @@ import (
 	"oncegate/lock/locktest"
 )
 
-var histories = flag.Int("histories", 6, "how many histories TestHistories makes")
+var histories = flag.Int("histories", 6, "number of random histories that TestHistories runs")
 
-// A history is workers who are all given every message, under on_unknown: hold, while the
-// store's calls fail before and after their effect, the store goes away, its clock jumps,
-// replicas stop and die, replies are lost, and workers die.
+// A history is a randomized scenario in which every worker receives every message, with
+// "on_unknown: hold". Meanwhile store calls fail, the store's clock jumps, replies are lost,
+// and replicas and workers crash.
 type history struct {
-	*rig
+	*fixture
 	replicas [3]atomic.Pointer[replica]
-	effects  [20]atomic.Int32 // the ledger, by message
+	effects  [20]atomic.Int32 // how often each message took effect
 	acked    [20]atomic.Bool
 }
 
 func TestHistories(t *testing.T) {
 	acked := 0
 	for range *histories {
-		bubble(t, func(t *testing.T, r *rig) {
-			h := &history{rig: r}
+		bubble(t, func(t *testing.T, r *fixture) {
+			h := &history{fixture: r}
 			for i := range h.replicas {
 				h.replace(i)
 			}
@@ -73,9 +73,9 @@ func (h *history) breakThings() {
 		case 2:
 			h.store.Advance(random.N(20*time.Minute) - 5*time.Minute)
 		case 3:
-			h.away.Store(true)
+			h.storeDown.Store(true)
 			time.Sleep(random.N(6 * time.Second))
-			h.away.Store(false)
+			h.storeDown.Store(false)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func (h *history) work() {
 
 func (h *history) consume(c *claims.Client, i int) {
 	by := []claims.Renewal{claims.ByClient, claims.ByConnection}[random.N(2)]
-	claim := insist(h.t, c.Begin, claims.BeginRequest{Scope: "pay", Key: strconv.Itoa(i), Token: rand.Text(), Renew: by})
+	claim := callWithRetry(h.t, c.Begin, claims.BeginRequest{Scope: "pay", Key: strconv.Itoa(i), Token: rand.Text(), Renew: by})
 	if claim.Result == claims.Done {
 		h.acked[i].Store(true)
 	}
@@ -101,23 +101,23 @@ func (h *history) consume(c *claims.Client, i int) {
 		return
 	}
 	time.Sleep(random.N(3 * time.Second))
-	insist(h.t, c.Renew, claims.RenewRequest{Handle: claim.Handle, Renew: by})
-	ending := claims.EndReleased
+	callWithRetry(h.t, c.Renew, claims.RenewRequest{Handle: claim.Handle, Renew: by})
+	end := claims.OutcomeReleased
 	if random.N(3) > 0 {
-		ending = claims.EndDone
+		end = claims.OutcomeDone
 		h.effects[i].Add(1)
 	}
 	if random.N(10) == 0 {
 		c.Close()
 		return
 	}
-	settled := insist(h.t, c.Settle, claims.SettleRequest{Handle: claim.Handle, Ending: ending})
-	if ending == claims.EndDone && settled.Result == claims.Lost {
-		h.t.Errorf("message %d: its proof was turned down", i)
+	settled := callWithRetry(h.t, c.Settle, claims.SettleRequest{Handle: claim.Handle, Outcome: end})
+	if end == claims.OutcomeDone && settled.Result == claims.Lost {
+		h.t.Errorf("message %d took effect, but settling it as done returned Lost", i)
 	}
 }
 
-func insist[T any](t testing.TB, call func(context.Context, T) (claims.Reply, error), item T) claims.Reply {
+func callWithRetry[T any](t testing.TB, call func(context.Context, T) (claims.Reply, error), item T) claims.Reply {
 	for {
 		reply, err := call(t.Context(), item)
 		if err != nil {
@@ -130,7 +130,7 @@ func insist[T any](t testing.TB, call func(context.Context, T) (claims.Reply, er
 	}
 }
 
-// A lossyConn is a connection that breaks now and then, before a reply is made or after.
+// A lossyConn fails at random, before or after the server has sent its reply.
 type lossyConn struct{ net.Conn }
 
 func (c lossyConn) Read(b []byte) (int, error) {

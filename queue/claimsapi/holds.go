@@ -10,18 +10,18 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A hold is an attempt that this process renews while a connection is open. It is touched
-// under the lock of its ID.
+// A hold is an attempt that this process renews while a connection is open. Its fields are
+// guarded by holds.lock for its ID.
 type hold struct {
 	attempt *lock.Attempt
 	ticket  lock.Ticket
 	out     outcome.Outcome
-	started time.Time   // zero where another process began it
-	timer   *time.Timer // of its next review
+	started time.Time   // zero if the attempt began in another process
+	timer   *time.Timer // schedules the next review
 	peer    *peer       // guarded by holds.mu too
 }
 
-// A holdID names what one owner does about one claim.
+// A holdID identifies one client's attempt on one claim.
 type holdID struct {
 	key   lock.Key
 	owner lock.Owner
@@ -29,15 +29,15 @@ type holdID struct {
 
 func idOf(t *lock.Ticket) holdID { return holdID{t.Key, t.Token.Owner()} }
 
-// holds are all of a Server's.
+// holds is the set of a Server's holds.
 type holds struct {
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the maps
 	byID   map[holdID]*hold
-	locked map[holdID]chan struct{} // closed when it is unlocked
+	locked map[holdID]chan struct{} // each channel is closed on unlock
 }
 
-// lock keeps a call and its repetition, the end of its connection and its app limit from
-// being served at the same time. It returns nil where ctx is over while it waits.
+// lock serializes the handling of one attempt: client calls, disconnects and the app limit
+// timer. It returns nil if ctx ends while it is waiting.
 func (hs *holds) lock(ctx context.Context, id holdID) (unlock func()) {
 	hs.mu.Lock()
 	for other := hs.locked[id]; other != nil; other = hs.locked[id] {
@@ -72,7 +72,7 @@ func (hs *holds) put(h *hold, p *peer) {
 	h.peer, hs.byID[idOf(&h.ticket)] = p, h
 }
 
-// delete reports whether h was among them.
+// delete removes h and reports whether it was present.
 func (hs *holds) delete(h *hold) bool {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
@@ -95,21 +95,23 @@ func (hs *holds) of(p *peer) (found []*hold) {
 	return found
 }
 
-// keep leaves an attempt to whoever renews it: the client, or its connection.
+// keep arranges the renewal of an attempt. It registers a hold for ByConnection, and
+// otherwise leaves renewal to the client.
 func (s *Server) keep(h *hold, by claims.Renewal, c *call) {
 	if by != claims.ByConnection {
 		h.attempt.Suspend()
 		return
 	}
-	c.places.Add(-1) // the place in flight is the hold's now
+	c.slots.Add(-1) // transfer the in-flight slot from the call to the hold
 	s.holds.put(h, c.peer)
 	h.timer = time.AfterFunc(min(h.attempt.AppLeft(), reviewEvery), func() { s.review(h) })
 }
 
 const reviewEvery = 5 * time.Second
 
-// review ends a hold at its app limit; and one that was settled on another replica, or cut by
-// an operator, since this process would go on answering busy for it.
+// review ends a hold that has reached its app limit. It also drops a hold that another
+// replica or an operator has ended, because this process would otherwise keep reporting the
+// key as busy.
 func (s *Server) review(h *hold) {
 	id := idOf(&h.ticket)
 	defer s.holds.lock(context.Background(), id)()
@@ -121,11 +123,12 @@ func (s *Server) review(h *hold) {
 		h.timer.Reset(min(left, reviewEvery))
 	default:
 		s.remove(h)
-		s.settleUnknown(h, lock.ReasonTimeout, outcome.ErrorTimeout, "the app limit passed without a settle")
+		s.settleUnknown(h, lock.ReasonTimeout, outcome.ErrorTimeout, "the client did not settle the claim within the app limit")
 	}
 }
 
-// remove ends a hold, and reports whether it was one: then its attempt is the caller's.
+// remove unregisters h and reports whether it was registered. If so, the caller must settle
+// or suspend its attempt.
 func (s *Server) remove(h *hold) bool {
 	if h == nil || !s.holds.delete(h) {
 		return false
@@ -135,14 +138,14 @@ func (s *Server) remove(h *hold) bool {
 	return true
 }
 
-// suspend ends a hold, if it is one, and writes nothing.
+// suspend stops renewing h without writing to the store. h may be nil.
 func (s *Server) suspend(h *hold) {
 	if s.remove(h) {
 		h.attempt.Suspend()
 	}
 }
 
-// disconnected ends the holds of a connection that has ended.
+// disconnected ends the holds of a closed connection.
 func (s *Server) disconnected(p *peer) {
 	var all sync.WaitGroup
 	for _, h := range s.holds.of(p) {
@@ -152,9 +155,9 @@ func (s *Server) disconnected(p *peer) {
 				return
 			}
 			if s.stopping.Err() == nil {
-				s.settleUnknown(h, lock.ReasonBroken, outcome.ErrorBroken, "the client's connection ended without a settle")
+				s.settleUnknown(h, lock.ReasonBroken, outcome.ErrorBroken, "the client disconnected without settling the claim")
 			} else if err := h.attempt.HandOver(); err != nil {
-				s.o.Log.Warn("a running claim could not be handed over; it will be found lapsed until its client settles it",
+				s.o.Log.Warn("could not extend a running claim before shutdown; it may become unknown until its client settles it",
 					"scope", h.ticket.Key.Scope, "key", outcome.Cut(h.ticket.Text), "error", err)
 			}
 		})
@@ -162,11 +165,12 @@ func (s *Server) disconnected(p *peer) {
 	all.Wait()
 }
 
-// settleUnknown ends an attempt whose client has not said how it ended: not here, at least.
+// settleUnknown marks an attempt as unknown because its client has not reported an outcome
+// to this replica.
 func (s *Server) settleUnknown(h *hold, reason string, class outcome.ErrorClass, detail string) {
 	ended := time.Now()
-	if h.attempt.Settle(lock.Ending{State: lock.StateUnknown, Reason: reason}) != lock.SettleFenced {
+	if h.attempt.Settle(lock.Outcome{State: lock.StateUnknown, Reason: reason}) != lock.SettleFenced {
 		h.out.Error, h.out.Detail = class, detail
-		s.recordEnding(h, lock.StateUnknown, ended)
+		s.recordOutcome(h, lock.StateUnknown, ended)
 	}
 }

@@ -33,15 +33,15 @@ func TestAccess(t *testing.T) {
 		name, config, token, scope string
 		tcp, allowed               bool
 	}{
-		{name: "the socket alone decides", scope: "pay", allowed: true},
+		{name: "socket without configured users or tokens", scope: "pay", allowed: true},
 		{name: "a user", config: me, scope: "jobs/batches", allowed: true},
-		{name: "a user in another's scope", config: me, scope: "pay"},
+		{name: "a user outside its scopes", config: me, scope: "pay"},
 		{name: "another user", config: "claims_users: {'54321': '*'}", scope: "jobs"},
 		{name: "a token", config: tokens, token: jobsToken, scope: "jobs", tcp: true, allowed: true},
-		{name: "a token in another's scope", config: tokens, token: jobsToken, scope: "pay", tcp: true},
+		{name: "a token outside its scopes", config: tokens, token: jobsToken, scope: "pay", tcp: true},
 		{name: "a wrong token", config: tokens + me, token: jobsToken + "x", scope: "jobs"},
 		{name: "no token", config: tokens, scope: "jobs"},
-		{name: "a port knows no user", config: tokens + me, scope: "jobs", tcp: true},
+		{name: "users are not recognized over TCP", config: tokens + me, scope: "jobs", tcp: true},
 		{name: "oncegate's own scope", scope: "oncegate:leader"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -56,18 +56,18 @@ func TestAccess(t *testing.T) {
 			if c.tcp {
 				address = l.Addr().String()
 			}
-			go newRig(t, scopes+c.config).replica().Serve(l)
+			go newFixture(t, scopes+c.config).replica().Serve(l)
 			client := claims.NewClient(address, c.token)
 			defer client.Close()
-			if _, err := client.Begin(t.Context(), job(c.scope, "")); errors.Is(err, claims.ErrRefused) == c.allowed {
-				t.Errorf("allowed is %v: %v", c.allowed, err)
+			if _, err := client.Begin(t.Context(), job(c.scope, "")); errors.Is(err, claims.ErrRejected) == c.allowed {
+				t.Errorf("want allowed = %v, got error %v", c.allowed, err)
 			}
 		})
 	}
 }
 
-func TestStrangerKeepsNoConnection(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
+func TestUnauthenticatedClientIsDisconnected(t *testing.T) {
+	bubble(t, func(t *testing.T, r *fixture) {
 		p := r.replica()
 		for _, request := range []string{
 			"", "POST /v1/be", "GET //v1/../x HTTP/1.1\r\nHost: x\r\n\r\n", "OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -83,33 +83,34 @@ func TestStrangerKeepsNoConnection(t *testing.T) {
 	})
 }
 
-func TestAnswersOnTheirWayOutAreBounded(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
+func TestResponseMemoryIsLimited(t *testing.T) {
+	bubble(t, func(t *testing.T, r *fixture) {
 		c, b := r.replica().client(), job("jobs", "")
-		large := claims.SettleRequest{Handle: c.begin(b, claims.Run).Handle, Ending: claims.EndDone, Answer: strings.Repeat("x", claims.MaxAnswer)}
-		expect(t, c.Settle, large, claims.Stands)
+		large := claims.SettleRequest{Handle: c.begin(b, claims.Run).Handle, Outcome: claims.OutcomeDone, Response: strings.Repeat("x", claims.MaxResponse)}
+		expect(t, c.Settle, large, claims.Saved)
 		replies, err := c.BeginAll(t.Context(), slices.Repeat([]claims.BeginRequest{b}, claims.MaxItems))
 		answered := slices.DeleteFunc(replies, func(r claims.Reply) bool { return r.Result == claims.Overload })
-		if err != nil || len(answered) != largeAnswers/claims.MaxAnswer {
-			t.Errorf("%d were answered: %v", len(answered), err)
+		if err != nil || len(answered) != largeResponses/claims.MaxResponse {
+			t.Errorf("got %d replies other than Overload, which does not match the memory limit (error: %v)", len(answered), err)
 		}
 		c.begin(b, claims.Done)
 	})
 }
 
-// copies has the store go away, and returns as many settles of one attempt as a call takes.
-func (r *rig) copies(p *replica) []claims.SettleRequest {
+// duplicateSettles begins a claim, takes the store down, and returns MaxItems identical
+// settles for the claim.
+func (r *fixture) duplicateSettles(p *replica) []claims.SettleRequest {
 	run := p.client().begin(job("jobs", ""), claims.Run)
-	r.away.Store(true)
-	return slices.Repeat([]claims.SettleRequest{{Handle: run.Handle, Ending: claims.EndReleased}}, claims.MaxItems)
+	r.storeDown.Store(true)
+	return slices.Repeat([]claims.SettleRequest{{Handle: run.Handle, Outcome: claims.OutcomeReleased}}, claims.MaxItems)
 }
 
-func TestCopiesOfAnItemHoldNothingUp(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
+func TestDuplicateItemsDoNotDelayReplyOrShutdown(t *testing.T) {
+	bubble(t, func(t *testing.T, r *fixture) {
 		p := r.replica()
-		c, items, start := p.client(), r.copies(p), time.Now()
+		c, items, start := p.client(), r.duplicateSettles(p), time.Now()
 		if _, err := c.SettleAll(t.Context(), items); err != nil || time.Since(start) > 15*time.Second {
-			t.Errorf("answered after %s: %v", time.Since(start), err)
+			t.Errorf("SettleAll returned after %s with error %v", time.Since(start), err)
 		}
 		go c.SettleAll(t.Context(), items)
 		synctest.Wait()
@@ -122,22 +123,22 @@ func TestCopiesOfAnItemHoldNothingUp(t *testing.T) {
 }
 
 func TestSettleOutlivesItsClient(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
+	bubble(t, func(t *testing.T, r *fixture) {
 		p := r.replica()
-		items := r.copies(p)
+		items := r.duplicateSettles(p)
 		go p.client().Settle(t.Context(), items[0])
 		synctest.Wait()
-		post(p, "/v1/settle", `{"ending":"done","handle":"`+items[0].Handle+`"}`)
-		r.away.Store(false)
+		post(p, "/v1/settle", `{"outcome":"done","handle":"`+items[0].Handle+`"}`)
+		r.storeDown.Store(false)
 		time.Sleep(time.Second)
-		r.wantState("jobs", lock.StateDone, lock.ReasonAnswered)
+		r.wantState("jobs", lock.StateDone, lock.ReasonResponded)
 	})
 }
 
 func TestItemsOfArraysAreBounded(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
+	bubble(t, func(t *testing.T, r *fixture) {
 		p := r.replica()
-		items := r.copies(p)
+		items := r.duplicateSettles(p)
 		for range (r.config.MaxInFlight + spareItems) / len(items) {
 			go p.client().SettleAll(t.Context(), items)
 			synctest.Wait()
@@ -163,24 +164,24 @@ func TestListenReplacesOnlyAnAbandonedSocket(t *testing.T) {
 			t.Errorf("%v, %v", info, err)
 		}
 		if _, err := Listen("unix:" + path); err == nil {
-			t.Error("a socket was taken from who listens on it")
+			t.Error("Listen replaced a socket that is in use")
 		}
 		l.(*net.UnixListener).SetUnlinkOnClose(false)
 		l.Close()
 	}
 	os.WriteFile(path+".txt", nil, 0o600)
 	if _, err := Listen("unix:" + path + ".txt"); err == nil {
-		t.Error("a file was removed")
+		t.Error("Listen replaced a regular file")
 	}
 }
 
 func TestForgedHandles(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
+	bubble(t, func(t *testing.T, r *fixture) {
 		p := r.replica()
 		c := p.client()
 		handle := c.begin(job("pay", ""), claims.Run).Handle
-		refused := func(c *claims.Client, handle, what string) {
-			if _, err := c.Settle(t.Context(), claims.SettleRequest{Handle: handle, Ending: claims.EndDone}); !errors.Is(err, claims.ErrRefused) {
+		rejected := func(c *claims.Client, handle, what string) {
+			if _, err := c.Settle(t.Context(), claims.SettleRequest{Handle: handle, Outcome: claims.OutcomeDone}); !errors.Is(err, claims.ErrRejected) {
 				t.Fatalf("%s: %v", what, err)
 			}
 		}
@@ -188,18 +189,18 @@ func TestForgedHandles(t *testing.T) {
 		for i := range raw {
 			changed := slices.Clone(raw)
 			changed[i] ^= 1
-			refused(c.Client, base64.RawURLEncoding.EncodeToString(changed), fmt.Sprint("changed at ", i))
-			refused(c.Client, handle[:i], fmt.Sprint("cut at ", i))
+			rejected(c.Client, base64.RawURLEncoding.EncodeToString(changed), fmt.Sprint("changed at ", i))
+			rejected(c.Client, handle[:i], fmt.Sprint("cut at ", i))
 		}
 		other := claims.NewClient("", jobsToken)
 		other.Dial = p.dial
-		refused(other, handle, "in the hands of another scope's client")
+		rejected(other, handle, "used by a client without access to the scope")
 		r.config = load(t, scopes+tokens+"namespace: other")
-		refused(r.replica().client().Client, handle, "in another namespace")
+		rejected(r.replica().client().Client, handle, "in another namespace")
 	})
 }
 
-// post serves one call of a client that has gone already, so that nothing waits.
+// post serves one call whose context is already canceled, so that the call does not wait.
 func post(p *replica, path, body string) *httptest.ResponseRecorder {
 	ctx, cancel := context.WithCancel(withPeer(context.Background(), &peer{local: true}))
 	cancel()
@@ -223,7 +224,7 @@ var malformed = []string{
 }
 
 func TestMalformedCallsChangeNothing(t *testing.T) {
-	r := newRig(t, scopes)
+	r := newFixture(t, scopes)
 	p := r.replica()
 	for _, body := range append(malformed, beginHead+strings.Repeat(" ", claims.MaxBody)+"}", beginHead+`,"data":`+strings.Repeat("[", 20_000)) {
 		if w := post(p, "/v1/begin", body); w.Code != http.StatusBadRequest || strings.Contains(w.Body.String(), "hunter2") || r.store.Len() > 0 {
@@ -232,9 +233,9 @@ func TestMalformedCallsChangeNothing(t *testing.T) {
 	}
 }
 
-// FuzzCall wants an answer of the documented form to anything.
+// Any request body must produce a response that matches openapi.json.
 func FuzzCall(f *testing.F) {
-	for _, body := range append(malformed, beginHead+`}`, `[`+beginHead+`},null]`, `{"handle":"AAAA","ending":"done"}`, `{"scope":"jobs","key":"k"}`) {
+	for _, body := range append(malformed, beginHead+`}`, `[`+beginHead+`},null]`, `{"handle":"AAAA","outcome":"done"}`, `{"scope":"jobs","key":"k"}`) {
 		f.Add(body)
 	}
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(openAPI))
@@ -243,7 +244,7 @@ func FuzzCall(f *testing.F) {
 		f.Fatal(err)
 	}
 	replies := compiler.MustCompile("openapi.json#/components/responses/Replies/content/application~1json/schema")
-	p := newRig(f, scopes).replica()
+	p := newFixture(f, scopes).replica()
 	f.Fuzz(func(t *testing.T, body string) {
 		for path, methods := range doc.(map[string]any)["paths"].(map[string]any) {
 			w := post(p, path, body)
@@ -273,7 +274,7 @@ func TestOpenAPINamesEveryField(t *testing.T) {
 		}
 		slices.Sort(fields)
 		if documented := slices.Sorted(maps.Keys(doc.Components.Schemas[kind.Name()].Properties)); !slices.Equal(fields, documented) {
-			t.Errorf("%s has %v, and openapi.json says %v", kind, fields, documented)
+			t.Errorf("%s has the fields %v, but openapi.json lists %v", kind, fields, documented)
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"syscall"
 )
 
-// Listen listens on unix:/path or host:port. A socket that systemd has passed for the path
-// is taken as it is; one that is made here is for this process's user and group.
+// Listen listens on unix:/path or host:port. If systemd has passed a socket for the path,
+// Listen uses it. Otherwise it creates the socket with mode 0660.
 func Listen(address string) (net.Listener, error) {
 	path, unix := strings.CutPrefix(address, "unix:")
 	if !unix {
@@ -24,7 +24,7 @@ func Listen(address string) (net.Listener, error) {
 	}
 	l, err := listenUnix(path)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		err = fmt.Errorf("%w; with the package: systemctl enable --now oncegate.socket", err)
+		err = fmt.Errorf("%w; if you installed the Linux package, run: systemctl enable --now oncegate.socket", err)
 	}
 	return l, err
 }
@@ -48,7 +48,7 @@ func listenUnix(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// abandoned reports whether path is a socket that a process which was killed has left.
+// abandoned reports whether path is a stale socket that no process is listening on.
 func abandoned(path string) bool {
 	if info, err := os.Lstat(path); err != nil || info.Mode().Type() != fs.ModeSocket {
 		return false

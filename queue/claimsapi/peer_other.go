@@ -4,8 +4,8 @@ package claimsapi
 
 import "net"
 
-// peerUser knows nobody: here claims_users lets nobody in.
+// peerUser is implemented only on Linux, so claims_users matches no client on other systems.
 func peerUser(*net.UnixConn) (uid uint32, known bool) { return 0, false }
 
-// boundTo is for systemd, which is Linux's.
+// boundTo is needed only for systemd socket activation on Linux.
 func boundTo(int) string { return "" }

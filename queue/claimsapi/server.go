@@ -21,18 +21,18 @@ import (
 //go:embed openapi.json
 var openAPI []byte
 
-// Options say what a Server works with. All are required.
+// Options configures a Server. All fields are required.
 type Options struct {
 	Config *config.Config
 	Gate   *lock.Gate
-	// StoreUp reports, from memory, whether the store takes claims.
+	// StoreUp reports whether the store is available. It must not do I/O.
 	StoreUp func() bool
-	// Record is the sink of outcomes; a scope stands in them as a route does.
+	// Record receives outcomes for telemetry. Their Route is the scope's name.
 	Record func(context.Context, *outcome.Outcome)
 	Log    *slog.Logger
 }
 
-// A Server serves the claims API. Its methods may be called concurrently, but for Reload.
+// A Server serves the claims API. It is safe for concurrent use, except for Reload.
 type Server struct {
 	o          Options
 	http       *http.Server
@@ -41,41 +41,43 @@ type Server struct {
 	witnesses  []*scopeWitness
 	handles    handles
 	holds      holds
-	// inFlight counts holds, and the items of begins and peeks until they are answered.
-	inFlight atomic.Int64
-	items    atomic.Int64        // of arrays, while they are served
-	bodies   *semaphore.Weighted // bytes of large calls
-	answers  *semaphore.Weighted // bytes of large stored answers on their way out
-	conns    sync.WaitGroup
+	// inFlight counts the holds, plus the begin and peek items that are being served.
+	inFlight  atomic.Int64
+	items     atomic.Int64        // array items being served
+	bodies    *semaphore.Weighted // bytes of large request bodies
+	responses *semaphore.Weighted // bytes of large stored responses being sent
+	conns     sync.WaitGroup
 
 	stopping context.Context
 	stop     context.CancelFunc
-	draining context.Context // is over when calls are answered no longer
+	draining context.Context // canceled when shutdown stops waiting for calls
 	endDrain context.CancelFunc
 }
 
-// Bounds of connections. One that is idle has none: it may stand for a job of hours.
+// Connection limits. There is no idle timeout, because a connection may keep a claim alive
+// for hours.
 const (
-	transferTime = 10 * time.Second // for a request, and for its answer
+	transferTime = 10 * time.Second // to read a request, and to write a response
 	headBytes    = 8 << 10
-	// idleConnections may be open beside max_in_flight: a worker keeps its own between jobs.
+	// idleConnections is the number of connections allowed beyond max_in_flight. Workers
+	// stay connected between jobs.
 	idleConnections = 1024
 )
 
-// New returns a Server, which is to be closed before its Gate.
+// New returns a Server. Close it before closing its Gate.
 func New(o Options) (*Server, error) {
-	s := &Server{o: o, bodies: semaphore.NewWeighted(largeBodies), answers: semaphore.NewWeighted(largeAnswers)}
+	s := &Server{o: o, bodies: semaphore.NewWeighted(largeBodies), responses: semaphore.NewWeighted(largeResponses)}
 	s.handles.gate, s.handles.namespace = o.Gate, o.Config.Namespace
 	s.holds.byID, s.holds.locked = map[holdID]*hold{}, map[holdID]chan struct{}{}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.draining, s.endDrain = context.WithCancel(context.Background())
 
 	s.operations = map[string]operation{
-		"POST /v1/begin":       verb(s, s.begin),
-		"POST /v1/renew":       verb(s, s.renew),
-		"POST /v1/settle":      verb(s, s.settle),
-		"POST /v1/peek":        verb(s, s.peek),
-		"POST /v1/unclaimed":   verb(s, s.unclaimed),
+		"POST /v1/begin":       endpoint(s, s.begin),
+		"POST /v1/renew":       endpoint(s, s.renew),
+		"POST /v1/settle":      endpoint(s, s.settle),
+		"POST /v1/peek":        endpoint(s, s.peek),
+		"POST /v1/unclaimed":   endpoint(s, s.unclaimed),
 		"GET /v1/status":       s.status,
 		"GET /v1/openapi.json": func(w http.ResponseWriter, _ *call) { write(w, http.StatusOK, openAPI) },
 	}
@@ -107,11 +109,12 @@ func (s *Server) connChanged(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// InFlight returns how many claims are being asked for, or renewed by their connection.
+// InFlight returns the number of claims that are being requested or are tied to a
+// connection.
 func (s *Server) InFlight() int64 { return s.inFlight.Load() }
 
-// Close ends waits, answers the calls under way until ctx is over, and closes the
-// listeners. It waits for no client's work: that is settled with the next process.
+// Close stops the server. It cancels waits and lets current calls finish until ctx is done.
+// It does not wait for running jobs, whose clients can settle them after the restart.
 func (s *Server) Close(ctx context.Context) error {
 	s.stop()
 	err := s.http.Shutdown(ctx)

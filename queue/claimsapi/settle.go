@@ -10,8 +10,8 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// withHandle serves an item that names an attempt, one call at a time for each. It is
-// given the attempt's hold; where this process has none, one that lacks the attempt.
+// withHandle verifies a handle, locks its attempt and calls serve with the attempt's hold.
+// If this process has no such hold, serve gets a temporary one whose attempt is nil.
 func (s *Server) withHandle(c *call, handle string, serve func(*hold, *lock.Policy) claims.Reply) claims.Reply {
 	ticket, err := s.handles.open(handle)
 	switch {
@@ -32,7 +32,9 @@ func (s *Server) withHandle(c *call, handle string, serve func(*hold, *lock.Poli
 	defer unlock()
 	h := s.holds.get(id)
 	if h != nil && h.ticket.Attempt == ticket.Attempt && h.ticket.Token != ticket.Token {
-		s.suspend(h) // its begin was repeated: the store knows which token is the last
+		// The begin call was repeated with a new token. Let the store decide which token is
+		// current.
+		s.suspend(h)
 	}
 	if h == nil || h.ticket.Token != ticket.Token {
 		h = &hold{ticket: *ticket, out: outcome.Outcome{Scope: scope.Name, Key: ticket.Text, At: c.arrived, Payload: ticket.Payload}}
@@ -56,7 +58,7 @@ func (s *Server) renew(c *call, r *claims.RenewRequest) claims.Reply {
 			return overload()
 		default:
 			if h.attempt, err = s.o.Gate.Resume(&h.ticket, p); err == nil {
-				s.suspend(s.holds.get(idOf(&h.ticket))) // an earlier attempt of the same owner's
+				s.suspend(s.holds.get(idOf(&h.ticket))) // drop any earlier attempt by the same client
 				s.keep(h, r.Renew, c)
 			}
 		}
@@ -67,26 +69,26 @@ func (s *Server) renew(c *call, r *claims.RenewRequest) claims.Reply {
 		case err != nil:
 			return unavailable()
 		}
-		return claims.Reply{Result: claims.Stands, Lease: claims.SecondsOf(p.Lease), MayRunFor: claims.SecondsOf(h.attempt.AppLeft() - stopTime)}
+		return claims.Reply{Result: claims.Saved, Lease: claims.SecondsOf(p.Lease), MayRunFor: claims.SecondsOf(h.attempt.AppLeft() - stopTime)}
 	})
 }
 
 func (s *Server) settle(c *call, item *claims.SettleRequest) claims.Reply {
-	ending, ok := endingOf(item)
+	end, ok := outcomeOf(item)
 	if !ok {
-		return invalid("ending must be done, released or unknown")
+		return invalid("outcome must be done, released or unknown")
 	}
 	return s.withHandle(c, item.Handle, func(h *hold, p *lock.Policy) claims.Reply {
 		var settled lock.Settlement
 		var err error
 		if s.remove(h) {
-			settled = h.attempt.SettleOwned(ending)
-		} else if settled, err = s.o.Gate.SettleTicket(&h.ticket, p, ending); err != nil {
+			settled = h.attempt.SettleOwned(end)
+		} else if settled, err = s.o.Gate.SettleTicket(&h.ticket, p, end); err != nil {
 			return unavailable()
 		}
-		if !settled.Repeated && (settled.Result != lock.SettleFenced || ending.State == lock.StateDone) {
+		if !settled.Repeated && (settled.Result != lock.SettleFenced || end.State == lock.StateDone) {
 			h.out.Detail = outcome.Cut(item.Detail)
-			s.recordEnding(h, ending.State, c.arrived)
+			s.recordOutcome(h, end.State, c.arrived)
 		}
 		switch {
 		case settled.Result == lock.SettleFenced:
@@ -96,30 +98,30 @@ func (s *Server) settle(c *call, item *claims.SettleRequest) claims.Reply {
 		case settled.Late:
 			return claims.Reply{Result: claims.Late}
 		}
-		return claims.Reply{Result: claims.Stands}
+		return claims.Reply{Result: claims.Saved}
 	})
 }
 
-func endingOf(item *claims.SettleRequest) (e lock.Ending, ok bool) {
-	e = lock.Ending{Reason: lock.ReasonAnswered, Answered: true}
-	switch item.Ending {
-	case claims.EndDone:
-		e.State, e.Answer = lock.StateDone, &lock.Answer{Status: http.StatusOK, Body: []byte(item.Answer)}
-		if len(item.Answer) > claims.MaxAnswer { // it is done all the same
-			e.Reason, e.Answer.Body, e.Answer.Stub = lock.ReasonOversized, nil, true
+func outcomeOf(item *claims.SettleRequest) (e lock.Outcome, ok bool) {
+	e = lock.Outcome{Reason: lock.ReasonResponded, Responded: true}
+	switch item.Outcome {
+	case claims.OutcomeDone:
+		e.State, e.Response = lock.StateDone, &lock.Response{Status: http.StatusOK, Body: []byte(item.Response)}
+		if len(item.Response) > claims.MaxResponse { // drop the response, but still record done
+			e.Reason, e.Response.Body, e.Response.Stub = lock.ReasonOversized, nil, true
 		}
-	case claims.EndReleased:
+	case claims.OutcomeReleased:
 		e.State = lock.StateReleased
-	case claims.EndUnknown:
+	case claims.OutcomeUnknown:
 		e.State = lock.StateUnknown
 	}
 	return e, e.State != lock.StateNone
 }
 
-// recordEnding records an attempt whose work ended at the time given.
-func (s *Server) recordEnding(h *hold, state lock.State, ended time.Time) {
+// recordOutcome reports a finished attempt to telemetry.
+func (s *Server) recordOutcome(h *hold, state lock.State, ended time.Time) {
 	out := &h.out
-	out.Attempt, out.Duplicate, out.SecondRun = h.ticket.Attempt, h.ticket.Attempt > 1, h.ticket.Mark&lock.MarkDoubt != 0
+	out.Attempt, out.Duplicate, out.SecondRun = h.ticket.Attempt, h.ticket.Attempt > 1, h.ticket.Mark&lock.MarkUncertain != 0
 	out.Settle = time.Since(ended)
 	if !h.started.IsZero() {
 		out.Upstream = ended.Sub(h.started)

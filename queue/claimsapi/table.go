@@ -10,15 +10,15 @@ import (
 	"oncegate/lock"
 )
 
-// A table is a configuration made ready to serve. It does not change.
+// A table is an immutable, compiled configuration.
 type table struct {
 	*config.Config
-	scopes map[string]*config.Scope // whose policies have their witnesses
+	scopes map[string]*config.Scope // with Policy.Witness set
 	tokens map[[sha256.Size]byte]config.Grant
 }
 
-// Reload makes the Server serve by another configuration; attempts that are held here keep
-// their policy. With an error nothing has changed.
+// Reload switches to a new configuration. Existing holds keep their old policy. On error,
+// the old configuration stays in effect.
 func (s *Server) Reload(c *config.Config) error {
 	t := &table{Config: c, scopes: map[string]*config.Scope{}, tokens: map[[sha256.Size]byte]config.Grant{}}
 	for _, scope := range c.Claims.Scopes {
@@ -39,7 +39,7 @@ func (s *Server) Reload(c *config.Config) error {
 	return nil
 }
 
-// Policies returns the policies by scope, for the background's witnesses.
+// Policies returns the policy of each scope, for background witness checks.
 func (s *Server) Policies() map[string]*lock.Policy {
 	policies := map[string]*lock.Policy{}
 	for name, scope := range s.table.Load().scopes {
@@ -54,7 +54,7 @@ func (s *Server) status(w http.ResponseWriter, c *call) {
 		if c.grant.Allows(name) {
 			status.Scopes[name] = claims.Scope{
 				AppLimit: claims.SecondsOf(scope.Policy.AppLimit), Wait: claims.SecondsOf(scope.Wait),
-				Value: scope.Value, For: claims.SecondsOf(scope.For), UnknownExceptions: scope.UnknownExceptions,
+				Value: scope.UniqueBy, For: claims.SecondsOf(scope.UniqueFor), UnknownExceptions: scope.UnknownExceptions,
 			}
 		}
 	}

@@ -21,8 +21,8 @@ const (
 	maxTagValue        = 256
 	holderTag          = "holder"
 
-	// stopTime is added to every app limit: a client counts from when it has read the
-	// reply, and takes a moment to stop.
+	// stopTime is added to every app limit. A client starts its timer only when it reads the
+	// reply, and needs some time to stop.
 	stopTime = time.Second
 )
 
@@ -31,7 +31,8 @@ var (
 	errRenewal = errors.New("renew must be client or connection")
 )
 
-// requestOf makes of a begin what the Gate is asked. Its error is for the client.
+// requestOf validates b and converts it to a lock.Request. Its errors are safe to show to
+// the client.
 func requestOf(b *claims.BeginRequest, namespace string, scope *config.Scope) (*lock.Request, error) {
 	if err := validate(b, scope); err != nil {
 		return nil, err
@@ -75,20 +76,22 @@ func validate(b *claims.BeginRequest, scope *config.Scope) error {
 	case b.Wait != nil && (*b.Wait < 0 || *b.Wait > claims.SecondsOf(claims.MaxWait)):
 		return fmt.Errorf("wait must be 0 to %v seconds", claims.SecondsOf(claims.MaxWait))
 	case b.AppLimit < 0 || b.AppLimit > claims.SecondsOf(scope.Policy.AppLimit):
-		return fmt.Errorf("an app limit of %v seconds is not within scopes.%s.app_limit (%s); if the work may take so long, raise that",
+		return fmt.Errorf("the requested app limit of %v seconds must be between 0 and scopes.%s.app_limit "+
+			"(%s); raise that setting if the work needs more time",
 			b.AppLimit, scope.Name, scope.Policy.AppLimit)
 	case !validRenewal(b.Renew):
 		return errRenewal
 	case !oneLine(b.Holder):
 		return fmt.Errorf("holder must be one line of at most %d bytes", maxTagValue)
 	case len(b.Data) > claims.MaxData:
-		return fmt.Errorf("data has more than %d bytes", claims.MaxData)
+		return fmt.Errorf("data must be at most %d bytes", claims.MaxData)
 	case len(b.Tags) > maxTags:
-		return fmt.Errorf("there are more than %d tags", maxTags)
+		return fmt.Errorf("at most %d tags are allowed", maxTags)
 	}
 	for name, value := range b.Tags {
 		if !visible(name, maxTagName) || strings.Contains(name, "=") || name == holderTag || !oneLine(value) {
-			return fmt.Errorf("a tag has a name of 1 to %d visible characters without =, other than holder, and one line of at most %d bytes",
+			return fmt.Errorf("invalid tag: the name must be 1 to %d visible ASCII characters without '=' and cannot "+
+				"be 'holder'; the value must be one line of at most %d bytes",
 				maxTagName, maxTagValue)
 		}
 	}

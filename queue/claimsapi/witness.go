@@ -15,15 +15,15 @@ import (
 	"oncegate/witness"
 )
 
-// A scopeWitness is asked about a claim by the document that its begin left. It outlives
-// the configuration that named it, since attempts do.
+// A scopeWitness runs witness rules on the key and data of a begin call. It stays open after
+// a reload, because running attempts may still use it.
 type scopeWitness struct {
 	spec  *config.RouteWitness
-	db    *witness.Database // nil where no rule has SQL
+	db    *witness.Database // nil if no database is configured
 	rules *witness.Rules
 }
 
-// witness returns the witness that spec describes: the same one for the same words.
+// witness returns the witness for spec, reusing an existing one with an equal spec.
 func (s *Server) witness(spec *config.RouteWitness) (w *scopeWitness, err error) {
 	for _, w := range s.witnesses {
 		if reflect.DeepEqual(w.spec, spec) {
@@ -43,7 +43,8 @@ func (s *Server) witness(spec *config.RouteWitness) (w *scopeWitness, err error)
 	return w, nil
 }
 
-// document is what a witness's rules read. Go and JSON quote visible ASCII alike.
+// document returns the JSON that witness rules read. %q yields valid JSON because keys are
+// visible ASCII.
 func document(b *claims.BeginRequest) []byte {
 	if b.Data == nil {
 		return fmt.Appendf(nil, `{"key":%q}`, b.Key)
@@ -54,7 +55,7 @@ func document(b *claims.BeginRequest) []byte {
 // Ask implements lock.Witness.
 func (w *scopeWitness) Ask(ctx context.Context, q lock.Question) (lock.WitnessResult, error) {
 	d := &delivery.Delivery{Header: http.Header{"Content-Type": {"application/json"}}, Body: q.Request}
-	switch answer, err := w.rules.Ask(ctx, keyextract.Parse(d)); answer {
+	switch response, err := w.rules.Ask(ctx, keyextract.Parse(d)); response {
 	case witness.Yes:
 		return lock.WitnessYes, nil
 	case witness.No:
@@ -64,7 +65,7 @@ func (w *scopeWitness) Ask(ctx context.Context, q lock.Question) (lock.WitnessRe
 	case witness.Hold:
 		return lock.WitnessHold, nil
 	default:
-		return lock.WitnessNothing, err
+		return lock.WitnessInconclusive, err
 	}
 }
 

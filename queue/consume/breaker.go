@@ -27,25 +27,25 @@ type breaker struct {
 	log *slog.Logger
 
 	monitor                         // guards the fields below
-	circuit circuit.Breaker[string] // identifies messages by their Place
+	circuit circuit.Breaker[string] // identifies messages by their ID
 	paused  bool
 	untried int       // messages that are ready and have not been tried yet
 	retries list.List // messages waiting for a retry, longest waiting first
 }
 
-// A pass lets one try through, unless it says that the message is overdue.
+// A pass permits one try. If overdue is set, the message should be parked instead.
 type pass struct{ probe, overdue bool }
 
-// admit waits until a message may be tried, and reports whether ctx has lasted. It keeps none
-// waiting for a probe beyond parkAt, unless that is zero.
+// admit waits until a message may be tried, and returns false if ctx ends first. If parkAt
+// is set and passes while the breaker is open, it returns an overdue pass.
 func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pass, bool) {
 	b.Lock()
 	defer b.Unlock()
-	var place *list.Element
+	var element *list.Element
 	if !untried {
-		place = b.retries.PushBack(nil)
+		element = b.retries.PushBack(nil)
 		defer b.broadcast()
-		defer b.retries.Remove(place)
+		defer b.retries.Remove(element)
 	}
 	for ctx.Err() == nil {
 		switch left, untilPark := b.circuit.UntilProbe(), time.Until(parkAt); {
@@ -53,7 +53,7 @@ func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pa
 			b.wait(ctx, 0)
 		case !b.circuit.IsOpen():
 			return pass{}, true
-		case left <= 0 && (untried || b.untried == 0 && b.retries.Front() == place):
+		case left <= 0 && (untried || b.untried == 0 && b.retries.Front() == element):
 			b.circuit.ProbeAfter(lastProbe) // in case this probe hangs
 			return pass{probe: true}, true
 		case parkAt.IsZero():
@@ -69,14 +69,15 @@ func (b *breaker) admit(ctx context.Context, untried bool, parkAt time.Time) (pa
 	return pass{}, false
 }
 
-// honours reports whether a pass that had to wait for a slot still holds.
-func (b *breaker) honours(p pass) bool {
+// stillValid reports whether p may still be used after waiting for a slot.
+func (b *breaker) stillValid(p pass) bool {
 	b.Lock()
 	defer b.Unlock()
 	return !b.paused && (p.probe || !b.circuit.IsOpen())
 }
 
-// wanted waits until messages are wanted, and returns how many of a batch.
+// wanted waits until the consumer should receive messages, and returns how many, up to
+// batch.
 func (b *breaker) wanted(ctx context.Context, batch int) (int, error) {
 	b.Lock()
 	defer b.Unlock()
@@ -93,7 +94,7 @@ func (b *breaker) wanted(ctx context.Context, batch int) (int, error) {
 	return 0, ctx.Err()
 }
 
-// countUntried adds to the messages that would make good probes.
+// countUntried adds n to the number of untried messages, which are preferred as probes.
 func (b *breaker) countUntried(n int) {
 	b.Lock()
 	defer b.Unlock()
@@ -107,26 +108,26 @@ func (b *breaker) succeeded() {
 	b.Lock()
 	defer b.Unlock()
 	if b.circuit.IsOpen() {
-		b.log.Info("the breaker has closed")
+		b.log.Info("circuit breaker closed")
 		b.broadcast()
 	}
 	b.circuit.Success()
 }
 
-// failed counts a message's first failure, and each of a probe.
-func (b *breaker) failed(p pass, place string, r Result) {
+// failed records a message's first failure or a failed probe.
+func (b *breaker) failed(p pass, id string, r Result) {
 	b.Lock()
 	defer b.Unlock()
 	backoff := sentBackoff
-	if r.Verdict == Unsent || r.Verdict == Refused {
+	if r.Verdict == Unsent || r.Verdict == Invalid {
 		backoff = unsentBackoff
 	}
 	wasOpen := b.circuit.IsOpen()
-	if !b.circuit.Failure(place, p.probe, backoff) {
+	if !b.circuit.Failure(id, p.probe, backoff) {
 		return
 	}
 	if !wasOpen {
-		b.log.Warn("the breaker is open: one message at a time is tried until one succeeds", "reason", r.Reason)
+		b.log.Warn("circuit breaker opened; trying one message at a time until one succeeds", "reason", r.Reason)
 	}
 	b.broadcast()
 }

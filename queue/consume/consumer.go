@@ -15,11 +15,12 @@ import (
 const (
 	firstReconnect, lastReconnect = 250 * time.Millisecond, 15 * time.Second
 	lagEvery                      = 10 * time.Second
-	// closeTimeout is for the last acknowledgements. What misses it comes again, and is done.
+	// closeTimeout limits the time for final acknowledgements. Messages that miss it are
+	// redelivered and recognized as duplicates.
 	closeTimeout = 3 * time.Second
 )
 
-// A consumer consumes one queue, session after session.
+// A consumer consumes one queue and reconnects when its session ends.
 type consumer struct {
 	queue   *config.Queue
 	driver  Driver
@@ -29,10 +30,11 @@ type consumer struct {
 	window  window
 	breaker breaker
 	limiter *limiter
-	// proven says that a message has reached the app since the last reload. Until then those that
-	// are refused count against the breaker: the key rule may fit none.
-	proven atomic.Bool
-	figures
+	// reachedApp is true once a message has reached the app since the last reload. Until
+	// then, invalid messages count as breaker failures, because the key rule itself may be
+	// wrong.
+	reachedApp atomic.Bool
+	stats
 }
 
 func newConsumer(q *config.Queue, driver Driver, handler Handler, log *slog.Logger) *consumer {
@@ -42,7 +44,7 @@ func newConsumer(q *config.Queue, driver Driver, handler Handler, log *slog.Logg
 	return c
 }
 
-// run returns when ctx is over and the last session is drained.
+// run consumes until ctx is done and the last session has drained.
 func (c *consumer) run(ctx context.Context) {
 	for failures := 1; ctx.Err() == nil; failures++ {
 		began := time.Now()
@@ -56,7 +58,7 @@ func (c *consumer) run(ctx context.Context) {
 	}
 }
 
-// session consumes until ctx is over or the source breaks, and returns why.
+// session consumes until ctx is done or the source fails, and returns the cause.
 func (c *consumer) session(ctx context.Context) error {
 	if err := c.check(ctx); err != nil {
 		return err
@@ -91,13 +93,13 @@ func (c *consumer) check(ctx context.Context) error {
 	defer cancel()
 	warnings, err := c.driver.Check(ctx, &c.queue.Consumer)
 	for _, warning := range warnings {
-		c.log.Warn("the broker's settings", "warning", warning)
+		c.log.Warn("broker configuration may be unsafe", "warning", warning)
 	}
 	return err
 }
 
-// receive starts a task for each message, while there is room and they can be tried: to
-// receive one and give it back may cost it a try at its broker.
+// receive starts a task for each message. It receives only when the window and the breaker
+// allow it, because the broker may count every receive as a try.
 func (c *consumer) receive(ctx context.Context, source Source, tasks *sync.WaitGroup, idle chan *task) error {
 	limits, failures := source.Limits(), 0
 	for c.window.reserve(ctx, limits.Batch, limits.Window) {
@@ -137,8 +139,8 @@ func (c *consumer) batchOf(limits Limits) int {
 	return limits.SlowBatch
 }
 
-// runTasks stays for further tasks until the session ends: to grow a new goroutine's stack
-// costs a fifteenth of all that a message does.
+// runTasks runs t and then further tasks until the session ends. Reusing the goroutine
+// avoids growing a new stack, which is about 7% of the cost of a message.
 func runTasks(ctx context.Context, t *task, next <-chan *task) {
 	for {
 		t.run(ctx)
@@ -169,14 +171,14 @@ func (c *consumer) watchLag(ctx context.Context, source Source) {
 	}
 }
 
-// backoff returns the nth of waits that double from first to last, and up to a fifth more,
-// so that what failed together does not come again together.
+// backoff returns the nth delay of a sequence that doubles from first to last, plus up to
+// 20% jitter.
 func backoff(first, last time.Duration, n int) time.Duration {
 	d := max(first, min(first<<min(n-1, 20), last))
 	return d + rand.N(d/5+1)
 }
 
-// sleep reports whether ctx has lasted.
+// sleep waits for d and returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

@@ -13,19 +13,20 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// Consumers are those of one process. Set the fields and call Reload; all methods may be
-// called concurrently.
+// Consumers runs the consumers of all configured queues. Set the exported fields, then call
+// Reload. It is safe for concurrent use.
 type Consumers struct {
-	// Drivers are by the kind of broker, and have every kind that a queue names.
+	// Drivers maps broker types to drivers. It must include every type that a queue uses.
 	Drivers map[string]Driver
 	Handler Handler
 	Log     *slog.Logger
-	// Shared has the operators' switches. Without a store there are none.
+	// Shared provides operators' switches, such as pause. They are ignored if its Store is
+	// nil.
 	Shared fleet.Registry
 
 	running sync.WaitGroup
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards entries and stopped
 	entries []entry
 	stopped bool
 }
@@ -35,11 +36,11 @@ type entry struct {
 	latest *config.Queue
 	stop   context.CancelFunc
 	ended  chan struct{}
-	held   *atomic.Bool // by an operator, or until it is known that none has paused it
+	paused *atomic.Bool // paused by an operator; also true until the switches are first read
 }
 
-// Reload consumes these queues from now on. A consumer whose settings have changed drains
-// before its successor starts. Reload waits for neither.
+// Reload replaces the set of queues and returns immediately. A consumer whose settings have
+// changed drains before its replacement starts.
 func (cs *Consumers) Reload(queues []*config.Queue) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -59,8 +60,8 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 			e = cs.start(q, e.ended)
 		}
 		e.latest = q
-		e.breaker.pause(q.Paused || e.held.Load())
-		e.proven.Store(false)
+		e.breaker.pause(q.Paused || e.paused.Load())
+		e.reachedApp.Store(false)
 		cs.entries = append(cs.entries, e)
 	}
 	for _, e := range before {
@@ -71,12 +72,12 @@ func (cs *Consumers) Reload(queues []*config.Queue) {
 func (cs *Consumers) start(q *config.Queue, predecessor <-chan struct{}) entry {
 	ctx, stop := context.WithCancel(context.Background())
 	e := entry{consumer: newConsumer(q, cs.Drivers[q.Provider], cs.Handler, cs.Log), stop: stop, ended: make(chan struct{})}
-	e.held = new(atomic.Bool)
+	e.paused = new(atomic.Bool)
 	if cs.Shared.Store != nil {
-		e.held.Store(true)
-		cs.running.Go(func() { cs.follow(ctx, e) })
+		e.paused.Store(true)
+		cs.running.Go(func() { cs.watchSwitches(ctx, e) })
 	}
-	e.breaker.pause(q.Paused || e.held.Load())
+	e.breaker.pause(q.Paused || e.paused.Load())
 	cs.running.Go(func() {
 		defer close(e.ended)
 		if predecessor != nil {
@@ -87,14 +88,14 @@ func (cs *Consumers) start(q *config.Queue, predecessor <-chan struct{}) entry {
 	return e
 }
 
-// follow has a consumer obey the switches of its scope, which are those of its parked
-// messages too. While the store is away it stays as it is.
-func (cs *Consumers) follow(ctx context.Context, e entry) {
+// watchSwitches applies the scope's inbox switches to a consumer. While the store is down,
+// the last known state stays in effect.
+func (cs *Consumers) watchSwitches(ctx context.Context, e entry) {
 	for tick := time.Tick(time.Second); ctx.Err() == nil; {
 		reading, cancel := context.WithTimeout(ctx, fleet.Interval)
 		on, err := inbox.Switches(reading, cs.Shared, e.queue.Scope)
 		cancel()
-		if paused := on[inbox.Pause] != nil; err == nil && e.held.Swap(paused) != paused {
+		if paused := on[inbox.Pause] != nil; err == nil && e.paused.Swap(paused) != paused {
 			cs.applyPauses()
 		}
 		if on[inbox.TryNow] != nil {
@@ -111,11 +112,11 @@ func (cs *Consumers) applyPauses() {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, e := range cs.entries {
-		e.breaker.pause(e.latest.Paused || e.held.Load())
+		e.breaker.pause(e.latest.Paused || e.paused.Load())
 	}
 }
 
-// Status describes the consumers, from memory.
+// Status returns the status of each consumer. It does no I/O.
 func (cs *Consumers) Status() (queues []fleet.Queue) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -125,8 +126,8 @@ func (cs *Consumers) Status() (queues []fleet.Queue) {
 	return queues
 }
 
-// Drain makes all consumers stop: they begin nothing more, acknowledge what runs once it
-// has ended, and give the rest back. It returns what waits for that.
+// Drain stops all consumers. They finish and acknowledge running messages, and return the
+// rest to the broker. The returned function waits until they have stopped.
 func (cs *Consumers) Drain() (wait func()) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()

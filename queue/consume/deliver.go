@@ -35,7 +35,7 @@ func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
 	var result engine.Result
 	switch {
 	case behind:
-		return Result{Verdict: Held, Reason: "an earlier message of its object is parked"}
+		return Result{Verdict: Held, Reason: "an earlier message for the same object is parked in the inbox"}
 	case err != nil:
 		result = engine.Reject(err)
 	default:
@@ -54,7 +54,7 @@ func (h engineHandler) Consume(ctx context.Context, m *Request) Result {
 	}
 	next := Result{Verdict: verdictFor(&result, req.Route), Reason: string(result.Outcome) + ": " + req.Report.Detail}
 	if response := result.Response; response != nil {
-		next.Reason = fmt.Sprint("the app answered ", response.Status)
+		next.Reason = fmt.Sprint("the app responded with ", response.Status)
 		next.RetryAfter, next.Rejected = response.RetryAfter(), problem.BlamesContent(response.Status)
 	}
 	return next
@@ -77,17 +77,17 @@ func verdictFor(result *engine.Result, r *engine.Route) Verdict {
 	case outcome.Held:
 		return Held
 	case outcome.Unkeyed, outcome.Malformed, outcome.Mismatch:
-		return Refused
+		return Invalid
 	case outcome.Failed, outcome.Unknown:
 		switch {
 		case result.State == lock.StateUnknown && r.Policy.OnUnknown != lock.RetryUnknown:
-			return InDoubt
+			return Unknown
 		case result.State == lock.StateReleased && result.Response != nil && result.AppDown():
 			return Deferred
 		}
 		return Failed
 	}
-	if errors.Is(result.Err, lock.ErrSealed) {
+	if errors.Is(result.Err, lock.ErrUnreadable) {
 		return Duplicate // the event is done, and a message has no use for the stored response
 	}
 	return Unsent
@@ -152,8 +152,8 @@ func (h engineHandler) newRequest(m *Request) (*engine.Request, error) {
 // extractKey sets req.Values, or returns the reason why the message cannot be claimed.
 func extractKey(req *engine.Request, m *Request) (err error) {
 	switch {
-	case m.Fault != nil:
-		return fmt.Errorf("%w: %w", problem.ErrIncomplete, m.Fault)
+	case m.Err != nil:
+		return fmt.Errorf("%w: %w", problem.ErrIncomplete, m.Err)
 	case int64(len(req.Delivery.Body)) > req.Route.MaxBody:
 		return problem.ErrTooLarge
 	}

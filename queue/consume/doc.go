@@ -1,27 +1,26 @@
-// Package consume takes a broker's messages to a handler of the app's, and acknowledges
-// each with its effect, not before.
+// Package consume delivers messages from a broker to an HTTP handler in the app:
 //
 //	receive → claim → POST → settle → acknowledge
 //
-// A [Source] does the first and the last, and a [Handler], which calls package engine, what
-// lies between. A message is acknowledged in three cases alone: its claim is done in the
-// store, it is parked in the inbox, or the broker has it among its dead letters. So a crash
-// anywhere makes it come again, and its claim says what follows. Nothing here keeps two
-// replicas from one message: the claim does.
+// A [Source] receives and acknowledges. A [Handler] performs the steps in between by calling
+// package engine. A message is acknowledged only when its claim is done in the store, it is
+// parked (stored in oncegate's inbox), or it is in the broker's dead-letter queue. After a
+// crash, the broker redelivers the message and its claim determines what happens. The claim
+// also prevents two replicas from running the same message.
 //
-//	source.go       what a broker's client has to do
-//	handler.go      what the claim's side has to do
+//	source.go       the interface for brokers
+//	handler.go      the interface for claiming and delivering
 //	deliver.go      the Handler that calls the engine
-//	consumers.go    all queues of a process, through reloads
+//	consumers.go    all queues, and configuration reloads
 //	consumer.go     one queue: connect, receive, drain
-//	window.go       what is in flight: how much, and in which order
+//	window.go       limits and ordering of received messages
 //	task.go         one message, from its first try to its acknowledgement
-//	limiter.go      how many are tried at a time
-//	breaker.go      when nothing is tried
-//	request.go      a message as a delivery
-//	fingerprint.go  how a dead letter that is put back is known
-//	keeper.go       renewals and batched acknowledgements, for sources that need them
-//	status.go       what operators are told
+//	limiter.go      concurrency limits
+//	breaker.go      pausing and the circuit breaker
+//	request.go      converting a message to an HTTP request
+//	fingerprint.go  recognizing requeued dead letters
+//	keeper.go       visibility renewal and batched acknowledgements
+//	status.go       status and metrics
 //
-// The sources are packages below this one, so that a binary links only those that it names.
+// Each broker has its own subpackage, so a program links only the clients that it uses.
 package consume

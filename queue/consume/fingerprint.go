@@ -8,29 +8,30 @@ import (
 	"strings"
 )
 
-// FingerprintHeader is a dead letter's, and holds its [Fingerprint].
+// FingerprintHeader is the header that contains a dead letter's [Fingerprint].
 const FingerprintHeader = "oncegate-fingerprint"
 
-// maxFingerprinted bounds a fingerprint's parts, which take 12 bytes each.
+// maxFingerprinted limits the number of hashes in a fingerprint. Each takes 12 bytes.
 const maxFingerprinted = 128
 
-// Fingerprint ties the first place that a dead letter names to the parts of its message: key,
-// body, headers or fields. Services hand headers on, and a message that got its place that way
-// would be taken for a duplicate. It is no signature: who can publish can compute one.
-func Fingerprint(place string, parts []Header) string {
-	sums := digests(place, parts)
+// Fingerprint binds a dead letter's original message ID to its parts: key, body, and headers
+// or fields. Services often copy headers to new messages. Without the fingerprint, a message
+// that inherited the ID would be mistaken for a duplicate. It is not a signature, because
+// any publisher can compute one.
+func Fingerprint(id string, parts []Header) string {
+	sums := digests(id, parts)
 	return strings.Join(sums[:min(len(sums), maxFingerprinted)], ".")
 }
 
-// HasFingerprint reports whether a message has the place and all the parts of which a fingerprint
-// was taken. It may have more, from the tool that has put it back.
-func HasFingerprint(fingerprint, place string, parts []Header) bool {
-	sums := digests(place, parts)
+// HasFingerprint reports whether a message has the ID and all the parts in fingerprint.
+// Extra parts are allowed, because tools that requeue dead letters may add headers.
+func HasFingerprint(fingerprint, id string, parts []Header) bool {
+	sums := digests(id, parts)
 	return !slices.ContainsFunc(strings.SplitN(fingerprint, ".", maxFingerprinted), func(sum string) bool { return !slices.Contains(sums, sum) })
 }
 
-func digests(place string, parts []Header) []string {
-	sums := []string{digest(Header{FingerprintHeader, place})}
+func digests(id string, parts []Header) []string {
+	sums := []string{digest(Header{FingerprintHeader, id})}
 	for _, part := range parts {
 		if !changesInTransit(strings.ToLower(part.Name)) {
 			sums = append(sums, digest(part))
@@ -44,7 +45,7 @@ func digest(part Header) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:8])
 }
 
-// changesInTransit reports whether a name, in lower case, is one of dead letters or of tracers.
+// changesInTransit reports whether a lowercase name is a tracing or dead-letter header.
 func changesInTransit(name string) bool {
 	switch name {
 	case "traceparent", "tracestate", "baggage", "b3", "uber-trace-id", "x-amzn-trace-id", "newrelic", "sentry-trace":

@@ -9,65 +9,76 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A Handler takes messages through their claims. Its methods are called concurrently, and
-// again for one message as often as need be. An attempt that has begun outlives ctx.
+// A Handler claims and delivers messages. Its methods are called concurrently, and may be
+// called repeatedly for one message. Canceling ctx does not interrupt an attempt that has
+// begun.
 type Handler interface {
-	// Consume makes one attempt at most. A message whose object has parked ones is [Held].
+	// Consume makes at most one attempt. It returns [Held] if earlier messages for the same
+	// object are parked.
 	Consume(ctx context.Context, r *Request) Result
 	// NoneParked reports whether it is certain that none of the objects has a parked message.
 	NoneParked(scope string, objects []string) bool
-	// Park stores a message in the inbox, behind the parked ones of its object; one that was
-	// refused, as dead. Without an error the store durably has it: since now, if it reports so.
-	Park(ctx context.Context, r *Request, refused bool) (stored bool, err error)
+	// Park stores a message in the inbox, after any parked messages for the same object. A
+	// rejected message is stored as a dead letter. If err is nil, the message is safe to
+	// acknowledge. stored is false if the store already had the event.
+	Park(ctx context.Context, r *Request, rejected bool) (stored bool, err error)
 }
 
-// A Request is a message on its way to its queue's handler.
+// A Request is a message that has been converted for delivery to the app.
 type Request struct {
 	Scope, Object string
-	// Delivery lacks what the queue's configuration says: target, host and media type.
+	// Delivery has no target, host or content type yet. The Handler sets them from the
+	// queue's configuration.
 	Delivery delivery.Delivery
-	// Fault is the message's.
-	Fault error
-	// NoneParked says that this is known of its object, and need not be asked.
+	// Err is copied from Message.Err.
+	Err error
+	// NoneParked is true if the object is known to have no parked messages, which saves a
+	// read.
 	NoneParked bool
 	// Slot limits how many messages the app gets at a time. It belongs to the current try,
 	// and may be nil.
 	Slot engine.Throttle
-	// Recorded is the Handler's: the result that it last recorded of this message.
+	// Recorded is the last result that the Handler reported to telemetry for this message.
 	Recorded outcome.Result
 }
 
-// A Result says how one try ended.
+// A Result is the outcome of one try.
 type Result struct {
 	Verdict Verdict
-	// Reason is for operators, and holds nothing of the message.
+	// Reason is shown to operators. It never contains message data.
 	Reason string
-	// Rejected says that the app has found fault with this message, and so is well.
+	// Rejected is true if the app rejected this message's content, which shows that the app
+	// is healthy.
 	Rejected bool
-	// RetryAfter is what the app asked for; 0: nothing.
+	// RetryAfter is the delay that the app requested, or 0.
 	RetryAfter time.Duration
 }
 
-// A Verdict says what is to become of a message.
+// A Verdict determines what happens next to a message.
 type Verdict int
 
 const (
-	// Unsent: app or store are out of reach. No try is spent.
+	// Unsent means that the app or the store is unreachable. It does not count as a try.
 	Unsent Verdict = iota
-	// Busy: its claim is another attempt's, or on its way to the store. No try is spent.
+	// Busy means that another attempt holds the claim, or that the outcome is not saved yet.
+	// It does not count as a try.
 	Busy
-	// Done: the app answered 2xx, and the store has that.
+	// Done means that the app responded with 2xx and the store has recorded it.
 	Done
-	// Duplicate: its event was done or parked before.
+	// Duplicate means that the event was already done or parked.
 	Duplicate
-	// Failed: an attempt failed, and another may follow.
+	// Failed means that the attempt failed and may be retried.
 	Failed
-	// Deferred: the app has said that it takes nothing now. No try is spent, but the backoff grows.
+	// Deferred means that the app is temporarily unavailable. It increases the backoff but
+	// does not count as a try.
 	Deferred
-	// InDoubt: an attempt may have taken effect, and a witness or an operator has to say.
-	InDoubt
-	// Held: it has to wait for an operator, or for parked messages of its object.
+	// Unknown means that the attempt may have taken effect, and a witness or an operator
+	// must decide.
+	Unknown
+	// Held means that the message must wait for an operator, or for parked messages for the
+	// same object.
 	Held
-	// Refused: it can never run as it is.
-	Refused
+	// Invalid means that the message can never be delivered, for example because it has no
+	// key.
+	Invalid
 )

@@ -10,23 +10,25 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// KeeperOptions say how a broker is told about messages, which it knows by their handles.
+// KeeperOptions configures a Keeper. The callbacks identify messages by the broker's
+// handles.
 type KeeperOptions struct {
 	// Visibility is how long a renewal lasts.
 	Visibility time.Duration
-	// Batch is how many handles a call takes, and Senders how many calls of one kind run at a time.
+	// Batch is the maximum number of handles per call. Senders is the maximum number of
+	// concurrent calls to each callback.
 	Batch, Senders int
 
 	Renew, Ack, Release func(ctx context.Context, handles []string) error
 	Report              func(error)
 }
 
-// ackLinger is how long an acknowledgement waits for others to share its call.
+// ackLinger is how long to wait for more acknowledgements to fill a batch.
 const ackLinger = 5 * time.Millisecond
 
-// A Keeper is for a source whose broker lends a message for a time: it renews those that are
-// held, and acknowledges in batches. A call that fails is not repeated, since the message
-// comes again. It is safe for concurrent use; Close is called last.
+// A Keeper supports brokers that redeliver a message after a visibility timeout. It renews
+// the messages in flight and batches acknowledgements. Failed calls are not retried, because
+// a redelivery is harmless. It is safe for concurrent use, but Close must be called last.
 type Keeper struct {
 	o       KeeperOptions
 	session context.Context
@@ -39,7 +41,7 @@ type Keeper struct {
 	held map[string]bool
 }
 
-// NewKeeper returns a keeper that works until Close, beyond the end of the session.
+// NewKeeper returns a Keeper that runs until Close, even after session is canceled.
 func NewKeeper(session context.Context, o KeeperOptions) *Keeper {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(session))
 	k := &Keeper{o: o, session: session, acks: make(chan string, 2048), cancel: cancel, held: map[string]bool{}}
@@ -52,7 +54,7 @@ func NewKeeper(session context.Context, o KeeperOptions) *Keeper {
 	return k
 }
 
-// Hold has a message renewed from now on, and reports whether it was not held already.
+// Hold starts renewing a message. It returns false if the message is already being renewed.
 func (k *Keeper) Hold(handle string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -61,14 +63,15 @@ func (k *Keeper) Hold(handle string) bool {
 	return !held
 }
 
-// Forget ends a message's renewals.
+// Forget stops renewing a message.
 func (k *Keeper) Forget(handle string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.held, handle)
 }
 
-// Ack acknowledges a message soon. While the session lasts it waits for a broker that is far behind.
+// Ack queues an acknowledgement. If the queue is full, it blocks until there is space or the
+// session ends.
 func (k *Keeper) Ack(handle string) {
 	k.Forget(handle)
 	select {
@@ -81,7 +84,7 @@ func (k *Keeper) Ack(handle string) {
 	}
 }
 
-// Close sends the last acknowledgements, and releases what is still held.
+// Close sends the queued acknowledgements and returns all other messages to the broker.
 func (k *Keeper) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, k.cancel)()
 	close(k.acks)
@@ -110,14 +113,14 @@ func (k *Keeper) sendAcks(ctx context.Context) {
 	}
 }
 
-// call returns the first error of a verb's calls, all of which it makes.
-func (k *Keeper) call(ctx context.Context, verb func(context.Context, []string) error, handles []string) error {
+// call passes all handles to send in batches, and returns the first error.
+func (k *Keeper) call(ctx context.Context, send func(context.Context, []string) error, handles []string) error {
 	ctx, cancel := context.WithTimeout(ctx, BrokerTimeout)
 	defer cancel()
 	var calls errgroup.Group
 	calls.SetLimit(k.o.Senders)
 	for batch := range slices.Chunk(handles, k.o.Batch) {
-		calls.Go(func() error { return verb(ctx, batch) })
+		calls.Go(func() error { return send(ctx, batch) })
 	}
 	return calls.Wait()
 }

@@ -6,35 +6,38 @@ import (
 	"time"
 )
 
-// Stages is how many tries may run for each request that the app takes at a time: one is being
-// claimed, one is at the app, one is being settled.
+// Stages is the maximum number of concurrent tries per request slot at the app. One is being
+// claimed, one is at the app, and one is being settled.
 const Stages = 3
 
 const (
-	// maxStoreTime is the most that is made up for: a store that stalls gains nothing by more claims.
+	// maxStoreTime caps the measured store latency, because more claims would not help a
+	// stalled store.
 	maxStoreTime = 20 * time.Millisecond
-	// maxSlotWait is how long a claim is held for an app that has become slow.
+	// maxSlotWait is how long a claimed message waits for a request slot before its claim is
+	// released.
 	maxSlotWait = time.Second
-	// quick is the time of an app beside which a call to the broker for each message would be felt.
+	// quick is the app latency below which receiving messages one by one would limit
+	// throughput.
 	quick = 20 * time.Millisecond
-	// averageMemory is about how many tries a moving average is of.
+	// averageMemory is the approximate number of tries in a moving average.
 	averageMemory = 16
 )
 
-// A limiter bounds the requests at the app, and the tries that run.
+// A limiter limits concurrent requests to the app and concurrent tries.
 //
-// Each try is a claim that a crash may leave unknown, sent or not. So there are only as many
-// more tries than requests as keep the app busy while the store writes, by Little's law:
-// concurrency × the store's time ÷ the app's; twice that, for writes end in batches, and rounded
-// down. Before a slow app that is none.
+// Extra tries keep the app busy while the store is writing, but a crash can leave each of
+// them unknown. The limiter therefore allows only as many as Little's law requires:
+// concurrency × store latency ÷ app latency, doubled because writes finish in batches. For a
+// slow app, this rounds down to zero.
 type limiter struct {
-	slots chan struct{} // one for each request at the app
-	tries chan struct{} // one for each try, and those that are withheld
+	slots chan struct{} // one element per request at the app
+	tries chan struct{} // one element per try, plus withheld elements that lower the limit
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	withheld   int
-	store, app time.Duration // moving averages, of tries that succeeded
-	succeeded  int           // how many they are of, up to their memory
+	store, app time.Duration // moving average latencies of successful tries
+	succeeded  int           // number of samples, up to averageMemory
 }
 
 func newLimiter(concurrency int) *limiter {
@@ -51,17 +54,17 @@ func (l *limiter) appIsQuick() bool {
 	return l.succeeded == averageMemory && l.app < quick
 }
 
-// A permit lets one try run, and is its Request.Slot.
+// A permit allows one try. It implements engine.Throttle.
 type permit struct {
 	*limiter
-	wanted func() bool // whether the message is still to be sent
+	wanted func() bool // reports whether the message should still be sent
 
-	held, denied bool          // the slot
-	since        time.Time     // the present stage began
-	store, app   time.Duration // so far
+	held, denied bool          // whether a request slot was acquired or denied
+	since        time.Time     // start of the current stage
+	store, app   time.Duration // time spent so far
 }
 
-// begin waits until a try may run. Nil: ctx is over.
+// begin waits until a try may run. It returns nil if ctx ends first.
 func (l *limiter) begin(ctx context.Context, wanted func() bool) *permit {
 	select {
 	case l.tries <- struct{}{}:
@@ -97,7 +100,7 @@ func (p *permit) lap() time.Duration {
 	return p.since.Sub(before)
 }
 
-// end moves the limit one step towards what is needed.
+// end releases the permit and moves the limit on tries one step towards its target.
 func (p *permit) end(v Verdict) {
 	p.Release()
 	l := p.limiter
@@ -108,7 +111,7 @@ func (p *permit) end(v Verdict) {
 		l.store += (min(p.store+p.lap(), maxStoreTime) - l.store) / averageMemory
 		l.app += (p.app - l.app) / averageMemory
 		l.succeeded = min(l.succeeded+1, averageMemory)
-	case Unsent, Deferred, InDoubt:
+	case Unsent, Deferred, Unknown:
 		l.store = 0
 	}
 	needed := cap(l.slots) + int(time.Duration(2*cap(l.slots))*l.store/max(l.app, time.Microsecond))

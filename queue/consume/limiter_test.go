@@ -7,24 +7,24 @@ import (
 	"time"
 )
 
-// fill publishes enough for two seconds.
-func (r *rig) fill(writeTime time.Duration) {
+// fill publishes enough messages to keep the app busy for two seconds.
+func (r *fixture) fill(writeTime time.Duration) {
 	r.writeTime = writeTime
 	for i := range 400 {
 		r.publish(fmt.Sprint(i))
 	}
 }
 
-func TestClaimsAreAsManyAsKeepTheAppBusy(t *testing.T) {
+func TestClaimLimitAdaptsToStoreLatency(t *testing.T) {
 	for writeTime, want := range map[time.Duration]struct{ claims, done int }{
 		tryTime / 10:     {2, 160},
 		tryTime * 3 / 10: {4, 170},
 		tryTime:          {Stages * 2, 180},
 		10 * tryTime:     {Stages * 2, 10},
 	} {
-		inRig(t, func(r *rig) {
+		withFixture(t, func(r *fixture) {
 			r.fill(writeTime)
-			s := r.runFor(100 * tryTime) // in which the app could do 200
+			s := r.runFor(100 * tryTime) // enough time for 200 messages
 			_, claims := r.claims.read()
 			if _, requests := r.requests.read(); requests != 2 || claims != want.claims || int(s.Done) < want.done {
 				t.Errorf("a write takes %v: %d requests and %d claims at a time, %d done; want 2 and %v", writeTime, requests, claims, s.Done, want)
@@ -33,7 +33,8 @@ func TestClaimsAreAsManyAsKeepTheAppBusy(t *testing.T) {
 	}
 }
 
-// One at a time: of tries that end together, one would take back what the other has let in.
+// The tries run one at a time, because concurrent adjustments of the limit could cancel each
+// other out.
 func TestNothingIsClaimedAheadOfASlowApp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLimiter(2)
@@ -44,37 +45,37 @@ func TestNothingIsClaimedAheadOfASlowApp(t *testing.T) {
 			time.Sleep(time.Second)
 			p.end(Done)
 			if free := cap(l.tries) - len(l.tries); free != 2 {
-				t.Fatalf("after %d messages %d may be claimed, for 2 requests", i+1, free)
+				t.Fatalf("after %d messages, the limit on tries is %d, want 2", i+1, free)
 			}
 		}
 	})
 }
 
-func TestLittleIsReceivedAheadOfASlowApp(t *testing.T) {
+func TestSlowAppReducesPrefetch(t *testing.T) {
 	for more, want := range map[time.Duration]int64{0: 10, time.Second: 2} {
-		inRig(t, func(r *rig) {
+		withFixture(t, func(r *fixture) {
 			r.limits.Batch, r.limits.SlowBatch = 10, 2
-			r.answer = func(string, int) Verdict { time.Sleep(more); return Done }
+			r.response = func(string, int) Verdict { time.Sleep(more); return Done }
 			for _, name := range []string{"first", "second"} {
 				r.publish(name)
 				r.runFor(2 * time.Second)
 				if r.requested.Load() != 2 {
-					t.Errorf("%d are asked for before the app's pace is known", r.requested.Load())
+					t.Errorf("requested %d messages before the app's latency was known, want 2", r.requested.Load())
 				}
 			}
 			r.fill(0)
 			r.runFor(10 * time.Second)
 			if r.requested.Load() != want {
-				t.Errorf("the app takes %v: %d are asked for, want %d", tryTime+more, r.requested.Load(), want)
+				t.Errorf("with an app latency of %v, requested %d messages, want %d", tryTime+more, r.requested.Load(), want)
 			}
 		})
 	}
 }
 
-func TestNoClaimWaitsForAnAppThatHangs(t *testing.T) {
-	inRig(t, func(r *rig) {
+func TestExtraClaimsAreReleasedWhenAppHangs(t *testing.T) {
+	withFixture(t, func(r *fixture) {
 		start := time.Now()
-		r.answer = func(string, int) Verdict {
+		r.response = func(string, int) Verdict {
 			if time.Since(start) > time.Second {
 				time.Sleep(time.Minute - time.Since(start))
 			}
@@ -82,21 +83,21 @@ func TestNoClaimWaitsForAnAppThatHangs(t *testing.T) {
 		}
 		r.fill(tryTime)
 		r.runFor(3 * time.Second)
-		if claims, most := r.claims.read(); claims != 2 || most == 2 {
-			t.Errorf("%d claims are held, of %d", claims, most)
+		if claims, peak := r.claims.read(); claims != 2 || peak == 2 {
+			t.Errorf("got %d claims with a peak of %d, want 2 with a higher peak", claims, peak)
 		}
 		if s := r.runFor(time.Minute); s.Done != 400 || len(r.with("try")) != 400 {
-			t.Errorf("%+v", s)
+			t.Errorf("unexpected status %+v", s)
 		}
 	})
 }
 
-func TestWhatIsClaimedAheadIsNotSentAfter(t *testing.T) {
-	for name, stop := range map[string]func(*rig){
-		"a drain": func(r *rig) { r.Drain()() },
-		"a pause": func(r *rig) { r.queue.Paused = true; r.runFor(time.Minute) },
+func TestClaimedMessagesAreNotSentAfterDrainOrPause(t *testing.T) {
+	for name, stop := range map[string]func(*fixture){
+		"a drain": func(r *fixture) { r.Drain()() },
+		"a pause": func(r *fixture) { r.queue.Paused = true; r.runFor(time.Minute) },
 	} {
-		inRig(t, func(r *rig) {
+		withFixture(t, func(r *fixture) {
 			r.fill(tryTime)
 			r.runFor(time.Second + tryTime/2)
 			before := len(r.with("try"))

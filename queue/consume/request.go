@@ -13,15 +13,15 @@ import (
 	"oncegate/delivery"
 )
 
-// Most servers take a head of 8 KiB and 100 lines.
+// These limits keep requests within the 8 KiB and 100 header lines that most servers accept.
 const (
 	maxHeaderLine  = 1 << 10
 	maxHeaderBytes = 5 << 10
 	maxHeaderLines = 64
 )
 
-// requestOf makes a request of a message. Whoever can publish chooses its headers, and must
-// not get to choose who the app takes the caller for, or where the request goes.
+// requestOf converts a message to a request. Publishers control the message's headers, so it
+// drops those that could affect authentication or routing.
 func requestOf(q *config.Queue, m *Message) *Request {
 	header := make(http.Header, min(len(m.Headers), maxHeaderLines)+4)
 	lines, size := 0, 0
@@ -40,7 +40,7 @@ func requestOf(q *config.Queue, m *Message) *Request {
 		}
 	}
 	own(delivery.QueueHeader, q.Name)
-	own(delivery.MessageHeader, m.Place)
+	own(delivery.MessageHeader, m.ID)
 	own(delivery.KeyHeader, string(m.Key))
 	own(delivery.SchemaHeader, m.SchemaID)
 	if m.Tombstone {
@@ -50,12 +50,13 @@ func requestOf(q *config.Queue, m *Message) *Request {
 		own(delivery.DroppedHeader, strconv.Itoa(dropped))
 	}
 	return &Request{
-		Scope: q.Scope, Object: m.Object, Fault: m.Fault,
+		Scope: q.Scope, Object: m.Object, Err: m.Err,
 		Delivery: delivery.Delivery{Method: http.MethodPost, Header: header, Body: m.Body},
 	}
 }
 
-// cloudEventsName turns the names of CloudEvents' bindings for Kafka and AMQP into HTTP's.
+// cloudEventsName converts a CloudEvents header name from the Kafka or AMQP binding to the
+// HTTP binding.
 func cloudEventsName(name string) string {
 	for _, prefix := range []string{"ce_", "cloudEvents_", "cloudEvents:"} {
 		if attribute, ok := strings.CutPrefix(name, prefix); ok {
@@ -65,8 +66,8 @@ func cloudEventsName(name string) string {
 	return name
 }
 
-// headerValue returns what HTTP would not carry unchanged as a byte sequence of RFC 9651,
-// and so what looks like one: different values stay different.
+// headerValue encodes v as an RFC 9651 byte sequence if HTTP cannot carry it unchanged.
+// Values that start with a colon are encoded too, so that the result is unambiguous.
 func headerValue(v string) string {
 	if httpguts.ValidHeaderFieldValue(v) && strings.TrimSpace(v) == v && !strings.HasPrefix(v, ":") {
 		return v
@@ -74,7 +75,8 @@ func headerValue(v string) string {
 	return ":" + base64.StdEncoding.EncodeToString([]byte(v)) + ":"
 }
 
-// reservedNames are never taken from a message, nor what begins with one and a hyphen.
+// reservedNames lists headers that are never copied from a message. Each also matches as a
+// prefix followed by a hyphen.
 var reservedNames = []string{
 	"oncegate", "webhook", "host", "content", "authorization", "cookie", "proxy", "php-auth", "remote-user", "x-auth", "x-remote",
 	"connection", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade", "expect", "range", "if",
@@ -82,7 +84,8 @@ var reservedNames = []string{
 	"x-http-method", "x-method-override", "x-original-url", "x-original-uri", "x-rewrite-url",
 }
 
-// reserved compares names as CGI does, to which all signs are one.
+// reserved reports whether name matches reservedNames. Like CGI, it treats all punctuation
+// as equal.
 func reserved(name string) bool {
 	folded := strings.Map(func(r rune) rune {
 		if 'a' <= r && r <= 'z' || '0' <= r && r <= '9' {

@@ -18,7 +18,7 @@ import (
 var enrol = &config.Queue{Route: &config.Route{Name: "enrol"}}
 
 func TestHeadersOfAMessage(t *testing.T) {
-	got := requestOf(enrol, &Message{Place: "payments/0/7", Key: []byte{0, 1}, Tombstone: true, Headers: []Header{
+	got := requestOf(enrol, &Message{ID: "payments/0/7", Key: []byte{0, 1}, Tombstone: true, Headers: []Header{
 		{"ce_id", "1"}, {"hostname", "web-1"}, {"note", "a\r\nHost: b"}, {"note", "two"},
 		{"host", "admin"}, {"Content_Length", "0"}, {"oncegate.message", "other"}, {"X-Forwarded-For", "10.0.0.1"},
 		{"Proxy", "http://elsewhere"}, {"a b", "c"}, {"trace", strings.Repeat("x", maxHeaderLine)},
@@ -33,8 +33,8 @@ func TestHeadersOfAMessage(t *testing.T) {
 	}
 }
 
-// FuzzHeaders wants a head that a server reads as it was made, with nothing in it that PHP
-// takes for a header of oncegate's.
+// Headers must survive HTTP encoding unchanged and stay within the size limit. Any header
+// that PHP would read as a reserved one must be dropped.
 func FuzzHeaders(f *testing.F) {
 	f.Add("AUTHORIZATION", "Bearer x", uint8(1))
 	f.Add("a", " \x00\n", uint8(200))
@@ -49,7 +49,7 @@ func FuzzHeaders(f *testing.F) {
 		}
 		same := func(own string) bool { return phpvars.SameHeader(name, own) }
 		if (forward.Reserved(name) || slices.ContainsFunc([]string{"Host", "Authorization", "Content-Type"}, same)) && n > 0 && header.Get("Oncegate-Dropped-Headers") == "" {
-			t.Fatalf("%q is taken", name)
+			t.Fatalf("reserved header %q was not dropped", name)
 		}
 	})
 }

@@ -11,118 +11,126 @@ import (
 	"oncegate/config"
 )
 
-// A Driver is one kind of broker.
+// A Driver connects to one type of broker.
 type Driver struct {
-	// Check asks the broker whether the queue is fit to be consumed, and changes nothing.
+	// Check verifies that the queue can be consumed safely. It changes nothing on the
+	// broker.
 	Check func(ctx context.Context, c *config.Consumer) (warnings []string, err error)
-	// Open returns a source that has received nothing. When ctx is over no more is received,
-	// and receipts still work until Close. What fails in the background is told to report.
+	// Open starts a session without receiving any messages yet. Canceling ctx stops
+	// receiving, but receipts work until Close. Background errors are passed to report.
 	Open func(ctx context.Context, c *config.Consumer, report func(error)) (Source, error)
 }
 
-// A Source is a session with a broker. A message that it hands out and that is not
-// acknowledged comes again, to some replica, once the session has ended in whatever way.
-// Its methods, and those of its receipts, are called concurrently. No error holds a secret.
+// A Source is a session with a broker. However the session ends, the broker must redeliver
+// unacknowledged messages. A Source and its receipts must be safe for concurrent use, and
+// their errors must not contain secrets.
 type Source interface {
 	Limits() Limits
-	// Receive waits for at most n messages, and may return none. After an error it is called
-	// again, unless that is [ErrSessionOver].
+	// Receive waits for up to n messages, and may return none. It is called again after any
+	// error except [ErrSessionOver].
 	Receive(ctx context.Context, n int) ([]*Message, error)
-	// Lag returns how many messages wait for the whole group; -1 where the broker can't tell.
+	// Lag returns the number of messages waiting for the consumer group, or -1 if that is
+	// unknown.
 	Lag(ctx context.Context) (int64, error)
-	// Close sends the acknowledgements that are left and gives all else back. It is called last.
+	// Close sends outstanding acknowledgements and returns all other messages to the broker.
+	// It is called last.
 	Close(ctx context.Context) error
 }
 
-// A Staller is a Source that may read no further in a part of its queue, while the rest goes on.
+// A Staller is a Source in which one partition can be blocked while the others continue.
 type Staller interface {
-	// Stalled says why, for as long as it lasts.
+	// Stalled returns an error while any partition is blocked.
 	Stalled() error
 }
 
-// Limits say how a source is best read.
+// Limits describes how a source should be read.
 type Limits struct {
-	Window    int // messages in flight: those that run, and those that wait to
-	Batch     int // messages in one Receive
-	Receivers int // calls of Receive at a time
-	// SlowBatch, if not 0, takes the place of Batch unless the app is known to be quick: what is
-	// received ahead no other replica can have.
+	Window    int // maximum number of running and waiting messages
+	Batch     int // maximum number of messages per Receive
+	Receivers int // number of concurrent Receive calls
+	// SlowBatch, if not 0, replaces Batch unless the app is known to be fast. This avoids
+	// prefetching messages that another replica could process sooner.
 	SlowBatch int
 }
 
-// BrokerTimeout bounds a call to a broker that waits for no message.
+// BrokerTimeout is the timeout for broker calls that do not wait for messages.
 const BrokerTimeout = 30 * time.Second
 
 var (
-	// ErrSessionOver says that a source has to be closed and opened anew.
-	ErrSessionOver = errors.New("the session with the broker is over")
-	// ErrNoDeadLetters says that a queue has no place for them.
+	// ErrSessionOver means that the source must be closed and reopened.
+	ErrSessionOver = errors.New("the broker session has ended")
+	// ErrNoDeadLetters is returned by Receipt.DeadLetter if there is no dead-letter queue.
 	ErrNoDeadLetters = errors.New("the queue has no dead-letter queue")
 )
 
-// A Message is what a source hands out. It is not changed afterwards.
+// A Message is a message received from a Source. It must not be modified after Receive
+// returns.
 type Message struct {
 	Receipt
-	// Place names it at its broker, the same with each redelivery; empty where nothing does.
-	// A dead letter that is put back has its first place: after a crash before its acknowledgement
-	// the message came again, and may be done.
-	Place string
-	// Key is what the broker routes it by; nil: nothing.
+	// ID identifies the message at its broker and is stable across redeliveries. It is empty
+	// if the broker has no such ID. A requeued dead letter keeps its original ID, because
+	// the original may have been redelivered after a crash and succeeded.
+	ID string
+	// Key is the partition or routing key, or nil.
 	Key []byte
-	// Object names the messages that run in the order in which they are received; empty: none.
+	// Object, if not empty, orders messages: those with the same Object run in the order
+	// received.
 	Object    string
 	Headers   []Header
 	Body      []byte
 	Tombstone bool
-	SchemaID  string // where Body is in a schema registry's frame
-	// Fault says why it can't be delivered at all.
-	Fault error
-	// Deliveries is how often the broker has handed it out, at least; 0: not known.
+	SchemaID  string // set if Body uses a schema registry's wire format
+	// Err, if not nil, is the reason why the message cannot be delivered.
+	Err error
+	// Deliveries is a lower bound on the broker's delivery count, or 0 if unknown.
 	Deliveries int
-	// Owned is over when the message has become another replica's, and with Open's context.
-	// Nil: with the latter alone.
+	// Owned is canceled when the message is reassigned to another replica or the session
+	// ends. If it is nil, the session's context is used.
 	Owned context.Context
 }
 
-// A Header is one of a message's, bytes as they are.
+// A Header is a message header. Its name and value may contain any bytes.
 type Header struct{ Name, Value string }
 
-// A Receipt tells the broker what became of one message.
+// A Receipt reports the outcome of one message to the broker.
 type Receipt interface {
-	// Ack says that it need not come again. The broker may hear that later, or never.
+	// Ack acknowledges the message. The acknowledgement may be delayed or lost.
 	Ack()
-	// DeadLetter takes it out of the queue, once the dead letters durably have it.
+	// DeadLetter durably stores the message in the dead-letter queue, then removes the
+	// original.
 	DeadLetter(ctx context.Context, reason string) error
 }
 
-// A Redriver is a Receipt whose broker counts tries and moves dead letters itself. Messages
-// of other brokers wait for their next try in this process.
+// A Redriver is a Receipt whose broker counts tries and moves dead letters itself. With
+// other brokers, a failed message waits in this process for its next try.
 type Redriver interface {
-	// Redrive gives the message back, to come again after a delay; or never, if it reports
-	// that this was its last try.
+	// Redrive returns the message to the broker for redelivery after delay. If last is true,
+	// the broker will dead-letter it instead.
 	Redrive(ctx context.Context, delay time.Duration) (last bool)
 }
 
 // A Blocker is a Receipt that keeps later messages from being committed.
 type Blocker interface {
-	// Overdue reports whether these are too many.
+	// Overdue reports whether the message is blocking too many later messages.
 	Overdue() bool
 }
 
-// CheckRetention refuses a broker that keeps messages longer than their claims are kept. A
-// negative time is for ever.
+// CheckRetention returns an error if the broker keeps messages longer than oncegate keeps
+// claims. A negative duration means forever.
 func CheckRetention(c *config.Consumer, kept time.Duration) error {
 	if c.MaxBrokerRetention == 0 || kept >= 0 && kept < c.MaxBrokerRetention {
 		return nil
 	}
-	howLong := "ever"
+	howLong := "an unlimited time"
 	if kept >= 0 {
 		howLong = kept.String()
 	}
-	return fmt.Errorf("the broker keeps messages for %s, and claims are kept for %s: one that is read again later would run again; raise retention, or say store.accept_weak: [retention]", howLong, c.MaxBrokerRetention)
+	return fmt.Errorf("the broker keeps messages for %s, but claims are kept for %s, so an old message would run twice if "+
+		"it were read again; raise retention, or set store.accept_risks: [retention]", howLong, c.MaxBrokerRetention)
 }
 
-// ObjectName names an object by a key of any bytes: by itself where it is short and plain.
+// ObjectName converts a message key to an object name. Keys of up to 64 visible ASCII
+// characters are unchanged, and others are hashed.
 func ObjectName(key []byte) string {
 	if len(key) <= 64 && !bytes.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return string(key)

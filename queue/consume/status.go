@@ -10,38 +10,39 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// figures are a consumer's, as [fleet.Queue] describes them.
-type figures struct {
+// stats contains a consumer's counters. See [fleet.Queue].
+type stats struct {
 	done, duplicates, parked, dead, skipped, redeliveries, lag atomic.Int64
 
 	connected, stalled atomic.Bool
-	trouble            atomic.Pointer[trouble]
+	lastError          atomic.Pointer[loggedError]
 }
 
-// trouble is the last error that was logged.
-type trouble struct {
+// A loggedError is an error message and the time when it was logged.
+type loggedError struct {
 	text string
 	at   time.Time
 }
 
 const (
-	troubleShownFor = time.Minute
-	maxTrouble      = 512 // bytes
+	errorShownFor  = time.Minute
+	maxErrorLength = 512 // bytes
 )
 
-// report tells of an error, if there is one: of the same twice a minute, of any once a second.
+// report logs err unless it is nil. It logs at most once a second, and repeats the same
+// error at most twice a minute.
 func (c *consumer) report(err error) {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return
 	}
 	text := err.Error()
-	text = text[:min(len(text), maxTrouble)]
-	last := c.trouble.Load()
-	if last != nil && (time.Since(last.at) < time.Second || last.text == text && time.Since(last.at) < troubleShownFor/2) {
+	text = text[:min(len(text), maxErrorLength)]
+	last := c.lastError.Load()
+	if last != nil && (time.Since(last.at) < time.Second || last.text == text && time.Since(last.at) < errorShownFor/2) {
 		return
 	}
-	if c.trouble.CompareAndSwap(last, &trouble{text, time.Now()}) {
-		c.log.Error("a queue's consumer has trouble, and keeps trying", "error", text)
+	if c.lastError.CompareAndSwap(last, &loggedError{text, time.Now()}) {
+		c.log.Error("queue consumer error; retrying", "error", text)
 	}
 }
 
@@ -58,16 +59,16 @@ func (c *consumer) status() fleet.Queue {
 		s.State = fleet.QueuePaused
 	case !c.connected.Load(), c.stalled.Load():
 		s.State = fleet.QueueDisconnected
-	case open && inFlight > 0: // with nothing to try it keeps nothing back
+	case open && inFlight > 0: // an open breaker matters only if messages are waiting
 		s.State = fleet.QueueBreakerOpen
 	}
-	if last := c.trouble.Load(); last != nil && time.Since(last.at) < troubleShownFor {
+	if last := c.lastError.Load(); last != nil && time.Since(last.at) < errorShownFor {
 		s.Error = last.text
 	}
 	return s
 }
 
-// Metrics is Status, as telemetry takes it.
+// Metrics returns the consumers' status in the form that package telemetry needs.
 func (cs *Consumers) Metrics() (queues []telemetry.Queue) {
 	for _, s := range cs.Status() {
 		states := map[string]int64{fleet.QueueConsuming: 0, fleet.QueuePaused: 0, fleet.QueueBreakerOpen: 0, fleet.QueueDisconnected: 0}

@@ -12,40 +12,42 @@ import (
 )
 
 const (
-	// Between tries that were no attempts.
+	// The range of delays after a try that did not reach the app.
 	firstPoll, lastPoll = 100 * time.Millisecond, 5 * time.Second
-	// Between attempts.
+	// The maximum delays after a failed attempt.
 	lastBackoff, maxRetryAfter = time.Minute, 5 * time.Minute
 )
 
-// A task takes one message to its end.
+// A task processes one message, including its retries.
 type task struct {
 	*consumer
 	message *Message
-	seat    *seat
+	entry   *windowEntry
 	request *Request
-	// noneParked asks for all that were received with it; nil: its tries ask.
+	// noneParked is a check for parked messages that is shared by the received batch. If it
+	// is nil, each try does its own check.
 	noneParked func() bool
 
-	began    time.Time // its first try at which app and store were there
-	last     Result    // of the last such try
-	parkAt   time.Time // when it stops waiting for a probe or the app; zero: never
+	began    time.Time // time of the first try whose verdict was not Unsent
+	last     Result    // result of the latest such try
+	parkAt   time.Time // when to stop waiting and park the message; zero until began is set
 	failures int       // attempts that failed
-	deferred int       // those of them that spent no try
-	polls    int       // other tries, since the last failure
-	counted  bool      // among the breaker's failures
-	untried  bool      // among the breaker's untried
+	deferred int       // failures that do not count towards the limit on tries
+	polls    int       // other tries since the last failure
+	counted  bool      // counted as a breaker failure
+	untried  bool      // counted in breaker.untried
 }
 
-// newTasks lets one read of the store serve those messages that are the first of their objects in
-// the window: whatever came before them is finished, and so is parked by now or never.
+// newTasks creates a task for each message. Messages that are first in the window for their
+// object share one check for parked messages. This is safe because their predecessors have
+// finished and cannot be parked later.
 func (c *consumer) newTasks(messages []*Message) []*task {
 	var objects []string
 	noneParked := sync.OnceValue(func() bool { return len(objects) > 1 && c.handler.NoneParked(c.queue.Scope, objects) })
 	tasks := make([]*task, len(messages))
 	for i, m := range messages {
 		tasks[i] = c.newTask(m)
-		if m.Object != "" && tasks[i].seat.turn == nil {
+		if m.Object != "" && tasks[i].entry.ready == nil {
 			tasks[i].noneParked, objects = noneParked, append(objects, m.Object)
 		}
 	}
@@ -56,21 +58,21 @@ func (c *consumer) newTask(m *Message) *task {
 	if m.Deliveries > 1 {
 		c.redeliveries.Add(1)
 	}
-	t := &task{consumer: c, message: m, seat: c.window.enter(m)}
-	t.setUntried(t.seat.turn == nil) // before the next receive asks
+	t := &task{consumer: c, message: m, entry: c.window.enter(m)}
+	t.setUntried(t.entry.ready == nil) // now, so that the next receive sees it
 	return t
 }
 
-// run returns when the message is finished or no longer this session's. In the second case
-// neither are those behind it, so none overtakes it.
+// run returns when the message is finished or this session no longer owns it. In that case
+// the session has also lost the messages after it, so ordering is preserved.
 func (t *task) run(ctx context.Context) {
 	if t.message.Owned != nil {
 		ctx = t.message.Owned
 	}
-	if t.seat.turn != nil {
-		<-t.seat.turn
+	if t.entry.ready != nil {
+		<-t.entry.ready
 	}
-	defer t.window.leave(t.seat)
+	defer t.window.leave(t.entry)
 	defer t.setUntried(false)
 	if t.message.Tombstone && t.queue.Kafka.Tombstones == config.TombstonesSkip {
 		t.ack(&t.skipped)
@@ -84,12 +86,13 @@ func (t *task) run(ctx context.Context) {
 		if !ok || t.finish(ctx, result) || !sleep(ctx, t.delay(result)) {
 			return
 		}
-		t.request.NoneParked = false // it may have tried to park, and not heard how that ended
+		t.request.NoneParked = false // a Park call that returned an error may still have succeeded
 	}
 }
 
-// try waits for the breaker and the limiter, and hands the message to the handler. Of one that
-// is overdue, and that the breaker does not let through or that is not sent, it returns the last result.
+// try waits for the breaker and the limiter, then passes the message to the handler. If the
+// message cannot be sent by parkAt, try returns the previous result, so that finish parks
+// it.
 func (t *task) try(ctx context.Context) (result Result, ok bool) {
 	for {
 		p, ok := t.breaker.admit(ctx, t.untried, t.parkAt)
@@ -99,7 +102,7 @@ func (t *task) try(ctx context.Context) (result Result, ok bool) {
 		if p.overdue {
 			return t.overdue(), true
 		}
-		wanted := func() bool { return ctx.Err() == nil && t.breaker.honours(p) }
+		wanted := func() bool { return ctx.Err() == nil && t.breaker.stillValid(p) }
 		permit := t.limiter.begin(ctx, wanted)
 		if permit == nil {
 			return Result{}, false
@@ -126,22 +129,22 @@ func (t *task) try(ctx context.Context) (result Result, ok bool) {
 }
 
 func (t *task) overdue() Result {
-	t.parkAt = time.Now().Add(lastProbe) // should parking fail
+	t.parkAt = time.Now().Add(lastProbe) // try again later if parking fails
 	return t.last
 }
 
-// account counts a try, for the task and for the breaker.
+// account updates the task's counters and the breaker after a try.
 func (t *task) account(ctx context.Context, p pass, r Result) {
-	failed := r.Verdict == Failed || r.Verdict == Deferred || r.Verdict == InDoubt
+	failed := r.Verdict == Failed || r.Verdict == Deferred || r.Verdict == Unknown
 	switch {
 	case r.Verdict == Done, r.Rejected:
-		t.proven.Store(true)
+		t.reachedApp.Store(true)
 		t.breaker.succeeded()
 	case t.counted && !p.probe:
-	case failed, r.Verdict == Unsent && ctx.Err() == nil, r.Verdict == Refused && !t.proven.Load():
-		t.breaker.failed(p, t.message.Place, r)
+	case failed, r.Verdict == Unsent && ctx.Err() == nil, r.Verdict == Invalid && !t.reachedApp.Load():
+		t.breaker.failed(p, t.message.ID, r)
 		t.counted = true
-	case p.probe: // it has shown nothing
+	case p.probe: // the probe was inconclusive, so allow another
 		t.breaker.tryNow()
 	}
 	if t.failures > 0 && (failed || r.Verdict == Done) {
@@ -174,7 +177,8 @@ func (t *task) setUntried(untried bool) {
 	t.untried = untried
 }
 
-// finish does what a result calls for, and reports whether that was the end.
+// finish acknowledges, parks, returns or dead-letters the message as r requires. It returns
+// false if the task should try again.
 func (t *task) finish(ctx context.Context, r Result) bool {
 	redriver, redrives := t.message.Receipt.(Redriver)
 	spent := t.failures-t.deferred >= t.queue.Tries
@@ -185,22 +189,24 @@ func (t *task) finish(ctx context.Context, r Result) bool {
 		return t.ack(&t.duplicates)
 	case r.Verdict == Unsent, ctx.Err() != nil:
 		return false
-	case r.Verdict == Held, r.Verdict == InDoubt && spent:
-		// Never a dead letter: put back, that may have another place, and so another key.
+	case r.Verdict == Held, r.Verdict == Unknown && spent:
+		// Never dead-letter this message. If it were requeued, it could get a new key and
+		// run twice.
 		return t.park(ctx, r)
-	case r.Verdict == Refused && t.message.SchemaID != "":
-		// The rule is at fault, not the message.
+	case r.Verdict == Invalid && t.message.SchemaID != "":
+		// The key rule cannot read schema registry data. The message itself may be fine.
 		return t.park(ctx, r)
-	case redrives && (r.Verdict == Failed || r.Verdict == Refused):
+	case redrives && (r.Verdict == Failed || r.Verdict == Invalid):
 		if redriver.Redrive(ctx, t.backoff(t.message.Deliveries, r)) {
 			t.countDead(r)
 		}
 		return true
-	case t.message.Fault != nil:
-		// Not parked for a broker's bad moment: its request may lack what could not be read.
+	case t.message.Err != nil:
+		// Park only if there is no dead-letter queue at all, because the stored request may
+		// lack the unreadable data.
 		err := t.deadLetter(ctx, r)
 		return err == nil || errors.Is(err, ErrNoDeadLetters) && t.park(ctx, r)
-	case r.Verdict == Refused, r.Verdict == Failed && spent:
+	case r.Verdict == Invalid, r.Verdict == Failed && spent:
 		return t.deadLetter(ctx, r) == nil || t.park(ctx, r)
 	}
 	blocker, blocks := t.message.Receipt.(Blocker)
@@ -219,7 +225,8 @@ func (t *task) backoff(failures int, r Result) time.Duration {
 	return max(backoff(t.queue.Backoff, lastBackoff, max(1, failures)), min(r.RetryAfter, maxRetryAfter))
 }
 
-// ack: dead before the broker hears this, the message comes again and is a duplicate.
+// ack acknowledges the message. If we crash before the broker receives this, the redelivery
+// is recognized as a duplicate.
 func (t *task) ack(count *atomic.Int64) bool {
 	t.message.Ack()
 	count.Add(1)
@@ -227,16 +234,16 @@ func (t *task) ack(count *atomic.Int64) bool {
 }
 
 func (t *task) park(ctx context.Context, r Result) bool {
-	switch stored, err := t.handler.Park(ctx, t.request, r.Verdict == Refused); {
-	case err != nil && r.Verdict == Busy: // it may well be running
+	switch stored, err := t.handler.Park(ctx, t.request, r.Verdict == Invalid); {
+	case err != nil && r.Verdict == Busy: // expected while another attempt is running
 		return false
 	case err != nil:
-		t.report(fmt.Errorf("a message can't be parked, and stays in flight: %w", err))
+		t.report(fmt.Errorf("could not park a message in the inbox, so it stays unacknowledged: %w", err))
 		return false
 	case !stored:
 		return t.ack(&t.duplicates)
 	}
-	t.log.Warn("a message is parked in the inbox", "message", t.message.Place, "reason", r.Reason)
+	t.log.Warn("message parked in the inbox", "message", t.message.ID, "reason", r.Reason)
 	return t.ack(&t.parked)
 }
 
@@ -248,12 +255,12 @@ func (t *task) deadLetter(ctx context.Context, r Result) error {
 	case err == nil:
 		t.countDead(r)
 	case !errors.Is(err, ErrNoDeadLetters):
-		t.report(fmt.Errorf("the broker takes no dead letter: %w", err))
+		t.report(fmt.Errorf("could not send a dead letter to the broker: %w", err))
 	}
 	return err
 }
 
 func (t *task) countDead(r Result) {
 	t.dead.Add(1)
-	t.log.Error("a message is a dead letter", "message", t.message.Place, "reason", r.Reason)
+	t.log.Error("message moved to the dead-letter queue", "message", t.message.ID, "reason", r.Reason)
 }

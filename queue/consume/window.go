@@ -7,41 +7,42 @@ import (
 	"time"
 )
 
-// windowBytes is how much of a queue may be in flight before no more is received.
+// windowBytes is the total size of in-flight messages at which a consumer stops receiving.
 const windowBytes = 16 << 20
 
-// headerSize is what an empty header takes, in a message and in its source's own form of it.
+// headerSize is the fixed memory cost of a header, including the client library's copy.
 const headerSize = 72
 
 // A window holds the messages that are in flight. Its zero value is empty.
 type window struct {
-	monitor            // guards what follows
-	seats    list.List // of *seat, the oldest first
-	last     map[string]*seat
+	monitor            // guards the fields below
+	entries  list.List // of *windowEntry, oldest first
+	last     map[string]*windowEntry
 	reserved int
 	bytes    int
-	lowWater int // the most seats that leave room for a receive
+	lowWater int // a receive may start if at most this many entries exist or are reserved
 }
 
-// A seat is one message's place in a window.
-type seat struct {
+// A windowEntry tracks one message in a window.
+type windowEntry struct {
 	element  *list.Element
 	object   string
 	size     int
 	received time.Time
-	// turn is closed when the message before it of its object has left; nil: there was none.
-	turn chan struct{}
-	next *seat
+	// ready is closed when the previous message for the same object leaves the window. It is
+	// nil if there was no such message.
+	ready chan struct{}
+	next  *windowEntry
 }
 
-// reserve waits for room for n messages among size, and reports whether ctx has lasted. All
-// callers at a time say the same numbers.
+// reserve waits until n more messages fit into a window of the given size, and returns false
+// if ctx ends first. Concurrent callers must pass the same n and size.
 func (w *window) reserve(ctx context.Context, n, size int) bool {
 	w.Lock()
 	defer w.Unlock()
 	w.lowWater = size - n
 	for ctx.Err() == nil {
-		if w.hasRoom() {
+		if w.hasCapacity() {
 			w.reserved += n
 			return true
 		}
@@ -50,8 +51,8 @@ func (w *window) reserve(ctx context.Context, n, size int) bool {
 	return false
 }
 
-func (w *window) hasRoom() bool {
-	return w.seats.Len()+w.reserved <= w.lowWater && w.bytes < windowBytes
+func (w *window) hasCapacity() bool {
+	return w.entries.Len()+w.reserved <= w.lowWater && w.bytes < windowBytes
 }
 
 func (w *window) unreserve(n int) {
@@ -61,40 +62,41 @@ func (w *window) unreserve(n int) {
 	w.broadcast()
 }
 
-func (w *window) enter(m *Message) *seat {
-	s := &seat{object: m.Object, size: len(m.Key) + len(m.Body), received: time.Now()}
+func (w *window) enter(m *Message) *windowEntry {
+	s := &windowEntry{object: m.Object, size: len(m.Key) + len(m.Body), received: time.Now()}
 	for _, h := range m.Headers {
 		s.size += headerSize + len(h.Name) + len(h.Value)
 	}
 	w.Lock()
 	defer w.Unlock()
-	s.element = w.seats.PushBack(s)
+	s.element = w.entries.PushBack(s)
 	w.bytes += s.size
 	if s.object == "" {
 		return s
 	}
 	if before := w.last[s.object]; before != nil {
-		s.turn, before.next = make(chan struct{}), s
+		s.ready, before.next = make(chan struct{}), s
 	}
 	if w.last == nil {
-		w.last = map[string]*seat{}
+		w.last = map[string]*windowEntry{}
 	}
 	w.last[s.object] = s
 	return s
 }
 
-// leave is for a seat whose turn has come.
-func (w *window) leave(s *seat) {
+// leave removes s and unblocks the next message for the same object. s must be the oldest
+// entry for its object.
+func (w *window) leave(s *windowEntry) {
 	w.Lock()
 	defer w.Unlock()
-	w.seats.Remove(s.element)
+	w.entries.Remove(s.element)
 	w.bytes -= s.size
 	if s.next != nil {
-		close(s.next.turn)
+		close(s.next.ready)
 	} else {
 		delete(w.last, s.object)
 	}
-	if w.hasRoom() {
+	if w.hasCapacity() {
 		w.broadcast()
 	}
 }
@@ -102,10 +104,10 @@ func (w *window) leave(s *seat) {
 func (w *window) inFlight() (n int, oldest time.Duration) {
 	w.Lock()
 	defer w.Unlock()
-	if first := w.seats.Front(); first != nil {
-		oldest = time.Since(first.Value.(*seat).received)
+	if first := w.entries.Front(); first != nil {
+		oldest = time.Since(first.Value.(*windowEntry).received)
 	}
-	return w.seats.Len(), oldest
+	return w.entries.Len(), oldest
 }
 
 // A monitor is a mutex with a condition variable whose waits can end early.
@@ -114,7 +116,7 @@ type monitor struct {
 	changed chan struct{} // nil while nobody waits
 }
 
-// wait unlocks until a broadcast, the end of ctx, or the limit if that is positive.
+// wait releases the mutex until broadcast is called, ctx ends, or a positive limit elapses.
 func (m *monitor) wait(ctx context.Context, limit time.Duration) {
 	if m.changed == nil {
 		m.changed = make(chan struct{})

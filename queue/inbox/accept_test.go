@@ -11,128 +11,128 @@ import (
 	"oncegate/lock/locktest"
 )
 
-// An outage is a plan by which all calls fail, for as long as a fault is set.
+// An outage makes all store calls fail while a fault is set.
 type outage struct{ fault atomic.Uint32 }
 
 func (o *outage) set(f locktest.Fault)              { o.fault.Store(uint32(f)) }
 func (o *outage) plan(locktest.Call) locktest.Fault { return locktest.Fault(o.fault.Load()) }
 
 func TestAcceptedOutlivesItsProcess(t *testing.T) {
-	bubble(t, func(r *rig) {
+	bubble(t, func(r *fixture) {
 		r.idle().accept("e", "e")
-		r.sees(1000 * time.Hour)
+		r.expectRuns(1000 * time.Hour)
 		p := r.replica()
 		r.replica()
-		r.sees(time.Second, "e")
+		r.expectRuns(time.Second, "e")
 		p.accept("e")
-		r.sees(time.Minute)
+		r.expectRuns(time.Minute)
 		if got := r.record("e"); got.Mark != lock.MarkInbox || got.Request != nil || got.Due != 0 || !got.Expires() {
-			r.Errorf("done, it is %+v", got)
+			r.Errorf("unexpected record after delivery: %+v", got)
 		}
 	})
 }
 
 func TestAcceptIsNeverUndone(t *testing.T) {
-	bubble(t, func(r *rig) {
-		var away outage
-		p := r.idle(away.plan)
-		away.set(locktest.After)
+	bubble(t, func(r *fixture) {
+		var faults outage
+		p := r.idle(faults.plan)
+		faults.set(locktest.After)
 		if d := p.offer("e", 0); d.Verdict != lock.Unavailable {
-			r.Fatalf("verdict %d without the store's word", d.Verdict)
+			r.Fatalf("verdict = %d after a lost store reply, want Unavailable", d.Verdict)
 		}
 		r.idle().accept("e")
-		away.set(locktest.NoFault)
-		r.sees(time.Minute)
-		r.is("e", lock.StateAccepted)
+		faults.set(locktest.NoFault)
+		r.expectRuns(time.Minute)
+		r.expectState("e", lock.StateAccepted)
 	})
 }
 
 func TestSwitchToInbox(t *testing.T) {
-	bubble(t, func(r *rig) {
+	bubble(t, func(r *fixture) {
 		r.policy.OnUnknown = lock.HoldUnknown
 		old, p := r.idle().gate, r.replica()
-		old.Begin(r.Context(), r.request("released")).Attempt.Settle(refused)
-		old.Begin(r.Context(), r.request("unknown")).Attempt.Settle(fiveOO)
+		old.Begin(r.Context(), r.request("released")).Attempt.Settle(rejected)
+		old.Begin(r.Context(), r.request("unknown")).Attempt.Settle(serverError)
 		running := old.Begin(r.Context(), r.request("running")).Attempt
 		if d := p.offer("running", 0); d.Verdict != lock.Busy {
-			r.Errorf("verdict %d on what runs for another sender", d.Verdict)
+			r.Errorf("verdict = %d for an event that is running synchronously, want Busy", d.Verdict)
 		}
 		running.Settle(done)
 		p.accept("released", "unknown", "running")
-		r.sees(time.Minute, "released")
+		r.expectRuns(time.Minute, "released")
 		r.must(r.decide(decision.Reopen, "unknown"))
-		r.sees(time.Second, "unknown")
+		r.expectRuns(time.Second, "unknown")
 	})
 }
 
 func TestSwitchFromInbox(t *testing.T) {
-	bubble(t, func(r *rig) {
+	bubble(t, func(r *fixture) {
 		r.idle().accept("e")
 		r.settings.On = false
 		p := r.idle()
 		if d := p.gate.Begin(r.Context(), r.request("new+e")); d.Verdict != lock.Accepted {
-			r.Errorf("a sender's verdict is %d", d.Verdict)
+			r.Errorf("verdict = %d for a batch with a stored event, want Accepted", d.Verdict)
 			d.Attempt.Settle(unsent)
 		}
 		p.Start()
-		r.sees(time.Second, "e")
+		r.expectRuns(time.Second, "e")
 	})
 }
 
-func TestLapsedHolderErasesNoAcknowledgement(t *testing.T) {
-	bubble(t, func(r *rig) {
-		var away outage
-		attempt := r.idle(away.plan).gate.Begin(r.Context(), r.request("e")).Attempt
-		away.set(locktest.Before)
+func TestExpiredHolderCannotOverwriteStoredEvent(t *testing.T) {
+	bubble(t, func(r *fixture) {
+		var faults outage
+		attempt := r.idle(faults.plan).gate.Begin(r.Context(), r.request("e")).Attempt
+		faults.set(locktest.Before)
 		time.Sleep(5 * time.Second)
 		r.replica().accept("e")
-		away.set(locktest.NoFault)
-		attempt.Settle(refused)
-		r.sees(time.Minute, "e")
+		faults.set(locktest.NoFault)
+		attempt.Settle(rejected)
+		r.expectRuns(time.Minute, "e")
 	})
 }
 
-func TestLate2xxIsProof(t *testing.T) {
+func TestLate2xxMarksEventDone(t *testing.T) {
 	for state, tries := range map[lock.State]int{lock.StateAccepted: 0, lock.StateDead: 1} {
-		bubble(t, func(r *rig) {
-			var away outage
+		bubble(t, func(r *fixture) {
+			var faults outage
 			r.settings.Schedule.MaxTries = tries
-			r.behaves(func(string) lock.Ending { away.set(locktest.Before); return done })
-			r.replica(away.plan).accept("e")
-			r.sees(time.Second, "e")
-			r.answers(refused)
+			r.setApp(func(string) lock.Outcome { faults.set(locktest.Before); return done })
+			r.replica(faults.plan).accept("e")
+			r.expectRuns(time.Second, "e")
+			r.respondWith(rejected)
 			r.replica()
-			r.sees(20 * time.Second) // the app may be running
-			r.sees(5*time.Second, "e")
-			r.is("e", state)
-			away.set(locktest.NoFault)
-			r.sees(time.Minute)
-			r.is("e", lock.StateDone)
+			r.expectRuns(20 * time.Second) // no retry while the app may still be running
+			r.expectRuns(5*time.Second, "e")
+			r.expectState("e", state)
+			faults.set(locktest.NoFault)
+			r.expectRuns(time.Minute)
+			r.expectState("e", lock.StateDone)
 		})
 	}
 }
 
 func TestBatchIsDeliveredOnce(t *testing.T) {
-	bubble(t, func(r *rig) {
+	bubble(t, func(r *fixture) {
 		r.idle().accept("a+b+c+d+e+f")
-		r.answers(refused)
+		r.respondWith(rejected)
 		r.replica()
-		r.sees(5*time.Second, "a+b+c+d+e+f")
-		r.answers(done)
+		r.expectRuns(5*time.Second, "a+b+c+d+e+f")
+		r.respondWith(done)
 		r.replica()
-		r.sees(time.Minute, "a+b+c+d+e+f")
+		r.expectRuns(time.Minute, "a+b+c+d+e+f")
 	})
 }
 
 func TestBacklogIsBounded(t *testing.T) {
 	for _, limit := range [][2]int64{{2, 1000}, {1000, 6}} {
-		bubble(t, func(r *rig) {
+		bubble(t, func(r *fixture) {
 			r.settings.MaxEvents, r.settings.MaxBytes, r.settings.Schedule.MaxTries = limit[0], limit[1], 1
-			r.answers(refused)
+			r.respondWith(rejected)
 			p, other := r.replica(), r.replica()
-			r.after(0) // what is stored during the first count may be counted twice
+			r.after(0) // let the first count finish, or it could count these events twice
 			p.accept("a", "b")
-			for _, at := range []*replica{p, other} { // at once, and when they are dead and counted
+			for _, at := range []*replica{p, other} { // p is full at once, and other after it has counted the dead letters
 				if d := at.offer("c", 0); !errors.Is(d.Err, lock.ErrFull) {
 					r.Fatalf("verdict %d, %v", d.Verdict, d.Err)
 				}
@@ -140,14 +140,14 @@ func TestBacklogIsBounded(t *testing.T) {
 				r.after(5 * time.Second)
 			}
 			r.must(r.decide(decision.Discard, "a"))
-			r.sees(5 * time.Second)
+			r.expectRuns(5 * time.Second)
 			other.accept("c")
 		})
 	}
 }
 
 func TestLostKey(t *testing.T) {
-	bubble(t, func(r *rig) {
+	bubble(t, func(r *fixture) {
 		r.idle().accept("e")
 		sealed := r.record("e")
 		was := sealed.Version
@@ -155,17 +155,17 @@ func TestLostKey(t *testing.T) {
 		locktest.MustApply(r, r.store, lock.Change{Expect: was, Next: sealed})
 		r.settings.Schedule.MaxTries = 3
 		p := r.replica()
-		r.sees(time.Minute)
+		r.expectRuns(time.Minute)
 		if got := r.record("e"); got.State != lock.StateDead || got.Reason != lock.ReasonUnreadable || string(got.Request) != string(sealed.Request) {
-			r.Fatalf("it is %+v", got)
+			r.Fatalf("record = %+v, want a dead letter with its request intact", got)
 		}
 		p.accept("e") // sent again from the provider's dashboard
-		r.sees(time.Second, "e")
+		r.expectRuns(time.Second, "e")
 	})
 }
 
 func TestUnrouted(t *testing.T) {
-	bubble(t, func(r *rig) {
+	bubble(t, func(r *fixture) {
 		p := r.idle()
 		p.accept("a", "b")
 		p.SetScopes(nil)
@@ -178,18 +178,18 @@ func TestUnrouted(t *testing.T) {
 		if scopes, err := p.Unrouted(r.Context()); err != nil || scopes != nil {
 			r.Fatalf("%v, %v", scopes, err)
 		}
-		r.is("a", lock.StateDead)
+		r.expectState("a", lock.StateDead)
 	})
 }
 
 func TestUnroutedBetweenTwoTries(t *testing.T) {
-	bubble(t, func(r *rig) {
-		r.answers(timedOut)
+	bubble(t, func(r *fixture) {
+		r.respondWith(timedOut)
 		before := r.replica()
 		before.accept("stored")
-		r.sees(time.Second, "stored")
+		r.expectRuns(time.Second, "stored")
 		before.Stop()
-		before.gate.Begin(r.Context(), r.request("its sender's")).Attempt.Settle(fiveOO)
+		before.gate.Begin(r.Context(), r.request("synchronous")).Attempt.Settle(serverError)
 
 		p := r.idle()
 		p.accept("running")
@@ -203,27 +203,27 @@ func TestUnroutedBetweenTwoTries(t *testing.T) {
 		if n, err := p.Drop(r.Context(), "stripe", "serve"); n != 2 || err != nil {
 			r.Fatalf("%d dropped, %v", n, err)
 		}
-		r.is("its sender's", lock.StateUnknown)
-		r.is("running", lock.StateDead)
-		if got := r.record("stored"); got.State != lock.StateDead || got.Mark&lock.MarkDoubt == 0 || got.RunsUntil == 0 {
-			r.Errorf("%s, mark %b, the app may run for %s", got.State, got.Mark, got.RunsUntil)
+		r.expectState("synchronous", lock.StateUnknown)
+		r.expectState("running", lock.StateDead)
+		if got := r.record("stored"); got.State != lock.StateDead || got.Mark&lock.MarkUncertain == 0 || got.RunsUntil == 0 {
+			r.Errorf("got state %s, mark %b, RunsUntil %s; want a dead letter that may still be running", got.State, got.Mark, got.RunsUntil)
 		}
 	})
 }
 
-func TestVeryLateFailureRunsNothingAgain(t *testing.T) {
-	bubble(t, func(r *rig) {
-		var away outage
+func TestVeryLateFailureCausesNoRetry(t *testing.T) {
+	bubble(t, func(r *fixture) {
+		var faults outage
 		r.policy.Retention = time.Minute
-		r.behaves(func(string) lock.Ending { away.set(locktest.Before); return refused })
-		r.replica(away.plan).accept("e")
-		r.sees(time.Second, "e")
-		r.answers(done)
+		r.setApp(func(string) lock.Outcome { faults.set(locktest.Before); return rejected })
+		r.replica(faults.plan).accept("e")
+		r.expectRuns(time.Second, "e")
+		r.respondWith(done)
 		r.replica()
-		r.sees(2*time.Minute, "e")
-		r.is("e", lock.StateNone)
-		away.set(locktest.NoFault)
-		r.sees(time.Minute)
-		r.is("e", lock.StateDead)
+		r.expectRuns(2*time.Minute, "e")
+		r.expectState("e", lock.StateNone)
+		faults.set(locktest.NoFault)
+		r.expectRuns(time.Minute)
+		r.expectState("e", lock.StateDead)
 	})
 }

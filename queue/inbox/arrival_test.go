@@ -15,81 +15,81 @@ import (
 	"oncegate/queue/inbox"
 )
 
-func TestFailingHeadHoldsBackItsObjectAlone(t *testing.T) {
-	bubble(t, func(r *rig) {
-		r.fails("a/1", refused)
+func TestFailingEventBlocksOnlyItsObject(t *testing.T) {
+	bubble(t, func(r *fixture) {
+		r.fails("a/1", rejected)
 		p := r.replica()
 		p.accept("a/1", "a/2", "a/3")
-		r.sees(15*time.Second, "a/1", "a/1")
+		r.expectRuns(15*time.Second, "a/1", "a/1")
 		p.accept("b/1", "b/2")
-		r.sees(20*time.Millisecond, "b/1", "b/2")
-		r.answers(done)
-		if runs := r.sees(time.Minute, "a/1", "a/2", "a/3"); runs[2].at-runs[0].at > 20*time.Millisecond || runs[2].outOfOrder {
-			r.Errorf("%v", runs)
+		r.expectRuns(20*time.Millisecond, "b/1", "b/2")
+		r.respondWith(done)
+		if runs := r.expectRuns(time.Minute, "a/1", "a/2", "a/3"); runs[2].at-runs[0].at > 20*time.Millisecond || runs[2].outOfOrder {
+			r.Errorf("the runs were delayed or out of order: %v", runs)
 		}
 	})
 }
 
-func TestStuckHeadIsOvertaken(t *testing.T) {
-	dead := refused
+func TestStuckEventIsOvertaken(t *testing.T) {
+	dead := rejected
 	dead.GiveUp = true
-	for _, ending := range []lock.Ending{dead, fiveOO} {
-		bubble(t, func(r *rig) {
+	for _, end := range []lock.Outcome{dead, serverError} {
+		bubble(t, func(r *fixture) {
 			r.settings.Schedule.StuckFor, r.policy.OnUnknown = 100*time.Second, lock.HoldUnknown
-			r.fails("a/1", ending)
+			r.fails("a/1", end)
 			p := r.replica()
 			p.accept("a/1", "a/2", "a/3")
-			r.sees(99*time.Second, "a/1")
-			runs := r.sees(2*time.Second, "a/2", "a/3")
-			r.answers(done)
+			r.expectRuns(99*time.Second, "a/1")
+			runs := r.expectRuns(2*time.Second, "a/2", "a/3")
+			r.respondWith(done)
 			r.must(r.decide(decision.Reopen, "a/1"))
-			runs = append(runs, r.sees(time.Second, "a/1")...)
+			runs = append(runs, r.expectRuns(time.Second, "a/1")...)
 			p.accept("a/4")
-			for i, run := range append(runs, r.sees(time.Second, "a/4")...) {
+			for i, run := range append(runs, r.expectRuns(time.Second, "a/4")...) {
 				if run.outOfOrder != (i < 3) {
-					r.Errorf("%+v", run)
+					r.Errorf("wrong outOfOrder flag: %+v", run)
 				}
 			}
 		})
 	}
 }
 
-func TestOutageIsNotStuck(t *testing.T) {
-	bubble(t, func(r *rig) {
+func TestOutageDoesNotCountAsStuck(t *testing.T) {
+	bubble(t, func(r *fixture) {
 		r.settings.Schedule.StuckFor, r.settings.Schedule.MaxTries = time.Second, 2
-		r.answers(unsent)
+		r.respondWith(unsent)
 		r.replica().accept("a/1", "a/2")
-		r.sees(25*time.Second, "a/1", "a/1", "a/1")
+		r.expectRuns(25*time.Second, "a/1", "a/1", "a/1")
 	})
 }
 
-func TestHeadThatAnotherEnds(t *testing.T) {
-	bubble(t, func(r *rig) {
+func TestMarkDoneUnblocksLaterEvents(t *testing.T) {
+	bubble(t, func(r *fixture) {
 		ids := numbered("a/", 50)
 		r.policy.OnUnknown = lock.HoldUnknown
-		r.fails(ids[47], fiveOO)
+		r.fails(ids[47], serverError)
 		r.idle().accept(ids...)
 		r.replica()
-		r.sees(time.Second, ids[:48]...)
+		r.expectRuns(time.Second, ids[:48]...)
 		r.must(r.decide(decision.Done, ids[47]))
-		r.sees(6*time.Second, ids[48:]...)
+		r.expectRuns(6*time.Second, ids[48:]...)
 	})
 }
 
 func TestDelayInAQueue(t *testing.T) {
-	bubble(t, func(r *rig) {
+	bubble(t, func(r *fixture) {
 		p := r.replica()
 		p.offer("a/1", 3*time.Second)
 		p.offer("a/2", 20*time.Second)
 		p.accept("a/3")
-		r.sees(2900 * time.Millisecond)
-		r.sees(17*time.Second, "a/1")
-		r.sees(time.Second, "a/2", "a/3")
+		r.expectRuns(2900 * time.Millisecond)
+		r.expectRuns(17*time.Second, "a/1")
+		r.expectRuns(time.Second, "a/2", "a/3")
 	})
 }
 
-func TestListedEventThatComesLateIsBarred(t *testing.T) {
-	bubble(t, func(r *rig) {
+func TestDelayedWriteOfSkippedEventIsRejected(t *testing.T) {
+	bubble(t, func(r *fixture) {
 		var late lock.Change
 		r.idle(func(c locktest.Call) locktest.Fault {
 			if c.Batch != nil && c.Batch[0].Next.Scope != lock.QueueScope {
@@ -100,17 +100,17 @@ func TestListedEventThatComesLateIsBarred(t *testing.T) {
 		}).offer("a/1", 0)
 		p := r.replica()
 		p.accept("a/2")
-		r.sees(6*time.Second, "a/2")
+		r.expectRuns(6*time.Second, "a/2")
 		if results, err := r.store.Apply(r.Context(), []lock.Change{late}); err != nil || results[0].Applied(late) {
-			r.Fatalf("the write that was under way stands, and no queue lists it; %v", err)
+			r.Fatalf("a delayed write stored an event that is no longer in its object's queue (error: %v)", err)
 		}
 		p.accept("a/1")
-		r.sees(time.Second, "a/1")
+		r.expectRuns(time.Second, "a/1")
 	})
 }
 
-func TestManyListedEventsAreStruckOnASlowStore(t *testing.T) {
-	bubble(t, func(r *rig) {
+func TestManyUnstoredEventsAreSkippedOnSlowStore(t *testing.T) {
+	bubble(t, func(r *fixture) {
 		failing := r.idle(func(c locktest.Call) locktest.Fault {
 			if c.Batch != nil && c.Batch[0].Next.Scope != lock.QueueScope {
 				return locktest.Before
@@ -123,12 +123,12 @@ func TestManyListedEventsAreStruckOnASlowStore(t *testing.T) {
 		r.idle().accept("a/last")
 		r.latency = 350 * time.Millisecond
 		r.replica()
-		r.sees(10*time.Minute, "a/last")
+		r.expectRuns(10*time.Minute, "a/last")
 	})
 }
 
 func TestOneObjectIsBounded(t *testing.T) {
-	bubble(t, func(r *rig) {
+	bubble(t, func(r *fixture) {
 		p := r.idle()
 		p.accept(numbered("a/", lock.MaxQueued)...)
 		if d := p.offer("a/more", 0); !errors.Is(d.Err, lock.ErrFull) {
@@ -136,22 +136,22 @@ func TestOneObjectIsBounded(t *testing.T) {
 		}
 		p.accept("a/0000", "b/1")
 		r.must(r.decide(decision.Discard, "a/0000"))
-		p.accept("a/more") // though no worker has seen that
+		p.accept("a/more") // the capacity is available before any worker has run
 	})
 }
 
-// Senders come until they are acknowledged, to replicas whose calls to the store are lost, or
-// arrive late; the app refuses one attempt in four.
+// Events must take effect once and in order, although store calls are lost or delayed and
+// the app rejects a quarter of the attempts. Senders retry until they are acknowledged.
 func TestOrderUnderFaults(t *testing.T) {
 	for seed := range uint64(8) {
-		bubble(t, func(r *rig) {
+		bubble(t, func(r *fixture) {
 			r.settings.Schedule.Backoff, r.policy.Lease = []time.Duration{time.Second}, time.Minute
 			effects := map[byte][]string{}
-			r.behaves(func(id string) lock.Ending {
+			r.setApp(func(id string) lock.Outcome {
 				r.mu.Lock()
 				defer r.mu.Unlock()
 				if rand.N(4) == 0 {
-					return refused
+					return rejected
 				}
 				effects[id[0]] = append(effects[id[0]], id)
 				return done
@@ -180,20 +180,20 @@ func TestOrderUnderFaults(t *testing.T) {
 	}
 }
 
-func TestPauseAndOutageBreakNoOrder(t *testing.T) {
+func TestPauseAndOutagePreserveOrder(t *testing.T) {
 	for _, c := range []struct {
 		paused, madeDue bool
 		second          string
 	}{{true, false, "a/2"}, {true, true, "a/2"}, {false, false, "a/2"}, {true, false, "a/2" + elsewhere}, {false, false, "a/2" + elsewhere}} {
-		bubble(t, func(r *rig) {
+		bubble(t, func(r *fixture) {
 			r.settings.Schedule.StuckFor = 30 * time.Second
-			r.answers(refused)
+			r.respondWith(rejected)
 			r.replica().accept("a/1", c.second)
-			r.sees(time.Second, "a/1")
+			r.expectRuns(time.Second, "a/1")
 			r.set(inbox.Pause, c.paused)
-			r.answers(unsent)
+			r.respondWith(unsent)
 			runs := r.after(time.Minute)
-			r.answers(done)
+			r.respondWith(done)
 			if c.madeDue {
 				r.must(r.decide(decision.Due, "a/1"))
 			}
@@ -202,42 +202,42 @@ func TestPauseAndOutageBreakNoOrder(t *testing.T) {
 			if slices.ContainsFunc(runs, func(r run) bool { return r.outOfOrder }) {
 				r.Errorf("%+v: %v", c, runs)
 			}
-			r.is(c.second, lock.StateDone)
+			r.expectState(c.second, lock.StateDone)
 		})
 	}
 }
 
-func TestWaitForATurnIsNoTry(t *testing.T) {
-	bubble(t, func(r *rig) {
+func TestWaitingForObjectLockDoesNotCountAsTry(t *testing.T) {
+	bubble(t, func(r *fixture) {
 		r.settings.Schedule.StuckFor = 30 * time.Second
-		r.answers(refused)
+		r.respondWith(rejected)
 		r.replica().accept("a/1", "a/2")
-		r.sees(time.Second, "a/1")
-		r.fails("a/1", lock.Ending{State: lock.StateReleased, Reason: lock.ReasonWaiting})
+		r.expectRuns(time.Second, "a/1")
+		r.fails("a/1", lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonWaiting})
 		r.after(time.Minute)
-		r.is("a/2", lock.StateAccepted)
+		r.expectState("a/2", lock.StateAccepted)
 	})
 }
 
-func TestHeadThatIsAlwaysDueIsOvertaken(t *testing.T) {
-	bubble(t, func(r *rig) {
+func TestConstantlyRetriedEventIsOvertaken(t *testing.T) {
+	bubble(t, func(r *fixture) {
 		r.settings.Schedule = lock.Schedule{Backoff: []time.Duration{time.Millisecond}, StuckFor: 5 * time.Second}
 		r.latency = 10 * time.Millisecond
-		r.fails("a/1", refused)
+		r.fails("a/1", rejected)
 		r.replica().accept("a/1", "a/2")
 		r.after(15 * time.Second)
-		r.is("a/2", lock.StateDone)
+		r.expectState("a/2", lock.StateDone)
 	})
 }
 
-func TestQueueThatAnOperatorClears(t *testing.T) {
-	bubble(t, func(r *rig) {
+func TestDiscardUnblocksLaterEvents(t *testing.T) {
+	bubble(t, func(r *fixture) {
 		ids := numbered("a/", 50)
 		r.idle().accept(ids...)
 		for _, id := range ids[:49] {
 			r.must(r.decide(decision.Discard, id))
 		}
 		r.replica()
-		r.sees(6*time.Second, ids[49])
+		r.expectRuns(6*time.Second, ids[49])
 	})
 }

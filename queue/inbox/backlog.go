@@ -15,11 +15,13 @@ import (
 )
 
 const (
-	// A count is followed by a pause twenty times as long, or by busyCount; by idleCount where
-	// nothing waits, and no route is an inbox.
+	// The pause after counting the backlog is countPause times the duration of the count,
+	// clamped between busyCount and idleCount. If there are no inbox routes and no events,
+	// idleCount is added.
 	busyCount, idleCount = 2 * time.Second, time.Minute
 	countPause           = 20
-	// It is longer by this for each event: counting many is in the way of acknowledgements.
+	// pausePerEvent lengthens the pause for large backlogs, because counting them slows down
+	// incoming events.
 	pausePerEvent = 500 * time.Microsecond
 	countTimeout  = 5 * time.Minute
 )
@@ -39,7 +41,7 @@ func (in *Inbox) keepCounting() {
 			pause += time.Duration(s.Events) * pausePerEvent
 		}
 		if err != nil && in.ctx.Err() == nil {
-			in.o.Log.Debug("the inbox is counted later", "error", err)
+			in.o.Log.Debug("could not count the inbox backlog; retrying", "error", err)
 			pause = 0
 		}
 		if !in.sleep(max(min(pause, idleCount), busyCount), nil) {
@@ -61,7 +63,7 @@ func (in *Inbox) count(ctx context.Context) error {
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	for scope, b := range in.stored { // some of which were counted too, until the next time
+	for scope, b := range in.stored { // some of these may be counted twice until the next count
 		counted.Add(scope, lock.StateAccepted, b.Events, b.Bytes, 0)
 	}
 	in.backlogs = counted
@@ -73,7 +75,8 @@ func (in *Inbox) count(ctx context.Context) error {
 	return nil
 }
 
-// Status describes, from memory, the scopes that are inboxes or hold events, by name.
+// Status returns the status of each scope that has an inbox route or stored events. It does
+// no I/O.
 func (in *Inbox) Status() map[string]telemetry.Inbox {
 	in.mu.Lock()
 	backlogs, dispatchers := maps.Clone(in.backlogs), maps.Clone(in.dispatchers)
@@ -91,7 +94,8 @@ func (in *Inbox) Status() map[string]telemetry.Inbox {
 		all[scope] = telemetry.Inbox{
 			Backlog: backlogs[scope], Routed: true, MaxEvents: s.MaxEvents, MaxBytes: s.MaxBytes,
 			Paused: d.paused.Load(), Draining: d.draining.Load(),
-			// With nothing to probe by, it would look open until the next event.
+			// Without events to probe with, the breaker cannot close, so do not report it as
+			// open.
 			BreakerOpen: d.breaker.IsOpen() && backlogs[scope].Events > backlogs[scope].Dead,
 			Workers:     int64(len(d.working)), OutOfOrder: d.outOfOrder.Load(),
 		}
@@ -100,14 +104,14 @@ func (in *Inbox) Status() map[string]telemetry.Inbox {
 	return all
 }
 
-// Backlogs returns the last count, with what this process has stored since.
+// Backlogs returns the last count, plus the events that this process has stored since.
 func (in *Inbox) Backlogs() lock.Backlogs {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return maps.Clone(in.backlogs)
 }
 
-// Workers is what other replicas are told of Status.
+// Workers returns the worker status that is shared with other replicas.
 func (in *Inbox) Workers() map[string]fleet.Workers {
 	all := map[string]fleet.Workers{}
 	for scope, s := range in.Status() {
@@ -118,8 +122,8 @@ func (in *Inbox) Workers() map[string]fleet.Workers {
 	return all
 }
 
-// Unrouted counts, and returns the scopes that hold events which are not dead and have no
-// route, sorted. It is called before Start.
+// Unrouted returns the sorted scopes that have undelivered events but no route. Dead letters
+// are ignored. Call it before Start.
 func (in *Inbox) Unrouted(ctx context.Context) (scopes []string, err error) {
 	if err := in.count(ctx); err != nil {
 		return nil, err
@@ -133,8 +137,8 @@ func (in *Inbox) Unrouted(ctx context.Context) (scopes []string, err error) {
 	return scopes, nil
 }
 
-// Drop makes the events of a scope's inbox dead, and returns how many. An attempt that runs, or
-// was left so, is cut first.
+// Drop turns all events in a scope's inbox into dead letters and returns their number. It
+// first aborts any running attempts.
 func (in *Inbox) Drop(ctx context.Context, scope, who string) (int, error) {
 	_, cutErr := in.decideAll(ctx, decision.Release, scope, lock.StateRunning, who)
 	accepted, acceptedErr := in.decideAll(ctx, decision.Drop, scope, lock.StateAccepted, who)
@@ -142,7 +146,8 @@ func (in *Inbox) Drop(ctx context.Context, scope, who string) (int, error) {
 	return accepted + unknown, cmp.Or(cutErr, acceptedErr, unknownErr)
 }
 
-// decideAll says a verb of the inbox's events that are in one state, and returns of how many.
+// decideAll applies a decision to the scope's inbox events in the given state, and returns
+// the number changed.
 func (in *Inbox) decideAll(ctx context.Context, verb decision.Verb, scope string, state lock.State, who string) (decided int, err error) {
 	filter := lock.Filter{Namespace: in.o.Namespace, Scope: scope, State: state}
 	for after := (lock.Cursor{}); ; {
@@ -154,7 +159,7 @@ func (in *Inbox) decideAll(ctx context.Context, verb decision.Verb, scope string
 		for i := range records {
 			r := &records[i]
 			if r.Acknowledged() {
-				decisions = append(decisions, decision.Decision{Verb: verb, Key: r.Key, Version: r.Version, Who: who, Why: "no route has its scope"})
+				decisions = append(decisions, decision.Decision{Verb: verb, Key: r.Key, Version: r.Version, Who: who, Why: "no route is configured for this scope"})
 			}
 			after = lock.Cursor{Scope: r.Scope, Digest: r.Digest}
 		}

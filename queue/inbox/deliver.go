@@ -124,7 +124,8 @@ func (v *deliverer) routeOf(d *delivery.Delivery) (*engine.Route, error) {
 	var own routing.Table[*engine.Route]
 	own.Add(first.Pattern, first)
 	if _, ok := own.Find(req); !ok {
-		return nil, fmt.Errorf("%w: the path_prefix or match of route %s no longer fits it; keep the old one on a route of the same scope until the inbox is drained", storedrequest.ErrUnsendable, first.Name)
+		return nil, fmt.Errorf("%w: it no longer matches the path_prefix or match of route %s; keep a route with the "+
+			"old settings and the same scope until the inbox is drained", storedrequest.ErrUnsendable, first.Name)
 	}
 	d.Target = req.Target
 	return first, nil
@@ -135,7 +136,7 @@ func (v *deliverer) routeOf(d *delivery.Delivery) (*engine.Route, error) {
 func extractKeys(req *engine.Request, stored *lock.Record) (err error) {
 	r := req.Route
 	if req.Delivery.Batch && !r.Batches { // every one of its events would send the whole batch
-		return fmt.Errorf("%w: it is a batch, and route %s has no each any more; put that back until the inbox is drained", storedrequest.ErrUnsendable, r.Name)
+		return fmt.Errorf("%w: it is a batch, but route %s no longer has an `each` rule; restore the rule until the inbox is drained", storedrequest.ErrUnsendable, r.Name)
 	}
 	req.Values = keyextract.Values{Keys: []string{stored.Text}, Tags: stored.Tags}
 	req.Order, err = r.Ordering.Read(req.Document)
@@ -144,7 +145,7 @@ func extractKeys(req *engine.Request, stored *lock.Record) (err error) {
 	}
 	req.Values, err = r.Rules.Extract(req.Document)
 	if err == nil && !slices.Contains(req.Values.Keys, stored.Text) {
-		return fmt.Errorf("%w: by the route's key rule, as it is now, its batch holds other events", storedrequest.ErrUnsendable)
+		return fmt.Errorf("%w: the route's current key rule does not find this event in the stored batch", storedrequest.ErrUnsendable)
 	}
 	return err
 }

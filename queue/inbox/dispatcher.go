@@ -12,35 +12,35 @@ import (
 )
 
 const (
-	// pollEvery is how late an event may be that nobody has offered: a retry, or another
-	// replica's.
+	// pollEvery is the interval for polling the store, which finds retries and events stored
+	// by other replicas.
 	pollEvery = 500 * time.Millisecond
-	// pollSize bounds the candidates that are read at a time, however long the backlog.
+	// pollSize is the maximum number of candidates read by one poll.
 	pollSize = 256
-	// rateSlack is how far the rate makes up for timers that were late.
+	// rateSlack is how much the rate limit may catch up after a late timer.
 	rateSlack = 10 * time.Millisecond
 )
 
-// A dispatcher hands what is due in one scope to workers. It takes nothing in the
-// store: what it has not begun is any replica's.
+// A dispatcher assigns the due events of one scope to workers. It reserves nothing in the
+// store, so any replica can take a candidate until its attempt begins.
 type dispatcher struct {
 	in    *Inbox
 	name  string
-	scope atomic.Pointer[Scope] // nil: no route has it any more
+	scope atomic.Pointer[Scope] // nil if the scope no longer has a route
 	wake  chan struct{}
 
 	paused, draining atomic.Bool
 	outOfOrder       atomic.Int64
-	switchesRead     time.Time // by run alone
+	switchesRead     time.Time // used only by run
 
-	mu         sync.Mutex     // guards what follows
-	candidates []*lock.Record // as lock.Catalog.Due has them
-	taken      int            // since the last poll
+	mu         sync.Mutex     // guards the fields below
+	candidates []*lock.Record // due events; the records may be partial, as from lock.Catalog.Due
+	taken      int            // candidates taken since the last poll
 	polled     time.Time
-	last       lock.Key // that the last poll returned
-	behind     bool     // more is due than are candidates
+	last       lock.Key // the last key of the previous full poll
+	behind     bool     // the store has more due events than candidates contains
 	working    map[lock.Key]bool
-	notBefore  time.Time // of the next start
+	notBefore  time.Time // earliest start of the next attempt
 	breaker    breaker
 }
 
@@ -48,7 +48,7 @@ func newDispatcher(in *Inbox, name string) *dispatcher {
 	return &dispatcher{in: in, name: name, wake: make(chan struct{}, 1), working: map[lock.Key]bool{}}
 }
 
-// settings is nil where there is no dispatcher, or no route.
+// settings returns the scope's settings, or nil if d is nil or the scope has no route.
 func (d *dispatcher) settings() *Scope {
 	if d == nil {
 		return nil
@@ -72,8 +72,8 @@ func (d *dispatcher) run() {
 	}
 }
 
-// step starts a worker or polls, where it is time, and returns how long there is nothing to do
-// unless it is woken.
+// step starts a worker or polls the store if either is due. It returns how long to sleep
+// before the next step.
 func (d *dispatcher) step() (time.Duration, error) {
 	s := d.settings()
 	if _, backlog := d.in.lookUp(d.name); s == nil || !s.On && backlog.Events == 0 {
@@ -92,8 +92,8 @@ func (d *dispatcher) step() (time.Duration, error) {
 	return min(wait, pollEvery), nil
 }
 
-// take returns the next job. Where none may begin it says for how long; not at all, where a
-// poll has to come first.
+// take returns the next job, or nil and the time to wait. A wait of zero or less means that
+// the caller should poll.
 func (d *dispatcher) take() (*job, time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -127,8 +127,8 @@ func (d *dispatcher) take() (*job, time.Duration) {
 
 func (d *dispatcher) poll(s *Scope) error {
 	d.mu.Lock()
-	limit := min(max(2*d.taken, 4*s.Concurrency), pollSize) // few for a slow app
-	d.candidates, d.taken, d.behind = nil, 0, false         // the store knows of them, and in the right order
+	limit := min(max(2*d.taken, 4*s.Concurrency), pollSize) // read fewer if the app is slow
+	d.candidates, d.taken, d.behind = nil, 0, false         // the poll returns them again, in order
 	working := maps.Clone(d.working)
 	d.mu.Unlock()
 	due, err := d.in.o.Gate.Candidates(d.in.o.Store, d.in.o.Namespace, d.name, limit)
@@ -137,7 +137,9 @@ func (d *dispatcher) poll(s *Scope) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(due) == limit { // the same again would be what this process can do nothing about
+	// If a full page ends with the same key as before, we are making no progress, so do
+	// not poll again immediately.
+	if len(due) == limit {
 		d.behind, d.last = due[limit-1].Key != d.last, due[limit-1].Key
 	}
 	found := make([]*lock.Record, 0, len(due))
@@ -150,9 +152,10 @@ func (d *dispatcher) poll(s *Scope) error {
 	return nil
 }
 
-// dodge gets out of the way of a replica that has the same candidates: it goes on somewhere else
-// among them, and has each read before it is begun. It has the mutex.
-func (d *dispatcher) dodge() {
+// avoidContention reduces conflicts with a replica that has the same candidates. It jumps to
+// a random position, and clears the cached requests so that each record is reread before its
+// attempt. d.mu must be held.
+func (d *dispatcher) avoidContention() {
 	at := rand.N(len(d.candidates) + 1)
 	d.candidates = slices.Concat(d.candidates[at:], d.candidates[:at])
 	for _, r := range d.candidates {
@@ -160,7 +163,8 @@ func (d *dispatcher) dodge() {
 	}
 }
 
-// offerNew makes a candidate of an event that has just been stored, unless others are before it.
+// offerNew adds a newly stored event to the candidates, unless older events are waiting in
+// the store.
 func (d *dispatcher) offerNew(r lock.Record) {
 	if len(r.Request) > lock.MaxDueRequest {
 		r.Request = nil
@@ -175,7 +179,8 @@ func (d *dispatcher) offerNew(r lock.Record) {
 	}
 }
 
-// offerNext makes a candidate of the event whose turn it has become on its object.
+// offerNext adds an event to the candidates after the previous event for its object has
+// finished.
 func (d *dispatcher) offerNext(k lock.Key) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -185,9 +190,9 @@ func (d *dispatcher) offerNext(k lock.Key) {
 	}
 }
 
-// storeFailed says little: a store that is away has louder voices.
+// storeFailed logs at debug level only, because store outages are reported elsewhere.
 func (d *dispatcher) storeFailed(err error) {
 	if d.in.ctx.Err() == nil {
-		d.in.o.Log.Debug("the inbox waits for the store", "scope", d.name, "error", err)
+		d.in.o.Log.Debug("inbox is waiting for the store", "scope", d.name, "error", err)
 	}
 }

@@ -1,17 +1,17 @@
-// Package inbox delivers, at the app's pace, the events whose senders were acknowledged when
-// they were stored.
+// Package inbox delivers stored events to the app in the background. Their senders have
+// already received an acknowledgement.
 //
-// What may run, and when, is decided in the store, by package lock: nothing here is needed
-// for an event to run once or in order, and a process may die on any line. This package only
-// chooses when to ask. Every replica has workers, and none leads.
+// Package lock decides which events may run, using the state in the store. This package only
+// schedules attempts, so a crash at any point cannot break the guarantees on duplicates and
+// ordering. Every replica runs workers, and there is no leader.
 //
-//	inbox.go        the scopes, and whether there is room in them
-//	dispatcher.go   one scope's candidates, handed to as many workers as may run
-//	worker.go       one candidate, to its attempt and on to the next of its object
-//	deliver.go      a stored request, handed to the engine
-//	breaker.go      leaving alone an app at which everything fails
-//	switch.go       what operators say to all replicas: pause, drain, try now
-//	backlog.go      counting what waits, and what no route is there for
+//	inbox.go        scopes and their capacity
+//	dispatcher.go   assigning a scope's due events to workers
+//	worker.go       running one attempt
+//	deliver.go      passing a stored request to the engine
+//	breaker.go      the circuit breaker
+//	switch.go       operators' controls: pause, drain and probe
+//	backlog.go      counting events, and handling scopes without a route
 package inbox
 
 import (
@@ -25,13 +25,14 @@ import (
 	"oncegate/lock"
 )
 
-// A Store is both halves of one.
+// A Store is a lock.Store that can also list and count records.
 type Store interface {
 	lock.Store
 	lock.Catalog
 }
 
-// Options are what an Inbox works with. All are required, and stay the caller's.
+// Options configures an Inbox. All fields are required. The Inbox does not close the Gate or
+// the Store.
 type Options struct {
 	Gate      *lock.Gate
 	Store     Store
@@ -39,10 +40,10 @@ type Options struct {
 	Log       *slog.Logger
 }
 
-// A Scope says how the events of one are delivered.
+// A Scope configures the delivery of one scope's events.
 type Scope struct {
 	config.Inbox
-	// Policy is the workers'; it has a Schedule.
+	// Policy applies to the workers' attempts. It must have a Schedule.
 	Policy *lock.Policy
 	// Deliver makes at most one attempt, and returns when it is settled. Cancelling ctx ends
 	// any waiting, but not the attempt. An error means that the stored request cannot be sent
@@ -50,25 +51,28 @@ type Scope struct {
 	Deliver func(ctx context.Context, e *lock.DueEvent) (engine.Result, error)
 }
 
-// An Inbox has the workers of all scopes. It is safe for concurrent use. A nil Inbox can be
-// told of scopes and of what is stored; it delivers nothing, and is never full.
+// An Inbox runs the workers of all scopes. It is safe for concurrent use. On a nil Inbox,
+// SetScopes and Stored do nothing, and Full, Draining and Paused return false.
 type Inbox struct {
 	o       Options
-	ctx     context.Context // over when nothing more is to begin
+	ctx     context.Context // canceled by Stop
 	stop    context.CancelFunc
 	started chan struct{}
-	recount chan struct{} // holds one when scopes have changed
+	recount chan struct{} // requests a new count; capacity 1
 	wg      sync.WaitGroup
 
-	mu sync.Mutex // guards what follows; taken after a dispatcher's, if at all
-	// dispatchers outlive the configuration that named their scope, as its workers do.
+	mu sync.Mutex // guards the fields below; acquire after dispatcher.mu
+	// dispatchers are kept when a reload removes their scope, because their workers may
+	// still be running.
 	dispatchers map[string]*dispatcher
-	// backlogs are the last count's, with what this process has stored since that began.
+	// backlogs is the last count, plus the events that this process has stored since it
+	// began.
 	backlogs lock.Backlogs
 	stored   lock.Backlogs // since the last count began
 }
 
-// New returns an Inbox without scopes, which delivers nothing until Start. Stop and Wait end it.
+// New returns an Inbox with no scopes. Call Start to begin delivering, and Stop and Wait to
+// shut down.
 func New(o Options) *Inbox {
 	in := &Inbox{
 		o: o, started: make(chan struct{}), recount: make(chan struct{}, 1),
@@ -78,8 +82,9 @@ func New(o Options) *Inbox {
 	return in
 }
 
-// SetScopes says which scopes have a route, whatever its mode: what was accepted under another
-// is delivered all the same. Attempts that have begun go on as they were.
+// SetScopes sets the scopes that have a route. Include routes in every mode, so that stored
+// events are still delivered after a route leaves inbox mode. Running attempts keep their
+// old settings.
 func (in *Inbox) SetScopes(scopes map[string]*Scope) {
 	if in == nil {
 		return
@@ -99,43 +104,44 @@ func (in *Inbox) SetScopes(scopes map[string]*Scope) {
 	notify(in.recount)
 }
 
-// Start lets the workers begin. It is called once.
+// Start starts the workers. It must be called only once.
 func (in *Inbox) Start() {
 	close(in.started)
 	in.wg.Go(in.keepCounting)
 }
 
-// Stop lets no more attempts begin. Those that run are the Gate's to wait for, and to cut.
+// Stop prevents new attempts. Closing the Gate waits for running attempts or aborts them.
 func (in *Inbox) Stop() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.stop()
 }
 
-// Wait returns when all workers have ended. It is called after Stop and the Gate's Close.
+// Wait waits for all workers to exit. Call it after Stop and Gate.Close.
 func (in *Inbox) Wait() { in.wg.Wait() }
 
-// Full reports whether a scope's backlog is at one of its limits. These are soft: what other
-// replicas store, and what workers end, is known when it is next counted.
+// Full reports whether a scope's backlog has reached a limit. The result is approximate,
+// because finished events and other replicas' events are seen only at the next count.
 func (in *Inbox) Full(scope string) bool {
 	d, b := in.lookUp(scope)
 	s := d.settings()
 	return s != nil && (b.Events >= s.MaxEvents || b.Bytes >= s.MaxBytes)
 }
 
-// Draining reports whether an operator wants no more events stored in a scope.
+// Draining reports whether an operator has stopped a scope from storing new events.
 func (in *Inbox) Draining(scope string) bool {
 	d, _ := in.lookUp(scope)
 	return d != nil && d.draining.Load()
 }
 
-// Paused reports whether an operator wants nothing of a scope sent to the app.
+// Paused reports whether an operator has paused deliveries for a scope.
 func (in *Inbox) Paused(scope string) bool {
 	d, _ := in.lookUp(scope)
 	return d != nil && d.paused.Load()
 }
 
-// Stored takes in what Gate.Accept has decided, so that an event need not wait for a poll.
+// Stored notifies the Inbox of a result of Gate.Accept, so that a new event can start
+// without waiting for a poll.
 func (in *Inbox) Stored(decision *lock.Decision) {
 	r, n := &decision.Record, int64(decision.Stored)
 	if n == 0 || in == nil {
@@ -164,7 +170,7 @@ func (in *Inbox) lookUp(scope string) (*dispatcher, lock.Backlog) {
 	return in.dispatchers[scope], in.backlogs[scope]
 }
 
-// sleep waits for a time, or until woken, and reports whether the work goes on.
+// sleep waits for d or a signal on wake. It returns false if the Inbox has been stopped.
 func (in *Inbox) sleep(d time.Duration, wake <-chan struct{}) bool {
 	if d > 0 {
 		timer := time.NewTimer(d)

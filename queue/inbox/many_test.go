@@ -13,14 +13,14 @@ import (
 
 var manyEvents = flag.Int("events", 200, "how many events TestManyEvents sends")
 
-// A sender is faster than the app, and comes again when the inbox is full.
+// The sender is faster than the app, and retries whenever the inbox is full.
 func TestManyEvents(t *testing.T) {
 	for _, objects := range []int{1, *manyEvents} {
-		t.Run(fmt.Sprint("objects: ", objects), func(t *testing.T) { bubble(t, func(r *rig) { r.sendMany(*manyEvents, objects) }) })
+		t.Run(fmt.Sprint("objects: ", objects), func(t *testing.T) { bubble(t, func(r *fixture) { r.sendMany(*manyEvents, objects) }) })
 	}
 }
 
-func (r *rig) sendMany(events, objects int) {
+func (r *fixture) sendMany(events, objects int) {
 	bound := min(events/4, 2*lock.MaxQueued)
 	r.settings.MaxEvents, r.policy.Retention = int64(bound), time.Second
 	if objects == 1 {
@@ -48,7 +48,7 @@ func (r *rig) sendMany(events, objects int) {
 		_, err := r.store.Purge(r.Context(), "shop", events)
 		r.must(err)
 	}
-	r.sees(time.Minute)
+	r.expectRuns(time.Minute)
 	queues, err := r.store.List(r.Context(), lock.Filter{Namespace: "shop", Scope: lock.QueueScope}, lock.Cursor{}, 10)
 	r.must(err)
 	if ran != events || len(queues) > 0 {

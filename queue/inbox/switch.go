@@ -7,22 +7,22 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// A Switch is something that an operator says of a scope's inbox. It is kept in the store, so
-// that all replicas follow it within SwitchDelay, and after a restart.
+// A Switch is an operator's control for a scope's inbox. It is saved in the store, so it
+// applies to all replicas within SwitchDelay and survives restarts.
 type Switch string
 
 const (
-	// Pause has events stored and not delivered.
+	// Pause stops deliveries. New events are still stored.
 	Pause Switch = "pause"
-	// Drain has no more events stored, and what is there delivered. New ones are delivered
-	// while their senders wait or, under order: arrival, refused.
+	// Drain stops storing new events, while stored ones are still delivered. New events are
+	// forwarded synchronously, or rejected if the route has "order: arrival".
 	Drain Switch = "drain"
-	// TryNow has an open breaker probe at once. It ends by itself.
+	// TryNow makes an open circuit breaker send a probe immediately. It turns itself off.
 	TryNow Switch = "try"
 )
 
 const (
-	// SwitchDelay is how long it may take until a replica that reaches the store follows.
+	// SwitchDelay is the longest time that a healthy replica needs to apply a switch.
 	SwitchDelay = switchesEvery + pollEvery
 
 	switchesEvery   = time.Second
@@ -32,7 +32,7 @@ const (
 
 func (s Switch) of(scope string) string { return string(s) + "/" + scope }
 
-// Set turns the switch on or off. Who is required.
+// Set turns the switch on or off. who identifies the operator and is required.
 func (s Switch) Set(ctx context.Context, r fleet.Registry, scope string, on bool, who, reason string) error {
 	lasts := 10 * 365 * 24 * time.Hour
 	switch {
@@ -44,14 +44,15 @@ func (s Switch) Set(ctx context.Context, r fleet.Registry, scope string, on bool
 	return r.SetNote(ctx, switchKind, s.of(scope), who, reason, lasts)
 }
 
-// Switches returns who has turned each of a scope's switches on; nil: it is off.
+// Switches returns the operator's note for each of a scope's switches. A nil note means that
+// the switch is off.
 func Switches(ctx context.Context, r fleet.Registry, scope string) (map[Switch]*fleet.Note, error) {
 	notes, err := r.Notes(ctx, switchKind, []string{Pause.of(scope), Drain.of(scope), TryNow.of(scope)})
 	return map[Switch]*fleet.Note{Pause: notes[Pause.of(scope)], Drain: notes[Drain.of(scope)], TryNow: notes[TryNow.of(scope)]}, err
 }
 
-// readSwitches follows them, where it is time. With an error nothing may begin: the scope may
-// be paused.
+// readSwitches refreshes the switches if they are stale. After an error, the caller must not
+// start attempts, because the scope may be paused.
 func (d *dispatcher) readSwitches() error {
 	if time.Since(d.switchesRead) < switchesEvery {
 		return nil
@@ -68,7 +69,9 @@ func (d *dispatcher) readSwitches() error {
 	d.draining.Store(on[Drain] != nil)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.polled = d.polled.Add(time.Since(start)) // else a slow store's candidates would always be too old to begin
+	// Exclude this read from the candidates' age. On a slow store, they would otherwise
+	// always be too old to use.
+	d.polled = d.polled.Add(time.Since(start))
 	if on[TryNow] != nil {
 		d.breaker.ProbeAfter(0)
 	}

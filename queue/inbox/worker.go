@@ -11,19 +11,19 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A job is a candidate that a worker has been given.
+// A job is an event assigned to a worker.
 type job struct {
 	scope     *Scope
 	candidate *lock.Record
-	probe     bool // of the breaker's
+	probe     bool // a circuit breaker probe
 }
 
-// work is a worker's life: it goes on for as long as there is a job at once.
+// work runs j and then further jobs, until none is ready.
 func (d *dispatcher) work(j *job) {
 	for ; j != nil; j, _ = d.take() {
 		d.do(j.scope, j.candidate, j.probe)
 		if j.probe {
-			break // there may be room for many now
+			break // the breaker may have closed, so let the dispatcher start more workers
 		}
 	}
 	notify(d.wake)
@@ -32,15 +32,15 @@ func (d *dispatcher) work(j *job) {
 func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
 	var result engine.Result
 	e, err := d.in.o.Gate.Prepare(d.in.ctx, candidate, s.Policy)
-	if errors.Is(err, lock.ErrSealed) {
-		d.in.o.Log.Error("an event in the inbox can't be decrypted; it stays there, and is delivered once its key is among encryption_keys again",
+	if errors.Is(err, lock.ErrUnreadable) {
+		d.in.o.Log.Error("cannot decrypt an inbox event; add its key to encryption_keys to deliver it",
 			"scope", d.name, "digest", candidate.Digest.String())
 		err = nil
 	}
 	if e != nil {
 		result, err = d.deliver(s, e)
 		if err != nil {
-			d.in.o.Log.Error("an event in the inbox can't be sent; it stays there", "scope", d.name, "digest", e.Record.Digest.String(), "error", err)
+			d.in.o.Log.Error("cannot send a stored event; it remains in the inbox", "scope", d.name, "digest", e.Record.Digest.String(), "error", err)
 			err = d.in.o.Gate.Undeliverable(e, s.Policy)
 		} else {
 			err = d.follow(s, e, &result)
@@ -53,10 +53,10 @@ func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
 	if result.Attempted() {
 		d.noteAttempt(e, &result, probe)
 	} else {
-		d.notBefore = d.notBefore.Add(-s.Interval) // the rate is the app's
+		d.notBefore = d.notBefore.Add(-s.Interval) // nothing was sent, so refund the rate limit
 	}
 	if takenElsewhere(&result) {
-		d.dodge()
+		d.avoidContention()
 	}
 	if err != nil {
 		d.storeFailed(err)
@@ -64,10 +64,11 @@ func (d *dispatcher) do(s *Scope, candidate *lock.Record, probe bool) {
 	}
 }
 
-// deliver keeps a stored request that causes a panic from ending one replica after the other.
+// deliver calls s.Deliver and recovers from panics. One bad stored request could otherwise
+// crash every replica in turn.
 func (d *dispatcher) deliver(s *Scope, e *lock.DueEvent) (_ engine.Result, err error) {
 	defer func() {
-		if p := recover(); p != nil { // whose value may hold a part of the request
+		if p := recover(); p != nil { // do not log the value, which may contain request data
 			err = fmt.Errorf("panic of type %T: %s", p, debug.Stack())
 		}
 	}()
@@ -102,20 +103,20 @@ func (d *dispatcher) follow(s *Scope, e *lock.DueEvent, result *engine.Result) e
 	return err
 }
 
-// noteAttempt has the mutex.
+// noteAttempt updates the breaker and logs state changes. d.mu must be held.
 func (d *dispatcher) noteAttempt(e *lock.DueEvent, result *engine.Result, probe bool) {
 	log, was := d.in.o.Log, d.breaker.IsOpen()
 	if e.OutOfOrder {
 		d.outOfOrder.Add(1)
 	}
 	if result.State == lock.StateDead {
-		log.Error("an event in the inbox is given up; `oncegate claims ls --state dead` lists it", "scope", d.name, "digest", e.Record.Digest.String())
+		log.Error("inbox event became a dead letter; see `oncegate events list --status dead`", "scope", d.name, "digest", e.Record.Digest.String())
 	}
 	d.breaker.note(&e.Record, result, probe)
 	switch {
 	case d.breaker.IsOpen() && !was:
-		log.Warn("the inbox's breaker is open: events wait, and one at a time is tried until the app takes it", "scope", d.name)
+		log.Warn("inbox circuit breaker opened; trying one event at a time until one succeeds", "scope", d.name)
 	case was && !d.breaker.IsOpen():
-		log.Info("the inbox's breaker is closed", "scope", d.name)
+		log.Info("inbox circuit breaker closed", "scope", d.name)
 	}
 }

@@ -10,15 +10,17 @@ import (
 	"syscall"
 )
 
-// execute runs a command, passes signals on to it, and kills it when ctx is over. What it
-// has started ends with it. The error says that it could not be started.
+// execute runs cmd, forwards signals to it, and kills it when ctx is done. On Linux, its
+// process group is killed when it exits. An error means that the command could not be
+// started.
 func execute(ctx context.Context, cmd *exec.Cmd, out *output) (status int, err error) {
-	// The parent-death signal comes with the end of the thread that forked.
+	// Linux sends the parent-death signal when the forking thread exits, so keep that thread
+	// alive.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	signals := make(chan os.Signal, 4)
 	for _, s := range []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT} {
-		if !signal.Ignored(s) { // as under nohup
+		if !signal.Ignored(s) { // respect nohup
 			signal.Notify(signals, s)
 		}
 	}

@@ -11,16 +11,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A group is the process group that a command begins in, and the one that it may make
-// for itself, as timeout and setsid do.
+// A group controls a command's process group. It also covers a new group that the command
+// creates for itself, as timeout and setsid do.
 type group struct {
 	id int
-	// cmd is reaped last of all: until then no other process or group gets its ID.
+	// cmd is reaped last, so that its PID cannot be reused while we still send signals to
+	// it.
 	cmd *exec.Cmd
-	// watchdog leads it, and kills it when this process dies: the parent-death signal
-	// reaches a script, and not what the script has started. Nil where there is no shell.
+	// watchdog is the group leader, which kills the group if this process dies. The
+	// parent-death signal alone would not reach the command's children. It is nil if /bin/sh
+	// is missing.
 	watchdog *exec.Cmd
-	tell     io.Writer // the watchdog's input
+	stdin    io.Writer // the watchdog's input
 }
 
 func startGroup(cmd *exec.Cmd) (*group, error) {
@@ -37,17 +39,18 @@ func startGroup(cmd *exec.Cmd) (*group, error) {
 	if g.watchdog == nil {
 		g.id = cmd.Process.Pid
 	} else {
-		fmt.Fprintln(g.tell, -cmd.Process.Pid)
+		fmt.Fprintln(g.stdin, -cmd.Process.Pid)
 	}
 	return g, nil
 }
 
-// startWatchdog starts a shell that reads the command's own group, and waits for the end of
-// its input, which this process keeps open. It returns when signals can't end the shell.
+// startWatchdog starts a shell that reads the command's group ID and then waits for EOF,
+// which arrives when this process dies. It returns once the shell ignores termination
+// signals.
 func (g *group) startWatchdog() (err error) {
 	sh := exec.Command("/bin/sh", "-c", `trap "" TERM INT HUP QUIT; echo; read own; read _; kill -KILL $own 0`)
 	sh.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if g.tell, err = sh.StdinPipe(); err != nil {
+	if g.stdin, err = sh.StdinPipe(); err != nil {
 		return err
 	}
 	ready, err := sh.StdoutPipe()
@@ -64,7 +67,8 @@ func (g *group) startWatchdog() (err error) {
 	return err
 }
 
-// signal reaches each process once. An error would say that there is none.
+// signal sends s once to each process. It ignores errors, because the processes may have
+// exited.
 func (g *group) signal(s syscall.Signal) {
 	if g.id != 0 {
 		_ = syscall.Kill(-g.id, s)
@@ -81,13 +85,13 @@ func (g *group) signal(s syscall.Signal) {
 	}
 }
 
-// wait returns when the command has ended.
+// wait waits for the command to exit, without reaping it.
 func (g *group) wait() {
 	for errors.Is(unix.Waitid(unix.P_PID, g.cmd.Process.Pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil), unix.EINTR) {
 	}
 }
 
-// close kills what is left. Then the command's state says how it ended.
+// close kills the remaining processes and reaps the command, which sets its ProcessState.
 func (g *group) close() {
 	g.signal(syscall.SIGKILL)
 	for _, cmd := range []*exec.Cmd{g.watchdog, g.cmd} {

@@ -8,20 +8,21 @@ import (
 	"time"
 )
 
-// pipeSize is the most that a pipe holds: Linux's pipe-max-size.
+// pipeSize is the maximum capacity of a pipe (Linux's default pipe-max-size).
 const pipeSize = 1 << 20
 
-// An output is what a command writes, on its way to those who read it.
+// An output forwards a command's output and remembers its tail.
 type output struct {
-	tail   tail
-	unread atomic.Bool // some of it could not be passed on
-	// passing is over when the readers have all of it, however slow they are: exec.Cmd's
-	// WaitDelay would cut that off.
-	passing sync.WaitGroup
+	tail        tail
+	writeFailed atomic.Bool // some output could not be forwarded
+	// forwarding waits until all output has been written. exec.Cmd.WaitDelay is not
+	// suitable, because it would cut off a slow reader.
+	forwarding sync.WaitGroup
 }
 
-// relay returns a pipe whose content goes to w. Drain is called when the command has ended,
-// and takes the rest into memory. It waits neither for w, nor for a daemon that has kept the pipe.
+// relay returns a pipe whose data is copied to w. Call drain after the command exits to read
+// the remaining data into memory. drain does not wait for w, and waits at most a second for
+// a daemon that inherited the pipe.
 func (o *output) relay(w io.Writer) (pipe *os.File, drain func(), err error) {
 	r, pipe, err := os.Pipe()
 	if err != nil {
@@ -29,25 +30,25 @@ func (o *output) relay(w io.Writer) (pipe *os.File, drain func(), err error) {
 	}
 	var reading sync.Mutex // guards from, so that the tail is in order
 	from, rest := io.TeeReader(r, &o.tail), make(chan []byte, 1)
-	o.passing.Go(func() {
+	o.forwarding.Go(func() {
 		for b := make([]byte, 32<<10); ; {
 			reading.Lock()
 			n, err := from.Read(b)
 			reading.Unlock()
 			if err != nil {
-				_, _ = w.Write(<-rest) // that fails no command any more
+				_, _ = w.Write(<-rest) // the command has exited, so an error cannot affect it
 				return
 			}
 			if _, err := w.Write(b[:n]); err != nil {
-				o.unread.Store(true)
-				r.Close() // by which the command learns of it
+				o.writeFailed.Store(true)
+				r.Close() // the command's next write fails with a broken pipe
 				return
 			}
 		}
 	})
 	return pipe, func() {
 		pipe.Close()
-		_ = r.SetReadDeadline(time.Now()) // it may be closed
+		_ = r.SetReadDeadline(time.Now()) // interrupt the read; r may already be closed
 		reading.Lock()
 		defer reading.Unlock()
 		defer r.Close()
@@ -60,7 +61,7 @@ func (o *output) relay(w io.Writer) (pipe *os.File, drain func(), err error) {
 // tailSize is how much of a command's output is stored, in bytes.
 const tailSize = 4 << 10
 
-// A tail keeps the end of what is written to it, from several goroutines.
+// A tail keeps the last tailSize bytes written to it. It is safe for concurrent use.
 type tail struct {
 	mu   sync.Mutex // guards last
 	last []byte

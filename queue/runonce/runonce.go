@@ -1,4 +1,4 @@
-// Package runonce runs a command under a claim: what `oncegate once` does.
+// Package runonce implements `oncegate once`, which runs a command under a claim.
 package runonce
 
 import (
@@ -18,33 +18,34 @@ import (
 	"oncegate/claims"
 )
 
-// ErrUnavailable says that oncegate, or its store, did not answer in time.
+// ErrUnavailable means that oncegate or its store did not respond in time.
 var ErrUnavailable = errors.New("oncegate is unavailable")
 
 // A Job is a command and the claim that it runs under.
 type Job struct {
 	Client *claims.Client
-	// Claim names scope, key, app limit and wait.
+	// Claim sets the scope, key, app limit and wait. Its Wait must not be nil.
 	Claim claims.BeginRequest
-	// Command is not yet started, and has its Stdout and Stderr.
+	// Command must have Stdout and Stderr set, and must not have been started.
 	Command *exec.Cmd
-	// UnknownExits are the exit statuses after which it may have taken effect.
+	// UnknownExits lists the exit statuses that mean that the command may have taken effect.
 	UnknownExits []int
-	// Timeout is how long oncegate may be away: before the command, and again after it. So long
-	// a claim that is settling is waited for.
+	// Timeout is how long to retry while oncegate is unavailable, both before and after the
+	// command. It also limits the wait for an unknown outcome to be resolved.
 	Timeout time.Duration
-	// Notes takes what a person should know, a line each.
+	// Notes receives one-line messages for the user.
 	Notes io.Writer
 }
 
-// Run runs the command if its claim is free, and returns its exit status as a shell would;
-// 0 where it is done or running elsewhere. With an error it has not run.
+// Run runs the command if it gets the claim, and returns the exit status as a shell would.
+// It returns 0 if the job is already done or is running elsewhere. An error means that the
+// command did not run.
 func (j *Job) Run(ctx context.Context) (status int, err error) {
 	if j.Command.Err != nil {
 		return 0, j.Command.Err
 	}
-	// A reader that has gone must not end this process before it has settled. The signal is
-	// caught: ignored, it would be so for the command too.
+	// A closed output pipe must not kill this process before it settles the claim. Catch
+	// SIGPIPE instead of ignoring it, because the command would inherit an ignored signal.
 	brokenPipe := make(chan os.Signal, 1)
 	signal.Notify(brokenPipe, syscall.SIGPIPE)
 	defer signal.Stop(brokenPipe)
@@ -62,28 +63,29 @@ func (j *Job) Run(ctx context.Context) (status int, err error) {
 	case claims.Run:
 		return j.attempt(ctx, &claim)
 	case claims.Done:
-		j.note("skipped, it is done (by %s)", claim.Holder)
+		j.note("skipped, already done (by %s)", claim.Holder)
 		return 0, nil
 	case claims.Busy:
-		j.note("skipped, it is running (on %s)", claim.Holder)
+		j.note("skipped, already running (on %s)", claim.Holder)
 		return 0, nil
 	case claims.Settling:
-		return 0, fmt.Errorf("the command was not run: it is not known yet how its last run ended; try again in %s", claim.RetryAfter.Duration())
+		return 0, fmt.Errorf("the command was not run: the outcome of its last run is not known yet; try again in %s", claim.RetryAfter.Duration())
 	}
-	return 0, fmt.Errorf("the command was not run: its claim is %s, for the run on %s may have taken effect; see `oncegate claims show %s:%s`",
+	return 0, fmt.Errorf("the command was not run: the event is %s, because the run on %s may have taken effect; see `oncegate events show %s:%s`",
 		claim.Result, claim.Holder, begin.Scope, begin.Key)
 }
 
-// begin asks for the claim, and again where that is settling for less than is left of wait and
-// timeout: an oncegate that has just started takes over nothing for a grace, however old it is.
+// begin asks for the claim. It retries a Settling result if the delay fits into the
+// remaining wait and timeout. This is needed after a restart, when oncegate waits for a
+// grace period before it takes over any claim.
 func (j *Job) begin(ctx context.Context, begin claims.BeginRequest) (claims.Reply, error) {
 	waitEnds := time.Now().Add(begin.Wait.Duration())
 	for {
-		claim, err := persist(ctx, j.Timeout+max(0, time.Until(waitEnds)), func(ctx context.Context, b claims.BeginRequest) (claims.Reply, error) {
+		claim, err := callWithRetry(ctx, j.Timeout+max(0, time.Until(waitEnds)), func(ctx context.Context, b claims.BeginRequest) (claims.Reply, error) {
 			b.Wait = new(claims.SecondsOf(time.Until(waitEnds)))
 			return j.Client.Begin(ctx, b)
 		}, begin)
-		pause := claim.RetryAfter.Duration() + time.Millisecond // which it was rounded down to
+		pause := claim.RetryAfter.Duration() + time.Millisecond // RetryAfter was rounded down
 		if err != nil || claim.Result != claims.Settling || pause > j.Timeout+time.Until(waitEnds) {
 			return claim, err
 		}
@@ -104,7 +106,7 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 	cmd := j.Command
 	cmd.Env = append(cmd.Environ(), "ONCEGATE_EVENT="+j.Claim.Scope+":"+j.Claim.Key, "ONCEGATE_ATTEMPT="+strconv.Itoa(claim.Attempt))
 
-	limited, cancel := context.WithTimeoutCause(ctx, claim.MayRunFor.Duration(), errors.New("its app limit is over"))
+	limited, cancel := context.WithTimeoutCause(ctx, claim.MayRunFor.Duration(), errors.New("the app limit was exceeded"))
 	defer cancel()
 	running, kill := context.WithCancelCause(limited)
 	defer kill(nil)
@@ -113,37 +115,38 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 	killed := context.Cause(running)
 	stopRenewing()
 
-	end := claims.SettleRequest{Handle: claim.Handle, Ending: claims.EndReleased, Detail: "exit status " + strconv.Itoa(status)}
+	end := claims.SettleRequest{Handle: claim.Handle, Outcome: claims.OutcomeReleased, Detail: "exit status " + strconv.Itoa(status)}
 	stopped := false
 	switch {
 	case err != nil:
 		end.Detail = "the command could not be started"
 	case status == 0:
-		end.Ending, end.Answer = claims.EndDone, end.Detail+"\n"+out.tail.String()
+		end.Outcome, end.Response = claims.OutcomeDone, end.Detail+"\n"+out.tail.String()
 	case killed != nil:
-		end.Ending, end.Detail, stopped = claims.EndUnknown, "killed: "+killed.Error(), true
-	case out.unread.Load(): // which stops a command wherever it writes next
-		end.Ending, end.Detail, stopped = claims.EndUnknown, end.Detail+", after its output could not be passed on", true
+		end.Outcome, end.Detail, stopped = claims.OutcomeUnknown, "killed: "+killed.Error(), true
+	case out.writeFailed.Load(): // a broken pipe may have stopped the command at any point
+		end.Outcome, end.Detail, stopped = claims.OutcomeUnknown, end.Detail+", after its output could not be forwarded", true
 	case slices.Contains(j.UnknownExits, status):
-		end.Ending = claims.EndUnknown
+		end.Outcome = claims.OutcomeUnknown
 	}
-	// Before anything that waits for a reader, notes too: that may take longer than the app limit.
-	settled, unsettled := persist(context.WithoutCancel(ctx), j.Timeout, j.Client.Settle, end)
-	out.passing.Wait()
+	// Settle before flushing output or writing notes, because a slow reader could block us
+	// beyond the app limit.
+	settled, unsettled := callWithRetry(context.WithoutCancel(ctx), j.Timeout, j.Client.Settle, end)
+	out.forwarding.Wait()
 	if stopped {
 		j.note("%s", end.Detail)
 	}
 	switch {
 	case unsettled != nil:
-		j.note("it ended as %s, but its claim will be unknown: %v", end.Ending, unsettled)
+		j.note("could not save the outcome (%s), so the event will be unknown: %v", end.Outcome, unsettled)
 	case settled.Result == claims.Lost:
-		j.note("it ended as %s, but its claim had been taken over", end.Ending)
+		j.note("could not save the outcome (%s), because the claim had been taken over", end.Outcome)
 	}
 	return status, err
 }
 
-// renew asks after the claim until stop is called. Its connection renews it; this ties it
-// to a new one after oncegate's restart, and hears of an operator's release.
+// renew calls Renew periodically until stop is called. The open connection already keeps the
+// lease alive, but these calls reconnect after oncegate restarts and detect a lost claim.
 func (j *Job) renew(ctx context.Context, claim *claims.Reply, lost context.CancelCauseFunc) (stop func()) {
 	ended, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -154,21 +157,22 @@ func (j *Job) renew(ctx context.Context, claim *claims.Reply, lost context.Cance
 				return
 			case <-time.After(claim.Lease.Duration() / 3):
 			}
-			// Not cut short by the command's end: that would cost the connection.
+			// Do not cancel this call when the command exits, because that would close the
+			// connection.
 			ctx, cancel := context.WithTimeout(ctx, j.Timeout)
 			reply, err := j.Client.Renew(ctx, claims.RenewRequest{Handle: claim.Handle, Renew: claims.ByConnection})
 			cancel()
-			// Without an answer it goes on: nobody takes over before the app limit.
+			// After an error, keep running. No other attempt can start before the app limit.
 			if err == nil && reply.Result == claims.Lost {
-				lost(errors.New("its claim was taken over"))
+				lost(errors.New("the claim was taken over"))
 			}
 		}
 	}()
 	return func() { close(ended); <-stopped }
 }
 
-// persist repeats a call while oncegate says to ask again, for up to limit.
-func persist[T any](ctx context.Context, limit time.Duration, call func(context.Context, T) (claims.Reply, error), item T) (claims.Reply, error) {
+// callWithRetry repeats a call for up to limit while the result is Unavailable or Overload.
+func callWithRetry[T any](ctx context.Context, limit time.Duration, call func(context.Context, T) (claims.Reply, error), item T) (claims.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {

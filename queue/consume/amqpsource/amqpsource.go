@@ -1,8 +1,8 @@
-// Package amqpsource consumes a RabbitMQ queue, with amqp091.
+// Package amqpsource consumes a RabbitMQ queue over AMQP 0-9-1.
 //
-// A message that has failed waits for its next try unacknowledged: a nack knows no delay,
-// and counts against a quorum queue's delivery limit. The end of the connection gives back
-// all that is left.
+// A failed message stays unacknowledged until its next try. It is not nacked, because a nack
+// cannot be delayed and counts towards a quorum queue's delivery limit. When the connection
+// closes, RabbitMQ requeues all unacknowledged messages.
 package amqpsource
 
 import (
@@ -18,12 +18,13 @@ import (
 	"oncegate/queue/consume"
 )
 
-// Driver returns the driver.
+// Driver returns the RabbitMQ driver.
 func Driver() consume.Driver { return consume.Driver{Check: check, Open: new(driver).open} }
 
 type driver struct {
-	// suspect has the queues, as *config.RabbitMQ, that may hold a message which can't be read.
-	// Each time that it ends the connection, all that was prefetched with it spends a delivery.
+	// suspect is the set of queues (*config.RabbitMQ) that may contain an unparsable
+	// message. Such a message closes the connection, which uses up a delivery of every
+	// prefetched message. These queues are therefore read one message at a time.
 	suspect sync.Map
 }
 
@@ -31,17 +32,17 @@ type source struct {
 	*config.RabbitMQ
 	driver   *driver
 	conn     *connection
-	lost     func() *amqp.Error // waits for the end of conn, and says why; nil: we have closed it
+	lost     func() *amqp.Error // waits for conn to close and returns the reason, or nil if we closed it
 	prefetch int
-	singly   int // where the queue is suspect: how many are taken one at a time
+	singly   int // for a suspect queue, the number of messages to read one at a time
 	report   func(error)
 	session  context.Context
 	watching sync.WaitGroup
 
-	// Set by the first Receive, so that a paused queue is sent nothing.
+	// These are set by the first Receive, so that a paused consumer prefetches nothing.
 	channel    *amqp.Channel
 	deliveries <-chan amqp.Delivery
-	owned      context.Context // over with the channel
+	owned      context.Context // canceled when the channel closes
 	received   int
 
 	mu         sync.Mutex  // guards publishing
@@ -56,7 +57,7 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 	}
 	if _, err = conn.ready(ctx, r.Queue); err == nil && !r.Reject {
 		if _, err := conn.ready(ctx, r.DeadLetter); err != nil {
-			warnings = append(warnings, fmt.Sprintf("there is no queue %s to be seen: it is made for the first dead letter, and if that is not allowed they are parked", r.DeadLetter))
+			warnings = append(warnings, fmt.Sprintf("dead-letter queue %s was not found; oncegate will create it when needed, or park dead letters in the inbox if it cannot", r.DeadLetter))
 		}
 	}
 	return warnings, errors.Join(err, conn.end(ctx))
@@ -77,15 +78,18 @@ func (d *driver) open(ctx context.Context, c *config.Consumer, report func(error
 	return s, nil
 }
 
-var errUnreadable = errors.New("a message has headers that can't be read (an integer of type L, as Celery and py-amqp write large ones; " +
-	"or they are too deep or too many), and stops the queue: take it out of the queue, and have its publisher send such a value as text")
+var errUnreadable = errors.New("the queue is blocked by a message whose headers cannot be parsed (too many, too deeply nested, or a " +
+	"large integer of type L from Celery or py-amqp); remove the message, and make its publisher send " +
+	"such values as text")
 
-// explain puts the cause in the place of an error that follows from a message which can't be read.
+// explain returns errUnreadable if an unparsable message closed the connection, and err
+// otherwise.
 func (s *source) explain(err error) error {
 	if err == nil || !s.conn.IsClosed() {
 		return err
 	}
-	// The client keeps only the text of its own errors, and has the same code for the network's.
+	// We must compare text, because the library uses the same code for parse errors and
+	// network errors.
 	if why := s.lost(); why == nil || why.Reason != amqp.ErrSyntax.Error() && why.Reason != amqp.ErrFrameTooLarge.Error() {
 		return err
 	}
@@ -94,7 +98,7 @@ func (s *source) explain(err error) error {
 }
 
 func (s *source) Limits() consume.Limits {
-	if s.singly > 0 { // so that none is in flight when Receive ends the session
+	if s.singly > 0 { // no message may be in flight when Receive ends the session
 		return consume.Limits{Window: 1, Batch: 1, Receivers: 1}
 	}
 	return consume.Limits{Window: s.prefetch + 1, Batch: 1, Receivers: 1}
@@ -119,7 +123,8 @@ func (s *source) subscribe() (err error) {
 		case why := <-closed:
 			disown(cmp.Or(why, amqp.ErrClosed))
 		case <-owned.Done():
-			// Else each acknowledgement of a drain would fetch a message, only to give it back.
+			// Unsubscribe. Otherwise each acknowledgement during the drain would fetch
+			// another message.
 			if err := s.channel.Cancel(tag, false); !errors.Is(err, amqp.ErrClosed) {
 				s.report(err)
 			}
@@ -159,7 +164,7 @@ func (s *source) next(ctx context.Context) (*amqp.Delivery, error) {
 
 var (
 	errUnsubscribed = errors.New("the broker has ended the subscription")
-	errReadable     = errors.New("messages can be read again, and need no longer come one at a time")
+	errReadable     = errors.New("messages are readable again; reconnecting with normal prefetch")
 )
 
 func (s *source) Lag(ctx context.Context) (int64, error) {
@@ -169,9 +174,9 @@ func (s *source) Lag(ctx context.Context) (int64, error) {
 
 func (s *source) Close(ctx context.Context) (err error) {
 	defer context.AfterFunc(ctx, s.conn.hangUp)()
-	s.watching.Wait() // a channel takes one call at a time
+	s.watching.Wait() // a channel does not support concurrent calls
 	if s.channel != nil {
-		err = unlessClosed(s.channel.Close()) // its reply comes behind the acknowledgements
+		err = unlessClosed(s.channel.Close()) // this also waits until the broker has received our acknowledgements
 	}
 	err = cmp.Or(err, s.conn.end(ctx))
 	if s.publishing != nil {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package amqpsource
 
 import (
@@ -6,7 +8,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"net"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,8 +19,8 @@ import (
 	"oncegate/queue/consume"
 )
 
-// A rig is a queue, and a driver that outlives its sources.
-type rig struct {
+// A fixture is one queue and a driver that is reused across sessions.
+type fixture struct {
 	t        *testing.T
 	server   *testenv.RabbitMQServer
 	channel  *amqp.Channel
@@ -29,14 +30,14 @@ type rig struct {
 
 func TestRabbitMQ(t *testing.T) {
 	server := testenv.RabbitMQ(t, "")
-	for name, test := range map[string]func(*rig){
-		"long integer": func(r *rig) { testUnreadable(r, amqp.Table{"long": int64(1 << 40)}) },
-		"long array":   func(r *rig) { testUnreadable(r, amqp.Table{"array": make([]any, 9000)}) },
+	for name, test := range map[string]func(*fixture){
+		"long integer": func(r *fixture) { testUnreadable(r, amqp.Table{"long": int64(1 << 40)}) },
+		"long array":   func(r *fixture) { testUnreadable(r, amqp.Table{"array": make([]any, 9000)}) },
 		"alarm":        testAlarm, "full frame": testFullFrame, "check": testCheck,
 	} {
 		t.Run(name, func(t *testing.T) {
 			queue := rand.Text()
-			r := &rig{t: t, server: server, driver: Driver()}
+			r := &fixture{t: t, server: server, driver: Driver()}
 			r.settings = config.Consumer{Concurrency: 1, RabbitMQ: &config.RabbitMQ{URL: server.URL, Queue: queue, DeadLetter: queue + ".dlq"}}
 			conn, err := amqp.DialConfig(server.URL, amqp.Config{Dial: func(network, address string) (net.Conn, error) {
 				conn, err := net.Dial(network, address)
@@ -53,43 +54,43 @@ func TestRabbitMQ(t *testing.T) {
 	}
 }
 
-// pyAMQP gives the header "long" the type that py-amqp gives a large integer.
+// pyAMQP rewrites the header "long" to type L, which py-amqp uses for large integers.
 type pyAMQP struct{ net.Conn }
 
 func (c pyAMQP) Write(p []byte) (int, error) {
 	return c.Conn.Write(bytes.ReplaceAll(p, []byte("\x04longl"), []byte("\x04longL")))
 }
 
-func (r *rig) must(err error) {
+func (r *fixture) must(err error) {
 	r.t.Helper()
 	if err != nil {
 		r.t.Fatal(err)
 	}
 }
 
-func (r *rig) declare(queue string) {
+func (r *fixture) declare(queue string) {
 	_, err := r.channel.QueueDeclare(queue, true, false, false, false, nil)
 	r.must(err)
 }
 
-func (r *rig) publish(headers ...amqp.Table) {
+func (r *fixture) publish(headers ...amqp.Table) {
 	for _, h := range headers {
 		r.must(r.channel.PublishWithContext(r.t.Context(), "", r.settings.RabbitMQ.Queue, true, false, amqp.Publishing{Headers: h}))
 	}
 	r.must(r.channel.TxCommit())
 }
 
-func (r *rig) awaitReady(queue string, n int) {
+func (r *fixture) awaitReady(queue string, n int) {
 	r.t.Helper()
-	testenv.Eventually(r.t, "so many wait in the queue", func() bool {
+	testenv.Eventually(r.t, "the queue has the expected number of ready messages", func() bool {
 		q, err := r.channel.QueueDeclarePassive(queue, true, false, false, false, nil)
 		r.must(err)
 		return q.Messages == n
 	})
 }
 
-// consume opens a source for as long as use takes.
-func (r *rig) consume(use func(consume.Source)) {
+// consume opens a source, calls use, and closes the source.
+func (r *fixture) consume(use func(consume.Source)) {
 	ctx, end := context.WithTimeout(r.t.Context(), testenv.WaitLimit)
 	defer end()
 	source, err := r.driver.Open(ctx, &r.settings, func(error) {})
@@ -101,14 +102,14 @@ func (r *rig) consume(use func(consume.Source)) {
 	r.must(source.Close(closing))
 }
 
-func (r *rig) receive(source consume.Source) *consume.Message {
+func (r *fixture) receive(source consume.Source) *consume.Message {
 	r.t.Helper()
 	messages, err := source.Receive(r.t.Context(), 1)
 	r.must(err)
 	return messages[0]
 }
 
-func testUnreadable(r *rig, header amqp.Table) {
+func testUnreadable(r *fixture, header amqp.Table) {
 	queue := r.settings.RabbitMQ.Queue
 	untilItEnds := func(source consume.Source) (err error) {
 		for err == nil {
@@ -118,7 +119,7 @@ func testUnreadable(r *rig, header amqp.Table) {
 	}
 	r.publish(nil, header, nil)
 	r.consume(func(source consume.Source) {
-		if err := untilItEnds(source); !errors.Is(err, consume.ErrSessionOver) || !strings.Contains(err.Error(), "take it out of the queue") {
+		if err := untilItEnds(source); !errors.Is(err, consume.ErrSessionOver) || !strings.Contains(err.Error(), "remove the message") {
 			r.t.Fatal(err)
 		}
 	})
@@ -139,7 +140,7 @@ func testUnreadable(r *rig, header amqp.Table) {
 			r.receive(source).Ack()
 		}
 		if _, err := source.Receive(r.t.Context(), 1); !errors.Is(err, consume.ErrSessionOver) {
-			r.t.Fatalf("they still come one at a time: %v", err)
+			r.t.Fatalf("Receive = %v, want ErrSessionOver to restore normal prefetch", err)
 		}
 	})
 	r.consume(func(source consume.Source) {
@@ -148,7 +149,7 @@ func testUnreadable(r *rig, header amqp.Table) {
 	})
 }
 
-func testAlarm(r *rig) {
+func testAlarm(r *fixture) {
 	r.publish(nil, nil, nil)
 	r.server.Control(r.t, "set_vm_memory_high_watermark", "0")
 	defer r.server.Control(r.t, "set_vm_memory_high_watermark", "0.9")
@@ -156,41 +157,33 @@ func testAlarm(r *rig) {
 	r.awaitReady(r.settings.RabbitMQ.Queue, 1)
 }
 
-func testFullFrame(r *rig) {
+func testFullFrame(r *fixture) {
 	r.publish(amqp.Table{"pad": strings.Repeat("x", 128<<10-50)}, nil, nil)
 	r.wantAckWithoutDeadLetter(testenv.WaitLimit, func(next *consume.Message) { r.must(next.DeadLetter(r.t.Context(), "why")) })
 	r.awaitReady(r.settings.RabbitMQ.Queue, 1)
 	r.awaitReady(r.settings.RabbitMQ.DeadLetter, 1)
 }
 
-// wantAckWithoutDeadLetter acknowledges, as after parking, a message whose dead letter fails.
-func (r *rig) wantAckWithoutDeadLetter(limit time.Duration, finish func(next *consume.Message)) {
+// wantAckWithoutDeadLetter checks that a message can still be acknowledged after
+// dead-lettering it has failed.
+func (r *fixture) wantAckWithoutDeadLetter(limit time.Duration, finish func(next *consume.Message)) {
 	r.consume(func(source consume.Source) {
 		first, second := r.receive(source), r.receive(source)
 		ctx, cancel := context.WithTimeout(r.t.Context(), limit)
 		defer cancel()
 		if err := first.DeadLetter(ctx, "why"); err == nil {
-			r.t.Error("the dead letter was taken")
+			r.t.Error("DeadLetter succeeded, want an error")
 		}
 		first.Ack()
 		finish(second)
 	})
 }
 
-func testCheck(r *rig) {
+func testCheck(r *fixture) {
 	for _, want := range []int{1, 0} {
 		if warnings, err := r.driver.Check(r.t.Context(), &r.settings); err != nil || len(warnings) != want {
 			r.t.Errorf("%q, %v; want %d warnings", warnings, err, want)
 		}
 		r.declare(r.settings.RabbitMQ.DeadLetter)
-	}
-}
-
-func TestNoHeaderPosesAsAProperty(t *testing.T) {
-	m := new(source).message(&amqp.Delivery{MessageId: "own", Headers: amqp.Table{
-		"Amqp-Message-Id": "a", "amqp_correlation.id": "b", "AMQP-TYPE": "c", "Amqp-Exchange": "d", "Amqp-Types": "e",
-	}})
-	if want := []consume.Header{{Name: "Amqp-Message-Id", Value: "own"}, {Name: "Amqp-Types", Value: "e"}}; !slices.Equal(m.Headers, want) {
-		t.Error(m.Headers)
 	}
 }

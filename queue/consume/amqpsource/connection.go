@@ -41,13 +41,14 @@ func connect(ctx context.Context, r *config.RabbitMQ) (*connection, error) {
 	return c, nil
 }
 
-// hangUp is the only way to end a call that waits: the client's take no context, or ignore it.
+// hangUp closes the socket. This is the only way to interrupt a call, because the library
+// ignores contexts.
 func (c *connection) hangUp() { c.socket.Close() }
 
-// grace is how long a call may go on after its context, before it costs the connection.
+// grace is how long a call may continue after its context ends.
 const grace = 2 * time.Second
 
-// bounded makes calls on the connection that end soon after ctx.
+// bounded runs calls, and closes the connection if they outlast ctx by more than grace.
 func (c *connection) bounded(ctx context.Context, calls func() error) error {
 	ended := make(chan struct{})
 	defer close(ended)
@@ -61,8 +62,9 @@ func (c *connection) bounded(ctx context.Context, calls func() error) error {
 	return calls()
 }
 
-// aside makes calls on a channel of their own, since the broker closes one to say no.
-func (c *connection) aside(ctx context.Context, calls func(*amqp.Channel) error) error {
+// withChannel runs calls on a temporary channel, because the broker reports errors by
+// closing the channel.
+func (c *connection) withChannel(ctx context.Context, calls func(*amqp.Channel) error) error {
 	return c.bounded(ctx, func() error {
 		channel, err := c.Channel()
 		if err != nil {
@@ -73,9 +75,9 @@ func (c *connection) aside(ctx context.Context, calls func(*amqp.Channel) error)
 	})
 }
 
-// ready returns how many messages of a queue no consumer has.
+// ready returns the number of messages in a queue that are waiting for a consumer.
 func (c *connection) ready(ctx context.Context, queue string) (n int64, err error) {
-	err = c.aside(ctx, func(channel *amqp.Channel) error {
+	err = c.withChannel(ctx, func(channel *amqp.Channel) error {
 		q, err := channel.QueueDeclarePassive(queue, false, false, false, false, nil)
 		n = int64(q.Messages)
 		return err
@@ -83,7 +85,8 @@ func (c *connection) ready(ctx context.Context, queue string) (n int64, err erro
 	return n, err
 }
 
-// end does not wait beyond ctx. That it was over already is no fault.
+// end closes the connection, forcibly if ctx ends first. It succeeds if the connection is
+// already closed.
 func (c *connection) end(ctx context.Context) error {
 	defer context.AfterFunc(ctx, c.hangUp)()
 	return unlessClosed(c.Close())

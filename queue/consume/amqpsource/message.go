@@ -14,7 +14,8 @@ import (
 	"oncegate/queue/consume"
 )
 
-// property matches the names that the properties have as headers, as CGI compares them: to it all signs are one.
+// property matches the header names that are reserved for AMQP properties. It accepts any
+// punctuation, because CGI maps all of it to underscores.
 var property = regexp.MustCompile(`(?i)^amqp[\W_]((message|correlation)[\W_]id|type|exchange)$`)
 
 func (s *source) message(d *amqp.Delivery) *consume.Message {
@@ -36,7 +37,7 @@ func (s *source) message(d *amqp.Delivery) *consume.Message {
 			continue
 		}
 		switch value := d.Headers[name].(type) {
-		case nil, amqp.Table, []any: // HTTP has no form for these
+		case nil, amqp.Table, []any: // these cannot be represented as HTTP headers
 		case []byte:
 			add(name, string(value))
 		case time.Time:
@@ -66,11 +67,12 @@ func (r receipt) DeadLetter(ctx context.Context, reason string) error {
 	if err != nil {
 		return err
 	}
-	err = conn.aside(ctx, func(channel *amqp.Channel) error {
+	err = conn.withChannel(ctx, func(channel *amqp.Channel) error {
 		if err := channel.Confirm(false); err != nil {
 			return err
 		}
-		// It is declared only if need be: one that exists may have other arguments.
+		// Declare the queue only if it is missing. Redeclaring it with different arguments
+		// would fail.
 		err := publish(ctx, channel, s.DeadLetter, r.deadLetter(reason))
 		if errors.Is(err, errUnroutable) {
 			if _, err = channel.QueueDeclare(s.DeadLetter, true, false, false, false, nil); err == nil {
@@ -86,9 +88,9 @@ func (r receipt) DeadLetter(ctx context.Context, reason string) error {
 	return nil
 }
 
-// publisher returns the connection for dead letters. It is not that of the acknowledgements: a
-// broker that is short of memory or disk stops reading from one that publishes, and it closes
-// one for headers that outgrow a frame.
+// publisher returns a separate connection for dead letters, so that publishing cannot block
+// acknowledgements. RabbitMQ stops reading from publishers when it is low on memory or disk,
+// and disconnects them if headers exceed the frame size.
 func (s *source) publisher(ctx context.Context) (_ *connection, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -98,7 +100,8 @@ func (s *source) publisher(ctx context.Context) (_ *connection, err error) {
 	return s.publishing, err
 }
 
-// publish waits for the broker's confirmation, which also follows a message that it has returned.
+// publish sends m and waits for the confirmation. The broker also confirms unroutable
+// messages, after returning them.
 func publish(ctx context.Context, channel *amqp.Channel, queue string, m amqp.Publishing) error {
 	returned := channel.NotifyReturn(make(chan amqp.Return, 2))
 	confirmation, err := channel.PublishWithDeferredConfirmWithContext(ctx, "", queue, true, false, m)
@@ -106,15 +109,16 @@ func publish(ctx context.Context, channel *amqp.Channel, queue string, m amqp.Pu
 	case err != nil:
 		return err
 	case !confirmation.Wait():
-		return errors.New("the broker did not take the message")
+		return errors.New("the broker did not confirm the message")
 	case len(returned) > 0:
 		return errUnroutable
 	}
 	return nil
 }
 
-// deadLetter has the headers of Spring's RepublishMessageRecoverer. It does not expire, and
-// has lost the headers by which the broker would route it further.
+// deadLetter builds a dead letter with the same headers as Spring's
+// RepublishMessageRecoverer. It omits the expiration, and the CC header that would route
+// copies to other queues.
 func (r receipt) deadLetter(reason string) amqp.Publishing {
 	d, headers := r.delivery, amqp.Table{}
 	maps.Copy(headers, d.Headers)

@@ -20,7 +20,7 @@ import (
 	"oncegate/queue/consume"
 )
 
-// defaultSegment is Kafka's segment.ms.
+// defaultSegment is Kafka's default segment.ms.
 const defaultSegment = 7 * 24 * time.Hour
 
 func check(ctx context.Context, c *config.Consumer) (warnings []string, err error) {
@@ -31,7 +31,7 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 	}
 	defer client.Close()
 	if err := client.Ping(ctx); err != nil {
-		return nil, fmt.Errorf("no broker lets oncegate in; see to brokers, tls and sasl: %w", err)
+		return nil, fmt.Errorf("cannot connect to any broker; check the brokers, tls and sasl settings: %w", err)
 	}
 	admin := kadm.NewClient(client)
 	topics, err := admin.ListTopics(ctx, k.Topic)
@@ -39,17 +39,18 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 		return nil, fmt.Errorf("topic %s: %w", k.Topic, err)
 	}
 	if topics, err := admin.ListTopics(ctx, k.DeadLetter); cmp.Or(err, topics.Error()) != nil {
-		warnings = append(warnings, fmt.Sprintf("there is no topic %s to be seen: it is made for the first dead letter, and if that is not allowed they are parked", k.DeadLetter))
+		warnings = append(warnings, fmt.Sprintf("dead-letter topic %s was not found; oncegate will create it when needed, or park dead letters in the inbox if it cannot", k.DeadLetter))
 	}
-	if c.KeyedByPlace && (topics[k.Topic].ID == kadm.TopicID{} || fetchesByName(ctx, client)) {
-		warnings = append(warnings, "the broker gives records no topic ID, as before Kafka 3.1: once it is upgraded they have other places, and what is read again runs again; give the queue a key")
+	if c.KeyedByMessageID && (topics[k.Topic].ID == kadm.TopicID{} || fetchesByName(ctx, client)) {
+		warnings = append(warnings, "the broker provides no topic ID (Kafka before 3.1), so upgrading it will change the event keys, and "+
+			"records that are read again will run twice; set a key rule for this queue")
 	}
 	kept, err := retention(ctx, admin, k.Topic)
-	if err != nil { // not every user may ask, and not every service says
-		return append(warnings, fmt.Sprintf("the topic's retention is not known (%v): see that claims are kept longer", err)), nil
+	if err != nil { // this needs a permission, and some services do not support it
+		return append(warnings, fmt.Sprintf("could not read the topic's retention (%v); make sure that claims are kept longer than records", err)), nil
 	}
 	if err := consume.CheckRetention(c, kept); err != nil {
-		return warnings, fmt.Errorf("by the topic's cleanup.policy, retention.ms and segment.ms, %w", err)
+		return warnings, fmt.Errorf("according to the topic's cleanup.policy, retention.ms and segment.ms, %w", err)
 	}
 	return warnings, nil
 }
@@ -63,7 +64,7 @@ func fetchesByName(ctx context.Context, client *kgo.Client) bool {
 	})
 }
 
-// retention returns how long a topic keeps a record; negative: for ever.
+// retention returns how long a topic can keep a record. A negative value means forever.
 func retention(ctx context.Context, admin *kadm.Client, topic string) (time.Duration, error) {
 	described, err := admin.DescribeTopicConfigs(ctx, topic)
 	settings := map[string]string{"cleanup.policy": "delete"}
@@ -76,22 +77,23 @@ func retention(ctx context.Context, admin *kadm.Client, topic string) (time.Dura
 	if err != nil {
 		return 0, err
 	}
-	return keptFor(settings)
+	return effectiveRetention(settings)
 }
 
-// keptFor adds segment.ms: only whole segments are deleted, by the age of their last record.
-func keptFor(settings map[string]string) (time.Duration, error) {
+// effectiveRetention returns retention.ms plus segment.ms, because Kafka deletes a segment
+// only when its last record has expired.
+func effectiveRetention(settings map[string]string) (time.Duration, error) {
 	const longest = math.MaxInt64 / int64(time.Millisecond)
 	ms, err := strconv.ParseInt(settings["retention.ms"], 10, 64)
-	segment, unsaid := strconv.ParseInt(settings["segment.ms"], 10, 64)
-	if unsaid != nil {
+	segment, segmentErr := strconv.ParseInt(settings["segment.ms"], 10, 64)
+	if segmentErr != nil {
 		segment = defaultSegment.Milliseconds()
 	}
 	switch {
 	case !strings.Contains(settings["cleanup.policy"], "delete"):
 		return -1, nil
 	case err != nil:
-		return 0, errors.New("the broker does not say retention.ms")
+		return 0, errors.New("the broker does not report retention.ms")
 	case ms < 0, segment < 0, ms > longest-segment:
 		return -1, nil
 	}
@@ -106,13 +108,13 @@ func (s *source) Lag(ctx context.Context) (lag int64, err error) {
 	s.unreachable.Store(nil)
 	admin := kadm.NewClient(s.client)
 	commits, err := admin.FetchOffsets(ctx, s.Group)
-	if errors.Is(err, kerr.GroupIDNotFound) { // before its first member has joined
+	if errors.Is(err, kerr.GroupIDNotFound) { // no member has joined the group yet
 		err = nil
 	}
 	starts, startsErr := admin.ListStartOffsets(ctx, s.Topic)
 	ends, endsErr := admin.ListCommittedOffsets(ctx, s.Topic)
 	if err = cmp.Or(err, startsErr, endsErr, starts.Error(), ends.Error()); err != nil {
-		return 0, fmt.Errorf("asking for the lag: %w", err)
+		return 0, fmt.Errorf("reading consumer lag: %w", err)
 	}
 	for id, end := range ends[s.Topic] {
 		lag += max(0, end.Offset-max(starts[s.Topic][id].Offset, commits[s.Topic][id].At))

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-func TestKeptFor(t *testing.T) {
-	const day, week, most = 24 * time.Hour, "604800000", "9223372036854775807"
+func TestEffectiveRetention(t *testing.T) {
+	const day, week, limit = 24 * time.Hour, "604800000", "9223372036854775807"
 	for _, c := range []struct {
 		retention, segment string
 		want               time.Duration
@@ -16,11 +16,11 @@ func TestKeptFor(t *testing.T) {
 		{week, "", 14 * day},
 		{"-1", week, -1},
 		{week, "-1", -1},
-		{week, most, -1},
-		{most, most, -1},
+		{week, limit, -1},
+		{limit, limit, -1},
 		{"9223372036854", week, -1},
 	} {
-		got, err := keptFor(map[string]string{"cleanup.policy": "delete", "retention.ms": c.retention, "segment.ms": c.segment})
+		got, err := effectiveRetention(map[string]string{"cleanup.policy": "delete", "retention.ms": c.retention, "segment.ms": c.segment})
 		if got != c.want || err != nil {
 			t.Errorf("%+v: got %s, %v", c, got, err)
 		}

@@ -20,7 +20,7 @@ import (
 	"oncegate/queue/consume"
 )
 
-// connect returns a client that works until ctx is over.
+// connect returns a client that works until ctx is done.
 func connect(ctx context.Context, k *config.Kafka, options ...kgo.Opt) (*kgo.Client, error) {
 	tls, err := k.TLS.Client()
 	if err != nil {
@@ -63,8 +63,8 @@ func bearer(ctx context.Context, s *config.SASL) sasl.Mechanism {
 	tokens := client.TokenSource(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Timeout: consume.BrokerTimeout}))
 	return oauth.Oauth(func(context.Context) (oauth.Auth, error) {
 		token, err := tokens.Token()
-		if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-			err = fmt.Errorf("token_url answered %d", refused.Response.StatusCode) // its body may repeat the secret
+		if rejected, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+			err = fmt.Errorf("token_url returned status %d", rejected.Response.StatusCode) // the body may contain the secret
 		}
 		if err != nil {
 			return oauth.Auth{}, err

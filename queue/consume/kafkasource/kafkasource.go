@@ -1,8 +1,9 @@
-// Package kafkasource consumes a Kafka topic as a member of a group, with franz-go.
+// Package kafkasource consumes a Kafka topic as a member of a consumer group.
 //
-// Records of one partition end in any order, and what is committed is the offset of the
-// first that has not. A rebalance waits for no handler: the old owner commits what has ended
-// and nothing afterwards, and the new one finds the claims of the rest running or done.
+// Records in a partition can finish in any order, so the committed offset is that of the
+// first unfinished record. A rebalance does not wait for handlers. The old owner commits its
+// progress, and the new owner rereads the remaining records, whose claims prevent them from
+// running twice.
 package kafkasource
 
 import (
@@ -21,15 +22,17 @@ import (
 	"oncegate/queue/consume"
 )
 
-// Driver returns the driver.
+// Driver returns the Kafka driver.
 func Driver() consume.Driver { return consume.Driver{Check: check, Open: open} }
 
 const (
 	commitEvery = 500 * time.Millisecond
 	pollWait    = 5 * time.Second
-	// What is fetched lies in memory, uncompressed, until it is received.
+	// Fetches are small, because fetched records stay uncompressed in memory until they are
+	// received.
 	fetchBytes, partitionBytes = 1 << 20, 128 << 10
-	// maxBatch bounds what one batch unpacks to. Its partition stops at a larger one, with an error.
+	// maxBatch limits the decompressed size of a batch. A larger batch stalls its partition
+	// with an error.
 	maxBatch = 64 << 20
 )
 
@@ -37,16 +40,16 @@ type source struct {
 	*config.Kafka
 	session     context.Context
 	client      *kgo.Client
-	producer    atomic.Pointer[kgo.Client] // of dead letters
+	producer    atomic.Pointer[kgo.Client] // for dead letters
 	newProducer func() (*kgo.Client, error)
-	abort       context.CancelFunc // ends whatever the clients do
+	abort       context.CancelFunc // cancels all operations of both clients
 	concurrency int
 	report      func(error)
-	// unreachable is how the last question for the lag failed. A poll says nothing of brokers
-	// that are away: the client waits for them.
+	// unreachable is the error from the last ping in Lag. Polls do not report unreachable
+	// brokers, because the client just waits for them.
 	unreachable atomic.Pointer[error]
 
-	mu         sync.Mutex // guards partitions and what they hold
+	mu         sync.Mutex // guards partitions and their fields
 	partitions map[int32]*partition
 }
 
@@ -63,7 +66,7 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 		return nil, err
 	}
 	s.producer.Store(producer)
-	bounded := producer.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // only a client makes one that knows maxBatch
+	bounded := producer.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // franz-go has no public constructor for a decompressor with a size limit, so borrow the producer's.
 	unpack := &unpacker{Decompressor: bounded}
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(s.Group), kgo.ConsumeTopics(s.Topic), kgo.Balancers(kgo.CooperativeStickyBalancer()),
@@ -85,7 +88,8 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 	return s, nil
 }
 
-// Limits has a wide window: to hold a record costs it nothing, and many may be of one key.
+// Limits uses a large window. Kafka does not count deliveries, and many records may be
+// waiting on the same key.
 func (s *source) Limits() consume.Limits {
 	return consume.Limits{Window: 256 + consume.Stages*s.concurrency, Batch: 64, Receivers: 1}
 }
@@ -108,9 +112,9 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 		switch batch, tooLarge := errors.AsType[*kgo.ErrDecompressTooLarge](cause); {
 		case tooLarge:
 			s.stall(id, batch.Offset, strconv.FormatInt(batch.NextOffset, 10))
-		case errors.Is(cause, kerr.UnknownTopicID): // it was made anew, which only a new client follows
+		case errors.Is(cause, kerr.UnknownTopicID): // the topic was recreated, which requires a new client
 			err = fmt.Errorf("%w: %w", consume.ErrSessionOver, cause)
-		case errors.Is(cause, errNoRoom):
+		case errors.Is(cause, errMemoryLimit):
 		case len(messages) > 0: // one partition must not slow the others
 			s.report(cause)
 		case err == nil && ctx.Err() == nil:

@@ -15,31 +15,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxUncommitted is how many records may be read past one that has not ended before it is
-// overdue: after a crash all of them are read again.
+// maxUncommitted is how many records may be read after an unfinished record before that
+// record is parked. It limits how many are reread after a crash.
 const maxUncommitted = 10_000
 
-// A partition is one that this member owns, from its assignment until it is revoked.
+// A partition tracks the progress in a partition while it is assigned to this consumer.
 type partition struct {
 	owned      context.Context
 	disown     context.CancelFunc
-	unfinished list.List       // of *receipt, in the order of the log
-	next       kgo.EpochOffset // behind the last record that was received
+	unfinished list.List       // of *receipt, in offset order
+	next       kgo.EpochOffset // the offset after the last received record
 	received   int64
-	stalled    error // why no more is fetched of it
+	stalled    error // why fetching has stopped, or nil
 }
 
 type receipt struct {
 	source    *source
 	partition *partition
 	record    *kgo.Record
-	place     string
+	id        string
 	element   *list.Element
-	resume    kgo.EpochOffset // from where it is read again
-	number    int64           // among its partition's received
+	resume    kgo.EpochOffset // the offset to commit while this is the first unfinished record
+	number    int64           // position among the records received from the partition
 }
 
-// own is called with s.mu held.
+// own returns a partition's state, creating it if necessary. s.mu must be held.
 func (s *source) own(id int32) *partition {
 	p := s.partitions[id]
 	if p == nil {
@@ -50,20 +50,20 @@ func (s *source) own(id int32) *partition {
 	return p
 }
 
-// stall remembers what the client says only once. Where the next batch begins may not be known yet.
+// stall records that an oversized batch blocks a partition, because the client reports this
+// only once. next describes the offset of the following batch.
 func (s *source) stall(id int32, at int64, next string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.partitions[id]
-	if p == nil { // it was lost during the fetch
+	if p == nil { // the partition was reassigned during the fetch
 		return
 	}
-	p.stalled = fmt.Errorf("partition %d stops at offset %d, whose batch unpacks to more than %d MiB, or has too many records or headers: see to its records, "+
-		"wait until the group has committed all before them, stop the consumers, and set the group's offset to %s", id, at, maxBatch>>20, next)
+	p.stalled = fmt.Errorf("partition %d is stalled at offset %d, because the batch there decompresses to more than %d MiB or has too many records or headers; "+"handle its records manually, wait until all earlier records are committed, stop the consumers, and set the group's offset to %s", id, at, maxBatch>>20, next)
 }
 
-// A stallLog hears of a stall as the batch is fetched: the error of it waits for a poll, and a
-// rebalance before that drops it.
+// A stallLog detects oversized batches from the client's log. The error is also returned by
+// the next poll, but a rebalance before that poll would discard it.
 type stallLog struct{ *source }
 
 func (stallLog) Level() kgo.LogLevel { return kgo.LogLevelError }
@@ -154,7 +154,7 @@ func (s *source) committed(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response 
 	s.commitFailed(err)
 }
 
-// commitFailed is silent about what every rebalance brings.
+// commitFailed reports a commit error, unless it is a normal result of a rebalance.
 func (s *source) commitFailed(err error) {
 	if err != nil && !errors.Is(err, kerr.RebalanceInProgress) && !errors.Is(err, kerr.IllegalGeneration) {
 		s.report(fmt.Errorf("committing offsets: %w", err))

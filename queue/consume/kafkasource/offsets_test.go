@@ -13,7 +13,7 @@ func TestStallOfALostPartitionIsIgnored(t *testing.T) {
 	s.assigned(t.Context(), nil, partitions)
 	s.stall(0, 7, "8")
 	if s.Stalled() == nil {
-		t.Error("that of its own is ignored")
+		t.Error("a stall in an assigned partition was ignored")
 	}
 	s.lost(t.Context(), nil, partitions)
 	s.stall(0, 7, "8")

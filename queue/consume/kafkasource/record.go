@@ -18,17 +18,18 @@ import (
 	"oncegate/queue/consume"
 )
 
-// placeHeader is a dead letter's, and says where its record was first.
-const placeHeader = "oncegate-original-message"
+// idHeader contains the original message ID of a dead letter.
+const idHeader = "oncegate-original-message"
 
-// maxPlace is more than any place has: a topic's name has 249 bytes at most.
-const maxPlace = 400
+// maxID is longer than any valid message ID. Topic names have at most 249 bytes.
+const maxID = 400
 
-// placeOf names a record. Offsets come again, in a topic that was made anew and after an
-// unclean election, so its place has the topic's ID and the record's time too.
-func (s *source) placeOf(topicID [16]byte, record *kgo.Record) string {
-	first := lastHeader(record, placeHeader)
-	if strings.HasPrefix(first, s.Topic+"/") && len(first) <= maxPlace &&
+// idOf returns a record's message ID, or the original ID if it is a requeued dead letter.
+// The ID includes the topic ID and timestamp, because offsets are reused after a topic is
+// recreated or after an unclean leader election.
+func (s *source) idOf(topicID [16]byte, record *kgo.Record) string {
+	first := lastHeader(record, idHeader)
+	if strings.HasPrefix(first, s.Topic+"/") && len(first) <= maxID &&
 		consume.HasFingerprint(lastHeader(record, consume.FingerprintHeader), first, partsOf(record)) {
 		return first
 	}
@@ -36,7 +37,8 @@ func (s *source) placeOf(topicID [16]byte, record *kgo.Record) string {
 		base64.RawURLEncoding.EncodeToString(topicID[:]), record.Timestamp.UnixMilli())
 }
 
-// lastHeader returns the latest value of a header: each dead letter appends its own.
+// lastHeader returns the last value of a header. A record that was dead-lettered repeatedly
+// has several.
 func lastHeader(record *kgo.Record, name string) string {
 	for _, h := range slices.Backward(record.Headers) {
 		if h.Key == name {
@@ -60,9 +62,9 @@ func partsOf(record *kgo.Record) []consume.Header {
 
 func (s *source) message(topicID [16]byte, r *receipt) *consume.Message {
 	record := r.record
-	r.place = s.placeOf(topicID, record)
+	r.id = s.idOf(topicID, record)
 	m := &consume.Message{
-		Receipt: r, Place: r.place, Owned: r.partition.owned,
+		Receipt: r, ID: r.id, Owned: r.partition.owned,
 		Key: record.Key, Headers: headersOf(record), Body: record.Value, Tombstone: record.Value == nil,
 	}
 	switch {
@@ -71,7 +73,7 @@ func (s *source) message(topicID [16]byte, r *receipt) *consume.Message {
 	case s.Order == config.KafkaOrderKey && len(record.Key) > 0:
 		m.Object = consume.ObjectName(record.Key)
 	}
-	// Confluent's wire format: a zero, and the schema's ID.
+	// Confluent's wire format starts with a zero byte and a four-byte schema ID.
 	if len(record.Value) >= 5 && record.Value[0] == 0 {
 		m.SchemaID = strconv.FormatUint(uint64(binary.BigEndian.Uint32(record.Value[1:])), 10)
 	}
@@ -101,15 +103,15 @@ func (r *receipt) send(ctx context.Context, reason string) error {
 	if errors.Is(err, kerr.UnknownTopicID) {
 		s.report(s.replaceProducer(producer))
 	}
-	if next := s.producer.Load(); err != nil && next != producer { // replaced here, or for another record
+	if next := s.producer.Load(); err != nil && next != producer { // this call or a concurrent one replaced the producer
 		return produce(ctx, next, r.deadLetter(reason))
 	}
 	return err
 }
 
-// replaceProducer follows a topic that was deleted or made anew. To purge it from the old client
-// would number batches from 0 again, which a broker that still has the topic takes for
-// repetitions: it acknowledges them, and stores nothing.
+// replaceProducer creates a new producer after the topic was deleted or recreated. Purging
+// the topic from the old client is unsafe, because it resets sequence numbers. A broker that
+// still has the topic would acknowledge new batches as duplicates without storing them.
 func (s *source) replaceProducer(old *kgo.Client) error {
 	next, err := s.newProducer()
 	if err != nil {
@@ -123,7 +125,7 @@ func (s *source) replaceProducer(old *kgo.Client) error {
 	return nil
 }
 
-// produce ends with ctx, as ProduceSync does not once a record is on its way.
+// produce is like ProduceSync, but returns when ctx ends even if the record has been sent.
 func produce(ctx context.Context, producer *kgo.Client, record *kgo.Record) error {
 	result := make(chan error, 1)
 	producer.Produce(ctx, record, func(_ *kgo.Record, err error) { result <- err })
@@ -135,7 +137,8 @@ func produce(ctx context.Context, producer *kgo.Client, record *kgo.Record) erro
 	}
 }
 
-// deadLetter has the headers of Spring's DeadLetterPublishingRecoverer, which tools know.
+// deadLetter builds a dead letter with the same headers as Spring's
+// DeadLetterPublishingRecoverer, so that existing tools can read it.
 func (r *receipt) deadLetter(reason string) *kgo.Record {
 	s, record := r.source, r.record
 	return &kgo.Record{Topic: s.DeadLetter, Key: record.Key, Value: record.Value, Headers: slices.Concat(record.Headers, []kgo.RecordHeader{
@@ -145,7 +148,7 @@ func (r *receipt) deadLetter(reason string) *kgo.Record {
 		{Key: "kafka_dlt-original-timestamp", Value: binary.BigEndian.AppendUint64(nil, uint64(record.Timestamp.UnixMilli()))},
 		{Key: "kafka_dlt-original-consumer-group", Value: []byte(s.Group)},
 		{Key: "kafka_dlt-exception-message", Value: []byte(reason)},
-		{Key: placeHeader, Value: []byte(r.place)},
-		{Key: consume.FingerprintHeader, Value: []byte(consume.Fingerprint(r.place, partsOf(record)))},
+		{Key: idHeader, Value: []byte(r.id)},
+		{Key: consume.FingerprintHeader, Value: []byte(consume.Fingerprint(r.id, partsOf(record)))},
 	})}
 }

@@ -11,25 +11,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// usualRatio is how many times its size a batch may unpack to and be bounded by fetchBytes alone.
+// usualRatio is the highest compression ratio at which fetchBytes alone is a sufficient
+// memory limit.
 const usualRatio = 32
 
 const (
-	// What the client allocates for each, however empty, and a message for its copies of a header.
+	// Fixed memory costs in bytes: per record and per header in the client, and for our
+	// copies of a header.
 	recordSize, headerSize, headerCopies = 168, 40, 72
-	// The copies count beyond manyHeaders in a record: few records are copied at a time.
+	// Header copies are counted only beyond manyHeaders per record, because few records are
+	// copied at a time.
 	manyHeaders = 1 << 10
-	// maxOverhead is what 130,000 records with 20 headers each take, more than fit the 1 MiB that
-	// brokers allow a packed batch by default. It is apart from maxBatch, which they may fill too.
+	// maxOverhead limits the fixed costs of a batch, in addition to maxBatch. It allows
+	// 130,000 records with 20 headers each, which is more than fit into Kafka's default 1
+	// MiB batch.
 	maxOverhead = 128 << 20
 )
 
-var errNoRoom = errors.New("no room to unpack a batch")
+var errMemoryLimit = errors.New("not enough memory to decompress the batch now")
 
-// An unpacker bounds the memory of batches that unpack to more, since the client unpacks all of
-// a fetch at once. The client keeps what precedes a batch that is refused, and fetches that again.
+// An unpacker limits the memory used by highly compressed batches, because the client
+// decompresses a whole fetch at once. If a batch is rejected, the client keeps the earlier
+// batches and fetches that one again.
 type unpacker struct {
-	kgo.Decompressor // which bounds one batch
+	kgo.Decompressor // limits the size of one batch
 
 	held atomic.Int64 // bytes
 }
@@ -47,23 +52,24 @@ func (u *unpacker) Decompress(packed []byte, codec kgo.CompressionCodecType) ([]
 	if size <= usualRatio*int64(len(packed)) {
 		return batch, nil
 	}
-	// Only the collector knows when the last of a batch's records is let go, wherever that is.
+	// Only the garbage collector knows when all records of a batch are unreachable.
 	if u.held.Add(size)-size >= maxBatch {
 		u.held.Add(-size)
 		runtime.GC()
-		return nil, errNoRoom
+		return nil, errMemoryLimit
 	}
 	runtime.AddCleanup(&batch[0], func(size int64) { u.held.Add(-size) }, size)
 	return batch, nil
 }
 
-// An unpacker is a pool that keeps nothing: with one, the client has each record's Context hold on
-// to its batch, which a record without key and value would not.
+// GetDecompressBytes and PutDecompressBytes implement a pool that does nothing. When a pool
+// is set, each record's Context references its batch. This keeps the batch counted even if
+// its records have no key or value.
 func (*unpacker) GetDecompressBytes([]byte, kgo.CompressionCodecType) []byte { return nil }
 func (*unpacker) PutDecompressBytes([]byte)                                  {}
 
-// overheadOf returns the memory that a batch's records take beside its bytes. It reads as far as
-// the client will, and so nothing of the formats before Kafka 0.11.
+// overheadOf estimates the memory that a batch's records need in addition to its bytes. It
+// does not parse message formats before Kafka 0.11.
 func overheadOf(batch []byte) (size int64) {
 	for records := (kbin.Reader{Src: batch}); ; {
 		r := kbin.Reader{Src: records.VarintBytes()}
@@ -80,7 +86,7 @@ func overheadOf(batch []byte) (size int64) {
 	}
 }
 
-// detach copies a record out of its batch, which it would keep in memory for as long as it waits.
+// detach copies a record, so that a waiting message does not keep its whole batch in memory.
 func detach(record *kgo.Record) *kgo.Record {
 	own := *record
 	own.Context = nil

@@ -15,7 +15,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-func TestUnpackerHasRoomForUsualBatchesAlways(t *testing.T) {
+func TestUnpackerLimitsOnlyHighlyCompressedBatches(t *testing.T) {
 	u := &unpacker{Decompressor: kgo.DefaultDecompressor()}
 	zstd, err := kgo.DefaultCompressor(kgo.ZstdCompression())
 	if err != nil {
@@ -27,7 +27,7 @@ func TestUnpackerHasRoomForUsualBatchesAlways(t *testing.T) {
 	for i, c := range []struct {
 		packed []byte
 		want   error
-	}{{zeros, nil}, {zeros, nil}, {zeros, errNoRoom}, {usual, nil}} {
+	}{{zeros, nil}, {zeros, nil}, {zeros, errMemoryLimit}, {usual, nil}} {
 		batch, err := u.Decompress(c.packed, codec)
 		kept = append(kept, batch)
 		if !errors.Is(err, c.want) {
@@ -35,10 +35,10 @@ func TestUnpackerHasRoomForUsualBatchesAlways(t *testing.T) {
 		}
 	}
 	runtime.KeepAlive(kept)
-	testenv.Eventually(t, "there is room again", func() bool { _, err := u.Decompress(zeros, codec); return err == nil })
+	testenv.Eventually(t, "the memory is released", func() bool { _, err := u.Decompress(zeros, codec); return err == nil })
 }
 
-// packed returns a batch of equal records without a key, whose headers are empty.
+// packed returns a compressed batch of identical records with no key and empty headers.
 func packed(t *testing.T, records, headers int, value []byte) []byte {
 	record := (&kmsg.Record{Value: value, Headers: make([]kmsg.Header, headers)}).AppendTo(nil)[1:] // without its length
 	zstd, err := kgo.DefaultCompressor(kgo.ZstdCompression())
@@ -54,12 +54,12 @@ func TestUnpackerCountsRecordsAndHeaders(t *testing.T) {
 		records, headers, size int
 		want, again            error
 	}{
-		"as many as librdkafka sends": {10_000, 20, 100, nil, nil},
-		"ten times as many":           {100_000, 20, 100, nil, errNoRoom},
-		"full to the brim":            {maxBatch / 1024, 10, 990, nil, errNoRoom},
-		"too many records":            {1 << 20, 0, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
-		"too many headers":            {1 << 16, 64, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
-		"too many to copy":            {1, 2 << 20, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
+		"largest librdkafka batch":       {10_000, 20, 100, nil, nil},
+		"ten times the librdkafka limit": {100_000, 20, 100, nil, errMemoryLimit},
+		"maximum decompressed size":      {maxBatch / 1024, 10, 990, nil, errMemoryLimit},
+		"too many records":               {1 << 20, 0, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
+		"too many headers":               {1 << 16, 64, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
+		"too many headers in one record": {1, 2 << 20, 0, kgo.ErrMaxDecompress, kgo.ErrMaxDecompress},
 	} {
 		u, batch := &unpacker{Decompressor: kgo.DefaultDecompressor()}, packed(t, c.records, c.headers, make([]byte, c.size))
 		first, err := u.Decompress(batch, kgo.CodecZstd)
@@ -70,7 +70,7 @@ func TestUnpackerCountsRecordsAndHeaders(t *testing.T) {
 	}
 }
 
-func TestRecordThatWaitsKeepsNoBatch(t *testing.T) {
+func TestWaitingRecordDoesNotRetainBatch(t *testing.T) {
 	batch := make([]byte, 1<<20)
 	held := weak.Make(&batch[0])
 	s := &source{session: t.Context(), partitions: map[int32]*partition{}}
@@ -78,7 +78,7 @@ func TestRecordThatWaitsKeepsNoBatch(t *testing.T) {
 		Context: context.WithValue(t.Context(), s, batch)})
 	runtime.GC()
 	if held.Value() != nil {
-		t.Error("the batch is in memory still")
+		t.Error("the record keeps its batch in memory")
 	}
 	runtime.KeepAlive(r)
 }

@@ -1,7 +1,8 @@
-// Package redissource consumes a Redis stream as a member of a group. It needs Redis 7.
+// Package redissource consumes a Redis stream as a member of a consumer group. It requires
+// Redis 7.
 //
-// An entry stays pending until it is acknowledged. Its holder keeps its idle time short, and
-// whoever finds one idle for longer than the lease takes it over.
+// An entry stays pending until it is acknowledged. Its consumer regularly resets its idle
+// time. If it is idle for longer than the lease, another consumer takes it over.
 package redissource
 
 import (
@@ -20,21 +21,23 @@ import (
 	"oncegate/queue/consume"
 )
 
-// Driver returns the driver.
+// Driver returns the Redis Streams driver.
 func Driver() consume.Driver { return consume.Driver{Check: check, Open: open} }
 
-// block is how long a read waits, and so a drain: the client does not end one with its context.
+// block is the timeout of a blocking read. It is short because the read cannot be canceled
+// during a drain.
 const block = 500 * time.Millisecond
 
 type source struct {
 	*config.RedisStream
 	settings *config.Consumer
 	client   redis.UniversalClient
-	name     string // in the group
+	name     string // our consumer name in the group
 	keeper   *consume.Keeper
 	report   func(error)
 
-	// Receive's: where the search for abandoned entries stands, and when it last ended.
+	// The position of the search for abandoned entries, and when it last finished. Only
+	// Receive uses them.
 	cursor   string
 	searched time.Time
 }
@@ -61,19 +64,21 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 		return nil, err
 	}
 	if old {
-		warnings = append(warnings, "the stream has entries that are older than claims are kept: read again, they would run again; trim it, or raise retention")
+		warnings = append(warnings, "the stream has entries older than the claim retention, which would run twice if "+
+			"they were read again; trim the stream or raise retention")
 	}
-	// Not every user may ask these, and only a cluster has slots.
+	// Ignore errors: the user may lack permission for these commands, and only clusters have
+	// slots.
 	if kind := client.Type(ctx, r.DeadLetter).Val(); kind != "" && kind != "none" && kind != "stream" {
-		warnings = append(warnings, fmt.Sprintf("the key %s is no stream, and takes no dead letter: name another as dead_letter", r.DeadLetter))
+		warnings = append(warnings, fmt.Sprintf("key %s is not a stream, so it cannot store dead letters; set dead_letter to another key", r.DeadLetter))
 	}
 	if client.ClusterKeySlot(ctx, r.Stream).Val() != client.ClusterKeySlot(ctx, r.DeadLetter).Val() {
-		warnings = append(warnings, fmt.Sprintf(`the dead letters are in another slot than the stream, so a failover may lose one whose entry is acknowledged: give dead_letter the stream's hash tag, as in "{%s}:dead"`, hashTag(r.Stream)))
+		warnings = append(warnings, fmt.Sprintf(`the dead-letter stream is in a different cluster slot, so a failover can lose a dead letter; give dead_letter the stream's hash tag, as in "{%s}:dead"`, hashTag(r.Stream)))
 	}
 	return warnings, nil
 }
 
-// hashTag returns the part of a key that says its slot.
+// hashTag returns the part of a key that determines its cluster slot.
 func hashTag(key string) string {
 	_, rest, _ := strings.Cut(key, "{")
 	if tag, _, ok := strings.Cut(rest, "}"); ok && tag != "" {
@@ -82,8 +87,8 @@ func hashTag(key string) string {
 	return key
 }
 
-// outlivesClaims reports whether the stream has an entry whose claim may be gone. A stream has
-// no retention to ask for; an ID begins with its entry's time, unless the publisher chose it.
+// outlivesClaims reports whether the oldest entry is older than the claim retention. Streams
+// have no retention setting, so it uses the timestamp in the entry's ID.
 func outlivesClaims(ctx context.Context, client redis.UniversalClient, c *config.Consumer) (bool, error) {
 	oldest, err := client.XRangeN(ctx, c.Redis.Stream, "-", "+", 1).Result()
 	if len(oldest) == 0 {
@@ -94,8 +99,8 @@ func outlivesClaims(ctx context.Context, client redis.UniversalClient, c *config
 	return err == nil && c.MaxBrokerRetention > 0 && time.Since(time.UnixMilli(ms)) > c.MaxBrokerRetention, nil
 }
 
-// pruneMembers removes the names that earlier processes left in the group. It is a script
-// because removing one that has been handed an entry meanwhile would lose that entry.
+// pruneMembers removes idle consumers left by earlier processes. It is a script so that it
+// is atomic: deleting a consumer that has just received an entry would lose that entry.
 const pruneMembers = `
 for _, fields in ipairs(redis.call('XINFO', 'CONSUMERS', KEYS[1], ARGV[1])) do
   local member = {}
@@ -127,7 +132,8 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 	return s, nil
 }
 
-// ensureGroup asks first: a Redis that is full refuses to make even a group that exists.
+// ensureGroup creates the group if it is missing. It checks first, because XGROUP CREATE
+// fails at maxmemory even if the group exists.
 func (s *source) ensureGroup(ctx context.Context) error {
 	for _, group := range s.client.XInfoGroups(ctx, s.Stream).Val() {
 		if group.Name == s.Group {
@@ -140,14 +146,16 @@ func (s *source) ensureGroup(ctx context.Context) error {
 	return nil
 }
 
-// groupIsGone ends the session, so that the next makes the group at the oldest entry, unless
-// that would run entries again.
-func (s *source) groupIsGone(ctx context.Context, cause error) error {
+// handleMissingGroup ends the session, so that the next one recreates the group at the
+// oldest entry. If that could run old entries twice, it returns an error for the operator
+// instead.
+func (s *source) handleMissingGroup(ctx context.Context, cause error) error {
 	switch old, err := outlivesClaims(ctx, s.client, s.settings); {
 	case err != nil:
 		return err
 	case old:
-		return fmt.Errorf("the group %s is gone, and a new one would run entries again that are older than claims are kept: make it with XGROUP CREATE and the ID after which it is to go on, or trim the stream", s.Group)
+		return fmt.Errorf("consumer group %s no longer exists, and recreating it would rerun entries whose claims have expired; "+
+			"run XGROUP CREATE with the ID of the last processed entry, or trim the stream", s.Group)
 	}
 	return fmt.Errorf("%w: %w", consume.ErrSessionOver, cause)
 }
@@ -163,7 +171,7 @@ func (s *source) Receive(ctx context.Context, n int) (messages []*consume.Messag
 	}
 	entries, err := read(ctx, int64(n))
 	if redis.HasErrorPrefix(err, "NOGROUP") {
-		err = s.groupIsGone(ctx, err)
+		err = s.handleMissingGroup(ctx, err)
 	}
 	for _, entry := range entries {
 		if s.keeper.Hold(entry.ID) {
@@ -191,7 +199,7 @@ func (s *source) readAbandoned(ctx context.Context, n int64) ([]redis.XMessage, 
 		Stream: s.Stream, Group: s.Group, Consumer: s.name, MinIdle: s.settings.Visibility, Start: s.cursor, Count: n,
 	}).Result()
 	if err != nil {
-		s.searched = time.Now() // new entries are read all the same
+		s.searched = time.Now() // do not let this error block new entries
 		return nil, err
 	}
 	s.cursor = cursor
@@ -199,12 +207,12 @@ func (s *source) readAbandoned(ctx context.Context, n int64) ([]redis.XMessage, 
 		s.searched = time.Now()
 	}
 	if len(deleted) > 0 {
-		s.report(fmt.Errorf("%d entries, from %s on, were trimmed from the stream before they were acknowledged, and may never have run", len(deleted), deleted[0]))
+		s.report(fmt.Errorf("%d entries, starting at %s, were trimmed from the stream before they were acknowledged, and may never have run", len(deleted), deleted[0]))
 	}
 	return entries, nil
 }
 
-// setIdle counts as no delivery, for its JUSTID.
+// setIdle sets the idle time of entries. JUSTID prevents this from counting as a delivery.
 func (s *source) setIdle(ctx context.Context, ids []string, idle time.Duration) error {
 	command := []any{"xclaim", s.Stream, s.Group, s.name, 0}
 	for _, id := range ids {

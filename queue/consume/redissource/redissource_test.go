@@ -1,3 +1,5 @@
+//go:build integration
+
 package redissource
 
 import (
@@ -15,23 +17,23 @@ import (
 	"oncegate/queue/consume"
 )
 
-// A rig is the stream s, whose claims are kept for an hour.
-type rig struct {
+// A fixture is a Redis server with a stream named "s" and a claim retention of one hour.
+type fixture struct {
 	t        *testing.T
 	client   *redis.Client
 	settings config.Consumer
 }
 
-func newRig(t *testing.T, directives ...string) *rig {
+func newFixture(t *testing.T, directives ...string) *fixture {
 	server := testenv.Redis(t, directives...)
 	client := redis.NewClient(&redis.Options{Addr: server.Addr, ReadTimeout: testenv.WaitLimit})
 	t.Cleanup(func() { client.Close() })
-	return &rig{t, client, config.Consumer{
+	return &fixture{t, client, config.Consumer{
 		Redis: &config.RedisStream{URL: server.URL, Stream: "s", Group: "g", DeadLetter: "s:dead"}, Visibility: time.Minute, MaxBrokerRetention: time.Hour,
 	}}
 }
 
-func (r *rig) do(command string) {
+func (r *fixture) do(command string) {
 	r.t.Helper()
 	var args []any
 	for word := range strings.FieldsSeq(command) {
@@ -42,7 +44,7 @@ func (r *rig) do(command string) {
 	}
 }
 
-func (r *rig) open() consume.Source {
+func (r *fixture) open() consume.Source {
 	r.t.Helper()
 	source, err := open(r.t.Context(), &r.settings, func(error) {})
 	if err != nil {
@@ -52,32 +54,32 @@ func (r *rig) open() consume.Source {
 	return source
 }
 
-func (r *rig) awaitEntry(source consume.Source) {
+func (r *fixture) awaitEntry(source consume.Source) {
 	r.t.Helper()
-	testenv.Eventually(r.t, "an entry comes", func() bool {
+	testenv.Eventually(r.t, "an entry is received", func() bool {
 		messages, _ := source.Receive(r.t.Context(), 1)
 		return len(messages) > 0
 	})
 }
 
-func TestGroupThatVanishes(t *testing.T) {
+func TestDeletedGroup(t *testing.T) {
 	for name, c := range map[string]struct {
 		id        string
 		retention time.Duration
-		madeAgain bool
+		recreated bool
 	}{
-		"claims are kept":   {"*", time.Hour, true},
-		"claims are gone":   {"1-1", time.Hour, false},
-		"which is accepted": {"1-1", 0, true},
+		"claims are kept":                              {"*", time.Hour, true},
+		"claims have expired":                          {"1-1", time.Hour, false},
+		"claims have expired but the risk is accepted": {"1-1", 0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
+			r := newFixture(t)
 			r.settings.MaxBrokerRetention = c.retention
 			r.do("xadd s " + c.id + " a b")
 			source := r.open()
 			r.awaitEntry(source)
 			r.do("xgroup destroy s g")
-			if _, err := source.Receive(t.Context(), 1); err == nil || errors.Is(err, consume.ErrSessionOver) != c.madeAgain {
+			if _, err := source.Receive(t.Context(), 1); err == nil || errors.Is(err, consume.ErrSessionOver) != c.recreated {
 				t.Fatal(err)
 			}
 			r.do("xgroup create s g $")
@@ -87,10 +89,10 @@ func TestGroupThatVanishes(t *testing.T) {
 	}
 }
 
-func TestGroupThatCannotBeMadeButExists(t *testing.T) {
+func TestExistingGroupNeedsNoCreate(t *testing.T) {
 	for _, command := range []string{"config set maxmemory 1", "acl setuser default -xgroup"} {
 		t.Run(command, func(t *testing.T) {
-			r := newRig(t)
+			r := newFixture(t)
 			r.do("xadd s * a b")
 			r.do("xgroup create s g 0")
 			r.do(command)
@@ -100,17 +102,17 @@ func TestGroupThatCannotBeMadeButExists(t *testing.T) {
 }
 
 func TestCheckOfDeadLetters(t *testing.T) {
-	single := newRig(t)
+	single := newFixture(t)
 	single.do("set text a")
 	single.do("xadd letters * a b")
-	cluster := newRig(t, "cluster-enabled yes", fmt.Sprint("cluster-port ", testenv.Port(t)))
+	cluster := newFixture(t, "cluster-enabled yes", fmt.Sprint("cluster-port ", testenv.Port(t)))
 	cluster.do("cluster addslotsrange 0 16383")
-	testenv.Eventually(t, "the cluster serves", func() bool { return cluster.client.Type(t.Context(), "s").Err() == nil })
+	testenv.Eventually(t, "the cluster is ready", func() bool { return cluster.client.Type(t.Context(), "s").Err() == nil })
 	for _, c := range []struct {
-		*rig
+		*fixture
 		key, want string
 	}{
-		{single, "s:dead", ""}, {single, "letters", ""}, {single, "text", "no stream"},
+		{single, "s:dead", ""}, {single, "letters", ""}, {single, "text", "not a stream"},
 		{cluster, "s:dead", `"{s}:dead"`}, {cluster, "{s}:dead", ""},
 	} {
 		c.settings.Redis.DeadLetter = c.key

@@ -18,10 +18,10 @@ import (
 
 func (s *source) message(in *types.Message) *consume.Message {
 	r := receipt{s, aws.ToString(in.ReceiptHandle)}
-	m := &consume.Message{Receipt: r, Place: aws.ToString(in.MessageId), Key: []byte(in.Attributes["MessageGroupId"]), Body: []byte(aws.ToString(in.Body))}
-	m.Deliveries, _ = strconv.Atoi(in.Attributes["ApproximateReceiveCount"]) // 0 is: not known
-	if most := s.maxReceives.Load(); most > 0 {
-		m.Receipt = redrivenReceipt{r, int64(m.Deliveries) >= most}
+	m := &consume.Message{Receipt: r, ID: aws.ToString(in.MessageId), Key: []byte(in.Attributes["MessageGroupId"]), Body: []byte(aws.ToString(in.Body))}
+	m.Deliveries, _ = strconv.Atoi(in.Attributes["ApproximateReceiveCount"]) // 0 means unknown
+	if limit := s.maxReceives.Load(); limit > 0 {
+		m.Receipt = redrivenReceipt{r, int64(m.Deliveries) >= limit}
 	}
 	if s.fifo() {
 		m.Object = consume.ObjectName(m.Key)
@@ -36,18 +36,18 @@ func (s *source) message(in *types.Message) *consume.Message {
 	return m
 }
 
-// unwrap makes of an SNS notification what was published. SNS may deliver that twice, which
-// are two messages to SQS, with one ID of SNS's.
+// unwrap extracts the published message from an SNS notification. It uses the SNS message
+// ID, because duplicates from SNS have different SQS IDs.
 func unwrap(m *consume.Message) {
 	var n struct {
 		Type, MessageID, TopicArn, Message string
 		MessageAttributes                  map[string]struct{ Value string }
 	}
 	if json.Unmarshal(m.Body, &n) != nil || n.Type != "Notification" || n.MessageID == "" || len(n.MessageID) > 100 {
-		m.Fault = errors.New("the message is no SNS notification; with raw message delivery, leave unwrap out")
+		m.Err = errors.New("the message is not an SNS notification; remove the unwrap setting if the subscription uses raw message delivery")
 		return
 	}
-	m.Place, m.Body = "sns/"+n.MessageID, []byte(n.Message)
+	m.ID, m.Body = "sns/"+n.MessageID, []byte(n.Message)
 	m.Headers = append(m.Headers, consume.Header{Name: "X-Amz-Sns-Topic-Arn", Value: n.TopicArn})
 	for _, name := range slices.Sorted(maps.Keys(n.MessageAttributes)) {
 		m.Headers = append(m.Headers, consume.Header{Name: name, Value: n.MessageAttributes[name].Value})
@@ -76,6 +76,6 @@ func (r redrivenReceipt) Redrive(ctx context.Context, delay time.Duration) (last
 		delay = 0
 	}
 	r.source.keeper.Forget(r.handle)
-	r.source.report(r.source.hide(ctx, delay, r.handle)) // else it comes when its visibility timeout is over
+	r.source.report(r.source.hide(ctx, delay, r.handle)) // on failure, the message returns after its visibility timeout
 	return r.last
 }

@@ -1,8 +1,8 @@
-// Package sqssource consumes an SQS queue, with AWS's SDK and its chain of credentials.
+// Package sqssource consumes an Amazon SQS queue, using the AWS SDK's default credentials.
 //
-// SQS counts every receive as a try. So a message that only has to wait is kept invisible,
-// and one is given back only when an attempt has failed; the queue's redrive policy makes the
-// dead letters, which its console can then move back.
+// SQS counts every receive as a try. A message that is only waiting therefore stays
+// invisible, and is returned to the queue only after a failed attempt. The queue's redrive
+// policy creates the dead letters, so they can be requeued from the AWS console.
 package sqssource
 
 import (
@@ -24,10 +24,10 @@ import (
 	"oncegate/queue/consume"
 )
 
-// Driver returns the driver.
+// Driver returns the SQS driver.
 func Driver() consume.Driver { return consume.Driver{Check: check, Open: open} }
 
-// The most that SQS allows.
+// The maximum values that SQS allows.
 const (
 	maxBatch = 10
 	longPoll = 20 * time.Second
@@ -37,7 +37,7 @@ type source struct {
 	*config.Consumer
 	client    *sqs.Client
 	retention time.Duration
-	// maxReceives is the redrive policy's, when it was last read; 0: there is none.
+	// maxReceives is the last known maxReceiveCount, or 0 if there is no redrive policy.
 	maxReceives atomic.Int64
 	keeper      *consume.Keeper
 	report      func(error)
@@ -61,14 +61,15 @@ func connect(ctx context.Context, c *config.Consumer) (*source, error) {
 	}
 	if text := attributes["MessageRetentionPeriod"]; text != "" {
 		if s.retention, err = time.ParseDuration(text + "s"); err != nil {
-			return nil, fmt.Errorf("the queue's retention: %w", err)
+			return nil, fmt.Errorf("parsing the queue's retention period: %w", err)
 		}
 	}
 	return s, nil
 }
 
-// attributes notes the redrive policy each time: a message that is given back to a queue which
-// has lost it would come again until its retention is over, and then be gone.
+// attributes reads the queue's attributes and refreshes maxReceives. If we missed the
+// removal of the redrive policy, a failing message would be redelivered until it expired and
+// was lost.
 func (s *source) attributes(ctx context.Context) (map[string]string, error) {
 	out, err := s.client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 		QueueUrl: &s.SQS.URL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll},
@@ -78,12 +79,12 @@ func (s *source) attributes(ctx context.Context) (map[string]string, error) {
 	}
 	var maxReceives int64
 	if text := out.Attributes["RedrivePolicy"]; text != "" {
-		var policy struct{ MaxReceiveCount json.Number } // which comes with and without quotes
+		var policy struct{ MaxReceiveCount json.Number } // SQS may send a number or a string
 		if err = json.Unmarshal([]byte(text), &policy); err == nil {
 			maxReceives, err = policy.MaxReceiveCount.Int64()
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the queue's redrive policy: %w", err)
+			return nil, fmt.Errorf("parsing the queue's redrive policy: %w", err)
 		}
 	}
 	s.maxReceives.Store(maxReceives)
@@ -96,9 +97,9 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 	case err != nil:
 		return nil, err
 	case s.maxReceives.Load() == 0:
-		warnings = append(warnings, "the queue has no redrive policy: what would be a dead letter is parked; give it a dead-letter queue")
+		warnings = append(warnings, "the queue has no redrive policy, so dead letters will be parked in the inbox; configure a dead-letter queue in SQS")
 	case s.maxReceives.Load() < 3:
-		warnings = append(warnings, "the redrive policy's maxReceiveCount is below 3: a restart may make dead letters of messages that were never tried")
+		warnings = append(warnings, "the redrive policy's maxReceiveCount is below 3, so a restart can dead-letter messages that were never tried; raise it")
 	}
 	return warnings, consume.CheckRetention(c, s.retention)
 }
@@ -119,8 +120,8 @@ func open(ctx context.Context, c *config.Consumer, report func(error)) (consume.
 
 func (s *source) fifo() bool { return strings.HasSuffix(s.SQS.URL, ".fifo") }
 
-// Limits takes a FIFO queue's messages singly. Then SQS hands out no other of the group, and
-// none has to be given back, at the cost of a try, because the one before it failed.
+// Limits receives one message at a time from FIFO queues. SQS then withholds the rest of the
+// message group, so a failure does not use up tries of the following messages.
 func (s *source) Limits() consume.Limits {
 	batch := maxBatch
 	if s.fifo() {
@@ -170,12 +171,12 @@ func (s *source) delete(ctx context.Context, handles []string) error {
 	return err
 }
 
-// hide makes messages invisible for a time from now on.
+// hide sets the visibility timeout of messages to d.
 func (s *source) hide(ctx context.Context, d time.Duration, handles ...string) error {
 	in := &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &s.SQS.URL}
 	for i := range handles {
 		in.Entries = append(in.Entries, types.ChangeMessageVisibilityBatchRequestEntry{
-			Id: new(strconv.Itoa(i)), ReceiptHandle: &handles[i], VisibilityTimeout: max(1, seconds(d)), // the SDK leaves a zero out
+			Id: new(strconv.Itoa(i)), ReceiptHandle: &handles[i], VisibilityTimeout: max(1, seconds(d)), // the SDK would omit a zero
 		})
 	}
 	out, err := s.client.ChangeMessageVisibilityBatch(ctx, in)
@@ -183,7 +184,7 @@ func (s *source) hide(ctx context.Context, d time.Duration, handles ...string) e
 		return err
 	}
 	for _, failed := range out.Failed {
-		if !failed.SenderFault { // that is: deleted meanwhile, or another's by now
+		if !failed.SenderFault { // SenderFault means that the message was deleted or has another consumer
 			return fmt.Errorf("changing a message's visibility: %s", aws.ToString(failed.Code))
 		}
 	}

@@ -17,22 +17,22 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// A rig is both sides of a consumer, and notes what each is asked. A message's body is its
-// name, and what stands before a slash in it its object.
-type rig struct {
+// A fixture is a fake Source and Handler that records the calls to both. A message's body is
+// its name, and any text before a slash is its object.
+type fixture struct {
 	t *testing.T
 	Consumers
 	queue     config.Queue
 	limits    Limits
-	requested atomic.Int64 // for how many messages, last
+	requested atomic.Int64 // the n of the last Receive call
 	backlog   chan *Message
 	breaks    chan error
 	stalls    atomic.Bool
-	// answer says how the nth try of a message ends, from 1.
-	answer                 func(name string, n int) Verdict
+	// response returns the verdict of a message's nth try, counting from 1.
+	response               func(name string, n int) Verdict
 	parkErr, deadLetterErr error
 
-	// writeTime is how long a claim takes, and a settle.
+	// writeTime is the simulated duration of each store write.
 	writeTime        time.Duration
 	claims, requests gauge
 
@@ -40,15 +40,15 @@ type rig struct {
 	events []string
 }
 
-func inRig(t *testing.T, test func(*rig)) {
+func withFixture(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{t: t, backlog: make(chan *Message, 1000), breaks: make(chan error), answer: inTurn(Done), queue: config.Queue{
-			Route:    &config.Route{Name: "enrol", Provider: "rig"},
+		r := &fixture{t: t, backlog: make(chan *Message, 1000), breaks: make(chan error), response: sequence(Done), queue: config.Queue{
+			Route:    &config.Route{Name: "enrol", Provider: "fake"},
 			Consumer: config.Consumer{Kafka: &config.Kafka{Tombstones: "skip"}, Concurrency: 2, Tries: 3, Backoff: time.Second, ParkAfter: 10 * time.Minute},
 		}}
-		r.limits = Limits{Window: rigWindow, Batch: 1, Receivers: 1}
+		r.limits = Limits{Window: fixtureWindow, Batch: 1, Receivers: 1}
 		r.Handler, r.Log = r, slog.New(slog.DiscardHandler)
-		r.Drivers = map[string]Driver{"rig": {
+		r.Drivers = map[string]Driver{"fake": {
 			Check: func(context.Context, *config.Consumer) ([]string, error) { return nil, nil },
 			Open:  func(context.Context, *config.Consumer, func(error)) (Source, error) { return r, nil },
 		}}
@@ -57,13 +57,13 @@ func inRig(t *testing.T, test func(*rig)) {
 	})
 }
 
-// inTurn answers with the verdicts, and then with the last.
-func inTurn(verdicts ...Verdict) func(string, int) Verdict {
+// sequence returns the verdicts in order, and then repeats the last one.
+func sequence(verdicts ...Verdict) func(string, int) Verdict {
 	return func(_ string, n int) Verdict { return verdicts[min(n, len(verdicts))-1] }
 }
 
-func (r *rig) publish(name string) *Message {
-	m := &Message{Receipt: rigReceipt{r, name}, Place: name, Body: []byte(name)}
+func (r *fixture) publish(name string) *Message {
+	m := &Message{Receipt: fixtureReceipt{r, name}, ID: name, Body: []byte(name)}
 	if object, _, ok := strings.Cut(name, "/"); ok {
 		m.Object = object
 	}
@@ -71,16 +71,16 @@ func (r *rig) publish(name string) *Message {
 	return m
 }
 
-// runFor consumes by r.queue as it is now.
-func (r *rig) runFor(d time.Duration) fleet.Queue {
+// runFor reloads r.queue, lets d pass, and returns the queue's status.
+func (r *fixture) runFor(d time.Duration) fleet.Queue {
 	r.Reload([]*config.Queue{new(r.queue)})
 	time.Sleep(d)
 	synctest.Wait()
 	return r.Status()[0]
 }
 
-// note returns how often the event has been noted.
-func (r *rig) note(event string) (n int) {
+// note records an event and returns how often it has occurred.
+func (r *fixture) note(event string) (n int) {
 	r.noted.Lock()
 	defer r.noted.Unlock()
 	r.events = append(r.events, event)
@@ -93,33 +93,33 @@ func (r *rig) note(event string) (n int) {
 }
 
 // with returns the events that contain a text.
-func (r *rig) with(text string) []string {
+func (r *fixture) with(text string) []string {
 	r.noted.Lock()
 	defer r.noted.Unlock()
 	return slices.DeleteFunc(slices.Clone(r.events), func(e string) bool { return !strings.Contains(e, text) })
 }
 
-func (r *rig) want(text, events string) {
+func (r *fixture) want(text, events string) {
 	r.t.Helper()
 	if got := strings.Join(r.with(text), ", "); got != events {
 		r.t.Errorf(" got %s\nwant %s", got, events)
 	}
 }
 
-const rigWindow = 20
+const fixtureWindow = 20
 
-func (r *rig) Limits() Limits                     { return r.limits }
-func (r *rig) Lag(context.Context) (int64, error) { return int64(len(r.backlog)), nil }
-func (r *rig) Close(context.Context) error        { r.note("close"); return nil }
+func (r *fixture) Limits() Limits                     { return r.limits }
+func (r *fixture) Lag(context.Context) (int64, error) { return int64(len(r.backlog)), nil }
+func (r *fixture) Close(context.Context) error        { r.note("close"); return nil }
 
-func (r *rig) Stalled() error {
+func (r *fixture) Stalled() error {
 	if r.stalls.Load() {
-		return errAway
+		return errUnavailable
 	}
 	return nil
 }
 
-func (r *rig) Receive(ctx context.Context, n int) ([]*Message, error) {
+func (r *fixture) Receive(ctx context.Context, n int) ([]*Message, error) {
 	r.requested.Store(int64(n))
 	select {
 	case m := <-r.backlog:
@@ -133,7 +133,7 @@ func (r *rig) Receive(ctx context.Context, n int) ([]*Message, error) {
 
 const tryTime = 10 * time.Millisecond
 
-func (r *rig) Consume(ctx context.Context, req *Request) Result {
+func (r *fixture) Consume(ctx context.Context, req *Request) Result {
 	name := string(req.Delivery.Body)
 	r.claims.add(1)
 	defer r.claims.add(-1)
@@ -145,7 +145,7 @@ func (r *rig) Consume(ctx context.Context, req *Request) Result {
 	r.requests.add(1)
 	n := r.note("try " + name)
 	time.Sleep(tryTime)
-	verdict := r.answer(name, n)
+	verdict := r.response(name, n)
 	r.requests.add(-1)
 	if verdict == Done {
 		req.Slot.Release()
@@ -153,53 +153,53 @@ func (r *rig) Consume(ctx context.Context, req *Request) Result {
 	return Result{Verdict: verdict, Rejected: strings.HasPrefix(name, "invalid")}
 }
 
-// A gauge counts what is under way.
+// A gauge tracks a current value and its peak.
 type gauge struct {
 	mu        sync.Mutex
-	now, most int
+	now, peak int
 }
 
 func (g *gauge) add(n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.now += n
-	g.most = max(g.most, g.now)
+	g.peak = max(g.peak, g.now)
 }
 
-func (g *gauge) read() (now, most int) {
+func (g *gauge) read() (now, peak int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.now, g.most
+	return g.now, g.peak
 }
 
-func (r *rig) NoneParked(_ string, objects []string) bool {
+func (r *fixture) NoneParked(_ string, objects []string) bool {
 	r.note(fmt.Sprint("ask ", objects))
 	return true
 }
 
-func (r *rig) Park(_ context.Context, req *Request, refused bool) (bool, error) {
-	r.note("park " + string(req.Delivery.Body) + map[bool]string{true: " refused"}[refused])
+func (r *fixture) Park(_ context.Context, req *Request, rejected bool) (bool, error) {
+	r.note("park " + string(req.Delivery.Body) + map[bool]string{true: " rejected"}[rejected])
 	return true, r.parkErr
 }
 
-var errAway = errors.New("away")
+var errUnavailable = errors.New("away")
 
-type rigReceipt struct {
-	rig  *rig
-	name string
+type fixtureReceipt struct {
+	fixture *fixture
+	name    string
 }
 
-func (r rigReceipt) Ack() { r.rig.note("ack " + r.name) }
+func (r fixtureReceipt) Ack() { r.fixture.note("ack " + r.name) }
 
-func (r rigReceipt) DeadLetter(context.Context, string) error {
-	r.rig.note("dead " + r.name)
-	return r.rig.deadLetterErr
+func (r fixtureReceipt) DeadLetter(context.Context, string) error {
+	r.fixture.note("dead " + r.name)
+	return r.fixture.deadLetterErr
 }
 
-type redrivenReceipt struct{ rigReceipt }
+type redrivenReceipt struct{ fixtureReceipt }
 
 func (r redrivenReceipt) Redrive(context.Context, time.Duration) bool {
-	r.rig.note("redrive " + r.name)
+	r.fixture.note("redrive " + r.name)
 	return false
 }
 

@@ -52,42 +52,42 @@ func load(t testing.TB, text string) *config.Config {
 	return c
 }
 
-// A rig is a store and what the replicas before it have in common.
-type rig struct {
-	t      testing.TB
-	config *config.Config
-	store  *memlock.Store
-	away   atomic.Bool // the store is
+// A fixture contains the store and configuration that a test's replicas share.
+type fixture struct {
+	t         testing.TB
+	config    *config.Config
+	store     *memlock.Store
+	storeDown atomic.Bool // simulates a store outage
 
 	mu      sync.Mutex // guards results
 	results []outcome.Result
 }
 
-func newRig(t testing.TB, text string) *rig {
-	return &rig{t: t, config: load(t, text), store: memlock.New()}
+func newFixture(t testing.TB, text string) *fixture {
+	return &fixture{t: t, config: load(t, text), store: memlock.New()}
 }
 
-// bubble runs a test in fake time, in which connections are pipes.
-func bubble(t *testing.T, test func(*testing.T, *rig)) {
-	synctest.Test(t, func(t *testing.T) { test(t, newRig(t, scopes+tokens)) })
+// bubble runs a test with a fake clock and in-memory connections.
+func bubble(t *testing.T, test func(*testing.T, *fixture)) {
+	synctest.Test(t, func(t *testing.T) { test(t, newFixture(t, scopes+tokens)) })
 }
 
-// A replica is a Server, and the listener of its pipes.
+// A replica is a Server with an in-memory listener.
 type replica struct {
 	*Server
 	t      testing.TB
 	pipes  chan net.Conn
 	closed chan struct{}
-	dead   atomic.Bool // nothing of it reaches the store any more
+	dead   atomic.Bool // all of this replica's store calls fail
 	stop   func()
 }
 
-func (r *rig) replica() *replica { return r.flakyReplica(locktest.Each()) }
+func (r *fixture) replica() *replica { return r.flakyReplica(locktest.Each()) }
 
-func (r *rig) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
+func (r *fixture) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
 	p := &replica{t: r.t, pipes: make(chan net.Conn), closed: make(chan struct{})}
 	store := locktest.NewFlaky(r.store, func(c locktest.Call) locktest.Fault {
-		if r.away.Load() || p.dead.Load() {
+		if r.storeDown.Load() || p.dead.Load() {
 			return locktest.Before
 		}
 		return plan(c)
@@ -95,7 +95,7 @@ func (r *rig) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
 	gate := lock.NewGate(batcher.New(store, r.config.StoreTimeout), lock.Options{StoreTimeout: r.config.StoreTimeout})
 	var err error
 	p.Server, err = New(Options{
-		Config: r.config, Gate: gate, StoreUp: func() bool { return !r.away.Load() }, Log: slog.New(slog.DiscardHandler),
+		Config: r.config, Gate: gate, StoreUp: func() bool { return !r.storeDown.Load() }, Log: slog.New(slog.DiscardHandler),
 		Record: func(_ context.Context, o *outcome.Outcome) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -110,7 +110,7 @@ func (r *rig) flakyReplica(plan func(locktest.Call) locktest.Fault) *replica {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		if err := p.Server.Close(ctx); err != nil || p.InFlight() != 0 || gate.InFlight() != 0 {
-			r.t.Errorf("closed with %d places and %d attempts in flight: %v", p.InFlight(), gate.InFlight(), err)
+			r.t.Errorf("closed with %d slots and %d attempts in flight: %v", p.InFlight(), gate.InFlight(), err)
 		}
 		gate.Close(ctx)
 	})
@@ -141,7 +141,7 @@ func (p *replica) dial(context.Context) (net.Conn, error) {
 	}
 }
 
-// A client fails its test where a result is not the one that is wanted.
+// A client wraps claims.Client with helpers that fail the test on an unexpected result.
 type client struct {
 	*claims.Client
 	t testing.TB
@@ -153,9 +153,9 @@ func (p *replica) client() client {
 	return client{c, p.t}
 }
 
-// restarted returns a client whose replica gives way to another after a time. One that is
-// killed answers no call.
-func (r *rig) restarted(after time.Duration, killed bool) client {
+// restarted returns a client whose replica is replaced after the given time. If killed is
+// true, the connection closes without a reply.
+func (r *fixture) restarted(after time.Duration, killed bool) client {
 	old, next := r.replica(), r.replica()
 	c, at := old.client(), time.Now().Add(after)
 	c.Dial = func(ctx context.Context) (net.Conn, error) {
@@ -193,17 +193,17 @@ func (c client) renew(run claims.Reply, by claims.Renewal, want claims.Result) {
 	expect(c.t, c.Renew, claims.RenewRequest{Handle: run.Handle, Renew: by}, want)
 }
 
-func (c client) settle(run claims.Reply, e claims.Ending, want claims.Result) {
+func (c client) settle(run claims.Reply, e claims.Outcome, want claims.Result) {
 	c.t.Helper()
-	expect(c.t, c.Settle, claims.SettleRequest{Handle: run.Handle, Ending: e, Answer: "receipt"}, want)
+	expect(c.t, c.Settle, claims.SettleRequest{Handle: run.Handle, Outcome: e, Response: "receipt"}, want)
 }
 
 func job(scope string, by claims.Renewal) claims.BeginRequest {
 	return claims.BeginRequest{Scope: scope, Key: "k", Renew: by, Holder: "web-1"}
 }
 
-// record reads the claim of job, when all goroutines rest.
-func (r *rig) record(scope string) lock.Record {
+// record waits until all goroutines are idle, then reads the claim for key "k".
+func (r *fixture) record(scope string) lock.Record {
 	synctest.Wait()
 	records, err := r.store.Read(context.Background(), []lock.Key{lock.KeyOf(r.config.Namespace, scope, "k")})
 	if err != nil {
@@ -212,15 +212,15 @@ func (r *rig) record(scope string) lock.Record {
 	return records[0]
 }
 
-func (r *rig) wantState(scope string, state lock.State, reason string) {
+func (r *fixture) wantState(scope string, state lock.State, reason string) {
 	r.t.Helper()
 	if got := r.record(scope); got.State != state || got.Reason != reason {
 		r.t.Fatalf("the claim is %s (%s), want %s (%s)", got.State, got.Reason, state, reason)
 	}
 }
 
-func eachRenewal(t *testing.T, test func(*testing.T, *rig, claims.Renewal)) {
+func eachRenewal(t *testing.T, test func(*testing.T, *fixture, claims.Renewal)) {
 	for _, by := range []claims.Renewal{claims.ByClient, claims.ByConnection} {
-		t.Run(string(by), func(t *testing.T) { bubble(t, func(t *testing.T, r *rig) { test(t, r, by) }) })
+		t.Run(string(by), func(t *testing.T) { bubble(t, func(t *testing.T, r *fixture) { test(t, r, by) }) })
 	}
 }

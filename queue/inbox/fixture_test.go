@@ -21,21 +21,22 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A rig is a store, an app, and the replicas between them, in a bubble of fake time.
-type rig struct {
+// A fixture is an in-memory store and a fake app, shared by replicas that run on a fake
+// clock.
+type fixture struct {
 	*testing.T
 	store    *memlock.Store
 	settings config.Inbox
 	policy   lock.Policy
-	latency  time.Duration // of each round trip of the replicas that are made from now on
+	latency  time.Duration // store latency for replicas created afterwards
 	start    time.Time
 
-	mu   sync.Mutex // guards what follows
-	app  func(id string) lock.Ending
+	mu   sync.Mutex // guards app and runs
+	app  func(id string) lock.Outcome
 	runs []run
 }
 
-// A run is an attempt as the app saw it begin.
+// A run records the start of an attempt at the app.
 type run struct {
 	id         string
 	at         time.Duration
@@ -43,36 +44,37 @@ type run struct {
 }
 
 var (
-	done     = lock.Ending{State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: &lock.Answer{Status: 200}}
-	refused  = lock.Ending{State: lock.StateReleased, Reason: lock.ReasonAnswered}
-	unsent   = lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent}
-	fiveOO   = lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonAnswered, Answered: true}
-	timedOut = lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonTimeout}
+	done        = lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: &lock.Response{Status: 200}}
+	rejected    = lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonResponded}
+	unsent      = lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent}
+	serverError = lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonResponded, Responded: true}
+	timedOut    = lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonTimeout}
 )
 
-func bubble(t *testing.T, f func(r *rig)) {
+func bubble(t *testing.T, f func(r *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{T: t, store: memlock.New(), start: time.Now(), policy: lock.Policy{Lease: 3 * time.Second, AppLimit: 20 * time.Second, Retention: time.Hour}}
+		r := &fixture{T: t, store: memlock.New(), start: time.Now(), policy: lock.Policy{Lease: 3 * time.Second, AppLimit: 20 * time.Second, Retention: time.Hour}}
 		r.settings = config.Inbox{
 			On: true, Concurrency: 4, MaxEvents: 1 << 20, MaxBytes: 1 << 30,
 			Schedule: lock.Schedule{Backoff: []time.Duration{10 * time.Second}, StuckFor: time.Hour},
 		}
-		r.answers(done)
+		r.respondWith(done)
 		f(r)
 	})
 }
 
-func (r *rig) behaves(app func(id string) lock.Ending) {
+func (r *fixture) setApp(app func(id string) lock.Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.app = app
 }
 
-func (r *rig) answers(e lock.Ending) { r.fails("", e) }
+func (r *fixture) respondWith(e lock.Outcome) { r.fails("", e) }
 
-// fails has the app end so with the events whose ID has a prefix, and take the others.
-func (r *rig) fails(prefix string, e lock.Ending) {
-	r.behaves(func(id string) lock.Ending {
+// fails makes the app return e for events whose ID starts with prefix, and succeed for the
+// others.
+func (r *fixture) fails(prefix string, e lock.Outcome) {
+	r.setApp(func(id string) lock.Outcome {
 		if strings.HasPrefix(id, prefix) {
 			return e
 		}
@@ -80,49 +82,49 @@ func (r *rig) fails(prefix string, e lock.Ending) {
 	})
 }
 
-// A distantStore answers a request's, a worker's and a dispatcher's calls after a time.
-type distantStore struct {
+// A slowStore adds latency to Apply, Read and Due.
+type slowStore struct {
 	*memlock.Store
 	latency time.Duration
 }
 
-func (s distantStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
+func (s slowStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	time.Sleep(s.latency)
 	return s.Store.Apply(ctx, batch)
 }
 
-func (s distantStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
+func (s slowStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
 	time.Sleep(s.latency)
 	return s.Store.Read(ctx, keys)
 }
 
-func (s distantStore) Due(ctx context.Context, namespace, scope string, limit int) ([]lock.Record, error) {
+func (s slowStore) Due(ctx context.Context, namespace, scope string, limit int) ([]lock.Record, error) {
 	time.Sleep(s.latency)
 	return s.Store.Due(ctx, namespace, scope, limit)
 }
 
 type replica struct {
 	*inbox.Inbox
-	rig  *rig
-	gate *lock.Gate
+	fixture *fixture
+	gate    *lock.Gate
 }
 
-// replica starts one, whose calls to the store meet the faults of a plan, if there is one.
-func (r *rig) replica(plan ...func(locktest.Call) locktest.Fault) *replica {
+// replica starts a replica. The optional plan injects faults into its store calls.
+func (r *fixture) replica(plan ...func(locktest.Call) locktest.Fault) *replica {
 	p := r.idle(plan...)
 	p.Start()
 	return p
 }
 
-// idle is a replica that has not started its workers.
-func (r *rig) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
-	distant := distantStore{r.store.Sibling(), r.latency}
-	var store lock.Store = distant
+// idle returns a replica whose workers have not been started.
+func (r *fixture) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
+	slow := slowStore{r.store.Sibling(), r.latency}
+	var store lock.Store = slow
 	if plan != nil {
 		store = locktest.NewFlaky(store, plan[0])
 	}
-	p := &replica{rig: r, gate: lock.NewGate(store, lock.Options{})}
-	p.Inbox = inbox.New(inbox.Options{Gate: p.gate, Store: distant, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
+	p := &replica{fixture: r, gate: lock.NewGate(store, lock.Options{})}
+	p.Inbox = inbox.New(inbox.Options{Gate: p.gate, Store: slow, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
 	s := &inbox.Scope{Inbox: r.settings, Policy: new(r.policy)}
 	s.Policy.Schedule = &s.Schedule
 	s.Deliver = func(ctx context.Context, e *lock.DueEvent) (engine.Result, error) {
@@ -131,14 +133,14 @@ func (r *rig) idle(plan ...func(locktest.Call) locktest.Fault) *replica {
 	p.SetScopes(map[string]*inbox.Scope{"stripe": s, "other": s})
 	r.Cleanup(func() {
 		p.Stop()
-		_ = p.gate.Close(r.Context()) // a test may leave the store out of reach
+		_ = p.gate.Close(r.Context()) // this fails if the test ends during a store outage
 		p.Wait()
 	})
 	return p
 }
 
 func (p *replica) deliver(ctx context.Context, e *lock.DueEvent, policy *lock.Policy) engine.Result {
-	r, id := p.rig, string(e.Request)
+	r, id := p.fixture, string(e.Request)
 	req := r.request(id)
 	req.Policy, req.Due = policy, e
 	d := p.gate.Begin(ctx, req)
@@ -147,26 +149,26 @@ func (p *replica) deliver(ctx context.Context, e *lock.DueEvent, policy *lock.Po
 	} else if d.Verdict != lock.Run {
 		return engine.Result{Outcome: outcome.Busy, RetryAfter: d.RetryAfter}
 	}
-	ending := unsent
+	end := unsent
 	if d.Attempt.Start() == nil {
 		r.mu.Lock()
 		app := r.app
 		r.runs = append(r.runs, run{id, time.Since(r.start), e.OutOfOrder})
 		r.mu.Unlock()
 		time.Sleep(10 * time.Millisecond)
-		ending = app(id)
+		end = app(id)
 	}
-	d.Attempt.Settle(ending)
+	d.Attempt.Settle(end)
 	switch {
-	case ending.State == lock.StateDone:
+	case end.State == lock.StateDone:
 		return engine.Result{Outcome: outcome.Fresh}
-	case ending.Reason == lock.ReasonAnswered:
-		return engine.Result{Outcome: outcome.Failed, State: ending.State}
+	case end.Reason == lock.ReasonResponded:
+		return engine.Result{Outcome: outcome.Failed, State: end.State}
 	}
 	return engine.Result{Outcome: outcome.Unreached}
 }
 
-// elsewhere ends the ID of an event of another scope than stripe.
+// elsewhere is an ID suffix that puts an event into the scope "other" instead of "stripe".
 const elsewhere = "@other"
 
 func key(id string) lock.Key {
@@ -176,8 +178,8 @@ func key(id string) lock.Key {
 	return lock.KeyOf("shop", "stripe", id)
 }
 
-// request is a delivery, of a batch where several IDs are joined by plus signs.
-func (r *rig) request(ids string) *lock.Request {
+// request returns the request for one ID, or for a batch of IDs joined by "+".
+func (r *fixture) request(ids string) *lock.Request {
 	req := &lock.Request{Policy: new(r.policy), Request: func() []byte { return []byte(ids) }}
 	for id := range strings.SplitSeq(ids, "+") {
 		req.Items = append(req.Items, lock.Item{Key: key(id), Text: id})
@@ -185,28 +187,28 @@ func (r *rig) request(ids string) *lock.Request {
 	return req
 }
 
-// offer is a sender's delivery. An ID such as a/1 is of an event of object a.
+// offer simulates a delivery from a sender. An ID such as "a/1" belongs to object "a".
 func (p *replica) offer(id string, delay time.Duration) lock.Decision {
 	o := lock.AcceptOptions{Full: p.Full("stripe"), Delay: delay}
 	if object, _, ordered := strings.Cut(id, "/"); ordered {
 		o.Object = object
 	}
-	d := p.gate.Accept(p.rig.Context(), p.rig.request(id), o)
+	d := p.gate.Accept(p.fixture.Context(), p.fixture.request(id), o)
 	p.Stored(&d)
 	return d
 }
 
 func (p *replica) accept(ids ...string) {
-	p.rig.Helper()
+	p.fixture.Helper()
 	for _, id := range ids {
 		if d := p.offer(id, 0); d.Verdict != lock.Accepted && d.Verdict != lock.Replay {
-			p.rig.Fatalf("%s: verdict %d, %v", id, d.Verdict, d.Err)
+			p.fixture.Fatalf("%s: verdict %d, %v", id, d.Verdict, d.Err)
 		}
 	}
 }
 
 // after lets time pass, and returns the runs that began since it was last called.
-func (r *rig) after(d time.Duration) []run {
+func (r *fixture) after(d time.Duration) []run {
 	time.Sleep(d)
 	synctest.Wait()
 	r.mu.Lock()
@@ -216,8 +218,8 @@ func (r *rig) after(d time.Duration) []run {
 	return runs
 }
 
-// sees is after, and wants just these runs.
-func (r *rig) sees(d time.Duration, ids ...string) []run {
+// expectRuns lets d pass and checks that exactly the given events ran, in order.
+func (r *fixture) expectRuns(d time.Duration, ids ...string) []run {
 	r.Helper()
 	runs := r.after(d)
 	if !slices.EqualFunc(runs, ids, func(r run, id string) bool { return r.id == id }) {
@@ -226,7 +228,7 @@ func (r *rig) sees(d time.Duration, ids ...string) []run {
 	return runs
 }
 
-func (r *rig) record(id string) lock.Record {
+func (r *fixture) record(id string) lock.Record {
 	r.Helper()
 	records, err := r.store.Read(r.Context(), []lock.Key{key(id)})
 	if err != nil {
@@ -235,23 +237,23 @@ func (r *rig) record(id string) lock.Record {
 	return records[0]
 }
 
-func (r *rig) is(id string, want lock.State) {
+func (r *fixture) expectState(id string, want lock.State) {
 	r.Helper()
 	if got := r.record(id); got.State != want {
 		r.Fatalf("%s is %s (%s), want %s", id, got.State, got.Reason, want)
 	}
 }
 
-func (r *rig) decide(verb decision.Verb, id string) error {
+func (r *fixture) decide(verb decision.Verb, id string) error {
 	d := decision.Decision{Verb: verb, Key: key(id), Version: r.record(id).Version, Who: "operator", Why: "a test", Retention: time.Hour}
 	return decision.Decide(r.Context(), r.store, []decision.Decision{d})[0].Err
 }
 
-func (r *rig) set(s inbox.Switch, on bool) {
+func (r *fixture) set(s inbox.Switch, on bool) {
 	r.must(s.Set(r.Context(), fleet.Registry{Store: r.store, Namespace: "shop"}, "stripe", on, "operator", ""))
 }
 
-func (r *rig) must(err error) {
+func (r *fixture) must(err error) {
 	r.Helper()
 	if err != nil {
 		r.Fatal(err)
