@@ -4,20 +4,20 @@ declare(strict_types=1);
 
 namespace Oncegate;
 
-/** oncegate, or its store, did not answer in time. */
-final class Unavailable extends \RuntimeException
+/** oncegate or its store did not respond in time. */
+final class UnavailableException extends \RuntimeException
 {
 }
 
-/** A call was invalid (code 400) or forbidden (401, 403). Asking again is of no use. */
-final class Refused extends \RuntimeException
+/** The call was invalid (code 400) or forbidden (401 or 403). Retrying will not help. */
+final class RejectedException extends \RuntimeException
 {
 }
 
 /**
- * The client of oncegate's claims API, for PHP 8.0 and later. It needs this file alone.
+ * A client for oncegate's claims API. It requires PHP 8.0 or later and has no dependencies.
  *
- *     $gate = new Oncegate\Client;
+ *     $gate = new Oncegate\Client();
  *     $claim = $gate->begin('enrol', $message->id);
  *     if ($claim['result'] === 'run') {
  *         enrol($message);
@@ -25,8 +25,9 @@ final class Refused extends \RuntimeException
  *     }
  *     in_array($claim['result'], ['run', 'done']) ? $message->ack() : $message->nack();
  *
- * Claims live by the Client's connection: keep it until they are settled. A call is repeated
- * until it is answered, or throws Unavailable. Fields and replies are those of docs/guides/jobs.md.
+ * Claims are tied to the client's connection, so keep the client until they are settled.
+ * Failed calls are retried until the timeout, and then throw UnavailableException.
+ * See docs/guides/jobs.md for the request and reply fields.
  */
 final class Client
 {
@@ -37,51 +38,62 @@ final class Client
     /** @var resource|null */
     private $connection;
 
-    /** The process that made the connection: a fork makes its own. */
+    /** The process that opened the connection. A forked child opens its own. */
     private int $pid = 0;
 
     /**
-     * @param  string|null  $address  unix:/path or host:port; null: ONCEGATE_CLAIMS, else the package's socket
-     * @param  string|null  $token  one of claims_tokens; null: ONCEGATE_CLAIMS_TOKEN, if there is one
-     * @param  float  $timeout  the seconds that a call may take, beyond a `wait` that it names
+     * @param string|null $address unix:/path or host:port. Defaults to ONCEGATE_CLAIMS or the standard socket.
+     * @param string|null $token One of claims_tokens. Defaults to ONCEGATE_CLAIMS_TOKEN.
+     * @param float $timeout Time limit for a call in seconds, in addition to its `wait` field.
      */
     public function __construct(?string $address = null, ?string $token = null, public float $timeout = 30)
     {
         $address ??= explode(',', getenv('ONCEGATE_CLAIMS') ?: 'unix:/run/oncegate/claims.sock')[0];
-        $this->address = str_starts_with($address, 'unix:') ? 'unix://'.substr($address, 5) : "tcp://$address";
+        $this->address = str_starts_with($address, 'unix:') ? 'unix://' . substr($address, 5) : "tcp://$address";
         $this->token = trim($token ?? (string) getenv('ONCEGATE_CLAIMS_TOKEN'));
     }
 
-    /** Asks for a claim: run, done, busy, settling, held or mismatch. After run, settle it. */
+    /**
+     * Asks for a claim. The result is run, done, busy, settling, held or mismatch. If it is run, do the work
+     * and call settle().
+     */
     public function begin(string $scope, string $key, array $fields = []): array
     {
-        return $this->call('POST /v1/begin', self::complete(compact('scope', 'key') + $fields), $fields['wait'] ?? 0);
+        $begin = self::withDefaults(compact('scope', 'key') + $fields);
+
+        return $this->call('POST /v1/begin', $begin, $fields['wait'] ?? 0);
     }
 
-    /** Asks for up to 100 claims, each with scope and key. Each is answered apart, unavailable too. */
+    /**
+     * Asks for up to 100 claims, each with a scope and key. Returns one reply per item. An item's result can
+     * also be unavailable or overload.
+     */
     public function beginAll(array $items): array
     {
-        $items = array_map(fn (array $item) => self::complete($item), array_values($items));
+        $items = array_map(fn (array $item) => self::withDefaults($item), array_values($items));
 
         return $this->call('POST /v1/begin', $items, max([0, ...array_column($items, 'wait')]));
     }
 
-    /** Asks whether a claim is still this client's, and ties it to the connection anew: stands or lost. */
+    /** Extends a claim's lease and ties it to the current connection. The result is saved or lost. */
     public function renew(string $handle, string $renew = 'connection'): array
     {
         return $this->call('POST /v1/renew', compact('handle', 'renew'));
     }
 
-    /** Ends an attempt as done, released or unknown: stands, pending, late or lost. The answer is UTF-8. */
-    public function settle(string $handle, string $ending, string $answer = '', string $detail = ''): array
+    /**
+     * Records the outcome of an attempt: done, released or unknown. The response must be UTF-8. The result is
+     * saved, pending, late or lost.
+     */
+    public function settle(string $handle, string $outcome, string $response = '', string $detail = ''): array
     {
-        return $this->call('POST /v1/settle', self::bounded(compact('handle', 'ending', 'answer', 'detail')));
+        return $this->call('POST /v1/settle', self::truncate(compact('handle', 'outcome', 'response', 'detail')));
     }
 
-    /** Ends up to 100 attempts, each with handle and ending; in several calls where they are too large for one. */
+    /** Settles up to 100 attempts, each with a handle and outcome. Large requests are split. */
     public function settleAll(array $items): array
     {
-        $items = array_map(fn (array $item) => self::bounded($item), array_values($items));
+        $items = array_map(fn (array $item) => self::truncate($item), array_values($items));
         if (count($items) > 1 && strlen((string) json_encode($items, JSON_INVALID_UTF8_SUBSTITUTE)) > 1 << 20) {
             return array_merge(...array_map([$this, 'settleAll'], array_chunk($items, intdiv(count($items) + 1, 2))));
         }
@@ -89,33 +101,43 @@ final class Client
         return $this->call('POST /v1/settle', $items);
     }
 
-    /** Reads a claim: free, done, busy, settling or held. */
+    /** Returns the state of a claim without changing it: free, done, busy, settling or held. */
     public function peek(string $scope, string $key): array
     {
         return $this->call('POST /v1/peek', compact('scope', 'key'));
     }
 
-    /** Counts work that is done without a claim. */
+    /** Reports work that ran without a claim, so that it appears in metrics. */
     public function unclaimed(string $scope, string $detail): array
     {
         return $this->call('POST /v1/unclaimed', compact('scope', 'detail'));
     }
 
-    /** Says whether to take work (`ready`), and what this client's `scopes` are. */
+    /** Returns whether oncegate is `ready`, and the `scopes` that this client may use. */
     public function status(): array
     {
         return $this->call('GET /v1/status', null);
     }
 
-    private static function complete(array $begin): array
+    private static function withDefaults(array $begin): array
     {
-        return $begin + ['token' => bin2hex(random_bytes(16)), 'renew' => 'connection', 'holder' => gethostname().':'.getmypid()];
+        return $begin + [
+            'token' => bin2hex(random_bytes(16)),
+            'renew' => 'connection',
+            'holder' => gethostname() . ':' . getmypid(),
+        ];
     }
 
-    /** An answer above 64 KiB is dropped anyway, and must not make the call too large to be taken. */
-    private static function bounded(array $settle): array
+    /**
+     * Keeps a settle within the request size limit. A response above 64 KiB stays one byte too long, so that
+     * the server drops it instead of storing a fragment.
+     */
+    private static function truncate(array $settle): array
     {
-        return ['answer' => substr($settle['answer'] ?? '', 0, 65537), 'detail' => substr($settle['detail'] ?? '', 0, 256)] + $settle;
+        return [
+            'response' => substr($settle['response'] ?? '', 0, 65537),
+            'detail' => substr($settle['detail'] ?? '', 0, 256),
+        ] + $settle;
     }
 
     private function call(string $operation, ?array $message, float $wait = 0): array
@@ -123,60 +145,84 @@ final class Client
         $authorization = $this->token === '' ? '' : "Authorization: Bearer $this->token\r\n";
         $deadline = self::now() + $this->timeout + $wait;
         $firstSent = null;
-        for ($next = $message, $pause = 0.01; ; $pause = min(2 * $pause, 0.5)) {
+        $next = $message;
+        for ($pause = 0.01; true; $pause = min(2 * $pause, 0.5)) {
             $body = $next === null ? '' : json_encode($next, JSON_THROW_ON_ERROR | JSON_INVALID_UTF8_SUBSTITUTE);
-            $request = "$operation HTTP/1.1\r\nHost: oncegate\r\n{$authorization}Content-Length: ".strlen($body)."\r\n\r\n$body";
+            $request = "$operation HTTP/1.1\r\nHost: oncegate\r\n$authorization"
+                . 'Content-Length: ' . strlen($body) . "\r\n\r\n$body";
+            $seconds = max(0.1, $deadline - self::now());
             try {
-                $connection = $this->connect($seconds = max(0.1, $deadline - self::now()));
+                $connection = $this->connect($seconds);
                 $firstSent ??= self::now();
 
                 return $this->exchange($connection, $request, $seconds);
-            } catch (Unavailable $e) {
+            } catch (UnavailableException $e) {
                 if (self::now() + $pause >= $deadline) {
                     throw $e;
                 }
                 usleep((int) ($pause * 1e6));
             }
             if ($operation === 'POST /v1/begin' && $firstSent !== null) {
-                $after = fn (array $begin) => self::after($begin, self::now() - $firstSent);
-                $next = isset($message['key']) ? $after($message) : array_map($after, $message);
+                $forRetry = fn (array $begin) => self::reduceWait($begin, self::now() - $firstSent);
+                $next = isset($message['key']) ? $forRetry($message) : array_map($forRetry, $message);
             }
         }
     }
 
-    /** A begin that is sent again waits for what is left. How much that is of the scope's wait is not known here. */
-    private static function after(array $begin, float $elapsed): array
+    /**
+     * Subtracts the elapsed time from the wait of a retried begin. We do not know the scope's default wait,
+     * so we treat it as used up after one second.
+     */
+    private static function reduceWait(array $begin, float $elapsed): array
     {
-        return isset($begin['wait']) || $elapsed >= 1 ? ['wait' => max(0, ($begin['wait'] ?? 0) - $elapsed)] + $begin : $begin;
+        if (isset($begin['wait']) || $elapsed >= 1) {
+            $begin['wait'] = max(0, ($begin['wait'] ?? 0) - $elapsed);
+        }
+
+        return $begin;
     }
 
     /** @return resource */
     private function connect(float $seconds)
     {
         $connection = $this->pid === getmypid() ? $this->connection : null;
-        $this->connection = null; // until an answer has come whole
+        // exchange() saves the connection for reuse only after it has read a complete response.
+        $this->connection = null;
 
-        return $connection ??= @stream_socket_client($this->address, $code, $why, $seconds)
-            ?: throw new Unavailable("oncegate does not answer at $this->address: $why");
+        $connection ??= @stream_socket_client($this->address, $code, $error, $seconds);
+        if (!$connection) {
+            throw new UnavailableException("cannot reach oncegate at $this->address: $error");
+        }
+
+        return $connection;
     }
 
-    /** @param  resource  $connection */
+    /** @param resource $connection */
     private function exchange($connection, string $request, float $seconds): array
     {
         stream_set_timeout($connection, (int) ceil($seconds));
 
-        $head = @fwrite($connection, $request) === strlen($request) ? @stream_get_line($connection, 8192, "\r\n\r\n") : '';
-        if (! preg_match('~^HTTP/1\.1 (\d{3}).*\r\nContent-Length: (\d+)~is', (string) $head, $found)
-            || ! is_array($reply = json_decode((string) @stream_get_contents($connection, (int) $found[2]), true))) {
-            throw new Unavailable("oncegate does not answer at $this->address: no complete answer came");
+        $headers = '';
+        if (@fwrite($connection, $request) === strlen($request)) {
+            $headers = (string) @stream_get_line($connection, 8192, "\r\n\r\n");
         }
-        [$this->connection, $this->pid] = [$connection, getmypid()];
+        $reply = null;
+        if (preg_match('~^HTTP/1\.1 (\d{3}).*\r\nContent-Length: (\d+)~is', $headers, $match)) {
+            $reply = json_decode((string) @stream_get_contents($connection, (int) $match[2]), true);
+        }
+        if (!is_array($reply)) {
+            throw new UnavailableException("cannot reach oncegate at $this->address: missing or incomplete response");
+        }
+        $this->connection = $connection;
+        $this->pid = getmypid();
 
         if (in_array($reply['result'] ?? '', ['unavailable', 'overload'], true)) {
-            throw new Unavailable($reply['error']);
+            throw new UnavailableException($reply['error']);
         }
-        if ($found[1] !== '200') {
-            throw new Refused('oncegate refuses the call: '.($reply['error'] ?? "status $found[1]"), (int) $found[1]);
+        $status = (int) $match[1];
+        if ($status !== 200) {
+            $error = $reply['error'] ?? "status $status";
+            throw new RejectedException("oncegate rejected the call: $error", $status);
         }
 
         return $reply;

@@ -8,15 +8,15 @@ use Illuminate\Contracts\Queue\Job;
 use Throwable;
 
 /**
- * Stands between a job's middleware and Laravel's dispatcher, and sees how handle() ends
- * before a middleware can change that. It implements no contract, since that grows from version to version.
+ * Wraps Laravel's dispatcher to record the outcome of handle() before job middleware can hide it. It does not
+ * implement the dispatcher interface, which differs between Laravel versions.
  */
 final class Bus
 {
-    /** @var list<Throwable> a middleware may call handle() more than once */
+    /** @var list<Throwable> This is a list because middleware may call handle() more than once. */
     public array $thrown = [];
 
-    /** handle() has returned, and had neither released nor failed the job. */
+    /** Whether handle() returned without releasing or failing the job. */
     public bool $returned = false;
 
     public function __construct(public object $dispatcher, private Job $job)
@@ -28,9 +28,10 @@ final class Bus
         try {
             $result = $this->dispatcher->$method(...$arguments);
         } catch (Throwable $e) {
-            throw $this->thrown[] = $e;
+            $this->thrown[] = $e;
+            throw $e;
         }
-        if ($method === 'dispatchNow' && ! $this->job->isReleased() && ! $this->job->hasFailed()) {
+        if ($method === 'dispatchNow' && !$this->job->isReleased() && !$this->job->hasFailed()) {
             $this->returned = true;
         }
 

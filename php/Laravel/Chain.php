@@ -4,17 +4,19 @@ declare(strict_types=1);
 
 namespace Oncegate\Laravel;
 
-/** Lets the rest of a chain be pushed more than once, and run once. */
+/** Makes the next job in a chain run once, even if it is dispatched more than once. */
 final class Chain
 {
-    /** @var array{string, string}|null the job that is being pushed, serialized, and its key */
+    /** @var array{string, string}|null The serialized job that is being dispatched, and its key. */
     private static ?array $next = null;
 
-    /** Pushes the next job with a key that follows from its parent's: each push has a UUID of its own. */
+    /** Dispatches the next job with a key derived from its parent's, because each dispatch gets a new UUID. */
     public static function push(object $command, string $parent, callable $push): void
     {
-        // ID/next, ID/next2, ID/next3: a long chain makes no long key.
-        $key = preg_match('~^(.+/next)(\d*)$~', $parent, $found) ? $found[1].(max(1, (int) $found[2]) + 1) : "$parent/next";
+        // Number the keys (ID/next, ID/next2, ID/next3), so that they stay short in a long chain.
+        $key = preg_match('~^(.+/next)(\d*)$~', $parent, $match)
+            ? $match[1] . (max(1, (int) $match[2]) + 1)
+            : "$parent/next";
         self::$next = [array_values(self::of($command))[0] ?? '', $key];
         try {
             $push();
@@ -23,14 +25,21 @@ final class Chain
         }
     }
 
-    /** For Queue::createPayloadUsing. What else is pushed meanwhile, by an observer say, must not get the key. */
+    /**
+     * Adds the key to the next job's payload, as a Queue::createPayloadUsing() callback. It checks the class,
+     * because a model observer may dispatch other jobs in the meantime.
+     */
     public static function payload(?string $connection, mixed $queue, array $payload): array
     {
         $job = self::$next && is_array($payload['data']) ? $payload['data']['command'] ?? null : null;
-        if (! is_object($job) || ! str_starts_with(self::$next[0], sprintf('O:%d:"%s"', strlen($job::class), $job::class))) {
+        if (!is_object($job)) {
             return [];
         }
-        [$key, self::$next] = [self::$next[1], null];
+        [$serialized, $key] = self::$next;
+        if (!str_starts_with($serialized, sprintf('O:%d:"%s"', strlen($job::class), $job::class))) {
+            return [];
+        }
+        self::$next = null;
 
         return ['oncegate' => $key];
     }
@@ -41,22 +50,26 @@ final class Chain
     }
 
     /**
-     * Returns the claim's answer: the chain, where handle() has changed it (prependToChain, a batch
-     * within a chain). It is encrypted, as its jobs may have to be.
+     * Returns the response to store in the claim. If handle() changed the chain, for example with
+     * prependToChain(), this is the new chain. It is encrypted because its jobs may require that.
      */
     public static function save(object $command, array $before, ?string $id): string
     {
-        return self::of($command) === $before ? '' : "chain of $id: ".encrypt(self::of($command));
+        return self::of($command) === $before ? '' : "chain of $id: " . encrypt(self::of($command));
     }
 
-    /** Leaves the chain as the run that took effect has left it. */
+    /** Restores the changes that the successful run made to the chain. */
     public static function restore(object $command, array $claim, ?string $id): void
     {
-        if ($claim['answer_dropped'] ?? false) {
-            throw new \RuntimeException('The job is done, but had changed its chain, which was too large for oncegate to keep. See whether the chain went on.');
+        if ($claim['response_dropped'] ?? false) {
+            throw new \RuntimeException(
+                'The job is done, but its modified chain was too large for oncegate to store. '
+                . 'Check whether the remaining jobs in the chain have run.'
+            );
         }
-        if (str_starts_with($claim['answer'] ?? '', $prefix = "chain of $id: ")) {
-            $command->chained = decrypt(substr($claim['answer'], strlen($prefix)));
+        $prefix = "chain of $id: ";
+        if (str_starts_with($claim['response'] ?? '', $prefix)) {
+            $command->chained = decrypt(substr($claim['response'], strlen($prefix)));
         }
     }
 }

@@ -6,66 +6,67 @@ namespace Oncegate\Laravel;
 
 use Illuminate\Contracts\Queue\Job;
 use Oncegate\Client;
-use Oncegate\Refused;
-use Oncegate\Unavailable;
+use Oncegate\RejectedException;
+use Oncegate\UnavailableException;
 
-/** The claims API as a worker needs it: what it does while oncegate is away, and about Laravel's timeout. */
+/** Wraps the claims API for a queue worker. It handles oncegate outages and Laravel's job timeout. */
 final class Gate
 {
     public const JOBS = 'jobs';
 
     public const BATCHES = 'jobs/batches';
 
-    /** The seconds that oncegate is waited for where a job has no timeout, and between jobs. */
+    /** Seconds to wait for oncegate during a job that has no timeout. */
     private const JOB_TIMEOUT = 60;
 
+    /** Seconds to wait for oncegate between jobs. */
     private const IDLE_TIMEOUT = 3;
 
     /** The worker's --timeout. */
     public int $timeout = 0;
 
-    /** The job that the worker has taken last. */
-    public ?Job $taken = null;
+    /** The job that the worker reserved most recently. */
+    public ?Job $currentJob = null;
 
     private Client $client;
 
     private ?array $scopes = null;
 
-    /** The arguments of settles that oncegate has not taken yet. */
+    /** The arguments of settle calls that have not reached oncegate yet. */
     private array $unsent = [];
 
     private bool $waiting = false;
 
     public function __construct()
     {
-        $this->client = new Client;
+        $this->client = new Client();
     }
 
-    /** Says whether to take a job. While it says no, no try is spent. */
+    /** Returns whether the worker should take a job. Pausing the worker preserves the jobs' tries. */
     public function ready(): bool
     {
         try {
             $this->client->timeout = self::IDLE_TIMEOUT;
             $this->flush();
-            $obstacle = $this->status() ? null : 'claims are paused, or the store is away';
-        } catch (Unavailable $e) {
-            $obstacle = $e->getMessage();
-        } catch (Refused $e) {
+            $reason = $this->status() ? null : 'claims are paused or the store is unavailable';
+        } catch (UnavailableException $e) {
+            $reason = $e->getMessage();
+        } catch (RejectedException $e) {
             Log::fatal($e->getMessage());
         }
-        if ($this->waiting !== ($obstacle !== null)) {
-            $this->waiting = ! $this->waiting;
-            Log::line($this->waiting ? "taking no jobs: $obstacle" : 'taking jobs again');
+        if ($this->waiting !== ($reason !== null)) {
+            $this->waiting = !$this->waiting;
+            Log::line($this->waiting ? "taking no jobs: $reason" : 'taking jobs again');
         }
 
-        return ! $this->waiting;
+        return !$this->waiting;
     }
 
-    /** Returns what the configuration says of a scope; null where it has none of that name. */
+    /** Returns a scope's settings, or null if the scope does not exist. */
     public function scope(string $name): ?array
     {
         if ($this->scopes === null) {
-            $this->insist(fn () => $this->status());
+            $this->callOrExit(fn () => $this->status());
         }
 
         return $this->scopes[$name] ?? null;
@@ -73,11 +74,13 @@ final class Gate
 
     public function begin(Subject $subject): array
     {
-        // --once sets no alarm. A job that says it may outlast the app limit is refused all the same, not cut.
-        $tooLong = $this->taken?->timeout() > $this->scope($subject->scope)['app_limit'] ? (int) $this->taken->timeout() : 0;
+        // With --once there is no alarm. Still send a timeout that exceeds app_limit, so that oncegate
+        // rejects the job before it starts. Otherwise it would be killed halfway.
+        $declared = $this->currentJob?->timeout();
+        $tooLong = $declared > $this->scope($subject->scope)['app_limit'] ? (int) $declared : 0;
 
-        return $this->insist(fn (int $timeout) => $this->client->begin($subject->scope, $subject->key, [
-            // A counter is quickly written, however long its job may take.
+        return $this->callOrExit(fn (int $timeout) => $this->client->begin($subject->scope, $subject->key, [
+            // Updating the batch counter is fast, so the job's timeout does not apply.
             'app_limit' => $subject->scope === self::BATCHES ? 0 : ($timeout ?: $tooLong),
             'wait' => $this->scope($subject->scope)['wait'],
             'tags' => ['job' => $subject->name],
@@ -86,19 +89,19 @@ final class Gate
     }
 
     /**
-     * Does a claim's work, and ends the process at the app limit where Laravel's timeout would not:
-     * then another attempt may begin. With --once the alarm has no handler, and kills.
+     * Runs $work. If Laravel has set no timeout, this sets an alarm that ends the process at the app limit,
+     * because another attempt may start after that. With --once, SIGALRM has no handler and kills PHP.
      */
-    public function within(array $claim, callable $work): void
+    public function runWithinAppLimit(array $claim, callable $work): void
     {
         $alarm = false;
-        if (! function_exists('pcntl_alarm')) {
-            Log::once('nothing stops a job at its app limit, after which it may run beside itself; install pcntl');
+        if (!function_exists('pcntl_alarm')) {
+            Log::once('jobs cannot be stopped at their app limit, so two attempts may overlap; install pcntl');
         } elseif ($timeout = pcntl_alarm(0)) {
             pcntl_alarm($timeout);
         } else {
             $seconds = max(1, (int) $claim['may_run_for']);
-            Log::once("a job that no timeout ends is stopped after {$seconds}s, its scope's app_limit");
+            Log::once("jobs without a timeout are stopped after {$seconds}s, their scope's app_limit");
             pcntl_alarm($seconds);
             $alarm = true;
         }
@@ -113,81 +116,96 @@ final class Gate
 
     public function peek(Subject $subject): array
     {
-        return $this->insist(fn () => $this->client->peek($subject->scope, $subject->key));
+        return $this->callOrExit(fn () => $this->client->peek($subject->scope, $subject->key));
     }
 
     public function unclaimed(string $why): void
     {
-        Log::once("runs unclaimed: $why");
-        $this->insist(fn () => $this->client->unclaimed(self::JOBS, $why));
+        Log::once("running a job without a claim: $why");
+        $this->callOrExit(fn () => $this->client->unclaimed(self::JOBS, $why));
     }
 
     /**
-     * Never throws, and never ends the process: a job that has taken effect is best deleted, heard or not.
-     * What oncegate has not taken is sent before the next job.
+     * Records a job's outcome. It never throws or exits, because a finished job should be deleted even if
+     * oncegate is down. An outcome that cannot be sent now is sent before the next job.
      */
-    public function settle(array $claim, string $ending, string $answer = '', string $detail = ''): void
+    public function settle(array $claim, string $outcome, string $response = '', string $detail = ''): void
     {
-        $this->unsent[] = [$claim['handle'], $ending, $answer, $detail];
+        $this->unsent[] = [$claim['handle'], $outcome, $response, $detail];
         try {
-            $this->offTheClock(fn () => $this->flush());
-        } catch (Unavailable $e) {
-            Log::line("a job ended as $ending, which is not settled yet: {$e->getMessage()}");
+            $this->withTimeoutPaused(fn () => $this->flush());
+        } catch (UnavailableException $e) {
+            Log::line("could not save a job's outcome ($outcome) yet: {$e->getMessage()}");
         }
     }
 
     private function flush(): void
     {
-        for (; $this->unsent; array_shift($this->unsent)) {
+        while ($this->unsent) {
             try {
                 if ($this->client->settle(...$this->unsent[0])['result'] === 'lost') {
                     Log::line('a job ended after its claim had been taken over');
                 }
-            } catch (Refused $e) {
-                Log::line("a job's claim can't be settled: {$e->getMessage()}");
+            } catch (RejectedException $e) {
+                Log::line("could not settle a job's claim: {$e->getMessage()}");
             }
+            array_shift($this->unsent);
         }
     }
 
     private function status(): bool
     {
         ['ready' => $ready, 'scopes' => $this->scopes] = $this->client->status();
-        if (! isset($this->scopes[self::JOBS], $this->scopes[self::BATCHES])) {
-            Log::fatal("oncegate's configuration needs scopes: {jobs: {app_limit: 10m}}, and jobs/* among this user's or token's scopes");
+        if (!isset($this->scopes[self::JOBS], $this->scopes[self::BATCHES])) {
+            Log::fatal(
+                "add `scopes: {jobs: {app_limit: 10m}}` to oncegate's configuration, "
+                . 'and allow jobs/* for this user or token'
+            );
         }
-        if ($this->timeout > ($limit = $this->scopes[self::JOBS]['app_limit'])) {
-            Log::fatal("--timeout is $this->timeout seconds, and scopes.jobs.app_limit $limit; raise that in oncegate's configuration");
+        $limit = $this->scopes[self::JOBS]['app_limit'];
+        if ($this->timeout > $limit) {
+            Log::fatal(
+                "--timeout is $this->timeout seconds, but scopes.jobs.app_limit is $limit; "
+                . "raise app_limit in oncegate's configuration"
+            );
         }
 
         return $ready;
     }
 
-    /** Makes a call without which the job can't go on. What is not the job's fault does not fail it. */
-    private function insist(callable $call): mixed
+    /**
+     * Makes a call that the job requires. An invalid request throws, which fails the job. Any other error
+     * exits the worker and leaves the job in the queue.
+     */
+    private function callOrExit(callable $call): mixed
     {
         try {
-            return $this->offTheClock(function (int $timeout) use ($call) {
+            return $this->withTimeoutPaused(function (int $timeout) use ($call) {
                 $this->flush();
 
                 return $call($timeout);
             });
-        } catch (Unavailable|Refused $e) {
+        } catch (UnavailableException|RejectedException $e) {
             if ($e->getCode() === 400) {
                 throw $e;
             }
-            Log::fatal("{$e->getMessage()}; the job ".($this->requeue() ? 'is queued anew' : 'stays in its queue, and comes again after retry_after'));
+            $state = $this->requeue() ? 'was requeued' : 'stays in its queue and will be retried after retry_after';
+            Log::fatal("{$e->getMessage()}; the job $state");
         }
     }
 
     /**
-     * Gives a job its first try back, of which no claim knows that it was none. The copy has the same
-     * UUID, so that one of the two runs should both remain.
+     * Replaces a job on its first try with a copy, so that an outage does not use up that try. The copy has
+     * the same UUID, so only one of them runs if the original cannot be deleted.
      */
     private function requeue(): bool
     {
-        $job = $this->taken;
+        $job = $this->currentJob;
+        if ($job?->attempts() !== 1 || !isset($job->payload()['uuid'], $job->payload()['data']['command'])) {
+            return false;
+        }
 
-        return $job?->attempts() === 1 && isset($job->payload()['uuid'], $job->payload()['data']['command']) && rescue(function () use ($job) {
+        return rescue(function () use ($job) {
             app('queue')->connection($job->getConnectionName())->pushRaw($job->getRawBody(), $job->getQueue());
             $job->delete();
 
@@ -196,10 +214,10 @@ final class Gate
     }
 
     /**
-     * Stops Laravel's timeout for a call, so that waiting fails no job. The call is given the seconds
-     * that the job has left; 0 where nothing would end it.
+     * Pauses Laravel's timeout during $call, so that waiting for oncegate cannot fail the job. $call receives
+     * the job's remaining time in seconds, or 0 if it has no timeout.
      */
-    private function offTheClock(callable $call): mixed
+    private function withTimeoutPaused(callable $call): mixed
     {
         $timeout = function_exists('pcntl_alarm') ? pcntl_alarm(0) : 0;
         $this->client->timeout = max($timeout ?: self::JOB_TIMEOUT, self::IDLE_TIMEOUT);

@@ -10,8 +10,8 @@ use Illuminate\Queue\Jobs\SyncJob;
 use Throwable;
 
 /**
- * Runs one job: begin, middleware and handle, settle, chain and batch; then Laravel deletes it.
- * A job that comes again when it is done is left out, and what follows the settle is repeated.
+ * Runs a job under a claim. The steps are: begin the claim, run the middleware and handle(), settle the
+ * claim, and continue the chain or batch. If a job is already done, only the last step is repeated.
  */
 final class Handler extends CallQueuedHandler
 {
@@ -19,7 +19,7 @@ final class Handler extends CallQueuedHandler
 
     private ?Subject $subject = null;
 
-    /** Says what a job is claimed as, before it is fired. */
+    /** Returns the scope and key of a job without running it. */
     public function subjectOf(Job $job): ?Subject
     {
         return Subject::of($job, fn () => $this->getCommand($job->payload()['data']), $this->gate());
@@ -31,7 +31,8 @@ final class Handler extends CallQueuedHandler
             return parent::dispatchThroughMiddleware($job, $command);
         }
         $this->queued = $job;
-        if (! $this->subject = Subject::of($job, fn () => $command, $this->gate())) {
+        $this->subject = Subject::of($job, fn () => $command, $this->gate());
+        if (!$this->subject) {
             $this->gate()->unclaimed("the payload of {$job->resolveName()} has no uuid");
 
             return parent::dispatchThroughMiddleware($job, $command);
@@ -43,95 +44,114 @@ final class Handler extends CallQueuedHandler
         if ($claim['result'] === 'run') {
             $this->run($job, $command, $claim);
         } elseif ($claim['result'] === 'done') {
-            Log::line("$this->subject is done, and is left out");
+            Log::line("$this->subject is already done; skipping the job");
             Chain::restore($command, $claim, $this->subject->id);
         } elseif ($claim['result'] !== 'held') {
             $this->postpone($this->subject, $claim, $claim['retry_after'] ?? 1);
-        } elseif (isset($claim['may_run_for'])) { // its worker may yet say how it ended
+        } elseif (isset($claim['may_run_for'])) {
+            // The previous worker may still report an outcome.
             $this->postpone($this->subject, $claim, $claim['may_run_for']);
         } else {
-            $job->fail(new Held("An earlier try may have taken effect. See `oncegate claims show '$this->subject'`, decide, and retry the job."));
+            $job->fail(new Held(
+                "An earlier try may have taken effect. See `oncegate events show '$this->subject'`, "
+                . 'resolve the event, and then retry the job.'
+            ));
         }
     }
 
     private function run(Job $job, object $command, array $claim): void
     {
         $chain = Chain::of($command);
-        $this->dispatcher = $bus = new Bus($this->dispatcher, $job);
+        $bus = new Bus($this->dispatcher, $job);
+        $this->dispatcher = $bus;
         try {
             $this->container['queue.worker']->checkDeferredAttempts($job, $claim['attempt'] - 1);
-            $this->gate()->within($claim, fn () => parent::dispatchThroughMiddleware($job, $command));
+            $this->gate()->runWithinAppLimit($claim, fn () => parent::dispatchThroughMiddleware($job, $command));
         } catch (Throwable $e) {
             $bus->thrown[] = $e;
-            $this->settleUndone($claim, $bus, get_debug_type($e));
+            $this->settleFailure($claim, $bus, get_debug_type($e));
 
             throw $e;
         } finally {
             $this->dispatcher = $bus->dispatcher;
         }
         if ($job->isReleased() || $job->hasFailed()) {
-            $this->settleUndone($claim, $bus, $job->hasFailed() ? 'the job failed itself' : 'the job released itself');
+            $this->settleFailure($claim, $bus, $job->hasFailed() ? 'the job failed itself' : 'the job released itself');
 
             return;
         }
-        if (! $bus->returned && $this->subject->byValue()) { // done would leave out the jobs that can still do it
-            $this->settleUndone($claim, $bus, 'a middleware dropped the job');
+        if (!$bus->returned && $this->subject->byValue()) {
+            // Settling as done would skip other jobs with the same key, although the work never ran.
+            $this->settleFailure($claim, $bus, 'a middleware dropped the job');
 
             return;
         }
         try {
-            $answer = Chain::save($command, $chain, $this->subject->id);
+            $response = Chain::save($command, $chain, $this->subject->id);
         } finally {
-            $this->gate()->settle($claim, 'done', $answer ?? '');
+            $this->gate()->settle($claim, 'done', $response ?? '');
         }
     }
 
-    /** Releases the claim, unless the job may have taken effect. */
-    private function settleUndone(array $claim, Bus $bus, string $detail): void
+    /** Settles a failed job as released, or as unknown if it may have taken effect. */
+    private function settleFailure(array $claim, Bus $bus, string $detail): void
     {
-        if ($bus->returned) { // not done: a middleware may have rolled it back
+        if ($bus->returned) {
+            // handle() succeeded, but middleware may have rolled back its transaction.
             $this->gate()->settle($claim, 'unknown', detail: "after handle() had returned: $detail");
 
             return;
         }
         $classes = $this->gate()->scope($this->subject->scope)['unknown_exceptions'] ?? [];
-        $doubt = current(array_filter($bus->thrown, fn ($e) => array_filter($classes, fn ($class) => $e instanceof $class)));
-        $this->gate()->settle($claim, $doubt ? 'unknown' : 'released', detail: $doubt ? get_debug_type($doubt) : $detail);
+        foreach ($bus->thrown as $e) {
+            if (array_filter($classes, fn ($class) => $e instanceof $class)) {
+                $this->gate()->settle($claim, 'unknown', detail: get_debug_type($e));
+
+                return;
+            }
+        }
+        $this->gate()->settle($claim, 'released', detail: $detail);
     }
 
     protected function ensureNextJobInChainIsDispatched($command)
     {
         $push = fn () => parent::ensureNextJobInChainIsDispatched($command);
-        $this->subject?->id === null ? $push() : Chain::push($command, $this->subject->id, $push);
+        if ($this->subject?->id === null) {
+            $push();
+        } else {
+            Chain::push($command, $this->subject->id, $push);
+        }
     }
 
-    /** Counting can't be repeated, and so has a claim of its own. */
+    /** Updates the batch counter under a separate claim, because the update is not idempotent. */
     protected function ensureSuccessfulBatchJobIsRecorded($command)
     {
-        if ($this->subject?->id === null || ! method_exists($command, 'withBatchId') || empty($command->batchId)) {
+        if ($this->subject?->id === null || !method_exists($command, 'withBatchId') || empty($command->batchId)) {
             return parent::ensureSuccessfulBatchJobIsRecorded($command);
         }
-        $claim = $this->gate()->begin($counter = $this->subject->batch());
+        $counter = $this->subject->batch();
+        $claim = $this->gate()->begin($counter);
         if ($claim['result'] === 'run') {
             try {
                 parent::ensureSuccessfulBatchJobIsRecorded($command);
-                $ending = 'done';
+                $outcome = 'done';
             } finally {
-                $this->gate()->settle($claim, $ending ?? 'unknown');
+                $this->gate()->settle($claim, $outcome ?? 'unknown');
             }
-        } elseif ($claim['result'] !== 'done') { // held too: failing the job would cancel its batch
+        } elseif ($claim['result'] !== 'done') {
+            // Postpone even a held claim, because failing the job would cancel its batch.
             $this->postpone($counter, $claim, $claim['retry_after'] ?? 1);
         }
     }
 
     /**
-     * Gives the job back. The more often, the longer: the table of jobs counts attempts up to 255.
-     * SQS hides a message for less than 12 hours.
+     * Releases the job back to the queue. The delay grows with each attempt, because the jobs table can count
+     * only 255 attempts. It is capped below SQS's limit of 12 hours.
      */
     private function postpone(Subject $subject, array $claim, float $seconds): void
     {
         $seconds = (int) ceil(min(max($seconds, $this->queued->attempts() ** 3 / 1000), 6 * 3600));
-        Log::line("$subject is {$claim['result']}; the job comes again in {$seconds}s");
+        Log::line("$subject is {$claim['result']}; retrying the job in {$seconds}s");
         if ($subject->byValue()) {
             Waits::add($this->queued);
         }

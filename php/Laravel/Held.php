@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Oncegate\Laravel;
 
-/** What a job fails with whose claim waits for an operator: it may have taken effect. */
+/** The job may already have taken effect, and an operator must decide whether it can run again. */
 final class Held extends \RuntimeException
 {
 }

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Oncegate\Laravel;
 
-/** Standard error, which a worker's supervisor keeps. */
+/** Logs to standard error, which the worker's supervisor captures. */
 final class Log
 {
     /** @var array<string, true> */
@@ -17,13 +17,13 @@ final class Log
 
     public static function once(string $text): void
     {
-        if (! isset(self::$written[$text]) && count(self::$written) < 1000) {
+        if (!isset(self::$written[$text]) && count(self::$written) < 1000) {
             self::$written[$text] = true;
             self::line($text);
         }
     }
 
-    /** Ends the process. A job that it has taken is neither deleted, released nor failed. */
+    /** Logs a message and exits. The current job is not deleted, released or failed. */
     public static function fatal(string $text): void
     {
         self::line($text);

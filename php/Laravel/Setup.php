@@ -11,13 +11,16 @@ use Illuminate\Queue\Queue;
 use Illuminate\Queue\Worker as LaravelWorker;
 use ReflectionClass;
 
-/** Puts Handler and Worker in the place of Laravel's, or ends the process: no job is to run unclaimed without a word. */
+/**
+ * Replaces Laravel's job handler and worker with ours. If that is not possible, it exits, so that jobs never
+ * run unprotected without notice.
+ */
 final class Setup
 {
-    /** Set for the workers that queue:listen starts. */
+    /** An environment variable that marks the workers started by queue:listen. */
     public const LISTENER = '_ONCEGATE_LISTENER';
 
-    /** The methods that are overridden or called, each with its number of parameters. Alike in Laravel 8 to 13. */
+    /** The methods that we override or call, with their parameter counts in Laravel 8 to 13. */
     private const METHODS = [
         CallQueuedHandler::class => [
             'getCommand' => 1,
@@ -42,39 +45,51 @@ final class Setup
             array_splice($arguments, $i, $flag === '--app' ? 2 : 1);
             break;
         }
-        if (! is_file("$dir/vendor/autoload.php") || ! is_file("$dir/bootstrap/app.php") || ! chdir($dir)) {
-            Log::fatal("$dir has no vendor/autoload.php and bootstrap/app.php; start in the app's folder, or name it with --app DIR");
+        if (!is_file("$dir/vendor/autoload.php") || !is_file("$dir/bootstrap/app.php") || !chdir($dir)) {
+            Log::fatal(
+                "cannot find vendor/autoload.php and bootstrap/app.php in $dir; "
+                . "run this command in the app's directory, or pass --app DIR"
+            );
         }
 
         return $arguments;
     }
 
-    /** Before the app's providers have run. */
+    /** Registers our classes. Call it before the app's service providers run. */
     public static function install(Application $app): void
     {
         self::checkMethods();
-        $gate = $app->instance(Gate::class, new Gate);
+        $gate = $app->instance(Gate::class, new Gate());
         $app->bind(CallQueuedHandler::class, Handler::class);
-        $app->extend('queue.worker', fn ($worker) => $worker::class === LaravelWorker::class ? new Worker($worker, $gate) : $worker);
-        // Null, for true would keep the app's own listeners from being asked.
+        $app->extend(
+            'queue.worker',
+            fn ($worker) => $worker::class === LaravelWorker::class ? new Worker($worker, $gate) : $worker
+        );
+        // Return null instead of true, which would skip the app's own listeners.
         $app['events']->listen(Looping::class, fn () => $gate->ready() ? null : false);
     }
 
-    /** After they have, since they may have bound classes of their own. */
+    /** Finishes the setup. Call it after the service providers, which may have replaced our classes. */
     public static function complete(Application $app, string $command): void
     {
         foreach ([CallQueuedHandler::class => Handler::class, 'queue.worker' => Worker::class] as $name => $ours) {
-            if (! ($bound = $app->make($name)) instanceof $ours) {
-                Log::fatal('the app has '.get_debug_type($bound)." in the place of $name, so jobs can't be claimed; call Oncegate\\Client from the jobs");
+            $bound = $app->make($name);
+            if (!$bound instanceof $ours) {
+                Log::fatal(
+                    "the app replaces $name with " . get_debug_type($bound) . ', so jobs cannot be claimed; '
+                    . 'call Oncegate\Client from the jobs instead'
+                );
             }
         }
         Queue::createPayloadUsing([Chain::class, 'payload']);
         if (str_starts_with($command, 'horizon')) {
-            self::leadHorizonHere();
+            self::configureHorizon();
         }
-        if (in_array($command, ['queue:work', 'queue:listen', 'horizon'], true) && ! getenv(self::LISTENER)) {
-            Log::line('queued jobs are claimed. Not covered: Class@method strings, dispatchSync, dispatchAfterResponse, '
-                .'jobs that a handler pushes again when it is run again, a mail that the server took before the connection was lost');
+        if (in_array($command, ['queue:work', 'queue:listen', 'horizon'], true) && !getenv(self::LISTENER)) {
+            Log::line(
+                'queued jobs are claimed. Not covered: Class@method strings, dispatchSync, dispatchAfterResponse, '
+                . 'jobs that a retried job dispatches again, and mail that was accepted just before a connection error'
+            );
         }
         if ($command === 'queue:listen') {
             $_ENV[self::LISTENER] = '1';
@@ -87,21 +102,29 @@ final class Setup
             $class = new ReflectionClass($name);
             foreach ($methods as $method => $parameters) {
                 $found = $class->hasMethod($method) ? $class->getMethod($method) : null;
-                if (! $found || $class->isFinal() || $found->isFinal() || $found->isPrivate() || $found->getNumberOfParameters() !== $parameters) {
-                    Log::fatal("$name::$method is missing, final or changed, so jobs can't be claimed; this oncegate knows Laravel 8 to 13");
+                $overridable = $found && !$class->isFinal() && !$found->isFinal() && !$found->isPrivate();
+                if (!$overridable || $found->getNumberOfParameters() !== $parameters) {
+                    Log::fatal(
+                        "$name::$method is missing, final or changed, so jobs cannot be claimed; "
+                        . 'this version of oncegate supports Laravel 8 to 13'
+                    );
                 }
             }
         }
     }
 
-    /** Horizon starts its supervisors and workers by command lines that name the app's own artisan. */
-    private static function leadHorizonHere(): void
+    /** Makes Horizon start its supervisors and workers with our artisan script instead of the app's. */
+    private static function configureHorizon(): void
     {
         foreach (['Laravel\Horizon\SupervisorCommandString', 'Laravel\Horizon\WorkerCommandString'] as $class) {
-            if (! class_exists($class) || ! isset($class::$command) || ! str_contains($class::$command, ' artisan horizon:')) {
-                Log::fatal("$class::\$command is missing or names no artisan, so Horizon's workers would claim nothing; use queue:work");
+            if (!class_exists($class) || !str_contains($class::$command ?? '', ' artisan horizon:')) {
+                Log::fatal(
+                    "$class::\$command is missing or does not run artisan, so Horizon's workers "
+                    . 'would not claim jobs; use queue:work instead'
+                );
             }
-            $class::$command = str_replace(' artisan horizon:', ' '.escapeshellarg(ARTISAN_BINARY).' horizon:', $class::$command);
+            $artisan = escapeshellarg(ARTISAN_BINARY);
+            $class::$command = str_replace(' artisan horizon:', " $artisan horizon:", $class::$command);
         }
     }
 }

@@ -8,11 +8,11 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Events\CallQueuedListener;
 
-/** What a job is claimed as. */
+/** The scope and key under which a job is claimed. */
 final class Subject
 {
     /**
-     * @param  string  $id  is alike for all copies and retries of one job; it is the key unless a value is
+     * @param string|null $id The same for all copies and retries of a job. It is the key unless unique_by is set.
      */
     private function __construct(
         public string $scope,
@@ -24,51 +24,59 @@ final class Subject
     }
 
     /**
-     * Returns null for a job that nothing tells from another.
+     * Returns the job's subject, or null if the job has nothing that identifies it.
      *
-     * @param  callable(): object  $command  is called only where the job's scope names a value
+     * @param callable(): object $command Called only if the job's scope sets unique_by.
      */
     public static function of(Job $job, callable $command, Gate $gate): ?self
     {
         $payload = $job->payload();
         $scope = Gate::JOBS;
-        // A listener's or a mailable's class is the display name; a job may have given itself any.
+        // Check both names. Listeners and mailables have their class as the display name, but jobs can override it.
         foreach ([$payload['data']['commandName'] ?? '', $job->resolveName()] as $class) {
-            if ($gate->scope($own = Gate::JOBS."/$class") && $own !== Gate::BATCHES) {
+            $own = Gate::JOBS . "/$class";
+            if ($gate->scope($own) && $own !== Gate::BATCHES) {
                 $scope = $own;
             }
         }
         $path = $gate->scope($scope)['value'] ?? null;
         $value = $path === null ? null : self::valueAt($path, $command());
         if ($path !== null && $value === null) {
-            Log::once("a job of $scope has no number, text or model at $path, and is claimed by its UUID");
+            Log::once("a job in $scope has no integer, string or model at $path, so it is claimed by its UUID");
         }
-        if ($found = self::tooShort($gate->scope($scope), $job->getConnectionName())) {
-            Log::once("scopes.$scope.$found; make for much longer");
+        if ($found = self::retentionWarning($gate->scope($scope), $job->getConnectionName())) {
+            Log::once("scopes.$scope.$found; increase unique_for");
         }
         $id = self::key($payload['oncegate'] ?? self::firstTry($payload) ?? $payload['uuid'] ?? null);
         $key = self::key($value) ?? $id;
         $name = substr(preg_replace('/[^ -~]/', '?', (string) $job->resolveName()), 0, 256);
 
-        return $key === null ? null : new self($scope, $key, $id, $name, strlen((string) $value) > 2048 ? null : $value);
+        if ($key === null) {
+            return null;
+        }
+
+        return new self($scope, $key, $id, $name, strlen((string) $value) > 2048 ? null : $value);
     }
 
-    /** Says so where a scope forgets a value before a job that is done, but not deleted, comes again. */
-    public static function tooShort(array $scope, ?string $connection): ?string
+    /** Returns a warning if claims expire before the queue would redeliver a finished job, or else null. */
+    public static function retentionWarning(array $scope, ?string $connection): ?string
     {
-        $again = config("queue.connections.$connection.retry_after");
+        $retryAfter = config("queue.connections.$connection.retry_after");
+        if (!isset($scope['for']) || $scope['for'] > (float) $retryAfter) {
+            return null;
+        }
 
-        return isset($scope['for']) && $scope['for'] <= (float) $again
-            ? "for is {$scope['for']}s, and retry_after {$again}s: a job whose worker dies before deleting it runs twice" : null;
+        return "unique_for is {$scope['for']}s, but retry_after is {$retryAfter}s, "
+            . 'so a job runs twice if its worker dies before deleting it';
     }
 
-    /** What the job's step of its batch's counter is claimed as. */
+    /** Returns the subject for this job's update of its batch counter. */
     public function batch(): self
     {
         return new self(Gate::BATCHES, "$this->id/batch", $this->id, $this->name);
     }
 
-    /** Other jobs may have the same claim. */
+    /** Returns whether the key comes from unique_by, so that different jobs can share the claim. */
     public function byValue(): bool
     {
         return $this->key !== $this->id && $this->scope !== Gate::BATCHES;
@@ -79,14 +87,17 @@ final class Subject
         return "$this->scope:$this->key";
     }
 
-    /** Horizon retries under a new UUID, and names the try before: a retry must not walk past a held claim. */
+    /**
+     * Returns the original UUID of a job that Horizon has retried, or null. Horizon gives each retry a new
+     * UUID, which would otherwise bypass a held claim.
+     */
     private static function firstTry(array $payload): mixed
     {
         $id = $payload['retry_of'] ?? null;
         $jobs = 'Laravel\Horizon\Contracts\JobRepository';
         for ($steps = 0; $id !== null && app()->bound($jobs) && $steps < 1000; $steps++) {
             $earlier = json_decode(app($jobs)->findFailed($id)?->payload ?? '{}', true);
-            if (! isset($earlier['retry_of'])) {
+            if (!isset($earlier['retry_of'])) {
                 break;
             }
             $id = $earlier['retry_of'];
@@ -95,15 +106,15 @@ final class Subject
         return $id;
     }
 
-    /** Writes a value in visible ASCII, so that different ones stay different. Never empty. */
+    /** Encodes a value as a unique key in visible ASCII. Returns null if the value is empty or unsupported. */
     private static function key(mixed $value): ?string
     {
-        if (! is_int($value) && ! is_string($value) || $value === '') {
+        if (!is_int($value) && !is_string($value) || $value === '') {
             return null;
         }
         $key = str_replace('%2F', '/', rawurlencode((string) $value));
 
-        return strlen($key) > 512 ? 'sha256='.hash('sha256', $key) : $key;
+        return strlen($key) > 512 ? 'sha256=' . hash('sha256', $key) : $key;
     }
 
     private static function valueAt(string $path, object $command): int|string|null
@@ -128,7 +139,7 @@ final class Subject
         };
     }
 
-    /** Reads a property whatever its visibility, a parent's private one too. */
+    /** Reads a property regardless of its visibility, including private properties of parent classes. */
     private static function property(object $object, string $name): mixed
     {
         foreach (array_reverse(get_mangled_object_vars($object), true) as $mangled => $value) {

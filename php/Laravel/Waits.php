@@ -7,12 +7,13 @@ namespace Oncegate\Laravel;
 use Illuminate\Contracts\Queue\Job;
 
 /**
- * How often a job was given back for a value's claim, which can't tell its runs from other jobs'.
- * Where Laravel's cache has lost that, waits count as tries: the job fails, and can be retried.
+ * Counts how often a job was postponed while waiting for a unique_by claim, so that those waits do not count
+ * as tries. The claim cannot track this, because several jobs share it. If Laravel's cache loses the count,
+ * the job may fail early and can be retried.
  */
 final class Waits
 {
-    private const KEPT = 7 * 86400;
+    private const TTL = 7 * 86400;
 
     public static function of(Job $job): int
     {
@@ -21,10 +22,10 @@ final class Waits
 
     public static function add(Job $job): void
     {
-        rescue(fn () => app('cache.store')->put(self::key($job), self::of($job) + 1, self::KEPT));
+        rescue(fn () => app('cache.store')->put(self::key($job), self::of($job) + 1, self::TTL));
     }
 
-    /** queue:retry counts a job's attempts from 1 again. */
+    /** Resets the count on a first attempt, because queue:retry restarts a job's attempts at 1. */
     public static function restart(Job $job): void
     {
         if ($job->attempts() === 1) {
@@ -34,6 +35,6 @@ final class Waits
 
     private static function key(Job $job): string
     {
-        return 'oncegate-waits:'.($job->uuid() ?? sha1($job->payload()['data']['command'] ?? ''));
+        return 'oncegate-waits:' . ($job->uuid() ?? sha1($job->payload()['data']['command'] ?? ''));
     }
 }

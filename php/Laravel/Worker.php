@@ -10,16 +10,16 @@ use Illuminate\Queue\Worker as LaravelWorker;
 use Illuminate\Queue\WorkerOptions;
 use Throwable;
 
-/** Laravel's worker, but that it fails no job for deliveries that were no tries. */
+/** Extends Laravel's worker so that waiting for a claim does not count towards a job's tries. */
 final class Worker extends LaravelWorker
 {
-    /** @var array{Job, string, int}|null a job whose attempts are checked only if it comes to run */
+    /** @var array{Job, string, int}|null A check of tries that is deferred until the job gets its claim. */
     private ?array $deferred = null;
 
-    /** How many runs the present job's claim had before this one; 0: none, or it has no claim. */
+    /** The number of earlier attempts recorded in the current job's claim. */
     private int $runs = 0;
 
-    /** Takes over all that Laravel has given its own, which differs from version to version. */
+    /** Copies the original worker's properties, because its constructor differs between Laravel versions. */
     public function __construct(LaravelWorker $original, private Gate $gate)
     {
         foreach (get_object_vars($original) as $name => $value) {
@@ -34,13 +34,14 @@ final class Worker extends LaravelWorker
         return parent::daemon($connectionName, $queue, $options);
     }
 
-    /** --once asks no Looping listener. */
+    /** Waits for oncegate first, because --once does not fire the Looping event. */
     public function runNextJob($connectionName, $queue, WorkerOptions $options)
     {
-        while (! $this->gate->ready()) {
+        while (!$this->gate->ready()) {
             $this->sleep(1);
             if (getenv(Setup::LISTENER)) {
-                return; // queue:listen starts another, and would count the wait against the job's timeout
+                // queue:listen would count our wait towards the job's timeout. Let it start a new worker.
+                return;
             }
         }
 
@@ -49,13 +50,15 @@ final class Worker extends LaravelWorker
 
     protected function markJobAsFailedIfAlreadyExceedsMaxAttempts($connectionName, $job, $maxTries)
     {
-        $this->gate->taken = $job;
-        $this->deferred = $claim = null;
+        $this->gate->currentJob = $job;
+        $this->deferred = null;
+        $claim = null;
         $this->runs = 0;
-        if (($job->payload()['job'] ?? '') !== CallQueuedHandler::class.'@call') {
+        if (($job->payload()['job'] ?? '') !== CallQueuedHandler::class . '@call') {
             $this->gate->unclaimed("{$job->resolveName()} is a Class@method string");
         } elseif ($job->attempts() > 1 || $job->retryUntil()) {
-            // What can't be read fails in Laravel's own way when it is fired.
+            // If the job cannot be unserialized, let Laravel report that when it runs the
+            // job.
             $subject = rescue(fn () => app(Handler::class)->subjectOf($job), null, false);
             $claim = $subject ? $this->gate->peek($subject) : null;
         }
@@ -68,15 +71,17 @@ final class Worker extends LaravelWorker
 
     protected function markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, Throwable $e)
     {
-        // The timeout's handler comes here before it kills: ask the cache only where Laravel would write, too.
+        // Laravel's timeout handler calls this before it kills the process, so avoid I/O
+        // that could delay the kill. Read the cache only if Laravel would fail the job.
         $tries = $job->maxTries() ?? $maxTries;
         $lastRun = $this->runs === 0 || $this->runs + 1 >= $tries;
-        if ($job->retryUntil() || $lastRun && $tries > 0 && $job->attempts() >= $tries && $job->attempts() - Waits::of($job) >= $tries) {
+        $exhausted = $lastRun && $tries > 0 && $job->attempts() >= $tries;
+        if ($job->retryUntil() || ($exhausted && $job->attempts() - Waits::of($job) >= $tries)) {
             parent::markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, $e);
         }
     }
 
-    /** For a job that has got its claim after all, which so many runs had before. */
+    /** Runs the deferred check of tries once the job has its claim. $runs counts the earlier attempts. */
     public function checkDeferredAttempts(Job $job, int $runs): void
     {
         $this->runs = $runs;
@@ -86,11 +91,17 @@ final class Worker extends LaravelWorker
         }
     }
 
-    /** The queue counts each time that a job was given back for its claim; the claim counts runs alone. */
+    /**
+     * Fails the job if it has used up its tries. The queue's count includes waits for the claim, so this also
+     * checks $runs, which counts only real attempts.
+     */
     private function checkAttempts(Job $job, $connectionName, $maxTries, int $runs): void
     {
         $tries = $job->maxTries() ?? $maxTries;
-        $spent = ($runs === 0 || $runs >= $tries) && $tries > 0 && $job->attempts() > $tries && $job->attempts() - Waits::of($job) > $tries;
+        $spent = ($runs === 0 || $runs >= $tries)
+            && $tries > 0
+            && $job->attempts() > $tries
+            && $job->attempts() - Waits::of($job) > $tries;
         if ($spent || $job->retryUntil()) {
             parent::markJobAsFailedIfAlreadyExceedsMaxAttempts($connectionName, $job, $maxTries);
         }
