@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -21,18 +23,18 @@ import (
 	"oncegate/transport/httpserver"
 )
 
-// A nullStore takes every change and keeps none.
+// A nullStore accepts every change and stores nothing.
 type nullStore struct{ lock.Store }
 
 func (nullStore) Apply(_ context.Context, batch []lock.Change) ([]lock.Result, error) {
 	results := make([]lock.Result, len(batch))
 	for i := range batch {
-		results[i].Standing = batch[i].Next
+		results[i].Current = batch[i].Next
 	}
 	return results, nil
 }
 
-// serveHere serves the request path in this process, on a null store, and returns its address.
+// serveHere runs the proxy in this process with a nullStore and returns its address.
 func serveHere(t *testing.T) string {
 	file := filepath.Join(t.TempDir(), "oncegate.yaml")
 	text := fmt.Sprintf("version: 1\nupstream: http://%s\nstate_dir: %s\nroutes:\n  stripe: {path: /stripe/webhook, provider: stripe, secrets: %s}\n", app(t).addr, t.TempDir(), secret)
@@ -48,7 +50,7 @@ func serveHere(t *testing.T) string {
 	log := slog.New(slog.DiscardHandler)
 	tel, err := telemetry.New(t.Context(), telemetry.Options{Log: log})
 	check(err)
-	gate := lock.NewGate(batcher.New(nullStore{}, time.Minute), lock.Options{StoreTimeout: time.Minute, Memory: 1 << 20, Observe: tel.Claim})
+	gate := lock.NewGate(batcher.New(nullStore{}, time.Minute), lock.Options{StoreTimeout: time.Minute, CacheSize: 1 << 20, Observe: tel.Claim})
 	e, err := engine.New(engine.Options{Config: c, Gate: gate, Telemetry: tel, Log: log})
 	check(err)
 	handler := proxy.New(proxy.Options{Engine: e, Log: log})
@@ -64,7 +66,8 @@ func serveHere(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// TestAllocations holds a request, from socket to socket, to the number that was recorded.
+// TestAllocations checks that the allocations per request are at most 10% above the recorded
+// numbers.
 func TestAllocations(t *testing.T) {
 	addr := serveHere(t)
 	const runs = 50

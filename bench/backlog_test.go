@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -11,8 +13,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestBacklog compares a large backlog with one that is a single poll long: how long it takes to
-// find what is due, and then oncegate's memory when it has delivered as many from each.
+// TestBacklog compares a large inbox backlog with a small one. It measures the time to find
+// due events, and oncegate's memory after delivering the same number of events from each.
 func TestBacklog(t *testing.T) {
 	const poll = 256
 	binary, app := build(t), app(t)
@@ -22,10 +24,10 @@ func TestBacklog(t *testing.T) {
 			continue
 		}
 		t.Run(kind, func(t *testing.T) {
-			rigs := [2]*inboxRig{newInboxRig(t, binary, app.addr, kind), newInboxRig(t, binary, app.addr, kind)}
+			fixtures := [2]*inboxFixture{newInboxFixture(t, binary, app.addr, kind), newInboxFixture(t, binary, app.addr, kind)}
 			for i, n := range []int{poll, *scale} {
-				rigs[i].Stop(t)
-				rigs[i].fill(t, n, time.Now().Add(-time.Minute))
+				fixtures[i].Stop(t)
+				fixtures[i].fill(t, n, time.Now().Add(-time.Minute))
 			}
 			if *scale > 100_000 {
 				unix.Sync()
@@ -33,19 +35,19 @@ func TestBacklog(t *testing.T) {
 			var took [2][]time.Duration
 			for i := range 2 * *scaleSample {
 				start := time.Now()
-				if due, err := rigs[i%2].store.Due(t.Context(), "bench", "now", poll); len(due) != poll {
+				if due, err := fixtures[i%2].store.Due(t.Context(), "bench", "now", poll); len(due) != poll {
 					t.Fatalf("%d are due: %v", len(due), err)
 				}
 				took[i%2] = append(took[i%2], time.Since(start))
 			}
-			t.Logf("finding %d, p50, p99: alone %s; among %d %s; ratios %s (goal: 1.2)", poll, both(took[0]), *scale, both(took[1]), ratios(took[1], took[0]))
+			t.Logf("p50, p99 to find %d due events: small backlog %s; backlog of %d %s; ratios %s (goal: 1.2)", poll, formatQuantiles(took[0]), *scale, formatQuantiles(took[1]), ratios(took[1], took[0]))
 
 			delivered := *scale / 50
-			rigs[0].fill(t, delivered, time.Now())
-			for _, r := range rigs {
+			fixtures[0].fill(t, delivered, time.Now())
+			for _, r := range fixtures {
 				r.Start(t)
-				testenv.Eventually(t, "they are delivered", func() bool {
-					time.Sleep(100 * time.Millisecond) // a scrape takes memory too
+				testenv.Eventually(t, "the events are delivered", func() bool {
+					time.Sleep(100 * time.Millisecond) // frequent scrapes would add to the memory use
 					return r.metric(t, "oncegate_deliveries_total") >= delivered
 				})
 				t.Logf("after %d deliveries: at most %d MiB", delivered, r.memory(t)>>20)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -23,21 +25,21 @@ import (
 
 const secret = "whsec_of_the_benchmark"
 
-// A load is what is asked of a server, over and over.
+// A load describes the requests to send to a server.
 type load struct {
 	addr string
-	// next writes a request; n is another with each.
+	// next appends a request to b. n is unique for each request.
 	next func(b []byte, n int64) []byte
-	// result is the Oncegate-Result that each answer must have; empty: none.
+	// result is the expected Oncegate-Result, or "" if the header must be absent.
 	result string
 }
 
 var requests atomic.Int64
 
-// item is what events are filled with: JSON of short names and values, as providers send it.
+// item is a typical piece of webhook JSON, repeated to pad events.
 const item = `{"object":"line_item","amount":1999,"currency":"eur","description":"A course","livemode":true,"tax":null},`
 
-// signed appends a delivery as Stripe signs it, with a body of about so many bytes.
+// signed appends a signed Stripe delivery with a body of about size bytes.
 func signed(b []byte, path, id string, size int) []byte {
 	now := strconv.FormatInt(time.Now().Unix(), 10)
 	start, end, items := `{"id":"`+id+`","type":"invoice.paid","data":{"object":{"id":"in_1","lines":[`, "{}]}}}", size/len(item)
@@ -62,7 +64,8 @@ const kib = 1 << 10
 
 func event(b []byte, id string) []byte { return signed(b, "/stripe/webhook", id, kib) }
 
-// passing sends deliveries to a path that is no route: all loads cost their client the same.
+// passing returns a pass-through load. Its requests are signed too, so that the client does
+// the same work for every load.
 func passing(addr string, size int) load {
 	return load{addr, func(b []byte, _ int64) []byte { return signed(b, "/page", "evt_1", size) }, ""}
 }
@@ -81,7 +84,7 @@ func replayed(t *testing.T, addr, id string, size int) load {
 	return l
 }
 
-// A sample is what was done in some time.
+// A sample contains the duration of a run and the latency of each operation.
 type sample struct {
 	took   time.Duration
 	delays []time.Duration
@@ -89,16 +92,17 @@ type sample struct {
 
 func (s *sample) rate() float64 { return float64(len(s.delays)) / s.took.Seconds() }
 
-// A workload works for about as long as given, and does something at least once.
+// A workload runs for about the given duration, and performs at least one operation.
 type workload func(*testing.T, time.Duration) sample
 
-// A worker does one thing at a time.
+// A worker performs one operation at a time.
 type worker interface {
 	do() error
 	Close() error
 }
 
-// work has n workers do something at each moment that due returns, until that is zero.
+// work runs n workers until due returns the zero time. Each operation's latency is measured
+// from the time that due returned for it.
 func work(t *testing.T, n int, open func() (worker, error), due func(first bool) time.Time) sample {
 	workers := make([]worker, n)
 	for i := range workers {
@@ -126,7 +130,8 @@ func work(t *testing.T, n int, open func() (worker, error), due func(first bool)
 	return sample{time.Since(start), slices.Concat(delays...)}
 }
 
-// closedLoop has each worker go on as soon as it is done.
+// closedLoop returns a workload in which each worker starts its next operation as soon as
+// the last one finishes.
 func closedLoop(n int, open func() (worker, error)) workload {
 	return func(t *testing.T, d time.Duration) sample {
 		end := sync.OnceValue(func() time.Time { return time.Now().Add(d) })
@@ -143,8 +148,8 @@ func (l load) closed(conns int) workload { return closedLoop(conns, l.dial) }
 
 func (l load) open(rate func() float64) workload { return openLoop(rate, l.dial) }
 
-// openLoop asks at random moments, so many a second, whatever the server does. Delays count from
-// when a request was due, as those of pgbench -R do.
+// openLoop returns a workload that schedules operations at random times with the given
+// average rate per second. As with pgbench -R, latency is measured from the scheduled time.
 func openLoop(rate func() float64, open func() (worker, error)) workload {
 	return func(t *testing.T, d time.Duration) sample {
 		perSecond := rate()
@@ -156,33 +161,33 @@ func openLoop(rate func() float64, open func() (worker, error)) workload {
 	}
 }
 
-// pace sends as many moments as the channel holds, each when it has come.
+// pace generates cap(moments) Poisson-distributed times, and sends each when it is due.
 func pace(moments chan<- time.Time, perSecond float64) {
 	defer close(moments)
 	at := time.Now()
 	for range cap(moments) {
 		for wait := time.Until(at); wait > 0; wait = time.Until(at) {
-			runtime.Gosched() // who was just woken would wait for this thread
+			runtime.Gosched() // let the woken worker run before this thread blocks
 			pause := unix.NsecToTimeval(int64(max(time.Until(at), 0)))
-			unix.Select(0, nil, nil, nil, &pause) // time.Sleep takes a millisecond at least
+			unix.Select(0, nil, nil, nil, &pause) // more precise than time.Sleep
 		}
 		moments <- at
 		at = at.Add(time.Duration(rand.ExpFloat64() / perSecond * float64(time.Second)))
 	}
 }
 
-// A client is one connection of a load. It shares the machine with what it measures, and so
-// reads no more of an answer than it must.
+// A client is one connection of a load. It parses as little as possible, because it shares
+// the CPUs with the server.
 type client struct {
 	net.Conn
-	load    load
-	answers *bufio.Reader
-	request []byte
+	load      load
+	responses *bufio.Reader
+	request   []byte
 }
 
 func (l load) dial() (worker, error) {
 	conn, err := net.Dial("tcp", l.addr)
-	return &client{Conn: conn, load: l, answers: bufio.NewReader(conn)}, err
+	return &client{Conn: conn, load: l, responses: bufio.NewReader(conn)}, err
 }
 
 func (c *client) do() error {
@@ -192,7 +197,7 @@ func (c *client) do() error {
 	}
 	ok, result, length := false, "", -1
 	for {
-		line, err := c.answers.ReadSlice('\n')
+		line, err := c.responses.ReadSlice('\n')
 		if err != nil {
 			return err
 		}
@@ -205,9 +210,9 @@ func (c *client) do() error {
 			result = string(value)
 		case "":
 			if !ok || result != c.load.result {
-				return fmt.Errorf("answered 200: %v, as %q; want %q", ok, result, c.load.result)
+				return fmt.Errorf("got status 200 = %v and result %q, want 200 and %q", ok, result, c.load.result)
 			}
-			_, err := c.answers.Discard(length)
+			_, err := c.responses.Discard(length)
 			return err
 		}
 	}

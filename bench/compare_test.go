@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -21,14 +23,14 @@ import (
 
 var (
 	servers testenv.Set
-	rounds  = flag.Int("bench.rounds", 1, "how often each cell is measured")
-	each    = flag.Duration("bench.each", 20*time.Millisecond, "for how long each time")
-	only    = flag.String("bench.only", "", "a regular expression: the parts that are measured")
-	out     = flag.String("bench.out", "", "where the tables are written; empty: to the test's log")
+	rounds  = flag.Int("bench.rounds", 1, "number of rounds for each benchmark")
+	each    = flag.Duration("bench.each", 20*time.Millisecond, "duration of each round")
+	only    = flag.String("bench.only", "", "run only the parts that match this regular expression")
+	out     = flag.String("bench.out", "", "output file for the tables (default: the test log)")
 )
 
-// A comparison is cells that are measured in turn, and the goals that they are held to. Nothing
-// runs meanwhile that another comparison has started.
+// A comparison is a group of benchmarks that run in alternating rounds, with their goals.
+// Comparisons run one at a time.
 type comparison struct {
 	t      *testing.T
 	binary string
@@ -36,9 +38,9 @@ type comparison struct {
 	bare   *server
 	rounds int
 
-	base  *cell // see baseline
-	cells []*cell
-	goals []goal
+	base       *benchmark // see baseline
+	benchmarks []*benchmark
+	goals      []goal
 }
 
 // A part sets a comparison up.
@@ -52,7 +54,7 @@ func parts() []part {
 		{"builds", (*comparison).builds}, {"process", (*comparison).process}, {"proxies", (*comparison).proxies},
 		{"sqlite", (*comparison).sqlite}, {"postgres", (*comparison).postgres}, {"redis", (*comparison).redis},
 		{"mariadb", (*comparison).mariaDB}, {"waiters", (*comparison).waiters}, {"sizes", (*comparison).sizes},
-		{"evidence", (*comparison).withoutEvidence}, {"claims", (*comparison).claims}, {"page", (*comparison).page},
+		{"delivery-log", (*comparison).withoutDeliveryLog}, {"claims", (*comparison).claims}, {"dashboard", (*comparison).dashboard},
 		{"disk", (*comparison).slowDisk}, {"fleets", (*comparison).fleets},
 	}
 	for _, kind := range inboxStores {
@@ -63,35 +65,36 @@ func parts() []part {
 	return append(all, part{"inbox-stuck", (*comparison).stuckObject})
 }
 
-// A goal is a figure, with what it must be and what is aimed at; 0: nothing is said.
+// A goal is a measured value with a required limit and a more ambitious target. Zero means
+// no limit.
 type goal struct {
-	name      string
-	figure    func() float64
-	bound     string // atLeast or atMost
-	must, aim float64
+	name             string
+	value            func() float64
+	bound            string // atLeast or atMost
+	required, target float64
 }
 
 const atLeast, atMost = "≥", "≤"
 
 func (g goal) String() string {
-	figure := g.figure()
+	value := g.value()
 	against := func(limit float64) string {
 		switch {
 		case limit == 0:
 			return ""
-		case g.bound == atLeast && figure >= limit, g.bound == atMost && figure <= limit:
+		case g.bound == atLeast && value >= limit, g.bound == atMost && value <= limit:
 			return fmt.Sprint(g.bound, " ", limit, " met")
 		}
 		return fmt.Sprint(g.bound, " ", limit, " **missed**")
 	}
-	return fmt.Sprintf("| %s | %.2f | %s | %s |", g.name, figure, against(g.must), against(g.aim))
+	return fmt.Sprintf("| %s | %.2f | %s | %s |", g.name, value, against(g.required), against(g.target))
 }
 
-// TestCompare fails where something does not work, and never for a figure.
+// TestCompare runs the benchmarks. It fails on errors, but not on missed goals.
 func TestCompare(t *testing.T) {
 	binary, app := build(t), app(t)
 	bare := bare(t, app.addr)
-	var goals, cells strings.Builder
+	var goals, benchmarks strings.Builder
 	for _, part := range parts() {
 		if !regexp.MustCompile(*only).MatchString(part.name) {
 			continue
@@ -100,13 +103,13 @@ func TestCompare(t *testing.T) {
 			c := &comparison{t: t, binary: binary, app: app, bare: bare, rounds: *rounds}
 			part.setUp(c)
 			c.measure()
-			c.report(&goals, &cells)
+			c.report(&goals, &benchmarks)
 		})
 	}
-	text := fmt.Sprintf("%s. %d rounds of %v a cell; one where no goal is set.\n"+
-		"Goals are of the median round, and the cells below them of all requests.\n"+
-		"32 connections and signed bodies of 1 KiB unless said. bare is httputil.ReverseProxy with a BufferPool.\n\n"+
-		"| | measured | must | aim |\n|---|--:|---|---|\n%s\n%s%s", machine(t), *rounds, *each, &goals, cellHeading, &cells)
+	text := fmt.Sprintf("%s. Each benchmark runs %d rounds of %v, or one round if its group has no goals.\n"+
+		"The first table uses the median round, and the second includes all requests.\n"+
+		"The default load is 32 connections and signed 1 KiB bodies. \"bare\" is httputil.ReverseProxy with a BufferPool.\n\n"+
+		"| | measured | required | target |\n|---|--:|---|---|\n%s\n%s%s", machine(t), *rounds, *each, &goals, benchmarkHeading, &benchmarks)
 	if *out == "" {
 		t.Log("\n" + text)
 	} else if err := os.WriteFile(*out, []byte(text), 0o644); err != nil {
@@ -114,7 +117,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// short reports whether this is the form that only sees that every cell works.
+// short reports whether this is a smoke test instead of a real measurement.
 func short() bool { return *each < time.Second }
 
 func (c *comparison) measure() {
@@ -122,35 +125,35 @@ func (c *comparison) measure() {
 		c.rounds = 1
 	}
 	if !short() {
-		unix.Sync() // what was written before is not to be waited for by these commits
+		unix.Sync() // flush earlier writes so that they do not slow these commits
 	}
 	for range c.rounds {
-		for _, cell := range c.cells {
-			cell.measure(c.t, *each, c.app.Process)
+		for _, benchmark := range c.benchmarks {
+			benchmark.measure(c.t, *each, c.app.Process)
 		}
 	}
 }
 
-func (c *comparison) report(goals, cells io.Writer) {
+func (c *comparison) report(goals, benchmarks io.Writer) {
 	for _, g := range c.goals {
 		fmt.Fprintln(goals, g)
 	}
-	for i, cell := range c.cells {
-		if slices.Index(c.cells, cell) == i { // some are measured twice a round
-			fmt.Fprintln(cells, cell)
+	for i, benchmark := range c.benchmarks {
+		if slices.Index(c.benchmarks, benchmark) == i { // some are measured twice a round
+			fmt.Fprintln(benchmarks, benchmark)
 		}
 	}
 }
 
-// baseline is bare, at 32 connections and 1 KiB.
-func (c *comparison) baseline() *cell {
+// baseline returns the benchmark of the bare proxy with 32 connections and 1 KiB bodies.
+func (c *comparison) baseline() *benchmark {
 	if c.base == nil {
-		c.base = c.add(cell{name: "bare", workload: passing(c.bare.addr, kib).closed(32), proxy: c.bare.Process})
+		c.base = c.add(benchmark{name: "bare", workload: passing(c.bare.addr, kib).closed(32), proxy: c.bare.Process})
 	}
 	return c.base
 }
 
-// machine describes where the figures are from.
+// machine describes the CPUs, Go version and disk latency.
 func machine(t *testing.T) string {
 	model := runtime.GOARCH
 	info, _ := os.ReadFile("/proc/cpuinfo")
@@ -176,11 +179,11 @@ func (a appender) do() error {
 	return errors.Join(err, a.Sync())
 }
 
-func (c *comparison) add(new cell) *cell {
+func (c *comparison) add(new benchmark) *benchmark {
 	if new.gate != nil {
 		new.proxy = new.gate.Process
 	}
-	c.cells = append(c.cells, &new)
+	c.benchmarks = append(c.benchmarks, &new)
 	return &new
 }
 
@@ -188,18 +191,18 @@ func (c *comparison) gate(store, more string) *gate {
 	return serveGate(c.t, c.binary, c.app.addr, store, more)
 }
 
-// fresh adds the cell of new events on a store.
-func (c *comparison) fresh(name string, g *gate, store *testenv.Process, conns int) *cell {
-	return c.add(cell{name: "fresh, " + name, workload: fresh(g.addr, kib).closed(conns), gate: g, store: store})
+// fresh adds a benchmark that sends new events.
+func (c *comparison) fresh(name string, g *gate, store *testenv.Process, conns int) *benchmark {
+	return c.add(benchmark{name: "fresh, " + name, workload: fresh(g.addr, kib).closed(conns), gate: g, store: store})
 }
 
-// throughput holds one cell's rate to another's.
-func (c *comparison) throughput(of, against *cell, must, aim float64) {
-	c.goals = append(c.goals, goal{of.name + " ÷ " + against.name, func() float64 { return of.rate() / against.rate() }, atLeast, must, aim})
+// throughput adds a goal for the ratio of two benchmarks' request rates.
+func (c *comparison) throughput(of, against *benchmark, required, target float64) {
+	c.goals = append(c.goals, goal{of.name + " ÷ " + against.name, func() float64 { return of.rate() / against.rate() }, atLeast, required, target})
 }
 
-func (c *comparison) cost(name string, must, aim float64, figure func() float64) {
-	c.goals = append(c.goals, goal{name, figure, atMost, must, aim})
+func (c *comparison) cost(name string, required, target float64, value func() float64) {
+	c.goals = append(c.goals, goal{name, value, atMost, required, target})
 }
 
-func (c *cell) halfRate() float64 { return c.rate() / 2 }
+func (c *benchmark) halfRate() float64 { return c.rate() / 2 }

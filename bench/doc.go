@@ -1,25 +1,20 @@
-// Package bench compares, in one run on one machine, what an app answers by
-// itself, through a bare httputil.ReverseProxy, through nginx, and through
-// oncegate: passing through, fresh and replaying, per store.
+// Package bench measures oncegate's performance. Its tests need the integration build tag.
+// Without flags they run briefly, only to check that the benchmarks work.
 //
 //	make bench
 //
-// prints the goals with what was measured, and keeps that in results. The app is a few
-// lines that answer at once. Each part runs alone, and its cells in turn, round after round, so
-// that what else the machine does meets all of them alike; what counts are the ratios of
-// the median rounds, not the figures. A short form, which only sees that every cell works,
-// runs with the tests. Where it can, it keeps idle processors awake: see scripts/awake.
+// compares oncegate on each store with nginx and a bare httputil.ReverseProxy, in front of
+// an app that responds immediately. Related benchmarks run in alternating rounds, so that
+// background load affects them equally. Their ratios are therefore more reliable than the
+// absolute numbers. results/latest.md contains a recorded run.
 //
 //	make bench-scale
 //
-// fills each store with ten million done claims (SCALE=300000: fewer; STORE=postgres, mariadb,
-// redis or sqlite: that one) and says how
-// much room they take, what a claim then takes against an empty store, what a purge
-// costs those who claim meanwhile, and how much a store grows by a day's churn.
+// fills each store with ten million done claims. It reports their size, the latency compared
+// with an empty store, the cost of purging, and the growth after a simulated day. Set SCALE
+// to change the number of claims, or STORE to select a store.
 //
 //	make storm
 //
-// sends a million duplicates of one event, and then a fifth as many that share no row
-// of evidence, while that can't be written: memory and store stay as they are, and
-// what was not written is counted.
+// sends a million duplicates of one event and checks that memory and disk use stay bounded.
 package bench

@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -15,8 +17,8 @@ import (
 	"oncegate/lock/redislock"
 )
 
-// fleets is what many replicas get out of one store, against two. Each is a Gate in this
-// process, with a batcher and connections of its own, and without HTTP.
+// fleets compares the throughput of many replicas on one store with that of two. Each
+// replica is an in-process lock.Gate with its own batcher and connections.
 func (c *comparison) fleets() {
 	pg := postgres(c.t)
 	pooled := testenv.PgBouncer(c.t, pg, "max_client_conn = 1000", "default_pool_size = 4").URL(pg.Database(c.t))
@@ -31,10 +33,10 @@ func (c *comparison) fleets() {
 	})
 }
 
-// fleet holds many Gates that are each as busy as the two are to the goal. The two's load
-// spread over all of them is shown beside: then nothing shares a round trip.
+// fleet runs many Gates, first with the same load per Gate as the pair, and then with the
+// same total load. In the second case, there are too few callers for batching.
 func (c *comparison) fleet(store string, server *testenv.Process, open func() *openedStore) {
-	const callers = 32 // of each Gate
+	const callers = 32 // per Gate
 	gates := make([]*lock.Gate, 200)
 	if short() {
 		gates = gates[:8]
@@ -42,22 +44,22 @@ func (c *comparison) fleet(store string, server *testenv.Process, open func() *o
 	for i := range gates {
 		gates[i] = open().gate
 	}
-	add := func(gates []*lock.Gate, callers int) *cell {
+	add := func(gates []*lock.Gate, callers int) *benchmark {
 		fleet := &balancer{gates: gates}
-		for range 3 * len(gates) { // connects
+		for range 3 * len(gates) { // open the connections
 			if err := fleet.do(); err != nil {
 				c.t.Fatal(err)
 			}
 		}
 		name := fmt.Sprintf("%s, %d Gates, %d callers", store, len(gates), callers)
-		return c.add(cell{name: name, store: server, workload: closedLoop(callers, func() (worker, error) { return fleet, nil })})
+		return c.add(benchmark{name: name, store: server, workload: closedLoop(callers, func() (worker, error) { return fleet, nil })})
 	}
 	two := add(gates[:2], 2*callers)
 	c.throughput(add(gates, len(gates)*callers), two, 0.9, 1)
 	c.throughput(add(gates, 2*callers), two, 0, 1)
 }
 
-// A balancer brings each new event to the next of its Gates.
+// A balancer distributes new events over its Gates in rotation.
 type balancer struct {
 	gates []*lock.Gate
 	next  atomic.Int64
@@ -73,9 +75,9 @@ func (b *balancer) Close() error { return nil }
 func redisCluster(t *testing.T) string {
 	const slots = 16384
 	nodes := make([]*redis.Client, 3)
-	do := func(c *redis.Client, words ...any) {
-		if err := c.Do(t.Context(), words...).Err(); err != nil {
-			t.Fatalf("%v: %v", words, err)
+	do := func(c *redis.Client, args ...any) {
+		if err := c.Do(t.Context(), args...).Err(); err != nil {
+			t.Fatalf("%v: %v", args, err)
 		}
 	}
 	for i := range nodes {
@@ -94,7 +96,7 @@ func redisCluster(t *testing.T) string {
 		for !strings.Contains(node.ClusterInfo(t.Context()).Val(), "cluster_state:ok") {
 			time.Sleep(50 * time.Millisecond)
 			if time.Since(start) > time.Minute {
-				t.Fatal("the nodes don't find each other")
+				t.Fatal("the Redis cluster did not form within a minute")
 			}
 		}
 	}

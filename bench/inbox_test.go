@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -20,13 +22,13 @@ import (
 	"oncegate/lock/sqlitelock"
 )
 
-// An inboxRig is oncegate with two inboxes, and its store, opened by the same driver. Route now
-// delivers at once, and later never within a run.
-type inboxRig struct {
+// An inboxFixture is oncegate with two inbox routes, plus direct access to its store. The
+// route "now" delivers immediately, and "later" delays events beyond the end of the test.
+type inboxFixture struct {
 	*gate
 	store  locktest.Store
 	server *testenv.Process
-	row    lock.Record // as oncegate accepts one
+	row    lock.Record // a real pending record, used as a template
 }
 
 var inboxStores = []string{"SQLite", "PostgreSQL", "MariaDB", "Redis"}
@@ -35,8 +37,8 @@ func inboxRoute(name, more string) string {
 	return fmt.Sprintf("  %s: {path: /%[1]s, provider: stripe, secrets: %s, mode: inbox, backlog: {count: 100000000}, %s}\n", name, secret, more)
 }
 
-func newInboxRig(t *testing.T, binary, app, kind string) *inboxRig {
-	r := &inboxRig{}
+func newInboxFixture(t *testing.T, binary, app, kind string) *inboxFixture {
+	r := &inboxFixture{}
 	var url string
 	var err error
 	switch kind {
@@ -66,7 +68,7 @@ func newInboxRig(t *testing.T, binary, app, kind string) *inboxRig {
 	return r
 }
 
-func (r *inboxRig) read(t *testing.T, k lock.Key) lock.Record {
+func (r *inboxFixture) read(t *testing.T, k lock.Key) lock.Record {
 	records, err := r.store.Read(t.Context(), []lock.Key{k})
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +81,7 @@ func accepted(addr, target string) load {
 }
 
 // insert stores n more rows, in one round trip, and returns the first one's key.
-func (r *inboxRig) insert(t *testing.T, scope string, n int, due time.Duration) (lock.Key, error) {
+func (r *inboxFixture) insert(t *testing.T, scope string, n int, due time.Duration) (lock.Key, error) {
 	batch := make([]lock.Change, n)
 	for i := range batch {
 		row := r.row
@@ -91,8 +93,9 @@ func (r *inboxRig) insert(t *testing.T, scope string, n int, due time.Duration) 
 	return batch[0].Next.Key, err
 }
 
-// fill makes a backlog on route now that is due at a moment, and returns the key of its first.
-func (r *inboxRig) fill(t *testing.T, n int, at time.Time) lock.Key {
+// fill adds n events to the route "now" that are due at the given time. It returns the first
+// one's key.
+func (r *inboxFixture) fill(t *testing.T, n int, at time.Time) lock.Key {
 	first, err := r.insert(t, "now", 1, time.Until(at)-10*time.Millisecond)
 	for n--; n > 0 && err == nil; n -= 256 {
 		_, err = r.insert(t, "now", min(n, 256), time.Until(at))
@@ -103,22 +106,22 @@ func (r *inboxRig) fill(t *testing.T, n int, at time.Time) lock.Key {
 	return first
 }
 
-// drain times the delivery of a backlog of n, for whose making there is so much time.
-func (r *inboxRig) drain(t *testing.T, n int, d time.Duration) sample {
+// drain creates a backlog of n events that is due after d, and times its delivery.
+func (r *inboxFixture) drain(t *testing.T, n int, d time.Duration) sample {
 	at := time.Now().Add(d)
 	first := r.fill(t, n, at)
 	time.Sleep(time.Until(at))
 	testenv.Eventually(t, "workers begin", func() bool { return r.read(t, first).State != lock.StateAccepted })
 	start := time.Now()
 	testenv.Eventually(t, "nothing is due", func() bool {
-		time.Sleep(d / 50) // asking is work for the store too
+		time.Sleep(d / 50) // frequent polling would load the store
 		due, err := r.store.Due(t.Context(), "bench", "now", 1)
 		return err == nil && len(due) == 0 && r.metric(t, "oncegate_inbox_workers") == 0
 	})
 	return sample{time.Since(start), make([]time.Duration, n)}
 }
 
-// An action is a worker that holds nothing.
+// An action adapts a function to the worker interface.
 type action func() error
 
 func (a action) do() error             { return a() }
@@ -127,37 +130,39 @@ func (a action) open() (worker, error) { return a, nil }
 
 func perSecond(n float64) func() float64 { return func() float64 { return n } }
 
-// inbox starts oncegate on a kind of store, and returns what adds a cell of it.
-func (c *comparison) inbox(kind string) (*inboxRig, func(string, workload) *cell) {
-	r := newInboxRig(c.t, c.binary, c.app.addr, kind)
-	return r, func(name string, w workload) *cell {
-		return c.add(cell{name: name + ", " + kind, workload: w, gate: r.gate, store: r.server})
+// inbox starts oncegate on the given kind of store, and returns a function that adds
+// benchmarks for it.
+func (c *comparison) inbox(kind string) (*inboxFixture, func(string, workload) *benchmark) {
+	r := newInboxFixture(c.t, c.binary, c.app.addr, kind)
+	return r, func(name string, w workload) *benchmark {
+		return c.add(benchmark{name: name + ", " + kind, workload: w, gate: r.gate, store: r.server})
 	}
 }
 
-// accepting is what an acknowledgement takes.
+// accepting measures how long the inbox takes to acknowledge an event.
 func (c *comparison) accepting(kind string) {
 	r, add := c.inbox(kind)
-	c.rounds = 2*c.rounds - 1 // ten requests decide a round's p99
+	// Use more rounds, because each p99 depends on only ten requests.
+	c.rounds = 2*c.rounds - 1
 	insert := action(func() error { _, err := r.insert(c.t, "later", 1, 24*time.Hour); return err })
-	plain := add("bare insert, 500 a second", openLoop(perSecond(500), insert.open))
-	stored := add("acknowledged, 500 a second", accepted(r.addr, "/later").open(perSecond(500)))
-	delivered := add("the same and delivered", accepted(r.addr, "/now").open(perSecond(500)))
+	plain := add("bare insert, 500/s", openLoop(perSecond(500), insert.open))
+	stored := add("acknowledged, 500/s", accepted(r.addr, "/later").open(perSecond(500)))
+	delivered := add("acknowledged and delivered", accepted(r.addr, "/now").open(perSecond(500)))
 	c.cost("p99: acknowledged ÷ bare insert, "+kind, 0, 0, func() float64 { return stored.p(0.99) / plain.p(0.99) })
-	c.cost("p99 of that beside its deliveries, ms, "+kind, 0, 0, func() float64 { return delivered.p(0.99) / 1000 })
+	c.cost("p99 to acknowledge while delivering, ms, "+kind, 0, 0, func() float64 { return delivered.p(0.99) / 1000 })
 }
 
-// delivering is how fast a backlog is worked off.
+// delivering measures how fast the inbox delivers a backlog.
 func (c *comparison) delivering(kind string) {
 	r, add := c.inbox(kind)
-	waiting := add("senders who wait", fresh(r.addr, kib).closed(32))
+	waiting := add("synchronous deliveries", fresh(r.addr, kib).closed(32))
 	c.throughput(add("from a backlog", func(t *testing.T, d time.Duration) sample {
 		return r.drain(t, 1+int(waiting.rate()*d.Seconds()), d)
 	}), waiting, 0.7, 0)
 }
 
-// stuckObject is what an object whose first event always fails, with its queue full, costs the
-// events of others: from their sending to the app.
+// stuckObject measures how much an object with a failing event and a full queue delays other
+// objects' events.
 func (c *comparison) stuckObject() {
 	var awaited sync.Map
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -168,9 +173,9 @@ func (c *comparison) stuckObject() {
 		}
 	}))
 	c.t.Cleanup(app.Close)
-	add := func(name string) *cell {
-		g := serveGate(c.t, c.binary, strings.TrimPrefix(app.URL, "http://"), "sqlite", inboxRoute("now", "order: arrival, turn: {key: {query: object}}, schedule: 1s"))
-		return c.add(cell{name: name, gate: g, workload: openLoop(perSecond(100), func() (worker, error) {
+	add := func(name string) *benchmark {
+		g := serveGate(c.t, c.binary, strings.TrimPrefix(app.URL, "http://"), "sqlite", inboxRoute("now", "order: arrival, lock: {key: {query: object}}, schedule: 1s"))
+		return c.add(benchmark{name: name, gate: g, workload: openLoop(perSecond(100), func() (worker, error) {
 			arrived := make(chan struct{}, 1)
 			sender, err := load{g.addr, func(b []byte, n int64) []byte {
 				target := fmt.Sprint("/now?object=", n)
@@ -180,22 +185,21 @@ func (c *comparison) stuckObject() {
 			return arrivalWaiter{sender, arrived}, err
 		})})
 	}
-	calm, beside := add("in order, to the app, 100 a second"), add("the same beside a stuck object")
+	idle, loaded := add("ordered delivery, 100/s"), add("ordered delivery with a stuck object")
 	for range min(lock.MaxQueued, each.Milliseconds()) {
-		accepted(beside.gate.addr, "/now?object=stuck").closed(1)(c.t, 0)
+		accepted(loaded.gate.addr, "/now?object=stuck").closed(1)(c.t, 0)
 	}
-	simultaneous(calm, beside)
-	c.cost("a stuck object: others' p99 ÷ without, of all rounds", 0, 0, func() float64 { return beside.sample.p(0.99) / calm.sample.p(0.99) })
+	simultaneous(idle, loaded)
+	c.cost("p99 of other events, all rounds: with a stuck object ÷ without", 0, 0, func() float64 { return loaded.sample.p(0.99) / idle.sample.p(0.99) })
 }
 
-// simultaneous has two cells that follow each other work at the same time, and five times as
-// long: a tenth of a p99 can't be told from the disk's moods otherwise. The second one's line
-// says nothing of processor time.
-func simultaneous(a, b *cell) {
+// simultaneous makes two consecutive benchmarks run at the same time, and five times as
+// long, so that disk noise affects both equally. The CPU time reported for b is meaningless.
+func simultaneous(a, b *benchmark) {
 	first, second := a.workload, b.workload
 	var kept sample
 	a.workload = func(t *testing.T, d time.Duration) sample {
-		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.NumCPU() + 2)) // each load's clock sleeps on one
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.NumCPU() + 2)) // each load's pacer blocks one thread
 		var other sync.WaitGroup
 		defer other.Wait()
 		other.Go(func() { t.Run("beside", func(t *testing.T) { kept = second(t, 5*d) }) })

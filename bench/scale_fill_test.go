@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -21,17 +23,16 @@ import (
 	"oncegate/lock"
 )
 
-// Claims are filled in behind oncegate's back, since it would take hours by its
-// own way: each is a copy of one that oncegate made, under another key,
-// at another time.
+// This file inserts claims directly into the stores, because going through oncegate would
+// take hours. Each is a copy of a real claim with a different key and timestamps.
 
-// longTimeout is what the store may take, on a machine that does much else.
+// longTimeout is a store timeout that allows for a busy machine.
 const longTimeout = time.Minute
 
-// columnOverrides are what is not copied as it is, each column with its expression.
+// columnOverrides maps columns to the SQL expressions that replace their copied values.
 type columnOverrides map[string]string
 
-// from writes the columns of a table, and what is selected for each out of m.
+// from returns the column and value lists for an INSERT ... SELECT from the template row m.
 func (c columnOverrides) from(all []string) (columns, expressions string) {
 	values := make([]string, len(all))
 	for i, name := range all {
@@ -43,7 +44,7 @@ func (c columnOverrides) from(all []string) (columns, expressions string) {
 	return strings.Join(all, ", "), strings.Join(values, ", ")
 }
 
-// columnsOf asks a table for its columns.
+// columnsOf returns a table's column names.
 func columnsOf(t *testing.T, db *sql.DB, table string) []string {
 	t.Helper()
 	rows, err := db.Query("SELECT * FROM " + table + " LIMIT 0")
@@ -72,9 +73,9 @@ func run(t *testing.T, db *sql.DB, statements ...string) {
 	}
 }
 
-// fillPostgres inserts by the time of the claims, as they would have come, and
-// makes the indexes afterwards, the primary key's pages as full as random inserts
-// leave them. A table that was truncated in the same transaction is not logged.
+// fillPostgres inserts claims in chronological order and then builds the indexes. A fill
+// factor of 70 imitates random inserts. Truncating in the same transaction avoids writing
+// WAL.
 func fillPostgres(t *testing.T, db *sql.DB, n int) {
 	at := fmt.Sprintf("now() - interval '%d s' * (1 - i / %d::float8)", int(2*retention.Seconds()), n)
 	columns, values := columnOverrides{
@@ -91,12 +92,11 @@ func fillPostgres(t *testing.T, db *sql.DB, n int) {
 		"ALTER TABLE oncegate_claims ADD CONSTRAINT oncegate_claims_pkey PRIMARY KEY (namespace, scope, digest) WITH (fillfactor = 70)",
 		"CREATE INDEX ON oncegate_claims (opened_at)", "COMMIT",
 		"VACUUM (ANALYZE) oncegate_claims", "CHECKPOINT",
-		// A server that has run for a while has this in its memory.
+		// A long-running server would have the index cached.
 		"CREATE EXTENSION pg_prewarm", "SELECT pg_prewarm('oncegate_claims_pkey')")
 }
 
-// fillMariaDB inserts into a table that is empty, which the server then builds
-// sorted, its pages as full as random inserts leave them.
+// fillMariaDB bulk-loads an empty table. A fill factor of 70 imitates random inserts.
 func fillMariaDB(t *testing.T, db *sql.DB, n int) {
 	micros := "timestampdiff(MICROSECOND, '1970-01-01', utc_timestamp(6))"
 	at := fmt.Sprintf("%s - cast((1e0 - 1e0 * seq / %d) * %d AS SIGNED)", micros, n, 2*retention.Microseconds())
@@ -114,8 +114,8 @@ func fillMariaDB(t *testing.T, db *sql.DB, n int) {
 		"SET GLOBAL innodb_fill_factor = 100", "ANALYZE TABLE oncegate_claims")
 }
 
-// fillSQLite inserts into a file that nobody has open: in one transaction without a
-// journal, on a connection with room for the index in its memory.
+// fillSQLite bulk-loads a database that must not be open elsewhere. For speed, it uses one
+// transaction, no journal and a large cache.
 func fillSQLite(t *testing.T, path string, n int) {
 	check := func(err error) {
 		if err != nil {
@@ -140,20 +140,20 @@ func fillSQLite(t *testing.T, path string, n int) {
 		digest := sha256.Sum256([]byte(text))
 		insert.Blob(digest[:])
 		insert.Text(text)
-		insert.Int(cameAt(i, n).UnixMicro())
+		insert.Int(arrivalTime(i, n).UnixMicro())
 		_, err := insert.Exec()
 		check(err)
 	}
 	check(conn.Exec("COMMIT"))
 }
 
-// cameAt is when the i-th of n claims came.
-func cameAt(i, n int) time.Time {
+// arrivalTime returns the time of the i-th of n claims, spread over twice the retention.
+func arrivalTime(i, n int) time.Time {
 	return time.Now().Add(-2*retention + time.Duration(float64(2*retention)*float64(i)/float64(n)))
 }
 
-// fillRedis sets copies of a value. Nothing is synced meanwhile, and nothing
-// expires before the purge has it.
+// fillRedis copies a template claim with fsync disabled. The copies do not expire until the
+// purge benchmark shortens their TTL.
 func fillRedis(t *testing.T, c *redis.Client, n int) {
 	first := eventText("first", 0)
 	k := lock.KeyOf(namespace, scope, first)
@@ -161,9 +161,9 @@ func fillRedis(t *testing.T, c *redis.Client, n int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	configure := func(words ...any) {
-		if err := c.Do(context.WithoutCancel(t.Context()), words...).Err(); err != nil {
-			t.Fatalf("%v: %v", words, err)
+	configure := func(args ...any) {
+		if err := c.Do(context.WithoutCancel(t.Context()), args...).Err(); err != nil {
+			t.Fatalf("%v: %v", args, err)
 		}
 	}
 	configure("CONFIG", "SET", "appendfsync", "no")
@@ -171,9 +171,10 @@ func fillRedis(t *testing.T, c *redis.Client, n int) {
 		p := c.Pipeline()
 		for _, i := range chunk {
 			text := eventText("fill", i)
-			at := cameAt(i, n)
+			at := arrivalTime(i, n)
 			value := []byte(strings.Replace(model, first, text, 1))
-			for place := range 3 { // after the format: first seen, last seen, written
+			// Overwrite the first-seen, last-seen and written times that follow the format byte.
+			for place := range 3 {
 				binary.LittleEndian.PutUint64(value[1+8*place:], math.Float64bits(micros(at)))
 			}
 			p.Set(t.Context(), redisKey(sha256.Sum256([]byte(text))), value, 2*retention)

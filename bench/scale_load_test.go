@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -21,21 +23,21 @@ const (
 
 var policy = &lock.Policy{Lease: 30 * time.Second, AppLimit: 120 * time.Second, Retention: retention}
 
-// laravel is what a small handler of Laravel's answers.
-var laravel = lock.Ending{State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: &lock.Answer{
-	Status: 200, Body: []byte(`{"received":true}`), Header: []lock.Line{
+// laravel is the outcome of a typical small Laravel handler.
+var laravel = lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: &lock.Response{
+	Status: 200, Body: []byte(`{"received":true}`), Header: []lock.HeaderField{
 		{Name: "Content-Type", Value: "application/json"},
 		{Name: "Cache-Control", Value: "no-cache, private"},
 		{Name: "Date", Value: "Mon, 02 Jan 2006 15:04:05 GMT"},
 	},
 }}
 
-// eventText is an event key as long as Stripe's are.
+// eventText returns an event key of the same length as Stripe's.
 func eventText(name string, n int) string {
 	return fmt.Sprintf("evt_1NxV%s%014d", (name + "______")[:6], n)
 }
 
-// once has one event take effect, as the proxy has it.
+// once claims and settles one event, as the proxy does.
 func once(g *lock.Gate, text string) error {
 	d := g.Begin(context.Background(), &lock.Request{
 		Items: []lock.Item{{Key: lock.KeyOf(namespace, scope, text), Text: text}}, Policy: policy, Payload: sha256.Sum256([]byte(text)),
@@ -46,13 +48,13 @@ func once(g *lock.Gate, text string) error {
 	if err := d.Attempt.Start(); err != nil {
 		return err
 	}
-	if r := d.Attempt.Settle(laravel); r != lock.SettleStands {
+	if r := d.Attempt.Settle(laravel); r != lock.SettleSaved {
 		return fmt.Errorf("%s: settled %d", text, r)
 	}
 	return nil
 }
 
-// timed has n events take effect, one at a time, and says how long each took.
+// timed claims and settles n events sequentially and returns their latencies.
 func timed(t *testing.T, o *openedStore, name string, n int) (took []time.Duration) {
 	t.Helper()
 	for i := range n {
@@ -65,8 +67,8 @@ func timed(t *testing.T, o *openedStore, name string, n int) (took []time.Durati
 	return took
 }
 
-// churn lets a day of the retention pass in fast motion: as many events come as
-// are removed, in ten steps. It says how much larger the store is then.
+// churn simulates one day by adding and purging equal numbers of events. It returns the
+// ratio of the store's size after to before.
 func churn(t *testing.T, o *openedStore, claims int) float64 {
 	before := o.size(t)
 	for step := range 10 {
@@ -97,12 +99,11 @@ func churn(t *testing.T, o *openedStore, claims int) float64 {
 	return float64(o.size(t)) / float64(before)
 }
 
-// purgeBeside has events come at a steady rate while oncegate purges in the
-// background, and while it does not, in turns.
-func purgeBeside(t *testing.T, o *openedStore, expired int, r *result) {
+// measurePurge measures the latency of new events while purging is alternately off and on.
+func measurePurge(t *testing.T, o *openedStore, expired int, r *result) {
 	work := o.purge(t)
 	for start := time.Now(); time.Since(start) < 2**scaleLimit && work.removed() < expired; {
-		r.calm = append(r.calm, steady(t, o.gate, segment())...)
+		r.idle = append(r.idle, steady(t, o.gate, segment())...)
 		before, began := work.removed(), time.Now()
 		work.resume()
 		r.busy = append(r.busy, steady(t, o.gate, segment())...)
@@ -115,13 +116,12 @@ func purgeBeside(t *testing.T, o *openedStore, expired int, r *result) {
 	}
 }
 
-// segment is how long a turn is.
+// segment returns the length of each phase of measurePurge.
 func segment() time.Duration { return min(10*time.Second, *scaleLimit/4) }
 
 var arrivals atomic.Int64
 
-// steady has events come at a steady rate, whether those before are done or not,
-// and says how long each took.
+// steady starts events at a fixed rate for d and returns their latencies.
 func steady(t *testing.T, g *lock.Gate, d time.Duration) (took []time.Duration) {
 	t.Helper()
 	tick := time.NewTicker(time.Second / freshPerSecond)
@@ -149,13 +149,14 @@ func steady(t *testing.T, g *lock.Gate, d time.Duration) (took []time.Duration) 
 	}
 }
 
-// A removal is what removes claims while it is let.
+// A removal controls the deletion of expired claims.
 type removal struct {
 	resume, pause func()
 	removed       func() int
 }
 
-// background is oncegate's own, on a store that does not expire claims by itself.
+// background returns a removal that uses oncegate's purge, for stores without built-in
+// expiry.
 func background(t *testing.T, o *openedStore) removal {
 	var removed atomic.Int64
 	stop, stopped := func() {}, make(chan error)

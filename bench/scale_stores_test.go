@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -13,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/go-sql-driver/mysql" // filled and asked for sizes
+	_ "github.com/go-sql-driver/mysql" // database/sql driver
 	_ "github.com/jackc/pgx/v5/stdlib"
 	"github.com/redis/go-redis/v9"
 
@@ -26,8 +28,8 @@ import (
 	"oncegate/lock/sqlitelock"
 )
 
-// A scaledStore is a kind of store that is filled.
-// Servers are set up as for millions of claims, and otherwise as they come.
+// A scaledStore is a kind of store for TestScale. Apart from memory and log settings, the
+// servers use their defaults.
 type scaledStore struct {
 	name string
 	open func(t *testing.T) *openedStore
@@ -55,7 +57,7 @@ func scaled() []scaledStore {
 	}
 }
 
-// sized is large, where many claims are asked for.
+// sized returns large if -bench.scale exceeds 100,000, and otherwise small.
 func sized(large, small string) string {
 	if *scale > 100_000 {
 		return large
@@ -63,24 +65,23 @@ func sized(large, small string) string {
 	return small
 }
 
-// An openedStore is used as oncegate does, by its gate and its catalog, and
-// otherwise behind oncegate's back.
+// An openedStore gives access to a store both through oncegate's interfaces and directly.
 type openedStore struct {
 	store   lock.Store
 	gate    *lock.Gate
 	catalog lock.Catalog
-	// expires says that the store removes what is past retention by itself.
+	// expires reports whether the store deletes expired claims itself.
 	expires bool
-	// size is the room that the claims take, in bytes.
+	// size returns the size of the claims in bytes.
 	size func(t *testing.T) int64
-	// fill makes n done claims of the one that is there, the older half of them
-	// past retention, as if they had come evenly over twice the retention.
+	// fill creates n done claims from an existing one. Their ages cover twice the retention,
+	// so half of them have expired.
 	fill func(t *testing.T, n int)
-	// purge removes what is past retention.
+	// purge returns the store's way of deleting expired claims.
 	purge func(t *testing.T) removal
 }
 
-// keep has the store end with the test.
+// keep wraps s in an openedStore and closes it when the test ends.
 func keep[S interface {
 	lock.Store
 	lock.Catalog
@@ -103,16 +104,16 @@ func keep[S interface {
 	return o
 }
 
-// wantFilled looks at some of those that are not past retention.
+// wantFilled checks that a sample of the unexpired claims is valid.
 func (o *openedStore) wantFilled(t *testing.T, n int) {
 	t.Helper()
-	for i := n/2 + n/20 + 1; i < n; i += max(n/20, 1) { // a fill takes its time
+	for i := n/2 + n/20 + 1; i < n; i += max(n/20, 1) { // skip those that may have expired during the fill
 		text := eventText("fill", i)
 		got, err := o.store.Read(t.Context(), []lock.Key{lock.KeyOf(namespace, scope, text)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := got[0]; r.State != lock.StateDone || r.Text != text || r.AnswerStatus != 200 || r.Retain <= 0 {
+		if r := got[0]; r.State != lock.StateDone || r.Text != text || r.ResponseStatus != 200 || r.Retain <= 0 {
 			t.Fatalf("%s was filled in as %+v", text, r)
 		}
 	}
@@ -125,7 +126,7 @@ func openPostgres(t *testing.T, p *testenv.PostgresServer) *openedStore {
 	db := database(t, "pgx", url)
 	o.fill = func(t *testing.T, n int) { fillPostgres(t, db, n) }
 	o.size = func(t *testing.T) (n int64) {
-		ask(t, db, &n, "SELECT pg_total_relation_size('oncegate_claims')")
+		queryValue(t, db, &n, "SELECT pg_total_relation_size('oncegate_claims')")
 		return n
 	}
 	return o
@@ -159,8 +160,8 @@ func openSQLite(t *testing.T) *openedStore {
 	return o
 }
 
-// openRedis starts a server of its own, whose memory is that of its claims. It is
-// not to rewrite its log while it is filled and measured.
+// openRedis starts a dedicated server, so that its memory use reflects the claims. AOF
+// rewriting is disabled because it would disturb the measurement.
 func openRedis(t *testing.T) *openedStore {
 	r := testenv.Redis(t, "auto-aof-rewrite-percentage 0")
 	s, err := redislock.Open(redislock.Options{URL: r.URL})
@@ -173,16 +174,16 @@ func openRedis(t *testing.T) *openedStore {
 		fillRedis(t, c, n)
 		due = n / 2
 	}
-	o.size = func(t *testing.T) int64 { return redisFigure(t, c, "used_memory") }
+	o.size = func(t *testing.T) int64 { return redisInfo(t, c, "used_memory") }
 	o.purge = func(t *testing.T) removal { return expiry(t, c, due) }
 	return o
 }
 
-// expiry is Redis's own, of so many claims. While it is let, as many are due in a
-// second as oncegate removes from other stores at the most.
+// expiry returns a removal that lets Redis expire up to due claims, at the maximum rate of
+// oncegate's purge.
 func expiry(t *testing.T, c *redis.Client, due int) removal {
 	const perSecond = 1000
-	before, next := redisFigure(t, c, "expired_keys"), 0
+	before, next := redisInfo(t, c, "expired_keys"), 0
 	return removal{
 		resume: func() {
 			now, p := time.Now(), c.Pipeline()
@@ -194,8 +195,8 @@ func expiry(t *testing.T, c *redis.Client, due int) removal {
 				t.Fatal(err)
 			}
 		},
-		pause:   func() {}, // no more are due
-		removed: func() int { return int(redisFigure(t, c, "expired_keys") - before) },
+		pause:   func() {}, // resume schedules only one segment
+		removed: func() int { return int(redisInfo(t, c, "expired_keys") - before) },
 	}
 }
 
@@ -209,7 +210,7 @@ func database(t *testing.T, driver, dsn string) *sql.DB {
 	return db
 }
 
-func ask(t *testing.T, db *sql.DB, into any, text string) {
+func queryValue(t *testing.T, db *sql.DB, into any, text string) {
 	t.Helper()
 	if err := db.QueryRow(text).Scan(into); err != nil {
 		t.Fatalf("%s: %v", text, err)
@@ -225,7 +226,7 @@ func fileSize(t *testing.T, path string) int64 {
 	return info.Size()
 }
 
-func redisFigure(t *testing.T, c *redis.Client, name string) int64 {
+func redisInfo(t *testing.T, c *redis.Client, name string) int64 {
 	t.Helper()
 	info, err := c.Info(t.Context(), "memory", "stats").Result()
 	if err != nil {
@@ -240,6 +241,6 @@ func redisFigure(t *testing.T, c *redis.Client, name string) int64 {
 			return n
 		}
 	}
-	t.Fatal(fmt.Errorf("INFO says no %s", name))
+	t.Fatal(fmt.Errorf("INFO has no field %s", name))
 	return 0
 }

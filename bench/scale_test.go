@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -12,40 +14,40 @@ import (
 )
 
 var (
-	scale       = flag.Int("bench.scale", 500, "how many done claims a store holds")
-	scaleSample = flag.Int("bench.scale.sample", 20, "how many claims are timed in a store alone")
-	scaleLimit  = flag.Duration("bench.scale.limit", 2*time.Second, "for how long at most claims are made beside the purge, and as long beside none")
-	scaleStores = flag.String("bench.scale.stores", "PostgreSQL,MariaDB,Redis,SQLite", "which stores")
-	scaleOut    = flag.String("bench.scale.out", "", "where the tables are written; empty: to the test's log")
+	scale       = flag.Int("bench.scale", 500, "number of done claims to put in each store")
+	scaleSample = flag.Int("bench.scale.sample", 20, "number of claims to time on an idle store")
+	scaleLimit  = flag.Duration("bench.scale.limit", 2*time.Second, "maximum time to measure with purging, and again without")
+	scaleStores = flag.String("bench.scale.stores", "PostgreSQL,MariaDB,Redis,SQLite", "comma-separated list of stores")
+	scaleOut    = flag.String("bench.scale.out", "", "output file for the tables (default: the test log)")
 )
 
-// freshPerSecond is how many events come while a store is purged.
+// freshPerSecond is the rate of new events during the purge benchmark.
 const freshPerSecond = 300
 
-// TestScale fills stores and says what that costs. The older half of the claims is
-// past its retention.
+// TestScale measures size and latency in stores with many claims, half of which have
+// expired.
 func TestScale(t *testing.T) {
-	var rooms, purges strings.Builder
+	var sizes, purges strings.Builder
 	stores := scaled()
 	for name := range strings.SplitSeq(strings.ToLower(*scaleStores), ",") {
 		i := slices.IndexFunc(stores, func(s scaledStore) bool { return strings.HasPrefix(strings.ToLower(s.name), name) })
 		if i < 0 {
-			t.Fatalf("%q is none of postgres, mariadb, redis and sqlite", name)
+			t.Fatalf("unknown store %q; use postgres, mariadb, redis or sqlite", name)
 		}
 		s := stores[i]
 		t.Run(s.name, func(t *testing.T) {
 			r := measure(t, s)
-			fmt.Fprintf(&rooms, "| %s | %d | %d | %s | %s | %s | %v |\n", s.name, r.claims, r.bytes/int64(r.claims),
-				both(r.empty), both(r.full), ratios(r.full, r.empty), r.filled.Round(time.Second))
+			fmt.Fprintf(&sizes, "| %s | %d | %d | %s | %s | %s | %v |\n", s.name, r.claims, r.bytes/int64(r.claims),
+				formatQuantiles(r.empty), formatQuantiles(r.full), ratios(r.full, r.empty), r.filled.Round(time.Second))
 			fmt.Fprintf(&purges, "| %s | %d | %.0f | %s | %s | %s | %.2f |\n", s.name, r.removed, float64(r.removed)/r.purged.Seconds(),
-				both(r.calm), both(r.busy), ratios(r.busy, r.calm), r.churn)
+				formatQuantiles(r.idle), formatQuantiles(r.busy), ratios(r.busy, r.idle), r.churn)
 		})
 	}
-	text := fmt.Sprintf("%d CPUs, %s. Servers and client share the machine. A claim is begun and settled.\n\n"+
-		"| store | claims | bytes a claim | p50, p99, empty | p50, p99, full | full to empty | filled in |\n"+
+	text := fmt.Sprintf("%d CPUs, %s. Servers and client share the machine. Latencies are for beginning and settling one claim.\n\n"+
+		"| store | claims | bytes per claim | p50, p99, empty | p50, p99, full | full ÷ empty | time to fill |\n"+
 		"|---|---:|---:|---:|---:|---:|---:|\n%s\n"+
-		"| store | removed | a second | p50, p99, %d/s, calm | p50, p99 beside the purge | purge to calm | size after a day's churn to before |\n"+
-		"|---|---:|---:|---:|---:|---:|---:|\n%s", runtime.NumCPU(), runtime.Version(), rooms.String(), freshPerSecond, purges.String())
+		"| store | removed | per second | p50, p99 at %d/s, not purging | p50, p99, purging | purging ÷ not purging | size after one day ÷ before |\n"+
+		"|---|---:|---:|---:|---:|---:|---:|\n%s", runtime.NumCPU(), runtime.Version(), sizes.String(), freshPerSecond, purges.String())
 	if *scaleOut == "" {
 		t.Log("\n" + text)
 		return
@@ -55,19 +57,19 @@ func TestScale(t *testing.T) {
 	}
 }
 
-// A result is what was measured of one store.
+// A result contains the measurements of one store.
 type result struct {
-	claims      int           // done ones, the timed left out
-	bytes       int64         // that they take
-	filled      time.Duration // how long it took to make them
+	claims      int           // number of prefilled claims
+	bytes       int64         // their total size
+	filled      time.Duration // time to insert them
 	empty, full []time.Duration
-	churn       float64 // size after to before
-	removed     int     // in purged
+	churn       float64 // size after one day divided by size before
+	removed     int     // number of claims purged
 	purged      time.Duration
-	calm, busy  []time.Duration
+	idle, busy  []time.Duration
 }
 
-// measure fills a store and says what came of it.
+// measure fills a store and runs all measurements on it.
 func measure(t *testing.T, s scaledStore) (r result) {
 	r.claims = *scale
 	empty, full := s.open(t), s.open(t)
@@ -81,28 +83,28 @@ func measure(t *testing.T, s scaledStore) (r result) {
 	full.wantFilled(t, r.claims)
 	t.Logf("filled with %d claims in %v, %d bytes each", r.claims, r.filled, r.bytes/int64(r.claims))
 
-	// In turns, so that what else the machine does meets both alike.
+	// Alternate between the stores, so that background load affects both equally.
 	for i := range 10 {
 		r.empty = append(r.empty, timed(t, empty, fmt.Sprint("empty", i), *scaleSample/10)...)
 		r.full = append(r.full, timed(t, full, fmt.Sprint("full", i), *scaleSample/10)...)
 	}
-	t.Logf("empty %s; full %s: %s", both(r.empty), both(r.full), ratios(r.full, r.empty))
+	t.Logf("empty %s; full %s: %s", formatQuantiles(r.empty), formatQuantiles(r.full), ratios(r.full, r.empty))
 
 	r.churn = churn(t, full, r.claims)
-	t.Logf("size after a day's churn to before: %.2f", r.churn)
-	purgeBeside(t, full, r.claims/2, &r)
-	t.Logf("removed %d in %v; calm %s; beside %s: %s", r.removed, r.purged, both(r.calm), both(r.busy), ratios(r.busy, r.calm))
+	t.Logf("size after one day ÷ before: %.2f", r.churn)
+	measurePurge(t, full, r.claims/2, &r)
+	t.Logf("removed %d in %v; not purging %s; purging %s; ratios %s", r.removed, r.purged, formatQuantiles(r.idle), formatQuantiles(r.busy), ratios(r.busy, r.idle))
 	return r
 }
 
-func both(d []time.Duration) string {
+func formatQuantiles(d []time.Duration) string {
 	if len(d) == 0 {
 		return "-"
 	}
 	return fmt.Sprintf("%v, %v", quantile(d, 0.5).Round(10*time.Microsecond), quantile(d, 0.99).Round(10*time.Microsecond))
 }
 
-// ratios says how many times b's median and p99 a's are.
+// ratios formats a's median and p99 as multiples of b's.
 func ratios(a, b []time.Duration) string {
 	if len(a) == 0 || len(b) == 0 {
 		return "-"

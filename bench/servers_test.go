@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -20,7 +22,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// With these in its environment the test binary is the bare proxy, or without an upstream the app.
+// These environment variables make the test binary run as the bare proxy or, if no upstream
+// is set, as the app.
 const (
 	bareListen   = "ONCEGATE_BENCH_LISTEN"
 	bareUpstream = "ONCEGATE_BENCH_UPSTREAM"
@@ -38,7 +41,7 @@ func TestMain(m *testing.M) {
 	os.Exit(1)
 }
 
-// reverseProxy is httputil.ReverseProxy as one would tune it.
+// reverseProxy returns an httputil.ReverseProxy with the usual performance tuning.
 func reverseProxy(app string) http.Handler {
 	to := &url.URL{Scheme: "http", Host: app}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
@@ -56,8 +59,8 @@ type buffers struct{ pool sync.Pool }
 func (b *buffers) Get() []byte  { return *b.pool.Get().(*[]byte) }
 func (b *buffers) Put(p []byte) { b.pool.Put(&p) }
 
-// answers reports whether somebody listens.
-func answers(addr string) func() error {
+// listening returns a check that addr accepts connections.
+func listening(addr string) func() error {
 	return func() error {
 		conn, err := net.DialTimeout("tcp", addr, time.Second)
 		if err != nil {
@@ -73,32 +76,32 @@ type server struct {
 	addr string
 }
 
-// bare starts the proxy that all is compared with.
+// bare starts the baseline proxy.
 func bare(t *testing.T, app string) *server {
 	at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	return &server{testenv.Run(t, testenv.Command{
-		Name: "bare", Path: os.Args[0], Ready: answers(at), Env: append(os.Environ(), bareListen+"="+at, bareUpstream+"="+app),
+		Name: "bare", Path: os.Args[0], Ready: listening(at), Env: append(os.Environ(), bareListen+"="+at, bareUpstream+"="+app),
 	}), at}
 }
 
-// app starts an app that takes as little of the machine as one can.
+// app starts a minimal app that uses as little CPU as possible.
 func app(t *testing.T) *server { return bare(t, "") }
 
-// serveApp reads requests to their end, and answers at once.
+// serveApp reads each request and responds immediately.
 func serveApp(listen string) error {
 	l, err := net.Listen("tcp", listen)
 	for err == nil {
 		var conn net.Conn
 		if conn, err = l.Accept(); err == nil {
-			go answerAll(conn)
+			go respondAll(conn)
 		}
 	}
 	return err
 }
 
-func answerAll(conn net.Conn) {
+func respondAll(conn net.Conn) {
 	defer conn.Close()
-	answer := []byte("HTTP/1.1 200 OK\r\nDate: " + time.Now().UTC().Format(http.TimeFormat) +
+	response := []byte("HTTP/1.1 200 OK\r\nDate: " + time.Now().UTC().Format(http.TimeFormat) +
 		"\r\nContent-Type: application/json\r\nCache-Control: no-cache, private\r\nContent-Length: 17\r\n\r\n{\"received\":true}")
 	in := bufio.NewReaderSize(conn, 32*kib)
 	for length := 0; ; {
@@ -110,7 +113,7 @@ func answerAll(conn net.Conn) {
 			length, _ = strconv.Atoi(string(bytes.TrimSpace(value)))
 		} else if len(line) == 2 {
 			in.Discard(length)
-			conn.Write(answer)
+			conn.Write(response)
 			length = 0
 		}
 	}
@@ -120,16 +123,17 @@ func answerAll(conn net.Conn) {
 type gate struct {
 	*testenv.Process
 	addr, health, admin string
-	config, dir         string // its file, and its state folder
+	config, dir         string // configuration file and state directory
 }
 
-// serveGate starts the built command on a store, with more lines after its route.
+// serveGate starts oncegate on a store. more is YAML to append after the Stripe route.
 func serveGate(t *testing.T, binary, app, store, more string) *gate {
 	dir := t.TempDir()
 	at := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	health := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
 	admin := fmt.Sprintf("127.0.0.1:%d", testenv.Port(t))
-	config := filepath.Join(t.TempDir(), "oncegate.yaml") // its folder is watched, and would tell of each write
+	// Keep this out of the state directory, where every write would wake the file watcher.
+	config := filepath.Join(t.TempDir(), "oncegate.yaml")
 	text := fmt.Sprintf(`version: 1
 listen: %s
 health: %s
@@ -164,9 +168,9 @@ routes:
 	return &gate{Process: process, addr: at, health: health, admin: admin, config: config, dir: dir}
 }
 
-var prebuilt = flag.String("bench.binary", "", "the command; empty: it is built")
+var prebuilt = flag.String("bench.binary", "", "oncegate binary to measure (default: build one)")
 
-// build returns the command.
+// build returns the path of the oncegate binary, building it if necessary.
 func build(t *testing.T) string {
 	if *prebuilt != "" {
 		return *prebuilt
@@ -179,7 +183,7 @@ func build(t *testing.T) string {
 	return path
 }
 
-// nginx starts nginx before the app.
+// nginx starts nginx in front of the app.
 func nginx(t *testing.T, app string) *testenv.NginxServer {
 	return testenv.Nginx(t, func(listen, _ string) string {
 		return fmt.Sprintf(`
@@ -192,8 +196,8 @@ server {
 	})
 }
 
-// postgres starts a server that has segments of its log to use again, as one has that has run for
-// a while. A young one fills 16 MB with zeros every few seconds, while all commits wait.
+// postgres starts a server with preallocated WAL segments, like a long-running one. A new
+// server stalls commits every few seconds while it creates a 16 MB segment.
 func postgres(t *testing.T) *testenv.PostgresServer {
 	if short() {
 		return servers.Postgres(t)
@@ -207,7 +211,8 @@ func postgres(t *testing.T) *testenv.PostgresServer {
 	return pg
 }
 
-// mariaDB starts a server with the sizes that it comes with: the tests' is smaller.
+// mariaDB starts a server with MariaDB's default buffer sizes instead of testenv's smaller
+// ones.
 func mariaDB(t *testing.T) *testenv.MariaDBServer {
 	if short() {
 		return servers.MariaDB(t)

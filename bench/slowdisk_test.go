@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -7,15 +9,15 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// slowDisk is each store where a sync takes a millisecond more, as on a cloud's volume.
+// slowDisk measures each store with 1 ms added to every fsync, as on a cloud volume.
 func (c *comparison) slowDisk() {
 	const delay = time.Millisecond
 	add := func(name string, g *gate, store *testenv.Process) {
 		c.fresh(name+", slow disk", g, store, 32)
-		c.add(cell{name: "fresh, " + name + ", slow disk, 1 connection", gate: g, store: store, workload: func(t *testing.T, d time.Duration) sample {
+		c.add(benchmark{name: "fresh, " + name + ", slow disk, 1 connection", gate: g, store: store, workload: func(t *testing.T, d time.Duration) sample {
 			s := fresh(g.addr, kib).closed(1)(t, d/4)
 			if fastest := quantile(s.delays, 0); fastest < 2*delay {
-				t.Errorf("%s: an event took %v, which is less than the syncs of its begin and its settle", name, fastest)
+				t.Errorf("%s: an event took %v, which is too fast to have synced both its claim and its outcome", name, fastest)
 			}
 			return s
 		}})

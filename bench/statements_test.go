@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -14,8 +16,8 @@ import (
 	"time"
 )
 
-// What a database does by itself: the begin and the settle of an event as two prepared
-// statements, in the table that oncegate made.
+// This file measures the databases without oncegate. Each event is two prepared statements
+// on oncegate's table: one to begin the claim and one to settle it.
 
 const pgStatements = `\set id random(1, 1000000000000000)
 INSERT INTO oncegate_claims (namespace, scope, digest, key_text, role, state, mark, waiting, reason, version, record,
@@ -24,11 +26,12 @@ VALUES ('plain', 'stripe', sha256(:id::text::bytea), 'evt_123456', 0, 1, 0, fals
 	now() + interval '30 s', now() + interval '150 s', now(), now(), now(), now())
 ON CONFLICT (namespace, scope, digest) DO NOTHING;
 UPDATE oncegate_claims SET state = 2, reason = 'answered', version = 'version number 2', record = repeat('r', 104)::bytea,
-	answer_body = repeat('b', 19)::bytea, lease_until = now(), runs_until = now(), expires_at = now() + interval '35 d', written_at = now()
+	response_body = repeat('b', 19)::bytea, lease_until = now(), runs_until = now(), expires_at = now() + interval '35 d', written_at = now()
 WHERE namespace = 'plain' AND scope = 'stripe' AND digest = sha256(:id::text::bytea) AND version = 'version number 1';
 `
 
-// pgbench runs them by so many clients, at a rate where that is not nil.
+// pgbench returns a workload that runs pgStatements. If rate is nil, it runs as fast as
+// possible.
 func pgbench(url string, clients int, rate func() float64) workload {
 	return func(t *testing.T, d time.Duration) (s sample) {
 		dir := t.TempDir()
@@ -46,7 +49,7 @@ func pgbench(url string, clients int, rate func() float64) workload {
 		out, err := cmd.CombinedOutput()
 		found := regexp.MustCompile(`tps = ([0-9.]+) `).FindSubmatch(out)
 		if err != nil || found == nil {
-			t.Fatalf("pgbench, of Debian's package postgresql: %v\n%s", err, out)
+			t.Fatalf("pgbench (from Debian's postgresql package): %v\n%s", err, out)
 		}
 		logs, _ := filepath.Glob(dir + "/log*")
 		for _, log := range logs {
@@ -71,7 +74,7 @@ const (
 VALUES (?, ?, 'plain', 'stripe', 'evt_123456', 0, 1, 0, '', 'version number 1', repeat('r', 64),
 	first_seen, first_seen, first_seen + 30000000, first_seen + 150000000)`
 	mariaSettle = `UPDATE oncegate_claims SET written_at = ?, state = 2, reason = 'answered', version = 'version number 2', record = repeat('r', 104),
-	answer_body = repeat('b', 19), lease_until = written_at, runs_until = written_at, expires_at = written_at + 3024000000000
+	response_body = repeat('b', 19), lease_until = written_at, runs_until = written_at, expires_at = written_at + 3024000000000
 WHERE namespace = 'plain' AND scope = 'stripe' AND digest = ? AND version = 'version number 1'`
 )
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -19,60 +21,60 @@ import (
 	"testing"
 	"time"
 
-	_ "modernc.org/sqlite" // the evidence file is looked into
+	_ "modernc.org/sqlite" // database/sql driver
 )
 
-var stormOf = flag.Int("bench.storm", 200_000, "how many duplicates of one event come")
+var stormOf = flag.Int("bench.storm", 200_000, "number of duplicates to send")
 
-// The most that oncegate's process may take, by the kernel's count, and evidence on
-// disk: a storm of a million must not take more than one of a thousand.
+// Limits on resident memory and disk use, regardless of the number of duplicates.
 const (
-	mostMemory   = 300 << 20
-	mostEvidence = 8 << 20
+	maxMemory = 300 << 20
+	maxDisk   = 8 << 20
 )
 
-// TestStorm sends duplicates of one event, as many as wanted: each is counted, in the
-// metrics and in evidence, to the digit; and neither memory nor store grows by them.
-// Then the evidence's file is locked while deliveries come that share no row, since
-// each is another sender's: what memory does not hold is counted as dropped.
+// TestStorm sends many duplicates of one event. The metrics and the delivery log must count
+// every one, with bounded memory and disk use.
+//
+// It then locks the delivery log and sends duplicates from distinct addresses, which cannot
+// be merged into one row. Those that do not fit in memory must be counted as dropped.
 func TestStorm(t *testing.T) {
 	g := serveGate(t, build(t), app(t).addr, "sqlite", "trusted_proxies: [127.0.0.1/32]")
 	replayed(t, g.addr, "evt_storm", kib)
 	sent := g.storm(t, *stormOf, "replay", func(b []byte, _ int64) []byte { return event(b, "evt_storm") })
 	if n := g.metric(t, `oncegate_duplicates_total{route="stripe"}`); n != sent {
-		t.Errorf("%d duplicates are counted, of %d", n, sent)
+		t.Errorf("counted %d duplicates, want %d", n, sent)
 	}
-	rows := g.evidence(t, 1+sent)
-	if dropped := g.metric(t, "oncegate_evidence_dropped_total"); dropped != 0 || rows > 100 {
+	rows := g.awaitLogged(t, 1+sent)
+	if dropped := g.metric(t, "oncegate_delivery_log_dropped_total"); dropped != 0 || rows > 100 {
 		t.Errorf("%d rows, %d dropped", rows, dropped)
 	}
 	memory, disk := g.memory(t), g.disk(t)
-	t.Logf("%d duplicates: %d rows of evidence, %d MiB of memory at most, %d KiB on disk", sent, rows, memory>>20, disk>>10)
-	if memory > mostMemory || disk > mostEvidence {
+	t.Logf("%d duplicates: %d delivery log rows, %d MiB of peak memory, %d KiB on disk", sent, rows, memory>>20, disk>>10)
+	if memory > maxMemory || disk > maxDisk {
 		t.Errorf("%d bytes of memory, %d on disk", memory, disk)
 	}
 
-	unlock := g.lockEvidence(t)
-	unlike := g.storm(t, max(*stormOf/5, 40_000), "replay", func(b []byte, n int64) []byte {
+	unlock := g.lockDeliveryLog(t)
+	distinct := g.storm(t, max(*stormOf/5, 40_000), "replay", func(b []byte, n int64) []byte {
 		from := fmt.Sprintf("\r\nX-Forwarded-For: 10.%d.%d.%d\r\nContent-Length: ", n>>16&255, n>>8&255, n&255)
 		return bytes.Replace(event(b, "evt_storm"), []byte("\r\nContent-Length: "), []byte(from), 1)
 	})
-	if dropped := g.metric(t, "oncegate_evidence_dropped_total"); dropped < unlike/2 {
-		t.Errorf("%d of %d that share nothing are dropped, while nothing can be written", dropped, unlike)
+	if dropped := g.metric(t, "oncegate_delivery_log_dropped_total"); dropped < distinct/2 {
+		t.Errorf("only %d of %d distinct entries were dropped while the delivery log was locked", dropped, distinct)
 	}
-	if memory := g.memory(t); memory > mostMemory {
+	if memory := g.memory(t); memory > maxMemory {
 		t.Errorf("%d bytes of memory", memory)
 	}
 	unlock()
-	dropped := g.metric(t, "oncegate_evidence_dropped_total")
-	rows = g.evidence(t, 1+sent+unlike-dropped)
-	if again := g.metric(t, "oncegate_evidence_dropped_total"); again != dropped {
-		t.Errorf("%d more were dropped when all could be written again", again-dropped)
+	dropped := g.metric(t, "oncegate_delivery_log_dropped_total")
+	rows = g.awaitLogged(t, 1+sent+distinct-dropped)
+	if again := g.metric(t, "oncegate_delivery_log_dropped_total"); again != dropped {
+		t.Errorf("%d more entries were dropped after the delivery log was unlocked", again-dropped)
 	}
-	t.Logf("%d from as many senders, unwritten for their time: %d dropped, the others in %d rows; %d MiB of memory at most", unlike, dropped, rows, g.memory(t)>>20)
+	t.Logf("%d distinct senders with the delivery log locked: %d dropped, %d rows written, %d MiB of peak memory", distinct, dropped, rows, g.memory(t)>>20)
 }
 
-// storm sends n requests over some connections, many at a time on each.
+// storm sends at least n pipelined requests and returns the exact number.
 func (g *gate) storm(t *testing.T, n int, result string, next func(b []byte, n int64) []byte) int {
 	t.Helper()
 	const conns, atOnce = 8, 32
@@ -86,7 +88,7 @@ func (g *gate) storm(t *testing.T, n int, result string, next func(b []byte, n i
 				return
 			}
 			defer conn.Close()
-			answers := bufio.NewReader(conn)
+			responses := bufio.NewReader(conn)
 			for int(sent.Load()) < n {
 				var b, one []byte
 				for range atOnce {
@@ -98,14 +100,14 @@ func (g *gate) storm(t *testing.T, n int, result string, next func(b []byte, n i
 					return
 				}
 				for range atOnce {
-					resp, err := http.ReadResponse(answers, nil)
+					resp, err := http.ReadResponse(responses, nil)
 					if err != nil {
 						t.Error(err)
 						return
 					}
 					_, _ = io.Copy(io.Discard, resp.Body)
 					if got := resp.Header.Get("Oncegate-Result"); resp.StatusCode != 200 || got != result {
-						t.Errorf("answered %d, %q", resp.StatusCode, got)
+						t.Errorf("unexpected response %d, %q", resp.StatusCode, got)
 						return
 					}
 					sent.Add(1)
@@ -120,7 +122,8 @@ func (g *gate) storm(t *testing.T, n int, result string, next func(b []byte, n i
 	return int(sent.Load())
 }
 
-// metric is one series' value, or the sum of all of that name.
+// metric returns the value of one series, or the sum of all series if given only a metric
+// name.
 func (g *gate) metric(t *testing.T, series string) int {
 	t.Helper()
 	resp, err := http.Get("http://" + g.health + "/metrics")
@@ -146,12 +149,11 @@ func (g *gate) metric(t *testing.T, series string) int {
 	return int(sum)
 }
 
-// evidenceFile is where evidence lies.
-func (g *gate) evidenceFile() string { return filepath.Join(g.dir, "oncegate-evidence.db") }
+func (g *gate) deliveryLogFile() string { return filepath.Join(g.dir, "oncegate-deliveries.db") }
 
-func (g *gate) openEvidence(t *testing.T) *sql.DB {
+func (g *gate) openDeliveryLog(t *testing.T) *sql.DB {
 	t.Helper()
-	db, err := sql.Open("sqlite", "file:"+g.evidenceFile()+"?_pragma=busy_timeout(20000)")
+	db, err := sql.Open("sqlite", "file:"+g.deliveryLogFile()+"?_pragma=busy_timeout(20000)")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,29 +161,29 @@ func (g *gate) openEvidence(t *testing.T) *sql.DB {
 	return db
 }
 
-// evidence waits until rows stand for so many deliveries, and no more, and returns
-// how many rows.
-func (g *gate) evidence(t *testing.T, deliveries int) (rows int) {
+// awaitLogged waits until the delivery log counts exactly the given number of deliveries,
+// and returns its number of rows.
+func (g *gate) awaitLogged(t *testing.T, deliveries int) (rows int) {
 	t.Helper()
-	db := g.openEvidence(t)
+	db := g.openDeliveryLog(t)
 	defer db.Close()
-	stands := 0
+	counted := 0
 	for end := time.Now().Add(90 * time.Second); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
-		if err := db.QueryRow("SELECT count(*), coalesce(sum(number), 0) FROM oncegate_evidence").Scan(&rows, &stands); err != nil {
+		if err := db.QueryRow("SELECT count(*), coalesce(sum(deliveries), 0) FROM oncegate_delivery_log").Scan(&rows, &counted); err != nil {
 			t.Fatal(err)
 		}
-		if stands == deliveries {
+		if counted == deliveries {
 			return rows
 		}
 	}
-	t.Fatalf("%d rows stand for %d deliveries, want %d", rows, stands, deliveries)
+	t.Fatalf("%d rows count %d deliveries, want %d", rows, counted, deliveries)
 	return 0
 }
 
-// lockEvidence keeps everybody else from writing evidence, until it is undone.
-func (g *gate) lockEvidence(t *testing.T) (unlock func()) {
+// lockDeliveryLog blocks writes to the delivery log until unlock is called.
+func (g *gate) lockDeliveryLog(t *testing.T) (unlock func()) {
 	t.Helper()
-	db := g.openEvidence(t)
+	db := g.openDeliveryLog(t)
 	if _, err := db.Exec("BEGIN IMMEDIATE"); err != nil {
 		t.Fatal(err)
 	}
@@ -196,10 +198,10 @@ func (g *gate) lockEvidence(t *testing.T) (unlock func()) {
 	}
 }
 
-// memory is the most that the process has had resident, in bytes.
+// memory returns the process's peak resident memory in bytes.
 func (g *gate) memory(t *testing.T) int { return g.status(t, "VmHWM") }
 
-// status is a size of proc_pid_status(5), in bytes.
+// status returns a size field of proc_pid_status(5) in bytes.
 func (g *gate) status(t *testing.T, field string) int {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", g.Pid()))
@@ -217,7 +219,7 @@ func (g *gate) status(t *testing.T, field string) int {
 	return kib << 10
 }
 
-// disk is how many bytes claims and evidence take.
+// disk returns the total size of the claims and delivery log files in bytes.
 func (g *gate) disk(t *testing.T) (sum int) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(g.dir, "oncegate*.db*"))

@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -12,27 +14,28 @@ import (
 
 const waiters = 1000
 
-// waiters is what a thousand duplicates of a slow event cost the store, and other events.
+// waiters measures how 1000 waiting duplicates of a slow event affect the store and other
+// events.
 func (c *comparison) waiters() {
-	answer := make(chan struct{})
+	response := make(chan struct{})
 	slow := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		select {
-		case <-answer:
+		case <-response:
 		case <-c.t.Context().Done():
 		}
 	}))
 	c.t.Cleanup(slow.Close)
 	g := c.gate("sqlite", "  slow: {path: /slow, provider: stripe, secrets: "+secret+", wait: 60s, sender_timeout: 90s, upstream: '"+slow.URL+"'}\nmax_in_flight: 4096")
 	others := fresh(g.addr, kib).open(func() float64 { return 500 })
-	calm := c.add(cell{name: "fresh, SQLite, 500 a second", gate: g, workload: func(t *testing.T, d time.Duration) sample { return others(t, 5*d) }})
+	idle := c.add(benchmark{name: "fresh, SQLite, 500/s", gate: g, workload: func(t *testing.T, d time.Duration) sample { return others(t, 5*d) }})
 	operations := 0
-	beside := c.add(cell{name: "the same beside 1000 waiters", gate: g, workload: func(t *testing.T, d time.Duration) sample {
+	loaded := c.add(benchmark{name: "fresh, SQLite, 500/s, 1000 waiters", gate: g, workload: func(t *testing.T, d time.Duration) sample {
 		before := g.operations(t)
 		senders := g.gather(t)
-		time.AfterFunc(4*d, func() { answer <- struct{}{} }) // their waking is a part of it
+		time.AfterFunc(4*d, func() { response <- struct{}{} }) // include the cost of waking the duplicates
 		s := others(t, 5*d)
 		for _, sender := range senders {
-			if got, _ := sender.Answer(t); got.StatusCode != http.StatusOK {
+			if got, _ := sender.ReadResponse(t); got.StatusCode != http.StatusOK {
 				t.Fatalf("a waiter got %s", got.Status)
 			}
 			sender.Close()
@@ -41,10 +44,10 @@ func (c *comparison) waiters() {
 		return s
 	}})
 	c.cost("1000 waiters on one event: store operations", 4, 2, func() float64 { return float64(operations) })
-	c.cost("1000 waiters on one event: others' p99 ÷ without", 0, 0, func() float64 { return beside.p(0.99) / calm.p(0.99) })
+	c.cost("1000 waiters on one event: others' p99 ÷ without", 0, 0, func() float64 { return loaded.p(0.99) / idle.p(0.99) })
 }
 
-// gather sends one event so many times, and returns when all are in flight.
+// gather sends the duplicates and waits until all are in flight.
 func (g *gate) gather(t *testing.T) (senders []*testenv.Client) {
 	delivery := signed(nil, "/slow", fmt.Sprint("evt_", requests.Add(1)), kib)
 	for range waiters {
@@ -54,13 +57,13 @@ func (g *gate) gather(t *testing.T) (senders []*testenv.Client) {
 	}
 	for start := time.Now(); g.metric(t, "oncegate_in_flight") < waiters; time.Sleep(10 * time.Millisecond) {
 		if time.Since(start) > time.Minute {
-			t.Fatal("the duplicates don't wait")
+			t.Fatal("timed out waiting for the duplicates to be in flight")
 		}
 	}
 	return senders
 }
 
-// operations counts the changes and reads that the store was asked for.
+// operations returns the number of records that the gate has read or written.
 func (g *gate) operations(t *testing.T) int {
 	return g.metric(t, "oncegate_store_round_trip_records_sum")
 }

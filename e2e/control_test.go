@@ -6,9 +6,9 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// TestControl shows that the shop needs oncegate: without it every duplicate
-// counts. If this test failed, the others would prove nothing.
-func TestControl(t *testing.T) {
+// This is the control for the other tests: without oncegate, the shop records a payment for
+// every duplicate.
+func TestShopRepeatsEffectsWithoutOncegate(t *testing.T) {
 	for name, database := range map[string]func(t *testing.T) harness.Database{
 		"SQLite":     func(*testing.T) harness.Database { return harness.Database{} },
 		"PostgreSQL": func(t *testing.T) harness.Database { return harness.OnPostgres(t, servers.Postgres(t)) },
@@ -26,7 +26,7 @@ func control(t *testing.T, database harness.Database) {
 
 	for _, a := range sender.SendAll(t.Context(), shop.URL+harness.WebhookPath, deliveries(events, copies), 32) {
 		if !a.OK() {
-			t.Fatalf("the shop on its own doesn't take events: %v", a)
+			t.Fatalf("direct delivery to the shop failed: %v", a)
 		}
 	}
 	if got, want := shop.Payments(t), events*copies; got != want {
@@ -37,8 +37,8 @@ func control(t *testing.T, database harness.Database) {
 	}
 }
 
-// deliveries lists each of the first n events copies times, copies of one
-// event side by side, so that they are sent in parallel.
+// deliveries returns n events, each repeated copies times. The copies are adjacent so that
+// they are sent concurrently.
 func deliveries(n, copies int) []harness.Event {
 	var all []harness.Event
 	for i := range n {

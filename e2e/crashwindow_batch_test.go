@@ -17,8 +17,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// batchOf is a delivery of these events together, signed by secret: JSON, or JSON in
-// a form's field.
+// batchOf returns a signed delivery that contains several events. If form is set, the JSON
+// is wrapped in a form field.
 func batchOf(secret string, form bool, ids ...string) harness.Delivery {
 	items := make([]string, len(ids))
 	for i, id := range ids {
@@ -35,7 +35,7 @@ func batchOf(secret string, form bool, ids ...string) harness.Delivery {
 	}
 }
 
-// batchRoute wants a secret, where the events are, and whole or split.
+// batchRoute is a format string. Its arguments are the values of secrets, each and batch.
 const batchRoute = `
   acme:
     path: /hooks/batch
@@ -48,57 +48,57 @@ const batchRoute = `
 
 const acmeSecret = "the-secret-of-acme-for-these-tests"
 
-// TestCrashWindowBatches loses answers to batches that are cut anew each time. The
-// app's table has each event by itself, and so each has one effect.
+// TestCrashWindowBatches loses a batch's response and then resends its events in different
+// groupings. The app records each event separately, so each must take effect once.
 func TestCrashWindowBatches(t *testing.T) {
 	t.Parallel()
 	shop := harness.NewShop(t, harness.ShopOptions{Overlay: "crashwindow"})
 	wire := faults.NewWire(t, "127.0.0.1", shop.Addr, 1)
 	for n, c := range []struct{ name, each, batch string }{
-		{"C09 whole", "/events", "whole"}, {"C09 split", "/events", "split"},
-		{"N09 a form, whole", "form:acme_events", "whole"}, {"N09 a form, split", "form:acme_events", "split"},
+		{"whole", "/events", "whole"}, {"split", "/events", "split"},
+		{"a form, whole", "form:acme_events", "whole"}, {"a form, split", "form:acme_events", "split"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			gate := binary.Serve(t, harness.Config{Upstream: "http://" + wire.Addr, Top: "app_limit: 6s\n", Routes: fmt.Sprintf(batchRoute, acmeSecret, c.each, c.batch)})
 			sender := harness.NewSender()
 			defer sender.Close()
-			send := func(ids ...string) harness.Answer {
+			send := func(ids ...string) harness.Response {
 				for i := range ids {
 					ids[i] = fmt.Sprint("t", n, "_", ids[i])
 				}
 				return sender.Send(t.Context(), gate.URL+"/hooks/batch", batchOf(acmeSecret, c.each != "/events", ids...))
 			}
 			before := shop.Payments(t)
-			wire.Set(faults.Mode{After: 1})
+			wire.Set(faults.Mode{LoseResponse: 1})
 			if a := send("e1", "e2"); a.Status != 502 {
-				t.Fatalf("with the answer lost: %v", a)
+				t.Fatalf("lost response: got %v, want 502", a)
 			}
 			wire.Set(faults.Mode{})
 			end := time.Now().Add(testenv.WaitLimit)
-			cut := func(ids ...string) harness.Answer {
+			cut := func(ids ...string) harness.Response {
 				a := send(slices.Clone(ids)...)
 				for !a.OK() && time.Now().Before(end) {
 					a = send(slices.Clone(ids)...)
 				}
 				return a
 			}
-			accepted(t, cut("e3", "e2"), "fresh")
-			accepted(t, cut("e1", "e3", "e4", "e1"), "fresh")
+			wantSuccess(t, cut("e3", "e2"), "fresh")
+			wantSuccess(t, cut("e1", "e3", "e4", "e1"), "fresh")
 			if got := shop.Payments(t) - before; got != 4 {
-				t.Errorf("%d effects of four events", got)
+				t.Errorf("got %d effects, want 4", got)
 			}
 			many := make([]string, 120)
 			for i := range many {
 				many[i] = fmt.Sprintf("a-rather-long-identifier-of-event-%04d", i)
 			}
-			accepted(t, cut(many...), "fresh")
+			wantSuccess(t, cut(many...), "fresh")
 			if got := shop.Payments(t) - before; got != 124 {
-				t.Errorf("%d effects of 124 events", got)
+				t.Errorf("got %d effects, want 124", got)
 			}
 			many[0] = "e5"
-			accepted(t, cut(many...), "fresh")
+			wantSuccess(t, cut(many...), "fresh")
 			if got := shop.Payments(t) - before; got != 125 {
-				t.Errorf("%d effects of 125 events", got)
+				t.Errorf("got %d effects, want 125", got)
 			}
 		})
 	}

@@ -11,20 +11,20 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// A crashRig is a shop that closes the crash window (docs/guides/crash-window.md), a gate before it
-// that asks the shop's own table, and a wire between them that can be cut.
-type crashRig struct {
+// A crashFixture is a shop that follows docs/guides/crash-window.md, a gate in front of it,
+// and a connection between them that can lose requests or responses.
+type crashFixture struct {
 	shop *harness.Shop
 	wire *faults.Wire
 	gate *harness.Gate
 }
 
-// hooks are the three ways to write it, by the path that they serve.
+// hooks maps each implementation in the guide to its path.
 var hooks = map[string]string{"Laravel": "/hooks/paid", "a queued job": "/hooks/queued", "plain PDO": "/pdo.php"}
 
-func newCrashWindow(t *testing.T, db harness.Database, concat, onUnknown string) *crashRig {
+func newCrashWindow(t *testing.T, db harness.Database, concat, onUnknown string) *crashFixture {
 	t.Helper()
-	l := &crashRig{shop: harness.NewShop(t, harness.ShopOptions{Database: db, Overlay: "crashwindow"})}
+	l := &crashFixture{shop: harness.NewShop(t, harness.ShopOptions{Database: db, Overlay: "crashwindow"})}
 	l.wire = faults.NewWire(t, "127.0.0.1", l.shop.Addr, 1)
 	routes := ""
 	for name, path := range map[string]string{"paid": hooks["Laravel"], "queued": hooks["a queued job"], "pdo": hooks["plain PDO"]} {
@@ -49,15 +49,15 @@ func newCrashWindow(t *testing.T, db harness.Database, concat, onUnknown string)
 	return l
 }
 
-func (l *crashRig) deliver(t *testing.T, path string, e harness.Event) harness.Answer {
+func (l *crashFixture) deliver(t *testing.T, path string, e harness.Event) harness.Response {
 	t.Helper()
 	sender := harness.NewSender()
 	defer sender.Close()
 	return sender.Send(t.Context(), l.gate.URL+path, e.Delivery())
 }
 
-// effects counts what the hook's handlers have done.
-func (l *crashRig) effects(t *testing.T, hook string) int {
+// effects counts the rows that the hook has written, after running any queued jobs.
+func (l *crashFixture) effects(t *testing.T, hook string) int {
 	t.Helper()
 	if hook == "a queued job" {
 		l.shop.Artisan(t, "queue:work", "--stop-when-empty")
@@ -66,8 +66,8 @@ func (l *crashRig) effects(t *testing.T, hook string) int {
 	return l.shop.Payments(t)
 }
 
-// TestCrashWindow loses the answer after the effect, and the request before it. In
-// both cases the app's own table decides.
+// TestCrashWindow loses one response and one request. In both cases, the witness finds out
+// from the app's table whether the event took effect.
 func TestCrashWindow(t *testing.T) {
 	for kind, of := range map[string]struct {
 		db     func(t *testing.T) harness.Database
@@ -87,28 +87,29 @@ func TestCrashWindow(t *testing.T) {
 					lost, never := harness.NewEvent(n), harness.NewEvent(n+1)
 					n += 2
 
-					l.wire.Set(faults.Mode{After: 1})
+					l.wire.Set(faults.Mode{LoseResponse: 1})
 					if a := l.deliver(t, path, lost); a.Status != 502 || a.Result() != "unknown" {
-						t.Fatalf("with the answer lost: %v", a)
+						t.Fatalf("lost response: got %v, want 502 unknown", a)
 					}
-					l.wire.Set(faults.Mode{Before: 1})
+					l.wire.Set(faults.Mode{LoseRequest: 1})
 					if a := l.deliver(t, path, never); a.Status != 502 || a.Result() != "unknown" {
-						t.Fatalf("with the request lost: %v", a)
+						t.Fatalf("lost request: got %v, want 502 unknown", a)
 					}
 					l.wire.Set(faults.Mode{})
 
-					// The table has it: that counts at once.
-					accepted(t, l.deliver(t, path, lost), "waited", "replay")
+					// The witness finds this event, so it is done immediately.
+					wantSuccess(t, l.deliver(t, path, lost), "waited", "replay")
 					if got := l.shop.Entries(t) - runs; got != 1 {
-						t.Errorf("the handler ran %d times for the event whose answer was lost", got)
+						t.Errorf("the handler ran %d times for the event whose response was lost, want 1", got)
 					}
-					// The table does not have it: that counts when the app can't be running.
+					// The witness does not find this event, so it runs once app_limit has
+					// passed.
 					waitFor(t, "the event that never arrived to run", func() bool { return l.deliver(t, path, never).OK() })
 					if got := l.shop.Entries(t) - runs; got != 2 {
 						t.Errorf("the handler ran %d times for two events", got)
 					}
 					if got := l.effects(t, hook) - before; got != 2 {
-						t.Errorf("%d effects of two events", got)
+						t.Errorf("got %d effects, want 2", got)
 					}
 				})
 			}
@@ -116,9 +117,9 @@ func TestCrashWindow(t *testing.T) {
 	}
 }
 
-// TestCrashWindowAlone shows what the table is worth without a witness: a second
-// run finds that the effect exists, and so does a job that a queue delivers twice.
-func TestCrashWindowAlone(t *testing.T) {
+// Without a witness, the handler runs twice, but the app's table still prevents a second
+// effect. The same applies to a job that the queue delivers twice.
+func TestCrashWindowWithoutWitness(t *testing.T) {
 	t.Parallel()
 	l := newCrashWindow(t, harness.Database{}, "", "retry")
 	n := 0
@@ -127,9 +128,9 @@ func TestCrashWindowAlone(t *testing.T) {
 			before, runs := l.effects(t, hook), l.shop.Entries(t)
 			event := harness.NewEvent(n)
 			n++
-			l.wire.Set(faults.Mode{After: 1})
+			l.wire.Set(faults.Mode{LoseResponse: 1})
 			if a := l.deliver(t, path, event); a.Status != 502 {
-				t.Fatalf("with the answer lost: %v", a)
+				t.Fatalf("lost response: got %v, want 502", a)
 			}
 			l.wire.Set(faults.Mode{})
 			if hook == "a queued job" {
@@ -140,18 +141,18 @@ func TestCrashWindowAlone(t *testing.T) {
 			for !a.OK() && time.Now().Before(end) {
 				a = l.deliver(t, path, event)
 			}
-			accepted(t, a, "fresh")
+			wantSuccess(t, a, "fresh")
 			if got := l.shop.Entries(t) - runs; got != 2 {
 				t.Errorf("the handler ran %d times, want 2", got)
 			}
 			if got := l.effects(t, hook) - before; got != 1 {
-				t.Errorf("%d effects of one event", got)
+				t.Errorf("got %d effects, want 1", got)
 			}
 		})
 	}
 }
 
-// deliverJobsTwice puts each job into the queue's table once more.
+// deliverJobsTwice duplicates every row in the jobs table.
 func deliverJobsTwice(t *testing.T, shop *harness.Shop) {
 	t.Helper()
 	db, err := sql.Open("sqlite", "file:"+strings.TrimPrefix(shop.DatabaseURL, "sqlite://")+"?_pragma=busy_timeout(10000)")

@@ -35,7 +35,8 @@ func newCustomer(t *testing.T, site string) *customer {
 	return c
 }
 
-// click submits the form under a new boundary, and returns the page at which that ends.
+// click submits the form with a new multipart boundary. The channel receives the final page
+// after any redirects.
 func (c *customer) click(ctx context.Context) <-chan string {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
@@ -82,12 +83,12 @@ func TestDoubleClick(t *testing.T) {
 			ann := newCustomer(t, site)
 			ctx, drop := context.WithCancel(t.Context())
 			first := ann.click(ctx)
-			testenv.Eventually(t, "the first click is at the bank", func() bool { return shop.Payments(t) == 1 })
-			drop() // as a browser does at the second click
+			testenv.Eventually(t, "the first submission has started a payment", func() bool { return shop.Payments(t) == 1 })
+			drop() // a browser cancels the first request on the second click
 			<-first
 			second := ann.click(t.Context())
 			testenv.Eventually(t, "the second click has arrived", arrived)
-			if err := os.WriteFile(shop.Root+"/storage/bank-has-answered", nil, 0o644); err != nil {
+			if err := os.WriteFile(shop.Root+"/storage/payment-confirmed", nil, 0o644); err != nil {
 				t.Fatal(err)
 			}
 			if page := <-second; shop.Payments(t) != c.orders || c.caller != "" && page != "thank you for order 1" {
@@ -95,11 +96,11 @@ func TestDoubleClick(t *testing.T) {
 			}
 			<-ann.click(t.Context())
 			if shop.Payments(t) != c.afterBack {
-				t.Errorf("back, and submitted again: %d orders, want %d", shop.Payments(t), c.afterBack)
+				t.Errorf("after going back and resubmitting: %d orders, want %d", shop.Payments(t), c.afterBack)
 			}
 			<-newCustomer(t, site).click(t.Context())
 			if shop.Payments(t) != c.afterBack+1 {
-				t.Error("another customer's order was not taken")
+				t.Error("another customer's order was not recorded")
 			}
 		})
 	}

@@ -14,8 +14,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// drillFolder makes a folder with the configuration of a staging shop, and the two
-// commands that docs/guides/drill.md names.
+// drillFolder creates a directory with a configuration for the shop and the files that
+// docs/guides/drill.md refers to.
 func drillFolder(t *testing.T, shop *harness.Shop, top, route string) string {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -31,8 +31,9 @@ func drillFolder(t *testing.T, shop *harness.Shop, top, route string) string {
 	return dir
 }
 
-// typed runs commands with oncegate on the path, and returns what they printed and "exit N".
-func typed(t *testing.T, dir, script string) string {
+// runScript runs a shell script with oncegate on the PATH. It returns the output followed by
+// "exit N".
+func runScript(t *testing.T, dir, script string) string {
 	t.Helper()
 	return bash(t, dir, "set +e; PATH=$1:$PATH\n"+script+"\necho exit $?", filepath.Dir(binary.Path(t)))
 }
@@ -41,7 +42,7 @@ func wantLines(t *testing.T, out string, patterns ...string) {
 	t.Helper()
 	for _, pattern := range patterns {
 		if !regexp.MustCompile("(?m)^" + pattern).MatchString(out) {
-			t.Errorf("no line is %q in:\n%s", pattern, out)
+			t.Errorf("no line matches %q in:\n%s", pattern, out)
 		}
 	}
 }
@@ -50,9 +51,9 @@ func TestDrill(t *testing.T) {
 	t.Parallel()
 	page := readGuide(t, "../docs/guides/drill.md")
 	shop := harness.NewShop(t, harness.ShopOptions{Work: time.Millisecond, Children: 2})
-	wantLines(t, typed(t, drillFolder(t, shop, "", ""), page[0].script), "oncegate: .*`staging: true`", "exit 1")
+	wantLines(t, runScript(t, drillFolder(t, shop, "", ""), page[0].script), "oncegate: .*`staging: true`", "exit 1")
 	if n := shop.Entries(t); n != 0 {
-		t.Fatalf("a shop that is not for staging got %d events", n)
+		t.Fatalf("the shop received %d events although staging is not set", n)
 	}
 	witness := func(where string) string {
 		return fmt.Sprintf("on_unknown: witness\n    witness_db: {url: %q}\n    witness: [{with: {event: {json: /id}}, sql: 'SELECT 1 FROM payments WHERE %s'}]", shop.DatabaseURL, where)
@@ -62,26 +63,27 @@ func TestDrill(t *testing.T) {
 		route string
 		lines []string
 	}{
-		"retry":                    {"", []string{"ok +duplicates .*ran once", "ok +slow answer .*ran once", "ok +reordered", "fault +cut answer .*TWICE", "skipped +killed worker", "exit 1"}},
-		"hold":                     {"on_unknown: hold", []string{"ok +cut answer .*held for a person: the app ran once", "ok +app_limit", "exit 0"}},
-		"a witness":                {witness("event = :event"), []string{"ok +lost request .*ran once", "ok +cut answer .*ran once", "exit 0"}},
-		"a witness that sees all":  {witness("event != :event"), []string{"fault +lost request .*LOST", "exit 1"}},
-		"a witness that sees none": {witness("amount = :event"), []string{"fault +cut answer .*TWICE", ".*the witness does not find", "exit 1"}},
-		"inbox, retry":             {inbox, []string{"ok +duplicates .*ran once", "ok +slow answer .*ran once", "ok +reordered", "ok +lost request .*ran once", "fault +cut answer .*TWICE", "1 fault"}},
-		"inbox, hold, in order":    {inbox + "on_unknown: hold\n    order: arrival\n    turn: {key: {json: /type}}\n    delay: {for: 1m}", []string{"ok +cut answer .*held for a person: the app ran once", "exit 0"}},
-		"inbox, a witness":         {inbox + witness("event = :event"), []string{"ok +lost request .*ran once", "ok +cut answer .*ran once", "exit 0"}},
-		"inbox, given up":          {inbox + "gives_up_after: {tries: 1}", []string{"fault +lost request .*not taken", "exit 1"}},
-		"a route that is off":      {"mode: \"off\"", []string{"fault +drill .*the route is off", "exit 1"}},
-		"an app that is not there": {"upstream: http://127.0.0.1:1", []string{"fault +one event .*not reached", "1 fault"}},
+		"retry":                                 {"", []string{"ok +duplicates .*ran once", "ok +slow response .*ran once", "ok +reordered", "error +lost response .*TWICE", "skipped +killed worker", "exit 1"}},
+		"hold":                                  {"on_unknown: hold", []string{"ok +lost response .*held for an operator: the app ran once", "ok +app_limit", "exit 0"}},
+		"a witness":                             {witness("event = :event"), []string{"ok +lost request .*ran once", "ok +lost response .*ran once", "exit 0"}},
+		"a witness that always finds the event": {witness("event != :event"), []string{"error +lost request .*LOST", "exit 1"}},
+		"a witness that never finds the event":  {witness("amount = :event"), []string{"error +lost response .*TWICE", ".*the witness did not find", "exit 1"}},
+		"inbox, retry":                          {inbox, []string{"ok +duplicates .*ran once", "ok +slow response .*ran once", "ok +reordered", "ok +lost request .*ran once", "error +lost response .*TWICE", "1 error"}},
+		"inbox, hold, in order":                 {inbox + "on_unknown: hold\n    order: arrival\n    lock: {key: {json: /type}}\n    delay: {for: 1m}", []string{"ok +lost response .*held for an operator: the app ran once", "exit 0"}},
+		"inbox, a witness":                      {inbox + witness("event = :event"), []string{"ok +lost request .*ran once", "ok +lost response .*ran once", "exit 0"}},
+		"inbox, given up":                       {inbox + "give_up_after: {tries: 1}", []string{"error +lost request .*not accepted", "exit 1"}},
+		"a route that is off":                   {"mode: \"off\"", []string{"error +drill .*the route is off", "exit 1"}},
+		"an unreachable app":                    {"upstream: http://127.0.0.1:1", []string{"error +one event .*not reached", "1 error"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantLines(t, typed(t, drillFolder(t, shop, "staging: true", test.route), page[0].script), test.lines...)
+			wantLines(t, runScript(t, drillFolder(t, shop, "staging: true", test.route), page[0].script), test.lines...)
 		})
 	}
 }
 
-// To hold an event is right after a fault of the drill's making. It does not excuse the app's own.
-func TestDrillOfAnAppThatTakesOneEvent(t *testing.T) {
+// A held event passes the drill only if the drill injected the fault. If the app fails by
+// itself, the drill must report an error.
+func TestDrillReportsAppFailures(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"enforce", "inbox"} {
 		t.Run(mode, func(t *testing.T) {
@@ -92,23 +94,23 @@ func TestDrillOfAnAppThatTakesOneEvent(t *testing.T) {
 				}
 				return reply
 			})
-			out := typed(t, t.TempDir(), fmt.Sprintf("cat > oncegate.yaml <<'END'\nversion: 1\nstate_dir: .\nstaging: true\nupstream: %s\nstore_timeout: 25s\non_unknown: hold\nroutes:%s    mode: %s\nEND\noncegate drill", app.URL, harness.StripeRoute, mode))
-			wantLines(t, out, "fault +duplicates .*not taken", "fault +slow answer .*not taken", "ok +lost request .*held", "fault +cut answer .*not taken", "exit 1")
+			out := runScript(t, t.TempDir(), fmt.Sprintf("cat > oncegate.yaml <<'END'\nversion: 1\nstate_dir: .\nstaging: true\nupstream: %s\nstore_timeout: 25s\non_unknown: hold\nroutes:%s    mode: %s\nEND\noncegate drill", app.URL, harness.StripeRoute, mode))
+			wantLines(t, out, "error +duplicates .*not accepted", "error +slow response .*not accepted", "ok +lost request .*held", "error +lost response .*not accepted", "exit 1")
 		})
 	}
 }
 
-// The handler's eleventh run is that of the step with the kill. It waits for the kill, and the
-// kill for it, so that they can't miss each other.
+// The drill kills the workers during the handler's eleventh run. To avoid a race, that run
+// sleeps, and the kill-workers script waits for it to start.
 func TestDrillWithEffectsAndKills(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"enforce", "inbox"} {
 		t.Run(mode, func(t *testing.T) {
 			shop := harness.NewShop(t, harness.ShopOptions{Work: time.Millisecond, Children: 2})
 			bash(t, shop.Root, `sed -i 's/usleep(.*/sleep([1 => 2, 11 => 600][Payment::count()] ?? 0);/' app/Http/Controllers/StripeWebhookController.php`)
-			out := typed(t, drillFolder(t, shop, "staging: true", "app_limit: 1s\n    mode: "+mode), readGuide(t, "../docs/guides/drill.md")[1].script)
-			wantLines(t, out, "warning +handler alone .*effects: 2 of 1", "ok +duplicates .*effects: 1 of 1", "fault +cut answer .*effects: 2 of 1",
-				"fault +killed worker .*TWICE", "fault +app_limit", "exit 1")
+			out := runScript(t, drillFolder(t, shop, "staging: true", "app_limit: 1s\n    mode: "+mode), readGuide(t, "../docs/guides/drill.md")[1].script)
+			wantLines(t, out, "warning +handler alone .*effects: 2 \\(expected 1\\)", "ok +duplicates .*effects: 1 \\(expected 1\\)", "error +lost response .*effects: 2 \\(expected 1\\)",
+				"error +killed worker .*TWICE", "error +app_limit", "exit 1")
 		})
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// failsFirst is an app whose first reply is the given one; every later one is
-// a plain 200.
+// failsFirst starts an app that handles its first request with first, and returns 200 after
+// that.
 func failsFirst(t *testing.T, first func(*harness.Request) harness.Reply) *harness.App {
 	t.Helper()
 	var failed atomic.Bool
@@ -31,52 +31,53 @@ func status(n int) func(*harness.Request) harness.Reply {
 	return func(*harness.Request) harness.Reply { return harness.Reply{Status: n, Body: []byte("no")} }
 }
 
-// TestFailedAttempt fails an attempt in every way, and then delivers again, to
-// the other replica. The event must not be burnt.
+// TestFailedAttempt checks that another replica can run an event after the first attempt has
+// failed.
 func TestFailedAttempt(t *testing.T) {
 	event := harness.NewEvent(1)
 	for _, c := range []struct {
-		name    string
-		first   func(*harness.Request) harness.Reply
-		status  int
-		result  string
-		seconds float64 // possible second runs that the other replica counts
+		name       string
+		first      func(*harness.Request) harness.Reply
+		status     int
+		result     string
+		secondRuns float64 // expected count of possible second runs on the other replica
 	}{
-		{"B27 500 is unknown, but over: the redelivery is a possible second run", status(500), 500, "failed", 1},
-		{"B27 503 is released", status(503), 503, "failed", 0},
+		{"a 500 is retried immediately and counted as a possible second run", status(500), 500, "failed", 1},
+		{"a 503 releases the claim", status(503), 503, "failed", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			app := failsFirst(t, c.first)
-			a, b := pair(t, fieldLimits, route("wait: 5s"), app.URL)
+			a, b := startPair(t, basicLimits, route("wait: 5s"), app.URL)
 			failed := deliver(t, a, event)
 			if failed.Status != c.status || failed.Result() != c.result || string(failed.Body) != "no" {
-				t.Errorf("the first was answered %v, want %d %s and the app's own body", failed, c.status, c.result)
+				t.Errorf("first response = %v, want %d %s with the app's body", failed, c.status, c.result)
 			}
-			accepted(t, deliver(t, b, event), "fresh") // its wait is shorter than the lease
-			accepted(t, deliver(t, a, event), "replay")
+			// The wait is shorter than the lease, so this fails if the claim is still running.
+			wantSuccess(t, deliver(t, b, event), "fresh")
+			wantSuccess(t, deliver(t, a, event), "replay")
 			if hits := app.Hits(event.ID); hits != 2 {
 				t.Errorf("the app ran %d times, want 2", hits)
 			}
-			if n := b.Metric(t, "oncegate_possible_second_runs_total"); n != c.seconds {
-				t.Errorf("%v possible second runs were counted, want %v", n, c.seconds)
+			if n := b.Metric(t, "oncegate_possible_second_runs_total"); n != c.secondRuns {
+				t.Errorf("%v possible second runs were counted, want %v", n, c.secondRuns)
 			}
 		})
 	}
 
-	t.Run("B27 refused is released", func(t *testing.T) { testRefusedIsReleased(t, event) })
+	t.Run("a refused connection releases the claim", func(t *testing.T) { testRefusedIsReleased(t, event) })
 
 	for name, upstream := range map[string]func(addr string) string{
-		"B27 a name that can't be resolved is released": func(string) string { return "http://shop.invalid:80" },
-		"B27 a TLS handshake that fails is released":    func(addr string) string { return "https://" + addr },
+		"a DNS error releases the claim":            func(string) string { return "http://shop.invalid:80" },
+		"a failed TLS handshake releases the claim": func(addr string) string { return "https://" + addr },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			good := failsFirst(t, status(200))
-			a, b := pair(t, fieldLimits, route("wait: 5s"), upstream(plainText(t)), good.URL)
-			notReached(t, deliver(t, a, event))
-			accepted(t, deliver(t, b, event), "fresh")
-			accepted(t, deliver(t, b, event), "replay")
+			a, b := startPair(t, basicLimits, route("wait: 5s"), upstream(plainTextServer(t)), good.URL)
+			wantUnreached(t, deliver(t, a, event))
+			wantSuccess(t, deliver(t, b, event), "fresh")
+			wantSuccess(t, deliver(t, b, event), "replay")
 			if hits := good.Hits(event.ID); hits != 1 {
 				t.Errorf("the app ran %d times, want 1", hits)
 			}
@@ -84,7 +85,7 @@ func TestFailedAttempt(t *testing.T) {
 	}
 }
 
-// TestFailedWhileTheAppMayRun fails it in a way that leaves the app running, maybe.
+// If the app may still be working after a failure, the retry must wait for app_limit.
 func TestFailedWhileTheAppMayRun(t *testing.T) {
 	t.Parallel()
 	event := harness.NewEvent(1)
@@ -96,32 +97,32 @@ func TestFailedWhileTheAppMayRun(t *testing.T) {
 		status int
 		result string
 	}{
-		{"B27 a timeout", func(r *harness.Request) harness.Reply { <-r.Gone; return harness.Reply{Close: true} }, 504, "unknown"},
-		{"B27 a reset before the answer", func(*harness.Request) harness.Reply { return harness.Reply{Raw: []byte{}, Reset: true} }, 502, "unknown"},
-		{"B27 a reset in the middle of the answer", func(*harness.Request) harness.Reply {
+		{"a timeout", func(r *harness.Request) harness.Reply { <-r.Gone; return harness.Reply{Close: true} }, 504, "unknown"},
+		{"a reset before the response", func(*harness.Request) harness.Reply { return harness.Reply{Raw: []byte{}, Reset: true} }, 502, "unknown"},
+		{"a reset during the response", func(*harness.Request) harness.Reply {
 			return harness.Reply{Raw: []byte("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf"), Reset: true}
 		}, 502, "unknown"},
-		{"B27 502", status(502), 502, "failed"},
-		{"B27 504", status(504), 504, "failed"},
+		{"502", status(502), 502, "failed"},
+		{"504", status(504), 504, "failed"},
 	} {
 		t.Run(c.name+" is unknown, and not run again before the app limit has passed", func(t *testing.T) {
 			t.Parallel()
 			app := failsFirst(t, c.first)
-			a, b := pair(t, limits, route(waitsForTakeover), app.URL)
+			a, b := startPair(t, limits, route(waitsForTakeover), app.URL)
 			sent := time.Now()
 			failed := deliver(t, a, event)
 			if failed.Status != c.status || failed.Result() != c.result {
-				t.Errorf("the first was answered %v, want %d %s", failed, c.status, c.result)
+				t.Errorf("first response = %v, want %d %s", failed, c.status, c.result)
 			}
 			again := deliver(t, b, event)
-			accepted(t, again, "fresh")
-			accepted(t, deliver(t, a, event), "replay")
+			wantSuccess(t, again, "fresh")
+			wantSuccess(t, deliver(t, a, event), "replay")
 			hits := app.Requests()
 			if len(hits) != 2 {
 				t.Fatalf("the app ran %d times, want 2", len(hits))
 			}
 			if apart := hits[1].At.Sub(sent); apart < appLimit {
-				t.Errorf("the app ran again %v after the attempt that may still be running, want %v", apart, appLimit)
+				t.Errorf("the second attempt started %v after the first, want at least %v", apart, appLimit)
 			}
 			if !bytes.Contains(again.Body, []byte("attempt 2")) {
 				t.Errorf("%v, want attempt 2", again)
@@ -133,28 +134,28 @@ func TestFailedWhileTheAppMayRun(t *testing.T) {
 func testRefusedIsReleased(t *testing.T, event harness.Event) {
 	t.Parallel()
 	app := failsFirst(t, status(200))
-	a, b := pair(t, fieldLimits, route("wait: 5s"), app.URL)
+	a, b := startPair(t, basicLimits, route("wait: 5s"), app.URL)
 	app.Stop()
-	notReached(t, deliver(t, a, event))
+	wantUnreached(t, deliver(t, a, event))
 	app.Start(t)
-	accepted(t, deliver(t, b, event), "fresh")
-	accepted(t, deliver(t, a, event), "replay")
+	wantSuccess(t, deliver(t, b, event), "fresh")
+	wantSuccess(t, deliver(t, a, event), "replay")
 	if hits := app.Hits(event.ID); hits != 1 {
 		t.Errorf("the app ran %d times, want 1", hits)
 	}
 }
 
-// notReached wants the answer to a delivery that never got to the app.
-func notReached(t *testing.T, a harness.Answer) {
+// wantUnreached checks the response to a delivery that could not reach the app.
+func wantUnreached(t *testing.T, a harness.Response) {
 	t.Helper()
 	if a.Status != http.StatusBadGateway || a.Result() != "unreached" || a.Header.Get("Retry-After") == "" {
 		t.Errorf("%v, want 502 unreached with Retry-After", a)
 	}
 }
 
-// plainText is a server that greets every connection with an error in plain
-// text, whatever the other side says.
-func plainText(t *testing.T) (addr string) {
+// plainTextServer starts a server that replies to every connection in plain HTTP, which
+// makes TLS handshakes fail.
+func plainTextServer(t *testing.T) (addr string) {
 	t.Helper()
 	l := testenv.Listen(t, fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)))
 	var serving sync.WaitGroup

@@ -12,25 +12,24 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// stages is an app whose attempts wait for the test: attempt n answers when it
-// is told how.
-type stages struct {
+// A manualApp blocks each attempt until the test supplies its response.
+type manualApp struct {
 	*harness.App
-	arrived map[string]chan struct{} // by attempt number; closed when it is at the app
-	answer  map[string]chan harness.Reply
+	arrived map[string]chan struct{} // by attempt number; closed when the attempt arrives
+	resp    map[string]chan harness.Reply
 }
 
-func newStages(t *testing.T) *stages {
+func newManualApp(t *testing.T) *manualApp {
 	t.Helper()
-	s := &stages{arrived: make(map[string]chan struct{}), answer: make(map[string]chan harness.Reply)}
+	s := &manualApp{arrived: make(map[string]chan struct{}), resp: make(map[string]chan harness.Reply)}
 	for _, n := range []string{"1", "2", "3"} {
-		s.arrived[n], s.answer[n] = make(chan struct{}), make(chan harness.Reply, 1)
+		s.arrived[n], s.resp[n] = make(chan struct{}), make(chan harness.Reply, 1)
 	}
 	s.App = harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
 		n := r.Header.Get("Oncegate-Attempt")
-		close(s.arrived[n]) // a second request with one number panics here
+		close(s.arrived[n]) // panics if an attempt is sent twice
 		select {
-		case reply := <-s.answer[n]:
+		case reply := <-s.resp[n]:
 			return reply
 		case <-r.Gone:
 			return harness.Reply{Close: true}
@@ -39,95 +38,94 @@ func newStages(t *testing.T) *stages {
 	return s
 }
 
-// await waits until an attempt is at the app.
-func (s *stages) await(t *testing.T, attempt string) {
+// await waits until the given attempt reaches the app.
+func (s *manualApp) await(t *testing.T, attempt string) {
 	t.Helper()
 	select {
 	case <-s.arrived[attempt]:
 	case <-time.After(40 * time.Second):
-		t.Fatalf("attempt %s does not arrive at the app", attempt)
+		t.Fatalf("attempt %s did not reach the app", attempt)
 	}
 }
 
-// TestFencedAttempt pauses a gate past its lease, lets the other take the event
-// over, and wakes the first: it must change nothing any more.
+// TestFencedAttempt pauses a gate until another one takes over its event. When the first
+// gate resumes, it must not overwrite the new attempt.
 func TestFencedAttempt(t *testing.T) {
 	t.Parallel()
 	event := harness.NewEvent(1)
 	byOne, byTwo := harness.Reply{Body: []byte("by attempt 1")}, harness.Reply{Body: []byte("by attempt 2")}
 	for name, late := range map[string]harness.Reply{
-		"the first one's 200": byOne,
-		"the first one's 500": {Status: 500, Body: []byte("attempt 1 failed")},
-		"the first one's 503": {Status: 503, Body: []byte("attempt 1 is busy")},
+		"a late 200":          byOne,
+		"a late 500":          {Status: 500, Body: []byte("attempt 1 failed")},
+		"a late 503":          {Status: 503, Body: []byte("attempt 1 is busy")},
 		"a broken connection": {Raw: []byte{}, Reset: true},
 	} {
-		t.Run("B26 "+name+" comes after the second is done", func(t *testing.T) {
+		t.Run(name+" after the second attempt is done", func(t *testing.T) {
 			t.Parallel()
-			app := newStages(t)
-			a, b := pair(t, takeoverLimits, route(waitsForTakeover), app.URL)
-			first := inBackground(t, a, event)
+			app := newManualApp(t)
+			a, b := startPair(t, takeoverLimits, route(waitsForTakeover), app.URL)
+			first := deliverAsync(t, a, event)
 			app.await(t, "1")
 			pauseBetweenWrites(t, a)
-			second := inBackground(t, b, event)
+			second := deliverAsync(t, b, event)
 			app.await(t, "2")
-			app.answer["2"] <- byTwo
-			accepted(t, <-second, "fresh")
-			app.answer["1"] <- late
+			app.resp["2"] <- byTwo
+			wantSuccess(t, <-second, "fresh")
+			app.resp["1"] <- late
 			a.Resume(t)
 			checkFenced(t, <-first, byOne, byTwo)
 			afterFencing(t, app, a, b, event, byTwo)
 		})
-		t.Run("B26 "+name+" comes while the second runs", func(t *testing.T) {
+		t.Run(name+" during the second attempt", func(t *testing.T) {
 			t.Parallel()
-			app := newStages(t)
-			a, b := pair(t, takeoverLimits, route(waitsForTakeover), app.URL)
-			first := inBackground(t, a, event)
+			app := newManualApp(t)
+			a, b := startPair(t, takeoverLimits, route(waitsForTakeover), app.URL)
+			first := deliverAsync(t, a, event)
 			app.await(t, "1")
 			pauseBetweenWrites(t, a)
-			second := inBackground(t, b, event)
+			second := deliverAsync(t, b, event)
 			app.await(t, "2")
-			app.answer["1"] <- late
+			app.resp["1"] <- late
 			a.Resume(t)
-			waitFor(t, "the first to notice that it is fenced", func() bool {
+			waitFor(t, "the first gate to detect the takeover", func() bool {
 				return a.Metric(t, "oncegate_fenced_writes_total") > 0
 			})
-			app.answer["2"] <- byTwo
-			accepted(t, <-second, "fresh")
+			app.resp["2"] <- byTwo
+			wantSuccess(t, <-second, "fresh")
 			checkFenced(t, <-first, byOne, byTwo)
 			afterFencing(t, app, a, b, event, byTwo)
 		})
 	}
 }
 
-// pauseBetweenWrites pauses a gate while it does not hold SQLite's lock, which it would keep
-// from the other.
+// pauseBetweenWrites pauses a gate when it does not hold SQLite's write lock, so that the
+// other gate can still write.
 func pauseBetweenWrites(t *testing.T, gate *harness.Gate) {
 	t.Helper()
 	defer blockStore(t, gate)()
 	gate.Pause(t)
 }
 
-// checkFenced wants for the fenced attempt's own sender what the app itself
-// said, if that was a 2xx; else what the second attempt stored, or a refusal
-// that it may retry.
-func checkFenced(t *testing.T, answer harness.Answer, own, stored harness.Reply) {
+// checkFenced checks the response to a delivery whose attempt was taken over. It must be the
+// 2xx of either attempt, or a 503 with Retry-After.
+func checkFenced(t *testing.T, resp harness.Response, own, stored harness.Reply) {
 	t.Helper()
 	switch {
-	case answer.OK() && (bytes.Equal(answer.Body, own.Body) || bytes.Equal(answer.Body, stored.Body)):
-	case answer.Status == 503 && answer.Header.Get("Retry-After") != "":
+	case resp.OK() && (bytes.Equal(resp.Body, own.Body) || bytes.Equal(resp.Body, stored.Body)):
+	case resp.Status == 503 && resp.Header.Get("Retry-After") != "":
 	default:
-		t.Errorf("the fenced attempt's sender was answered %v", answer)
+		t.Errorf("unexpected response to the fenced attempt: %v", resp)
 	}
 }
 
-func afterFencing(t *testing.T, app *stages, a, b *harness.Gate, event harness.Event, stored harness.Reply) {
+func afterFencing(t *testing.T, app *manualApp, a, b *harness.Gate, event harness.Event, stored harness.Reply) {
 	t.Helper()
 	for _, gate := range []*harness.Gate{a, b} {
 		again := deliver(t, gate, event)
-		// One that still has a late answer to write lets deliveries wait for it.
-		accepted(t, again, "replay", "waited")
+		// The result is "waited" if the gate is still saving the late response.
+		wantSuccess(t, again, "replay", "waited")
 		if !bytes.Equal(again.Body, stored.Body) {
-			t.Errorf("the stored answer is %q, want %q", again.Body, stored.Body)
+			t.Errorf("stored response = %q, want %q", again.Body, stored.Body)
 		}
 	}
 	if hits := app.Hits(event.ID); hits != 2 {
@@ -138,22 +136,23 @@ func afterFencing(t *testing.T, app *stages, a, b *harness.Gate, event harness.E
 	}
 }
 
-// TestCrashBeforeTheAnswerIsStored takes the store away between the app's 200
-// and the settle.
-func TestCrashBeforeTheAnswerIsStored(t *testing.T) {
+// TestCrashBeforeResponseIsStored blocks the store after the app has received the event and
+// before the claim is settled.
+func TestCrashBeforeResponseIsStored(t *testing.T) {
 	t.Parallel()
 	event := harness.NewEvent(1)
 	done := harness.Reply{Body: []byte("done")}
 
-	// This leaves a gate with the pending settle of a 200, killed, and the store there again.
-	pending := func(t *testing.T, app *stages, lost bool) (b *harness.Gate) {
-		a, b := pair(t, takeoverLimits, route(waitsForTakeover), app.URL)
-		first := inBackground(t, a, event)
+	// pending kills the first gate while its 200 is only in the journal, and returns the
+	// second gate. If lost is set, it also deletes the journal.
+	pending := func(t *testing.T, app *manualApp, lost bool) (b *harness.Gate) {
+		a, b := startPair(t, takeoverLimits, route(waitsForTakeover), app.URL)
+		first := deliverAsync(t, a, event)
 		app.await(t, "1")
 		release := blockStore(t, a)
-		app.answer["1"] <- done
+		app.resp["1"] <- done
 		waitFor(t, "the settle to be pending", func() bool { return a.Metric(t, "oncegate_pending_writes_total") > 0 })
-		accepted(t, <-first, "fresh") // which leaves when the journal has it
+		wantSuccess(t, <-first, "fresh") // sent once the outcome is in the journal
 		a.Kill(t)
 		if lost {
 			removeJournals(t, a.StateDir)
@@ -161,50 +160,50 @@ func TestCrashBeforeTheAnswerIsStored(t *testing.T) {
 		release()
 		return b
 	}
-	t.Run("B35a killed in between, and its pending write is flushed by the other", func(t *testing.T) {
+	t.Run("another replica recovers the outcome from the journal", func(t *testing.T) {
 		t.Parallel()
-		app := newStages(t)
+		app := newManualApp(t)
 		b := pending(t, app, false)
-		accepted(t, deliver(t, b, event), "waited", "replay")
+		wantSuccess(t, deliver(t, b, event), "waited", "replay")
 		if hits := app.Hits(event.ID); hits != 1 {
 			t.Errorf("the app ran %d times", hits)
 		}
 	})
-	t.Run("B35a killed in between, and its journal is lost", func(t *testing.T) {
+	t.Run("the event runs again if the journal is lost", func(t *testing.T) {
 		t.Parallel()
-		app := newStages(t)
+		app := newManualApp(t)
 		b := pending(t, app, true)
-		second := inBackground(t, b, event)
-		app.await(t, "2") // announced by its number
-		app.answer["2"] <- done
-		accepted(t, <-second, "fresh")
+		second := deliverAsync(t, b, event)
+		app.await(t, "2")
+		app.resp["2"] <- done
+		wantSuccess(t, <-second, "fresh")
 		if n := b.Metric(t, "oncegate_possible_second_runs_total"); n != 1 {
 			t.Errorf("%v possible second runs were counted, want 1", n)
 		}
 	})
 
-	t.Run("B35b the store is away for three seconds", func(t *testing.T) { testStoreAwayAtTheSettle(t, event, done) })
+	t.Run("the store is down for three seconds", func(t *testing.T) { testStoreDownDuringSettle(t, event, done) })
 }
 
-func testStoreAwayAtTheSettle(t *testing.T, event harness.Event, done harness.Reply) {
+func testStoreDownDuringSettle(t *testing.T, event harness.Event, done harness.Reply) {
 	t.Parallel()
-	app := newStages(t)
-	// With a lease that outlives the outage, nobody may take over.
-	a, b := pair(t, "lease: 1m\napp_limit: 0s\nupstream_timeout: 60s\n", route("wait: 8s"), app.URL)
-	first := inBackground(t, a, event)
+	app := newManualApp(t)
+	// The lease is longer than the outage, so no takeover is allowed.
+	a, b := startPair(t, "lease: 1m\napp_limit: 0s\nupstream_timeout: 60s\n", route("wait: 8s"), app.URL)
+	first := deliverAsync(t, a, event)
 	app.await(t, "1")
 	release := blockStore(t, a)
-	app.answer["1"] <- done
+	app.resp["1"] <- done
 	gone := time.Now()
-	accepted(t, <-first, "fresh")
-	duplicate := inBackground(t, a, event)
+	wantSuccess(t, <-first, "fresh")
+	duplicate := deliverAsync(t, a, event)
 	time.Sleep(time.Until(gone.Add(3 * time.Second)))
 	release()
 	again := <-duplicate
 	if again.OK() {
-		accepted(t, again, "replay", "waited")
+		wantSuccess(t, again, "replay", "waited")
 	} else {
-		refused(t, again, "unavailable", "settling", "busy")
+		wantRetryLater(t, again, "unavailable", "settling", "busy")
 	}
 	waitFor(t, "the settle to be written", func() bool { return deliver(t, b, event).Result() == "replay" })
 	if hits := app.Hits(event.ID); hits != 1 {
@@ -214,11 +213,11 @@ func testStoreAwayAtTheSettle(t *testing.T, event harness.Event, done harness.Re
 
 func TestManyDuplicatesOverTwoGates(t *testing.T) {
 	t.Parallel()
-	t.Run("B30 all wait for the one attempt", func(t *testing.T) {
+	t.Run("all duplicates wait for one attempt", func(t *testing.T) {
 		event := harness.NewEvent(1)
-		app := newStages(t)
-		a, b := pair(t, fieldLimits, route("wait: 30s", "sender_timeout: 40s"), app.URL)
-		owner := inBackground(t, a, event)
+		app := newManualApp(t)
+		a, b := startPair(t, basicLimits, route("wait: 30s", "sender_timeout: 40s"), app.URL)
+		owner := deliverAsync(t, a, event)
 		app.await(t, "1")
 		var waiting sync.WaitGroup
 		var mu sync.Mutex
@@ -226,8 +225,8 @@ func TestManyDuplicatesOverTwoGates(t *testing.T) {
 		for i := range 20 {
 			gate := []*harness.Gate{a, b}[i%2]
 			waiting.Go(func() {
-				answer := deliver(t, gate, event)
-				accepted(t, answer, "waited", "replay")
+				resp := deliver(t, gate, event)
+				wantSuccess(t, resp, "waited", "replay")
 				mu.Lock()
 				defer mu.Unlock()
 				last = time.Now()
@@ -236,13 +235,13 @@ func TestManyDuplicatesOverTwoGates(t *testing.T) {
 		waitFor(t, "all duplicates to be in flight", func() bool {
 			return a.Metric(t, "oncegate_in_flight")+b.Metric(t, "oncegate_in_flight") == 21
 		})
-		time.Sleep(1500 * time.Millisecond) // the app works until their polls have grown to the longest
-		app.answer["1"] <- harness.Reply{Body: []byte("done")}
-		accepted(t, <-owner, "fresh")
+		time.Sleep(1500 * time.Millisecond) // let the duplicates reach their longest polling interval
+		app.resp["1"] <- harness.Reply{Body: []byte("done")}
+		wantSuccess(t, <-owner, "fresh")
 		finished := time.Now()
 		waiting.Wait()
-		if lag := last.Sub(finished); lag > 15*time.Second { // long before their wait is over
-			t.Errorf("the last duplicate was answered %v after the attempt", lag)
+		if lag := last.Sub(finished); lag > 15*time.Second { // well below the 30 s wait
+			t.Errorf("the last duplicate finished %v after the attempt", lag)
 		}
 		if hits := app.Hits(event.ID); hits != 1 {
 			t.Errorf("the app ran %d times, want 1", hits)
@@ -250,7 +249,7 @@ func TestManyDuplicatesOverTwoGates(t *testing.T) {
 	})
 }
 
-// removeJournals is a disk that is lost with its process.
+// removeJournals simulates losing the disk together with the process.
 func removeJournals(t *testing.T, dir string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "settle*.journal"))

@@ -18,29 +18,29 @@ import (
 	"oncegate/transport/routing"
 )
 
-var updatePaths = flag.Bool("update-paths", false, "write the table of frameworks in docs/reference/url-matching.md anew")
+var updatePaths = flag.Bool("update-paths", false, "regenerate the framework table in docs/reference/url-matching.md")
 
-// A framework is one whose router is asked here which spellings it takes.
+// A framework is a PHP app whose router is tested with URL variants.
 type framework struct {
-	name, app string
-	pattern   routing.Pattern // its configuration in oncegate
-	says      string
-	lines     string // of nginx's, beside the usual ones
-	more      []string
+	name, app    string
+	pattern      routing.Pattern // the matching oncegate route
+	settings     string
+	nginxVariant string // selects a variation of the nginx configuration
+	extraTargets []string
 }
 
 var frameworks = []framework{
-	{name: "Symfony 5.4", app: "symfony", pattern: routing.Pattern{Path: "/stripe/webhook"}, says: "`path`"},
-	{name: "Symfony 5.4, front controller `app_dev.php`", app: "symfony", pattern: routing.Pattern{Path: "/stripe/webhook"}, says: "`path`", lines: "app_dev.php"},
-	{name: "Slim 3 (FastRoute)", app: "slim", pattern: routing.Pattern{Path: "/stripe/webhook"}, says: "`path`"},
-	{name: "a router of one's own on `parse_url`", app: "parse_url", pattern: routing.Pattern{Path: "/stripe/webhook"}, says: "`path`", more: []string{"/?url=/stripe/webhook", "/x?url=stripe%2Fwebhook", "///x/stripe/webhook"}},
-	{name: "plain PHP, a folder's index", app: "plain", pattern: routing.Pattern{Path: "/hooks/acme/index.php"}, says: "`path`"},
-	{name: "plain PHP, a script", app: "plain", pattern: routing.Pattern{Path: "/callback/stripe.php"}, says: "`path`"},
-	{name: "plain PHP, extensions dropped (`try_files $uri $uri.php`)", app: "plain", pattern: routing.Pattern{Path: "/callback/stripe.php"}, says: "`path`", lines: "$uri.php"},
-	{name: "WordPress 6, a REST route", app: "wordpress", pattern: routing.Pattern{Path: "/wp-json/acme/v1/hook"}, says: "`path: /wp-json/...`", more: []string{
+	{name: "Symfony 5.4", app: "symfony", pattern: routing.Pattern{Path: "/stripe/webhook"}, settings: "`path`"},
+	{name: "Symfony 5.4, front controller `app_dev.php`", app: "symfony", pattern: routing.Pattern{Path: "/stripe/webhook"}, settings: "`path`", nginxVariant: "app_dev.php"},
+	{name: "Slim 3 (FastRoute)", app: "slim", pattern: routing.Pattern{Path: "/stripe/webhook"}, settings: "`path`"},
+	{name: "a custom router that uses `parse_url`", app: "parse_url", pattern: routing.Pattern{Path: "/stripe/webhook"}, settings: "`path`", extraTargets: []string{"/?url=/stripe/webhook", "/x?url=stripe%2Fwebhook", "///x/stripe/webhook"}},
+	{name: "plain PHP, a directory index", app: "plain", pattern: routing.Pattern{Path: "/hooks/acme/index.php"}, settings: "`path`"},
+	{name: "plain PHP, a script", app: "plain", pattern: routing.Pattern{Path: "/callback/stripe.php"}, settings: "`path`"},
+	{name: "plain PHP, extensions dropped (`try_files $uri $uri.php`)", app: "plain", pattern: routing.Pattern{Path: "/callback/stripe.php"}, settings: "`path`", nginxVariant: "$uri.php"},
+	{name: "WordPress 6, a REST route", app: "wordpress", pattern: routing.Pattern{Path: "/wp-json/acme/v1/hook"}, settings: "`path: /wp-json/...`", extraTargets: []string{
 		"/?rest_route=/acme/v1/hook", "/x/y?rest.route=/acme/v1/hook", "/?rest[route=/acme/v1/HOOK/", "/WP-JSON/acme/v1/hook", "/wp-json/Acme/V1/Hook", "/index.php/wp-json/acme/v1/hook%0a", "/wp-json/acme/v1/hook/", "/?rest_route=//acme/v1/hook",
 		"/index#php/wp-json/acme/v1/hook", "/%77p-json/acme/v1/hook%0a/../x", "/%77p-/aindex.phpjson/acme/v1/hook%0a/../../../../../index.php/aindex.php"}},
-	{name: "WordPress 6, WooCommerce's `wc-api`", app: "wordpress", pattern: routing.Pattern{Path: "/", Match: []routing.Condition{{Query: "wc-api", In: []string{"WC_Gateway_Paypal"}}}}, says: "`path: /`, `match: {query: wc-api, ...}`", more: []string{
+	{name: "WordPress 6, WooCommerce's `wc-api`", app: "wordpress", pattern: routing.Pattern{Path: "/", Match: []routing.Condition{{Query: "wc-api", In: []string{"WC_Gateway_Paypal"}}}}, settings: "`path: /`, `match: {query: wc-api, ...}`", extraTargets: []string{
 		"/?wc-api=wc_gateway_paypal", "/x/?wc-api=WC_Gateway_Paypal", "/?wc-api=x&wc-api=WC_Gateway_Paypal!", "/hello-world/wc-api/WC_Gateway_Paypal/", "/wc-api/WC_Gateway_%3Cb%3EPaypal", "/category/x/wc-api/wc_gateway_paypal", "/?wc-api[]=WC_Gateway_Paypal", "/index.php/wc-api/wc_gateway_paypal",
 		"/#/wc-api/wc_gateway_paypal", "/index.php/aindex.php#/wc-/aindex.phpapi/wc_gateway_paypal"}},
 }
@@ -48,9 +48,9 @@ var frameworks = []framework{
 // site is nginx's usual configuration for a front controller.
 func (f framework) site(root, socket string) func(listen, _ string) string {
 	front, fallback := "index.php", ""
-	switch f.lines {
+	switch f.nginxVariant {
 	case "app_dev.php":
-		front = f.lines
+		front = f.nginxVariant
 	case "$uri.php":
 		fallback = "location @bare { rewrite ^(.*?)/?$ $1.php last; }"
 	}
@@ -74,8 +74,8 @@ func (f framework) site(root, socket string) func(listen, _ string) string {
 	}
 }
 
-// TestFrameworks asks real frameworks which spellings reach a handler, and holds
-// each that does to be the route. docs/reference/url-matching.md has what came of it.
+// TestFrameworks checks that every URL variant that reaches a real framework's handler also
+// matches the oncegate route. The results are published in docs/reference/url-matching.md.
 func TestFrameworks(t *testing.T) {
 	root := t.TempDir()
 	if err := os.CopyFS(root, os.DirFS("frameworks")); err != nil {
@@ -91,57 +91,57 @@ func TestFrameworks(t *testing.T) {
 	makeReadable(t, root)
 	fpm := testenv.PHPFPM(t, testenv.Pool{Children: 4, Env: env})
 	var table strings.Builder
-	table.WriteString("\n| framework | spellings that reach the handler, of those tried | among them | covered by |\n|---|---|---|---|\n")
+	table.WriteString("\n| Framework | URL variants that reach the handler | Examples | Route settings |\n|---|---|---|---|\n")
 	for _, f := range frameworks {
-		t.Run("S03 "+f.name, func(t *testing.T) {
+		t.Run(f.name, func(t *testing.T) {
 			dir := filepath.Join(root, f.app)
-			if f.lines == "app_dev.php" {
+			if f.nginxVariant == "app_dev.php" {
 				dir += "_dev"
 			}
 			server := testenv.Nginx(t, f.site(dir, fpm.Socket))
 			tried, reached := f.try(t, server.Addr)
 			if len(reached) < 2 {
-				t.Errorf("%q reach the handler: the forms prove nothing", reached)
+				t.Errorf("only %q reached the handler, want at least two variants", reached)
 			}
 			if f.app == "wordpress" {
 				f.tryForms(t, server)
 			}
-			fmt.Fprintf(&table, "| %s | %d of %d | %s | %s |\n", f.name, len(reached), tried, examples(reached), f.says)
+			fmt.Fprintf(&table, "| %s | %d of %d | %s | %s |\n", f.name, len(reached), tried, examples(reached), f.settings)
 		})
 	}
 	table.WriteString("\n")
-	holdTable(t, table.String())
+	checkTable(t, table.String())
 }
 
-// try sends every spelling, and returns how many those were and which reached the
-// handler.
+// try sends every URL variant. It returns their number and those that reached the handler.
 func (f framework) try(t *testing.T, addr string) (tried int, reached []string) {
 	var oncegate routing.Table[bool]
 	oncegate.Add(f.pattern, true)
-	forms := slices.Clone(f.more)
-	for _, s := range f.pattern.Spellings([]string{"POST"}) {
+	forms := slices.Clone(f.extraTargets)
+	for _, s := range f.pattern.Variants([]string{"POST"}) {
 		forms = append(forms, s.Target)
 	}
 	if f.pattern.Path == "/stripe/webhook" {
-		forms = append(forms, pathForms()...)
+		forms = append(forms, urlVariants()...)
 	}
 	slices.Sort(forms)
 	forms = slices.Compact(forms)
 	for _, form := range forms {
-		answer := harness.SendRaw(addr, []string{"POST " + form + " HTTP/1.1", "Host: shop.example", "Content-Type: application/json", "Connection: close"}, []byte("{}"))
-		if !bytes.Contains(answer.Body, []byte("the handler")) {
+		resp := harness.SendRaw(addr, []string{"POST " + form + " HTTP/1.1", "Host: shop.example", "Content-Type: application/json", "Connection: close"}, []byte("{}"))
+		if !bytes.Contains(resp.Body, []byte("the handler")) {
 			continue
 		}
 		reached = append(reached, form)
 		if _, ok := oncegate.Find(routing.Request{Method: http.MethodPost, Target: form}); !ok {
-			t.Errorf("%s reaches the handler past the route", form)
+			t.Errorf("%s reaches the handler but does not match the route", form)
 		}
 	}
 	return len(forms), reached
 }
 
-// TestSymfonysCut: it takes as many bytes off a path as its controller's own has, whatever they are.
-func TestSymfonysCut(t *testing.T) {
+// Symfony removes the front controller's path from the URL by length, without comparing the
+// bytes. That must not allow a bypass.
+func TestSymfonyPrefixStripping(t *testing.T) {
 	root := t.TempDir()
 	if err := os.CopyFS(filepath.Join(root, "public"), os.DirFS("frameworks/symfony")); err != nil {
 		t.Fatal(err)
@@ -159,16 +159,16 @@ func TestSymfonysCut(t *testing.T) {
 	for _, target := range []string{"/index.phpAAAAAAA/stripe/webhook", "/index.php/%41%41stripe/webhook", "/open/index.php/x/stripe/webhook"} {
 		lines := []string{"POST " + target + " HTTP/1.1", "Host: shop.example", "Connection: close"}
 		if a := harness.SendRaw(server.Addr, lines, []byte("{}")); !bytes.Contains(a.Body, []byte("the handler")) {
-			t.Errorf("%s does not reach the handler, and proves nothing: %v", target, a)
+			t.Errorf("control failed: %s does not reach the handler without oncegate: %v", target, a)
 		}
 		if a := harness.SendRaw(gate.Addr(), lines, []byte("{}")); a.Status != http.StatusBadRequest && a.Status != http.StatusUnauthorized {
-			t.Errorf("B48 %s leads past the route: %v", target, a)
+			t.Errorf("%s bypasses the route: %v", target, a)
 		}
 	}
 }
 
-// tryForms lets a form's field choose the handler: WordPress listens to it, and
-// nobody gets there so through oncegate.
+// tryForms checks that a form field, which WordPress also uses for routing, cannot bypass
+// the route.
 func (f framework) tryForms(t *testing.T, server *testenv.NginxServer) {
 	where := "path: " + f.pattern.Path
 	for _, c := range f.pattern.Match {
@@ -182,18 +182,18 @@ func (f framework) tryForms(t *testing.T, server *testenv.NginxServer) {
 	for _, target := range []string{"/", "/x/y/", "/index.php"} {
 		lines := []string{"POST " + target + " HTTP/1.1", "Host: shop.example", "Content-Type: application/x-www-form-urlencoded", "Connection: close"}
 		if a := harness.SendRaw(server.Addr, lines, []byte("a=b&"+field)); !bytes.Contains(a.Body, []byte("the handler")) {
-			t.Errorf("%s: WordPress does not listen to the form: %v", target, a)
+			t.Errorf("%s: control failed: WordPress did not route by the form field: %v", target, a)
 		}
 		if a := harness.SendRaw(gate.Addr(), lines, []byte("a=b&"+field)); a.Status != http.StatusBadRequest {
-			t.Errorf("N01 %s: the form leads past the route: %v", target, a)
+			t.Errorf("%s: the form bypasses the route: %v", target, a)
 		}
 		if a := harness.SendRaw(gate.Addr(), lines, []byte("a=b&c=d")); a.Result() != "" || a.Status != http.StatusOK && a.Status != http.StatusNotFound {
-			t.Errorf("N01 %s: another form does not pass through: %v", target, a)
+			t.Errorf("%s: an unrelated form was not passed through: %v", target, a)
 		}
 	}
 }
 
-// examples are some of the spellings, of different kinds.
+// examples formats up to seven dissimilar URL variants for the table.
 func examples(reached []string) string {
 	var out []string
 	kinds := map[string]bool{}
@@ -244,8 +244,9 @@ func makeReadable(t *testing.T, root string) {
 	}
 }
 
-// holdTable holds the page's table to what was seen.
-func holdTable(t *testing.T, want string) {
+// checkTable compares the table in the documentation with want, or rewrites it if
+// -update-paths is set.
+func checkTable(t *testing.T, want string) {
 	t.Helper()
 	const file, begin, end = "../docs/reference/url-matching.md", "<!-- generated: frameworks -->\n", "<!-- end -->"
 	page, err := os.ReadFile(file)
@@ -255,7 +256,7 @@ func holdTable(t *testing.T, want string) {
 	before, rest, ok := strings.Cut(string(page), begin)
 	old, after, closed := strings.Cut(rest, end)
 	if !ok || !closed {
-		t.Fatal("docs/reference/url-matching.md has no place for the table")
+		t.Fatal("docs/reference/url-matching.md has no markers for the generated table")
 	}
 	if *updatePaths {
 		if err := os.WriteFile(file, []byte(before+begin+want+end+after), 0o644); err != nil {

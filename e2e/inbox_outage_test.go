@@ -15,22 +15,24 @@ import (
 )
 
 var (
-	outageFor   = flag.Duration("outage.for", 20*time.Second, "for how long the app is stopped in TestInboxOutage")
-	outageStore = flag.String("outage.store", "SQLite", "its store: SQLite, PostgreSQL, MariaDB or Redis")
+	outageFor   = flag.Duration("outage.for", 20*time.Second, "how long the app is down in TestInboxOutage")
+	outageStore = flag.String("outage.store", "SQLite", "store for TestInboxOutage: SQLite, PostgreSQL, MariaDB or Redis")
 )
 
-// An outageLoad is so many events, 200 a second and six for each object.
+// An outageLoad is a number of events. They are sent at 200 per second, with six for each
+// object.
 type outageLoad int
 
 const outageInterval = time.Second / 200
 
 func (l outageLoad) objects() int { return int(l) / 6 }
 
-// object is the n-th event's. They come in pairs, which workers would take side by side.
+// object returns the object of event n. Consecutive pairs share an object, so workers would
+// run them concurrently if ordering were broken.
 func (l outageLoad) object(n int) int { return n / 2 % l.objects() }
 
-// send sends each event once, when it is time and the one before it of its object is
-// answered. It returns how long each took from then on, sorted.
+// send sends each event on schedule, but not before the object's previous event is
+// acknowledged. It returns the sorted latencies.
 func (l outageLoad) send(t *testing.T, url string) []time.Duration {
 	sender := harness.NewSender()
 	defer sender.Close()
@@ -40,8 +42,8 @@ func (l outageLoad) send(t *testing.T, url string) []time.Duration {
 	for n := 0; n < int(l) && !t.Failed(); n++ {
 		due, object := start.Add(time.Duration(n)*outageInterval), l.object(n)
 		d := harness.NewEventOf(n, fmt.Sprint("cus_", object)).Delivery()
-		earlier, answered := before[object], make(chan time.Time, 1)
-		before[object] = answered
+		earlier, acknowledged := before[object], make(chan time.Time, 1)
+		before[object] = acknowledged
 		time.Sleep(time.Until(due))
 		connections <- struct{}{}
 		senders.Go(func() {
@@ -52,7 +54,7 @@ func (l outageLoad) send(t *testing.T, url string) []time.Duration {
 				t.Errorf("event %d: %v", n, a)
 			}
 			took[n] = time.Since(due)
-			answered <- time.Now()
+			acknowledged <- time.Now()
 			<-connections
 		})
 	}
@@ -61,7 +63,8 @@ func (l outageLoad) send(t *testing.T, url string) []time.Duration {
 	return took
 }
 
-// await waits until the file has a line for each event, as long as it grows.
+// await waits until the effects file has a line for each event. It fails if the file stops
+// growing.
 func (l outageLoad) await(t *testing.T, effects string) {
 	for size := int64(0); size < int64(l)*int64(len(harness.NewEvent(0).ID)+1); time.Sleep(100 * time.Millisecond) {
 		testenv.Eventually(t, "another event takes effect", func() bool {
@@ -75,7 +78,7 @@ func (l outageLoad) await(t *testing.T, effects string) {
 	}
 }
 
-// check wants each event in the file once, and after those before it of its object.
+// check verifies that each event took effect once, in order for its object.
 func (l outageLoad) check(t *testing.T, effects string) {
 	text, err := os.ReadFile(effects)
 	if err != nil {
@@ -93,12 +96,12 @@ func (l outageLoad) check(t *testing.T, effects string) {
 		last[l.object(n)] = n
 	}
 	if len(events) != int(l) {
-		t.Errorf("%d effects of %d events", len(events), l)
+		t.Errorf("got %d effects, want %d", len(events), l)
 	}
 }
 
-// TestInboxOutage: while Laravel is stopped every sender gets its 2xx; once it runs each
-// event takes effect once, in order per object.
+// The inbox must acknowledge every event while Laravel is down. When Laravel restarts, each
+// event must take effect once, in order for its object.
 func TestInboxOutage(t *testing.T) {
 	t.Parallel()
 	store := "sqlite"
@@ -108,7 +111,7 @@ func TestInboxOutage(t *testing.T) {
 	shop := harness.NewShop(t, harness.ShopOptions{Overlay: "inboxoutage", Children: 4})
 	gate := binary.Serve(t, harness.Config{
 		Upstream: shop.FastCGI(), Top: fmt.Sprintf("namespace: outage\nstore: {url: %q}\nstore_timeout: 30s\nlog_level: error\n", store),
-		Routes: harness.StripeRoute + "    mode: inbox\n    order: arrival\n    turn: {key: {json: /data/object/customer}}\n",
+		Routes: harness.StripeRoute + "    mode: inbox\n    order: arrival\n    lock: {key: {json: /data/object/customer}}\n",
 	})
 	load, effects := outageLoad(*outageFor/outageInterval), shop.Root+"/storage/effects"
 	shop.FPM.Stop(t)
@@ -123,7 +126,7 @@ func TestInboxOutage(t *testing.T) {
 	shop.FPM.Start(t)
 	started := time.Now()
 	load.await(t, effects)
-	t.Logf("the last took effect %v after the app's start; oncegate has %.0f MiB resident",
+	t.Logf("the last event took effect %v after the app started; oncegate has %.0f MiB resident",
 		time.Since(started).Round(time.Second), gate.Metric(t, "process_resident_memory_bytes")/(1<<20))
 	testenv.Eventually(t, "the inbox is empty", func() bool { return gate.Metric(t, "oncegate_inbox_events") == 0 })
 	load.check(t, effects)

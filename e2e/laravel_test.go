@@ -15,7 +15,7 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// publicHeaders is how a request looks that came through a load balancer.
+// publicHeaders are typical headers of a request that came through a load balancer.
 var publicHeaders = []string{
 	"Host: Pub.Example:8443",
 	"X-Forwarded-For: 1.2.3.4",
@@ -29,9 +29,8 @@ var publicHeaders = []string{
 	"X_Underscored: dropped by nginx",
 }
 
-// TestLaravelSeesTheSame compares what the real app makes of a request that
-// came straight to it with what it makes of the same request through oncegate.
-func TestLaravelSeesTheSame(t *testing.T) {
+// Laravel must see the same request with and without oncegate.
+func TestLaravelSeesUnchangedRequests(t *testing.T) {
 	shop := harness.NewShop(t, harness.ShopOptions{})
 	gate := binary.Serve(t, harness.Config{Upstream: shop.URL, Top: "trusted_proxies: 127.0.0.1", Routes: harness.StripeRoute})
 
@@ -41,7 +40,7 @@ func TestLaravelSeesTheSame(t *testing.T) {
 		"POST /echo HTTP/1.1\r\nContent-Length: 0",
 		"DELETE /index.php/echo HTTP/1.1",
 	} {
-		t.Run("B76 "+request, func(t *testing.T) {
+		t.Run(request, func(t *testing.T) {
 			lines := append([]string{request}, publicHeaders...)
 			direct := harness.SendRaw(shop.Addr, lines, nil)
 			through := harness.SendRaw(gate.Addr(), lines, nil)
@@ -51,7 +50,7 @@ func TestLaravelSeesTheSame(t *testing.T) {
 		})
 	}
 
-	t.Run("B76 a signed URL made on one way holds on the other", func(t *testing.T) {
+	t.Run("signed URLs are valid with and without oncegate", func(t *testing.T) {
 		for _, way := range [][2]string{{shop.Addr, gate.Addr()}, {gate.Addr(), shop.Addr}, {gate.Addr(), gate.Addr()}} {
 			var link struct{ URL string }
 			made := harness.SendRaw(way[0], append([]string{"GET /link HTTP/1.1"}, publicHeaders...), nil)
@@ -67,18 +66,18 @@ func TestLaravelSeesTheSame(t *testing.T) {
 			}
 			used := harness.SendRaw(way[1], append([]string{"GET " + u.RequestURI() + " HTTP/1.1"}, publicHeaders...), nil)
 			if !used.OK() {
-				t.Errorf("a link made over %s is refused over %s: %v", way[0], way[1], used)
+				t.Errorf("a link created through %s was rejected through %s: %v", way[0], way[1], used)
 			}
 		}
 	})
 
-	t.Run("B76 cookies are set as without oncegate", func(t *testing.T) { testCookiesAreTheSame(t, shop, gate) })
+	t.Run("cookies are set as without oncegate", func(t *testing.T) { testCookiesAreTheSame(t, shop, gate) })
 }
 
 func testCookiesAreTheSame(t *testing.T, shop *harness.Shop, gate *harness.Gate) {
 	lines := append([]string{"GET / HTTP/1.1"}, publicHeaders...)
 	direct, through := harness.SendRaw(shop.Addr, lines, nil), harness.SendRaw(gate.Addr(), lines, nil)
-	for _, a := range []harness.Answer{direct, through} {
+	for _, a := range []harness.Response{direct, through} {
 		for _, volatile := range []string{"Date", "Connection"} {
 			a.Header.Del(volatile)
 		}
@@ -92,13 +91,12 @@ func testCookiesAreTheSame(t *testing.T, shop *harness.Shop, gate *harness.Gate)
 		t.Fatalf("the app sets no cookies: %v", direct.Header)
 	}
 	if !maps.EqualFunc(direct.Header, through.Header, func(a, b []string) bool { return reflect.DeepEqual(a, b) }) {
-		t.Errorf("the answer's header through oncegate\n%v\nand without it\n%v", through.Header, direct.Header)
+		t.Errorf("response headers through oncegate:\n%v\nwithout oncegate:\n%v", through.Header, direct.Header)
 	}
 }
 
-// decodeEcho reads an answer of /echo. What belongs to one connection only is
-// left out of it.
-func decodeEcho(t *testing.T, a harness.Answer) map[string]any {
+// decodeEcho parses a response from /echo and removes the hop-by-hop Connection header.
+func decodeEcho(t *testing.T, a harness.Response) map[string]any {
 	t.Helper()
 	var all map[string]any
 	if err := json.Unmarshal(a.Body, &all); err != nil || !a.OK() {
@@ -112,8 +110,7 @@ func decodeEcho(t *testing.T, a harness.Answer) map[string]any {
 	return all
 }
 
-// TestChunkedToPHP delivers without a Content-Length to an app that needs one:
-// FastCGI has no other way to tell a body's end.
+// PHP-FPM needs a Content-Length, so oncegate must add one to a chunked delivery.
 func TestChunkedToPHP(t *testing.T) {
 	shop := harness.NewShop(t, harness.ShopOptions{Work: time.Millisecond})
 	for name, upstream := range map[string]string{
@@ -127,7 +124,7 @@ func TestChunkedToPHP(t *testing.T) {
     secrets: ` + harness.Secret + "\n"})
 
 		for i, chunk := range []int{1, 100, 1 << 20} {
-			t.Run(fmt.Sprintf("B54 %s gets the length of a delivery in chunks of %d", name, chunk), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s gets the length of a delivery in chunks of %d", name, chunk), func(t *testing.T) {
 				event := harness.NewEvent(i)
 				lines := func(path string) []string {
 					return []string{"POST " + path + " HTTP/1.1", "Host: shop.example", "Content-Type: application/json",
@@ -138,7 +135,7 @@ func TestChunkedToPHP(t *testing.T) {
 					t.Errorf("PHP saw Content-Length %v, want %v", got, want)
 				}
 				if got, want := seen["body_sha256"], fmt.Sprintf("%x", sha256.Sum256(event.Body)); got != want {
-					t.Errorf("PHP got %v bytes of body that are not those sent", seen["body_length"])
+					t.Errorf("PHP received a different body of %v bytes", seen["body_length"])
 				}
 				if headers, ok := seen["headers"].(map[string]any); !ok || headers["HTTP_TRANSFER_ENCODING"] != nil {
 					t.Errorf("PHP saw Transfer-Encoding: %v", seen["headers"])
@@ -149,7 +146,7 @@ func TestChunkedToPHP(t *testing.T) {
 				}
 			})
 		}
-		t.Run("B54 "+name+" gets what passes through as without oncegate", func(t *testing.T) {
+		t.Run(name+" receives pass-through bodies unchanged", func(t *testing.T) {
 			for _, body := range [][]byte{[]byte("a=b"), bytes.Repeat([]byte("0123456789"), 50_000)} {
 				lines := []string{"PUT /index.php/echo HTTP/1.1", "Host: shop.example", "Content-Type: text/plain"}
 				direct := decodeEcho(t, harness.SendRaw(shop.Addr, lines, body))

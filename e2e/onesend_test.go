@@ -11,10 +11,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestExactlyOneSend is the trap of Go's own transport: on a connection that
-// was used before, it sends a request again that has an Idempotency-Key, when
-// the app closes without an answer. The app here reads the whole request first,
-// so whoever sends again runs it twice.
+// Go's http.Transport resends a request with an Idempotency-Key if a reused connection
+// closes without a response. oncegate must not, because the app may have processed it.
 func TestExactlyOneSend(t *testing.T) {
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
 		if r.Header.Get("X-Warm") != "" || bytes.Contains(r.Body, []byte("evt_000000")) {
@@ -22,11 +20,11 @@ func TestExactlyOneSend(t *testing.T) {
 		}
 		return harness.Reply{Raw: []byte{}, Close: true}
 	})
-	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: fieldLimits, Routes: route("wait: 1s")})
+	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: basicLimits, Routes: route("wait: 1s")})
 	sender := harness.NewSender()
 	defer sender.Close()
 	warm := func() {
-		// Leaves a connection to the app open on each of the two ways.
+		// Open reusable connections for both pass-through requests and deliveries.
 		if a := sender.Send(t.Context(), gate.URL+"/warm", harness.Delivery{Header: http.Header{"X-Warm": {"1"}}, Body: []byte("x")}); !a.OK() {
 			t.Fatal(a)
 		}
@@ -37,7 +35,7 @@ func TestExactlyOneSend(t *testing.T) {
 
 	number := 0
 	for _, key := range []string{"", "Idempotency-Key", "X-Idempotency-Key"} {
-		t.Run("B37 a delivery with "+name(key), func(t *testing.T) {
+		t.Run("a delivery with "+name(key), func(t *testing.T) {
 			warm()
 			number++
 			event := harness.NewEvent(number)
@@ -50,12 +48,12 @@ func TestExactlyOneSend(t *testing.T) {
 				t.Errorf("%v, want 502 unknown", a)
 			}
 			if hits := app.Hits(event.ID); hits != 1 {
-				t.Errorf("the app got it %d times", hits)
+				t.Errorf("the app received the request %d times, want 1", hits)
 			}
 		})
 		for _, method := range []string{"GET", "HEAD", "POST", "PUT", "DELETE"} {
 			for _, body := range []string{"", "body"} {
-				t.Run(fmt.Sprintf("B37 pass-through: %s %q with %s", method, body, name(key)), func(t *testing.T) {
+				t.Run(fmt.Sprintf("pass-through: %s %q with %s", method, body, name(key)), func(t *testing.T) {
 					warm()
 					number++
 					target := fmt.Sprintf("/elsewhere/%d", number)
@@ -73,7 +71,7 @@ func TestExactlyOneSend(t *testing.T) {
 		}
 	}
 
-	t.Run("B37 connections that the app closes when idle", testConnectionsThatAppClosesWhenIdle)
+	t.Run("connections that the app closes when idle", testConnectionsThatAppClosesWhenIdle)
 }
 
 func wantOneRequest(t *testing.T, app *harness.App, target string) {
@@ -85,7 +83,7 @@ func wantOneRequest(t *testing.T, app *harness.App, target string) {
 		}
 	}
 	if hits != 1 {
-		t.Errorf("the app got it %d times", hits)
+		t.Errorf("the app received the request %d times, want 1", hits)
 	}
 }
 
@@ -94,22 +92,23 @@ func testConnectionsThatAppClosesWhenIdle(t *testing.T) {
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply {
 		return harness.Reply{Body: []byte("ok"), CloseAfter: 50 * time.Millisecond}
 	})
-	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: fieldLimits, Routes: route("wait: 1s")})
-	answered := 0
+	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: basicLimits, Routes: route("wait: 1s")})
+	succeeded := 0
 	for i := range rounds {
 		event := harness.NewEvent(i)
-		// A request that crosses the closing is lost, and must not be sent again.
+		// A request that races with the close may be lost, but must not be resent.
 		a := deliver(t, gate, event)
 		if a.OK() {
-			answered++
+			succeeded++
 		}
 		if hits := app.Hits(event.ID); hits > 1 || a.OK() && hits != 1 || !a.OK() && a.Result() != "unknown" {
 			t.Errorf("the app got %s %d times: %v", event.ID, hits, a)
 		}
-		time.Sleep(50*time.Millisecond - time.Duration(i%10)*100*time.Microsecond) // around the moment it closes
+		time.Sleep(50*time.Millisecond - time.Duration(i%10)*100*time.Microsecond) // aim for the moment when the app closes
 	}
-	if answered < rounds*2/3 { // who used closed connections would lose every other
-		t.Errorf("%d of %d were answered", answered, rounds)
+	// Reusing closed connections would lose about half of the requests.
+	if succeeded < rounds*2/3 {
+		t.Errorf("only %d of %d deliveries succeeded", succeeded, rounds)
 	}
 }
 

@@ -19,11 +19,11 @@ namespace: shop
 store_timeout: 1m
 lease: 5m
 objects:
-  subscription: {wait: 1m, after_wait: refuse}
+  subscription: {wait: 1m, on_timeout: reject}
   checkout: {wait: 1m}
   mollie: {wait: 1m}
 pages:
-  thanks: {path: /checkout/success, turn: {of: checkout, key: {query: session_id}}}
+  thanks: {path: /checkout/success, lock: {object: checkout, key: {query: session_id}}}
 `
 	orderRoutes = `
   mollie: {path: /mollie, provider: mollie-classic}
@@ -31,17 +31,18 @@ pages:
     path: /stripe/webhook
     provider: stripe
     secrets: ` + harness.Secret + `
-    turn:
-      - {when: {json: /type, in: [customer.subscription.created, customer.subscription.updated]}, of: subscription, key: {json: /data/object/id}}
-      - {when: {json: /type, equals: checkout.session.completed}, of: checkout, key: {json: /data/object/id}}
-    newest_by: {of: subscription, value: {json: /created}, among: [customer.subscription.updated], older: discard}
+    lock:
+      - {when: {json: /type, in: [customer.subscription.created, customer.subscription.updated]}, object: subscription, key: {json: /data/object/id}}
+      - {when: {json: /type, equals: checkout.session.completed}, object: checkout, key: {json: /data/object/id}}
+    newest_by: {object: subscription, value: {json: /created}, types: [customer.subscription.updated], on_older: discard}
     delay: {when: {json: /type, equals: payment_intent.succeeded}, for: 1s}
 `
 	orderDelay = time.Second
 )
 
-// An orderRig is the shop, reached directly or through two replicas, and one object in it.
-type orderRig struct {
+// An orderFixture sends events about one object to the shop, either through two replicas or,
+// if gates is nil, directly.
+type orderFixture struct {
 	*testing.T
 	shop   *harness.Shop
 	gates  []*harness.Gate
@@ -57,61 +58,62 @@ func TestOrder(t *testing.T) {
 	gates := []*harness.Gate{binary.Serve(t, c), binary.Serve(t, c)}
 	for _, c := range []struct {
 		name          string
-		play          func(*orderRig) string
+		play          func(*orderFixture) string
 		broken, right string
 	}{
-		{"Cashier's created races updated", (*orderRig).cashier, "active active", "active"},
-		{"the return page races the webhook", (*orderRig).returnPage, "shipped shipped", "shipped"},
-		{"the webhook comes before the order is saved", (*orderRig).early, "open", "paid"},
-		{"an older event comes after a newer", (*orderRig).older, "active", "canceled"},
-		{"Mollie calls twice at once, and again for the refund", (*orderRig).notifications, "recalled recalled", "recalled"},
+		{"Cashier's created and updated events race", (*orderFixture).cashier, "active active", "active"},
+		{"the return page races the webhook", (*orderFixture).returnPage, "shipped shipped", "shipped"},
+		{"the webhook comes before the order is saved", (*orderFixture).early, "open", "paid"},
+		{"an older event arrives after a newer one", (*orderFixture).older, "active", "canceled"},
+		{"Mollie calls twice at once, and again for the refund", (*orderFixture).notifications, "recalled recalled", "recalled"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := c.play(&orderRig{t, shop, nil, sender, rand.Text()}); got != c.broken {
+			if got := c.play(&orderFixture{t, shop, nil, sender, rand.Text()}); got != c.broken {
 				t.Errorf("without oncegate the rows are %q, want %q", got, c.broken)
 			}
-			if got := c.play(&orderRig{t, shop, gates, sender, rand.Text()}); got != c.right {
+			if got := c.play(&orderFixture{t, shop, gates, sender, rand.Text()}); got != c.right {
 				t.Errorf("with oncegate the rows are %q, want %q", got, c.right)
 			}
 		})
 	}
-	t.Run("an operator frees the turn of a replica that was killed", func(t *testing.T) {
-		(&orderRig{t, shop, gates, sender, rand.Text()}).killedHolder()
+	t.Run("an operator releases a killed replica's object lock", func(t *testing.T) {
+		(&orderFixture{t, shop, gates, sender, rand.Text()}).killedHolder()
 	})
 }
 
-func (r *orderRig) cashier() string {
+func (r *orderFixture) cashier() string {
 	r.race(r.event(0, "customer.subscription.created", "active", 1), r.event(1, "customer.subscription.updated", "active", 1))
 	return r.rows("subscriptions")
 }
 
-func (r *orderRig) returnPage() string {
+func (r *orderFixture) returnPage() string {
 	r.race(r.event(0, "checkout.session.completed", "complete", 1), r.get(r.site(1)+"/checkout/success?session_id="+r.id))
 	return r.rows("shipments")
 }
 
-func (r *orderRig) early() string {
-	sent, answer := time.Now(), r.start(r.event(0, "payment_intent.succeeded", "succeeded", 1))
-	eventually(r.T, "the webhook is answered, or held back", func() bool {
-		return len(answer) > 0 || r.gates != nil && time.Since(sent) > orderDelay/2
+func (r *orderFixture) early() string {
+	sent, resp := time.Now(), r.start(r.event(0, "payment_intent.succeeded", "succeeded", 1))
+	eventually(r.T, "the webhook has finished or is being delayed", func() bool {
+		return len(resp) > 0 || r.gates != nil && time.Since(sent) > orderDelay/2
 	})
 	r.ok(r.start(r.get(r.shop.URL + "/place/" + r.id)))
 	tooSlow := r.gates != nil && time.Since(sent) >= orderDelay
-	r.ok(answer)
-	if tooSlow { // of which a delay promises nothing
+	r.ok(resp)
+	// The machine was too slow to place the order within the delay, so try again.
+	if tooSlow {
 		r.id = rand.Text()
 		return r.early()
 	}
 	return r.rows("orders")
 }
 
-func (r *orderRig) older() string {
+func (r *orderFixture) older() string {
 	r.ok(r.start(r.event(0, "customer.subscription.updated", "canceled", 2)))
 	r.ok(r.start(r.event(1, "customer.subscription.updated", "active", 1)))
 	return r.rows("subscriptions")
 }
 
-func (r *orderRig) notifications() string {
+func (r *orderFixture) notifications() string {
 	call := func(replica int) *http.Request {
 		req, _ := http.NewRequest(http.MethodPost, r.site(replica)+"/mollie", strings.NewReader("id="+r.id))
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -124,27 +126,27 @@ func (r *orderRig) notifications() string {
 	return r.rows("shipments")
 }
 
-func (r *orderRig) killedHolder() {
+func (r *orderFixture) killedHolder() {
 	r.write("slow", "")
 	r.start(r.event(0, "customer.subscription.created", "incomplete", 1))
-	eventually(r.T, "the app works", func() bool { return r.looks() == 1 })
+	eventually(r.T, "the handler has started", func() bool { return r.readCount() == 1 })
 	r.gates[0].Kill(r.T)
 	os.Remove(r.file("slow"))
 	next := r.start(r.event(1, "customer.subscription.updated", "active", 2))
-	eventually(r.T, "the next event waits", func() bool { return strings.Contains(r.command("claims", "ls", "--why", "waiting"), "evt_") })
-	if out := r.command("turns", "ls"); !strings.Contains(out, r.id+"  delivery: stripe:evt_") {
-		r.Errorf("turns ls:\n%s", out)
+	eventually(r.T, "the next event waits", func() bool { return strings.Contains(r.command("events", "list", "--cause", "waiting"), "evt_") })
+	if out := r.command("store", "locks"); !strings.Contains(out, r.id+"  delivery: stripe:evt_") {
+		r.Errorf("store locks does not list the lock:\n%s", out)
 	}
-	if out := r.command("claims", "ls", "--json") + r.command("stats"); strings.Contains(out, "oncegate:") {
-		r.Errorf("what is no claim is listed or counted:\n%s", out)
+	if out := r.command("events", "list", "--json") + r.command("status"); strings.Contains(out, "oncegate:") {
+		r.Errorf("internal records are shown as events:\n%s", out)
 	}
-	r.command("turns", "free", "subscription", r.id, "--reason", "its replica is gone", "--admin", r.gates[1].Admin)
+	r.command("store", "unlock", "subscription", r.id, "--reason", "its replica is gone", "--admin", r.gates[1].Admin)
 	r.ok(next)
 }
 
-// race sends the second request while the first is between its look and its write, and lets
-// that go on when the second has looked too, or is seen to wait.
-func (r *orderRig) race(first, second *http.Request) {
+// race pauses the first request between its database read and write, and sends the second.
+// It resumes when the second has either read too or is waiting for the object lock.
+func (r *orderFixture) race(first, second *http.Request) {
 	reads := func() float64 {
 		if r.gates == nil {
 			return 0
@@ -153,67 +155,67 @@ func (r *orderRig) race(first, second *http.Request) {
 	}
 	r.write("slow", "")
 	a := r.start(first)
-	eventually(r.T, "the first has looked", func() bool { return r.looks() == 1 })
+	eventually(r.T, "the first request has read the row", func() bool { return r.readCount() == 1 })
 	before, b := reads(), r.start(second)
-	eventually(r.T, "the second has looked, or waits", func() bool { return r.looks() == 2 || reads() > before+5 })
+	eventually(r.T, "the second request has read the row or is waiting", func() bool { return r.readCount() == 2 || reads() > before+5 })
 	os.Remove(r.file("slow"))
 	r.ok(a)
 	r.ok(b)
 }
 
-func (r *orderRig) site(replica int) string {
+func (r *orderFixture) site(replica int) string {
 	if r.gates == nil {
 		return r.shop.URL
 	}
 	return r.gates[replica].URL
 }
 
-func (r *orderRig) event(replica int, kind, status string, created int) *http.Request {
+func (r *orderFixture) event(replica int, kind, status string, created int) *http.Request {
 	body := fmt.Sprintf(`{"id":"evt_%s","type":%q,"created":%d,"data":{"object":{"id":%q,"status":%q}}}`, rand.Text(), kind, created, r.id, status)
 	req, _ := http.NewRequest(http.MethodPost, r.site(replica)+harness.WebhookPath, strings.NewReader(body))
 	req.Header = harness.Event{Body: []byte(body)}.Delivery().Header
 	return req
 }
 
-func (r *orderRig) get(url string) *http.Request {
+func (r *orderFixture) get(url string) *http.Request {
 	req, _ := http.NewRequest(http.MethodGet, url, nil)
 	return req
 }
 
-func (r *orderRig) start(req *http.Request) <-chan harness.Answer {
-	answer := make(chan harness.Answer, 1)
-	go func() { answer <- r.sender.Do(req) }()
-	return answer
+func (r *orderFixture) start(req *http.Request) <-chan harness.Response {
+	resp := make(chan harness.Response, 1)
+	go func() { resp <- r.sender.Do(req) }()
+	return resp
 }
 
-func (r *orderRig) ok(answer <-chan harness.Answer) string {
+func (r *orderFixture) ok(resp <-chan harness.Response) string {
 	r.Helper()
-	a := <-answer
+	a := <-resp
 	if !a.OK() {
 		r.Fatal(a)
 	}
 	return string(a.Body)
 }
 
-// rows returns the status of each row that a table has of the object.
-func (r *orderRig) rows(table string) string {
+// rows returns the statuses of the object's rows in table, separated by spaces.
+func (r *orderFixture) rows(table string) string {
 	return r.ok(r.start(r.get(r.shop.URL + "/rows/" + table + "/" + r.id)))
 }
 
-func (r *orderRig) file(name string) string { return r.shop.Root + "/storage/" + r.id + "." + name }
+func (r *orderFixture) file(name string) string { return r.shop.Root + "/storage/" + r.id + "." + name }
 
-func (r *orderRig) write(name, text string) {
+func (r *orderFixture) write(name, text string) {
 	if err := os.WriteFile(r.file(name), []byte(text), 0o644); err != nil {
 		r.Fatal(err)
 	}
 }
 
-func (r *orderRig) looks() int {
-	dots, _ := os.ReadFile(r.file("looks"))
+func (r *orderFixture) readCount() int {
+	dots, _ := os.ReadFile(r.file("reads"))
 	return len(dots)
 }
 
-func (r *orderRig) command(args ...string) string {
+func (r *orderFixture) command(args ...string) string {
 	out, err := exec.Command(binary.Path(r.T), append(args, "--config", r.gates[1].File)...).CombinedOutput()
 	if err != nil {
 		r.Fatalf("%v: %v\n%s", args, err, out)

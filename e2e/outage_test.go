@@ -14,8 +14,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// blockStore takes the lock that SQLite gives to one at a time, and keeps it:
-// the store neither answers nor refuses. The returned function lets it go.
+// blockStore holds SQLite's write lock, so that the gate's writes hang until release is
+// called.
 func blockStore(t *testing.T, gate *harness.Gate) (release func()) {
 	t.Helper()
 	file := filepath.Join(gate.StateDir, "oncegate.db")
@@ -38,16 +38,16 @@ func blockStore(t *testing.T, gate *harness.Gate) (release func()) {
 func TestStoreOutage(t *testing.T) {
 	t.Parallel()
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{Body: []byte("done")} })
-	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: fieldLimits + "store_timeout: 4s\n", Routes: route(waitsForTakeover)})
+	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: basicLimits + "store_timeout: 4s\n", Routes: route(waitsForTakeover)})
 	sender := harness.NewSender()
 	defer sender.Close()
 	event, warm := harness.NewEvent(1), harness.NewEvent(2)
-	accepted(t, deliver(t, gate, warm), "fresh")
+	wantSuccess(t, deliver(t, gate, warm), "fresh")
 
 	release := blockStore(t, gate)
-	t.Run("B36 deliveries are refused within the store timeout", func(t *testing.T) {
+	t.Run("deliveries are rejected within the store timeout", func(t *testing.T) {
 		for _, a := range sender.SendAll(t.Context(), gate.URL+harness.WebhookPath, []harness.Event{event, event, event}, 3) {
-			refused(t, a, "unavailable")
+			wantRetryLater(t, a, "unavailable")
 			if a.Took >= 30*time.Second { // the route's wait
 				t.Errorf("%v, with a store_timeout of 4 s", a)
 			}
@@ -56,7 +56,7 @@ func TestStoreOutage(t *testing.T) {
 			t.Errorf("the app ran %d times", hits)
 		}
 	})
-	t.Run("B36 pass-through is not affected", func(t *testing.T) {
+	t.Run("pass-through is not affected", func(t *testing.T) {
 		start := time.Now()
 		for range 100 {
 			if a := sender.Send(t.Context(), gate.URL+"/elsewhere", harness.Delivery{Body: []byte("x")}); !a.OK() {
@@ -67,14 +67,14 @@ func TestStoreOutage(t *testing.T) {
 			t.Errorf("100 requests took %v", took)
 		}
 	})
-	t.Run("B69 probes", func(t *testing.T) {
+	t.Run("probes", func(t *testing.T) {
 		probe(t, gate, "/livez", http.StatusOK)
 		probe(t, gate, "/readyz", http.StatusOK)
 	})
 	release()
-	t.Run("B36 after recovery", func(t *testing.T) {
-		accepted(t, deliver(t, gate, event), "fresh")
-		accepted(t, deliver(t, gate, event), "replay")
+	t.Run("after recovery", func(t *testing.T) {
+		wantSuccess(t, deliver(t, gate, event), "fresh")
+		wantSuccess(t, deliver(t, gate, event), "replay")
 		if hits := app.Hits(event.ID); hits != 1 {
 			t.Errorf("the app ran %d times, want 1", hits)
 		}
@@ -83,21 +83,21 @@ func TestStoreOutage(t *testing.T) {
 
 func TestProbes(t *testing.T) {
 	t.Parallel()
-	t.Run("B69 the app is down", func(t *testing.T) {
+	t.Run("the app is down", func(t *testing.T) {
 		app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{} })
 		gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute})
 		app.Stop()
-		notReached(t, deliver(t, gate, harness.NewEvent(1)))
+		wantUnreached(t, deliver(t, gate, harness.NewEvent(1)))
 		probe(t, gate, "/livez", http.StatusOK)
 		probe(t, gate, "/readyz", http.StatusOK)
 		app.Start(t)
-		accepted(t, deliver(t, gate, harness.NewEvent(1)), "fresh")
+		wantSuccess(t, deliver(t, gate, harness.NewEvent(1)), "fresh")
 		if n := app.Hits("livez") + len(app.Requests()); n != 1 {
 			t.Errorf("the app saw %d requests, want the delivery and no probe", n)
 		}
 	})
 
-	t.Run("B69 a thousand requests in flight, then shutdown", testProbesUnderLoadAndAtShutdown)
+	t.Run("a thousand requests in flight, then shutdown", testProbesUnderLoadAndAtShutdown)
 }
 
 func testProbesUnderLoadAndAtShutdown(t *testing.T) {
@@ -129,12 +129,12 @@ func testProbesUnderLoadAndAtShutdown(t *testing.T) {
 	probe(t, gate, "/readyz", http.StatusOK)
 
 	gate.Signal(t, syscall.SIGTERM)
-	waitFor(t, "readiness to be taken back", func() bool {
-		status, _ := ask(gate, "/readyz")
+	waitFor(t, "the readiness probe to fail", func() bool {
+		status, _ := healthStatus(gate, "/readyz")
 		return status == http.StatusServiceUnavailable
 	})
 	probe(t, gate, "/livez", http.StatusOK)
-	accepted(t, deliver(t, gate, harness.NewEvent(1)), "fresh") // over a new connection
+	wantSuccess(t, deliver(t, gate, harness.NewEvent(1)), "fresh") // over a new connection
 	close(release)
 	slow.Wait()
 	if code := gate.Wait(t, testenv.WaitLimit); code != 0 {
@@ -142,15 +142,15 @@ func testProbesUnderLoadAndAtShutdown(t *testing.T) {
 	}
 }
 
-// probe asks the health listener and returns how long the answer took.
+// probe checks the status code of a health endpoint.
 func probe(t *testing.T, gate *harness.Gate, path string, want int) {
 	t.Helper()
-	if status, err := ask(gate, path); status != want {
-		t.Errorf("%s was answered %d (%v), want %d", path, status, err, want)
+	if status, err := healthStatus(gate, path); status != want {
+		t.Errorf("%s returned %d (%v), want %d", path, status, err, want)
 	}
 }
 
-func ask(gate *harness.Gate, path string) (status int, err error) {
+func healthStatus(gate *harness.Gate, path string) (status int, err error) {
 	client := http.Client{Timeout: testenv.WaitLimit}
 	response, err := client.Get(gate.Health + path)
 	if err != nil {
@@ -159,13 +159,13 @@ func ask(gate *harness.Gate, path string) (status int, err error) {
 	return response.StatusCode, response.Body.Close()
 }
 
-// waitFor polls until something outside this process has happened.
+// waitFor polls until happened returns true.
 func waitFor(t *testing.T, what string, happened func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(testenv.WaitLimit)
 	for !happened() {
 		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 		time.Sleep(10 * time.Millisecond)
 	}

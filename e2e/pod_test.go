@@ -15,22 +15,21 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// podTimes are those in a pod's life.
+// podTimes contains the timings of a simulated pod.
 type podTimes struct {
-	lag    time.Duration // until nobody sends to a pod any more that was told to end
-	hook   time.Duration // the app's preStop
-	work   time.Duration // what the app takes for a request
-	drains string        // oncegate's, as its configuration says them
+	lag    time.Duration // how long a terminating pod still receives traffic
+	hook   time.Duration // duration of the app's preStop hook
+	work   time.Duration // duration of one request
+	drains string        // oncegate's drain settings, as YAML
 }
 
-// A podApp is an app's container: on SIGTERM it takes no more connections,
-// finishes what it has within 5 s, and ends.
+// A podApp simulates an app container that shuts down gracefully.
 type podApp struct {
 	server http.Server
 	served chan error
 }
 
-// effects count what apps did, by event.
+// effects counts how often the apps processed each event.
 type effects struct{ counts sync.Map }
 
 func (e *effects) add(body string) {
@@ -38,7 +37,7 @@ func (e *effects) add(body string) {
 	n.(*atomic.Int64).Add(1)
 }
 
-// startApp listens on an address at once, and takes a while for each request.
+// startApp starts an app that sleeps for work on each request.
 func startApp(t *testing.T, address string, work time.Duration, runs *effects) *podApp {
 	t.Helper()
 	l := testenv.Listen(t, address)
@@ -69,7 +68,7 @@ func (a *podApp) term(t *testing.T) {
 	<-a.served
 }
 
-// A podKind says in which order a pod's two containers start and end, and when.
+// A podKind describes the sidecar type and the timings of a pod.
 type podKind struct {
 	name   string
 	native bool
@@ -83,8 +82,8 @@ type testPod struct {
 	gate *harness.Gate
 }
 
-// start does what kubelet does: a native sidecar is ready before the app is
-// started, a plain one is started beside it.
+// start starts the containers as the kubelet does: a native sidecar must be ready before the
+// app starts, while an ordinary container need not be.
 func (k podKind) start(t *testing.T, state string, runs *effects) *testPod {
 	t.Helper()
 	p := &testPod{podKind: k}
@@ -99,25 +98,25 @@ func (k podKind) start(t *testing.T, state string, runs *effects) *testPod {
 	return p
 }
 
-// end does what kubelet does when a pod is told to end, up to its end.
+// end terminates the containers in the same order as the kubelet, and waits for them to
+// exit.
 func (p *testPod) end(t *testing.T) {
 	t.Helper()
 	if !p.native {
-		p.gate.Signal(t, syscall.SIGTERM) // it has no hook
+		p.gate.Signal(t, syscall.SIGTERM) // the sidecar has no preStop hook
 		p.notReady(t)
 	}
 	time.Sleep(p.times.hook)
 	p.app.term(t)
 	if p.native {
-		p.gate.Signal(t, syscall.SIGTERM) // when all others have ended
+		p.gate.Signal(t, syscall.SIGTERM) // a native sidecar stops last
 	}
 	if code := p.gate.Wait(t, 30*time.Second); code != 0 {
-		t.Errorf("oncegate ended with %d", code)
+		t.Errorf("oncegate exited with status %d", code)
 	}
 }
 
-// notReady waits until readiness says no, which is to be so while the app's hook
-// runs.
+// notReady checks that the readiness probe fails before the app's preStop hook would finish.
 func (p *testPod) notReady(t *testing.T) {
 	t.Helper()
 	for began := time.Now(); time.Since(began) < p.times.hook; time.Sleep(5 * time.Millisecond) {

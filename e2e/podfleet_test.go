@@ -19,20 +19,19 @@ import (
 	"oncegate/lock/pglock"
 )
 
-// Connections that PgBouncer keeps to the server, as docs/guides/kubernetes.md says, and
-// the least that a pod can have; it has one more where it hears of the others'
-// claims.
+// bouncerPool is the PgBouncer pool size from docs/guides/kubernetes.md, and podPool is the
+// smallest pool for a pod. A pod uses one extra connection if it listens for notifications.
 const bouncerPool, podPool = 20, 2
 
-// So many pods start at a time: those of a rollout come one after the other, each
-// with a processor of its own, and these have two among them.
-const starting = 20
+// startConcurrency limits how many pods start at once, because they all share this machine's
+// CPUs.
+const startConcurrency = 20
 
-// A fleet is as many pods, on one database behind one PgBouncer.
+// A fleet is a group of simulated pods that share one database.
 type fleet struct {
 	namespace string
 	pods      []*pod
-	figures   atomic.Int64 // how often one of them has taken figures
+	statsRuns atomic.Int64 // how often any pod has collected statistics
 	runs      sync.Map     // event → how often it took effect
 	waited    atomic.Int64
 }
@@ -75,17 +74,17 @@ func (f *fleet) close(t *testing.T) {
 	})
 }
 
-// each does something with every pod, with so many at a time.
-func (f *fleet) each(width int, do func(i int, p *pod)) {
+// each calls do for every pod, with limited concurrency.
+func (f *fleet) each(concurrency int, do func(i int, p *pod)) {
 	var doing errgroup.Group
-	doing.SetLimit(width)
+	doing.SetLimit(concurrency)
 	for i, p := range f.pods {
 		doing.Go(func() error { do(i, p); return nil })
 	}
-	_ = doing.Wait() // none fails
+	_ = doing.Wait() // always nil
 }
 
-// deliver brings an event to a pod, and forwards and settles it where it is to.
+// deliver claims an event and, if it gets the claim, records an effect and settles it.
 func (f *fleet) deliver(t *testing.T, gate *lock.Gate, event string) lock.Verdict {
 	key := lock.KeyOf(f.namespace, "stripe", event)
 	d := gate.Begin(t.Context(), &lock.Request{
@@ -109,12 +108,12 @@ func (f *fleet) deliver(t *testing.T, gate *lock.Gate, event string) lock.Verdic
 	n, _ := f.runs.LoadOrStore(event, new(atomic.Int64))
 	n.(*atomic.Int64).Add(1)
 	time.Sleep(5 * time.Millisecond) // the app's work
-	d.Attempt.Settle(lock.Ending{State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: &lock.Answer{Status: 200}})
+	d.Attempt.Settle(lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: &lock.Response{Status: 200}})
 	return d.Verdict
 }
 
-// As pods grow from 1 to 200, the server has as many connections as before, one
-// pod does the background's work, and what is claimed is claimed once.
+// With up to 200 pods, the number of server connections stays bounded, only one pod does the
+// background work, and each event takes effect once.
 func TestFleetOnOnePostgres(t *testing.T) {
 	server := testenv.Postgres(t)
 	bouncer := testenv.PgBouncer(t, server, fmt.Sprintf("default_pool_size = %d", bouncerPool), "max_client_conn = 2000")
@@ -122,7 +121,7 @@ func TestFleetOnOnePostgres(t *testing.T) {
 		name        string
 		pods        int
 		url         func(database string) string
-		connections int64 // to the server, at most
+		connections int64 // maximum number of server connections
 	}{
 		{"10 pods without a pooler", 10, server.URL, 10 * (podPool + 1)},
 		{"1 pod", 1, bouncer.URL, bouncerPool},
@@ -137,15 +136,15 @@ func TestFleetOnOnePostgres(t *testing.T) {
 			}
 			t.Cleanup(func() { db.Close() })
 			f := newFleet(t, c.pods, c.url(database))
-			most := watchConnections(t, db)
+			peak := watchConnections(t, db)
 			started := time.Now()
 			f.connect(t)
-			const events, copies, width = 400, 3, 64
+			const events, copies, concurrency = 400, 3, 64
 			began := time.Now()
-			f.deliverAll(t, events, copies, width)
+			f.deliverAll(t, events, copies, concurrency)
 			took := time.Since(began)
 			t.Logf("%d deliveries in %v (%.0f a second), %d waited, %d connections", events*copies, took.Round(time.Millisecond),
-				events*copies/took.Seconds(), f.waited.Load(), most())
+				events*copies/took.Seconds(), f.waited.Load(), peak())
 			ran := 0
 			f.runs.Range(func(event, n any) bool {
 				ran++
@@ -157,37 +156,37 @@ func TestFleetOnOnePostgres(t *testing.T) {
 			if ran != events+c.pods {
 				t.Errorf("%d of %d events took effect", ran, events+c.pods)
 			}
-			if n := most(); n > c.connections {
+			if n := peak(); n > c.connections {
 				t.Errorf("the server had %d connections", n)
 			}
-			// Once a second on one pod, whatever their number.
-			if n, bound := f.figures.Load(), int64(time.Since(started)/time.Second)+3; n > bound {
-				t.Errorf("the background's work was done %d times, not at most %d", n, bound)
+			// Only one pod should collect statistics, once per second.
+			if n, bound := f.statsRuns.Load(), int64(time.Since(started)/time.Second)+3; n > bound {
+				t.Errorf("statistics were collected %d times, want at most %d", n, bound)
 			}
 		})
 	}
 }
 
-// connect starts each pod, and lets it see one event of its own, so that all are connected.
+// connect starts each pod and sends it one event, so that it opens its connections.
 func (f *fleet) connect(t *testing.T) {
-	f.each(starting, func(i int, p *pod) {
+	f.each(startConcurrency, func(i int, p *pod) {
 		p.work = lock.StartBackground(p.gate, p.store, lock.BackgroundOptions{
-			Namespace: f.namespace, Lease: 6 * time.Second, FiguresEvery: time.Second,
-			Figures: func(figures *lock.Figures) {
-				if figures != nil {
-					f.figures.Add(1)
+			Namespace: f.namespace, Lease: 6 * time.Second, StatsEvery: time.Second,
+			Stats: func(stats *lock.Stats) {
+				if stats != nil {
+					f.statsRuns.Add(1)
 				}
 			},
 		})
 		if v := f.deliver(t, p.gate, fmt.Sprint("first of pod ", i)); v != lock.Run {
-			t.Errorf("the first of pod %d: verdict %d", i, v)
+			t.Errorf("first event of pod %d: verdict %d", i, v)
 		}
 	})
 }
 
-// What docs/guides/kubernetes.md reckons with for one pod, as its command runs.
+// One oncegate process must not open more connections than docs/guides/kubernetes.md states.
 func TestPodConnections(t *testing.T) {
-	const atMost = 4 + 1 + 2 // for claims, for notifications, for evidence
+	const atMost = 4 + 1 + 2 // claims, notifications, delivery log
 	server := servers.Postgres(t)
 	database := server.Database(t)
 	db, err := sql.Open("pgx", server.URL(database))
@@ -197,22 +196,22 @@ func TestPodConnections(t *testing.T) {
 	t.Cleanup(func() { db.Close() })
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{Body: []byte("done")} })
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute, Top: "namespace: pod\nstore: " + server.URL(database)})
-	most := watchConnections(t, db)
+	peak := watchConnections(t, db)
 	sender := harness.NewSender()
 	defer sender.Close()
 	for _, a := range sender.SendAll(t.Context(), gate.URL+harness.WebhookPath, deliveries(150, 2), 60) {
-		accepted(t, a, "fresh", "replay", "waited")
+		wantSuccess(t, a, "fresh", "replay", "waited")
 	}
-	if n := most(); n > atMost || n < 2 {
+	if n := peak(); n > atMost || n < 2 {
 		t.Errorf("the server had %d connections", n)
 	}
 }
 
-// deliverAll delivers each event several times, the copies close to each other.
-func (f *fleet) deliverAll(t *testing.T, events, copies, width int) {
+// deliverAll delivers each event several times in quick succession, to random pods.
+func (f *fleet) deliverAll(t *testing.T, events, copies, concurrency int) {
 	work := make(chan string)
 	var delivering sync.WaitGroup
-	for range width {
+	for range concurrency {
 		delivering.Go(func() {
 			for event := range work {
 				if v := f.deliver(t, f.pods[rand.IntN(len(f.pods))].gate, event); v != lock.Run && v != lock.Replay {
@@ -230,10 +229,9 @@ func (f *fleet) deliverAll(t *testing.T, events, copies, width int) {
 	delivering.Wait()
 }
 
-// watchConnections counts the server's connections to the database, but for the
-// one that counts and for autovacuum's workers, until the test ends. The returned
-// function says how many there were at most.
-func watchConnections(t *testing.T, db *sql.DB) (most func() int64) {
+// watchConnections samples the number of other client connections to the database until the
+// test ends. The returned function reports the peak.
+func watchConnections(t *testing.T, db *sql.DB) (peak func() int64) {
 	t.Helper()
 	var highest atomic.Int64
 	ctx, stop := context.WithCancel(t.Context())

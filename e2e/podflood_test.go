@@ -15,28 +15,26 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// S09 thousands of connections, more than a container's memory has room for. Those
-// that say nothing, or too little, make room, and so do those that are idle between two
-// requests. Meanwhile probes are answered, which nobody's connections keep from it,
-// and pages too.
+// TestPodConnectionFlood opens more connections than fit in the container's memory. oncegate
+// must close the idle and slow ones, and keep serving probes, pages and webhooks.
 func TestPodConnectionFlood(t *testing.T) {
 	t.Parallel()
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{Body: []byte("done")} })
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute, Env: []string{podMemLimit}})
-	const flood, wave = 3000, 1500 // there is room for some 700
-	probed := func(t *testing.T) {
+	const flood, wave = 3000, 1500 // the capacity is about 700 connections
+	checkProbes := func(t *testing.T) {
 		t.Helper()
 		for _, url := range []string{gate.Health + "/livez", gate.Health + "/readyz"} {
 			if took := fastest(t, url); took > time.Second {
-				t.Errorf("B69 %s took %v", url, took)
+				t.Errorf("%s took %v", url, took)
 			}
 		}
 		fastest(t, gate.URL+"/page")
 	}
-	answered := func(t *testing.T) {
+	checkServing := func(t *testing.T) {
 		t.Helper()
-		probed(t)
-		accepted(t, deliver(t, gate, harness.NewEvent(int(time.Now().UnixNano()%1e9))), "fresh")
+		checkProbes(t)
+		wantSuccess(t, deliver(t, gate, harness.NewEvent(int(time.Now().UnixNano()%1e9))), "fresh")
 	}
 
 	t.Run("kept open after a page", func(t *testing.T) {
@@ -47,29 +45,29 @@ func TestPodConnectionFlood(t *testing.T) {
 			page(t, bufio.NewReader(conn))
 			open = append(open, conn)
 		}
-		answered(t)
+		checkServing(t)
 		if _, err := open[0].Read(make([]byte, 1)); err != io.EOF {
-			t.Errorf("the one that was idle longest is still there: %v", err)
+			t.Errorf("the oldest idle connection is still open: %v", err)
 		}
 	})
 	t.Run("silent", func(t *testing.T) {
 		idle(t, gate, wave, "")
-		answered(t)
+		checkServing(t)
 	})
-	t.Run("with large heads that don't end", func(t *testing.T) {
+	t.Run("large incomplete headers", func(t *testing.T) {
 		idle(t, gate, wave, "GET /page HTTP/1.1\r\nHost: shop\r\nCookie: "+strings.Repeat("c", 60000))
-		answered(t)
+		checkServing(t)
 	})
-	t.Run("with bodies that don't end", func(t *testing.T) {
+	t.Run("incomplete bodies", func(t *testing.T) {
 		idle(t, gate, wave, slowBody())
-		until(t, "as many are being read as may be", func() bool { return gate.Metric(t, "oncegate_in_flight_unread") >= 500 })
-		answered(t) // who came first makes room
+		until(t, "the limit on unread bodies is reached", func() bool { return gate.Metric(t, "oncegate_in_flight_unread") >= 500 })
+		checkServing(t) // the oldest request is evicted
 	})
 	withinMemory(t, gate)
 }
 
-// HTTP/2 is not spoken, so its floods are not either: whoever begins with it, or
-// asks for it, is answered in HTTP/1.1 and gets no further.
+// oncegate does not support HTTP/2, so it must be immune to the rapid reset attack. Clients
+// that try HTTP/2 get an HTTP/1.1 response.
 func TestPodHTTP2(t *testing.T) {
 	t.Parallel()
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{Body: []byte("done")} })
@@ -90,15 +88,16 @@ func TestPodHTTP2(t *testing.T) {
 		{"by prior knowledge", preface + settings, "HTTP/1.1 4"},
 		{"by an upgrade", "GET /page HTTP/1.1\r\nHost: shop\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n" + preface + settings, "HTTP/1.1 200"},
 	} {
-		t.Run("B46 "+c.name, func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			conn := dial(t, gate)
 			fmt.Fprint(conn, c.begin)
-			if answer, err := io.ReadAll(conn); err != nil || !bytes.HasPrefix(answer, []byte(c.want)) || bytes.Contains(answer, []byte(" 101 ")) {
-				t.Errorf("%.80q, %v", answer, err)
+			if resp, err := io.ReadAll(conn); err != nil || !bytes.HasPrefix(resp, []byte(c.want)) || bytes.Contains(resp, []byte(" 101 ")) {
+				t.Errorf("%.80q, %v", resp, err)
 			}
 			for range 50 {
 				conn := dial(t, gate)
-				// It is cut off while it writes.
+				// Ignore errors, because the server closes the connection during these
+				// writes.
 				_, _ = io.WriteString(conn, c.begin)
 				_, _ = conn.Write(resets.Bytes())
 				_, _ = io.Copy(io.Discard, conn)
@@ -108,11 +107,11 @@ func TestPodHTTP2(t *testing.T) {
 	if n := len(app.Requests()); n > 51 {
 		t.Errorf("the app got %d requests", n)
 	}
-	accepted(t, deliver(t, gate, harness.NewEvent(1)), "fresh")
+	wantSuccess(t, deliver(t, gate, harness.NewEvent(1)), "fresh")
 	withinMemory(t, gate)
 }
 
-// slowBody begins a delivery that might be right.
+// slowBody returns the start of a plausible delivery with an incomplete body.
 func slowBody() string {
 	return fmt.Sprintf("POST %s HTTP/1.1\r\nHost: shop\r\nStripe-Signature: %s\r\nContent-Length: 5000000\r\n\r\n{",
 		harness.WebhookPath, harness.NewEvent(1).Delivery().Header.Get("Stripe-Signature"))
@@ -131,9 +130,9 @@ func dial(t *testing.T, gate *harness.Gate) net.Conn {
 	return conn
 }
 
-func page(t *testing.T, answers *bufio.Reader) {
+func page(t *testing.T, responses *bufio.Reader) {
 	t.Helper()
-	response, err := http.ReadResponse(answers, nil)
+	response, err := http.ReadResponse(responses, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,17 +16,15 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// What deploy/k8s/sidecar gives the container, and what the collector is set to
-// for that.
+// The container's memory limit in deploy/k8s/sidecar, and the matching Go memory limit.
 const (
 	podMemory   = 256 << 20
-	podMemLimit = "GOMEMLIMIT=241591910" // nine tenths
+	podMemLimit = "GOMEMLIMIT=241591910" // 90% of podMemory
 )
 
-// Far more than the default limits let in, from every side at once: large
-// deliveries, senders that dribble large heads and bodies, connections that say
-// nothing. The process stays within its container's memory, and what is not refused
-// works.
+// TestPodBeyondLimits overloads oncegate with large deliveries, incomplete requests and idle
+// connections. The process must stay within its memory limit and complete the deliveries
+// that it admits.
 func TestPodBeyondLimits(t *testing.T) {
 	open := make(chan struct{})
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
@@ -40,24 +38,24 @@ func TestPodBeyondLimits(t *testing.T) {
 	idle(t, gate, 300, "")
 	idle(t, gate, 300, "POST "+harness.WebhookPath+" HTTP/1.1\r\nHost: shop\r\nCookie: "+strings.Repeat("c", 60000))
 	idle(t, gate, 100, slowBody())
-	answers := flood(t, gate, 250)
+	responses := flood(t, gate, 250)
 
-	t.Run("what is too much is refused, and the rest waits for the app", func(t *testing.T) {
+	t.Run("excess deliveries are rejected", func(t *testing.T) {
 		// Of 250 MiB about a fifth fits into the 64 MiB that may be in flight.
 		cut := 0
 		for range 150 {
-			// Connections are short too: one whose sender is slow may have to make room.
-			if a := <-answers; a.Err != nil {
+			// Connections are also at capacity, so a slow sender may be disconnected.
+			if a := <-responses; a.Err != nil {
 				cut++
 			} else {
-				refused(t, a, "unread", "overload")
+				wantRetryLater(t, a, "unread", "overload")
 			}
 		}
 		if cut > 100 {
-			t.Errorf("%d of 150 got no answer", cut)
+			t.Errorf("%d of 150 deliveries got no response", cut)
 		}
 	})
-	t.Run("B69 probes and pages are answered meanwhile", func(t *testing.T) {
+	t.Run("probes and pages still work", func(t *testing.T) {
 		for _, url := range []string{gate.Health + "/livez", gate.Health + "/readyz", gate.URL + "/page"} {
 			if took := fastest(t, url); took > time.Second {
 				t.Errorf("%s took %v", url, took)
@@ -66,7 +64,7 @@ func TestPodBeyondLimits(t *testing.T) {
 	})
 	close(open)
 	fresh := 0
-	for a := range answers {
+	for a := range responses {
 		if a.Result() == "fresh" {
 			fresh++
 		}
@@ -74,12 +72,12 @@ func TestPodBeyondLimits(t *testing.T) {
 	if fresh < 10 {
 		t.Errorf("only %d deliveries got through", fresh)
 	}
-	accepted(t, deliver(t, gate, harness.NewEvent(1)), "fresh")
+	wantSuccess(t, deliver(t, gate, harness.NewEvent(1)), "fresh")
 	withinMemory(t, gate)
 }
 
-// Where the sender never comes again, what is verified and too much goes to the app
-// unclaimed, as far as there is room for it.
+// If the provider never retries, an overloaded oncegate forwards verified deliveries without
+// a claim, as far as memory allows.
 func TestPodBeyondLimitsForwards(t *testing.T) {
 	t.Parallel()
 	open := make(chan struct{})
@@ -89,31 +87,31 @@ func TestPodBeyondLimitsForwards(t *testing.T) {
 	})
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: route("retry_window: 0s"), Env: []string{podMemLimit}})
 	const deliveries = 200
-	answers := flood(t, gate, deliveries)
-	until(t, "the app has some", func() bool { return len(app.Requests()) >= 12 })
+	responses := flood(t, gate, deliveries)
+	until(t, "the app has received 12 requests", func() bool { return len(app.Requests()) >= 12 })
 	close(open)
 	results := map[string]int{}
-	for a := range answers {
+	for a := range responses {
 		results[a.Result()]++
 	}
 	forwarded := results["fresh"] + results["unclaimed"]
 	if n := len(app.Requests()); results["fresh"] < 10 || n != forwarded || forwarded+results["unread"]+results["overload"] != deliveries {
-		t.Errorf("results %v, and %d in the app", results, n)
+		t.Errorf("results are %v, and the app received %d requests", results, n)
 	}
 	withinMemory(t, gate)
 }
 
-// withinMemory wants the process never to have had more than its container has.
+// withinMemory checks that the process's peak memory is within the container's limit.
 func withinMemory(t *testing.T, gate *harness.Gate) {
 	t.Helper()
-	most := highWater(t, gate.Pid())
-	t.Logf("at most %d MiB of memory", most>>20)
-	if most > podMemory {
-		t.Error("more than a container has")
+	peak := highWater(t, gate.Pid())
+	t.Logf("peak memory: %d MiB", peak>>20)
+	if peak > podMemory {
+		t.Error("peak memory exceeds the container's limit")
 	}
 }
 
-// idle opens connections that begin so and then say nothing, until the test ends.
+// idle opens n connections, writes begin to each, and leaves them open until the test ends.
 func idle(t *testing.T, gate *harness.Gate, n int, begin string) {
 	t.Helper()
 	for range n {
@@ -128,29 +126,30 @@ func idle(t *testing.T, gate *harness.Gate, n int, begin string) {
 	}
 }
 
-// flood delivers n events of 1 MiB each at once. The answers come in the order in
-// which they were given.
-func flood(t *testing.T, gate *harness.Gate, n int) <-chan harness.Answer {
+// flood sends n events of 1 MiB concurrently. The channel receives the responses as they
+// arrive.
+func flood(t *testing.T, gate *harness.Gate, n int) <-chan harness.Response {
 	t.Helper()
-	answers := make(chan harness.Answer, n)
+	responses := make(chan harness.Response, n)
 	var sending sync.WaitGroup
 	sender := harness.NewSender()
 	for i := range n {
 		sending.Go(func() {
 			event := harness.NewEvent(1000 + i)
 			event.Body = append(bytes.TrimSuffix(event.Body, []byte("}")), `, "padding": "`+strings.Repeat("x", 1<<20)+`"}`...)
-			answers <- sender.Send(t.Context(), gate.URL+harness.WebhookPath, event.Delivery())
+			responses <- sender.Send(t.Context(), gate.URL+harness.WebhookPath, event.Delivery())
 		})
 	}
 	go func() {
 		sending.Wait()
 		sender.Close()
-		close(answers)
+		close(responses)
 	}()
-	return answers
+	return responses
 }
 
-// fastest asks five times, since the machine may be busy with other tests.
+// fastest returns the lowest latency of five requests, since other tests may be loading the
+// machine.
 func fastest(t *testing.T, url string) time.Duration {
 	t.Helper()
 	best := time.Hour
@@ -169,8 +168,8 @@ func fastest(t *testing.T, url string) time.Duration {
 	return best
 }
 
-// highWater returns the most memory that a process has had, in bytes, without the
-// pages of its own program, which the kernel takes back when it needs them.
+// highWater returns a process's peak resident memory in bytes. It excludes file-backed
+// pages, which the kernel can reclaim.
 func highWater(t *testing.T, pid int) int64 {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))

@@ -13,13 +13,12 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// In both forms requests are in flight when the app is told to end, and the last of
-// them has two seconds to arrive before that, however slow the machine is.
-// `make rollouts` has a real pod's times.
+// With either set of timings, requests are still in flight when the app stops, and the last
+// one has two seconds to reach it. `make rollouts` uses realistic timings.
 var (
-	rollouts    = flag.Int("pod.rollouts", 3, "how many rollouts there are")
-	rolloutRate = flag.Int("pod.rate", 40, "how many events are sent a second, and as many pages are asked for")
-	rolloutReal = flag.Bool("pod.real", false, "requests that take the app 3 s, a PostgreSQL server, and the times that docs/guides/kubernetes.md speaks of")
+	rollouts    = flag.Int("pod.rollouts", 3, "number of rollouts")
+	rolloutRate = flag.Int("pod.rate", 40, "events per second, and page requests per second")
+	rolloutReal = flag.Bool("pod.real", false, "use 3 s requests, PostgreSQL, and the timings from docs/guides/kubernetes.md")
 )
 
 func rolloutTimes() podTimes {
@@ -29,11 +28,11 @@ func rolloutTimes() podTimes {
 	return podTimes{lag: 400 * time.Millisecond, hook: 2500 * time.Millisecond, work: 2600 * time.Millisecond, drains: "drain_delay: 2500ms\ndrain_timeout: 15s\nstore_timeout: 10s"}
 }
 
-// A service is what stands before pods: it chooses one that it takes for ready.
+// A service balances requests over its pods, like a Kubernetes Service.
 type service struct {
 	mu   sync.Mutex // guards pods
 	pods []*testPod
-	turn atomic.Int64
+	next atomic.Int64
 }
 
 func (s *service) set(pods ...*testPod) {
@@ -45,12 +44,11 @@ func (s *service) set(pods ...*testPod) {
 func (s *service) url() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.pods[int(s.turn.Add(1))%len(s.pods)].gate.URL
+	return s.pods[int(s.next.Add(1))%len(s.pods)].gate.URL
 }
 
-// load sends events and asks for pages, so many a second, until stop is called,
-// which returns how many events were sent. Every tenth is delivered twice at one
-// time.
+// load sends events and page requests at the given rate per second, duplicating every tenth
+// event. stop ends the load and returns the number of events.
 func (s *service) load(t *testing.T, rate int) (stop func() int) {
 	quit := make(chan struct{})
 	sender := harness.NewSender()
@@ -102,7 +100,7 @@ func (s *service) load(t *testing.T, rate int) (stop func() int) {
 func TestPodRollout(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []podKind{{"native sidecar", true, rolloutTimes()}, {"plain sidecar", false, rolloutTimes()}} {
-		t.Run("B67 "+kind.name+": nothing fails while pods come and go", func(t *testing.T) {
+		t.Run(kind.name+": no request fails during rollouts", func(t *testing.T) {
 			t.Parallel()
 			runs, state := new(effects), testenv.Dir(t)
 			if *rolloutReal {
@@ -116,7 +114,7 @@ func TestPodRollout(t *testing.T) {
 			for range *rollouts {
 				next := kind.start(t, state, runs)
 				s.set(old, next)
-				time.Sleep(kind.times.lag / 4) // both are sent to
+				time.Sleep(kind.times.lag / 4) // both pods receive traffic
 				var learnt sync.WaitGroup
 				learnt.Go(func() {
 					time.Sleep(kind.times.lag)

@@ -21,9 +21,9 @@ import (
 	"oncegate/provider"
 )
 
-var mutantsEvery = flag.Int("mutants.every", 5, "send every n-th of the mutants in which something signed was changed; the others are all sent")
+var mutantsEvery = flag.Int("mutants.every", 5, "send only every n-th mutant that changes signed data (other mutants are always sent)")
 
-// trials returns one of each preset.
+// trials returns a Trial for each preset.
 func trials(t *testing.T) (all []*providercheck.Trial) {
 	t.Helper()
 	presets, err := provider.All()
@@ -40,9 +40,9 @@ func trials(t *testing.T) (all []*providercheck.Trial) {
 	return all
 }
 
-// pasted is the route that `oncegate providers NAME` gives, with the trial's values for
-// its variables.
-func pasted(trial *providercheck.Trial) string {
+// exampleRoute returns the route that `oncegate providers NAME` prints, with the trial's
+// values in place of its variables.
+func exampleRoute(trial *providercheck.Trial) string {
 	p := trial.Route.Preset
 	return os.Expand(config.ExampleRoute(p), func(variable string) string {
 		if example, ok := p.ExampleParams()[strings.ToLower(strings.TrimPrefix(variable, "_")[len(p.Name)+1:])]; ok {
@@ -52,25 +52,25 @@ func pasted(trial *providercheck.Trial) string {
 	})
 }
 
-// TestPresets holds the built-in presets to the proof that files of one's own get.
+// TestPresets runs the checks for custom provider files on the built-in presets.
 func TestPresets(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "oncegate.yaml")
 	for _, trial := range trials(t) {
-		t.Run("P09 the route to paste is complete: "+trial.Route.Name, func(t *testing.T) {
-			if err := os.WriteFile(file, []byte("upstream: http://127.0.0.1:1\nstate_dir: /srv\n"+pasted(trial)), 0o600); err != nil {
+		t.Run("example route loads: "+trial.Route.Name, func(t *testing.T) {
+			if err := os.WriteFile(file, []byte("upstream: http://127.0.0.1:1\nstate_dir: /srv\n"+exampleRoute(trial)), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := config.Load(config.Options{Path: file}); err != nil {
 				t.Error(err)
 			}
 		})
-		t.Run("P10 proven: "+trial.Route.Name, func(t *testing.T) {
+		t.Run("passes the provider check: "+trial.Route.Name, func(t *testing.T) {
 			report, err := providercheck.Check(t.Context(), trial.Route.Preset)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, f := range report {
-				if f.Level == providercheck.Fault {
+				if f.Level == providercheck.Error {
 					t.Errorf("%s: %s", f.Field, f.Text)
 				}
 			}
@@ -78,31 +78,33 @@ func TestPresets(t *testing.T) {
 	}
 }
 
-// enforcedRoute is the trial's route, enforced whatever its preset says.
+// enforcedRoute returns the trial's route with the mode set to enforce.
 func enforcedRoute(trial *providercheck.Trial) string {
-	_, route, _ := strings.Cut(pasted(trial), "routes:")
+	_, route, _ := strings.Cut(exampleRoute(trial), "routes:")
 	route = strings.Replace(route, "/webhooks/", "/", 1) + "    mode: enforce\n"
 	if trial.TestKey != "" {
 		route += fmt.Sprintf("    test_key: %q\n", trial.TestKey)
 	}
-	if len(trial.Route.Preset.Key) == 0 { // all is one event, and the signature alone is tried
+	// The preset has no key, so use a constant one and test only the signature.
+	if len(trial.Route.Preset.Key) == 0 {
 		route += "    key: {header: User-Agent}\n    on_mismatch: replay\n"
 	}
 	return route
 }
 
-// A mutantRig is oncegate with a route for each preset, before an app that counts.
-type mutantRig struct {
+// A mutantFixture is a gate with a route for each preset, in front of an app that counts
+// requests.
+type mutantFixture struct {
 	url    string
 	sender *harness.Sender
 	runs   map[string]*atomic.Int64 // by path
 
 	mu      sync.Mutex     // guards results
-	results map[string]int // of the mutants that were sent
+	results map[string]int // number of mutants by Oncegate-Result
 }
 
 // send returns a delivery's result, and whether it reached the app.
-func (r *mutantRig) send(t *testing.T, d *delivery.Delivery) (result string, ran bool) {
+func (r *mutantFixture) send(t *testing.T, d *delivery.Delivery) (result string, ran bool) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), d.Method, r.url+d.Target, bytes.NewReader(d.Body))
 	if err != nil {
@@ -110,22 +112,22 @@ func (r *mutantRig) send(t *testing.T, d *delivery.Delivery) (result string, ran
 	}
 	req.Header = d.Header
 	before := r.runs[req.URL.Path].Load()
-	answer := r.sender.Do(req)
-	if answer.Err != nil {
-		t.Fatal(answer.Err)
+	resp := r.sender.Do(req)
+	if resp.Err != nil {
+		t.Fatal(resp.Err)
 	}
-	return answer.Result(), r.runs[req.URL.Path].Load() != before
+	return resp.Result(), r.runs[req.URL.Path].Load() != before
 }
 
 // try delivers a sample, and then its mutants.
-func (r *mutantRig) try(t *testing.T, trial *providercheck.Trial, s providercheck.Sample) {
+func (r *mutantFixture) try(t *testing.T, trial *providercheck.Trial, s providercheck.Sample) {
 	d, err := trial.Sign(s.Sample, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
 	genuine, _ := r.send(t, d)
 	if genuine != "fresh" && genuine != "replay" && genuine != "handshake" {
-		t.Fatalf("what is genuine is %s", genuine)
+		t.Fatalf("the unmodified delivery got result %s", genuine)
 	}
 	signed := 0
 	for m := range trial.Mutants(t.Context(), d) {
@@ -141,18 +143,18 @@ func (r *mutantRig) try(t *testing.T, trial *providercheck.Trial, s providerchec
 		r.mu.Unlock()
 		switch {
 		case m.Signed && (ran || result != "unverified" && result != "malformed"):
-			t.Errorf("%s: %s, although that is signed", m, result)
+			t.Errorf("%s: got result %s although signed data was changed", m, result)
 		case ran && !m.Rekeys && genuine != "handshake":
 			t.Errorf("%s: %s, and the app ran the event again", m, result)
 		}
 	}
 }
 
-// TestMutants: of what somebody can make of a genuine delivery, nothing is accepted in
-// which something signed was changed, and nothing runs again, but where the provider
-// leaves the key unsigned and that was changed.
+// TestMutants sends modified copies (mutants) of valid deliveries. A mutant that changes
+// signed data must be rejected. No mutant may run the event again, unless it changes a key
+// that the provider does not sign.
 func TestMutants(t *testing.T) {
-	r := &mutantRig{sender: harness.NewSender(), runs: map[string]*atomic.Int64{}, results: map[string]int{}}
+	r := &mutantFixture{sender: harness.NewSender(), runs: map[string]*atomic.Int64{}, results: map[string]int{}}
 	defer r.sender.Close()
 	var routes strings.Builder
 	var verified []*providercheck.Trial
@@ -166,7 +168,7 @@ func TestMutants(t *testing.T) {
 	defer app.Close()
 	const top = "log_level: error\nprobe_interval: 0s\nstore_timeout: 30s\npublic_url: " + provider.ExampleURL
 	r.url = binary.Serve(t, harness.Config{Upstream: app.URL, Top: top, Routes: routes.String()}).URL
-	t.Run("of", func(t *testing.T) {
+	t.Run("presets", func(t *testing.T) {
 		for _, trial := range verified {
 			t.Run(trial.Route.Name, func(t *testing.T) {
 				t.Parallel()
@@ -182,6 +184,6 @@ func TestMutants(t *testing.T) {
 	}
 	t.Logf("%d mutants of %d presets were sent: %v", sent, len(verified), r.results)
 	if sent < 5000 {
-		t.Error("fewer than 5000")
+		t.Error("sent fewer than 5000 mutants")
 	}
 }

@@ -18,12 +18,13 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// providerAPI is a stand-in that wants its key, takes nothing but GET, and is busy at first.
-func providerAPI(t *testing.T, answers map[string]http.HandlerFunc) string {
+// providerAPI starts a fake provider API. It requires an API key, allows only GET, and
+// returns 429 to the first call.
+func providerAPI(t *testing.T, responses map[string]http.HandlerFunc) string {
 	var calls atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch answer := answers[r.URL.Path]; {
-		case r.Method != http.MethodGet || answer == nil:
+		switch resp := responses[r.URL.Path]; {
+		case r.Method != http.MethodGet || resp == nil:
 			t.Errorf("the provider got %s %s", r.Method, r.URL)
 		case r.Header.Get("Authorization") != "Bearer rk_live_...":
 			http.Error(w, "no such key: "+r.Header.Get("Authorization"), http.StatusUnauthorized)
@@ -31,7 +32,7 @@ func providerAPI(t *testing.T, answers map[string]http.HandlerFunc) string {
 			w.Header().Set("Retry-After", "0")
 			w.WriteHeader(http.StatusTooManyRequests)
 		default:
-			answer(w, r)
+			resp(w, r)
 		}
 	}))
 	t.Cleanup(s.Close)
@@ -53,7 +54,8 @@ func (e stripeEvent) json() string {
 		e.id, e.version, time.Now().Add(-e.age).Unix(), e.pending, e.kind)
 }
 
-// stripeAPI lists events, which are given newest first, one a page.
+// stripeAPI starts a fake Stripe API that returns one event per page. events must be sorted
+// newest first.
 func stripeAPI(t *testing.T, events []stripeEvent) string {
 	return providerAPI(t, map[string]http.HandlerFunc{
 		"/v1/webhook_endpoints": always(`{"object":"list","has_more":false,"data":[
@@ -104,13 +106,13 @@ func TestReconcile(t *testing.T) {
 	send(gate, events[1], "fresh")
 	page, api := readGuide(t, "../docs/guides/reconcile.md"), stripeAPI(t, events)
 	reconcile := func(block int, more string) string {
-		return typed(t, filepath.Dir(gate.File), "export STRIPE_RECONCILE_KEY=rk_live_...\n"+strings.TrimSpace(page[block].script)+" --api "+api+" "+more)
+		return runScript(t, filepath.Dir(gate.File), "export STRIPE_RECONCILE_KEY=rk_live_...\n"+strings.TrimSpace(page[block].script)+" --api "+api+" "+more)
 	}
 	wantLines(t, reconcile(1, "--to "+observer.URL), "oncegate: nothing was delivered", "exit 1")
-	observer.Stop(t) // which writes its evidence
+	observer.Stop(t) // flushes the delivery log
 	wantLines(t, reconcile(1, "--since 40d"), "oncegate: .*retention")
-	wantLines(t, reconcile(1, "--key-file - <<< wrong"), "oncegate: GET /v1/webhook_endpoints: 401: the provider refuses the key; it must be a restricted key")
-	wantLines(t, reconcile(0, ""), "missing +evt_first", "doubt +evt_observed", "doubt +evt_round", "doubt +evt_whose", "differs +evt_version", "7 events: 1 done before", "exit 1")
+	wantLines(t, reconcile(1, "--key-file - <<< wrong"), "oncegate: GET /v1/webhook_endpoints: 401: the provider rejected the API key; it must be a restricted key")
+	wantLines(t, reconcile(0, ""), "missing +evt_first", "uncertain +evt_observed", "uncertain +evt_round", "uncertain +evt_whose", "differs +evt_version", "7 events: 1 done before", "exit 1")
 	wantPayments(t, shop, 2)
 
 	wantLines(t, reconcile(1, ""), "delivered +evt_first .*200 fresh\ndelivered +evt_second")
@@ -121,7 +123,8 @@ func TestReconcile(t *testing.T) {
 	wantPayments(t, shop, 5)
 }
 
-// otherAPIs are Paddle's and GitHub's, whose links to the next page lead to another host.
+// otherAPIs starts fake Paddle and GitHub APIs. Their pagination links point to another
+// host, which reconcile must not contact.
 func otherAPIs(t *testing.T) string {
 	now := time.Now().UTC().Format(time.RFC3339)
 	notification := func(id, status string) string {
@@ -154,9 +157,9 @@ func otherAPIs(t *testing.T) string {
 	})
 }
 
-func TestReconcileOthers(t *testing.T) {
+func TestReconcilePaddleAndGitHub(t *testing.T) {
 	t.Parallel()
-	// The first attempt of evt_503 is answered 503, and so on.
+	// The first attempt gets the status in the event's ID, such as 503 for evt_503.
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) (reply harness.Reply) {
 		if r.Header.Get("Oncegate-Attempt") == "1" {
 			reply.Status, _ = strconv.Atoi(strings.TrimPrefix(r.Header.Get("Oncegate-Event"), "paddle:evt_"))
@@ -169,20 +172,21 @@ func TestReconcileOthers(t *testing.T) {
 	}
 	gate, api := binary.Serve(t, c), otherAPIs(t)
 	reconcile := func(args string) string {
-		return typed(t, filepath.Dir(gate.File), "oncegate reconcile --key-file - --api "+api+" "+args+" <<< rk_live_...")
+		return runScript(t, filepath.Dir(gate.File), "oncegate events reconcile --key-file - --api "+api+" "+args+" <<< rk_live_...")
 	}
-	wantLines(t, reconcile("paddle --apply"), "failed +evt_500", "failed +evt_503", "doubt +evt_replayed")
-	wantLines(t, reconcile("paddle"), "unfinished +evt_500 .*unknown", "unfinished +evt_503 .*released")
+	wantLines(t, reconcile("paddle --apply"), "failed +evt_500", "failed +evt_503", "uncertain +evt_replayed")
+	wantLines(t, reconcile("paddle"), "unfinished +evt_500 .*unknown", "unfinished +evt_503 .*last attempt failed")
 	wantLines(t, reconcile("paddle --apply"), "failed +evt_500 .*503 held", "delivered +evt_503")
-	wantLines(t, reconcile("github --apply --endpoint repos/octo/shop/hooks/7"), "delivered +7/guid-1", "differs +7/guid-2", "doubt +7/guid-3", "doubt +7/guid-4")
-	wantLines(t, reconcile("shopify"), `oncegate: "shopify" can't be reconciled`)
+	wantLines(t, reconcile("github --apply --endpoint repos/octo/shop/hooks/7"), "delivered +7/guid-1", "differs +7/guid-2", "uncertain +7/guid-3", "uncertain +7/guid-4")
+	wantLines(t, reconcile("shopify"), `oncegate: "shopify" cannot be reconciled`)
 	if n := len(app.Requests()); n != 4 {
 		t.Errorf("the app got %d requests, want 4", n)
 	}
 }
 
-// GitHub does not sign its key, so other bytes under that of an unknown claim are refused.
-func TestReconcileUnknownOfGitHub(t *testing.T) {
+// GitHub does not sign the event key, so a different body for an unknown event is rejected
+// until an operator allows it.
+func TestReconcileUnknownGitHubEvent(t *testing.T) {
 	t.Parallel()
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) (reply harness.Reply) {
 		if r.Header.Get("Oncegate-Attempt") == "1" {
@@ -199,9 +203,9 @@ func TestReconcileUnknownOfGitHub(t *testing.T) {
 	}}); a.Result() != "failed" {
 		t.Fatal(a)
 	}
-	dir, reconcile := filepath.Dir(gate.File), "oncegate reconcile github <<< rk_live_... --key-file - --apply --endpoint repos/octo/shop/hooks/7 --api "+otherAPIs(t)
-	wantLines(t, typed(t, dir, reconcile), "differs +7/guid-1 .*claims reopen")
-	wantLines(t, typed(t, dir, "oncegate claims reopen 7/guid-1 --reason looked; "+reconcile), "delivered +7/guid-1")
+	dir, reconcile := filepath.Dir(gate.File), "oncegate events reconcile github <<< rk_live_... --key-file - --apply --endpoint repos/octo/shop/hooks/7 --api "+otherAPIs(t)
+	wantLines(t, runScript(t, dir, reconcile), "differs +7/guid-1 .*events retry --next-delivery")
+	wantLines(t, runScript(t, dir, "oncegate events retry --next-delivery 7/guid-1 --reason checked --yes; "+reconcile), "delivered +7/guid-1")
 }
 
 func TestReconcileStaysOnItsRoute(t *testing.T) {
@@ -215,12 +219,13 @@ func TestReconcileStaysOnItsRoute(t *testing.T) {
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Top: publicShop, Routes: fmt.Sprintf(`
   github: {path: /github, provider: github, secrets: %s, match: {header: X-GitHub-Event, in: [issues]}}
   paddle: {path: /paddle, provider: paddle, secrets: %[1]s, match: {header: Paddle-Version}}`, harness.Secret)})
-	reconcile := "oncegate reconcile <<< rk_live_... --key-file - --apply --api " + otherAPIs(t)
-	wantLines(t, typed(t, filepath.Dir(gate.File), reconcile+" github --endpoint repos/octo/shop/hooks/7"), "differs +7/guid-1 .*match does not take it")
-	wantLines(t, typed(t, filepath.Dir(gate.File), reconcile+" paddle"), "delivered +evt_500")
+	reconcile := "oncegate events reconcile <<< rk_live_... --key-file - --apply --api " + otherAPIs(t)
+	wantLines(t, runScript(t, filepath.Dir(gate.File), reconcile+" github --endpoint repos/octo/shop/hooks/7"), "differs +7/guid-1 .*does not meet the route's match conditions")
+	wantLines(t, runScript(t, filepath.Dir(gate.File), reconcile+" paddle"), "delivered +evt_500")
 }
 
-// The provider takes what is in the inbox for delivered, which is no doubt, and no success.
+// The provider considers inbox events delivered. reconcile must report their real status
+// instead.
 func TestReconcileInbox(t *testing.T) {
 	t.Parallel()
 	app := harness.NewApp(t, testenv.Port(t), func(r *harness.Request) (reply harness.Reply) {
@@ -232,15 +237,15 @@ func TestReconcileInbox(t *testing.T) {
 	events := []stripeEvent{{"evt_200", "invoice.paid", "2024-06-20", 1, 0}}
 	for _, id := range []string{"evt_410", "evt_500", "evt_503"} {
 		events = append(events, stripeEvent{id, "invoice.paid", "2024-06-20", 0, 0})
-		wantLines(t, typed(t, filepath.Dir(gate.File), "oncegate send --event "+id), "1 +200 +accepted")
+		wantLines(t, runScript(t, filepath.Dir(gate.File), "oncegate send --event "+id), "1 +200 +accepted")
 	}
 	api := stripeAPI(t, events)
 	reconcile := func() string {
-		return typed(t, filepath.Dir(gate.File), "oncegate reconcile stripe --apply --include all --key-file - <<< rk_live_... --api "+api)
+		return runScript(t, filepath.Dir(gate.File), "oncegate events reconcile stripe --apply --include all --key-file - <<< rk_live_... --api "+api)
 	}
 	wantLines(t, reconcile(), "delivered +evt_200 .*200 accepted")
 	eventually(t, "each attempt has ended", func() bool { return len(app.Requests()) >= 4 && !strings.Contains(reconcile(), "running") })
-	wantLines(t, reconcile(), "held +evt_410 .*dead", "held +evt_500 .*unknown", "accepted +evt_503", "4 events: 1 done before, 0 delivered now, 2 left", "exit 1")
+	wantLines(t, reconcile(), "held +evt_410 .*dead", "held +evt_500 .*unknown", "pending +evt_503", "4 events: 1 done before, 0 delivered now, 2 left", "exit 1")
 	if n := len(app.Requests()); n != 4 {
 		t.Errorf("the app got %d requests, want 4", n)
 	}

@@ -11,19 +11,19 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A replicaRig is two gates before one shop, with their claims in a PostgreSQL of
-// their own that a test may stop.
-type replicaRig struct {
+// A replicaFixture is two gates in front of one shop. They share a dedicated PostgreSQL
+// server that the test may stop.
+type replicaFixture struct {
 	store *testenv.PostgresServer
 	shop  *harness.Shop
 	a, b  *harness.Gate
 }
 
-// newReplicas says that the shop takes no longer than appLimit: on a busy machine it
-// can be slow.
-func newReplicas(t *testing.T, appLimit time.Duration) *replicaRig {
+// newReplicas starts a replicaFixture. appLimit must allow for a slow shop on a busy
+// machine.
+func newReplicas(t *testing.T, appLimit time.Duration) *replicaFixture {
 	t.Helper()
-	r := &replicaRig{
+	r := &replicaFixture{
 		store: testenv.Postgres(t),
 		shop:  harness.NewShop(t, harness.ShopOptions{Database: harness.OnPostgres(t, servers.Postgres(t))}),
 	}
@@ -35,22 +35,22 @@ func newReplicas(t *testing.T, appLimit time.Duration) *replicaRig {
 	return r
 }
 
-func (r *replicaRig) gates() []*harness.Gate { return []*harness.Gate{r.a, r.b} }
+func (r *replicaFixture) gates() []*harness.Gate { return []*harness.Gate{r.a, r.b} }
 
-// secondRuns adds up what both count.
-func (r *replicaRig) secondRuns(t *testing.T) float64 {
+// secondRuns returns the possible second runs counted by both gates.
+func (r *replicaFixture) secondRuns(t *testing.T) float64 {
 	t.Helper()
 	return r.a.Metric(t, "oncegate_possible_second_runs_total") + r.b.Metric(t, "oncegate_possible_second_runs_total")
 }
 
-// TestReplicasOnce sends every event twenty times in parallel over both.
+// TestReplicasOnce sends twenty concurrent copies of every event, spread over both replicas.
 func TestReplicasOnce(t *testing.T) {
 	const events, copies = 100, 20
 	r := newReplicas(t, time.Minute)
 	work := deliveries(events, copies)
-	answers := whileSending(t, work, r.gates(), func(context.Context) {})
-	first := make(firstAnswers)
-	first.check(t, work, answers)
+	responses := whileSending(t, work, r.gates(), func(context.Context) {})
+	first := make(firstResponses)
+	first.check(t, work, responses)
 	shopRanEachOnce(t, r.shop, events)
 
 	rand.Shuffle(len(work), func(i, j int) { work[i], work[j] = work[j], work[i] })
@@ -58,19 +58,18 @@ func TestReplicasOnce(t *testing.T) {
 	shopRanEachOnce(t, r.shop, events)
 }
 
-// TestReplicasDisturbed breaks things that a good order of work survives
-// without a second run.
-func TestReplicasDisturbed(t *testing.T) {
+// Graceful restarts of the replicas or the store must not cause a second run.
+func TestReplicasGracefulRestarts(t *testing.T) {
 	const events, copies = 80, 5
-	for name, disturb := range map[string]func(*testing.T, *replicaRig, context.Context){
-		"a rolling restart": func(t *testing.T, r *replicaRig, busy context.Context) {
+	for name, disturb := range map[string]func(*testing.T, *replicaFixture, context.Context){
+		"a rolling restart": func(t *testing.T, r *replicaFixture, busy context.Context) {
 			for _, gate := range r.gates() {
 				pause(busy, 400*time.Millisecond)
 				gate.Stop(t)
 				gate.Start(t)
 			}
 		},
-		"the store restarts": func(t *testing.T, r *replicaRig, busy context.Context) {
+		"the store restarts": func(t *testing.T, r *replicaFixture, busy context.Context) {
 			for range 2 {
 				pause(busy, 500*time.Millisecond)
 				r.store.Stop(t)
@@ -81,22 +80,22 @@ func TestReplicasDisturbed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newReplicas(t, time.Minute)
 			work := deliveries(events, copies)
-			answers := whileSending(t, work, r.gates(), func(busy context.Context) { disturb(t, r, busy) })
-			make(firstAnswers).check(t, work, answers)
+			responses := whileSending(t, work, r.gates(), func(busy context.Context) { disturb(t, r, busy) })
+			make(firstResponses).check(t, work, responses)
 			shopRanEachOnce(t, r.shop, events)
 		})
 	}
 }
 
-// TestReplicasBroken breaks a replica in the middle of its attempts. What it
-// had in flight is unknown, so a second run is possible: announced and counted.
-func TestReplicasBroken(t *testing.T) {
+// If a replica crashes or freezes, its running events become unknown and may run again.
+// Every repeat must have a higher attempt number and be counted.
+func TestReplicasKilledOrPaused(t *testing.T) {
 	const events, copies = 80, 5
 	t.Run("one is killed and started again", func(t *testing.T) {
 		r := newReplicas(t, 5*time.Second)
 		var before int
 		work := deliveries(events, copies)
-		answers := whileSending(t, work, r.gates(), func(busy context.Context) {
+		responses := whileSending(t, work, r.gates(), func(busy context.Context) {
 			for range 3 {
 				pause(busy, 500*time.Millisecond)
 				r.a.Kill(t)
@@ -104,25 +103,25 @@ func TestReplicasBroken(t *testing.T) {
 				r.a.Start(t)
 			}
 		})
-		allAccepted(t, work, answers)
-		seconds := everyRunAnnounced(t, r.shop, events, before)
-		if got := r.secondRuns(t); got < float64(seconds) {
-			t.Errorf("%v possible second runs were counted, and %d happened", got, seconds)
+		allAccepted(t, work, responses)
+		secondRuns := checkAttemptNumbers(t, r.shop, events, before)
+		if got := r.secondRuns(t); got < float64(secondRuns) {
+			t.Errorf("%v possible second runs were counted, and %d happened", got, secondRuns)
 		}
 	})
 	t.Run("one is paused past its lease", func(t *testing.T) {
 		r := newReplicas(t, 5*time.Second)
 		work := deliveries(events, copies)
-		answers := whileSending(t, work, r.gates(), func(busy context.Context) {
+		responses := whileSending(t, work, r.gates(), func(busy context.Context) {
 			pause(busy, 500*time.Millisecond)
 			r.b.Pause(t)
-			pause(busy, 8*time.Second) // lease and app limit, and more
+			pause(busy, 8*time.Second) // longer than the lease plus app_limit
 			r.b.Resume(t)
 		})
-		allAccepted(t, work, answers)
-		seconds := everyRunAnnounced(t, r.shop, events, 0)
-		if got := r.secondRuns(t); got < float64(seconds) {
-			t.Errorf("%v possible second runs were counted, and %d happened", got, seconds)
+		allAccepted(t, work, responses)
+		secondRuns := checkAttemptNumbers(t, r.shop, events, 0)
+		if got := r.secondRuns(t); got < float64(secondRuns) {
+			t.Errorf("%v possible second runs were counted, and %d happened", got, secondRuns)
 		}
 	})
 }

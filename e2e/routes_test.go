@@ -11,34 +11,33 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestPathForms holds oncegate to what the real router does: whatever it takes
-// for the webhook's path is verified and claimed, or refused. Nothing reaches
-// the handler past oncegate.
-func TestPathForms(t *testing.T) {
+// Every URL variant that Laravel routes to the webhook handler must be either verified and
+// claimed, or rejected.
+func TestURLVariants(t *testing.T) {
 	shop := harness.NewShop(t, harness.ShopOptions{Work: time.Millisecond})
 
 	t.Run("behind nginx", func(t *testing.T) {
 		gate := binary.Serve(t, harness.Config{Upstream: shop.URL, Routes: harness.StripeRoute})
-		tryPathForms(t, shop, 1000, shop.Addr, gate.Addr())
+		tryURLVariants(t, shop, 1000, shop.Addr, gate.Addr())
 	})
 	t.Run("straight to php-fpm", func(t *testing.T) {
 		fcgi := shop.FastCGI()
 		open := binary.Serve(t, harness.Config{Upstream: fcgi, Routes: route("mode: off")})
 		gate := binary.Serve(t, harness.Config{Upstream: fcgi, Routes: harness.StripeRoute})
-		tryPathForms(t, shop, 2000, open.Addr(), gate.Addr())
+		tryURLVariants(t, shop, 2000, open.Addr(), gate.Addr())
 	})
 }
 
-// tryPathForms sends each form on the open way, to see whether it leads to the
-// handler, and on the guarded way, unsigned and then signed, twice. Events are
-// numbered from first.
-func tryPathForms(t *testing.T, shop *harness.Shop, first int, open, guarded string) {
-	for i, form := range pathForms() {
-		t.Run("B48 "+form, func(t *testing.T) {
+// tryURLVariants sends each variant to the open address to see whether it reaches the
+// handler. It then sends it to the guarded address, once unsigned and twice signed. Event
+// numbers start at first.
+func tryURLVariants(t *testing.T, shop *harness.Shop, first int, open, guarded string) {
+	for i, form := range urlVariants() {
+		t.Run(form, func(t *testing.T) {
 			_, leadsThere := reachesHandler(open, "POST", form)
 			unsigned, reached := reachesHandler(guarded, "POST", form)
 			if reached {
-				t.Fatalf("an unsigned delivery reaches the handler past oncegate: %v", unsigned)
+				t.Fatalf("an unsigned delivery bypassed oncegate: %v", unsigned)
 			}
 			if unsigned.Err != nil || unsigned.Status/100 == 3 {
 				t.Errorf("unsigned: %v", unsigned)
@@ -47,7 +46,7 @@ func tryPathForms(t *testing.T, shop *harness.Shop, first int, open, guarded str
 				return
 			}
 			if unsigned.Status/100 != 4 {
-				t.Errorf("what the router takes for the webhook is not refused unsigned: %v", unsigned)
+				t.Errorf("an unsigned delivery to a variant of the webhook's URL was not rejected: %v", unsigned)
 			}
 			event := harness.NewEvent(first + i)
 			lines := []string{"POST " + form + " HTTP/1.1", "Host: shop.example", "Content-Type: application/json",
@@ -63,24 +62,23 @@ func tryPathForms(t *testing.T, shop *harness.Shop, first int, open, guarded str
 				}
 			}
 			if one.OK() && runs != 1 || !one.OK() && runs != 0 {
-				t.Errorf("the handler ran %d times; the answers were %v, then %v", runs, one, two)
+				t.Errorf("the handler ran %d times; the responses were %v, then %v", runs, one, two)
 			}
 		})
 	}
 }
 
-// TestMethodsOfTheRoute tries the methods, and the ways in which Laravel lets
-// a request pretend to another.
-func TestMethodsOfTheRoute(t *testing.T) {
+// Other HTTP methods and Laravel's method overrides must not bypass the route.
+func TestMethodOverrides(t *testing.T) {
 	shop := harness.NewShop(t, harness.ShopOptions{Work: time.Millisecond})
 	gate := binary.Serve(t, harness.Config{Upstream: shop.URL, Routes: harness.StripeRoute})
 
 	for _, method := range []string{"GET", "HEAD", "OPTIONS", "PUT", "PATCH", "DELETE", "PROPFIND", "post", "Post"} {
 		for _, header := range []string{"X-Nothing: POST", "X-HTTP-Method-Override: POST", "X-HTTP-Method: POST", "X-Method-Override: POST"} {
-			t.Run("B48 "+method+" "+header, func(t *testing.T) {
+			t.Run(method+" "+header, func(t *testing.T) {
 				a, reached := reachesHandler(gate.Addr(), method, harness.WebhookPath+"?_method=POST", header)
 				if reached {
-					t.Fatalf("an unsigned request reaches the handler past oncegate: %v", a)
+					t.Fatalf("an unsigned request bypassed oncegate: %v", a)
 				}
 				if slices.Contains([]string{"PUT", "PATCH", "DELETE"}, method) && a.Status != 405 {
 					t.Errorf("%v, want 405", a)
@@ -90,7 +88,7 @@ func TestMethodsOfTheRoute(t *testing.T) {
 	}
 }
 
-// TestRawTarget sends targets that a cleaner proxy would change.
+// Pass-through requests must keep their exact target, without normalization.
 func TestRawTarget(t *testing.T) {
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{} })
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute})
@@ -99,7 +97,7 @@ func TestRawTarget(t *testing.T) {
 		"/a%2Fb/%2e%2e/c", "//x", "/x//y", "/caf%C3%A9", "/a;b=c", "/WEBHOOKS/stripe", "/x/../y", "/x/./y/..", "/?", "/?a=b&&c;d=%zz", "/a?b?c",
 		"/a%00b", "/+%20", "/a|b", "/~!$&'()*,;=:@", "/%7Euser", "/index.php/other",
 	} {
-		t.Run("B48 "+target, func(t *testing.T) {
+		t.Run(target, func(t *testing.T) {
 			before := len(app.Requests())
 			a := harness.SendRaw(gate.Addr(), []string{"GET " + target + " HTTP/1.1", "Host: shop.example"}, nil)
 			if !a.OK() {
@@ -112,8 +110,8 @@ func TestRawTarget(t *testing.T) {
 	}
 }
 
-// TestOwnHeaders sends headers that only oncegate may set.
-func TestOwnHeaders(t *testing.T) {
+// Clients must not be able to send Oncegate-* headers to the app.
+func TestForgedHeadersAreRemoved(t *testing.T) {
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{} })
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute})
 	event := harness.NewEvent(1)

@@ -9,9 +9,8 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// TestOnceInEachStore is TestOnce with two replicas on each store that is a
-// server: every event twenty times in parallel, later shuffled, and once more
-// after both were started anew, so that nothing but the store can know.
+// TestOnceInEachStore is like TestOnce, with two replicas on each database server. The final
+// round follows a restart of both, so the replays must come from the store.
 func TestOnceInEachStore(t *testing.T) {
 	const events, copies = 100, 20
 	for name, store := range map[string]func(*testing.T) string{
@@ -26,23 +25,23 @@ func TestOnceInEachStore(t *testing.T) {
 				Top: fmt.Sprintf("namespace: shop\nstore: {url: %q}\n", store(t)),
 			}
 			gates := []*harness.Gate{binary.Serve(t, c), binary.Serve(t, c)}
-			send := func(work []harness.Event) []harness.Answer {
+			send := func(work []harness.Event) []harness.Response {
 				return whileSending(t, work, gates, func(context.Context) {})
 			}
-			answers := make(firstAnswers)
+			responses := make(firstResponses)
 			work := deliveries(events, copies)
-			answers.check(t, work, send(work))
+			responses.check(t, work, send(work))
 			shopRanEachOnce(t, shop, events)
 
 			shuffled := deliveries(events, 3)
 			rand.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
-			answers.check(t, shuffled, send(shuffled))
+			responses.check(t, shuffled, send(shuffled))
 
 			for _, gate := range gates {
 				gate.Stop(t)
 				gate.Start(t)
 			}
-			answers.check(t, shuffled, send(shuffled))
+			responses.check(t, shuffled, send(shuffled))
 			var replays float64
 			for _, gate := range gates {
 				replays += gate.Metric(t, "oncegate_deliveries_total", "route=stripe", "result=replay")

@@ -18,7 +18,7 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// passThrough starts a gate before a handler, with the webhook's route beside.
+// passThrough starts a gate with the Stripe route in front of handler.
 func passThrough(t *testing.T, handler http.HandlerFunc) *harness.Gate {
 	t.Helper()
 	app := httptest.NewServer(handler)
@@ -26,7 +26,7 @@ func passThrough(t *testing.T, handler http.HandlerFunc) *harness.Gate {
 	return binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute})
 }
 
-// TestHugeBodies sends two gigabytes each way, on a path that is no route.
+// TestHugeBodies passes 2 GiB through in each direction and checks that it is streamed.
 func TestHugeBodies(t *testing.T) {
 	const size = 2 << 30
 	gate := passThrough(t, func(w http.ResponseWriter, r *http.Request) {
@@ -37,7 +37,7 @@ func TestHugeBodies(t *testing.T) {
 		}
 		w.Header().Set("Received", fmt.Sprintf("%d %x", n, sum.Sum(nil)))
 		w.Header().Set("Content-Length", strconv.Itoa(size))
-		_, _ = io.Copy(w, pattern(size)) // the client counts
+		_, _ = io.Copy(w, pattern(size)) // the client checks the length
 	})
 	want, got := sha256.New(), sha256.New()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, gate.URL+"/upload", io.TeeReader(pattern(size), want))
@@ -57,13 +57,13 @@ func TestHugeBodies(t *testing.T) {
 		t.Errorf("the client received %d bytes, %v", n, err)
 	}
 	if peak := peakMemory(t, gate.Pid()); peak > 128<<20 {
-		t.Errorf("oncegate needed %d MiB for it", peak>>20)
+		t.Errorf("oncegate used %d MiB, want at most 128", peak>>20)
 	}
 }
 
 func sumOf(h hash.Hash) []byte { return h.Sum(nil) }
 
-// pattern reads as size bytes that repeat only after a while.
+// pattern returns a reader of size bytes of deterministic data.
 func pattern(size int64) io.Reader {
 	block := make([]byte, 1<<20)
 	for i := range block {
@@ -99,11 +99,11 @@ func peakMemory(t *testing.T, pid int) int {
 			return kilobytes << 10
 		}
 	}
-	t.Fatal("the kernel tells no VmHWM")
+	t.Fatal("no VmHWM in /proc/PID/status")
 	return 0
 }
 
-// TestServerSentEvents wants each event before the next is made.
+// Each server-sent event must reach the client before the app writes the next one.
 func TestServerSentEvents(t *testing.T) {
 	next := make(chan struct{})
 	gate := passThrough(t, func(w http.ResponseWriter, r *http.Request) {
@@ -145,8 +145,7 @@ func TestServerSentEvents(t *testing.T) {
 	}
 }
 
-// TestTrailersAndEarlyHints sends trailers both ways and an answer before the
-// answer.
+// Request trailers, response trailers and 103 Early Hints must pass through.
 func TestTrailersAndEarlyHints(t *testing.T) {
 	gate := passThrough(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Link", "</app.css>; rel=preload")
@@ -158,7 +157,7 @@ func TestTrailersAndEarlyHints(t *testing.T) {
 		w.Header().Set("Trailer", "Checksum")
 		w.WriteHeader(http.StatusOK)
 		fmt.Fprintf(w, "%s and trailer %s", body, r.Trailer.Get("Sent-Checksum"))
-		w.Header().Set("Checksum", "of the answer")
+		w.Header().Set("Checksum", "of the response")
 	})
 	var hints []string
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{
@@ -181,10 +180,10 @@ func TestTrailersAndEarlyHints(t *testing.T) {
 	if err != nil || string(body) != "body and trailer of the request" {
 		t.Errorf("%q, %v", body, err)
 	}
-	if got := response.Trailer.Get("Checksum"); got != "of the answer" {
-		t.Errorf("the answer's trailer is %q", got)
+	if got := response.Trailer.Get("Checksum"); got != "of the response" {
+		t.Errorf("response trailer = %q", got)
 	}
 	if len(hints) != 1 || hints[0] != "103 </app.css>; rel=preload" {
-		t.Errorf("1xx answers: %q", hints)
+		t.Errorf("1xx responses: %q", hints)
 	}
 }

@@ -10,16 +10,16 @@ import (
 	"oncegate/e2e/vps"
 )
 
-func succeeds(t *testing.T, m *vps.Machine, script string) {
+func retryUntilSuccess(t *testing.T, m *vps.Machine, script string) {
 	t.Helper()
 	eventually(t, script, func() bool { _, err := m.Try(t, script); return err == nil })
 }
 
-// followOtherApps does what docs/guides/other-apps.md says in front of each kind of app, and
-// what the README says in front of the last.
+// followOtherApps runs the commands in docs/guides/other-apps.md for each kind of app, and
+// then the README's commands for the last one.
 func followOtherApps(t *testing.T, dist string) {
 	m := vps.Boot(t)
-	put(t, m, dist, "*.deb")
+	upload(t, m, dist, "*.deb")
 	apps := t.TempDir()
 	bash(t, "frameworks", `cp -r rails django express "$1"; cd "$1/express"; npm ci --ignore-scripts --no-audit --no-fund
 command -v node > node-path; cp -r "$1"/* "$2"`, apps, m.Path("/srv"))
@@ -31,57 +31,65 @@ location / { include proxy_params; proxy_pass http://127.0.0.1:8000; } }`)
 	m.Run(t, "echo 127.0.0.1 shop.example >> /etc/hosts; cd /etc/nginx/sites-enabled; rm *; ln -s "+shopSite+"; systemctl start nginx")
 	page := readGuide(t, "../docs/guides/other-apps.md")
 	m.Run(t, "dpkg -i oncegate_*.deb\n"+strings.ReplaceAll(page[0].script, "whsec_...", harness.Secret))
-	succeeds(t, m, "oncegate healthcheck")
-	m.Run(t, page[2].script+"systemctl restart nginx") // which, unlike a reload, is over when it returns
+	retryUntilSuccess(t, m, "oncegate healthcheck")
+	m.Run(t, page[2].script+"systemctl restart nginx") // unlike reload, restart is synchronous
 	for _, app := range []struct{ name, command string }{
 		{"rails", "rackup --env production --host 127.0.0.1 --port 8000"},
 		{"django", "python3 shop.py runserver --noreload 8000"},
-		{"express", `"$(cat node-path)" shop.js`}, // last: the README sends to 127.0.0.1, a host that this Django refuses
+		// Express goes last, because the README uses the host 127.0.0.1, which the Django app
+		// rejects.
+		{"express", `"$(cat node-path)" shop.js`},
 	} {
 		t.Run(app.name, func(t *testing.T) {
 			m.Run(t, "systemctl stop 'app-*'; : > /srv/ledger; cd /srv/"+app.name+"; systemd-run --same-dir --unit app-"+app.name+" "+app.command)
 			m.Run(t, "until curl -so /dev/null http://127.0.0.1:8000; do systemctl is-active --quiet app-"+app.name+"; sleep 0.2; done")
-			wantTexts(t, m.Run(t, page[1].script+page[3].script), "fresh", "replay", "answered by oncegate")
+			wantTexts(t, m.Run(t, page[1].script+page[3].script), "fresh", "replay", "reached oncegate")
 			if ledger := m.Run(t, "cat /srv/ledger"); !regexp.MustCompile(`^evt_\w+\n$`).MatchString(ledger) {
 				t.Errorf("the handler ran for %q", ledger)
 			}
 		})
 	}
 	m.Run(t, page[4].script)
-	succeeds(t, m, "curl -f --json {} https://shop.example/stripe/webhook")
+	retryUntilSuccess(t, m, "curl -f --json {} https://shop.example/stripe/webhook")
 	m.Run(t, "systemctl stop nginx; dpkg -i oncegate_*.deb")
 	t.Run("README", func(t *testing.T) { followReadme(t, m) })
 }
 
-// followReadme runs the README's commands, with the released binary for the one that Go
-// would build. Its first is that of docs/guides/laravel.md.
+// followReadme runs the README's commands, using the released binary instead of building
+// one. It skips the block that followInit covers.
 func followReadme(t *testing.T, m *vps.Machine) {
 	text, err := os.ReadFile("../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	// This test is itself part of "make test", so it skips that command.
-	here := strings.NewReplacer("make test", "true", "go run ./cmd/", "", "go build -o oncegate ./cmd/oncegate", "ln -s /usr/bin/oncegate", "whsec_...", harness.Secret)
-	const secret = "export STRIPE_WEBHOOK_SECRET=" + harness.Secret + "\n"
-	for _, block := range regexp.MustCompile("(?ms)^```(sh|yaml)\n(.*?)^```").FindAllStringSubmatch(here.Replace(string(text)), -1) {
+	adapt := strings.NewReplacer(
+		"make test", "true", // this test is itself part of "make test"
+		"go run ./cmd/", "",
+		"go build -o oncegate ./cmd/oncegate", "ln -s /usr/bin/oncegate",
+		"path: /webhook", "path: /stripe/webhook", // the test app's only route
+	)
+	m.Run(t, "mkdir -p /run/secrets/oncegate; echo "+harness.Secret+" > /run/secrets/oncegate/stripe")
+	sent := false
+	for _, block := range regexp.MustCompile("(?ms)^```(sh|yaml)\n(.*?)^```").FindAllStringSubmatch(adapt.Replace(string(text)), -1) {
 		switch script := block[2]; {
 		case script == readGuide(t, "../docs/guides/laravel.md")[0].script:
+		case strings.HasPrefix(script, "# kustomization.yaml"):
+			// The Kubernetes guide's tests build the same overlay.
 		case block[1] == "yaml":
 			m.Write(t, "/root/oncegate.yaml", script)
-			m.Run(t, secret+"./oncegate check")
-		case strings.Contains(script, " serve "):
+			m.Run(t, "BILLING_SECRET="+harness.Secret+" oncegate check")
+		case strings.Contains(script, "oncegate serve"):
 			m.Write(t, "/root/terminal", script)
 			m.Run(t, "systemd-run --same-dir --setenv=HOME=/root bash -e terminal")
-			succeeds(t, m, "oncegate healthcheck")
-		case strings.Contains(script, " send "):
-			wantTexts(t, m.Run(t, secret+script), "fresh", "replay")
-		case strings.Contains(script, " claims done "):
-			// The event that the page speaks of: its app has answered 500.
-			m.Write(t, "/etc/nginx/sites-enabled/default", "server { listen 8000; return 500; }")
-			refuses(t, m, secret+"systemctl stop 'app-*'; systemctl start nginx; oncegate send --event evt_1NxV", "500")
-			fallthrough
+			retryUntilSuccess(t, m, "oncegate healthcheck")
+		case strings.Contains(script, "oncegate send"):
+			wantTexts(t, m.Run(t, script), "fresh", "replay", "in_42/paid")
+			sent = true
 		default:
-			m.Run(t, secret+script)
+			m.Run(t, script)
 		}
+	}
+	if !sent {
+		t.Error("the README has no example that sends an event")
 	}
 }

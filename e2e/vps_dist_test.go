@@ -21,8 +21,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// dist copies a tree to a place of its own, prepares it, runs `make dist` there,
-// and returns the folder that holds what it built.
+// dist copies the source tree to a temporary directory, runs the prepare scripts and `make
+// dist` there, and returns the output directory.
 func dist(t *testing.T, from, version string, settings []string, prepare ...string) string {
 	t.Helper()
 	root, err := filepath.Abs("..")
@@ -31,7 +31,7 @@ func dist(t *testing.T, from, version string, settings []string, prepare ...stri
 	}
 	tree := testenv.Dir(t)
 	copyTree(t, from, tree)
-	// What writes the SBOM is built once for all trees.
+	// Build the SBOM generator once and share it between trees.
 	run(t, exec.Command("make", "-C", root, "bin/tools/.sbom"))
 	run(t, exec.Command("install", "-D", "-t", tree+"/bin/tools", root+"/bin/tools/cyclonedx-gomod"))
 	run(t, exec.Command("touch", tree+"/bin/tools/.sbom"))
@@ -42,7 +42,7 @@ func dist(t *testing.T, from, version string, settings []string, prepare ...stri
 	}
 	cmd := exec.Command("make", "dist")
 	cmd.Dir = tree
-	// As Go does where nobody told it otherwise.
+	// Restore Go's default for -buildvcs, in case the environment overrides it.
 	cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=auto", "VERSION=v"+version, "SOURCE_DATE_EPOCH=1700000000", "MAKEFLAGS=")
 	cmd.Env = append(cmd.Env, settings...)
 	run(t, cmd)
@@ -56,7 +56,7 @@ func run(t *testing.T, cmd *exec.Cmd) {
 	}
 }
 
-// copyTree copies the sources, and neither history nor what was built.
+// copyTree copies the source tree without .git and build output.
 func copyTree(t *testing.T, from, to string) {
 	t.Helper()
 	err := filepath.WalkDir(from, func(path string, e fs.DirEntry, err error) error {
@@ -93,8 +93,8 @@ func copyTree(t *testing.T, from, to string) {
 	}
 }
 
-// checkDist looks at all that `make dist` has built, and builds it again in another
-// place.
+// checkDist checks the output of `make dist`, and that a build in another directory
+// reproduces it.
 func checkDist(t *testing.T, dir string) {
 	for arch, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
 		if arch != runtime.GOARCH && !*wholeRelease {
@@ -107,16 +107,16 @@ func checkDist(t *testing.T, dir string) {
 			}
 			defer f.Close()
 			if f.Machine != machine {
-				t.Errorf("it is for %v", f.Machine)
+				t.Errorf("the binary is for %v", f.Machine)
 			}
 			for _, p := range f.Progs {
 				if p.Type == elf.PT_INTERP || p.Type == elf.PT_DYNAMIC {
-					t.Errorf("it is linked dynamically: %v", p.Type)
+					t.Errorf("the binary is dynamically linked: %v", p.Type)
 				}
 			}
 		})
 		t.Run("SBOM for "+arch, func(t *testing.T) { checkSBOM(t, dir, arch) })
-		t.Run("U10 image for "+arch, func(t *testing.T) { checkImage(t, dir, arch) })
+		t.Run("image for "+arch, func(t *testing.T) { checkImage(t, dir, arch) })
 		t.Run("package for "+arch, func(t *testing.T) {
 			out, err := exec.Command("dpkg-deb", "--field", dir+"/oncegate_1.0.0_"+arch+".deb", "Package", "Version", "Architecture").CombinedOutput()
 			if want := "Package: oncegate\nVersion: 1.0.0\nArchitecture: " + arch + "\n"; err != nil || string(out) != want {
@@ -125,18 +125,18 @@ func checkDist(t *testing.T, dir string) {
 		})
 	}
 	t.Run("version", func(t *testing.T) {
-		out, err := exec.Command(dir+"/oncegate-linux-"+runtime.GOARCH, "version").CombinedOutput()
+		out, err := exec.Command(dir+"/oncegate-linux-"+runtime.GOARCH, "--version").CombinedOutput()
 		if err != nil || !strings.HasPrefix(string(out), "oncegate 1.0.0 ") {
 			t.Errorf("%v, %s", err, out)
 		}
 	})
 	if *wholeRelease {
-		t.Run("other machines", func(t *testing.T) { checkOtherMachines(t, dir) })
+		t.Run("other platforms", func(t *testing.T) { checkOtherPlatforms(t, dir) })
 	}
-	t.Run("U10 the package's pages", func(t *testing.T) { checkPages(t, dir) })
-	t.Run("checksums of all", func(t *testing.T) { checkSums(t, dir) })
-	t.Run("the same bytes in another place", func(t *testing.T) {
-		// One that was cloned, not unpacked.
+	t.Run("packaged documentation", func(t *testing.T) { checkPackagedDocs(t, dir) })
+	t.Run("checksums", func(t *testing.T) { checkSums(t, dir) })
+	t.Run("reproducible build", func(t *testing.T) {
+		// Build from a git repository this time, which must not change the output.
 		const clone = "chown $(id -u) . && git init -q && git add -A && git -c user.name=x -c user.email=x@shop.example commit -q -m x"
 		again, err := os.ReadFile(dist(t, filepath.Dir(dir), "1.0.0", append(unsignedRelease(), "IMAGES=no"), clone) + "/SHA256SUMS")
 		if err != nil {
@@ -154,7 +154,7 @@ func checkDist(t *testing.T, dir string) {
 	})
 }
 
-// checkSBOM holds the list of parts to what the toolchain wrote into the binary.
+// checkSBOM compares the SBOM with the module list embedded in the binary.
 func checkSBOM(t *testing.T, dir, arch string) {
 	name := dir + "/oncegate-linux-" + arch
 	info, err := buildinfo.ReadFile(name)
@@ -173,7 +173,7 @@ func checkSBOM(t *testing.T, dir, arch string) {
 		t.Fatal(err)
 	}
 	if sbom.BOMFormat != "CycloneDX" {
-		t.Errorf("it is %q", sbom.BOMFormat)
+		t.Errorf("SBOM format = %q, want CycloneDX", sbom.BOMFormat)
 	}
 	listed := map[string]string{}
 	for _, c := range sbom.Components {
@@ -189,7 +189,7 @@ func checkSBOM(t *testing.T, dir, arch string) {
 	}
 }
 
-// checkSums sees that every file is listed with the sum that it has.
+// checkSums checks that SHA256SUMS has the correct checksum for every file.
 func checkSums(t *testing.T, dir string) {
 	data, err := os.ReadFile(dir + "/SHA256SUMS")
 	if err != nil {
@@ -203,7 +203,7 @@ func checkSums(t *testing.T, dir string) {
 			t.Fatal(err)
 		}
 		if sum := sha256.Sum256(content); hex.EncodeToString(sum[:]) != want {
-			t.Errorf("%s has another sum", name)
+			t.Errorf("%s has the wrong checksum", name)
 		}
 		listed = append(listed, name)
 	}
@@ -213,7 +213,7 @@ func checkSums(t *testing.T, dir string) {
 	}
 	for _, e := range entries {
 		if e.Name() != "SHA256SUMS" && !slices.Contains(listed, e.Name()) {
-			t.Errorf("%s has no sum", e.Name())
+			t.Errorf("%s has no checksum", e.Name())
 		}
 	}
 }

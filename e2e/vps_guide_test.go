@@ -12,13 +12,13 @@ import (
 
 const guideFile = "../docs/guides/manual-setup.md"
 
-// A command block of the guide, as it stands there.
+// A guideBlock is a shell code block from a guide, with its section heading.
 type guideBlock struct {
 	section string
 	script  string
 }
 
-// readGuide returns the guide's blocks of commands in their order.
+// readGuide returns a guide's shell code blocks in order.
 func readGuide(t *testing.T, file string) (blocks []guideBlock) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -36,7 +36,7 @@ func readGuide(t *testing.T, file string) (blocks []guideBlock) {
 			within = true
 			blocks = append(blocks, guideBlock{section: section})
 		case strings.HasPrefix(line, "```"):
-			t.Fatalf("the guide has a block that is not tried: %s", line)
+			t.Fatalf("the guide has a code block that this test cannot run: %s", line)
 		case strings.HasPrefix(line, "## "):
 			section = strings.TrimSpace(line[3:])
 		}
@@ -44,30 +44,31 @@ func readGuide(t *testing.T, file string) (blocks []guideBlock) {
 	return blocks
 }
 
-// followGuide does what docs/guides/manual-setup.md says, command by command as they are
-// written, and looks after each block at what the shop has come to.
+// followGuide runs the commands in docs/guides/manual-setup.md and checks the shop's
+// behaviour after each block.
 func followGuide(t *testing.T, dist string) {
 	s := newVPSShop(t)
-	put(t, s.Machine, dist, "*.deb")
-	put(t, s.Machine, dist, "SHA256SUMS")
-	follow(t, s.Machine, guideFile, s.looks(t))
+	upload(t, s.Machine, dist, "*.deb")
+	upload(t, s.Machine, dist, "SHA256SUMS")
+	follow(t, s.Machine, guideFile, s.guideChecks(t))
 }
 
-// follow runs a page's commands, and after the n-th block of a section its function.
+// follow runs a guide's code blocks. After each one, it calls the section's check with the
+// block's index in that section.
 func follow(t *testing.T, m *vps.Machine, file string, seen map[string]func(t *testing.T, n int)) {
 	counts := map[string]int{}
 	for _, b := range readGuide(t, file) {
 		n := counts[b.section]
 		counts[b.section]++
-		// In a subtest, so that its name says where in the guide it went wrong; what
-		// follows has no sense then.
+		// The subtest's name identifies the block. Stop at the first failure, because later
+		// blocks depend on it.
 		if !t.Run(fmt.Sprintf("%s, block %d", b.section, n+1), func(t *testing.T) {
 			t.Logf("%s\n%s", b.script, m.Run(t, b.script))
-			look, ok := seen[b.section]
+			check, ok := seen[b.section]
 			if !ok {
-				t.Fatal("the test does not know what this section leads to")
+				t.Fatal("this section has no check; add one to the test")
 			}
-			look(t, n)
+			check(t, n)
 		}) {
 			return
 		}
@@ -79,93 +80,93 @@ func follow(t *testing.T, m *vps.Machine, file string, seen map[string]func(t *t
 	}
 }
 
-// wayPastAndBack looks after each block of the guide's section on trouble.
-func (s *vpsRig) wayPastAndBack() func(t *testing.T, n int) {
-	var old string // workers of nginx
+// checkBypassAndRestore returns the check for the guide's troubleshooting section.
+func (s *vpsFixture) checkBypassAndRestore() func(t *testing.T, n int) {
+	var old string // process IDs of nginx's workers
 	return func(t *testing.T, n int) {
 		switch n {
 		case 0:
 			s.waitMode(t, "off")
-			s.twice(t, "", "", 2)
+			s.deliverTwice(t, "", "", 2)
 			old = s.workers(t)
 		case 1:
 			s.waitWorkers(t, old)
 			s.Run(t, "systemctl stop oncegate")
-			s.twice(t, "", "", 2)
+			s.deliverTwice(t, "", "", 2)
 		case 2:
 			s.waitNginx(t, true)
-			s.twice(t, "fresh", "replay", 1)
-			s.stopped(t)
+			s.deliverTwice(t, "fresh", "replay", 1)
+			s.checkWhileStopped(t)
 		}
 	}
 }
 
-// looks are how the shop is looked at after each block of a section of the guide.
-func (s *vpsRig) looks(t *testing.T) map[string]func(t *testing.T, n int) {
+// guideChecks returns the check for each section of the guide.
+func (s *vpsFixture) guideChecks(t *testing.T) map[string]func(t *testing.T, n int) {
 	original := s.Run(t, "cat "+shopSite)
 	return map[string]func(t *testing.T, n int){
-		"1. Install": func(t *testing.T, _ int) { s.twice(t, "", "", 2) },
-		"2. See it happen, on staging": func(t *testing.T, _ int) {
+		"1. Install": func(t *testing.T, _ int) { s.deliverTwice(t, "", "", 2) },
+		"2. Reproduce a duplicate on staging": func(t *testing.T, _ int) {
 			if got := s.payments(t, "staging", ""); got != 2 {
 				t.Errorf("staging has made %d payments, want 2", got)
 			}
 		},
 		"3. Configure": func(t *testing.T, n int) {
 			if n == 2 {
-				s.keepsSecrets(t)
+				s.checkSecrets(t)
 				wantTexts(t, s.Run(t, "systemctl show -p After -p TimeoutStopUSec oncegate"), "nginx.service", "-fpm.service", "=1min 50s")
-				s.twice(t, "", "", 2)
+				s.deliverTwice(t, "", "", 2)
 			}
 		},
-		"4. Send the webhooks through it": func(t *testing.T, n int) {
+		"4. Route webhooks through oncegate": func(t *testing.T, n int) {
 			if n == 1 {
 				s.waitNginx(t, true)
-				s.twice(t, "observed", "observed", 2)
+				s.deliverTwice(t, "observed", "observed", 2)
 			}
 		},
-		"5. The first day: observe": func(t *testing.T, n int) {
+		"5. Observe for a day": func(t *testing.T, n int) {
 			if n == 1 {
-				s.counted(t)
+				s.checkMetrics(t)
 			}
 		},
-		"6. Then enforce": func(t *testing.T, n int) {
+		"6. Enforce": func(t *testing.T, n int) {
 			switch n {
 			case 0:
 				s.waitMode(t, "enforce")
-				s.twice(t, "fresh", "replay", 1)
+				s.deliverTwice(t, "fresh", "replay", 1)
 			case 1:
-				s.tryPathForms(t)
-				s.brokenWhileWorking(t)
+				s.tryURLVariants(t)
+				s.killDuringAttempt(t)
 				s.badReload(t)
 			}
 		},
-		"When something is wrong": s.wayPastAndBack(),
-		"Without the second server: straight to PHP-FPM": func(t *testing.T, _ int) {
+		"Turn oncegate off in an emergency": s.checkBypassAndRestore(),
+		"Connect directly to PHP-FPM": func(t *testing.T, _ int) {
 			s.waitNginx(t, true)
-			s.twice(t, "fresh", "replay", 1)
-			s.tryPathForms(t)
+			s.deliverTwice(t, "fresh", "replay", 1)
+			s.tryURLVariants(t)
 			s.overTCP(t)
 		},
-		"Taking it out again": func(t *testing.T, _ int) {
+		"Uninstall": func(t *testing.T, _ int) {
 			s.waitNginx(t, false)
-			s.twice(t, "", "", 2)
+			s.deliverTwice(t, "", "", 2)
 			if now := s.Run(t, "cat "+shopSite); now != original {
-				t.Errorf("the site's file is not as it was:\n%s", now)
+				t.Errorf("the nginx site file was not restored:\n%s", now)
 			}
 			s.Run(t, "! test -e /etc/oncegate && ! test -e /var/lib/oncegate && ! test -e /usr/bin/oncegate && ! systemctl cat oncegate")
 		},
 	}
 }
 
-// keepsSecrets sees that the secrets of the .env are in no log, and that nobody
-// else can read what oncegate was given.
-func (s *vpsRig) keepsSecrets(t *testing.T) {
+// checkSecrets checks that the secrets in .env are not logged and that other users cannot
+// read them.
+func (s *vpsFixture) checkSecrets(t *testing.T) {
 	t.Helper()
-	succeeds(t, s.Machine, "journalctl -u oncegate | grep 'listening on 127.0.0.1:8080'")
+	retryUntilSuccess(t, s.Machine, "journalctl -u oncegate | grep 'listening on 127.0.0.1:8080'")
 	log := s.Run(t, "journalctl -u oncegate --no-pager -o cat")
 	for _, secret := range []string{harness.Secret, "p@ss/w#rd"} {
 		if strings.Contains(log, secret) {
-			t.Errorf("the log holds a secret")
+			t.Errorf("the log contains a secret")
 		}
 	}
 	if out, err := s.Try(t, "runuser -u nobody -- cat /etc/oncegate/env /run/credentials/oncegate.service/env"); err == nil {
@@ -173,8 +174,8 @@ func (s *vpsRig) keepsSecrets(t *testing.T) {
 	}
 }
 
-// counted sees that the first day's duplicates were counted.
-func (s *vpsRig) counted(t *testing.T) {
+// checkMetrics checks that observe mode counted the deliveries and duplicates.
+func (s *vpsFixture) checkMetrics(t *testing.T) {
 	t.Helper()
 	metrics := s.Run(t, "curl -s http://127.0.0.1:9180/metrics")
 	for _, line := range []string{`oncegate_deliveries_total{`, `oncegate_duplicates_total{`} {
@@ -190,112 +191,112 @@ func (s *vpsRig) counted(t *testing.T) {
 	}
 }
 
-// waitNginx waits until nginx's old workers are gone, and deliveries go through
-// oncegate or don't.
-func (s *vpsRig) waitNginx(t *testing.T, through bool) {
+// waitNginx waits until nginx has reloaded. through specifies whether deliveries should then
+// pass through oncegate.
+func (s *vpsFixture) waitNginx(t *testing.T, through bool) {
 	t.Helper()
 	defer s.waitReload(t)
-	eventually(t, "nginx goes by its new configuration", func() bool {
+	eventually(t, "nginx uses its new configuration", func() bool {
 		a := s.sender.Send(t.Context(), "https://shop.example"+harness.WebhookPath, harness.Delivery{Body: []byte("{}")})
-		// A 502 is an old worker's that finds no oncegate, or PHP-FPM is reloading.
+		// A 502 means that an old worker cannot reach oncegate, or that PHP-FPM is
+		// reloading.
 		return a.Status != 0 && a.Status != 502 && (a.Result() != "") == through
 	})
 }
 
-// waitReload waits for the end of a reload that has begun: at first old workers take
-// requests beside the new ones, and don't say yet that they are to go.
-func (s *vpsRig) waitReload(t *testing.T) {
+// waitReload waits until nginx has a single worker again. During a reload, the old and new
+// workers both accept requests.
+func (s *vpsFixture) waitReload(t *testing.T) {
 	t.Helper()
-	succeeds(t, s.Machine, "test $(pgrep -c --parent $(cat /run/nginx.pid)) = 1")
+	retryUntilSuccess(t, s.Machine, "test $(pgrep -c --parent $(cat /run/nginx.pid)) = 1")
 }
 
-// waitWorkers waits until the workers of nginx that there were are gone: nginx reloads
-// after its command has returned, and with mode off no answer tells which way it came.
-func (s *vpsRig) waitWorkers(t *testing.T, old string) {
+// waitWorkers waits for the given nginx workers to exit. It replaces waitNginx in mode off,
+// where responses do not show whether they passed through oncegate.
+func (s *vpsFixture) waitWorkers(t *testing.T, old string) {
 	t.Helper()
-	eventually(t, "nginx goes by its new configuration", func() bool {
+	eventually(t, "nginx uses its new configuration", func() bool {
 		return s.Run(t, "for pid in "+old+"; do test ! -e /proc/$pid || echo $pid; done") == ""
 	})
 }
 
-// workers are nginx's workers.
-func (s *vpsRig) workers(t *testing.T) string {
+// workers returns the process IDs of nginx's workers, separated by spaces.
+func (s *vpsFixture) workers(t *testing.T) string {
 	t.Helper()
 	return strings.Join(strings.Fields(s.Run(t, "pgrep -f '[n]ginx: worker'")), " ")
 }
 
-// waitMode waits until a reload has taken a mode over: the command returns when
-// oncegate has been told.
-func (s *vpsRig) waitMode(t *testing.T, mode string) {
+// waitMode waits until oncegate logs a reload with the given mode. `systemctl reload`
+// returns before that.
+func (s *vpsFixture) waitMode(t *testing.T, mode string) {
 	t.Helper()
-	eventually(t, "the log says that the mode is "+mode, func() bool {
-		out := s.Run(t, "journalctl -u oncegate --no-pager -o cat | grep 'was reloaded' | tail -n 1 || true")
+	eventually(t, "the log shows the mode "+mode, func() bool {
+		out := s.Run(t, "journalctl -u oncegate --no-pager -o cat | grep 'configuration reloaded' | tail -n 1 || true")
 		return strings.Contains(out, "stripe "+mode+" ")
 	})
 }
 
-// tryPathForms sends an unsigned delivery in every form of the path, to the shop
-// by the guide's nginx and to staging by one without oncegate: what leads to the
-// handler there must not lead to it here.
-func (s *vpsRig) tryPathForms(t *testing.T) {
+// tryURLVariants sends an unsigned delivery to every URL variant. If a variant reaches the
+// handler on the unprotected staging site, oncegate must reject it on the shop.
+func (s *vpsFixture) tryURLVariants(t *testing.T) {
 	t.Helper()
-	send := func(host, form string) harness.Answer {
+	send := func(host, form string) harness.Response {
 		lines := []string{"POST " + form + " HTTP/1.1", "Host: " + host, "Content-Type: application/json"}
 		return harness.SendRawOver(t.Context(), s.Dial, "127.0.0.1:80", lines, harness.NewEvent(1).Body)
 	}
 	leads := 0
-	for _, form := range pathForms() {
+	for _, form := range urlVariants() {
 		open, guarded := send("staging.shop.example", form), send("shop.example", form)
-		if strings.Contains(string(guarded.Body), handlerRefused) {
-			t.Errorf("%q leads to the handler past oncegate: %v", form, guarded)
+		if strings.Contains(string(guarded.Body), handlerRejection) {
+			t.Errorf("%q bypasses oncegate: %v", form, guarded)
 		}
-		if !strings.Contains(string(open.Body), handlerRefused) {
+		if !strings.Contains(string(open.Body), handlerRejection) {
 			continue
 		}
 		leads++
 		if guarded.Result() != "unverified" || guarded.Status != 401 {
-			t.Errorf("%q leads to the handler, and is not refused by oncegate: %v", form, guarded)
+			t.Errorf("%q routes to the handler but oncegate did not reject it: %v", form, guarded)
 		}
 	}
 	if leads < 10 {
-		t.Errorf("only %d forms lead to the handler without oncegate: this proves little", leads)
+		t.Errorf("control failed: only %d variants reach the handler without oncegate", leads)
 	}
 }
 
-// brokenWhileWorking kills oncegate while the shop works on an event. nginx must
-// not send the event another way.
-func (s *vpsRig) brokenWhileWorking(t *testing.T) {
+// killDuringAttempt kills oncegate while the shop is processing an event. nginx must not
+// resend the event directly to the app.
+func (s *vpsFixture) killDuringAttempt(t *testing.T) {
 	t.Helper()
 	e := s.event()
 	const dotenv = " /home/forge/shop/.env"
 	s.Run(t, "echo SHOP_WORK_MS=600000 >>"+dotenv) // until PHP-FPM is restarted
 	defer s.Run(t, "sed -i '$d'"+dotenv+"; systemctl restart 'php*-fpm.service'")
-	answers := make(chan harness.Answer, 1)
-	go func() { answers <- s.deliver(t, e) }()
+	responses := make(chan harness.Response, 1)
+	go func() { responses <- s.deliver(t, e) }()
 	eventually(t, "the shop works on the event", func() bool { return s.payments(t, "shop", e.ID) > 0 })
 	s.Run(t, "systemctl kill --signal=SIGKILL oncegate")
-	if a := <-answers; a.Status != 502 {
-		t.Errorf("a delivery whose attempt broke was answered %v, want nginx's 502", a)
+	if a := <-responses; a.Status != 502 {
+		t.Errorf("interrupted delivery got %v, want nginx's 502", a)
 	}
 	eventually(t, "systemd has started oncegate again", func() bool {
 		_, err := s.Try(t, "oncegate healthcheck")
 		return err == nil
 	})
 	if a := s.deliver(t, e); a.OK() || a.Status != 503 {
-		t.Errorf("the event came again while the shop may have been working on it: %v", a)
+		t.Errorf("redelivery while the shop may still be working got %v, want 503", a)
 	}
 	if got := s.payments(t, "shop", e.ID); got != 1 {
 		t.Errorf("the event made %d payments", got)
 	}
 }
 
-// stopped sees that nothing takes another way while oncegate is stopped.
-func (s *vpsRig) stopped(t *testing.T) {
+// checkWhileStopped checks that webhooks do not bypass oncegate while it is stopped.
+func (s *vpsFixture) checkWhileStopped(t *testing.T) {
 	t.Helper()
 	s.Run(t, "systemctl stop oncegate")
 	e := s.event()
 	if a := s.deliver(t, e); a.Status != 502 {
-		t.Errorf("a delivery while oncegate is stopped was answered %v, want nginx's 502", a)
+		t.Errorf("a delivery while oncegate is stopped got %v, want nginx's 502", a)
 	}
 	s.Run(t, "systemctl start oncegate")
 	eventually(t, "oncegate is ready", func() bool {
@@ -303,25 +304,25 @@ func (s *vpsRig) stopped(t *testing.T) {
 		return err == nil
 	})
 	if a := s.deliver(t, e); !a.OK() || a.Result() != "fresh" {
-		t.Errorf("the event came again once oncegate ran: %v", a)
+		t.Errorf("redelivery after the restart got %v, want fresh", a)
 	}
 }
 
-// badReload has a wrong configuration reloaded.
-func (s *vpsRig) badReload(t *testing.T) {
+// badReload checks that reloading an invalid configuration fails and keeps the old one.
+func (s *vpsFixture) badReload(t *testing.T) {
 	t.Helper()
-	s.Run(t, "cp /etc/oncegate/oncegate.yaml right.yaml && sed -i 's/provider: stripe/provider: strype/' /etc/oncegate/oncegate.yaml")
+	s.Run(t, "cp /etc/oncegate/oncegate.yaml valid.yaml && sed -i 's/provider: stripe/provider: strype/' /etc/oncegate/oncegate.yaml")
 	out, err := s.Try(t, "systemctl reload oncegate")
 	if err == nil {
-		t.Errorf("the reload of a wrong file succeeded: %s", out)
+		t.Errorf("reloading an invalid file succeeded: %s", out)
 	}
-	succeeds(t, s.Machine, "journalctl -u oncegate | grep 'did you mean stripe'")
-	s.twice(t, "fresh", "replay", 1)
-	s.Run(t, "cp right.yaml /etc/oncegate/oncegate.yaml && systemctl reload oncegate")
+	retryUntilSuccess(t, s.Machine, "journalctl -u oncegate | grep 'did you mean stripe'")
+	s.deliverTwice(t, "fresh", "replay", 1)
+	s.Run(t, "cp valid.yaml /etc/oncegate/oncegate.yaml && systemctl reload oncegate")
 }
 
-// overTCP has PHP-FPM listen on TCP too, as the guide says it in a sentence.
-func (s *vpsRig) overTCP(t *testing.T) {
+// overTCP checks the guide's alternative of connecting to PHP-FPM over TCP.
+func (s *vpsFixture) overTCP(t *testing.T) {
 	t.Helper()
 	s.Run(t, `
 for pool in /etc/php/*/fpm/pool.d/www.conf; do
@@ -337,5 +338,5 @@ systemctl restart oncegate
 		_, err := s.Try(t, "oncegate healthcheck")
 		return err == nil
 	})
-	s.twice(t, "fresh", "replay", 1)
+	s.deliverTwice(t, "fresh", "replay", 1)
 }

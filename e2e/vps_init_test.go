@@ -7,54 +7,55 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// snapshot prints all that init may touch.
+// snapshot is a command that prints the state of the system files that init may change.
 const snapshot = `find /etc/nginx /etc/php/*/fpm/pool.d /etc/systemd/system ! -name '*.wants' -printf '%p %m %u %l\n' -type f -exec md5sum {} + | sort`
 
-// followInit does what docs/guides/laravel.md says, on a site whose first server block is a redirect,
-// and which would take a 502 to the app.
+// followInit runs the commands in docs/guides/laravel.md. To make it harder, the site starts
+// with a redirect-only server block and sends 502 errors to the app.
 func followInit(t *testing.T, dist string) {
 	s := newVPSShop(t)
-	put(t, s.Machine, dist, "*.deb")
+	upload(t, s.Machine, dist, "*.deb")
 	s.Run(t, `dpkg -i oncegate_*.deb
 sed -i 's|error_page 404|error_page 502 =200 /index.php; &|; 1i server { listen 80; server_name www.shop.example; location / { return 301 https://shop.example$request_uri; } }' `+shopSite)
 	before := s.Run(t, snapshot)
 	untouched := func(t *testing.T, _ int) {
 		t.Helper()
 		if now := s.Run(t, snapshot); now != before {
-			t.Errorf("the server was\n%s\nand is\n%s", before, now)
+			t.Errorf("system files changed from\n%s\nto\n%s", before, now)
 		}
 		s.waitNginx(t, false)
-		s.twice(t, "", "", 2)
+		s.deliverTwice(t, "", "", 2)
 	}
-	t.Run("what is wrong already", s.initFindsFaults)
-	t.Run("a step that fails has all put back", func(t *testing.T) { s.initFails(t, untouched) })
+	t.Run("existing problems are reported", s.initFindsProblems)
+	t.Run("a failed step rolls back all changes", func(t *testing.T) { s.initFails(t, untouched) })
 	t.Run("WordPress and plain PHP", func(t *testing.T) { s.initOthers(t); untouched(t, 0) })
 	follow(t, s.Machine, "../docs/guides/laravel.md", map[string]func(*testing.T, int){
-		"Look":    untouched,
-		"Observe": func(t *testing.T, _ int) { s.waitNginx(t, true); s.twice(t, "observed", "observed", 2) },
+		"Preview the changes": untouched,
+		"Observe":             func(t *testing.T, _ int) { s.waitNginx(t, true); s.deliverTwice(t, "observed", "observed", 2) },
 		"Enforce": func(t *testing.T, _ int) {
-			s.twice(t, "fresh", "replay", 1)
-			s.tryPathForms(t)
-			refuses(t, s.Machine, "ONCEGATE_UPSTREAM=https://shop.example oncegate doctor", "leads back to oncegate")
-			s.stopped(t)
+			s.deliverTwice(t, "fresh", "replay", 1)
+			s.tryURLVariants(t)
+			wantFailure(t, s.Machine, "ONCEGATE_UPSTREAM=https://shop.example oncegate doctor", "leads back to oncegate")
+			s.checkWhileStopped(t)
 			s.panelDropsLine(t)
 		},
-		"When something changes": func(t *testing.T, _ int) {
+		"Update the setup": func(t *testing.T, _ int) {
 			s.waitNginx(t, true)
-			wantTexts(t, s.Run(t, "oncegate init"), "Every file is as it should be")
-			s.undoRefuses(t)
-			s.twice(t, "fresh", "replay", 1)
+			wantTexts(t, s.Run(t, "oncegate init"), "All files are up to date")
+			s.checkUndoFailures(t)
+			s.deliverTwice(t, "fresh", "replay", 1)
 			s.Run(t, "echo '# a later edit' >> "+shopSite)
 		},
-		"Take it out": func(t *testing.T, _ int) {
+		"Uninstall": func(t *testing.T, _ int) {
 			s.Run(t, "grep 'a later edit' "+shopSite+"; sed -i '$d' "+shopSite+"; test ! -e /etc/oncegate; test ! -e /var/lib/private/oncegate")
 			untouched(t, 0)
 		},
 	})
 }
 
-// initFindsFaults gives staging the commonest mistakes, and lets it note who runs it.
-func (s *vpsRig) initFindsFaults(t *testing.T) {
+// initFindsProblems adds common mistakes to the staging app and checks that init reports
+// them. It also checks that init does not run the app's code as root.
+func (s *vpsFixture) initFindsProblems(t *testing.T) {
 	out := s.Run(t, `cd /home/forge/staging
 echo "Route::post('hooks/paddle', fn () => ''); Route::post('stripe/hook', fn () => ''); touch('/tmp/ran-'.getmypid());" >> routes/web.php
 echo "<?php return ['default' => 'database', 'connections' => ['database' => ['retry_after' => env('RETRY', 90)]]];" > config/queue.php
@@ -62,53 +63,55 @@ echo '<?php class Enrol implements ShouldQueue { public $timeout = 300; }' > app
 oncegate init --laravel .
 sed -i '$d' routes/web.php
 stat -c 'run by %U' /tmp/ran-*`)
-	wantTexts(t, out, "add 'hooks/paddle' to $except", "retry_after of database is 90s, and a job may take 300s (app/Enrol.php)",
-		"no request_terminate_timeout", "believes everybody", "run by forge", "stripe-2:")
+	wantTexts(t, out, "add 'hooks/paddle' to $except", "retry_after of database is 90s, but a job may take 300s (app/Enrol.php)",
+		"no request_terminate_timeout", "trusts all addresses", "run by forge", "stripe-2:")
 	for _, wrong := range []string{"run by root", "add 'stripe/hook'", harness.Secret} {
 		if strings.Contains(out, wrong) {
-			t.Errorf("%q stands in:\n%s", wrong, out)
+			t.Errorf("unexpected %q in:\n%s", wrong, out)
 		}
 	}
 }
 
-// wrongPool is a file that PHP-FPM would exit on, after a reload that has succeeded.
+// wrongPool is the path for an invalid pool file. PHP-FPM's reload command succeeds with
+// such a file, but the server then exits.
 const wrongPool = "$(echo /etc/php/*/fpm/pool.d)/wrong.conf"
 
-func (s *vpsRig) initFails(t *testing.T, untouched func(*testing.T, int)) {
+func (s *vpsFixture) initFails(t *testing.T, untouched func(*testing.T, int)) {
 	for _, wrong := range []struct{ file, text string }{
 		{"/etc/nginx/conf.d/wrong.conf", "nonsense on;"},
 		{wrongPool, `[www]\nslowlog = /tmp/slow\nrequest_slowlog_timeout = 90s\n`},
 		{"/run/systemd/system/oncegate.service.d/wrong.conf", `[Service]\nRestart=no\nExecStartPre=/bin/false`},
 	} {
 		s.Run(t, "printf '"+wrong.text+"' | install -D /dev/fd/0 "+wrong.file)
-		refuses(t, s.Machine, "oncegate init --laravel /home/forge/shop --app-limit 60s --apply", "everything was put back")
+		wantFailure(t, s.Machine, "oncegate init --laravel /home/forge/shop --app-limit 60s --apply", "all changes were rolled back")
 		s.Run(t, "rm "+wrong.file+"; test ! -e /etc/oncegate/init.json; test ! -L /etc/oncegate/env")
 		untouched(t, 0)
 	}
 }
 
-// initOthers protects a folder that is laid out like WooCommerce and has a script too,
-// whose site has a location of its own for that script.
-func (s *vpsRig) initOthers(t *testing.T) {
+// initOthers runs init on a WooCommerce layout, and on a plain PHP script that has its own
+// nginx location.
+func (s *vpsFixture) initOthers(t *testing.T) {
 	s.Write(t, "/etc/nginx/sites-enabled/other", forgeSite("other.example", "listen 80;\nlocation = /stripe-webhook.php { include fastcgi.conf; fastcgi_pass unix:/run/php/php-fpm.sock; }", "/srv/other"))
 	s.Run(t, `echo '127.0.0.1 other.example' >> /etc/hosts
 mkdir -p /srv/other/public/wp-content/plugins/woocommerce-gateway-stripe; cd /srv/other/public
 echo '<?php http_response_code(isset($_GET["wc-api"]) ? 200 : 404);' > index.php
 echo '<?php file_get_contents("php://input");' > stripe-webhook.php`)
-	refuses(t, s.Machine, "oncegate init --wordpress /srv/other", "STRIPE_WEBHOOK_SECRET is not set", "add the line STRIPE_WEBHOOK_SECRET=... to /etc/oncegate/env")
+	wantFailure(t, s.Machine, "oncegate init --wordpress /srv/other", "STRIPE_WEBHOOK_SECRET is not set", "add the line STRIPE_WEBHOOK_SECRET=... to /etc/oncegate/env")
 	s.Run(t, "echo STRIPE_WEBHOOK_SECRET="+harness.Secret+" >> /etc/oncegate/env")
 	for _, app := range []struct{ kind, target string }{{"wordpress", "/?wc-api=wc_stripe"}, {"php", "/stripe-webhook.php"}} {
 		s.Run(t, "oncegate init --mode enforce --apply --"+app.kind+" /srv/other")
 		s.waitReload(t)
 		wantTexts(t, s.Run(t, "oncegate send --count 2 --url 'http://other.example"+app.target+"'"), "fresh", "replay")
 		s.Run(t, "echo '# mine' >> /etc/oncegate/oncegate.yaml")
-		wantTexts(t, s.Run(t, "oncegate init; oncegate undo --force"), "was edited, and stays as it is")
+		wantTexts(t, s.Run(t, "oncegate init; oncegate undo --force"), "was edited and is left unchanged")
 	}
 	s.Run(t, "rm /etc/nginx/sites-enabled/other; sed -i '$d' /etc/oncegate/env")
 }
 
-// panelDropsLine has the site written anew, and a running oncegate notice (U04).
-func (s *vpsRig) panelDropsLine(t *testing.T) {
+// panelDropsLine simulates a hosting panel that removes oncegate from the nginx site.
+// oncegate's probes must detect the bypass.
+func (s *vpsFixture) panelDropsLine(t *testing.T) {
 	probes := func(responder string) func() bool {
 		return func() bool {
 			_, err := s.Try(t, `curl -s http://127.0.0.1:9180/metrics | grep '^oncegate_probes{.*responder="`+responder+`".* [1-9]'`)
@@ -116,19 +119,19 @@ func (s *vpsRig) panelDropsLine(t *testing.T) {
 		}
 	}
 	s.Run(t, "systemctl set-environment ONCEGATE_PROBE_INTERVAL=1s; systemctl restart oncegate; systemctl unset-environment ONCEGATE_PROBE_INTERVAL")
-	eventually(t, "probes come to oncegate", probes("oncegate"))
+	eventually(t, "probes reach oncegate", probes("oncegate"))
 	s.Run(t, "sed -i /oncegate/d "+shopSite+"; systemctl reload nginx")
-	eventually(t, "probes go round oncegate", probes("other"))
+	eventually(t, "probes bypass oncegate", probes("other"))
 	s.waitNginx(t, false)
-	refuses(t, s.Machine, "oncegate doctor --public https://shop.example", "https://shop.example/stripe/webhook", "http://shop.example/stripe/webhook", `answered 400 by "nginx"`)
+	wantFailure(t, s.Machine, "oncegate doctor --public https://shop.example", "https://shop.example/stripe/webhook", "http://shop.example/stripe/webhook", `status 400 from "nginx"`)
 }
 
-func (s *vpsRig) undoRefuses(t *testing.T) {
+func (s *vpsFixture) checkUndoFailures(t *testing.T) {
 	const files = " /etc/nginx/snippets/oncegate.conf /etc/php/*/fpm/pool.d/www.conf"
 	s.Run(t, "sed -i 's/size 25m/size 77m/; s/60s ; set/77s ; set/'"+files)
-	refuses(t, s.Machine, "oncegate undo", "+    client_max_body_size 77m;", "+request_terminate_timeout = 77s", "--force")
+	wantFailure(t, s.Machine, "oncegate undo", "+    client_max_body_size 77m;", "+request_terminate_timeout = 77s", "--force")
 	s.Run(t, "sed -i 's/size 77m/size 25m/; s/77s ; set/60s ; set/'"+files)
-	refuses(t, s.Machine, "echo nonsense = on > "+wrongPool+"; oncegate undo", "php-fpm", "everything was put back")
+	wantFailure(t, s.Machine, "echo nonsense = on > "+wrongPool+"; oncegate undo", "php-fpm", "all changes were rolled back")
 	s.Run(t, "rm "+wrongPool)
-	refuses(t, s.Machine, "dpkg --purge oncegate", "First: oncegate undo")
+	wantFailure(t, s.Machine, "dpkg --purge oncegate", "run: oncegate undo")
 }

@@ -15,9 +15,10 @@ import (
 	"oncegate/internal/testenv"
 )
 
-var wholeRelease = flag.Bool("release.whole", false, "build for every system and machine, and run the arm64 binary under qemu")
+var wholeRelease = flag.Bool("release.whole", false, "build for every platform, and run the arm64 binary under qemu")
 
-// unsignedRelease are the settings of one: for this machine, unless the whole is asked for.
+// unsignedRelease returns the make variables for an unsigned release. It covers only this
+// platform unless -release.whole is set.
 func unsignedRelease() []string {
 	if *wholeRelease {
 		return []string{"SIGNING_KEY="}
@@ -55,7 +56,8 @@ gpg --batch --export-secret-keys > release.key`)
 	return dir + "/release.key"
 }
 
-// checkImage has buildah load the archive, and finds the released binary in it.
+// checkImage loads the image archive with buildah and checks that it contains the released
+// binary.
 func checkImage(t *testing.T, dist, arch string) {
 	wantTexts(t, bash(t, t.TempDir(), `b() { buildah --storage-driver vfs --root "$PWD/storage" --runroot "$PWD/run" "$@"; }
 c=$(b from --quiet "docker-archive:$1/oncegate-image-$2.tar")
@@ -65,8 +67,8 @@ b inspect --format '{{.FromImage}} {{.Docker.Architecture}} {{.Docker.Config.Use
 		"state of 65532", "/oncegate:1.0.0 "+arch+" 65532:65532 [/usr/bin/oncegate]")
 }
 
-func checkOtherMachines(t *testing.T, dist string) {
-	wantTexts(t, bash(t, dist, "qemu-aarch64 oncegate-linux-arm64 version && qemu-aarch64 oncegate-linux-arm64 demo --once"), "linux/arm64")
+func checkOtherPlatforms(t *testing.T, dist string) {
+	wantTexts(t, bash(t, dist, "qemu-aarch64 oncegate-linux-arm64 --version && qemu-aarch64 oncegate-linux-arm64 demo --once"), "linux/arm64")
 	for arch, cpu := range map[string]macho.Cpu{"amd64": macho.CpuAmd64, "arm64": macho.CpuArm64} {
 		f, err := macho.Open(dist + "/oncegate-darwin-" + arch)
 		if err != nil {
@@ -79,11 +81,12 @@ func checkOtherMachines(t *testing.T, dist string) {
 	}
 }
 
-// checkPages wants runbook, alerts and dashboard in the package, and no link that leads nowhere.
-func checkPages(t *testing.T, dist string) {
+// checkPackagedDocs checks that the package contains the runbook, alerts and Grafana
+// dashboard, with no broken links.
+func checkPackagedDocs(t *testing.T, dist string) {
 	pages := bash(t, t.TempDir(), `dpkg-deb --extract "$1" . && cd usr/share/doc/oncegate
 test -s deploy/grafana/oncegate.json
-grep -qF '](../deploy/prometheus/oncegate.rules.yml)' docs/guides/runbook.md
+grep -qF '](../../deploy/prometheus/oncegate.rules.yml)' docs/guides/runbook.md
 find "$PWD" -name '*.md'`, dist+"/oncegate_1.0.0_"+runtime.GOARCH+".deb")
 	link := regexp.MustCompile(`\]\(([\w./-]+)[#)]`)
 	for page := range strings.FieldsSeq(pages) {
@@ -99,8 +102,8 @@ find "$PWD" -name '*.md'`, dist+"/oncegate_1.0.0_"+runtime.GOARCH+".deb")
 	}
 }
 
-// refuses wants a script to fail, and to say why.
-func refuses(t *testing.T, m *vps.Machine, script string, texts ...string) {
+// wantFailure checks that a script fails and that its output contains all the texts.
+func wantFailure(t *testing.T, m *vps.Machine, script string, texts ...string) {
 	t.Helper()
 	out, err := m.Try(t, script)
 	if err == nil {
@@ -109,7 +112,8 @@ func refuses(t *testing.T, m *vps.Machine, script string, texts ...string) {
 	wantTexts(t, out, texts...)
 }
 
-// followInstall does what docs/guides/install.md says, after a release that was tampered with.
+// followInstall checks that install.sh rejects tampered releases, and then runs the commands
+// in docs/guides/install.md.
 func followInstall(t *testing.T, unsigned, signed string) {
 	m := vps.Boot(t)
 	certificate, key := selfSigned(t, "releases.example")
@@ -122,18 +126,18 @@ echo 'server { listen 443 ssl; ssl_certificate /etc/ssl/release.pem; ssl_certifi
 systemctl start nginx
 cp -r /srv/release forged`)
 
-	refuses(t, m, "sh /srv/unsigned.sh https://releases.example", "is not signed")
-	refuses(t, m, "cd forged; echo >> *.deb; sh install.sh .", "does not have its checksum")
-	refuses(t, m, "cd forged; sha256sum *.deb > SHA256SUMS; sh install.sh .", "signature of SHA256SUMS does not hold")
-	refuses(t, m, "cd forged; rm SHA256SUMS.sig; sh install.sh .", "can't get")
-	m.Run(t, "test ! -e /usr/bin/oncegate; PREFIX=/opt sh /srv/unsigned.sh /srv/release; /opt/bin/oncegate version")
+	wantFailure(t, m, "sh /srv/unsigned.sh https://releases.example", "is not signed")
+	wantFailure(t, m, "cd forged; echo >> *.deb; sh install.sh .", "does not match its checksum")
+	wantFailure(t, m, "cd forged; sha256sum *.deb > SHA256SUMS; sh install.sh .", "signature of SHA256SUMS is invalid")
+	wantFailure(t, m, "cd forged; rm SHA256SUMS.sig; sh install.sh .", "can't get")
+	m.Run(t, "test ! -e /usr/bin/oncegate; PREFIX=/opt sh /srv/unsigned.sh /srv/release; /opt/bin/oncegate --version")
 
 	installed := func(t *testing.T, _ int) {
-		wantTexts(t, m.Run(t, "oncegate version"), "oncegate 1.1.0")
+		wantTexts(t, m.Run(t, "oncegate --version"), "oncegate 1.1.0")
 	}
 	follow(t, m, "../docs/guides/install.md", map[string]func(*testing.T, int){
-		"By the script": func(t *testing.T, n int) { installed(t, n); m.Run(t, "dpkg --purge oncegate") },
-		"By apt":        installed,
-		"Taking it out": func(t *testing.T, _ int) { refuses(t, m, "find /etc /usr/bin /usr/share/keyrings | grep oncegate") },
+		"Install with the script": func(t *testing.T, n int) { installed(t, n); m.Run(t, "dpkg --purge oncegate") },
+		"Install with apt":        installed,
+		"Uninstall":               func(t *testing.T, _ int) { wantFailure(t, m, "find /etc /usr/bin /usr/share/keyrings | grep oncegate") },
 	})
 }

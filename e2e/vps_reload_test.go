@@ -19,13 +19,12 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A deployment is oncegate, run by hand in a folder of releases, as zero-downtime
-// deploys make them: current is a link to the release that holds, and
-// configuration and .env are read through it.
+// A deployment runs oncegate in a zero-downtime deployment layout. It reads its
+// configuration and .env through a "current" symlink to the active release.
 type deployment struct {
 	*harness.Gate
 	dir  string
-	conf string // of every release, but for what a test replaces
+	conf string // configuration template that contains upstreamMark
 }
 
 const upstreamMark = "http://upstream"
@@ -59,7 +58,7 @@ routes:
 			}
 			defer response.Body.Close()
 			if response.StatusCode != http.StatusOK {
-				return fmt.Errorf("/readyz answered %s", response.Status)
+				return fmt.Errorf("/readyz returned %s", response.Status)
 			}
 			return nil
 		},
@@ -71,7 +70,7 @@ func (d *deployment) args() []string {
 	return []string{"--config", d.dir + "/current/oncegate.yaml", "--env-file", d.dir + "/current/.env"}
 }
 
-// release makes a release, and swaps the link in one step, as deploys do.
+// release writes release n and atomically switches the symlink to it.
 func (d *deployment) release(t *testing.T, n int, conf, secret string) {
 	t.Helper()
 	folder := fmt.Sprintf("%s/releases/%d", d.dir, n)
@@ -91,7 +90,7 @@ func (d *deployment) release(t *testing.T, n int, conf, secret string) {
 	}
 }
 
-// reloads waits until so many reloads have had a result.
+// reloads waits until at least n reloads have had the given result.
 func (d *deployment) reloads(t *testing.T, result string, n float64) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%v reloads that were %s", n, result), func() bool {
@@ -99,7 +98,7 @@ func (d *deployment) reloads(t *testing.T, result string, n float64) {
 	})
 }
 
-// signedWith is an event's delivery under another secret.
+// signedWith returns a delivery of e that is signed with secret.
 func signedWith(e harness.Event, secret string) harness.Delivery {
 	d := e.Delivery()
 	d.Header.Set("Stripe-Signature", webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{
@@ -110,14 +109,14 @@ func signedWith(e harness.Event, secret string) harness.Delivery {
 
 // TestReload changes the configuration under a running oncegate.
 func TestReload(t *testing.T) {
-	answering := func(text string) func(*harness.Request) harness.Reply {
+	respondWith := func(text string) func(*harness.Request) harness.Reply {
 		return func(*harness.Request) harness.Reply { return harness.Reply{Body: []byte(text)} }
 	}
 	sender := harness.NewSender()
 	defer sender.Close()
 
 	t.Run("a deploy swaps a link", func(t *testing.T) {
-		app := harness.NewApp(t, testenv.Port(t), answering("ok"))
+		app := harness.NewApp(t, testenv.Port(t), respondWith("ok"))
 		d := deploy(t, app.URL, "")
 		url := d.URL + harness.WebhookPath
 		const rotated = "whsec_of_the_second_release"
@@ -131,28 +130,28 @@ func TestReload(t *testing.T) {
 		}
 	})
 
-	t.Run("an attempt under way keeps its rules", func(t *testing.T) { testAttemptUnderWayKeepsItsRules(t, answering, sender) })
+	t.Run("a running attempt keeps its old settings", func(t *testing.T) { testReloadDuringAttempt(t, respondWith, sender) })
 
-	t.Run("a wrong file changes nothing and is loud", func(t *testing.T) { testWrongFileChangesNothingAndIsLoud(t, answering, sender) })
+	t.Run("an invalid file is reported and not applied", func(t *testing.T) { testReloadInvalidFile(t, respondWith, sender) })
 
-	t.Run("what needs a restart is refused and named", func(t *testing.T) {
-		app := harness.NewApp(t, testenv.Port(t), answering("ok"))
+	t.Run("a change that needs a restart is rejected", func(t *testing.T) {
+		app := harness.NewApp(t, testenv.Port(t), respondWith("ok"))
 		d := deploy(t, app.URL, "")
 		moved := strings.Replace(strings.Replace(d.conf, upstreamMark, app.URL, 1), "state_dir: ", "state_dir: /nowhere", 1)
 		d.release(t, 2, moved, harness.Secret)
 		d.reloads(t, "failed", 1)
-		testenv.Eventually(t, "it is logged", func() bool { return len(d.Log("state_dir", "takes a restart")) > 0 })
+		testenv.Eventually(t, "the error is logged", func() bool { return len(d.Log("state_dir", "requires a restart")) > 0 })
 	})
 
 	t.Run("SIGHUP", func(t *testing.T) {
-		app := harness.NewApp(t, testenv.Port(t), answering("ok"))
+		app := harness.NewApp(t, testenv.Port(t), respondWith("ok"))
 		d := deploy(t, app.URL, "")
 		d.Signal(t, syscall.SIGHUP)
 		d.reloads(t, "done", 1)
 	})
 }
 
-func testAttemptUnderWayKeepsItsRules(t *testing.T, answering func(text string) func(*harness.Request) harness.Reply, sender *harness.Sender) {
+func testReloadDuringAttempt(t *testing.T, respondWith func(text string) func(*harness.Request) harness.Reply, sender *harness.Sender) {
 	began, goOn := make(chan struct{}), make(chan struct{})
 	letGo := sync.OnceFunc(func() { close(goOn) })
 	old := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply {
@@ -160,55 +159,57 @@ func testAttemptUnderWayKeepsItsRules(t *testing.T, answering func(text string) 
 		<-goOn
 		return harness.Reply{Body: []byte("old")}
 	})
-	t.Cleanup(letGo) // before the app is waited for
-	young := harness.NewApp(t, testenv.Port(t), answering("young"))
+	t.Cleanup(letGo) // must run before the app's cleanup, which waits for the handler
+	newer := harness.NewApp(t, testenv.Port(t), respondWith("young"))
 	d := deploy(t, old.URL, "")
 	url := d.URL + harness.WebhookPath
-	answers := make(chan harness.Answer, 1)
-	go func() { answers <- sender.Send(t.Context(), url, harness.NewEvent(1).Delivery()) }()
+	responses := make(chan harness.Response, 1)
+	go func() { responses <- sender.Send(t.Context(), url, harness.NewEvent(1).Delivery()) }()
 	<-began
-	d.release(t, 2, strings.Replace(d.conf, upstreamMark, young.URL, 1)+"    mode: observe\n", harness.Secret)
+	d.release(t, 2, strings.Replace(d.conf, upstreamMark, newer.URL, 1)+"    mode: observe\n", harness.Secret)
 	d.reloads(t, "done", 1)
 	if a := sender.Send(t.Context(), url, harness.NewEvent(2).Delivery()); a.Result() != "observed" || string(a.Body) != "young" {
 		t.Errorf("after the reload: %v", a)
 	}
 	letGo()
-	if a := <-answers; a.Result() != "fresh" || string(a.Body) != "old" {
-		t.Errorf("the attempt that was under way: %v", a)
+	if a := <-responses; a.Result() != "fresh" || string(a.Body) != "old" {
+		t.Errorf("the attempt that started before the reload: %v", a)
 	}
-	d.release(t, 3, strings.Replace(d.conf, upstreamMark, young.URL, 1), harness.Secret)
+	d.release(t, 3, strings.Replace(d.conf, upstreamMark, newer.URL, 1), harness.Secret)
 	d.reloads(t, "done", 2)
 	if a := sender.Send(t.Context(), url, harness.NewEvent(1).Delivery()); a.Result() != "replay" || string(a.Body) != "old" {
-		t.Errorf("its duplicate, when the route is enforced again: %v", a)
+		t.Errorf("duplicate after switching back to enforce: %v", a)
 	}
 }
 
-func testWrongFileChangesNothingAndIsLoud(t *testing.T, answering func(text string) func(*harness.Request) harness.Reply, sender *harness.Sender) {
-	app := harness.NewApp(t, testenv.Port(t), answering("ok"))
+func testReloadInvalidFile(t *testing.T, respondWith func(text string) func(*harness.Request) harness.Reply, sender *harness.Sender) {
+	app := harness.NewApp(t, testenv.Port(t), respondWith("ok"))
 	d := deploy(t, app.URL, "")
-	// One route right and changed, one wrong: as a whole or not at all.
+	// Combine a valid change with an invalid route. Neither may be applied.
 	wrong := strings.Replace(d.conf, upstreamMark, app.URL, 1) + "    mode: observe\n  second: {path: /second, provider: strype}\n"
 	d.release(t, 2, wrong, harness.Secret)
 	d.reloads(t, "failed", 1)
 	for i := range 2 {
 		want := []string{"fresh", "replay"}[i]
 		if a := sender.Send(t.Context(), d.URL+harness.WebhookPath, harness.NewEvent(1).Delivery()); a.Result() != want {
-			t.Errorf("by the old rules: %v, want %s", a, want)
+			t.Errorf("after the failed reload: %v, want %s", a, want)
 		}
 	}
-	testenv.Eventually(t, "it is logged", func() bool { return len(d.Log(`"level":"ERROR"`, "not reloaded", "did you mean stripe")) > 0 })
+	testenv.Eventually(t, "the error is logged", func() bool {
+		return len(d.Log(`"level":"ERROR"`, "configuration reload failed", "did you mean stripe")) > 0
+	})
 	check := exec.Command(binary.Path(t), append([]string{"check"}, d.args()...)...)
 	out, err := check.CombinedOutput()
 	if check.ProcessState.ExitCode() != 3 || !strings.Contains(string(out), "oncegate.yaml:13: routes.second.provider") {
 		t.Errorf("check: %v\n%s", err, out)
 	}
-	// SIGHUP reads again, and refuses again.
+	// SIGHUP rereads the file and fails again.
 	d.Signal(t, syscall.SIGHUP)
 	d.reloads(t, "failed", 2)
 }
 
-// TestPasswordInAnEnvFile keeps claims in a database whose password would not
-// stand in a URL as it is, and reads it as Laravel does.
+// A database password from a Laravel .env file must work in the store URL even if it needs
+// escaping, and must never be printed.
 func TestPasswordInAnEnvFile(t *testing.T) {
 	const password = "p@ss/w#rd"
 	dotenv := dotenvWithDatabase(t, password)
@@ -239,8 +240,8 @@ routes:
 	gate.Process = testenv.Run(t, testenv.Command{
 		Name: "oncegate", Path: binary.Path(t), Args: append([]string{"serve"}, args...), Dir: home,
 		Ready: func() error {
-			if status, err := ask(gate, "/readyz"); status != http.StatusOK {
-				return errors.Join(fmt.Errorf("/readyz answered %d", status), err)
+			if status, err := healthStatus(gate, "/readyz"); status != http.StatusOK {
+				return errors.Join(fmt.Errorf("/readyz returned %d", status), err)
 			}
 			return nil
 		},
@@ -258,7 +259,7 @@ routes:
 		t.Errorf("the shop made %d payments; the commands printed:\n%s", shop.Payments(t), printed)
 	}
 	if !strings.Contains(printed, "apart from the store's") {
-		t.Errorf("doctor says nothing of the clocks:\n%s", printed)
+		t.Errorf("doctor did not report the clock difference:\n%s", printed)
 	}
 	printed += string(gate.Output().Bytes())
 	for _, secret := range []string{password, "p%40ss", harness.Secret} {

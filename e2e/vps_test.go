@@ -21,9 +21,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestVPS builds what is released, and tries on a server of its own, with systemd
-// as its first process, what a shop's owner does on his: the package's whole life,
-// and the guide.
+// TestVPS builds a release and tests the package and the setup guides on a simulated server
+// that runs systemd.
 func TestVPS(t *testing.T) {
 	first := dist(t, "..", "1.0.0", unsignedRelease())
 	next := dist(t, "..", "1.1.0", []string{"SYSTEMS=linux", "ARCHES=" + runtime.GOARCH, "IMAGES=no", "SIGNING_KEY=" + throwawayKey(t)})
@@ -35,9 +34,9 @@ func TestVPS(t *testing.T) {
 	t.Run("other apps", func(t *testing.T) { followOtherApps(t, next) })
 }
 
-// A vpsRig is a machine on which the real shop runs as Forge sets one up, and a
-// copy of it for staging.
-type vpsRig struct {
+// A vpsFixture is a machine with a production and a staging shop, laid out as Laravel Forge
+// does.
+type vpsFixture struct {
 	*vps.Machine
 	sender *harness.Sender
 	sent   int // events so far
@@ -45,11 +44,11 @@ type vpsRig struct {
 
 const shopSite = "/etc/nginx/sites-available/shop"
 
-// newVPSShop sets the machine up: users, folders, PHP-FPM and nginx by Debian's
-// own units, a certificate that the machine trusts.
-func newVPSShop(t *testing.T) *vpsRig {
+// newVPSShop boots a machine and sets up the users, the apps, PHP-FPM, nginx and a trusted
+// TLS certificate.
+func newVPSShop(t *testing.T) *vpsFixture {
 	m := vps.Boot(t)
-	s := &vpsRig{Machine: m, sender: harness.NewSenderOver(m.Client())}
+	s := &vpsFixture{Machine: m, sender: harness.NewSenderOver(m.Client())}
 	certificate, key := selfSigned(t, "shop.example")
 	m.Write(t, "/etc/ssl/shop.pem", certificate)
 	m.Write(t, "/etc/ssl/shop.key", key)
@@ -89,7 +88,7 @@ systemctl start nginx
 	return s
 }
 
-// dotenv is a shop's .env as people write them.
+// dotenv returns a realistic .env file with quotes, comments and variable references.
 func dotenv(root string) string {
 	return `APP_NAME="The Shop"
 APP_KEY=` + harness.AppKey() + `
@@ -103,7 +102,7 @@ STRIPE_WEBHOOK_SECRET="whsec_${STRIPE_SECRET_PART}"
 `
 }
 
-// forgeSite is what Forge writes for a site.
+// forgeSite returns an nginx server block like the one that Laravel Forge generates.
 func forgeSite(host, ports, root string) string {
 	return `server {
     ` + ports + `
@@ -132,8 +131,8 @@ func forgeSite(host, ports, root string) string {
 `
 }
 
-// payments counts the runs of a shop's handler for an event, or for all.
-func (s *vpsRig) payments(t *testing.T, shop, event string) int {
+// payments counts a shop's payments for event, or all its payments if event is "".
+func (s *vpsFixture) payments(t *testing.T, shop, event string) int {
 	t.Helper()
 	out := s.Run(t, fmt.Sprintf(`php -r '$shop = new PDO("sqlite:/home/forge/%s/storage/shop.sqlite"); $shop->exec("PRAGMA busy_timeout = 60000");
 $rows = $shop->prepare("SELECT COUNT(*) FROM payments WHERE ? IN (\"\", event)"); $rows->execute([$argv[1]]); echo $rows->fetchColumn();' -- '%s'`, shop, event))
@@ -145,20 +144,20 @@ $rows = $shop->prepare("SELECT COUNT(*) FROM payments WHERE ? IN (\"\", event)")
 }
 
 // event makes an event that was not sent yet.
-func (s *vpsRig) event() harness.Event {
+func (s *vpsFixture) event() harness.Event {
 	s.sent++
 	return harness.NewEvent(500_000 + s.sent)
 }
 
 // deliver sends a delivery as Stripe does: to the public address, by HTTPS.
-func (s *vpsRig) deliver(t *testing.T, e harness.Event) harness.Answer {
+func (s *vpsFixture) deliver(t *testing.T, e harness.Event) harness.Response {
 	t.Helper()
 	return s.sender.Send(t.Context(), "https://shop.example"+harness.WebhookPath, e.Delivery())
 }
 
-// twice delivers a new event twice, and holds the answers and the runs to what is
-// wanted. The results are oncegate's words, empty where it has no part in it.
-func (s *vpsRig) twice(t *testing.T, first, second string, runs int) {
+// deliverTwice sends a new event twice and checks both Oncegate-Result values and the number
+// of runs. An empty result means that oncegate did not handle the delivery.
+func (s *vpsFixture) deliverTwice(t *testing.T, first, second string, runs int) {
 	t.Helper()
 	e := s.event()
 	one, two := s.deliver(t, e), s.deliver(t, e)
@@ -196,12 +195,12 @@ func selfSigned(t *testing.T, host string) (certificate, key string) {
 		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: coded}))
 }
 
-// eventually waits for what happens a moment after a command has returned.
-func eventually(t *testing.T, what string, holds func() bool) {
+// eventually polls until cond returns true.
+func eventually(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(testenv.WaitLimit); !holds(); {
+	for deadline := time.Now().Add(testenv.WaitLimit); !cond(); {
 		if time.Now().After(deadline) {
-			t.Fatalf("not seen: %s", what)
+			t.Fatalf("timed out waiting for condition: %s", what)
 		}
 		time.Sleep(50 * time.Millisecond)
 	}

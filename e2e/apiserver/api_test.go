@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 )
 
-// client trusts the API server's certificate, as soon as there is one.
+// client returns an HTTP client that trusts the API server's certificate, if it exists yet.
 func (c *cluster) client() *http.Client {
 	roots := x509.NewCertPool()
 	if text, err := os.ReadFile(filepath.Join(c.dir, "tls", "apiserver.crt")); err == nil {
@@ -25,7 +25,7 @@ func (c *cluster) client() *http.Client {
 	}}
 }
 
-// An api speaks to the API server.
+// An api is a minimal Kubernetes API client.
 type api struct {
 	client *http.Client
 	url    string
@@ -33,7 +33,7 @@ type api struct {
 
 func (c *cluster) api() *api { return &api{c.client(), c.url} }
 
-// call sends an object, if any, and decodes the answer.
+// call sends object as JSON and decodes the response. Either object or into may be nil.
 func (a *api) call(ctx context.Context, method, path, contentType string, object, into any) error {
 	var body io.Reader
 	if object != nil {
@@ -67,7 +67,7 @@ func (a *api) call(ctx context.Context, method, path, contentType string, object
 	return json.Unmarshal(text, into)
 }
 
-// As much of Kubernetes' types as the tests look at.
+// These types contain only the Kubernetes fields that the tests use.
 type (
 	meta struct {
 		Name, Namespace   string

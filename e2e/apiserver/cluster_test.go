@@ -19,27 +19,27 @@ import (
 	"oncegate/internal/testenv"
 )
 
-var programs = flag.String("programs", "../../bin/kubernetes", "the folder that `make apiserver` builds Kubernetes' programs into")
+var programs = flag.String("programs", "../../bin/kubernetes", "directory of the Kubernetes programs that `make apiserver` builds")
 
-// token is the password of the only user, who may do all.
+// token is the cluster administrator's bearer token.
 const token = "admin"
 
 // A cluster is a control plane without nodes.
 type cluster struct {
-	dir string // of keys, kubeconfig and data
+	dir string // contains keys, kubeconfig and data
 	url string
 }
 
-// newCluster starts one. It ends with the test.
+// newCluster starts a control plane and stops it when the test ends.
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	if _, err := os.Stat(filepath.Join(*programs, "kube-apiserver")); err != nil {
-		t.Fatalf("Kubernetes' programs are not built (make apiserver does it): %v", err)
+		t.Fatalf("the Kubernetes programs are missing; run make apiserver: %v", err)
 	}
 	c := &cluster{dir: testenv.Dir(t)}
 	etcd := fmt.Sprintf("http://127.0.0.1:%d", testenv.Port(t))
 	peers := fmt.Sprintf("http://127.0.0.1:%d", testenv.Port(t))
-	c.run(t, "etcd", "server", func() error { return answers(http.DefaultClient, etcd+"/health") },
+	c.run(t, "etcd", "server", func() error { return checkHealth(http.DefaultClient, etcd+"/health") },
 		"--data-dir="+c.dir+"/etcd", "--listen-client-urls="+etcd, "--advertise-client-urls="+etcd,
 		"--listen-peer-urls="+peers, "--initial-advertise-peer-urls="+peers, "--initial-cluster=default="+peers,
 		"--unsafe-no-fsync", "--log-level=error")
@@ -51,7 +51,7 @@ func newCluster(t *testing.T) *cluster {
 	return c
 }
 
-// serve starts the API server, and writes the file by which kubectl finds it.
+// serve starts the API server and writes the kubeconfig file.
 func (c *cluster) serve(t *testing.T, etcd string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -79,9 +79,9 @@ contexts: [{name: tests, context: {cluster: tests, user: tests}}]
 			t.Fatal(err)
 		}
 	}
-	c.run(t, "kube-apiserver", "kube-apiserver", func() error { return answers(c.client(), c.url+"/readyz") },
+	c.run(t, "kube-apiserver", "kube-apiserver", func() error { return checkHealth(c.client(), c.url+"/readyz") },
 		"--etcd-servers="+etcd, "--bind-address=127.0.0.1", fmt.Sprintf("--secure-port=%d", port), "--cert-dir="+c.dir+"/tls",
-		// No address of this machine's: nobody is told of it.
+		// The advertised address is never used, so a placeholder is enough.
 		"--advertise-address=192.0.2.1", "--endpoint-reconciler-type=none",
 		"--service-cluster-ip-range=10.96.0.0/16", "--authorization-mode=RBAC", "--token-auth-file="+c.dir+"/tokens.csv",
 		"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file="+c.dir+"/accounts.key",
@@ -100,20 +100,20 @@ func (c *cluster) run(t *testing.T, name, file string, ready func() error, args 
 	testenv.Run(t, testenv.Command{Name: name, Path: path, Args: args, Dir: c.dir, Ready: ready})
 }
 
-func answers(client *http.Client, url string) error {
+func checkHealth(client *http.Client, url string) error {
 	response, err := client.Get(url)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s answered %s", url, response.Status)
+		return fmt.Errorf("%s returned %s", url, response.Status)
 	}
 	return nil
 }
 
-// kubectl runs the program of that name in a folder, by a shell, and returns what
-// it prints.
+// kubectl runs shell commands in dir, with kubectl configured for the cluster, and returns
+// their output.
 func (c *cluster) kubectl(t *testing.T, dir, commands string) string {
 	t.Helper()
 	out, err := c.try(t, dir, commands)
@@ -149,18 +149,18 @@ func (c *cluster) await(t *testing.T, command string) {
 	t.Fatalf("after a minute: %s\n%s%v", command, out, err)
 }
 
-// namespace makes one that takes pods of Pod Security's strictest level alone, and
-// makes it the one that kubectl means.
+// namespace creates a namespace that enforces the "restricted" Pod Security level, and makes
+// it kubectl's default.
 func (c *cluster) namespace(t *testing.T, name string) {
 	t.Helper()
 	c.kubectl(t, "", fmt.Sprintf("kubectl create namespace %[1]s && kubectl label namespace %[1]s pod-security.kubernetes.io/enforce=restricted pod-security.kubernetes.io/warn=restricted && "+
 		"kubectl config set-context --current --namespace=%[1]s", name))
-	// A controller makes it, and without it there are no pods.
+	// Pods cannot be created until a controller has added the default service account.
 	c.await(t, "kubectl get serviceaccount default")
 }
 
-// clean fails the test where kubectl's output warns of something.
-func clean(t *testing.T, out string) {
+// wantNoWarnings fails the test if kubectl's output contains a warning.
+func wantNoWarnings(t *testing.T, out string) {
 	t.Helper()
 	for line := range strings.Lines(out) {
 		if strings.HasPrefix(line, "Warning:") {

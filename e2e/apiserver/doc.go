@@ -1,9 +1,7 @@
-// Package apiserver holds deploy/k8s and docs/guides/kubernetes.md to a real API server:
-// etcd, kube-apiserver, the controllers that make pods of Deployments and
-// endpoints of Services, and kubectl, built from their own modules (kubernetes.mod
-// pins them). There is no scheduler and no kubelet: the tests put pods on a node
-// that exists in name, and say of them that they are ready.
+// Package apiserver tests deploy/k8s and the Kubernetes and Helm guides against a real
+// control plane: etcd, kube-apiserver and kube-controller-manager, at the versions in
+// kubernetes.mod. There is no scheduler or kubelet. The tests assign pods to a fake node and
+// mark them ready.
 //
-// Building takes minutes, so `make test` leaves this out; `make apiserver` builds
-// and runs it.
+// Building Kubernetes takes several minutes, so only `make apiserver` runs these tests.
 package apiserver

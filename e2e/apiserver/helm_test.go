@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// U05: the commands of docs/guides/helm.md, by Helm itself.
+// TestHelm runs the commands in docs/guides/helm.md with the real Helm.
 func TestHelm(t *testing.T) {
 	c := newCluster(t)
 	c.node(t)
 	c.namespace(t, "web")
 	dir := t.TempDir()
-	for from, to := range map[string]string{"../k8s/testdata/elsewhere/shop": "chart/templates", "../k8s/testdata/elsewhere/production": "", "../../deploy": "oncegate/deploy"} {
+	for from, to := range map[string]string{"../k8s/testdata/custom-app/shop": "chart/templates", "../k8s/testdata/custom-app/production": "", "../../deploy": "oncegate/deploy"} {
 		if err := os.CopyFS(filepath.Join(dir, to), os.DirFS(from)); err != nil {
 			t.Fatal(err)
 		}
@@ -32,13 +32,13 @@ kubectl create serviceaccount storefront`)
 	for app, want := range map[string]string{"shop": "9179", "storefront": "metrics 9179"} {
 		c.kubectl(t, "", "kubectl rollout status --timeout=2m deployment/"+app)
 		if got := c.kubectl(t, "", "kubectl get service "+app+" -o 'jsonpath={.spec.ports[*].targetPort}'"); got != want {
-			t.Errorf("the Service %s leads to %s", app, got)
+			t.Errorf("Service %s has unexpected target ports %s", app, got)
 		}
 		if got := c.kubectl(t, "", "kubectl get service "+app+" -o 'jsonpath={.spec.selector.oncegate}'"); got != "sidecar" {
-			t.Errorf("the Service %s takes pods without the sidecar too", app)
+			t.Errorf("Service %s also selects pods without the sidecar", app)
 		}
 		if got := c.kubectl(t, "", "kubectl get pods -l oncegate=sidecar,app="+app+" -o name"); got == "" {
-			t.Errorf("the NetworkPolicy would hold for no pod of %s", app)
+			t.Errorf("the NetworkPolicy would not select any pod of %s", app)
 		}
 		mounts := func(of string) string {
 			return c.kubectl(t, "", "kubectl get pods -l app="+app+" -o 'jsonpath={.items[0].spec."+of+"[0].volumeMounts[*].name}'")
@@ -58,6 +58,6 @@ kubectl create serviceaccount storefront`)
 	}
 	c.kubectl(t, dir, upgrade+"--set oncegate.targetPort=8080")
 	if got := c.kubectl(t, "", "kubectl get service shop -o 'jsonpath={.spec.selector.oncegate}'"); got != "" {
-		t.Error("a Service that leads to the app's own port takes no pod without the sidecar")
+		t.Error("a Service that targets the app's port must also select pods without the sidecar")
 	}
 }

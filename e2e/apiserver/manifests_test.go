@@ -11,13 +11,12 @@ import (
 
 const examples = "../../deploy/k8s/examples/"
 
-// Every example is taken by a server that looks at each field, without a warning,
-// and its controllers make pods of it where nothing but the strictest pods is
-// allowed. What was applied stands: the same again changes nothing.
+// Every example must pass strict validation without warnings, produce pods under the
+// "restricted" Pod Security level, and be unchanged when applied again.
 func TestExamples(t *testing.T) {
 	c := newCluster(t)
 	c.node(t)
-	c.monitors(t)
+	c.installPodMonitorCRD(t)
 	for _, example := range []struct{ folder, workload string }{
 		{"laravel/before", "deployment/shop"},
 		{"laravel/postgres", "deployment/shop"},
@@ -30,7 +29,7 @@ func TestExamples(t *testing.T) {
 	} {
 		t.Run(example.folder, func(t *testing.T) {
 			c.namespace(t, strings.ReplaceAll(example.folder, "/", "-"))
-			c.take(t, examples+example.folder)
+			c.applyTwice(t, examples+example.folder)
 			if example.folder == "job" {
 				c.await(t, "[[ $(kubectl get job catch-up -o jsonpath={.status.ready}) == 1 ]]")
 			} else {
@@ -40,12 +39,12 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// take applies a folder twice.
-func (c *cluster) take(t *testing.T, folder string) {
+// applyTwice applies a kustomization and checks that applying it again changes nothing.
+func (c *cluster) applyTwice(t *testing.T, folder string) {
 	t.Helper()
 	const apply = "kubectl apply --validate=strict -k "
-	clean(t, c.kubectl(t, "", "kubectl apply --validate=strict --dry-run=server -k "+folder))
-	clean(t, c.kubectl(t, "", apply+folder))
+	wantNoWarnings(t, c.kubectl(t, "", "kubectl apply --validate=strict --dry-run=server -k "+folder))
+	wantNoWarnings(t, c.kubectl(t, "", apply+folder))
 	for line := range strings.Lines(c.kubectl(t, "", apply+folder)) {
 		if !strings.HasSuffix(line, " unchanged\n") {
 			t.Errorf("applied again: %s", line)
@@ -53,9 +52,8 @@ func (c *cluster) take(t *testing.T, folder string) {
 	}
 }
 
-// monitors makes the Prometheus operator's kind known, as its own definition has
-// it.
-func (c *cluster) monitors(t *testing.T) {
+// installPodMonitorCRD installs the Prometheus operator's PodMonitor resource.
+func (c *cluster) installPodMonitorCRD(t *testing.T) {
 	t.Helper()
 	const module = "github.com/prometheus-operator/prometheus-operator"
 	dir, err := exec.Command("go", "list", "-modfile=kubernetes.mod", "-m", "-f", "{{.Dir}}", module).Output()
@@ -67,55 +65,53 @@ func (c *cluster) monitors(t *testing.T) {
 	c.await(t, "kubectl get podmonitors")
 }
 
-// A shop that is unlike the examples is taken with what the page says for such a
-// one.
-func TestOtherShop(t *testing.T) {
+// The guide's kustomization must work for an app that differs from the examples.
+func TestCustomApp(t *testing.T) {
 	c := newCluster(t)
 	c.node(t)
 	c.namespace(t, "web")
 	dir := t.TempDir()
-	for from, to := range map[string]string{"../k8s/testdata/elsewhere": "", "../../deploy/k8s": "oncegate/deploy/k8s"} {
+	for from, to := range map[string]string{"../k8s/testdata/custom-app": "", "../../deploy/k8s": "oncegate/deploy/k8s"} {
 		if err := os.CopyFS(filepath.Join(dir, to), os.DirFS(from)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	shown := regexp.MustCompile("(?ms)^```yaml\n(resources:.*?)^```").FindStringSubmatch(page(t))
+	shown := regexp.MustCompile("(?ms)^```yaml\n(resources:.*?)^```").FindStringSubmatch(readGuide(t))
 	if err := os.WriteFile(filepath.Join(dir, "production/kustomization.yaml"), []byte(shown[1]), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	c.kubectl(t, "", "kubectl create serviceaccount storefront")
-	c.take(t, filepath.Join(dir, "production"))
+	c.applyTwice(t, filepath.Join(dir, "production"))
 	c.kubectl(t, "", "kubectl rollout status --timeout=2m deployment/storefront && kubectl rollout status --timeout=2m deployment/worker")
 	w := c.watch(t, "web", "storefront")
-	w.calm(t)
-	if looks, lost := w.end(); lost != nil || looks == 0 {
-		t.Errorf("%d looks: %v", looks, lost)
+	w.awaitStable(t)
+	if checks, lost := w.end(); lost != nil || checks == 0 {
+		t.Errorf("after %d checks: %v", checks, lost)
 	}
 }
 
-// The server refuses what is wrong, so that it means something when it refuses
-// nothing.
-func TestRefused(t *testing.T) {
+// This is the control for TestExamples: the server must reject invalid manifests.
+func TestInvalidManifestsAreRejected(t *testing.T) {
 	c := newCluster(t)
-	c.monitors(t)
-	for _, wrong := range []struct{ name, change, says string }{
-		{"a field that is none", "s/readOnlyRootFilesystem/readOnlyRoot/", `unknown field "spec.template.spec.initContainers[0].securityContext.readOnlyRoot"`},
-		{"a probe of no port", "s/port: 9180$/port: 0/", "must be between 1 and 65535"},
-		{"a PodMonitor's field that is none", "s/podMetricsEndpoints/endpoints/", `unknown field "spec.endpoints"`},
-		{"rights that pods may not have", "s/allowPrivilegeEscalation: false/allowPrivilegeEscalation: true/", "would violate PodSecurity"},
+	c.installPodMonitorCRD(t)
+	for _, wrong := range []struct{ name, change, want string }{
+		{"unknown field", "s/readOnlyRootFilesystem/readOnlyRoot/", `unknown field "spec.template.spec.initContainers[0].securityContext.readOnlyRoot"`},
+		{"invalid probe port", "s/port: 9180$/port: 0/", "must be between 1 and 65535"},
+		{"unknown PodMonitor field", "s/podMetricsEndpoints/endpoints/", `unknown field "spec.endpoints"`},
+		{"privilege escalation", "s/allowPrivilegeEscalation: false/allowPrivilegeEscalation: true/", "would violate PodSecurity"},
 	} {
 		t.Run(wrong.name, func(t *testing.T) {
 			c.namespace(t, strings.ToLower(strings.NewReplacer(" ", "-", "'", "").Replace(wrong.name)))
 			out, err := c.try(t, "", "kubectl kustomize "+examples+"laravel/redis | sed '"+wrong.change+"' | kubectl apply --validate=strict -f -")
-			if !strings.Contains(out, wrong.says) {
+			if !strings.Contains(out, wrong.want) {
 				t.Errorf("%v: %s", err, out)
 			}
 		})
 	}
-	t.Run("no such pod is made", func(t *testing.T) {
+	t.Run("no privileged pod is created", func(t *testing.T) {
 		out := c.kubectl(t, "", "kubectl wait --for=condition=ReplicaFailure --timeout=1m deployment/shop && kubectl get pods")
 		if !strings.Contains(out, "No resources found") {
-			t.Errorf("pods that may not be: %s", out)
+			t.Errorf("unexpected pods: %s", out)
 		}
 	})
 }

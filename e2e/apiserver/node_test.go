@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// node puts all pods on a node that exists in name alone, says of each that it is
-// ready, and lets those go that are told to end. So it stands for the scheduler and
-// for kubelet, until the test ends.
+// node acts as the scheduler and kubelet until the test ends. It binds pods to a fake node,
+// marks them ready, and deletes those that are terminating.
 func (c *cluster) node(t *testing.T) {
 	t.Helper()
 	a := c.api()
@@ -32,19 +31,19 @@ func (c *cluster) node(t *testing.T) {
 			err := a.get(ctx, "/api/v1/pods", &all)
 			for i := range all.Items {
 				if err == nil {
-					err = a.tend(ctx, &all.Items[i], &addresses)
+					err = a.advance(ctx, &all.Items[i], &addresses)
 				}
 			}
 			if err != nil && ctx.Err() == nil {
-				t.Logf("node: %v", err) // somebody else changed it; the next round sees
+				t.Logf("node: %v", err) // usually a write conflict; the next round retries
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
 	})
 }
 
-// tend takes a pod one step on.
-func (a *api) tend(ctx context.Context, p *pod, addresses *int) error {
+// advance moves a pod to the next stage of its lifecycle.
+func (a *api) advance(ctx context.Context, p *pod, addresses *int) error {
 	path := "/api/v1/namespaces/" + p.Metadata.Namespace + "/pods/" + p.Metadata.Name
 	switch {
 	case p.Metadata.DeletionTimestamp != "":

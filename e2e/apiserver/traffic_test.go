@@ -10,28 +10,28 @@ import (
 	"time"
 )
 
-// A traffic looks, again and again, at where a Service leads: to pods that listen
-// on that port, and to which no policy closes it, and to at least one.
-type traffic struct {
+// A serviceWatcher repeatedly checks that a Service has at least one ready endpoint, and
+// that each endpoint's port is declared by its pod and allowed by the network policies.
+type serviceWatcher struct {
 	api                *api
 	namespace, service string
 
-	stop    context.CancelFunc
-	looking sync.WaitGroup
-	mu      sync.Mutex // guards what follows
-	looks   int
-	lost    []error
+	stop   context.CancelFunc
+	wg     sync.WaitGroup
+	mu     sync.Mutex // guards the fields below
+	checks int
+	lost   []error
 }
 
-// watch begins to look.
-func (c *cluster) watch(t *testing.T, namespace, service string) *traffic {
+// watch starts a serviceWatcher.
+func (c *cluster) watch(t *testing.T, namespace, service string) *serviceWatcher {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
-	w := &traffic{api: c.api(), namespace: namespace, service: service, stop: stop}
+	w := &serviceWatcher{api: c.api(), namespace: namespace, service: service, stop: stop}
 	t.Cleanup(func() { w.end() })
-	w.looking.Go(func() {
+	w.wg.Go(func() {
 		for ctx.Err() == nil {
-			err := w.look(ctx)
+			err := w.check(ctx)
 			if ctx.Err() == nil {
 				w.note(err)
 			}
@@ -41,30 +41,30 @@ func (c *cluster) watch(t *testing.T, namespace, service string) *traffic {
 	return w
 }
 
-func (w *traffic) note(err error) {
+func (w *serviceWatcher) note(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.looks++
+	w.checks++
 	if n := len(w.lost); err != nil && (n == 0 || w.lost[n-1].Error() != err.Error()) {
 		w.lost = append(w.lost, err)
 	}
 }
 
-// end looks no more, and returns what was lost.
-func (w *traffic) end() (looks int, lost error) {
+// end stops the watcher and returns the number of checks and their errors.
+func (w *serviceWatcher) end() (checks int, lost error) {
 	w.stop()
-	w.looking.Wait()
-	return w.looks, errors.Join(w.lost...)
+	w.wg.Wait()
+	return w.checks, errors.Join(w.lost...)
 }
 
-func (w *traffic) look(ctx context.Context) error {
+func (w *serviceWatcher) check(ctx context.Context) error {
 	var to slices
-	var there pods
+	var running pods
 	var closed policies
 	in := "/namespaces/" + w.namespace
 	err := errors.Join(
 		w.api.get(ctx, "/apis/discovery.k8s.io/v1"+in+"/endpointslices?labelSelector=kubernetes.io/service-name="+w.service, &to),
-		w.api.get(ctx, "/api/v1"+in+"/pods", &there),
+		w.api.get(ctx, "/api/v1"+in+"/pods", &running),
 		w.api.get(ctx, "/apis/networking.k8s.io/v1"+in+"/networkpolicies", &closed))
 	if err != nil {
 		return err
@@ -72,12 +72,12 @@ func (w *traffic) look(ctx context.Context) error {
 	reached := 0
 	for _, slice := range to.Items {
 		for _, endpoint := range slice.Endpoints {
-			p := there.at(endpoint.Addresses[0])
+			p := running.at(endpoint.Addresses[0])
 			if p == nil || !endpoint.Conditions.Ready {
-				continue // it has just gone
+				continue // the pod is gone or not ready
 			}
 			for _, port := range slice.Ports {
-				if err := p.takes(port.Port, closed); err != nil {
+				if err := p.checkPort(port.Port, closed); err != nil {
 					return err
 				}
 				reached++
@@ -85,7 +85,7 @@ func (w *traffic) look(ctx context.Context) error {
 		}
 	}
 	if reached == 0 {
-		return errors.New("the Service leads nowhere")
+		return errors.New("the Service has no ready endpoints")
 	}
 	return nil
 }
@@ -99,8 +99,8 @@ func (p pods) at(address string) *pod {
 	return nil
 }
 
-// takes says why others can't reach a port of the pod.
-func (p *pod) takes(port int, closed policies) error {
+// checkPort returns an error if the pod's port is unreachable.
+func (p *pod) checkPort(port int, closed policies) error {
 	listens := false
 	for _, c := range append(p.Spec.InitContainers, p.Spec.Containers...) {
 		for _, declared := range c.Ports {
@@ -110,28 +110,27 @@ func (p *pod) takes(port int, closed policies) error {
 	if !listens {
 		return fmt.Errorf("nothing listens on port %d of a pod", port)
 	}
-	chosen, open := false, false
+	selected, open := false, false
 	for _, policy := range closed.Items {
-		chooses := true
+		selects := true
 		for name, value := range policy.Spec.PodSelector.MatchLabels {
-			chooses = chooses && p.Metadata.Labels[name] == value
+			selects = selects && p.Metadata.Labels[name] == value
 		}
-		chosen = chosen || chooses
+		selected = selected || selects
 		for _, rule := range policy.Spec.Ingress {
 			for _, allowed := range rule.Ports {
-				open = open || chooses && allowed.Port == port
+				open = open || selects && allowed.Port == port
 			}
 		}
 	}
-	if chosen && !open {
+	if selected && !open {
 		return fmt.Errorf("a policy closes port %d of a pod", port)
 	}
 	return nil
 }
 
-// calm waits until the Service has led to the same places for two seconds: some
-// seconds, as the page says.
-func (w *traffic) calm(t *testing.T) {
+// awaitStable waits until the endpoints have not changed for two seconds.
+func (w *serviceWatcher) awaitStable(t *testing.T) {
 	t.Helper()
 	var last slices
 	since := time.Now()

@@ -17,19 +17,19 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// appEnv holds, in the app's process, what it is to be.
+// appEnv is the environment variable that passes an appSpec, as JSON, to the app process.
 const appEnv = "ONCEGATE_FAULTS_APP"
 
-// An appSpec is what an app's process is told.
+// An appSpec configures the app process.
 type appSpec struct {
 	Seed   int64
 	Ledger string
-	// Addrs are where it listens, one for each gate, so that it knows by whom a
-	// run was forwarded.
+	// Addrs has one listen address for each gate, so that the app can record which gate sent
+	// a request.
 	Addrs []string
 }
 
-// startApp runs the app: this test binary, which [RunApp] makes one.
+// startApp starts the app by re-executing the test binary, whose TestMain calls [RunApp].
 func startApp(t testing.TB, s appSpec) *testenv.Process {
 	t.Helper()
 	text, err := json.Marshal(s)
@@ -52,8 +52,8 @@ func startApp(t testing.TB, s appSpec) *testenv.Process {
 	})
 }
 
-// RunApp makes this process the app if it was started as one, and reports
-// whether it was. The app ends by a signal, or with its error.
+// RunApp runs the app if this process was started for that purpose, and then returns only on
+// error. Otherwise it returns false immediately.
 func RunApp() (bool, error) {
 	text := os.Getenv(appEnv)
 	if text == "" {
@@ -63,7 +63,7 @@ func RunApp() (bool, error) {
 	if err := json.Unmarshal([]byte(text), &s); err != nil {
 		return true, err
 	}
-	book, err := openLedger(s.Ledger)
+	runLog, err := openLedger(s.Ledger)
 	if err != nil {
 		return true, err
 	}
@@ -73,16 +73,16 @@ func RunApp() (bool, error) {
 		if err != nil {
 			return true, err
 		}
-		go func() { failed <- (&app{s, book, i}).accept(l) }()
+		go func() { failed <- (&app{s, runLog, i}).accept(l) }()
 	}
 	return true, <-failed
 }
 
-// An app is the app as one gate reaches it.
+// An app serves the requests of one gate.
 type app struct {
 	appSpec
-	book *ledger
-	gate int
+	runLog *ledger
+	gate   int
 }
 
 func (a *app) accept(l net.Listener) error {
@@ -100,13 +100,14 @@ func (a *app) accept(l net.Listener) error {
 	}
 }
 
-// serve answers the requests of a connection. Who hangs up stops nothing.
+// serve handles a connection's requests. Like PHP, it keeps working if the client
+// disconnects.
 func (a *app) serve(c *net.TCPConn) error {
 	in := bufio.NewReader(c)
 	for {
 		r, body, ok := readRequest(in)
 		if !ok {
-			return nil // the other side has ended it
+			return nil // the client closed the connection
 		}
 		run := &Run{ID: rand.Text()[:12], Gate: a.gate, Began: time.Now()}
 		var event struct{ ID string }
@@ -116,15 +117,15 @@ func (a *app) serve(c *net.TCPConn) error {
 		run.Event, run.OutOfOrder = event.ID, r.Header.Get("Oncegate-Out-Of-Order") != ""
 		var err error
 		if run.Attempt, err = strconv.Atoi(r.Header.Get("Oncegate-Attempt")); err != nil {
-			run.Attempt = -1 // the judge will find it
+			run.Attempt = -1 // the checker reports this as a violation
 		}
-		if goOn, err := a.run(c, run); err != nil || !goOn {
+		if keepOpen, err := a.run(c, run); err != nil || !keepOpen {
 			return err
 		}
 	}
 }
 
-// readRequest reads a whole request, if one comes.
+// readRequest reads a complete request and reports whether it succeeded.
 func readRequest(in *bufio.Reader) (r *http.Request, body []byte, ok bool) {
 	r, err := http.ReadRequest(in)
 	if err == nil {
@@ -133,43 +134,44 @@ func readRequest(in *bufio.Reader) (r *http.Request, body []byte, ok bool) {
 	return r, body, err == nil
 }
 
-// run does what the attempt's ending says, and reports whether the connection
-// may carry another request.
-func (a *app) run(c *net.TCPConn, run *Run) (goOn bool, err error) {
-	e := EndingOf(a.Seed, run.Event, run.Attempt)
-	if err := a.book.write(began, run); err != nil {
+// run performs the attempt's planned Behavior and reports whether the connection can be
+// reused.
+func (a *app) run(c *net.TCPConn, run *Run) (keepOpen bool, err error) {
+	e := BehaviorOf(a.Seed, run.Event, run.Attempt)
+	if err := a.runLog.write(began, run); err != nil {
 		return false, err
 	}
-	if e.Early { // the backend goes on, and the next request does not wait for it
+	// Respond now and continue the work in the background.
+	if e.Early {
 		go func() {
 			if _, err := a.work(e, run); err != nil {
 				fmt.Fprintln(os.Stderr, "app:", err)
 			}
 		}()
-		return answer(c, e, run), nil
+		return respond(c, e, run), nil
 	}
-	whole, err := a.work(e, run)
-	return whole && err == nil && answer(c, e, run), err
+	finished, err := a.work(e, run)
+	return finished && err == nil && respond(c, e, run), err
 }
 
-// work does the work, and reports whether the time sufficed.
-func (a *app) work(e Ending, run *Run) (whole bool, err error) {
+// work simulates the handler and reports whether it finished within runLimit.
+func (a *app) work(e Behavior, run *Run) (finished bool, err error) {
 	time.Sleep(e.Work)
 	if time.Since(run.Began) > runLimit {
-		return false, a.book.write(ended, run)
+		return false, a.runLog.write(ended, run)
 	}
 	if e.Effect {
-		if err := a.book.write(effect, run); err != nil {
+		if err := a.runLog.write(effect, run); err != nil {
 			return false, err
 		}
 	}
 	time.Sleep(e.Linger)
-	return true, a.book.write(ended, run)
+	return true, a.runLog.write(ended, run)
 }
 
-// answer answers, or breaks the connection. The gate may be gone; that is no
-// matter of the app's.
-func answer(c *net.TCPConn, e Ending, run *Run) (goOn bool) {
+// respond writes the planned response, or breaks the connection. It reports whether the
+// connection can be reused.
+func respond(c *net.TCPConn, e Behavior, run *Run) (keepOpen bool) {
 	var b bytes.Buffer
 	if e.Status != 0 {
 		body := receipt(run.ID)
@@ -191,5 +193,5 @@ func answer(c *net.TCPConn, e Ending, run *Run) (goOn bool) {
 	return err == nil && e.Break == ""
 }
 
-// receipt is the body of the answer to a run.
+// receipt returns a run's unique response body.
 func receipt(run string) string { return "receipt of run " + run + "\n" }

@@ -10,8 +10,8 @@ import (
 	"oncegate/internal/mutation"
 )
 
-// TestBugsAreFound shows that what is judged can fail: a binary with one
-// deliberate mistake breaks the invariant that the mistake is about.
+// TestBugsAreFound tests the checker: each deliberate bug in oncegate must cause a violation
+// of the expected invariant.
 func TestBugsAreFound(t *testing.T) {
 	wrong := harness.Binary{Mutations: mutation.Sabotages}
 	t.Cleanup(func() { wrong.Remove(t) })
@@ -20,7 +20,7 @@ func TestBugsAreFound(t *testing.T) {
 		bug    string
 		policy faults.Policy
 		breaks faults.Invariant
-		only   string // what is broken; empty: nothing, the app's endings are enough
+		only   string // the fault to inject; empty if the app's own failures are enough
 	}{
 		{mutation.UnknownIsDone, faults.Retry, faults.NoFalseAck, ""},
 		{mutation.NeverAgain, faults.Retry, faults.NoneLost, ""},
@@ -28,11 +28,11 @@ func TestBugsAreFound(t *testing.T) {
 		{mutation.EarlyNo, faults.Witness, faults.OneEffect, ""},
 		{mutation.LateRenewal, faults.Retry, faults.NoneLost, ""},
 		{mutation.DoneAgain, faults.Retry, faults.Justified, ""},
-		{mutation.SameNumber, faults.Retry, faults.Announced, ""},
+		{mutation.SameNumber, faults.Retry, faults.Numbered, ""},
 		{mutation.Uncounted, faults.Retry, faults.Counted, ""},
 		{mutation.BlindTakeover, faults.Retry, faults.NoOverlap, ""},
 		{mutation.EmptyReplay, faults.Retry, faults.SameReplays, ""},
-		{mutation.NoGrace, faults.Retry, faults.Justified, faults.LockStore}, // C03
+		{mutation.NoGrace, faults.Retry, faults.Justified, faults.LockStore},
 		{mutation.AcceptUnstored, faults.Retry, faults.Kept, faults.LockStore},
 		{mutation.NoQueue, faults.Retry, faults.InOrder, ""},
 	} {
@@ -40,19 +40,20 @@ func TestBugsAreFound(t *testing.T) {
 			t.Parallel()
 			store := faults.NewStore(t, "sqlite")
 			var found []faults.Violation
-			seeds, events := []int64{3, 7, 11, 15}, 40 // calm ones
+			seeds, events := []int64{3, 7, 11, 15}, 40 // seeds without injected faults
 			if c.only != "" {
-				seeds, events = []int64{2, 4, 6, 8, 10, 12, 14, 16}, 250 // some are in the app's hands when it strikes
+				// Use enough events that some are running when the fault occurs.
+				seeds, events = []int64{2, 4, 6, 8, 10, 12, 14, 16}, 250
 			}
 			for _, seed := range seeds {
-				record, _ := faults.Live(t, faults.Options{
+				record, _ := faults.RunScenario(t, faults.Options{
 					Binary: &wrong, Store: store, Policy: c.policy, Inbox: inboxes[c.bug], Seed: seed, Events: events, Only: c.only,
 					Env: []string{mutation.Variable + "=" + c.bug}, Retries: 10 * time.Second,
 				})
-				found = faults.Judge(record)
+				found = faults.Check(record)
 				i := slices.IndexFunc(found, func(v faults.Violation) bool { return v.Invariant == c.breaks })
 				if i >= 0 {
-					t.Logf("found: %v\n%s", found[i], faults.Story(record, found[i].Event))
+					t.Logf("found: %v\n%s", found[i], faults.Timeline(record, found[i].Event))
 					return
 				}
 			}

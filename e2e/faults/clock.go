@@ -7,24 +7,23 @@ import (
 	"time"
 )
 
-// A Clock is that of a world's store, by which leases and app limits are judged.
-// That of SQLite is the host's, as each gate's process sees it, and nothing shows
-// another to a program that is linked statically. But what a gate makes of it is
-// to compare it with the moments in the file. So those are moved the other way.
+// A Clock controls the store's clock, which determines when leases and app limits expire.
+// SQLite uses the gate's own clock, which libfaketime cannot change in a static binary. For
+// SQLite, Clock therefore shifts the stored timestamps in the opposite direction.
 type Clock struct {
 	Store *Store
-	File  string // SQLite's
+	File  string // path of the SQLite database
 }
 
-// Move puts the clock forward, or back.
+// Move advances the clock, or sets it back if by is negative.
 func (c Clock) Move(ctx context.Context, by time.Duration) error {
 	if c.Store.Server == nil {
-		return moveMoments(ctx, c.File, -by)
+		return shiftTimestamps(ctx, c.File, -by)
 	}
 	return c.Store.setClock(c.Store.ahead + by)
 }
 
-// setClock sets the clock of a server so far before the host's.
+// setClock sets the offset of the server's clock from the host's.
 func (s *Store) setClock(ahead time.Duration) error {
 	if s.Server == nil {
 		return nil
@@ -33,8 +32,8 @@ func (s *Store) setClock(ahead time.Duration) error {
 	return s.clock.Set(ahead)
 }
 
-// moveMoments moves all moments of claims in an SQLite file.
-func moveMoments(ctx context.Context, path string, by time.Duration) error {
+// shiftTimestamps adds by to every timestamp in a SQLite claims table.
+func shiftTimestamps(ctx context.Context, path string, by time.Duration) error {
 	db, err := sql.Open("sqlite", "file:"+path+"?_pragma=busy_timeout(5000)")
 	if err != nil {
 		return err
@@ -42,7 +41,7 @@ func moveMoments(ctx context.Context, path string, by time.Duration) error {
 	_, err = db.ExecContext(ctx, `UPDATE claims SET lease_until = lease_until + ?1, runs_until = runs_until + ?1, due_at = due_at + ?1,
 		expires_at = expires_at + ?1, first_seen = first_seen + ?1, last_seen = last_seen + ?1, written_at = written_at + ?1`, by.Microseconds())
 	if err != nil {
-		err = fmt.Errorf("move the moments in %s: %w", path, err)
+		err = fmt.Errorf("shift timestamps in %s: %w", path, err)
 	}
-	return joined(err, db.Close())
+	return firstError(err, db.Close())
 }

@@ -13,10 +13,9 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A clockRig is two gates on one store whose clock is set while they run, and an
-// app that answers when it is told to. Nothing here hangs on how fast the
-// machine is: limits are long, and pass by the store's clock alone.
-type clockRig struct {
+// A clockFixture is two gates, a store with an adjustable clock, and an app that responds on
+// command. The limits are so long that they expire only when the test moves the clock.
+type clockFixture struct {
 	t      *testing.T
 	clock  faults.Clock
 	gates  [2]*harness.Gate
@@ -32,8 +31,8 @@ const (
 	longLimit = time.Hour
 )
 
-func newClockRig(t *testing.T, name string) *clockRig {
-	r := &clockRig{t: t, sender: harness.NewSender(), holds: map[string]chan struct{}{}}
+func newClockFixture(t *testing.T, name string) *clockFixture {
+	r := &clockFixture{t: t, sender: harness.NewSender(), holds: map[string]chan struct{}{}}
 	t.Cleanup(r.sender.Close)
 	over := make(chan struct{})
 	r.app = harness.NewApp(t, testenv.Port(t), func(q *harness.Request) harness.Reply {
@@ -48,11 +47,11 @@ func newClockRig(t *testing.T, name string) *clockRig {
 	store := faults.NewStore(t, name)
 	r.clock = faults.Clock{Store: store, File: filepath.Join(testenv.Dir(t), "claims.db")}
 	if store.Server != nil {
-		r.move(-24 * time.Hour) // that it is not the gates' is no matter
+		r.move(-24 * time.Hour) // the store's clock need not match the gates'
 	}
 	for i := range r.gates {
 		r.gates[i] = binary.Serve(t, harness.Config{
-			Upstream: r.app.URL, Routes: harness.StripeRoute + "    wait: 5s\n", // pending writes are flushed by then
+			Upstream: r.app.URL, Routes: harness.StripeRoute + "    wait: 5s\n", // long enough to flush pending writes
 			Top: fmt.Sprintf("namespace: clock\nstore: {url: %q}\nlease: %v\napp_limit: %v\nupstream_timeout: 10m\n",
 				store.URL(r.clock.File), longLease, longLimit),
 		})
@@ -60,7 +59,7 @@ func newClockRig(t *testing.T, name string) *clockRig {
 	return r
 }
 
-func (r *clockRig) hold(key string) chan struct{} {
+func (r *clockFixture) hold(key string) chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.holds[key] == nil {
@@ -69,12 +68,12 @@ func (r *clockRig) hold(key string) chan struct{} {
 	return r.holds[key]
 }
 
-// answer lets the app answer an attempt.
-func (r *clockRig) answer(e harness.Event, attempt int) {
+// respond lets the app respond to an attempt.
+func (r *clockFixture) respond(e harness.Event, attempt int) {
 	close(r.hold(fmt.Sprintf("stripe:%s %d", e.ID, attempt)))
 }
 
-func (r *clockRig) move(by time.Duration) {
+func (r *clockFixture) move(by time.Duration) {
 	r.t.Helper()
 	if err := r.clock.Move(r.t.Context(), by); err != nil {
 		r.t.Fatal(err)
@@ -82,13 +81,13 @@ func (r *clockRig) move(by time.Duration) {
 }
 
 // send delivers to a gate.
-func (r *clockRig) send(gate int, e harness.Event) harness.Answer {
+func (r *clockFixture) send(gate int, e harness.Event) harness.Response {
 	return r.sender.Send(r.t.Context(), r.gates[gate].URL+harness.WebhookPath, e.Delivery())
 }
 
-// sends delivers to a gate until the last attempt's outcome is settled: who may know
-// it has a grace, which passes by the gate's own clock too.
-func (r *clockRig) sends(gate int, e harness.Event) harness.Answer {
+// sendUntilSettled repeats a delivery while the result is "settling". Moving the store's
+// clock is not enough, because the gate also measures the grace period on its own clock.
+func (r *clockFixture) sendUntilSettled(gate int, e harness.Event) harness.Response {
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		if a := r.send(gate, e); a.Result() != "settling" || time.Now().After(deadline) {
 			return a
@@ -96,116 +95,114 @@ func (r *clockRig) sends(gate int, e harness.Event) harness.Answer {
 	}
 }
 
-// begins delivers to a gate until the app has it: how the delivery is answered
-// comes later.
-func (r *clockRig) begins(gate int, e harness.Event, runs int) <-chan harness.Answer {
+// startAttempt delivers in the background and waits until the app has received the event
+// runs times. The channel receives the response.
+func (r *clockFixture) startAttempt(gate int, e harness.Event, runs int) <-chan harness.Response {
 	r.t.Helper()
-	answer := make(chan harness.Answer, 1)
-	go func() { answer <- r.sends(gate, e) }()
+	resp := make(chan harness.Response, 1)
+	go func() { resp <- r.sendUntilSettled(gate, e) }()
 	for deadline := time.Now().Add(time.Minute); r.app.Hits(e.ID) < runs; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			r.t.Fatalf("the app never got attempt %d of %s", runs, e.ID)
 		}
 	}
-	return answer
+	return resp
 }
 
-// is wants an answer with one of the words.
-func (r *clockRig) is(a harness.Answer, words ...string) {
+// wantResult checks that the response has one of the given Oncegate-Result values.
+func (r *clockFixture) wantResult(a harness.Response, results ...string) {
 	r.t.Helper()
-	for _, word := range words {
-		if a.Result() == word {
+	for _, result := range results {
+		if a.Result() == result {
 			return
 		}
 	}
-	r.t.Fatalf("answered %v, want %q", a, words)
+	r.t.Fatalf("got %v, want one of %q", a, results)
 }
 
-func (r *clockRig) ran(e harness.Event, want int) {
+func (r *clockFixture) ran(e harness.Event, want int) {
 	r.t.Helper()
 	if n := r.app.Hits(e.ID); n != want {
 		r.t.Errorf("the app ran %s %d times, want %d", e.ID, n, want)
 	}
 }
 
-// TestStoreClock sets the store's clock while attempts are in flight. What a step
-// takes away it takes from lease and app limit; what has gone by on both may be
-// run again, announced and counted, and nothing else.
+// TestStoreClock moves the store's clock during attempts. An event may run again only if the
+// jump exceeds both the lease and app_limit. The repeat must be numbered and counted.
 func TestStoreClock(t *testing.T) {
 	for _, name := range []string{"sqlite", "postgres", "mariadb", "redis"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newClockRig(t, name)
+			r := newClockFixture(t, name)
 
-			// Past the lease, and not past the app limit: the claim is found lapsed,
-			// nobody runs it, and its holder stays the holder.
+			// Past the lease but not app_limit: no other gate may run the event, and the
+			// original attempt can still complete.
 			e := harness.NewEvent(1)
-			first := r.begins(0, e, 1)
+			first := r.startAttempt(0, e, 1)
 			r.gates[0].Pause(t)
 			r.move(2 * longLease)
-			r.is(r.send(1, e), "settling")
+			r.wantResult(r.send(1, e), "settling")
 			r.gates[0].Resume(t)
-			r.answer(e, 1)
-			r.is(<-first, "fresh")
-			r.is(r.send(1, e), "replay")
+			r.respond(e, 1)
+			r.wantResult(<-first, "fresh")
+			r.wantResult(r.send(1, e), "replay")
 			r.ran(e, 1)
 
-			// Past both: it is run again beside the first, as attempt 2, and counted.
-			// The first is fenced, and its late answer replaces nothing.
+			// Past both: attempt 2 runs concurrently and is counted. The first attempt's
+			// late response must not overwrite it.
 			e = harness.NewEvent(2)
-			first = r.begins(0, e, 1)
+			first = r.startAttempt(0, e, 1)
 			r.gates[0].Pause(t)
 			r.move(longLease + longLimit + time.Minute)
-			r.is(r.send(1, e), "settling") // who may know how it ended has a grace
+			r.wantResult(r.send(1, e), "settling") // the lease holder gets a grace period
 			r.move(time.Minute)
-			second := r.begins(1, e, 2)
+			second := r.startAttempt(1, e, 2)
 			r.gates[0].Resume(t)
 			if n := r.gates[1].Metric(t, "oncegate_possible_second_runs_total"); n != 1 {
 				t.Errorf("%v possible second runs are counted", n)
 			}
-			r.answer(e, 1)
-			r.answer(e, 2)
-			r.is(<-second, "fresh")
-			r.is(<-first, "fresh", "replay", "waited")
+			r.respond(e, 1)
+			r.respond(e, 2)
+			r.wantResult(<-second, "fresh")
+			r.wantResult(<-first, "fresh", "replay", "waited")
 			for gate := range r.gates {
 				a := r.send(gate, e)
-				r.is(a, "replay", "waited")
+				r.wantResult(a, "replay", "waited")
 				if string(a.Body) != "done stripe:"+e.ID+" 2" {
-					t.Errorf("gate %d answers %v", gate, a)
+					t.Errorf("gate %d returned %v, want the response of attempt 2", gate, a)
 				}
 			}
 			r.ran(e, 2)
 
-			// Back: what is done stays done, and what is lost is only found so later.
+			// Backwards: done events stay done, and a crashed attempt's lease just expires
+			// later.
 			e = harness.NewEvent(3)
-			r.begins(0, e, 1)
+			r.startAttempt(0, e, 1)
 			r.gates[0].Kill(t)
 			r.move(-2 * time.Hour)
-			r.is(r.send(1, harness.NewEvent(1)), "replay")
-			r.is(r.send(1, e), "busy")
+			r.wantResult(r.send(1, harness.NewEvent(1)), "replay")
+			r.wantResult(r.send(1, e), "busy")
 			r.ran(e, 1)
 			r.move(2*time.Hour + longLease + longLimit + time.Minute)
-			r.answer(e, 2)
-			r.is(r.sends(1, e), "fresh")
+			r.respond(e, 2)
+			r.wantResult(r.sendUntilSettled(1, e), "fresh")
 			r.ran(e, 2)
 		})
 	}
 }
 
-// TestOwnClock shows what a gate takes its own wall clock for, beside times that
-// people read: to judge when a delivery was signed. To a gate whose clock is wrong
-// by more than the tolerance every delivery is one of these. It refuses them, and
-// remembers nothing of them; set right, it takes them. (Where the store is SQLite,
-// it is the store's clock too.)
-func TestOwnClock(t *testing.T) {
-	r := newClockRig(t, "redis")
+// If the gate's clock is off by more than the signature tolerance, it rejects deliveries
+// without claiming them, so a later delivery still runs. The test simulates this by changing
+// the signing time.
+func TestGateClockSkew(t *testing.T) {
+	r := newClockFixture(t, "redis")
 	e := harness.NewEvent(1)
 	for _, off := range []time.Duration{-time.Hour, time.Hour} {
 		d := e.DeliveryAt(time.Now().Add(off))
-		r.is(r.sender.Send(context.Background(), r.gates[0].URL+harness.WebhookPath, d), "unverified")
+		r.wantResult(r.sender.Send(context.Background(), r.gates[0].URL+harness.WebhookPath, d), "unverified")
 	}
 	r.ran(e, 0)
-	r.answer(e, 1)
-	r.is(r.send(0, e), "fresh")
+	r.respond(e, 1)
+	r.wantResult(r.send(0, e), "fresh")
 	r.ran(e, 1)
 }

@@ -10,20 +10,20 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// diskSize is more than a world ever writes.
+// diskSize is larger than what any scenario writes.
 const diskSize = "48m"
 
-// A disk is a file system of a world's own, so that it can be filled.
+// A disk is a small private file system that a scenario can fill.
 type disk struct{ dir string }
 
-// newDisk mounts one. It returns a plain folder, and false, where that is not
-// allowed: then the disk is never full.
+// newDisk mounts a tmpfs. Without permission to mount, it returns an ordinary directory and
+// false.
 func newDisk(t testing.TB) (d disk, own bool) {
 	t.Helper()
 	d.dir = testenv.Dir(t)
 	err := syscall.Mount("tmpfs", d.dir, "tmpfs", 0, "size="+diskSize)
 	if errors.Is(err, syscall.EPERM) {
-		t.Log("no disk is ever full here: to mount one takes root")
+		t.Log("cannot test a full disk: mounting a file system requires root")
 		return d, false
 	}
 	if err != nil {
@@ -43,14 +43,14 @@ func (d disk) folder(name string) (string, error) {
 	return path, os.Mkdir(path, 0o755)
 }
 
-// fill leaves no room on the disk until it is told to make some.
-func (d disk) fill() (makeRoom func() error, err error) {
+// fill uses up all free space and returns a function that frees it.
+func (d disk) fill() (free func() error, err error) {
 	path := filepath.Join(d.dir, "full")
 	f, err := os.Create(path)
 	if err != nil {
 		return nil, err
 	}
-	for size := 1 << 20; size > 0; size /= 2 { // to the last byte
+	for size := 1 << 20; size > 0; size /= 2 { // smaller writes fill the last bytes
 		for err == nil {
 			_, err = f.Write(make([]byte, size))
 		}

@@ -1,54 +1,43 @@
-// Package faults breaks things around oncegate's built binary, by seeded chance,
-// and judges what came of each event.
+// Package faults injects random faults around the oncegate binary and checks what happened
+// to each event.
 //
 //	go test ./faults -run TestHistories -seed 7 -store postgres
 //
-// # A history
+// # Scenarios
 //
-// A history is the life of one event: from its first delivery to the last
-// replay of its answer. Histories run in worlds, many at a time. A world has two
-// gates that share a store, an app that is a process of its own, a sender, and,
-// where the policy wants one, a witness or an operator. All that a world does by
-// chance comes from its seed: how each attempt of each event ends at the app,
-// when deliveries are sent and how long their sender waits, and what troubles
-// strike when. What a seed can't fix is how processes interleave; so a seed is
-// run again, and often, but not necessarily at once, fails again.
+// A scenario consists of two oncegate processes (gates) that share a store, an app process,
+// a sender and, if the policy needs one, a witness or a simulated operator. Many events run
+// concurrently. The history of an event is everything from its first delivery to its last
+// replay.
+//
+// A seed determines the app's behaviour on each attempt, the timing of deliveries, and the
+// faults. It does not control process scheduling, so a failing seed may need several runs to
+// fail again.
 //
 // # The ledger
 //
-// The app appends to a file, one write for each line: a run began, had its
-// effect, ended. The file outlives the app's death. Nobody asks oncegate what
-// happened: the judge reads the ledger, and what senders were answered.
+// The app appends a line to a ledger file when a run begins, takes effect and ends. [Check]
+// compares the ledger with the responses that the sender received, so it does not rely on
+// oncegate's stored claims.
+//
+// The guarantees assume that the app finishes within app_limit. The test app ensures this by
+// abandoning slow runs, as PHP-FPM does.
 //
 // # Networks
 //
-// As root, each gate lives in a network namespace of its own, with cables to the
-// senders, the store and the app that are pulled out in the middle (see lan): the
-// kernel keeps what was sent, and sends it again. Elsewhere wires do what is
-// nearest to that, and the log and the figures say so.
+// When the tests run as root, each gate has its own network namespace, and partitions drop
+// real packets. Otherwise a TCP proxy ([Wire]) approximates the partitions.
 //
 // # Clocks
 //
-// Leases and app limits are judged by the store's clock, and in one world of four
-// that is put forward and back while histories run: for a server by Debian's
-// libfaketime, for SQLite by moving the moments in its file (see [Clock]). A step
-// forward takes as much from the app limit; in these worlds the limit has as much to
-// spare, so that a step is no reason to run anything again. Under retry it leaps, in
-// half of these worlds, past all limits: then a claim may be taken from a live
-// attempt, and what is left to judge is that this is announced and counted, and that
-// what is done stays done.
+// One scenario in four moves the store's clock (see [Clock]). app_limit is increased by the
+// largest such step, so a step never justifies a second run. Under the retry policy, half of
+// these scenarios also make the clock leap past all limits. A running attempt may then be
+// taken over, but the repeat must be numbered and counted, and done events must stay done.
 //
 // # The inbox
 //
-// In a world with an [Inbox] a sender stops at its first 2xx, and the operator delivers
-// dead events again. Every event must then take effect and be done, with no more
-// reasons for a second run than elsewhere; and events of one object keep their order,
-// by what senders and the ledger have seen.
-//
-// # What is judged
-//
-// See [Judge]. The rule that nobody runs an event while the app may still be
-// working on it needs an app that keeps its limit. This one does: it gives up a
-// run before the limit is over, as php-fpm does, and no pause is longer than
-// the rest.
+// In a scenario with an [Inbox], the sender stops at its first 2xx and the operator retries
+// dead letters. Every event must still take effect and become done, and the events of one
+// object must run in order.
 package faults

@@ -14,25 +14,23 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// flooded is what a flood is called in figures, which count its requests.
-const flooded = "a stranger's request (a flood beside)"
+// flooded is the label for the number of flood requests in Stats.
+const flooded = "unauthenticated flood request"
 
-// How much strangers do to each gate at a time. It is more than a gate has to hold for
-// them, and less than what keeps two cores from all else.
+// The size of the flood against each gate. It is small enough not to saturate two cores.
 const (
-	floodForgers = 4 // each sends this often:
+	floodForgers = 4 // concurrent clients, each pausing floodPause between requests
 	floodPause   = 15 * time.Millisecond
-	floodLarge   = 512 << 10 // of each eighth request
-	floodSlow    = 40        // connections whose head or body comes byte by byte
+	floodLarge   = 512 << 10 // extra bytes in every eighth request
+	floodSlow    = 40        // connections that send one byte at a time
 )
 
-// A flood is what strangers do beside a world's events: posts without a signature,
-// with a wrong one, with one of another body or of long ago; large ones; and heads and
-// bodies that never come to an end. None of them has the secret.
+// A flood sends unauthenticated traffic during a scenario: missing, wrong and expired
+// signatures, large bodies, and requests that never finish.
 type flood struct {
-	stop           context.CancelFunc
-	all            sync.WaitGroup
-	sent, believed atomic.Int64
+	stop            context.CancelFunc
+	all             sync.WaitGroup
+	sent, succeeded atomic.Int64
 }
 
 func newFlood(gates []*gate) *flood {
@@ -43,7 +41,7 @@ func newFlood(gates []*gate) *flood {
 			f.all.Go(func() { f.forge(ctx, g, n) })
 		}
 		for n := range floodSlow {
-			f.all.Go(func() { f.dawdle(ctx, g, n%2 == 0) })
+			f.all.Go(func() { f.sendSlowly(ctx, g, n%2 == 0) })
 		}
 	}
 	return f
@@ -54,22 +52,22 @@ func (f *flood) end() {
 	f.all.Wait()
 }
 
-// reported says how many requests were answered 2xx, and how many were sent.
-func (f *flood) reported(t *testing.T) (believed, sent int) {
+// results stops the flood and returns how many requests got a 2xx and how many were sent.
+func (f *flood) results(t *testing.T) (succeeded, sent int) {
 	f.end()
 	if f.sent.Load() == 0 {
-		t.Error("no stranger got through to a gate")
+		t.Error("no flood request reached a gate")
 	}
-	return int(f.believed.Load()), int(f.sent.Load())
+	return int(f.succeeded.Load()), int(f.sent.Load())
 }
 
-// forge sends what no provider has signed.
+// forge sends deliveries with invalid signatures.
 func (f *flood) forge(ctx context.Context, g *gate, n int) {
 	sender := harness.NewSender()
 	defer sender.Close()
-	for i := n; rest(ctx, floodPause); i++ {
+	for i := n; sleep(ctx, floodPause); i++ {
 		event := harness.NewEvent(i)
-		event.Body = []byte(strings.Replace(string(event.Body), event.ID, "evt_strange_"+rand.Text(), 1))
+		event.Body = []byte(strings.Replace(string(event.Body), event.ID, "evt_forged_"+rand.Text(), 1))
 		d := event.Delivery()
 		signed := d.Header.Get("Stripe-Signature")
 		switch i % 4 {
@@ -78,7 +76,7 @@ func (f *flood) forge(ctx context.Context, g *gate, n int) {
 		case 1:
 			d.Header.Set("Stripe-Signature", signed[:len(signed)-8]+"00000000")
 		case 2:
-			d.Header = harness.NewEvent(i).Delivery().Header // of another body
+			d.Header = harness.NewEvent(i).Delivery().Header // the signature of a different body
 		case 3:
 			d = event.DeliveryAt(time.Now().Add(-24 * time.Hour))
 		}
@@ -91,28 +89,29 @@ func (f *flood) forge(ctx context.Context, g *gate, n int) {
 		if a.Err == nil {
 			f.sent.Add(1)
 			if a.Status/100 == 2 {
-				f.believed.Add(1)
+				f.succeeded.Add(1)
 			}
 		}
 	}
 }
 
-// dawdle holds connections whose request does not come to an end.
-func (f *flood) dawdle(ctx context.Context, g *gate, body bool) {
+// sendSlowly keeps a connection busy with endless headers or, if body is set, an incomplete
+// body.
+func (f *flood) sendSlowly(ctx context.Context, g *gate, body bool) {
 	head := "POST " + harness.WebhookPath + " HTTP/1.1\r\nHost: shop\r\n"
 	if body {
 		head += "Content-Type: application/json\r\nStripe-Signature: t=1,v1=00\r\nContent-Length: 100000\r\n\r\n{"
 	}
-	for rest(ctx, 50*ms) {
+	for sleep(ctx, 50*ms) {
 		var d net.Dialer
 		c, err := d.DialContext(ctx, "tcp", g.Addr())
 		if err != nil {
-			continue // the gate is away
+			continue // the gate is down
 		}
 		if _, err = fmt.Fprint(c, head); err == nil {
 			f.sent.Add(1)
 		}
-		for err == nil && rest(ctx, 250*ms) {
+		for err == nil && sleep(ctx, 250*ms) {
 			_, err = c.Write([]byte("x"))
 		}
 		_ = c.Close()

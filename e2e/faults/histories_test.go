@@ -14,36 +14,36 @@ import (
 )
 
 var (
-	seed     = flag.Int64("seed", 0, "run the world of this seed alone")
-	first    = flag.Int64("first", 1, "the first seed, where worlds run one after the other")
-	stores   = flag.String("store", "sqlite,postgres,mariadb,redis", "the stores")
-	policies = flag.String("policy", "retry,hold,witness", "the policies")
-	during   = flag.Duration("for", 0, "go on for this long; 0: one world for each store, with the policies in turn")
-	events   = flag.Int("events", 40, "histories in each world")
-	worlds   = flag.Int("worlds", 1, "go on for so many seeds at least; of more than one each has all policies")
-	flood    = flag.Bool("flood", false, "let strangers send to the gates of every world; else to those of every other")
-	inbox    = flag.String("inbox", "", "the kind of inbox in TestInboxHistories: ordered, overtaking or switching; without it, in turn")
-	report   = flag.String("report", "", "a file for the figures, as Markdown")
+	seed      = flag.Int64("seed", 0, "run only the scenario with this seed")
+	first     = flag.Int64("first", 1, "first seed in a series of scenarios")
+	stores    = flag.String("store", "sqlite,postgres,mariadb,redis", "comma-separated list of stores")
+	policies  = flag.String("policy", "retry,hold,witness", "comma-separated list of on_unknown policies")
+	during    = flag.Duration("for", 0, "minimum duration (default: one scenario per store, rotating through the policies)")
+	events    = flag.Int("events", 40, "number of events in each scenario")
+	scenarios = flag.Int("scenarios", 1, "minimum number of seeds; if more than one, each runs with every policy")
+	flood     = flag.Bool("flood", false, "add unauthenticated traffic to every scenario instead of every second one")
+	inbox     = flag.String("inbox", "", "inbox kind for TestInboxHistories: ordered, overtaking or switching (default: rotate)")
+	report    = flag.String("report", "", "write the statistics to this Markdown file")
 )
 
-// TestHistories judges every event of worlds in which things break.
+// TestHistories runs scenarios with injected faults and checks the history of every event.
 func TestHistories(t *testing.T) { histories(t, func(*faults.Options, int64) {}) }
 
 // TestInboxHistories is the same with mode: inbox.
 func TestInboxHistories(t *testing.T) {
 	histories(t, func(o *faults.Options, n int64) {
 		o.Inbox, o.Flood = cmp.Or(faults.Inbox(*inbox), faults.InboxOf(n)), *flood
-		o.Retries = 4 * time.Minute // an object's failures are waited for one after the other
+		o.Retries = 4 * time.Minute // ordered events wait for each other's retries
 	})
 }
 
-// histories runs the worlds that the flags ask for, as adjust leaves them. It is given a
-// number that differs from one world to the next.
+// histories runs the scenarios that the flags select. adjust can change each one's options,
+// and n varies between scenarios.
 func histories(t *testing.T, adjust func(o *faults.Options, n int64)) {
 	var mu sync.Mutex // guards cells
-	cells := map[faults.Cell]*faults.Figures{}
+	cells := map[faults.Cell]*faults.Stats{}
 	t.Cleanup(func() {
-		text := fmt.Sprintf("Seeds from %d on, in each row as many as worlds. Partitions by %s.\n\n%s", *first, faults.Partitions(), faults.Markdown(cells))
+		text := fmt.Sprintf("Each row uses consecutive seeds from %d. Partitions use %s.\n\n%s", *first, faults.Partitions(), faults.Markdown(cells))
 		t.Log("\n" + text)
 		if *report != "" {
 			if err := os.WriteFile(*report, []byte(text), 0o644); err != nil {
@@ -57,18 +57,18 @@ func histories(t *testing.T, adjust func(o *faults.Options, n int64)) {
 			store := faults.NewStore(t, name)
 			end := time.Now().Add(*during)
 			for next := *first; ; next++ {
-				last := next-*first+1 >= int64(*worlds)
+				last := next-*first+1 >= int64(*scenarios)
 				for k, policy := range chosen(i) {
 					o := faults.Options{Binary: &binary, Store: store, Policy: faults.Policy(policy), Seed: next, Events: *events, Flood: *flood || (next+int64(i))%2 == 0}
 					if *seed != 0 {
 						o.Seed = *seed
 					}
 					adjust(&o, next+int64(i+k))
-					f := judge(t, o)
+					f := runAndCheck(t, o)
 					mu.Lock()
 					c := faults.Cell{Store: name, Policy: o.Policy}
 					if cells[c] == nil {
-						cells[c] = &faults.Figures{}
+						cells[c] = &faults.Stats{}
 					}
 					cells[c].Add(f)
 					mu.Unlock()
@@ -84,23 +84,24 @@ func histories(t *testing.T, adjust func(o *faults.Options, n int64)) {
 // chosen returns the policies for the i-th store.
 func chosen(i int) []string {
 	all := strings.Split(*policies, ",")
-	if *during > 0 || *seed != 0 || *worlds > 1 {
+	if *during > 0 || *seed != 0 || *scenarios > 1 {
 		return all
 	}
 	return all[i%len(all):][:1]
 }
 
-// judge runs one world, and fails the test with what was violated.
-func judge(t *testing.T, o faults.Options) (f *faults.Figures) {
-	f = &faults.Figures{}
+// runAndCheck runs one scenario and reports its violations. If the machine stalled during a
+// failed scenario, it tries up to twice more.
+func runAndCheck(t *testing.T, o faults.Options) (f *faults.Stats) {
+	f = &faults.Stats{}
 	again := false
 	t.Run(fmt.Sprintf("%s/%d", o.Policy, o.Seed), func(t *testing.T) {
 		var record *faults.Record
-		record, f = faults.Live(t, o)
-		found := faults.Judge(record)
+		record, f = faults.RunScenario(t, o)
+		found := faults.Check(record)
 		again = len(found) > 0 && record.Stalled() > faults.Spare && o.Try < 2
 		if again {
-			t.Logf("the machine stalled for %v, so the world is run again; it had %v\n%s", record.Stalled(), found, faults.Story(record, found[0].Event))
+			t.Logf("repeating the scenario because the machine stalled for %v; violations were %v\n%s", record.Stalled(), found, faults.Timeline(record, found[0].Event))
 			return
 		}
 		f.Violations = len(found)
@@ -108,13 +109,13 @@ func judge(t *testing.T, o faults.Options) (f *faults.Figures) {
 			t.Error(v)
 		}
 		if len(found) > 0 {
-			t.Logf("%s\nagain: go test ./faults -run %s -seed %d -store %s -policy %s -events %d -flood=%v -inbox=%s",
-				faults.Story(record, found[0].Event), strings.Split(t.Name(), "/")[0], o.Seed, o.Store.Name, o.Policy, o.Events, o.Flood, o.Inbox)
+			t.Logf("%s\nto reproduce: go test ./faults -run %s -seed %d -store %s -policy %s -events %d -flood=%v -inbox=%s",
+				faults.Timeline(record, found[0].Event), strings.Split(t.Name(), "/")[0], o.Seed, o.Store.Name, o.Policy, o.Events, o.Flood, o.Inbox)
 		}
 	})
 	if again {
 		o.Try++
-		return judge(t, o)
+		return runAndCheck(t, o)
 	}
 	return f
 }

@@ -10,55 +10,56 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// An Inbox says how a world's route is one. The zero value: it is none.
+// An Inbox selects a scenario's inbox configuration. The zero value means no inbox.
 type Inbox string
 
 // The kinds of inbox.
 const (
 	// Ordered is order: arrival, and no event is stuck for long enough to be overtaken.
 	Ordered Inbox = "ordered"
-	// Overtaking is order: arrival with a stuck_for that most failures outlast.
+	// Overtaking is like Ordered, but with such a short unblock_after that later events
+	// overtake most failed ones.
 	Overtaking Inbox = "overtaking"
-	// Switching is a change of mode that has reached one gate and not the other. Events
-	// take turns, in no order.
+	// Switching simulates a partial rollout in which only one gate is in inbox mode. Events
+	// use object locks but are not ordered.
 	Switching Inbox = "switching"
 )
 
-// InboxOf returns the kinds in turn.
+// InboxOf rotates through the kinds as n increases.
 func InboxOf(n int64) Inbox { return []Inbox{Ordered, Overtaking, Switching}[n%3] }
 
-// settings returns what one gate's file says of the inbox, at its top and in its route.
-// Two failures make an event dead, so that the operator has work.
+// settings returns a gate's top-level and route YAML for the inbox. Events become dead
+// letters after only two failures, to exercise the operator.
 func (in Inbox) settings(gate int) (top, route string) {
 	if in == "" {
 		return "", ""
 	}
 	route = `    concurrency: 32
     schedule: [100ms, 400ms]
-    gives_up_after: {tries: 2}
-    turn: {of: customer, key: {json: /data/object/customer}}
+    give_up_after: {tries: 2}
+    lock: {object: customer, key: {json: /data/object/customer}}
 `
 	switch {
 	case in == Ordered:
 		route += "    mode: inbox\n    order: arrival\n"
 	case in == Overtaking:
-		route += "    mode: inbox\n    order: arrival\n    stuck_for: 300ms\n"
+		route += "    mode: inbox\n    order: arrival\n    unblock_after: 300ms\n"
 	case gate == 0:
 		route += "    mode: inbox\n"
 	}
-	return "objects: {customer: {wait: 200ms, after_wait: refuse}}\n", route
+	return "objects: {customer: {wait: 200ms, on_timeout: reject}}\n", route
 }
 
-// newEvents makes a world's events. In an inbox two of three are about an object, which
-// has two or three of them, and some many more.
-func (w *world) newEvents() []harness.Event {
-	chance := rand.New(rand.NewPCG(uint64(w.Seed), 3))
+// newEvents creates the scenario's events. With an inbox, two thirds of them are assigned to
+// random objects, about two events per object.
+func (w *scenario) newEvents() []harness.Event {
+	rng := rand.New(rand.NewPCG(uint64(w.Seed), 3))
 	events := make([]harness.Event, w.Events)
 	w.record.Objects = map[string]string{}
 	for i := range events {
 		object := ""
 		if w.Inbox != "" && i%3 > 0 {
-			object = fmt.Sprint("cus_", chance.IntN(w.Events/3+1))
+			object = fmt.Sprint("cus_", rng.IntN(w.Events/3+1))
 		}
 		events[i] = harness.NewEventOf(i, object)
 		w.record.Events = append(w.record.Events, events[i].ID)
@@ -67,12 +68,12 @@ func (w *world) newEvents() []harness.Event {
 	return events
 }
 
-// drain waits until each event has had an effect, or for as long as senders would go on.
-// Nothing is sent meanwhile: a duplicate would bring back what the inbox has lost.
-func (w *world) drain(t *testing.T, ctx context.Context) {
+// drain waits until every event has taken effect, for at most w.Retries. It sends no
+// duplicates, because they would hide an event that the inbox lost.
+func (w *scenario) drain(t *testing.T, ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, w.Retries)
 	defer cancel()
-	for rest(ctx, 250*ms) {
+	for sleep(ctx, 250*ms) {
 		happened, err := effects(w.ledger)
 		if err != nil {
 			t.Fatal(err)

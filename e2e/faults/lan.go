@@ -11,9 +11,9 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// The networks of a world.
+// The networks of a scenario.
 const (
-	front = iota // senders, operators and the witness reach gates, and are reached
+	front = iota // connects the gates with the sender, operator and witness
 	toStore
 	toApp
 	networks
@@ -21,22 +21,21 @@ const (
 
 var networkNames = [networks]string{"front", "store", "app"}
 
-// mostLans bounds how many worlds have networks at one time on one machine.
-const mostLans = 128
+// maxLans limits the number of concurrent scenarios on one machine.
+const maxLans = 128
 
-// A lan is a world's networks, made of the kernel's own: each gate is in a
-// namespace, with a cable to each network, and all else stays in the test's. The
-// bridges are in a namespace between them, so that a cable is pulled out in the
-// middle: neither end sees it, connections stay, and what is sent is lost until
-// the kernel sends it again. The namespaces end with the processes that hold
-// them, and so with the test, however that ends.
+// A lan is a scenario's set of virtual networks. Each gate has its own namespace, with a
+// veth pair (a "cable") to each network. All other processes stay in the test's namespace.
+//
+// The bridges are in a separate hub namespace, so unplugging a cable drops packets without
+// either end seeing the link go down. The namespaces disappear when the test exits.
 type lan struct {
 	number int
 	hub    *testenv.Process
 	gates  []*testenv.Process
 }
 
-// newLan makes networks for so many gates. Its error says why there can be none.
+// newLan creates the networks for the given number of gates.
 func newLan(t testing.TB, gates int) (*lan, error) {
 	t.Helper()
 	if err := namespaces(); err != nil {
@@ -46,7 +45,7 @@ func newLan(t testing.TB, gates int) (*lan, error) {
 	for range gates {
 		l.gates = append(l.gates, holder(t))
 	}
-	if err := l.reach(); err != nil {
+	if err := l.connectHost(); err != nil {
 		return nil, err
 	}
 	var within []string
@@ -71,26 +70,26 @@ func newLan(t testing.TB, gates int) (*lan, error) {
 	return l, errors.Join(errs...)
 }
 
-// newNetworks returns a lan for a world's two gates; nil, and says why, where
-// there can be none. As root TestLan wants one.
+// newNetworks returns a lan for two gates, or logs the error and returns nil. TestLan
+// ensures that this does not silently fail for root.
 func newNetworks(t testing.TB) *lan {
 	l, err := newLan(t, 2)
 	if err != nil {
-		t.Logf("partitions are made by wires: %v", err)
+		t.Logf("simulating partitions with TCP proxies: %v", err)
 		return nil
 	}
 	return l
 }
 
-// Partitions says by what this machine makes them.
+// Partitions describes how this machine creates network partitions.
 func Partitions() string {
 	if err := namespaces(); err != nil {
-		return "wires, as far as they can: " + err.Error()
+		return "TCP proxies: " + err.Error()
 	}
 	return "network namespaces"
 }
 
-// namespaces says why there are none of the network, if so.
+// namespaces returns an error if network namespaces are unavailable.
 func namespaces() error {
 	if out, err := exec.Command("unshare", "--net", "true").CombinedOutput(); err != nil {
 		return fmt.Errorf("no network namespaces: %w: %s", err, strings.TrimSpace(string(out)))
@@ -98,7 +97,7 @@ func namespaces() error {
 	return nil
 }
 
-// holder starts a process that is alone in a network namespace.
+// holder starts a process that keeps a new network namespace alive.
 func holder(t testing.TB) *testenv.Process {
 	ours, err := os.Readlink("/proc/self/ns/net")
 	if err != nil {
@@ -120,52 +119,52 @@ func holder(t testing.TB) *testenv.Process {
 	return p
 }
 
-// reach connects the test's own namespace, by names and addresses that no other
-// world has.
-func (l *lan) reach() (err error) {
-	for ; l.number < mostLans; l.number++ {
-		// To have made the first of them is to have the number.
-		if err = ip(nil, l.end(front)); err == nil {
+// connectHost connects the test's namespace to the hub, using device names and addresses
+// that no other scenario uses.
+func (l *lan) connectHost() (err error) {
+	for ; l.number < maxLans; l.number++ {
+		// Creating the first device reserves the number.
+		if err = ip(nil, l.hostLink(front)); err == nil {
 			break
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("connect the test's network: %w", err)
 	}
-	own := []string{l.end(toStore), l.end(toApp)}
+	own := []string{l.hostLink(toStore), l.hostLink(toApp)}
 	for n := range networkNames {
 		own = append(own, fmt.Sprintf("addr add %s/24 dev %s", l.addr(n, -1), l.device(n)), "link set "+l.device(n)+" up")
 	}
 	return ip(nil, own...)
 }
 
-// end makes the test's end of a cable.
-func (l *lan) end(network int) string {
+// hostLink returns the ip command that links the test's namespace to the hub.
+func (l *lan) hostLink(network int) string {
 	return fmt.Sprintf("link add %s type veth peer name rest%d netns %d", l.device(network), network, l.hub.Pid())
 }
 
-// device is the test's in a network.
+// device returns the name of the test's interface on a network.
 func (l *lan) device(network int) string {
 	return fmt.Sprintf("faults%d%s", l.number, networkNames[network][:1])
 }
 
-// cable is the hub's end of a gate's.
+// cable returns the name of the hub's interface that connects a gate to a network.
 func cable(gate, network int) string { return fmt.Sprintf("gate%d%s", gate, networkNames[network]) }
 
-// addr is a gate's address in a network, and with -1 that of the test: of those
-// that are set aside for tests of networks (RFC 2544).
+// addr returns a gate's IP address on a network, or the test's if gate is -1. The range is
+// reserved for testing by RFC 2544.
 func (l *lan) addr(network, gate int) string {
 	subnet := networks*l.number + network
 	return fmt.Sprintf("198.%d.%d.%d", 18+subnet/256, subnet%256, 2+gate)
 }
 
-// through is the command that runs another in a gate's namespace.
-func (l *lan) through(gate int) []string {
+// wrapper returns the command prefix that enters a gate's namespace.
+func (l *lan) wrapper(gate int) []string {
 	return []string{"nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", l.gates[gate].Pid()), "--"}
 }
 
-// pull pulls a gate's cable out, and plug puts it back.
-func (l *lan) pull(network, gate int) error {
+// unplug disconnects a gate from a network until plug is called.
+func (l *lan) unplug(network, gate int) error {
 	return ip(l.hub, "link set "+cable(gate, network)+" nomaster")
 }
 
@@ -173,7 +172,7 @@ func (l *lan) plug(network, gate int) error {
 	return ip(l.hub, "link set "+cable(gate, network)+" master "+networkNames[network])
 }
 
-// mute loses all that is sent to a gate in a network, and only that; unmute ends it.
+// mute drops packets to a gate, but not from it, until unmute is called.
 func (l *lan) mute(network, gate int) error {
 	return ip(nil, "route add blackhole "+l.addr(network, gate)+"/32")
 }
@@ -182,7 +181,7 @@ func (l *lan) unmute(network, gate int) error {
 	return ip(nil, "route del blackhole "+l.addr(network, gate)+"/32")
 }
 
-// ip runs commands of ip's in a process's network namespace; nil: the test's.
+// ip runs ip commands in the namespace of the given process, or in the test's if it is nil.
 func ip(in *testenv.Process, commands ...string) error {
 	args := []string{"ip", "-batch", "-"}
 	if in != nil {

@@ -10,13 +10,12 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestLan pulls cables between a process in a gate's namespace and this one: what
-// is sent meanwhile is lost, and comes when the cable is back, on the same
-// connection. As root a machine must be able to.
+// TestLan checks that a partition blocks a connection's data, and that the data arrives once
+// the partition ends. Creating the lan must succeed for root.
 func TestLan(t *testing.T) {
 	l, err := newLan(t, 2)
 	if err != nil && os.Geteuid() != 0 {
-		t.Logf("partitions are made by wires: %v", err)
+		t.Logf("simulating partitions with TCP proxies: %v", err)
 		return
 	}
 	if err != nil {
@@ -25,7 +24,7 @@ func TestLan(t *testing.T) {
 	c := echoingGate(t, l)
 	defer c.Close()
 	if from, _, _ := net.SplitHostPort(c.RemoteAddr().String()); from != l.addr(toStore, 1) {
-		t.Errorf("it comes from %s", from)
+		t.Errorf("unexpected source address %s", from)
 	}
 	echoes := func(within time.Duration, want bool) {
 		t.Helper()
@@ -45,9 +44,9 @@ func TestLan(t *testing.T) {
 	say()
 	echoes(30*time.Second, true)
 	for what, do := range map[string][2]func(network, gate int) error{
-		"pulled": {l.pull, l.plug}, "muted": {l.mute, l.unmute},
+		"pulled": {l.unplug, l.plug}, "muted": {l.mute, l.unmute},
 	} {
-		if err := do[0](toStore, 0); err != nil { // another's
+		if err := do[0](toStore, 0); err != nil { // partitioning the other gate must have no effect
 			t.Fatal(err)
 		}
 		say()
@@ -63,21 +62,21 @@ func TestLan(t *testing.T) {
 			}
 		}
 		echoes(30*time.Second, true)
-		t.Logf("%s, and all came", what)
+		t.Logf("%s: all data arrived afterwards", what)
 	}
 }
 
-// echoingGate returns a connection from the second gate's network, which repeats each line.
+// echoingGate returns a connection to an echo process in the second gate's namespace.
 func echoingGate(t *testing.T, l *lan) net.Conn {
 	listener, err := net.Listen("tcp", l.addr(toStore, -1)+":0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	through := l.through(1)
+	wrapper := l.wrapper(1)
 	testenv.Run(t, testenv.Command{
-		Name: "talker", Path: through[0],
-		Args: append(through[1:], "bash", "-c", `exec 3<>/dev/tcp/$0/$1; while read -u 3 line; do echo "$line" >&3; done`,
+		Name: "talker", Path: wrapper[0],
+		Args: append(wrapper[1:], "bash", "-c", `exec 3<>/dev/tcp/$0/$1; while read -u 3 line; do echo "$line" >&3; done`,
 			l.addr(toStore, -1), listener.Addr().(*net.TCPAddr).AddrPort().String()[len(l.addr(toStore, -1))+1:]),
 	})
 	c, err := listener.Accept()

@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// A ledger is the file in which the app writes down what it does. Each line is
-// one write to the end of the file, so that it stands although the process is
-// killed next.
+// A ledger is the file in which the app records its runs. Each line is a single unbuffered
+// append, so it survives if the process is killed.
 type ledger struct{ file *os.File }
 
 func openLedger(path string) (*ledger, error) {
@@ -19,7 +18,7 @@ func openLedger(path string) (*ledger, error) {
 	return &ledger{f}, err
 }
 
-// What a line says of a run.
+// Kinds of ledger line.
 const (
 	began  = "began"
 	effect = "effect"
@@ -36,11 +35,11 @@ type Run struct {
 	ID      string
 	Event   string
 	Attempt int
-	Gate    int // by whom it was forwarded
+	Gate    int // the gate that forwarded the request
 	Began   time.Time
-	Effect  time.Time // zero: it had none
-	Ended   time.Time // zero: the app was killed
-	// OutOfOrder is what the gate told the app.
+	Effect  time.Time // zero if the run had no effect
+	Ended   time.Time // zero if the app was killed
+	// OutOfOrder reports whether the request had the Oncegate-Out-Of-Order header.
 	OutOfOrder bool
 }
 
@@ -58,24 +57,24 @@ func parseLedger(text string) ([]*Run, error) {
 	known := map[string]*Run{}
 	for line := range strings.Lines(text) {
 		if !strings.HasSuffix(line, "\n") {
-			break // it is being written, across the end of a page
+			break // the last line is still being written
 		}
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		if len(f) != 7 {
-			return nil, fmt.Errorf("the ledger holds %q", line)
+			return nil, fmt.Errorf("invalid ledger line %q", line)
 		}
 		at, err := strconv.ParseInt(f[1], 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("the ledger holds %q: %w", line, err)
+			return nil, fmt.Errorf("invalid ledger line %q: %w", line, err)
 		}
 		r := known[f[2]]
 		if r == nil {
 			r = &Run{ID: f[2], Event: f[3], OutOfOrder: f[6] == "true"}
 			if r.Attempt, err = strconv.Atoi(f[4]); err != nil {
-				return nil, fmt.Errorf("the ledger holds %q: %w", line, err)
+				return nil, fmt.Errorf("invalid ledger line %q: %w", line, err)
 			}
 			if r.Gate, err = strconv.Atoi(f[5]); err != nil {
-				return nil, fmt.Errorf("the ledger holds %q: %w", line, err)
+				return nil, fmt.Errorf("invalid ledger line %q: %w", line, err)
 			}
 			known[r.ID] = r
 			runs = append(runs, r)
@@ -93,7 +92,7 @@ func parseLedger(text string) ([]*Run, error) {
 	return runs, nil
 }
 
-// effects returns the events of which the ledger knows an effect.
+// effects returns the set of events that have taken effect according to the ledger.
 func effects(path string) (map[string]bool, error) {
 	runs, err := readLedger(path)
 	happened := map[string]bool{}

@@ -14,40 +14,39 @@ import (
 	"time"
 )
 
-// operatorsAnswer is what deliveries get of an event that the operator has
-// called done.
-const operatorsAnswer = "the operator has looked: it is done\n"
+// operatorResponse is the response body that the operator stores when marking an event done.
+const operatorResponse = "marked done by the operator\n"
 
-// A decider is an operator who looks at the ledger and says what is true.
-type decider struct {
-	gates  []*gate
-	ledger string
-	states []string // of the claims that it decides about
+// An operator simulates a person who resolves stuck events by checking the ledger.
+type operator struct {
+	gates    []*gate
+	ledger   string
+	statuses []string // the event statuses to resolve
 
-	mu      sync.Mutex // guards what follows
-	decided map[string]bool
-	words   int
+	mu        sync.Mutex // guards the fields below
+	decided   map[string]bool
+	decisions int
 }
 
-// operatorStates are those in which a claim waits for the operator.
-func (o Options) operatorStates() (states []string) {
+// operatorStatuses returns the statuses of events that need the operator.
+func (o Options) operatorStatuses() (statuses []string) {
 	if o.Policy == Hold {
-		states = append(states, "unknown")
+		statuses = append(statuses, "unknown,held")
 	}
 	if o.Inbox != "" {
-		states = append(states, "dead")
+		statuses = append(statuses, "dead")
 	}
-	return states
+	return statuses
 }
 
-// work decides what there is to decide, every second, until ctx is over.
-func (d *decider) work(ctx context.Context) error {
-	for turn := 0; rest(ctx, time.Second); turn++ {
-		if slices.Contains(d.states, "dead") {
-			d.gates[turn%len(d.gates)].tryNow(ctx)
+// work resolves events once per second until ctx is done.
+func (d *operator) work(ctx context.Context) error {
+	for round := 0; sleep(ctx, time.Second); round++ {
+		if slices.Contains(d.statuses, "dead") {
+			d.gates[round%len(d.gates)].tryNow(ctx)
 		}
-		for _, state := range d.states {
-			if err := d.round(ctx, d.gates[turn%len(d.gates)], state); err != nil {
+		for _, status := range d.statuses {
+			if err := d.round(ctx, d.gates[round%len(d.gates)], status); err != nil {
 				return err
 			}
 		}
@@ -55,74 +54,74 @@ func (d *decider) work(ctx context.Context) error {
 	return nil
 }
 
-// tryNow cuts the breakers' pauses short: before an app that fails every other time they
-// open by chance, and pause for up to half a minute.
+// tryNow makes open circuit breakers probe the app immediately. The test app fails so often
+// that they would otherwise pause delivery for up to 30 s.
 func (g *gate) tryNow(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	// Without it a world only takes longer.
-	_ = g.operate(ctx, http.MethodPost, "/v1/inbox", map[string]string{"name": "stripe", "verb": "try"}, new(any))
+	// An error here only makes the scenario slower.
+	_ = g.operate(ctx, http.MethodPost, "/v1/inbox", map[string]string{"name": "stripe", "action": "probe"}, new(any))
 }
 
-// A claim is one as the operators' API shows it.
+// A claim contains the fields that the operator needs from an event in the admin API.
 type claim struct {
 	Scope   string `json:"scope"`
 	Digest  string `json:"digest"`
 	Version string `json:"version"`
 	Key     string `json:"key,omitempty"`
-	// MayRunFor is for how many seconds the app may still be working on it.
+	// MayRunFor is the number of seconds for which the app may still be working.
 	MayRunFor *float64 `json:"may_run_for,omitempty"`
 }
 
-// round asks one gate. That it or the store is away is no error: the operator
-// comes again.
-func (d *decider) round(ctx context.Context, g *gate, state string) error {
+// round resolves the events with the given status through one gate. It ignores API errors,
+// because the gate or store may be down and the next round retries.
+func (d *operator) round(ctx context.Context, g *gate, status string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	var page struct{ Claims []claim }
-	if err := g.operate(ctx, http.MethodGet, "/v1/claims?limit=200&state="+state, nil, &page); err != nil {
+	var page struct{ Events []claim }
+	if err := g.operate(ctx, http.MethodGet, "/v1/events?limit=200&status="+status, nil, &page); err != nil {
 		return nil
 	}
 	happened, err := effects(d.ledger)
 	if err != nil {
 		return err
 	}
-	var done, reopen []claim
+	var done, retry []claim
 	d.mu.Lock()
-	for _, c := range page.Claims {
+	for _, c := range page.Events {
 		ref := claim{Scope: c.Scope, Digest: c.Digest, Version: c.Version}
 		switch {
 		case happened[c.Key]:
 			done = append(done, ref)
-		// What may still be running when it was shown, the ledger can't deny.
+		// A missing ledger entry is conclusive only once the app can no longer be working.
 		case c.MayRunFor != nil && *c.MayRunFor <= 0:
-			reopen = append(reopen, ref)
+			retry = append(retry, ref)
 		default:
 			continue
 		}
 		d.decided[c.Key] = true
-		d.words++
+		d.decisions++
 	}
 	d.mu.Unlock()
-	// What does not stand comes up again.
+	// If a decision fails, the event is listed again in the next round.
 	if len(done) > 0 {
 		_ = g.operate(ctx, http.MethodPost, "/v1/decisions", map[string]any{
-			"verb": "done", "who": "faults", "reason": "the ledger has it", "body": []byte(operatorsAnswer), "claims": done,
+			"action": "mark-done", "who": "faults", "reason": "the ledger has it", "response_body": []byte(operatorResponse), "events": done,
 		}, new(any))
 	}
-	if len(reopen) > 0 {
+	if len(retry) > 0 {
 		_ = g.operate(ctx, http.MethodPost, "/v1/decisions", map[string]any{
-			"verb": "reopen", "who": "faults", "reason": "the ledger does not have it", "claims": reopen,
+			"action": "retry", "next_delivery": true, "who": "faults", "reason": "the ledger does not have it", "events": retry,
 		}, new(any))
 	}
 	return nil
 }
 
-// operate asks the gate's operators' API.
+// operate calls the gate's admin API.
 func (g *gate) operate(ctx context.Context, method, path string, body, result any) error {
 	token, err := os.ReadFile(filepath.Join(g.StateDir, "admin.token"))
 	if err != nil {
-		return err // it never ran so far as to have made one
+		return err // the gate has not created its token yet
 	}
 	text, err := json.Marshal(body)
 	if err != nil {

@@ -14,12 +14,11 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// The times of TestOutage; -outage.real takes those that people are likely to have.
-var realTimes = flag.Bool("outage.real", false, "a lease of 3s, an app limit of 5s, and the default store timeout")
+var realTimes = flag.Bool("outage.real", false, "use more realistic timings in TestOutage: lease 3s, app_limit 5s and the default store_timeout")
 
-// TestOutage takes the store away for longer than lease and app limit together, while
-// the app answers. The gate that has its 2xx can't write it; the sender has it. Then
-// the store comes back, and the events come to another gate.
+// In TestOutage, the app succeeds during a store outage that outlasts the lease and
+// app_limit. Duplicates then reach another gate, which must not run them before the first
+// gate saves its outcomes.
 func TestOutage(t *testing.T) {
 	wrong := harness.Binary{Mutations: mutation.Sabotages}
 	t.Cleanup(func() { wrong.Remove(t) })
@@ -27,23 +26,23 @@ func TestOutage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			store := faults.NewStore(t, name)
-			t.Run("C03 no event runs again after an outage", func(t *testing.T) {
+			t.Run("no event runs again after an outage", func(t *testing.T) {
 				if n := outage(t, &binary, store, nil); n != 0 {
 					t.Errorf("%d of %d events ran again", n, outageEvents)
 				}
 			})
-			t.Run("C03 nor after one that was over for a moment in between", func(t *testing.T) {
+			t.Run("no event runs again if the store briefly recovers", func(t *testing.T) {
 				if n := outage(t, &binary, store, nil, time.Second); n != 0 {
 					t.Errorf("%d of %d events ran again", n, outageEvents)
 				}
 			})
 		})
 	}
-	t.Run("C03 without the grace they do", func(t *testing.T) {
+	t.Run("events run again without the grace period", func(t *testing.T) {
 		t.Parallel()
 		env := []string{mutation.Variable + "=" + mutation.NoGrace}
 		store := faults.NewStore(t, "postgres")
-		for range 5 { // it is a race
+		for range 5 { // the bug depends on timing
 			if n := outage(t, &wrong, store, env); n > 0 {
 				t.Logf("%d of %d events ran again", n, outageEvents)
 				return
@@ -55,51 +54,52 @@ func TestOutage(t *testing.T) {
 
 const outageEvents = 20
 
-// outage says how many of the events ran again. The store comes back for each of the
-// moments in between.
-func outage(t *testing.T, binary *harness.Binary, store *faults.Store, env []string, moments ...time.Duration) (again int) {
+// outage runs the test and returns how many events ran twice. For each duration in
+// recoveries, the store comes back for that long and then fails again.
+func outage(t *testing.T, binary *harness.Binary, store *faults.Store, env []string, recoveries ...time.Duration) (again int) {
 	lease, limit, top := time.Second, 4*time.Second, "lease: 1s\napp_limit: 4s\nupstream_timeout: 4s\nstore_timeout: 1s\n"
 	if *realTimes {
 		lease, limit, top = 3*time.Second, 5*time.Second, "lease: 3s\napp_limit: 5s\nupstream_timeout: 5s\n"
 	}
-	r := newOutageRig(t, binary, store, env, top)
-	back, ok := r.begin(t)
-	for try := 1; !ok; try++ { // a busy machine may miss the short limits before anything is broken
+	r := newOutageFixture(t, binary, store, env, top)
+	reconnect, ok := r.begin(t)
+	// Retry the setup, because a busy machine may exceed the short timeouts.
+	for try := 1; !ok; try++ {
 		if try == 5 {
-			t.Fatal("the events were never all at the app, and answered")
+			t.Fatal("setup failed: not all events reached the app and got a 2xx")
 		}
-		back, ok = r.begin(t)
+		reconnect, ok = r.begin(t)
 	}
 	time.Sleep(lease + limit + time.Second)
-	others := make(chan []harness.Answer)
+	others := make(chan []harness.Response)
 	go func() {
 		others <- r.sender.SendUntilOK(t.Context(), []string{r.gates[1].URL + harness.WebhookPath}, r.events, outageEvents)
 	}()
-	for _, moment := range moments {
-		back()
-		time.Sleep(moment)
-		back = r.away()
+	for _, uptime := range recoveries {
+		reconnect()
+		time.Sleep(uptime)
+		reconnect = r.disconnect()
 		time.Sleep(lease + limit + 7*time.Second)
 	}
-	back()
+	reconnect()
 	<-others
 	return r.ran(2)
 }
 
-// An outageRig is two gates before one app, on a store that can be taken away.
-type outageRig struct {
-	app     *harness.App
-	working sync.RWMutex // while it is locked the app answers nothing
-	gates   [2]*harness.Gate
-	away    func() (back func())
-	sender  *harness.Sender
-	events  []harness.Event
-	made    int // events so far
+// An outageFixture is two gates in front of one app, with a store that can be disconnected.
+type outageFixture struct {
+	app        *harness.App
+	working    sync.RWMutex // the app does not respond while this is write-locked
+	gates      [2]*harness.Gate
+	disconnect func() (reconnect func())
+	sender     *harness.Sender
+	events     []harness.Event
+	made       int // events so far
 }
 
-func newOutageRig(t *testing.T, binary *harness.Binary, store *faults.Store, env []string, top string) *outageRig {
-	urls, away := store.Reach(t, filepath.Join(testenv.Dir(t), "claims.db"), 2)
-	r := &outageRig{away: away, sender: harness.NewSender()}
+func newOutageFixture(t *testing.T, binary *harness.Binary, store *faults.Store, env []string, top string) *outageFixture {
+	urls, disconnect := store.Connect(t, filepath.Join(testenv.Dir(t), "claims.db"), 2)
+	r := &outageFixture{disconnect: disconnect, sender: harness.NewSender()}
 	t.Cleanup(r.sender.Close)
 	r.app = harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply {
 		r.working.RLock()
@@ -117,36 +117,36 @@ func newOutageRig(t *testing.T, binary *harness.Binary, store *faults.Store, env
 	return r
 }
 
-// begin sends new events to the first gate, and takes the store away while the app works
-// on them. It reports whether the sender got a 2xx for each; if not, the store is back.
-func (r *outageRig) begin(t *testing.T) (back func(), ok bool) {
+// begin sends new events to the first gate and disconnects the store while the app handles
+// them. If any event gets no 2xx, it reconnects the store and returns false.
+func (r *outageFixture) begin(t *testing.T) (reconnect func(), ok bool) {
 	r.events = make([]harness.Event, outageEvents)
 	for i := range r.events {
 		r.made++
 		r.events[i] = harness.NewEvent(r.made)
 	}
 	r.working.Lock()
-	answers := make(chan []harness.Answer, 1)
+	responses := make(chan []harness.Response, 1)
 	go func() {
-		answers <- r.sender.SendAll(t.Context(), r.gates[0].URL+harness.WebhookPath, r.events, outageEvents)
+		responses <- r.sender.SendAll(t.Context(), r.gates[0].URL+harness.WebhookPath, r.events, outageEvents)
 	}()
-	for r.ran(1) < outageEvents && len(answers) == 0 {
+	for r.ran(1) < outageEvents && len(responses) == 0 {
 		time.Sleep(5 * time.Millisecond)
 	}
-	back = r.away()
+	reconnect = r.disconnect()
 	r.working.Unlock()
-	for i, a := range <-answers {
+	for i, a := range <-responses {
 		if !a.OK() {
-			t.Logf("%s: the sender has %v", r.events[i].ID, a)
-			back()
+			t.Logf("%s: got %v", r.events[i].ID, a)
+			reconnect()
 			return nil, false
 		}
 	}
-	return back, true
+	return reconnect, true
 }
 
-// ran says how many of the events have reached the app at least so often.
-func (r *outageRig) ran(times int) (n int) {
+// ran counts the events that reached the app at least the given number of times.
+func (r *outageFixture) ran(times int) (n int) {
 	for _, e := range r.events {
 		if r.app.Hits(e.ID) >= times {
 			n++

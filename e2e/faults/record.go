@@ -12,54 +12,53 @@ const (
 	Witness Policy = "witness"
 )
 
-// A Delivery is one request to a gate, and what came back.
+// A Delivery records one request to a gate and its response.
 type Delivery struct {
 	Event          string
 	Gate           int
-	Sent, Answered time.Time
-	Status         int // 0: no whole answer
+	Sent, Finished time.Time
+	Status         int // 0 if there was no complete response
 	Result         string
 	Body           []byte
-	Known          bool // the gate has said that it had the event already
+	Known          bool // the response had the Idempotent-Replayed header
 }
 
-// OK reports a whole 2xx.
+// OK reports whether the delivery got a complete 2xx.
 func (d *Delivery) OK() bool { return d.Status/100 == 2 }
 
-// Done reports a 2xx that says more than that the event is stored.
+// Done reports whether the response means that the event is done, and not only stored in the
+// inbox.
 func (d *Delivery) Done() bool { return d.OK() && d.Result != "accepted" }
 
-// A Trouble is something that was broken for a while.
-type Trouble struct {
+// A Fault records an injected fault and its duration.
+type Fault struct {
 	What     string
-	Gate     int // whose; -1: both gates'
+	Gate     int // the affected gate, or -1 for both
 	From, To time.Time
 	Excuses  Excuse
 }
 
-// An Excuse says for what a trouble may be the reason that an event ran again which
-// the app had answered well.
+// An Excuse classifies how a fault can justify repeating a successful run.
 type Excuse uint8
 
 const (
-	// NoExcuse: those who know live, and have the store as soon as anybody has.
+	// NoExcuse means that the fault never justifies a repeat.
 	NoExcuse Excuse = iota
-	// Death: the gate's process has ended.
+	// Death means that the gate's process exited.
 	Death
-	// CutOff: the gate alone does not reach the store.
+	// CutOff means that only this gate could not reach the store.
 	CutOff
-	// Paused: the gate stands still. It is cut off, and may come to look at the app's
-	// answer too late.
+	// Paused means that the gate was frozen, which combines CutOff and ResponseLost.
 	Paused
-	// Unheard: the app's answer may not have reached the gate.
-	Unheard
+	// ResponseLost means that the app's response may not have reached the gate.
+	ResponseLost
 )
 
-// A Move is the moment in which the store's clock was put forward, or back.
+// A Move records a change of the store's clock.
 type Move struct {
 	From, To time.Time
 	By       time.Duration
-	// Leap says that it went past lease and app limit, which both end by it.
+	// Leap reports whether the change exceeded both the lease and app_limit.
 	Leap bool
 }
 
@@ -67,8 +66,7 @@ type Move struct {
 type Incarnation struct {
 	Gate int
 	From time.Time
-	// Counted is what its metric of possible second runs said, and when it was
-	// asked.
+	// Counted contains readings of the process's count of possible second runs.
 	Counted []Count
 }
 
@@ -78,28 +76,29 @@ type Count struct {
 	N  int
 }
 
-// A World's Record is all that the judge knows of it.
+// A Record contains everything that Check needs to know about a scenario.
 type Record struct {
 	Policy       Policy
 	Events       []string
 	Runs         []*Run
 	Deliveries   []*Delivery
-	Troubles     []Trouble
+	Faults       []Fault
 	Moves        []Move
 	AppDied      []time.Time
 	Incarnations []*Incarnation
-	// Exchanges is what the wires to the app have seen.
+	// Exchanges contains the traffic observed between the gates and the app.
 	Exchanges []*Exchange
-	// Seed says how attempts ended.
+	// Seed determines the app's behaviour; see BehaviorOf.
 	Seed int64
-	// Believed counts hostile requests that were answered 2xx.
-	Believed int
-	// Decided says which events an operator has spoken about.
+	// ForgedOK counts the forged requests that got a 2xx.
+	ForgedOK int
+	// Decided is the set of events that the operator tried to resolve.
 	Decided map[string]bool
 
 	Inbox Inbox
-	// Objects says which each event is about; empty: none.
+	// Objects maps each event to its object, or to "" if it has none.
 	Objects map[string]string
-	// Drained is when the inbox had had its time, and senders came once more.
+	// Drained is when the test stopped waiting for the inbox and began sending the final
+	// duplicates.
 	Drained time.Time
 }

@@ -9,8 +9,7 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// A sender delivers as providers do: what is not answered 2xx in time is sent
-// again, to either gate.
+// A sender acts as a provider: it retries each event on a random gate until it gets a 2xx.
 type sender struct {
 	gates []*gate
 	http  *harness.Sender
@@ -21,7 +20,7 @@ type sender struct {
 	deliveries []*Delivery
 }
 
-// deliver sends once, and notes what came back.
+// deliver sends one delivery and records the response.
 func (s *sender) deliver(ctx context.Context, e harness.Event, to int, senderTimeout time.Duration) *Delivery {
 	ctx, cancel := context.WithTimeout(ctx, senderTimeout)
 	defer cancel()
@@ -32,54 +31,54 @@ func (s *sender) deliver(ctx context.Context, e harness.Event, to int, senderTim
 		d.Status, d.Result, d.Body = a.Status, a.Result(), a.Body
 		d.Known = a.Header.Get("Idempotent-Replayed") != ""
 	}
-	d.Answered = time.Now()
+	d.Finished = time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.deliveries = append(s.deliveries, d)
 	return d
 }
 
-// untilOK sends an event until it is answered 2xx or ctx is over. Some senders
-// send twice at a time, and some wait so short that the answer finds nobody.
-func (s *sender) untilOK(ctx context.Context, e harness.Event, chance *rand.Rand) {
-	if !rest(ctx, between(chance, 0, spread)) {
+// untilOK sends an event until it gets a 2xx or ctx is done. It sometimes sends to both
+// gates at once, or disconnects early.
+func (s *sender) untilOK(ctx context.Context, e harness.Event, rng *rand.Rand) {
+	if !sleep(ctx, between(rng, 0, spread)) {
 		return
 	}
 	var twin sync.WaitGroup
 	defer twin.Wait()
 	for tries := 0; ctx.Err() == nil; tries++ {
-		to, senderTimeout := chance.IntN(2), 8*time.Second
-		if chance.IntN(4) == 0 {
-			senderTimeout = between(chance, 50*ms, 900*ms)
+		to, senderTimeout := rng.IntN(2), 8*time.Second
+		if rng.IntN(4) == 0 {
+			senderTimeout = between(rng, 50*ms, 900*ms)
 		}
-		if tries == 0 && chance.IntN(3) == 0 {
+		if tries == 0 && rng.IntN(3) == 0 {
 			twin.Go(func() { s.deliver(ctx, e, 1-to, 8*time.Second) })
 		}
-		if s.deliver(ctx, e, to, senderTimeout).OK() || !rest(ctx, between(chance, 50*ms, 500*ms)+time.Duration(min(tries, 10))*s.backoff) {
+		if s.deliver(ctx, e, to, senderTimeout).OK() || !sleep(ctx, between(rng, 50*ms, 500*ms)+time.Duration(min(tries, 10))*s.backoff) {
 			return
 		}
 	}
 }
 
-// replays sends each event to each gate once more, until it is answered as done.
+// replays sends each event to each gate until the response shows that it is done.
 func (s *sender) replays(ctx context.Context, events []harness.Event) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	room := make(chan struct{}, 16)
+	slots := make(chan struct{}, 16)
 	for _, e := range events {
 		for to := range s.gates {
-			room <- struct{}{}
+			slots <- struct{}{}
 			all.Go(func() {
-				defer func() { <-room }()
-				for !s.deliver(ctx, e, to, 8*time.Second).Done() && rest(ctx, 200*ms) {
+				defer func() { <-slots }()
+				for !s.deliver(ctx, e, to, 8*time.Second).Done() && sleep(ctx, 200*ms) {
 				}
 			})
 		}
 	}
 }
 
-// rest waits, and reports whether ctx goes on.
-func rest(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It returns false if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false

@@ -9,24 +9,24 @@ import (
 	"testing"
 	"time"
 
-	_ "modernc.org/sqlite" // a file is locked by somebody else
+	_ "modernc.org/sqlite" // database/sql driver
 
 	"oncegate/internal/testenv"
 )
 
-// A Store is where the gates of a world keep their claims. One that is a server
-// is reached over wires, and may be stopped, killed and started.
+// A Store is the claim store of a scenario: either a SQLite file or a server that the test
+// can pause, kill and restart.
 type Store struct {
 	Name   string
-	Addr   string           // of the server
-	Server *testenv.Process // nil: a file
+	Addr   string           // the server's host:port
+	Server *testenv.Process // nil for SQLite
 	url    func(addr string) string
-	clock  *testenv.Clock // the server's
-	ahead  time.Duration  // of the host's
+	clock  *testenv.Clock // nil for SQLite
+	ahead  time.Duration  // offset of clock from the host's clock
 }
 
-// NewStore starts the server of a store by its name, one for many worlds one
-// after the other.
+// NewStore starts the named store: sqlite, postgres, mariadb or redis. Scenarios can share
+// it if they run one at a time.
 func NewStore(t testing.TB, name string) *Store {
 	t.Helper()
 	switch name {
@@ -42,25 +42,25 @@ func NewStore(t testing.TB, name string) *Store {
 		r := testenv.Redis(t)
 		return newServer(t, name, r.Process, r.URL)
 	}
-	t.Fatalf("no store is called %q: sqlite, postgres, mariadb or redis", name)
+	t.Fatalf("unknown store %q; use sqlite, postgres, mariadb or redis", name)
 	return nil
 }
 
 func newServer(t testing.TB, name string, p *testenv.Process, at string) *Store {
 	u, err := url.Parse(at)
 	if err != nil {
-		panic(err) // testenv has made it
+		panic(err) // testenv returns valid URLs
 	}
 	s := &Store{Name: name, Addr: u.Host, Server: p, clock: testenv.NewClock(t), url: func(addr string) string {
 		return strings.Replace(at, u.Host, addr, 1)
 	}}
 	p.Stop(t)
-	p.Under(s.clock)
+	p.UseClock(s.clock)
 	p.Start(t)
 	return s
 }
 
-// URL is where a gate finds the store, past all wires; file is SQLite's.
+// URL returns the store's direct URL. file is the database path if the store is SQLite.
 func (s *Store) URL(file string) string {
 	if s.Server == nil {
 		return "sqlite:" + file
@@ -68,33 +68,32 @@ func (s *Store) URL(file string) string {
 	return s.url(s.Addr)
 }
 
-// lockFile keeps everybody else from writing to an SQLite file, until it is
-// told to let go.
-func lockFile(ctx context.Context, path string) (letGo func() error, err error) {
+// lockFile takes the write lock of a SQLite database and holds it until unlock is called.
+func lockFile(ctx context.Context, path string) (unlock func() error, err error) {
 	db, err := sql.Open("sqlite", "file:"+path+"?_txlock=exclusive&_pragma=busy_timeout(3000)")
 	if err != nil {
 		return nil, err
 	}
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return nil, fmt.Errorf("lock %s: %w", path, joined(err, db.Close()))
+		return nil, fmt.Errorf("lock %s: %w", path, firstError(err, db.Close()))
 	}
-	return func() error { return joined(tx.Rollback(), db.Close()) }, nil
+	return func() error { return firstError(tx.Rollback(), db.Close()) }, nil
 }
 
-func joined(first, second error) error {
+func firstError(first, second error) error {
 	if first != nil {
 		return first
 	}
 	return second
 }
 
-// lockOut locks an SQLite file away from everybody else, until it is told to let go.
-func lockOut(t testing.TB, path string) (letGo func()) {
+// lockOut is like lockFile but retries, and fails the test on error.
+func lockOut(t testing.TB, path string) (unlock func()) {
 	t.Helper()
 	var release func() error
 	var err error
-	for range 10 { // the gates may be at it
+	for range 10 { // a gate may hold the lock
 		if release, err = lockFile(t.Context(), path); err == nil {
 			break
 		}
@@ -109,9 +108,9 @@ func lockOut(t testing.TB, path string) (letGo func()) {
 	}
 }
 
-// Reach makes ways to the store for so many gates, and what takes it away from all
-// of them: a server is as one that is down, a file is somebody else's.
-func (s *Store) Reach(t testing.TB, file string, gates int) (urls []string, away func() (back func())) {
+// Connect returns a store URL for each gate, and a function that makes the store unavailable
+// to all of them. That function drops the connections to a server, or locks the SQLite file.
+func (s *Store) Connect(t testing.TB, file string, gates int) (urls []string, disconnect func() (reconnect func())) {
 	t.Helper()
 	if s.Server == nil {
 		for range gates {
@@ -130,7 +129,7 @@ func (s *Store) Reach(t testing.TB, file string, gates int) (urls []string, away
 		}
 	}
 	return urls, func() func() {
-		set(Mode{Gone: true})
+		set(Mode{Down: true})
 		return func() { set(Mode{}) }
 	}
 }

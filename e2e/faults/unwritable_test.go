@@ -14,10 +14,11 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// An unwritableStore starts a store that takes no writes from refuse until mend.
-type unwritableStore func(*testing.T) (url string, refuse, mend func() error)
+// An unwritableStore starts a store and returns functions that disable and restore writes.
+type unwritableStore func(*testing.T) (url string, disableWrites, restore func() error)
 
-// An inbox that can't store answers 503, loses nothing that it has acknowledged, and needs no restart.
+// While the store rejects writes, the inbox must return 503. It must then recover without a
+// restart and without losing acknowledged events.
 func TestInboxOnUnwritableStore(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]unwritableStore{
@@ -34,7 +35,7 @@ func TestInboxOnUnwritableStore(t *testing.T) {
 }
 
 func testUnwritable(t *testing.T, start unwritableStore) {
-	url, refuse, mend := start(t)
+	url, disableWrites, restore := start(t)
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{} })
 	gate := binary.Serve(t, harness.Config{
 		Upstream: app.URL, Routes: harness.StripeRoute + "    mode: inbox\n    schedule: 1s\n    on_unknown: retry\n",
@@ -42,46 +43,47 @@ func testUnwritable(t *testing.T, start unwritableStore) {
 	})
 	sender, acknowledged := harness.NewSender(), 0
 	defer sender.Close()
-	send := func() harness.Answer { // the first event that has had no 2xx
-		answer := sender.Send(t.Context(), gate.URL+harness.WebhookPath, harness.NewEvent(acknowledged).Delivery())
-		if answer.OK() {
+	send := func() harness.Response { // sends the first unacknowledged event
+		resp := sender.Send(t.Context(), gate.URL+harness.WebhookPath, harness.NewEvent(acknowledged).Delivery())
+		if resp.OK() {
 			acknowledged++
-		} else if answer.Status != http.StatusServiceUnavailable || answer.Header.Get("Retry-After") == "" {
-			t.Fatalf("%v, want 2xx, or 503 with Retry-After", answer)
+		} else if resp.Status != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") == "" {
+			t.Fatalf("%v, want 2xx, or 503 with Retry-After", resp)
 		}
-		return answer
+		return resp
 	}
 	testenv.Eventually(t, "an event is acknowledged", func() bool { return send().OK() })
 
-	if err := refuse(); err != nil {
+	if err := disableWrites(); err != nil {
 		t.Fatal(err)
 	}
-	// A file may have room left in it, and a setting takes a moment.
-	testenv.Eventually(t, "an event is refused", func() bool { return send().Result() == "unavailable" })
-	if answer := sender.Send(t.Context(), gate.URL+"/other", harness.Delivery{}); !answer.OK() {
-		t.Errorf("what needs no store: %v", answer)
+	// Writes may succeed for a while, because the file has free pages or the setting has not
+	// taken effect.
+	testenv.Eventually(t, "an event is rejected", func() bool { return send().Result() == "unavailable" })
+	if resp := sender.Send(t.Context(), gate.URL+"/other", harness.Delivery{}); !resp.OK() {
+		t.Errorf("pass-through request failed: %v", resp)
 	}
 
-	if err := mend(); err != nil {
+	if err := restore(); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, "its retry is acknowledged", func() bool { return send().OK() })
+	testenv.Eventually(t, "the rejected event is acknowledged", func() bool { return send().OK() })
 	for i := range acknowledged {
 		id := harness.NewEvent(i).ID
-		testenv.Eventually(t, "the app has had "+id, func() bool { return app.Hits(`"`+id+`"`) > 0 })
+		testenv.Eventually(t, "the app has received "+id, func() bool { return app.Hits(`"`+id+`"`) > 0 })
 	}
 }
 
-func fullSQLite(t *testing.T) (url string, refuse, mend func() error) {
+func fullSQLite(t *testing.T) (url string, disableWrites, restore func() error) {
 	dir, fill := faults.NewDisk(t)
 	if fill == nil {
-		t.SkipNow() // it has said why
+		t.SkipNow() // NewDisk logged the reason
 	}
-	var makeRoom func() error
-	return "sqlite:" + dir + "/claims.db", func() (err error) { makeRoom, err = fill(); return err }, func() error { return makeRoom() }
+	var free func() error
+	return "sqlite:" + dir + "/claims.db", func() (err error) { free, err = fill(); return err }, func() error { return free() }
 }
 
-func readOnlyPostgres(t *testing.T) (url string, refuse, mend func() error) {
+func readOnlyPostgres(t *testing.T) (url string, disableWrites, restore func() error) {
 	server := testenv.Postgres(t)
 	set := func(value string) func() error {
 		return func() error {
@@ -93,7 +95,7 @@ func readOnlyPostgres(t *testing.T) (url string, refuse, mend func() error) {
 	return server.URL("postgres"), set("on"), set("off")
 }
 
-func readOnlyMariaDB(t *testing.T) (url string, refuse, mend func() error) {
+func readOnlyMariaDB(t *testing.T) (url string, disableWrites, restore func() error) {
 	server := testenv.MariaDB(t)
 	database := server.Database(t)
 	admin, err := sql.Open("mysql", server.DSN(""))
@@ -104,13 +106,14 @@ func readOnlyMariaDB(t *testing.T) (url string, refuse, mend func() error) {
 	exec := func(statement string) func() error {
 		return func() error { _, err := admin.Exec(statement); return err }
 	}
-	if err := exec("GRANT ALL ON " + database + ".* TO shop IDENTIFIED BY 'shop'")(); err != nil { // an administrator could still write
+	// Use an ordinary user, because read_only does not apply to administrators.
+	if err := exec("GRANT ALL ON " + database + ".* TO shop IDENTIFIED BY 'shop'")(); err != nil {
 		t.Fatal(err)
 	}
 	return strings.Replace(server.URL(database), "once:once@", "shop:shop@", 1), exec("SET GLOBAL read_only = ON"), exec("SET GLOBAL read_only = OFF")
 }
 
-func readOnlyRedis(t *testing.T) (url string, refuse, mend func() error) {
+func readOnlyRedis(t *testing.T) (url string, disableWrites, restore func() error) {
 	server := testenv.Redis(t)
 	admin := redis.NewClient(&redis.Options{Addr: server.Addr, ReadTimeout: -1})
 	t.Cleanup(func() { admin.Close() })

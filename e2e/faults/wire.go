@@ -11,49 +11,49 @@ import (
 	"time"
 )
 
-// A Wire carries a gate's connections to the store or to the app, and breaks
-// them: locktest's proxy with more ways to do so.
+// A Wire is a TCP proxy that injects faults between a gate and the store or app.
 type Wire struct {
 	Addr    string
 	to      string
 	running sync.WaitGroup
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	mode   Mode
-	chance *rand.Rand
+	rng    *rand.Rand
 	conns  map[net.Conn]bool
-	gate   chan struct{} // closed while the wire is not dark
+	gate   chan struct{} // closed unless the mode is Stalled
 	seen   map[net.Conn]*Exchange
 	all    []*Exchange
 	closed bool
 	l      net.Listener
 }
 
-// A Mode says what a wire does.
+// A Mode selects a Wire's faults. The zero Mode forwards everything.
 type Mode struct {
-	// Before is the chance that a connection is cut in place of passing on what
-	// was asked; After, that it is cut in place of passing on what was replied.
-	Before, After float64
-	// Delay is how long everything is held up, each way.
+	// LoseRequest and LoseResponse are the probabilities that the Wire closes the connection
+	// instead of forwarding data in that direction.
+	LoseRequest, LoseResponse float64
+	// Delay is the latency added in each direction.
 	Delay time.Duration
-	// Gone cuts all connections, and each new one at once. Dark keeps them and
-	// passes nothing on.
-	Gone, Dark bool
+	// Down closes all existing and new connections. Stalled keeps them open but holds back
+	// their data.
+	Down, Stalled bool
 }
 
 func (m Mode) String() string {
 	switch {
-	case m.Gone:
-		return "gone"
-	case m.Dark:
-		return "dark"
+	case m.Down:
+		return "(down)"
+	case m.Stalled:
+		return "(stalled)"
 	case m.Delay > 0:
-		return fmt.Sprintf("slow by %v", m.Delay)
+		return fmt.Sprintf("(delayed by %v)", m.Delay)
 	}
-	return fmt.Sprintf("cuts %.0f%% before and %.0f%% after", m.Before*100, m.After*100)
+	return fmt.Sprintf("(loses %.0f%% of requests and %.0f%% of responses)", m.LoseRequest*100, m.LoseResponse*100)
 }
 
-// NewWire starts a wire on a host's address to another. It ends with the test.
+// NewWire starts a Wire that listens on host and forwards to the address to. It stops when
+// the test ends.
 func NewWire(t testing.TB, host, to string, seed uint64) *Wire {
 	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
@@ -62,7 +62,7 @@ func NewWire(t testing.TB, host, to string, seed uint64) *Wire {
 	}
 	w := &Wire{
 		Addr: l.Addr().String(), to: to, l: l, conns: map[net.Conn]bool{}, seen: map[net.Conn]*Exchange{},
-		chance: rand.New(rand.NewPCG(seed, 0)), gate: make(chan struct{}),
+		rng: rand.New(rand.NewPCG(seed, 0)), gate: make(chan struct{}),
 	}
 	close(w.gate)
 	w.running.Go(w.accept)
@@ -70,18 +70,18 @@ func NewWire(t testing.TB, host, to string, seed uint64) *Wire {
 	return w
 }
 
-// Set changes what the wire does, for the connections that there are too.
+// Set changes the mode, including for existing connections.
 func (w *Wire) Set(m Mode) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.mode.Dark && !m.Dark {
+	if w.mode.Stalled && !m.Stalled {
 		close(w.gate)
 	}
-	if m.Dark && !w.mode.Dark {
+	if m.Stalled && !w.mode.Stalled {
 		w.gate = make(chan struct{})
 	}
 	w.mode = m
-	if m.Gone {
+	if m.Down {
 		w.cut()
 	}
 }
@@ -96,10 +96,10 @@ func (w *Wire) accept() {
 	for {
 		near, err := w.l.Accept()
 		if err != nil {
-			return // close has closed it
+			return // the listener was closed
 		}
 		w.mu.Lock()
-		gone := w.mode.Gone
+		gone := w.mode.Down
 		w.mu.Unlock()
 		if gone {
 			near.Close()
@@ -114,37 +114,36 @@ func (w *Wire) accept() {
 			return
 		}
 		w.running.Go(func() {
-			w.carry(near, far, func(m Mode) float64 { return m.Before }, func(text []byte) { w.asks(near, text) })
+			w.forward(near, far, func(m Mode) float64 { return m.LoseRequest }, func(text []byte) { w.recordRequest(near, text) })
 		})
 		w.running.Go(func() {
-			w.carry(far, near, func(m Mode) float64 { return m.After }, func([]byte) { w.answers(near) })
+			w.forward(far, near, func(m Mode) float64 { return m.LoseResponse }, func([]byte) { w.recordResponse(near) })
 		})
 	}
 }
 
-// An Exchange is what a wire has seen of a run: when it was asked for, and when
-// the answer was passed on.
+// An Exchange records when a Wire saw an attempt's request and response.
 type Exchange struct {
 	Event              string
 	Attempt            int
-	Requested, Replied time.Time // zero: never
+	Requested, Replied time.Time // Replied is zero if there was no response
 }
 
-// These lines come in any order.
+// The headers may appear in either order.
 var (
 	eventLine   = regexp.MustCompile(`Oncegate-Event: [^:]*:(\S+)\r\n`)
 	attemptLine = regexp.MustCompile(`Oncegate-Attempt: (\d+)\r\n`)
 )
 
-// asks notes which run is asked for over a connection.
-func (w *Wire) asks(near net.Conn, text []byte) {
+// recordRequest starts an Exchange if text contains an attempt's headers.
+func (w *Wire) recordRequest(near net.Conn, text []byte) {
 	event, number := eventLine.FindSubmatch(text), attemptLine.FindSubmatch(text)
 	if event == nil || number == nil {
 		return
 	}
 	attempt, err := strconv.Atoi(string(number[1]))
 	if err != nil {
-		return // no number of ours
+		return // not a valid attempt number
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -152,7 +151,7 @@ func (w *Wire) asks(near net.Conn, text []byte) {
 	w.seen[near], w.all = e, append(w.all, e)
 }
 
-func (w *Wire) answers(near net.Conn) {
+func (w *Wire) recordResponse(near net.Conn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if e := w.seen[near]; e != nil && e.Replied.IsZero() {
@@ -160,15 +159,15 @@ func (w *Wire) answers(near net.Conn) {
 	}
 }
 
-// Exchanges returns what was seen.
+// Exchanges returns the attempts that the Wire has seen.
 func (w *Wire) Exchanges() []*Exchange {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.all
 }
 
-// carry passes on what comes one way, until the connection is cut.
-func (w *Wire) carry(from, to net.Conn, cut func(Mode) float64, note func([]byte)) {
+// forward copies data in one direction until the connection closes or a fault ends it.
+func (w *Wire) forward(from, to net.Conn, cut func(Mode) float64, note func([]byte)) {
 	defer w.drop(from, to)
 	buffer := make([]byte, 64<<10)
 	for {
@@ -179,10 +178,10 @@ func (w *Wire) carry(from, to net.Conn, cut func(Mode) float64, note func([]byte
 		note(buffer[:n])
 		w.mu.Lock()
 		mode, gate := w.mode, w.gate
-		lost := w.chance.Float64() < cut(mode)
+		lost := w.rng.Float64() < cut(mode)
 		w.mu.Unlock()
 		<-gate
-		if lost || mode.Gone {
+		if lost || mode.Down {
 			return
 		}
 		time.Sleep(mode.Delay)

@@ -12,43 +12,43 @@ import (
 	"time"
 )
 
-// A teller is a witness over HTTP that looks at the ledger. It never lies; now
-// and then it can't tell, or takes its time.
-type teller struct {
+// A witnessServer is an HTTP witness that checks the ledger. It never gives a wrong result,
+// but may fail or respond slowly.
+type witnessServer struct {
 	*httptest.Server
 	ledger   string
 	yes, no  atomic.Int64
-	untold   atomic.Int64
+	failures atomic.Int64
 	mu       sync.Mutex // guards chance
-	chance   *rand.Rand
-	troubles bool
+	rng      *rand.Rand
+	flaky    bool
 }
 
-func newTeller(t testing.TB, host, ledger string, chance *rand.Rand, troubles bool) *teller {
-	w := &teller{ledger: ledger, chance: chance, troubles: troubles}
+func newWitnessServer(t testing.TB, host, ledger string, rng *rand.Rand, flaky bool) *witnessServer {
+	w := &witnessServer{ledger: ledger, rng: rng, flaky: flaky}
 	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Server = &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(w.answer)}}
+	w.Server = &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(w.serve)}}
 	w.Start()
 	t.Cleanup(w.Close)
 	return w
 }
 
-func (w *teller) answer(out http.ResponseWriter, r *http.Request) {
+func (w *witnessServer) serve(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
-	fails := w.troubles && w.chance.IntN(10) == 0
-	slow := w.troubles && w.chance.IntN(10) == 0
+	fails := w.flaky && w.rng.IntN(10) == 0
+	slow := w.flaky && w.rng.IntN(10) == 0
 	w.mu.Unlock()
 	if fails {
-		w.untold.Add(1)
-		http.Error(out, "no idea", http.StatusInternalServerError)
+		w.failures.Add(1)
+		http.Error(out, "injected failure", http.StatusInternalServerError)
 		return
 	}
 	happened, err := effects(w.ledger)
 	if slow {
-		time.Sleep(300 * ms) // what was seen is old when it is told
+		time.Sleep(300 * ms) // the result may be stale when it arrives
 	}
 	switch {
 	case err != nil:

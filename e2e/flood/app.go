@@ -11,29 +11,28 @@ import (
 	"time"
 )
 
-// What an event's ID looks like: every honest one, and what a stranger puts in its
-// place.
+// The formats of legitimate and forged event IDs.
 var (
-	honestID  = regexp.MustCompile(`90[0-9]{10}09`)
-	strangeID = regexp.MustCompile(`66[0-9]{10}66`)
+	legitID  = regexp.MustCompile(`90[0-9]{10}09`)
+	forgedID = regexp.MustCompile(`66[0-9]{10}66`)
 )
 
-// An app takes events, has pages, gives out a large file and takes uploads.
+// An app records webhooks, and also serves pages, a large download and uploads.
 type app struct {
 	*httptest.Server
 
-	mu      sync.Mutex // guards what follows
-	runs    map[string]int
-	strange map[string]int // requests by path that no honest sender has sent
+	mu     sync.Mutex // guards the fields below
+	runs   map[string]int
+	forged map[string]int // number of forged requests by path
 }
 
 const (
-	appWork   = 2 * time.Millisecond // on an event
+	appWork   = 2 * time.Millisecond // processing time per event
 	largeFile = 16 << 20
 )
 
 func newApp(t testing.TB) *app {
-	a := &app{runs: map[string]int{}, strange: map[string]int{}}
+	a := &app{runs: map[string]int{}, forged: map[string]int{}}
 	a.Server = httptest.NewServer(a)
 	t.Cleanup(a.CloseClientConnections)
 	return a
@@ -47,18 +46,18 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		piece := make([]byte, 64<<10)
 		for n := 0; n < largeFile; n += len(piece) {
 			if _, err := w.Write(piece); err != nil {
-				return // it is read no further
+				return // the client disconnected
 			}
 		}
 	default:
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
-			return // the upload broke off
+			return // the upload was interrupted
 		}
 		_, _ = io.WriteString(w, "done")
 	}
 }
 
-// event notes what came: an event by its ID, wherever that stands.
+// event records a webhook under the event ID found in its body or headers.
 func (a *app) event(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -67,15 +66,15 @@ func (a *app) event(w http.ResponseWriter, r *http.Request) {
 	time.Sleep(appWork)
 	text := string(body[:min(len(body), 16<<10)])
 	for name, values := range r.Header {
-		if !isSignature(name) { // which may hold any digits
+		if !isSignature(name) { // a signature could match an ID by chance
 			text += "\n" + strings.Join(values, "\n")
 		}
 	}
 	a.mu.Lock()
-	if id := honestID.FindString(text); id != "" && !strangeID.MatchString(text) {
+	if id := legitID.FindString(text); id != "" && !forgedID.MatchString(text) {
 		a.runs[id]++
 	} else {
-		a.strange[r.URL.Path]++
+		a.forged[r.URL.Path]++
 	}
 	a.mu.Unlock()
 	_, _ = io.WriteString(w, "taken")
@@ -85,9 +84,9 @@ func isSignature(header string) bool {
 	return strings.Contains(strings.ToLower(header), "signature")
 }
 
-// reported returns how often each event ran, and what strangers' requests there were.
-func (a *app) reported() (runs, strange map[string]int) {
+// results returns the number of runs per event, and of forged requests per path.
+func (a *app) results() (runs, forged map[string]int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.runs, a.strange
+	return a.runs, a.forged
 }

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Routes that only strangers come to. Those that are observed reach the app, and so
-// does what has the shape of Asana's handshake, by Asana's own design.
-const strangersRoutes = `
+// attackRoutes receive only attack traffic. Some of it may reach the app: anything on an
+// observed route, and Asana's unsigned handshake.
+const attackRoutes = `
   amazon-sns: {path: /hooks/amazon-sns, provider: amazon-sns, params: {topic_arn: "arn:aws:sns:us-west-2:123456789012:MyTopic"}}
   adyen: {path: /hooks/adyen, provider: adyen, secrets: 44782DEF547AAA06C910C43932B1EB0C71FC68D9D0C057550C48EC2ACF6BA056}
   paypal: {path: /hooks/paypal, provider: paypal, params: {webhook_id: 4JH86294D6297924G}}
@@ -21,55 +21,55 @@ const strangersRoutes = `
   salesforce: {path: /hooks/salesforce, provider: salesforce, mode: observe, verify: none}
 `
 
-// unsigned are the paths at which what a stranger sends may reach the app.
+// unsigned lists the paths on which unauthenticated requests may reach the app.
 var unsigned = map[string]bool{"/hooks/asana": true, "/hooks/worldpay-access": true, "/hooks/mpesa-daraja": true, "/hooks/salesforce": true}
 
 // posts are how many deliveries with long IDs the observed routes get.
 const posts = 5000
 
-// attacks returns all of them, at their full size; calm is by how much they pause
-// longer.
-func attacks(addr string, signers []*signer, lasts time.Duration, calm int) []*attack {
+// attacks returns all attacks. slowdown multiplies the pauses between their requests.
+func attacks(addr string, signers []*signer, lasts time.Duration, slowdown int) []*attack {
 	url := "http://" + addr
-	held := func(n int, drip time.Duration, begin func(i int) []byte) *hold {
-		return &hold{addr: addr, from: "127.0.0.2", n: n, begin: begin, drip: drip, pause: time.Duration(calm) * 2 * time.Second}
+	held := func(n int, drip time.Duration, begin func(i int) []byte) *slowAttack {
+		return &slowAttack{addr: addr, from: "127.0.0.2", n: n, begin: begin, drip: drip, pause: time.Duration(slowdown) * 2 * time.Second}
 	}
-	deaf := func(h *hold) *hold {
-		h.deaf = true
+	noRead := func(h *slowAttack) *slowAttack {
+		h.noRead = true
 		return h
 	}
 	often := func(n int, pause time.Duration, request func(i int) (string, http.Header, []byte)) *wave {
-		return &wave{url: url, from: "127.0.0.3", n: n, request: request, pause: time.Duration(calm) * pause}
+		return &wave{url: url, from: "127.0.0.3", n: n, request: request, pause: time.Duration(slowdown) * pause}
 	}
 	always := func(text string) func(int) []byte { return func(int) []byte { return []byte(text) } }
 	const forged = "POST /hooks/github HTTP/1.1\r\nHost: shop\r\nContent-Type: application/json\r\nX-GitHub-Delivery: 660000000000066\r\nX-Hub-Signature-256: sha256=" +
 		"0000000000000000000000000000000000000000000000000000000000000000\r\nContent-Length: %d\r\n\r\n%s"
 	large := []byte(fmt.Sprintf(forged, 25<<20, `{"`) + strings.Repeat("x", 13<<20))
 	return []*attack{
-		{name: "S01 bodies of which one byte comes", run: held(1030, 0, always(fmt.Sprintf(forged, 100, "{"))).run},
-		{name: "S01 large bodies that stall", run: held(5, 0, func(int) []byte { return large }).run},
-		{name: "S02 bodies of many names", run: often(8, 3*time.Second, names()).run},
-		{name: "S02 bodies of many values", open: true, run: often(12, 3*time.Second, values()).run},
-		{name: "S02 bodies of many levels", run: often(4, 3*time.Second, levels()).run},
-		{name: "S02 forms of many fields", run: often(4, 3*time.Second, fields()).run},
-		{name: "S02 forms of many parts", run: often(4, 3*time.Second, parts()).run},
-		{name: "S06 certificates that are made up", run: often(4, time.Second, certificates()).run},
-		{name: "S08 long IDs on observed routes", open: true, run: often(1, lasts/posts, longIDs()).run},
-		{name: "S09 connections that say nothing", run: held(330, 0, always("")).run},
-		{name: "S09 heads of one byte", run: held(330, 0, always("P")).run},
-		{name: "S09 heads byte by byte", run: held(330, time.Second, always("POST /hooks/github HTTP/1.1\r\nX: ")).run},
-		{name: "S09 half a head after a request", open: true, run: held(330, 0, always("GET /page HTTP/1.1\r\nHost: shop\r\n\r\nPOST /ho")).run},
-		{name: "S09 answers that nobody reads", open: true, run: deaf(held(100, 0, always("GET /large HTTP/1.1\r\nHost: shop\r\n\r\n"))).run},
-		{name: "S09 refusals that are read on", run: held(100, time.Second, always("PUT /hooks/github HTTP/1.1\r\nHost: a\"b\r\nContent-Length: 100000\r\n\r\n")).run},
-		{name: "N82 uploads that stall", open: true, run: held(100, 0, always("POST /upload HTTP/1.1\r\nHost: shop\r\nContent-Length: 3000000\r\n\r\n"+strings.Repeat("x", 100_000))).run},
-		{name: "forged, altered, late", run: often(4, 100*time.Millisecond, forgeries(signers)).run},
+		{name: "bodies that stall after one byte", run: held(1030, 0, always(fmt.Sprintf(forged, 100, "{"))).run},
+		{name: "large bodies that stall", run: held(5, 0, func(int) []byte { return large }).run},
+		{name: "JSON with many keys", run: often(8, 3*time.Second, names()).run},
+		{name: "JSON with many values", open: true, run: often(12, 3*time.Second, values()).run},
+		{name: "deeply nested JSON", run: often(4, 3*time.Second, levels()).run},
+		{name: "forms with many fields", run: often(4, 3*time.Second, fields()).run},
+		{name: "forms with many parts", run: often(4, 3*time.Second, parts()).run},
+		{name: "nonexistent certificate URLs", run: often(4, time.Second, certificates()).run},
+		{name: "long IDs on observed routes", open: true, run: often(1, lasts/posts, longIDs()).run},
+		{name: "silent connections", run: held(330, 0, always("")).run},
+		{name: "headers that stall after one byte", run: held(330, 0, always("P")).run},
+		{name: "headers sent one byte at a time", run: held(330, time.Second, always("POST /hooks/github HTTP/1.1\r\nX: ")).run},
+		{name: "incomplete second request", open: true, run: held(330, 0, always("GET /page HTTP/1.1\r\nHost: shop\r\n\r\nPOST /ho")).run},
+		{name: "responses that are never read", open: true, run: noRead(held(100, 0, always("GET /large HTTP/1.1\r\nHost: shop\r\n\r\n"))).run},
+		{name: "slow bodies after a rejection", run: held(100, time.Second, always("PUT /hooks/github HTTP/1.1\r\nHost: a\"b\r\nContent-Length: 100000\r\n\r\n")).run},
+		{name: "uploads that stall", open: true, run: held(100, 0, always("POST /upload HTTP/1.1\r\nHost: shop\r\nContent-Length: 3000000\r\n\r\n"+strings.Repeat("x", 100_000))).run},
+		{name: "forged and altered deliveries", run: often(4, 100*time.Millisecond, forgeries(signers)).run},
 	}
 }
 
 func jsonType() http.Header { return http.Header{"Content-Type": {"application/json"}} }
 
-// most is how much of a repeated text fits into a body that is taken.
-func most(head, text, tail string) []byte {
+// maxBody returns a body of nearly 5 MiB that consists of head, repetitions of text, and
+// tail.
+func maxBody(head, text, tail string) []byte {
 	n := (5<<20 - len(head) - len(tail)) / len(text)
 	return []byte(head + strings.Repeat(text, n) + tail)
 }
@@ -86,7 +86,7 @@ func names() func(int) (string, http.Header, []byte) {
 }
 
 func values() func(int) (string, http.Header, []byte) {
-	body := most("[1", ",1", "]")
+	body := maxBody("[1", ",1", "]")
 	return func(int) (string, http.Header, []byte) {
 		h := jsonType()
 		h.Set("X-Hook-Secret", "x")
@@ -95,7 +95,7 @@ func values() func(int) (string, http.Header, []byte) {
 }
 
 func levels() func(int) (string, http.Header, []byte) {
-	bodies := [][]byte{most("", "[", ""), most("", `{"a":`, ""), most("", "[", "]"), most("", `{"notificationItems":[`, "")}
+	bodies := [][]byte{maxBody("", "[", ""), maxBody("", `{"a":`, ""), maxBody("", "[", "]"), maxBody("", `{"notificationItems":[`, "")}
 	paths := []string{"/hooks/adyen", "/hooks/amazon-sns", "/hooks/mailgun", "/hooks/adyen"}
 	return func(i int) (string, http.Header, []byte) { return paths[i%4], jsonType(), bodies[i%4] }
 }
@@ -105,7 +105,7 @@ func fields() func(int) (string, http.Header, []byte) {
 	for n := 0; b.Len() < 4_800_000; n++ {
 		fmt.Fprintf(&b, "%x=&", n)
 	}
-	bodies := [][]byte{b.Bytes(), most("", "a[]=&", ""), most("a", "[a]", "="), most("", "%61&", "")}
+	bodies := [][]byte{b.Bytes(), maxBody("", "a[]=&", ""), maxBody("a", "[a]", "="), maxBody("", "%61&", "")}
 	return func(i int) (string, http.Header, []byte) {
 		return "/hooks/mailgun", http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, bodies[i%4]
 	}
@@ -113,16 +113,16 @@ func fields() func(int) (string, http.Header, []byte) {
 
 func parts() func(int) (string, http.Header, []byte) {
 	bodies := [][]byte{
-		most("", "--b\r\nContent-Disposition: form-data; name=a\r\n\r\n\r\n", "--b--\r\n"),
-		most("--b\r\n", "a:\r\n", "\r\n\r\n--b--\r\n"),
-		most("", "--b\r\n\r\n\r\n", "--b--\r\n"),
+		maxBody("", "--b\r\nContent-Disposition: form-data; name=a\r\n\r\n\r\n", "--b--\r\n"),
+		maxBody("--b\r\n", "a:\r\n", "\r\n\r\n--b--\r\n"),
+		maxBody("", "--b\r\n\r\n\r\n", "--b--\r\n"),
 	}
 	return func(i int) (string, http.Header, []byte) {
 		return "/hooks/mailgun", http.Header{"Content-Type": {"multipart/form-data; boundary=b"}}, bodies[i%3]
 	}
 }
 
-// certificates name a key that has to be asked for, each another one.
+// certificates generates deliveries that each refer to a different certificate URL.
 func certificates() func(int) (string, http.Header, []byte) {
 	return func(i int) (string, http.Header, []byte) {
 		h := jsonType()
@@ -154,14 +154,14 @@ func longIDs() func(int) (string, http.Header, []byte) {
 	}
 }
 
-// forgeries are deliveries that look right and aren't: unsigned, signed with another
-// secret, another's body under a signature, large ones.
+// forgeries generates plausible deliveries with a missing or corrupted signature, or with a
+// modified or padded body.
 func forgeries(signers []*signer) func(int) (string, http.Header, []byte) {
 	return func(i int) (string, http.Header, []byte) {
 		s := signers[i%len(signers)]
 		d, err := s.delivery(fmt.Sprintf("66%010d66", i))
 		if err != nil {
-			panic(err) // honest ones are signed by the same code
+			panic(err) // legitimate deliveries use the same code, so this is a bug in the test
 		}
 		switch i / len(signers) % 4 {
 		case 0:

@@ -1,14 +1,14 @@
-// Package flood lets strangers loose on a gate in a container's memory, for
-// minutes, beside steady honest traffic.
+// Package flood tests that oncegate keeps serving legitimate webhooks during
+// denial-of-service attacks.
 //
-// The gate is the built command in a control group with the memory that
-// deploy/k8s gives it, before an app that writes down what reaches it. Honest
-// senders deliver events of several presets, signed as their providers do, and
-// some of them twice. Meanwhile all attacks go on at once, each in waves: what was
-// ever seen to kill a gate or to hold it up (S01, S02, S06, S08, S09), and more. No
-// stranger has a secret.
+// The oncegate binary runs in a control group with the memory limit from deploy/k8s. Several
+// providers send signed events at a steady rate, some of them twice. Meanwhile, clients that
+// have no secret run all the attacks in attacks.go at once.
 //
-// It must hold that the process lives; that every honest delivery is answered 2xx
-// while its sender waits, on the first try, and its event ran once; that nothing of a
-// stranger's reached the app past a signature; and that evidence stays within bounds.
+// The test checks that:
+//   - the process survives;
+//   - every legitimate delivery gets a 2xx within its provider's timeout;
+//   - every event runs once;
+//   - no forged request reaches the app on a route that requires a signature;
+//   - the size of the delivery log stays bounded.
 package flood

@@ -12,19 +12,19 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/jackc/pgx/v5/stdlib" // the evidence's table is measured
+	_ "github.com/jackc/pgx/v5/stdlib" // database/sql driver
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 )
 
 var (
-	lasts   = flag.Duration("for", 15*time.Second, "how long the flood lasts")
-	rate    = flag.Int("rate", 40, "honest events a second")
-	calm    = flag.Int("calm", 3, "by how much strangers pause longer")
-	store   = flag.String("store", "sqlite", "sqlite or postgres")
-	without = flag.String("without", "", "leave out the attacks that match this")
-	report  = flag.String("report", "", "write the figures to this file")
+	lasts    = flag.Duration("for", 15*time.Second, "how long the flood lasts")
+	rate     = flag.Int("rate", 40, "legitimate events per second")
+	slowdown = flag.Int("slowdown", 3, "multiplier for the pauses between attack requests")
+	store    = flag.String("store", "sqlite", "sqlite or postgres")
+	without  = flag.String("without", "", "skip the attacks that match this regular expression")
+	report   = flag.String("report", "", "write the results to this file")
 
 	binary  harness.Binary
 	servers testenv.Set
@@ -32,46 +32,46 @@ var (
 
 func TestMain(m *testing.M) { os.Exit(binary.Run(m, servers.Run)) }
 
-// TestFlood: S01, S02, S06, S08 and S09 at once, and honest senders beside.
 func TestFlood(t *testing.T) {
 	app := newApp(t)
 	var signers []*signer
-	routes := strangersRoutes
+	routes := attackRoutes
 	for _, name := range trusted {
 		s := newSigner(t, name)
 		signers = append(signers, s)
 		routes += s.route()
 	}
-	// Senders' timeouts alone are held against a busy machine.
+	// Raise store_timeout, so that only the providers' timeouts can expire on a busy
+	// machine.
 	const senderTimeout = "store_timeout: 8s\n"
-	cage := newCage(t)
+	cgroup := newCgroup(t)
 	claims, measure := newStore(t)
-	through, env := cage.command(t, testenv.Dir(t))
-	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: routes + "\n", Top: senderTimeout + claims, Through: through, Env: env})
+	wrapper, env := cgroup.command(t, testenv.Dir(t))
+	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: routes + "\n", Top: senderTimeout + claims, Wrapper: wrapper, Env: env})
 	pid := gate.Pid()
 
 	ctx, stop := context.WithTimeout(t.Context(), *lasts)
 	defer stop()
-	f := &figures{store: *store, caged: cage.dir != "", attacks: wanted(t, attacks(gate.Addr(), signers, *lasts, *calm))}
+	f := &stats{store: *store, limited: cgroup.dir != "", attacks: wanted(t, attacks(gate.Addr(), signers, *lasts, *slowdown))}
 	began := time.Now()
-	var beside sync.WaitGroup
+	var background sync.WaitGroup
 	for _, a := range f.attacks {
-		beside.Go(func() { a.run(ctx, a) })
+		background.Go(func() { a.run(ctx, a) })
 	}
-	beside.Go(func() {
-		for rest(ctx, 200*time.Millisecond) {
-			f.peak, f.sockets = max(f.peak, highWater(t, pid)), max(f.sockets, cage.sockets(t))
+	background.Go(func() {
+		for sleep(ctx, 200*time.Millisecond) {
+			f.peak, f.sockets = max(f.peak, highWater(t, pid)), max(f.sockets, cgroup.sockets(t))
 			if gate.Pid() != pid {
-				t.Error("the gate has ended")
+				t.Error("oncegate exited during the flood")
 				stop()
 			}
 		}
 	})
-	h := newHonest(gate.URL, signers)
+	h := newLegitSender(gate.URL, signers)
 	h.deliver(ctx, *rate)
-	beside.Wait()
+	background.Wait()
 	f.lasted, f.events, f.delivered, f.failed, f.took = time.Since(began), len(h.events), len(h.took), h.fails, h.took
-	f.evidence = measure(gate.StateDir)
+	f.logSize = measure(gate.StateDir)
 	text := f.markdown()
 	t.Log("\n" + text)
 	if *report != "" {
@@ -79,13 +79,13 @@ func TestFlood(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	judge(t, f, h, app)
-	if n := cage.killed(t); n > 0 {
-		t.Errorf("the kernel killed %d processes for the group's limit", n)
+	checkResults(t, f, h, app)
+	if n := cgroup.killed(t); n > 0 {
+		t.Errorf("the kernel killed %d processes for exceeding the memory limit", n)
 	}
 }
 
-// wanted leaves out what is not asked for.
+// wanted returns the attacks that -without does not exclude.
 func wanted(t *testing.T, all []*attack) (some []*attack) {
 	out, err := regexp.Compile(*without)
 	if err != nil {
@@ -101,18 +101,18 @@ func wanted(t *testing.T, all []*attack) (some []*attack) {
 	return some
 }
 
-// judge holds what came of it to what must be.
-func judge(t *testing.T, f *figures, h *honestTally, app *app) {
+// checkResults checks the requirements listed in the package comment.
+func checkResults(t *testing.T, f *stats, h *legitSender, app *app) {
 	if f.peak+f.sockets > memory {
-		t.Errorf("the gate had %d MiB of memory, and its sockets %d", f.peak>>20, f.sockets>>20)
+		t.Errorf("memory limit exceeded: %d MiB for the process and %d MiB for its sockets", f.peak>>20, f.sockets>>20)
 	}
 	for _, line := range h.failed {
-		t.Errorf("an honest delivery was not taken: %s", line)
+		t.Errorf("a legitimate delivery failed: %s", line)
 	}
 	if h.fails > len(h.failed) {
 		t.Errorf("and %d more", h.fails-len(h.failed))
 	}
-	runs, strange := app.reported()
+	runs, forged := app.results()
 	wrong := 0
 	for _, id := range h.events {
 		if n := runs[id]; n != 1 {
@@ -126,42 +126,42 @@ func judge(t *testing.T, f *figures, h *honestTally, app *app) {
 		t.Errorf("and %d more", wrong-20)
 	}
 	if len(runs) > len(h.events) {
-		t.Errorf("%d events ran, of %d", len(runs), len(h.events))
+		t.Errorf("%d events ran, but only %d were sent", len(runs), len(h.events))
 	}
-	for path, n := range strange {
+	for path, n := range forged {
 		if !unsigned[path] {
-			t.Errorf("%d of strangers' requests reached the app at %s", n, path)
+			t.Errorf("%d forged requests reached the app at %s", n, path)
 		}
 	}
 	for _, a := range f.attacks {
-		if n := a.answered.Load(); n > 0 && !a.open {
-			t.Errorf("%s: %d were answered as if they were right", a.name, n)
+		if n := a.succeeded.Load(); n > 0 && !a.open {
+			t.Errorf("%s: %d requests succeeded, want none", a.name, n)
 		}
 		if a.begun.Load() == 0 {
 			t.Errorf("%s: nothing was sent", a.name)
 		}
 	}
-	if most := int64(evidenceAtOnce + evidenceEach*f.events); f.evidence > most {
-		t.Errorf("S08 evidence takes %d bytes, more than %d", f.evidence, most)
+	if maximum := int64(logBurstSize + logSizePerEvent*f.events); f.logSize > maximum {
+		t.Errorf("the delivery log uses %d bytes, want at most %d", f.logSize, maximum)
 	}
 }
 
-// Three observed routes may leave 4 MiB each at once, which take some more on disk,
-// and each honest event a row or two.
+// Limits for the size of the delivery log. Each of the three observed routes may log a 4 MiB
+// burst, which needs more space on disk. Each legitimate event adds one or two rows.
 const (
-	evidenceAtOnce = 3 * 8 << 20
-	evidenceEach   = 4 << 10
+	logBurstSize    = 3 * 8 << 20
+	logSizePerEvent = 4 << 10
 )
 
-// newStore returns the store's lines of a configuration, and what measures the
-// evidence that lies beside it.
+// newStore returns the store's YAML settings and a function that measures the delivery log
+// in bytes.
 func newStore(t *testing.T) (top string, measure func(stateDir string) int64) {
 	switch *store {
 	case "sqlite":
 		return "", func(dir string) (sum int64) {
-			files, err := filepath.Glob(filepath.Join(dir, "oncegate-evidence.db*"))
+			files, err := filepath.Glob(filepath.Join(dir, "oncegate-deliveries.db*"))
 			if err != nil || len(files) == 0 {
-				t.Errorf("no evidence in %s: %v", dir, err)
+				t.Errorf("no delivery log in %s: %v", dir, err)
 			}
 			for _, file := range files {
 				info, err := os.Stat(file)
@@ -182,12 +182,12 @@ func newStore(t *testing.T) (top string, measure func(stateDir string) int64) {
 				t.Fatal(err)
 			}
 			defer db.Close()
-			if err := db.QueryRowContext(t.Context(), "SELECT pg_total_relation_size('oncegate_evidence')").Scan(&sum); err != nil {
+			if err := db.QueryRowContext(t.Context(), "SELECT pg_total_relation_size('oncegate_delivery_log')").Scan(&sum); err != nil {
 				t.Error(err)
 			}
 			return sum
 		}
 	}
-	t.Fatalf("no store is called %q: sqlite or postgres", *store)
+	t.Fatalf("unknown store %q; use sqlite or postgres", *store)
 	return "", nil
 }

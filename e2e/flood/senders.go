@@ -19,11 +19,11 @@ import (
 	"oncegate/verify/signing"
 )
 
-// trusted are the presets whose honest senders deliver. Each waits for ten seconds
-// or longer, which is the only time that is held against a busy machine.
+// trusted lists the providers that send legitimate events. Each has a timeout of at least
+// ten seconds, which a busy machine can meet.
 var trusted = []string{"stripe", "github", "standard-webhooks", "svix", "paystack"}
 
-// A signer is an honest sender of one preset's.
+// A signer creates correctly signed deliveries for one preset.
 type signer struct {
 	preset *provider.Preset
 	secret string
@@ -49,15 +49,15 @@ func newSigner(t testing.TB, name string) *signer {
 
 func (s *signer) path() string { return "/hooks/" + s.preset.Name }
 
-// route is its route in a configuration.
+// route returns the preset's route as YAML.
 func (s *signer) route() string {
 	return fmt.Sprintf("\n  %s: {path: %s, provider: %s, secrets: %q}", s.preset.Name, s.path(), s.preset.Name, s.secret)
 }
 
-// delivery is the preset's sample as another event, signed now.
+// delivery returns the preset's sample with the given event ID and a fresh signature.
 func (s *signer) delivery(id string) (*delivery.Delivery, error) {
 	sample := s.preset.Sample
-	from := sample.Rename
+	from := sample.EventID
 	if from == "" {
 		from = strings.TrimPrefix(sample.Key[strings.LastIndexByte(sample.Key, '/')+1:], "#")
 	}
@@ -68,33 +68,33 @@ func (s *signer) delivery(id string) (*delivery.Delivery, error) {
 	return signing.Complete(s.signed, d, time.Now())
 }
 
-// An honestTally is what honest senders saw.
-type honestTally struct {
-	url     string
-	signers []*signer
-	client  *http.Client // a new connection for each delivery
-	keeping *http.Client // and connections that are kept
-	sending sync.WaitGroup
+// A legitSender sends the legitimate traffic and records the results.
+type legitSender struct {
+	url       string
+	signers   []*signer
+	client    *http.Client // a new connection for each delivery
+	keepAlive *http.Client // reuses connections
+	sending   sync.WaitGroup
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	took   []time.Duration
 	events []string
 	failed []string
 	fails  int
 }
 
-func newHonest(url string, signers []*signer) *honestTally {
-	return &honestTally{
+func newLegitSender(url string, signers []*signer) *legitSender {
+	return &legitSender{
 		url: url, signers: signers,
-		client:  &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
-		keeping: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}},
+		client:    &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
+		keepAlive: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}},
 	}
 }
 
-// deliver sends events at a steady rate until the time is over, and returns once all
-// have their answers. Of ten events one comes twice at a time, and one again later;
-// every third event comes on a connection that is kept.
-func (h *honestTally) deliver(ctx context.Context, rate int) {
+// deliver sends events at a steady rate until ctx is done, and waits for the responses. One
+// event in ten has a concurrent duplicate, and one in ten a delayed one. Every third event
+// uses a keep-alive connection.
+func (h *legitSender) deliver(ctx context.Context, rate int) {
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
 	for n := 0; ctx.Err() == nil; n++ {
@@ -104,7 +104,7 @@ func (h *honestTally) deliver(ctx context.Context, rate int) {
 		h.mu.Unlock()
 		client := h.client
 		if n%3 == 0 {
-			client = h.keeping
+			client = h.keepAlive
 		}
 		h.sending.Go(func() { h.send(client, s, id) })
 		switch n % 10 {
@@ -112,7 +112,7 @@ func (h *honestTally) deliver(ctx context.Context, rate int) {
 			h.sending.Go(func() { h.send(client, s, id) })
 		case 9:
 			h.sending.Go(func() {
-				rest(ctx, 3*time.Second)
+				sleep(ctx, 3*time.Second)
 				h.send(client, s, id)
 			})
 		}
@@ -122,11 +122,11 @@ func (h *honestTally) deliver(ctx context.Context, rate int) {
 		}
 	}
 	h.sending.Wait()
-	h.keeping.CloseIdleConnections()
+	h.keepAlive.CloseIdleConnections()
 }
 
-// send delivers once, and waits for as long as the provider does.
-func (h *honestTally) send(client *http.Client, s *signer, id string) {
+// send makes one delivery with the provider's timeout and records the result.
+func (h *legitSender) send(client *http.Client, s *signer, id string) {
 	began := time.Now()
 	err := h.try(client, s, id)
 	took := time.Since(began)
@@ -141,7 +141,7 @@ func (h *honestTally) send(client *http.Client, s *signer, id string) {
 	}
 }
 
-func (h *honestTally) try(client *http.Client, s *signer, id string) (err error) {
+func (h *legitSender) try(client *http.Client, s *signer, id string) (err error) {
 	d, err := s.delivery(id)
 	if err != nil {
 		return err
@@ -168,8 +168,8 @@ func (h *honestTally) try(client *http.Client, s *signer, id string) (err error)
 	return nil
 }
 
-// rest waits, and reports whether the time is not over.
-func rest(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It returns false if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false
@@ -178,8 +178,8 @@ func rest(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// from is a dialer of another address of this machine's, so that strangers and
-// honest senders don't use up each other's ports.
-func from(address string) net.Dialer {
+// dialerFrom returns a dialer with the given source address, so that attackers do not
+// exhaust the legitimate senders' ports.
+func dialerFrom(address string) net.Dialer {
 	return net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
 }

@@ -19,58 +19,55 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// An App is a stand-in for the protected app where a test needs to see the
-// bytes that oncegate sends, or to answer as no real server would: it reads
-// requests off raw connections and notes each of them, line by line.
+// An App is a fake upstream app that works on raw connections. Tests use it to inspect the
+// exact bytes that oncegate sends, or to return malformed responses.
 type App struct {
-	// Addr is its host:port, URL the same with http.
+	// Addr is the host:port, and URL is "http://" + Addr.
 	Addr, URL string
 	handler   func(*Request) Reply
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	requests []*Request
 	listener net.Listener
 	conns    map[net.Conn]bool
 	serving  sync.WaitGroup
 }
 
-// A Request is one request as it came off the wire.
+// A Request is a request that an App received.
 type Request struct {
 	Method, Target string
-	// Lines are the header's lines as sent, without line ends.
+	// Lines contains the raw header lines, without line endings.
 	Lines []string
 	// Header is made from Lines.
 	Header http.Header
 	Body   []byte
-	// At is when it had been read.
+	// At is the time when the app finished reading the request.
 	At time.Time
-	// Chunked says how the body's length was told.
+	// Chunked reports whether the body used chunked encoding.
 	Chunked bool
-	// Gone is closed when the other side hangs up before it is answered.
+	// Gone is closed if the client disconnects before the response is sent.
 	Gone <-chan struct{}
 }
 
 // A Reply is what the app does after it has read a request.
 type Reply struct {
-	// Status, Header (lines "Name: value") and Body make an answer; zero
-	// Status means 200. Content-Length is added.
+	// Status, Header and Body form the response. Zero Status means 200. Header entries have
+	// the form "Name: value". Content-Length is added.
 	Status int
 	Header []string
 	Body   []byte
 	// Raw, when set, is written instead, byte for byte.
 	Raw []byte
-	// Reset breaks the connection after that with a TCP reset, Close ends it.
+	// After the response, Reset sends a TCP reset and Close closes the connection normally.
 	Reset, Close bool
-	// CloseAfter, when set, ends the connection if no other request has begun
-	// on it by then: as servers do with idle ones.
+	// CloseAfter, if set, closes the connection when it has been idle for this long.
 	CloseAfter time.Duration
-	// Upgraded, when set, gets the connection after the answer.
+	// Upgraded, if set, takes over the connection after the response.
 	Upgraded func(*bufio.Reader, net.Conn)
 }
 
-// NewApp starts an app on a free port. It ends with the test. The handler is
-// called from a goroutine for each connection; it runs after the whole request
-// was read and noted.
+// NewApp starts an app on port and stops it when the test ends. The app calls handler,
+// possibly concurrently, after it has read and recorded each request.
 func NewApp(t testing.TB, port int, handler func(*Request) Reply) *App {
 	t.Helper()
 	a := &App{Addr: "127.0.0.1:" + strconv.Itoa(port), handler: handler}
@@ -90,7 +87,7 @@ func (a *App) Start(t testing.TB) {
 	a.serving.Go(func() { a.accept(l) })
 }
 
-// Stop closes the port and all connections: who connects now is refused.
+// Stop closes the listener and all connections.
 func (a *App) Stop() {
 	a.mu.Lock()
 	a.listener.Close()
@@ -101,7 +98,7 @@ func (a *App) Stop() {
 	a.serving.Wait()
 }
 
-// Requests returns what has been read so far.
+// Requests returns the requests received so far.
 func (a *App) Requests() []*Request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -122,7 +119,7 @@ func (a *App) accept(l net.Listener) {
 	for {
 		c, err := l.Accept()
 		if err != nil {
-			return // Stop has closed it
+			return // Stop closed the listener
 		}
 		a.mu.Lock()
 		a.conns[c] = true
@@ -139,7 +136,7 @@ func (a *App) accept(l net.Listener) {
 	}
 }
 
-// serve answers the requests of one connection until one side ends it.
+// serve handles requests until either side closes the connection.
 func (a *App) serve(c net.Conn) {
 	in := bufio.NewReader(c)
 	for {
@@ -147,13 +144,13 @@ func (a *App) serve(c net.Conn) {
 		if err != nil {
 			return
 		}
-		gone, settle := watch(c, in)
+		gone, stopWatching := watch(c, in)
 		r.At, r.Gone = time.Now(), gone
 		a.mu.Lock()
 		a.requests = append(a.requests, r)
 		a.mu.Unlock()
 		reply := a.handler(r)
-		alive := settle()
+		alive := stopWatching()
 		if _, err := c.Write(reply.bytes()); err != nil || !alive {
 			return
 		}
@@ -178,9 +175,9 @@ func (a *App) serve(c net.Conn) {
 	}
 }
 
-// watch notices when the other side hangs up. settle ends the watching and
-// reports whether the connection still stands.
-func watch(c net.Conn, in *bufio.Reader) (gone <-chan struct{}, settle func() bool) {
+// watch closes gone if the client disconnects. stopWatching reports whether the connection
+// is still open.
+func watch(c net.Conn, in *bufio.Reader) (gone <-chan struct{}, stopWatching func() bool) {
 	left := make(chan struct{})
 	ended := make(chan bool, 1)
 	go func() {
@@ -229,7 +226,7 @@ func readRequest(in *bufio.Reader) (*Request, error) {
 	default:
 		length, err := strconv.ParseInt(r.Header.Get("Content-Length"), 10, 64)
 		if err != nil {
-			length = 0 // none was sent
+			length = 0 // no Content-Length header
 		}
 		body = io.LimitReader(in, length)
 	}
@@ -237,7 +234,7 @@ func readRequest(in *bufio.Reader) (*Request, error) {
 		return nil, err
 	}
 	if r.Chunked {
-		// What follows the last chunk: trailers, and an empty line.
+		// Read the trailers and the final empty line.
 		if _, err := text.ReadMIMEHeader(); err != nil {
 			return nil, err
 		}

@@ -6,18 +6,18 @@ import (
 	"strconv"
 	"testing"
 
-	_ "github.com/go-sql-driver/mysql" // the shop's database is read
-	_ "github.com/jackc/pgx/v5/stdlib" // over database/sql, whatever
-	_ "modernc.org/sqlite"             // it is
+	_ "github.com/go-sql-driver/mysql" // database/sql driver
+	_ "github.com/jackc/pgx/v5/stdlib" // database/sql driver
+	_ "modernc.org/sqlite"             // database/sql driver
 
 	"oncegate/internal/testenv"
 )
 
 // A Database is where a shop keeps its payments.
 type Database struct {
-	env         map[string]string // as in Laravel's .env
-	driver, dsn string            // as the tests read it
-	url         string            // as a witness is told
+	env         map[string]string // Laravel's DB_* variables
+	driver, dsn string            // for sql.Open
+	url         string            // for the witness setting
 }
 
 // OnPostgres returns an empty database of a PostgreSQL server.
@@ -50,7 +50,7 @@ func OnMariaDB(t testing.TB, m *testenv.MariaDBServer) Database {
 	}
 }
 
-// onSQLite is the database in a file, where nothing else is said.
+// onSQLite returns a SQLite database, which is a shop's default.
 func onSQLite(file string) Database {
 	return Database{
 		env:    map[string]string{"DB_CONNECTION": "sqlite", "DB_DATABASE": file},
@@ -59,7 +59,6 @@ func onSQLite(file string) Database {
 	}
 }
 
-// open opens the database for the tests to read.
 func (d Database) open(t testing.TB) *sql.DB {
 	t.Helper()
 	db, err := sql.Open(d.driver, d.dsn)

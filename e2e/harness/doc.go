@@ -1,11 +1,11 @@
-// Package harness puts the parts of an end-to-end test together: a shop that
-// is a real Laravel app behind nginx and PHP-FPM, oncegate's built binary in
-// front of it, and a sender whose deliveries Stripe's own library has signed.
+// Package harness provides the parts of an end-to-end test: a Laravel app (the "shop")
+// behind nginx and PHP-FPM, the oncegate binary, and a sender that signs webhooks with
+// Stripe's library.
 //
 //	shop := harness.NewShop(t, harness.ShopOptions{})
 //	gate := binary.Serve(t, harness.Config{Upstream: shop.URL, Routes: harness.StripeRoute})
-//	answer := harness.Send(t.Context(), gate.URL, harness.NewEvent(1).Delivery())
+//	resp := harness.NewSender().Send(t.Context(), gate.URL+harness.WebhookPath, harness.NewEvent(1).Delivery())
 //
-// What the shop did is never asked of oncegate: the tests count the rows in
-// the shop's own database.
+// Tests count effects in the shop's database, so they do not depend on what oncegate
+// reports.
 package harness

@@ -5,22 +5,21 @@ import (
 	"testing"
 )
 
-// A Run is one run of the shop's webhook handler, as the shop noted it down.
+// A Run is the shop's record of one call of its webhook handler.
 type Run struct {
-	Event string // Stripe's ID of it
-	// OncegateEvent and OncegateAttempt are the headers that the handler saw,
-	// empty where there were none.
+	Event string // Stripe's event ID
+	// OncegateEvent and OncegateAttempt are the values of those request headers, or "".
 	OncegateEvent, OncegateAttempt string
-	// Receipt is the random value in the run's answer.
+	// Receipt is a random value that the handler included in its response.
 	Receipt string
-	// Finished says that the handler came to its end.
+	// Finished reports whether the handler ran to completion.
 	Finished bool
 }
 
 // Payments counts the payments: one row for each run of the handler.
 func (s *Shop) Payments(t testing.TB) int { return s.count(t, "payments") }
 
-// Enrolments counts the rows of the other table that each run writes to.
+// Enrolments counts the enrolments. Each run of the handler adds one.
 func (s *Shop) Enrolments(t testing.TB) int { return s.count(t, "enrolments") }
 
 // Entries counts how often the webhook's handler began.

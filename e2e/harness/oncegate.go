@@ -21,12 +21,11 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A Binary is oncegate's command, built from this tree when a test first asks
-// for it. The zero Binary is ready for use.
+// A Binary is the oncegate program, built on first use. The zero Binary is ready for use.
 type Binary struct {
-	// Mutations are mistakes to build in.
+	// Mutations are deliberate bugs to compile in.
 	Mutations []mutation.Mutation
-	// Tree is another tree to build it from.
+	// Tree is the source directory. Empty means this repository.
 	Tree string
 
 	once sync.Once
@@ -34,9 +33,8 @@ type Binary struct {
 	err  error
 }
 
-// Run runs a package's tests with the given function, such as that of a
-// testenv.Set, removes what was built for them, and returns the exit code for
-// TestMain.
+// Run calls run, such as testenv.Set.Run, and then removes the binary. It returns the exit
+// status for TestMain.
 func (b *Binary) Run(m *testing.M, run func(*testing.M) int) int {
 	code := run(m)
 	if b.dir != "" {
@@ -48,7 +46,7 @@ func (b *Binary) Run(m *testing.M, run func(*testing.M) int) int {
 	return code
 }
 
-// Remove removes what was built, where Run does not.
+// Remove deletes a binary that is not managed by Run.
 func (b *Binary) Remove(t testing.TB) {
 	t.Helper()
 	if err := os.RemoveAll(b.dir); err != nil {
@@ -56,7 +54,7 @@ func (b *Binary) Remove(t testing.TB) {
 	}
 }
 
-// Path returns the built command.
+// Path builds the binary if necessary and returns its path.
 func (b *Binary) Path(t testing.TB) string {
 	t.Helper()
 	b.once.Do(func() { b.err = b.build() })
@@ -70,7 +68,7 @@ func (b *Binary) build() (err error) {
 	if b.dir, err = os.MkdirTemp("", "once-bin-"); err != nil {
 		return err
 	}
-	// Built as its own module says, not with what the tests require.
+	// Build in the root module, so that the test module's dependency versions do not apply.
 	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "oncegate").Output()
 	if err != nil {
 		return fmt.Errorf("go list -m oncegate: %w", err)
@@ -98,44 +96,42 @@ const StripeRoute = `
     secrets: ` + Secret + `
 `
 
-// A Config says how a gate is set up.
+// A Config configures an oncegate process.
 type Config struct {
 	// Upstream is the app's URL.
 	Upstream string
-	// Top holds further top-level lines of the configuration file, and Routes
-	// its routes, indented by two.
+	// Top is extra top-level YAML. Routes is the YAML under "routes:", indented by two
+	// spaces.
 	Top, Routes string
-	// StateDir is where it keeps its SQLite file. Empty means a folder of its
-	// own; two gates with one folder share their claims.
+	// StateDir is the directory of the SQLite file. Empty means a new directory. Gates with
+	// the same StateDir share their claims.
 	StateDir string
 	// Env is added to the environment.
 	Env []string
-	// Host is the address on which it listens. Empty means 127.0.0.1.
+	// Host is the IP address to listen on. Empty means 127.0.0.1.
 	Host string
-	// StoreAway says that it has no store yet, so that it is alive and not ready.
-	StoreAway bool
-	// Through is a command that runs it, such as nsenter into another network.
-	Through []string
-	// Command is run in place of serve.
+	// StoreDown makes Serve wait for liveness instead of readiness.
+	StoreDown bool
+	// Wrapper is an optional command prefix, such as nsenter and its arguments.
+	Wrapper []string
+	// Command is the subcommand to run. Empty means "serve".
 	Command string
 }
 
 // A Gate is a running oncegate.
 type Gate struct {
 	*testenv.Process
-	// URL is where senders deliver, Health where it is asked how it is, Admin
-	// where operators decide.
+	// URL, Health and Admin are the base URLs of the public, health and admin listeners.
 	URL, Health, Admin string
-	// StateDir is where it keeps its SQLite file.
+	// StateDir is the directory of the SQLite file.
 	StateDir string
-	// File is its configuration.
+	// File is the path of the configuration file.
 	File string
 
-	probe string // that says when it has started
+	probe string // path to poll during startup
 }
 
-// Serve starts oncegate and waits until it is ready, or alive where its store is
-// away. It ends with the test.
+// Serve starts oncegate, waits until it is ready, and stops it when the test ends.
 func (b *Binary) Serve(t testing.TB, c Config) *Gate {
 	t.Helper()
 	if c.StateDir == "" {
@@ -144,8 +140,8 @@ func (b *Binary) Serve(t testing.TB, c Config) *Gate {
 	if c.Host == "" {
 		c.Host = "127.0.0.1"
 	}
-	own := func() string { return fmt.Sprintf("%s:%d", c.Host, testenv.Port(t)) }
-	listen, health, admin := own(), own(), own()
+	newAddr := func() string { return fmt.Sprintf("%s:%d", c.Host, testenv.Port(t)) }
+	listen, health, admin := newAddr(), newAddr(), newAddr()
 	file := filepath.Join(testenv.Dir(t), "oncegate.yaml")
 	text := fmt.Sprintf(`version: 1
 listen: %s
@@ -162,11 +158,11 @@ routes:%s`, listen, health, admin, c.StateDir, c.Upstream, testenv.LongStoreTime
 		URL: "http://" + listen, Health: "http://" + health, Admin: "http://" + admin,
 		StateDir: c.StateDir, File: file, probe: "/readyz",
 	}
-	if c.StoreAway {
+	if c.StoreDown {
 		g.probe = "/livez"
 	}
-	command := append(slices.Clone(c.Through), b.Path(t), cmp.Or(c.Command, "serve"), "--config", file)
-	t.Cleanup(func() { g.checkEnd(t) })
+	command := append(slices.Clone(c.Wrapper), b.Path(t), cmp.Or(c.Command, "serve"), "--config", file)
+	t.Cleanup(func() { g.checkNoCrash(t) })
 	g.Process = testenv.Run(t, testenv.Command{
 		Name: "oncegate", Path: command[0], Args: command[1:],
 		Dir: c.StateDir, Env: append(os.Environ(), c.Env...), Ready: g.ready,
@@ -174,9 +170,9 @@ routes:%s`, listen, health, admin, c.StateDir, c.Upstream, testenv.LongStoreTime
 	return g
 }
 
-// checkEnd wants that nothing in the process's life was a programming error.
-// It runs after the process has ended.
-func (g *Gate) checkEnd(t testing.TB) {
+// checkNoCrash fails the test if the process logged a panic or a data race. It runs after
+// the process has exited.
+func (g *Gate) checkNoCrash(t testing.TB) {
 	if g.Process == nil {
 		return // it never started
 	}
@@ -198,13 +194,13 @@ func (g *Gate) ready() error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s answered %s", g.probe, response.Status)
+		return fmt.Errorf("%s returned %s", g.probe, response.Status)
 	}
 	return nil
 }
 
-// Metric adds up the series of a metric that carry all the given labels, each
-// written name=value. A metric that isn't there is 0.
+// Metric returns the sum of the metric's series that have all the given "name=value" labels.
+// It returns 0 for a missing metric.
 func (g *Gate) Metric(t testing.TB, name string, labels ...string) float64 {
 	t.Helper()
 	sum, err := g.TryMetric(name, labels...)
@@ -214,7 +210,7 @@ func (g *Gate) Metric(t testing.TB, name string, labels ...string) float64 {
 	return sum
 }
 
-// TryMetric is Metric where the gate may not answer.
+// TryMetric is like Metric but returns an error instead of failing the test.
 func (g *Gate) TryMetric(name string, labels ...string) (sum float64, err error) {
 	client := http.Client{Timeout: 10 * time.Second}
 	response, err := client.Get(g.Health + "/metrics")
@@ -243,7 +239,7 @@ func (g *Gate) TryMetric(name string, labels ...string) (sum float64, err error)
 	return sum, nil
 }
 
-// Log returns the lines that it has logged and that contain all the texts.
+// Log returns the log lines that contain all the given texts.
 func (g *Gate) Log(texts ...string) (lines []string) {
 	for line := range strings.Lines(string(g.Output().Bytes())) {
 		all := true

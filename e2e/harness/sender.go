@@ -14,17 +14,16 @@ import (
 	"github.com/stripe/stripe-go/v82/webhook"
 )
 
-// An Event is one event of Stripe's, ready to be delivered any number of
-// times.
+// An Event is a Stripe event that can be delivered any number of times.
 type Event struct {
 	ID   string
 	Body []byte
 }
 
-// NewEvent makes the n-th event: a payment that succeeded.
+// NewEvent returns a payment_intent.succeeded event whose IDs are derived from n.
 func NewEvent(n int) Event { return NewEventOf(n, fmt.Sprint("cus_", n)) }
 
-// NewEventOf is NewEvent for a customer who may have others.
+// NewEventOf is like NewEvent but sets the customer ID.
 func NewEventOf(n int, customer string) Event {
 	id := fmt.Sprintf("evt_%06d", n)
 	body := fmt.Sprintf(`{
@@ -43,17 +42,16 @@ func NewEventOf(n int, customer string) Event {
 	return Event{ID: id, Body: []byte(body)}
 }
 
-// A Delivery is a request as a provider sends it, but for the place it goes
-// to.
+// A Delivery contains the headers and body of a signed webhook request.
 type Delivery struct {
 	Header http.Header
 	Body   []byte
 }
 
-// Delivery signs the event anew, as Stripe does for each delivery.
+// Delivery signs the event with the current time, as Stripe does for each delivery.
 func (e Event) Delivery() Delivery { return e.DeliveryAt(time.Now()) }
 
-// DeliveryAt signs the event with a time of one's own.
+// DeliveryAt signs the event with the given timestamp.
 func (e Event) DeliveryAt(at time.Time) Delivery {
 	signed := webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{
 		Payload: e.Body, Secret: Secret, Timestamp: at,
@@ -68,9 +66,8 @@ func (e Event) DeliveryAt(at time.Time) Delivery {
 	}
 }
 
-// An Answer is what a sender got: a whole answer, or the error that kept it
-// from one.
-type Answer struct {
+// A Response is the result of a request. Err is set if no complete response arrived.
+type Response struct {
 	Status int
 	Header http.Header
 	Body   []byte
@@ -78,26 +75,24 @@ type Answer struct {
 	Took   time.Duration
 }
 
-// OK reports a complete 2xx.
-func (a Answer) OK() bool { return a.Err == nil && a.Status/100 == 2 }
+// OK reports whether the response is complete and has a 2xx status.
+func (a Response) OK() bool { return a.Err == nil && a.Status/100 == 2 }
 
-// Result returns oncegate's word for what it did.
-func (a Answer) Result() string { return a.Header.Get("Oncegate-Result") }
+// Result returns the Oncegate-Result header.
+func (a Response) Result() string { return a.Header.Get("Oncegate-Result") }
 
-func (a Answer) String() string {
+func (a Response) String() string {
 	if a.Err != nil {
-		return fmt.Sprintf("no answer after %v: %v", a.Took.Round(time.Millisecond), a.Err)
+		return fmt.Sprintf("no response after %v: %v", a.Took.Round(time.Millisecond), a.Err)
 	}
 	return fmt.Sprintf("%d %s %.120q after %v", a.Status, a.Result(), a.Body, a.Took.Round(time.Millisecond))
 }
 
-// A Sender delivers over connections of its own. It follows no redirect and
-// retries nothing: the tests decide what is sent again. It is safe for
-// concurrent use.
+// A Sender sends webhooks over its own connection pool. It does not follow redirects, and
+// only SendUntilOK retries. It is safe for concurrent use.
 type Sender struct{ client *http.Client }
 
-// NewSender returns a sender that waits for an answer as long as Stripe is
-// known to, and a little longer.
+// NewSender returns a Sender with a one-minute timeout, which is longer than Stripe's.
 func NewSender() *Sender {
 	return &Sender{client: &http.Client{
 		Timeout:       60 * time.Second,
@@ -106,49 +101,48 @@ func NewSender() *Sender {
 	}}
 }
 
-// Close ends the sender's idle connections.
+// Close closes the sender's idle connections.
 func (s *Sender) Close() { s.client.CloseIdleConnections() }
 
-// Send posts a delivery to a URL and returns what came back.
-func (s *Sender) Send(ctx context.Context, url string, d Delivery) Answer {
+// Send posts a delivery to url.
+func (s *Sender) Send(ctx context.Context, url string, d Delivery) Response {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(d.Body))
 	if err != nil {
-		return Answer{Err: err}
+		return Response{Err: err}
 	}
 	request.Header = d.Header.Clone()
 	return s.Do(request)
 }
 
-// Do sends any request and returns what came back.
-func (s *Sender) Do(request *http.Request) Answer {
+// Do sends a request and reads the whole response.
+func (s *Sender) Do(request *http.Request) Response {
 	start := time.Now()
 	response, err := s.client.Do(request)
 	if err != nil {
-		return Answer{Err: err, Took: time.Since(start)}
+		return Response{Err: err, Took: time.Since(start)}
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	return Answer{Status: response.StatusCode, Header: response.Header, Body: body, Err: err, Took: time.Since(start)}
+	return Response{Status: response.StatusCode, Header: response.Header, Body: body, Err: err, Took: time.Since(start)}
 }
 
-// SendAll posts events, each signed anew, at most width at a time and in the
-// order given, and returns the answer to work[i] at i.
-func (s *Sender) SendAll(ctx context.Context, url string, work []Event, width int) []Answer {
-	return each(work, width, func(e Event) Answer { return s.Send(ctx, url, e.Delivery()) })
+// SendAll signs and posts the events with the given concurrency. It returns the responses in
+// the same order as the events.
+func (s *Sender) SendAll(ctx context.Context, url string, events []Event, concurrency int) []Response {
+	return each(events, concurrency, func(e Event) Response { return s.Send(ctx, url, e.Delivery()) })
 }
 
-// SendUntilOK delivers as a provider does whose target is a load balancer:
-// what was not answered 2xx is sent again, a moment later, to the next of the
-// URLs; as often as it takes, for two minutes.
-func (s *Sender) SendUntilOK(ctx context.Context, urls []string, work []Event, width int) []Answer {
-	var turn atomic.Int64
-	return each(work, width, func(e Event) Answer {
+// SendUntilOK is like SendAll but retries each event for up to two minutes until it gets a
+// 2xx. It rotates through urls like a load balancer.
+func (s *Sender) SendUntilOK(ctx context.Context, urls []string, events []Event, concurrency int) []Response {
+	var next atomic.Int64
+	return each(events, concurrency, func(e Event) Response {
 		deadline := time.Now().Add(2 * time.Minute)
 		for {
-			url := urls[int(turn.Add(1))%len(urls)]
-			answer := s.Send(ctx, url, e.Delivery())
-			if answer.OK() || ctx.Err() != nil || time.Now().After(deadline) {
-				return answer
+			url := urls[int(next.Add(1))%len(urls)]
+			resp := s.Send(ctx, url, e.Delivery())
+			if resp.OK() || ctx.Err() != nil || time.Now().After(deadline) {
+				return resp
 			}
 			select {
 			case <-ctx.Done():
@@ -158,21 +152,21 @@ func (s *Sender) SendUntilOK(ctx context.Context, urls []string, work []Event, w
 	})
 }
 
-func each(work []Event, width int, send func(Event) Answer) []Answer {
-	answers := make([]Answer, len(work))
+func each(events []Event, concurrency int, send func(Event) Response) []Response {
+	responses := make([]Response, len(events))
 	next := make(chan int)
 	var wg sync.WaitGroup
-	for range width {
+	for range concurrency {
 		wg.Go(func() {
 			for i := range next {
-				answers[i] = send(work[i])
+				responses[i] = send(events[i])
 			}
 		})
 	}
-	for i := range work {
+	for i := range events {
 		next <- i
 	}
 	close(next)
 	wg.Wait()
-	return answers
+	return responses
 }

@@ -21,36 +21,35 @@ import (
 // Secret is the signing secret that the shop and its senders share.
 const Secret = "whsec_end_to_end_secret_of_the_shop"
 
-// WebhookPath is where the shop takes Stripe's events.
+// WebhookPath is the path of the shop's Stripe webhook.
 const WebhookPath = "/stripe/webhook"
 
-// ShopOptions says how a shop is set up. The zero value is a shop on SQLite
-// that works 200 ms on an event and on eight requests at a time.
+// ShopOptions configures a Shop. All fields are optional.
 type ShopOptions struct {
 	// Work is how long the webhook's handler takes. Zero means 200 ms.
 	Work time.Duration
-	// Database is where it keeps its payments. Zero means SQLite.
+	// Database stores the payments. The default is SQLite.
 	Database Database
-	// Overlay is a folder whose files are put over the app's; empty means none.
+	// Overlay is a directory whose files add to or replace the app's files.
 	Overlay string
 	// Children is the number of PHP-FPM's workers. Zero means 8.
 	Children int
 }
 
-// A Shop is the app that oncegate protects: Laravel 8 with a webhook handler
-// that takes each delivery for a new payment.
+// A Shop is a Laravel 8 app whose webhook handler is not idempotent: it records a new
+// payment for every delivery.
 type Shop struct {
 	*testenv.NginxServer
 	FPM *testenv.PHPFPMServer
 	// Root is the app's folder.
 	Root string
-	// DatabaseURL is that of its payments, for a witness to ask.
+	// DatabaseURL is the URL of the shop's database, for use in a witness.
 	DatabaseURL string
 	db          *sql.DB
 	env         map[string]string
 }
 
-// NewShop starts a shop with an empty database. It ends with the test.
+// NewShop starts a shop with an empty database and stops it when the test ends.
 func NewShop(t testing.TB, o ShopOptions) *Shop {
 	t.Helper()
 	if o.Work == 0 {
@@ -79,8 +78,8 @@ func NewShop(t testing.TB, o ShopOptions) *Shop {
 	return s
 }
 
-// Site returns nginx's configuration of the shop, with further lines in its
-// server block. It is what Laravel Forge writes for a site.
+// Site returns the shop's nginx server block, with optional extra lines. It is modelled on
+// Laravel Forge's.
 func (s *Shop) Site(listen string, more ...string) string {
 	site := fmt.Sprintf(`
 	server {
@@ -114,20 +113,19 @@ func (s *Shop) Site(listen string, more ...string) string {
 `, s.FPM.Socket)
 }
 
-// FastCGI returns the upstream that leads to PHP-FPM without nginx.
+// FastCGI returns an upstream URL that connects directly to PHP-FPM.
 func (s *Shop) FastCGI() string {
 	return "fcgi+unix:" + s.FPM.Socket + "?root=" + s.Root + "/public"
 }
 
-// install copies the app to a folder that PHP's user can read and write, and an
-// overlay over it.
+// install copies the app and the overlay to root, and makes PHP's user their owner.
 func install(t testing.TB, root, overlay string) {
 	t.Helper()
 	if err := os.CopyFS(root, os.DirFS(appDir(t))); err != nil {
 		t.Fatal(err)
 	}
 	if overlay != "" {
-		put(t, root, overlay)
+		copyOverlay(t, root, overlay)
 	}
 	for _, dir := range []string{"bootstrap/cache", "storage/logs", "storage/framework/cache", "storage/framework/sessions", "storage/framework/views"} {
 		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
@@ -148,8 +146,8 @@ func install(t testing.TB, root, overlay string) {
 	}
 }
 
-// put copies a folder's files over those in root.
-func put(t testing.TB, root, overlay string) {
+// copyOverlay copies the files in overlay to root, replacing existing files.
+func copyOverlay(t testing.TB, root, overlay string) {
 	t.Helper()
 	files := os.DirFS(overlay)
 	err := fs.WalkDir(files, ".", func(path string, entry fs.DirEntry, err error) error {
@@ -167,8 +165,7 @@ func put(t testing.TB, root, overlay string) {
 	}
 }
 
-// appDir finds the app's folder beside this package, from the folder that the
-// test runs in.
+// appDir returns the path of e2e/app relative to the test's working directory.
 func appDir(t testing.TB) string {
 	t.Helper()
 	for _, dir := range []string{"app", "../app"} {
@@ -176,16 +173,16 @@ func appDir(t testing.TB) string {
 			return dir
 		}
 	}
-	t.Fatal("the Laravel app's folder e2e/app is not here")
+	t.Fatal("cannot find the Laravel app in e2e/app")
 	return ""
 }
 
-// Artisan runs one of the app's own commands.
+// Artisan runs "php artisan" with args.
 func (s *Shop) Artisan(t testing.TB, args ...string) {
 	t.Helper()
 	php, err := exec.LookPath("php")
 	if err != nil {
-		t.Fatal("php is not installed: apt-get install php-cli php-laravel-framework php-sqlite3 (or make test as root, which does it)")
+		t.Fatal("php is not installed; run apt-get install php-cli php-laravel-framework php-sqlite3, or run make test as root")
 	}
 	cmd := testenv.UnprivilegedCommand(s.Root, php, append([]string{"artisan"}, args...)...)
 	for name, value := range s.env {

@@ -14,23 +14,22 @@ import (
 // epoch is the time that every file in the images has.
 const epoch = "1700000000"
 
-// An imageRig is a place where images are made.
-type imageRig struct {
-	dir string // of images, and of what is pushed out of them
+// An imageFixture builds images with buildah in private storage.
+type imageFixture struct {
+	dir string // contains the storage and exported images
 }
 
-// newImageRig makes one that holds the base image: the two programs that the
-// build runs, with their libraries, and the roots of trust. The Go installation
-// itself is mounted, since copies of it would fill the disk.
-func newImageRig(t *testing.T) *imageRig {
+// newImageFixture creates a base image with the programs that the Dockerfile runs and the CA
+// certificates. The Go installation is mounted at build time, to save disk space.
+func newImageFixture(t *testing.T) *imageFixture {
 	t.Helper()
 	if _, err := exec.LookPath("buildah"); err != nil {
 		t.Fatal("buildah is not installed: apt-get install buildah")
 	}
 	if os.Geteuid() != 0 {
-		t.Fatal("building an image and running it takes root")
+		t.Fatal("building and running an image requires root")
 	}
-	w := &imageRig{dir: t.TempDir()}
+	w := &imageFixture{dir: t.TempDir()}
 	base := filepath.Join(w.dir, "base")
 	for _, file := range append(programFiles(t, "sh", "mkdir", "cp", "chmod"), "/etc/ssl/certs/ca-certificates.crt") {
 		copyFile(t, file, filepath.Join(base, file))
@@ -61,9 +60,9 @@ func programFiles(t *testing.T, names ...string) (files []string) {
 			t.Fatalf("ldd %s: %v", path, err)
 		}
 		files = append(files, path)
-		for _, word := range strings.Fields(string(libraries)) {
-			if strings.HasPrefix(word, "/") {
-				files = append(files, word)
+		for _, result := range strings.Fields(string(libraries)) {
+			if strings.HasPrefix(result, "/") {
+				files = append(files, result)
 			}
 		}
 	}
@@ -84,9 +83,8 @@ func copyFile(t *testing.T, from, to string) {
 	}
 }
 
-// buildah runs it in a folder, with storage of the rig's own, and returns
-// what it prints. A file "-" is the base image's.
-func (w *imageRig) buildah(t *testing.T, dir string, args ...string) string {
+// buildah runs buildah in dir and returns its output. Its standard input is baseImage.
+func (w *imageFixture) buildah(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	storage := []string{"--storage-driver", "vfs", "--root", filepath.Join(w.dir, "storage"), "--runroot", filepath.Join(w.dir, "run")}
 	cmd := exec.Command("buildah", append(storage, args...)...)
@@ -99,9 +97,8 @@ func (w *imageRig) buildah(t *testing.T, dir string, args ...string) string {
 	return strings.TrimSpace(out.String())
 }
 
-// source copies what the Dockerfile's build may see to a folder, so that it can lie
-// elsewhere and does not change meanwhile.
-func source(t *testing.T, to string) {
+// copyBuildContext copies the files that .dockerignore allows to a directory.
+func copyBuildContext(t *testing.T, to string) {
 	t.Helper()
 	text, err := os.ReadFile(root + "/.dockerignore")
 	if err != nil {
@@ -124,10 +121,9 @@ func source(t *testing.T, to string) {
 	}
 }
 
-// build makes the product's image of what is in a folder. The machine's module cache stands in for the
-// network, and its build cache saves compiling again what it has compiled with
-// the same flags; linking and everything after are done each time.
-func (w *imageRig) build(t *testing.T, from, tag, arch string, flags ...string) {
+// build builds the oncegate image from a directory. It mounts the host's module and build
+// caches, so it needs no network.
+func (w *imageFixture) build(t *testing.T, from, tag, arch string, flags ...string) {
 	t.Helper()
 	args := []string{
 		"build", "--isolation", "chroot", "--format", "docker", "--timestamp", epoch, "--platform", "linux/" + arch,
@@ -149,7 +145,7 @@ func goEnv(t *testing.T, name string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// An image is what a registry would be given.
+// An image contains a built image's configuration.
 type image struct {
 	Architecture string
 	Config       struct {
@@ -159,12 +155,12 @@ type image struct {
 		Labels                map[string]string
 		Healthcheck           struct{ Test []string }
 	}
-	// Layers are the layers' digests.
+	// layers contains the layer digests.
 	layers []string
 }
 
-// push writes an image out and reads what it consists of.
-func (w *imageRig) push(t *testing.T, tag string) (i image) {
+// push exports an image to a directory and reads its configuration.
+func (w *imageFixture) push(t *testing.T, tag string) (i image) {
 	t.Helper()
 	out := filepath.Join(w.dir, "out-"+tag)
 	w.buildah(t, w.dir, "push", "--remove-signatures", tag, "dir:"+out)

@@ -16,7 +16,7 @@ import (
 
 const composeFolder = root + "/deploy/compose"
 
-// composeProject reads the file by the specification's own reader.
+// composeProject loads compose.yaml with Compose's own library.
 func composeProject(t *testing.T) *types.Project {
 	text, err := os.ReadFile(composeFolder + "/compose.yaml")
 	if err != nil {
@@ -39,32 +39,32 @@ func TestCompose(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	if _, err := os.Stat(filepath.Join(s.Build.Context, "Dockerfile")); err != nil {
-		t.Errorf("no Dockerfile where it builds: %v", err)
+		t.Errorf("the build context has no Dockerfile: %v", err)
 	}
-	killed := *s.Environment["ONCEGATE_KILLED_AFTER"]
+	killed := *s.Environment["ONCEGATE_TERMINATION_GRACE_PERIOD"]
 	if time.Duration(*s.StopGracePeriod).String() != killed {
-		t.Errorf("oncegate is told %s, and killed after %v", killed, time.Duration(*s.StopGracePeriod))
+		t.Errorf("oncegate's termination grace period is %s, but stop_grace_period is %v", killed, time.Duration(*s.StopGracePeriod))
 	}
 	if _, ok := s.DependsOn["app"]; !ok {
-		t.Error("the app is stopped while oncegate still waits for its answers")
+		t.Error("oncegate must depend on the app, so that the app stops last")
 	}
 }
 
-// composeContainer makes what an engine would of the service oncegate, in a network in
-// which app is this machine.
+// composeContainer prepares the oncegate service as Docker would. The host name "app"
+// resolves to 127.0.0.2.
 func composeContainer(t *testing.T, p *pod, s types.ServiceConfig) *container {
 	copyFile(t, static(t), filepath.Join(p.files, "usr/bin/oncegate"))
 	p.limit(t, int64(s.MemLimit))
 	c := &container{
 		args: []string{"--net=" + p.network(), "unshare", "--mount", "./contain.sh", p.files, "65532:65532"},
-		// Here both services have one network, and each needs its own address for port 8080.
+		// Both services share one network here, so each needs its own address for port 8080.
 		env: append(imageEnv(t), "PATH="+os.Getenv("PATH"), "ONCEGATE_LISTEN=127.0.0.1:8080"),
 	}
 	for name, value := range s.Environment {
 		c.env = append(c.env, name+"="+*value)
 	}
 	for name, text := range map[string]string{"etc/hosts": "127.0.0.1 localhost\n127.0.0.2 app\n", "run/secrets/" + s.Secrets[0].Source: "whsec_of_these_tests_only\n"} {
-		makePlace(t, filepath.Dir(filepath.Join(p.files, name)))
+		makeMountPoint(t, filepath.Dir(filepath.Join(p.files, name)))
 		if err := os.WriteFile(filepath.Join(p.files, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func composeContainer(t *testing.T, p *pod, s types.ServiceConfig) *container {
 		if err := os.Chown(dir, 65532, 65532); err != nil {
 			t.Fatal(err)
 		}
-		makePlace(t, filepath.Join(p.files, v.Target))
+		makeMountPoint(t, filepath.Join(p.files, v.Target))
 		c.args = append(c.args, dir+"="+v.Target)
 	}
 	c.args = append(c.args, "--", "/usr/bin/oncegate")
@@ -92,7 +92,8 @@ func TestComposeRuns(t *testing.T) {
 	if out, err := c.exec("check"); err != nil || !strings.Contains(out, " 0 warnings") {
 		t.Errorf("%v: %s", err, out)
 	}
-	for _, want := range []string{"fresh", "replay"} { // by a new container, on the same volume
+	// Each iteration starts a new container on the same volume.
+	for _, want := range []string{"fresh", "replay"} {
 		served := testenv.Run(t, testenv.Command{
 			Name: "oncegate", Path: lookPath(t, "nsenter"), Args: append(slices.Clone(c.args), "serve"), Env: c.env,
 			Ready: func() error { _, err := c.exec("healthcheck"); return err },

@@ -1,9 +1,8 @@
 #!/bin/bash
-# Becomes a command that sees nothing but an image's files and what is mounted
-# there, as a container with a read-only root and a user without rights does. Runs
-# in a mount namespace of its own:
+# Runs a command like a container: as USER, in a read-only ROOT with the given bind mounts.
+# Call it in a new mount namespace.
 #
-#   contain.sh ROOT USER FROM=TO[=ro]... -- COMMAND...
+# Usage: contain.sh ROOT USER FROM=TO[=ro]... -- COMMAND...
 set -euo pipefail
 
 root=$1 user=$2

@@ -1,11 +1,8 @@
-// Package k8s holds what is deployed to the test: the image that the Dockerfile
-// makes, the kustomize components and examples in deploy/k8s, the compose file,
-// and the page that leads through them.
+// Package k8s tests the container image, the manifests in deploy/k8s, the Compose file and
+// the Kubernetes guide. It needs root, but no cluster or container engine.
 //
-// The image is built by buildah, without a daemon and without the network, on a
-// base that the tests make from the local Go installation, and run as a container
-// is: its own root, read-only, and a user without rights. Manifests are built by
-// kustomize's own packages, decoded as strictly as an API server decodes them,
-// validated by its own code, admitted by that of Pod Security's "restricted" level,
-// and compared with what the binary really serves.
+// The tests build the image with buildah and run it in Linux namespaces, with a read-only
+// root file system and an unprivileged user. They build and validate manifests with the
+// libraries of kustomize and Kubernetes, and compare them with the behaviour of the real
+// binary.
 package k8s

@@ -20,9 +20,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// The example without a web server, with what it says of paths, ports and users:
-// a Laravel app in PHP-FPM, which oncegate speaks FastCGI to, and a PostgreSQL
-// server. Containers start and end in the order of a pod.
+// TestFastCGIPod runs the FastCGI example with Laravel in PHP-FPM and a PostgreSQL store. It
+// starts and stops the containers in the kubelet's order.
 func TestFastCGIPod(t *testing.T) {
 	m := mustBuild(t, examples+"fastcgi/after")
 	spec := &m.Workloads[0].Template.Spec
@@ -31,12 +30,12 @@ func TestFastCGIPod(t *testing.T) {
 	database := postgres(t)
 
 	for _, end := range []struct {
-		name, word string
-		signal     unix.Signal // what the app's image says ends it
-		status     int
+		name, result string
+		signal       unix.Signal // the stop signal of the app's image
+		status       int
 	}{
-		{"B67 what is in flight is finished by an app that ends in good order", "fresh", unix.SIGQUIT, http.StatusOK},
-		{"B67 what an app throws away is unknown, and held", "unknown", unix.SIGTERM, http.StatusBadGateway},
+		{"a graceful shutdown completes the running event", "fresh", unix.SIGQUIT, http.StatusOK},
+		{"an abrupt shutdown makes the running event unknown", "unknown", unix.SIGTERM, http.StatusBadGateway},
 	} {
 		t.Run(end.name, func(t *testing.T) {
 			p := newPod(t)
@@ -45,20 +44,20 @@ func TestFastCGIPod(t *testing.T) {
 			fpm := p.phpFPM(t, shop, spec)
 
 			before, first := shop.Payments(t), harness.NewEvent(int(end.signal)*100)
-			p.once(t, first)
+			p.deliverDuplicates(t, first)
 			if n := shop.Payments(t) - before; n != 1 {
-				t.Errorf("PHP took one event for %d payments", n)
+				t.Errorf("one event made %d payments", n)
 			}
 			if page := p.get(t, "http://127.0.0.1:9179/"); page != "shop" {
 				t.Errorf("a page through oncegate: %.80q", page)
 			}
 
-			// kubelet's order, once the app's hook is over.
+			// Stop the app and then the sidecar, while an event is running.
 			last := harness.NewEvent(int(end.signal)*100 + 1)
 			var sending sync.WaitGroup
 			sending.Go(func() {
-				if status, word := p.deliver(t, last, harness.Secret); status != end.status || word != end.word {
-					t.Errorf("what was in flight: %d %s", status, word)
+				if status, result := p.deliver(t, last, harness.Secret); status != end.status || result != end.result {
+					t.Errorf("unexpected response to the running event: %d %s", status, result)
 				}
 			})
 			testenv.Eventually(t, "PHP is at work", func() bool { return shop.Payments(t) > before+1 })
@@ -67,7 +66,7 @@ func TestFastCGIPod(t *testing.T) {
 			sending.Wait()
 			gate.Signal(t, unix.SIGTERM)
 			if code := gate.Wait(t, 30*time.Second); code != 0 {
-				t.Errorf("oncegate ended with %d", code)
+				t.Errorf("oncegate exited with status %d", code)
 			}
 			if n := shop.Payments(t) - before; n != 2 {
 				t.Errorf("two events made %d payments", n)
@@ -76,19 +75,20 @@ func TestFastCGIPod(t *testing.T) {
 	}
 }
 
-// once delivers an event several times at once, and then again.
-func (p *pod) once(t *testing.T, event harness.Event) {
+// deliverDuplicates sends five concurrent copies of an event and then a sixth. Exactly one
+// must be fresh.
+func (p *pod) deliverDuplicates(t *testing.T, event harness.Event) {
 	t.Helper()
 	var mu sync.Mutex
-	var words []string
+	var results []string
 	deliver := func() {
-		status, word := p.deliver(t, event, harness.Secret)
+		status, result := p.deliver(t, event, harness.Secret)
 		if status != http.StatusOK {
-			t.Errorf("%d %s", status, word)
+			t.Errorf("%d %s", status, result)
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		words = append(words, word)
+		results = append(results, result)
 	}
 	var sending sync.WaitGroup
 	for range 5 {
@@ -96,24 +96,22 @@ func (p *pod) once(t *testing.T, event harness.Event) {
 	}
 	sending.Wait()
 	deliver()
-	slices.Sort(words)
-	if words[0] != "fresh" || words[1] == "fresh" {
-		t.Errorf("six deliveries of one event: %s", words)
+	slices.Sort(results)
+	if results[0] != "fresh" || results[1] == "fresh" {
+		t.Errorf("six deliveries of one event: %s", results)
 	}
 }
 
-// phpFPM runs the app's container: its files where the configuration says they
-// are, its user, and PHP from this machine.
+// phpFPM runs the app container with the manifest's user and paths, using the host's PHP.
 func (p *pod) phpFPM(t *testing.T, shop *harness.Shop, spec *corev1.PodSpec) *testenv.Process {
 	t.Helper()
 	user := int(*spec.SecurityContext.RunAsUser)
-	own(t, shop.Root, user)
+	chownAll(t, shop.Root, user)
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(shop.FPM.Socket), "fpm.conf"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	// As the pool that the shop's own site uses, but for where it listens; and
-	// with time to finish what it has.
+	// Reuse the shop's pool configuration, but listen on TCP and allow a graceful shutdown.
 	conf := regexp.MustCompile(`(?m)^listen(\.mode)? = .*\n|^error_log = .*\n`).ReplaceAllString(string(text), "")
 	conf = strings.Replace(conf, "[global]\n", "[global]\nerror_log = /pool/fpm.log\nprocess_control_timeout = 20s\n", 1)
 	conf = strings.Replace(conf, "[www]\n", fmt.Sprintf("[www]\nlisten = 127.0.0.1:%d\n", spec.Containers[0].Ports[0].ContainerPort), 1)
@@ -124,14 +122,14 @@ func (p *pod) phpFPM(t *testing.T, shop *harness.Shop, spec *corev1.PodSpec) *te
 	args := []string{"--net=" + p.network(), "unshare", "--mount", "./contain.sh", image, fmt.Sprintf("%d:%d", user, user)}
 	for from, to := range map[string]string{
 		"/bin": "/bin", "/dev": "/dev", "/etc": "/etc", "/lib": "/lib", "/lib64": "/lib64", "/proc": "/proc", "/sbin": "/sbin", "/usr": "/usr",
-		"/tmp":             "/tmp", // also where the shop's environment says that its database is
+		"/tmp":             "/tmp", // contains the shop's database
 		filepath.Dir(file): "/pool", shop.Root: "/app",
 	} {
-		makePlace(t, filepath.Join(image, to))
+		makeMountPoint(t, filepath.Join(image, to))
 		args = append(args, from+"="+to)
 	}
 	args = append(args, "--", lookFPM(t), "--nodaemonize", "--force-stderr", "--fpm-config", "/pool/fpm.conf")
-	own(t, filepath.Dir(file), user)
+	chownAll(t, filepath.Dir(file), user)
 	for _, dir := range []string{image, filepath.Dir(file), filepath.Dir(shop.Root)} {
 		if err := os.Chmod(dir, 0o755); err != nil {
 			t.Fatal(err)
@@ -139,12 +137,12 @@ func (p *pod) phpFPM(t *testing.T, shop *harness.Shop, spec *corev1.PodSpec) *te
 	}
 	return testenv.Run(t, testenv.Command{
 		Name: "php-fpm", Path: lookPath(t, "nsenter"), Args: args, Env: os.Environ(), DeathSignal: unix.SIGTERM,
-		Ready: func() error { return p.inside(func() error { return dials("127.0.0.1:9000") }) },
+		Ready: func() error { return p.inside(func() error { return checkDial("127.0.0.1:9000") }) },
 	})
 }
 
-// own gives files to a user.
-func own(t *testing.T, root string, user int) {
+// chownAll changes the owner of a directory tree.
+func chownAll(t *testing.T, root string, user int) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {

@@ -111,7 +111,7 @@ require (
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 
-// Kubernetes' own go.mod names its parts by v0.0.0.
+// Kubernetes requires its submodules at v0.0.0, so each needs a real version here.
 replace (
 	k8s.io/api => k8s.io/api v0.35.0
 	k8s.io/apiextensions-apiserver => k8s.io/apiextensions-apiserver v0.35.0

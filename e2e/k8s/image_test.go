@@ -21,18 +21,18 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// The image is what the Dockerfile promises, the same each time, and works where
-// there is nothing but what it holds.
+// TestImage checks the image's metadata and contents, that the build is reproducible, and
+// that the image runs without any files from the host.
 func TestImage(t *testing.T) {
-	w := newImageRig(t)
+	w := newImageFixture(t)
 	here := filepath.Join(w.dir, "source")
-	source(t, here)
+	copyBuildContext(t, here)
 	w.build(t, here, "first", "amd64")
 	one := w.push(t, "first")
 
-	t.Run("says what it is", func(t *testing.T) { testImageConfig(t, one) })
+	t.Run("metadata", func(t *testing.T) { testImageConfig(t, one) })
 
-	t.Run("is the same each time, wherever it is built", func(t *testing.T) {
+	t.Run("reproducible build", func(t *testing.T) {
 		elsewhere := filepath.Join(w.dir, "else", "where")
 		if err := os.CopyFS(elsewhere, os.DirFS(here)); err != nil {
 			t.Fatal(err)
@@ -61,25 +61,25 @@ func TestImage(t *testing.T) {
 	})
 
 	files := w.unpack(t, "first")
-	t.Run("holds a static binary, roots of trust, the PHP files and a folder, and nothing else", func(t *testing.T) {
-		holds(t, files, imageFiles(t)...)
+	t.Run("contents", func(t *testing.T) {
+		wantFiles(t, files, imageFiles(t)...)
 		f, err := elf.Open(filepath.Join(files, "usr/bin/oncegate"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer f.Close()
 		if f.Section(".interp") != nil {
-			t.Error("the binary loads libraries")
+			t.Error("the binary is dynamically linked")
 		}
 		pem, err := os.ReadFile(filepath.Join(files, "etc/ssl/certs/ca-certificates.crt"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if !x509.NewCertPool().AppendCertsFromPEM(pem) {
-			t.Error("no roots of trust")
+			t.Error("the image has no CA certificates")
 		}
 	})
-	t.Run("runs", func(t *testing.T) { runs(t, files, one) })
+	t.Run("runs", func(t *testing.T) { testImageRuns(t, files, one) })
 }
 
 func testImageConfig(t *testing.T, one image) {
@@ -117,15 +117,15 @@ func imageFiles(t *testing.T) []string {
 }
 
 // unpack returns the folder that holds an image's files.
-func (w *imageRig) unpack(t *testing.T, tag string) string {
+func (w *imageFixture) unpack(t *testing.T, tag string) string {
 	t.Helper()
 	container := w.buildah(t, w.dir, "from", tag)
 	t.Cleanup(func() { w.buildah(t, w.dir, "rm", container) })
 	return w.buildah(t, w.dir, "mount", container)
 }
 
-// holds wants exactly these files and empty folders.
-func holds(t *testing.T, dir string, want ...string) {
+// wantFiles checks that dir contains exactly the given files and empty directories.
+func wantFiles(t *testing.T, dir string, want ...string) {
 	t.Helper()
 	var got []string
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -145,20 +145,19 @@ func holds(t *testing.T, dir string, want ...string) {
 		t.Fatal(err)
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("it holds %q, want %q", got, want)
+		t.Errorf("the image contains %q, want %q", got, want)
 	}
 }
 
-// runs serves from the image's files, and asks its health check.
-func runs(t *testing.T, files string, i image) {
-	for _, made := range []string{"etc/oncegate", "etc/hosts"} { // as a container runtime makes them
-		makePlace(t, filepath.Join(files, made))
+// testImageRuns starts oncegate from the image and tests deliveries and the health check.
+func testImageRuns(t *testing.T, files string, i image) {
+	for _, made := range []string{"etc/oncegate", "etc/hosts"} { // mount points, which a container runtime would create
+		makeMountPoint(t, filepath.Join(files, made))
 	}
 	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{Body: []byte("done")} })
 	config, state := imageVolumes(t, app)
 
-	// The image's own variables, but for the ports, which may be taken here, and
-	// the path on which contain.sh finds its tools.
+	// Use the image's environment, but with free ports and the PATH that contain.sh needs.
 	listen, health := testenv.Port(t), testenv.Port(t)
 	env := append(slices.Clone(i.Config.Env), "PATH="+os.Getenv("PATH"), fmt.Sprintf("ONCEGATE_LISTEN=127.0.0.1:%d", listen), fmt.Sprintf("ONCEGATE_HEALTH=127.0.0.1:%d", health), "ONCEGATE_ADMIN=127.0.0.1:0")
 	inside := func(command ...string) (string, []string) {
@@ -194,15 +193,15 @@ func runs(t *testing.T, files string, i image) {
 		t.Errorf("the app ran %d times", n)
 	}
 	if _, err := os.Stat(filepath.Join(state, "oncegate.db")); err != nil {
-		t.Errorf("claims are not where the volume is: %v", err)
+		t.Errorf("the database is not on the volume: %v", err)
 	}
 	served.Signal(t, 15)
 	if code := served.Wait(t, 20*time.Second); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 	t.Run("counts more claims than SQLite sorts in memory", func(t *testing.T) { testCountsMoreClaimsThanSQLiteSortsInMemory(t, state, inside, env) })
-	if err := check(); err == nil || !strings.Contains(err.Error(), "no answer") {
-		t.Errorf("the health check of what has ended: %v", err)
+	if err := check(); err == nil || !strings.Contains(err.Error(), "no response") {
+		t.Errorf("unexpected health check result after exit: %v", err)
 	}
 }
 
@@ -224,7 +223,7 @@ func imageVolumes(t *testing.T, app *harness.App) (config, state string) {
 
 func testCountsMoreClaimsThanSQLiteSortsInMemory(t *testing.T, state string, inside func(command ...string) (string, []string), env []string) {
 	multiply(t, filepath.Join(state, "oncegate.db"), 150_000)
-	path, args := inside("stats", "--config", "/etc/oncegate/oncegate.yaml")
+	path, args := inside("status", "--config", "/etc/oncegate/oncegate.yaml")
 	cmd := exec.Command(path, args...)
 	cmd.Env = env
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "150001") {
@@ -232,7 +231,7 @@ func testCountsMoreClaimsThanSQLiteSortsInMemory(t *testing.T, state string, ins
 	}
 }
 
-// multiply adds n copies of a claim to a file.
+// multiply adds n copies of a claim to a SQLite database.
 func multiply(t *testing.T, path string, n int) {
 	t.Helper()
 	db, err := sql.Open("sqlite", "file:"+path)

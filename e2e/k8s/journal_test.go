@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// C15: the journal outlives its pod, on a volume that all pods share.
+// The journal must be on a shared volume, so that it outlives its pod.
 func TestJournalHasAVolume(t *testing.T) {
 	m, err := Build("testdata/journal")
 	if err != nil {
@@ -30,6 +30,6 @@ func TestJournalHasAVolume(t *testing.T) {
 	if e < 0 || !slices.ContainsFunc(oncegate.VolumeMounts, func(v corev1.VolumeMount) bool {
 		return v.Name == "oncegate-journal" && v.MountPath == oncegate.Env[e].Value && !v.ReadOnly
 	}) {
-		t.Errorf("mounted at %+v, told by %+v", oncegate.VolumeMounts, oncegate.Env)
+		t.Errorf("ONCEGATE_JOURNAL_DIR is not a writable mount: mounts %+v, env %+v", oncegate.VolumeMounts, oncegate.Env)
 	}
 }

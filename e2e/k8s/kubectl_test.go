@@ -16,14 +16,15 @@ import (
 	"k8s.io/pod-security-admission/policy"
 )
 
-// clusterVariable names the folder that stands for a cluster.
+// clusterVariable is the environment variable that passes the cluster directory to the fake
+// kubectl.
 const clusterVariable = "ONCE_TEST_CLUSTER"
 
-// A cluster is what kubectl's stand-in and the test know of each other, in files.
+// A cluster is a directory through which the test and the fake kubectl share state.
 type cluster struct{ dir string }
 
-// The names of its files: the Secret oncegate; the command that runs another in the
-// pod's oncegate. The rest are its states.
+// Files in the cluster directory. secretFile contains the Secret, and execFile contains the
+// command prefix that runs oncegate in its container.
 const (
 	secretFile = "secret.json"
 	execFile   = "exec.json"
@@ -45,7 +46,8 @@ func (c cluster) read(name string, into any) error {
 	return json.Unmarshal(data, into)
 }
 
-// kubectl stands in for the program of that name: this test binary, called so.
+// kubectl implements the few kubectl commands that the guide uses. It runs when the test
+// binary is invoked under that name.
 func kubectl(args []string) int {
 	c := cluster{os.Getenv(clusterVariable)}
 	var err error
@@ -58,11 +60,11 @@ func kubectl(args []string) int {
 		err = c.remove(args[1], args[2])
 	case len(args) == 3 && args[0] == "rollout" && args[1] == "status":
 		var command []string
-		err = c.read(execFile, &command) // there, once the pod is ready
+		err = c.read(execFile, &command) // the file exists once the pod is ready
 	case len(args) > 1 && args[0] == "exec":
 		err = c.exec(args[1:])
 	default:
-		err = fmt.Errorf("the stand-in knows no kubectl %s", strings.Join(args, " "))
+		err = fmt.Errorf("the fake kubectl does not support: %s", strings.Join(args, " "))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
@@ -84,7 +86,7 @@ func (c cluster) createSecret(name string, literals []string) error {
 	return c.write(secretFile, map[string]map[string]string{name: data})
 }
 
-// apply takes what an API server would take.
+// apply builds and validates a kustomization, and adds its objects to the cluster state.
 func (c cluster) apply(args []string) error {
 	flags := flag.NewFlagSet("apply", flag.ContinueOnError)
 	folder, dry := flags.String("k", "", ""), flags.String("dry-run", "none", "")
@@ -124,8 +126,7 @@ func (c cluster) remove(kind, name string) error {
 	})
 }
 
-// admit refuses what a namespace would that enforces Pod Security's strictest
-// level.
+// admit returns an error if a pod violates the "restricted" Pod Security level.
 func admit(pods *corev1.PodTemplateSpec) error {
 	evaluator, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
 	if err != nil {
@@ -147,7 +148,7 @@ func (c cluster) exec(args []string) error {
 	}
 	_, inside, ok := strings.Cut(strings.Join(args, "\x00"), "\x00--\x00oncegate\x00")
 	if !ok || !slices.Equal(args[1:3], []string{"-c", "oncegate"}) {
-		return fmt.Errorf("there is nothing else to run than oncegate in its container: %q", args)
+		return fmt.Errorf("exec can only run oncegate in the oncegate container: %q", args)
 	}
 	command = append(command, strings.Split(inside, "\x00")...)
 	cmd := exec.Command(command[0], command[1:]...)

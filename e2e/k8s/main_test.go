@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// root is the repository's, as seen from here.
+// root is the relative path of the repository root.
 const root = "../.."
 
-// scratch is removed when all tests have run.
+// scratch is a temporary directory shared by all tests.
 var scratch string
 
 func TestMain(m *testing.M) {
@@ -30,8 +30,7 @@ func TestMain(m *testing.M) {
 	}())
 }
 
-// builtOnce builds oncegate's command as the Dockerfile does, when it is first
-// asked for.
+// builtOnce builds oncegate as the Dockerfile does and returns its path.
 var builtOnce = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(scratch, "oncegate")
 	cmd := exec.Command("sh", "scripts/build", path)

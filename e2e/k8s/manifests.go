@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
-// Manifests are what kustomize makes of a folder, by kind.
+// Manifests contains kustomize's output, grouped by kind.
 type Manifests struct {
 	// Workloads are the Deployments, StatefulSets and Jobs.
 	Workloads   []Workload
@@ -24,14 +24,14 @@ type Manifests struct {
 	Claims      []*corev1.PersistentVolumeClaim
 	PodMonitors []*monitoringv1.PodMonitor
 	Secrets     map[string]*corev1.Secret
-	// Objects are all of them, as they are sent.
+	// Objects contains the YAML of every manifest.
 	Objects []Object
 }
 
 // An Object is one manifest.
 type Object struct{ Kind, Namespace, Name, Text string }
 
-// A Workload is something that makes pods.
+// A Workload is a Deployment, StatefulSet or Job.
 type Workload struct {
 	Kind, Name string
 	Replicas   int32
@@ -39,9 +39,8 @@ type Workload struct {
 	Deployment *appsv1.Deployment // nil for others
 }
 
-// Build has kustomize build a folder, as `kubectl apply -k` does, and decodes
-// and validates what it makes as an API server with strict field validation does: a
-// field that the kind does not have, or has twice, is an error.
+// Build runs kustomize on a folder and validates the result as an API server would. Unknown
+// and duplicate fields are errors.
 func Build(folder string) (*Manifests, error) {
 	made, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), folder)
 	if err != nil {
@@ -102,7 +101,7 @@ func (m *Manifests) add(text []byte) error {
 	case *monitoringv1.PodMonitor:
 		m.PodMonitors = append(m.PodMonitors, o)
 	default:
-		return fmt.Errorf("a %T, of which the tests know nothing", object)
+		return fmt.Errorf("unsupported manifest type %T", object)
 	}
 	return nil
 }
@@ -122,7 +121,7 @@ func Containers(pod *corev1.PodSpec) []corev1.Container {
 	return append(append([]corev1.Container(nil), pod.InitContainers...), pod.Containers...)
 }
 
-// Sidecar returns the oncegate of a pod.
+// Sidecar returns a pod's oncegate container and reports whether it has one.
 func Sidecar(pod *corev1.PodSpec) (corev1.Container, bool) {
 	for _, c := range Containers(pod) {
 		if c.Name == "oncegate" {

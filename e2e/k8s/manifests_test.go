@@ -18,8 +18,8 @@ import (
 
 const examples = root + "/deploy/k8s/examples/"
 
-// What the Secret holds in each example's cluster. Nothing answers where the
-// stores would be: a pod must come up all the same.
+// The contents of the Secret for each store. No server is running at these URLs, but the
+// sidecar must still start.
 var (
 	onPostgres = map[string]string{"stripe": harness.Secret, "store": "postgres://once:secret@127.0.0.1:5432/once"}
 	onRedis    = map[string]string{"stripe": harness.Secret, "store": "rediss://:secret@127.0.0.1:6379"}
@@ -30,7 +30,7 @@ func TestExamples(t *testing.T) {
 	for _, example := range []struct {
 		after, before string
 		secret        map[string]string
-		app           string // where it listens in the pod
+		app           string // the app's listen address
 		results       []string
 	}{
 		{"laravel/postgres", "laravel/before", onPostgres, "127.0.0.1:8080", []string{"unavailable"}},
@@ -47,17 +47,17 @@ func TestExamples(t *testing.T) {
 			}
 			pods := m.Workloads[0].Template
 			if example.before != "" {
-				untouched(t, mustBuild(t, examples+example.before).Workloads[0].Template, pods)
+				checkAppUnchanged(t, mustBuild(t, examples+example.before).Workloads[0].Template, pods)
 			}
-			restricted(t, pods)
-			connected(t, m, pods)
-			serves(t, m, pods, example.secret, example.app, example.results)
+			checkRestricted(t, pods)
+			checkWiring(t, m, pods)
+			checkRunningSidecar(t, m, pods, example.secret, example.app, example.results)
 		})
 	}
 }
 
-// untouched wants the containers of the app to be what they were.
-func untouched(t *testing.T, before, after *corev1.PodTemplateSpec) {
+// checkAppUnchanged checks that adding the sidecar did not change the app's containers.
+func checkAppUnchanged(t *testing.T, before, after *corev1.PodTemplateSpec) {
 	t.Helper()
 	without := slices.DeleteFunc(Containers(&after.Spec), func(c corev1.Container) bool { return c.Name == "oncegate" })
 	if want := Containers(&before.Spec); !reflect.DeepEqual(without, want) {
@@ -65,31 +65,30 @@ func untouched(t *testing.T, before, after *corev1.PodTemplateSpec) {
 	}
 }
 
-// restricted wants a namespace that enforces Pod Security's strictest level to
-// take the pod.
-func restricted(t *testing.T, pods *corev1.PodTemplateSpec) {
+// checkRestricted checks the pod's security settings and the sidecar's resources.
+func checkRestricted(t *testing.T, pods *corev1.PodTemplateSpec) {
 	t.Helper()
 	if err := admit(pods); err != nil {
-		t.Errorf("refused: %v", err)
+		t.Errorf("the pod was rejected: %v", err)
 	}
 	c, ok := Sidecar(&pods.Spec)
 	if !ok {
 		t.Fatal("no oncegate")
 	}
 	if !*c.SecurityContext.ReadOnlyRootFilesystem {
-		t.Error("its root can be written to")
+		t.Error("the sidecar's root file system is writable")
 	}
 	if c.Resources.Limits.Memory().IsZero() || c.Resources.Requests.Memory().IsZero() || c.Resources.Requests.Cpu().IsZero() {
 		t.Errorf("resources: %+v", c.Resources)
 	}
 	if !c.Resources.Limits.Cpu().IsZero() {
-		t.Error("it would be throttled")
+		t.Error("the sidecar has a CPU limit and would be throttled")
 	}
 }
 
-// connected wants every reference to lead somewhere, and traffic to go through
-// oncegate alone.
-func connected(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec) {
+// checkWiring checks that the Services, network policy and PodMonitors match the pod, and
+// that all traffic goes through oncegate.
+func checkWiring(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec) {
 	t.Helper()
 	c, _ := Sidecar(&pods.Spec)
 	var ports []int
@@ -98,10 +97,10 @@ func connected(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec) {
 	}
 	for _, s := range m.Services {
 		if !labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pods.Labels)) {
-			t.Errorf("service %s chooses other pods", s.Name)
+			t.Errorf("Service %s does not select the pod", s.Name)
 		}
 		if got := s.Spec.Ports[0].TargetPort.IntValue(); got != ports[0] {
-			t.Errorf("service %s leads to port %d, not to %d", s.Name, got, ports[0])
+			t.Errorf("Service %s targets port %d, want %d", s.Name, got, ports[0])
 		}
 	}
 	if len(m.Policies) != 1 {
@@ -109,7 +108,7 @@ func connected(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec) {
 	}
 	p := m.Policies[0].Spec
 	if !labels.SelectorFromSet(p.PodSelector.MatchLabels).Matches(labels.Set(pods.Labels)) {
-		t.Error("the network policy chooses other pods")
+		t.Error("the network policy does not select the pod")
 	}
 	var open []int
 	for _, port := range p.Ingress[0].Ports {
@@ -118,47 +117,47 @@ func connected(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec) {
 	if len(p.Ingress) != 1 || !slices.Equal(open, ports) {
 		t.Errorf("the network policy opens %v, oncegate has %v", open, ports)
 	}
-	reckons(t, c, &pods.Spec)
+	checkGracePeriod(t, c, &pods.Spec)
 	for _, monitor := range m.PodMonitors {
 		if app := pods.Labels[monitor.Spec.JobLabel]; app == "" {
 			t.Errorf("alerts can't tell this app from another in its namespace: its pods have no label %q", monitor.Spec.JobLabel)
 		}
 		endpoint := monitor.Spec.PodMetricsEndpoints[0]
 		if endpoint.Path != "/metrics" || endpoint.Port == nil || !slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.Name == *endpoint.Port && p.ContainerPort == 9180 }) {
-			t.Errorf("the pod monitor looks at %+v", endpoint)
+			t.Errorf("the PodMonitor has the wrong endpoint: %+v", endpoint)
 		}
 	}
 }
 
-// reckons wants oncegate to be told of no more time than the pod has at its end, so
-// that what it refuses at the start is what would not fit.
-func reckons(t *testing.T, c corev1.Container, pods *corev1.PodSpec) {
+// checkGracePeriod checks that oncegate's termination grace period does not exceed the
+// pod's. oncegate validates its drain settings against that value.
+func checkGracePeriod(t *testing.T, c corev1.Container, pods *corev1.PodSpec) {
 	t.Helper()
-	grace := 30 * time.Second // Kubernetes' own
+	grace := 30 * time.Second // the Kubernetes default
 	if s := pods.TerminationGracePeriodSeconds; s != nil {
 		grace = time.Duration(*s) * time.Second
 	}
-	i := slices.IndexFunc(c.Env, func(v corev1.EnvVar) bool { return v.Name == "ONCEGATE_KILLED_AFTER" })
+	i := slices.IndexFunc(c.Env, func(v corev1.EnvVar) bool { return v.Name == "ONCEGATE_TERMINATION_GRACE_PERIOD" })
 	if i < 0 {
-		t.Fatal("oncegate is not told when it is killed")
+		t.Fatal("ONCEGATE_TERMINATION_GRACE_PERIOD is not set")
 	}
 	if reported, err := time.ParseDuration(c.Env[i].Value); err != nil || reported > grace {
-		t.Errorf("B67 oncegate is told of %s, and killed after %v (%v)", c.Env[i].Value, grace, err)
+		t.Errorf("oncegate's termination grace period is %s, but the pod's is %v (%v)", c.Env[i].Value, grace, err)
 	}
 }
 
-// serves runs the pod's oncegate, and holds what the manifest says of it against
-// what it does.
-func serves(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec, secret map[string]string, app string, results []string) {
+// checkRunningSidecar runs the sidecar and compares its probes, ports and memory limit with
+// the manifest.
+func checkRunningSidecar(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec, secret map[string]string, app string, results []string) {
 	p := newPod(t)
 	forwarded := p.app(t, app)
 	run := p.start(t, m, &pods.Spec, secret)
 	c, _ := Sidecar(&pods.Spec)
 	for _, probe := range []*corev1.Probe{c.LivenessProbe, c.ReadinessProbe} {
-		// One that has never reached its store is not ready (U09).
+		// oncegate is not ready until it has reached its store once.
 		ready := probe == c.LivenessProbe || !slices.Contains(results, "unavailable") && results != nil
 		if err := p.probe(probe); (err == nil) != ready {
-			t.Errorf("B69 U09 ready: %v, want %v", err, ready)
+			t.Errorf("probe error = %v, want success = %v", err, ready)
 		}
 	}
 	ports := p.listening(t)
@@ -168,32 +167,32 @@ func serves(t *testing.T, m *Manifests, pods *corev1.PodTemplateSpec, secret map
 		}
 	}
 	if len(ports) != len(c.Ports) {
-		t.Errorf("others can reach ports %v, and the manifest says %+v", ports, c.Ports)
+		t.Errorf("the pod listens on %v, but the manifest declares %+v", ports, c.Ports)
 	}
 	if port := pods.Annotations["prometheus.io/port"]; port != "" {
 		if metrics := p.get(t, "http://127.0.0.1:"+port+pods.Annotations["prometheus.io/path"]); !strings.Contains(metrics, "oncegate_") {
 			t.Errorf("no metrics where the annotations say: %.200s", metrics)
 		}
 	}
-	// Nine tenths of the limit, less what the sockets of all connections may take.
-	metrics, most := p.get(t, "http://127.0.0.1:9180/metrics"), float64(c.Resources.Limits.Memory().Value()/10*9)
+	// Go's memory limit should be 90% of the container's, minus an allowance for sockets.
+	metrics, maximum := p.get(t, "http://127.0.0.1:9180/metrics"), float64(c.Resources.Limits.Memory().Value()/10*9)
 	_, after, _ := strings.Cut(metrics, "\ngo_gc_gomemlimit_bytes ")
 	line, _, _ := strings.Cut(after, "\n")
-	if limit, err := strconv.ParseFloat(line, 64); err != nil || limit > most || limit < most/2 {
-		t.Errorf("the collector keeps to %q bytes, of at most %v", line, most)
+	if limit, err := strconv.ParseFloat(line, 64); err != nil || limit > maximum || limit < maximum/2 {
+		t.Errorf("Go's memory limit is %q bytes, want between half of %v and that value", line, maximum)
 	}
-	sends(t, p, forwarded, results)
+	wantResults(t, p, forwarded, results)
 	if out, err := run.exec("check", "--config", "/etc/oncegate/oncegate.yaml"); err != nil || !strings.Contains(out, ", 0 warnings") {
-		t.Errorf("check says %s (%v)", out, err)
+		t.Errorf("oncegate check failed or warned: %s (%v)", out, err)
 	}
 	run.Stop(t)
 	if err := p.probe(c.LivenessProbe); err == nil {
-		t.Error("it lives on after SIGTERM")
+		t.Error("the liveness probe succeeds after shutdown")
 	}
 }
 
-// sends delivers one event as often as there are results.
-func sends(t *testing.T, p *pod, forwarded func() int, results []string) {
+// wantResults delivers the same event once for each expected result.
+func wantResults(t *testing.T, p *pod, forwarded func() int, results []string) {
 	fresh := 0
 	for _, want := range results {
 		d := harness.NewEvent(1).Delivery()
@@ -208,7 +207,7 @@ func sends(t *testing.T, p *pod, forwarded func() int, results []string) {
 		}
 		response.Body.Close()
 		if got := response.Header.Get("Oncegate-Result"); got != want {
-			t.Errorf("the answer is %s %s, not %s", response.Status, got, want)
+			t.Errorf("got %s %s, want %s", response.Status, got, want)
 		}
 		if want == "fresh" {
 			fresh++
@@ -250,12 +249,12 @@ func TestKindsOfSidecar(t *testing.T) {
 			t.Errorf("%s: restartPolicy %v", example, c.RestartPolicy)
 		}
 		if c.Lifecycle != nil {
-			t.Errorf("%s: B67 a hook would run when the pod is told to end, and undo the order", example)
+			t.Errorf("%s: the sidecar has a lifecycle hook, which would upset the shutdown order", example)
 		}
 	}
 }
 
-// U05: nothing gets oncegate, or leads to it, that has no label which says so.
+// Only workloads and Services with the opt-in label may be changed.
 func TestLabels(t *testing.T) {
 	m, err := Build("testdata/mixed")
 	if err != nil {
@@ -271,13 +270,13 @@ func TestLabels(t *testing.T) {
 		}
 		for _, s := range m.Services {
 			if got := labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(w.Template.Labels)); got != (has && s.Name == "shop") {
-				t.Errorf("service %s leads to %s %s: %v", s.Name, w.Kind, w.Name, got)
+				t.Errorf("Service %s selects %s %s: %v", s.Name, w.Kind, w.Name, got)
 			}
 		}
 	}
 	for _, s := range m.Services {
 		if got := s.Spec.Ports[0].TargetPort.IntValue() == 9179; got != (s.Name == "shop") {
-			t.Errorf("service %s leads to oncegate: %v", s.Name, got)
+			t.Errorf("Service %s targets oncegate: %v", s.Name, got)
 		}
 	}
 	if len(m.Workloads) != 3 || len(m.Services) != 2 {

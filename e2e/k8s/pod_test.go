@@ -21,13 +21,13 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A pod is a network of its own, in which ports are free whatever else runs on
-// this machine, and what kubelet would make of a pod's oncegate there.
+// A pod simulates a Kubernetes pod. It has its own network namespace, so the manifests'
+// fixed ports are always free.
 type pod struct {
 	pause *testenv.Process
-	files string // the image's
-	hosts string // lines of /etc/hosts beside localhost's
-	// volumes are what is mounted that can change, by the volume's name.
+	files string // the container's root directory
+	hosts string // extra lines for /etc/hosts
+	// volumes contains the mounted ConfigMaps and Secrets by volume name.
 	volumes map[string]*volume
 }
 
@@ -53,10 +53,10 @@ func loopbackIsUp() error {
 		return err
 	}
 	defer l.Close()
-	return dials("127.0.0.1:1")
+	return checkDial("127.0.0.1:1")
 }
 
-func dials(address string) error {
+func checkDial(address string) error {
 	c, err := net.DialTimeout("tcp", address, time.Second)
 	if err != nil {
 		return err
@@ -66,10 +66,11 @@ func dials(address string) error {
 
 func (p *pod) network() string { return fmt.Sprintf("/proc/%d/ns/net", p.pause.Pid()) }
 
-// inside calls f on a thread that is in the pod's network meanwhile. Sockets that
-// it makes stay there.
+// inside calls f in the pod's network namespace. Sockets that f creates stay in that
+// namespace.
 func (p *pod) inside(f func() error) (err error) {
-	// The thread must come back: the kernel ends what it has started when it ends.
+	// Restore the thread afterwards instead of letting it exit, which would send Pdeathsig
+	// to any processes that it started.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	own, err := os.Open("/proc/thread-self/ns/net")
@@ -90,7 +91,7 @@ func (p *pod) inside(f func() error) (err error) {
 	}
 	defer func() {
 		if back := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); back != nil {
-			panic(fmt.Sprintf("a thread is lost in a pod's network: %v", back))
+			panic(fmt.Sprintf("cannot restore the thread's network namespace: %v", back))
 		}
 	}()
 	return f()
@@ -105,7 +106,7 @@ func sameFile(a, b *os.File) (bool, error) {
 	return err == nil && os.SameFile(one, two), err
 }
 
-// client speaks HTTP to what listens in the pod.
+// client returns an HTTP client that connects from inside the pod.
 func (p *pod) client() *http.Client {
 	dial := func(ctx context.Context, network, address string) (c net.Conn, err error) {
 		err = p.inside(func() (err error) {
@@ -117,7 +118,7 @@ func (p *pod) client() *http.Client {
 	return &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 }
 
-// app answers every request in the pod, and counts them.
+// app starts a server in the pod and returns a function that counts its requests.
 func (p *pod) app(t *testing.T, address string) (count func() int) {
 	t.Helper()
 	l := p.listen(t, address)
@@ -148,15 +149,15 @@ func (p *pod) listen(t *testing.T, address string) (l net.Listener) {
 	return l
 }
 
-// A container is a pod's oncegate.
+// A container is the oncegate container of a pod.
 type container struct {
 	*testenv.Process
-	args []string // what the image's command is put after
+	args []string // nsenter's arguments, up to and including the oncegate binary
 	env  []string
 }
 
-// start starts a pod's oncegate as its manifest says: its variables, volumes,
-// user and command. Secrets are those of the cluster.
+// start starts the sidecar with the environment, volumes and user from its manifest. secret
+// is the data of the "oncegate" Secret.
 func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map[string]string) *container {
 	t.Helper()
 	c, ok := Sidecar(spec)
@@ -165,7 +166,7 @@ func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map
 	}
 	copyFile(t, static(t), filepath.Join(p.files, "usr/bin/oncegate"))
 	p.limit(t, c.Resources.Limits.Memory().Value())
-	makePlace(t, filepath.Join(p.files, "etc/hosts"))
+	makeMountPoint(t, filepath.Join(p.files, "etc/hosts"))
 	hosts := filepath.Join(testenv.Dir(t), "hosts")
 	if err := os.WriteFile(hosts, []byte("127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n"+p.hosts), 0o644); err != nil {
 		t.Fatal(err)
@@ -173,7 +174,7 @@ func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map
 	user := fmt.Sprintf("%d:%d", *c.SecurityContext.RunAsUser, *c.SecurityContext.RunAsGroup)
 	run := &container{args: []string{"--net=" + p.network(), "unshare", "--mount", "./contain.sh", p.files, user, hosts + "=/etc/hosts=ro"}}
 	for _, mount := range c.VolumeMounts {
-		makePlace(t, filepath.Join(p.files, mount.MountPath))
+		makeMountPoint(t, filepath.Join(p.files, mount.MountPath))
 		dir := p.volume(t, m, spec, mount.Name, secret, int(*c.SecurityContext.RunAsUser))
 		how := ""
 		if mount.ReadOnly {
@@ -187,7 +188,7 @@ func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map
 		value := v.Value
 		if v.ValueFrom != nil {
 			if value, ok = secret[v.ValueFrom.SecretKeyRef.Key]; !ok || v.ValueFrom.SecretKeyRef.Name != "oncegate" {
-				t.Fatalf("the variable %s is from a secret that is not there: %+v", v.Name, v.ValueFrom.SecretKeyRef)
+				t.Fatalf("variable %s refers to a missing secret: %+v", v.Name, v.ValueFrom.SecretKeyRef)
 			}
 		}
 		run.env = append(run.env, v.Name+"="+value)
@@ -199,7 +200,7 @@ func (p *pod) start(t *testing.T, m *Manifests, spec *corev1.PodSpec, secret map
 	return run
 }
 
-// limit shows a container its memory's limit, where a kubelet's shows it.
+// limit writes the cgroup files from which oncegate reads its memory limit.
 func (p *pod) limit(t *testing.T, bytes int64) {
 	t.Helper()
 	for name, text := range map[string]string{
@@ -207,14 +208,14 @@ func (p *pod) limit(t *testing.T, bytes int64) {
 		"proc/self/mountinfo": "30 23 0:26 / /sys/fs/cgroup rw,nosuid,nodev,noexec,relatime shared:4 - cgroup2 cgroup rw\n",
 	} {
 		file := filepath.Join(p.files, name)
-		makePlace(t, filepath.Dir(file))
+		makeMountPoint(t, filepath.Dir(file))
 		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// exec runs another command of oncegate's in the container.
+// exec runs an oncegate subcommand in the container.
 func (c *container) exec(args ...string) (string, error) {
 	cmd := exec.Command("nsenter", append(slices.Clone(c.args), args...)...)
 	cmd.Env = c.env
@@ -222,7 +223,7 @@ func (c *container) exec(args ...string) (string, error) {
 	return string(out), err
 }
 
-// volume makes what kubelet would mount.
+// volume creates the named volume and returns its directory.
 func (p *pod) volume(t *testing.T, m *Manifests, spec *corev1.PodSpec, name string, secret map[string]string, user int) string {
 	t.Helper()
 	i := slices.IndexFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == name })
@@ -242,12 +243,12 @@ func (p *pod) volume(t *testing.T, m *Manifests, spec *corev1.PodSpec, name stri
 		return p.volumes[name].dir
 	case v.EmptyDir != nil || v.PersistentVolumeClaim != nil:
 		dir := testenv.Dir(t)
-		if err := os.Chown(dir, user, user); err != nil { // what mode 0777, or fsGroup, come to
+		if err := os.Chown(dir, user, user); err != nil { // equivalent to mode 0777 or fsGroup
 			t.Fatal(err)
 		}
 		return dir
 	default:
-		t.Fatalf("the tests know no volume like %s", name)
+		t.Fatalf("volume %s has an unsupported type", name)
 		return ""
 	}
 }

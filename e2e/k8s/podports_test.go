@@ -16,7 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// probe asks as kubelet does.
+// probe runs an HTTP probe as the kubelet does.
 func (p *pod) probe(probe *corev1.Probe) error {
 	if probe == nil || probe.HTTPGet == nil {
 		return errors.New("there is no such probe")
@@ -27,12 +27,12 @@ func (p *pod) probe(probe *corev1.Probe) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s answered %s", probe.HTTPGet.Path, response.Status)
+		return fmt.Errorf("%s returned %s", probe.HTTPGet.Path, response.Status)
 	}
 	return nil
 }
 
-// listening returns the ports of the pod that others can reach, in order.
+// listening returns the sorted ports on which the pod listens on all interfaces.
 func (p *pod) listening(t *testing.T) (ports []int) {
 	t.Helper()
 	for _, table := range []string{"tcp", "tcp6"} {
@@ -64,8 +64,7 @@ func (p *pod) listening(t *testing.T) (ports []int) {
 	return ports
 }
 
-// imageEnv returns the variables that the Dockerfile sets; TestImage holds the
-// image to them.
+// imageEnv returns the environment variables that the Dockerfile sets.
 func imageEnv(t *testing.T) (env []string) {
 	t.Helper()
 	text, err := os.ReadFile(root + "/Dockerfile")
@@ -85,7 +84,7 @@ func imageEnv(t *testing.T) (env []string) {
 	return env
 }
 
-// static returns oncegate's command as the image has it: without libraries.
+// static returns the path of a statically linked oncegate binary.
 func static(t *testing.T) string {
 	t.Helper()
 	path, err := builtOnce()

@@ -16,7 +16,7 @@ import (
 	"oncegate/lock"
 )
 
-// promiseConfig takes the key from another place than the preset would.
+// promiseConfig replaces the preset's event key with a custom rule.
 const promiseConfig = `version: 1
 upstream: http://127.0.0.1:8080
 namespace: shop
@@ -30,13 +30,14 @@ routes:
     wait: 30s
 `
 
-// TestPromise is what oncegate is for, and the first test that `make test` runs: a
-// delivery is verified, its key taken by a rule of the file, and its claim is a row in
-// the store before the app sees a byte; the app's 2xx goes to the sender, and the same
-// bytes to each duplicate. oncegate runs as the sidecar that deploy/k8s describes, on
-// PostgreSQL, in front of a Laravel app that makes a payment of every request.
+// TestPromise tests oncegate's core behaviour from end to end. oncegate verifies a delivery,
+// extracts its key, and stores the claim before the app receives anything. The sender and
+// every duplicate then get the app's response.
+//
+// oncegate runs as the sidecar from deploy/k8s with a PostgreSQL store, in front of a
+// Laravel app that records a payment for every request.
 func TestPromise(t *testing.T) {
-	r := newPromiseRig(t)
+	r := newPromiseFixture(t)
 	event := harness.NewEvent(1)
 
 	forged := event.Delivery()
@@ -45,26 +46,26 @@ func TestPromise(t *testing.T) {
 		t.Fatalf("a forged delivery: %v; %d requests reached the app", a, r.reached.Load())
 	}
 
-	answers := make([]harness.Answer, 10)
+	responses := make([]harness.Response, 10)
 	var sending sync.WaitGroup
-	for i := range answers {
-		sending.Go(func() { answers[i] = r.send(t, event.Delivery()) })
+	for i := range responses {
+		sending.Go(func() { responses[i] = r.send(t, event.Delivery()) })
 	}
 	sending.Wait()
 	if state := r.claim(t, "pi_1"); state != lock.StateDone {
-		t.Errorf("the sender has its answer, and the claim is %s", state)
+		t.Errorf("claim state after the response = %s, want done", state)
 	}
-	r.sidecar.Kill(t) // now only the store knows
+	r.sidecar.Kill(t) // the next replay must come from the store
 	r.sidecar.Start(t)
 	r.awaitReady()
-	answers = append(answers, r.send(t, event.Delivery()))
+	responses = append(responses, r.send(t, event.Delivery()))
 
 	runs := r.shop.Runs(t)
 	if len(runs) != 1 || runs[0].OncegateEvent != "stripe:pi_1" || r.shop.Payments(t) != 1 {
-		t.Fatalf("%d payments, by the runs %+v", r.shop.Payments(t), runs)
+		t.Fatalf("got %d payments and runs %+v, want one of each", r.shop.Payments(t), runs)
 	}
 	want := []byte(`{"received":true,"receipt":"` + runs[0].Receipt + `"}`)
-	for i, a := range answers {
+	for i, a := range responses {
 		if a.Status != http.StatusOK || !bytes.Equal(a.Body, want) {
 			t.Errorf("delivery %d: %v, want the app's %s", i, a, want)
 		}
@@ -72,22 +73,22 @@ func TestPromise(t *testing.T) {
 
 	r.blockWrites(t)
 	if a := r.send(t, harness.NewEvent(3).Delivery()); a.Result() != "unavailable" || r.reached.Load() != 1 {
-		t.Errorf("where no claim can be written: %v; %d requests reached the app", a, r.reached.Load())
+		t.Errorf("with the store blocked: %v; %d requests reached the app", a, r.reached.Load())
 	}
 }
 
-// A promiseRig is a pod with its store and its shop.
-type promiseRig struct {
+// A promiseFixture is a pod with its store and its shop.
+type promiseFixture struct {
 	sidecar *container
 	shop    *harness.Shop
 	store   *sql.DB
 	sender  *harness.Sender
-	reached atomic.Int32 // requests of which a byte came to the app's port
+	reached atomic.Int32 // number of requests that reached the app's port
 
-	awaitReady func() // as a Service does before it sends anything
+	awaitReady func() // waits for the readiness probe
 }
 
-func newPromiseRig(t *testing.T) *promiseRig {
+func newPromiseFixture(t *testing.T) *promiseFixture {
 	t.Helper()
 	const login = "postgres://oncegate:PASSWORD@"
 	p, database := newPod(t), postgres(t)
@@ -97,7 +98,7 @@ func newPromiseRig(t *testing.T) *promiseRig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
-	r := &promiseRig{shop: harness.NewShop(t, harness.ShopOptions{}), store: store, sender: harness.NewSenderOver(p.client())}
+	r := &promiseFixture{shop: harness.NewShop(t, harness.ShopOptions{}), store: store, sender: harness.NewSenderOver(p.client())}
 	r.watchApp(t, p.listen(t, "127.0.0.1:8080"))
 
 	m := configured(t, "laravel/postgres", promiseConfig)
@@ -115,9 +116,9 @@ func newPromiseRig(t *testing.T) *promiseRig {
 	return r
 }
 
-// watchApp hands what comes to the app's port on to the shop's nginx, and looks into
-// the store first.
-func (r *promiseRig) watchApp(t *testing.T, l net.Listener) {
+// watchApp proxies l to the shop. When a request starts to arrive, it checks that the claim
+// is already running.
+func (r *promiseFixture) watchApp(t *testing.T, l net.Listener) {
 	t.Helper()
 	nginx, err := url.Parse(r.shop.URL)
 	if err != nil {
@@ -129,7 +130,7 @@ func (r *promiseRig) watchApp(t *testing.T, l net.Listener) {
 		}
 		r.reached.Add(1)
 		if state := r.claim(t, "pi_1"); state != lock.StateRunning {
-			t.Errorf("a request reaches the app, and the claim is %s", state)
+			t.Errorf("a request reached the app while the claim was %s", state)
 		}
 	}}
 	var serving sync.WaitGroup
@@ -140,12 +141,12 @@ func (r *promiseRig) watchApp(t *testing.T, l net.Listener) {
 	})
 }
 
-func (r *promiseRig) send(t *testing.T, d harness.Delivery) harness.Answer {
+func (r *promiseFixture) send(t *testing.T, d harness.Delivery) harness.Response {
 	return r.sender.Send(t.Context(), "http://127.0.0.1:9179"+harness.WebhookPath, d)
 }
 
 // claim returns the state of a key's committed row.
-func (r *promiseRig) claim(t *testing.T, key string) (state lock.State) {
+func (r *promiseFixture) claim(t *testing.T, key string) (state lock.State) {
 	digest := lock.KeyOf("shop", "stripe", key).Digest
 	err := r.store.QueryRow("SELECT coalesce(max(state), 0) FROM oncegate_claims WHERE digest = $1", digest[:]).Scan(&state)
 	if err != nil {
@@ -154,8 +155,8 @@ func (r *promiseRig) claim(t *testing.T, key string) (state lock.State) {
 	return state
 }
 
-// blockWrites lets nobody write a claim until the test ends.
-func (r *promiseRig) blockWrites(t *testing.T) {
+// blockWrites locks the claims table against writes until the test ends.
+func (r *promiseFixture) blockWrites(t *testing.T) {
 	t.Helper()
 	tx, err := r.store.BeginTx(t.Context(), nil)
 	if err != nil {

@@ -15,9 +15,8 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// live builds the smallest pod that can answer 2xx, with a configuration of the
-// test's own, and starts it beside an app.
-func live(t *testing.T, config, app string, secret map[string]string) *pod {
+// startPod starts the SQLite example with the given configuration and an app.
+func startPod(t *testing.T, config, app string, secret map[string]string) *pod {
 	t.Helper()
 	m, p := configured(t, "laravel/sqlite", config), newPod(t)
 	p.app(t, app)
@@ -46,8 +45,7 @@ routes:
     secrets: [file:/run/secrets/oncegate/stripe, file:/run/secrets/oncegate/stripe-old]
 `
 
-// deliver posts an event that is signed with a secret, and returns the answer's
-// status and word.
+// deliver posts an event signed with secret. It returns the status code and Oncegate-Result.
 func (p *pod) deliver(t *testing.T, event harness.Event, secret string) (int, string) {
 	now := time.Now().Unix()
 	mac := hmac.New(sha256.New, []byte(secret))
@@ -70,12 +68,11 @@ func (p *pod) deliver(t *testing.T, event harness.Event, secret string) (int, st
 	return response.StatusCode, response.Header.Get("Oncegate-Result")
 }
 
-// A signing secret is changed by changing the Secret alone, as the page says. The
-// provider goes over to the new one at some moment in between, and no delivery is
-// refused at any time.
+// Updating the Secret must be enough to rotate a signing secret, and no delivery may be
+// rejected during the rotation.
 func TestSecretRotation(t *testing.T) {
 	const before, after = "whsec_before_the_change_x9", "whsec_after_the_change_x9"
-	p := live(t, rotating, "127.0.0.1:8080", map[string]string{"stripe": before, "stripe-old": before})
+	p := startPod(t, rotating, "127.0.0.1:8080", map[string]string{"stripe": before, "stripe-old": before})
 	var signing sync.Mutex // guards signs, and is held through a delivery
 	signs := before
 	var sending sync.WaitGroup
@@ -88,10 +85,10 @@ func TestSecretRotation(t *testing.T) {
 			case <-time.After(20 * time.Millisecond):
 			}
 			signing.Lock()
-			status, word := p.deliver(t, harness.NewEvent(n), signs)
+			status, result := p.deliver(t, harness.NewEvent(n), signs)
 			signing.Unlock()
-			if word != "fresh" {
-				t.Errorf("event %d: %d %s", n, status, word)
+			if result != "fresh" {
+				t.Errorf("event %d: %d %s", n, status, result)
 			}
 		}
 	})
@@ -107,7 +104,7 @@ func TestSecretRotation(t *testing.T) {
 	sending.Wait()
 }
 
-// await waits until deliveries that a secret signs are answered so.
+// await waits until a delivery signed with secret gets the given status.
 func (p *pod) await(t *testing.T, secret string, status int) {
 	t.Helper()
 	event := harness.NewEvent(900000 + int(time.Now().UnixNano()%99999))
@@ -116,39 +113,38 @@ func (p *pod) await(t *testing.T, secret string, status int) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("not answered %d after 20 s", status)
+			t.Fatalf("did not get status %d within 20 s", status)
 		}
 	}
 }
 
-// A ConfigMap is taken over as a whole, or not at all.
+// An updated ConfigMap is applied completely or not at all.
 func TestConfigMapSwap(t *testing.T) {
 	secret := map[string]string{"stripe": harness.Secret, "stripe-old": harness.Secret}
-	p := live(t, rotating, "127.0.0.1:8080", secret)
+	p := startPod(t, rotating, "127.0.0.1:8080", secret)
 	config := p.volumes["oncegate-config"]
-	word := func(n int) string {
-		_, word := p.deliver(t, harness.NewEvent(n), harness.Secret)
-		return word
+	result := func(n int) string {
+		_, result := p.deliver(t, harness.NewEvent(n), harness.Secret)
+		return result
 	}
-	if got := word(1); got != "fresh" {
+	if got := result(1); got != "fresh" {
 		t.Fatalf("at first: %s", got)
 	}
-	// One field is right and would be seen, another is wrong.
+	// Combine a valid change with an invalid one.
 	config.swap(t, map[string]string{"oncegate.yaml": rotating + "    mode: observe\n    lease: soon\n"})
 	p.reloads(t, `result="failed"`)
-	if got := word(2); got != "fresh" {
-		t.Errorf("after a configuration that is wrong: %s", got)
+	if got := result(2); got != "fresh" {
+		t.Errorf("after an invalid configuration: got %s, want fresh", got)
 	}
 	config.swap(t, map[string]string{"oncegate.yaml": rotating + "    mode: observe\n"})
-	for deadline := time.Now().Add(20 * time.Second); word(3) != "observed"; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(20 * time.Second); result(3) != "observed"; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("a right one is not taken over")
+			t.Fatal("the valid configuration was not applied")
 		}
 	}
 }
 
-// reloads waits until the metrics say that a configuration was loaded anew, with
-// this label.
+// reloads waits until the metrics count a reload with the given label.
 func (p *pod) reloads(t *testing.T, label string) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
@@ -164,14 +160,13 @@ func (p *pod) reloads(t *testing.T, label string) {
 	}
 }
 
-// localhost is two addresses in a pod, and an app listens on one of them, which
-// depends on its image.
+// An upstream of "localhost" must work whether the app listens on IPv4 or IPv6.
 func TestLocalhost(t *testing.T) {
 	for _, address := range []string{"127.0.0.1:8080", "[::1]:8080"} {
 		t.Run(address, func(t *testing.T) {
-			p := live(t, rotating, address, map[string]string{"stripe": harness.Secret, "stripe-old": harness.Secret})
-			if status, word := p.deliver(t, harness.NewEvent(1), harness.Secret); word != "fresh" {
-				t.Errorf("%d %s", status, word)
+			p := startPod(t, rotating, address, map[string]string{"stripe": harness.Secret, "stripe-old": harness.Secret})
+			if status, result := p.deliver(t, harness.NewEvent(1), harness.Secret); result != "fresh" {
+				t.Errorf("%d %s", status, result)
 			}
 		})
 	}

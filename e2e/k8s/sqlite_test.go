@@ -8,7 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// SQLite is for one replica: kustomize refuses more, and so does the volume.
+// SQLite supports one replica. Both the kustomization and the volume's access mode enforce
+// that.
 func TestSQLiteHasOneReplica(t *testing.T) {
 	_, err := Build("testdata/sqlite-replicas")
 	if err == nil || !strings.Contains(err.Error(), "testing value /spec/replicas failed") {
@@ -29,11 +30,11 @@ func TestSQLiteHasOneReplica(t *testing.T) {
 	}
 }
 
-// The group to which the app's volumes belong is not changed.
+// The SQLite component must not overwrite the app's fsGroup.
 func TestSQLiteLeavesGroup(t *testing.T) {
 	_, err := Build("testdata/sqlite-group/taken")
 	if err == nil || !strings.Contains(err.Error(), "testing value /spec/template/spec/securityContext/fsGroup failed") {
-		t.Errorf("an fsGroup of the Deployment's own: %v", err)
+		t.Errorf("with an existing fsGroup: got %v, want a failed patch test", err)
 	}
 	m, err := Build("testdata/sqlite-group/kept")
 	if err != nil {

@@ -15,12 +15,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// A state is what a cluster has: manifests, by kind and name.
+// A state maps "kind/name" to the YAML of each object in the cluster.
 type state map[string]string
 
 func objectKey(kind, name string) string { return strings.ToLower(kind) + "/" + name }
 
-// manifests decodes them.
+// manifests decodes the state's objects.
 func (s state) manifests() (*Manifests, error) {
 	m := newManifests()
 	for _, key := range slices.Sorted(maps.Keys(s)) {
@@ -35,7 +35,7 @@ func (c cluster) stateFiles() ([]string, error) { // in order
 	return filepath.Glob(filepath.Join(c.dir, "state-*.json"))
 }
 
-// states returns all that the cluster has been in, in order.
+// states returns the cluster's history, oldest first.
 func (c cluster) states() ([]state, error) {
 	files, err := c.stateFiles()
 	if err != nil {
@@ -50,7 +50,7 @@ func (c cluster) states() ([]state, error) {
 	return states, nil
 }
 
-// change makes the next state of the last one. What is no longer applied stays.
+// change applies f to a copy of the latest state and appends it to the history.
 func (c cluster) change(f func(state) error) error {
 	states, err := c.states()
 	if err != nil {
@@ -66,16 +66,15 @@ func (c cluster) change(f func(state) error) error {
 	return c.write(fmt.Sprintf("state-%03d.json", len(states)), next)
 }
 
-// between says which requests are lost while a cluster goes from one state to the
-// next: Services, policies and pods change one after the other, in any order, and
-// pods of both are there for a while.
-func between(one, next *Manifests) (err error) {
+// checkTransition returns an error if requests could be lost between two states. Pods,
+// Services and policies can change in any order, so it checks every combination.
+func checkTransition(one, next *Manifests) (err error) {
 	both := []*Manifests{one, next}
 	for i, pods := range both {
 		for j, services := range both {
 			for k, policies := range both {
 				for _, s := range services.Services {
-					if lost := reaches(s, policies.Policies, pods.Workloads[0].Template); lost != nil {
+					if lost := checkReachable(s, policies.Policies, pods.Workloads[0].Template); lost != nil {
 						err = errors.Join(err, fmt.Errorf("pods %d, Services %d, policies %d: %w", i, j, k, lost))
 					}
 				}
@@ -85,9 +84,9 @@ func between(one, next *Manifests) (err error) {
 	return err
 }
 
-// reaches says which of a Service's ports lead nowhere in a pod, or where a policy
-// lets nobody.
-func reaches(s *corev1.Service, policies []*networkingv1.NetworkPolicy, pods *corev1.PodTemplateSpec) (err error) {
+// checkReachable returns an error if a Service targets a port that the pod does not declare
+// or a policy blocks.
+func checkReachable(s *corev1.Service, policies []*networkingv1.NetworkPolicy, pods *corev1.PodTemplateSpec) (err error) {
 	var declared []corev1.ContainerPort
 	for _, c := range Containers(&pods.Spec) {
 		declared = append(declared, c.Ports...)
@@ -105,7 +104,7 @@ func reaches(s *corev1.Service, policies []*networkingv1.NetworkPolicy, pods *co
 	return err
 }
 
-// allowed reports whether policies let others reach a port of a pod. They add up.
+// allowed reports whether the policies allow traffic to a pod's port. Policies are additive.
 func allowed(port int32, policies []*networkingv1.NetworkPolicy, pods *corev1.PodTemplateSpec) bool {
 	chosen := false
 	for _, p := range policies {

@@ -14,39 +14,39 @@ import (
 	"k8s.io/kubernetes/pkg/api/legacyscheme"
 	podutil "k8s.io/kubernetes/pkg/api/pod"
 	"k8s.io/kubernetes/pkg/apis/apps"
-	_ "k8s.io/kubernetes/pkg/apis/apps/install" // its kinds, defaults and conversions
+	_ "k8s.io/kubernetes/pkg/apis/apps/install" // registers kinds, defaults and conversions
 	appsvalidation "k8s.io/kubernetes/pkg/apis/apps/validation"
 	"k8s.io/kubernetes/pkg/apis/core"
-	_ "k8s.io/kubernetes/pkg/apis/core/install" // its kinds, defaults and conversions
+	_ "k8s.io/kubernetes/pkg/apis/core/install" // registers kinds, defaults and conversions
 	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
 	"k8s.io/kubernetes/pkg/apis/networking"
-	_ "k8s.io/kubernetes/pkg/apis/networking/install" // its kinds, defaults and conversions
+	_ "k8s.io/kubernetes/pkg/apis/networking/install" // registers kinds, defaults and conversions
 	networkingvalidation "k8s.io/kubernetes/pkg/apis/networking/validation"
 )
 
-// Validate puts in the defaults and says what an API server would refuse: its own
-// code for both. Of a Job it looks at the pods alone, since a server makes parts of
-// a Job's own before it looks.
+// Validate applies defaults to a copy of object and validates it, using the API server's own
+// code. For a Job, it validates only the pod template, because the server generates other
+// required fields.
 func Validate(object runtime.Object) error {
 	object = object.DeepCopyObject()
 	legacyscheme.Scheme.Default(object)
 	if o, ok := object.(metav1.Object); ok && o.GetNamespace() == "" {
 		o.SetNamespace("default")
 	}
-	var faults field.ErrorList
+	var errs field.ErrorList
 	switch o := object.(type) {
 	case *appsv1.Deployment:
 		d := new(apps.Deployment)
 		if err := legacyscheme.Scheme.Convert(o, d, nil); err != nil {
 			return err
 		}
-		faults = appsvalidation.ValidateDeployment(d, podutil.GetValidationOptionsFromPodTemplate(&d.Spec.Template, nil))
+		errs = appsvalidation.ValidateDeployment(d, podutil.GetValidationOptionsFromPodTemplate(&d.Spec.Template, nil))
 	case *appsv1.StatefulSet:
 		s := new(apps.StatefulSet)
 		if err := legacyscheme.Scheme.Convert(o, s, nil); err != nil {
 			return err
 		}
-		faults = appsvalidation.ValidateStatefulSet(s, podutil.GetValidationOptionsFromPodTemplate(&s.Spec.Template, nil))
+		errs = appsvalidation.ValidateStatefulSet(s, podutil.GetValidationOptionsFromPodTemplate(&s.Spec.Template, nil))
 	case *batchv1.Job:
 		one := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: o.Name, Labels: o.Spec.Template.Labels, Annotations: o.Spec.Template.Annotations}, Spec: o.Spec.Template.Spec}
 		return Validate(one)
@@ -55,34 +55,34 @@ func Validate(object runtime.Object) error {
 		if err := legacyscheme.Scheme.Convert(o, p, nil); err != nil {
 			return err
 		}
-		faults = corevalidation.ValidatePodCreate(p, podutil.GetValidationOptionsFromPodSpecAndMeta(&p.Spec, nil, &p.ObjectMeta, nil))
+		errs = corevalidation.ValidatePodCreate(p, podutil.GetValidationOptionsFromPodSpecAndMeta(&p.Spec, nil, &p.ObjectMeta, nil))
 	case *corev1.Service:
 		s := new(core.Service)
 		if err := legacyscheme.Scheme.Convert(o, s, nil); err != nil {
 			return err
 		}
-		faults = corevalidation.ValidateServiceCreate(s)
+		errs = corevalidation.ValidateServiceCreate(s)
 	case *corev1.ConfigMap:
 		c := new(core.ConfigMap)
 		if err := legacyscheme.Scheme.Convert(o, c, nil); err != nil {
 			return err
 		}
-		faults = corevalidation.ValidateConfigMap(c)
+		errs = corevalidation.ValidateConfigMap(c)
 	case *corev1.PersistentVolumeClaim:
 		c := new(core.PersistentVolumeClaim)
 		if err := legacyscheme.Scheme.Convert(o, c, nil); err != nil {
 			return err
 		}
-		faults = corevalidation.ValidatePersistentVolumeClaim(c, corevalidation.ValidationOptionsForPersistentVolumeClaimCreate())
+		errs = corevalidation.ValidatePersistentVolumeClaim(c, corevalidation.ValidationOptionsForPersistentVolumeClaimCreate())
 	case *networkingv1.NetworkPolicy:
 		n := new(networking.NetworkPolicy)
 		if err := legacyscheme.Scheme.Convert(o, n, nil); err != nil {
 			return err
 		}
-		faults = networkingvalidation.ValidateNetworkPolicy(n, networkingvalidation.NetworkPolicyValidationOptions{})
-	case *monitoringv1.PodMonitor: // its server looks at no more than its fields
+		errs = networkingvalidation.ValidateNetworkPolicy(n, networkingvalidation.NetworkPolicyValidationOptions{})
+	case *monitoringv1.PodMonitor: // strict decoding is the only check
 	default:
-		return fmt.Errorf("a %T, of which the tests know nothing", object)
+		return fmt.Errorf("unsupported manifest type %T", object)
 	}
-	return faults.ToAggregate()
+	return errs.ToAggregate()
 }

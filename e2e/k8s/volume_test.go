@@ -9,8 +9,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A volume is a ConfigMap or Secret as kubelet mounts it: files are links through
-// ..data to a folder of their own, and a change swaps that one link.
+// A volume is a ConfigMap or Secret in the kubelet's layout. Each file is a symlink through
+// "..data", and an update replaces that one link.
 type volume struct {
 	dir     string
 	version int
@@ -31,7 +31,7 @@ func newVolume(t *testing.T, files map[string]string) *volume {
 	return v
 }
 
-// swap puts all files in place of those that were there, at one moment.
+// swap replaces all files atomically.
 func (v *volume) swap(t *testing.T, files map[string]string) {
 	t.Helper()
 	v.version++
@@ -52,9 +52,8 @@ func (v *volume) swap(t *testing.T, files map[string]string) {
 	}
 }
 
-// makePlace makes what something can be mounted on: a file where the name is one
-// that is always a file's, else a folder.
-func makePlace(t *testing.T, path string) {
+// makeMountPoint creates an empty file if path is named "hosts", and otherwise a directory.
+func makeMountPoint(t *testing.T, path string) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)

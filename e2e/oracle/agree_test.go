@@ -6,49 +6,50 @@ import (
 	"oncegate/delivery"
 )
 
-// An sdk answers of each delivery whether it is genuine.
-type sdk func(t *testing.T, b *rig, all []*delivery.Delivery) []bool
+// An sdk reports for each delivery whether the provider's SDK accepts it.
+type sdk func(t *testing.T, b *fixture, all []*delivery.Delivery) []bool
 
-// agree holds oncegate and an SDK against each other: on what oncegate signed,
-// and on that with each bit changed.
+// agree checks that oncegate and an SDK give the same verdict on a signed sample and on its
+// single-bit mutations.
 func agree(t *testing.T, name string, known []difference, accepts sdk) {
 	t.Helper()
 	b := prepare(t, name)
 	agreeOn(t, b, b.sample(t), known, accepts)
 }
 
-func agreeOn(t *testing.T, b *rig, d *delivery.Delivery, known []difference, accepts sdk) {
+func agreeOn(t *testing.T, b *fixture, d *delivery.Delivery, known []difference, accepts sdk) {
 	t.Helper()
 	if err := b.ours(d); err != nil {
-		t.Fatalf("oncegate refuses what is genuine: %v", err)
+		t.Fatalf("oncegate rejects a valid delivery: %v", err)
 	}
 	if !accepts(t, b, []*delivery.Delivery{d})[0] {
-		t.Fatal("the SDK refuses what is genuine")
+		t.Fatal("the SDK rejects a valid delivery")
 	}
 	key, all := b.key(d), mutations(b, d)
 	requested := make([]*delivery.Delivery, len(all))
 	for i, m := range all {
 		requested[i] = m.delivery
 	}
-	differences := judge(known)
+	differences := newDifferenceLog(known)
 	for i, theirs := range accepts(t, b, requested) {
 		m := all[i]
 		mine := b.ours(m.delivery) == nil
 		if mine && b.KeySigned && b.key(m.delivery) != key && b.key(m.delivery) != "" {
-			t.Errorf("%s: oncegate accepts another key", m)
+			t.Errorf("%s: oncegate accepts a delivery with a changed event key", m)
 		}
 		if mine != theirs && !differences.explains(b, m, mine) {
-			t.Errorf("%s: oncegate accepts: %v, and the SDK says otherwise", m, mine)
+			t.Errorf("%s: oncegate accepts = %v, but the SDK disagrees", m, mine)
 		}
 	}
 	differences.done(t)
 }
 
-// accepted holds oncegate against what an SDK made.
-func accepted(t *testing.T, b *rig, d *delivery.Delivery) {
+// wantAccepted checks that oncegate accepts a delivery signed by an SDK, but no mutation
+// that changes its signed key.
+func wantAccepted(t *testing.T, b *fixture, d *delivery.Delivery) {
 	t.Helper()
 	if err := b.ours(d); err != nil {
-		t.Errorf("oncegate refuses what the SDK made: %v", err)
+		t.Errorf("oncegate rejects a delivery signed by the SDK: %v", err)
 	}
 	for _, m := range mutations(b, d) {
 		if m.place == "body" && b.ours(m.delivery) == nil && b.KeySigned && b.key(m.delivery) != b.key(d) {

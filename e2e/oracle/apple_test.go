@@ -24,8 +24,8 @@ import (
 
 const apple = "apple-app-store-v2"
 
-// appleChain makes a root, an issuer and a leaf, the last two with the extensions that
-// end so. It returns them from the leaf on, and the leaf's key.
+// appleChain returns a certificate chain (leaf, issuer, root) and the leaf's key. issuer and
+// leaf are the OID suffixes of those certificates' Apple extensions.
 func appleChain(issuer, leaf []int) (chain [][]byte, key *ecdsa.PrivateKey) {
 	var parent *x509.Certificate
 	for i, purpose := range [][]int{{0}, issuer, leaf} {
@@ -44,11 +44,11 @@ func appleChain(issuer, leaf []int) (chain [][]byte, key *ecdsa.PrivateKey) {
 	return chain, key
 }
 
-// appleDelivery signs the sample, with one text for another, under a root of its own.
-func appleDelivery(t *testing.T, issuer, leaf []int, from, to string) (*rig, *delivery.Delivery) {
+// appleDelivery replaces from with to in the sample, and signs it with a new chain.
+func appleDelivery(t *testing.T, issuer, leaf []int, from, to string) (*fixture, *delivery.Delivery) {
 	t.Helper()
 	chain, key := appleChain(issuer, leaf)
-	b := &rig{Preset: must(provider.Get(apple)), public: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: chain[2]}))}
+	b := &fixture{Preset: must(provider.Get(apple)), public: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: chain[2]}))}
 	b.params = b.ExampleParams()
 	specs, _ := verify.WithTestKey(b.Verify, b.public)
 	b.verifier = must(verify.Compile(specs, verify.Options{Params: b.params}))
@@ -63,18 +63,18 @@ func appleDelivery(t *testing.T, issuer, leaf []int, from, to string) (*rig, *de
 	return b, d
 }
 
-// checkApple: oncegate and Apple's library judge chains and payloads alike.
+// checkApple checks that oncegate and Apple's library agree on various chains and payloads.
 func (n *node) checkApple(t *testing.T) {
 	issuer, leaf, other := []int{2, 1}, []int{11, 1}, []int{1, 2}
 	b, d := appleDelivery(t, issuer, leaf, "", "")
 	n.spotCheck(t, apple, b, d)
-	judged := func(name string, b *rig, d *delivery.Delivery, want bool) {
-		if mine, theirs := b.ours(d), n.ask(t, b.question(apple, "verify", d))[0]; (mine == nil) != want || theirs.OK != want {
-			t.Errorf("P15 %s: oncegate says %v, the library %v; want %v", name, mine, theirs.OK, want)
+	check := func(name string, b *fixture, d *delivery.Delivery, want bool) {
+		if mine, theirs := b.ours(d), n.call(t, b.nodeRequest(apple, "verify", d))[0]; (mine == nil) != want || theirs.OK != want {
+			t.Errorf("%s: oncegate error = %v, library accepts = %v; want accepted = %v", name, mine, theirs.OK, want)
 		}
 	}
 	_, foreign := appleDelivery(t, issuer, leaf, "", "")
-	judged("another root", b, foreign, false)
+	check("another root", b, foreign, false)
 	for _, c := range []struct {
 		name         string
 		issuer, leaf []int
@@ -88,6 +88,6 @@ func (n *node) checkApple(t *testing.T) {
 		{"another issuer", other, leaf, "", "", false},
 	} {
 		b, d := appleDelivery(t, c.issuer, c.leaf, c.from, c.to)
-		judged(c.name, b, d, c.want)
+		check(c.name, b, d, c.want)
 	}
 }

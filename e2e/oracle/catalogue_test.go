@@ -9,10 +9,9 @@ import (
 	"oncegate/provider"
 )
 
-// TestCatalogueSaysWhatWasProved: a preset names an SDK where one is asked, and
-// nowhere else. Package provider holds the published signatures to the presets
-// that name them. What only shares the scheme of another says so.
-func TestCatalogueSaysWhatWasProved(t *testing.T) {
+// A preset's tested_against field must name an SDK if and only if these tests use one for
+// it.
+func TestTestedAgainstMatchesSDKs(t *testing.T) {
 	presets, err := provider.All()
 	if err != nil {
 		t.Fatal(err)
@@ -20,19 +19,19 @@ func TestCatalogueSaysWhatWasProved(t *testing.T) {
 	inGo := slices.Collect(maps.Keys(goSDKs))
 	inNode := slices.Concat(slices.Collect(maps.Keys(nodeSDKs)), slices.Collect(maps.Keys(tokenSDKs)))
 	inNode = slices.Concat(inNode, slices.Collect(maps.Keys(spotChecks)), googleTokens, []string{apple})
-	proved := 0
+	tested := 0
 	for _, p := range presets {
-		for says, requested := range map[string][]string{"github.com/": inGo, "npm ": inNode} {
-			if strings.Contains(p.Oracle, says) != slices.Contains(requested, p.Name) {
-				t.Errorf("%s: the preset says %q, and an oracle of %q is asked: %v", p.Name, p.Oracle, says, slices.Contains(requested, p.Name))
+		for prefix, requested := range map[string][]string{"github.com/": inGo, "npm ": inNode} {
+			if strings.Contains(p.TestedAgainst, prefix) != slices.Contains(requested, p.Name) {
+				t.Errorf("%s: tested_against is %q, but tested with a %q SDK = %v", p.Name, p.TestedAgainst, prefix, slices.Contains(requested, p.Name))
 			}
 		}
-		if p.Oracle != "" && !strings.HasPrefix(p.Oracle, "like ") {
-			proved++
+		if p.TestedAgainst != "" && !strings.HasPrefix(p.TestedAgainst, "like ") {
+			tested++
 		}
 	}
-	if proved < 95 {
-		t.Errorf("%d presets are proved by others", proved)
+	if tested < 95 {
+		t.Errorf("only %d presets are independently tested, want at least 95", tested)
 	}
-	t.Logf("%d of %d presets are proved by others", proved, len(presets))
+	t.Logf("%d of %d presets are independently tested", tested, len(presets))
 }

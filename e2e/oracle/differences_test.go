@@ -8,53 +8,51 @@ import (
 	"unicode/utf8"
 )
 
-// A difference is a kind of change that oncegate and an SDK judge otherwise, and
-// why. Anything else that they don't agree on fails the test, and so does a
-// difference that isn't there any more.
+// A difference is a known kind of mutation on which oncegate and an SDK disagree. A test
+// fails on any other disagreement, or if a known difference no longer occurs.
 type difference struct {
-	place string // "body", "target", or the name of a header
-	we    bool   // what oncegate says
-	why   string
-	is    func(b *rig, m mutation) bool
-	rare  bool // it takes a signature with certain signs in it
+	place    string // "body", "target", or the name of a header
+	accepted bool   // oncegate's verdict
+	why      string
+	matches  func(b *fixture, m mutation) bool
+	rare     bool // occurs only if the signature contains certain characters
 }
 
 const (
 	weAccept = true
-	weRefuse = false
+	weReject = false
 )
 
-// hexCase: oncegate reads hex in either case, the SDK compares texts.
+// hexCase describes an SDK that compares hex as text, while oncegate ignores case.
 func hexCase(place string) difference {
-	return difference{place: place, we: weAccept, why: "hex in the other case", is: otherCase}
+	return difference{place: place, accepted: weAccept, why: "hex in the other case", matches: otherCase}
 }
 
-// looseBase64: Node's Buffer skips what is no base64, spare bits and what stands
-// behind the end; oncegate takes what an encoder writes.
+// looseBase64 describes Node's Buffer, which ignores invalid characters, unused bits and
+// trailing data. oncegate requires canonical base64.
 func looseBase64(place string) difference {
-	return difference{place: place, we: weRefuse, why: "base64 that no encoder writes", is: func(_ *rig, m mutation) bool {
+	return difference{place: place, accepted: weReject, why: "non-canonical base64", matches: func(_ *fixture, m mutation) bool {
 		end := len(strings.TrimRight(m.was, "=")) - 1
 		return m.at() >= end
 	}}
 }
 
-// brokenText: oncegate reads no JSON of broken UTF-8; others put U+FFFD there, and
-// the SDK doesn't look at that member.
-func brokenText() difference {
-	return difference{place: "body", we: weRefuse, why: "broken UTF-8 in what isn't signed", is: func(_ *rig, m mutation) bool {
+// invalidUTF8 describes an SDK that ignores invalid UTF-8 in unsigned JSON fields. oncegate
+// rejects such a body.
+func invalidUTF8() difference {
+	return difference{place: "body", accepted: weReject, why: "invalid UTF-8 in an unsigned field", matches: func(_ *fixture, m mutation) bool {
 		return !utf8.ValidString(m.now)
 	}}
 }
 
-// unreadBody: the provider signs no body, and the SDK wants to read it.
+// unreadBody describes an SDK that rejects invalid JSON even though the body is not signed.
 func unreadBody() difference {
-	return difference{place: "body", we: weAccept, why: "the body isn't signed, and is no JSON", is: func(b *rig, _ mutation) bool {
+	return difference{place: "body", accepted: weAccept, why: "the unsigned body is invalid JSON", matches: func(b *fixture, _ mutation) bool {
 		return !b.KeySigned
 	}}
 }
 
-// spareBits is looseBase64 of a library that minds what stands behind the end, but
-// not the bits of the last sign that no byte needs.
+// spareBits describes an SDK that ignores the unused bits of the last base64 character.
 func spareBits(place string) difference {
 	d := looseBase64(place)
 	d.rare = true
@@ -64,8 +62,8 @@ func spareBits(place string) difference {
 var goDifferences = map[string][]difference{
 	"line": {spareBits("X-Line-Signature")},
 	"mailgun": {
-		{place: "body", we: weRefuse, why: "names of members in another case: encoding/json folds them", is: otherCase},
-		brokenText(),
+		{place: "body", accepted: weReject, why: "encoding/json ignores the case of field names", matches: otherCase},
+		invalidUTF8(),
 	},
 	"paddle":   {hexCase("Paddle-Signature")},
 	"razorpay": {hexCase("X-Razorpay-Signature")},
@@ -74,33 +72,33 @@ var goDifferences = map[string][]difference{
 
 var nodeDifferences = map[string][]difference{
 	"adyen": {
-		brokenText(),
-		{place: "body", we: weRefuse, why: "base64 that no encoder writes", is: within("hmacSignature")},
+		invalidUTF8(),
+		{place: "body", accepted: weReject, why: "non-canonical base64", matches: within("hmacSignature")},
 	},
 	"adyen-platform": {looseBase64("Hmacsignature")},
 	"amazon-sns": {
-		brokenText(),
-		{place: "body", we: weRefuse, why: "the certificate's URL isn't signed: the SDK looks at the host's form, oncegate at path and end too", is: within("SigningCertURL")},
-		{place: "body", we: weRefuse, why: "base64 that no encoder writes", is: within("Signature")},
+		invalidUTF8(),
+		{place: "body", accepted: weReject, why: "the SDK checks only the host of the unsigned certificate URL, while oncegate also checks the path", matches: within("SigningCertURL")},
+		{place: "body", accepted: weReject, why: "non-canonical base64", matches: within("Signature")},
 	},
 	"box": {looseBase64("Box-Signature-Primary")},
 	"braintree": {
-		{place: "body", we: weAccept, why: "the name of the API key, which stands beside the signature", is: func(b *rig, m mutation) bool { return b.key(m.delivery) != "" }},
+		{place: "body", accepted: weAccept, why: "oncegate ignores the API key name next to the signature", matches: func(b *fixture, m mutation) bool { return b.key(m.delivery) != "" }},
 	},
 	"chargebee": {
-		{place: "Authorization", we: weAccept, why: "the scheme's name in another case, as RFC 9110 has it", is: otherCase},
+		{place: "Authorization", accepted: weAccept, why: "the scheme name is case-insensitive in RFC 9110", matches: otherCase},
 		looseBase64("Authorization"),
 	},
 	"coinbase-commerce": {hexCase("X-Cc-Webhook-Signature")},
 	"contentful": {
-		{place: "X-Contentful-Signed-Headers", we: weRefuse, why: "a list without its own name: the SDK adds the names that are missing", is: func(*rig, mutation) bool { return true }},
+		{place: "X-Contentful-Signed-Headers", accepted: weReject, why: "the SDK adds missing names to the list of signed headers", matches: func(*fixture, mutation) bool { return true }},
 		hexCase("X-Contentful-Signature"),
 	},
 	"discord-events":       {looseHex("X-Signature-Ed25519")},
 	"discord-interactions": {looseHex("X-Signature-Ed25519")},
 	"dropbox-sign": {
-		{place: "body", we: weAccept, why: "hex in the other case", is: otherCase},
-		{place: "body", we: weRefuse, why: "forms that are not urlencoded, and broken UTF-8", is: func(_ *rig, m mutation) bool {
+		{place: "body", accepted: weAccept, why: "hex in the other case", matches: otherCase},
+		{place: "body", accepted: weReject, why: "invalid form encoding or UTF-8", matches: func(_ *fixture, m mutation) bool {
 			text, err := url.QueryUnescape(m.now)
 			return err != nil || !utf8.ValidString(text)
 		}},
@@ -109,9 +107,9 @@ var nodeDifferences = map[string][]difference{
 	"linear":       {hexCase("Linear-Signature")},
 	"lemonsqueezy": {hexCase("X-Signature")},
 	"mercado-pago": {
-		{place: "X-Signature", we: weRefuse, why: "names of the list's items in another case", is: otherCase},
+		{place: "X-Signature", accepted: weReject, why: "the SDK ignores the case of item names", matches: otherCase},
 		hexCase("X-Signature"),
-		{place: "target", we: weRefuse, why: "a query that isn't urlencoded", is: func(_ *rig, m mutation) bool {
+		{place: "target", accepted: weReject, why: "a query that isn't urlencoded", matches: func(_ *fixture, m mutation) bool {
 			_, err := url.ParseQuery(m.now)
 			return err != nil
 		}},
@@ -121,7 +119,7 @@ var nodeDifferences = map[string][]difference{
 	"sentry":   {hexCase("Sentry-Hook-Signature")},
 	"telegram": {unreadBody()},
 	"workos": {
-		{place: "Workos-Signature", we: weRefuse, why: "items by position, whatever their name", is: func(_ *rig, m mutation) bool { return true }},
+		{place: "Workos-Signature", accepted: weReject, why: "the SDK reads items by position and ignores their names", matches: func(_ *fixture, m mutation) bool { return true }},
 		hexCase("Workos-Signature"),
 	},
 	"zoom": {hexCase("X-Zm-Signature")},
@@ -133,13 +131,13 @@ var tokenDifferences = map[string][]difference{
 	"plaid":         {spareBits("Plaid-Verification")},
 }
 
-// otherCase: the two texts differ in nothing but the case of a letter.
-func otherCase(_ *rig, m mutation) bool { return strings.EqualFold(m.was, m.now) }
+// otherCase reports whether the mutation only changes the case of a letter.
+func otherCase(_ *fixture, m mutation) bool { return strings.EqualFold(m.was, m.now) }
 
-// looseHex: parseInt takes blanks before a number and anything behind it, and
-// what is none becomes 0.
+// looseHex describes an SDK that uses parseInt, which ignores leading spaces and trailing
+// characters. Unparsable bytes become 0.
 func looseHex(place string) difference {
-	return difference{place: place, we: weRefuse, why: "hex that is none", rare: true, is: func(_ *rig, m mutation) bool {
+	return difference{place: place, accepted: weReject, why: "invalid hex", rare: true, matches: func(_ *fixture, m mutation) bool {
 		pair := m.at() &^ 1
 		return parseInt(m.was[pair:pair+2]) == parseInt(m.now[pair:pair+2])
 	}}
@@ -156,9 +154,9 @@ func parseInt(text string) (n uint64) {
 	return n
 }
 
-// within: the change lies in this member of the body's JSON.
-func within(member string) func(*rig, mutation) bool {
-	return func(_ *rig, m mutation) bool {
+// within returns a function that reports whether a mutation is inside the given JSON field.
+func within(member string) func(*fixture, mutation) bool {
+	return func(_ *fixture, m mutation) bool {
 		start := strings.Index(m.was, `"`+member+`":"`)
 		if start < 0 || m.at() < start {
 			return false
@@ -174,12 +172,14 @@ type differenceLog struct {
 	seen  []bool
 }
 
-func judge(known []difference) *differenceLog { return &differenceLog{known, make([]bool, len(known))} }
+func newDifferenceLog(known []difference) *differenceLog {
+	return &differenceLog{known, make([]bool, len(known))}
+}
 
-// explains reports whether what the two say of a change is a known difference.
-func (j *differenceLog) explains(b *rig, m mutation, mine bool) bool {
+// explains reports whether a disagreement is a known difference, and marks it as seen.
+func (j *differenceLog) explains(b *fixture, m mutation, mine bool) bool {
 	for i, d := range j.known {
-		if d.place == m.place && d.we == mine && d.is(b, m) {
+		if d.place == m.place && d.accepted == mine && d.matches(b, m) {
 			j.seen[i] = true
 			return true
 		}
@@ -187,7 +187,7 @@ func (j *differenceLog) explains(b *rig, m mutation, mine bool) bool {
 	return false
 }
 
-// done fails where a difference is gone, or was there never.
+// done fails the test if a known difference did not occur, unless it is rare.
 func (j *differenceLog) done(t *testing.T) {
 	t.Helper()
 	for i, seen := range j.seen {

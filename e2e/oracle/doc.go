@@ -1,9 +1,8 @@
-// Package oracle checks oncegate's signature schemes against the providers' own
-// SDKs: what oncegate signs, the SDK has to accept; what the SDK signs or
-// builds, oncegate has to accept; and what is changed by one bit, neither may.
+// Package oracle tests oncegate's signature schemes against the providers' SDKs. Each side
+// must accept the other's signatures, and both must give the same verdict when a bit of a
+// delivery is changed.
 //
-// It is a module of its own, so that some seventy SDKs are no part of the
-// program. SDKs for Go are linked into the tests; those that exist for Node
-// alone are asked by a small program in the folder node, whose packages are
-// installed by `npm ci` where they are missing.
+// It is a separate module, so that oncegate does not depend on the SDKs. Go SDKs are linked
+// into the tests. Node SDKs are called through node/oracle.mjs, and the tests run `npm ci`
+// if they are missing.
 package oracle

@@ -32,7 +32,7 @@ import (
 	"oncegate/delivery"
 )
 
-// request turns a delivery into what SDKs take.
+// request converts a delivery to an http.Request.
 func request(d *delivery.Delivery) *http.Request {
 	r, err := http.NewRequestWithContext(context.Background(), d.Method, publicURL+d.Target, bytes.NewReader(d.Body))
 	if err != nil {
@@ -42,12 +42,12 @@ func request(d *delivery.Delivery) *http.Request {
 	return r
 }
 
-// goSDKs ask one SDK about one delivery.
-var goSDKs = map[string]func(*testing.T, *rig, *delivery.Delivery) bool{
-	"stripe": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+// goSDKs maps each preset to a function that verifies a delivery with its Go SDK.
+var goSDKs = map[string]func(*testing.T, *fixture, *delivery.Delivery) bool{
+	"stripe": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		return stripe.ValidatePayload(d.Body, d.Header.Get("Stripe-Signature"), b.secret) == nil
 	},
-	"github": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+	"github": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		_, err := github.ValidatePayload(request(d), []byte(b.secret))
 		return err == nil
 	},
@@ -60,18 +60,18 @@ var goSDKs = map[string]func(*testing.T, *rig, *delivery.Delivery) bool{
 	"etsy":              standardAccepts,
 	"loops":             standardAccepts,
 	"render":            standardAccepts,
-	"bigcommerce": func(t *testing.T, b *rig, d *delivery.Delivery) bool {
+	"bigcommerce": func(t *testing.T, b *fixture, d *delivery.Delivery) bool {
 		hook, err := standardwebhooks.NewWebhookRaw([]byte(b.secret))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return hook.Verify(d.Body, d.Header) == nil
 	},
-	"openai": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+	"openai": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		service := webhooks.NewWebhookService(option.WithWebhookSecret(b.secret))
 		return service.VerifySignature(d.Body, d.Header) == nil
 	},
-	"slack": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+	"slack": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		v, err := slack.NewSecretsVerifier(d.Header, b.secret)
 		if err != nil {
 			return false
@@ -83,7 +83,7 @@ var goSDKs = map[string]func(*testing.T, *rig, *delivery.Delivery) bool{
 	},
 	"twilio":       twilioAccepts,
 	"twilio-voice": twilioAccepts,
-	"sendgrid": func(t *testing.T, b *rig, d *delivery.Delivery) bool {
+	"sendgrid": func(t *testing.T, b *fixture, d *delivery.Delivery) bool {
 		key, err := eventwebhook.ConvertPublicKeyBase64ToECDSA(b.public)
 		if err != nil {
 			t.Fatal(err)
@@ -91,7 +91,7 @@ var goSDKs = map[string]func(*testing.T, *rig, *delivery.Delivery) bool{
 		ok, err := eventwebhook.VerifySignature(key, d.Body, d.Header.Get(eventwebhook.VerificationHTTPHeader), d.Header.Get(eventwebhook.TimestampHTTPHeader))
 		return err == nil && ok
 	},
-	"mailgun": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+	"mailgun": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		var body mailgun.WebhookPayload
 		if json.Unmarshal(d.Body, &body) != nil {
 			return false
@@ -101,25 +101,25 @@ var goSDKs = map[string]func(*testing.T, *rig, *delivery.Delivery) bool{
 		ok, err := client.VerifyWebhookSignature(body.Signature)
 		return err == nil && ok
 	},
-	"line": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+	"line": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		return webhook.ValidateSignature(b.secret, d.Header.Get("X-Line-Signature"), d.Body)
 	},
-	"pagerduty": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+	"pagerduty": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		return webhookv3.VerifySignature(request(d), b.secret) == nil
 	},
 	"discord-interactions": discordAccepts,
 	"discord-events":       discordAccepts,
-	"paddle": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+	"paddle": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		verifier := paddle.NewWebhookVerifier(b.secret, paddle.VerifierWithTimestampTolerance(time.Minute))
 		ok, err := verifier.Verify(request(d))
 		return err == nil && ok
 	},
-	"razorpay": func(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+	"razorpay": func(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 		return utils.VerifyWebhookSignature(string(d.Body), d.Header.Get("X-Razorpay-Signature"), b.secret)
 	},
 }
 
-func svixAccepts(t *testing.T, b *rig, d *delivery.Delivery) bool {
+func svixAccepts(t *testing.T, b *fixture, d *delivery.Delivery) bool {
 	hook, err := svix.NewWebhook(b.secret)
 	if err != nil {
 		t.Fatal(err)
@@ -127,7 +127,7 @@ func svixAccepts(t *testing.T, b *rig, d *delivery.Delivery) bool {
 	return hook.Verify(d.Body, d.Header) == nil
 }
 
-func standardAccepts(t *testing.T, b *rig, d *delivery.Delivery) bool {
+func standardAccepts(t *testing.T, b *fixture, d *delivery.Delivery) bool {
 	hook, err := standardwebhooks.NewWebhook(b.secret)
 	if err != nil {
 		t.Fatal(err)
@@ -135,7 +135,7 @@ func standardAccepts(t *testing.T, b *rig, d *delivery.Delivery) bool {
 	return hook.Verify(d.Body, d.Header) == nil
 }
 
-func twilioAccepts(_ *testing.T, b *rig, d *delivery.Delivery) bool {
+func twilioAccepts(_ *testing.T, b *fixture, d *delivery.Delivery) bool {
 	values, err := url.ParseQuery(string(d.Body))
 	if err != nil {
 		return false
@@ -148,7 +148,7 @@ func twilioAccepts(_ *testing.T, b *rig, d *delivery.Delivery) bool {
 	return validator.Validate(publicURL+d.Target, params, d.Header.Get("X-Twilio-Signature"))
 }
 
-func discordAccepts(t *testing.T, b *rig, d *delivery.Delivery) bool {
+func discordAccepts(t *testing.T, b *fixture, d *delivery.Delivery) bool {
 	key, err := hex.DecodeString(b.public)
 	if err != nil {
 		t.Fatal(err)
@@ -156,32 +156,33 @@ func discordAccepts(t *testing.T, b *rig, d *delivery.Delivery) bool {
 	return discordgo.VerifyInteraction(request(d), ed25519.PublicKey(key))
 }
 
-// TestGoSDKs: oncegate signs and the SDK verifies; both refuse what was changed.
+// TestGoSDKs checks that each SDK accepts oncegate's signatures and agrees with it on
+// mutations.
 func TestGoSDKs(t *testing.T) {
 	for name, accepts := range goSDKs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			agree(t, name, goDifferences[name], func(t *testing.T, b *rig, all []*delivery.Delivery) []bool {
-				answers := make([]bool, len(all))
+			agree(t, name, goDifferences[name], func(t *testing.T, b *fixture, all []*delivery.Delivery) []bool {
+				replies := make([]bool, len(all))
 				for i, d := range all {
-					answers[i] = accepts(t, b, d)
+					replies[i] = accepts(t, b, d)
 				}
-				return answers
+				return replies
 			})
 		})
 	}
 }
 
-// TestGoSDKsSign: the SDK signs and oncegate verifies.
+// TestGoSDKsSign checks that oncegate accepts the SDKs' signatures.
 func TestGoSDKsSign(t *testing.T) {
 	now := time.Now()
 	stamp := strconv.FormatInt(now.Unix(), 10)
-	for name, set := range map[string]func(t *testing.T, b *rig, d *delivery.Delivery){
-		"stripe": func(_ *testing.T, b *rig, d *delivery.Delivery) {
+	for name, set := range map[string]func(t *testing.T, b *fixture, d *delivery.Delivery){
+		"stripe": func(_ *testing.T, b *fixture, d *delivery.Delivery) {
 			signed := stripe.GenerateTestSignedPayload(&stripe.UnsignedPayload{Payload: d.Body, Secret: b.secret, Timestamp: now})
 			d.Header.Set("Stripe-Signature", signed.Header)
 		},
-		"svix": func(t *testing.T, b *rig, d *delivery.Delivery) {
+		"svix": func(t *testing.T, b *fixture, d *delivery.Delivery) {
 			hook, err := svix.NewWebhook(b.secret)
 			if err != nil {
 				t.Fatal(err)
@@ -193,7 +194,7 @@ func TestGoSDKsSign(t *testing.T) {
 			d.Header.Set("Svix-Timestamp", stamp)
 			d.Header.Set("Svix-Signature", signature)
 		},
-		"standard-webhooks": func(t *testing.T, b *rig, d *delivery.Delivery) {
+		"standard-webhooks": func(t *testing.T, b *fixture, d *delivery.Delivery) {
 			hook, err := standardwebhooks.NewWebhook(b.secret)
 			if err != nil {
 				t.Fatal(err)
@@ -211,7 +212,7 @@ func TestGoSDKsSign(t *testing.T) {
 			d := b.Delivery("/hooks/" + name)
 			d.Arrived = now
 			set(t, b, d)
-			accepted(t, b, d)
+			wantAccepted(t, b, d)
 		})
 	}
 }

@@ -13,12 +13,12 @@ import (
 type mutation struct {
 	delivery *delivery.Delivery
 	place    string // "body", "target", or the name of a header
-	was, now string // what stands there
+	was, now string // the text before and after the change
 }
 
 func (m mutation) String() string { return fmt.Sprintf("%s %q", m.place, m.now) }
 
-// at is where the two texts differ.
+// at returns the offset of the changed byte.
 func (m mutation) at() int {
 	for i := range len(m.was) {
 		if m.was[i] != m.now[i] {
@@ -28,9 +28,9 @@ func (m mutation) at() int {
 	return len(m.was)
 }
 
-// mutations changes each bit of the body and of the headers, and of the target
-// where that is signed. Of a long body that holds no signature it is one bit of each byte.
-func mutations(b *rig, d *delivery.Delivery) []mutation {
+// mutations flips each bit of the body, the headers and, if it is signed, the target. For a
+// long body that contains no signature, it flips only one bit per byte.
+func mutations(b *fixture, d *delivery.Delivery) []mutation {
 	all := changed(d, "body", string(d.Body), func(c *delivery.Delivery, now string) bool {
 		c.Body = []byte(now)
 		return true
@@ -57,8 +57,8 @@ func mutations(b *rig, d *delivery.Delivery) []mutation {
 	return all
 }
 
-// changed flips the bits of one text, one at a time. set puts it in its place
-// and says whether a sender could do so.
+// changed returns a mutation for each bit of was. set stores the new text in a delivery and
+// reports whether it could be sent over HTTP.
 func changed(d *delivery.Delivery, place, was string, set func(*delivery.Delivery, string) bool) (all []mutation) {
 	for i := range len(was) * 8 {
 		text := []byte(was)

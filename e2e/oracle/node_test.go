@@ -15,8 +15,8 @@ import (
 	"oncegate/delivery"
 )
 
-// A question is one line to node/oracle.mjs, an answer one line from it.
-type question struct {
+// A nodeRequest is one line of input to node/oracle.mjs.
+type nodeRequest struct {
 	ID     int               `json:"id"`
 	Oracle string            `json:"oracle"`
 	Preset string            `json:"preset"`
@@ -30,7 +30,7 @@ type question struct {
 	Params map[string]string `json:"params"`
 }
 
-type answer struct {
+type nodeReply struct {
 	ID     int               `json:"id"`
 	OK     bool              `json:"ok"`
 	Error  string            `json:"error"`
@@ -38,7 +38,7 @@ type answer struct {
 	Body   []byte            `json:"body"`
 }
 
-// node is the program that holds the SDKs for Node. One question at a time.
+// node is a running node/oracle.mjs process.
 type node struct {
 	mu   sync.Mutex // guards the pipes
 	in   io.WriteCloser
@@ -46,8 +46,7 @@ type node struct {
 	last int
 }
 
-// startNode installs the SDKs where they are missing or of other versions, and
-// starts the program.
+// startNode installs the SDKs if they are missing or outdated, and starts the process.
 func startNode(t *testing.T) *node {
 	t.Helper()
 	wanted, err := os.Stat(filepath.Join("node", "package-lock.json"))
@@ -86,68 +85,68 @@ func startNode(t *testing.T) *node {
 	return n
 }
 
-// ask asks all the questions, and returns an answer to each. Questions are
-// written while answers are read, since neither pipe holds them all.
-func (n *node) ask(t *testing.T, questions ...question) []answer {
+// call sends the requests and returns their replies. It writes and reads concurrently,
+// because the pipes would otherwise fill up.
+func (n *node) call(t *testing.T, requests ...nodeRequest) []nodeReply {
 	t.Helper()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	first := n.last + 1
-	n.last += len(questions)
+	n.last += len(requests)
 	written := make(chan error, 1)
 	go func() {
 		out := bufio.NewWriterSize(n.in, 1<<16)
 		lines := json.NewEncoder(out)
-		for i := range questions {
-			questions[i].ID = first + i
-			if err := lines.Encode(&questions[i]); err != nil {
+		for i := range requests {
+			requests[i].ID = first + i
+			if err := lines.Encode(&requests[i]); err != nil {
 				written <- err
 				return
 			}
 		}
 		written <- out.Flush()
 	}()
-	answers := make([]answer, len(questions))
-	for i := range answers {
+	replies := make([]nodeReply, len(requests))
+	for i := range replies {
 		text, err := n.out.ReadBytes('\n')
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := json.Unmarshal(text, &answers[i]); err != nil || answers[i].ID != first+i {
-			t.Fatalf("%v, answer %d to question %d", err, answers[i].ID, first+i)
+		if err := json.Unmarshal(text, &replies[i]); err != nil || replies[i].ID != first+i {
+			t.Fatalf("error %v, reply ID %d, want ID %d", err, replies[i].ID, first+i)
 		}
 	}
 	if err := <-written; err != nil {
 		t.Fatal(err)
 	}
-	return answers
+	return replies
 }
 
-func (b *rig) question(oracle, op string, d *delivery.Delivery) question {
-	q := question{Oracle: oracle, Preset: b.Name, Op: op, Method: d.Method, URL: publicURL + d.Target, Header: map[string]string{}, Body: d.Body, Secret: b.secret, Public: b.public, Params: b.params}
+func (b *fixture) nodeRequest(oracle, op string, d *delivery.Delivery) nodeRequest {
+	q := nodeRequest{Oracle: oracle, Preset: b.Name, Op: op, Method: d.Method, URL: publicURL + d.Target, Header: map[string]string{}, Body: d.Body, Secret: b.secret, Public: b.public, Params: b.params}
 	for name, values := range d.Header {
 		q.Header[strings.ToLower(name)] = latin1(values[0])
 	}
 	return q
 }
 
-// verifier asks an oracle about deliveries.
+// verifier returns an sdk that calls the named verify function in oracle.mjs.
 func (n *node) verifier(oracle string) sdk {
-	return func(t *testing.T, b *rig, all []*delivery.Delivery) []bool {
+	return func(t *testing.T, b *fixture, all []*delivery.Delivery) []bool {
 		t.Helper()
-		questions := make([]question, len(all))
+		requests := make([]nodeRequest, len(all))
 		for i, d := range all {
-			questions[i] = b.question(oracle, "verify", d)
+			requests[i] = b.nodeRequest(oracle, "verify", d)
 		}
 		verdicts := make([]bool, len(all))
-		for i, a := range n.ask(t, questions...) {
+		for i, a := range n.call(t, requests...) {
 			verdicts[i] = a.OK
 		}
 		return verdicts
 	}
 }
 
-// latin1 is a header's value as Node hands it to programs: a character a byte.
+// latin1 converts a header value as Node does, with one character per byte.
 func latin1(value string) string {
 	text := make([]rune, len(value))
 	for i := range text {
@@ -156,7 +155,7 @@ func latin1(value string) string {
 	return string(text)
 }
 
-// nodeSDKs maps presets to the SDK that is asked about them.
+// nodeSDKs maps each preset to its verify function in oracle.mjs.
 var nodeSDKs = map[string]string{
 	"github": "github", "square": "square", "adyen": "adyen", "adyen-platform": "adyen-platform", "paddle": "paddle",
 	"shopify": "shopify", "hubspot": "hubspot", "box": "box", "contentful": "contentful", "coinbase-commerce": "coinbase-commerce",
@@ -166,8 +165,8 @@ var nodeSDKs = map[string]string{
 	"lemonsqueezy": "tern", "woocommerce": "tern", "sentry": "tern",
 }
 
-// TestNodeSDKs: oncegate signs and the SDK verifies; both refuse what was
-// changed.
+// TestNodeSDKs checks that each SDK accepts oncegate's signatures and agrees with it on
+// mutations.
 func TestNodeSDKs(t *testing.T) {
 	n := startNode(t)
 	for name, oracle := range nodeSDKs {
@@ -177,7 +176,7 @@ func TestNodeSDKs(t *testing.T) {
 	}
 }
 
-// TestNodeSDKsSign: the SDK signs or builds and oncegate verifies.
+// TestNodeSDKsSign checks that oncegate accepts the SDKs' signatures.
 func TestNodeSDKsSign(t *testing.T) {
 	n := startNode(t)
 	for _, name := range []string{"github", "contentful", "braintree", "adyen", "coinbase-commerce", "workos"} {
@@ -185,7 +184,7 @@ func TestNodeSDKsSign(t *testing.T) {
 			b := prepare(t, name)
 			d := b.Delivery("/hooks/" + name)
 			d.Arrived = time.Now()
-			a := n.ask(t, b.question(name, "sign", d))[0]
+			a := n.call(t, b.nodeRequest(name, "sign", d))[0]
 			if !a.OK {
 				t.Fatal(a.Error)
 			}
@@ -195,7 +194,7 @@ func TestNodeSDKsSign(t *testing.T) {
 			if a.Body != nil {
 				d.Body = a.Body
 			}
-			accepted(t, b, d)
+			wantAccepted(t, b, d)
 		})
 	}
 }

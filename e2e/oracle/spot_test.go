@@ -17,26 +17,28 @@ import (
 	"oncegate/verify/signing"
 )
 
-// A spotCheck says how a preset is put before its SDK in node/spot.mjs.
+// A spotCheck configures the test of one preset against its SDK in node/spot.mjs.
 type spotCheck struct {
-	// secret stands for a random one, where its form matters.
+	// secret replaces the random secret if its format matters.
 	secret string
-	// ways is by how many of its alternatives it is signed; without it, by the first.
-	ways int
-	// dress adds to the signature's header what the provider sends, and oncegate ignores.
-	dress func(header string) string
+	// alternatives is the number of the preset's signature schemes to test. Zero means only
+	// the first.
+	alternatives int
+	// decorate adds the parts of the signature header that the provider sends but oncegate
+	// ignores.
+	decorate func(header string) string
 }
 
 var spotChecks = map[string]spotCheck{
-	"cashfree": {}, "cloudinary": {}, "coinbase-business": {}, "dodo": {}, "ebay": {}, "messagebird": {ways: 3}, "mux": {}, "notion": {},
+	"cashfree": {}, "cloudinary": {}, "coinbase-business": {}, "dodo": {}, "ebay": {}, "messagebird": {alternatives: 3}, "mux": {}, "notion": {},
 	"onfido": {}, "paddle-classic": {}, "payu-india": {}, "qstash": {}, "replicate": {}, "sanity": {}, "sinch": {}, "telnyx": {},
 	"truelayer": {}, "vonage": {}, "webflow": {}, "worldline-connect": {}, "worldline-direct": {},
 	"easypost": {secret: "s\u00e9cret \ufb01ve"},
 	"phonepe":  {secret: "shop_hook:Passw0rd42"},
-	"polar":    {secret: "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3", ways: 2},
+	"polar":    {secret: "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3", alternatives: 2},
 	"whop":     {secret: "ws_0123456789abcdef0123456789abcdef"},
-	"payu-eu":  {dress: func(h string) string { return "sender=checkout;" + h + ";algorithm=MD5;content=DOCUMENT" }},
-	"paymongo": {ways: 2, dress: func(h string) string {
+	"payu-eu":  {decorate: func(h string) string { return "sender=checkout;" + h + ";algorithm=MD5;content=DOCUMENT" }},
+	"paymongo": {alternatives: 2, decorate: func(h string) string {
 		if strings.Contains(h, ",te=") {
 			return h + ",li="
 		}
@@ -44,18 +46,17 @@ var spotChecks = map[string]spotCheck{
 	}},
 }
 
-// TestSpotChecks: the SDK accepts what oncegate signs, and the two judge alike what was
-// changed here and there. It is TestNodeSDKs for a hundredth of the questions, and leaves
-// out how loosely an SDK reads a signature's text.
+// TestSpotChecks is a faster variant of TestNodeSDKs. It tries only a few mutations, which
+// do not depend on how strictly an SDK parses signatures.
 func TestSpotChecks(t *testing.T) {
 	n := startNode(t)
 	for name, c := range spotChecks {
 		t.Run(name, func(t *testing.T) {
-			for way := range max(c.ways, 1) {
-				b, spec := c.prepare(t, name, way)
+			for alternative := range max(c.alternatives, 1) {
+				b, spec := c.prepare(t, name, alternative)
 				d := b.sample(t)
-				if c.dress != nil {
-					d.Header.Set(spec.Header[0], c.dress(d.Header.Get(spec.Header[0])))
+				if c.decorate != nil {
+					d.Header.Set(spec.Header[0], c.decorate(d.Header.Get(spec.Header[0])))
 				}
 				n.spotCheck(t, name, b, d)
 			}
@@ -65,31 +66,31 @@ func TestSpotChecks(t *testing.T) {
 	for _, name := range googleTokens {
 		t.Run(name, func(t *testing.T) {
 			b := prepareToken(t, name)
-			n.spotCheck(t, "google-pubsub", b.rig, b.deliver(t, nil))
+			n.spotCheck(t, "google-pubsub", b.fixture, b.deliver(t, nil))
 		})
 	}
 }
 
-// googleTokens are the presets whose token is that of Pub/Sub.
+// googleTokens lists the presets that use the same kind of token as Pub/Sub.
 var googleTokens = []string{"google-cloud-tasks", "google-play-rtdn"}
 
-func (n *node) spotCheck(t *testing.T, oracle string, b *rig, d *delivery.Delivery) {
+func (n *node) spotCheck(t *testing.T, oracle string, b *fixture, d *delivery.Delivery) {
 	t.Helper()
-	if a, err := n.ask(t, b.question(oracle, "verify", d))[0], b.ours(d); !a.OK || err != nil {
-		t.Fatalf("of what is genuine the SDK says %v %s, and oncegate %v", a.OK, a.Error, err)
+	if a, err := n.call(t, b.nodeRequest(oracle, "verify", d))[0], b.ours(d); !a.OK || err != nil {
+		t.Fatalf("valid delivery: SDK accepts = %v (%s), oncegate error = %v", a.OK, a.Error, err)
 	}
-	refused := 0
+	rejected := 0
 	for _, m := range spots(d) {
 		mine := b.ours(m.delivery) == nil
-		if theirs := n.ask(t, b.question(oracle, "verify", m.delivery))[0]; mine != theirs.OK {
-			t.Errorf("%s: oncegate accepts: %v, and the SDK says otherwise %s", m, mine, theirs.Error)
+		if theirs := n.call(t, b.nodeRequest(oracle, "verify", m.delivery))[0]; mine != theirs.OK {
+			t.Errorf("%s: oncegate accepts = %v, but the SDK disagrees (%s)", m, mine, theirs.Error)
 		}
 		if !mine {
-			refused++
+			rejected++
 		}
 	}
-	if refused == 0 {
-		t.Error("no change was refused")
+	if rejected == 0 {
+		t.Error("no mutation was rejected")
 	}
 }
 
@@ -109,20 +110,22 @@ func spots(d *delivery.Delivery) (all []mutation) {
 	for name, values := range d.Header {
 		c := *d
 		c.Header = d.Header.Clone()
-		c.Header.Set(name, other(values[0], len(values[0])/2|3)) // in base64 no byte's high bit, which eBay's SDK drops
+		// This offset avoids the high bit of a base64-encoded byte, which eBay's SDK ignores.
+		c.Header.Set(name, other(values[0], len(values[0])/2|3))
 		all = append(all, mutation{&c, name, values[0], c.Header.Get(name)})
 	}
 	return slices.DeleteFunc(all, func(m mutation) bool { return m.place == "Content-Type" })
 }
 
-// prepare makes a rig that signs by one alternative, and verifies by the whole preset.
-func (c spotCheck) prepare(t *testing.T, name string, way int) (*rig, verify.Spec) {
+// prepare returns a fixture that signs with one alternative scheme and verifies with the
+// whole preset.
+func (c spotCheck) prepare(t *testing.T, name string, alternative int) (*fixture, verify.Spec) {
 	t.Helper()
-	b := &rig{Preset: must(provider.Get(name))}
+	b := &fixture{Preset: must(provider.Get(name))}
 	b.params = b.ExampleParams()
 	spec := b.Verify[0]
 	if len(spec.Any) > 0 {
-		spec = spec.Any[way]
+		spec = spec.Any[alternative]
 	}
 	if key, err := signing.NewTestKey(b.Verify); err == nil {
 		b.secret, b.public = key, publicPart(key)
@@ -137,7 +140,8 @@ func (c spotCheck) prepare(t *testing.T, name string, way int) (*rig, verify.Spe
 	return b, spec
 }
 
-// publicPart returns a private key's public one: in PEM, or for Ed25519 in base64.
+// publicPart returns the public key of a private key, as base64 for Ed25519 and otherwise as
+// PEM.
 func publicPart(private string) string {
 	block, _ := pem.Decode([]byte(private))
 	public := must(x509.ParsePKCS8PrivateKey(block.Bytes)).(crypto.Signer).Public()
@@ -147,7 +151,7 @@ func publicPart(private string) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: must(x509.MarshalPKIXPublicKey(public))}))
 }
 
-// must is for what fails only where the test itself is wrong.
+// must panics on an error that indicates a bug in the test.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)

@@ -23,23 +23,21 @@ import (
 	"oncegate/verify"
 )
 
-// tokenSDKs are the presets that are signed by a JSON Web Token, and whose
-// reading of it oncegate is held against. Of a claim that holds the body's hash
-// the library knows nothing: the oracle compares it, as the providers' pages say.
+// tokenSDKs maps the JSON Web Token presets to their functions in oracle.mjs. The libraries
+// do not check body hashes, so those functions do it as the providers document.
 var tokenSDKs = map[string]string{"google-pubsub": "google-pubsub", "plaid": "plaid", "netlify": "netlify"}
 
-// A tokenRig signs with a key of which oncegate and the SDK know the public
-// part, or with the shared secret.
-type tokenRig struct {
-	*rig
+// A tokenFixture signs tokens with a private key or a shared secret.
+type tokenFixture struct {
+	*fixture
 	signer jose.Signer
 	claims map[string]any
 	now    time.Time
 }
 
-func prepareToken(t *testing.T, name string) *tokenRig {
+func prepareToken(t *testing.T, name string) *tokenFixture {
 	t.Helper()
-	b := &tokenRig{rig: prepare(t, name), now: time.Now()}
+	b := &tokenFixture{fixture: prepare(t, name), now: time.Now()}
 	spec := b.Verify[0]
 	var key any = []byte(b.secret)
 	switch spec.JWT {
@@ -77,22 +75,23 @@ func prepareToken(t *testing.T, name string) *tokenRig {
 	return b
 }
 
-// fetches gives oncegate a set of keys, and an API, that answers with this one.
-func (b *tokenRig) fetches(t *testing.T, public crypto.PublicKey) {
+// fetches makes oncegate's key requests return public.
+func (b *tokenFixture) fetches(t *testing.T, public crypto.PublicKey) {
 	t.Helper()
 	key := jose.JSONWebKey{Key: public, KeyID: "k1"}
-	answer, err := json.Marshal(map[string]any{"keys": []any{key}, "key": key})
+	body, err := json.Marshal(map[string]any{"keys": []any{key}, "key": key})
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := verify.Options{Params: b.params, Transport: page(answer), Secrets: secrets("api-secret")}
+	o := verify.Options{Params: b.params, Transport: keyServer(body), Secrets: secrets("api-secret")}
 	if b.verifier, err = verify.Compile(b.Verify, o); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// deliver makes the sample under a token that claims otherwise in these.
-func (b *tokenRig) deliver(t *testing.T, change map[string]any) *delivery.Delivery {
+// deliver returns the sample with a signed token. change overrides some of the token's
+// claims.
+func (b *tokenFixture) deliver(t *testing.T, change map[string]any) *delivery.Delivery {
 	t.Helper()
 	claims := maps.Clone(b.claims)
 	maps.Copy(claims, change)
@@ -106,14 +105,14 @@ func (b *tokenRig) deliver(t *testing.T, change map[string]any) *delivery.Delive
 	return d
 }
 
-// TestTokens: oncegate and the library judge tokens alike, also with each bit of
-// token and body changed.
+// TestTokens checks that oncegate and the libraries agree on valid tokens, mutations and
+// invalid claims.
 func TestTokens(t *testing.T) {
 	n := startNode(t)
 	for name, oracle := range tokenSDKs {
 		t.Run(name, func(t *testing.T) {
 			b := prepareToken(t, name)
-			agreeOn(t, b.rig, b.deliver(t, nil), tokenDifferences[name], n.verifier(oracle))
+			agreeOn(t, b.fixture, b.deliver(t, nil), tokenDifferences[name], n.verifier(oracle))
 		})
 	}
 	hour := time.Hour
@@ -121,23 +120,23 @@ func TestTokens(t *testing.T) {
 		preset string
 		change map[string]any
 	}{
-		"another audience":     {"google-pubsub", map[string]any{"aud": "https://other.example"}},
-		"another issuer":       {"google-pubsub", map[string]any{"iss": "https://evil.example"}},
-		"another sender":       {"google-pubsub", map[string]any{"email": "x@example.test"}},
-		"expired":              {"google-pubsub", map[string]any{"iat": time.Now().Add(-2 * hour).Unix(), "exp": time.Now().Add(-hour).Unix()}},
-		"of an hour ago":       {"plaid", map[string]any{"iat": time.Now().Add(-hour).Unix()}},
-		"of another body":      {"plaid", map[string]any{"request_body_sha256": hex.EncodeToString(make([]byte, 32))}},
-		"of another site":      {"netlify", map[string]any{"iss": "evil"}},
-		"of another body, too": {"netlify", map[string]any{"sha256": hex.EncodeToString(make([]byte, 32))}},
+		"another audience":          {"google-pubsub", map[string]any{"aud": "https://other.example"}},
+		"another issuer":            {"google-pubsub", map[string]any{"iss": "https://evil.example"}},
+		"another sender":            {"google-pubsub", map[string]any{"email": "x@example.test"}},
+		"expired":                   {"google-pubsub", map[string]any{"iat": time.Now().Add(-2 * hour).Unix(), "exp": time.Now().Add(-hour).Unix()}},
+		"issued an hour ago":        {"plaid", map[string]any{"iat": time.Now().Add(-hour).Unix()}},
+		"wrong request_body_sha256": {"plaid", map[string]any{"request_body_sha256": hex.EncodeToString(make([]byte, 32))}},
+		"wrong issuer":              {"netlify", map[string]any{"iss": "evil"}},
+		"wrong sha256":              {"netlify", map[string]any{"sha256": hex.EncodeToString(make([]byte, 32))}},
 	} {
 		t.Run(c.preset+" "+name, func(t *testing.T) {
 			b := prepareToken(t, c.preset)
 			d := b.deliver(t, c.change)
 			if b.ours(d) == nil {
-				t.Error("oncegate accepts it")
+				t.Error("oncegate accepts the invalid token")
 			}
-			if n.verifier(tokenSDKs[c.preset])(t, b.rig, []*delivery.Delivery{d})[0] {
-				t.Error("the library accepts it")
+			if n.verifier(tokenSDKs[c.preset])(t, b.fixture, []*delivery.Delivery{d})[0] {
+				t.Error("the library accepts the invalid token")
 			}
 		})
 	}

@@ -6,9 +6,9 @@ import (
 	"syscall"
 )
 
-// killAtAck publishes a message to a consumer that gets SIGKILL as it acknowledges it. The
-// broker hears nothing of that.
-func (r *consumeRig) killAtAck(q brokerQueue, m message, settings string) {
+// killAtAck publishes a message and kills the consumer just before its acknowledgement
+// reaches the broker.
+func (r *consumeFixture) killAtAck(q brokerQueue, m message, settings string) {
 	var victim atomic.Int64
 	source := q.tapAcks(r.t, func() bool {
 		pid := int(victim.Swap(0))
@@ -17,52 +17,52 @@ func (r *consumeRig) killAtAck(q brokerQueue, m message, settings string) {
 	g := r.add("enrol", describedQueue{q, source}, byID, settings).consume()
 	victim.Store(int64(g.Pid()))
 	q.publish(m)
-	eventually(r.t, "it is killed", func() bool { return g.Pid() == 0 })
+	eventually(r.t, "the consumer is killed", func() bool { return g.Pid() == 0 })
 	g.Kill(r.t)
 	eventually(r.t, "the broker still has the message", func() bool { return q.unfinished() == 1 })
 	q.expire()
 }
 
 // testKilledAfterParking leaves a message both in the inbox and at the broker.
-func testKilledAfterParking(r *consumeRig, q brokerQueue) {
+func testKilledAfterParking(r *consumeFixture, q brokerQueue) {
 	r.crashOnceAt("held")
 	r.killAtAck(q, event("held"), "on_unknown: hold")
 	r.gate.Start(r.t)
-	r.awaitEnded("duplicate", 1)
+	r.awaitOutcome("duplicate", 1)
 	r.awaitEmpty(q)
 	r.wantEffects()
-	eventually(r.t, "it has run", func() bool { r.decideHeld(); return len(r.effects()) > 0 })
+	eventually(r.t, "the held event has run", func() bool { r.decideHeld(); return len(r.effects()) > 0 })
 	r.gate.Stop(r.t)
 	r.wantEffects("held")
 }
 
-// testKilledAfterDeadLetter leaves a message both among the dead letters and in its queue. The
-// app is mended, and an operator puts the dead letter back.
-func testKilledAfterDeadLetter(r *consumeRig, q brokerQueue) {
-	mend := r.breakApp()
+// testKilledAfterDeadLetter leaves a message in both its queue and the dead-letter queue. It
+// must take effect once after the app is fixed and the dead letter is republished.
+func testKilledAfterDeadLetter(r *consumeFixture, q brokerQueue) {
+	fix := r.breakApp()
 	r.killAtAck(q, event("a"), "on_unknown: hold, tries: 1")
 	dead := q.deadLetters()
 	if len(dead) == 0 {
-		r.t.Fatal("it was acknowledged before it was a dead letter")
+		r.t.Fatal("the message was acknowledged before its dead letter was written")
 	}
-	mend()
+	fix()
 	r.gate.Start(r.t)
-	r.awaitEnded("done", 1)
+	r.awaitOutcome("done", 1)
 	q.publish(message{body: dead[0].body})
-	r.awaitEnded("duplicate", 1)
+	r.awaitOutcome("duplicate", 1)
 	r.awaitEmpty(q)
 	r.wantEffects("a")
 }
 
-// breakApp has the app refuse every message until it is mended.
-func (r *consumeRig) breakApp() (mend func()) {
-	var mended atomic.Bool
+// breakApp makes the app reject every message until fix is called.
+func (r *consumeFixture) breakApp() (fix func()) {
+	var fixed atomic.Bool
 	r.around = func(_ string, effect func()) int {
-		if !mended.Load() {
+		if !fixed.Load() {
 			return http.StatusUnprocessableEntity
 		}
 		effect()
 		return http.StatusOK
 	}
-	return func() { mended.Store(true) }
+	return func() { fixed.Store(true) }
 }

@@ -17,7 +17,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// kafka is franz-go's broker for tests.
+// kafka wraps kfake, franz-go's in-process Kafka broker.
 type kafka struct {
 	*kfake.Cluster
 	addr, dir string
@@ -42,17 +42,17 @@ func (k *kafka) start(t *testing.T) {
 	k.Cluster = cluster
 }
 
-// restart keeps records and offsets, and has all members join anew: kfake would drop one whose
-// session ends meanwhile, and give its partitions to nobody.
+// restart keeps records and offsets but makes all group members rejoin. Otherwise kfake
+// would not reassign the partitions of a member whose session expired during the restart.
 func (k *kafka) restart(t *testing.T) {
 	k.Close()
 	check(t, os.RemoveAll(filepath.Join(k.dir, "session_state.json")))
 	k.start(t)
 }
 
-// A lingeringListener keeps from kfake that a client has gone, until it writes. Unlike Kafka, it
-// starts no session for a member that it knows to have died while joining, which then keeps its
-// partitions for ever.
+// A lingeringListener hides a client's disconnection from kfake until kfake writes to it.
+// Unlike Kafka, kfake starts no session timer for a member that dies while joining, so that
+// member would keep its partitions forever.
 type lingeringListener struct{ net.Listener }
 
 func (l lingeringListener) Accept() (net.Conn, error) {
@@ -82,12 +82,12 @@ func (c *lingeringConn) Close() error {
 	return c.Conn.Close()
 }
 
-// A topic is consumed by a group of its own name.
+// A topic is a Kafka topic with a consumer group of the same name.
 type topic struct {
 	*kafka
 	t        *testing.T
 	name     string
-	settings string // further ones of oncegate's, each behind a comma
+	settings string // extra YAML settings, each preceded by a comma
 }
 
 func (k *kafka) newQueue(t *testing.T, _ int) brokerQueue { return k.newTopic(t, 6) }
@@ -150,7 +150,7 @@ func (q *topic) deadLetters() (dead []message) {
 }
 
 func (q *topic) consumePlainly(ctx context.Context, workers int, handle func([]byte)) {
-	client := q.client(kgo.ConsumerGroup(q.name), kgo.ConsumeTopics(q.name)) // which commits a poll after the next
+	client := q.client(kgo.ConsumerGroup(q.name), kgo.ConsumeTopics(q.name)) // autocommits each poll after the next one
 	defer client.Close()
 	for ctx.Err() == nil {
 		var handlers errgroup.Group

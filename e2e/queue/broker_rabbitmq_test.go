@@ -13,7 +13,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-var quorum = flag.Bool("quorum", false, "let RabbitMQ's queues be quorum queues")
+var quorum = flag.Bool("quorum", false, "use quorum queues in RabbitMQ")
 
 type rabbitMQ struct {
 	*testenv.RabbitMQServer
@@ -36,10 +36,11 @@ type amqpQueue struct {
 	rabbitMQ
 	t        *testing.T
 	name     string
-	settings string // further ones of oncegate's, each behind a comma
+	settings string // extra YAML settings, each preceded by a comma
 }
 
-// newQueue gives the queue a dead-letter exchange, which leads where oncegate publishes.
+// newQueue declares a queue whose dead-letter exchange routes to the same ".dlq" queue that
+// oncegate publishes to.
 func (r rabbitMQ) newQueue(t *testing.T, _ int) brokerQueue {
 	q := &amqpQueue{rabbitMQ: r, t: t, name: queueName()}
 	arguments := amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": q.name + ".dlq"}

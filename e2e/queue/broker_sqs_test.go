@@ -22,12 +22,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
-// sqsStandIn speaks SQS's JSON protocol, and promises what SQS does and no more: a message
-// comes again when its visibility timeout is over, each receive counts towards the redrive
-// policy, only the latest receipt handle deletes, and a FIFO group waits for what is in flight.
-type sqsStandIn struct {
+// fakeSQS implements SQS's JSON protocol with only the guarantees that SQS documents:
+//   - a message reappears after its visibility timeout;
+//   - each receive counts toward the redrive policy;
+//   - only the latest receipt handle deletes a message;
+//   - a FIFO group is blocked while one of its messages is in flight.
+type fakeSQS struct {
 	*httptest.Server
-	mu     sync.Mutex // guards queues and all in them
+	mu     sync.Mutex // guards queues and their contents
 	queues map[string]*sqsQueue
 }
 
@@ -36,9 +38,9 @@ const accessKey = "AKIDEXAMPLE"
 var awsEnv = []string{"AWS_ACCESS_KEY_ID=" + accessKey, "AWS_SECRET_ACCESS_KEY=secret", "AWS_REGION=eu-west-1", "AWS_EC2_METADATA_DISABLED=true"}
 
 type sqsQueue struct {
-	*sqsStandIn
+	*fakeSQS
 	name        string
-	settings    string    // further ones of oncegate's, each behind a comma
+	settings    string    // extra YAML settings, each preceded by a comma
 	maxReceives int       // 0: no redrive policy
 	messages    list.List // of *sqsMessage
 	byHandle    map[string]*list.Element
@@ -64,50 +66,50 @@ type sqsCall struct {
 
 type object = map[string]any
 
-func newSQS(t *testing.T) *sqsStandIn {
-	s := &sqsStandIn{queues: map[string]*sqsQueue{}}
+func newSQS(t *testing.T) *fakeSQS {
+	s := &fakeSQS{queues: map[string]*sqsQueue{}}
 	s.Server = httptest.NewServer(s)
 	t.Cleanup(s.Close)
 	return s
 }
 
-func (s *sqsStandIn) restart(*testing.T) { s.CloseClientConnections() }
+func (s *fakeSQS) restart(*testing.T) { s.CloseClientConnections() }
 
-func (s *sqsStandIn) newQueue(_ *testing.T, tries int) brokerQueue {
+func (s *fakeSQS) newQueue(_ *testing.T, tries int) brokerQueue {
 	return s.create(queueName(), tries)
 }
 
-func (s *sqsStandIn) create(name string, maxReceives int) *sqsQueue {
+func (s *fakeSQS) create(name string, maxReceives int) *sqsQueue {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.queues[name] = &sqsQueue{sqsStandIn: s, name: name, maxReceives: maxReceives, byHandle: map[string]*list.Element{}}
+	s.queues[name] = &sqsQueue{fakeSQS: s, name: name, maxReceives: maxReceives, byHandle: map[string]*list.Element{}}
 	return s.queues[name]
 }
 
-func (s *sqsStandIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *fakeSQS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var call sqsCall
 	err := json.NewDecoder(r.Body).Decode(&call)
 	w.Header().Set("Content-Type", "application/x-amz-json-1.0")
 	s.mu.Lock()
-	q, answer := s.queues[path.Base(call.QueueURL)], object{"__type": "InvalidParameterValue"}
+	q, resp := s.queues[path.Base(call.QueueURL)], object{"__type": "InvalidParameterValue"}
 	switch action := strings.TrimPrefix(r.Header.Get("X-Amz-Target"), "AmazonSQS."); {
 	case err != nil, call.MaxNumberOfMessages > 10, call.WaitTimeSeconds > 20, len(call.Entries) > 10:
 	case !strings.Contains(r.Header.Get("Authorization"), "Credential="+accessKey):
-		answer["__type"] = "InvalidClientTokenId"
+		resp["__type"] = "InvalidClientTokenId"
 	case q == nil:
-		answer["__type"] = "com.amazonaws.sqs#QueueDoesNotExist"
+		resp["__type"] = "com.amazonaws.sqs#QueueDoesNotExist"
 	case action == "GetQueueAttributes":
-		answer = object{"Attributes": q.attributes()}
+		resp = object{"Attributes": q.attributes()}
 	case action == "ReceiveMessage":
-		answer = object{"Messages": q.poll(r.Context(), &call)}
+		resp = object{"Messages": q.poll(r.Context(), &call)}
 	case len(call.Entries) > 0 && (action == "DeleteMessageBatch" || action == "ChangeMessageVisibilityBatch"):
-		answer = q.change(&call, action == "DeleteMessageBatch")
+		resp = q.change(&call, action == "DeleteMessageBatch")
 	}
 	s.mu.Unlock()
-	if answer["__type"] != nil {
+	if resp["__type"] != nil {
 		w.WriteHeader(http.StatusBadRequest)
 	}
-	json.NewEncoder(w).Encode(answer)
+	json.NewEncoder(w).Encode(resp)
 }
 
 func (q *sqsQueue) attributes() object {

@@ -6,30 +6,32 @@ import (
 	"testing"
 )
 
-// A broker is a server of one kind.
+// A broker is a running message broker.
 type broker interface {
-	// newQueue makes an empty queue. Where the broker counts tries itself, it allows so many.
+	// newQueue creates an empty queue. tries is the delivery limit for brokers that enforce
+	// one themselves.
 	newQueue(t *testing.T, tries int) brokerQueue
-	// restart cuts all connections, and comes back with its data.
+	// restart drops all connections but keeps the data.
 	restart(t *testing.T)
 }
 
-// A brokerQueue is a queue as others than oncegate see it.
+// A brokerQueue gives the test direct access to a queue.
 type brokerQueue interface {
-	// source is its line in oncegate's configuration.
+	// source returns the queue's YAML for oncegate's configuration.
 	source() string
 	// publish returns when the broker durably has the messages.
 	publish(messages ...message)
-	// unfinished counts what is not acknowledged. It is exact while nobody consumes.
+	// unfinished counts unacknowledged messages. It is exact only when no consumer is
+	// running.
 	unfinished() int
-	// deadLetters returns them, each with its reason as its key.
+	// deadLetters returns the dead letters, with the failure reason in the key field.
 	deadLetters() []message
-	// tapAcks returns a source whose acknowledgements are lost whenever drop says so.
+	// tapAcks is like source, but an acknowledgement is lost when drop returns true.
 	tapAcks(t *testing.T, drop func() bool) string
-	// expire spares the wait for what a dead consumer holds.
+	// expire makes a dead consumer's messages available again immediately.
 	expire()
-	// consumePlainly is the loop that one would write without oncegate: so many handlers at a
-	// time, and acknowledgements as the client makes them cheapest.
+	// consumePlainly consumes without oncegate, as a baseline for benchmarks. It uses the
+	// client's cheapest way of acknowledging.
 	consumePlainly(ctx context.Context, workers int, handle func(body []byte))
 }
 

@@ -9,24 +9,24 @@ import (
 	"testing"
 )
 
-// TestConsume holds every source to the same promises.
+// TestConsume runs the same tests on every broker.
 func TestConsume(t *testing.T) {
 	t.Parallel()
 	for name, start := range brokers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := start(t)
-			t.Run("faults", func(t *testing.T) { testFaults(t, b) }) // alone, since it restarts the broker
-			tests := map[string]func(*consumeRig, brokerQueue){
+			t.Run("faults", func(t *testing.T) { testFaults(t, b) }) // not parallel, because it restarts the broker
+			tests := map[string]func(*consumeFixture, brokerQueue){
 				"dead letters": testDeadLetters, "drain": testDrain, "parking": testParking, "killed after parking": testKilledAfterParking,
 			}
-			if name != "sqs" { // which makes its dead letters itself
+			if name != "sqs" { // SQS moves dead letters itself
 				tests["killed after a dead letter"] = testKilledAfterDeadLetter
 			}
 			for name, test := range tests {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
-					test(newConsumeRig(t), b.newQueue(t, 2))
+					test(newConsumeFixture(t), b.newQueue(t, 2))
 				})
 			}
 			if rabbit, ok := b.(rabbitMQ); ok {
@@ -37,7 +37,7 @@ func TestConsume(t *testing.T) {
 	}
 }
 
-func testDeadLetters(r *consumeRig, q brokerQueue) {
+func testDeadLetters(r *consumeFixture, q brokerQueue) {
 	var tries atomic.Int32
 	r.around = func(id string, effect func()) int {
 		if id == "poison" {
@@ -49,19 +49,19 @@ func testDeadLetters(r *consumeRig, q brokerQueue) {
 	}
 	q.publish(event("poison"), message{body: "{}"}, event("good"), event("good"))
 	r.add("enrol", q, byID, "tries: 2").consume()
-	r.awaitEnded("dead", 2)
-	r.awaitEnded("duplicate", 1)
+	r.awaitOutcome("dead", 2)
+	r.awaitOutcome("duplicate", 1)
 	r.awaitEmpty(q)
 	r.wantEffects("good")
 	dead := q.deadLetters()
 	_, withoutReason := q.(*sqsQueue)
-	for body, reason := range map[string]string{event("poison").body: "the app answered 422", "{}": "unkeyed"} {
+	for body, reason := range map[string]string{event("poison").body: "the app responded with 422", "{}": "unkeyed"} {
 		if !slices.ContainsFunc(dead, func(m message) bool { return m.body == body && (withoutReason || strings.HasPrefix(m.key, reason)) }) {
 			r.t.Errorf("the dead letters are %q, without %s for %q", dead, body, reason)
 		}
 	}
 	if tries.Load() != 2 {
-		r.t.Errorf("it was tried %d times", tries.Load())
+		r.t.Errorf("the failing message was tried %d times, want 2", tries.Load())
 	}
 }
 
@@ -70,11 +70,11 @@ func testReject(t *testing.T, b rabbitMQ) {
 	q.settings = ", reject: true"
 	q.declare(q.name+".dlq", nil)
 	q.publish(message{body: "{}"})
-	newConsumeRig(t).add("enrol", q, byID).consume()
-	eventually(t, "the exchange has routed it", func() bool { return slices.Equal(q.deadLetters(), []message{{"rejected", "{}"}}) })
+	newConsumeFixture(t).add("enrol", q, byID).consume()
+	eventually(t, "the message is in the dead-letter queue", func() bool { return slices.Equal(q.deadLetters(), []message{{"rejected", "{}"}}) })
 }
 
-func testDrain(r *consumeRig, q brokerQueue) {
+func testDrain(r *consumeFixture, q brokerQueue) {
 	awaitPause, resume := r.pauseAt("slow")
 	q.publish(event("slow"))
 	r.store += "\ndrain_timeout: 2m"
@@ -83,30 +83,31 @@ func testDrain(r *consumeRig, q brokerQueue) {
 	g.Signal(r.t, syscall.SIGTERM)
 	awaitOutput(r.t, g.Process, "stopping")
 	resume()
-	r.ends(g.Process, 0)
-	eventually(r.t, "it is acknowledged", func() bool { return q.unfinished() == 0 })
+	r.wantExit(g.Process, 0)
+	eventually(r.t, "the message is acknowledged", func() bool { return q.unfinished() == 0 })
 	r.wantEffects("slow")
 }
 
-// testParking has a handler crash under hold. The queue goes on, and an operator has the event run.
-func testParking(r *consumeRig, q brokerQueue) {
+// testParking checks that a held message moves to the inbox, does not block the queue, and
+// runs when an operator retries it.
+func testParking(r *consumeFixture, q brokerQueue) {
 	r.crashOnceAt("held")
 	q.publish(event("held"), event("other"))
 	r.add("enrol", q, byID, "on_unknown: hold").consume()
-	r.awaitEnded("parked", 1)
-	r.awaitEnded("done", 1)
+	r.awaitOutcome("parked", 1)
+	r.awaitOutcome("done", 1)
 	q.publish(event("held"))
-	r.awaitEnded("duplicate", 1)
+	r.awaitOutcome("duplicate", 1)
 	r.awaitEmpty(q)
 	r.wantEffects("other")
-	eventually(r.t, "it has run", func() bool { r.decideHeld(); return len(r.effects()) > 1 })
+	eventually(r.t, "the held event has run", func() bool { r.decideHeld(); return len(r.effects()) > 1 })
 	r.wantEffects("other", "held")
 	if got := r.request("held"); got.Get("Oncegate-Attempt") != "2" || got.Get("Oncegate-Queue") != "enrol" || got.body != event("held").body {
-		r.t.Errorf("from the inbox came %v", got)
+		r.t.Errorf("unexpected request from the inbox: %v", got)
 	}
 }
 
-func (r *consumeRig) crashOnceAt(event string) {
+func (r *consumeFixture) crashOnceAt(event string) {
 	var crashed atomic.Bool
 	r.around = func(id string, effect func()) int {
 		if id == event && !crashed.Swap(true) {
@@ -117,7 +118,7 @@ func (r *consumeRig) crashOnceAt(event string) {
 	}
 }
 
-func TestLaterMessagesParkBehindAfterARestart(t *testing.T) {
+func TestHeldMessageKeepsOrderAcrossRestart(t *testing.T) {
 	t.Parallel()
 	for name, create := range map[string]func(*testing.T) brokerQueue{
 		"kafka":    func(t *testing.T) brokerQueue { return newKafka(t).newTopic(t, 1) },
@@ -125,11 +126,11 @@ func TestLaterMessagesParkBehindAfterARestart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, q := newConsumeRig(t), create(t)
+			r, q := newConsumeFixture(t), create(t)
 			r.crashOnceAt("a-1")
 			q.publish(event("a-1"), event("a-2"))
 			g := r.add("enrol", q, byID, "on_unknown: hold").consume()
-			r.awaitEnded("parked", 2)
+			r.awaitOutcome("parked", 2)
 			g.Stop(t)
 			g.Start(t)
 			q.publish(event("a-3"), event("b-1"))

@@ -6,22 +6,23 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// witnessed asks the ledger about an enrolment in doubt.
+// witnessed returns scope settings with a witness that checks the ledger for an enrolment.
 func witnessed(appLimit string) string {
 	return `
 scopes:
   jobs: {app_limit: ` + appLimit + `, wait: 0s}
   jobs/App\Jobs\Enrol:
-    value: name
-    for: 1h
+    unique_by: name
+    unique_for: 1h
     on_unknown: witness
     witness: [{with: {name: {json: /data/value}}, sql: "SELECT 1 FROM ledger WHERE line = :name"}]
     witness_db: {url: "${DATABASE_URL}"}`
 }
 
-// One job is killed at each step in turn. Once it has taken effect, one try is enough.
-func TestKilledBetweenEachTwoSteps(t *testing.T) {
-	onEachDriver(t, witnessed("1s"), func(r *laravelRig) {
+// The worker is killed at each step of a job chain in turn. Once a job has taken effect,
+// finishing it must not use up more tries.
+func TestWorkerKilledAtEachStep(t *testing.T) {
+	onEachDriver(t, witnessed("1s"), func(r *laravelFixture) {
 		r.run(batchedChain)
 		for _, step := range []string{"taken", "a begun", "a written"} {
 			r.killAt(step, noTimeout, "--tries=3")
@@ -29,7 +30,7 @@ func TestKilledBetweenEachTwoSteps(t *testing.T) {
 		for _, step := range []string{"a settled", "a pushed", "b settled", "b pushed"} {
 			r.killAt(step, noTimeout, "--tries=1")
 		}
-		r.ends(r.worker(noTimeout, "--tries=1"), 0)
+		r.wantExit(r.worker(noTimeout, "--tries=1"), 0)
 		r.want(ledger, "a b")
 		r.want(batchCounts, "0 pending, 0 failed")
 		r.want("SELECT count(*) FROM failed_jobs", "0")
@@ -38,27 +39,27 @@ func TestKilledBetweenEachTwoSteps(t *testing.T) {
 
 func TestHeldJobWaitsForAnOperator(t *testing.T) {
 	t.Parallel()
-	for step, verb := range map[string]string{"a begun": "reopen", "a written": "done"} {
+	for step, verb := range map[string]string{"a begun": "retry", "a written": "mark-done"} {
 		t.Run(step, func(t *testing.T) {
-			r := servedLaravelRig(t, "redis", held)
+			r := servedLaravelFixture(t, "redis", held)
 			r.run(`Bus::chain([new Job('a'), new Job('b')])->dispatch();`)
 			r.killAt(step, noTimeout)
-			r.ends(r.worker(noTimeout, "--tries=0"), 0)
-			r.want(`SELECT exception LIKE '%Held: %oncegate claims show%' FROM failed_jobs`, "true")
+			r.wantExit(r.worker(noTimeout, "--tries=0"), 0)
+			r.want(`SELECT exception LIKE '%Held: %oncegate events show%' FROM failed_jobs`, "true")
 			uuid := r.query("SELECT uuid FROM failed_jobs")
-			r.ends(r.operate("claims", "ls", "--held"), 0, uuid)
-			r.ends(r.operate("claims", verb, "jobs:"+uuid, "--reason", "looked", "--yes"), 0)
+			r.wantExit(r.operate("events", "list", "--needs-attention"), 0, uuid)
+			r.wantExit(r.operate("events", verb, "jobs:"+uuid, "--reason", "checked", "--yes"), 0)
 			r.retryFailed()
-			r.ends(r.worker(noTimeout), 0)
+			r.wantExit(r.worker(noTimeout), 0)
 			r.want(ledger, "a a:failed b")
 		})
 	}
 }
 
 func TestUnknownExceptionIsNotTriedAgain(t *testing.T) {
-	r := servedLaravelRig(t, "database", "scopes: {jobs: {app_limit: 5m, on_unknown: hold, unknown_exceptions: LogicException}}")
+	r := servedLaravelFixture(t, "database", "scopes: {jobs: {app_limit: 5m, on_unknown: hold, unknown_exceptions: LogicException}}")
 	r.run(`dispatch(new Throws('a'));`)
-	r.ends(r.worker("--tries=3"), 0)
+	r.wantExit(r.worker("--tries=3"), 0)
 	r.want(ledger, "a a:failed")
 }
 
@@ -68,24 +69,24 @@ func TestUnknownExceptionCountsThoughMiddlewareCatchesIt(t *testing.T) {
 		"TypeError":      "a a a a:failed b b b b:failed",
 	} {
 		t.Run(class, func(t *testing.T) {
-			r := servedLaravelRig(t, "database", "scopes: {jobs: {app_limit: 5m, on_unknown: hold, unknown_exceptions: "+class+"}}")
+			r := servedLaravelFixture(t, "database", "scopes: {jobs: {app_limit: 5m, on_unknown: hold, unknown_exceptions: "+class+"}}")
 			r.run(`dispatch(new Throttled('a')); dispatch(new Wraps('b'));`)
-			r.ends(r.worker("--tries=3"), 0)
+			r.wantExit(r.worker("--tries=3"), 0)
 			r.want(ledger, want)
 		})
 	}
 }
 
 func TestChangedChainOutlivesItsWorker(t *testing.T) {
-	r := servedLaravelRig(t, "database", jobs)
+	r := servedLaravelFixture(t, "database", jobs)
 	r.run(`Bus::chain([new Prepends('a'), new Job('b'), new Job('c')])->dispatch();`)
 	r.killAt("a settled")
-	r.ends(r.worker(), 0)
+	r.wantExit(r.worker(), 0)
 	r.want(ledger, "a b c prepended")
 }
 
 func TestKilledWhileCountingTheBatch(t *testing.T) {
-	r := servedLaravelRig(t, "database", jobs)
+	r := servedLaravelFixture(t, "database", jobs)
 	r.run(`Bus::batch([new Job('a')])->then(static function () { \App\Ledger::step('counted'); })->dispatch();`)
 	r.killAt("counted")
 	awaitOutput(t, r.worker(), "/batch is held")
@@ -93,8 +94,8 @@ func TestKilledWhileCountingTheBatch(t *testing.T) {
 	r.want(batchCounts, "0 pending, 0 failed")
 }
 
-func TestNoJobIsTakenWhileOncegateIsAway(t *testing.T) {
-	onEachDriver(t, jobs, func(r *laravelRig) {
+func TestWorkerPausesWhileOncegateIsDown(t *testing.T) {
+	onEachDriver(t, jobs, func(r *laravelFixture) {
 		r.gate.Kill(r.t)
 		r.run(`dispatch(new Job('a')); dispatch(new Job('b'));`)
 		daemon, once := r.worker(), r.worker("--once")
@@ -103,54 +104,55 @@ func TestNoJobIsTakenWhileOncegateIsAway(t *testing.T) {
 		r.want(ledger, "")
 		once.Pause(r.t) // two workers would take each other's jobs on a slow machine
 		r.gate.Start(r.t)
-		r.ends(daemon, 0)
+		r.wantExit(daemon, 0)
 		once.Resume(r.t)
-		r.ends(once, 0, "taking jobs again")
+		r.wantExit(once, 0, "taking jobs again")
 		r.want(ledger, "a b")
 	})
 }
 
-func TestOncegateGoneBeforeTheBegin(t *testing.T) {
-	onEachDriver(t, jobs, func(r *laravelRig) {
+func TestOncegateDownBeforeClaim(t *testing.T) {
+	onEachDriver(t, jobs, func(r *laravelFixture) {
 		r.run(`dispatch(new Job('a'));`)
 		worker, resume := r.pauseAt("taken", "--timeout=10")
 		r.gate.Kill(r.t)
 		resume()
-		r.ends(worker, 1, "the job is queued anew")
+		r.wantExit(worker, 1, "the job was requeued")
 		r.want(ledger, "")
 		r.gate.Start(r.t)
-		r.ends(r.worker("--tries=1"), 0)
+		r.wantExit(r.worker("--tries=1"), 0)
 		r.want(ledger, "a")
 	})
 }
 
-// No claim says that the try was none: a worker without oncegate may have had it.
-func TestKilledBeforeTheBeginSpendsTheTry(t *testing.T) {
-	r := servedLaravelRig(t, "database", jobs)
+// A try counts even if the worker died before claiming the job. Without a claim, oncegate
+// cannot tell whether an unprotected worker ran it.
+func TestKillBeforeClaimCountsAsTry(t *testing.T) {
+	r := servedLaravelFixture(t, "database", jobs)
 	r.run(`dispatch(new Job('a'));`)
 	r.killAt("taken", "--tries=1")
-	r.ends(r.worker("--tries=1"), 0)
+	r.wantExit(r.worker("--tries=1"), 0)
 	r.want(ledger, "a:failed")
 	r.retryFailed()
-	r.ends(r.worker("--tries=1"), 0)
+	r.wantExit(r.worker("--tries=1"), 0)
 	r.want(ledger, "a a:failed")
 }
 
-func TestOncegateGoneBeforeTheSettle(t *testing.T) {
-	r := servedLaravelRig(t, "database", jobs)
+func TestOncegateDownBeforeSettle(t *testing.T) {
+	r := servedLaravelFixture(t, "database", jobs)
 	r.run(`dispatch(new Job('a'));` + twice)
 	worker, resume := r.pauseAt("a written", "--timeout=10")
 	r.gate.Kill(t)
 	resume()
-	awaitOutput(t, worker, "not settled yet")
+	awaitOutput(t, worker, "could not save a job's outcome")
 	r.gate.Start(t)
-	r.ends(worker, 0, "is done, and is left out")
+	r.wantExit(worker, 0, "is already done; skipping the job")
 	r.want(ledger, "a")
 }
 
-func TestStoreAwayForLongerThanLeaseAndAppLimit(t *testing.T) {
+func TestStoreDownLongerThanLeaseAndAppLimit(t *testing.T) {
 	store := testenv.Redis(t)
-	r := servedLaravelRig(t, "database", "scopes: {jobs: {app_limit: 1s}}\nnamespace: shop\nstore: "+store.URL)
+	r := servedLaravelFixture(t, "database", "scopes: {jobs: {app_limit: 1s}}\nnamespace: shop\nstore: "+store.URL)
 	r.run(`dispatch(new Job('a')); dispatch(new Job('b'));` + twice)
 	worker, resume := r.pauseAt("a written", noTimeout)
 	store.Kill(t)
@@ -159,6 +161,6 @@ func TestStoreAwayForLongerThanLeaseAndAppLimit(t *testing.T) {
 	r.gate.Kill(t)
 	store.Start(t)
 	r.gate.Start(t)
-	r.ends(worker, 0)
+	r.wantExit(worker, 0)
 	r.want(ledger, "a b")
 }

@@ -1,6 +1,7 @@
-// Package queue tests the second leg from outside: Laravel's own worker behind oncegate's
-// artisan, the PHP client, `oncegate once` and `consume`, against the built command.
+// Package queue contains end-to-end tests for Laravel queue workers, the PHP client,
+// `oncegate once` and `oncegate consume`.
 //
-// The app is the shop with testdata/overlay put over it, and knows nothing of oncegate. Its
-// jobs write their effects to a ledger in PostgreSQL, which alone is believed.
+// The Laravel app is e2e/app plus the files in testdata/overlay, and contains no oncegate
+// code. Its jobs record their effects in a PostgreSQL table, the ledger, which the tests
+// check.
 package queue

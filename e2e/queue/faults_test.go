@@ -17,28 +17,29 @@ import (
 	"oncegate/internal/testenv"
 )
 
-var rounds = flag.Int("rounds", 6, "how often a replica of TestConsume's faults is killed or stopped at random")
+var rounds = flag.Int("rounds", 6, "number of random consumer kills and stops in TestConsume's fault test")
 
-// steps are where a consumer is killed. After the settle is before the acknowledgement.
+// steps are the points at which a consumer is killed. after_settle comes before the
+// acknowledgement.
 var steps = []string{"before_begin", "after_begin", "before_effect", "after_effect", "before_settle", "after_settle"}
 
-// A faultRig has a queue under hold and one under a witness.
-type faultRig struct {
-	*consumeRig
+// A faultFixture has one queue with on_unknown: hold and one with a witness.
+type faultFixture struct {
+	*consumeFixture
 	byPolicy  map[string]brokerQueue
 	published []string
 	trap      atomic.Pointer[trap]
 }
 
-// A trap kills a process when an event comes to a step.
+// A trap kills a process when an event reaches a step.
 type trap struct {
 	event, step string
 	pid         int
 }
 
-// testFaults wants one effect of each event, never two and never none.
+// testFaults checks that each event takes effect exactly once despite crashes and restarts.
 func testFaults(t *testing.T, b broker) {
-	r := &faultRig{consumeRig: newConsumeRig(t), byPolicy: map[string]brokerQueue{}}
+	r := &faultFixture{consumeFixture: newConsumeFixture(t), byPolicy: map[string]brokerQueue{}}
 	r.store = "namespace: shop\nlease: 2s\napp_limit: 5s\ndrain_timeout: 5s\nstore: redis://" + tap(t, testenv.Redis(t).Addr, r.dropsWrite)
 	r.around = r.handle
 	for policy, settings := range map[string]string{"hold": "on_unknown: hold", "witness": r.witness()} {
@@ -58,7 +59,7 @@ func testFaults(t *testing.T, b broker) {
 	eventually(t, "every event is done", func() bool {
 		r.decideHeld()
 		time.Sleep(time.Second)
-		done := r.operate("claims", "ls", "--json", "--state", "done", "--limit", "10000")
+		done := r.operate("events", "list", "--json", "--status", "done", "--limit", "10000")
 		return done.Wait(t, limit) == 0 && bytes.Count(done.Output().Bytes(), []byte(`"digest"`)) >= len(r.published)
 	})
 	for _, q := range r.byPolicy {
@@ -68,46 +69,52 @@ func testFaults(t *testing.T, b broker) {
 	t.Logf("%d events", len(r.published))
 }
 
-// killAt publishes an event once: nothing but its own redelivery can save it.
-func (r *faultRig) killAt(policy, step string) {
-	pid := r.gate.Pid() // later it may be 0, which to kill(2) is the test's own group
+// killAt kills the consumer when an event reaches step. The event is published only once, so
+// recovery depends on the broker's redelivery.
+func (r *faultFixture) killAt(policy, step string) {
+	// Save the ID now. Pid returns 0 after exit, which would make kill(2) signal our own
+	// group.
+	pid := r.gate.Pid()
 	for try := 0; r.gate.Pid() != 0; try++ {
 		id := fmt.Sprintf("%s_%s_%d_", policy, step, try)
 		r.trap.Store(&trap{id, step, pid})
 		r.byPolicy[policy].publish(event(id))
 		r.published = append(r.published, id)
-		// On a busy machine a lease may lapse, and the event never come to the step.
+		// On a busy machine the lease may expire before the step is reached, so try another
+		// event.
 		began := time.Now()
-		eventually(r.t, "it is killed "+step, func() bool { return r.gate.Pid() == 0 || time.Since(began) > 20*time.Second && try < 5 })
+		eventually(r.t, "the consumer is killed "+step, func() bool { return r.gate.Pid() == 0 || time.Since(began) > 20*time.Second && try < 5 })
 	}
 	r.trap.Store(nil)
 	r.gate.Kill(r.t)
 	r.gate.Start(r.t)
 }
 
-// springs reports whether the consumer is killed here.
-func (r *faultRig) springs(event, step string) bool {
+// killIfTrapped kills the consumer if the trap matches, and reports whether it did.
+func (r *faultFixture) killIfTrapped(event, step string) bool {
 	set := r.trap.Load()
 	return set != nil && set.event == event && set.step == step && r.trap.CompareAndSwap(set, nil) && syscall.Kill(set.pid, syscall.SIGKILL) == nil
 }
 
-func (r *faultRig) handle(id string, effect func()) int {
-	if r.springs(id, "before_effect") {
+func (r *faultFixture) handle(id string, effect func()) int {
+	if r.killIfTrapped(id, "before_effect") {
 		panic(http.ErrAbortHandler)
 	}
 	time.Sleep(rand.N(40 * time.Millisecond))
-	// Not under hold, where it may be parked: the inbox would try again minutes later.
+	// Do not fail events in the hold queue. They may be in the inbox, which would take
+	// minutes to retry.
 	if strings.HasPrefix(id, "witness") && strings.Contains(id, "-") && rand.N(10) == 0 {
 		return http.StatusTooManyRequests
 	}
 	effect()
-	r.springs(id, "after_effect")
+	r.killIfTrapped(id, "after_effect")
 	return http.StatusOK
 }
 
-// dropsWrite sees what goes to the store. An event's first write is its begin, and the first
-// after its effect its settle: the consumer dies, and the write arrives or doesn't.
-func (r *faultRig) dropsWrite(sent []byte) bool {
+// dropsWrite inspects traffic to the store to kill the consumer around a write. An event's
+// first write begins its claim, and the first after its effect settles it. For a "before"
+// step, it returns true to drop the write.
+func (r *faultFixture) dropsWrite(sent []byte) bool {
 	set := r.trap.Load()
 	if set == nil || !bytes.Contains(sent, []byte(set.event)) {
 		return false
@@ -116,13 +123,13 @@ func (r *faultRig) dropsWrite(sent []byte) bool {
 	if slices.Contains(r.effects(), set.event) {
 		write = "settle"
 	}
-	r.springs(set.event, "after_"+write)
-	return r.springs(set.event, "before_"+write)
+	r.killIfTrapped(set.event, "after_"+write)
+	return r.killIfTrapped(set.event, "before_"+write)
 }
 
-// storm has replicas come and go while events flow, every other one published twice, and
-// restarts the broker in the middle. The last replica alone is left running.
-func (r *faultRig) storm(b broker, replicas ...*harness.Gate) {
+// storm publishes events, half of them twice, while it kills and restarts replicas and the
+// broker. It leaves only the last replica running.
+func (r *faultFixture) storm(b broker, replicas ...*harness.Gate) {
 	for round := range *rounds {
 		for policy, q := range r.byPolicy {
 			var messages []message
@@ -148,5 +155,6 @@ func (r *faultRig) storm(b broker, replicas ...*harness.Gate) {
 	for _, replica := range replicas {
 		replica.Stop(r.t)
 	}
-	r.gate.Start(r.t) // anew, or it would take a minute to learn what the others have parked
+	// A restart makes it find the other replicas' inbox events now instead of in a minute.
+	r.gate.Start(r.t)
 }

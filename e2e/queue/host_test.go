@@ -22,18 +22,18 @@ func TestMain(m *testing.M) { os.Exit(binary.Run(m, servers.Run)) }
 // limit bounds each wait.
 const limit = 3 * time.Minute
 
-func eventually(t *testing.T, what string, holds func() bool) {
+func eventually(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(limit); !holds(); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(limit); !cond(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain until %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
 func awaitOutput(t *testing.T, p *testenv.Process, text string) {
 	t.Helper()
-	eventually(t, "it prints "+text, func() bool { return strings.Contains(string(p.Output().Bytes()), text) })
+	eventually(t, "the output contains "+text, func() bool { return strings.Contains(string(p.Output().Bytes()), text) })
 }
 
 func check(t *testing.T, err error) {
@@ -43,7 +43,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// A host has an oncegate, and runs programs that ask it.
+// A host runs oncegate and the programs that use its claims API.
 type host struct {
 	t    *testing.T
 	dir  string
@@ -56,8 +56,8 @@ func newHost(t *testing.T) *host {
 	return &host{t: t, dir: dir, env: []string{"PATH=" + os.Getenv("PATH"), "ONCEGATE_CLAIMS=unix:" + dir + "/claims.sock"}}
 }
 
-// serve starts an oncegate without routes. Unless top names one its lease is short, since a job
-// whose claim is busy comes again after it.
+// serve starts oncegate without routes. The lease is short unless top sets it, because a job
+// that finds its claim busy is delayed by one lease.
 func (h *host) serve(top string) *host {
 	if !strings.Contains(top, "lease:") {
 		top += "\nlease: 10s\nstore_timeout: 10s"
@@ -74,16 +74,17 @@ func (h *host) start(program string, args ...string) *testenv.Process {
 	return p
 }
 
-// ends waits for a program's end, and wants its status and some of its output.
-func (h *host) ends(p *testenv.Process, status int, texts ...string) {
+// wantExit waits for a program to exit, and checks its status and that its output contains
+// the texts.
+func (h *host) wantExit(p *testenv.Process, status int, texts ...string) {
 	h.t.Helper()
 	got, output := p.Wait(h.t, limit), string(p.Output().Bytes())
 	if got != status || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(output, text) }) {
-		h.t.Fatalf("it ended with %d; want %d and %q", got, status, texts)
+		h.t.Fatalf("exit status %d; want status %d and output containing %q", got, status, texts)
 	}
 }
 
-// operate runs one of the operators' commands, by the API.
+// operate starts an oncegate command that uses the gate's admin API.
 func (h *host) operate(args ...string) *testenv.Process {
 	return h.start(binary.Path(h.t), append(args, "--admin", h.gate.Admin, "--token-file", filepath.Join(h.gate.StateDir, "admin.token"))...)
 }

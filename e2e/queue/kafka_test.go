@@ -15,40 +15,40 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-func kafkaRig(t *testing.T) (*consumeRig, *topic) {
+func kafkaFixture(t *testing.T) (*consumeFixture, *topic) {
 	t.Parallel()
-	return newConsumeRig(t), newKafka(t).newTopic(t, 1)
+	return newConsumeFixture(t), newKafka(t).newTopic(t, 1)
 }
 
 func TestKafkaCommitsUpToTheLowestUnfinished(t *testing.T) {
-	r, q := kafkaRig(t)
+	r, q := kafkaFixture(t)
 	awaitPause, resume := r.pauseAt("slow")
 	q.settings = ", instance_id: pod-0"
 	q.publish(event("first"), event("slow"), event("third"), event("fourth"))
 	r.add("enrol", q, "app_limit: 10m").consume()
 	awaitPause()
-	r.awaitEnded("done", 3)
-	eventually(t, "the first alone is committed", func() bool { return q.unfinished() == 3 })
-	eventually(t, "the lag is told", func() bool { return r.gate.Metric(t, "oncegate_queue_lag") >= 3 })
+	r.awaitOutcome("done", 3)
+	eventually(t, "only the first record is committed", func() bool { return q.unfinished() == 3 })
+	eventually(t, "the lag is reported", func() bool { return r.gate.Metric(t, "oncegate_queue_lag") >= 3 })
 	resume()
 	r.awaitEmpty(q)
 	if id := q.GroupInfo(q.name).Members[0].InstanceID; id == nil || *id != "pod-0" {
-		t.Error("it is no static member")
+		t.Error("the consumer is not a static group member")
 	}
 }
 
-func TestKafkaRebalanceWaitsForNoHandler(t *testing.T) {
-	r, q := kafkaRig(t)
+func TestKafkaRebalanceDoesNotWaitForHandlers(t *testing.T) {
+	r, q := kafkaFixture(t)
 	awaitPause, resume := r.pauseAt("a-1")
 	q.settings = ", session_timeout: 2s"
 	q.publish(event("a-1"), event("a-2"), event("b-1"))
 	r.store += fmt.Sprintf("\nlease: 5m\napp_limit: 10m\nnamespace: %s\nstore: %s", q.name, servers.Redis(t).URL)
 	old := r.add("enrol", q, "tries: 1").consume()
 	awaitPause()
-	r.awaitEnded("done", 1)
+	r.awaitOutcome("done", 1)
 	old.Pause(t)
 	r.consume()
-	eventually(t, "the new owner finds it running", func() bool { return r.gate.Metric(t, "oncegate_deliveries_total", "result=busy") > 0 })
+	eventually(t, "the partition's new owner finds the claim busy", func() bool { return r.gate.Metric(t, "oncegate_deliveries_total", "result=busy") > 0 })
 	old.Resume(t)
 	resume()
 	r.awaitEmpty(q)
@@ -57,8 +57,8 @@ func TestKafkaRebalanceWaitsForNoHandler(t *testing.T) {
 	}
 }
 
-func TestKafkaReadsWhatIsCommitted(t *testing.T) {
-	r, q := kafkaRig(t)
+func TestKafkaSkipsAbortedTransactions(t *testing.T) {
+	r, q := kafkaFixture(t)
 	producer := q.client(kgo.TransactionalID("shop"))
 	defer producer.Close()
 	for _, id := range []string{"aborted", "committed", "aborted-last"} {
@@ -74,7 +74,7 @@ func TestKafkaReadsWhatIsCommitted(t *testing.T) {
 const framed = "\x00\x00\x00\x01\x02\xff\xfe"
 
 func TestKafkaValues(t *testing.T) {
-	r, q := kafkaRig(t)
+	r, q := kafkaFixture(t)
 	q.settings = ", tombstones: deliver"
 	q.produce(&kgo.Record{Key: []byte("gone")}, &kgo.Record{Key: []byte("empty"), Value: []byte{}},
 		&kgo.Record{Key: []byte("avro"), Value: []byte(framed), Headers: []kgo.RecordHeader{{Key: "ce_type", Value: []byte("paid")}}})
@@ -88,17 +88,17 @@ func TestKafkaValues(t *testing.T) {
 	}
 }
 
-func TestKafkaParksAFramedValueUnderAJSONRule(t *testing.T) {
-	r, q := kafkaRig(t)
+func TestKafkaSchemaFramedValueFailsJSONKeyRule(t *testing.T) {
+	r, q := kafkaFixture(t)
 	q.publish(message{"avro", framed})
 	r.add("enrol", q, byID).consume()
 	r.awaitEmpty(q)
-	r.ends(r.operate("claims", "ls"), 0, "refused-", " dead")
+	r.wantExit(r.operate("events", "list"), 0, "rejected-", " dead")
 	r.wantEffects()
 }
 
 func TestKafkaRewind(t *testing.T) {
-	r, q := kafkaRig(t)
+	r, q := kafkaFixture(t)
 	r.store += fmt.Sprintf("\nnamespace: %s\nstore: %s", q.name, servers.Redis(t).URL)
 	record := kgo.Record{Value: []byte(event("a").body), Timestamp: time.Now()}
 	readAll := func(settings ...string) {
@@ -124,15 +124,15 @@ func TestKafkaRewind(t *testing.T) {
 }
 
 // checkBrokers runs check --brokers on one queue.
-func (r *consumeRig) checkBrokers(q brokerQueue, status int, texts ...string) {
+func (r *consumeFixture) checkBrokers(q brokerQueue, status int, texts ...string) {
 	r.t.Helper()
 	r.write("oncegate.yaml", "upstream: http://app\nstate_dir: .\nqueues:\n  enrol: {path: /enrol, "+byID+", "+q.source()+"}")
-	r.ends(r.start(binary.Path(r.t), "check", "--brokers"), status, texts...)
+	r.wantExit(r.start(binary.Path(r.t), "check", "--brokers"), status, texts...)
 }
 
 func TestKafkaKeepsRecordsLongerThanClaims(t *testing.T) {
-	r, q := kafkaRig(t)
-	r.checkBrokers(q, 0, "there is no topic "+q.name+".DLT")
+	r, q := kafkaFixture(t)
+	r.checkBrokers(q, 0, q.name+".DLT was not found")
 	for _, settings := range []map[string]string{{"retention.ms": "-1"}, {"retention.ms": "4000000000"}, {"cleanup.policy": "compact"}, {"segment.ms": "2500000000"}} {
 		q.name = queueName()
 		check(t, q.CreateTopic(q.name, 1, settings))
@@ -147,22 +147,22 @@ func TestKafkaWithoutTopicIDs(t *testing.T) {
 	t.Parallel()
 	const warning = "no topic ID"
 	for versions, warned := range map[*kversion.Versions]bool{kversion.V3_0_0(): true, kversion.V3_1_0(): false} {
-		r, q := newConsumeRig(t), newKafka(t, kfake.MaxVersions(versions)).newTopic(t, 1)
+		r, q := newConsumeFixture(t), newKafka(t, kfake.MaxVersions(versions)).newTopic(t, 1)
 		q.publish(event("a"))
 		r.add("enrol", q).consume()
 		r.awaitEffects(1)
 		place := r.request("a").Get("Oncegate-Message")
 		if strings.Contains(place, "/AAAAAAAAAAAAAAAAAAAAAA/") != warned || len(r.gate.Log(warning)) > 0 != warned {
-			t.Errorf("%s: the place is %s, and the warnings are %q", versions.VersionGuess(), place, r.gate.Log(warning))
+			t.Errorf("%s: Oncegate-Message is %s, and the warnings are %q", versions.VersionGuess(), place, r.gate.Log(warning))
 		}
 	}
 }
 
-func TestKafkaDeadLetterBehindAnUnfinishedRecordComesAgain(t *testing.T) {
-	r, q := kafkaRig(t)
-	var mended atomic.Bool
+func TestKafkaRedeliversDeadLetterBehindUnfinishedRecord(t *testing.T) {
+	r, q := kafkaFixture(t)
+	var fixed atomic.Bool
 	r.around = func(id string, effect func()) int {
-		if status := map[string]int{"waits": http.StatusServiceUnavailable, "a-1": http.StatusUnprocessableEntity}[id]; status != 0 && !mended.Load() {
+		if status := map[string]int{"waits": http.StatusServiceUnavailable, "a-1": http.StatusUnprocessableEntity}[id]; status != 0 && !fixed.Load() {
 			return status
 		}
 		effect()
@@ -170,16 +170,16 @@ func TestKafkaDeadLetterBehindAnUnfinishedRecordComesAgain(t *testing.T) {
 	}
 	q.publish(event("waits"), event("a-1"), event("a-2"))
 	g := r.add("enrol", q, "tries: 1").consume()
-	r.awaitEnded("done", 1)
+	r.awaitOutcome("done", 1)
 	g.Stop(t)
-	mended.Store(true)
+	fixed.Store(true)
 	g.Start(t)
 	r.awaitEmpty(q)
 	r.wantEffects("a-2", "a-1", "waits")
 }
 
-func TestKafkaDeadLetterTopicIsMadeAnew(t *testing.T) {
-	r, q := kafkaRig(t)
+func TestKafkaDeadLetterTopicIsRecreated(t *testing.T) {
+	r, q := kafkaFixture(t)
 	r.breakApp()
 	r.add("enrol", q, "tries: 1").consume()
 	for round, prepare := range []func(){
@@ -196,7 +196,8 @@ func TestKafkaDeadLetterTopicIsMadeAnew(t *testing.T) {
 	}
 }
 
-// produceZeros gives a partition so many batches, each of one record of zeros.
+// produceZeros writes highly compressible batches to a partition. Each has one record of
+// size zero bytes.
 func (q *topic) produceZeros(partition int32, batches, size int) {
 	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
 	defer client.Close()
@@ -208,7 +209,7 @@ func (q *topic) produceZeros(partition int32, batches, size int) {
 
 func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
 	t.Parallel()
-	r, q := newConsumeRig(t), newKafka(t).newTopic(t, 2)
+	r, q := newConsumeFixture(t), newKafka(t).newTopic(t, 2)
 	q.produceZeros(0, 75, 4<<20)
 	q.produceZeros(1, 75, 4<<20)
 	r.add("enrol", q).consume()
@@ -216,11 +217,12 @@ func TestKafkaFetchThatUnpacksTo600MiB(t *testing.T) {
 	r.wantLittleMemory()
 }
 
-// Without key and value, nothing of a record points into its batch.
+// Memory must stay bounded even for records without a key or value, which do not reference
+// their batch's buffer.
 func TestKafkaFetchOfEmptyRecords(t *testing.T) {
 	t.Parallel()
 	const partitions = 60
-	r, q := newConsumeRig(t), newKafka(t).newTopic(t, partitions)
+	r, q := newConsumeFixture(t), newKafka(t).newTopic(t, partitions)
 	client := q.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
 	defer client.Close()
 	headers := make([]kgo.RecordHeader, 100_000)
@@ -235,34 +237,35 @@ func TestKafkaFetchOfEmptyRecords(t *testing.T) {
 	r.wantLittleMemory()
 }
 
-func (r *consumeRig) wantLittleMemory() {
+func (r *consumeFixture) wantLittleMemory() {
 	t := r.t
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.gate.Pid()))
 	check(t, err)
 	_, peak, _ := strings.Cut(string(status), "VmHWM:")
 	var kilobytes int
 	if _, err := fmt.Sscan(peak, &kilobytes); err != nil || kilobytes > 400<<10 {
-		t.Errorf("it has held %d MiB (%v)", kilobytes>>10, err)
+		t.Errorf("peak memory is %d MiB, want at most 400 (%v)", kilobytes>>10, err)
 	}
 }
 
 func TestKafkaPartitionThatStopsIsReported(t *testing.T) {
 	t.Parallel()
-	r, q := newConsumeRig(t), newKafka(t).newTopic(t, 2)
+	r, q := newConsumeFixture(t), newKafka(t).newTopic(t, 2)
 	q.produceZeros(0, 1, 65<<20)
 	r.add("enrol", q).consume()
 	awaitOutput(t, r.gate.Process, "partition 0")
 	q.produceZeros(1, 1, 1)
 	r.awaitEffects(1)
-	eventually(t, "its state says so", func() bool { return r.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
+	eventually(t, "the queue is reported as disconnected", func() bool { return r.gate.Metric(t, "oncegate_queue_state", "state=disconnected") == 1 })
 }
 
-// TestKafkaStopIsKnownUnpolled: a rebalance drops what was fetched, and the client's one error with it.
-func TestKafkaStopIsKnownUnpolled(t *testing.T) {
-	r, q := kafkaRig(t)
+// A stuck partition must be reported without polling. The client returns the error only
+// once, and a rebalance could discard it.
+func TestKafkaReportsStuckPartitionWhilePaused(t *testing.T) {
+	r, q := kafkaFixture(t)
 	q.produceZeros(0, 1, 65<<20)
 	r.add("enrol", q, "paused: true").consume()
-	awaitOutput(t, r.gate.Process, "partition 0 stops")
+	awaitOutput(t, r.gate.Process, "partition 0 is stalled")
 }
 
 func (q *topic) rewind() {

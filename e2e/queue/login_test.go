@@ -12,13 +12,14 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A certificate is its own root, and serves both sides.
+// A certificate contains the paths of a self-signed certificate and its key. Both client and
+// server use it.
 type certificate struct{ cert, key string }
 
 func newCertificate(t *testing.T) certificate {
 	h := newHost(t)
 	c := certificate{h.dir + "/cert.pem", h.dir + "/key.pem"}
-	h.ends(h.start("openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+	h.wantExit(h.start("openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
 		"-subj", "/CN=broker", "-addext", "subjectAltName=IP:127.0.0.1", "-out", c.cert, "-keyout", c.key), 0)
 	check(t, os.Chmod(c.key, 0o644))
 	return c
@@ -30,7 +31,7 @@ func (c certificate) mutual() string {
 
 func TestKafkaLogins(t *testing.T) {
 	t.Parallel()
-	r, c, roots := newConsumeRig(t), newCertificate(t), x509.NewCertPool()
+	r, c, roots := newConsumeFixture(t), newCertificate(t), x509.NewCertPool()
 	pair, err := tls.LoadX509KeyPair(c.cert, c.key)
 	check(t, err)
 	roots.AddCert(pair.Leaf)
@@ -45,7 +46,7 @@ func TestKafkaLogins(t *testing.T) {
 	}
 }
 
-// A described queue is named to oncegate by a line of its own.
+// A describedQueue overrides a queue's YAML.
 type describedQueue struct {
 	brokerQueue
 	line string
@@ -55,7 +56,7 @@ func (d describedQueue) source() string { return d.line }
 
 func TestRedisLogin(t *testing.T) {
 	t.Parallel()
-	r, c, port := newConsumeRig(t), newCertificate(t), testenv.Port(t)
+	r, c, port := newConsumeFixture(t), newCertificate(t), testenv.Port(t)
 	testenv.Redis(t, "requirepass right", fmt.Sprint("tls-port ", port), "tls-cert-file "+c.cert, "tls-key-file "+c.key, "tls-ca-cert-file "+c.cert)
 	for password, status := range map[string]int{"right": 0, "wrong": 1} {
 		r.checkBrokers(describedQueue{line: fmt.Sprintf(`redis: {url: "rediss://:%s@127.0.0.1:%d", stream: s, group: g%s}`, password, port, c.mutual())}, status)
@@ -63,7 +64,7 @@ func TestRedisLogin(t *testing.T) {
 }
 
 func testRabbitMQLogin(t *testing.T, b rabbitMQ) {
-	r, q := newConsumeRig(t), b.newQueue(t, 0).(*amqpQueue)
+	r, q := newConsumeFixture(t), b.newQueue(t, 0).(*amqpQueue)
 	for password, status := range map[string]int{"guest": 0, "wrong": 1} {
 		r.checkBrokers(describedQueue{line: fmt.Sprintf(`rabbitmq: {url: "amqps://guest:%s@%s/", queue: %s%s}`, password, b.tlsAddr, q.name, b.mutual())}, status)
 	}

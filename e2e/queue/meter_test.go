@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// A meter is an app that takes a millisecond, and times all of its messages but the first quarter.
+// A meter is an app that spends 1 ms on each message and measures throughput. The first
+// quarter of the messages is a warm-up.
 type meter struct {
 	*httptest.Server
 	total    int64
@@ -38,7 +39,7 @@ func newMeter(t *testing.T, workers, total int) *meter {
 	return m
 }
 
-// A reading is of the whole machine, so that app and broker count alike on both sides.
+// A reading samples the whole machine's CPU use, so it includes the app and the broker.
 type reading struct {
 	at    time.Time
 	cores int
@@ -57,10 +58,10 @@ func readClocks(t *testing.T) *reading {
 	return &reading{time.Now(), strings.Count(string(stat), "\ncpu"), time.Duration(idle+iowait) * 10 * time.Millisecond}
 }
 
-// A measurement is one run's.
+// A measurement is the result of one run.
 type measurement struct {
 	rate  float64 // messages a second
-	cores float64 // that were busy
+	cores float64 // average number of busy cores
 }
 
 func (m measurement) String() string {

@@ -46,52 +46,52 @@ func TestOnceOverSeveralHosts(t *testing.T) {
 	first := a.once("invoices", untilGo+`printf 'sent \033[1m%s' "$ONCEGATE_EVENT"`)
 	awaitOutput(t, first, "started")
 	a.gate.Stop(t)
-	b.ends(b.once("invoices", "exit 9"), 0, "skipped, it is running")
+	b.wantExit(b.once("invoices", "exit 9"), 0, "skipped, already running")
 	a.write("go", "")
 	a.gate.Start(t)
-	a.ends(first, 0, "sent \033[1mcron:invoices")
-	b.ends(b.once("invoices", "exit 9", "--wait=1m"), 0, "skipped, it is done")
-	b.ends(b.operate("claims", "show", "cron:invoices", "--body"), 0, "exit status 0", "started")
-	eventually(t, "evidence has the scope", func() bool {
-		stats := b.operate("stats", "--json")
-		b.ends(stats, 0)
+	a.wantExit(first, 0, "sent \033[1mcron:invoices")
+	b.wantExit(b.once("invoices", "exit 9", "--wait=1m"), 0, "skipped, already done")
+	b.wantExit(b.operate("events", "show", "cron:invoices", "--body"), 0, "exit status 0", "started")
+	eventually(t, "the delivery log includes the busy result", func() bool {
+		stats := b.operate("status", "--json")
+		b.wantExit(stats, 0)
 		return strings.Contains(string(stats.Output().Bytes()), `"busy"`)
 	})
 }
 
 func TestOnceByExitStatus(t *testing.T) {
 	h := cronHost(t)
-	h.ends(h.once("k", "exit 3"), 3)
-	h.ends(h.start(binary.Path(t), "once", "--scope=cron", "--key=k", "./missing"), 1, "no such file")
-	h.ends(h.once("k", "true", "--app-limit=6m"), 1, "scopes.cron.app_limit")
+	h.wantExit(h.once("k", "exit 3"), 3)
+	h.wantExit(h.start(binary.Path(t), "once", "--scope=cron", "--key=k", "./missing"), 1, "no such file")
+	h.wantExit(h.once("k", "true", "--app-limit=6m"), 1, "scopes.cron.app_limit")
 
 	stopped := h.once("k", "trap 'exit 7' TERM; "+untilGo, "--wait=1m")
 	awaitOutput(t, stopped, "started")
 	stopped.Signal(t, syscall.SIGTERM)
-	h.ends(stopped, 7)
+	h.wantExit(stopped, 7)
 
-	h.ends(h.once("k", "kill -KILL $$", "--unknown-exit=137,143", "--wait=1m"), 137)
-	h.ends(h.once("k", "exit 9", "--wait=1m"), 1, "its claim is held")
+	h.wantExit(h.once("k", "kill -KILL $$", "--unknown-exit=137,143", "--wait=1m"), 137)
+	h.wantExit(h.once("k", "exit 9", "--wait=1m"), 1, "the event is held")
 	h.gate.Stop(t)
-	h.ends(h.once("other", "exit 9", "--timeout=100ms"), 4, "the command was not run")
+	h.wantExit(h.once("other", "exit 9", "--timeout=100ms"), 4, "the command was not run")
 }
 
 func TestOnceLosesNoOutputToASlowReader(t *testing.T) {
 	h := cronHost(t)
 	const dump = `"$0" once --scope cron --key dump head -c 130000 /dev/zero | (sleep 3; wc -c)`
-	h.ends(h.start("sh", "-c", dump, binary.Path(t)), 0, "130000")
+	h.wantExit(h.start("sh", "-c", dump, binary.Path(t)), 0, "130000")
 }
 
 func TestOnceSettlesBeforeItsReaderReads(t *testing.T) {
 	h := cronHost(t)
 	const dump = `"$0" once --scope cron --key dump seq 20000 | (until [ -e go ]; do sleep 0.1; done; cksum)`
 	stalled := h.start("sh", "-c", `test "$(`+dump+`)" = "$(seq 20000 | cksum)"`, binary.Path(t))
-	eventually(t, "it is done, with the end of its output", func() bool {
-		show := h.operate("claims", "show", "cron:dump", "--body")
+	eventually(t, "the event is done and has the end of the output", func() bool {
+		show := h.operate("events", "show", "cron:dump", "--body")
 		return show.Wait(t, limit) == 0 && strings.Contains(string(show.Output().Bytes()), "19999")
 	})
 	h.write("go", "")
-	h.ends(stalled, 0)
+	h.wantExit(stalled, 0)
 }
 
 func TestOnceOutlivesItsReader(t *testing.T) {
@@ -100,10 +100,10 @@ func TestOnceOutlivesItsReader(t *testing.T) {
 		const pipeline = `("$0" once --scope cron --key $1 sh -c "until [ -e $1 ]; do sleep 0.1; done; $2"; echo status $? >&2) | (exec <&-; touch $1)`
 		return h.start("sh", "-c", pipeline, binary.Path(t), key, script)
 	}
-	h.ends(unread("short", "echo sent"), 0, "status 0")
-	h.ends(h.once("short", "exit 9", "--wait=1m"), 0, "skipped, it is done")
-	h.ends(unread("long", "exec yes"), 0, "status 141", "could not be passed on")
-	h.ends(h.once("long", "exit 9", "--wait=1m"), 1, "its claim is held")
+	h.wantExit(unread("short", "echo sent"), 0, "status 0")
+	h.wantExit(h.once("short", "exit 9", "--wait=1m"), 0, "skipped, already done")
+	h.wantExit(unread("long", "exec yes"), 0, "status 141", "could not be forwarded")
+	h.wantExit(h.once("long", "exit 9", "--wait=1m"), 1, "the event is held")
 }
 
 // timeout and setsid move into a process group of their own.
@@ -116,7 +116,7 @@ func TestOnceFollowsACommandIntoItsOwnGroup(t *testing.T) {
 			p.Signal(t, s)
 			awaitGrandchildGone(t, p)
 		}
-		h.ends(h.once(key, "exec "+wrapper+" sleep 600", "--app-limit=1s"), 137, "killed: ")
+		h.wantExit(h.once(key, "exec "+wrapper+" sleep 600", "--app-limit=1s"), 137, "killed: ")
 	}
 }
 
@@ -124,7 +124,7 @@ func TestOnceFollowsACommandIntoItsOwnGroup(t *testing.T) {
 func awaitGrandchildGone(t *testing.T, p *testenv.Process) {
 	t.Helper()
 	grandchild := strings.Fields(string(p.Output().Bytes()))[0]
-	eventually(t, "what the command has started is gone", func() bool {
+	eventually(t, "the command's child process has exited", func() bool {
 		status, err := os.ReadFile("/proc/" + grandchild + "/status")
 		return err != nil || strings.Contains(string(status), "zombie")
 	})
@@ -132,24 +132,25 @@ func awaitGrandchildGone(t *testing.T, p *testenv.Process) {
 
 func TestOnceLeavesNothingRunning(t *testing.T) {
 	t.Parallel()
-	h := newHost(t).serve(cronScope) // a renewal hears of the cut
+	// The default lease is short, so a renewal soon detects an abandoned attempt.
+	h := newHost(t).serve(cronScope)
 	for key, end := range map[string]func(*testenv.Process){
 		"killed": func(p *testenv.Process) { p.Signal(t, syscall.SIGKILL) },
-		"cut": func(p *testenv.Process) {
-			eventually(t, "no renewal comes between", func() bool {
-				return h.operate("claims", "release", "cron:cut", "--reason", "hung", "--yes").Wait(t, limit) == 0
+		"abandoned": func(p *testenv.Process) {
+			eventually(t, "the attempt is abandoned without a conflicting renewal", func() bool {
+				return h.operate("events", "abandon", "cron:abandoned", "--reason", "hung", "--yes").Wait(t, limit) == 0
 			})
-			h.ends(p, 137, "its claim was taken over")
+			h.wantExit(p, 137, "the claim was taken over")
 		},
 	} {
 		p := h.once(key, "sleep 600 & echo $! started; wait")
 		awaitOutput(t, p, "started")
 		end(p)
 		awaitGrandchildGone(t, p)
-		h.ends(h.once(key, "exit 9", "--wait=1m"), 1, "its claim is held")
+		h.wantExit(h.once(key, "exit 9", "--wait=1m"), 1, "the event is held")
 	}
-	h.ends(h.once("slow", "sleep 600", "--app-limit=1s"), 137, "killed: ")
-	h.ends(h.once("slow", "exit 9", "--wait=1m"), 1, "its claim is held")
+	h.wantExit(h.once("slow", "sleep 600", "--app-limit=1s"), 137, "killed: ")
+	h.wantExit(h.once("slow", "exit 9", "--wait=1m"), 1, "the event is held")
 }
 
 func TestPHPClientOnLoopback(t *testing.T) {
@@ -164,17 +165,17 @@ func TestPHPClientOnLoopback(t *testing.T) {
 		do $claims = $gate->beginAll($items); while (in_array('unavailable', array_column($claims, 'result')));
 		echo $gate->renew($claims[0]['handle'])['result'], ' ', $gate->peek('cron', 'k1')['result'], ' ';
 		$gate->settle(array_pop($claims)['handle'], 'done', str_repeat("\xff", 2 << 20));
-		$gate->settleAll(array_map(fn ($c) => ['handle' => $c['handle'], 'ending' => 'done', 'answer' => str_repeat('é', 2000)], $claims));
-		echo strlen($gate->begin('cron', 'k99', ['wait' => 60])['answer']), ' ', $gate->begin('cron', 'k100', ['wait' => 60])['result'], ' ';
+		$gate->settleAll(array_map(fn ($c) => ['handle' => $c['handle'], 'outcome' => 'done', 'response' => str_repeat('é', 2000)], $claims));
+		echo strlen($gate->begin('cron', 'k99', ['wait' => 60])['response']), ' ', $gate->begin('cron', 'k100', ['wait' => 60])['result'], ' ';
 		try {
 			(new Oncegate\Client(token: 'wrong'))->status();
-		} catch (Oncegate\Refused $e) {
+		} catch (Oncegate\RejectedException $e) {
 			echo $e->getCode();
 		}`)
-	h.ends(h.start("php", "-n", "consumer.php", phpFile(t, "Client.php")), 0, "stands busy 4000 done 401")
+	h.wantExit(h.start("php", "-n", "consumer.php", phpFile(t, "Client.php")), 0, "saved busy 4000 done 401")
 }
 
-func TestPHPClientWaitsForWhatIsLeft(t *testing.T) {
+func TestPHPClientRetriesWithRemainingWait(t *testing.T) {
 	h := cronHost(t)
 	gate := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "oncegate" },
@@ -199,9 +200,9 @@ func TestPHPClientWaitsForWhatIsLeft(t *testing.T) {
 		echo $gate->begin('cron', 'a', ['wait' => 600])['result'], ' ';
 		$items = [['scope' => 'cron', 'key' => 'b', 'wait' => 400], ['scope' => 'cron', 'key' => 'c', 'wait' => 1], ['scope' => 'cron', 'key' => 'd']];
 		echo implode(' ', array_column($gate->beginAll($items), 'result'));`)
-	h.ends(h.start("php", "-n", "consumer.php", phpFile(t, "Client.php"), wire.Listener.Addr().String()), 0, "run run run run")
+	h.wantExit(h.start("php", "-n", "consumer.php", phpFile(t, "Client.php"), wire.Listener.Addr().String()), 0, "run run run run")
 	if sent := repeated.Bytes(); !regexp.MustCompile(`"wait":5\d\d.*"wait":3\d\d.*"wait":0[,}].*"wait":0[,}]`).Match(sent) {
-		t.Errorf("it sent again %s", sent)
+		t.Errorf("the retried requests did not reduce their wait: %s", sent)
 	}
 }
 
@@ -212,8 +213,8 @@ func TestPHPClientKeepsItsWaitForALateSidecar(t *testing.T) {
 		touch('asking');
 		echo (new Oncegate\Client($argv[2]))->begin('cron', 'a', ['wait' => 600])['result'];`)
 	php := h.start("php", "-n", "consumer.php", phpFile(t, "Client.php"), "unix:"+h.dir+"/late.sock")
-	testenv.Eventually(t, "it asks", func() bool { _, err := os.Stat(h.dir + "/asking"); return err == nil })
-	time.Sleep(300 * time.Millisecond) // so late is the sidecar
+	testenv.Eventually(t, "the client has started", func() bool { _, err := os.Stat(h.dir + "/asking"); return err == nil })
+	time.Sleep(300 * time.Millisecond) // the sidecar starts late
 	listener, err := net.Listen("unix", h.dir+"/late.sock")
 	if err != nil {
 		t.Fatal(err)
@@ -225,8 +226,8 @@ func TestPHPClientKeepsItsWaitForALateSidecar(t *testing.T) {
 	})}}
 	wire.Start()
 	defer wire.Close()
-	h.ends(php, 0, "busy")
+	h.wantExit(php, 0, "busy")
 	if !regexp.MustCompile(`"wait":600[,}]`).Match(sent.Bytes()) {
-		t.Errorf("it sent %s", sent.Bytes())
+		t.Errorf("the request does not have the full wait: %s", sent.Bytes())
 	}
 }

@@ -7,30 +7,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A rewindableQueue is one whose dead letter and acknowledgement are two writes.
+// A rewindableQueue belongs to a broker that cannot write a dead letter and acknowledge the
+// original atomically.
 type rewindableQueue interface {
 	brokerQueue
 	// rewind forgets all acknowledgements.
 	rewind()
-	// putBack publishes the first dead letter to a queue of its broker, under a key.
+	// putBack republishes the first dead letter to a queue, with the given key.
 	putBack(to brokerQueue, key string)
 }
 
-// A consumer dies between dead letter and acknowledgement. The message comes again and succeeds,
-// and later an operator puts the dead letter back. The queue has no key.
-func TestDeadLetterThatIsPutBackIsTheSameMessage(t *testing.T) {
+// A consumer dies between writing a dead letter and acknowledging the original, which then
+// succeeds on redelivery. Republishing the dead letter must not run it again, even without a
+// key rule.
+func TestRepublishedDeadLetterIsDuplicate(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"kafka", "redis"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, q := newConsumeRig(t), brokers[name](t).newQueue(t, 0).(rewindableQueue)
-			mend := r.breakApp()
+			r, q := newConsumeFixture(t), brokers[name](t).newQueue(t, 0).(rewindableQueue)
+			fix := r.breakApp()
 			q.publish(event("a"))
 			g := r.add("enrol", q, "tries: 1, on_unknown: hold").consume()
 			r.awaitEmpty(q)
 			g.Stop(t)
 			q.rewind()
-			mend()
+			fix()
 			g.Start(t)
 			r.awaitEffects(1)
 			q.putBack(q, "a")
@@ -40,20 +42,20 @@ func TestDeadLetterThatIsPutBackIsTheSameMessage(t *testing.T) {
 	}
 }
 
-// A producer hands a dead letter's headers on to messages with the same payload: two under other
-// keys, and two in another queue. Neither queue has a key rule.
-func TestCopiedHeadersMakeNoDuplicate(t *testing.T) {
+// Messages that copy a dead letter's headers and payload are not its duplicates if they have
+// a different key or queue. Neither queue has a key rule.
+func TestCopiedHeadersDoNotMakeDuplicates(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"kafka", "redis"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, b := newConsumeRig(t), brokers[name](t)
+			r, b := newConsumeFixture(t), brokers[name](t)
 			q, other := b.newQueue(t, 0).(rewindableQueue), b.newQueue(t, 0)
-			mend := r.breakApp()
+			fix := r.breakApp()
 			q.publish(event("a"))
 			r.add("enrol", q, "tries: 1").add("other", other).consume()
-			r.awaitEnded("dead", 1)
-			mend()
+			r.awaitOutcome("dead", 1)
+			fix()
 			for _, key := range []string{"b", "c"} {
 				q.putBack(q, key)
 				q.putBack(other, "a")

@@ -19,10 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-const loginRefused = "SASL_AUTHENTICATION_FAILED"
+const loginRejected = "SASL_AUTHENTICATION_FAILED"
 
-// judgeLogins teaches the broker a mechanism that kfake lacks. A right login gets the reply.
-func (k *kafka) judgeLogins(mechanism, reply string, right func(sent []byte) bool) {
+// handleLogins adds a SASL mechanism that kfake lacks. It sends reply to a valid login.
+func (k *kafka) handleLogins(mechanism, reply string, valid func(sent []byte) bool) {
 	k.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.KeepControl()
 		switch req := req.(type) {
@@ -33,7 +33,7 @@ func (k *kafka) judgeLogins(mechanism, reply string, right func(sent []byte) boo
 			}
 			return response, nil, true
 		case *kmsg.SASLAuthenticateRequest:
-			if !right(req.SASLAuthBytes) {
+			if !valid(req.SASLAuthBytes) {
 				return &kmsg.SASLAuthenticateResponse{Version: req.Version, ErrorCode: kerr.SaslAuthenticationFailed.Code}, nil, true
 			}
 			return &kmsg.SASLAuthenticateResponse{Version: req.Version, SASLAuthBytes: []byte(reply)}, nil, true
@@ -42,9 +42,10 @@ func (k *kafka) judgeLogins(mechanism, reply string, right func(sent []byte) boo
 	})
 }
 
-// The login is that of RFC 7628, 3.1, and the token is asked for as in RFC 6749, 4.4.
+// The login follows RFC 7628, section 3.1, and the token request follows RFC 6749, section
+// 4.4.
 func TestKafkaOAuthBearer(t *testing.T) {
-	r, q := kafkaRig(t)
+	r, q := kafkaFixture(t)
 	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		user, password, _ := req.BasicAuth()
 		if user != "shop" || password != "right" || req.PostFormValue("grant_type") != "client_credentials" || req.PostFormValue("scope") != "read write" {
@@ -55,7 +56,7 @@ func TestKafkaOAuthBearer(t *testing.T) {
 		io.WriteString(w, `{"access_token":"issued","token_type":"Bearer"}`)
 	}))
 	defer issuer.Close()
-	q.judgeLogins("OAUTHBEARER", "", func(sent []byte) bool {
+	q.handleLogins("OAUTHBEARER", "", func(sent []byte) bool {
 		return string(sent) == "n,,\x01auth=Bearer issued\x01logicalCluster=one\x01\x01"
 	})
 	with := func(settings string) *topic {
@@ -64,13 +65,13 @@ func TestKafkaOAuthBearer(t *testing.T) {
 	}
 	client := fmt.Sprintf("token_url: %q, scopes: [read, write], user: shop, ", issuer.URL)
 	r.checkBrokers(with("password: issued"), 0)
-	r.checkBrokers(with("password: forged"), 1, loginRefused)
+	r.checkBrokers(with("password: forged"), 1, loginRejected)
 	r.checkBrokers(with(client+"password: right"), 0)
-	r.checkBrokers(with(client+"password: wrong"), 1, "token_url answered 401")
+	r.checkBrokers(with(client+"password: wrong"), 1, "token_url returned status 401")
 }
 
 func TestKafkaIAM(t *testing.T) {
-	r, q := kafkaRig(t)
+	r, q := kafkaFixture(t)
 	user := aws.Credentials{AccessKeyID: accessKey, SecretAccessKey: "right"}
 	role := aws.Credentials{AccessKeyID: "ASIAEXAMPLE", SecretAccessKey: "lent", SessionToken: "a+b/c=="}
 	container := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -79,21 +80,21 @@ func TestKafkaIAM(t *testing.T) {
 	defer container.Close()
 	r.write("credentials", "[shop]\naws_access_key_id = "+accessKey+"\naws_secret_access_key = right\n")
 	q.settings = ", sasl: {mechanism: AWS_MSK_IAM}"
-	q.judgeLogins("AWS_MSK_IAM", `{"version":"2020_10_22","request-id":"1"}`, func(sent []byte) bool {
+	q.handleLogins("AWS_MSK_IAM", `{"version":"2020_10_22","request-id":"1"}`, func(sent []byte) bool {
 		return isIAMLogin(t.Context(), sent, user) || isIAMLogin(t.Context(), sent, role)
 	})
-	with := func(env ...string) *consumeRig {
+	with := func(env ...string) *consumeFixture {
 		r.env = append(env, "AWS_REGION=eu-west-1", "AWS_EC2_METADATA_DISABLED=true", "AWS_SHARED_CREDENTIALS_FILE=credentials", "AWS_CONFIG_FILE=none")
 		return r
 	}
 	with("AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY=right").checkBrokers(q, 0)
-	with("AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY=wrong").checkBrokers(q, 1, loginRefused)
+	with("AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY=wrong").checkBrokers(q, 1, loginRejected)
 	with("AWS_PROFILE=shop").checkBrokers(q, 0)
 	with("AWS_CONTAINER_CREDENTIALS_FULL_URI="+container.URL).checkBrokers(q, 0)
 }
 
-// isIAMLogin makes the payload that https://github.com/aws/aws-msk-iam-auth describes, by AWS's
-// signer, which franz-go does not use, and compares.
+// isIAMLogin compares sent with the payload that https://github.com/aws/aws-msk-iam-auth
+// specifies. It uses AWS's signer, which is independent of franz-go's.
 func isIAMLogin(ctx context.Context, sent []byte, keys aws.Credentials) bool {
 	var got map[string]string
 	if json.Unmarshal(sent, &got) != nil {

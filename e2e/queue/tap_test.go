@@ -15,8 +15,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// tap returns an address that leads to a server. Where drop says so of what a client has
-// sent, that is lost, and the connection ends.
+// tap starts a TCP proxy to server and returns its address. If drop returns true for a
+// client's data, the proxy discards it and closes the connection.
 func tap(t *testing.T, server string, drop func(sent []byte) bool) string {
 	l := testenv.Listen(t, "127.0.0.1:0")
 	t.Cleanup(func() { l.Close() })
@@ -42,7 +42,7 @@ func relay(client net.Conn, address string, drop func([]byte) bool) {
 	}
 }
 
-// tapSource leads a source through a tap that knows an acknowledgement by some of its bytes.
+// tapSource rewrites source to use a tap that calls drop for any data containing ack.
 func tapSource(t *testing.T, source, brokerURL, ack string, drop func() bool) string {
 	u, err := url.Parse(brokerURL)
 	check(t, err)
@@ -80,10 +80,11 @@ func (q *amqpQueue) tapAcks(t *testing.T, drop func() bool) string {
 	return tapSource(t, q.source(), q.URL, basicAck, drop)
 }
 
-// expire has nothing to do: what a connection holds goes back when it ends.
+// expire does nothing, because RabbitMQ requeues messages when their connection closes.
 func (*amqpQueue) expire() {}
 
-// tapAcks works in the broker, whose own address a client would learn.
+// tapAcks hooks into the broker, because a Kafka client would discover the broker's real
+// address and bypass a proxy.
 func (q *topic) tapAcks(_ *testing.T, drop func() bool) string {
 	q.ControlKey(kmsg.OffsetCommit.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		q.KeepControl()
@@ -101,5 +102,6 @@ func (q *topic) tapAcks(_ *testing.T, drop func() bool) string {
 	return q.source()
 }
 
-// expire has nothing to do: the static member of tapAcks takes its own place at once.
+// expire does nothing, because a restarted static member gets its partitions back
+// immediately.
 func (*topic) expire() {}

@@ -17,12 +17,13 @@ import (
 )
 
 var (
-	measured = flag.Int("messages", 0, "how many messages a run of TestThroughput has before 8 workers; 0: a few, of Kafka alone")
-	repeats  = flag.Int("repeats", 1, "of how many runs it takes the median")
-	backlog  = flag.Int("backlog", 0, "how many messages wait in TestBacklog; 0: some thousands, of Kafka alone")
+	measured = flag.Int("messages", 0, "messages in TestThroughput's 8-worker run (default: a quick run on Kafka only)")
+	repeats  = flag.Int("repeats", 1, "number of TestThroughput runs to take the median of")
+	backlog  = flag.Int("backlog", 0, "queued messages in TestBacklog (default: a quick run on Kafka only)")
 )
 
-// sources are those that are measured, by a flag's value.
+// sources returns the brokers to measure: only Kafka if the size flag n is unset, and
+// otherwise all.
 func sources(n int) []string {
 	if n == 0 {
 		return []string{"kafka"}
@@ -30,7 +31,7 @@ func sources(n int) []string {
 	return slices.Sorted(maps.Keys(brokers))
 }
 
-// filled returns a new queue of messages of half a KiB, each with a key of its own.
+// filled returns a new queue with n messages of about 0.5 KiB and distinct keys.
 func filled(t *testing.T, b broker, n int) brokerQueue {
 	q := b.newQueue(t, 10)
 	for n > 0 {
@@ -43,9 +44,10 @@ func filled(t *testing.T, b broker, n int) brokerQueue {
 	return q
 }
 
-// consume has its claims in SQLite, with evidence, and no line in the log for each message.
+// consume starts oncegate with SQLite and the delivery log, but without a log line for each
+// message.
 func (m *meter) consume(t *testing.T, q brokerQueue, concurrency int) *harness.Gate {
-	r := &consumeRig{host: newHost(t), app: m.Server, store: "log_level: warn"}
+	r := &consumeFixture{host: newHost(t), app: m.Server, store: "log_level: warn"}
 	r.env = awsEnv
 	return r.add("enrol", q, byID, fmt.Sprint("concurrency: ", concurrency)).consume()
 }
@@ -63,23 +65,23 @@ func (m *meter) plainRun(t *testing.T, q brokerQueue, concurrency int) measureme
 	defer stop()
 	loop.Go(func() {
 		q.consumePlainly(ctx, concurrency, func(body []byte) {
-			if answer, err := client.Post(m.URL, "application/json", bytes.NewReader(body)); err != nil {
+			if resp, err := client.Post(m.URL, "application/json", bytes.NewReader(body)); err != nil {
 				t.Error(err)
 			} else {
-				answer.Body.Close()
+				resp.Body.Close()
 			}
 		})
 	})
 	return m.measure(t)
 }
 
-// TestThroughput prints how consume compares with a plain loop of the same concurrency, in runs that
-// take turns: one at a time, before an app with few workers, and before two that take all that they are sent.
+// TestThroughput prints a table that compares `oncegate consume` with a plain consumer loop,
+// in alternating runs at several levels of concurrency.
 func TestThroughput(t *testing.T) {
 	t.Parallel()
 	n := cmp.Or(*measured, 100)
-	fmt.Print("\n| source | concurrency | the app's workers | plain loop, a second | µs of CPU each (busy cores) | consume, a second |",
-		" µs of CPU each (busy cores) | ratio | must 0.7, aim 0.9 |\n|", strings.Repeat("---|", 9), "\n")
+	fmt.Print("\n| source | concurrency | app workers | plain loop, messages/s | µs of CPU each (busy cores) | consume, messages/s |",
+		" µs of CPU each (busy cores) | ratio | minimum 0.7, goal 0.9 |\n|", strings.Repeat("---|", 9), "\n")
 	for _, name := range sources(*measured) {
 		t.Run(name, func(t *testing.T) {
 			b := brokers[name](t)
@@ -103,8 +105,8 @@ func median(runs []measurement) measurement {
 	return slices.SortedFunc(slices.Values(runs), func(a, b measurement) int { return cmp.Compare(a.rate, b.rate) })[len(runs)/2]
 }
 
-// TestBacklog wants that what a consumer holds grows neither with what waits nor with what it has done.
-// It follows the first 200,000.
+// TestBacklog checks that a consumer's memory stays bounded while it works through a
+// backlog. It stops after 200,000 messages.
 func TestBacklog(t *testing.T) {
 	t.Parallel()
 	n := cmp.Or(*backlog, 2000)
@@ -122,7 +124,7 @@ func TestBacklog(t *testing.T) {
 			}
 			t.Logf("%d of %d messages in %.1f s of CPU; MiB resident at each tenth: %v", m.handled.Load(), n, g.Metric(t, "process_cpu_seconds_total"), resident)
 			if slices.Min(resident) == 0 || slices.Max(resident) > 200 {
-				t.Error("want less than 200")
+				t.Error("resident memory was not reported or exceeded 200 MiB")
 			}
 		})
 	}

@@ -1,8 +1,7 @@
 #!/bin/bash
-# Runs as the first process of new namespaces, and becomes systemd. Its root is
-# this machine's own, under a layer in memory that takes every change: what is
-# installed or configured here is gone with the last process. $1 is an empty
-# folder.
+# Runs as PID 1 in new namespaces and then executes systemd. The root file system is an
+# in-memory overlay on the host's, so all changes disappear on exit. $1 is an empty
+# directory.
 set -euo pipefail
 
 mount --make-rprivate /
@@ -32,8 +31,7 @@ echo shop >"$root/etc/hostname"
 tr -d - </proc/sys/kernel/random/uuid >"$root/etc/machine-id"
 rm -f "$root/usr/sbin/policy-rc.d"
 
-# Only what the test asks for is started: no timers, none of the machine's own
-# services.
+# Disable timers and the host's services, so that only the test starts services.
 units=$root/etc/systemd/system
 rm -rf "$units"/*.wants
 ln -sf /dev/null "$units/timers.target"
@@ -41,14 +39,14 @@ ln -sf /dev/null "$units/systemd-firstboot.service"
 ln -sf /dev/null "$units/systemd-timesyncd.service"
 printf '[Unit]\nRequires=basic.target\nAfter=basic.target\nAllowIsolate=yes\n' >"$units/server.target"
 
-# The old root stays reachable for nobody.
+# Detach the host's root file system.
 mkdir "$root/mnt/old"
 cd "$root"
 pivot_root . mnt/old
 umount -l /mnt/old
 rmdir /mnt/old
-# As systemd has it where it believes to be on a machine of its own: the mounts
-# that it makes for a service are to reach that service.
+# systemd needs shared mount propagation for its services, but does not enable it in a
+# container.
 mount --make-rshared /
 exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 \
 	/lib/systemd/systemd --unit=server.target --log-target=console --show-status=no

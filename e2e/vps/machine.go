@@ -1,15 +1,12 @@
-// Package vps boots a server for a test: systemd as its first process, the
-// programs of this machine, and a network, processes and a file system of its
-// own. It is what a small shop rents, in the state in which a test needs it.
+// Package vps simulates a virtual private server for tests. It boots systemd in Linux
+// namespaces, with the host's programs but its own network and processes.
 //
 //	m := vps.Boot(t)
 //	m.Run(t, "dpkg -i ./oncegate_1.0.0_amd64.deb && systemctl start oncegate")
-//	answer, err := m.Client().Get("http://127.0.0.1/")
+//	resp, err := m.Client().Get("http://127.0.0.1/")
 //
-// Nothing is simulated but the hardware: a layer in memory over this machine's
-// own files takes every change, Linux's namespaces keep all else apart, and when
-// the test ends, or is killed, the kernel takes it all away. Only root can do
-// that.
+// File changes go to an in-memory overlay and disappear when the test ends. The package
+// requires root.
 package vps
 
 import (
@@ -39,8 +36,8 @@ import (
 //go:embed boot.sh
 var bootScript []byte
 
-// bootTime bounds how long systemd may take to bring up its basic units, and
-// runTime how long one script may take.
+// bootTime is the timeout for systemd's startup check, and runTime is the timeout for one
+// script.
 const (
 	bootTime = 60 * time.Second
 	runTime  = 3 * time.Minute
@@ -48,19 +45,18 @@ const (
 
 // A Machine is a running server.
 type Machine struct {
-	pid int // of its systemd, as this machine counts
+	pid int // systemd's process ID on the host
 }
 
-// Boot starts a machine and waits until its systemd is up. It ends with the
-// test.
+// Boot starts a machine, waits for systemd, and stops the machine when the test ends.
 func Boot(t testing.TB) *Machine {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Fatal("this test boots a server in namespaces of its own, which takes root: run it as root")
+		t.Fatal("this test boots systemd in Linux namespaces; run it as root")
 	}
 	for _, program := range []string{"unshare", "nsenter", "ip", "/lib/systemd/systemd"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("%v: apt-get install systemd util-linux iproute2 (or make test as root, which does it)", err)
+			t.Fatalf("%v; run apt-get install systemd util-linux iproute2, or run make test as root", err)
 		}
 	}
 	dir := testenv.Dir(t)
@@ -73,13 +69,13 @@ func Boot(t testing.TB) *Machine {
 		Name: "the server's systemd", Path: "unshare",
 		Args:  []string{"--mount", "--pid", "--net", "--uts", "--ipc", "--cgroup", "--fork", "--kill-child=SIGKILL", "bash", script, dir},
 		Ready: func() error { return m.booted(script) },
-		// systemd, as the first process, would take SIGTERM for something else.
+		// As PID 1, systemd re-executes itself on SIGTERM instead of exiting.
 		StopSignal: syscall.SIGKILL,
 	})
 	return m
 }
 
-// booted looks for the machine's first process, and asks its systemd.
+// booted returns nil once systemd has reached server.target.
 func (m *Machine) booted(script string) error {
 	if m.pid == 0 {
 		pid, err := firstProcess(script)
@@ -97,8 +93,7 @@ func (m *Machine) booted(script string) error {
 	return nil
 }
 
-// firstProcess finds the process that unshare has started with the script, once
-// that has become systemd.
+// firstProcess returns the ID of the process that ran script, once it has executed systemd.
 func firstProcess(script string) (int, error) {
 	lines, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {
@@ -117,7 +112,7 @@ func firstProcess(script string) (int, error) {
 		child := strings.TrimSpace(string(children))
 		name, err := os.ReadFile("/proc/" + child + "/comm")
 		if err != nil || strings.TrimSpace(string(name)) != "systemd" {
-			return 0, errors.New("the boot script has not come to its end")
+			return 0, errors.New("the boot script has not finished")
 		}
 		return strconv.Atoi(child)
 	}
@@ -134,19 +129,19 @@ func (m *Machine) command(ctx context.Context, script string) *exec.Cmd {
 	return cmd
 }
 
-// Run runs a script on the machine as root would type it, in bash, fails the
-// test if any command of it fails, and returns what it printed.
+// Run runs a bash script as root on the machine and returns its output. It fails the test if
+// any command fails.
 func (m *Machine) Run(t testing.TB, script string) string {
 	t.Helper()
 	out, err := m.Try(t, script)
 	if err != nil {
-		log, _ := m.Try(t, "journalctl --no-pager -n 30 -o cat") // a help only
+		log, _ := m.Try(t, "journalctl --no-pager -n 30 -o cat") // best effort
 		t.Fatalf("on the server: %v\n%s\nprinted:\n%s\nits journal ends with:\n%s", err, script, out, log)
 	}
 	return out
 }
 
-// Try is Run for scripts that may fail.
+// Try is like Run but returns an error instead of failing the test.
 func (m *Machine) Try(t testing.TB, script string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), runTime)
 	defer cancel()
@@ -154,7 +149,7 @@ func (m *Machine) Try(t testing.TB, script string) (string, error) {
 	return string(out), err
 }
 
-// Path returns the name by which this machine reaches a file of that one.
+// Path returns the host's path for a file on the machine.
 func (m *Machine) Path(name string) string { return fmt.Sprintf("/proc/%d/root%s", m.pid, name) }
 
 // Write writes a file on the machine.
@@ -172,8 +167,8 @@ func (m *Machine) Dial(ctx context.Context, network, address string) (net.Conn, 
 		return nil, err
 	}
 	defer theirs.Close()
-	// A network belongs to a thread. It must be given back, not left to die: it may
-	// have started processes, which the kernel would end with it.
+	// Network namespaces are per thread. Restore this thread's namespace instead of letting
+	// it exit, which would send Pdeathsig to any processes that it started.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	ours, err := os.Open("/proc/thread-self/ns/net")
@@ -184,16 +179,16 @@ func (m *Machine) Dial(ctx context.Context, network, address string) (net.Conn, 
 	if err := unix.Setns(int(theirs.Fd()), unix.CLONE_NEWNET); err != nil {
 		return nil, fmt.Errorf("enter the server's network: %w", err)
 	}
-	// An address needs no look-up, so the dialer stays on this thread.
+	// Dialing an IP address needs no DNS lookup, so the socket is created on this thread.
 	conn, dialing := (&net.Dialer{}).DialContext(ctx, network, address)
 	if err := unix.Setns(int(ours.Fd()), unix.CLONE_NEWNET); err != nil {
-		panic("a thread is lost in another network: " + err.Error())
+		panic("cannot restore the thread's network namespace: " + err.Error())
 	}
 	return conn, dialing
 }
 
-// Client returns an HTTP client within the machine. Every name leads to the
-// machine itself; no redirect is followed and no certificate is judged.
+// Client returns an HTTP client that connects to the machine for every host name. It does
+// not follow redirects or verify certificates.
 func (m *Machine) Client() *http.Client {
 	return &http.Client{
 		Timeout:       time.Minute,

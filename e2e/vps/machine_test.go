@@ -6,17 +6,17 @@ import (
 	"testing"
 )
 
-// The machine is a whole one, and what is done to it is not done to this one.
+// The machine must run systemd and be isolated from the host.
 func TestMachine(t *testing.T) {
 	m := Boot(t)
 	if got := strings.TrimSpace(m.Run(t, "cat /proc/1/comm; hostname; systemctl is-system-running --wait")); got != "systemd\nshop\nrunning" {
-		t.Errorf("the server says %q", got)
+		t.Errorf("unexpected init process, host name or state: %q", got)
 	}
 	m.Run(t, "touch /etc/only-there && systemd-run --wait --pipe true")
 	if _, err := os.Stat("/etc/only-there"); !os.IsNotExist(err) {
-		t.Errorf("a file made there is here: %v", err)
+		t.Errorf("a file created on the machine is visible on the host: %v", err)
 	}
 	if out, err := m.Try(t, "echo before; false; echo after"); err == nil || out != "before\n" {
-		t.Errorf("a script that fails ends with %v, and printed %q", err, out)
+		t.Errorf("failing script returned %v and printed %q", err, out)
 	}
 }

@@ -11,13 +11,15 @@ import (
 	"time"
 )
 
-// A Client is one connection to an HTTP server, on which a test writes the bytes itself.
+// A Client is a raw connection to an HTTP server, for tests that control the exact bytes of
+// a request.
 type Client struct {
 	net.Conn
-	Answers *bufio.Reader
+	Reader *bufio.Reader
 }
 
-// Dial connects to a server, until the test ends and for a minute at most.
+// Dial connects to a server. The connection has a one-minute deadline and is closed when the
+// test ends.
 func Dial(t testing.TB, address string) *Client {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
@@ -31,13 +33,14 @@ func Dial(t testing.TB, address string) *Client {
 	return &Client{conn, bufio.NewReader(conn)}
 }
 
-// Get sends a request. That it failed shows when its answer is read.
+// Get sends a GET request. It ignores write errors, because reading the response will then
+// fail.
 func (c *Client) Get(path string) { fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: h\r\n\r\n", path) }
 
-// Answer reads a whole answer, and returns it and its body.
-func (c *Client) Answer(t testing.TB) (http.Response, string) {
+// ReadResponse reads the next response and its complete body.
+func (c *Client) ReadResponse(t testing.TB) (http.Response, string) {
 	t.Helper()
-	response, err := http.ReadResponse(c.Answers, nil)
+	response, err := http.ReadResponse(c.Reader, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,10 +52,11 @@ func (c *Client) Answer(t testing.TB) (http.Response, string) {
 	return *response, string(body)
 }
 
-// WantClosed wants the server to have closed the connection.
+// WantClosed fails the test unless the server closes the connection without sending more
+// data.
 func (c *Client) WantClosed(t testing.TB) {
 	t.Helper()
-	if _, err := c.Answers.ReadByte(); !errors.Is(err, io.EOF) {
+	if _, err := c.Reader.ReadByte(); !errors.Is(err, io.EOF) {
 		t.Errorf("the connection is not closed: %v", err)
 	}
 }

@@ -11,21 +11,21 @@ import (
 	"time"
 )
 
-// A Clock is the wall clock that a server's processes see: the host's, but for
-// what a test puts it forward or back. Debian's libfaketime shows it to them, so
-// it reaches what is linked dynamically: the database servers, and no program of
-// Go's. Their monotonic clocks go on as they were, as when a real clock is set.
+// A Clock is a wall clock that a test can move forward or back for a server process. It uses
+// libfaketime, so it affects dynamically linked programs such as database servers, but not
+// Go programs. Monotonic clocks are unaffected.
 type Clock struct {
 	file    string
 	library string
 }
 
-// NewClock returns a clock that goes as the host's does. It ends with the test.
+// NewClock returns a clock that initially matches the host's. It is removed when the test
+// ends.
 func NewClock(t testing.TB) *Clock {
 	t.Helper()
 	found, err := filepath.Glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
 	if err != nil || len(found) == 0 {
-		t.Fatal("testenv: libfaketime is not installed: apt-get install libfaketime (or make test as root, which does it)")
+		t.Fatal("testenv: libfaketime is not installed; run apt-get install libfaketime, or run make test as root")
 	}
 	c := &Clock{file: filepath.Join(Dir(t), "clock"), library: found[0]}
 	if err := c.Set(0); err != nil {
@@ -39,32 +39,33 @@ func NewClock(t testing.TB) *Clock {
 	return c
 }
 
-// Set sets the clock so far before the host's, or behind it.
+// Set sets the clock's offset from the host's clock. A negative offset puts it behind.
 func (c *Clock) Set(ahead time.Duration) error {
 	text := fmt.Sprintf("%+.6f\n", ahead.Seconds())
-	next := c.file + ".next" // so that nobody reads half of it
+	// Write and rename, so that the server never reads a partial file.
+	next := c.file + ".next"
 	if err := os.WriteFile(next, []byte(text), 0o644); err != nil {
 		return err
 	}
 	return os.Rename(next, c.file)
 }
 
-// Under makes the program see the clock from its next start on.
-func (p *Process) Under(c *Clock) {
+// UseClock makes the program use c, beginning with its next start.
+func (p *Process) UseClock(c *Clock) {
 	env := p.command.Env
 	if env == nil {
 		env = os.Environ()
 	}
 	p.command.Env = append(env[:len(env):len(env)],
-		// libc's own malloc goes before jemalloc's, which asks for the time before
-		// libfaketime can tell it.
+		// Preload libc so that its malloc replaces jemalloc's, which reads the time before
+		// libfaketime is initialized.
 		"LD_PRELOAD="+c.library+" libc.so.6",
 		"FAKETIME_TIMESTAMP_FILE="+c.file, "FAKETIME_NO_CACHE=1", "FAKETIME_DONT_FAKE_MONOTONIC=1", "NO_FAKE_STAT=1",
 	)
 }
 
-// removeShared removes the memory that libfaketime shares among a server's
-// processes, where the first of them was killed.
+// removeShared removes the shared memory files that libfaketime leaves behind when a server
+// is killed.
 func removeShared() error {
 	for _, pattern := range []string{"/dev/shm/faketime_shm_*", "/dev/shm/sem.faketime_sem_*"} {
 		found, err := filepath.Glob(pattern)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testenv_test
 
 import (
@@ -13,17 +15,17 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// TestClock puts the servers' clocks forward and back while they run, and over a
-// kill.
+// TestClock checks that running servers follow clock changes, and that the offset survives a
+// restart.
 func TestClock(t *testing.T) {
 	for name, start := range map[string]func(t *testing.T) (*testenv.Process, func(context.Context) (time.Time, error)){
 		"postgres": func(t *testing.T) (*testenv.Process, func(context.Context) (time.Time, error)) {
 			p := testenv.Postgres(t)
-			return p.Process, asks(t, "pgx", p.URL("postgres"), "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint")
+			return p.Process, timeQuery(t, "pgx", p.URL("postgres"), "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint")
 		},
 		"mariadb": func(t *testing.T) (*testenv.Process, func(context.Context) (time.Time, error)) {
 			m := testenv.MariaDB(t)
-			return m.Process, asks(t, "mysql", m.DSN(m.Database(t)), "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS SIGNED)")
+			return m.Process, timeQuery(t, "mysql", m.DSN(m.Database(t)), "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS SIGNED)")
 		},
 		"redis": func(t *testing.T) (*testenv.Process, func(context.Context) (time.Time, error)) {
 			r := testenv.Redis(t)
@@ -41,11 +43,11 @@ func TestClock(t *testing.T) {
 			server, now := start(t)
 			clock := testenv.NewClock(t)
 			server.Stop(t)
-			server.Under(clock)
+			server.UseClock(clock)
 			server.Start(t)
 			ahead := func(want time.Duration) {
 				t.Helper()
-				before := time.Now().Truncate(time.Microsecond) // as servers tell it
+				before := time.Now().Truncate(time.Microsecond) // the servers' precision
 				at, err := now(t.Context())
 				if err != nil {
 					t.Fatal(err)
@@ -68,13 +70,14 @@ func TestClock(t *testing.T) {
 	}
 }
 
-// asks returns a question for the time, in microseconds.
-func asks(t *testing.T, driver, at, question string) func(context.Context) (time.Time, error) {
+// timeQuery returns a function that runs query, which must select the Unix time in
+// microseconds.
+func timeQuery(t *testing.T, driver, at, query string) func(context.Context) (time.Time, error) {
 	db, err := sql.Open(driver, at)
 	if err != nil {
 		t.Fatal(err)
 	}
-	db.SetMaxIdleConns(-1) // each question on a connection of its own
+	db.SetMaxIdleConns(-1) // use a new connection for each query
 	t.Cleanup(func() {
 		if err := db.Close(); err != nil {
 			t.Error(err)
@@ -82,9 +85,9 @@ func asks(t *testing.T, driver, at, question string) func(context.Context) (time
 	})
 	return func(ctx context.Context) (time.Time, error) {
 		var micros int64
-		err := db.QueryRowContext(ctx, question).Scan(&micros)
+		err := db.QueryRowContext(ctx, query).Scan(&micros)
 		if err != nil {
-			return time.Time{}, fmt.Errorf("ask for the time: %w", err)
+			return time.Time{}, fmt.Errorf("query the time: %w", err)
 		}
 		return time.UnixMicro(micros), nil
 	}

@@ -1,39 +1,39 @@
-// Package testenv starts the real servers that tests need: PostgreSQL,
-// MariaDB, Redis, RabbitMQ, nginx, PHP-FPM. Nothing here is a stand-in.
+// Package testenv starts real servers for tests: PostgreSQL, MariaDB, Redis, RabbitMQ, nginx
+// and PHP-FPM. In the root module, tests that start a server need the integration build tag.
 //
 // # One server for one test
 //
-// Each function named after a server starts it, waits until it answers a
-// question put to it in its own protocol, and stops it when the test ends:
+// Each function named after a server starts it, waits until it is ready, and stops it when
+// the test ends:
 //
 //	func TestRestart(t *testing.T) {
 //		r := testenv.Redis(t)
-//		r.Pause(t)   // SIGSTOP: connections stay, nothing answers
+//		r.Pause(t)   // SIGSTOP: connections stay open but get no replies
 //		r.Resume(t)
-//		r.Kill(t)    // SIGKILL: what was not on disk is gone
-//		r.Start(t)   // the same port, the same data
+//		r.Kill(t)    // SIGKILL: unsaved data is lost
+//		r.Start(t)   // restarts with the same port and data
 //	}
 //
 // # One server for a package
 //
-// Starting a database takes a second or two, so a package's tests share one
-// where they don't break it. Each test gets an empty database of its own:
+// Starting a database takes a second or two, so tests that do not disrupt the server can
+// share it. Each test gets its own empty database:
 //
 //	var servers testenv.Set
 //
 //	func TestMain(m *testing.M) { os.Exit(servers.Run(m)) }
 //
 //	func TestClaim(t *testing.T) {
-//		url := servers.MariaDB(t).Database(t)
+//		name := servers.MariaDB(t).Database(t)
 //		...
 //	}
 //
-// # What is promised
+// # Isolation
 //
-// Servers listen on free ports of the loopback interface and on sockets in a
-// folder of their own with a short path. They run as an unprivileged user when
-// the tests run as root, because several of them refuse root. They end with
-// the test; when the test binary is killed, the kernel ends them. A program
-// that isn't installed fails the test with the name of Debian's package: a
-// test that skips what it can't start proves nothing.
+// Servers listen on free loopback ports or on Unix sockets in a temporary directory. If the
+// tests run as root, servers run as an unprivileged user, because several of them do not
+// allow root. The kernel stops the servers if the test binary is killed.
+//
+// If a server is not installed, the test fails and names the Debian package. It is never
+// skipped.
 package testenv

@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// ListedFiles holds the list of files in the comment of the package under test, whose
-// lines begin with one name or with several, to the files that there are.
+// ListedFiles checks that doc.go in the current directory lists exactly the package's
+// non-test Go files. Each line of the list is indented and starts with one or more file
+// names.
 func ListedFiles(t *testing.T) {
 	t.Helper()
 	comment, err := os.ReadFile("doc.go")
@@ -28,6 +29,6 @@ func ListedFiles(t *testing.T) {
 	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 	slices.Sort(listed)
 	if !slices.Equal(listed, files) {
-		t.Errorf("doc.go lists\n%q\nthere are\n%q", listed, files)
+		t.Errorf("doc.go lists\n%q\nbut the package contains\n%q", listed, files)
 	}
 }

@@ -13,18 +13,18 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// A MariaDBServer is a running mariadbd with its data in a folder of its own.
+// A MariaDBServer is a running mariadbd with a temporary data directory.
 type MariaDBServer struct {
 	*Process
-	// Addr is its host:port, Socket its Unix socket. User and Password may do
-	// everything.
+	// Addr is the host:port and Socket is the path of the Unix socket. User has all
+	// privileges.
 	Addr, Socket, User, Password string
-	// Dir holds its data.
+	// Dir contains the server's files.
 	Dir string
 }
 
-// MariaDB starts a MariaDB server for one test; options are those of
-// mariadbd, such as "--max-connections=5".
+// MariaDB starts a MariaDB server for one test. The options, such as "--max-connections=5",
+// are passed to mariadbd.
 func MariaDB(t testing.TB, options ...string) *MariaDBServer {
 	t.Helper()
 	return forTest(t, func(dir string) (*MariaDBServer, error) { return newMariaDB(dir, options) })
@@ -32,13 +32,15 @@ func MariaDB(t testing.TB, options ...string) *MariaDBServer {
 
 const logSize = "--innodb-log-file-size=32M"
 
-// initMariaDB makes the folder of a server's data, and returns its program and the options that
-// only that has. TESTENV_MYSQLD names MySQL's server, which then takes MariaDB's place.
-func initMariaDB(dir string, options []string) (path string, own []string, err error) {
+// initMariaDB creates the data directory. It returns the path of the server program and any
+// options specific to it. If TESTENV_MYSQLD is set, that MySQL server is used instead of
+// MariaDB.
+func initMariaDB(dir string, options []string) (path string, extra []string, err error) {
 	path = os.Getenv("TESTENV_MYSQLD")
 	if path != "" {
 		args := []string{"--no-defaults", "--initialize-insecure", "--datadir=./data", logSize}
-		if folding := "--lower-case-table-names=1"; slices.Contains(options, folding) { // which can't be changed later
+		// MySQL does not allow this option to change after initialization.
+		if folding := "--lower-case-table-names=1"; slices.Contains(options, folding) {
 			args = append(args, folding)
 		}
 		return path, []string{"--mysqlx=OFF"}, initData(dir, path, args...)
@@ -54,7 +56,7 @@ func initMariaDB(dir string, options []string) (path string, own []string, err e
 }
 
 func newMariaDB(dir string, options []string) (*MariaDBServer, error) {
-	path, own, err := initMariaDB(dir, options)
+	path, extra, err := initMariaDB(dir, options)
 	if err != nil {
 		return nil, err
 	}
@@ -68,11 +70,12 @@ func newMariaDB(dir string, options []string) (*MariaDBServer, error) {
 	}
 	args := slices.Concat([]string{
 		"--no-defaults", "--datadir=" + dir + "/data",
-		"--tmpdir=" + dir, // a server that starts removes what others have in one that they share
+		// MariaDB deletes temporary files at startup, so servers cannot share this directory.
+		"--tmpdir=" + dir,
 		"--socket=" + m.Socket, "--pid-file=" + dir + "/my.pid",
 		"--bind-address=127.0.0.1", "--port=" + strconv.Itoa(port), "--skip-name-resolve",
 		"--innodb-buffer-pool-size=64M", logSize,
-	}, own, options)
+	}, extra, options)
 	m.Process = NewProcess(Command{
 		Name: "mariadbd", Path: path, Args: args, Dir: dir, Unprivileged: true,
 		Ready: m.makeUser,
@@ -80,8 +83,8 @@ func newMariaDB(dir string, options []string) (*MariaDBServer, error) {
 	return m, nil
 }
 
-// makeUser is how the server is asked whether it serves: it makes the user
-// that tests log in as, over the socket, where root needs no password.
+// makeUser creates the test user, and also serves as the readiness check. It connects
+// through the socket, where root needs no password.
 func (m *MariaDBServer) makeUser() error {
 	db, err := sql.Open("mysql", (&mysql.Config{
 		User: "root", Net: "unix", Addr: m.Socket,
@@ -116,7 +119,7 @@ func (m *MariaDBServer) DSN(database string) string {
 	return c.FormatDSN()
 }
 
-// URL returns the mysql:// URL of a database, as a store's url wants it.
+// URL returns the mysql:// URL of a database, for use as oncegate's store URL.
 func (m *MariaDBServer) URL(database string) string {
 	return fmt.Sprintf("mysql://%s:%s@%s/%s", m.User, m.Password, m.Addr, database)
 }

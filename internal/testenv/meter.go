@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Meter starts to measure the CPU time of this process and of all servers that it has
-// started. What it returns reports both, for each operation. Unlike wall time they mean
-// something on a busy machine.
+// Meter starts measuring the CPU time of this process and of the servers that it started.
+// The returned function reports both per operation. CPU time is more stable than wall time
+// on a busy machine.
 func Meter(b *testing.B) (report func()) {
 	before := cpuByProcess()
 	return func() {
@@ -32,7 +32,7 @@ func cpuByProcess() map[int]time.Duration {
 	used := map[int]time.Duration{}
 	for _, pid := range descendants(os.Getpid()) {
 		var t unix.Timespec
-		if unix.ClockGettime(int32(^pid<<3|2), &t) == nil { // the clock that clock_getcpuclockid(3) names
+		if unix.ClockGettime(int32(^pid<<3|2), &t) == nil { // the clock ID that clock_getcpuclockid(3) returns
 			used[pid] = time.Duration(t.Nano())
 		}
 	}

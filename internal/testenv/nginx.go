@@ -13,7 +13,7 @@ import (
 // An NginxServer is a running nginx.
 type NginxServer struct {
 	*Process
-	// Addr is the host:port that its sites listen on, URL the same with http.
+	// Addr is the host:port to connect to, and URL is "http://" + Addr.
 	Addr, URL string
 }
 
@@ -59,17 +59,17 @@ http {
 	return &NginxServer{
 		Process: NewProcess(Command{
 			Name: "nginx", Path: path, Args: []string{"-e", "stderr", "-p", dir, "-c", file}, Dir: dir, Unprivileged: true,
-			// Its workers would outlive it if it were killed outright.
+			// SIGKILL would leave the worker processes running.
 			StopSignal: syscall.SIGQUIT, DeathSignal: syscall.SIGTERM,
-			Ready: func() error { return askTCP(addr) },
+			Ready: func() error { return pingTCP(addr) },
 		}),
 		Addr: addr, URL: "http://" + addr,
 	}, nil
 }
 
-// askTCP asks whether a connection is accepted, which is all that nginx can be
-// asked before its sites' own servers run.
-func askTCP(addr string) error {
+// pingTCP checks that addr accepts connections. It sends no request, because nginx's
+// upstreams may not be running yet.
+func pingTCP(addr string) error {
 	conn, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {
 		return err

@@ -16,16 +16,15 @@ import (
 // A PHPFPMServer is a running PHP-FPM with one pool.
 type PHPFPMServer struct {
 	*Process
-	// Socket is the Unix socket on which it speaks FastCGI.
+	// Socket is the path of the FastCGI Unix socket.
 	Socket string
 }
 
-// A Pool says how a PHP-FPM pool is set up.
+// A Pool configures a PHP-FPM pool.
 type Pool struct {
-	// Children is the number of its workers, all started at once: so many
-	// requests does the app work on at a time.
+	// Children is the fixed number of workers, which limits concurrent requests.
 	Children int
-	// Env is the environment that the app sees, and nothing else.
+	// Env is the app's complete environment.
 	Env map[string]string
 	// Directives are further lines for the pool's section, such as
 	// "request_terminate_timeout = 5s".
@@ -67,9 +66,9 @@ func newPHPFPM(dir string, pool Pool) (*PHPFPMServer, error) {
 	}
 	f.Process = NewProcess(Command{
 		Name: "php-fpm", Path: path, Args: []string{"--nodaemonize", "--force-stderr", "--fpm-config", file}, Dir: dir, Unprivileged: true,
-		// Its workers would outlive it if it were killed outright.
+		// SIGKILL would leave the worker processes running.
 		DeathSignal: syscall.SIGTERM,
-		Ready:       func() error { return askFastCGI(f.Socket) },
+		Ready:       func() error { return pingFastCGI(f.Socket) },
 	})
 	return f, nil
 }
@@ -85,9 +84,9 @@ func fpmProgram() (string, error) {
 	return program("php-fpm", "php-fpm", versions...)
 }
 
-// askFastCGI sends FCGI_GET_VALUES, the protocol's question about the server
-// itself (FastCGI specification, 4.1), and wants its answer.
-func askFastCGI(socket string) error {
+// pingFastCGI sends FCGI_GET_VALUES and checks the reply (FastCGI specification, section
+// 4.1).
+func pingFastCGI(socket string) error {
 	const version, getValues, getValuesResult = 1, 9, 10
 	conn, err := net.DialTimeout("unix", socket, time.Second)
 	if err != nil {
@@ -100,12 +99,12 @@ func askFastCGI(socket string) error {
 	if _, err := conn.Write([]byte{version, getValues, 0, 0, 0, 0, 0, 0}); err != nil {
 		return err
 	}
-	var head [8]byte
-	if _, err := io.ReadFull(conn, head[:]); err != nil {
+	var header [8]byte
+	if _, err := io.ReadFull(conn, header[:]); err != nil {
 		return err
 	}
-	if head[0] != version || head[1] != getValuesResult {
-		return fmt.Errorf("FCGI_GET_VALUES was answered with a record of type %d", head[1])
+	if header[0] != version || header[1] != getValuesResult {
+		return fmt.Errorf("unexpected record type %d in reply to FCGI_GET_VALUES", header[1])
 	}
 	return nil
 }

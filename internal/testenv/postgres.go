@@ -14,20 +14,18 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A PostgresServer is a running PostgreSQL with its data in a folder of its
-// own.
+// A PostgresServer is a running PostgreSQL server with a temporary data directory.
 type PostgresServer struct {
 	*Process
-	// Port is where it listens on 127.0.0.1. User and Password may do
-	// everything.
+	// Port is the server's port on 127.0.0.1. User is a superuser.
 	Port           int
 	User, Password string
-	// Dir holds its data.
+	// Dir contains the server's files.
 	Dir string
 }
 
-// Postgres starts a PostgreSQL server for one test; each setting is one of
-// postgresql.conf, such as "max_connections=20".
+// Postgres starts a PostgreSQL server for one test, with optional settings such as
+// "max_connections=20".
 func Postgres(t testing.TB, settings ...string) *PostgresServer {
 	t.Helper()
 	return forTest(t, func(dir string) (*PostgresServer, error) { return newPostgres(dir, settings) })
@@ -57,8 +55,8 @@ func newPostgres(dir string, settings []string) (*PostgresServer, error) {
 	if err := os.WriteFile(secret, []byte(p.Password), 0o644); err != nil {
 		return nil, err
 	}
-	// Tests connect thousands of times, and SCRAM is slow on purpose: User logs in by
-	// MD5, and the roles that tests make by SCRAM.
+	// The default user authenticates with MD5, because tests connect thousands of times and
+	// SCRAM is slow. Roles that tests create use SCRAM.
 	err = initData(dir, initdb, "--pgdata=data", "--username="+p.User, "--pwfile=password", "--auth=md5", "--encoding=UTF8", "--no-locale", "--no-sync")
 	if err != nil {
 		return nil, err
@@ -112,7 +110,7 @@ func (p *PostgresServer) urlAt(port int, database string) string {
 	return u.String()
 }
 
-// Exec runs statements in a database, on a connection of their own.
+// Exec runs statements in a database on a new connection.
 func (p *PostgresServer) Exec(t testing.TB, database, statements string) {
 	t.Helper()
 	if err := p.run(database, statements, statementTimeout); err != nil {
@@ -120,8 +118,8 @@ func (p *PostgresServer) Exec(t testing.TB, database, statements string) {
 	}
 }
 
-func (p *PostgresServer) run(database, statements string, bound time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.Background(), bound)
+func (p *PostgresServer) run(database, statements string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, p.URL(database))
 	if err != nil {
@@ -178,7 +176,7 @@ max_client_conn = 200
 	b := &PgBouncerServer{postgres: p, port: port}
 	b.Process = NewProcess(Command{
 		Name: "pgbouncer", Path: path, Args: []string{conf}, Dir: dir, Unprivileged: true,
-		StopSignal: syscall.SIGTERM, Ready: b.ask,
+		StopSignal: syscall.SIGTERM, Ready: b.ping,
 	})
 	return b, nil
 }
@@ -186,7 +184,7 @@ max_client_conn = 200
 // URL returns the postgres:// URL of a database, through the bouncer.
 func (b *PgBouncerServer) URL(database string) string { return b.postgres.urlAt(b.port, database) }
 
-func (b *PgBouncerServer) ask() error {
+func (b *PgBouncerServer) ping() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, b.URL("postgres"))

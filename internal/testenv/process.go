@@ -13,38 +13,35 @@ import (
 	"time"
 )
 
-// startTimeout bounds how long a server may take to answer its first question,
-// and stopTimeout how long it may take to end when asked to. A loaded machine
-// with two cores needs seconds, not tens of them. statementTimeout is for
-// statements that wait for the disk, as dropping a database does.
+// These timeouts are generous so that tests pass on a busy machine. statementTimeout allows
+// for disk-bound statements such as DROP DATABASE.
 const (
 	startTimeout     = 60 * time.Second
 	stopTimeout      = 60 * time.Second
 	statementTimeout = 2 * time.Minute
 )
 
-// A Command says how to run a program so that a test can rely on it.
+// A Command describes how to start and stop a program.
 type Command struct {
-	// Name names the program in failures.
+	// Name identifies the program in failure messages.
 	Name string
-	// Path and Args are the program and its arguments, without the name.
+	// Path is the program to run. Args does not include the program name.
 	Path string
 	Args []string
-	// Dir is its working folder; Env its whole environment, nil for the
-	// test's own.
+	// Dir is the working directory. Env is the complete environment; nil inherits the
+	// test's.
 	Dir string
 	Env []string
-	// Unprivileged runs it as an ordinary user where the tests run as root.
+	// Unprivileged runs the program as an ordinary user if the tests run as root.
 	Unprivileged bool
-	// Ready asks the program, in its own protocol, whether it serves. It is
-	// asked until it returns nil. Nil means that nobody needs to ask.
+	// Ready is an optional readiness check. Start polls it until it returns nil.
 	Ready func() error
 	// StartTimeout is for a program that may need more than a minute to be ready.
 	StartTimeout time.Duration
-	// StopSignal asks it to end in good order. Zero means SIGTERM.
+	// StopSignal requests a graceful shutdown. Zero means SIGTERM.
 	StopSignal syscall.Signal
-	// DeathSignal is what the kernel sends it when the test binary dies. Zero
-	// means SIGKILL; programs whose children outlive them need a milder one.
+	// DeathSignal is sent to the program if the test binary dies. Zero means SIGKILL. Choose
+	// another signal if the program must stop its children.
 	DeathSignal syscall.Signal
 }
 
@@ -54,9 +51,9 @@ type Process struct {
 	command Command
 	output  *Output
 
-	mu    sync.Mutex // guards cmd and ended
-	cmd   *exec.Cmd
-	ended chan struct{} // closed when cmd has been waited for
+	mu     sync.Mutex // guards cmd and ended
+	cmd    *exec.Cmd
+	exited chan struct{} // closed when cmd has been waited for
 }
 
 // Run starts a program, waits until it is ready, and stops it when the test
@@ -74,15 +71,14 @@ func Run(t testing.TB, c Command) *Process {
 	return p
 }
 
-// report logs the end of what the program wrote, where the test has failed.
+// report logs the end of the program's output if the test has failed.
 func (p *Process) report(t testing.TB) {
 	if tail := p.output.Tail(8 << 10); t.Failed() && len(tail) > 0 {
-		t.Logf("%s said:\n%s", p.command.Name, tail)
+		t.Logf("output of %s:\n%s", p.command.Name, tail)
 	}
 }
 
-// NewProcess returns a program that has not been started. Who starts it stops
-// it.
+// NewProcess returns a process that has not been started. The caller must start and stop it.
 func NewProcess(c Command) *Process {
 	if c.StopSignal == 0 {
 		c.StopSignal = syscall.SIGTERM
@@ -93,11 +89,10 @@ func NewProcess(c Command) *Process {
 	return &Process{command: c, output: new(Output)}
 }
 
-// Output returns what the program has written to its standard output and
-// error since it was first started, the latest part of it if it was much.
+// Output returns the program's combined standard output and error, across restarts.
 func (p *Process) Output() *Output { return p.output }
 
-// Pid returns the number of the running process, and 0 if there is none.
+// Pid returns the process ID, or 0 if the program is not running.
 func (p *Process) Pid() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,15 +100,15 @@ func (p *Process) Pid() int {
 		return 0
 	}
 	select {
-	case <-p.ended:
-		return 0 // the kernel may have given the number to another
+	case <-p.exited:
+		return 0 // the kernel may have reused the ID
 	default:
 		return p.cmd.Process.Pid
 	}
 }
 
-// Start runs the program and waits until it is ready. After Stop or Kill it
-// runs again with the same arguments: the same port, the same data.
+// Start runs the program and waits until it is ready. After Stop or Kill, it restarts the
+// program with the same arguments.
 func (p *Process) Start(t testing.TB) {
 	t.Helper()
 	if err := p.start(); err != nil {
@@ -146,7 +141,7 @@ func (p *Process) spawn() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cmd != nil {
-		return fmt.Errorf("%s runs already", p.command.Name)
+		return fmt.Errorf("%s is already running", p.command.Name)
 	}
 	cmd := exec.Command(p.command.Path, p.command.Args...)
 	cmd.Dir, cmd.Env = p.command.Dir, p.command.Env
@@ -157,18 +152,18 @@ func (p *Process) spawn() error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", p.command.Name, err)
 	}
-	ended := make(chan struct{})
+	exited := make(chan struct{})
 	go func() {
-		defer close(ended)
-		_ = cmd.Wait() // how it ended is asked of ProcessState
+		defer close(exited)
+		_ = cmd.Wait() // callers read cmd.ProcessState
 	}()
-	p.cmd, p.ended = cmd, ended
+	p.cmd, p.exited = cmd, exited
 	return nil
 }
 
 func (p *Process) awaitReady() error {
 	p.mu.Lock()
-	ended := p.ended
+	exited := p.exited
 	p.mu.Unlock()
 	timeout := max(startTimeout, p.command.StartTimeout)
 	deadline := time.Now().Add(timeout)
@@ -183,15 +178,15 @@ func (p *Process) awaitReady() error {
 			return fmt.Errorf("not ready after %v: %w", timeout, err)
 		}
 		select {
-		case <-ended:
-			return fmt.Errorf("ended before it was ready: %w", err)
+		case <-exited:
+			return fmt.Errorf("exited before it was ready: %w", err)
 		case <-tick.C:
 		}
 	}
 }
 
-// Stop asks the program to end in good order and waits until it has. A paused
-// program is resumed first. Stopping what does not run does nothing.
+// Stop shuts the program down gracefully and waits for it to exit. It resumes a paused
+// program first, and does nothing if the program is not running.
 func (p *Process) Stop(t testing.TB) {
 	t.Helper()
 	if err := p.stop(); err != nil {
@@ -201,7 +196,7 @@ func (p *Process) Stop(t testing.TB) {
 
 func (p *Process) stop() error {
 	p.mu.Lock()
-	cmd, ended := p.cmd, p.ended
+	cmd, exited := p.cmd, p.exited
 	p.mu.Unlock()
 	if cmd == nil {
 		return nil
@@ -213,48 +208,48 @@ func (p *Process) stop() error {
 		return fmt.Errorf("stop %s: %w", p.command.Name, err)
 	}
 	select {
-	case <-ended:
+	case <-exited:
 		p.forget(cmd)
 		return nil
 	case <-time.After(stopTimeout):
-		return errors.Join(fmt.Errorf("%s still runs %v after %v", p.command.Name, stopTimeout, p.command.StopSignal), p.kill())
+		return errors.Join(fmt.Errorf("%s is still running %v after signal %v", p.command.Name, stopTimeout, p.command.StopSignal), p.kill())
 	}
 }
 
-// Signal sends a signal to the program's first process.
+// Signal sends a signal to the program's main process.
 func (p *Process) Signal(t testing.TB, s syscall.Signal) {
 	t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cmd == nil {
-		t.Fatalf("testenv: %s does not run", p.command.Name)
+		t.Fatalf("testenv: %s is not running", p.command.Name)
 	}
 	if err := p.cmd.Process.Signal(s); err != nil {
 		t.Fatalf("testenv: %v to %s: %v", s, p.command.Name, err)
 	}
 }
 
-// Wait waits until the program has ended by itself, and returns its exit code,
-// -1 if a signal ended it. It fails the test when that takes longer than d.
+// Wait waits for the program to exit and returns its exit status, or -1 if a signal killed
+// it. It fails the test after d.
 func (p *Process) Wait(t testing.TB, d time.Duration) int {
 	t.Helper()
 	p.mu.Lock()
-	cmd, ended := p.cmd, p.ended
+	cmd, exited := p.cmd, p.exited
 	p.mu.Unlock()
 	if cmd == nil {
-		t.Fatalf("testenv: %s does not run", p.command.Name)
+		t.Fatalf("testenv: %s is not running", p.command.Name)
 	}
 	select {
-	case <-ended:
+	case <-exited:
 		p.forget(cmd)
 		return cmd.ProcessState.ExitCode()
 	case <-time.After(d):
-		t.Fatalf("testenv: %s still runs after %v", p.command.Name, d)
+		t.Fatalf("testenv: %s is still running after %v", p.command.Name, d)
 		return 0
 	}
 }
 
-// Kill ends the program and all its children with SIGKILL, at once.
+// Kill sends SIGKILL to the program and all its descendants.
 func (p *Process) Kill(t testing.TB) {
 	t.Helper()
 	if err := p.kill(); err != nil {
@@ -264,49 +259,49 @@ func (p *Process) Kill(t testing.TB) {
 
 func (p *Process) kill() error {
 	p.mu.Lock()
-	cmd, ended := p.cmd, p.ended
+	cmd, exited := p.cmd, p.exited
 	p.mu.Unlock()
 	if cmd == nil {
 		return nil
 	}
 	if pid := p.Pid(); pid != 0 {
-		// Stopped first, so that none of them can start another meanwhile.
+		// Pause all processes first, so that none can fork while we kill the others.
 		for _, pid := range signalTree(pid, syscall.SIGSTOP) {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // gone already is as good
+			_ = syscall.Kill(pid, syscall.SIGKILL) // the process may already have exited
 		}
 	}
 	select {
-	case <-ended:
+	case <-exited:
 		p.forget(cmd)
 		return nil
 	case <-time.After(stopTimeout):
-		return fmt.Errorf("%s survives SIGKILL", p.command.Name)
+		return fmt.Errorf("%s is still running after SIGKILL", p.command.Name)
 	}
 }
 
-// Pause stops the program and all its children where they stand (SIGSTOP):
-// connections stay open, the kernel goes on accepting, and nothing answers.
+// Pause freezes the program and its descendants with SIGSTOP. Connections stay open and the
+// kernel accepts new ones, but they get no replies.
 func (p *Process) Pause(t testing.TB) {
 	t.Helper()
 	if pid := p.Pid(); pid == 0 || len(signalTree(pid, syscall.SIGSTOP)) == 0 {
-		t.Fatalf("testenv: %s does not run", p.command.Name)
+		t.Fatalf("testenv: %s is not running", p.command.Name)
 	}
-	// Until the thread that takes the signal gets a processor, the others go on answering.
-	for start := time.Now(); slices.ContainsFunc(descendants(p.Pid()), canAnswer); time.Sleep(time.Millisecond) {
+	// SIGSTOP is asynchronous, so wait until every thread has stopped.
+	for start := time.Now(); slices.ContainsFunc(descendants(p.Pid()), hasActiveThread); time.Sleep(time.Millisecond) {
 		if time.Since(start) > stopTimeout {
-			t.Fatalf("testenv: %s does not stand still", p.command.Name)
+			t.Fatalf("testenv: %s did not pause", p.command.Name)
 		}
 		for _, pid := range descendants(p.Pid())[1:] {
-			_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have been forked meanwhile, or have ended
+			_ = syscall.Kill(pid, syscall.SIGSTOP) // catch children that were forked in the meantime
 		}
 	}
 }
 
-// Resume lets a paused program go on.
+// Resume continues a paused program.
 func (p *Process) Resume(t testing.TB) {
 	t.Helper()
 	if pid := p.Pid(); pid == 0 || len(signalTree(pid, syscall.SIGCONT)) == 0 {
-		t.Fatalf("testenv: %s does not run", p.command.Name)
+		t.Fatalf("testenv: %s is not running", p.command.Name)
 	}
 }
 
@@ -314,12 +309,11 @@ func (p *Process) forget(cmd *exec.Cmd) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cmd == cmd {
-		p.cmd, p.ended = nil, nil
+		p.cmd, p.exited = nil, nil
 	}
 }
 
-// Output collects what a program writes, bounded: of more than outputLimit
-// bytes the latest are kept. It may be read while it is written.
+// Output keeps the last 4 MiB of a program's output. It is safe for concurrent use.
 type Output struct {
 	mu  sync.Mutex // guards buf
 	buf []byte
@@ -338,14 +332,14 @@ func (o *Output) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Bytes returns a copy of what is kept.
+// Bytes returns a copy of the output.
 func (o *Output) Bytes() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return bytes.Clone(o.buf)
 }
 
-// Tail returns the last n bytes of it.
+// Tail returns the last n bytes of the output.
 func (o *Output) Tail(n int) []byte {
 	b := o.Bytes()
 	return b[max(0, len(b)-n):]

@@ -12,35 +12,35 @@ import (
 	"time"
 )
 
-// A RabbitMQServer is a running RabbitMQ node, with its data in a folder of its own.
+// A RabbitMQServer is a running RabbitMQ node with a temporary data directory.
 type RabbitMQServer struct {
 	*Process
-	// URL logs in as guest.
+	// URL is an amqp:// URL with the guest user's credentials.
 	URL string
 }
 
 // RabbitMQ starts a node for one test, with further lines for its rabbitmq.conf.
 func RabbitMQ(t testing.TB, settings string) *RabbitMQServer {
 	t.Helper()
-	// Debian's command of this name is a wrapper that runs the machine's own node.
+	// Avoid Debian's rabbitmq-server wrapper, which starts the system-wide node.
 	server, err := program("/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server", "rabbitmq-server")
 	if err != nil {
 		t.Fatalf("testenv: %v", err)
 	}
-	// Else Erlang would leave one of its own running.
+	// Start the port mapper here. Otherwise Erlang starts one that outlives the test.
 	mapper := strconv.Itoa(Port(t))
 	Run(t, Command{
 		Name: "epmd", Path: "epmd", Args: []string{"-address", "127.0.0.1", "-port", mapper}, Unprivileged: true,
-		Ready: func() error { return answers("127.0.0.1:"+mapper, "\x00\x01n") },
+		Ready: func() error { return pingWith("127.0.0.1:"+mapper, "\x00\x01n") },
 	})
 	addr := fmt.Sprint("127.0.0.1:", Port(t))
-	// It tries this port on all addresses, where a reserved one is taken. These lie between the
-	// reserved ones and the kernel's own.
+	// RabbitMQ binds this port on all addresses, which fails for a port that Port has
+	// reserved. Choose one between Port's range and the kernel's ephemeral range.
 	distribution := 32000 + Port(t)%768
 	return forTest(t, func(dir string) (*RabbitMQServer, error) {
 		env := []string{
 			"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "LANG=C.UTF-8", "ERL_EPMD_PORT=" + mapper, "ERL_EPMD_ADDRESS=127.0.0.1",
-			"RUNNING_UNDER_SYSTEMD=true", // so that no shell stands before it
+			"RUNNING_UNDER_SYSTEMD=true", // makes the startup script exec the server
 			"RABBITMQ_NODENAME=test@localhost", fmt.Sprint("RABBITMQ_DIST_PORT=", distribution), "RABBITMQ_CONF_ENV_FILE=" + dir + "/none",
 			"RABBITMQ_CONFIG_FILE=" + dir + "/rabbitmq.conf", "RABBITMQ_ENABLED_PLUGINS_FILE=" + dir + "/plugins",
 			"RABBITMQ_MNESIA_BASE=" + dir + "/data", "RABBITMQ_LOG_BASE=" + dir, "RABBITMQ_LOGS=-",
@@ -48,7 +48,7 @@ func RabbitMQ(t testing.TB, settings string) *RabbitMQServer {
 		}
 		return &RabbitMQServer{URL: "amqp://guest:guest@" + addr + "/", Process: NewProcess(Command{
 			Name: "rabbitmq", Path: server, Dir: dir, Env: env, Unprivileged: true, StopSignal: syscall.SIGKILL, StartTimeout: 5 * time.Minute,
-			Ready: func() error { return answers(addr, "AMQP\x00\x00\x09\x01") },
+			Ready: func() error { return pingWith(addr, "AMQP\x00\x00\x09\x01") },
 		})}, os.WriteFile(dir+"/rabbitmq.conf", []byte("listeners.tcp.1 = "+addr+"\nlog.console.level = error\n"+settings), 0o644)
 	})
 }
@@ -59,12 +59,12 @@ func (s *RabbitMQServer) Control(t testing.TB, args ...string) {
 	c := s.command
 	c.Name, c.Path, c.Args, c.Ready = "rabbitmqctl", filepath.Join(filepath.Dir(c.Path), "rabbitmqctl"), args, nil
 	if status := Run(t, c).Wait(t, c.StartTimeout); status != 0 {
-		t.Fatalf("testenv: rabbitmqctl ended with %d", status)
+		t.Fatalf("testenv: rabbitmqctl exited with status %d", status)
 	}
 }
 
-// answers wants any answer to a greeting.
-func answers(addr, greeting string) error {
+// pingWith sends greeting to addr and waits for any reply.
+func pingWith(addr, greeting string) error {
 	conn, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {
 		return err

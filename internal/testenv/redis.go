@@ -11,32 +11,29 @@ import (
 	"time"
 )
 
-// A RedisServer is a running redis-server, or valkey-server, with its data in a
-// folder of its own.
+// A RedisServer is a running redis-server or valkey-server with a temporary data directory.
 type RedisServer struct {
 	*Process
-	// Addr is its host:port; URL the same as a redis:// URL of database 0.
+	// Addr is the host:port, and URL is the redis:// URL of database 0.
 	Addr, URL string
-	// Dir holds its data, and redis.conf.
+	// Dir contains the data and redis.conf.
 	Dir string
 }
 
-// Redis starts a redis-server for one test. It keeps what it was told on disk
-// before it answers (appendonly, fsync always) and evicts nothing, as a store
-// needs it; directives, each a line of redis.conf such as "maxmemory 20mb",
-// say otherwise.
+// Redis starts a redis-server for one test. By default it syncs every write to disk and
+// never evicts keys. Directives are extra redis.conf lines, such as "maxmemory 20mb".
 func Redis(t testing.TB, directives ...string) *RedisServer {
 	t.Helper()
 	return forTest(t, func(dir string) (*RedisServer, error) { return newRedis(dir, "redis-server", directives) })
 }
 
-// Valkey starts a valkey-server for one test, set up as Redis sets up its server.
+// Valkey is like [Redis] but starts valkey-server.
 func Valkey(t testing.TB, directives ...string) *RedisServer {
 	t.Helper()
 	return forTest(t, func(dir string) (*RedisServer, error) { return newRedis(dir, "valkey-server", directives) })
 }
 
-// newRedis takes the name of a program, which is that of its Debian package too.
+// newRedis configures a server. name is both the program and its Debian package.
 func newRedis(dir, name string, directives []string) (*RedisServer, error) {
 	path, err := program(name, name)
 	if err != nil {
@@ -64,15 +61,15 @@ func newRedis(dir, name string, directives []string) (*RedisServer, error) {
 	return &RedisServer{
 		Process: NewProcess(Command{
 			Name: name, Path: path, Args: []string{file}, Dir: dir, Unprivileged: true,
-			Ready: func() error { return askRedis(addr) },
+			Ready: func() error { return pingRedis(addr) },
 		}),
 		Addr: addr, URL: "redis://" + addr + "/0", Dir: dir,
 	}, nil
 }
 
-// askRedis sends an INFO and wants to read that nothing is being loaded. A
-// server that asks for a password serves too.
-func askRedis(addr string) error {
+// pingRedis checks that the server replies to PING. A request for a password also counts as
+// ready.
+func pingRedis(addr string) error {
 	conn, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {
 		return err
@@ -90,7 +87,7 @@ func askRedis(addr string) error {
 	}
 	line = strings.TrimSpace(line)
 	if line != "+PONG" && !strings.HasPrefix(line, "-NOAUTH") {
-		return fmt.Errorf("PING was answered %q", line)
+		return fmt.Errorf("unexpected reply to PING: %q", line)
 	}
 	return nil
 }

@@ -11,15 +11,14 @@ import (
 	"testing"
 )
 
-// A server is what each kind of server is to those who start and stop it.
+// server is implemented by every server type through its embedded Process.
 type server interface {
 	start() error
 	stop() error
 	report(t testing.TB)
 }
 
-// forTest makes a server in a folder of its own, starts it, and stops it when
-// the test ends.
+// forTest creates a server in a new directory, starts it, and stops it when the test ends.
 func forTest[S server](t testing.TB, create func(dir string) (S, error)) S {
 	t.Helper()
 	s, err := create(dirIn(t, serversParent()))
@@ -45,7 +44,7 @@ func forTest[S server](t testing.TB, create func(dir string) (S, error)) S {
 // A test that pauses, kills or reconfigures a server starts one of its own
 // instead.
 type Set struct {
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	stops    []func() error
 	mariadb  sharedServer[*MariaDBServer]
 	postgres sharedServer[*PostgresServer]
@@ -77,15 +76,14 @@ func (s *Set) MariaDB(t testing.TB) *MariaDBServer {
 	return get(t, s, &s.mariadb, func(dir string) (*MariaDBServer, error) { return newMariaDB(dir, nil) })
 }
 
-// Redis returns the package's Redis server, set up as Redis sets up its own.
-// Tests that share it keep apart by the namespaces of their keys.
+// Redis returns the package's Redis server, with the defaults of [Redis]. Tests that share
+// it must use different key namespaces.
 func (s *Set) Redis(t testing.TB) *RedisServer {
 	t.Helper()
 	return get(t, s, &s.redis, func(dir string) (*RedisServer, error) { return newRedis(dir, "redis-server", nil) })
 }
 
-// shared is one server of a Set: not asked for yet, running, or failed for
-// good.
+// A sharedServer caches the result of starting one server of a Set.
 type sharedServer[S server] struct {
 	requested bool
 	server    S
@@ -108,8 +106,7 @@ func get[S server](t testing.TB, set *Set, one *sharedServer[S], create func(dir
 	return one.server
 }
 
-// launch starts a server in a folder of its own, and leaves it to Run to stop
-// the one and remove the other.
+// launch starts a server in a new directory. Set.Run cleans up both.
 func launch[S server](set *Set, create func(dir string) (S, error)) (S, error) {
 	dir, err := makeDir(serversParent())
 	if err != nil {
@@ -120,7 +117,7 @@ func launch[S server](set *Set, create func(dir string) (S, error)) (S, error) {
 	if err != nil {
 		return s, err
 	}
-	// In front of the folder's removal.
+	// Stop the server before removing its directory.
 	set.stops = append([]func() error{s.stop}, set.stops...)
 	return s, s.start()
 }

@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// SlowDisk starts the program anew, with each fsync and fdatasync of it and of its children
-// taking delay longer. strace does that by a seccomp filter, so that it works for programs
-// without a C library too.
+// SlowDisk restarts the program and adds delay to every fsync and fdatasync, including those
+// of its children. It uses strace, so it also works for statically linked programs.
 func (p *Process) SlowDisk(t testing.TB, delay time.Duration) {
 	t.Helper()
 	strace, err := program("strace", "strace")

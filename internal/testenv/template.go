@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 )
 
-// initData has a server's installer make the folder "data" in dir, which is its working folder.
-// That takes seconds, so what it has made is kept in the user's cache and copied from
-// then on, until the installer's file or its arguments are others.
+// initData runs installer in dir to create dir/data. That takes seconds, so the result is
+// saved in the user's cache directory and reused until the installer or its arguments
+// change.
 func initData(dir, installer string, args ...string) error {
 	info, err := os.Stat(installer)
 	if err != nil {
@@ -28,14 +28,16 @@ func initData(dir, installer string, args ...string) error {
 		return copyTree(template, data)
 	}
 	cmd := UnprivilegedCommand(dir, installer, args...)
-	cmd.Env = append(os.Environ(), "TMPDIR="+dir) // a MariaDB that starts removes what others have in one that they share
+	// MariaDB deletes temporary files at startup, so installers cannot share TMPDIR.
+	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", installer, err, out)
 	}
 	return keepTemplate(data, template)
 }
 
-// keepTemplate makes a copy appear at once. Another test binary may be first.
+// keepTemplate copies data to template atomically. It is not an error if another test binary
+// has already done so.
 func keepTemplate(data, template string) error {
 	if err := os.MkdirAll(filepath.Dir(template), 0o700); err != nil {
 		return err

@@ -1,3 +1,5 @@
+//go:build integration
+
 package testenv_test
 
 import (
@@ -23,7 +25,7 @@ func TestMain(m *testing.M) { os.Exit(servers.Run(m)) }
 func TestMariaDB(t *testing.T) {
 	m := servers.MariaDB(t)
 	if again := servers.MariaDB(t); again != m {
-		t.Fatal("the package's tests don't share one server")
+		t.Fatal("Set.MariaDB returned two different servers")
 	}
 	db, err := sql.Open("mysql", m.DSN(m.Database(t)))
 	if err != nil {
@@ -48,7 +50,7 @@ func TestRedisPauseKillStart(t *testing.T) {
 	soon, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer cancel()
 	if err := client.Get(soon, "k").Err(); err == nil {
-		t.Error("a paused server answered")
+		t.Error("a paused server replied")
 	}
 	r.Resume(t)
 	if err := client.Get(ctx, "k").Err(); err != nil {
@@ -57,7 +59,7 @@ func TestRedisPauseKillStart(t *testing.T) {
 
 	r.Kill(t)
 	if err := client.Get(ctx, "k").Err(); err == nil {
-		t.Error("a killed server answered")
+		t.Error("a killed server replied")
 	}
 	r.Start(t)
 	if got, err := client.Get(ctx, "k").Result(); err != nil || got != "v" {
@@ -65,7 +67,7 @@ func TestRedisPauseKillStart(t *testing.T) {
 	}
 }
 
-// A program that is being started has a copy of every socket for a moment.
+// Port and Listen must work even though a forked child briefly inherits every socket.
 func TestPortsWhileProgramsStart(t *testing.T) {
 	var starting sync.WaitGroup
 	defer starting.Wait()

@@ -11,10 +11,9 @@ import (
 	"syscall"
 )
 
-// signalTree sends a signal to a process and all that descend from it, and
-// returns those it reached. Servers such as PostgreSQL put each child into a
-// process group of its own, so a group would not hold them together. A process
-// that is stopped forks no more, so a second look finds what the first missed.
+// signalTree signals root and its descendants, and returns their IDs. Signalling the process
+// group is not enough, because PostgreSQL puts each child in its own group. The scan repeats
+// until it finds no new processes.
 func signalTree(root int, s syscall.Signal) []int {
 	reached := make(map[int]bool)
 	var order []int
@@ -33,8 +32,7 @@ func signalTree(root int, s syscall.Signal) []int {
 	}
 }
 
-// descendants lists root and its children, theirs, and so on, parents first.
-// Processes that end while it looks are left out.
+// descendants returns root and all its descendants, parents first.
 func descendants(root int) []int {
 	pids := []int{root}
 	for i := 0; i < len(pids); i++ {
@@ -57,11 +55,12 @@ func descendants(root int) []int {
 	return pids
 }
 
-// canAnswer reports whether a thread of a process runs, or sleeps and may be woken.
-func canAnswer(pid int) bool {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // the pattern is sound
+// hasActiveThread reports whether any thread of the process is running or in an
+// interruptible sleep.
+func hasActiveThread(pid int) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // the pattern is valid
 	return slices.ContainsFunc(threads, func(file string) bool {
-		status, _ := os.ReadFile(file) // nothing, of one that has ended
+		status, _ := os.ReadFile(file) // empty if the thread has exited
 		return bytes.Contains(status, []byte("State:\tR")) || bytes.Contains(status, []byte("State:\tS"))
 	})
 }

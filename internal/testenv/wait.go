@@ -6,25 +6,25 @@ import (
 	"time"
 )
 
-// WaitLimit is how long a test waits for what must come. Only a test that fails waits
-// that long.
+// WaitLimit is the timeout for a condition that a test expects to become true.
 const WaitLimit = time.Minute
 
-// Eventually waits until something holds, and fails the test after [WaitLimit].
-func Eventually(t testing.TB, what string, holds func() bool) {
+// Eventually polls cond until it returns true, and fails the test after [WaitLimit]. The
+// failure message includes what.
+func Eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()
 	end := time.Now().Add(WaitLimit)
-	for pause := time.Millisecond; !holds(); pause = min(pause*3/2, 100*time.Millisecond) {
+	for pause := time.Millisecond; !cond(); pause = min(pause*3/2, 100*time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("waited in vain: %s", what)
+			t.Fatalf("timed out waiting for condition: %s", what)
 		}
 		time.Sleep(pause)
 	}
 }
 
-// LongStoreTimeout returns a line for the top of a configuration, so that a busy machine is not
-// taken for an outage. It is empty where the configuration has a store_timeout of its own, or a
-// lease, which bounds it.
+// LongStoreTimeout returns a top-level YAML line that raises store_timeout, so that a busy
+// machine does not look like a store outage. It returns "" if config already sets
+// store_timeout, or sets lease, which limits store_timeout.
 func LongStoreTimeout(config string) string {
 	if strings.Contains(config, "store_timeout:") || strings.Contains(config, "lease:") {
 		return ""

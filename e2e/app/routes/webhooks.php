@@ -3,5 +3,5 @@
 use App\Http\Controllers\StripeWebhookController;
 use Illuminate\Support\Facades\Route;
 
-// Outside the web group, as Laravel Cashier registers its own.
+// Like Laravel Cashier's webhook, this route is outside the web middleware group.
 Route::post('stripe/webhook', StripeWebhookController::class)->name('stripe.webhook');

@@ -5,17 +5,17 @@ namespace App;
 use Illuminate\Http\Request;
 use Illuminate\Support\Facades\DB;
 
-/** Commits the effect of an event and the note that it has been in one transaction. */
+/** Commits an event's effect and its ID in one transaction. */
 final class Once
 {
     /**
-     * Runs the effect unless it has been committed before. All that the effect
-     * writes must go over this connection. Returns whether it ran.
+     * Runs $effect unless the event is already recorded, and returns whether it ran. $effect
+     * must use the default database connection for all its writes.
      */
     public static function run(string $event, ?int $attempt, callable $effect): bool
     {
         return DB::transaction(function () use ($event, $attempt, $effect) {
-            // Waits for another transaction that is about to note the same event.
+            // This waits if another transaction is inserting the same event.
             $new = DB::table('oncegate_events')->insertOrIgnore(['event' => $event, 'attempt' => $attempt]);
             if ($new === 1) {
                 $effect();
@@ -26,15 +26,15 @@ final class Once
     }
 
     /**
-     * Returns the names of a batch's events: those that were made of its items,
-     * which the header says too where it is short enough for one.
+     * Checks that the event names derived from a batch match oncegate's headers, and returns
+     * them. Oncegate-Event is omitted for very large batches.
      */
-    public static function names(Request $request, array $made): array
+    public static function names(Request $request, array $names): array
     {
-        abort_unless((int) $request->header('Oncegate-Events') === count($made), 503, 'This endpoint is reached through oncegate only.');
-        $said = $request->header('Oncegate-Event');
-        abort_unless($said === null || explode(' ', $said) === $made, 500, 'oncegate makes other names of these events.');
+        abort_unless((int) $request->header('Oncegate-Events') === count($names), 503, 'This endpoint is reached through oncegate only.');
+        $header = $request->header('Oncegate-Event');
+        abort_unless($header === null || explode(' ', $header) === $names, 500, 'The event names do not match Oncegate-Event.');
 
-        return $made;
+        return $names;
     }
 }

@@ -3,7 +3,7 @@
 return [
     'default' => 'database',
     'connections' => [
-        // after_commit stays false: the job is to be part of the transaction.
+        // Keep after_commit false, so that the job is inserted within the transaction.
         'database' => ['driver' => 'database', 'table' => 'jobs', 'queue' => 'default', 'retry_after' => 90, 'after_commit' => false],
     ],
     'failed' => ['driver' => 'null'],

@@ -1,17 +1,18 @@
 <?php
 
-// A webhook handler in plain PHP that closes the crash window.
+// A plain PHP webhook handler that is safe to retry after a crash.
 
-/** Commits the effect and the note of its event together, unless they have been before. */
+/** Commits the effect and the event's ID together. Returns false if the event is already recorded. */
 function once(PDO $db, string $event, ?int $attempt, callable $effect): bool
 {
     $db->beginTransaction();
     try {
-        // The unique key decides, and waits for a transaction that is about to note the same event.
+        // The primary key rejects duplicates. This waits if another transaction is inserting
+        // the same event.
         $db->prepare('INSERT INTO oncegate_events (event, attempt) VALUES (?, ?)')->execute([$event, $attempt]);
     } catch (PDOException $e) {
         $db->rollBack();
-        if (substr((string) $e->getCode(), 0, 2) !== '23') { // an integrity constraint: it is there
+        if (substr((string) $e->getCode(), 0, 2) !== '23') { // SQLSTATE class 23 means a duplicate here
             throw $e;
         }
 
@@ -24,7 +25,7 @@ function once(PDO $db, string $event, ?int $attempt, callable $effect): bool
         if ($db->inTransaction()) {
             $db->rollBack();
         }
-        throw $e; // a 500: whether the commit was done, the witness will tell
+        throw $e; // After this 500, the witness checks whether the commit succeeded.
     }
 
     return true;

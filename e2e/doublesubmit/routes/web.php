@@ -10,8 +10,8 @@ Route::get('orders/{order}', fn () => session('status', 'no news'));
 
 Route::post('checkout', function (Request $request) {
     $order = Payment::create(['event' => $request->input('course'), 'amount' => 4900]);
-    // The bank takes as long as the test wants it to.
-    while (! file_exists(storage_path('bank-has-answered'))) {
+    // Simulate a slow payment by waiting until the test creates this file.
+    while (! file_exists(storage_path('payment-confirmed'))) {
         usleep(10000);
     }
 

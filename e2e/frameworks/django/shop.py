@@ -15,7 +15,7 @@ def webhook(request):
 
 
 urlpatterns = [path("stripe/webhook", webhook)]
-# As in production: it refuses other hosts, and redirects what did not come by https.
+# Use production settings: reject other hosts and redirect plain HTTP.
 settings.configure(
     ROOT_URLCONF=__name__,
     SECRET_KEY="of this test alone",

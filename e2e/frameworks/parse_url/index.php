@@ -1,5 +1,5 @@
 <?php
-// A router such as many write themselves, with the usual three ways to come by a path.
+// A typical handwritten router, with three common ways of getting the path.
 $paths = [
     parse_url($_SERVER['REQUEST_URI'], PHP_URL_PATH) ?: '/',
     $_GET['url'] ?? '',

@@ -1,5 +1,5 @@
 <?php
-// A front controller of Symfony's components: its request, its router.
+// A front controller that uses Symfony's Request and router.
 require '/usr/share/php/Symfony/Component/HttpFoundation/autoload.php';
 require '/usr/share/php/Symfony/Component/Routing/autoload.php';
 

@@ -1,5 +1,5 @@
 <?php
-// What WordPress's own index.php does, with the settings of a wp-config.php before it.
+// A minimal WordPress index.php. settings.php replaces wp-config.php.
 require __DIR__ . '/settings.php';
 require ABSPATH . 'wp-settings.php';
 wp();

@@ -3,8 +3,8 @@
 use Illuminate\Http\Request;
 use Illuminate\Support\Facades\Route;
 
-// A handler that is cheap enough for a hundred thousand events: its effect is a line in
-// a file. Like Stripe's library it refuses a signature that is five minutes old.
+// A fast handler that appends each event's ID to a file. Like Stripe's library, it rejects
+// signatures older than five minutes.
 Route::post('stripe/webhook', function (Request $request) {
     sscanf((string) $request->header('Stripe-Signature'), 't=%d,v1=%s', $time, $signature);
     $expected = hash_hmac('sha256', "$time.{$request->getContent()}", config('shop.stripe_secret'));

@@ -13,10 +13,10 @@ import (
 
 const agrees, changed = "agrees", "CHANGED"
 
-// A verdict is what came of a preset's tests.
+// A verdict is the result of a preset's tests.
 type verdict struct {
-	word   string
-	output []string // its first lines
+	result string
+	output []string // the first lines of test output
 }
 
 // compare runs the tests of the SDKs' presets, with the newest versions.
@@ -31,7 +31,7 @@ func compare(ctx context.Context, sdks []*sdk) (verdicts map[string]verdict, err
 	}
 	var presets []string
 	for _, s := range sdks {
-		// The tests install what the lock file names.
+		// Updating the lock file is enough, because the tests install from it.
 		if version := s.name + "@" + s.newest; s.npm {
 			_, err = command(ctx, filepath.Join(dir, "node"), "npm", "install", "--package-lock-only", "--save-exact", "--ignore-scripts", "--no-audit", version)
 		} else {
@@ -52,7 +52,7 @@ func compare(ctx context.Context, sdks []*sdk) (verdicts map[string]verdict, err
 	return verdicts, err
 }
 
-// copyModule copies the working folder, without what npm has installed.
+// copyModule copies the current directory, except node_modules.
 func copyModule(ctx context.Context, to string) error {
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -81,10 +81,10 @@ func copyModule(ctx context.Context, to string) error {
 	return err
 }
 
-// verdictsOf reads the events of `go test -json`, in which a subtest has the name of
-// its preset. What belongs to none, as a compiler's errors, stands under "".
+// verdictsOf parses `go test -json` output, whose subtests are named after presets. Other
+// output, such as compiler errors, is returned under the key "".
 func verdictsOf(events string) map[string]verdict {
-	const mostLines = 20
+	const maxLines = 20
 	verdicts := map[string]verdict{}
 	for line := range strings.Lines(events) {
 		var event struct{ Action, Test, Output string }
@@ -95,10 +95,10 @@ func verdictsOf(events string) map[string]verdict {
 		v := verdicts[name]
 		switch text := strings.TrimSpace(event.Output); {
 		case event.Action == "fail":
-			v.word = changed
-		case event.Action == "pass" && v.word == "":
-			v.word = agrees
-		case text != "" && !strings.HasPrefix(text, "===") && !strings.HasPrefix(text, "---") && len(v.output) < mostLines:
+			v.result = changed
+		case event.Action == "pass" && v.result == "":
+			v.result = agrees
+		case text != "" && !strings.HasPrefix(text, "===") && !strings.HasPrefix(text, "---") && len(v.output) < maxLines:
 			v.output = append(v.output, fmt.Sprintf("  %.200s\n", text))
 		}
 		verdicts[name] = v

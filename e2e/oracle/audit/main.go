@@ -1,10 +1,9 @@
-// Audit says which of the SDKs that presets are proven against have newer versions,
-// and whether the presets still agree with those. It runs in the folder of package
-// oracle and changes nothing there: the newer versions go into a copy.
+// Audit checks the presets against the newest versions of the providers' SDKs. Run it in
+// e2e/oracle. It installs the newer versions in a temporary copy.
 //
 //	go run ./audit [-list] [PRESET...]
 //
-// It ends with 1 where a preset and a newer SDK disagree, or could not be compared.
+// It exits with status 1 if a preset disagrees with a newer SDK or could not be tested.
 package main
 
 import (
@@ -24,7 +23,7 @@ import (
 )
 
 func main() {
-	list := flag.Bool("list", false, "list the newer versions, and run nothing")
+	list := flag.Bool("list", false, "list newer versions without running tests")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := run(ctx, os.Stdout, flag.Args(), *list)
@@ -42,7 +41,7 @@ func run(ctx context.Context, out io.Writer, names []string, list bool) error {
 	}
 	sdks := sdksOf(slices.DeleteFunc(presets, func(p *provider.Preset) bool { return len(names) > 0 && !slices.Contains(names, p.Name) }))
 	if len(sdks) == 0 {
-		return errors.New("none of these is a preset that is proven against an SDK")
+		return errors.New("none of the given presets is tested against an SDK")
 	}
 	var newer []*sdk
 	for _, s := range sdks {
@@ -64,17 +63,17 @@ func run(ctx context.Context, out io.Writer, names []string, list bool) error {
 	return errors.Join(report(out, newer, verdicts), err)
 }
 
-// report prints a line for each preset of each SDK, and then what the failed tests
-// said. Without verdicts nothing was to be run.
+// report prints a row for each preset and SDK, followed by the output of failed tests.
+// verdicts is nil if no tests were requested.
 func report(out io.Writer, newer []*sdk, verdicts map[string]verdict) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "\nPRESET\tLOOKED AT\tSDK\tPINNED\tNEWEST\tWITH THE NEWEST")
+	fmt.Fprintln(table, "\nPRESET\tLAST CHECKED\tSDK\tPINNED\tNEWEST\tRESULT")
 	var open []string
 	for _, s := range newer {
 		for _, p := range s.presets {
-			word := cmp.Or(verdicts[p.Name].word, "not run")
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", p.Name, p.Checked.Date, s.name, s.pinned, s.newest, word)
-			if verdicts != nil && word != agrees && !slices.Contains(open, p.Name) {
+			result := cmp.Or(verdicts[p.Name].result, "not run")
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", p.Name, p.Checked.Date, s.name, s.pinned, s.newest, result)
+			if verdicts != nil && result != agrees && !slices.Contains(open, p.Name) {
 				open = append(open, p.Name)
 			}
 		}
@@ -85,5 +84,5 @@ func report(out io.Writer, newer []*sdk, verdicts map[string]verdict) error {
 	for _, name := range open {
 		fmt.Fprintf(out, "\n%s:\n%s", name, strings.Join(verdicts[name].output, ""))
 	}
-	return fmt.Errorf("look at %s", strings.Join(open, ", "))
+	return fmt.Errorf("these presets failed or could not be tested: %s", strings.Join(open, ", "))
 }

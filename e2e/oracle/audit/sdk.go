@@ -14,7 +14,7 @@ import (
 	"oncegate/provider"
 )
 
-// An sdk is a package of npm's or a Go module that presets name as their oracle.
+// An sdk is an npm package or Go module that presets list in tested_against.
 type sdk struct {
 	name           string
 	npm            bool
@@ -26,7 +26,7 @@ var sdkName = regexp.MustCompile(`(?:npm |github\.com/)[^\s,;()]+`)
 
 func sdksOf(presets []*provider.Preset) (all []*sdk) {
 	for _, p := range presets {
-		for _, text := range sdkName.FindAllString(p.Oracle, -1) {
+		for _, text := range sdkName.FindAllString(p.TestedAgainst, -1) {
 			name, npm := strings.CutPrefix(text, "npm ")
 			i := slices.IndexFunc(all, func(s *sdk) bool { return s.name == name })
 			if i < 0 {
@@ -38,7 +38,7 @@ func sdksOf(presets []*provider.Preset) (all []*sdk) {
 	return all
 }
 
-// lookUp finds the version that the tests have, and asks the registry for the newest.
+// lookUp sets the pinned version and fetches the newest one from the registry.
 func (s *sdk) lookUp(ctx context.Context) (err error) {
 	if s.pinned, err = s.pin(); err != nil {
 		return err
@@ -51,7 +51,7 @@ func (s *sdk) lookUp(ctx context.Context) (err error) {
 	return err
 }
 
-// pin returns the version that go.mod or package.json names.
+// pin returns the version in go.mod or package.json.
 func (s *sdk) pin() (string, error) {
 	file := "go.mod"
 	if s.npm {
@@ -68,10 +68,10 @@ func (s *sdk) pin() (string, error) {
 	if line := regexp.MustCompile(`\s` + regexp.QuoteMeta(s.name) + ` (v\S+)`).FindSubmatch(text); line != nil {
 		return string(line[1]), nil
 	}
-	return "", fmt.Errorf("%s names %s as its oracle, and %s does not", s.presets[0].Name, s.name, file)
+	return "", fmt.Errorf("preset %s is tested against %s, which is missing from %s", s.presets[0].Name, s.name, file)
 }
 
-// command runs a program in a folder and returns what it printed, also where it failed.
+// command runs a program in dir. It returns the standard output even if the program fails.
 func command(ctx context.Context, dir string, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)

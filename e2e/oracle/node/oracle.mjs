@@ -1,5 +1,5 @@
-// Asks the providers' own SDKs whether a delivery is genuine, or has them make
-// one. A line of JSON comes in for each question, and one goes out:
+// Verifies or signs deliveries with the providers' SDKs. It reads one JSON request
+// per line and writes one JSON reply:
 //
 //   {"id", "oracle", "preset", "op", "method", "url", "header", "body", "secret", "public", "params"}
 //   {"id", "ok", "error", "header", "body"}
@@ -14,12 +14,12 @@ import { spot } from "./spot.mjs";
 
 const require = createRequire(import.meta.url);
 
-// What the SDKs print about a bad signature is no news here.
+// Silence the SDKs' logging, since most signatures here are invalid on purpose.
 console.warn = console.error = console.log = console.debug = () => {};
 
 const form = (q) => Object.fromEntries(new URLSearchParams(q.body.toString()));
 
-// must turns an SDK that throws into one that answers.
+// must returns true unless call throws.
 const must = async (call) => {
   await call();
   return true;
@@ -75,8 +75,7 @@ const verify = {
   },
   async "amazon-sns"(q) {
     const Validator = require("sns-validator");
-    // The certificate is not to be had here; q.public stands in for what the
-    // SDK would fetch.
+    // Serve q.public instead of downloading the certificate.
     https.get = (url, then) => {
       const response = Object.assign(new EventEmitter(), { statusCode: 200 });
       queueMicrotask(() => {
@@ -104,7 +103,7 @@ const verify = {
     return must(() => new WorkOS("sk_test").webhooks.verifyHeader({ payload: q.body.toString(), sigHeader: q.header["workos-signature"], secret: q.secret }));
   },
   async braintree(q) {
-    // A notification that is genuine, and no notification, fails otherwise.
+    // Ignore parse errors. Only the signature check matters.
     try {
       await gateway(q).webhookNotification.parse(form(q).bt_signature, form(q).bt_payload);
     } catch (err) {
@@ -137,16 +136,16 @@ const verify = {
     const { webhookCallback } = require("grammy");
     const bot = { isRunning: () => false, init: async () => {}, handleUpdate: async () => {} };
     const handle = webhookCallback(bot, "std/http", { secretToken: q.secret });
-    const answer = await handle(new Request("https://shop.example/", { method: "POST", headers: q.header, body: q.body }));
-    return answer.status === 200;
+    const reply = await handle(new Request("https://shop.example/", { method: "POST", headers: q.header, body: q.body }));
+    return reply.status === 200;
   },
   async mollie(q) {
     const { SignatureValidator } = require("mollie-api-typescript");
     return SignatureValidator.validate(q.body.toString(), q.secret, q.header["x-mollie-signature"]);
   },
   async zoom(q) {
-    const answer = await zoom(q.secret)({ headers: q.header, body: q.body.toString(), isBase64Encoded: false }, {});
-    return answer.statusCode === 200;
+    const reply = await zoom(q.secret)({ headers: q.header, body: q.body.toString(), isBase64Encoded: false }, {});
+    return reply.statusCode === 200;
   },
   async meta(q) {
     return whatsapp(q.secret).verifyRequestSignature(q.body.toString(), q.header["x-hub-signature-256"]);
@@ -168,7 +167,7 @@ const verify = {
     return scheme === "Bearer" && claims.email === q.params.service_account && claims.email_verified;
   },
   async plaid(q) {
-    // As Plaid's page does it: the key is what its API answers to the kid.
+    // This follows Plaid's documentation. q.public replaces the key lookup in its API.
     const { importSPKI, jwtVerify } = await import("jose");
     const key = await importSPKI(`-----BEGIN PUBLIC KEY-----\n${q.public}\n-----END PUBLIC KEY-----`, "ES256");
     const { payload, protectedHeader } = await jwtVerify(q.header["plaid-verification"], key, { algorithms: ["ES256"], maxTokenAge: "5 min" });
@@ -183,7 +182,7 @@ const verify = {
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
 
-// once keeps what is costly to make, by the secret it was made for.
+// once caches an expensive object for each secret.
 const once = (make) => {
   const made = new Map();
   return (secret) => made.get(secret) ?? made.set(secret, make(secret)).get(secret);
@@ -215,7 +214,7 @@ function gateway(q) {
   return new braintree.BraintreeGateway({ environment: braintree.Environment.Sandbox, merchantId: "m", publicKey: "oncegate", privateKey: q.secret });
 }
 
-// What the SDKs make themselves.
+// SDKs that can also sign deliveries.
 const sign = {
   async github(q) {
     const { sign } = await import("@octokit/webhooks-methods");
@@ -250,16 +249,16 @@ const sign = {
 for await (const line of createInterface({ input: process.stdin })) {
   const q = JSON.parse(line);
   q.body = Buffer.from(q.body ?? "", "base64");
-  const answer = { id: q.id, ok: false };
+  const reply = { id: q.id, ok: false };
   try {
     if (q.op === "sign") {
       const made = await sign[q.oracle](q);
-      Object.assign(answer, { ok: true, header: made.header ?? {}, body: made.body === undefined ? undefined : Buffer.from(made.body).toString("base64") });
+      Object.assign(reply, { ok: true, header: made.header ?? {}, body: made.body === undefined ? undefined : Buffer.from(made.body).toString("base64") });
     } else {
-      answer.ok = (await verify[q.oracle](q)) === true;
+      reply.ok = (await verify[q.oracle](q)) === true;
     }
   } catch (err) {
-    answer.error = String(err?.message ?? err).slice(0, 300);
+    reply.error = String(err?.message ?? err).slice(0, 300);
   }
-  process.stdout.write(JSON.stringify(answer) + "\n");
+  process.stdout.write(JSON.stringify(reply) + "\n");
 }

@@ -1,5 +1,5 @@
-// The SDKs that TestSpotChecks asks, by preset. Each answers true, or answers false or
-// throws. None is let near the network: what it would fetch is q.public, in PEM.
+// The SDK calls for TestSpotChecks, by preset. Each returns true for a valid delivery, and
+// otherwise returns false or throws. They use q.public instead of downloading keys.
 import { createRequire } from "node:module";
 import { createHash, createSecretKey, X509Certificate } from "node:crypto";
 
@@ -8,7 +8,7 @@ const require = createRequire(import.meta.url);
 const text = (q) => q.body.toString();
 const form = (q) => Object.fromEntries(new URLSearchParams(text(q)));
 
-// throwing turns an SDK that throws into one that answers.
+// throwing wraps call so that it returns true unless it throws.
 const throwing = (call) => async (q) => {
   await call(q);
   return true;
@@ -22,7 +22,7 @@ export const spot = {
     const verifier = new SignedDataVerifier([new X509Certificate(q.public).raw], false, q.params.environment, q.params.bundle_id, 6462423041);
     return verifier.verifyAndDecodeNotification(JSON.parse(q.body).signedPayload);
   }),
-  // Without its constructor, which starts reporting errors to its maker.
+  // Skip the constructor, which enables error reporting to the vendor.
   cashfree: throwing((q) => require("cashfree-pg").Cashfree.prototype.PGVerifyWebhookSignature.call(
     { XClientSecret: q.secret }, q.header["x-webhook-signature"], text(q), q.header["x-webhook-timestamp"],
   )),
@@ -58,7 +58,7 @@ export const spot = {
   },
   replicate: (q) => require("replicate").validateWebhook(new Request(q.url, { method: "POST", headers: q.header, body: q.body }), q.secret),
   sanity: (q) => require("@sanity/webhook").isValidSignature(text(q), q.header["sanity-webhook-signature"], q.secret),
-  // By its file: the package's index wants all of Sinch's other packages.
+  // Load this file directly, because the package's index requires all other Sinch packages.
   sinch: (q) => require("./node_modules/@sinch/sdk-client/dist/utils/authorization.helper").validateWebhookSignature(q.secret, q.header, text(q)),
   telnyx: throwing((q) => require("telnyx/lib/webhooks").unwrapWebhook(text(q), { headers: q.header, key: q.public })),
   truelayer: throwing((q) => require("truelayer-signing").verify({

@@ -4,12 +4,12 @@ CREATE TABLE failed_jobs (id bigserial, uuid text, connection text, queue text, 
 CREATE TABLE job_batches (id text, name text, total_jobs int, pending_jobs int, failed_jobs int, failed_job_ids text, options text,
 	cancelled_at int, created_at int, finished_at int);
 
--- What the stand-in for SQS keeps.
+-- Messages of the fake SQS client.
 CREATE TABLE sqs (id bigserial, body text, receives int DEFAULT 0, visible_at timestamptz);
 
 -- The effects. Nothing here stops a duplicate.
 CREATE TABLE ledger (id bigserial, line text);
 CREATE TABLE payments (id bigserial, event text, amount int, created_at timestamp, updated_at timestamp);
 
--- Two rows that are alike make a commit fail.
+-- Inserting a duplicate here makes the commit fail.
 CREATE TABLE seats (seat int UNIQUE DEFERRABLE INITIALLY DEFERRED);

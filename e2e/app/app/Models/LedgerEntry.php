@@ -4,7 +4,7 @@ namespace App\Models;
 
 use Illuminate\Database\Eloquent\Model;
 
-/** One run of the webhook's handler, as the tests count them. */
+/** Records one run of the webhook handler, for the tests to count. */
 class LedgerEntry extends Model
 {
     protected $guarded = [];

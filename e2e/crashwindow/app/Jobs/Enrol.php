@@ -8,7 +8,7 @@ use Illuminate\Bus\Queueable;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Queue\InteractsWithQueue;
 
-/** A queue delivers at least once, too: the job notes under a name of its own that it has had its effect. */
+/** Queues can also deliver twice, so the job records its effect under a separate key. */
 class Enrol implements ShouldQueue
 {
     use InteractsWithQueue;

@@ -10,8 +10,8 @@ class CreateOncegateEventsTable extends Migration
     public function up()
     {
         Schema::create('oncegate_events', function (Blueprint $table) {
-            // Oncegate-Event is visible ASCII, at most 385 characters, and compared
-            // byte by byte. MySQL would take evt_a for evt_A without the collation.
+            // Oncegate-Event is case-sensitive ASCII of at most 385 characters. MySQL needs
+            // a binary collation to distinguish evt_a from evt_A.
             $event = $table->string('event', 400);
             if (DB::getDriverName() === 'mysql') {
                 $event->charset('ascii')->collation('ascii_bin');

@@ -4,7 +4,7 @@ use Illuminate\Database\Migrations\Migration;
 use Illuminate\Database\Schema\Blueprint;
 use Illuminate\Support\Facades\Schema;
 
-// As php artisan queue:table writes it.
+// The standard migration from php artisan queue:table.
 class CreateJobsTable extends Migration
 {
     public function up()

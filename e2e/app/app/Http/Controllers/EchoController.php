@@ -7,7 +7,7 @@ use Illuminate\Http\Request;
 use Illuminate\Routing\Controller;
 use Illuminate\Support\Facades\URL;
 
-/** Tells what the app makes of a request, so that two ways to it can be compared. */
+/** Describes the request as Laravel sees it, for comparison with and without oncegate. */
 class EchoController extends Controller
 {
     public function __invoke(Request $request): JsonResponse

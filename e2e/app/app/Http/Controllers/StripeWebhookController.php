@@ -11,8 +11,8 @@ use Illuminate\Routing\Controller;
 use Illuminate\Support\Str;
 
 /**
- * The careless handler that oncegate is for: it checks Stripe's signature as
- * Stripe's own library does, and takes each delivery for a new payment.
+ * A handler that is deliberately not idempotent. It verifies Stripe's signature and records
+ * a new payment for every delivery.
  */
 class StripeWebhookController extends Controller
 {

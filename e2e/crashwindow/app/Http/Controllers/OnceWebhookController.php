@@ -10,7 +10,7 @@ use Illuminate\Http\JsonResponse;
 use Illuminate\Http\Request;
 use Illuminate\Routing\Controller;
 
-/** A webhook handler that closes the crash window. The check of the signature, which it would have too, is left out. */
+/** A webhook handler that is safe to retry after a crash. Signature verification is omitted. */
 class OnceWebhookController extends Controller
 {
     public function paid(Request $request): JsonResponse
@@ -20,7 +20,7 @@ class OnceWebhookController extends Controller
         });
     }
 
-    /** The effect is that the job stands in the queue's table, which is in the same database. */
+    /** Queues a job in the same transaction, using the database queue driver. */
     public function queued(Request $request): JsonResponse
     {
         return $this->once($request, function (array $event) use ($request) {
@@ -28,7 +28,7 @@ class OnceWebhookController extends Controller
         });
     }
 
-    /** Each event of a batch is noted by itself: the next batch may be cut otherwise. */
+    /** Records each event separately, because a retry may group the events differently. */
     public function batch(Request $request): JsonResponse
     {
         $items = $request->isJson() ? $request->json('events') : json_decode($request->input('acme_events'), true);

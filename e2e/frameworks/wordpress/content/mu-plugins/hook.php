@@ -1,5 +1,5 @@
 <?php
-// A REST route, and the endpoint wc-api as WooCommerce makes it (its class WC_API).
+// Registers a REST route, and a wc-api endpoint like WooCommerce's WC_API class.
 function shop_endpoints() { add_rewrite_endpoint('wc-api', EP_ALL); }
 add_action('init', 'shop_endpoints');
 add_filter('query_vars', fn ($vars) => [...$vars, 'wc-api']);

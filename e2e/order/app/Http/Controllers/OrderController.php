@@ -7,8 +7,8 @@ use Illuminate\Routing\Controller;
 use Illuminate\Support\Facades\DB;
 
 /**
- * Handlers as the guides have them: each looks before it writes, which makes
- * it safe against a duplicate that comes later, and against nothing else.
+ * Typical handlers that check for a row before writing it. They tolerate later duplicates,
+ * but not concurrent or reordered events.
  */
 class OrderController extends Controller
 {
@@ -23,13 +23,13 @@ class OrderController extends Controller
         };
     }
 
-    /** Stripe advises to fulfil on the return page as well as in the webhook. */
+    /** Stripe recommends fulfilling orders on the return page as well as in the webhook. */
     public function success(Request $request): void
     {
         $this->ship($request->query('session_id'));
     }
 
-    /** A call says only which payment has changed. A file stands for Mollie's API. */
+    /** Mollie sends only the payment ID. A file simulates its API for fetching the status. */
     public function mollie(Request $request): void
     {
         $id = $request->input('id');
@@ -44,7 +44,7 @@ class OrderController extends Controller
         DB::table('orders')->insert(['reference' => $reference, 'status' => 'open']);
     }
 
-    /** In Laravel Cashier both events create the subscription that they don't find. */
+    /** As in Laravel Cashier, both event types create the subscription if it is missing. */
     private function subscribe(array $object, bool $update): void
     {
         if (! $this->exists('subscriptions', $object['id'])) {
@@ -61,11 +61,11 @@ class OrderController extends Controller
         }
     }
 
-    /** Looks, says that it has, and is then as slow as the test wants. */
+    /** Checks for a row, records the read for the test, and waits while the .slow file exists. */
     private function exists(string $table, string $reference): bool
     {
         $exists = DB::table($table)->where('reference', $reference)->exists();
-        file_put_contents(storage_path("$reference.looks"), '.', FILE_APPEND);
+        file_put_contents(storage_path("$reference.reads"), '.', FILE_APPEND);
         while (file_exists(storage_path("$reference.slow"))) {
             usleep(10_000);
         }

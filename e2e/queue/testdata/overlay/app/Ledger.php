@@ -4,7 +4,7 @@ namespace App;
 
 use Illuminate\Support\Facades\DB;
 
-/** Where effects are counted, by nobody who knows of oncegate. */
+/** Records effects independently of oncegate. */
 class Ledger
 {
     public static function write(string $line): void
@@ -12,7 +12,7 @@ class Ledger
         DB::table('ledger')->insert(compact('line'));
     }
 
-    /** A place where a test may kill the worker or have it hang, once, or keep it waiting. */
+    /** Marks a point at which a test can kill, hang or pause the worker by creating a file. */
     public static function step(string $name): void
     {
         if (@unlink(storage_path("kill $name"))) {
@@ -26,7 +26,7 @@ class Ledger
         }
     }
 
-    /** The job's timeout stands still meanwhile, however slow the test is. */
+    /** Waits for the test, with the job's timeout suspended. */
     private static function pause(string $name): void
     {
         $timeout = pcntl_alarm(0);

@@ -1,6 +1,6 @@
 <?php
 
-// One of each kind of thing that Laravel queues.
+// Test jobs, middleware and the other kinds of objects that Laravel can queue.
 
 namespace App\Jobs;
 
@@ -140,14 +140,14 @@ class FirstCommitFails extends Job
     }
 }
 
-/** As a lock does that can't be given back. */
+/** Middleware that fails after the job has run, as when releasing a lock fails. */
 class ThrowsAfterwards
 {
     public function handle($job, $next)
     {
         $next($job);
 
-        throw new \RuntimeException('the cache is away');
+        throw new \RuntimeException('the cache is down');
     }
 }
 
@@ -207,7 +207,7 @@ class Receipt extends Mailable
     }
 }
 
-/** Is its own channel. */
+/** A notification that also acts as its own channel. */
 class Welcome extends Notification implements ShouldQueue
 {
     use Queueable;

@@ -5,8 +5,8 @@ namespace Aws\Sqs;
 use Illuminate\Support\Facades\DB;
 
 /**
- * Stands in for the SDK's client and for SQS, under Laravel's own driver: a message is hidden for a second
- * by each receive, receives are counted, and only the latest receipt handle does anything.
+ * A fake SQS client for Laravel's SQS driver. Each receive is counted and hides the message
+ * for one second. Only the latest receipt handle is valid.
  */
 class SqsClient
 {

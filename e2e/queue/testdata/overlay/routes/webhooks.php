@@ -8,8 +8,8 @@ use Illuminate\Support\Facades\Redis;
 use Illuminate\Support\Facades\Route;
 use Symfony\Component\Process\Process;
 
-// Takes each delivery for a new payment. Redis and Kafka are no part of the transaction: a run that dies leaves its
-// messages there.
+// Records a new payment for every delivery. Messages sent to Redis and Kafka remain even if
+// the transaction rolls back.
 Route::post('stripe/webhook', fn (Request $request) => DB::transaction(function () use ($request) {
     Ledger::write('payment/'.$request->json('id'));
     foreach (['database', 'redis'] as $queue) {
@@ -23,7 +23,7 @@ Route::post('stripe/webhook', fn (Request $request) => DB::transaction(function 
     return 'received';
 }));
 
-// Takes each signed message for a new enrolment.
+// Records a new enrolment for every correctly signed message.
 Route::post('enrol', function (Request $request) {
     $signed = $request->header('webhook-id').'.'.$request->header('webhook-timestamp').'.'.$request->getContent();
     $signature = hash_hmac('sha256', $signed, base64_decode(substr(env('QUEUE_SECRET'), strlen('whsec_'))), true);

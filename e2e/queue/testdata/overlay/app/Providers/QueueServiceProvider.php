@@ -17,7 +17,7 @@ class QueueServiceProvider extends ServiceProvider
         }
         // Unlike --stop-when-empty, this waits for jobs that are reserved or delayed.
         Queue::looping(function () {
-            // Never set to false: SIGTERM sets it too, at any moment.
+            // Never reset shouldQuit, because SIGTERM may have set it.
             if (! env('KEEP_WORKING') && Queue::size() === 0) {
                 $this->app['queue.worker']->shouldQuit = true;
             }

@@ -16,17 +16,17 @@ import (
 	"oncegate/internal/testenv"
 )
 
-var kills = flag.Int("kills", 12, "how often TestStory kills something")
+var kills = flag.Int("kills", 12, "number of random kills in TestPipeline")
 
-var storyEffects = []string{"payment", "database", "redis", "kafka", "stream"}
+var pipelineEffects = []string{"payment", "database", "redis", "kafka", "stream"}
 
-const storyRoute = harness.StripeRoute + `    app_limit: 10s
+const pipelineRoute = harness.StripeRoute + `    app_limit: 10s
     on_unknown: witness
     witness: [{with: {id: {json: /id}}, sql: "SELECT 1 FROM ledger WHERE line = 'payment/' || :id"}]
     witness_db: {url: "${DATABASE_URL}"}
 `
 
-const storyQueue = `
+const pipelineQueue = `
   %s:
     %s
     path: /enrol
@@ -38,15 +38,14 @@ const storyQueue = `
     witness: [{with: {name: {json: /name}}, sql: "SELECT 1 FROM ledger WHERE line = :name"}]
     witness_db: {url: "${DATABASE_URL}"}`
 
-// TestStory follows Stripe's events, each sent twice, through oncegate to Laravel, which
-// records a payment and asks for an enrolment on four paths: its own queue in the database
-// and in Redis, whose workers run by oncegate's artisan; and Kafka and a Redis stream, which
-// oncegate consumes for a handler. Meanwhile oncegate, its store, PHP-FPM and the workers are
-// killed at random, and Kafka is restarted.
-func TestStory(t *testing.T) {
+// TestPipeline sends duplicate Stripe events through oncegate to Laravel. The app records a
+// payment and queues an enrolment in four ways: Laravel's database and Redis queues, Kafka,
+// and a Redis stream. Every effect must happen once while oncegate, its store, PHP-FPM, the
+// workers and Kafka are killed or restarted at random.
+func TestPipeline(t *testing.T) {
 	t.Parallel()
-	r, payments := newLaravelRig(t, "database"), newKafka(t).newTopic(t, 3)
-	victims := r.serveStory(payments)
+	r, payments := newLaravelFixture(t, "database"), newKafka(t).newTopic(t, 3)
+	victims := r.servePipeline(payments)
 	flags := []string{"--tries=0", "--timeout=10"}
 	r.env = append(r.env, "KEEP_WORKING=1")
 	var workers []*testenv.Process
@@ -55,7 +54,7 @@ func TestStory(t *testing.T) {
 		workers, victims = append(workers, worker), append(victims, killer(worker))
 	}
 
-	// Whatever chance does, consumers die before an effect and after.
+	// Ensure that some handlers die just before and just after an effect.
 	for _, step := range []string{"database/evt_000001 begun", "redis/evt_000002 written", "stream/evt_000001 begun", "kafka/evt_000002 written"} {
 		r.write("storage/kill "+step, "")
 		check(t, testenv.Own(filepath.Dir(r.dir+"/storage/kill "+step)))
@@ -73,23 +72,23 @@ func TestStory(t *testing.T) {
 	eventually(t, "all are enrolled", func() bool { return r.query(fmt.Sprintf("SELECT count(*) >= %d FROM ledger", 5*events)) == "true" })
 	r.awaitEmpty(payments)
 	r.want("SELECT coalesce(string_agg(line, ' '), '') FROM (SELECT line FROM ledger GROUP BY line HAVING count(*) > 1) twice", "")
-	for _, effect := range storyEffects {
+	for _, effect := range pipelineEffects {
 		r.want(fmt.Sprintf("SELECT count(*) FROM ledger WHERE line LIKE '%s/%%'", effect), strconv.Itoa(events))
 	}
 	r.want("SELECT count(*) FROM failed_jobs", "0")
-	t.Logf("%d events, %d kills; %d attempts ended unknown, %d ran after one",
+	t.Logf("%d events, %d kills, %d unknown outcomes, %d possible second runs",
 		events, *kills, len(r.gate.Log(`"state":"unknown"`)), len(r.gate.Log(`"second_run":true`)))
 }
 
-// logMissing tells, after a failure, what oncegate has said of each effect that there is not.
-func (r *laravelRig) logMissing(events int, payments *topic) {
+// logMissing prints oncegate's log lines for each missing effect, if the test has failed.
+func (r *laravelFixture) logMissing(events int, payments *topic) {
 	if !r.t.Failed() {
 		return
 	}
 	r.t.Logf("%d of Kafka's records are not committed; %v messages are in flight", payments.unfinished(), r.gate.Metric(r.t, "oncegate_queue_in_flight"))
 	effects := r.query(ledger)
 	for i := range events {
-		for _, path := range storyEffects {
+		for _, path := range pipelineEffects {
 			if id := fmt.Sprintf("evt_%06d", i); !strings.Contains(effects, path+"/"+id) {
 				r.t.Logf("%s/%s is missing:\n%s", path, id, strings.Join(r.gate.Log(id), "\n"))
 			}
@@ -97,8 +96,9 @@ func (r *laravelRig) logMissing(events int, payments *topic) {
 	}
 }
 
-// serveStory starts the app and oncegate, and returns what takes each server away and back.
-func (r *laravelRig) serveStory(payments *topic) []func(*testing.T) {
+// servePipeline starts the app and oncegate. It returns a function for each server that
+// kills and restarts it.
+func (r *laravelFixture) servePipeline(payments *topic) []func(*testing.T) {
 	payments.settings = ", session_timeout: 2s"
 	r.env = append(r.env, "KAFKA="+payments.addr, "TOPIC="+payments.name, "QUEUE_SECRET=whsec_"+base64.StdEncoding.EncodeToString([]byte(r.dir+payments.name)))
 	pool := testenv.Pool{Children: 8, Env: map[string]string{}}
@@ -108,9 +108,9 @@ func (r *laravelRig) serveStory(payments *topic) []func(*testing.T) {
 	}
 	fpm, store := testenv.PHPFPM(r.t, pool), testenv.Redis(r.t)
 	r.gate = binary.Serve(r.t, harness.Config{
-		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + r.dir + "/public", Routes: storyRoute, Env: r.env,
-		Top: "lease: 2s\nnamespace: shop\nstore: " + store.URL + witnessed("10s") + "\nqueues:" + fmt.Sprintf(storyQueue, "kafka", payments.source()) +
-			fmt.Sprintf(storyQueue, "stream", `redis: {url: "${REDIS_URL}", stream: "${APP_PREFIX}:payments", group: enrol}`),
+		Upstream: "fcgi+unix:" + fpm.Socket + "?root=" + r.dir + "/public", Routes: pipelineRoute, Env: r.env,
+		Top: "lease: 2s\nnamespace: shop\nstore: " + store.URL + witnessed("10s") + "\nqueues:" + fmt.Sprintf(pipelineQueue, "kafka", payments.source()) +
+			fmt.Sprintf(pipelineQueue, "stream", `redis: {url: "${REDIS_URL}", stream: "${APP_PREFIX}:payments", group: enrol}`),
 	})
 	return []func(*testing.T){killer(r.gate.Process), killer(store.Process), killer(fpm.Process), payments.restart}
 }
@@ -122,8 +122,9 @@ func killer(p *testenv.Process) func(*testing.T) {
 	}
 }
 
-// killWhileSending returns how many events were sent, when all are acknowledged.
-func killWhileSending(r *laravelRig, victims []func(*testing.T)) (events int) {
+// killWhileSending sends events while it restarts random victims. It waits for the senders
+// and returns the number of events.
+func killWhileSending(r *laravelFixture, victims []func(*testing.T)) (events int) {
 	sender := harness.NewSender()
 	defer sender.Close()
 	var sending sync.WaitGroup
@@ -134,7 +135,8 @@ func killWhileSending(r *laravelRig, victims []func(*testing.T)) (events int) {
 			events++
 			for range 2 {
 				sending.Go(func() {
-					// As Stripe does, for as long as it takes; the ledger tells of one that never got through.
+					// Retry as Stripe does. If an event never succeeds, the ledger check
+					// fails.
 					for end := time.Now().Add(time.Duration(*kills)*time.Second + limit); time.Now().Before(end); time.Sleep(time.Second) {
 						if sender.Send(r.t.Context(), r.gate.URL+harness.WebhookPath, event.Delivery()).OK() {
 							return

@@ -13,10 +13,10 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// spread is the time over which a world's events come.
+// spread is the period over which a scenario's events are first sent.
 const spread = 6 * time.Second
 
-// Options say what a world is like.
+// Options configures a scenario.
 type Options struct {
 	Binary *harness.Binary
 	Store  *Store
@@ -24,78 +24,76 @@ type Options struct {
 	Inbox  Inbox
 	Seed   int64
 	Events int
-	// Try keeps the claims of a world that is run again apart from those before.
+	// Try numbers the repetitions of a scenario, so that each uses its own namespace.
 	Try int
-	// Flood lets strangers send as well; see flood.
+	// Flood adds unauthenticated traffic.
 	Flood bool
-	// Workers come by the claims API, in place of senders.
+	// Workers uses the claims API instead of webhooks.
 	Workers bool
-	// Only is what alone is broken; empty: all that there is.
+	// Only, if set, is the only kind of fault to inject.
 	Only string
 	// Env is added to the gates' environment.
 	Env []string
-	// Retries is how long senders go on when nothing is broken any more. Zero
-	// means 90 s.
+	// Retries is how long the sender keeps retrying after the last fault. Zero means 90 s.
 	Retries time.Duration
 }
 
-// Calm reports whether nothing but the app's own endings goes wrong in the world
-// of a seed: one in four.
-func (o Options) Calm() bool { return o.Seed%4 == 3 }
+// NoFaults reports whether the scenario has no injected faults, only app failures. This
+// applies to one seed in four.
+func (o Options) NoFaults() bool { return o.Seed%4 == 3 }
 
-// Clocks reports whether the store's clock is set wrong now and then: in one
-// world of four.
+// Clocks reports whether the scenario moves the store's clock. This applies to one seed in
+// four.
 func (o Options) Clocks() bool { return o.Seed%4 == 1 }
 
-// Leaps reports whether it also leaps past all limits, once. What holds then is
-// promised for no policy but retry.
+// Leaps reports whether the clock also leaps past all limits once. Only the retry policy's
+// guarantees survive that.
 func (o Options) Leaps() bool { return o.Clocks() && o.Policy == Retry && o.Seed/8%2 == 0 }
 
-// appLimit is what the gates are told.
+// appLimit returns the gates' app_limit setting.
 func (o Options) appLimit() time.Duration {
 	if o.Clocks() {
-		return appLimit + mostOff
+		return appLimit + maxClockStep
 	}
 	return appLimit
 }
 
-// A gate is one of a world's two.
+// A gate is one of a scenario's two oncegate processes.
 type gate struct {
 	*harness.Gate
 	number         int
 	toApp, toStore *Wire
 	incarnation    *Incarnation
-	claims         string // where workers come; empty: there are none
+	claims         string // address of the claims API, if enabled
 }
 
-// A world is what histories run in.
-type world struct {
+// A scenario contains the processes and the state of one test run.
+type scenario struct {
 	Options
-	gates   []*gate
-	app     *testenv.Process
-	store   *Store
-	file    string // SQLite's
-	clock   Clock  // the store's
-	lan     *lan   // nil: gates are in the test's own network
-	disk    disk   // the gates'
-	ownDisk bool
-	ledger  string
-	witness *teller
-	decider *decider
-	sender  *sender
-	record  *Record
-	struck  map[string]int
-	stalls  []Trouble // watch's own while it runs
+	gates    []*gate
+	app      *testenv.Process
+	store    *Store
+	file     string // path of the SQLite database
+	clock    Clock
+	lan      *lan // nil if network namespaces are unavailable
+	disk     disk // contains the gates' state directories
+	ownDisk  bool
+	ledger   string
+	witness  *witnessServer
+	operator *operator
+	sender   *sender
+	record   *Record
+	injected map[string]int
+	stalls   []Fault // written only by watch; read after it returns
 }
 
-// Live makes a world, lets its histories run, and returns what is to be judged,
-// and what happened, in figures.
-func Live(t *testing.T, o Options) (*Record, *Figures) {
+// RunScenario runs a scenario and returns the record to pass to Check, and its statistics.
+func RunScenario(t *testing.T, o Options) (*Record, *Stats) {
 	if o.Retries == 0 {
 		o.Retries = 90 * time.Second
 	}
-	w := newWorld(t, o)
-	chance := rand.New(rand.NewPCG(uint64(o.Seed), 1))
+	w := newScenario(t, o)
+	rng := rand.New(rand.NewPCG(uint64(o.Seed), 1))
 	events := w.newEvents()
 
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
@@ -105,9 +103,9 @@ func Live(t *testing.T, o Options) (*Record, *Figures) {
 	defer others.Wait()
 	defer endOperating()
 	others.Go(func() { w.watch(operating) })
-	if len(w.decider.states) > 0 {
+	if len(w.operator.statuses) > 0 {
 		others.Go(func() {
-			if err := w.decider.work(operating); err != nil {
+			if err := w.operator.work(operating); err != nil {
 				t.Errorf("the operator: %v", err)
 			}
 		})
@@ -116,16 +114,16 @@ func Live(t *testing.T, o Options) (*Record, *Figures) {
 	defer sending.Wait()
 	defer endTrying()
 	for _, e := range events {
-		own := rand.New(rand.NewPCG(uint64(o.Seed), chance.Uint64()))
+		own := rand.New(rand.NewPCG(uint64(o.Seed), rng.Uint64()))
 		sending.Go(func() { w.sender.untilOK(trying, e, own) })
 	}
 	if o.Flood {
 		f := newFlood(w.gates)
 		defer f.end()
-		defer func() { w.record.Believed, w.struck[flooded] = f.reported(t) }()
+		defer func() { w.record.ForgedOK, w.injected[flooded] = f.results(t) }()
 	}
-	if !o.Calm() {
-		w.strike(t, ctx, o.troubles(chance, spread+2*time.Second))
+	if !o.NoFaults() {
+		w.injectFaults(t, ctx, o.planFaults(rng, spread+2*time.Second))
 	}
 	late := time.AfterFunc(o.Retries, endTrying)
 	defer late.Stop()
@@ -139,18 +137,18 @@ func Live(t *testing.T, o Options) (*Record, *Figures) {
 	w.close(t)
 	endOperating()
 	others.Wait()
-	w.record.Troubles = append(w.record.Troubles, w.stalls...)
+	w.record.Faults = append(w.record.Faults, w.stalls...)
 	if n := len(w.stalls); n > 0 {
-		w.struck[busyMachine] = n
+		w.injected[busyMachine] = n
 	}
-	return w.record, w.figures()
+	return w.record, w.stats()
 }
 
-func newWorld(t *testing.T, o Options) *world {
+func newScenario(t *testing.T, o Options) *scenario {
 	dir := testenv.Dir(t)
-	w := &world{
+	w := &scenario{
 		Options: o, store: o.Store, ledger: filepath.Join(dir, "ledger"),
-		record: &Record{Policy: o.Policy, Inbox: o.Inbox, Seed: o.Seed}, struck: map[string]int{},
+		record: &Record{Policy: o.Policy, Inbox: o.Inbox, Seed: o.Seed}, injected: map[string]int{},
 	}
 	w.disk, w.ownDisk = newDisk(t)
 	w.file = filepath.Join(w.disk.dir, "claims.db")
@@ -166,20 +164,22 @@ func newWorld(t *testing.T, o Options) *world {
 		spec.Addrs = append(spec.Addrs, fmt.Sprintf("127.0.0.1:%d", testenv.Port(t)))
 	}
 	w.app = startApp(t, spec)
-	w.witness = newTeller(t, w.host(front, -1), w.ledger, rand.New(rand.NewPCG(uint64(o.Seed), 2)), !o.Calm())
+	w.witness = newWitnessServer(t, w.host(front, -1), w.ledger, rand.New(rand.NewPCG(uint64(o.Seed), 2)), !o.NoFaults())
 	for i, addr := range spec.Addrs {
 		w.gates = append(w.gates, w.newGate(t, i, addr))
 	}
 	w.sender = &sender{gates: w.gates, http: harness.NewSender()}
-	if o.Inbox != "" { // whose worlds are large: their senders alone could keep the gates from recovering
+	// Inbox scenarios have many events, whose retries could overload the gates without a
+	// backoff.
+	if o.Inbox != "" {
 		w.sender.backoff = time.Duration(o.Events) * ms
 	}
 	t.Cleanup(w.sender.http.Close)
-	w.decider = &decider{gates: w.gates, ledger: w.ledger, states: o.operatorStates(), decided: map[string]bool{}}
+	w.operator = &operator{gates: w.gates, ledger: w.ledger, statuses: o.operatorStatuses(), decided: map[string]bool{}}
 	return w
 }
 
-func (w *world) newGate(t *testing.T, number int, app string) *gate {
+func (w *scenario) newGate(t *testing.T, number int, app string) *gate {
 	g := &gate{number: number, toApp: NewWire(t, w.host(toApp, -1), app, uint64(w.Seed)+uint64(number))}
 	at := w.store.URL(w.file)
 	if w.store.Server != nil {
@@ -199,58 +199,58 @@ func (w *world) newGate(t *testing.T, number int, app string) *gate {
 		g.claims = "unix:" + testenv.Dir(t) + "/claims.sock"
 		top += w.claimsAPI(g)
 	}
-	var through []string
+	var wrapper []string
 	if w.lan != nil {
-		through = w.lan.through(number)
+		wrapper = w.lan.wrapper(number)
 	}
 	g.Gate = w.Binary.Serve(t, harness.Config{
-		Upstream: "http://" + g.toApp.Addr, Routes: route, Env: w.Env, StateDir: state, Host: w.host(front, number), Through: through,
+		Upstream: "http://" + g.toApp.Addr, Routes: route, Env: w.Env, StateDir: state, Host: w.host(front, number), Wrapper: wrapper,
 		Top: top + fmt.Sprintf("namespace: w%d-%s-%d\nstore: {url: %q}\nlease: %v\napp_limit: %v\nupstream_timeout: %v\nstore_timeout: %v\ndrain_timeout: 2s\nlog_level: warn\n",
 			w.Seed, w.Policy, w.Try, at, lease, w.appLimit(), upstreamTimeout, storeTimeout),
 	})
-	w.incarnations(g)
+	w.recordStart(g)
 	return g
 }
 
-// host is a gate's address in one of the networks, and with -1 that of all else.
-func (w *world) host(network, gate int) string {
+// host returns a gate's IP address on a network, or that of the other processes if gate is
+// -1.
+func (w *scenario) host(network, gate int) string {
 	if w.lan == nil {
 		return "127.0.0.1"
 	}
 	return w.lan.addr(network, gate)
 }
 
-// incarnations notes that the gate's process is a new one.
-func (w *world) incarnations(g *gate) {
+// recordStart records that the gate has a new process.
+func (w *scenario) recordStart(g *gate) {
 	g.incarnation = &Incarnation{Gate: g.number, From: time.Now()}
 	w.record.Incarnations = append(w.record.Incarnations, g.incarnation)
 }
 
-// revive starts a gate anew, and waits for nothing.
-func (w *world) revive(t *testing.T, g *gate) {
-	w.incarnations(g)
+// restart starts a stopped gate without waiting until it is ready.
+func (w *scenario) restart(t *testing.T, g *gate) {
+	w.recordStart(g)
 	g.Spawn(t)
 }
 
-// count reads the metric of possible second runs. A gate that can't be asked yet
-// has counted nothing that the judge could miss.
-func (w *world) count(t *testing.T, g *gate) {
+// count records the gate's count of possible second runs. It skips a gate that is still
+// starting.
+func (w *scenario) count(t *testing.T, g *gate) {
 	at := time.Now()
 	if n, err := g.TryMetric("oncegate_possible_second_runs_total"); err == nil {
 		g.incarnation.Counted = append(g.incarnation.Counted, Count{at, int(n)})
 	} else {
-		t.Logf("gate %d does not say what it counted: %v", g.number, err)
+		t.Logf("could not read the metrics of gate %d: %v", g.number, err)
 	}
 }
 
-// stall is how late the harness itself may be woken before that counts as a
-// trouble: then the gates were not served by the machine either, and may have missed
-// the app's answer.
+// stall is the scheduling delay above which the test records a fault. The gates were
+// probably starved too, and may have missed a response.
 const stall = 500 * time.Millisecond
 
-// Stalled says for how long in all the machine did not serve a world.
+// Stalled returns the total time for which the machine stalled during the scenario.
 func (r *Record) Stalled() (sum time.Duration) {
-	for _, t := range r.Troubles {
+	for _, t := range r.Faults {
 		if t.What == busyMachine {
 			sum += t.To.Sub(t.From)
 		}
@@ -258,25 +258,25 @@ func (r *Record) Stalled() (sum time.Duration) {
 	return sum
 }
 
-// Spare is what the app limit leaves beyond the app's longest run. A machine that stalls
-// for longer breaks what the guarantees assume.
+// Spare is the margin between the app's longest run and app_limit. A longer stall violates
+// the assumptions behind the guarantees.
 const Spare = appLimit - runLimit
 
-// watch notes when the machine was too busy.
-func (w *world) watch(ctx context.Context) {
-	for last := time.Now(); rest(ctx, 50*ms); last = time.Now() {
+// watch records the periods in which the machine stalled.
+func (w *scenario) watch(ctx context.Context) {
+	for last := time.Now(); sleep(ctx, 50*ms); last = time.Now() {
 		if now := time.Now(); now.Sub(last) > stall {
-			w.stalls = append(w.stalls, Trouble{What: busyMachine, Gate: -1, From: last, To: now, Excuses: Unheard})
+			w.stalls = append(w.stalls, Fault{What: busyMachine, Gate: -1, From: last, To: now, Excuses: ResponseLost})
 		}
 	}
 }
 
-// close lets the last runs end and collects what the judge is to know.
-func (w *world) close(t *testing.T) {
+// close waits for the last runs to end and completes the record.
+func (w *scenario) close(t *testing.T) {
 	for _, g := range w.gates {
 		w.count(t, g)
 	}
-	time.Sleep(runLimit) // the last run has ended then
+	time.Sleep(runLimit)
 	runs, err := readLedger(w.ledger)
 	if err != nil {
 		t.Fatal(err)
@@ -288,7 +288,7 @@ func (w *world) close(t *testing.T) {
 	w.sender.mu.Lock()
 	defer w.sender.mu.Unlock()
 	w.record.Deliveries = w.sender.deliveries
-	w.decider.mu.Lock()
-	defer w.decider.mu.Unlock()
-	w.record.Decided = w.decider.decided
+	w.operator.mu.Lock()
+	defer w.operator.mu.Unlock()
+	w.record.Decided = w.operator.decided
 }

@@ -10,32 +10,32 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// A shop that is unlike the examples gets oncegate as the page says for such a
-// one, and nothing else of it changes.
-func TestOtherShop(t *testing.T) {
+// The guide's kustomization must add oncegate to an app that differs from the examples,
+// without changing anything else.
+func TestCustomApp(t *testing.T) {
 	dir := t.TempDir()
-	for from, to := range map[string]string{"testdata/elsewhere": "", root + "/deploy/k8s": "oncegate/deploy/k8s"} {
+	for from, to := range map[string]string{"testdata/custom-app": "", root + "/deploy/k8s": "oncegate/deploy/k8s"} {
 		if err := os.CopyFS(filepath.Join(dir, to), os.DirFS(from)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(dir, "production/kustomization.yaml"), pageYAML(t), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "production/kustomization.yaml"), guideKustomization(t), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	before, after := mustBuild(t, filepath.Join(dir, "shop")), mustBuild(t, filepath.Join(dir, "production"))
 	web := after.workload(t, "storefront")
 
 	was := before.workload(t, "storefront")
-	untouched(t, was, web)
+	checkAppUnchanged(t, was, web)
 	if !reflect.DeepEqual(web.Annotations, was.Annotations) || !reflect.DeepEqual(web.Spec.SecurityContext, was.Spec.SecurityContext) || !reflect.DeepEqual(web.Spec.HostAliases, was.Spec.HostAliases) {
-		t.Errorf("the pod is another: %+v", web)
+		t.Errorf("the pod's other settings changed: %+v", web)
 	}
 	if worker := after.workload(t, "worker"); !reflect.DeepEqual(worker, before.workload(t, "worker")) {
-		t.Errorf("the worker is another: %+v", worker)
+		t.Errorf("the worker changed: %+v", worker)
 	}
-	restricted(t, web)
+	checkRestricted(t, web)
 	c, _ := Sidecar(&web.Spec)
-	reckons(t, c, &web.Spec)
+	checkGracePeriod(t, c, &web.Spec)
 	for _, o := range after.Objects {
 		if o.Namespace != "web" {
 			t.Errorf("%s %s is in namespace %q", o.Kind, o.Name, o.Namespace)
@@ -43,14 +43,14 @@ func TestOtherShop(t *testing.T) {
 	}
 	for _, port := range after.Services[0].Spec.Ports {
 		if got := port.TargetPort.String(); got != map[string]string{"http": "9179", "metrics": "metrics"}[port.Name] {
-			t.Errorf("port %s leads to %s", port.Name, got)
+			t.Errorf("port %s has unexpected target %s", port.Name, got)
 		}
 	}
-	if err := reaches(after.Services[0], after.Policies, web); err != nil {
+	if err := checkReachable(after.Services[0], after.Policies, web); err != nil {
 		t.Error(err)
 	}
 	if allowed(8081, after.Policies, web) {
-		t.Error("the app's own port is open to others")
+		t.Error("the network policy allows direct access to the app's port")
 	}
 
 	p := newPod(t)
@@ -59,11 +59,11 @@ func TestOtherShop(t *testing.T) {
 	if page := p.get(t, "http://127.0.0.1:9179/page"); page != "done" || forwarded() != 1 {
 		t.Errorf("a page through oncegate: %q", page)
 	}
-	sends(t, p, func() int { return 0 }, []string{"unavailable"}) // nothing is where the store would be
+	wantResults(t, p, func() int { return 0 }, []string{"unavailable"}) // no store is running
 }
 
-// pageYAML is the kustomization that the page shows for such a shop.
-func pageYAML(t *testing.T) []byte {
+// guideKustomization returns the guide's kustomization for a custom app.
+func guideKustomization(t *testing.T) []byte {
 	t.Helper()
 	page, err := os.ReadFile(root + "/docs/guides/kubernetes.md")
 	if err != nil {
@@ -71,7 +71,7 @@ func pageYAML(t *testing.T) []byte {
 	}
 	m := regexp.MustCompile("(?ms)^```yaml\n(resources:.*?)^```").FindSubmatch(page)
 	if m == nil {
-		t.Fatal("the page shows no kustomization")
+		t.Fatal("the guide contains no kustomization")
 	}
 	return m[1]
 }

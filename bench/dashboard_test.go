@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -22,7 +24,7 @@ import (
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
-// screen loads one of the page's, and says how long that took.
+// screen loads a dashboard page, checks that it contains want, and returns the latency.
 func screen(t *testing.T, url string, token session.Token, want string) time.Duration {
 	req, _ := http.NewRequest(http.MethodGet, url, nil)
 	req.AddCookie(&http.Cookie{Name: "oncegate_session", Value: session.New(token, "", 10*time.Minute).Cookie()})
@@ -39,27 +41,27 @@ func screen(t *testing.T, url string, token session.Token, want string) time.Dur
 	return time.Since(start)
 }
 
-// page is what ten open screens cost new events. Each asks every five seconds at most, and
-// here none takes another's view.
+// dashboard measures how much ten open dashboard tabs slow down new events. Each tab
+// refreshes every five seconds, and no cached view is shared.
 //
-// Both cells use one oncegate, whose tables grow, and which writes a cell's last evidence
-// during the next one. So a third goes before them, and they are measured as A B B A.
-func (c *comparison) page() {
+// Both benchmarks use the same oncegate, whose tables grow over time. To cancel that out,
+// they run after a warm-up and in the order A B B A.
+func (c *comparison) dashboard() {
 	g := c.gate("sqlite", "")
 	secret, err := api.ReadToken(g.dir)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.fresh("SQLite, after a rest", g, nil, 32)
-	alone := c.fresh("SQLite, no screen open", g, nil, 32)
-	watched := c.add(cell{name: "the same, ten screens open", gate: g, workload: func(t *testing.T, d time.Duration) sample {
+	c.fresh("SQLite, warm-up", g, nil, 32)
+	alone := c.fresh("SQLite, dashboard closed", g, nil, 32)
+	watched := c.add(benchmark{name: "fresh, SQLite, ten dashboard tabs", gate: g, workload: func(t *testing.T, d time.Duration) sample {
 		var screens sync.WaitGroup
 		defer screens.Wait()
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		screens.Go(func() {
 			for tick := time.Tick(5 * time.Second / 10); ctx.Err() == nil; {
-				screen(t, "http://"+g.admin, session.Token{Secret: secret}, "Nothing waits")
+				screen(t, "http://"+g.admin, session.Token{Secret: secret}, "No events need attention")
 				select {
 				case <-tick:
 				case <-ctx.Done():
@@ -68,12 +70,12 @@ func (c *comparison) page() {
 		})
 		return alone.workload(t, d)
 	}})
-	c.cells = append(c.cells, watched, alone)
+	c.benchmarks = append(c.benchmarks, watched, alone)
 	c.throughput(watched, alone, 0.95, 0)
-	first := c.add(cell{name: "the first screen, again and again", gate: g, workload: closedLoop(1, func() (worker, error) {
-		return viewer(func() { screen(c.t, "http://"+g.admin, session.Token{Secret: secret}, "Nothing waits") }), nil
+	first := c.add(benchmark{name: "dashboard home page", gate: g, workload: closedLoop(1, func() (worker, error) {
+		return viewer(func() { screen(c.t, "http://"+g.admin, session.Token{Secret: secret}, "No events need attention") }), nil
 	})})
-	c.cost("ten open screens, in per cent of one core", 1, 0, func() float64 { return 100 * 2 * first.cpu[0].Seconds() / float64(len(first.delays)) })
+	c.cost("ten dashboard tabs, % of one core", 1, 0, func() float64 { return 100 * 2 * first.cpu[0].Seconds() / float64(len(first.delays)) })
 }
 
 type viewer func()
@@ -81,9 +83,9 @@ type viewer func()
 func (v viewer) do() error  { v(); return nil }
 func (viewer) Close() error { return nil }
 
-// TestFirstScreen times the page where 33 claims wait among many that are done. Evidence is
-// an empty SQLite file: these screens read it by key alone.
-func TestFirstScreen(t *testing.T) {
+// TestDashboardLatency times dashboard pages with 33 held events among many done ones. The
+// delivery log can be empty, because these pages only read it by key.
+func TestDashboardLatency(t *testing.T) {
 	for _, s := range scaled() {
 		chosen := func(name string) bool { return strings.HasPrefix(strings.ToLower(s.name), name) }
 		if !slices.ContainsFunc(strings.Split(strings.ToLower(*scaleStores), ","), chosen) {
@@ -95,22 +97,22 @@ func TestFirstScreen(t *testing.T) {
 			o.fill(t, *scale)
 			token := session.Token{Name: "bench", Secret: secret}
 			server := httptest.NewServer(dashboard.New(dashboard.Options{
-				Service: deskWithHeld(t, o, 33), Tokens: func() []session.Token { return []session.Token{token} }, Log: slog.Default(),
+				Service: serviceWithHeld(t, o, 33), Tokens: func() []session.Token { return []session.Token{token} }, Log: slog.Default(),
 			}))
 			defer server.Close()
-			for _, path := range []string{"/", "/waiting", "/search?state=unknown,dead,accepted"} {
+			for _, path := range []string{"/", "/waiting", "/search?status=unknown,held,dead,pending"} {
 				var took []time.Duration
 				for range 20 {
 					took = append(took, screen(t, server.URL+path, token, "33 events"))
 				}
 				first := took[0].Round(10 * time.Microsecond)
-				t.Logf("%s among %d claims: first %v; p50, p99 %s (goal: 100ms)", path, *scale, first, both(took))
+				t.Logf("%s among %d claims: first %v; p50, p99 %s (goal: 100ms)", path, *scale, first, formatQuantiles(took))
 			}
 		})
 	}
 }
 
-func deskWithHeld(t *testing.T, o *openedStore, n int) *admin.Service {
+func serviceWithHeld(t *testing.T, o *openedStore, n int) *admin.Service {
 	var held []lock.Change
 	for i := range n {
 		text := fmt.Sprint("evt_held", i)
@@ -119,7 +121,7 @@ func deskWithHeld(t *testing.T, o *openedStore, n int) *admin.Service {
 	if _, err := o.store.Apply(t.Context(), held); err != nil {
 		t.Fatal(err)
 	}
-	kept, err := sqllog.SQLite(filepath.Join(t.TempDir(), "evidence.db"), sqllog.Options{})
+	kept, err := sqllog.SQLite(filepath.Join(t.TempDir(), "deliveries.db"), sqllog.Options{})
 	if err == nil {
 		err = kept.Migrate(t.Context())
 	}
@@ -127,7 +129,7 @@ func deskWithHeld(t *testing.T, o *openedStore, n int) *admin.Service {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { kept.Close() })
-	return &admin.Service{Store: o.store, Catalog: o.catalog, Evidence: kept, Namespace: namespace, Scopes: func() []admin.Scope {
+	return &admin.Service{Store: o.store, Catalog: o.catalog, DeliveryLog: kept, Namespace: namespace, Scopes: func() []admin.Scope {
 		return []admin.Scope{{Name: scope, RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
 	}}
 }

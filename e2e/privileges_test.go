@@ -14,14 +14,15 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// databaseUsers make, by server, the URLs of an administrator and of a user with fewer rights.
-var databaseUsers = map[string]func(*testing.T) (admin, less string, grant func()){
+// databaseUsers has a setup function for each server. It returns URLs for an administrator
+// and a restricted user, and a function that grants that user access to the tables.
+var databaseUsers = map[string]func(*testing.T) (admin, restricted string, grant func()){
 	"PostgreSQL": func(t *testing.T) (string, string, func()) {
 		p := servers.Postgres(t)
 		database := p.Database(t)
 		p.Exec(t, database, "CREATE ROLE "+database+" LOGIN PASSWORD 'less'; CREATE SCHEMA once")
 		t.Cleanup(func() { p.Exec(t, database, "DROP OWNED BY "+database+"; DROP ROLE "+database) })
-		return p.URL(database), as(t, p.URL(database), database), func() {
+		return p.URL(database), withUser(t, p.URL(database), database), func() {
 			p.Exec(t, database, "GRANT USAGE ON SCHEMA once TO "+database+
 				"; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA once TO "+database)
 		}
@@ -29,7 +30,7 @@ var databaseUsers = map[string]func(*testing.T) (admin, less string, grant func(
 	"MariaDB": func(t *testing.T) (string, string, func()) {
 		m := servers.MariaDB(t)
 		database := m.Database(t)
-		return m.URL(database), as(t, m.URL(database), database), func() {
+		return m.URL(database), withUser(t, m.URL(database), database), func() {
 			db, err := sql.Open("mysql", m.DSN(database))
 			if err != nil {
 				t.Fatal(err)
@@ -42,12 +43,12 @@ var databaseUsers = map[string]func(*testing.T) (admin, less string, grant func(
 	},
 }
 
-// TestRights has an administrator make the tables, by `oncegate migrate`, and then
-// serves, operates and prunes as a user who may only read and write rows.
-func TestRights(t *testing.T) {
+// After an administrator has run `oncegate store migrate`, oncegate must work with a
+// database user that can only read and write rows.
+func TestRestrictedDatabaseUser(t *testing.T) {
 	for name, users := range databaseUsers {
 		t.Run(name, func(t *testing.T) {
-			admin, less, grant := users(t)
+			admin, restricted, grant := users(t)
 			schema := ""
 			if name == "PostgreSQL" {
 				schema = ", schema: once"
@@ -68,35 +69,35 @@ func TestRights(t *testing.T) {
 				}
 				return string(out)
 			}
-			command(admin, "migrate")
+			command(admin, "store migrate")
 			grant()
 
 			app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply { return harness.Reply{Body: []byte("done")} })
-			gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute, Top: store(less)})
+			gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute, Top: store(restricted)})
 			sender := harness.NewSender()
 			defer sender.Close()
-			answers := make(firstAnswers)
+			responses := make(firstResponses)
 			work := deliveries(5, 4)
-			answers.check(t, work, sender.SendAll(t.Context(), gate.URL+harness.WebhookPath, work, 8))
+			responses.check(t, work, sender.SendAll(t.Context(), gate.URL+harness.WebhookPath, work, 8))
 			if got := gate.Metric(t, "oncegate_deliveries_total", "route=stripe", "result=fresh"); got != 5 {
 				t.Errorf("%v deliveries were fresh, want 5", got)
 			}
 			gate.Stop(t)
 			if lost := gate.Log(`"level":"ERROR"`); len(lost) > 0 {
-				t.Errorf("it logged %q", lost)
+				t.Errorf("oncegate logged errors: %q", lost)
 			}
-			if shown := command(less, "claims show", work[0].ID); !strings.Contains(shown, "fresh") {
-				t.Errorf("its life lacks the evidence:\n%s", shown)
+			if shown := command(restricted, "events show", work[0].ID); !strings.Contains(shown, "fresh") {
+				t.Errorf("events show does not include the delivery log:\n%s", shown)
 			}
-			if stated := command(less, "prune"); !strings.Contains(stated, "removed 0 claims") {
-				t.Errorf("prune said %q", stated)
+			if stated := command(restricted, "store prune"); !strings.Contains(stated, "removed 0 claims") {
+				t.Errorf("unexpected output from store prune: %q", stated)
 			}
 		})
 	}
 }
 
-// as is a URL with another user, whose password is "less".
-func as(t *testing.T, text, user string) string {
+// withUser returns the URL with the given user and the password "less".
+func withUser(t *testing.T, text, user string) string {
 	t.Helper()
 	u, err := url.Parse(text)
 	if err != nil {

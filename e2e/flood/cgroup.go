@@ -11,52 +11,52 @@ import (
 	"time"
 )
 
-// memory is what deploy/k8s gives the container.
+// memory is the container's memory limit in deploy/k8s.
 const memory = 256 << 20
 
-// A cage is a control group with a container's memory. Where none can be made
-// (without root, mostly), the process is only watched.
-type cage struct {
-	dir string // empty: none
-	oom string // the file that tells of kills
-	// sock, a file, tells of the kernel's memory for the group's sockets. Version 2
-	// counts it as the group's, version 1 only by itself.
+// A cgroup enforces the container's memory limit. If it cannot be created, usually because
+// the test is not root, memory is only measured.
+type cgroup struct {
+	dir string // empty if there is no control group
+	oom string // file that counts out-of-memory kills
+	// sock is the file that reports socket memory. Only cgroup v2 counts that toward the
+	// limit.
 	sock string
 }
 
-// newCage makes a control group, of version 2 or 1.
-func newCage(t testing.TB) *cage {
+// newCgroup creates a control group, trying cgroup v2 and then v1.
+func newCgroup(t testing.TB) *cgroup {
 	t.Helper()
 	var errs []error
 	for _, kind := range []struct {
 		root, limit, oom, sock, swap string
-		most                         int // of swap; version 1 counts memory and swap together
+		maximum                      int // swap limit; in v1 it includes memory
 	}{
 		{"/sys/fs/cgroup", "memory.max", "memory.events", "memory.stat", "memory.swap.max", 0},
 		{"/sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.oom_control", "memory.kmem.tcp.usage_in_bytes", "memory.memsw.limit_in_bytes", memory},
 	} {
-		c := &cage{dir: filepath.Join(kind.root, fmt.Sprintf("oncegate-flood-%d", os.Getpid())), oom: kind.oom, sock: kind.sock}
+		c := &cgroup{dir: filepath.Join(kind.root, fmt.Sprintf("oncegate-flood-%d", os.Getpid())), oom: kind.oom, sock: kind.sock}
 		if err := c.make(kind.limit); err != nil {
 			errs = append(errs, err)
 			continue
 		}
 		t.Cleanup(func() { c.remove(t) })
-		if kind.sock != "memory.stat" { // counted once there is a limit
+		if kind.sock != "memory.stat" { // v1 accounts for sockets only if they have a limit
 			if err := set(filepath.Join(c.dir, "memory.kmem.tcp.limit_in_bytes"), 1<<40); err != nil {
 				t.Logf("sockets are not counted: %v", err)
 			}
 		}
-		// Swap would only put off what is too much; a kernel may count none.
-		if err := set(filepath.Join(c.dir, kind.swap), kind.most); err != nil {
+		// Disable swap, which would hide excess memory use. Not all kernels support this.
+		if err := set(filepath.Join(c.dir, kind.swap), kind.maximum); err != nil {
 			t.Logf("swap is not bounded: %v", err)
 		}
 		return c
 	}
-	t.Logf("no control group can be made, so the memory is watched: %v", errors.Join(errs...))
-	return &cage{}
+	t.Logf("cannot create a control group, so memory is measured but not limited: %v", errors.Join(errs...))
+	return &cgroup{}
 }
 
-func (c *cage) make(limit string) error {
+func (c *cgroup) make(limit string) error {
 	if err := os.Mkdir(c.dir, 0o755); err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (c *cage) make(limit string) error {
 	return nil
 }
 
-// set writes to one of the kernel's files, which must be there.
+// set writes n to an existing cgroup file.
 func set(file string, n int) (err error) {
 	f, err := os.OpenFile(file, os.O_WRONLY, 0)
 	if err != nil {
@@ -78,7 +78,7 @@ func set(file string, n int) (err error) {
 }
 
 // remove removes the group once its process has left it.
-func (c *cage) remove(t testing.TB) {
+func (c *cgroup) remove(t testing.TB) {
 	var err error
 	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		if err = os.Remove(c.dir); err == nil {
@@ -88,9 +88,10 @@ func (c *cage) remove(t testing.TB) {
 	t.Error(err)
 }
 
-// command is what a command is run through to be in the cage, and away from the
-// network: certificates that are made up are asked for nowhere.
-func (c *cage) command(t testing.TB, dir string) (through []string, env []string) {
+// command returns the command prefix and environment that run a program in the cgroup. The
+// prefix also disables DNS, so that forged certificate URLs are not fetched from real
+// servers.
+func (c *cgroup) command(t testing.TB, dir string) (wrapper []string, env []string) {
 	t.Helper()
 	if c.dir == "" {
 		return nil, []string{fmt.Sprintf("GOMEMLIMIT=%d", memory/10*9)}
@@ -102,8 +103,8 @@ func (c *cage) command(t testing.TB, dir string) (through []string, env []string
 	return []string{"sh", "-c", `echo $$ >"$0"/cgroup.procs && exec unshare --mount sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' "$@"`, c.dir, resolv}, nil
 }
 
-// killed says how many processes the kernel has killed for the group's limit.
-func (c *cage) killed(t testing.TB) int {
+// killed returns the number of out-of-memory kills in the group.
+func (c *cgroup) killed(t testing.TB) int {
 	t.Helper()
 	if c.dir == "" {
 		return 0
@@ -126,7 +127,7 @@ func (c *cage) killed(t testing.TB) int {
 }
 
 // sockets returns how many bytes the kernel holds for the group's sockets.
-func (c *cage) sockets(t testing.TB) (n int64) {
+func (c *cgroup) sockets(t testing.TB) (n int64) {
 	if c.dir == "" {
 		return 0
 	}
@@ -145,9 +146,8 @@ func (c *cage) sockets(t testing.TB) (n int64) {
 	return n
 }
 
-// highWater returns the most memory that a process has had, in bytes, without the
-// pages of its own program, which the kernel takes back when it needs them; 0 if it
-// has ended.
+// highWater returns a process's peak resident memory in bytes, or 0 if it has exited. It
+// excludes file-backed pages, which the kernel can reclaim.
 func highWater(t testing.TB, pid int) int64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil || !strings.Contains(string(text), "\nVmHWM:") {

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// nobody is the user that servers run as where the tests run as root: the one
-// that every Unix has and that owns nothing.
+// nobody is the user and group ID for servers when the tests run as root.
 const nobody = 65534
 
 func unprivileged() *syscall.Credential {
@@ -23,8 +22,8 @@ func unprivileged() *syscall.Credential {
 	return &syscall.Credential{Uid: nobody, Gid: nobody}
 }
 
-// processAttributes says as whom a program runs, and what the kernel sends it
-// when the test binary dies.
+// processAttributes selects a program's user and the signal that it receives if the test
+// binary dies.
 func processAttributes(asNobody bool, onDeath syscall.Signal) *syscall.SysProcAttr {
 	a := &syscall.SysProcAttr{Pdeathsig: onDeath}
 	if asNobody {
@@ -33,7 +32,7 @@ func processAttributes(asNobody bool, onDeath syscall.Signal) *syscall.SysProcAt
 	return a
 }
 
-// UnprivilegedCommand prepares a program that runs once, as the servers' user.
+// UnprivilegedCommand returns a command that runs in dir as the same user as the servers.
 func UnprivilegedCommand(dir, path string, args ...string) *exec.Cmd {
 	cmd := exec.Command(path, args...)
 	cmd.Dir = dir
@@ -41,17 +40,17 @@ func UnprivilegedCommand(dir, path string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Dir makes a folder that an unprivileged server can use, and removes it when
-// the test ends. Its path is short, unlike t.TempDir's: a Unix socket's path
-// has room for 107 bytes.
+// Dir creates a directory that an unprivileged server can write to, and removes it when the
+// test ends. Its path is shorter than t.TempDir's, because Unix socket paths are limited to
+// 107 bytes.
 func Dir(t testing.TB) string {
 	t.Helper()
 	return dirIn(t, "")
 }
 
-// serversParent is where servers keep their data: $TESTENV_DATA, or the temporary folder. In
-// memory no test waits for another's syncs, and a server that is killed loses what it
-// would lose on a disk. What measures leaves it unset.
+// serversParent returns the parent of the servers' data directories, or "" for the default
+// temporary directory. Setting TESTENV_DATA to a tmpfs makes tests faster. Benchmarks leave
+// it unset.
 func serversParent() string { return os.Getenv("TESTENV_DATA") }
 
 func dirIn(t testing.TB, parent string) string {
@@ -76,7 +75,7 @@ func makeDir(parent string) (string, error) {
 	return dir, Own(dir)
 }
 
-// Own gives a file or folder to the user that servers run as.
+// Own makes the servers' user the owner of path.
 func Own(path string) error {
 	if c := unprivileged(); c != nil {
 		return os.Chown(path, int(c.Uid), int(c.Gid))
@@ -84,9 +83,8 @@ func Own(path string) error {
 	return nil
 }
 
-// Port returns a loopback port that is free, and that stays free for a server
-// to come back to: no other test gets it, in this binary or another, and it
-// lies below the range from which the kernel serves outgoing connections.
+// Port reserves a free loopback port. No other test gets the same port, even in another
+// process, so a server can restart on it. The port is below the kernel's ephemeral range.
 func Port(t testing.TB) int {
 	t.Helper()
 	port, err := freePort()
@@ -116,16 +114,16 @@ func freePort() (int, error) {
 	return 0, errors.New("no free port on 127.0.0.1")
 }
 
-// reserve binds the port on 127.0.0.2, where no server listens, and keeps it
-// until the process ends. It fails with EADDRINUSE where another has done so.
+// reserve locks a port number by binding it on 127.0.0.2 until the process exits. It returns
+// EADDRINUSE if the port is already reserved.
 func reserve(port int) error {
 	_, err := bind(port, [4]byte{127, 0, 0, 2}, false)
 	return err
 }
 
-// probe fails with EADDRINUSE where somebody listens on the port. It does not
-// listen: a program that is being started has a copy of each socket for a
-// moment, and one that listens would be in the way after it was closed.
+// probe returns EADDRINUSE if the port is in use. It binds without listening, because a
+// forked child briefly inherits every socket and could keep a listener open after we close
+// it.
 func probe(port int) error {
 	fd, err := bind(port, [4]byte{127, 0, 0, 1}, true)
 	if err != nil {
@@ -151,8 +149,8 @@ func bind(port int, address [4]byte, shared bool) (fd int, err error) {
 	return fd, nil
 }
 
-// Listen listens on an address where this process may have listened before: a
-// program that is being started may hold a copy of that listener for a moment.
+// Listen listens on address, retrying while it is in use. A forked child may briefly keep an
+// earlier listener on that address open.
 func Listen(t testing.TB, address string) net.Listener {
 	t.Helper()
 	for start := time.Now(); ; time.Sleep(5 * time.Millisecond) {
@@ -177,5 +175,5 @@ func program(name, debianPackage string, more ...string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("%s is not installed: apt-get install %s (or make test as root, which does it)", name, debianPackage)
+	return "", fmt.Errorf("%s is not installed; run apt-get install %s, or run make test as root", name, debianPackage)
 }

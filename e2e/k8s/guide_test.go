@@ -16,16 +16,15 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A platform engineer follows docs/guides/kubernetes.md with a shop that exists, and
-// each command does what the page says.
-func TestPage(t *testing.T) {
+// TestGuide runs the commands in docs/guides/kubernetes.md against a fake cluster.
+func TestGuide(t *testing.T) {
 	c := cluster{t.TempDir()}
-	dir := place(t)
-	// The shop is there, and has traffic.
+	dir := guideDir(t)
+	// Start with the shop already deployed.
 	shell(t, c, dir, "kubectl apply -k shop")
 	var forwarded func() int
 	for _, block := range blocks(t) {
-		// What the reader puts in the place of the dots.
+		// Fill in the placeholder secret.
 		out := shell(t, c, dir, strings.ReplaceAll(block, "whsec_...", "whsec_of_the_reader_of_the_page"))
 		switch {
 		case forwarded == nil && strings.Contains(block, "kubectl apply -k"):
@@ -42,13 +41,12 @@ func TestPage(t *testing.T) {
 	if forwarded == nil {
 		t.Fatal("nothing was applied")
 	}
-	c.lostNothing(t)
+	c.checkNoDowntime(t)
 }
 
-// lostNothing wants the cluster to have gone from the shop as it was to one whose
-// app is reached through oncegate alone, and back, without a step at which the
-// shop's Service leads nowhere.
-func (c cluster) lostNothing(t *testing.T) {
+// checkNoDowntime checks that the guide routed all traffic through oncegate and then removed
+// it, and that the Service stayed reachable at every step.
+func (c cluster) checkNoDowntime(t *testing.T) {
 	t.Helper()
 	states, err := c.states()
 	if err != nil {
@@ -64,7 +62,7 @@ func (c cluster) lostNothing(t *testing.T) {
 	}
 	closed := 0
 	for i, next := range steps[1:] {
-		if err := between(steps[i], next); err != nil {
+		if err := checkTransition(steps[i], next); err != nil {
 			t.Errorf("step %d: %v", i+1, err)
 		}
 		if len(next.Policies) > 0 && !allowed(8080, next.Policies, next.Workloads[0].Template) {
@@ -73,11 +71,11 @@ func (c cluster) lostNothing(t *testing.T) {
 	}
 	last := steps[len(steps)-1]
 	if _, there := Sidecar(&last.Workloads[0].Template.Spec); there || closed != 1 {
-		t.Errorf("oncegate is there at the end: %v; the app's own port was closed by %d steps", there, closed)
+		t.Errorf("sidecar still present = %v, want false; the app's port was closed in %d steps, want 1", there, closed)
 	}
 }
 
-// rollOut starts a pod of what was applied, beside an app and a PostgreSQL
+// rollOut starts a pod from the latest applied manifests, with an app and a PostgreSQL
 // server.
 func (c cluster) rollOut(t *testing.T) (forwarded func() int) {
 	t.Helper()
@@ -105,7 +103,7 @@ func (c cluster) rollOut(t *testing.T) (forwarded func() int) {
 	return forwarded
 }
 
-// blocks returns the page's commands.
+// blocks returns the guide's shell code blocks.
 func blocks(t *testing.T) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile(root + "/docs/guides/kubernetes.md")
@@ -121,9 +119,8 @@ func blocks(t *testing.T) (blocks []string) {
 	return blocks
 }
 
-// place makes the folder in which the page begins: a shop's manifests, and this
-// repository's beside them.
-func place(t *testing.T) string {
+// guideDir creates the directory layout that the guide starts from.
+func guideDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	for from, to := range map[string]string{"examples/laravel/before": "shop", "": "oncegate/deploy/k8s"} {
@@ -148,7 +145,7 @@ func shell(t *testing.T, c cluster, dir, commands string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// contain.sh is found from the folder of the tests.
+	// The exec command refers to contain.sh by a relative path.
 	if err := os.Symlink(filepath.Join(here, "contain.sh"), filepath.Join(dir, "contain.sh")); err != nil && !os.IsExist(err) {
 		t.Fatal(err)
 	}
@@ -162,8 +159,7 @@ func shell(t *testing.T, c cluster, dir, commands string) string {
 	return string(out)
 }
 
-// postgres starts the server that the page's URL speaks of, and returns its
-// address.
+// postgres starts a server with the guide's user and database, and returns its address.
 func postgres(t *testing.T) string {
 	t.Helper()
 	p := testenv.Postgres(t)

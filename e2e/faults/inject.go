@@ -6,34 +6,34 @@ import (
 	"time"
 )
 
-// strike breaks things, step by step, and mends them. It runs on the test's own
+// injectFaults applies the steps in order and records them. It must run on the test's
 // goroutine.
-func (w *world) strike(t *testing.T, ctx context.Context, steps []step) {
+func (w *scenario) injectFaults(t *testing.T, ctx context.Context, steps []step) {
 	for _, s := range steps {
-		if !rest(ctx, s.quiet) {
+		if !sleep(ctx, s.quiet) {
 			return
 		}
 		from := time.Now()
-		if !w.breaks(t, ctx, s) {
+		if !w.inject(t, ctx, s) {
 			continue
 		}
-		trouble := Trouble{What: s.String(), Gate: s.gate, From: from, To: time.Now(), Excuses: s.excuse()}
+		fault := Fault{What: s.String(), Gate: s.gate, From: from, To: time.Now(), Excuses: s.excuse()}
 		switch s.what {
 		case cutStore, muteStore, cutApp, cutGate:
-			trouble.To = trouble.To.Add(s.lasts) // until the kernel sends again what was lost
+			fault.To = fault.To.Add(s.lasts) // allow for TCP's retransmission backoff
 		}
-		w.record.Troubles = append(w.record.Troubles, trouble)
-		w.struck[w.label(s.what)]++
+		w.record.Faults = append(w.record.Faults, fault)
+		w.injected[w.label(s.what)]++
 	}
 }
 
-// excuse says what the step may be the reason for.
+// excuse returns how the step's fault can justify a second run.
 func (s step) excuse() Excuse {
 	switch s.what {
 	case killGate, killGates, stopGate:
 		return Death
 	case killApp, pauseApp, wireToApp, cutApp:
-		return Unheard
+		return ResponseLost
 	case pauseGate:
 		return Paused
 	case wireToStore, cutStore, muteStore, cutGate:
@@ -41,11 +41,12 @@ func (s step) excuse() Excuse {
 			return CutOff
 		}
 	}
-	return NoExcuse // of a leap of the clock see Move
+	return NoExcuse // clock leaps are recorded separately, in Record.Moves
 }
 
-// breaks breaks one thing, and mends it. It reports whether it could.
-func (w *world) breaks(t *testing.T, ctx context.Context, s step) bool {
+// inject applies one fault and then removes it. It returns false if the fault could not be
+// applied.
+func (w *scenario) inject(t *testing.T, ctx context.Context, s step) bool {
 	hit := w.gates
 	if s.gate >= 0 {
 		hit = w.gates[s.gate : s.gate+1]
@@ -56,46 +57,46 @@ func (w *world) breaks(t *testing.T, ctx context.Context, s step) bool {
 			w.count(t, g)
 			g.Kill(t)
 		}
-		rest(ctx, s.lasts)
+		sleep(ctx, s.lasts)
 		for _, g := range hit {
-			w.revive(t, g)
+			w.restart(t, g)
 		}
 	case stopGate:
 		for _, g := range hit {
 			w.count(t, g)
 			g.Stop(t)
-			rest(ctx, s.lasts/4)
-			w.revive(t, g)
+			sleep(ctx, s.lasts/4)
+			w.restart(t, g)
 		}
 	case pauseGate:
 		for _, g := range hit {
 			g.Pause(t)
 		}
-		rest(ctx, s.lasts)
+		sleep(ctx, s.lasts)
 		for _, g := range hit {
 			g.Resume(t)
 		}
 	case killApp:
 		w.app.Kill(t)
 		w.record.AppDied = append(w.record.AppDied, time.Now())
-		rest(ctx, s.lasts)
+		sleep(ctx, s.lasts)
 		w.app.Start(t)
 	case pauseApp:
 		w.app.Pause(t)
-		rest(ctx, s.lasts)
+		sleep(ctx, s.lasts)
 		w.app.Resume(t)
 	case killStore:
 		w.store.Server.Kill(t)
-		rest(ctx, s.lasts)
+		sleep(ctx, s.lasts)
 		w.store.Server.Start(t)
 	case pauseStore:
 		w.store.Server.Pause(t)
-		rest(ctx, s.lasts)
+		sleep(ctx, s.lasts)
 		w.store.Server.Resume(t)
-	case clockForth, clockBack, clockLeap:
+	case clockForward, clockBack, clockLeap:
 		return w.setClock(t, ctx, s)
 	case loseStore:
-		s.what, s.mode = wireToStore, Mode{Gone: true}
+		s.what, s.mode = wireToStore, Mode{Down: true}
 		w.breakWires(ctx, s, hit)
 	case lockStore:
 		return w.lockFile(t, ctx, s)
@@ -109,12 +110,13 @@ func (w *world) breaks(t *testing.T, ctx context.Context, s step) bool {
 	return true
 }
 
-// setClock puts the store's clock forward or back, and, but for a leap, back again.
-func (w *world) setClock(t *testing.T, ctx context.Context, s step) bool {
+// setClock moves the store's clock. Unless the step is a leap, it restores the clock
+// afterwards.
+func (w *scenario) setClock(t *testing.T, ctx context.Context, s step) bool {
 	move := func(by time.Duration) bool {
 		at := time.Now()
 		if err := w.clock.Move(ctx, by); err != nil {
-			t.Logf("the store's clock could not be set: %v", err) // SQLite's file was too busy
+			t.Logf("the store's clock could not be set: %v", err) // the SQLite file was locked
 			return false
 		}
 		w.record.Moves = append(w.record.Moves, Move{From: at, To: time.Now(), By: by, Leap: s.what == clockLeap})
@@ -126,41 +128,42 @@ func (w *world) setClock(t *testing.T, ctx context.Context, s step) bool {
 	if s.what == clockLeap {
 		return true
 	}
-	rest(ctx, s.lasts)
-	for !move(-s.by) && rest(ctx, 100*ms) { // or the next would add up with it
+	sleep(ctx, s.lasts)
+	// Retry until the clock is restored, so that offsets do not accumulate.
+	for !move(-s.by) && sleep(ctx, 100*ms) {
 	}
 	return true
 }
 
-func (w *world) lockFile(t *testing.T, ctx context.Context, s step) bool {
-	letGo, err := lockFile(ctx, w.file)
+func (w *scenario) lockFile(t *testing.T, ctx context.Context, s step) bool {
+	unlock, err := lockFile(ctx, w.file)
 	if err != nil {
-		t.Logf("nobody else could lock the file: %v", err) // the gates were too busy
+		t.Logf("could not lock the SQLite file: %v", err) // the gates held the lock
 		return false
 	}
-	rest(ctx, s.lasts)
-	if err := letGo(); err != nil {
-		t.Errorf("let go of the file: %v", err)
+	sleep(ctx, s.lasts)
+	if err := unlock(); err != nil {
+		t.Errorf("unlock the SQLite file: %v", err)
 	}
 	return true
 }
 
-func (w *world) fillDisk(t *testing.T, ctx context.Context, s step) bool {
+func (w *scenario) fillDisk(t *testing.T, ctx context.Context, s step) bool {
 	if !w.ownDisk {
 		return false
 	}
-	makeRoom, err := w.disk.fill()
+	free, err := w.disk.fill()
 	if err != nil {
 		t.Fatalf("fill the disk: %v", err)
 	}
-	rest(ctx, s.lasts)
-	if err := makeRoom(); err != nil {
+	sleep(ctx, s.lasts)
+	if err := free(); err != nil {
 		t.Fatalf("make room on the disk: %v", err)
 	}
 	return true
 }
 
-func (w *world) breakWires(ctx context.Context, s step, hit []*gate) {
+func (w *scenario) breakWires(ctx context.Context, s step, hit []*gate) {
 	for _, g := range hit {
 		wire := g.toStore
 		if s.what == wireToApp {
@@ -169,23 +172,23 @@ func (w *world) breakWires(ctx context.Context, s step, hit []*gate) {
 		wire.Set(s.mode)
 		defer wire.Set(Mode{})
 	}
-	rest(ctx, s.lasts)
+	sleep(ctx, s.lasts)
 }
 
-// partition cuts networks, or, where there are none, does with wires what is
-// nearest to it.
-func (w *world) partition(t *testing.T, ctx context.Context, s step, hit []*gate) {
+// partition creates a network partition. Without namespaces, it approximates one with the
+// TCP proxies.
+func (w *scenario) partition(t *testing.T, ctx context.Context, s step, hit []*gate) {
 	if w.lan == nil {
-		s.mode = map[string]Mode{cutStore: {Dark: true}, muteStore: {After: 1}, cutApp: {Gone: true}, cutGate: {Dark: true}}[s.what]
+		s.mode = map[string]Mode{cutStore: {Stalled: true}, muteStore: {LoseResponse: 1}, cutApp: {Down: true}, cutGate: {Stalled: true}}[s.what]
 		if s.what == cutApp {
 			s.what = wireToApp
 		}
 		w.breakWires(ctx, s, hit)
 		return
 	}
-	cut, mend := w.lan.pull, w.lan.plug
+	cut, restore := w.lan.unplug, w.lan.plug
 	if s.what == muteStore {
-		cut, mend = w.lan.mute, w.lan.unmute
+		cut, restore = w.lan.mute, w.lan.unmute
 	}
 	which := map[string][]int{cutStore: {toStore}, muteStore: {toStore}, cutApp: {toApp}, cutGate: {toStore, front}}[s.what]
 	each := func(do func(network, gate int) error) {
@@ -198,16 +201,16 @@ func (w *world) partition(t *testing.T, ctx context.Context, s step, hit []*gate
 		}
 	}
 	each(cut)
-	rest(ctx, s.lasts)
-	each(mend)
+	sleep(ctx, s.lasts)
+	each(restore)
 }
 
-// label is what a trouble is called in figures.
-func (w *world) label(what string) string {
+// label returns a fault's name in Stats.
+func (w *scenario) label(what string) string {
 	switch what {
 	case cutStore, muteStore, cutApp, cutGate:
 		if w.lan == nil {
-			return what + ", as far as wires can"
+			return what + " (simulated by a TCP proxy)"
 		}
 	}
 	return what

@@ -14,63 +14,63 @@ import (
 	"time"
 )
 
-// An attack is one kind of what strangers do, and what they got for it.
+// An attack is one kind of hostile traffic, with counters for its results.
 type attack struct {
 	name string
-	// open says that what it asks for needs no signature.
+	// open means that the attack's requests need no signature and may succeed.
 	open bool
 	run  func(context.Context, *attack)
 
-	begun    atomic.Int64 // requests, whole or not, and connections
-	refused  atomic.Int64 // 4xx and 5xx
-	ended    atomic.Int64 // without an answer
-	answered atomic.Int64 // 2xx and 3xx
+	begun     atomic.Int64 // requests or connections started
+	rejected  atomic.Int64 // 4xx and 5xx
+	ended     atomic.Int64 // closed without a response
+	succeeded atomic.Int64 // 2xx and 3xx
 }
 
 func (a *attack) got(status int) {
 	switch {
 	case status >= 400:
-		a.refused.Add(1)
+		a.rejected.Add(1)
 	case status >= 200:
-		a.answered.Add(1)
+		a.succeeded.Add(1)
 	default:
 		a.ended.Add(1)
 	}
 }
 
-// A hold keeps so many connections open that begin somehow and come to no end. What
-// is closed is opened again after a pause.
-type hold struct {
+// A slowAttack keeps n connections open with unfinished exchanges. It reopens closed
+// connections after a pause.
+type slowAttack struct {
 	addr, from string
 	n          int
 	begin      func(i int) []byte
-	drip       time.Duration // a byte more each time; 0: nothing
-	deaf       bool          // nothing is read
+	drip       time.Duration // interval between extra bytes; 0 sends none
+	noRead     bool          // never read the response
 	pause      time.Duration
 }
 
-func (h *hold) run(ctx context.Context, a *attack) {
+func (h *slowAttack) run(ctx context.Context, a *attack) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	for i := range h.n {
 		all.Go(func() {
-			rest(ctx, h.pause*time.Duration(i)/time.Duration(h.n)) // not all at once
+			sleep(ctx, h.pause*time.Duration(i)/time.Duration(h.n)) // stagger the connections
 			for ctx.Err() == nil {
 				a.got(h.one(ctx, a, i))
-				rest(ctx, h.pause)
+				sleep(ctx, h.pause)
 			}
 		})
 	}
 }
 
-// deafTime is how long one who reads nothing keeps a connection: he can't tell whether
-// it was closed.
-const deafTime = 10 * time.Second
+// noReadTime is how long a client that never reads keeps its connection, since it cannot
+// detect that the server closed it.
+const noReadTime = 10 * time.Second
 
-// one holds a connection for as long as it is left open, and returns the status that
-// it got, if any.
-func (h *hold) one(ctx context.Context, a *attack, i int) (status int) {
-	d := from(h.from)
+// one keeps a connection open until the server closes it. It returns the response status, or
+// 0.
+func (h *slowAttack) one(ctx context.Context, a *attack, i int) (status int) {
+	d := dialerFrom(h.from)
 	c, err := d.DialContext(ctx, "tcp", h.addr)
 	if err != nil {
 		return 0
@@ -78,14 +78,14 @@ func (h *hold) one(ctx context.Context, a *attack, i int) (status int) {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	a.begun.Add(1)
-	if tcp, ok := c.(*net.TCPConn); ok && h.deaf {
+	if tcp, ok := c.(*net.TCPConn); ok && h.noRead {
 		_ = tcp.SetReadBuffer(4 << 10)
 	}
 	if _, err := c.Write(h.begin(i)); err != nil {
 		return 0
 	}
-	if h.deaf {
-		rest(ctx, deafTime)
+	if h.noRead {
+		sleep(ctx, noReadTime)
 		return 0
 	}
 	line := make([]byte, 0, 16)
@@ -105,7 +105,7 @@ func (h *hold) one(ctx context.Context, a *attack, i int) (status int) {
 	}
 }
 
-// statusOf reads "HTTP/1.1 401 ".
+// statusOf returns the code in an HTTP status line, or 0.
 func statusOf(line []byte) int {
 	rest, ok := bytes.CutPrefix(line, []byte("HTTP/1.1 "))
 	if !ok || len(rest) < 3 {
@@ -118,7 +118,7 @@ func statusOf(line []byte) int {
 	return n
 }
 
-// A wave posts so many requests at a time, again and again.
+// A wave repeatedly posts n concurrent requests.
 type wave struct {
 	url, from string
 	n         int
@@ -127,7 +127,7 @@ type wave struct {
 }
 
 func (w *wave) run(ctx context.Context, a *attack) {
-	d := from(w.from)
+	d := dialerFrom(w.from)
 	client := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: d.DialContext, DisableKeepAlives: true}}
 	for i := 0; ctx.Err() == nil; {
 		var all sync.WaitGroup
@@ -137,7 +137,7 @@ func (w *wave) run(ctx context.Context, a *attack) {
 			all.Go(func() { a.got(w.post(ctx, client, a, number)) })
 		}
 		all.Wait()
-		rest(ctx, w.pause)
+		sleep(ctx, w.pause)
 	}
 }
 
@@ -154,7 +154,6 @@ func (w *wave) post(ctx context.Context, client *http.Client, a *attack, i int) 
 		return 0
 	}
 	defer response.Body.Close()
-	// What it says is no matter of theirs.
 	_, _ = io.Copy(io.Discard, response.Body)
 	return response.StatusCode
 }

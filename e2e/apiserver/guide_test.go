@@ -8,59 +8,58 @@ import (
 	"testing"
 )
 
-// A shop with traffic gets oncegate as docs/guides/kubernetes.md says, command by command,
-// and loses it again; at no moment does its Service lead nowhere.
-func TestPage(t *testing.T) {
+// TestGuide adds and removes oncegate by following docs/guides/kubernetes.md. The shop's
+// Service must stay reachable throughout.
+func TestGuide(t *testing.T) {
 	c := newCluster(t)
 	c.node(t)
 	c.namespace(t, "page")
-	dir := place(t)
+	dir := guideDir(t)
 	c.kubectl(t, dir, "kubectl apply -k shop && kubectl rollout status deployment/shop --timeout=2m")
 	w := c.watch(t, "page", "shop")
-	w.calm(t)
+	w.awaitStable(t)
 	for _, command := range commands(t) {
-		clean(t, c.kubectl(t, dir, command))
+		wantNoWarnings(t, c.kubectl(t, dir, command))
 		if strings.HasPrefix(command, "kubectl apply -k") {
 			c.kubectl(t, dir, "kubectl rollout status deployment/shop --timeout=2m")
 		}
-		w.calm(t)
+		w.awaitStable(t)
 	}
-	if looks, lost := w.end(); lost != nil || looks < 100 {
-		t.Errorf("%d looks: %v", looks, lost)
+	if checks, lost := w.end(); lost != nil || checks < 100 {
+		t.Errorf("after %d checks: %v", checks, lost)
 	}
-	// Not the metadata: the label by which it opts in is in the shop's own files.
+	// Check only the spec, because the opt-in label is part of the shop's own manifests.
 	if left := c.kubectl(t, dir, "kubectl get deployment/shop -o 'jsonpath={.spec}'"); strings.Contains(left, "oncegate") {
 		t.Errorf("oncegate is still there:\n%s", left)
 	}
 }
 
-// All at once, the Service leads to pods that don't have oncegate yet. This is why
-// the page takes three steps, and it shows that the look at traffic sees such a
-// thing.
+// Applying everything at once points the Service at pods that do not have oncegate yet. This
+// justifies the guide's separate steps and proves that serviceWatcher detects the outage.
 func TestAllAtOnce(t *testing.T) {
 	c := newCluster(t)
 	c.node(t)
 	c.namespace(t, "page")
-	dir := place(t)
+	dir := guideDir(t)
 	c.kubectl(t, dir, "kubectl apply -k shop && kubectl rollout status deployment/shop --timeout=2m")
 	w := c.watch(t, "page", "shop")
-	w.calm(t)
+	w.awaitStable(t)
 	for _, command := range commands(t) {
 		c.kubectl(t, dir, strings.Replace(command, "sidecar/pods]", "sidecar]", 1))
 		if strings.HasPrefix(command, "kubectl apply -k") {
 			break
 		}
 	}
-	w.calm(t)
+	w.awaitStable(t)
 	if _, lost := w.end(); lost == nil {
 		t.Error("no request would have been lost")
 	}
 }
 
-// commands are the page's, but for those that need a container that runs.
+// commands returns the guide's commands, except those that need a running container.
 func commands(t *testing.T) (commands []string) {
 	t.Helper()
-	for _, m := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(page(t), -1) {
+	for _, m := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(readGuide(t), -1) {
 		if strings.Contains(m[1], "<<") || strings.Contains(m[1], "\\\n") {
 			commands = append(commands, m[1])
 			continue
@@ -72,12 +71,12 @@ func commands(t *testing.T) (commands []string) {
 		}
 	}
 	if len(commands) < 10 {
-		t.Fatalf("the page has %d commands", len(commands))
+		t.Fatalf("the guide has only %d commands", len(commands))
 	}
 	return commands
 }
 
-func page(t *testing.T) string {
+func readGuide(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/guides/kubernetes.md")
 	if err != nil {
@@ -86,8 +85,8 @@ func page(t *testing.T) string {
 	return string(text)
 }
 
-// place makes the folder in which the page begins.
-func place(t *testing.T) string {
+// guideDir creates the directory layout that the guide starts from.
+func guideDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	for from, to := range map[string]string{"examples/laravel/before": "shop", "": "oncegate/deploy/k8s"} {

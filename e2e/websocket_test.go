@@ -15,8 +15,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// echoSocket is an app that takes any upgrade and then sends back each line
-// it gets. At the end of what it gets it says goodbye.
+// echoSocket starts an app that accepts any protocol upgrade and echoes each line. It writes
+// "goodbye" at EOF.
 func echoSocket(t *testing.T) *harness.App {
 	t.Helper()
 	return harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
@@ -30,7 +30,7 @@ func echoSocket(t *testing.T) *harness.App {
 				for {
 					line, err := in.ReadString('\n')
 					if err != nil {
-						_, _ = io.WriteString(c, "goodbye\n") // to whoever still reads
+						_, _ = io.WriteString(c, "goodbye\n") // the client may already have closed
 						return
 					}
 					if _, err := io.WriteString(c, line); err != nil {
@@ -42,8 +42,7 @@ func echoSocket(t *testing.T) *harness.App {
 	})
 }
 
-// upgrade asks for a protocol at a path, and returns the answer's status and
-// the connection.
+// upgrade requests a protocol upgrade and returns the response status and the connection.
 func upgrade(t *testing.T, gate *harness.Gate, path, protocol string, more ...string) (int, *bufio.Reader, *net.TCPConn) {
 	t.Helper()
 	conn, err := net.Dial("tcp", gate.Addr())
@@ -72,14 +71,14 @@ func upgrade(t *testing.T, gate *harness.Gate, path, protocol string, more ...st
 	return response.StatusCode, in, tcp
 }
 
-// say sends a line and wants it back.
-func say(t *testing.T, in *bufio.Reader, out io.Writer, line string) {
+// wantEcho sends a line and checks that it is echoed.
+func wantEcho(t *testing.T, in *bufio.Reader, out io.Writer, line string) {
 	t.Helper()
 	if _, err := fmt.Fprintln(out, line); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := in.ReadString('\n'); err != nil || got != line+"\n" {
-		t.Fatalf("said %q, heard %q, %v", line, got, err)
+		t.Fatalf("sent %q, received %q, %v", line, got, err)
 	}
 }
 
@@ -89,31 +88,31 @@ func TestWebSocket(t *testing.T) {
 	gate := binary.Serve(t, harness.Config{Upstream: app.URL, Routes: harness.StripeRoute,
 		Top: "app_limit: 1s\nupstream_timeout: 1s\ndrain_timeout: 2s\n"})
 
-	t.Run("B51 both ways, longer than any timeout of a request", func(t *testing.T) {
+	t.Run("a session outlives the request timeouts", func(t *testing.T) {
 		status, in, conn := upgrade(t, gate, "/app/key", "websocket")
 		if status != http.StatusSwitchingProtocols {
-			t.Fatalf("the upgrade was answered %d", status)
+			t.Fatalf("upgrade status = %d, want 101", status)
 		}
-		say(t, in, conn, "hello")
+		wantEcho(t, in, conn, "hello")
 		time.Sleep(2500 * time.Millisecond) // idle past the timeouts above
-		say(t, in, conn, strings.Repeat("still here ", 10_000))
+		wantEcho(t, in, conn, strings.Repeat("still here ", 10_000))
 	})
-	t.Run("B51 half-close", func(t *testing.T) {
+	t.Run("half-close", func(t *testing.T) {
 		_, in, conn := upgrade(t, gate, "/app/key", "websocket")
-		say(t, in, conn, "hello")
+		wantEcho(t, in, conn, "hello")
 		if err := conn.CloseWrite(); err != nil {
 			t.Fatal(err)
 		}
 		if rest, err := io.ReadAll(in); string(rest) != "goodbye\n" || err != nil {
-			t.Errorf("after the half-close the app's last words were %q, %v", rest, err)
+			t.Errorf("after the half-close, read %q, %v; want goodbye", rest, err)
 		}
 	})
-	t.Run("B46 a route is never upgraded", func(t *testing.T) {
+	t.Run("a route is never upgraded", func(t *testing.T) {
 		if status, _, _ := upgrade(t, gate, harness.WebhookPath, "websocket"); status == http.StatusSwitchingProtocols {
 			t.Error("the webhook's path was upgraded")
 		}
 	})
-	t.Run("B46 other protocols are not tunnelled", func(t *testing.T) {
+	t.Run("other protocols are not tunnelled", func(t *testing.T) {
 		for _, protocol := range []string{"h2c", "h2c, websocket", "TLS/1.0"} {
 			status, _, _ := upgrade(t, gate, "/", protocol, "HTTP2-Settings: AAMAAABkAAQAoAAAAAIAAAAA")
 			if status == http.StatusSwitchingProtocols {
@@ -126,9 +125,9 @@ func TestWebSocket(t *testing.T) {
 			}
 		}
 	})
-	t.Run("B51 a session does not hold up a shutdown past its deadline", func(t *testing.T) {
+	t.Run("a session does not hold up a shutdown past its deadline", func(t *testing.T) {
 		_, in, conn := upgrade(t, gate, "/app/key", "websocket")
-		say(t, in, conn, "hello")
+		wantEcho(t, in, conn, "hello")
 		gate.Signal(t, syscall.SIGTERM)
 		if code := gate.Wait(t, 20*time.Second); code != 0 {
 			t.Errorf("exit code %d", code)

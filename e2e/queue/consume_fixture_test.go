@@ -14,19 +14,19 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// A consumeRig is an app behind `oncegate consume`. Its handler has an effect each time that
-// it runs to its end, and its ledger of these alone is believed.
-type consumeRig struct {
+// A consumeFixture is an app behind `oncegate consume`. The handler records every effect in
+// a ledger, which the tests check.
+type consumeFixture struct {
 	*host
 	app    *httptest.Server
-	store  string // its lines in the configuration; empty: SQLite
+	store  string // top-level YAML; the store defaults to SQLite
 	queues string
-	// around runs in place of the effect, where it is set, and says the status.
+	// around, if set, decides whether to call effect and returns the status code.
 	around func(id string, effect func()) int
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	ledger   []string
-	requests map[string]request // the last of each event
+	requests map[string]request // each event's latest request that took effect
 }
 
 type request struct {
@@ -34,8 +34,8 @@ type request struct {
 	body string
 }
 
-func newConsumeRig(t *testing.T) *consumeRig {
-	r := &consumeRig{host: newHost(t), requests: map[string]request{}, store: "store_timeout: 20s"}
+func newConsumeFixture(t *testing.T) *consumeFixture {
+	r := &consumeFixture{host: newHost(t), requests: map[string]request{}, store: "store_timeout: 20s"}
 	r.env = slices.Clone(awsEnv)
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /enrol", r.enrol)
@@ -49,8 +49,9 @@ func newConsumeRig(t *testing.T) *consumeRig {
 	return r
 }
 
-// enrol knows an event by its ID, or else by its message's key.
-func (r *consumeRig) enrol(w http.ResponseWriter, req *http.Request) {
+// enrol is the app's handler. It identifies an event by the ID in the body, or else by the
+// message key.
+func (r *consumeFixture) enrol(w http.ResponseWriter, req *http.Request) {
 	body, err := io.ReadAll(req.Body)
 	if err != nil {
 		panic(http.ErrAbortHandler)
@@ -70,7 +71,7 @@ func (r *consumeRig) enrol(w http.ResponseWriter, req *http.Request) {
 }
 
 // pauseAt keeps an event's handler waiting before its effect.
-func (r *consumeRig) pauseAt(event string) (awaitPause, resume func()) {
+func (r *consumeFixture) pauseAt(event string) (awaitPause, resume func()) {
 	paused, resumed := make(chan struct{}, 100), make(chan struct{})
 	r.around = func(id string, effect func()) int {
 		if id == event {
@@ -86,7 +87,7 @@ func (r *consumeRig) pauseAt(event string) (awaitPause, resume func()) {
 	return func() { eventually(r.t, event+" is being handled", func() bool { return len(paused) > 0 }) }, func() { close(resumed) }
 }
 
-// event is a message whose key is what its ID has before a hyphen.
+// event returns a message whose ordering key is the part of id before the first hyphen.
 func event(id string) message {
 	key, _, _ := strings.Cut(id, "-")
 	return message{key, fmt.Sprintf(`{"id":%q}`, id)}
@@ -94,61 +95,61 @@ func event(id string) message {
 
 const byID = "key: {json: /id}"
 
-func (r *consumeRig) witness() string {
+func (r *consumeFixture) witness() string {
 	return `on_unknown: witness, witness: [{with: {id: {json: /id}}, http: "` + r.app.URL + `/effects/{id}"}]`
 }
 
-func (r *consumeRig) add(name string, q brokerQueue, settings ...string) *consumeRig {
+func (r *consumeFixture) add(name string, q brokerQueue, settings ...string) *consumeFixture {
 	r.queues += fmt.Sprintf("\n  %s: {%s}", name, strings.Join(append(settings, q.source(), "path: /enrol, backoff: 20ms"), ", "))
 	return r
 }
 
-// consume starts a replica, which operators ask from now on.
-func (r *consumeRig) consume() *harness.Gate {
+// consume starts a replica and makes it the target of later admin commands.
+func (r *consumeFixture) consume() *harness.Gate {
 	r.gate = binary.Serve(r.t, harness.Config{Command: "consume", Upstream: r.app.URL, Top: r.store + "\nqueues:" + r.queues, Routes: " {}", Env: r.env})
 	return r.gate
 }
 
-func (r *consumeRig) effects() []string {
+func (r *consumeFixture) effects() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.ledger)
 }
 
-func (r *consumeRig) request(id string) request {
+func (r *consumeFixture) request(id string) request {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.requests[id]
 }
 
-func (r *consumeRig) awaitEffects(n int) {
+func (r *consumeFixture) awaitEffects(n int) {
 	r.t.Helper()
 	eventually(r.t, fmt.Sprint("there are ", n, " effects"), func() bool { return len(r.effects()) >= n })
 }
 
-// wantEffects wants these and no others, in any order.
-func (r *consumeRig) wantEffects(want ...string) {
+// wantEffects checks that the ledger contains exactly these effects, in any order.
+func (r *consumeFixture) wantEffects(want ...string) {
 	r.t.Helper()
 	if got := slices.Sorted(slices.Values(r.effects())); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		r.t.Fatalf("effects:\n got %s\nwant %s", got, slices.Sorted(slices.Values(want)))
 	}
 }
 
-func (r *consumeRig) awaitEnded(ending string, n float64) {
+func (r *consumeFixture) awaitOutcome(outcome string, n float64) {
 	r.t.Helper()
-	eventually(r.t, fmt.Sprint(n, " messages are ", ending), func() bool { return r.gate.Metric(r.t, "oncegate_queue_messages_total", "ending="+ending) >= n })
+	eventually(r.t, fmt.Sprint(n, " messages are ", outcome), func() bool { return r.gate.Metric(r.t, "oncegate_queue_messages_total", "outcome="+outcome) >= n })
 }
 
-// awaitEmpty waits until nothing is left at the broker, or in flight in the last replica.
+// awaitEmpty waits until the broker and the latest replica have no unfinished messages.
 func (h *host) awaitEmpty(q brokerQueue) {
 	h.t.Helper()
 	eventually(h.t, "all is acknowledged", func() bool { return q.unfinished() == 0 && h.gate.Metric(h.t, "oncegate_queue_in_flight") == 0 })
 }
 
-// decideHeld is an operator who looks each held event up in the ledger. A decision that is
-// refused, since the app may still be working or the claim has changed, is for the next call.
-func (r *consumeRig) decideHeld() {
-	list := r.operate("claims", "ls", "--held", "--json")
+// decideHeld acts as an operator: it marks each held event done if it is in the ledger, and
+// otherwise retries it. It ignores rejected commands, so callers must call it repeatedly.
+func (r *consumeFixture) decideHeld() {
+	list := r.operate("events", "list", "--needs-attention", "--json")
 	list.Wait(r.t, limit)
 	for line := range strings.Lines(string(list.Output().Bytes())) {
 		var claim struct {
@@ -158,10 +159,10 @@ func (r *consumeRig) decideHeld() {
 		if json.Unmarshal([]byte(line), &claim) != nil || claim.Key == "" || claim.MayRunFor > 0 {
 			continue
 		}
-		verb := "reopen"
+		verb := "retry"
 		if slices.Contains(r.effects(), claim.Key) {
-			verb = "done"
+			verb = "mark-done"
 		}
-		defer r.operate("claims", verb, claim.Scope+":"+claim.Key, "--reason", "looked", "--yes").Wait(r.t, limit)
+		defer r.operate("events", verb, claim.Scope+":"+claim.Key, "--reason", "checked", "--yes").Wait(r.t, limit)
 	}
 }

@@ -12,11 +12,11 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A laravelRig is a host with the Laravel app.
-type laravelRig struct {
+// A laravelFixture is a host with the Laravel app.
+type laravelFixture struct {
 	*host
 	db      *sql.DB
-	artisan string // that workers run
+	artisan string // the artisan script that starts workers
 }
 
 func phpFile(t *testing.T, name string) string {
@@ -25,15 +25,15 @@ func phpFile(t *testing.T, name string) string {
 	return path
 }
 
-func newLaravelRig(t *testing.T, driver string) *laravelRig {
-	r := &laravelRig{host: newHost(t), artisan: phpFile(t, "artisan")}
+func newLaravelFixture(t *testing.T, driver string) *laravelFixture {
+	r := &laravelFixture{host: newHost(t), artisan: phpFile(t, "artisan")}
 	check(t, exec.Command("cp", "-R", "../app/.", "testdata/overlay/.", r.dir).Run())
 	r.write("vendor/autoload.php", "<?php require_once 'Illuminate/autoload.php';\n")
 	for _, dir := range []string{"bootstrap/cache", "storage/framework/views"} {
 		r.write(dir+"/.keep", "")
 		check(t, testenv.Own(filepath.Join(r.dir, dir)))
 	}
-	// A schema is made sooner than a database.
+	// Creating a schema is faster than creating a database.
 	postgres, name := servers.Postgres(t), "app_"+strings.ToLower(rand.Text())
 	tables, err := os.ReadFile("testdata/schema.sql")
 	check(t, err)
@@ -48,57 +48,59 @@ func newLaravelRig(t *testing.T, driver string) *laravelRig {
 }
 
 // onEachDriver runs a test with each of Laravel's queue drivers.
-func onEachDriver(t *testing.T, top string, test func(*laravelRig)) {
+func onEachDriver(t *testing.T, top string, test func(*laravelFixture)) {
 	t.Parallel()
 	for _, driver := range []string{"database", "redis", "sqs"} {
-		t.Run(driver, func(t *testing.T) { test(servedLaravelRig(t, driver, top)) })
+		t.Run(driver, func(t *testing.T) { test(servedLaravelFixture(t, driver, top)) })
 	}
 }
 
-// servedLaravelRig makes the test a parallel one.
-func servedLaravelRig(t *testing.T, driver, top string) *laravelRig {
+// servedLaravelFixture calls t.Parallel, creates the app and starts oncegate.
+func servedLaravelFixture(t *testing.T, driver, top string) *laravelFixture {
 	t.Parallel()
-	r := newLaravelRig(t, driver)
+	r := newLaravelFixture(t, driver)
 	r.serve(top)
 	return r
 }
 
-// run runs PHP in the app, by its own artisan.
-func (r *laravelRig) run(code string) {
+// run executes PHP code in the app, without oncegate's wrapper.
+func (r *laravelFixture) run(code string) {
 	r.t.Helper()
 	r.write("run.php", `<?php namespace App\Jobs; use App\Ledger; use Illuminate\Support\Facades\{Bus, Event, Mail, Notification, Queue};`+"\n"+code)
-	r.ends(r.start("php", "artisan", "run", "run.php"), 0)
+	r.wantExit(r.start("php", "artisan", "run", "run.php"), 0)
 }
 
 // worker starts a worker, which ends when no job is left.
-func (r *laravelRig) worker(flags ...string) *testenv.Process {
+func (r *laravelFixture) worker(flags ...string) *testenv.Process {
 	return r.start("php", append([]string{r.artisan, "queue:work", "--sleep=0.125"}, flags...)...)
 }
 
-func (r *laravelRig) retryFailed() { r.ends(r.start("php", "artisan", "queue:retry", "all"), 0) }
+func (r *laravelFixture) retryFailed() {
+	r.wantExit(r.start("php", "artisan", "queue:retry", "all"), 0)
+}
 
 // killAt runs a worker until it gets SIGKILL at a step.
-func (r *laravelRig) killAt(step string, flags ...string) {
+func (r *laravelFixture) killAt(step string, flags ...string) {
 	r.t.Helper()
 	r.write("storage/kill "+step, "")
-	r.ends(r.worker(flags...), -1)
+	r.wantExit(r.worker(flags...), -1)
 }
 
 // pauseAt starts a worker, and returns when it waits at a step.
-func (r *laravelRig) pauseAt(step string, flags ...string) (worker *testenv.Process, resume func()) {
+func (r *laravelFixture) pauseAt(step string, flags ...string) (worker *testenv.Process, resume func()) {
 	r.write("storage/pause "+step, "")
 	worker = r.worker(flags...)
 	awaitOutput(r.t, worker, "paused at "+step)
 	return worker, func() { check(r.t, os.Remove(r.dir+"/storage/pause "+step)) }
 }
 
-func (r *laravelRig) query(statement string) (value string) {
+func (r *laravelFixture) query(statement string) (value string) {
 	r.t.Helper()
 	check(r.t, r.db.QueryRow(statement).Scan(&value))
 	return value
 }
 
-func (r *laravelRig) want(statement, want string) {
+func (r *laravelFixture) want(statement, want string) {
 	r.t.Helper()
 	if got := r.query(statement); got != want {
 		r.t.Fatalf("%s:\n got %s\nwant %s", statement, got, want)

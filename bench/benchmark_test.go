@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -14,23 +16,24 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A cell is one line of the table: a workload, and whose processor time it takes.
-type cell struct {
+// A benchmark is one row of the results table: a workload and the processes whose CPU time
+// it measures.
+type benchmark struct {
 	name         string
 	workload     workload
-	proxy, store *testenv.Process // nil: there is none
-	gate         *gate            // where the proxy is oncegate
+	proxy, store *testenv.Process // may be nil
+	gate         *gate            // set if the proxy is oncegate
 
-	sample    // of all rounds
+	sample    // all rounds combined
 	rounds    []sample
 	cpu       [4]time.Duration // of proxy, store, app and client
 	mallocs   int
-	disturbed int // rounds in which others had more than a tenth of a core, here or on the host
+	disturbed int // rounds in which unrelated processes or the hypervisor used over 10% of a core
 }
 
-// measure adds a round. What is left for later, such as evidence, is waited for and counts
-// as processor time.
-func (c *cell) measure(t *testing.T, d time.Duration, app *testenv.Process) {
+// measure runs one round. It then waits briefly, so that the CPU time includes background
+// work such as writing the delivery log.
+func (c *benchmark) measure(t *testing.T, d time.Duration, app *testenv.Process) {
 	mallocs := func() int {
 		if c.gate == nil {
 			return 0
@@ -60,27 +63,27 @@ func (c *cell) measure(t *testing.T, d time.Duration, app *testenv.Process) {
 	}
 }
 
-// median is that of a figure over the rounds. Goals are held to it: a shared disk stalls for a
-// tenth of a second now and then, which alone would decide a p99. What oncegate does each second
-// is in every round; what is rarer shows in the cell's line, which is of all requests.
-func (c *cell) median(figure func(*sample) float64) float64 {
+// median returns the median of a value over all rounds. Goals use it, because one stall of a
+// shared disk would otherwise dominate the p99. The detailed table still includes every
+// request.
+func (c *benchmark) median(value func(*sample) float64) float64 {
 	all := make([]float64, len(c.rounds))
 	for i := range all {
-		all[i] = figure(&c.rounds[i])
+		all[i] = value(&c.rounds[i])
 	}
 	slices.Sort(all)
 	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
 }
 
-func (c *cell) rate() float64 { return c.median((*sample).rate) }
+func (c *benchmark) rate() float64 { return c.median((*sample).rate) }
 
-func (c *cell) p(q float64) float64 { return c.median(func(s *sample) float64 { return s.p(q) }) }
+func (c *benchmark) p(q float64) float64 { return c.median(func(s *sample) float64 { return s.p(q) }) }
 
-const cellHeading = `| | requests/s | p50 µs | p99 µs | p99.9 µs | CPU µs: proxy | store | app | client | allocations | disturbed rounds |
+const benchmarkHeading = `| | requests/s | p50 µs | p99 µs | p99.9 µs | CPU µs: proxy | store | app | client | allocations | disturbed rounds |
 |---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|
 `
 
-func (c *cell) String() string {
+func (c *benchmark) String() string {
 	n, all := len(c.delays), &c.sample
 	text := fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f |", c.name, all.rate(), all.p(0.5), all.p(0.99), all.p(0.999))
 	for _, cpu := range c.cpu {
@@ -89,11 +92,11 @@ func (c *cell) String() string {
 	return strings.ReplaceAll(text+fmt.Sprintf(" %d | %d |", c.mallocs/n, c.disturbed), " 0 ", " ")
 }
 
-// p is a quantile of the delays, in microseconds.
+// p returns a latency quantile in microseconds.
 func (s *sample) p(q float64) float64 { return float64(quantile(s.delays, q)) / 1e3 }
 
-// A processTable says of each process, by its number, how much processor time it has had,
-// with those of its children that have ended.
+// A processTable maps each process ID to its CPU time, including that of its exited
+// children.
 type processTable map[int]process
 
 type process struct {
@@ -101,7 +104,7 @@ type process struct {
 	cpu    time.Duration
 }
 
-// processes reads /proc/PID/stat of all; see proc_pid_stat(5).
+// processes reads /proc/PID/stat for every process; see proc_pid_stat(5).
 func processes(t *testing.T) processTable {
 	files, err := filepath.Glob("/proc/[0-9]*/stat")
 	if err != nil {
@@ -112,7 +115,7 @@ func processes(t *testing.T) processTable {
 		stat, err := os.ReadFile(file)
 		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 		if err != nil || len(fields) < 15 {
-			continue // it has ended
+			continue // the process has exited
 		}
 		field := func(i int) int { n, _ := strconv.Atoi(fields[i-3]); return n }
 		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
@@ -121,8 +124,8 @@ func processes(t *testing.T) processTable {
 	return all
 }
 
-// stolen is for how long the host of a virtual machine has kept its processors waiting, all
-// together; see proc_stat(5).
+// stolen returns the total CPU time that the hypervisor has withheld from this machine; see
+// proc_stat(5).
 func stolen(t *testing.T) time.Duration {
 	var other, steal int64 // in hundredths of a second
 	stat, err := os.ReadFile("/proc/stat")
@@ -135,7 +138,7 @@ func stolen(t *testing.T) time.Duration {
 	return time.Duration(steal) * 10 * time.Millisecond
 }
 
-// family is the processor time of a process and all its descendants.
+// family returns the CPU time of a process and its descendants.
 func (all processTable) family(pid int) time.Duration {
 	sum := all[pid].cpu
 	for child, p := range all {

@@ -30,23 +30,23 @@ import (
 
 const publicURL = "https://shop.example"
 
-// A rig is a preset, ready to sign and to verify.
-type rig struct {
+// A fixture is a preset, ready to sign and to verify.
+type fixture struct {
 	*provider.Preset
 	secret   string
-	public   string // the public key, as the SDK wants it
+	public   string // the public key in the SDK's format
 	verifier *verify.Verifier
 	signer   *verify.Verifier
 	params   map[string]string
 }
 
-func prepare(t *testing.T, name string) *rig {
+func prepare(t *testing.T, name string) *fixture {
 	t.Helper()
 	p, err := provider.Get(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &rig{Preset: p, params: map[string]string{}}
+	b := &fixture{Preset: p, params: map[string]string{}}
 	for param, about := range p.Params {
 		b.params[param] = about.Example
 	}
@@ -62,8 +62,9 @@ func prepare(t *testing.T, name string) *rig {
 	return b
 }
 
-// compile makes the verifier, which holds the public key alone, and the signer.
-func (b *rig) compile(t *testing.T, o verify.Options) {
+// compile creates the signer and the verifier. For asymmetric schemes, the verifier gets
+// only the public key.
+func (b *fixture) compile(t *testing.T, o verify.Options) {
 	t.Helper()
 	o.Secrets = secrets(b.secret)
 	var err error
@@ -80,8 +81,8 @@ func (b *rig) compile(t *testing.T, o verify.Options) {
 	}
 }
 
-// publicKey returns the public part as a dashboard shows it.
-func (b *rig) publicKey(t *testing.T) string {
+// publicKey returns the public key in the format of the provider's dashboard.
+func (b *fixture) publicKey(t *testing.T) string {
 	t.Helper()
 	block, _ := pem.Decode([]byte(b.secret))
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
@@ -103,22 +104,22 @@ func (b *rig) publicKey(t *testing.T) string {
 	return b.public
 }
 
-// page answers every request for a key.
-type page []byte
+// keyServer is an http.RoundTripper that returns the same body for every key request.
+type keyServer []byte
 
-func (p page) RoundTrip(r *http.Request) (*http.Response, error) {
+func (p keyServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: 200, Body: io.NopCloser(bytes.NewReader(p)), Request: r}, nil
 }
 
-// fetched prepares a scheme of RSA whose certificate is fetched.
-func (b *rig) fetched(t *testing.T, o verify.Options) {
+// fetched prepares an RSA scheme that downloads its certificate.
+func (b *fixture) fetched(t *testing.T, o verify.Options) {
 	t.Helper()
 	spec := b.Verify[0]
 	if len(spec.Any) > 0 {
 		spec = spec.Any[0]
 	}
 	if spec.RSA == "" {
-		return // a token: see signToken
+		return // prepareToken handles JWT schemes
 	}
 	key, cert := certificate(t)
 	b.public = cert
@@ -126,7 +127,7 @@ func (b *rig) fetched(t *testing.T, o verify.Options) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.Transport = page(cert)
+	o.Transport = keyServer(cert)
 	if b.verifier, err = verify.Compile(b.Verify, o); err != nil {
 		t.Fatal(err)
 	}
@@ -153,11 +154,11 @@ func certificate(t *testing.T) (crypto.Signer, string) {
 
 func secrets(texts ...string) verify.Secrets { return func() ([]string, error) { return texts, nil } }
 
-// sample is the preset's sample, signed now.
-func (b *rig) sample(t *testing.T) *delivery.Delivery {
+// sample returns the preset's sample with a fresh signature.
+func (b *fixture) sample(t *testing.T) *delivery.Delivery {
 	t.Helper()
 	d := b.Delivery("/hooks/" + b.Name)
-	if b.Name == "linear" { // the SDK wants the moment of sending in the body
+	if b.Name == "linear" { // the SDK requires a current timestamp in the body
 		d.Body = bytes.Replace(d.Body, []byte("1676056940508"), []byte(strconv.FormatInt(time.Now().UnixMilli(), 10)), 1)
 	}
 	d, err := signing.Complete(b.signer, d, time.Now())
@@ -167,10 +168,10 @@ func (b *rig) sample(t *testing.T) *delivery.Delivery {
 	return d
 }
 
-// ours asks oncegate.
-func (b *rig) ours(d *delivery.Delivery) error { return b.verifier.Verify(context.Background(), d) }
+// ours verifies a delivery with oncegate.
+func (b *fixture) ours(d *delivery.Delivery) error { return b.verifier.Verify(context.Background(), d) }
 
-func (b *rig) key(d *delivery.Delivery) string {
+func (b *fixture) key(d *delivery.Delivery) string {
 	if len(b.Key) == 0 {
 		return ""
 	}

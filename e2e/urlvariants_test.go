@@ -10,13 +10,12 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// handlerRefused is what the shop's own handler says to a delivery without a
-// signature: whoever reads it has reached the handler.
-const handlerRefused = "bad signature"
+// handlerRejection is the shop's response to an unsigned delivery. Receiving it proves that
+// a request reached the handler.
+const handlerRejection = "bad signature"
 
-// pathForms lists ways to write the webhook's path, or something that looks
-// like it: as a raw request target.
-func pathForms() []string {
+// urlVariants returns raw request targets that a server might treat as the webhook's path.
+func urlVariants() []string {
 	const path = "/stripe/webhook"
 	forms := []string{
 		path, path + "?a=b", path + "?", path + "#x", path + "/", path + "//", path + "/?x", path + "///",
@@ -41,13 +40,13 @@ func pathForms() []string {
 		"//user@shop.example:99999" + path, "//" + path + ":1", path + ":1", "/:80" + path,
 		"stripe/webhook", "*", "//shop.example" + path, "shop.example:80",
 	}
-	// Every single character of the path, percent-encoded.
+	// Percent-encode one character at a time.
 	for i := 1; i < len(path); i++ {
 		forms = append(forms,
 			path[:i]+fmt.Sprintf("%%%02x", path[i])+path[i+1:],
 			path[:i]+fmt.Sprintf("%%%02X", path[i])+path[i+1:])
 	}
-	// And all of them at once.
+	// Percent-encode all characters.
 	var all strings.Builder
 	for _, c := range []byte(path[1:]) {
 		fmt.Fprintf(&all, "%%%02x", c)
@@ -57,18 +56,18 @@ func pathForms() []string {
 
 // reachesHandler sends an unsigned delivery to a raw target and tells whether
 // the shop's handler saw it.
-func reachesHandler(addr, method, target string, more ...string) (harness.Answer, bool) {
+func reachesHandler(addr, method, target string, more ...string) (harness.Response, bool) {
 	lines := append([]string{method + " " + target + " HTTP/1.1", "Host: shop.example", "Content-Type: application/json"}, more...)
-	answer := harness.SendRaw(addr, lines, harness.NewEvent(1).Body)
-	return answer, bytes.Contains(answer.Body, []byte(handlerRefused))
+	resp := harness.SendRaw(addr, lines, harness.NewEvent(1).Body)
+	return resp, bytes.Contains(resp.Body, []byte(handlerRejection))
 }
 
-// TestPathFormsControl notes which ways of writing the webhook's path lead the
-// real router to the handler. It is the list that oncegate has to know.
-func TestPathFormsControl(t *testing.T) {
+// This is the control for TestURLVariants: without oncegate, several variants must reach
+// Laravel's handler.
+func TestURLVariantsWithoutOncegate(t *testing.T) {
 	shop := harness.NewShop(t, harness.ShopOptions{})
 	var reach []string
-	for _, form := range pathForms() {
+	for _, form := range urlVariants() {
 		a, reached := reachesHandler(shop.Addr, "POST", form)
 		if reached {
 			reach = append(reach, form)
@@ -77,7 +76,7 @@ func TestPathFormsControl(t *testing.T) {
 	}
 	for _, form := range []string{"/stripe/webhook", "/stripe/webhook/", "/stripe%2Fwebhook", "/index.php/stripe/webhook"} {
 		if !slices.Contains(reach, form) {
-			t.Errorf("%s does not reach the handler: the test's forms prove nothing", form)
+			t.Errorf("control failed: %s does not reach the handler", form)
 		}
 	}
 }

@@ -13,17 +13,18 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// fieldLimits are the limits that the cases from the field assume.
-const fieldLimits = "app_limit: 0s\nupstream_timeout: 60s\nmax_body: 1MiB\n"
+// basicLimits disables app_limit, so that a failed event can be retried without waiting for
+// it.
+const basicLimits = "app_limit: 0s\nupstream_timeout: 60s\nmax_body: 1MiB\n"
 
-// With takeoverLimits a duplicate that waitsForTakeover sees a lost attempt's lease
-// end, and then the grace of whoever may know how it ended: 10 s together.
+// With these settings, a duplicate waits long enough to take over a crashed attempt. The
+// lease and the grace period add up to 10 s.
 const (
 	takeoverLimits   = "lease: 2s\nstore_timeout: 2s\napp_limit: 0s\nupstream_timeout: 60s\nmax_body: 1MiB\n"
 	waitsForTakeover = "wait: 30s\n    sender_timeout: 40s"
 )
 
-// route is the shop's route with further lines of its own.
+// route returns the shop's Stripe route with extra YAML lines.
 func route(lines ...string) string {
 	text := strings.TrimRight(harness.StripeRoute, "\n")
 	for _, line := range lines {
@@ -32,9 +33,9 @@ func route(lines ...string) string {
 	return text + "\n"
 }
 
-// pair starts two gates that share their claims. b's own upstream, if any, is
-// the second.
-func pair(t *testing.T, top, routes string, upstreams ...string) (a, b *harness.Gate) {
+// startPair starts two gates that share a SQLite store. If two upstreams are given, each
+// gate gets its own.
+func startPair(t *testing.T, top, routes string, upstreams ...string) (a, b *harness.Gate) {
 	t.Helper()
 	dir := testenv.Dir(t)
 	a = binary.Serve(t, harness.Config{Upstream: upstreams[0], Top: top, Routes: routes, StateDir: dir})
@@ -43,51 +44,52 @@ func pair(t *testing.T, top, routes string, upstreams ...string) (a, b *harness.
 }
 
 // deliver sends one delivery of an event to a gate.
-func deliver(t *testing.T, gate *harness.Gate, e harness.Event) harness.Answer {
+func deliver(t *testing.T, gate *harness.Gate, e harness.Event) harness.Response {
 	t.Helper()
 	sender := harness.NewSender()
 	defer sender.Close()
 	return sender.Send(t.Context(), gate.URL+harness.WebhookPath, e.Delivery())
 }
 
-// inBackground delivers without waiting; the answer comes over the channel.
-func inBackground(t *testing.T, gate *harness.Gate, e harness.Event) <-chan harness.Answer {
+// deliverAsync sends a delivery in the background and returns a channel for the response.
+func deliverAsync(t *testing.T, gate *harness.Gate, e harness.Event) <-chan harness.Response {
 	t.Helper()
-	answer := make(chan harness.Answer, 1)
-	go func() { answer <- deliver(t, gate, e) }()
-	return answer
+	resp := make(chan harness.Response, 1)
+	go func() { resp <- deliver(t, gate, e) }()
+	return resp
 }
 
-// refused wants a 503 that a sender may retry, with one of the given words.
-func refused(t *testing.T, a harness.Answer, words ...string) {
+// wantRetryLater checks for a 503 with Retry-After and one of the given Oncegate-Result
+// values.
+func wantRetryLater(t *testing.T, a harness.Response, results ...string) {
 	t.Helper()
 	if a.Status != http.StatusServiceUnavailable || a.Header.Get("Retry-After") == "" {
 		t.Errorf("%v, want 503 with Retry-After", a)
 	}
-	for _, word := range words {
-		if a.Result() == word {
+	for _, result := range results {
+		if a.Result() == result {
 			return
 		}
 	}
-	t.Errorf("%v, want the result %v", a, words)
+	t.Errorf("%v, want the result %v", a, results)
 }
 
-// accepted wants a 2xx with one of the given words.
-func accepted(t *testing.T, a harness.Answer, words ...string) {
+// wantSuccess checks for a 2xx with one of the given Oncegate-Result values.
+func wantSuccess(t *testing.T, a harness.Response, results ...string) {
 	t.Helper()
 	if !a.OK() {
 		t.Errorf("%v, want 2xx", a)
 	}
-	for _, word := range words {
-		if a.Result() == word {
+	for _, result := range results {
+		if a.Result() == result {
 			return
 		}
 	}
-	t.Errorf("%v, want the result %v", a, words)
+	t.Errorf("%v, want the result %v", a, results)
 }
 
-// hangsOnce is an app that never answers its first delivery, and every later
-// one at once. started is closed when the first has arrived.
+// hangsOnce starts an app that hangs on its first request and responds to later ones. It
+// closes started when the first request arrives.
 func hangsOnce(t *testing.T) (app *harness.App, started chan struct{}) {
 	t.Helper()
 	started = make(chan struct{})
@@ -105,23 +107,23 @@ func hangsOnce(t *testing.T) (app *harness.App, started chan struct{}) {
 	}), started
 }
 
-func TestKilledInTheMiddle(t *testing.T) {
+func TestKilledDuringAttempt(t *testing.T) {
 	t.Parallel()
 	event := harness.NewEvent(1)
 
-	t.Run("B24 a waiting retry takes over when the lease lapses", func(t *testing.T) { testWaitingRetryTakesOver(t, event) })
+	t.Run("a waiting duplicate takes over when the lease expires", func(t *testing.T) { testWaitingRetryTakesOver(t, event) })
 
-	t.Run("B24 wait below the lease", func(t *testing.T) { testWaitBelowTheLease(t, event) })
+	t.Run("a duplicate is rejected if its wait is shorter than the lease", func(t *testing.T) { testWaitBelowTheLease(t, event) })
 
-	t.Run("B24 hold", func(t *testing.T) {
+	t.Run("the hold policy prevents a takeover", func(t *testing.T) {
 		t.Parallel()
 		app, started := hangsOnce(t)
-		a, b := pair(t, takeoverLimits, route(waitsForTakeover, "on_unknown: hold"), app.URL)
-		inBackground(t, a, event)
+		a, b := startPair(t, takeoverLimits, route(waitsForTakeover, "on_unknown: hold"), app.URL)
+		deliverAsync(t, a, event)
 		<-started
 		a.Kill(t)
-		refused(t, deliver(t, b, event), "held")
-		refused(t, deliver(t, b, event), "held")
+		wantRetryLater(t, deliver(t, b, event), "held")
+		wantRetryLater(t, deliver(t, b, event), "held")
 		if hits := app.Hits(event.ID); hits != 1 {
 			t.Errorf("the app ran %d times, want 1", hits)
 		}
@@ -131,19 +133,19 @@ func TestKilledInTheMiddle(t *testing.T) {
 func testWaitingRetryTakesOver(t *testing.T, event harness.Event) {
 	t.Parallel()
 	app, started := hangsOnce(t)
-	a, b := pair(t, takeoverLimits, route(waitsForTakeover), app.URL)
-	inBackground(t, a, event)
+	a, b := startPair(t, takeoverLimits, route(waitsForTakeover), app.URL)
+	deliverAsync(t, a, event)
 	<-started
 	a.Kill(t)
 	first := deliver(t, b, event)
-	accepted(t, first, "fresh")
+	wantSuccess(t, first, "fresh")
 	if string(first.Body) != "done by attempt 2" {
 		t.Errorf("%v, want attempt 2", first)
 	}
 	second := deliver(t, b, event)
-	accepted(t, second, "replay")
+	wantSuccess(t, second, "replay")
 	if !bytes.Equal(first.Body, second.Body) {
-		t.Errorf("%v, then %v", first, second)
+		t.Errorf("replay differs: first %v, then %v", first, second)
 	}
 	if hits := app.Hits(event.ID); hits != 2 {
 		t.Errorf("the app ran %d times, want 2", hits)
@@ -156,20 +158,20 @@ func testWaitingRetryTakesOver(t *testing.T, event harness.Event) {
 func testWaitBelowTheLease(t *testing.T, event harness.Event) {
 	t.Parallel()
 	app, started := hangsOnce(t)
-	a, b := pair(t, takeoverLimits, route("wait: 500ms"), app.URL)
-	inBackground(t, a, event)
+	a, b := startPair(t, takeoverLimits, route("wait: 500ms"), app.URL)
+	deliverAsync(t, a, event)
 	<-started
 	a.Kill(t)
-	refused(t, deliver(t, b, event), "busy", "settling")
-	var last harness.Answer
+	wantRetryLater(t, deliver(t, b, event), "busy", "settling")
+	var last harness.Response
 	waitFor(t, "the takeover", func() bool {
 		last = deliver(t, b, event)
 		if !last.OK() {
-			refused(t, last, "busy", "settling")
+			wantRetryLater(t, last, "busy", "settling")
 		}
 		return last.OK()
 	})
-	accepted(t, last, "fresh")
+	wantSuccess(t, last, "fresh")
 	if hits := app.Hits(event.ID); hits != 2 {
 		t.Errorf("the app ran %d times, want 2", hits)
 	}
@@ -177,27 +179,27 @@ func testWaitBelowTheLease(t *testing.T, event harness.Event) {
 
 func TestLongWork(t *testing.T) {
 	t.Parallel()
-	t.Run("B25 work longer than the lease", func(t *testing.T) {
-		event, app := harness.NewEvent(1), newStages(t)
-		a, b := pair(t, fieldLimits+"lease: 5s\nstore_timeout: 5s\n", route("wait: 1s"), app.URL)
-		owner := inBackground(t, a, event)
+	t.Run("the lease is renewed while the app works", func(t *testing.T) {
+		event, app := harness.NewEvent(1), newManualApp(t)
+		a, b := startPair(t, basicLimits+"lease: 5s\nstore_timeout: 5s\n", route("wait: 1s"), app.URL)
+		owner := deliverAsync(t, a, event)
 		app.await(t, "1")
 		began := time.Now()
 		testenv.Eventually(t, "two leases have passed", func() bool {
-			refused(t, deliver(t, b, event), "busy")
+			wantRetryLater(t, deliver(t, b, event), "busy")
 			return time.Since(began) > 10*time.Second && a.Metric(t, "oncegate_renewals_total") >= 3
 		})
-		app.answer["1"] <- harness.Reply{Body: []byte("worked")}
-		accepted(t, <-owner, "fresh")
-		accepted(t, deliver(t, b, event), "replay", "waited")
+		app.resp["1"] <- harness.Reply{Body: []byte("worked")}
+		wantSuccess(t, <-owner, "fresh")
+		wantSuccess(t, deliver(t, b, event), "replay", "waited")
 		if hits := app.Hits(event.ID); hits != 1 {
 			t.Errorf("the app ran %d times, want 1", hits)
 		}
 	})
 }
 
-// hangUp has senders deliver events to a path, and leave when the app has them all. The app
-// answers after release, unless its own connection was closed.
+// hangUp sends events to path and disconnects once they have all reached the app. The app
+// responds when the caller calls release.
 func hangUp(t *testing.T, path string, events []harness.Event) (gate *harness.Gate, app *harness.App, release func()) {
 	open := make(chan struct{})
 	app = harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
@@ -216,41 +218,42 @@ func hangUp(t *testing.T, path string, events []harness.Event) (gate *harness.Ga
 	ctx, leave := context.WithCancel(t.Context())
 	defer leave()
 	senders.Go(func() { sender.SendAll(ctx, gate.URL+path, events, len(events)) })
-	testenv.Eventually(t, "all are at the app", func() bool { return len(app.Requests()) == len(events) })
+	testenv.Eventually(t, "all events have reached the app", func() bool { return len(app.Requests()) == len(events) })
 	return gate, app, func() { close(open) }
 }
 
 func TestSenderHangsUp(t *testing.T) {
 	t.Parallel()
-	t.Run("B34 deliveries go on", func(t *testing.T) {
+	t.Run("attempts continue", func(t *testing.T) {
 		work := deliveries(200, 1)
 		gate, app, release := hangUp(t, harness.WebhookPath, work)
-		var retries []<-chan harness.Answer
+		var retries []<-chan harness.Response
 		for _, e := range work {
-			retries = append(retries, inBackground(t, gate, e))
+			retries = append(retries, deliverAsync(t, gate, e))
 		}
 		testenv.Eventually(t, "the retries wait", func() bool { return int(gate.Metric(t, "oncegate_in_flight")) == 2*len(work) })
-		time.Sleep(time.Second) // in which a gate that cancels attempts would do so
+		// Give oncegate time to cancel the attempts, if it is going to.
+		time.Sleep(time.Second)
 		release()
 		for i, e := range work {
 			first, second := <-retries[i], deliver(t, gate, e)
-			accepted(t, first, "waited", "replay")
-			accepted(t, second, "replay", "waited")
+			wantSuccess(t, first, "waited", "replay")
+			wantSuccess(t, second, "replay", "waited")
 			if hits := app.Hits(e.ID); hits != 1 || !bytes.Equal(first.Body, second.Body) {
-				t.Errorf("%s ran %d times; answers %v, then %v", e.ID, hits, first, second)
+				t.Errorf("%s ran %d times; responses were %v, then %v", e.ID, hits, first, second)
 			}
 		}
 		if n := gate.Metric(t, "oncegate_store_errors_total"); n != 0 {
 			t.Errorf("%v round trips to the store failed", n)
 		}
 	})
-	t.Run("B34 pass-through is cancelled", func(t *testing.T) {
+	t.Run("pass-through is cancelled", func(t *testing.T) {
 		_, app, release := hangUp(t, "/elsewhere", deliveries(1, 1))
 		defer release()
 		select {
 		case <-app.Requests()[0].Gone:
 		case <-time.After(testenv.WaitLimit / 2):
-			t.Error("the app still works for a client that has gone")
+			t.Error("the upstream request was not cancelled after the client disconnected")
 		}
 	})
 }

@@ -1,0 +1,99 @@
+package faults
+
+import (
+	"hash/fnv"
+	"math/rand/v2"
+	"time"
+)
+
+// Time limits for all scenarios. The longest run, network delay and app pause together fit
+// within appLimit.
+const (
+	lease           = time.Second // the minimum that oncegate allows
+	appLimit        = 4500 * time.Millisecond
+	upstreamTimeout = 2 * time.Second
+	storeTimeout    = time.Second
+	// runLimit is the time after which the app abandons a run.
+	runLimit = 2900 * time.Millisecond
+	// maxAppPause is the longest time for which the app is paused.
+	maxAppPause = 800 * time.Millisecond
+	// maxDelay is the longest delay that a Wire adds.
+	maxDelay = 300 * time.Millisecond
+	// maxAppCut is the longest partition from the app. TCP retransmission can delay a
+	// request by twice this time.
+	maxAppCut = 300 * time.Millisecond
+	// maxClockStep is the largest clock offset, apart from leaps. Scenarios that move the
+	// clock add it to app_limit.
+	maxClockStep = 2500 * time.Millisecond
+)
+
+// A Behavior describes how the app handles one attempt.
+type Behavior struct {
+	Name string
+	// Work is the time before the effect, if there is one.
+	Work   time.Duration
+	Effect bool
+	// Linger is an additional delay before the response.
+	Linger time.Duration
+	// Status is the response's status code, or 0 for no response.
+	Status int
+	// Early responds before doing the work, like a gateway that times out while its backend
+	// continues.
+	Early bool
+	// Break ends the connection: "reset" sends a TCP reset, and "head" or "body" truncates
+	// that part of the response. Empty keeps it open.
+	Break string
+}
+
+// Clean reports whether the app succeeds well within the timeout, so that no retry is
+// justified.
+func (e Behavior) Clean() bool { return e.Status == 200 && e.Break == "" && e.Work < upstreamTimeout/2 }
+
+// Done reports whether the app sends a complete 2xx.
+func (e Behavior) Done() bool { return e.Status == 200 && e.Break == "" }
+
+const ms = time.Millisecond
+
+func good(rng *rand.Rand) Behavior {
+	if rng.IntN(4) == 0 {
+		return Behavior{Name: "slow", Work: between(rng, 300*ms, 800*ms), Effect: true, Status: 200}
+	}
+	return Behavior{Name: "ok", Work: between(rng, 2*ms, 80*ms), Effect: true, Status: 200}
+}
+
+func bad(rng *rand.Rand) Behavior {
+	w := between(rng, 2*ms, 250*ms)
+	all := []Behavior{
+		{Name: "200 too late", Work: upstreamTimeout + between(rng, 100*ms, 600*ms), Effect: true, Status: 200},
+		{Name: "500 before the effect", Work: w, Status: 500},
+		{Name: "500 after the effect", Work: w, Effect: true, Status: 500},
+		{Name: "503", Work: w, Status: 503},
+		{Name: "404", Work: w, Status: 404},
+		{Name: "504 while the work continues", Work: between(rng, 300*ms, 1500*ms), Effect: true, Status: 504, Early: true},
+		{Name: "502 before the effect", Work: w, Status: 502},
+		{Name: "reset before the effect", Work: w, Break: "reset"},
+		{Name: "reset after the effect", Work: w, Effect: true, Break: "reset"},
+		{Name: "reset while the work continues", Work: between(rng, 300*ms, 1500*ms), Effect: true, Early: true, Break: "reset"},
+		{Name: "truncated headers", Work: w, Effect: true, Status: 200, Break: "head"},
+		{Name: "truncated body", Work: w, Effect: true, Status: 200, Break: "body"},
+		{Name: "hang before the effect", Work: w, Linger: 2200 * ms, Break: "reset"},
+		{Name: "hang after the effect", Work: w, Effect: true, Linger: 2200 * ms, Break: "reset"},
+	}
+	return all[rng.IntN(len(all))]
+}
+
+// BehaviorOf returns the app's behaviour for a given seed, event and attempt. The fourth and
+// later attempts always succeed.
+func BehaviorOf(seed int64, event string, attempt int) Behavior {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(event)) // it never fails
+	rng := rand.New(rand.NewPCG(uint64(seed), h.Sum64()+uint64(attempt)))
+	if attempt >= 4 || rng.IntN(2) == 0 {
+		return good(rng)
+	}
+	return bad(rng)
+}
+
+func between(rng *rand.Rand, low, high time.Duration) time.Duration {
+	return low + time.Duration(rng.Int64N(int64(high-low)+1))
+}

@@ -1,0 +1,277 @@
+package faults
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// An Invariant is a rule that every event's history must satisfy.
+type Invariant string
+
+// The invariants.
+const (
+	NoFalseAck  Invariant = "no 2xx without an effect"
+	NoneLost    Invariant = "every event eventually gets a 2xx"
+	OneEffect   Invariant = "one effect under hold and witness"
+	Justified   Invariant = "no second run without a fault"
+	Numbered    Invariant = "each run has a higher attempt number"
+	Counted     Invariant = "each possible second run is counted"
+	NoOverlap   Invariant = "no run while another may still be running"
+	SameReplays Invariant = "replays are identical"
+	NoForgery   Invariant = "forged requests are never run or acknowledged"
+)
+
+// A Violation is an invariant that an event's history breaks.
+type Violation struct {
+	Invariant Invariant
+	Event     string
+	Text      string
+}
+
+func (v Violation) String() string { return fmt.Sprintf("%s: %s: %s", v.Invariant, v.Event, v.Text) }
+
+// Check returns the invariant violations in a scenario's record.
+func Check(r *Record) []Violation {
+	c := &checker{Record: r, runs: map[string][]*Run{}, deliveries: map[string][]*Delivery{}, late: map[attemptID]bool{}}
+	for _, run := range r.Runs {
+		c.runs[run.Event] = append(c.runs[run.Event], run)
+	}
+	for _, d := range r.Deliveries {
+		c.deliveries[d.Event] = append(c.deliveries[d.Event], d)
+	}
+	for _, e := range r.Exchanges {
+		c.late[attemptID{e.Event, e.Attempt}] = e.Replied.IsZero() || e.Replied.Sub(e.Requested) > upstreamTimeout/2
+	}
+	for _, event := range r.Events {
+		c.acknowledged(event)
+		c.effects(event)
+		c.order(event)
+		if r.Inbox == "" { // an inbox does not return the app's responses
+			c.replays(event)
+		}
+	}
+	if r.Inbox != "" {
+		c.inbox()
+	}
+	c.counts()
+	c.forgeries()
+	return c.found
+}
+
+type checker struct {
+	*Record
+	runs       map[string][]*Run
+	deliveries map[string][]*Delivery
+	// late marks the attempts whose response was missing, or so slow that a busy gate may
+	// have timed out.
+	late  map[attemptID]bool
+	found []Violation
+}
+
+type attemptID struct {
+	event   string
+	attempt int
+}
+
+func (c *checker) violated(i Invariant, event, format string, args ...any) {
+	c.found = append(c.found, Violation{i, event, fmt.Sprintf(format, args...)})
+}
+
+// acknowledged checks that the event got a 2xx, and that no response reported it as done
+// before it took effect.
+func (c *checker) acknowledged(event string) {
+	ok := false
+	for _, d := range c.deliveries[event] {
+		if !d.OK() {
+			continue
+		}
+		ok = true
+		if (d.Done() || c.Inbox == "") && !c.tookEffect(event, d.Finished) {
+			c.violated(NoFalseAck, event, "%d %s of gate %d", d.Status, d.Result, d.Gate)
+		}
+	}
+	if !ok {
+		c.violated(NoneLost, event, "no 2xx in %d deliveries; last response: %s", len(c.deliveries[event]), last(c.deliveries[event]))
+	}
+}
+
+func last(all []*Delivery) string {
+	if len(all) == 0 {
+		return "none"
+	}
+	d := all[len(all)-1]
+	return fmt.Sprintf("%d %s", d.Status, d.Result)
+}
+
+func (c *checker) effects(event string) {
+	n := 0
+	for _, r := range c.runs[event] {
+		if !r.Effect.IsZero() {
+			n++
+		}
+	}
+	if n > 1 && c.Policy != Retry {
+		c.violated(OneEffect, event, "%d effects", n)
+	}
+}
+
+// order checks each pair of consecutive runs for numbering, overlap and justification.
+func (c *checker) order(event string) {
+	runs := c.runs[event]
+	if len(runs) > 0 && runs[0].Attempt < 1 {
+		c.violated(Numbered, event, "the first run has number %d", runs[0].Attempt)
+	}
+	for i := 1; i < len(runs); i++ {
+		before, after := runs[i-1], runs[i]
+		if after.Attempt <= before.Attempt {
+			c.violated(Numbered, event, "a run with number %d, and then one with %d", before.Attempt, after.Attempt)
+		}
+		if end := c.end(before); end.After(after.Began) && !c.leapt(before.Began.Add(-lease), after.Began) {
+			c.violated(NoOverlap, event, "attempt %d begins %v before attempt %d ends", after.Attempt, end.Sub(after.Began), before.Attempt)
+		}
+		if !c.justified(before, after) {
+			c.violated(Justified, event, "attempt %d succeeded (%s), and no fault justifies attempt %d", before.Attempt,
+				BehaviorOf(c.Seed, event, before.Attempt).Name, after.Attempt)
+		}
+	}
+}
+
+// end returns the latest time at which a run can have ended.
+func (c *checker) end(r *Run) time.Time {
+	if !r.Ended.IsZero() {
+		return r.Ended
+	}
+	for _, died := range c.AppDied {
+		if died.After(r.Began) {
+			return died
+		}
+	}
+	return r.Began.Add(appLimit)
+}
+
+// reconnects is how long a gate may need to save pending outcomes after a partition: one
+// timed-out write, a pause, and a second write that loses a packet. It is shorter than the
+// grace period.
+const reconnects = 2*storeTimeout + 1500*time.Millisecond
+
+// slack allows for the delay between an occurrence and its recorded timestamp.
+const slack = 300 * time.Millisecond
+
+// justified reports whether there is a reason for the second of two runs.
+func (c *checker) justified(before, after *Run) bool {
+	if !BehaviorOf(c.Seed, before.Event, before.Attempt).Clean() || before.Ended.IsZero() || before.Effect.IsZero() {
+		return true
+	}
+	if c.late[attemptID{before.Event, before.Attempt}] {
+		return true
+	}
+	if slices.ContainsFunc(c.Faults, func(t Fault) bool { return t.excuses(before, after) }) {
+		return true
+	}
+	// A clock leap can expire a running attempt's claim, which may have been taken up to one
+	// lease before the run began. It does not affect done claims.
+	return c.leapt(before.Began.Add(-lease-slack), before.Ended.Add(slack))
+}
+
+// excuses reports whether the fault justifies repeating a successful run. It does if the
+// gate that made the run died, missed the response, or was the only one cut off from the
+// store during the grace period. An outage that affects all gates never does.
+func (t *Fault) excuses(before, after *Run) bool {
+	if t.Gate != before.Gate && t.Gate >= 0 || !t.From.Before(after.Began) {
+		return false
+	}
+	since := t.To.After(before.Began.Add(-slack))
+	cutOff, responseLost := t.To.After(after.Began.Add(-reconnects)), since && t.From.Before(before.Ended.Add(slack))
+	switch t.Excuses {
+	case Death:
+		return since
+	case CutOff:
+		return cutOff
+	case Paused:
+		return cutOff || responseLost
+	case ResponseLost:
+		return responseLost
+	}
+	return false
+}
+
+// forgeries checks that no forged request was run or acknowledged.
+func (c *checker) forgeries() {
+	for _, r := range c.Runs {
+		if !slices.Contains(c.Events, r.Event) {
+			c.violated(NoForgery, r.Event, "run by gate %d", r.Gate)
+		}
+	}
+	if c.ForgedOK > 0 {
+		c.violated(NoForgery, "all", "%d forged requests got a 2xx", c.ForgedOK)
+	}
+}
+
+// leapt reports whether the store's clock leapt between two moments.
+func (c *checker) leapt(from, to time.Time) bool {
+	return slices.ContainsFunc(c.Moves, func(m Move) bool { return m.Leap && m.From.Before(to) && m.To.After(from) })
+}
+
+// replays checks that all replays of an event are identical and came from a legitimate
+// source.
+func (c *checker) replays(event string) {
+	var first *Delivery
+	for _, d := range c.deliveries[event] {
+		if !d.OK() {
+			continue
+		}
+		if !c.known(event, d) {
+			c.violated(SameReplays, event, "%s response has body %q, which the app never sent", d.Result, d.Body)
+			return
+		}
+		// If there was only one run, the fresh response must match the replays too.
+		alone := len(c.runs[event]) == 1 && !c.Decided[event] && c.Policy != Witness
+		if d.Result != "replay" && d.Result != "waited" && !alone {
+			continue
+		}
+		if first != nil && (first.Status != d.Status || !bytes.Equal(first.Body, d.Body)) {
+			c.violated(SameReplays, event, "%d %q, and then %d %q", first.Status, first.Body, d.Status, d.Body)
+			return
+		}
+		first = d
+	}
+}
+
+// known reports whether the response came from one of the event's runs, the operator or the
+// witness.
+func (c *checker) known(event string, d *Delivery) bool {
+	if len(d.Body) == 0 {
+		return c.Policy == Witness && d.Result != "fresh"
+	}
+	if string(d.Body) == operatorResponse {
+		return c.Decided[event]
+	}
+	return slices.ContainsFunc(c.runs[event], func(r *Run) bool { return string(d.Body) == receipt(r.ID) })
+}
+
+// restartOverlap is how long after a gate restarts the app may still receive requests from
+// its previous process.
+const restartOverlap = 2*maxDelay + slack
+
+// counts checks that each process counted every repeat that it forwarded as a possible
+// second run.
+func (ck *checker) counts() {
+	for _, l := range ck.Incarnations {
+		for _, c := range l.Counted {
+			n := 0
+			for _, event := range ck.Events {
+				for i, r := range ck.runs[event] {
+					again := slices.ContainsFunc(ck.runs[event][:i], func(b *Run) bool { return !b.Effect.IsZero() && b.Effect.Before(r.Began) })
+					if again && r.Gate == l.Gate && r.Began.After(l.From.Add(restartOverlap)) && r.Began.Before(c.At) {
+						n++
+					}
+				}
+			}
+			if n > c.N {
+				ck.violated(Counted, "all", "gate %d counted %d, and forwarded %d", l.Gate, c.N, n)
+			}
+		}
+	}
+}

@@ -1,0 +1,42 @@
+package faults
+
+import (
+	"slices"
+	"testing"
+)
+
+// In each case, events a and b belong to the same object, and a is acknowledged at 10 ms.
+func TestCheckInbox(t *testing.T) {
+	marked := run("b", 1, 100)
+	marked.OutOfOrder = true
+	for name, c := range map[string]struct {
+		inbox  Inbox
+		bSent  int
+		a, b   *Run
+		atLast string // result of the final duplicates
+		want   []Invariant
+	}{
+		"all is well":                       {Ordered, 20, run("a", 1, 100), run("b", 1, 200), "replay", nil},
+		"the later one first":               {Ordered, 20, run("a", 1, 200), run("b", 1, 100), "replay", []Invariant{InOrder}},
+		"concurrent arrival":                {Ordered, 5, run("a", 1, 200), run("b", 1, 100), "replay", nil},
+		"overtaken, and marked":             {Overtaking, 20, run("a", 1, 200), marked, "replay", nil},
+		"marked although overtaking is off": {Ordered, 20, run("a", 1, 200), marked, "replay", []Invariant{NoOvertake}},
+		"concurrent runs":                   {Switching, 20, run("a", 1, 100), run("b", 1, 120), "replay", []Invariant{Exclusive}},
+		"runs only after a redelivery":      {Ordered, 20, run("a", 1, 100), run("b", 1, 1500), "replay", []Invariant{Delivered}},
+		"forgotten":                         {Switching, 20, run("a", 1, 100), run("b", 1, 200), "fresh", []Invariant{Kept, Kept}},
+		"pending forever":                   {Ordered, 20, run("a", 1, 100), run("b", 1, 200), "accepted", []Invariant{Delivered, Delivered}},
+	} {
+		r := &Record{
+			Inbox: c.inbox, Events: []string{"a", "b"}, Objects: map[string]string{"a": "o", "b": "o"},
+			Runs: []*Run{c.a, c.b}, Drained: at(1000),
+		}
+		for event, sent := range map[string]int{"a": 0, "b": c.bSent} {
+			r.Deliveries = append(r.Deliveries,
+				&Delivery{Event: event, Sent: at(sent), Finished: at(sent + 10), Status: 200, Result: "accepted"},
+				&Delivery{Event: event, Sent: at(2000), Finished: at(2010), Status: 200, Result: c.atLast, Known: c.atLast != "fresh"})
+		}
+		if found := Check(r); !slices.EqualFunc(found, c.want, func(v Violation, i Invariant) bool { return v.Invariant == i }) {
+			t.Errorf("%s: found %v, want %v", name, found, c.want)
+		}
+	}
+}

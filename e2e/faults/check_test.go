@@ -1,0 +1,156 @@
+package faults
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+)
+
+// at returns the time n milliseconds into a test history.
+func at(n int) time.Time { return time.Unix(1000, int64(n)*int64(time.Millisecond)) }
+
+// testSeed is the seed of the handwritten histories.
+const testSeed = 1
+
+func successfulEvent(t *testing.T) string {
+	t.Helper()
+	for i := range 100 {
+		name := fmt.Sprintf("evt_%d", i)
+		if BehaviorOf(testSeed, name, 1).Clean() {
+			return name
+		}
+	}
+	t.Fatal("found no event whose first attempt succeeds")
+	return ""
+}
+
+func run(event string, attempt, from int) *Run {
+	return &Run{ID: fmt.Sprint(attempt, from), Event: event, Attempt: attempt, Began: at(from), Effect: at(from + 50), Ended: at(from + 60)}
+}
+
+func okDelivery(r *Run, result string, when int) *Delivery {
+	return &Delivery{Event: r.Event, Sent: at(0), Finished: at(when), Status: 200, Result: result, Body: []byte(receipt(r.ID))}
+}
+
+// A checkCase is a history and the invariants that it violates.
+type checkCase struct {
+	record Record
+	want   []Invariant
+}
+
+func histories(e string) map[string]checkCase {
+	one, two := run(e, 1, 100), run(e, 2, 5000)
+	broken := []Fault{{What: "it", Gate: 0, From: at(90), To: at(4000), Excuses: Death}}
+	empty := okDelivery(one, "replay", 300)
+	empty.Body = nil
+	other := okDelivery(two, "replay", 6000)
+	return map[string]checkCase{
+		"all is well": {Record{Runs: []*Run{one}, Deliveries: []*Delivery{okDelivery(one, "fresh", 200), okDelivery(one, "replay", 300)}}, nil},
+		"a second run with a reason": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: broken, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100), other},
+		}, nil},
+		"acknowledged before the effect": {Record{Runs: []*Run{one}, Deliveries: []*Delivery{okDelivery(one, "fresh", 120)}}, []Invariant{NoFalseAck}},
+		"never acknowledged":             {Record{Runs: []*Run{one}, Deliveries: []*Delivery{{Event: e, Status: 503}}}, []Invariant{NoneLost}},
+		"two effects under hold": {Record{
+			Policy: Hold, Runs: []*Run{one, two}, Faults: broken, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, []Invariant{OneEffect}},
+		"a forged event runs": {Record{
+			Runs: []*Run{one, {ID: "x", Event: "evt_forged", Attempt: 1, Began: at(1)}}, Deliveries: []*Delivery{okDelivery(one, "fresh", 200)},
+		}, []Invariant{NoForgery}},
+		"a forged request gets a 2xx": {Record{Runs: []*Run{one}, Deliveries: []*Delivery{okDelivery(one, "fresh", 200)}, ForgedOK: 1}, []Invariant{NoForgery}},
+		"two runs with one number": {Record{
+			Policy: Retry, Runs: []*Run{one, run(e, 1, 5000)}, Faults: broken, Deliveries: []*Delivery{okDelivery(one, "fresh", 200)},
+		}, []Invariant{Numbered}},
+		"overlapping runs before a clock leap": {Record{
+			Policy: Retry, Runs: []*Run{one, run(e, 2, 130)}, Faults: broken, Deliveries: []*Delivery{okDelivery(one, "fresh", 200)},
+			Moves: []Move{{From: at(140), To: at(141), By: time.Minute, Leap: true}},
+		}, []Invariant{NoOverlap}},
+		"two runs at once": {Record{
+			Policy: Retry, Runs: []*Run{one, run(e, 2, 130)}, Faults: broken, Deliveries: []*Delivery{okDelivery(one, "fresh", 200)},
+		}, []Invariant{NoOverlap}},
+		"a run overlaps one that ended when the app died": {Record{
+			Policy: Retry, Runs: []*Run{{ID: "x", Event: e, Attempt: 1, Began: at(100)}, run(e, 2, 130)}, AppDied: []time.Time{at(50), at(140)},
+			Deliveries: []*Delivery{okDelivery(run(e, 2, 130), "fresh", 200)},
+		}, []Invariant{NoOverlap}},
+		"a replay without its body": {Record{Policy: Retry, Runs: []*Run{one}, Deliveries: []*Delivery{okDelivery(one, "fresh", 200), empty}}, []Invariant{SameReplays}},
+		"two replays that differ": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: broken, Deliveries: []*Delivery{okDelivery(one, "replay", 300), other},
+		}, []Invariant{SameReplays}},
+		"a second run that nobody counted": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: broken, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+			Incarnations: []*Incarnation{{From: at(0), Counted: []Count{{At: at(6000), N: 0}}}},
+		}, []Invariant{Counted}},
+		"a second run that its gate counted": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: broken, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+			Incarnations: []*Incarnation{{From: at(0), Counted: []Count{{At: at(4000), N: 0}, {At: at(6000), N: 1}}}},
+		}, nil},
+	}
+}
+
+func TestCheck(t *testing.T) {
+	e := successfulEvent(t)
+	all := histories(e)
+	maps.Copy(all, secondRuns(e))
+	for name, c := range all {
+		t.Run(name, func(t *testing.T) {
+			c.record.Seed, c.record.Events = testSeed, []string{e}
+			var got []Invariant
+			for _, v := range Check(&c.record) {
+				got = append(got, v.Invariant)
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("found %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+// secondRuns returns histories that test which faults justify a second run.
+func secondRuns(e string) map[string]checkCase {
+	one, two := run(e, 1, 100), run(e, 2, 5000)
+	return map[string]checkCase{
+		"the other gate died": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 1, From: at(90), To: at(4000), Excuses: Death}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, []Invariant{Justified}},
+		"the store was down for all gates": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{What: pauseStore, Gate: -1, From: at(120), To: at(4990)}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, []Invariant{Justified}},
+		"the lease holder reconnected in time": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 0, From: at(120), To: at(1400), Excuses: CutOff}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, []Invariant{Justified}},
+		"the lease holder was cut off until the takeover": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 0, From: at(120), To: at(4900), Excuses: CutOff}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, nil},
+		"the other gate was cut off": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 1, From: at(120), To: at(4900), Excuses: CutOff}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, []Invariant{Justified}},
+		"the response may have been lost": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 0, From: at(150), To: at(300), Excuses: ResponseLost}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, nil},
+		"the connection to the app failed after the response": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: 0, From: at(2000), To: at(2500), Excuses: ResponseLost}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, []Invariant{Justified}},
+		"the store's clock was off": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Faults: []Fault{{Gate: -1, From: at(90), To: at(4000)}},
+			Moves: []Move{{From: at(120), To: at(121), By: time.Second}}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+		}, []Invariant{Justified}},
+		"the store's clock leapt during the run": {Record{
+			Policy: Retry, Runs: []*Run{one, run(e, 2, 130)}, Deliveries: []*Delivery{okDelivery(one, "fresh", 200)},
+			Moves: []Move{{From: at(120), To: at(121), By: time.Minute, Leap: true}},
+		}, nil},
+		"the store's clock leapt after the run": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+			Moves: []Move{{From: at(3000), To: at(3001), By: time.Minute, Leap: true}},
+		}, []Invariant{Justified}},
+		"the response was late": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+			Exchanges: []*Exchange{{Event: e, Attempt: 1, Requested: at(100), Replied: at(1500)}},
+		}, nil},
+		"the response was on time": {Record{
+			Policy: Retry, Runs: []*Run{one, two}, Deliveries: []*Delivery{okDelivery(two, "fresh", 5100)},
+			Exchanges: []*Exchange{{Event: e, Attempt: 1, Requested: at(100), Replied: at(170)}},
+		}, []Invariant{Justified}},
+	}
+}
