@@ -14,7 +14,7 @@ func TestBatch(t *testing.T) {
 	for _, c := range []struct {
 		name, more string
 		split      bool
-		fault      string
+		problem    string
 	}{
 		{"whole without a word", "key: {json: /id}\n    each: /events", false, ""},
 		{"whole", "key: {json: /id}\n    each: /events\n    batch: whole", false, ""},
@@ -30,19 +30,19 @@ func TestBatch(t *testing.T) {
 		{"the body's digest in the key", "key: [{json: /id}, {digest: body}]\n    each: /events\n    batch: split", false, "batch: can't be split: the body's digest"},
 		{"the body's digest by on_mismatch", "key: {json: /id}\n    each: /events\n    batch: split\n    on_mismatch: run", false, "batch: can't be split: the body's digest"},
 		{"B13 mismatch run", "key: {json: /id}\n    each: /events\n    on_mismatch: run", false, "on_mismatch: run can't stand beside each"},
-		{"mismatch refused", "key: {json: /id}\n    each: /events\n    on_mismatch: refuse", false, "on_mismatch: refuse can't stand beside each"},
+		{"mismatch refused", "key: {json: /id}\n    each: /events\n    on_mismatch: reject", false, "on_mismatch: reject can't stand beside each"},
 		{"a witness", "key: {json: /id}\n    each: /events\n    on_unknown: witness\n    witness: {with: {e: {json: /events/0/id}}, http: \"http://127.0.0.1:1/{e}\"}", false, ""},
 		{"a witness, and several arrays", "key: {json: /id}\n    each: /entry/*/changes\n    on_unknown: witness\n    witness: {with: {e: {json: /entry/0/changes/0/id}}, http: \"http://127.0.0.1:1/{e}\"}", false, "on_unknown: witness can't be asked about one event of such a batch alone"},
-		{"a guard", "key: {json: /id}\n    each: /events\n    guard: {digest: body}", false, "guard: can't stand beside each"},
+		{"a guard", "key: {json: /id}\n    each: /events\n    secondary_key: {digest: body}", false, "secondary_key: can't stand beside each"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			config, err := Load(writeConfig(t, route+c.more+"\n"))
 			switch {
-			case c.fault == "" && err != nil:
+			case c.problem == "" && err != nil:
 				t.Fatal(err)
-			case c.fault != "":
-				if err == nil || !strings.Contains(err.Error(), "routes.shop."+c.fault) {
-					t.Fatalf("got %v, want a fault: %s", err, c.fault)
+			case c.problem != "":
+				if err == nil || !strings.Contains(err.Error(), "routes.shop."+c.problem) {
+					t.Fatalf("got %v, want a fault: %s", err, c.problem)
 				}
 				return
 			}
@@ -101,7 +101,7 @@ func TestOwnKeyOfBatches(t *testing.T) {
 	}
 	t.Run("with the preset's each, one object is a batch as the preset says", func(t *testing.T) {
 		preset := &provider.Preset{Each: "#", Single: true}
-		spec := routeSpec{Key: []keyextract.Part{{JSON: "/id"}}, Each: new("#")}
+		spec := routeSpec{Key: []keyextract.Selector{{JSON: "/id"}}, Each: new("#")}
 		if rules := new(loader).compileRules("routes.shop", spec, preset, policy{}, &Route{}); !rules.Single {
 			t.Error("single is dropped")
 		}

@@ -14,100 +14,187 @@ import (
 	"time"
 )
 
-// Kafka says which topic is consumed, and how. Like the other brokers it is read from the
-// file as it is; in a Config its defaults are filled in, and its secrets read.
+// Kafka configures a Kafka consumer. The broker types are decoded directly from the file. In
+// a loaded Config, their defaults are filled in and their secrets are resolved.
 type Kafka struct {
-	// Some of the brokers, as host:port; one, a list, or a text with commas. Required.
+	// The bootstrap brokers as `host:port`. A comma-separated string also works. Required.
+	//
+	// Example: ["kafka-1:9092", "kafka-2:9092"]
 	Brokers []string `yaml:"brokers"`
-	// The topic. Required.
+	// The topic to consume. Required.
+	//
+	// Example: payments
 	Topic string `yaml:"topic"`
-	// The consumer group. A new one begins with the oldest record. Required.
+	// The consumer group. A new group starts at the oldest record. Required.
+	//
+	// Example: enrol
 	Group string `yaml:"group"`
-	// Kafka's group.instance.id, different on each replica: a restart then moves no partition.
+	// Kafka's `group.instance.id`, which lets a replica restart without a rebalance. Each
+	// replica needs a different value.
+	//
+	// Example: ${HOSTNAME}
 	InstanceID string `yaml:"instance_id"`
-	// How long a dead replica keeps its partitions. The default is 45s.
+	// How long Kafka waits before it reassigns the partitions of a replica that has stopped
+	// responding.
+	//
+	// Default: `45s`
+	// Example: 20s
 	SessionTimeout time.Duration `yaml:"session_timeout"`
-	// What runs one after the other: the records of one key (the default), of one partition, or none.
+	// Which records are delivered one at a time, in order.
+	//   - key: Records with the same Kafka key.
+	//   - partition: Records in the same partition.
+	//   - none: No records. All of them may run concurrently.
+	//
+	// Default: `key`
 	Order KafkaOrder `yaml:"order"`
-	// A record without a value: skip (the default), or deliver, with Oncegate-Tombstone: true.
+	// What to do with a record that has no value.
+	//   - skip: Acknowledge it without calling the app.
+	//   - deliver: Deliver it with the header `Oncegate-Tombstone: true`.
+	//
+	// Default: `skip`
 	Tombstones TombstonePolicy `yaml:"tombstones"`
-	// The topic of dead letters. The default is the topic's name and .DLT.
+	// The topic that receives dead letters.
+	//
+	// Default: the topic's name followed by `.DLT`
+	// Example: payments.failed
 	DeadLetter string `yaml:"dead_letter"`
-	// Connect by TLS (see below); {} trusts the system's roots.
+	// Enables TLS. Write `{}` to trust the system's root certificates.
+	//
+	// Example: {}
 	TLS *TLS `yaml:"tls"`
-	// How to log in (see below).
+	// The credentials for SASL authentication.
+	//
+	// Example: {mechanism: plain, user: shop, password: "${KAFKA_PASSWORD}"}
 	SASL *SASL `yaml:"sasl"`
 }
 
-// SASL is a login to Kafka.
+// SASL configures authentication to Kafka.
 type SASL struct {
-	// One of plain, scram-sha-256, scram-sha-512, oauthbearer, and aws-msk-iam, which takes AWS's credential chain. Required.
+	// The authentication method. Kafka's own spellings, such as `SCRAM-SHA-256`, also work.
+	// Required.
+	//   - plain: Send `user` and `password` unencrypted. Use it only with TLS.
+	//   - scram-sha-256: Use `user` and `password` with SCRAM-SHA-256.
+	//   - scram-sha-512: Use `user` and `password` with SCRAM-SHA-512.
+	//   - oauthbearer: Send an OAuth token.
+	//   - aws-msk-iam: Use the default AWS credential chain.
 	Mechanism SASLMechanism `yaml:"mechanism"`
-	// The user; with token_url, the client's ID.
+	// The user name, or the OAuth client ID if `token_url` is set.
+	//
+	// Example: shop
 	User string `yaml:"user"`
-	// The password; with token_url, the client's secret; with oauthbearer alone, the token. file:/path reads it from a file.
+	// The password. With `oauthbearer`, it is the client secret if `token_url` is set, and
+	// otherwise the token itself.
+	//
+	// Example: file:/run/secrets/kafka
 	Password string `yaml:"password" json:"-"`
-	// With oauthbearer: where tokens are had for client credentials.
+	// With `oauthbearer`, the endpoint that issues tokens for client credentials.
+	//
+	// Example: https://login.example/oauth/token
 	TokenURL string `yaml:"token_url"`
-	// The scopes that are asked for there.
+	// The OAuth scopes to request from `token_url`.
+	//
+	// Example: [kafka]
 	Scopes []string `yaml:"scopes"`
-	// With oauthbearer: SASL extensions, such as Confluent's logicalCluster and identityPoolId.
+	// With `oauthbearer`, the SASL extensions to send.
+	//
+	// Example: {logicalCluster: lkc-1, identityPoolId: pool-1}
 	Extensions map[string]string `yaml:"extensions"`
 }
 
-// SQS says which SQS queue is consumed.
+// SQS configures an Amazon SQS consumer.
 type SQS struct {
-	// The queue's URL. Required.
+	// The URL of the queue. Required.
+	//
+	// Example: https://sqs.eu-west-1.amazonaws.com/123456789012/enrol
 	URL string `yaml:"url"`
-	// Without it the one in the URL, else that of AWS's configuration.
+	// The AWS region.
+	//
+	// Default: the region in `url`, or the one in your AWS configuration
+	// Example: eu-west-1
 	Region string `yaml:"region"`
-	// Where SQS is, if not at AWS's address: a VPC endpoint, ElasticMQ, LocalStack.
+	// A custom API endpoint, such as a VPC endpoint, ElasticMQ or LocalStack.
+	//
+	// Example: http://127.0.0.1:9324
 	Endpoint string `yaml:"endpoint"`
-	// With sns, messages are SNS notifications: the handler gets their Message, and their MessageId is the place.
+	// The envelope to remove from each message.
+	//   - sns: Messages are SNS notifications. The app receives their `Message`, and their
+	//     `MessageId` is used as the message ID.
 	Unwrap SQSEnvelope `yaml:"unwrap"`
 }
 
-// RedisStream says which Redis stream is consumed.
+// RedisStream configures a Redis Streams consumer.
 type RedisStream struct {
-	// The server, as a store's URL: redis://, rediss://, redis+cluster://, redis+sentinel://. Required.
+	// The URL of the server, in the same forms as for a Redis store. Required.
+	//
+	// Example: redis://127.0.0.1:6379
 	URL string `yaml:"url" json:"-"`
-	// The stream's key. Required.
+	// The key of the stream. Required.
+	//
+	// Example: payments
 	Stream string `yaml:"stream"`
-	// The consumer group. A new one begins with the oldest entry. Required.
+	// The consumer group. A new group starts at the oldest entry. Required.
+	//
+	// Example: enrol
 	Group string `yaml:"group"`
-	// The field that is the body; the others are headers. Without it the body is a JSON object of all fields.
+	// The entry field that becomes the request body. The other fields become headers.
+	//
+	// Default: the body is a JSON object of all fields
+	// Example: payload
 	Field string `yaml:"field"`
-	// The stream of dead letters. The default is the stream's key and :dead.
+	// The stream that receives dead letters.
+	//
+	// Default: the stream's key followed by `:dead`
+	// Example: payments:failed
 	DeadLetter string `yaml:"dead_letter"`
-	// With rediss: roots and a certificate of one's own (see below).
+	// Custom root certificates or a client certificate, for a `rediss` URL.
+	//
+	// Example: {ca: "file:/etc/ssl/redis-ca.pem"}
 	TLS *TLS `yaml:"tls"`
 }
 
-// RabbitMQ says which RabbitMQ queue is consumed.
+// RabbitMQ configures a RabbitMQ consumer.
 type RabbitMQ struct {
-	// The server: amqp://user:password@host/vhost, or amqps://. With ?auth_mechanism=external the certificate logs in. Required.
+	// The `amqp://` or `amqps://` URL of the server. Add `?auth_mechanism=external` to
+	// authenticate with the client certificate. Required.
+	//
+	// Example: amqp://shop:${RABBITMQ_PASSWORD}@rabbitmq/shop
 	URL string `yaml:"url" json:"-"`
-	// The queue, which must exist. Required.
+	// The queue to consume, which must already exist. Required.
+	//
+	// Example: payments
 	Queue string `yaml:"queue"`
-	// The queue to which dead letters are published with their reason. The default is the queue's name and .dlq.
+	// The queue that receives dead letters, together with the reason for each.
+	//
+	// Default: the queue's name followed by `.dlq`
+	// Example: payments.failed
 	DeadLetter string `yaml:"dead_letter"`
-	// Dead letters are rejected instead, for the queue's own dead-letter exchange. If it has none they are lost.
+	// Rejects dead letters, so that RabbitMQ routes them to the queue's dead-letter
+	// exchange. If the queue has no such exchange, they are lost.
 	Reject bool `yaml:"reject"`
-	// With amqps: roots and a certificate of one's own (see below).
+	// Custom root certificates or a client certificate, for an `amqps` URL.
+	//
+	// Example: {ca: "file:/etc/ssl/rabbitmq-ca.pem"}
 	TLS *TLS `yaml:"tls"`
 }
 
-// TLS is a client's side of TLS.
+// TLS configures a TLS connection to a broker.
 type TLS struct {
-	// The roots to trust in place of the system's, in PEM: file:/path.
+	// The root certificates to trust, in PEM format.
+	//
+	// Default: the system's root certificates
+	// Example: file:/etc/ssl/broker-ca.pem
 	CA string `yaml:"ca"`
-	// The client's certificate, in PEM: file:/path.
+	// The client certificate, in PEM format.
+	//
+	// Example: file:/run/secrets/client.pem
 	Cert string `yaml:"cert"`
-	// Its private key, in PEM: file:/path.
+	// The private key of the client certificate, in PEM format.
+	//
+	// Example: file:/run/secrets/client.key
 	Key string `yaml:"key" json:"-"`
 }
 
-// Client returns a new configuration, without a server's name; nil where t is nil.
+// Client returns a new tls.Config with no ServerName. It returns nil if t is nil.
 func (t *TLS) Client() (*tls.Config, error) {
 	if t == nil {
 		return nil, nil
@@ -116,23 +203,23 @@ func (t *TLS) Client() (*tls.Config, error) {
 	if t.CA != "" {
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
-			return nil, errors.New("ca holds no certificate in PEM; a file is named as file:/path")
+			return nil, errors.New("ca contains no PEM certificate; to read it from a file, write file:/path")
 		}
 	}
 	if t.Cert != "" || t.Key != "" {
 		pair, err := tls.X509KeyPair([]byte(t.Cert), []byte(t.Key))
 		if err != nil {
-			return nil, errors.New("cert and key are no pair in PEM; a file is named as file:/path")
+			return nil, errors.New("cert and key are not a matching PEM certificate and key; to read them from files, write file:/path")
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
 }
 
-// compileBroker completes the queue's broker, sets Provider and the default Scope, and
-// reports whether exactly one is named.
+// compileBroker validates the queue's broker and sets Provider and the default Scope. It
+// reports whether exactly one broker is configured.
 func (l *loader) compileBroker(field string, q *Queue) bool {
-	var named [][]string // of each: its kind, queue and group
+	var named [][]string // the kind, queue and group of each configured broker
 	if q.Kafka != nil {
 		named = append(named, []string{"kafka", q.Kafka.Topic, q.Kafka.Group})
 		l.compileKafka(field+".kafka", q.Kafka)
@@ -153,7 +240,7 @@ func (l *loader) compileBroker(field string, q *Queue) bool {
 		l.compileRabbitMQ(field, q)
 	}
 	if len(named) != 1 {
-		l.fault(field, "must have one of kafka, sqs, redis and rabbitmq")
+		l.errorf(field, "must set exactly one of kafka, sqs, redis and rabbitmq")
 		return false
 	}
 	for i, name := range named[0] {
@@ -164,19 +251,20 @@ func (l *loader) compileBroker(field string, q *Queue) bool {
 }
 
 func (l *loader) required(field, text string) {
-	if text == "" && !l.faulty(field) {
-		l.fault(field, "is missing")
+	if text == "" && !l.hasError(field) {
+		l.errorf(field, "is missing")
 	}
 }
 
-func (l *loader) deadLetter(field, stated, queue, suffix string) string {
-	if stated != "" && stated == queue {
-		l.fault(field+".dead_letter", "is what is consumed: a dead letter would come again for ever")
+func (l *loader) deadLetter(field, explicit, queue, suffix string) string {
+	if explicit != "" && explicit == queue {
+		l.errorf(field+".dead_letter", "must differ from the queue that is consumed, or dead letters would be redelivered forever")
 	}
-	return cmp.Or(stated, queue+suffix)
+	return cmp.Or(explicit, queue+suffix)
 }
 
-// brokerURL reads a URL that may hold a password. With an s behind it, its scheme is that of TLS.
+// brokerURL resolves and validates a broker's URL and TLS settings. The URL's scheme must be
+// scheme, then an optional "s" for TLS, then one of variants.
 func (l *loader) brokerURL(field, text string, t *TLS, scheme string, variants ...string) string {
 	if strings.HasPrefix(text, "file:") {
 		text = l.secret(field+".url", text)
@@ -184,13 +272,13 @@ func (l *loader) brokerURL(field, text string, t *TLS, scheme string, variants .
 	u, err := url.Parse(text)
 	fits := func(variant string) bool { return u.Scheme == scheme+variant || u.Scheme == scheme+"s"+variant }
 	switch {
-	case l.faulty(field + ".url"):
+	case l.hasError(field + ".url"):
 	case err != nil || u.Host == "" || !slices.ContainsFunc(variants, fits):
-		l.fault(field+".url", "must be a URL as %s://user:password@host:port is, or %[1]ss:// for TLS", scheme)
-	case spilled(u):
-		l.fault(field+".url", spilledPassword)
+		l.errorf(field+".url", "must be a URL such as %s://user:password@host:port (use %[1]ss:// for TLS)", scheme)
+	case hasUnescapedPassword(u):
+		l.errorf(field+".url", unescapedPasswordMessage)
 	case t != nil && !strings.HasPrefix(u.Scheme, scheme+"s"):
-		l.fault(field+".tls", "has no meaning unless the URL begins with %ss", scheme)
+		l.errorf(field+".tls", "requires a URL that starts with %ss", scheme)
 	}
 	l.compileTLS(field+".tls", t)
 	return text
@@ -205,15 +293,15 @@ func (l *loader) compileTLS(field string, t *TLS) {
 			*pem = l.secret(field, *pem)
 		}
 	}
-	if _, err := t.Client(); err != nil && !l.faulty(field) {
-		l.fault(field, "%s", err)
+	if _, err := t.Client(); err != nil && !l.hasError(field) {
+		l.errorf(field, "%s", err)
 	}
 }
 
 func (l *loader) compileKafka(field string, k *Kafka) {
 	k.Brokers = strings.Split(strings.ReplaceAll(strings.Join(k.Brokers, ","), " ", ""), ",")
 	if slices.ContainsFunc(k.Brokers, func(b string) bool { _, _, err := net.SplitHostPort(b); return err != nil }) {
-		l.fault(field+".brokers", "must be addresses, as in brokers: [kafka-1:9092, kafka-2:9092]")
+		l.errorf(field+".brokers", "must be host:port addresses, such as [kafka-1:9092, kafka-2:9092]")
 	}
 	l.required(field+".topic", k.Topic)
 	l.required(field+".group", k.Group)
@@ -226,13 +314,14 @@ func (l *loader) compileKafka(field string, k *Kafka) {
 	if k.SASL != nil {
 		l.compileSASL(field+".sasl", k.SASL)
 		if k.TLS == nil && !strings.HasPrefix(string(k.SASL.Mechanism), "scram") {
-			l.warn(field+".tls", "is missing: whoever listens reads the login; say tls: {}")
+			l.warn(field+".tls", "is not set, so the credentials are sent unencrypted; add tls: {}")
 		}
 	}
 }
 
 func (l *loader) compileSASL(field string, s *SASL) {
-	s.Mechanism = SASLMechanism(strings.ReplaceAll(strings.ToLower(string(s.Mechanism)), "_", "-")) // as Kafka spells them, too
+	// Also accept Kafka's spelling, such as AWS_MSK_IAM.
+	s.Mechanism = SASLMechanism(strings.ReplaceAll(strings.ToLower(string(s.Mechanism)), "_", "-"))
 	l.oneOf(field+".mechanism", (*string)(&s.Mechanism), "plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "aws-msk-iam")
 	if s.Mechanism == SASLAWSMSKIAM {
 		return
@@ -242,7 +331,7 @@ func (l *loader) compileSASL(field string, s *SASL) {
 		l.required(field+".user", s.User)
 	}
 	if s.TokenURL != "" && (s.Mechanism != SASLOAuthBearer || !isWebURL(s.TokenURL)) {
-		l.fault(field+".token_url", "must be a URL without a user in it, and goes with oauthbearer")
+		l.errorf(field+".token_url", "requires mechanism: oauthbearer, and must be an HTTP or HTTPS URL without credentials")
 	}
 }
 
@@ -254,22 +343,23 @@ func isWebURL(text string) bool {
 func (l *loader) compileSQS(field string, q *Queue) {
 	s := q.SQS
 	if !isWebURL(s.URL) {
-		l.fault(field+".sqs.url", "must be the queue's URL, as https://sqs.eu-west-1.amazonaws.com/123456789012/enrol is")
+		l.errorf(field+".sqs.url", "must be the queue's URL, such as https://sqs.eu-west-1.amazonaws.com/123456789012/enrol")
 	}
 	if s.Endpoint != "" && !isWebURL(s.Endpoint) {
-		l.fault(field+".sqs.endpoint", "must be a URL, as http://127.0.0.1:9324 is")
+		l.errorf(field+".sqs.endpoint", "must be a URL, such as http://127.0.0.1:9324")
 	}
 	if region := regexp.MustCompile(`^https://sqs\.([a-z0-9-]+)\.amazonaws\.`).FindStringSubmatch(s.URL); region != nil {
 		s.Region = cmp.Or(s.Region, region[1])
 	}
 	if s.Unwrap != "" && s.Unwrap != EnvelopeSNS {
-		l.fault(field+".sqs.unwrap", "must be sns")
+		l.errorf(field+".sqs.unwrap", "must be sns")
 	}
-	if q.KeyedByPlace && s.Unwrap == "" && q.OnUnknown != UnknownRetry {
-		l.warn(field+".key", "is missing: a dead letter that SQS moves back has a new ID, and runs again even if its outcome was unknown; name the event's ID")
+	if q.KeyedByMessageID && s.Unwrap == "" && q.OnUnknown != UnknownRetry {
+		l.warn(field+".key", "is not set, and SQS gives a redriven message a new ID, so it would run again even "+
+			"if its outcome was unknown; set key to the event's own ID")
 	}
 	if q.AppLimit > 12*time.Hour {
-		l.fault(field+".app_limit", "is longer than SQS keeps a message invisible, which is 12h")
+		l.errorf(field+".app_limit", "must not exceed 12h, the longest visibility timeout that SQS allows")
 	}
 }
 
@@ -278,10 +368,11 @@ func (l *loader) compileRabbitMQ(field string, q *Queue) {
 	r.URL = l.brokerURL(field+".rabbitmq", r.URL, r.TLS, "amqp", "")
 	l.required(field+".rabbitmq.queue", r.Queue)
 	if r.Reject && r.DeadLetter != "" {
-		l.fault(field+".rabbitmq.dead_letter", "has no meaning with reject")
+		l.errorf(field+".rabbitmq.dead_letter", "cannot be combined with reject: true")
 	}
 	r.DeadLetter = l.deadLetter(field+".rabbitmq", r.DeadLetter, r.Queue, ".dlq")
-	if q.KeyedByPlace {
-		l.fault(field+".key", "is missing: RabbitMQ gives a message no ID; say where the event's stands, as in key: {json: /id}, or {header: Amqp-Message-Id} if the publisher sets message_id")
+	if q.KeyedByMessageID {
+		l.errorf(field+".key", "is required because RabbitMQ does not assign message IDs; set it to the event's ID, such as key: "+
+			"{json: /id}, or key: {header: Amqp-Message-Id} if the publisher sets message_id")
 	}
 }

@@ -12,37 +12,42 @@ import (
 	"oncegate/claims"
 )
 
-// claimsTokenSpec is a token for the claims API.
+// claimsTokenSpec is one entry under claims_tokens.
 type claimsTokenSpec struct {
-	// The token, of at least 20 characters. file:/path reads it from a file. Required.
+	// The token, which must have at least 20 characters. Required.
+	//
+	// Example: file:/run/secrets/workers
 	Token *string `yaml:"token"`
-	// The scopes that it may use: names; jobs/* for jobs and all below it; * for all. Required.
+	// The scopes that the token may use. `jobs/*` means `jobs` and all scopes below it, and
+	// `*` means all scopes. Required.
+	//
+	// Example: [jobs/*]
 	Scopes []string `yaml:"scopes"`
 }
 
-// Claims says what the claims API serves, where, and to whom. Without scopes it is zero,
-// and nothing listens.
+// Claims configures the claims API. It is the zero value if no scopes are defined, and the
+// API is then disabled.
 type Claims struct {
 	// Addresses are unix:/path, or host:port on loopback.
 	Addresses []string
 	Paused    bool
-	Scopes    []Scope // in the order of their names
+	Scopes    []Scope // sorted by name
 	Tokens    []ClaimsToken
-	// Users are those of the socket's peers, by user ID.
+	// Users maps the user IDs of Unix socket clients to the scopes that they may use.
 	Users map[uint32]Grant
 }
 
-// A ClaimsToken lets its holder use scopes.
+// A ClaimsToken is a bearer token for the claims API.
 type ClaimsToken struct {
 	Token string `json:"-"` // never printed
 	Grant Grant
 }
 
-// A Grant lists the scopes that a client may use: names, NAME/* for that scope and all
-// below it, * for all.
+// A Grant lists the scopes that a client may use. Each entry is a scope name, NAME/* for
+// that scope and all scopes below it, or * for all scopes.
 type Grant []string
 
-// Allows reports whether the grant takes in a scope.
+// Allows reports whether g includes scope.
 func (g Grant) Allows(scope string) bool {
 	return slices.ContainsFunc(g, func(pattern string) bool {
 		parent, below := strings.CutSuffix(pattern, "/*")
@@ -50,13 +55,13 @@ func (g Grant) Allows(scope string) bool {
 	})
 }
 
-// maxSocketPath is what sockaddr_un holds on every system.
+// maxSocketPath is the longest path that fits in sockaddr_un on every supported system.
 const maxSocketPath = 103
 
 func (l *loader) compileClaims(c *Config) (api Claims) {
 	if len(l.top.Scopes) == 0 {
 		if len(l.top.Claims)+len(l.top.ClaimsTokens)+len(l.top.ClaimsUsers) > 0 {
-			l.warn("scopes", "has no scope: the claims API does not listen")
+			l.warn("scopes", "is empty, so the claims API is disabled and its settings have no effect")
 		}
 		return api
 	}
@@ -74,15 +79,15 @@ func (l *loader) compileClaims(c *Config) (api Claims) {
 func (l *loader) checkClaimsAddress(field, address string) {
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
 		if !filepath.IsAbs(path) || len(path) > maxSocketPath {
-			l.fault(field, "must name the socket from the root on, in at most %d bytes: %s", maxSocketPath, claims.DefaultAddress)
+			l.errorf(field, "must be an absolute socket path of at most %d bytes, such as %s", maxSocketPath, claims.DefaultAddress)
 		}
 		return
 	}
 	switch host, port, err := net.SplitHostPort(address); {
 	case err != nil || !validPort(port) || !loopback(host):
-		l.fault(field, "must be unix:/path or an address on loopback, as in 127.0.0.1:9182; on each host workers ask an oncegate of their own")
+		l.errorf(field, "must be unix:/path or a loopback address such as 127.0.0.1:9182; run oncegate on each host that has workers")
 	case len(l.top.ClaimsTokens) == 0:
-		l.fault(field, "needs claims_tokens: every process of this host can reach a port")
+		l.errorf(field, "requires claims_tokens, because any process on this host can connect to a TCP port")
 	}
 }
 
@@ -91,10 +96,10 @@ func (l *loader) claimsTokens(scopes []Scope) (tokens []ClaimsToken) {
 		spec, field := l.top.ClaimsTokens[name], "claims_tokens."+name
 		token := strings.TrimSpace(l.secret(field+".token", value(spec.Token)))
 		switch {
-		case len(token) < leastToken:
-			l.fault(field+".token", "has fewer than %d characters; `openssl rand -hex 32` makes a good one", leastToken)
+		case len(token) < minTokenLength:
+			l.errorf(field+".token", "must have at least %d characters; generate a token with `openssl rand -hex 32`", minTokenLength)
 		case slices.ContainsFunc(tokens, func(t ClaimsToken) bool { return t.Token == token }):
-			l.fault(field+".token", "stands under another name too; list all its scopes under one")
+			l.errorf(field+".token", "is already used by another entry; list all of the token's scopes in one entry")
 		}
 		tokens = append(tokens, ClaimsToken{Token: token, Grant: l.grant(field+".scopes", spec.Scopes, scopes)})
 	}
@@ -110,7 +115,7 @@ func (l *loader) claimsUsers(scopes []Scope) map[uint32]Grant {
 		}
 		uid, err := strconv.ParseUint(id, 10, 32)
 		if err != nil {
-			l.fault(field, "is no user of this host; in a container, write the user's number")
+			l.errorf(field, "is not a user on this host; in a container, use the numeric user ID")
 			continue
 		}
 		users[uint32(uid)] = append(users[uint32(uid)], l.grant(field, l.top.ClaimsUsers[name], scopes)...)
@@ -120,11 +125,11 @@ func (l *loader) claimsUsers(scopes []Scope) map[uint32]Grant {
 
 func (l *loader) grant(field string, g Grant, scopes []Scope) Grant {
 	if len(g) == 0 {
-		l.fault(field, "names no scope")
+		l.errorf(field, "must list at least one scope")
 	}
 	for i := range g {
 		if !slices.ContainsFunc(scopes, func(s Scope) bool { return g[i : i+1].Allows(s.Name) }) {
-			l.fault(item(field, i), "fits none of the scopes under `scopes`")
+			l.errorf(item(field, i), "does not match any scope defined under `scopes`")
 		}
 	}
 	return g

@@ -10,52 +10,94 @@ import (
 	"oncegate/witness"
 )
 
-// scopeSpec is what a file says about one scope of the claims API.
+// scopeSpec is one entry under scopes.
 type scopeSpec struct {
-	// The longest that a client may work on one claim. A client may ask for less, and is refused more. Required.
+	// The longest time that a client may work on one claim. A client can request a shorter
+	// limit but not a longer one. It is required unless the parent scope sets it.
+	//
+	// Example: 10m
 	AppLimit *time.Duration `yaml:"app_limit"`
-	// An attempt ended unknown: retry after its app limit and a grace of some seconds, hold, or witness.
+	// What to do when the outcome of an attempt is unknown, for example because the worker
+	// crashed.
+	//   - retry: Allow another attempt after `app_limit` and a grace period of a few
+	//     seconds.
+	//   - hold: Hold the job until an operator decides.
+	//   - witness: Ask the app or its database, using the `witness` rules.
+	//
+	// Default: inherited
 	OnUnknown *string `yaml:"on_unknown"`
-	// After how many endings without a settle `retry` becomes `hold`. 0: no limit.
-	Attempts *int `yaml:"attempts"`
-	// How long a running claim may go without renewal: 1s to 10m.
+	// With `on_unknown: retry`, the job is held after this many attempts have ended without
+	// reporting an outcome. The value 0 means no limit.
+	//
+	// Default: inherited
+	// Example: 3
+	MaxUnknownAttempts *int `yaml:"max_unknown_attempts"`
+	// How long a running claim stays valid without renewal, from 1s to 10m.
+	//
+	// Default: inherited
+	// Example: 1m
 	Lease *time.Duration `yaml:"lease"`
-	// How long a settled claim is kept. It must be longer than a message may come again.
+	// How long a settled claim is stored. It must be longer than the time in which the job
+	// can be redelivered.
+	//
+	// Default: inherited
+	// Example: 7d
 	Retention *time.Duration `yaml:"retention"`
-	// How long a begin waits for the attempt that is running, unless its client says. The default is 4s.
+	// How long a client waits if another attempt with the same key is running. The client
+	// can override it.
+	//
+	// Default: `4s`
+	// Example: 10s
 	Wait *time.Duration `yaml:"wait"`
-	// Whom to ask with on_unknown: witness. The rules read the JSON document {"key": ..., "data": ...} of the begin.
+	// With `on_unknown: witness`, the rules that check whether a job took effect. Their
+	// selectors read the document `{"key": ..., "data": ...}` that the client sent when it
+	// began the attempt.
+	//
+	// Example: {with: {id: {json: /key}}, sql: "SELECT 1 FROM runs WHERE id = :id"}
 	Witness []witness.Spec `yaml:"witness"`
-	// Where the rules' SQL is asked.
+	// The database on which the `witness` rules run their SQL queries.
+	//
+	// Example: {url: "${DATABASE_URL}"}
 	WitnessDB *witnessDBSpec `yaml:"witness_db"`
-	// Laravel: classes of exceptions after which a job may have taken effect. Any other from handle() releases its claim.
+	// For Laravel: the exception classes after which a job may have taken effect. If
+	// `handle()` throws any other exception, the job counts as failed and can run again.
+	//
+	// Example: [Illuminate\Http\Client\ConnectionException]
 	UnknownExceptions []string `yaml:"unknown_exceptions"`
-	// Laravel, in jobs/CLASS: the path of the property that is the key in place of the job's UUID, as in payment.id.
-	Value *string `yaml:"value"`
-	// For how long a further job with the same value is left out, wanted or not. Required with value, in place of retention. After it the job itself runs again if it comes again.
-	For *time.Duration `yaml:"for"`
+	// For Laravel, in a scope named `jobs/CLASS`: the job property to use as the key instead
+	// of the job's UUID.
+	//
+	// Example: payment.id
+	UniqueBy *string `yaml:"unique_by"`
+	// How long further jobs with the same `unique_by` value are skipped, even if they were
+	// dispatched on purpose. It is required with `unique_by` and replaces `retention`. After
+	// this time, even a redelivery of the original job runs again.
+	//
+	// Example: 1h
+	UniqueFor *time.Duration `yaml:"unique_for"`
 }
 
-// A Scope is what clients of the claims API claim under.
+// A Scope is a named group of claims, with its policy, for clients of the claims API.
 type Scope struct {
 	Name string
-	// Policy lacks its witness, which is made of Witness. Its AppLimit is the most that a
-	// client may ask for.
+	// Policy has no witness set; the caller builds one from Witness. Policy.AppLimit is the
+	// longest limit that a client may request.
 	Policy    lock.Policy
 	OnUnknown UnknownPolicy
 	Witness   *RouteWitness
 	Wait      time.Duration
-	// Value, For and UnknownExceptions are handed to Laravel's worker.
-	Value             string
-	For               time.Duration
+	// UniqueBy, UniqueFor and UnknownExceptions are sent to the Laravel worker.
+	UniqueBy          string
+	UniqueFor         time.Duration
 	UnknownExceptions []string
 }
 
-// RetryWindow is how long a claim that is not done is expected to be begun again.
+// RetryWindow returns how long a client is expected to keep retrying a claim that is not
+// done.
 func (s *Scope) RetryWindow() time.Duration { return unknownRetryWindow }
 
-// The scopes of Laravel's worker: that of its jobs, and that of their batches' counters,
-// which comes with it.
+// The scopes that the Laravel worker uses for jobs and for updating batch counters. Defining
+// the first one also defines the second.
 const (
 	jobsScope    = "jobs"
 	batchesScope = "jobs/batches"
@@ -66,7 +108,7 @@ const scopeWait = 4 * time.Second
 func (l *loader) compileScopes(c *Config) (scopes []Scope) {
 	specs := maps.Clone(l.top.Scopes)
 	if len(specs) > maxRoutes {
-		l.fault("scopes", "has more than %d scopes", maxRoutes)
+		l.errorf("scopes", "has more than %d scopes", maxRoutes)
 		return nil
 	}
 	if jobs := specs[jobsScope]; jobs.AppLimit != nil {
@@ -84,50 +126,52 @@ func (l *loader) compileScopes(c *Config) (scopes []Scope) {
 			}
 			fill(&spec, &above)
 		}
-		fill(&spec, &scopeSpec{OnUnknown: l.top.OnUnknown, Attempts: l.top.Attempts, Lease: l.top.Lease, Retention: l.top.Retention})
+		fill(&spec, &scopeSpec{OnUnknown: l.top.OnUnknown, MaxUnknownAttempts: l.top.MaxUnknownAttempts, Lease: l.top.Lease, Retention: l.top.Retention})
 		scopes = append(scopes, l.compileScope(name, spec, c))
 	}
 	return scopes
 }
 
-// checkScope checks what a scope says itself.
+// checkScope validates a scope's own settings, before it inherits any.
 func (l *loader) checkScope(name string, spec scopeSpec, routes []*Route) {
 	field := "scopes." + name
 	if !visible128.MatchString(name) || strings.ContainsAny(name, ":*") {
-		l.fault(field, "must have a name of 1 to 128 characters of visible ASCII without : and *")
+		l.errorf(field, "must have a name of 1 to 128 visible ASCII characters, without : or *")
 	}
 	for _, r := range routes {
 		if name == r.Scope || name == r.Name {
-			l.fault(field, "is the name or the scope of route %s too: a job with an event's ID would be answered from the webhook's claim, and never run; give it a name of its own", r.Name)
+			l.errorf(field, "is also the name or scope of route %s, so a job with a webhook's event ID "+
+				"would be skipped as a duplicate; choose another name", r.Name)
 		}
 	}
-	l.checkPolicy(field+".", policy{OnUnknown: spec.OnUnknown, Attempts: spec.Attempts, Lease: spec.Lease, Retention: spec.Retention, Wait: spec.Wait})
+	l.checkPolicy(field+".", policy{OnUnknown: spec.OnUnknown, MaxUnknownAttempts: spec.MaxUnknownAttempts, Lease: spec.Lease, Retention: spec.Retention, Wait: spec.Wait})
 	between(l, field+".app_limit", spec.AppLimit, time.Second, day)
-	between(l, field+".for", spec.For, time.Second, 3650*day)
+	between(l, field+".unique_for", spec.UniqueFor, time.Second, 3650*day)
 	switch {
-	case spec.Value != nil && (*spec.Value == "" || !strings.HasPrefix(name, jobsScope+"/")):
-		l.fault(field+".value", `must be the path of a property, in the scope of one class: jobs/App\Jobs\Enrol: {value: payment.id, for: 1h}`)
-	case spec.Value != nil && spec.For == nil:
-		l.fault(field+".for", "is missing: a further job with the same value is left out, even where it is wanted; say for how long, as in for: 1h")
-	case spec.For != nil && (spec.Value == nil || spec.Retention != nil):
-		l.fault(field+".for", "goes with value, and in place of retention")
+	case spec.UniqueBy != nil && (*spec.UniqueBy == "" || !strings.HasPrefix(name, jobsScope+"/")):
+		l.errorf(field+".unique_by", `must be a property path in the scope of a job class, such as jobs/App\Jobs\Enrol: {unique_by: payment.id, unique_for: 1h}`)
+	case spec.UniqueBy != nil && spec.UniqueFor == nil:
+		l.errorf(field+".unique_for", "is required with unique_by; set how long jobs with the same value are skipped, such as unique_for: 1h")
+	case spec.UniqueFor != nil && (spec.UniqueBy == nil || spec.Retention != nil):
+		l.errorf(field+".unique_for", "requires unique_by and cannot be combined with retention")
 	}
 }
 
 func (l *loader) compileScope(name string, spec scopeSpec, c *Config) Scope {
 	field := "scopes." + name
 	s := Scope{
-		Name: name, Wait: or(spec.Wait, scopeWait), Value: value(spec.Value), For: value(spec.For), UnknownExceptions: spec.UnknownExceptions,
+		Name: name, Wait: or(spec.Wait, scopeWait), UniqueBy: value(spec.UniqueBy), UniqueFor: value(spec.UniqueFor), UnknownExceptions: spec.UnknownExceptions,
 		Policy: lock.Policy{
-			Lease: value(spec.Lease), AppLimit: value(spec.AppLimit), Attempts: value(spec.Attempts),
-			Retention: or(spec.For, value(spec.Retention)), RefuseMismatch: true, RefuseUndone: true,
+			Lease: value(spec.Lease), AppLimit: value(spec.AppLimit), Attempts: value(spec.MaxUnknownAttempts),
+			Retention: or(spec.UniqueFor, value(spec.Retention)), RejectMismatch: true, RejectUnfinishedMismatch: true,
 		},
 	}
 	if spec.AppLimit == nil {
-		l.fault(field+".app_limit", "is missing: say how long the longest job may work, as in app_limit: 10m; after a crash nothing runs again before that is over")
+		l.errorf(field+".app_limit", "is missing; set the longest time that a job can run, such as app_limit: 10m "+
+			"(after a crash, the job is not retried before then)")
 	}
-	if c.StoreTimeout > s.Policy.Lease && !l.faulty("lease") && !l.faulty("store_timeout") {
-		l.fault(field+".lease", "%s is shorter than store_timeout (%s): one slow renewal would lose the claim", readable(s.Policy.Lease), readable(c.StoreTimeout))
+	if c.StoreTimeout > s.Policy.Lease && !l.hasError("lease") && !l.hasError("store_timeout") {
+		l.errorf(field+".lease", "%s is shorter than store_timeout (%s), so one slow renewal would lose the claim; raise lease", readable(s.Policy.Lease), readable(c.StoreTimeout))
 	}
 	route := Route{OnUnknown: UnknownPolicy(value(spec.OnUnknown))}
 	l.compileWitness(field, routeSpec{Witness: spec.Witness, WitnessDB: spec.WitnessDB}, &route)

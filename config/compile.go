@@ -17,10 +17,14 @@ var (
 	visible128 = regexp.MustCompile(`^[\x21-\x7e]{1,128}$`)
 )
 
-// maxRoutes bounds the labels that metrics and logs can have.
+// maxRoutes limits the number of distinct label values in metrics and logs.
 const maxRoutes = 1000
 
-// compile makes the Config of what the layers say, and notes every fault.
+// clientBodyMinRate is the average rate, in bytes per second, below which an upload
+// eventually times out. Apache's mod_reqtimeout uses the same default.
+const clientBodyMinRate = 500
+
+// compile builds a Config from the merged settings and records every error that it finds.
 func (l *loader) compile() *Config {
 	l.checkTop()
 	c := &Config{
@@ -28,16 +32,16 @@ func (l *loader) compile() *Config {
 		StoreTimeout: value(l.top.StoreTimeout),
 		DrainDelay:   value(l.top.DrainDelay), DrainTimeout: value(l.top.DrainTimeout),
 		MaxInFlight: value(l.top.MaxInFlight), MaxInFlightBytes: int64(value(l.top.MaxInFlightBytes)),
-		ClientBodyTimeout: value(l.top.ClientBodyTimeout), ClientBodyMinRate: int64(value(l.top.ClientBodyMinRate)),
-		ClientMaxBodySize: int64(or(l.top.ClientMaxBodySize, Unsaid)), ClientBodyTempSize: int64(value(l.top.ClientBodyTempSize)),
-		LogLevel: value(l.top.LogLevel), LogFormat: value(l.top.LogFormat), EvidenceRetention: value(l.top.EvidenceRetention),
+		ClientBodyTimeout: value(l.top.ClientBodyTimeout), ClientBodyMinRate: clientBodyMinRate,
+		ClientMaxBodySize: int64(or(l.top.ClientMaxBodySize, Unset)), ClientBodyTempSize: int64(value(l.top.ClientBodyTempSize)),
+		LogLevel: value(l.top.LogLevel), LogFormat: value(l.top.LogFormat), DeliveryLogRetention: value(l.top.DeliveryLogRetention),
 	}
 	l.checkListeners(c)
 	c.StateDir = l.stateDir()
-	c.JournalDir = l.ownDir("journal_dir", l.top.JournalDir, c.StateDir)
-	c.ClientBodyTempPath = l.ownDir("client_body_temp_path", l.top.ClientBodyTempPath, c.StateDir)
+	c.JournalDir = l.dirOrStateDir("journal_dir", l.top.JournalDir, c.StateDir)
+	c.ClientBodyTempPath = l.dirOrStateDir("client_body_temp_path", l.top.ClientBodyTempPath, c.StateDir)
 	c.Store = l.compileStore(c.StateDir)
-	l.checkSurroundings(c)
+	l.checkDeployment(c)
 	c.Namespace = l.namespace(c.Store.Kind)
 	c.PublicURL = l.publicURL()
 	c.ProbeInterval, c.ProbeURLs = l.probes()
@@ -46,10 +50,10 @@ func (l *loader) compile() *Config {
 	c.TrustedProxies = l.trustedProxies()
 	c.ProxyProtocol = value(l.top.ProxyProtocol)
 	if c.ProxyProtocol && len(l.top.TrustedProxies) == 0 {
-		l.fault("proxy_protocol", "needs trusted_proxies: whoever may say whose a connection is can be anybody")
+		l.errorf("proxy_protocol", "requires trusted_proxies, because any client could otherwise forge its address")
 	}
 	c.AdminTokens = l.adminTokens()
-	l.compilePage(c)
+	l.compileDashboard(c)
 	l.checkExposed(c)
 	c.EncryptionKeys = l.encryptionKeys()
 	if l.top.Upstream != nil {
@@ -58,9 +62,9 @@ func (l *loader) compile() *Config {
 	l.compileObjects(c)
 	switch {
 	case len(l.order) == 0 && len(l.top.Scopes) == 0 && len(l.top.Queues) == 0:
-		l.fault("routes", "has no route: nothing would be claimed")
+		l.errorf("routes", "is missing; define at least one route, queue or scope")
 	case len(l.order) > maxRoutes:
-		l.fault("routes", "has more than %d routes", maxRoutes)
+		l.errorf("routes", "has more than %d routes", maxRoutes)
 	default:
 		c.Routes = l.compileRoutes(c)
 	}
@@ -72,7 +76,7 @@ func (l *loader) compile() *Config {
 	return c
 }
 
-// value is what a pointer points to; the zero value where a fault left nothing.
+// value returns *p, or the zero value if p is nil.
 func value[T any](p *T) (v T) {
 	if p != nil {
 		v = *p
@@ -80,50 +84,50 @@ func value[T any](p *T) (v T) {
 	return v
 }
 
-// visible reports whether there is something to see of r: not of blanks, controls
-// and marks such as those that some editors begin a file with.
+// visible reports whether r is not a space, a control character or a format character such
+// as the byte order mark.
 func visible(r rune) bool {
 	return !unicode.IsSpace(r) && !unicode.IsControl(r) && !unicode.Is(unicode.Cf, r)
 }
 
-// stateDir finds the folder, and does not make it.
+// stateDir returns the absolute path of the state directory without creating it.
 func (l *loader) stateDir() string {
 	dir := value(l.top.StateDir)
 	env := l.vars.env
 	switch {
 	case dir != "":
 	case l.top.StateDir != nil:
-		l.fault("state_dir", "is empty; name a folder")
+		l.errorf("state_dir", "is empty; set it to a directory")
 		return ""
 	case env["STATE_DIRECTORY"] != "":
-		dir, _, _ = strings.Cut(env["STATE_DIRECTORY"], ":") // systemd lists several so
+		dir, _, _ = strings.Cut(env["STATE_DIRECTORY"], ":") // systemd separates directories with colons
 	case filepath.IsAbs(env["XDG_STATE_HOME"]):
 		dir = filepath.Join(env["XDG_STATE_HOME"], "oncegate")
 	case env["HOME"] != "":
-		dir = filepath.Join(env["HOME"], ".local", "state", "oncegate")
+		dir = filepath.Join(env["HOME"], ".local", "full_state", "oncegate")
 	default:
-		l.fault("state_dir", "is not given, and neither STATE_DIRECTORY, XDG_STATE_HOME nor HOME is set to find one; name a folder that outlives a deploy")
+		l.errorf("state_dir", "is required because STATE_DIRECTORY, XDG_STATE_HOME and HOME are not set; choose a directory that survives deploys")
 		return ""
 	}
 	abs, err := filepath.Abs(dir)
 	if err != nil {
-		l.fault("state_dir", "can't be made absolute (%s); write it from the root on", err)
+		l.errorf("state_dir", "cannot be resolved (%s); use an absolute path", err)
 	}
 	return abs
 }
 
-// ownDir is a folder that is the state folder unless another is given.
-func (l *loader) ownDir(field string, dir *string, stateDir string) string {
+// dirOrStateDir returns *dir as an absolute path, or stateDir if dir is nil.
+func (l *loader) dirOrStateDir(field string, dir *string, stateDir string) string {
 	if dir == nil {
 		return stateDir
 	}
 	if *dir == "" {
-		l.fault(field, "is empty; name a folder, or leave it out for the state folder")
+		l.errorf(field, "is empty; set it to a directory, or remove it to use state_dir")
 		return ""
 	}
 	abs, err := filepath.Abs(*dir)
 	if err != nil {
-		l.fault(field, "can't be made absolute (%s); write it from the root on", err)
+		l.errorf(field, "cannot be resolved (%s); use an absolute path", err)
 	}
 	return abs
 }
@@ -133,9 +137,9 @@ func (l *loader) namespace(storeKind string) string {
 	case l.top.Namespace == nil && storeKind == "sqlite":
 		return "default"
 	case l.top.Namespace == nil && storeKind != "":
-		l.fault("namespace", "is required with a store that other apps may share; name this app, as in namespace: shop")
+		l.errorf("namespace", "is required because other apps may share this store; set a name for this app, such as namespace: shop")
 	case l.top.Namespace != nil && !visible64.MatchString(*l.top.Namespace):
-		l.fault("namespace", "must be 1 to 64 characters of visible ASCII")
+		l.errorf("namespace", "must be 1 to 64 visible ASCII characters")
 	}
 	return value(l.top.Namespace)
 }
@@ -148,9 +152,9 @@ func (l *loader) trustedProxies() (prefixes []netip.Prefix) {
 		}
 		switch {
 		case err != nil:
-			l.fault(item("trusted_proxies", i), "must be an address or a prefix, as in 10.0.0.0/8")
+			l.errorf(item("trusted_proxies", i), "must be an IP address or a CIDR range, such as 10.0.0.0/8")
 		case prefix != prefix.Masked():
-			l.fault(item("trusted_proxies", i), "has bits set beyond its prefix length; did you mean %s?", prefix.Masked())
+			l.errorf(item("trusted_proxies", i), "has bits set beyond its prefix length; did you mean %s?", prefix.Masked())
 		default:
 			prefixes = append(prefixes, prefix)
 		}
@@ -158,24 +162,25 @@ func (l *loader) trustedProxies() (prefixes []netip.Prefix) {
 	return prefixes
 }
 
-// item is the field of one item of a list.
+// item returns the field path of a list's item at index i.
 func item(field string, i int) string { return fmt.Sprintf("%s[%d]", field, i) }
 
-// maxSecretFile bounds a file that holds one secret; a certificate chain fits.
+// maxSecretFile is the size limit for a secret file, in bytes. It allows for a certificate
+// chain.
 const maxSecretFile = 64 << 10
 
-// secret returns the secret that text is, or that stands in the file it names,
-// less one trailing newline there (editors and `kubectl create secret` add it).
+// secret resolves a secret and registers it for redaction. If text is file:/path, secret
+// returns the file's content without one trailing newline, which editors often add.
 func (l *loader) secret(field, text string) string {
 	path, ok := strings.CutPrefix(text, "file:")
 	if ok {
 		if !filepath.IsAbs(path) {
-			l.fault(field, "must name its file from the root on: file:/path")
+			l.errorf(field, "must use an absolute path, such as file:/run/secrets/name")
 			return ""
 		}
 		data, err := l.read(path, maxSecretFile)
 		if err != nil {
-			l.fault(field, "can't read its file: %s", err)
+			l.errorf(field, "cannot read the file: %s", err)
 			return ""
 		}
 		text = strings.TrimSuffix(strings.TrimSuffix(string(data), "\n"), "\r")
@@ -184,9 +189,9 @@ func (l *loader) secret(field, text string) string {
 	case strings.ContainsFunc(text, visible):
 		l.hidden = append(l.hidden, text)
 	case ok:
-		l.fault(field, "is empty: the file %s holds nothing but blanks", path)
+		l.errorf(field, "is empty: the file %s contains only whitespace", path)
 	default:
-		l.fault(field, "is empty; a secret that is missing must not let everyone in")
+		l.errorf(field, "is empty; set it to the secret")
 	}
 	return text
 }

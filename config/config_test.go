@@ -145,8 +145,8 @@ func describeFields(b *strings.Builder, indent string, v reflect.Value) {
 func describe(t *testing.T, c *Config, err error) string {
 	var b strings.Builder
 	if err != nil {
-		var faults strictyaml.Faults
-		if !errors.As(err, &faults) || c != nil {
+		var errs strictyaml.Errors
+		if !errors.As(err, &errs) || c != nil {
 			t.Fatalf("the error is no Faults, or stands beside a config: %T", err)
 		}
 		return err.Error() + "\n"

@@ -1,33 +1,32 @@
-// Package config turns a file, the environment and flags into the one value that
-// oncegate runs by.
+// Package config loads and validates oncegate's configuration.
 //
-// # From text to Config
+// # Loading
 //
-// [Load] reads the YAML file strictly, puts environment and flags over its top
-// level, takes what a route leaves open from its preset, then from the top
-// level, then from defaults.yaml, compiles signature schemes and key rules, and
-// checks the rules between fields. It returns either a complete [Config] or
-// every fault there is, each with file, line and field; never half of each. A
-// Config is not changed afterwards: whoever wants another one loads it and
-// swaps the pointer. A [Watcher] does so when files change.
+// [Load] reads the YAML file and applies environment variables and flags to its top level. A
+// route inherits the settings that it omits from its preset, then from the top level, and
+// then from defaults.yaml. Load returns either a complete [Config] or a list of all errors,
+// each with its file, line and setting.
+//
+// A Config is immutable. To change the configuration, load a new Config and swap the
+// pointer. A [Watcher] loads a new one whenever the files change.
 //
 // # Variables and secrets
 //
-// ${NAME} in a value stands for a variable: of the process's environment first,
-// then of the file that --env-file names, which is read as Laravel reads it.
-// Within a URL the variable's text is escaped for the place where it stands, so
-// that a password may hold any character. An unset or empty variable is a fault:
-// nothing may fail open because a variable was forgotten.
+// ${NAME} in a value is replaced by an environment variable, or by a variable from the
+// --env-file. Inside a URL, the value is escaped. An unset or empty variable is an error, so
+// that a forgotten variable cannot disable a check.
 //
-// Where a secret is wanted, file:/path stands for that file's content without
-// one trailing newline.
+// A secret can be written as file:/path to read it from a file. Errors, warnings and a
+// printed Config never contain secrets.
 //
-// No secret is ever part of a fault, or of what a Config prints.
+// # Adding a setting
 //
-// # Adding a field
+// Add a field to the spec type, for example in file.go, and validate it in check.go. Put a
+// fixed top-level default in defaults.yaml.
 //
-// Add it to the struct in file.go with its tags and a comment: the comment is
-// its row in docs/reference/configuration.md, and a test holds the two together. Its built-in
-// value, if it has one, goes into defaults.yaml. Checks on the field alone
-// belong into check.go's table of its level; checks between fields beside them.
+// The field's comment is published in docs/reference/configuration.md and the JSON Schema.
+// List enum values as "- value: meaning", and end the comment with a "Default:" line
+// (optional) and an "Example:" line that contains a YAML value. Then run:
+//
+//	go test ./config -run 'TestReference|TestSchema' -update
 package config

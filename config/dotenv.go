@@ -10,26 +10,26 @@ import (
 	"oncegate/internal/untrusted"
 )
 
-// A dotenvValue is what Laravel's env() makes of one variable of a .env file.
+// A dotenvValue is a .env variable as Laravel's env() function would return it.
 type dotenvValue struct {
 	text string
-	null bool // null and (null): as if there were no value
-	// missing is a variable that the text still holds as ${NAME}, since the file
-	// has none above it; empty where there is none.
+	null bool // the value was null or (null)
+	// missing names a variable that text refers to but that was not defined earlier. It is
+	// empty if all references were resolved.
 	missing string
 }
 
-// maxDotenv bounds a .env file, in bytes.
+// maxDotenv is the size limit for a .env file, in bytes.
 const maxDotenv = 1 << 20
 
-// dotenvFault is one thing that makes Laravel refuse a .env file. It never
-// quotes the file.
-type dotenvFault struct {
+// A dotenvError is a syntax error in a .env file. It never quotes the file, which contains
+// secrets.
+type dotenvError struct {
 	line int
 	msg  string
 }
 
-func (f dotenvFault) Error() string { return fmt.Sprintf("line %d: %s", f.line, f.msg) }
+func (f dotenvError) Error() string { return fmt.Sprintf("line %d: %s", f.line, f.msg) }
 
 // ReadDotenv returns the variables of a .env file as Laravel reads them. Its error never
 // quotes the file.
@@ -51,20 +51,20 @@ func ReadDotenv(name string) (map[string]string, error) {
 	return texts, nil
 }
 
-// parseDotenv reads a .env file as Laravel does: vlucas/phpdotenv reads the
-// lines, and Laravel's env() interprets the values. env is the process's
-// environment, which wins over the file and is also what ${NAME} in the file
-// finds first. What phpdotenv refuses is refused here, with its line.
+// parseDotenv parses a .env file the way Laravel does, with the syntax of vlucas/phpdotenv
+// and the special values of env(). A ${NAME} reference is looked up first in env, the
+// process environment, and then in the file.
 func parseDotenv(data []byte, env map[string]string) (map[string]dotenvValue, error) {
 	if len(data) > maxDotenv {
 		return nil, fmt.Errorf("is larger than %d bytes", maxDotenv)
 	}
 	if !utf8.Valid(data) {
-		return nil, errors.New("is not UTF-8 throughout")
+		return nil, errors.New("is not valid UTF-8")
 	}
 	text := strings.TrimPrefix(string(data), "\uFEFF")
 	values, missing := map[string]string{}, map[string]string{}
-	inserted := 0 // bytes: A=${A}${A} doubles them with each line
+	// Count the expanded bytes, because each line A=${A}${A} doubles the size of A.
+	inserted := 0
 	lookup := func(name string) (string, bool) {
 		value, ok := env[name]
 		if !ok {
@@ -78,14 +78,14 @@ func parseDotenv(data []byte, env map[string]string) (map[string]dotenvValue, er
 		name, value, defined, err := parseDotenvEntry(entry.text)
 		switch {
 		case err != nil:
-			return nil, dotenvFault{line: entry.line, msg: err.Error()}
+			return nil, dotenvError{line: entry.line, msg: err.Error()}
 		case !defined:
 			delete(values, name)
 		default:
 			values[name], missing[name] = value.resolve(lookup)
 		}
 		if inserted > maxDotenv {
-			return nil, dotenvFault{line: entry.line, msg: fmt.Sprintf("its variables come to more than %d bytes", maxDotenv)}
+			return nil, dotenvError{line: entry.line, msg: fmt.Sprintf("variables expand to more than %d bytes", maxDotenv)}
 		}
 	}
 	result := make(map[string]dotenvValue, len(values))
@@ -97,9 +97,8 @@ func parseDotenv(data []byte, env map[string]string) (map[string]dotenvValue, er
 	return result, nil
 }
 
-// laravelValue is Laravel's env(): a few words have a meaning, and one pair of
-// quotes that is still there goes. (true) and (false) lose their parentheses;
-// as text they are what a person who writes them means.
+// laravelValue interprets text like Laravel's env(), which recognizes null, empty, true and
+// false, and strips one remaining pair of quotes.
 func laravelValue(text string) dotenvValue {
 	switch strings.ToLower(text) {
 	case "null", "(null)":
@@ -125,10 +124,9 @@ type dotenvEntry struct {
 
 var lineBreak = regexp.MustCompile(`\r\n|\n|\r`)
 
-// dotenvEntries joins the lines of a multi-line value, and leaves out comments
-// and blank lines. A value that is opened and never closed takes all that
-// follows with it, as phpdotenv has it; it begins on the line unclosed, which is
-// 0 where there is none.
+// dotenvEntries splits text into entries, joining multi-line values and skipping comments
+// and blank lines. As in phpdotenv, an unclosed quote consumes the rest of the file.
+// unclosed is the line of that quote, or 0.
 func dotenvEntries(text string) (entries []dotenvEntry, unclosed int) {
 	var open []string // the lines of a multi-line value so far
 	first := 0
@@ -156,8 +154,8 @@ func dotenvEntries(text string) (entries []dotenvEntry, unclosed int) {
 	return entries, unclosed
 }
 
-// closesQuote is phpdotenv's guess whether a double-quoted value ends on this
-// line: it counts the quotes that follow a character other than a backslash.
+// closesQuote reports whether a double-quoted value ends on this line. It uses phpdotenv's
+// heuristic of counting the quotes that follow a character other than a backslash.
 func closesQuote(line string, started bool) bool {
 	if line == `"` {
 		return true
@@ -175,19 +173,19 @@ func closesQuote(line string, started bool) bool {
 	return count >= 1
 }
 
-// phpTrim removes what PHP's trim removes.
+// phpTrim is equivalent to PHP's trim function.
 func phpTrim(s string) string { return strings.Trim(s, " \t\n\r\x00\x0b") }
 
 var dotenvName = regexp.MustCompile(`^[A-Za-z0-9_.]+$`)
 
-// parseDotenvEntry splits one entry. A name without an equals sign takes the
-// variable away.
+// parseDotenvEntry parses one entry. If it has no equals sign, defined is false and the
+// entry unsets the variable.
 func parseDotenvEntry(entry string) (name string, value dotenvText, defined bool, err error) {
 	name, raw, defined := strings.Cut(entry, "=")
 	if defined {
 		name, raw = phpTrim(name), phpTrim(raw)
 		if name == "" {
-			return "", value, false, errors.New("has an equals sign without a name before it")
+			return "", value, false, errors.New("variable name is missing before the equals sign")
 		}
 	}
 	if utf8.RuneCountInString(name) > 8 && strings.HasPrefix(name, "export") && isSpace(name[6:7]) {
@@ -197,7 +195,7 @@ func parseDotenvEntry(entry string) (name string, value dotenvText, defined bool
 		name = name[1 : n-1]
 	}
 	if !dotenvName.MatchString(name) {
-		return "", value, false, errors.New("has a name with other characters than letters, digits, dots and _")
+		return "", value, false, errors.New("variable name may contain only letters, digits, dots and underscores")
 	}
 	if raw != "" {
 		value, err = scanDotenvValue(raw)
@@ -205,5 +203,5 @@ func parseDotenvEntry(entry string) (name string, value dotenvText, defined bool
 	return name, value, defined, err
 }
 
-// isSpace reports whether s is nothing but white space, as ctype_space does.
+// isSpace is equivalent to PHP's ctype_space function.
 func isSpace(s string) bool { return s != "" && strings.Trim(s, " \t\n\r\v\f") == "" }

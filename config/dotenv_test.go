@@ -63,7 +63,7 @@ func TestDotenv(t *testing.T) {
 	for _, c := range dotenvCases() {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := parseDotenv([]byte(c.text), map[string]string{"EXT": "outside"})
-			var fault dotenvFault
+			var problem dotenvError
 			text := ""
 			for i, name := range slices.Sorted(maps.Keys(got)) {
 				value := fmt.Sprintf("%q", got[name].text)
@@ -75,8 +75,8 @@ func TestDotenv(t *testing.T) {
 				}
 				text += strings.Repeat(" ", min(i, 1)) + name + "=" + value
 			}
-			if errors.As(err, &fault) {
-				text = fmt.Sprintf("error: %d", fault.line)
+			if errors.As(err, &problem) {
+				text = fmt.Sprintf("error: %d", problem.line)
 			} else if err != nil {
 				t.Fatal(err)
 			}

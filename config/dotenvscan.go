@@ -7,17 +7,17 @@ import (
 	"sync"
 )
 
-// dotenvText is a value whose ${NAME} are not yet replaced.
+// dotenvText is a value whose ${NAME} references have not been expanded yet.
 type dotenvText struct {
 	chars string
-	vars  []int // where a $ stands that may begin a ${NAME}, ascending
+	vars  []int // ascending offsets of each $ that may start a reference
 }
 
 var dotenvVariable = regexp.MustCompile(`^\$\{([A-Za-z0-9_.]+)\}`)
 
-// resolve replaces variables from the last to the first, so that what one
-// yields may become part of the name of another: phpdotenv does so. One that
-// is not known stays as it is, and is returned as missing.
+// resolve expands references from right to left, as phpdotenv does, so one variable's value
+// can become part of another's name. An undefined reference is left in place, and its name
+// is returned as missing.
 func (t dotenvText) resolve(lookup func(string) (string, bool)) (s, missing string) {
 	s = t.chars
 	for i := len(t.vars) - 1; i >= 0; i-- {
@@ -35,13 +35,13 @@ func (t dotenvText) resolve(lookup func(string) (string, bool)) (s, missing stri
 	return s, missing
 }
 
-// dotenvToken is one token of a value; every text is a sequence of them. Compiled, it
-// takes megabytes.
+// dotenvToken matches the next token of any non-empty value. It is compiled lazily because
+// the compiled form uses megabytes of memory.
 var dotenvToken = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^(?:[\r\n]{1,1000}|[\t\v\f ]{1,1000}|[\\'"#$]|[^\s\v\\'"#$]{1,1000})`)
 })
 
-// A scanState is where in a value phpdotenv's automaton stands.
+// A scanState is a state of phpdotenv's value parser.
 type scanState int
 
 const (
@@ -50,14 +50,14 @@ const (
 	scanSingle
 	scanDouble
 	scanEscape
-	scanSpace // after the value: blanks or a comment only
+	scanSpace // after the value, where only whitespace or a comment may follow
 	scanComment
 )
 
 var (
-	errDotenvQuote  = errors.New("has a quote that is not closed")
-	errDotenvEscape = errors.New(`has an escape other than \" \\ \$ \f \n \r \t \v within double quotes`)
-	errDotenvSpace  = errors.New("has text after the value's end; a value with blanks needs quotes")
+	errDotenvQuote  = errors.New("quote is not closed")
+	errDotenvEscape = errors.New(`invalid escape in double quotes; use \" \\ \$ \f \n \r \t or \v`)
+	errDotenvSpace  = errors.New("unexpected text after the value; put quotes around a value that contains spaces")
 )
 
 // scanDotenvValue reads a value that is trimmed and not empty.
@@ -85,8 +85,8 @@ func scanDotenvValue(raw string) (dotenvText, error) {
 	return dotenvText{chars: b.String(), vars: vars}, nil
 }
 
-// scanDotenvToken is one step: what the token adds to the value, whether that
-// may begin a variable, and the next state.
+// scanDotenvToken processes one token. It returns the characters to append to the value,
+// whether they may start a reference, and the next state.
 func scanDotenvToken(state scanState, token string) (chars string, isVar bool, next scanState, err error) {
 	switch state {
 	case scanInitial, scanUnquoted:

@@ -9,18 +9,19 @@ import (
 	"oncegate/provider"
 )
 
-// DoubleSubmit is what a route for one of the app's own forms has beside other routes.
-// Its window is the route's Retention.
+// DoubleSubmit contains the extra settings of a route that deduplicates form submissions.
+// The window setting is stored in Route.Retention.
 type DoubleSubmit struct {
-	// Success are the statuses that say that the form was taken.
+	// Success contains the statuses with which the app accepts a form.
 	Success StatusSet
-	// Caller reads the caller from a request's head, as a key. Nil: it may stand in the body.
+	// Caller extracts the caller from the request headers. It is nil if finding the caller
+	// may require the body.
 	Caller *keyextract.Rules
-	// ByCookie: the caller is a cookie.
+	// ByCookie is true if a cookie identifies the caller.
 	ByCookie bool
 }
 
-// Succeeds reports whether a status of the app's says that the effect exists.
+// Succeeds reports whether the app's response status means that the event took effect.
 func (r *Route) Succeeds(status int) bool {
 	if r.DoubleSubmit != nil {
 		return r.DoubleSubmit.Success.Has(status)
@@ -28,11 +29,12 @@ func (r *Route) Succeeds(status int) bool {
 	return status >= 200 && status < 300
 }
 
-// defaultSuccess leaves out the redirects that ask for the same request again.
+// defaultSuccess excludes 307 and 308, which tell the browser to repeat the request.
 var defaultSuccess = []string{"2xx", "3xx", "-307", "-308"}
 
-// withSubmission returns a key whose digests of the submission follow the route.
-func withSubmission(key []keyextract.Part, spec routeSpec) []keyextract.Part {
+// withSubmission returns a copy of key in which each submission digest uses the route's
+// caller and fields settings.
+func withSubmission(key []keyextract.Selector, spec routeSpec) []keyextract.Selector {
 	key = slices.Clone(key)
 	for i := range key {
 		if isSubmission(key[i]) {
@@ -42,54 +44,58 @@ func withSubmission(key []keyextract.Part, spec routeSpec) []keyextract.Part {
 	return key
 }
 
-func isSubmission(p keyextract.Part) bool { return p.Digest == keyextract.DigestSubmission }
+func isSubmission(p keyextract.Selector) bool { return p.Digest == keyextract.DigestSubmission }
 
-// compileDoubleSubmit completes a route whose preset has a window.
+// compileDoubleSubmit compiles the form settings if the preset has a window, and rejects
+// them otherwise.
 func (l *loader) compileDoubleSubmit(field string, spec routeSpec, preset *provider.Preset, rules keyextract.Spec, r *Route) {
-	if l.faulty(field + ".provider") {
+	if l.hasError(field + ".provider") {
 		return
 	}
-	refuse := func(name string, stated bool, why string) {
-		if stated {
-			l.fault(field+"."+name, "%s", why)
+	reject := func(name string, explicit bool, why string) {
+		if explicit {
+			l.errorf(field+"."+name, "%s", why)
 		}
 	}
-	refuse("fields", spec.Fields != nil && !slices.ContainsFunc(rules.Key, isSubmission), "is about the key of provider: double-submit, and this route has another; remove it")
+	reject("fields", spec.Fields != nil && !slices.ContainsFunc(rules.Key, isSubmission), "applies only to the default key of provider: double-submit; remove it")
 	if value(preset).Window == 0 {
-		refuse("window", spec.Window != nil, "is for provider: double-submit; how long an event is remembered is retention")
-		refuse("success", spec.Success != nil, "is for provider: double-submit; to a webhook's sender only 2xx is success")
+		reject("window", spec.Window != nil, "applies only to provider: double-submit; use retention for webhooks")
+		reject("success", spec.Success != nil, "applies only to provider: double-submit; for webhooks, only 2xx is a success")
 		return
 	}
-	refuse("retention", spec.Retention != nil, "is for webhooks; say how long a form counts as the same one in window")
-	refuse("each", spec.Each != nil, "is for webhooks: a form is no batch")
-	refuse("caller.optional", value(spec.Caller).Optional, "would give all who come without it one answer; remove it: they pass through")
+	reject("retention", spec.Retention != nil, "does not apply to forms; use window instead")
+	reject("each", spec.Each != nil, "does not apply to forms; remove it")
+	reject("caller.optional", value(spec.Caller).Optional, "would make all unidentified visitors share one response; remove it, and their requests will pass through")
 	between(l, field+".window", spec.Window, time.Second, day)
 	r.Retention = or(spec.Window, preset.Window)
 	if spec.UnknownStatuses == nil && r.OnUnknown == UnknownRetry {
-		// After a 500 the next click runs either way. But an unknown claim is kept for ever, and
-		// anybody can submit forms.
+		// With on_unknown: retry, the next submission runs after a 500 anyway. Do not mark
+		// such a claim unknown, because unknown claims never expire and anyone can submit a
+		// form.
 		r.UnknownStatuses = StatusSet{502: true, 504: true}
 	}
 	r.DoubleSubmit = &DoubleSubmit{Success: l.successStatuses(field+".success", spec.Success)}
 	if spec.Caller != nil {
 		l.setCaller(field+".caller", *spec.Caller, r.DoubleSubmit)
 	}
-	l.warn(field+".provider", "Set-Cookie is never stored: a second click gets the first one's cookies only while it waits for it in the same process; a later one, and one on another replica, get the answer without them (docs/guides/double-submit.md)")
+	l.warn(field+".provider", "Set-Cookie is never stored, so a duplicate submission receives the cookies only if it reaches the "+
+		"same process while the first is still running (docs/guides/double-submit.md)")
 }
 
-func (l *loader) setCaller(field string, caller keyextract.Part, form *DoubleSubmit) {
+func (l *loader) setCaller(field string, caller keyextract.Selector, form *DoubleSubmit) {
 	places := caller.First
 	if len(places) == 0 {
-		places = []keyextract.Part{caller}
+		places = []keyextract.Selector{caller}
 	}
-	form.ByCookie = !slices.ContainsFunc(places, func(p keyextract.Part) bool { return p.Cookie == "" })
-	inBody := func(p keyextract.Part) bool { return p.Cookie+p.Header == "" || p.When != nil }
+	form.ByCookie = !slices.ContainsFunc(places, func(p keyextract.Selector) bool { return p.Cookie == "" })
+	inBody := func(p keyextract.Selector) bool { return p.Cookie+p.Header == "" || p.When != nil }
 	if caller.When == nil && !slices.ContainsFunc(places, inBody) {
-		// Its faults were noted with the key's.
-		form.Caller, _ = keyextract.Compile(keyextract.Spec{Key: []keyextract.Part{digested(caller)}})
+		// Any errors were already recorded when the key was compiled.
+		form.Caller, _ = keyextract.Compile(keyextract.Spec{Key: []keyextract.Selector{digested(caller)}})
 	}
 	if strings.HasSuffix(caller.Cookie, "_session") || strings.HasSuffix(caller.Cookie, "-session") {
-		l.warn(field, "Laravel encrypts this cookie anew with each answer, so a click after the browser has had any answer is another caller's; caller: {form: _token} stays the same all session")
+		l.warn(field, "Laravel changes this cookie with every response, so repeated submissions may appear "+
+			"to come from different visitors; use caller: {form: _token}")
 	}
 }
 
@@ -100,15 +106,15 @@ func (l *loader) successStatuses(field string, texts []string) (set StatusSet) {
 	for i, text := range texts {
 		low, high, add, _ := statusRange(text)
 		if len(strings.TrimPrefix(text, "-")) != 3 || low < 200 || high > 499 {
-			l.fault(item(field, i), "must be a status (302) or a class (3xx) from 200 to 499, with a minus where it is to be taken out: [2xx, 3xx, -307]")
+			l.errorf(item(field, i), "must be a status or class from 200 to 499, with a minus sign to exclude it, such as [2xx, 3xx, -307]")
 			continue
 		}
 		for status := low; status <= high; status++ {
 			set[status] = add
 		}
 	}
-	if set == (StatusSet{}) && !l.faulty(field) {
-		l.fault(field, "holds no status: no form would ever count as taken")
+	if set == (StatusSet{}) && !l.hasError(field) {
+		l.errorf(field, "must include at least one status")
 	}
 	return set
 }

@@ -14,11 +14,11 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// envPrefix begins the name of every variable that overrides a field.
+// envPrefix is the prefix of the environment variables that override settings.
 const envPrefix = "ONCEGATE_"
 
-// applyEnvironment puts ONCEGATE_* over the file's top level. An empty variable
-// says nothing.
+// applyEnvironment overrides top-level settings with ONCEGATE_* variables. Empty variables
+// are ignored.
 func (l *loader) applyEnvironment() {
 	ours := map[string]string{}
 	for name, value := range l.vars.env {
@@ -28,15 +28,15 @@ func (l *loader) applyEnvironment() {
 	}
 	var top topLevel
 	l.parseEnvironment(&top, ours, "")
-	l.parseEnvironment(&top.policy, ours, "") // the library leaves unexported fields alone
+	l.parseEnvironment(&top.policy, ours, "") // the env package skips unexported fields
 	var store storeSpec
 	l.parseEnvironment(&store, ours, "store.")
 	if password, ok := ours[envPrefix+"STORE_PASSWORD"]; ok {
-		password = strings.TrimSuffix(password, "\n") // its blanks are its own
+		password = strings.TrimSuffix(password, "\n") // spaces may be part of the password
 		store.Password = &password
 	}
 	if store.URL != nil && l.store.URL != nil {
-		l.store = store // another store altogether: nothing of the file's fits
+		l.store = store // the file's store settings belong to a different store
 	} else {
 		fill(&store, &l.store)
 		l.store = store
@@ -44,21 +44,22 @@ func (l *loader) applyEnvironment() {
 	fill(&top, &l.top)
 	l.top = top
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
-		if !l.isSet(name) && name != configVariable && !slices.Contains(clientVariables, name) && !kubernetesMade(name) {
-			l.warnings = append(l.warnings, "the environment variable "+name+" has the prefix of oncegate's own, but names no field; it does nothing")
+		if !l.isSet(name) && name != configVariable && !slices.Contains(clientVariables, name) && !setByKubernetes(name) {
+			l.warnings = append(l.warnings, "the environment variable "+name+" does not match any setting and is ignored")
 		}
 	}
 }
 
-// checkEnvFile warns of what is meant to set a field from the --env-file, which may be
-// the app's to write, and so sets none. ONCEGATE_CLAIMS* are there for the app's client.
+// checkEnvFile warns about ONCEGATE_* variables in the --env-file. They do not override
+// settings, because the app may be able to write that file. ONCEGATE_CLAIMS* variables are
+// expected there, since the app's claims client reads them.
 func (l *loader) checkEnvFile() {
 	v := l.vars
 	for _, name := range slices.Sorted(maps.Keys(v.file)) {
 		text := v.file[name].text
 		if strings.HasPrefix(name, envPrefix) && !strings.HasPrefix(name, envPrefix+"CLAIMS") && text != "" && text != v.env[name] && !slices.Contains(v.requested, name) {
-			l.warnings = append(l.warnings, v.fileName+": "+name+" does nothing here: this file only says what a ${NAME} stands for; "+
-				"write ${"+name+"} as the field's value in the configuration, or set it in the process's environment")
+			l.warnings = append(l.warnings, v.fileName+": "+name+" is ignored, because this file only supplies values for ${NAME} references; "+
+				"write ${"+name+"} as the setting's value, or set the variable in oncegate's environment")
 		}
 	}
 }
@@ -75,15 +76,14 @@ func (l *loader) isSet(variable string) bool {
 	return false
 }
 
-// kubernetesMade reports whether a variable is one of those that Kubernetes puts
-// into every container for a Service called oncegate.
-func kubernetesMade(name string) bool {
+// setByKubernetes reports whether Kubernetes sets this variable in every container when a
+// Service is named oncegate.
+func setByKubernetes(name string) bool {
 	return strings.HasPrefix(name, envPrefix+"SERVICE_") || name == envPrefix+"PORT" || strings.HasPrefix(name, envPrefix+"PORT_")
 }
 
-// parseEnvironment fills the struct *into, and notes which variable set which
-// field. Faults name the variable; the library would name the Go field, and
-// quote the value.
+// parseEnvironment fills the struct *into from vars and records which variable set each
+// field. It replaces the env package's errors, which name the Go field and quote the value.
 func (l *loader) parseEnvironment(into any, vars map[string]string, prefix string) {
 	variableOf := map[string]string{} // Go field → variable
 	for _, f := range reflect.VisibleFields(reflect.TypeOf(into).Elem()) {
@@ -103,29 +103,30 @@ func (l *loader) parseEnvironment(into any, vars map[string]string, prefix strin
 	case err == nil:
 		return
 	case !errors.As(err, &all):
-		l.faults = append(l.faults, strictyaml.Fault{Field: envPrefix + "*", Msg: "the environment can't be read"})
+		l.errs = append(l.errs, strictyaml.FieldError{Field: envPrefix + "*", Msg: "cannot read the environment"})
 		return
 	}
 	for _, err := range all.Errors {
-		fault := strictyaml.Fault{Field: envPrefix + "*", Msg: "holds a value of the wrong type"}
+		problem := strictyaml.FieldError{Field: envPrefix + "*", Msg: "has a value of the wrong type"}
 		var parse env.ParseError
 		if errors.As(err, &parse) {
-			fault.Field = variableOf[parse.Name]
-			// The library leaves a zero value behind, which would count as said.
+			problem.Field = variableOf[parse.Name]
+			// The env package leaves a pointer to a zero value, which would count as set.
 			reflect.ValueOf(into).Elem().FieldByName(parse.Name).SetZero()
-			// The library wraps nothing, but keeps our parsers' errors.
+			// ParseError does not implement Unwrap, so inspect its Err field.
 			if known := (envValueError{}); errors.As(parse.Err, &known) {
-				fault.Msg = known.Error()
+				problem.Msg = known.Error()
 			}
 		}
-		l.faults = append(l.faults, fault)
+		l.errs = append(l.errs, problem)
 	}
 }
 
-// envValueError is an error of one of our own parsers: it quotes no value.
+// An envValueError comes from envParsers. It is safe to print because it does not quote the
+// value.
 type envValueError struct{ error }
 
-// envParsers read every type that a field with an env tag has.
+// envParsers returns the custom parsers for fields that have an env tag.
 func envParsers() map[reflect.Type]env.ParserFunc {
 	parser := func(parse func(string) (any, error)) env.ParserFunc {
 		return func(text string) (any, error) {

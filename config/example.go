@@ -11,17 +11,17 @@ import (
 	"oncegate/verify"
 )
 
-// ExampleRoute returns lines for a configuration file that make a complete route of a
-// preset. What is the user's own stands there as variables.
+// ExampleRoute returns the YAML for a complete route that uses the preset. Secrets and
+// parameters appear as ${NAME} variables.
 func ExampleRoute(p *provider.Preset) string {
 	if p.Window > 0 {
 		return fmt.Sprintf("routes:\n  %s:\n    path: /checkout  # the form's action\n    provider: %[1]s\n    caller: {cookie: PHPSESSID}  # for Laravel {form: _token}\n", p.Name)
 	}
 	var b strings.Builder
 	if signsURL(p.Verify) {
-		fmt.Fprintf(&b, "public_url: %s  # your site as the provider calls it, which is signed\n", provider.ExampleURL)
+		fmt.Fprintf(&b, "public_url: %s  # your site's URL, which this provider signs\n", provider.ExampleURL)
 	}
-	fmt.Fprintf(&b, "routes:\n  %s:\n    path: /webhooks/%[1]s  # where your app takes them\n    provider: %[1]s\n", p.Name)
+	fmt.Fprintf(&b, "routes:\n  %s:\n    path: /webhooks/%[1]s  # your app's webhook path\n    provider: %[1]s\n", p.Name)
 	if needsSecret(p.Verify) || fetchesBySecret(p.Verify) {
 		fmt.Fprintf(&b, "    secrets: ${%s}\n", variableOf(p.Name, "webhook_secret"))
 	}
@@ -33,18 +33,19 @@ func ExampleRoute(p *provider.Preset) string {
 		}
 	}
 	if p.CallerRequired {
-		b.WriteString("    caller: {header: Authorization}  # what tells your clients apart\n")
+		b.WriteString("    caller: {header: Authorization}  # identifies the client\n")
 	}
 	if p.Retries.For > 31*day {
-		fmt.Fprintf(&b, "    retention: %dd  # longer than it retries\n", p.Retries.For/day+5)
+		fmt.Fprintf(&b, "    retention: %dd  # longer than the provider retries\n", p.Retries.For/day+5)
 	}
 	if p.Payments && p.Mode == string(ModeEnforce) {
-		b.WriteString("    on_unknown: hold  # a person decides when an answer was lost; better, a witness\n")
+		b.WriteString("    on_unknown: hold  # you decide if the app's response is lost\n")
 	}
 	return b.String()
 }
 
-// variableOf is a good name for the variable that holds something of a provider's.
+// variableOf returns the conventional variable name for a provider's setting, such as
+// STRIPE_WEBHOOK_SECRET.
 func variableOf(provider, what string) string {
 	name := strings.ToUpper(strings.ReplaceAll(provider+"_"+what, "-", "_"))
 	if name[0] <= '9' {
@@ -53,7 +54,8 @@ func variableOf(provider, what string) string {
 	return name
 }
 
-// fetchesBySecret reports whether keys come from an API that wants credentials.
+// fetchesBySecret reports whether any scheme fetches its keys from an API that requires
+// credentials.
 func fetchesBySecret(specs []verify.Spec) bool {
 	return slices.ContainsFunc(specs, func(s verify.Spec) bool { return s.Keys != nil && len(s.Keys.Post) > 0 || fetchesBySecret(s.Any) })
 }
@@ -64,9 +66,9 @@ func signsURL(specs []verify.Spec) bool {
 	})
 }
 
-// TrialRoute compiles a route that names the preset and says no more than it must:
-// the secret, the test key unless that is empty, and the examples of its parameters.
-// The warnings are those about its key. Its error is as Load's.
+// TrialRoute compiles a minimal route for testing a preset, using secret, the preset's
+// example parameters and testKey if it is not empty. It returns only the warnings about the
+// event key. Errors have the same type as those from [Load].
 func TrialRoute(p *provider.Preset, secret, testKey string) (r *Route, warnings []string, err error) {
 	spec := routeSpec{Provider: &p.Name, Path: new("/" + p.Name), Params: p.ExampleParams()}
 	if p.Window == 0 {
@@ -79,7 +81,7 @@ func TrialRoute(p *provider.Preset, secret, testKey string) (r *Route, warnings 
 		spec.TestKey = &testKey
 	}
 	if p.CallerRequired {
-		spec.Caller = &keyextract.Part{Const: "trial"}
+		spec.Caller = &keyextract.Selector{Const: "trial"}
 	}
 	l := &loader{vars: &variables{}, order: []string{p.Name}, providers: provider.Catalog{p.Name: p}, top: topLevel{
 		Upstream: new("http://127.0.0.1:8000"), StateDir: new("/nonexistent"), PublicURL: new(provider.ExampleURL),
@@ -89,10 +91,10 @@ func TrialRoute(p *provider.Preset, secret, testKey string) (r *Route, warnings 
 	*l.top.MaxInFlightBytes += p.MaxBody
 	c := l.compile()
 	prefix := "routes." + p.Name + "."
-	for i := range l.faults {
-		l.faults[i].File, l.faults[i].Field = p.File, strings.TrimPrefix(l.faults[i].Field, prefix)
+	for i := range l.errs {
+		l.errs[i].File, l.errs[i].Field = p.File, strings.TrimPrefix(l.errs[i].Field, prefix)
 	}
-	if err := l.faults.Err(); err != nil {
+	if err := l.errs.Err(); err != nil {
 		return nil, nil, err
 	}
 	for _, w := range l.warnings {

@@ -10,17 +10,16 @@ import (
 
 var (
 	variableName = regexp.MustCompile(`^[A-Za-z0-9_.]{1,128}$`)
-	// urlShape is a text with a literal scheme, or with one from a variable (the
-	// NUL byte stands for a variable); of those without // only the two that
-	// upstreams have.
+	// urlShape matches the start of a URL in which NUL bytes represent variables. The only
+	// accepted schemes without // are those of Unix socket upstreams.
 	urlShape = regexp.MustCompile(`^(?:\x00|[A-Za-z][A-Za-z0-9+.-]*)://|^(?:http|fcgi)\+unix:`)
 	urlWord  = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*$`)
 	hostText = regexp.MustCompile(`^[A-Za-z0-9._:,\[\]-]+$`)
 )
 
-// expand replaces every ${NAME} in text by the variable's value, and every $${
-// by ${. Where text is a URL, the value is escaped for the place it stands in.
-// Errors hold no value.
+// expand replaces each ${NAME} in text with the variable's value, and each $${ with ${. If
+// text is a URL, values are escaped as their position requires. Errors never contain a
+// value.
 func (v *variables) expand(text string) (string, error) {
 	if !strings.Contains(text, "${") {
 		return text, nil
@@ -31,10 +30,10 @@ func (v *variables) expand(text string) (string, error) {
 	}
 	escape := func(_ int, _, value string) (string, error) { return value, nil }
 	if urlShape.MatchString(shape) {
-		escape = urlPlaces(shape)
+		escape = urlEscaper(shape)
 	}
 	var out strings.Builder
-	var faults []error
+	var errs []error
 	for i := range len(shape) {
 		if shape[i] != 0 {
 			out.WriteByte(shape[i])
@@ -47,13 +46,13 @@ func (v *variables) expand(text string) (string, error) {
 			value, err = escape(i, name, value)
 		}
 		if err != nil {
-			faults = append(faults, err)
+			errs = append(errs, err)
 		}
 		out.WriteString(value)
 	}
-	if len(faults) > 0 {
-		texts := make([]string, len(faults))
-		for i, f := range faults {
+	if len(errs) > 0 {
+		texts := make([]string, len(errs))
+		for i, f := range errs {
 			texts[i] = f.Error()
 		}
 		return "", errors.New(strings.Join(texts, "; "))
@@ -65,7 +64,7 @@ func (v *variables) expand(text string) (string, error) {
 // variables' names in order.
 func cutVariables(text string) (shape string, names []string, err error) {
 	if strings.ContainsRune(text, 0) {
-		return "", nil, errors.New("holds a NUL byte")
+		return "", nil, errors.New("contains a NUL byte")
 	}
 	var b strings.Builder
 	for text != "" {
@@ -81,7 +80,7 @@ func cutVariables(text string) (shape string, names []string, err error) {
 		}
 		name, rest, closed := strings.Cut(after, "}")
 		if !closed || !variableName.MatchString(name) {
-			return "", nil, errors.New("holds a ${ that begins no variable: write ${NAME}, without defaults or spaces, or $${ for the two characters themselves")
+			return "", nil, errors.New("contains an invalid variable reference; write ${NAME} without a default or spaces, or $${ for a literal ${")
 		}
 		b.WriteByte(0)
 		names = append(names, name)
@@ -90,9 +89,9 @@ func cutVariables(text string) (shape string, names []string, err error) {
 	return b.String(), names, nil
 }
 
-// urlPlaces returns a function that escapes the value of the variable at index i
-// of shape for the part of the URL that it stands in.
-func urlPlaces(shape string) func(i int, name, value string) (string, error) {
+// urlEscaper returns a function that escapes the value of the variable at index i of shape,
+// according to the URL component at that index.
+func urlEscaper(shape string) func(i int, name, value string) (string, error) {
 	_, rest, hasAuthority := strings.Cut(shape, "://")
 	authority := len(shape) - len(rest)
 	end := len(shape)
@@ -106,7 +105,7 @@ func urlPlaces(shape string) func(i int, name, value string) (string, error) {
 		switch {
 		case hasAuthority && i < authority:
 			if !urlWord.MatchString(value) {
-				return "", fmt.Errorf("variable %s stands for a URL's scheme and holds none", name)
+				return "", fmt.Errorf("variable %s is not a valid URL scheme", name)
 			}
 			return value, nil
 		case i >= host && i < end:
@@ -116,14 +115,15 @@ func urlPlaces(shape string) func(i int, name, value string) (string, error) {
 	}
 }
 
-// escapeHost lets a host, an IP address, a port or a list of them through. A
-// host's characters can't be escaped: what holds others is no host.
+// escapeHost validates a host, IP address, port or comma-separated list of them, and adds
+// brackets to an IPv6 address. Other characters are an error because a host cannot be
+// percent-encoded.
 func escapeHost(name, value string, bracketed bool) (string, error) {
 	if ip, err := netip.ParseAddr(value); err == nil && ip.Is6() && !bracketed {
 		return "[" + value + "]", nil
 	}
 	if !hostText.MatchString(value) {
-		return "", fmt.Errorf("variable %s stands for the host or port of a URL and holds neither", name)
+		return "", fmt.Errorf("variable %s is not a valid host or port", name)
 	}
 	return value, nil
 }

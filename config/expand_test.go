@@ -11,7 +11,7 @@ func TestExpand(t *testing.T) {
 		file: map[string]dotenvValue{"FILED": {text: "from the file"}, "HOST": {text: "not this"}, "NULL": {null: true}}, fileName: ".env",
 	}
 	const escaped = "p%40ss%2Fw%23rd%3F%25%26%3D%3A%24%2B%20%C3%A9"
-	for _, c := range []struct{ text, want, fault string }{
+	for _, c := range []struct{ text, want, problem string }{
 		{text: "plain $HOST {x} $", want: "plain $HOST {x} $"},
 		{text: "a${HOST}b${FILED}", want: "adb.examplebfrom the file"},
 		{text: "$${HOST} costs $$5", want: "${HOST} costs $$5"},
@@ -26,25 +26,25 @@ func TestExpand(t *testing.T) {
 		{text: "fcgi+unix:${SOCKET}?root=${NAME}", want: "fcgi+unix:%2Frun%2Fdb.sock?root=shop%2Feu"},
 		{text: "file:${SOCKET}", want: "file:/run/db.sock"},
 		{text: "see ${NAME}, http://x/${NAME}", want: "see shop/eu, http://x/shop/eu"},
-		{text: "mysql://${PASS}/x", fault: "variable PASS stands for the host or port of a URL and holds neither"},
-		{text: "mysql://h:${SOCKET}/x", fault: "variable SOCKET stands for the host or port of a URL and holds neither"},
-		{text: "${PASS}://h", fault: "variable PASS stands for a URL's scheme and holds none"},
-		{text: "${NONE}", fault: "variable NONE is set neither in the environment nor in .env"},
-		{text: "${EMPTY}", fault: "variable EMPTY is empty in the environment; give it a value"},
-		{text: "${NULL}", fault: "variable NULL is null in .env; give it a value"},
-		{text: "${NONE}${EMPTY}", fault: "variable NONE is set neither in the environment nor in .env; variable EMPTY is empty in the environment; give it a value"},
-		{text: "${HOST", fault: badVariable},
-		{text: "${HOST:-x}", fault: badVariable},
-		{text: "${}", fault: badVariable},
-		{text: "\x00${HOST}", fault: "holds a NUL byte"},
+		{text: "mysql://${PASS}/x", problem: "variable PASS stands for the host or port of a URL and holds neither"},
+		{text: "mysql://h:${SOCKET}/x", problem: "variable SOCKET stands for the host or port of a URL and holds neither"},
+		{text: "${PASS}://h", problem: "variable PASS stands for a URL's scheme and holds none"},
+		{text: "${NONE}", problem: "variable NONE is set neither in the environment nor in .env"},
+		{text: "${EMPTY}", problem: "variable EMPTY is empty in the environment; give it a value"},
+		{text: "${NULL}", problem: "variable NULL is null in .env; give it a value"},
+		{text: "${NONE}${EMPTY}", problem: "variable NONE is set neither in the environment nor in .env; variable EMPTY is empty in the environment; give it a value"},
+		{text: "${HOST", problem: badVariable},
+		{text: "${HOST:-x}", problem: badVariable},
+		{text: "${}", problem: badVariable},
+		{text: "\x00${HOST}", problem: "holds a NUL byte"},
 	} {
 		got, err := vars.expand(c.text)
-		fault := ""
+		problem := ""
 		if err != nil {
-			fault = err.Error()
+			problem = err.Error()
 		}
-		if got != c.want || fault != c.fault {
-			t.Errorf("%s\ngot  %q, %q\nwant %q, %q", c.text, got, fault, c.want, c.fault)
+		if got != c.want || problem != c.problem {
+			t.Errorf("%s\ngot  %q, %q\nwant %q, %q", c.text, got, problem, c.want, c.problem)
 		}
 	}
 }

@@ -8,27 +8,28 @@ import (
 	"strings"
 )
 
-// checkExposed warns of settings that let strangers in where few belong.
+// checkExposed warns about settings that expose the admin server or trust too many proxies.
 func (l *loader) checkExposed(c *Config) {
 	if host, _, err := net.SplitHostPort(c.Admin); err == nil && !loopback(host) {
-		l.warn("admin", "%s: other machines can reach the address where operators decide, and their tokens go over the network as they are; listen on 127.0.0.1, and come by ssh or kubectl port-forward",
+		l.warn("admin", "%s is reachable from other machines, and admin tokens are sent unencrypted; listen "+
+			"on 127.0.0.1 and connect through ssh or kubectl port-forward",
 			c.Admin)
 	}
-	if nearlyAll(c.TrustedProxies) {
-		l.warn("trusted_proxies", "are so many addresses that anybody may be one: any sender can say that it is another, which the log believes; name the proxies that stand in front, and no more")
+	if tooBroad(c.TrustedProxies) {
+		l.warn("trusted_proxies", "covers so many addresses that clients can forge their IP address; list only the proxies in front of oncegate")
 	}
 }
 
 var (
-	ownV6   = []netip.Prefix{netip.MustParsePrefix("fc00::/7"), netip.MustParsePrefix("fe80::/10"), netip.MustParsePrefix("::1/128")}
-	crowdV4 = 4 // bits: a sixteenth of all addresses
-	crowdV6 = 12
+	privateV6   = []netip.Prefix{netip.MustParsePrefix("fc00::/7"), netip.MustParsePrefix("fe80::/10"), netip.MustParsePrefix("::1/128")}
+	broadV4Bits = 4 // prefix length: a sixteenth of all addresses
+	broadV6Bits = 12
 )
 
-// nearlyAll reports whether prefixes hold, one or all together, more addresses
-// than a company's proxies have.
-func nearlyAll(prefixes []netip.Prefix) bool {
-	var v4, v6 float64 // parts of all addresses
+// tooBroad reports whether prefixes together cover far more addresses than one
+// organization's proxies could have.
+func tooBroad(prefixes []netip.Prefix) bool {
+	var v4, v6 float64 // fractions of the address space
 	for i, p := range prefixes {
 		if covered(p, prefixes[:i], prefixes[i+1:]) {
 			continue
@@ -36,15 +37,15 @@ func nearlyAll(prefixes []netip.Prefix) bool {
 		switch {
 		case p.Addr().Is4():
 			v4 += 1 / float64(uint64(1)<<p.Bits())
-		case !inPrefixes(p, ownV6...):
+		case !inPrefixes(p, privateV6...):
 			v6 += 1 / float64(uint64(1)<<min(p.Bits(), 63))
 		}
 	}
-	return v4 >= 1/float64(uint64(1)<<crowdV4) || v6 >= 1/float64(uint64(1)<<crowdV6)
+	return v4 >= 1/float64(uint64(1)<<broadV4Bits) || v6 >= 1/float64(uint64(1)<<broadV6Bits)
 }
 
-// covered reports whether a prefix adds nothing to others: it lies within one, and
-// of two that are alike the first counts.
+// covered reports whether p is contained in another prefix. Of two equal prefixes, only the
+// later one is covered.
 func covered(p netip.Prefix, before, after []netip.Prefix) bool {
 	for _, other := range after {
 		if p != other && inPrefixes(p, other) {
@@ -63,12 +64,12 @@ func inPrefixes(p netip.Prefix, others ...netip.Prefix) bool {
 	return false
 }
 
-// urlPassword finds a URL with a password in a text.
+// urlPassword matches a URL that contains a password.
 var urlPassword = regexp.MustCompile(`[a-z][a-z0-9+.-]*://[^\s"'@/]*:[^\s"'@/]+@[^\s"']*`)
 
-// holdsSecrets reports whether a file's text has secrets in it, rather than their
-// variables or files: of those that the configuration has, or a password.
-func (l *loader) holdsSecrets(text string) bool {
+// containsSecrets reports whether text literally contains one of the loaded secrets or a URL
+// with a password.
+func (l *loader) containsSecrets(text string) bool {
 	for _, secret := range l.hidden {
 		if len(secret) >= 4 && strings.Contains(text, secret) {
 			return true

@@ -11,306 +11,796 @@ import (
 	"oncegate/witness"
 )
 
-// topLevel is what a file says, as written. A nil field was not written. The
-// comments here and below are the rows of docs/reference/configuration.md.
+// topLevel is the decoded top level of oncegate.yaml. A nil field was not set. The field
+// comments of this type and the other spec types are published in the configuration
+// reference and the JSON Schema; the package comment describes their format.
 type topLevel struct {
-	// The format of this file; always 1.
+	// The version of the file format. It must be 1.
+	//
+	// Example: 1
 	Version *int `yaml:"version"`
-	// Address of the public listener, where senders and users arrive.
+	// The address on which oncegate receives webhooks and other traffic for the app.
+	//
+	// Example: ":8080"
 	Listen *string `yaml:"listen" env:"LISTEN"`
-	// Address of the listener for /livez, /readyz and /metrics. It shows nothing secret and asks for no token.
+	// The address that serves `/livez`, `/readyz` and `/metrics`. These endpoints need no
+	// token and expose no secrets.
+	//
+	// Example: ":9180"
 	Health *string `yaml:"health" env:"HEALTH"`
-	// Address of the operators' listener. It always asks for a token.
+	// The address of the admin API and the dashboard. Both require a token.
+	//
+	// Example: 127.0.0.1:9281
 	Admin *string `yaml:"admin" env:"ADMIN"`
-	// Where people open the page, if not at `admin` itself, without a path: https://oncegate.corp.example. The operators' listener answers to this name, and `oncegate attention` links to it.
+	// The URL at which people open the dashboard, without a path. Set it if a proxy is in
+	// front of the `admin` address. The admin server accepts this host name, and `oncegate
+	// status` uses it in links.
+	//
+	// Example: https://oncegate.corp.example
 	AdminURL *string `yaml:"admin_url" env:"ADMIN_URL"`
-	// How long a login to the page lasts: 1s to 30d.
-	AdminSession *time.Duration `yaml:"admin_session" env:"ADMIN_SESSION"`
-	// Folder for the SQLite file, the journal and the admin token; it must outlive a deploy. Without it: $STATE_DIRECTORY (set by systemd), else oncegate in the XDG state folder.
+	// How long a dashboard login lasts, from 1s to 30d.
+	//
+	// Example: 1h
+	DashboardSessionLifetime *time.Duration `yaml:"dashboard_session_lifetime" env:"DASHBOARD_SESSION_LIFETIME"`
+	// The directory for the SQLite database, the journal and the admin token. It must
+	// survive deploys.
+	//
+	// Default: `$STATE_DIRECTORY` (set by systemd), or else `oncegate` in `$XDG_STATE_HOME`
+	// or `~/.local/state`
+	// Example: /var/lib/oncegate
 	StateDir *string `yaml:"state_dir" env:"STATE_DIR"`
-	// Folder for the journal, in which what the store did not take waits; several processes, on several hosts too, may share one. Without it: state_dir.
+	// The directory for the journal, which saves outcomes on disk while the store is
+	// unavailable. Several processes can share the directory, even from different hosts.
+	//
+	// Default: `state_dir`
+	// Example: /mnt/shared/oncegate
 	JournalDir *string `yaml:"journal_dir" env:"JOURNAL_DIR"`
-	// Where the app is: http://host:port, https://host:port, http+unix:/path/to.sock, fcgi://host:port?root=/app/public or fcgi+unix:/path/to.sock?root=/app/public. Over fcgi every request runs root's index.php, and no other script; PHP's error stream goes to the log as it is, secrets included. Required, unless every route has its own.
+	// The address of your app. It is required unless every route sets its own. These forms
+	// are supported:
+	//   - `http://host:port` or `https://host:port`
+	//   - `http+unix:/path/to.sock`
+	//   - `fcgi://host:port?root=/app/public`
+	//   - `fcgi+unix:/path/to.sock?root=/app/public`
+	//
+	// With FastCGI, every request runs `index.php` in the `root` directory. PHP's error
+	// output is copied to oncegate's log, including any secrets in it.
+	//
+	// Example: http://127.0.0.1:8000
 	Upstream *string `yaml:"upstream" env:"UPSTREAM"`
-	// How long an unused connection to the app is kept. It must be shorter than the app's own limit; 0 keeps none. The default is 4s. Over fcgi none is ever kept.
+	// How long an idle HTTP connection to the app stays open. It must be shorter than the
+	// app's keep-alive timeout. Set 0 to disable reuse. FastCGI connections are never
+	// reused.
+	//
+	// Default: `4s`
+	// Example: 1s
 	UpstreamIdleTimeout *time.Duration `yaml:"upstream_idle_timeout" env:"UPSTREAM_IDLE_TIMEOUT"`
-	// Where claims are kept: sqlite, or a URL, or a mapping (see below).
+	// The database that stores claims: `sqlite`, a URL, or a mapping of store settings.
+	//
+	// Example: postgres://db.internal/oncegate
 	Store yaml.Node `yaml:"store"`
-	// The longest a delivery waits for the store before it is answered `unavailable`.
+	// How long a delivery waits for the store. After that, `on_store_outage` applies.
+	//
+	// Example: 5s
 	StoreTimeout *time.Duration `yaml:"store_timeout" env:"STORE_TIMEOUT"`
-	// Which apps share claims: at most 64 characters of visible ASCII. Required unless the store is sqlite, where it is `default`.
+	// A name that separates this app's claims from those of other apps in the same store. It
+	// can have up to 64 visible ASCII characters. It is required unless the store is SQLite.
+	//
+	// Default: `default` with SQLite
+	// Example: shop
 	Namespace *string `yaml:"namespace" env:"NAMESPACE"`
-	// What senders were told, without a path: https://shop.example. Needed by signatures that take in the URL, and by the probe.
+	// The URL of your site as providers call it, without a path. oncegate needs it to verify
+	// signatures that include the URL, and to probe routes.
+	//
+	// Example: https://shop.example
 	PublicURL *string `yaml:"public_url" env:"PUBLIC_URL"`
-	// How often each route is probed through public_url, by http and https, to see that its deliveries still come to oncegate (docs/reference/url-matching.md). 0: never.
+	// How often oncegate sends a probe request to each route through `public_url`, by HTTP
+	// and HTTPS. Probes detect webhooks that bypass oncegate. Set 0 to disable them.
+	//
+	// Example: 15m
 	ProbeInterval *time.Duration `yaml:"probe_interval" env:"PROBE_INTERVAL"`
-	// Further addresses that are probed, one or a list: the site's other names, the server behind a CDN, a Service. Either oncegate must answer there, or no handler.
+	// Additional URLs to probe, such as the site's other host names, the origin behind a CDN
+	// or a Kubernetes Service. At each URL, a probe must reach either oncegate or no webhook
+	// handler at all.
+	//
+	// Example: [https://www.shop.example]
 	ProbeURLs []string `yaml:"probe_urls" env:"PROBE_URLS"`
-	// The app behind this configuration is a copy for tests: `oncegate drill` may send it events that it acts on.
+	// Marks the app as a test copy. This allows `oncegate drill` to send it events that take
+	// effect.
 	Staging *bool `yaml:"staging" env:"STAGING"`
-	// Addresses and prefixes of the proxies in front; one or a list. What they say in X-Forwarded-* and X-Real-IP is believed and handed on as it is; what others say there is not, and the app gets their own address. Without it nobody is believed, and to what came the peer's address is appended.
+	// The IP addresses or CIDR ranges of the proxies in front of oncegate. Their
+	// `X-Forwarded-*` and `X-Real-IP` headers are trusted and passed to the app. For all
+	// other clients, oncegate replaces these headers. If the list is empty, oncegate trusts
+	// no client and appends the client's address to `X-Forwarded-For`.
+	//
+	// Example: [127.0.0.1, 10.0.0.0/8]
 	TrustedProxies []string `yaml:"trusted_proxies" env:"TRUSTED_PROXIES"`
-	// Connections of trusted_proxies begin with the PROXY protocol (version 1 or 2), which says whose they are; those without it are closed. Other peers' are taken as they are.
+	// Requires connections from `trusted_proxies` to start with a PROXY protocol header
+	// (version 1 or 2), and closes those that do not. Other clients connect as usual.
 	ProxyProtocol *bool `yaml:"proxy_protocol" env:"PROXY_PROTOCOL"`
-	// The HTTP server for the `listen` address. `builtin` uses oncegate's faster server for ordinary HTTP/1.1 requests and Go's net/http for all others. `standard` uses net/http for every request; choose it if you suspect a problem in the built-in server. Connection limits, timeouts and graceful shutdown apply to both. Changing it requires a restart.
+	// The HTTP server for the `listen` address. Connection limits, timeouts and graceful
+	// shutdown apply to both servers.
+	//   - builtin: Use oncegate's faster server for ordinary HTTP/1.1 requests, and Go's
+	//     net/http for all others.
+	//   - standard: Use net/http for every request. Choose this if you suspect a problem in
+	//     the built-in server.
 	HTTPServer *string `yaml:"http_server" env:"HTTP_SERVER"`
-	// How many verified deliveries may be in flight at once; one more is answered `overload`. As many again (64 at least) may be on their way in: beyond that, the one that came first is given up (`unread`).
+	// The maximum number of verified deliveries that are handled at the same time. Above
+	// this limit, `on_overload` applies.
+	//
+	// Requests that are still being read have a separate limit of the same size, but at
+	// least 64. If they exceed it, the oldest is rejected with the result `unread`.
+	//
+	// Example: 256
 	MaxInFlight *int `yaml:"max_in_flight" env:"MAX_IN_FLIGHT"`
-	// How many bytes of bodies, and of answers above 8 KiB, may be in flight at once. Unless it is set, it is no more than a quarter of the memory limit (the control group's, or ten ninths of GOMEMLIMIT), as long as the largest delivery fits. A quarter of it is for what is still being read and verified (more where `max_body` needs it): where that is full, what has held most for longest is given up (`unread`).
+	// The maximum memory for request bodies, and for responses above 8 KiB, across all
+	// deliveries. If the process has a cgroup memory limit or GOMEMLIMIT, the default is
+	// lowered to about a quarter of that limit, as long as the largest delivery still fits.
+	//
+	// Requests that are not yet verified can use a quarter of this memory, or more if
+	// `max_body` requires it. When that share is full, the request that has used the most
+	// memory for the longest time is rejected with the result `unread`.
+	//
+	// Example: 256MiB
 	MaxInFlightBytes *strictyaml.Size `yaml:"max_in_flight_bytes" env:"MAX_IN_FLIGHT_BYTES"`
-	// How long the client of what passes through (no delivery) may send nothing of its body; then it is answered 408, and the app's connection ends. 0: any time.
+	// How long a client may pause while it sends the body of a request that is not a
+	// webhook. After that, it receives status 408. A client that sends less than 500 bytes
+	// per second also times out eventually. Set 0 for no timeout.
+	//
+	// Example: 2m
 	ClientBodyTimeout *time.Duration `yaml:"client_body_timeout" env:"CLIENT_BODY_TIMEOUT"`
-	// How many bytes a second such a body must bring in the long run: a second without them uses up one of client_body_timeout, more than them restores it. 0: any byte restores all of it.
-	ClientBodyMinRate *strictyaml.Size `yaml:"client_body_min_rate" env:"CLIENT_BODY_MIN_RATE"`
-	// The largest body that passes through; a larger one is answered 413. 0: any. The default is any, and 256MiB for fcgi, where bodies are read whole before PHP-FPM is asked, so that none keeps a worker waiting.
+	// The largest body of a request that is not a webhook. Larger requests receive status
+	// 413. Set 0 for no limit.
+	//
+	// Default: `256MiB` with FastCGI, otherwise no limit
+	// Example: 50MiB
 	ClientMaxBodySize *strictyaml.Size `yaml:"client_max_body_size" env:"CLIENT_MAX_BODY_SIZE"`
-	// Folder for what memory has no room for of such bodies (at most 1MiB of each is kept there, and a quarter of max_in_flight_bytes in all), in files without a name that are gone with the process. Without it: state_dir. 128 MiB of its disk are left free.
+	// The directory for temporary upload files. With FastCGI, oncegate reads the whole body
+	// before it calls PHP-FPM, so that slow clients do not occupy workers. A body goes to a
+	// file if it exceeds 1 MiB or memory is short. oncegate leaves 128 MiB of the disk free.
+	//
+	// Default: `state_dir`
+	// Example: /var/tmp
 	ClientBodyTempPath *string `yaml:"client_body_temp_path" env:"CLIENT_BODY_TEMP_PATH"`
-	// How many bytes may be there in all; beyond that uploads are answered 503.
+	// The maximum total size of the files in `client_body_temp_path`. Uploads that do not
+	// fit receive status 503.
+	//
+	// Example: 4GiB
 	ClientBodyTempSize *strictyaml.Size `yaml:"client_body_temp_size" env:"CLIENT_BODY_TEMP_SIZE"`
-	// How long new connections are still served after SIGTERM, while readiness already says no. Kubernetes needs a few seconds; 0 elsewhere.
+	// How long oncegate keeps accepting connections after SIGTERM, while `/readyz` already
+	// fails. On Kubernetes, set a few seconds so that load balancers can remove the pod.
+	//
+	// Example: 5s
 	DrainDelay *time.Duration `yaml:"drain_delay" env:"DRAIN_DELAY"`
-	// How long what is in flight then has to finish, before it is cut and marked unknown.
+	// How long running requests may take to finish during shutdown, after `drain_delay`.
+	// Attempts that are still running then are aborted and marked unknown.
+	//
+	// Example: 2m
 	DrainTimeout *time.Duration `yaml:"drain_timeout" env:"DRAIN_TIMEOUT"`
-	// How long after SIGTERM the process is killed: Kubernetes' terminationGracePeriodSeconds, systemd's TimeoutStopSec. drain_delay, drain_timeout, store_timeout and 10s for what follows must fit in it. 0: not known, nothing is checked.
-	KilledAfter *time.Duration `yaml:"killed_after" env:"KILLED_AFTER"`
-	// Processes on several hosts serve this app, as in Kubernetes: a store that is a file is refused, since each host would have its own.
-	SeveralHosts *bool `yaml:"several_hosts" env:"SEVERAL_HOSTS"`
-	// How long it is kept what was decided and answered about each delivery, with the sender's address and what the app said (see below). 0: nothing is kept.
-	EvidenceRetention *time.Duration `yaml:"evidence_retention" env:"EVIDENCE_RETENTION"`
-	// The least level that is logged: debug, info, warn or error.
+	// How long after SIGTERM the process is killed. Copy it from
+	// `terminationGracePeriodSeconds` (Kubernetes) or `TimeoutStopSec` (systemd). oncegate
+	// checks that it covers `drain_delay`, `drain_timeout`, `store_timeout` and another 10s.
+	// The value 0 disables the check.
+	//
+	// Example: 60s
+	TerminationGracePeriod *time.Duration `yaml:"termination_grace_period" env:"TERMINATION_GRACE_PERIOD"`
+	// Declares that oncegate runs on several hosts or pods for this app. oncegate then
+	// rejects a SQLite store, because the hosts could not share it.
+	MultiHost *bool `yaml:"multi_host" env:"MULTI_HOST"`
+	// How long entries stay in the delivery log, which records each delivery's result, the
+	// sender's address and the app's response. Set 0 to disable the delivery log.
+	//
+	// Example: 7d
+	DeliveryLogRetention *time.Duration `yaml:"delivery_log_retention" env:"DELIVERY_LOG_RETENTION"`
+	// The lowest level that is logged.
+	//   - debug: Log everything, including diagnostic details.
+	//   - info: Log normal activity, warnings and errors.
+	//   - warn: Log warnings and errors.
+	//   - error: Log only errors.
 	LogLevel *string `yaml:"log_level" env:"LOG_LEVEL"`
-	// The form of the log: json, one object a line; text, for people; or auto: text on a terminal, else json. Read at start only.
+	// The format of the log. A change takes effect at the next restart.
+	//   - auto: Use text on a terminal and JSON elsewhere.
+	//   - json: Write one JSON object per line.
+	//   - text: Write human-readable lines.
 	LogFormat *string `yaml:"log_format" env:"LOG_FORMAT"`
-	// Tokens for the operators' listener beside the one in the state folder, by the name that is written beside what they decide (see below).
+	// Additional tokens for the admin API and the dashboard, by name. The name identifies
+	// the operator in the audit log.
+	//
+	// Example: {alice: {token: "file:/run/secrets/alice"}}
 	AdminTokens map[string]tokenSpec `yaml:"admin_tokens"`
-	// Keys under which stored answers, kept requests and evidence are encrypted. The first one encrypts, all of them decrypt (see below).
+	// The keys that encrypt stored requests, stored responses and the delivery log. New data
+	// is encrypted with the first key. All keys are used for decryption.
+	//
+	// Example: [{id: k1, key: "file:/run/secrets/k1"}]
 	EncryptionKeys []keySpec `yaml:"encryption_keys"`
-	// A folder of provider files, NAME.yaml each, which routes name as they do the built-in presets (docs/reference/provider-files.md). A relative path counts from this file.
+	// A directory of your own provider files, each named `NAME.yaml`. Routes refer to them
+	// like built-in presets. A relative path starts at the directory of the configuration
+	// file.
+	//
+	// Example: providers
 	ProvidersDir *string `yaml:"providers_dir" env:"PROVIDERS_DIR"`
-	// Provider files within this one, by name. They can have no anchors here, and ${NAME} in them is no variable.
+	// Provider files written inline, by name. YAML anchors and `${NAME}` variables are not
+	// supported in them.
+	//
+	// Example: {acme: {verify: {hmac: sha256, header: X-Signature}, key: {json: /id}}}
 	Presets map[string]yaml.Node `yaml:"presets"`
-	// The routes, by name (see below). A name is at most 64 letters, digits, - and _.
+	// The webhook endpoints to protect, by name. A name has up to 64 letters, digits, `-`
+	// and `_`. The configuration needs at least one route, queue or scope.
+	//
+	// Example: {stripe: {path: /stripe/webhook, provider: stripe, secrets:
+	// "${STRIPE_WEBHOOK_SECRET}"}}
 	Routes map[string]routeSpec `yaml:"routes"`
-	// Settings of the kinds of object that routes and pages take turns on, by name (docs/guides/ordering.md).
+	// Lock settings for each kind of object that routes and pages lock, by name.
+	//
+	// Example: {order: {wait: 5s, on_timeout: reject}}
 	Objects map[string]objectSpec `yaml:"objects"`
-	// Pages of the app that take turns with deliveries, by name: where a customer returns to after paying.
+	// Pages of the app that take the same object locks as webhooks, by name. A typical
+	// example is the page to which a customer returns after paying.
+	//
+	// Example: {success: {path: /checkout/success, lock: {object: checkout, key: {query:
+	// session_id}}}}
 	Pages map[string]pageSpec `yaml:"pages"`
-	// How many requests for such pages may hold or await a turn at once; more pass without one, and are counted. The default is 64.
+	// The maximum number of requests for `pages` that can hold or wait for an object lock at
+	// the same time. Further requests are forwarded without a lock and counted in a metric.
+	//
+	// Default: `64`
+	// Example: 128
 	PagesInFlight *int `yaml:"pages_in_flight" env:"PAGES_IN_FLIGHT"`
-	// The queues that are consumed for a handler of the app's, by name (see below). With queues there need be no route.
+	// The message queues that oncegate consumes and delivers to the app over HTTP, by name.
+	//
+	// Example: {enrol: {sqs: {url: "${QUEUE_URL}"}, path: /internal/enrol}}
 	Queues map[string]queueSpec `yaml:"queues"`
-	// What queue workers and `oncegate once` claim under, by name (see below). With scopes there need be no route.
+	// The scopes in which queue workers and `oncegate once` can take claims, by name.
+	// Defining a scope enables the claims API.
+	//
+	// Example: {jobs: {app_limit: 10m}}
 	Scopes map[string]scopeSpec `yaml:"scopes"`
-	// Where the claims API listens if there are scopes: unix:/path, or an address on loopback. The default is unix:/run/oncegate/claims.sock.
+	// The addresses of the claims API. Each is `unix:/path` or a loopback address with a
+	// port.
+	//
+	// Default: `unix:/run/oncegate/claims.sock`
+	// Example: 127.0.0.1:9182
 	Claims []string `yaml:"claims" env:"CLAIMS"`
-	// The users who may come by its socket, by name or number, each with its scopes: {forge: [jobs/*]}. Without these and claims_tokens, whoever can open the socket may use every scope.
+	// The Unix users who may use the claims API's socket, by name or user ID, with the
+	// scopes that each may use. If neither this setting nor `claims_tokens` is set, anyone
+	// who can open the socket may use every scope.
+	//
+	// Example: {forge: [jobs/*]}
 	ClaimsUsers map[string][]string `yaml:"claims_users"`
-	// Tokens for the claims API, by name (see below). Required on loopback.
+	// The tokens for the claims API, by name. They are required if the API listens on a TCP
+	// port.
+	//
+	// Example: {workers: {token: "${CLAIMS_TOKEN}", scopes: [jobs/*]}}
 	ClaimsTokens map[string]claimsTokenSpec `yaml:"claims_tokens"`
-	// The claims API begins nothing, and Laravel's workers take no job. What runs is settled.
+	// Stops the claims API from starting new attempts, so Laravel's workers take no new
+	// jobs. Running attempts can still finish.
 	ClaimsPaused *bool `yaml:"claims_paused" env:"CLAIMS_PAUSED"`
 
 	policy `yaml:",inline"`
 }
 
-// policy is what both the top level and a route may say.
+// policy contains the settings that are allowed both at the top level and on a route.
 type policy struct {
-	// What is done with deliveries: enforce; inbox (stored, answered at once, and delivered later: docs/guides/inbox.md); when-verified (the same, but what has no signature or no key is forwarded unclaimed; with a preset about payments only where the route itself says it); observe (forwarded each time, and only counted); off (as if there were no route). A preset that is not safe to enforce makes enforce into observe, unless the route itself says enforce.
+	// How deliveries are handled.
+	//   - enforce: Verify each delivery, forward each event once, and replay the response to
+	//     duplicates.
+	//   - inbox: Verify and store the event, respond immediately, and deliver it to the app
+	//     in the background.
+	//   - when-verified: Work like `enforce`, but forward deliveries that have no signature
+	//     or no event key without a claim. For a payment provider, this value applies only
+	//     if it is set on the route.
+	//   - observe: Forward every delivery, and only count the duplicates.
+	//   - off: Pass all requests through, as if the route did not exist.
+	//
+	// Some presets default to `observe` because enforcing them is unsafe. To override that,
+	// set the mode on the route.
 	Mode *string `yaml:"mode" env:"MODE"`
-	// A delivery without a usable event key: refuse, or forward it unclaimed.
+	// What to do with a delivery that has no usable event key.
+	//   - reject: Respond with an error.
+	//   - forward: Forward it without a claim, so duplicates are not detected.
 	OnMissingKey *string `yaml:"on_missing_key" env:"ON_MISSING_KEY"`
-	// A delivery with the key of an earlier one, and another body: replay the stored answer, refuse, or run (the body's digest becomes part of the event key). Refuse (409) is the default for a key of your own making where the payload is signed, and where the key lies outside the signature; an event that is not done runs with its new body all the same, unless this is said, or the key is unsigned. Else, and where nothing of the payload is signed (token, basic, none) or batches hold several events, replay. Unless this or the preset says that bodies change, either is told: a metric, an alert, a warning in the log.
+	// What to do with a delivery that has the event key of an earlier delivery but a
+	// different body.
+	//   - replay: Treat it as a duplicate.
+	//   - reject: Respond with status 409.
+	//   - run: Treat it as a separate event, by adding a hash of the body to the event key.
+	//
+	// Unless the preset has its own value, the default is `reject` if the body is signed and
+	// the key is either unsigned or defined by you. Otherwise, and always for batches, it is
+	// `replay`.
+	//
+	// If you leave this setting out, unexpected mismatches are logged and counted, and an
+	// event with a signed key that is not yet done runs with its new body.
+	//
+	// Default: see above
 	OnMismatch *string `yaml:"on_mismatch" env:"ON_MISMATCH"`
-	// The store is out of reach: refuse, or forward unclaimed. The default is forward where the sender never retries, unless the route is an inbox.
+	// What to do with a verified delivery when the store is unavailable.
+	//   - reject: Respond with an error, so that the provider retries.
+	//   - forward: Forward it without a claim, so duplicates are not detected.
+	//
+	// Default: `forward` if the provider never retries and the route is not an inbox,
+	// otherwise `reject`
 	OnStoreOutage *string `yaml:"on_store_outage" env:"ON_STORE_OUTAGE"`
-	// A verified delivery finds too much in flight: refuse it, or forward it unclaimed, as far as there is room for that. The default is forward where the sender never retries. What is not verified is never forwarded.
+	// What to do with a verified delivery when `max_in_flight` or `max_in_flight_bytes` is
+	// reached. Unverified deliveries are never forwarded.
+	//   - reject: Respond with an error, so that the provider retries.
+	//   - forward: Forward it without a claim, as long as the spare capacity for that lasts.
+	//
+	// Default: `forward` if the provider never retries and the route is not an inbox,
+	// otherwise `reject`
 	OnOverload *string `yaml:"on_overload" env:"ON_OVERLOAD"`
-	// An attempt ended unknown: retry with the next delivery; hold until an operator decides; or ask a witness whether the effect exists.
+	// What to do when oncegate cannot tell whether an event took effect, for example after a
+	// timeout or a crash.
+	//   - retry: Run the event again on its next delivery. It may take effect twice.
+	//   - hold: Hold the event until an operator decides.
+	//   - witness: Ask the app or its database, using the `witness` rules.
 	OnUnknown *string `yaml:"on_unknown" env:"ON_UNKNOWN"`
-	// After how many endings without an answer of the app's own `retry` becomes `hold`. 0: no limit.
-	Attempts *int `yaml:"attempts" env:"ATTEMPTS"`
-	// Answers after which the outcome is unknown: statuses and classes, as in [5xx, -503]; a minus takes one out again. Of the 2xx only 202 can be one, for a sender to which it says "done in part".
+	// With `on_unknown: retry`, the event is held after this many attempts have ended
+	// without a response from the app. The value 0 means no limit.
+	//
+	// Example: 3
+	MaxUnknownAttempts *int `yaml:"max_unknown_attempts" env:"MAX_UNKNOWN_ATTEMPTS"`
+	// The response statuses after which the outcome is unknown. List statuses or classes,
+	// and use a minus sign to exclude one. The only 2xx status allowed is 202, for providers
+	// that treat it as partial success.
+	//
+	// Example: [5xx, -503, 409]
 	UnknownStatuses []string `yaml:"unknown_statuses" env:"UNKNOWN_STATUSES"`
-	// What is kept of requests: none; unsettled (the whole request, until its claim is done); headers (the same, and then all but the body); full (for as long as the claim). `on_unknown: hold` and `witness` make it unsettled. Whatever it says, a claim whose outcome is unknown keeps its request, from attempt to attempt until it is done, where the attempt's process lived to write that. But a route with a `caller` that verifies nothing and is no inbox keeps requests only by its own `record` or `on_unknown`. Of a batch every event keeps the whole request, unless that would be more than 64 MiB in all: then none keeps it, and they can't be run again without the provider.
-	Record *string `yaml:"record" env:"RECORD"`
-	// Headers that a kept request loses when its claim is done, beside Authorization, Proxy-Authorization, Cookie and those that its `caller` stands in (unless it says `as`). A secret that the route is verified by and that arrives as it is (a token) is taken out wherever it stands: header, query, form, JSON; where it is put back for a rerun (not into a multipart form), that can be done.
+	// Which requests are stored with their claims, so that you can inspect or retry them.
+	//   - none: Store a request only when its outcome becomes unknown, until the event is
+	//     done. If oncegate crashes during the attempt, the request is not stored.
+	//   - until-done: Store every request until its event is done.
+	//   - headers: Work like `none`, but keep the method, URL and headers after the event is
+	//     done.
+	//   - full: Store every request for as long as its claim exists.
+	//
+	// `on_unknown: hold` and `on_unknown: witness` change `none` to `until-done`.
+	//
+	// A route that has a `caller`, verifies no signature and is not an inbox stores requests
+	// only if its own settings ask for it. In a batch, each event stores a copy of the
+	// request. If the copies would exceed 64 MiB in total, none is stored.
+	StoreRequests *string `yaml:"store_requests" env:"STORE_REQUESTS"`
+	// Additional headers to remove from a stored request when its event is done.
+	// `Authorization`, `Proxy-Authorization`, `Cookie` and a hashed `caller` header are
+	// always removed.
+	//
+	// If the provider sends the route's secret as a plain token, oncegate also removes it
+	// from the headers, query and body. It restores the token for a retry, except in
+	// multipart forms.
+	//
+	// Example: [X-Customer-Email]
 	Redact []string `yaml:"redact" env:"REDACT"`
-	// Headers of the app's answer that duplicates get too, beside Content-*, Cache-Control, ETag, Expires, Last-Modified, Link, Location and Vary. Never cookies, credentials, or what belongs to one connection.
+	// Additional response headers to replay to duplicates. `Content-*`, `Cache-Control`,
+	// `ETag`, `Expires`, `Last-Modified`, `Link`, `Location` and `Vary` are always replayed.
+	// Cookies, credentials and connection headers are not allowed.
+	//
+	// Example: [X-Order-Id]
 	ReplayHeaders []string `yaml:"replay_headers" env:"REPLAY_HEADERS"`
-	// How long a duplicate waits for the attempt that is running. The default is 80 % of `sender_timeout`, and 4s where that is not known.
+	// How long a duplicate waits for the running attempt of the same event to finish.
+	//
+	// Default: 80% of `sender_timeout`, or `4s` if that is not known
+	// Example: 2s
 	Wait *time.Duration `yaml:"wait" env:"WAIT"`
-	// How long a settled claim is kept after its last change. It must be longer than the sender retries.
+	// How long a settled claim is stored after its last change. Duplicates are detected only
+	// during this time, so it must be longer than the provider keeps retrying.
+	//
+	// Example: 90d
 	Retention *time.Duration `yaml:"retention" env:"RETENTION"`
-	// How long a running claim may go without renewal before it counts as lost: 1s to 10m.
+	// How long a running claim stays valid without renewal, from 1s to 10m. If oncegate
+	// crashes, its running events become unknown after this time.
+	//
+	// Example: 10s
 	Lease *time.Duration `yaml:"lease" env:"LEASE"`
-	// The longest the app can work on one request, its queue included: php-fpm's request_terminate_timeout and a third, by which that may be late. 0: the app ends with its connection.
+	// The longest time that the app can spend on one request, including time in its queue.
+	// If an attempt gets no response, oncegate starts no other attempt of that event until
+	// this time has passed.
+	//
+	// For PHP-FPM, use `request_terminate_timeout` plus a third, because PHP-FPM can enforce
+	// it that late. Set 0 only if the app stops working when the connection closes.
+	//
+	// Example: 80s
 	AppLimit *time.Duration `yaml:"app_limit" env:"APP_LIMIT"`
-	// The longest an attempt waits for the app's answer. The default is `app_limit`, and 120s where that is 0.
+	// How long an attempt waits for the app's response. It must not exceed `app_limit`.
+	//
+	// Default: `app_limit`, or `120s` if that is 0
+	// Example: 30s
 	UpstreamTimeout *time.Duration `yaml:"upstream_timeout" env:"UPSTREAM_TIMEOUT"`
 	// The largest body that a delivery may have.
+	//
+	// Example: 25MiB
 	MaxBody *strictyaml.Size `yaml:"max_body" env:"MAX_BODY"`
-	// The largest answer that is kept for replay. Of a larger one only status and headers are. 0 keeps no body at all. Of a batch every event keeps the whole answer, unless that would be more than 16 MiB in all: then the first one alone does.
-	MaxAnswer *strictyaml.Size `yaml:"max_answer" env:"MAX_ANSWER"`
+	// The largest response body that is stored for replay. For a larger response, only the
+	// status and headers are stored. Set 0 to store no bodies.
+	//
+	// In a batch, each event stores a copy of the response. If the copies would exceed 16
+	// MiB in total, only the first event stores the body.
+	//
+	// Example: 1MiB
+	MaxStoredResponse *strictyaml.Size `yaml:"max_stored_response" env:"MAX_STORED_RESPONSE"`
 }
 
-// routeSpec is what a file says about one route.
+// routeSpec is one entry under routes.
 type routeSpec struct {
-	// The path at which deliveries arrive. Every form of it that some app would take for the same path is the route too (docs/reference/url-matching.md). Required, unless path_prefix stands in its place. `path: /` with a `match` on the query is about every path.
+	// The path of the webhook endpoint. The route also matches URL variants that apps treat
+	// as the same path. Either `path` or `path_prefix` is required. With a `match` on the
+	// query, `path: /` matches every path.
+	//
+	// Example: /stripe/webhook
 	Path *string `yaml:"path"`
-	// What the paths begin with, where the app's router passes further segments to one handler: /stripe/webhook takes /stripe/webhook/x too. In place of path.
+	// Matches this path and all paths below it. Use it instead of `path` if the app sends
+	// all of them to one handler.
+	//
+	// Example: /stripe/webhook
 	PathPrefix *string `yaml:"path_prefix"`
-	// The app's router takes /Stripe/WEBHOOK for /stripe/webhook.
+	// Matches the path regardless of case. Set it if the app's router ignores case.
 	PathIgnoreCase bool `yaml:"path_ignore_case"`
-	// What must fit besides, one condition or a list of which all must: where a query, a header or the method chooses the handler. What doesn't fit passes through. Routes may share a path if their `match` exclude each other.
+	// Conditions on the query, a header or the method that a request must also meet. A
+	// request that fails any condition passes through to the app. Routes can share a path if
+	// no request can meet the conditions of both.
+	//
+	// Example: {query: wc-api, equals: WC_Gateway_Paypal}
 	Match []matchSpec `yaml:"match"`
-	// The preset: verification, key, sender timeout, retries, statuses, tags. `oncegate providers` lists them.
+	// The name of the provider's preset, which supplies the signature scheme, the event key
+	// and other defaults. Run `oncegate providers` to list the presets.
+	//
+	// Example: stripe
 	Provider *string `yaml:"provider"`
-	// The signing secrets, one or a list; any of them may fit. file:/path reads one from a file.
+	// The signing secrets. A delivery is accepted if it verifies with any of them, so you
+	// can list two while you rotate. Use `file:/path` to read a secret from a file.
+	//
+	// Example: ${STRIPE_WEBHOOK_SECRET}
 	Secrets []string `yaml:"secrets"`
-	// For tests: a key of one's own, in PEM, in place of those that are fetched from the provider (PayPal, Amazon SNS, Plaid, Pub/Sub). The provider's deliveries are refused then, and whoever holds the private key can make events. `oncegate send --make-key FILE` makes one. file:/path reads it from a file.
+	// For testing only: your own PEM key, used instead of the keys that oncegate fetches
+	// from providers such as PayPal. Real deliveries are then rejected, and anyone with the
+	// private key can forge events. Create one with `oncegate send --make-key FILE`.
+	//
+	// Example: file:/etc/oncegate/test.pem
 	TestKey *string `yaml:"test_key"`
-	// Values that the preset's scheme needs beside the secrets, by name.
+	// Other values that the preset needs for verification, by name. `oncegate providers
+	// NAME` lists them.
+	//
+	// Example: {webhook_id: "${PAYPAL_WEBHOOK_ID}"}
 	Params map[string]string `yaml:"params"`
-	// The signature scheme, or a list of schemes that must all hold; none only where it is written out. Required without a preset.
+	// How to verify deliveries. If you list several schemes, all of them must pass. Write
+	// `none` to accept deliveries without verification. It is required if the route has no
+	// `provider`.
+	//
+	// Default: from the preset
+	// Example: {hmac: sha256, header: X-Signature}
 	Verify yaml.Node `yaml:"verify"`
-	// The event key's parts. Required without a preset. It takes the place of the preset's each too: for the events of a batch, say that again.
-	Key []keyextract.Part `yaml:"key"`
-	// The body is a batch: a JSON pointer to the array of its events (/events; # is a body that is the array), xml: and the path of its elements, or form: and the form's field whose JSON text is the array (form:mandrill_events; form:payload:/events where the text is an object that holds it).
+	// The values that identify an event. Together they form the event key. It is required if
+	// the route has no `provider`. Setting it also discards the preset's `each`, so repeat
+	// `each` if the provider sends batches.
+	//
+	// Default: from the preset
+	// Example: {json: /id}
+	Key []keyextract.Selector `yaml:"key"`
+	// Declares that the body is a batch of events, and locates them. These forms are
+	// supported:
+	//   - `/events` is a JSON pointer to an array.
+	//   - `"#"` means that the body itself is an array.
+	//   - `xml:/Envelope/Event` is the path of XML elements.
+	//   - `form:mandrill_events` is a form field that contains a JSON array.
+	//   - `form:payload:/events` is a JSON pointer into a form field.
+	//
+	// Default: from the preset
+	// Example: /events
 	Each *string `yaml:"each"`
-	// With each: "#", a body that is one object and no array is a batch of that one.
-	Single *bool `yaml:"single"`
-	// What the app gets of a batch that holds new events beside some that are done: whole (the default), as it came, so that the signature still fits; or split: the new events alone, each as its text came, for an app that does not check signatures.
+	// With `each: "#"`, treats a body that is a single JSON object as a batch of one event.
+	//
+	// Default: from the preset, or `false`
+	AllowSingleEvent *bool `yaml:"allow_single_event"`
+	// What the app receives if a batch contains both new events and events that are done.
+	//   - whole: The original request, so its signature is still valid.
+	//   - split: Only the new events. Use this only if the app does not verify the
+	//     signature.
+	//
+	// Default: `whole`
 	Batch *string `yaml:"batch"`
-	// A second key of the same event, such as {digest: body} where the ID is not signed.
-	Guard []keyextract.Part `yaml:"guard"`
-	// What operators can search by, by name. Added to the preset's. The page and the report know four names: order, currency, and amount (19.99) or amount_minor (1999).
-	Tags map[string]keyextract.Part `yaml:"tags"`
-	// Where the provider's dashboard shows an event, for the page's link: an https URL in which {key} stands for the event key and {NAME} for a tag. Stripe's is built in.
+	// A second key for the same event. A delivery is a duplicate if either key is already
+	// known. Use it if the event ID is not signed, so that an attacker cannot resend a
+	// signed body with a new ID.
+	//
+	// Default: from the preset
+	// Example: {digest: body}
+	SecondaryKey []keyextract.Selector `yaml:"secondary_key"`
+	// Values by which operators can search for events, by name. They are added to the
+	// preset's tags. The dashboard and reports recognize `order`, `currency`, `amount`
+	// (19.99) and `amount_minor` (1999).
+	//
+	// Example: {order: {json: /data/object/metadata/order_id}}
+	Tags map[string]keyextract.Selector `yaml:"tags"`
+	// The HTTPS URL of an event on the provider's website. oncegate's dashboard links to it.
+	// `{key}` is replaced by the event key, and `{NAME}` by the tag with that name.
+	//
+	// Default: built in for Stripe
+	// Example: https://pay.example/events/{key}
 	DashboardURL *string `yaml:"dashboard_url"`
-	// Who sends a request, where clients make the key themselves; a digest of it becomes the first part of the event key, so that nobody gets another's answer. Required with the presets idempotency-key and double-submit. Where the route verifies nothing and is no inbox, a claim that the app turned away (302, 303, 401, 403) and that was never in doubt is kept for an hour, without its request.
-	Caller *keyextract.Part `yaml:"caller"`
-	// With provider: double-submit: how long after its answer the same form of the same caller gets that answer, 1s to 1d. Without it 30s.
+	// The value that identifies the client, on routes where clients choose their own keys.
+	// Its hash is added to the event key, so that one client never receives another's
+	// response. The `idempotency-key` and `double-submit` presets require it.
+	//
+	// On a route that verifies no signature and is not an inbox, anyone can create claims.
+	// If the app responds with 302, 303, 401 or 403 and the outcome was never unknown, a
+	// failed claim is therefore stored for only an hour, without its request.
+	//
+	// Example: {header: Authorization}
+	Caller *keyextract.Selector `yaml:"caller"`
+	// For `provider: double-submit`: how long after the response an identical form from the
+	// same caller counts as a duplicate, from 1s to 1d.
+	//
+	// Default: `30s`
+	// Example: 2m
 	Window *time.Duration `yaml:"window"`
-	// With provider: double-submit: the statuses that say that the form was taken. Without it [2xx, 3xx, -307, -308].
+	// For `provider: double-submit`: the statuses with which the app accepts the form.
+	//
+	// Default: `[2xx, 3xx, -307, -308]`
+	// Example: [303]
 	Success []string `yaml:"success"`
-	// With provider: double-submit: which fields make a form the same one, {except: [names]} or {only: [names]}. Without it all.
+	// For `provider: double-submit`: the form fields that are compared to detect a
+	// duplicate. Write either `{only: [names]}` or `{except: [names]}`.
+	//
+	// Default: all fields
+	// Example: {except: [g-recaptcha-response]}
 	Fields *keyextract.Fields `yaml:"fields"`
-	// Requests of the provider's that are no events: forwarded each time, never claimed. In place of the preset's.
+	// Requests from the provider that are not events, such as URL verification. They are
+	// always forwarded and never claimed.
+	//
+	// Default: from the preset
+	// Example: [{name: ping, when: {json: /type, equals: ping}}]
 	Handshakes []provider.Handshake `yaml:"handshakes"`
-	// Which object an event is about: of one object's events one runs at a time (docs/guides/ordering.md). The first rule that names one counts; where none does, the event runs without a turn, and is counted.
-	Turn []turnSpec `yaml:"turn"`
-	// Which events are held back, and for how long. The first rule whose condition holds counts.
+	// Rules that identify the object that an event concerns, such as an order. Events for
+	// the same object run one at a time. The first rule that yields an object applies. If
+	// none does, the event runs without a lock and is counted in a metric.
+	//
+	// Example: {object: customer, key: {json: /data/object/customer}}
+	Lock []lockSpec `yaml:"lock"`
+	// Rules that delay events before they are forwarded. The first matching rule applies.
+	//
+	// Example: {when: {json: /type, equals: invoice.paid}, for: 3s}
 	Delay []delaySpec `yaml:"delay"`
-	// How to tell that an event is older than one that took effect on its object, and what becomes of it.
+	// Detects events that are older than an event that has already taken effect on the same
+	// object. It requires `lock`.
+	//
+	// Example: {value: {json: /updated_at}}
 	NewestBy *newestSpec `yaml:"newest_by"`
-	// each (every event runs once), or latest: deliveries are notifications without an event key, and those that come while one runs are served by one further run. Without it the preset's, unless the route has a key.
+	// Whether deliveries are separate events, or notifications that an object has changed.
+	//   - each: Run every event once.
+	//   - latest: Deliveries have no event key. Those that arrive while one is running are
+	//     combined into one further run.
+	//
+	// Default: from the preset if the route has no `key`, otherwise `each`
 	Run *string `yaml:"run"`
-	// With run: latest, a body holds its object's whole state, so that the last one of a type stands for earlier ones. Without it only equal requests stand for each other.
-	State *bool `yaml:"state"`
-	// What claims are kept under. It holds no colon. Without it, the route's name. Routes with one scope share claims: what one of them ran is answered on the others with its answer, and never reaches their handlers.
+	// With `run: latest`, declares that each body contains the object's complete state, so a
+	// later notification can replace earlier ones of the same type. Otherwise only identical
+	// requests are combined.
+	//
+	// Default: from the preset, or `false`
+	FullState *bool `yaml:"full_state"`
+	// The name under which the route's claims are stored. It must not contain a colon.
+	// Routes with the same scope share claims: an event that ran on one of them is a
+	// duplicate on the others.
+	//
+	// Default: the route's name
+	// Example: stripe
 	Scope *string `yaml:"scope"`
-	// Must be said on each of several routes with one scope: that they lead to one handler, so that an event which came to one of them must not come to the others. Where each is to have every event, give each a scope of its own.
+	// Confirms that the routes with this scope lead to the same handler. Set it on every
+	// route that shares a scope. If each route must receive every event, use separate scopes
+	// instead.
 	ScopeShared bool `yaml:"scope_shared"`
-	// The methods that carry events. Without it the preset's, else POST. Other methods are refused, but for GET, HEAD (unless GET carries events) and OPTIONS without a body.
+	// The HTTP methods that deliver events. Other methods are rejected, except for GET, HEAD
+	// and OPTIONS requests without a body. HEAD is also rejected if GET delivers events.
+	//
+	// Default: from the preset, or `POST`
+	// Example: [POST, PUT]
 	Methods []string `yaml:"methods"`
-	// An app of this route's own.
+	// The address of the app for this route.
+	//
+	// Default: the top-level `upstream`
+	// Example: http://127.0.0.1:8001
 	Upstream *string `yaml:"upstream"`
-	// The HTTP status (400 to 599) for a result word, where the sender understands another better: {busy: 409}.
+	// Overrides the HTTP status of oncegate's rejections, for providers that retry only on
+	// certain statuses. It maps an `Oncegate-Result` value to a status from 400 to 599.
+	//
+	// Default: from the preset
+	// Example: {busy: 409}
 	Statuses map[string]int `yaml:"statuses"`
-	// How long the sender waits for an answer. Without it the preset's; 0 or neither: not known.
+	// How long the provider waits for a response. The value 0 means that this is not known.
+	//
+	// Default: from the preset, or `0`
+	// Example: 10s
 	SenderTimeout *time.Duration `yaml:"sender_timeout"`
-	// How long after the first try the sender's last one comes. Without it the preset's; 0: the sender never retries.
+	// How long after the first delivery the provider keeps retrying. Set 0 if it never
+	// retries.
+	//
+	// Default: from the preset
+	// Example: 3d
 	RetriesFor *time.Duration `yaml:"retry_window"`
-	// Events are about payments: check warns of what could run one twice, and mode: when-verified holds only where the route says it. Without it the preset's.
+	// Declares that the events concern payments. `oncegate check` then warns about settings
+	// that could run an event twice, and `mode: when-verified` applies only if it is set on
+	// the route.
+	//
+	// Default: from the preset, or `false`
 	Payments *bool `yaml:"payments"`
-	// The key lies within what is signed. Without it the preset's, or what the scheme shows; say it where that shows nothing, as a verifier of one's own.
+	// Declares whether the signature covers the event key. Set it if oncegate cannot tell
+	// from the scheme, for example with an external verifier.
+	//
+	// Default: from the preset or the signature scheme
 	KeySigned *bool `yaml:"key_signed"`
-	// Another method or target under a known key is a mismatch, as another body is; a multipart form with another boundary is none. Without it the preset's.
-	DigestTarget *bool `yaml:"digest_target"`
-	// Refusals have no body. Without it the preset's.
-	Bare *bool `yaml:"bare"`
-	// What `oncegate send --sample business` sends, as in a provider file. In place of the preset's.
+	// Makes `on_mismatch` compare the method and URL as well as the body. Multipart
+	// boundaries are then ignored.
+	//
+	// Default: from the preset, or `false`
+	CompareMethodAndURL *bool `yaml:"compare_method_and_url"`
+	// Sends oncegate's rejections without a response body, for providers that require this.
+	//
+	// Default: from the preset, or `false`
+	EmptyErrorBody *bool `yaml:"empty_error_body"`
+	// The realistic event that `oncegate send --sample business` sends.
+	//
+	// Default: from the preset
+	// Example: {body: '{"id":"evt_1","type":"order.paid"}', event_id: evt_1}
 	Sample *provider.Sample `yaml:"sample"`
-	// What `oncegate send` sends unasked, as in a provider file. In place of the preset's.
+	// The harmless event that `oncegate send` sends by default.
+	//
+	// Default: from the preset
+	// Example: {body: '{"id":"evt_1","type":"ping"}', event_id: evt_1}
 	Probe *provider.Probe `yaml:"probe"`
-	// Whom to ask with on_unknown: witness, a list of rules (see below). The first one whose condition holds is asked.
+	// With `on_unknown: witness`, the rules that check whether an event took effect. The
+	// first matching rule applies.
+	//
+	// Example: {with: {id: {json: /id}}, sql: "SELECT 1 FROM events WHERE id = :id"}
 	Witness []witness.Spec `yaml:"witness"`
-	// Where the rules' SQL is asked.
+	// The database on which the `witness` rules run their SQL queries.
+	//
+	// Example: {url: "${DATABASE_URL}"}
 	WitnessDB *witnessDBSpec `yaml:"witness_db"`
-	// What deliveries get of an event whose effect a witness has found, in place of the app's answer: status (200) and body.
-	WitnessAnswer *witnessAnswerSpec `yaml:"witness_answer"`
+	// The response to deliveries of an event that the witness has confirmed. It is used
+	// because the app's own response was lost.
+	//
+	// Default: status 200 with an empty body
+	// Example: {status: 200, body: OK}
+	WitnessResponse *witnessResponseSpec `yaml:"witness_response"`
 
 	inboxSpec `yaml:",inline"`
 	policy    `yaml:",inline"`
 }
 
-// matchSpec is a condition that a request must fit beside its path.
+// matchSpec is one condition under a route's match.
 type matchSpec struct {
-	// The field of the query that is asked for, by its name to PHP. A form's field of that name in the body counts too, and so does the path that stands for it where that is known (WordPress's /wc-api/ and /wp-json/, Craft's /actions/, PrestaShop's /module/).
+	// The query parameter to test, named as PHP sees it. A form field with that name also
+	// matches. So do the equivalent paths of WordPress (`/wc-api/`, `/wp-json/`), Craft
+	// (`/actions/`) and PrestaShop (`/module/`).
+	//
+	// Example: wc-api
 	Query *string `yaml:"query"`
-	// The header that is asked for.
+	// The header to test.
+	//
+	// Example: X-Event-Source
 	Header *string `yaml:"header"`
-	// The methods that fit. A request that asks to be taken for another one fits too.
+	// The HTTP methods that match. A request that uses a method override also matches.
+	//
+	// Example: [POST, PUT]
 	Method []string `yaml:"method"`
-	// The value that the field or the header must have. Of a field's, letters, digits and slashes alone are compared, in any case. Without equals and in: any value.
+	// The value that the parameter or header must have. For a parameter, only letters,
+	// digits and slashes are compared, and case is ignored.
+	//
+	// Default: any value
+	// Example: WC_Gateway_Paypal
 	Equals *string `yaml:"equals"`
-	// The values of which it must have one.
+	// Several allowed values. Use it instead of `equals`.
+	//
+	// Example: [wc_stripe, wc_gateway_stripe]
 	In []string `yaml:"in"`
 }
 
-// witnessDBSpec is the database that a witness's SQL is asked of.
+// witnessDBSpec is the value of witness_db.
 type witnessDBSpec struct {
-	// postgres://host:5432/db, mysql://host:3306/db (MariaDB too) or sqlite:///path/to/file. Never a replica's. Required.
+	// The database: `postgres://host/db`, `mysql://host/db` (also for MariaDB) or
+	// `sqlite:///path/to/file`. Do not use a read replica, because it may lag. Required.
+	//
+	// Example: mysql://127.0.0.1:3306/shop
 	URL *string `yaml:"url"`
-	// The user, where the URL holds none. One that can only read is best.
+	// The user name, if the URL contains none. Prefer a user with read-only access.
+	//
+	// Example: oncegate
 	User *string `yaml:"user"`
-	// The password, where the URL holds none: any characters, not escaped. file:/path reads it from a file.
+	// The password, if the URL contains none. It needs no URL escaping.
+	//
+	// Example: file:/run/secrets/db
 	Password *string `yaml:"password"`
 }
 
-// witnessAnswerSpec is an answer that stands for the app's.
-type witnessAnswerSpec struct {
-	// A status between 200 and 299.
+// witnessResponseSpec is the value of witness_response.
+type witnessResponseSpec struct {
+	// The HTTP status, from 200 to 299.
+	//
+	// Default: `200`
+	// Example: 202
 	Status *int `yaml:"status"`
-	// The body.
+	// The response body.
+	//
+	// Example: OK
 	Body *string `yaml:"body"`
 }
 
-// tokenSpec is a token for the operators' listener.
+// tokenSpec is one entry under admin_tokens.
 type tokenSpec struct {
-	// The token, of at least 20 characters. file:/path reads it from a file. Required.
+	// The token, which must have at least 20 characters. Required.
+	//
+	// Example: file:/run/secrets/alice
 	Token *string `yaml:"token"`
-	// The token can look, and decide nothing.
+	// Allows the token to view events but not to change anything.
 	ReadOnly bool `yaml:"read_only"`
 }
 
-// keySpec is a key for what is stored.
+// keySpec is one entry under encryption_keys.
 type keySpec struct {
-	// What the key is called in what is encrypted under it: 1 to 32 letters, digits, - and _. It never changes. Required.
+	// The key's name, of 1 to 32 letters, digits, `-` and `_`. It is stored with the
+	// encrypted data, so never change it. Required.
+	//
+	// Example: k1
 	ID *string `yaml:"id"`
-	// 32 random bytes in base64, as `openssl rand -base64 32` makes them. file:/path reads them from a file. Required.
+	// The key: 32 random bytes in base64. Generate one with `openssl rand -base64 32`.
+	// Required.
+	//
+	// Example: file:/run/secrets/k1
 	Key *string `yaml:"key"`
 }
 
-// storeSpec is the mapping that store may be.
+// storeSpec is the mapping form of store.
 type storeSpec struct {
-	// sqlite, sqlite:/path/to/file, postgres://host/db, mysql://host/db, redis://host, rediss://host, redis+cluster://host or redis+sentinel://host?master_name=name (with rediss, TLS).
+	// The location of the store. These forms are supported:
+	//   - `sqlite` or `sqlite:/path/to/file`
+	//   - `postgres://host/db`
+	//   - `mysql://host/db`
+	//   - `redis://host`, `redis+cluster://host` or `redis+sentinel://host?master_name=name`
+	//
+	// For Redis with TLS, write `rediss` instead of `redis`.
+	//
+	// Default: `sqlite`
+	// Example: postgres://db.internal/oncegate
 	URL *string `yaml:"url" env:"STORE"`
-	// The user, where the URL holds none.
+	// The user name, if the URL contains none.
+	//
+	// Example: oncegate
 	User *string `yaml:"user" env:"STORE_USER"`
-	// The password, where the URL holds none: any characters, not escaped. file:/path reads it from a file.
+	// The password, if the URL contains none. It needs no URL escaping.
+	//
+	// Example: file:/run/secrets/store
 	Password *string `yaml:"password" env:"STORE_PASSWORD"`
-	// How many connections are kept at most. 0: the store's own choice.
+	// The maximum number of connections to the store.
+	//
+	// Default: depends on the store
+	// Example: 4
 	Pool *int `yaml:"pool" env:"STORE_POOL"`
-	// The PostgreSQL schema that holds the tables. Without it, the first of the search path.
+	// The PostgreSQL schema for oncegate's tables.
+	//
+	// Default: the first schema in the search path
+	// Example: oncegate
 	Schema *string `yaml:"schema" env:"STORE_SCHEMA"`
-	// How statements are sent to PostgreSQL: auto (the default: prepared, or not where a pooler forbids that), cache_statement (always prepared), or exec (never).
+	// Whether oncegate uses prepared statements with PostgreSQL.
+	//   - auto: Use them unless a connection pooler does not support them.
+	//   - cache_statement: Always use them.
+	//   - exec: Never use them.
+	//
+	// Default: `auto`
 	ExecMode *string `yaml:"exec_mode" env:"STORE_EXEC_MODE"`
-	// Whether tables are made and changed at start: auto (the default), or never (`oncegate migrate` does it).
+	// Whether oncegate creates and upgrades its tables at startup.
+	//   - auto: Migrate at startup.
+	//   - never: Do not migrate. Run `oncegate store migrate` yourself.
+	//
+	// Default: `auto`
 	Migrate *string `yaml:"migrate" env:"STORE_MIGRATE"`
-	// How many Redis replicas must have a change before it counts; on their disks where the server has WAITAOF. Where they don't follow in time, deliveries are refused. 0: none.
+	// The number of Redis replicas that must confirm each write. If the server supports
+	// WAITAOF, they must have written it to disk. If they do not confirm in time, the store
+	// counts as unavailable.
+	//
+	// Default: `0`
+	// Example: 1
 	Replicas *int `yaml:"replicas" env:"STORE_REPLICAS"`
-	// Weaknesses that are accepted, by name; docs/reference/stores.md lists them.
-	AcceptWeak []string `yaml:"accept_weak" env:"STORE_ACCEPT_WEAK"`
+	// The unsafe store settings that you accept, by name. Otherwise oncegate does not use a
+	// store that could lose claims. The names are listed in docs/reference/stores.md.
+	//
+	// Example: [fsync]
+	AcceptRisks []string `yaml:"accept_risks" env:"STORE_ACCEPT_RISKS"`
 }

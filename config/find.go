@@ -7,14 +7,15 @@ import (
 	"path/filepath"
 )
 
-// SystemDir is the folder of an installed oncegate's configuration.
+// SystemDir is the configuration directory of a system-wide installation.
 const SystemDir = "/etc/oncegate"
 
-// Find fills in what options leave open of where the configuration is, where it
-// exists: $ONCEGATE_CONFIG, then DefaultPath, then the file of that name in the
-// folder system; and beside the latter the file env of its variables, as the
-// package's unit reads it. It reports whether the file is one that neither the
-// options nor the working folder name, which a person wants to be told.
+// Find sets o.Path and o.EnvFile if they are empty. It tries $ONCEGATE_CONFIG, DefaultPath
+// in the working directory, and DefaultPath in the system directory. With the last of these,
+// it also uses the file "env" in that directory, as the systemd unit does.
+//
+// Find returns true if it chose the file from $ONCEGATE_CONFIG or the system directory. The
+// caller should then tell the user which file is in use.
 func Find(o *Options, system string) (reported bool) {
 	if o.Path == "" && len(o.Flags.Routes) > 0 {
 		return false
@@ -35,10 +36,10 @@ func Find(o *Options, system string) (reported bool) {
 
 const configVariable = envPrefix + "CONFIG"
 
-// exists reports whether there is a file, readable or not: one that can't be read
-// is a fault, and not another's turn.
+// exists reports whether a file may exist. An unreadable file counts, so that it causes an
+// error instead of a silent fallback to another file.
 func exists(name string) bool {
 	_, err := os.Stat(name)
-	// A working folder that can't be entered has no configuration.
+	// Treat an inaccessible working directory as having no configuration.
 	return err == nil || !errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(name)
 }

@@ -6,21 +6,19 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// Flags are what the command line may say beside the file's name. Empty ones
-// say nothing.
+// Flags contains the settings given on the command line. Empty fields are ignored.
 type Flags struct {
 	Listen, Health, Admin string
 	StateDir, Upstream    string
 	Mode, LogLevel        string
-	// Routes are routes without a file, as NAME=PATH, where NAME is a preset.
-	// Their secret is the variable NAME_WEBHOOK_SECRET, in upper case and with
-	// _ for -.
+	// Routes defines routes without a configuration file. Each has the form NAME=PATH, where
+	// NAME is a preset. Its secret comes from a variable such as STRIPE_WEBHOOK_SECRET.
 	Routes []string
-	// Params are what presets of such routes need beside the secret.
+	// Params contains the preset parameters for these routes.
 	Params map[string]string
 }
 
-// applyFlags puts flags over the environment and the file.
+// applyFlags overrides settings from the file and the environment with flags.
 func (l *loader) applyFlags() {
 	f := l.options.Flags
 	for _, flag := range []struct {
@@ -44,7 +42,7 @@ func (l *loader) applyFlags() {
 		return
 	}
 	if l.root != nil {
-		l.faults = append(l.faults, strictyaml.Fault{Field: "--route", Msg: "works without a file only; add the route to " + l.file})
+		l.errs = append(l.errs, strictyaml.FieldError{Field: "--route", Msg: "cannot be combined with a configuration file; add the route to " + l.file})
 		return
 	}
 	l.top.Routes = map[string]routeSpec{}
@@ -54,14 +52,14 @@ func (l *loader) applyFlags() {
 }
 
 func (l *loader) addFlagRoute(text string) {
-	fault := func(msg string) { l.faults = append(l.faults, strictyaml.Fault{Field: "--route", Msg: msg}) }
+	problem := func(msg string) { l.errs = append(l.errs, strictyaml.FieldError{Field: "--route", Msg: msg}) }
 	name, path, ok := strings.Cut(text, "=")
 	if !ok || !routeName.MatchString(name) {
-		fault("must be NAME=PATH, as in --route stripe=/stripe/webhook")
+		problem("must be NAME=PATH, such as --route stripe=/stripe/webhook")
 		return
 	}
 	if _, twice := l.top.Routes[name]; twice {
-		fault("names " + name + " twice; a file can give two routes one provider")
+		problem("names " + name + " twice; use a configuration file for several routes with the same provider")
 		return
 	}
 	l.order = append(l.order, name)
@@ -73,7 +71,7 @@ func (l *loader) addFlagRoute(text string) {
 		variable := variableOf(name, "webhook_secret")
 		secret, err := l.vars.get(variable)
 		if err != nil {
-			l.fault("routes."+name+".secrets", "%s", err)
+			l.errorf("routes."+name+".secrets", "%s", err)
 		}
 		spec.Secrets = []string{secret}
 	}

@@ -36,7 +36,7 @@ func TestUpstream(t *testing.T) {
 		l := &loader{}
 		got := l.upstream("upstream", text)
 		if want.Scheme == "" {
-			if len(l.faults) != 1 {
+			if len(l.errs) != 1 {
 				t.Errorf("%q is taken for %+v", text, got)
 			}
 			continue
@@ -45,8 +45,8 @@ func TestUpstream(t *testing.T) {
 		if want.Scheme == "fcgi" {
 			want.IdleTimeout = 0 // N33
 		}
-		if len(l.faults) > 0 || got != want {
-			t.Errorf("%q: got %+v (%v), want %+v", text, got, l.faults, want)
+		if len(l.errs) > 0 || got != want {
+			t.Errorf("%q: got %+v (%v), want %+v", text, got, l.errs, want)
 		}
 		for _, idle := range []time.Duration{0, time.Minute} {
 			l := &loader{top: topLevel{UpstreamIdleTimeout: &idle}}
@@ -85,19 +85,19 @@ func TestStore(t *testing.T) {
 		{name: "a schema to inject", spec: storeSpec{URL: text("postgres://h/d"), Schema: text("a; drop")}},
 		{name: "an exec mode that is none", spec: storeSpec{URL: text("postgres://h/d"), ExecMode: text("fast")}},
 		{name: "replicas of postgres", spec: storeSpec{URL: text("postgres://h/d"), Replicas: new(int)}},
-		{name: "a weakness that is no name", spec: storeSpec{URL: text("sqlite"), AcceptWeak: []string{"every thing"}}},
+		{name: "a weakness that is no name", spec: storeSpec{URL: text("sqlite"), AcceptRisks: []string{"every thing"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := &loader{store: c.spec, vars: &variables{}}
 			got := l.compileStore("/state")
 			if c.want.Kind == "" {
-				if len(l.faults) != 1 {
-					t.Errorf("got %+v, %v; want one fault", got.String(), l.faults)
+				if len(l.errs) != 1 {
+					t.Errorf("got %+v, %v; want one fault", got.String(), l.errs)
 				}
 				return
 			}
-			if len(l.faults) > 0 {
-				t.Fatal(l.faults)
+			if len(l.errs) > 0 {
+				t.Fatal(l.errs)
 			}
 			if got.Kind != c.want.Kind || got.URL != c.want.URL || got.Path != c.want.Path || got.Schema != c.want.Schema || got.Migrate != "auto" {
 				t.Errorf("got %s %s %s %s", got.Kind, got.URL, got.Path, got.Schema)
@@ -115,7 +115,7 @@ func TestPlainPath(t *testing.T) {
 		"": false, "stripe": false, "/stripe/": false, "/stripe//webhook": false, "/a/../b": false, "/a/.": false, "/stripe%2Fwebhook": false,
 		"/a?b": false, "/a#b": false, "/a\x00": false, "/a\nb": false, "/index.php": false, "/index.php/a": false, "/index.phpa": false, "http://h/a": false,
 	} {
-		if got := plainPath(path); got != want {
+		if got := isCanonicalPath(path); got != want {
 			t.Errorf("plainPath(%q) = %v", path, got)
 		}
 	}

@@ -16,100 +16,86 @@ import (
 	"oncegate/provider"
 )
 
-// inboxMode is the mode's word for a route that is enforced, and answers once it has stored.
+// inboxMode is the value of mode that compiles to ModeEnforce with Inbox.On set.
 const inboxMode = "inbox"
 
-// An Inbox says how a route's acknowledged events are kept and delivered. Every route has
-// one, for it may have been an inbox before.
+// An Inbox configures how a route's stored events are delivered. Every route has one,
+// because events may remain from a time when the route was in inbox mode.
 type Inbox struct {
-	// On is mode: inbox. Mode is ModeEnforce then.
+	// On is true for mode: inbox. Route.Mode is then ModeEnforce.
 	On bool
-	// Accept is what senders are answered.
-	Accept *lock.Answer
-	// Arrival is order: arrival.
+	// Response is sent to the provider once its event is stored.
+	Response *lock.Response
+	// Arrival is true for order: arrival.
 	Arrival bool
-	// Concurrency bounds one process's attempts, and Interval lies between their starts.
+	// Concurrency limits the attempts that one process runs at a time. Interval is the
+	// minimum time between the starts of two attempts.
 	Concurrency int
 	Interval    time.Duration
 	Schedule    lock.Schedule
-	// GiveUpOn are the answers after which no attempt follows.
+	// GiveUpOn contains the statuses that make an event a dead letter immediately.
 	GiveUpOn StatusSet
-	// MaxEvents and MaxBytes bound the backlog.
+	// MaxEvents and MaxBytes limit the backlog.
 	MaxEvents, MaxBytes int64
 }
 
-const maxPauses = 64
+const maxDelays = 64
 
-// compileInbox compiles each field by itself; checkInbox says what they mean together.
+// compileInbox compiles each inbox setting on its own. checkInbox checks them together.
 func (l *loader) compileInbox(field string, spec *inboxSpec, r *Route) {
 	in := &r.Inbox
 	if spec.Order != nil && *spec.Order != "arrival" {
-		l.fault(field+".order", "must be arrival; docs/guides/ordering.md has the other kinds of order")
+		l.errorf(field+".order", "must be arrival; see docs/guides/ordering.md for other ways to order events")
 	}
-	between(l, field+".stuck_for", spec.StuckFor, time.Millisecond, 300*day)
+	between(l, field+".unblock_after", spec.UnblockAfter, time.Millisecond, 300*day)
 	between(l, field+".concurrency", spec.Concurrency, 1, 1024)
 	between(l, field+".backlog.count", spec.Backlog.Count, 1, 1_000_000_000)
 	between(l, field+".backlog.bytes", spec.Backlog.Bytes, 1, 1<<50)
-	in.Accept = l.acknowledgement(field+".accept", cmp.Or(spec.Accept, value(r.Preset).Accept))
+	in.Response = l.inboxResponse(field+".inbox_response", cmp.Or(spec.Response, value(r.Preset).InboxResponse))
 	in.Arrival, in.Concurrency, in.Interval = spec.Order != nil, or(spec.Concurrency, 4), l.interval(field+".rate", spec.Rate)
 	in.MaxEvents, in.MaxBytes = int64(or(spec.Backlog.Count, 1_000_000)), int64(or(spec.Backlog.Bytes, 4<<30))
-	in.Schedule = lock.Schedule{Backoff: l.backoff(field+".schedule", &spec.Schedule), StuckFor: or(spec.StuckFor, time.Hour)}
+	in.Schedule = lock.Schedule{Backoff: l.backoff(field+".schedule", spec.Schedule), StuckFor: or(spec.UnblockAfter, time.Hour)}
 
-	var limit givesUpSpec
-	l.either(field+".gives_up_after", &spec.GivesUpAfter, &limit, &limit.Time)
-	between(l, field+".gives_up_after", limit.Time, time.Millisecond, 3650*day)
-	between(l, field+".gives_up_after.tries", limit.Tries, 1, 1_000_000)
+	var limit giveUpSpec
+	l.decodeEither(field+".give_up_after", &spec.GiveUpAfter, &limit, &limit.Time)
+	between(l, field+".give_up_after", limit.Time, time.Millisecond, 3650*day)
+	between(l, field+".give_up_after.tries", limit.Tries, 1, 1_000_000)
 	in.Schedule.MaxAge, in.Schedule.MaxTries = or(limit.Time, 3*day), value(limit.Tries)
 
-	l.unknownStatuses(field+".retry_on", spec.RetryOn)
 	l.unknownStatuses(field+".give_up_on", spec.GiveUpOn)
-	retried, _ := parseStatuses(spec.RetryOn)
 	in.GiveUpOn, _ = parseStatuses(spec.GiveUpOn)
-	for status := http.StatusOK; spec.RetryOn != nil && status < len(retried); status++ {
-		in.GiveUpOn[status] = in.GiveUpOn[status] || !retried[status]
-	}
 }
 
-// either decodes a field that is a mapping, or has a short form.
-func (l *loader) either(field string, n *yaml.Node, mapping, short any) {
+// decodeEither decodes n into mapping if it is a YAML mapping, and into short otherwise.
+func (l *loader) decodeEither(field string, n *yaml.Node, mapping, short any) {
 	if n.Kind == yaml.MappingNode {
 		short = mapping
 	}
 	if !n.IsZero() {
-		l.addFaults(l.file, strictyaml.Decode(n, short, strictyaml.Options{Field: field, Expand: l.vars.expand}))
+		l.addErrors(l.file, strictyaml.Decode(n, short, strictyaml.Options{Field: field, Expand: l.vars.expand}))
 	}
 }
 
-func (l *loader) backoff(field string, n *yaml.Node) (pauses []time.Duration) {
-	if n.IsZero() {
+func (l *loader) backoff(field string, delays []time.Duration) []time.Duration {
+	if delays == nil {
 		return []time.Duration{10 * time.Second, 30 * time.Second, 2 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour}
 	}
-	var e exponentialSpec
-	l.either(field, n, &e, &pauses)
-	if n.Kind == yaml.MappingNode {
-		factor, most := or(e.Factor, 2), or(e.Max, time.Hour)
-		if !(1 < factor && factor <= 100) {
-			l.fault(field+".factor", "must be above 1, and at most 100")
-		}
-		for pause := or(e.First, 10*time.Second); pause < most && len(pauses) < maxPauses-1; pause = time.Duration(float64(pause) * factor) {
-			pauses = append(pauses, pause)
-		}
-		pauses = append(pauses, most)
+	if len(delays) == 0 || len(delays) > maxDelays {
+		l.errorf(field, "must list 1 to %d delays, such as [10s, 1m, 1h]", maxDelays)
 	}
-	if len(pauses) == 0 || len(pauses) > maxPauses {
-		l.fault(field, "must list 1 to %d pauses, as in [10s, 1m, 1h]", maxPauses)
+	for i := range delays {
+		between(l, field, &delays[i], time.Millisecond, 7*day)
 	}
-	for i := range pauses {
-		between(l, field, &pauses[i], time.Millisecond, 7*day)
-	}
-	return pauses
+	return delays
 }
 
-// DrainLoses reports whether draining the route's inbox could lose events: a drain may refuse
-// those that have a turn or a delay, and this sender never retries.
+// DrainLoses reports whether draining the route's inbox could lose events. During a drain,
+// events with an object lock or a delay may be rejected, which loses them if the provider
+// never retries.
 func (r *Route) DrainLoses() bool { return r.Inbox.On && r.NeverRetries && r.Ordering != nil }
 
-// interval reads a rate.
+// interval converts a rate such as 10/s to the time between attempts. It returns 0 for no
+// limit.
 func (l *loader) interval(field string, rate *string) time.Duration {
 	if rate == nil {
 		return 0
@@ -118,24 +104,24 @@ func (l *loader) interval(field string, rate *string) time.Duration {
 	per := map[string]time.Duration{"": time.Second, "s": time.Second, "m": time.Minute, "h": time.Hour}[unit]
 	n, err := strconv.Atoi(count)
 	if err != nil || n < 1 || per == 0 {
-		l.fault(field, "must be a number of events in a second, a minute or an hour, as in 10/s, 600/m or 100/h")
+		l.errorf(field, "must be a number of events per second, minute or hour, such as 10/s, 600/m or 100/h")
 		return 0
 	}
 	return per / time.Duration(n)
 }
 
-func (l *loader) acknowledgement(field string, stated *provider.Acknowledgement) *lock.Answer {
-	spec := value(stated)
-	a := &lock.Answer{Status: cmp.Or(spec.Status, http.StatusOK), Body: []byte(spec.Body)}
+func (l *loader) inboxResponse(field string, explicit *provider.InboxResponse) *lock.Response {
+	spec := value(explicit)
+	a := &lock.Response{Status: cmp.Or(spec.Status, http.StatusOK), Body: []byte(spec.Body)}
 	between(l, field+".status", &a.Status, 200, 299)
 	if a.Status == http.StatusNoContent && spec.Body != "" {
-		l.fault(field+".body", "can't go with status 204")
+		l.errorf(field+".body", "must be empty with status 204")
 	}
 	for _, name := range slices.Sorted(maps.Keys(spec.Header)) {
 		if !headerName.MatchString(name) || neverReplayed(name) || strings.ContainsFunc(spec.Header[name], func(r rune) bool { return r < ' ' }) {
-			l.fault(field+".header", "must hold names of headers, each with one line of text: no cookies, and nothing that belongs to the connection")
+			l.errorf(field+".header", "must map valid header names to single-line values; cookies and connection headers are not allowed")
 		}
-		a.Header = append(a.Header, lock.Line{Name: http.CanonicalHeaderKey(name), Value: spec.Header[name]})
+		a.Header = append(a.Header, lock.HeaderField{Name: http.CanonicalHeaderKey(name), Value: spec.Header[name]})
 	}
 	return a
 }

@@ -9,11 +9,11 @@ import (
 	"oncegate/verify/signing"
 )
 
-// checkInbox refuses an inbox that would lose events, or could not deliver them.
+// checkInbox rejects inbox settings that could lose events or make them undeliverable.
 func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) {
 	if !r.Inbox.On {
 		if r.Inbox.Arrival && r.Mode == ModeEnforce {
-			l.fault(field+".order", "needs mode: inbox: a sender who waits can't be put in a queue")
+			l.errorf(field+".order", "requires mode: inbox")
 		}
 		return
 	}
@@ -21,50 +21,57 @@ func (l *loader) checkInbox(c *Config, field string, spec *inboxSpec, r *Route) 
 	sender := cmp.Or(preset.Title, "the sender")
 	switch {
 	case r.DoubleSubmit != nil:
-		l.fault(field+".mode", "inbox answers before the app does, and a person waits for a form's answer; say mode: enforce on this route")
-	case preset.AnswerRead && spec.Accept == nil:
-		l.fault(field+".mode", "inbox answers before the app does, and %s acts on the answer (%s); use mode: enforce or, if one answer suits every event, say it under accept", sender, preset.Answer)
-	case (signing.Ages(r.Verifier) || preset.TimeInBody) && or(spec.AppChecksTime, true):
-		l.fault(field+".mode", "inbox delivers later, and %s signs in a way that can't be done anew: an app that minds the signature's age would refuse the event; if yours does not, say app_checks_time: false", sender)
+		l.errorf(field+".mode", "inbox cannot be used for forms, because the visitor needs the app's response; set mode: enforce on this route")
+	case preset.NeedsAppResponse && spec.Response == nil:
+		l.errorf(field+".mode", "inbox responds before the app runs, but %s uses the app's response (%s); use mode: "+
+			"enforce, or set inbox_response if one response suits every event", sender, preset.Response)
+	case (signing.MayExpire(r.Verifier) || preset.TimeInBody) && or(spec.AppChecksTime, true):
+		l.errorf(field+".mode", "inbox delivers events later, but oncegate cannot re-sign requests from %s, so the app may reject "+
+			"their signatures as too old; if your app does not check the timestamp, set app_checks_time: false", sender)
 	}
 	l.checkDurable(c, field+".mode")
 	if len(c.EncryptionKeys) == 0 {
-		l.warn(field+".mode", "inbox keeps whole requests in the store until they are delivered, and they lie there unencrypted; see encryption_keys")
+		l.warn(field+".mode", "inbox stores whole requests unencrypted until they are delivered; set encryption_keys to encrypt them")
 	}
 	if r.OnStoreOutage == FallbackForward {
-		l.warn(field+".on_store_outage", "forward may run an event twice in an inbox, and out of order: one whose storing was not confirmed may be stored all the same")
+		l.warn(field+".on_store_outage", "forward can run an inbox event twice or out of order, because a write that timed out may still have stored the event")
 	}
 	if r.OnOverload == FallbackForward {
-		l.warn(field+".on_overload", "forward sends a delivery past the inbox: it may run twice, out of order, and during a pause; say refuse where losing it is the smaller harm")
+		l.warn(field+".on_overload", "forward bypasses the inbox, so an event can run twice, out of order or during a "+
+			"pause; use reject if that is worse than losing the event")
 	}
 	switch {
 	case !r.Inbox.Arrival:
-	case value(r.Ordering).Turn == nil && !l.faulty(field+".turn"):
-		l.fault(field+".order", "needs to know an event's object; name it, as in turn: {key: {json: /data/object/id}}")
+	case value(r.Ordering).Lock == nil && !l.hasError(field+".lock"):
+		l.errorf(field+".order", "requires a lock rule that identifies each event's object, such as lock: {key: {json: /data/object/id}}")
 	case r.Batches:
-		l.fault(field+".order", "can't stand beside each: a batch is delivered whole, and its events may be about several objects")
+		l.errorf(field+".order", "cannot be combined with each, because a batch is delivered as one request and may concern several objects")
 	case strings.Contains(c.Store.URL, "+cluster://"):
-		l.fault(field+".order", "is not kept on Redis Cluster: an event and its object's queue lie on different nodes, of which one may fail over without the other; use a single Redis, or an SQL store")
+		l.errorf(field+".order", "is not supported on Redis Cluster, where an event and its object's queue can fail "+
+			"over separately; use a single Redis server or an SQL store")
 	}
 }
 
-// lossless are the weaknesses by which a store forgets nothing that it has taken.
+// lossless lists the risks that cannot make a store lose a confirmed write.
 var lossless = []string{"retention", "read_only", "packet"}
 
-// checkDurable refuses to acknowledge events into a store that is allowed to lose them.
+// checkDurable records an error if store.accept_risks allows the store to lose events that
+// oncegate has acknowledged.
 func (l *loader) checkDurable(c *Config, field string) {
-	for _, name := range c.Store.AcceptWeak {
-		if slices.Contains(weaknesses[c.Store.Kind], name) && !slices.Contains(lossless, name) && !c.Store.accepts("acknowledged") {
-			l.fault(field, "would acknowledge events that the store may lose (store.accept_weak: %s), and their sender does not come again; mend the store, or add acknowledged to store.accept_weak", name)
+	for _, name := range c.Store.AcceptRisks {
+		if slices.Contains(risks[c.Store.Kind], name) && !slices.Contains(lossless, name) && !c.Store.accepts("acknowledged") {
+			l.errorf(field, "would acknowledge events that the store can lose (store.accept_risks: %s), and the sender would not "+
+				"retry them; fix the store's settings, or add acknowledged to store.accept_risks", name)
 		}
 	}
 }
 
-// checkSharedInbox warns of routes that share their workers, and ask different things of them.
+// checkSharedInbox warns if two routes share an inbox but configure it differently.
 func (l *loader) checkSharedInbox(r, first *Route) {
 	own := r.Inbox
-	own.On, own.Accept, own.Arrival = first.Inbox.On, first.Inbox.Accept, first.Inbox.Arrival
+	own.On, own.Response, own.Arrival = first.Inbox.On, first.Inbox.Response, first.Inbox.Arrival
 	if r.Inbox.On && !reflect.DeepEqual(own, first.Inbox) {
-		l.warn("routes."+r.Name+".mode", "shares one inbox with route %s, whose pace, schedule and backlog hold for both; say the same on both", first.Name)
+		l.warn("routes."+r.Name+".mode", "shares an inbox with route %s, whose rate, schedule and backlog settings apply "+
+			"to both; use the same inbox settings on both routes", first.Name)
 	}
 }

@@ -9,29 +9,68 @@ import (
 	"oncegate/provider"
 )
 
-// inboxSpec is what a route says about its inbox.
+// inboxSpec contains the route settings that apply to mode: inbox.
 type inboxSpec struct {
-	// What the sender is answered once its event is stored, and for each duplicate: status, header, body. Without it the preset's, else 200 and no body.
-	Accept *provider.Acknowledgement `yaml:"accept"`
-	// arrival: an event that was acknowledged before another of its object came is done before that one begins. The object is the first that `turn` names.
+	// The response that the provider receives once its event is stored. Duplicates receive
+	// it too. It has the fields `status`, `header` and `body`.
+	//
+	// Default: from the preset, or status 200 with an empty body
+	// Example: {status: 202, body: OK}
+	Response *provider.InboxResponse `yaml:"inbox_response"`
+	// The order in which events for the same object are delivered. The object is the first
+	// one that `lock` yields.
+	//   - arrival: If an event was acknowledged before another one arrived, it must be done
+	//     before the other one starts.
+	//
+	// Default: no particular order
 	Order *string `yaml:"order"`
-	// How long after its first failure an event holds back the others of its object. The default is 1h.
-	StuckFor *time.Duration `yaml:"stuck_for"`
-	// How many events one replica delivers at a time. The default is 4.
+	// With `order: arrival`, how long a failing event blocks later events for the same
+	// object. The time starts at its first failure.
+	//
+	// Default: `1h`
+	// Example: 10m
+	UnblockAfter *time.Duration `yaml:"unblock_after"`
+	// The maximum number of events that each replica delivers at the same time.
+	//
+	// Default: `4`
+	// Example: 16
 	Concurrency *int `yaml:"concurrency"`
-	// How many one replica begins at most, as in 10/s, 600/m or 100/h. Without it, no limit.
+	// The maximum number of attempts that each replica starts per second (`/s`), minute
+	// (`/m`) or hour (`/h`).
+	//
+	// Default: no limit
+	// Example: 600/m
 	Rate *string `yaml:"rate"`
-	// The pauses after failures, of which the last is repeated; or {first: 10s, factor: 2, max: 1h}. Each is up to a tenth longer, at random; the app's Retry-After makes one longer, up to 1h. The default is [10s, 30s, 2m, 10m, 30m, 1h].
-	Schedule yaml.Node `yaml:"schedule"`
-	// A failure so long after the first makes the event dead; or {time: 72h, tries: 20}, whichever comes first. What never reached the app is no failure. The default is 72h.
-	GivesUpAfter yaml.Node `yaml:"gives_up_after"`
-	// The only answers after which an event is tried again, as in [5xx, 429]. Without it, all.
-	RetryOn []string `yaml:"retry_on"`
-	// Answers that make an event dead at once, as in [410, 422].
+	// The delays between failed attempts. The last delay repeats. Each delay is extended by
+	// up to 10% at random. A `Retry-After` header from the app can extend a delay to at most
+	// 1h.
+	//
+	// Default: `[10s, 30s, 2m, 10m, 30m, 1h]`
+	// Example: [1m, 5m, 1h]
+	Schedule []time.Duration `yaml:"schedule"`
+	// When a failing event becomes a dead letter. Write the time since its first failure, or
+	// a mapping with `time` and `tries` to stop at whichever limit comes first. Attempts
+	// that did not reach the app do not count.
+	//
+	// Default: `72h`
+	// Example: {time: 24h, tries: 20}
+	GiveUpAfter yaml.Node `yaml:"give_up_after"`
+	// The response statuses that make an event a dead letter immediately. List statuses or
+	// classes, and use a minus sign to exclude one.
+	//
+	// Example: [4xx, -429]
 	GiveUpOn []string `yaml:"give_up_on"`
-	// How much may wait, dead events included, until senders get 503. The default is {count: 1000000, bytes: 4GiB}.
+	// The maximum number (`count`) and total size (`bytes`) of the events in the inbox,
+	// including dead letters. When the inbox is full, providers receive status 503.
+	//
+	// Default: `{count: 1000000, bytes: 4GiB}`
+	// Example: {count: 50000, bytes: 1GiB}
 	Backlog backlogSpec `yaml:"backlog"`
-	// false: the app does not mind the age of a signature. It must be said where that can't be made anew.
+	// Whether the app rejects signatures that are too old. If oncegate cannot re-sign the
+	// provider's requests with a new timestamp, `mode: inbox` requires `false`.
+	//
+	// Default: `true`
+	// Example: false
 	AppChecksTime *bool `yaml:"app_checks_time"`
 }
 
@@ -40,13 +79,7 @@ type backlogSpec struct {
 	Bytes *strictyaml.Size `yaml:"bytes"`
 }
 
-type exponentialSpec struct {
-	First  *time.Duration `yaml:"first"`
-	Factor *float64       `yaml:"factor"`
-	Max    *time.Duration `yaml:"max"`
-}
-
-type givesUpSpec struct {
+type giveUpSpec struct {
 	Time  *time.Duration `yaml:"time"`
 	Tries *int           `yaml:"tries"`
 }

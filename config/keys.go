@@ -8,12 +8,13 @@ import (
 )
 
 const (
-	leastToken = 20
-	// OwnToken is the name of the token in the state folder.
+	minTokenLength = 20
+	// OwnToken is the name of the admin token that oncegate generates in the state
+	// directory.
 	OwnToken = "admin"
 )
 
-// adminTokens are the tokens that the file names.
+// adminTokens compiles admin_tokens, sorted by name.
 func (l *loader) adminTokens() (tokens []AdminToken) {
 	seen := map[string]string{}
 	misnamed := false
@@ -24,31 +25,32 @@ func (l *loader) adminTokens() (tokens []AdminToken) {
 			misnamed = true
 			continue
 		case name == OwnToken:
-			l.fault(field+"."+name, "is the name of the token in the state folder; take another")
+			l.errorf(field+"."+name, "is reserved for the token that oncegate generates; choose another name")
 		}
 		field += "." + name + ".token"
 		if spec.Token == nil {
-			l.fault(field, "is missing: a random text of at least %d characters, or file:/path", leastToken)
+			l.errorf(field, "is missing; set a random string of at least %d characters, or file:/path", minTokenLength)
 			continue
 		}
 		token := strings.TrimSpace(l.secret(field, *spec.Token))
 		switch {
-		case token == "": // said already
-		case len(token) < leastToken:
-			l.fault(field, "has fewer than %d characters; `openssl rand -hex 32` makes a good one", leastToken)
+		case token == "": // already reported
+		case len(token) < minTokenLength:
+			l.errorf(field, "must have at least %d characters; generate a token with `openssl rand -hex 32`", minTokenLength)
 		case seen[token] != "":
-			l.fault(field, "is that of %s too; who decided could not be told", seen[token])
+			l.errorf(field, "is the same as the token of %s; each operator needs a different token for the audit log", seen[token])
 		}
 		seen[token] = name
 		tokens = append(tokens, AdminToken{Name: name, Token: token, ReadOnly: spec.ReadOnly})
 	}
-	if misnamed { // said last: a fault of all tokens would hide those of each
-		l.faults = append(l.faults, l.locate("admin_tokens", "has a name that is not 1 to 64 letters, digits, - and _"))
+	// Record this error last, because it would suppress the errors of individual tokens.
+	if misnamed {
+		l.errs = append(l.errs, l.locate("admin_tokens", "token names must be 1 to 64 letters, digits, - and _"))
 	}
 	return tokens
 }
 
-// encryptionKeys are the keys that the file names, in its order.
+// encryptionKeys compiles encryption_keys, preserving their order.
 func (l *loader) encryptionKeys() (keys []EncryptionKey) {
 	seen := map[string]bool{}
 	for i, spec := range l.top.EncryptionKeys {
@@ -56,21 +58,21 @@ func (l *loader) encryptionKeys() (keys []EncryptionKey) {
 		key := EncryptionKey{ID: value(spec.ID)}
 		switch {
 		case !routeName.MatchString(key.ID) || len(key.ID) > 32:
-			l.fault(field+".id", "must be 1 to 32 letters, digits, - and _")
+			l.errorf(field+".id", "must be 1 to 32 letters, digits, - and _")
 		case seen[key.ID]:
-			l.fault(field+".id", "is that of an earlier key too")
+			l.errorf(field+".id", "is already used by another key")
 		}
 		seen[key.ID] = true
 		if spec.Key == nil {
-			l.fault(field+".key", "is missing: 32 random bytes in base64, or file:/path")
+			l.errorf(field+".key", "is missing; set 32 random bytes in base64, or file:/path")
 			continue
 		}
 		text := strings.TrimSpace(l.secret(field+".key", *spec.Key))
 		raw, err := base64.StdEncoding.DecodeString(text)
 		switch {
-		case text == "": // said already
+		case text == "": // already reported
 		case err != nil || len(raw) != len(key.Key):
-			l.fault(field+".key", "must be 32 bytes in base64; `openssl rand -base64 32` makes them")
+			l.errorf(field+".key", "must be 32 bytes in base64; generate a key with `openssl rand -base64 32`")
 		}
 		copy(key.Key[:], raw)
 		keys = append(keys, key)

@@ -8,30 +8,31 @@ import (
 	"oncegate/verify"
 )
 
-// keySigned reports whether every part of the key lies within what one of the
-// schemes signs. What is not plainly signed counts as unsigned: then a second
-// body under a known key is refused, not answered with the first one's answer.
+// keySigned reports whether each selector of the key is covered by one of the signature
+// schemes. If that is unclear, it returns false, which is the safe choice: a different body
+// with a known key is then rejected instead of treated as a duplicate.
 func keySigned(specs []verify.Spec, rules keyextract.Spec) bool {
 	if len(rules.Key) == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(rules.Key, func(p keyextract.Part) bool {
+	return !slices.ContainsFunc(rules.Key, func(p keyextract.Selector) bool {
 		return !slices.ContainsFunc(specs, func(s verify.Spec) bool { return signs(s, p) })
 	})
 }
 
-// signs reports whether a scheme signs the place where a part stands.
-func signs(s verify.Spec, p keyextract.Part) bool {
+// signs reports whether scheme s signs the value that selector p reads.
+func signs(s verify.Spec, p keyextract.Selector) bool {
 	switch {
 	case p.When != nil && !signsCondition(s, *p.When):
 		return false
 	case len(p.First) > 0:
-		return !slices.ContainsFunc(p.First, func(one keyextract.Part) bool { return !signs(s, one) })
+		return !slices.ContainsFunc(p.First, func(one keyextract.Selector) bool { return !signs(s, one) })
 	case p.Const != "":
 		return true
-	case len(s.Any) > 0: // the delivery chooses which of them holds
+		// The sender chooses the alternative, so all of them must sign the value.
+	case len(s.Any) > 0:
 		return !slices.ContainsFunc(s.Any, func(one verify.Spec) bool { return !signs(one, p) })
-	case s.HTTP != "": // the verifier sees the whole delivery, but nobody says what it looks at
+	case s.HTTP != "": // we cannot know what an external verifier checks
 		return false
 	case s.Postback != nil:
 		return inBody(p)
@@ -68,21 +69,21 @@ func signs(s verify.Spec, p keyextract.Part) bool {
 	return false
 }
 
-// signsCondition reports whether a scheme signs all that a condition looks at.
+// signsCondition reports whether scheme s signs every value that condition c reads.
 func signsCondition(s verify.Spec, c keyextract.Condition) bool {
 	if len(c.All) > 0 {
 		return !slices.ContainsFunc(c.All, func(one keyextract.Condition) bool { return !signsCondition(s, one) })
 	}
-	return signs(s, keyextract.Part{JSON: c.JSON, Header: c.Header, Query: c.Query, Form: c.Form, XML: c.XML, Path: c.Path, Method: c.Method})
+	return signs(s, keyextract.Selector{JSON: c.JSON, Header: c.Header, Query: c.Query, Form: c.Form, XML: c.XML, Path: c.Path, Method: c.Method})
 }
 
-// inBody reports whether a part stands in the body.
-func inBody(p keyextract.Part) bool {
+// inBody reports whether p reads the request body.
+func inBody(p keyextract.Selector) bool {
 	return p.JSON != "" || p.Form != "" || p.XML != "" || p.Digest != ""
 }
 
-// payloadSigned reports whether one of the schemes signs the body, or parts of it.
-// Tokens, passwords and addresses don't, and of a verifier of one's own nobody knows.
+// payloadSigned reports whether any scheme signs all or part of the body. Tokens, passwords
+// and external verifiers do not count.
 func payloadSigned(specs []verify.Spec) bool {
 	return slices.ContainsFunc(specs, func(s verify.Spec) bool {
 		switch {

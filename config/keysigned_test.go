@@ -38,15 +38,15 @@ func TestKeySigned(t *testing.T) {
 		{`{hmac: sha256, header: S}`, `[]`, false},
 	} {
 		var into struct {
-			Verify []verify.Spec     `yaml:"verify"`
-			Key    []keyextract.Part `yaml:"key"`
+			Verify []verify.Spec         `yaml:"verify"`
+			Key    []keyextract.Selector `yaml:"key"`
 		}
-		root, faults := strictyaml.Parse([]byte("verify: " + c.scheme + "\nkey: " + c.key))
-		if faults == nil {
-			faults = strictyaml.Decode(root, &into, strictyaml.Options{})
+		root, errs := strictyaml.Parse([]byte("verify: " + c.scheme + "\nkey: " + c.key))
+		if errs == nil {
+			errs = strictyaml.Decode(root, &into, strictyaml.Options{})
 		}
-		if faults != nil {
-			t.Fatal(faults)
+		if errs != nil {
+			t.Fatal(errs)
 		}
 		if got := keySigned(into.Verify, keyextract.Spec{Key: into.Key}); got != c.want {
 			t.Errorf("%s signs %s: %v", c.scheme, c.key, got)
@@ -72,8 +72,8 @@ func TestStateDir(t *testing.T) {
 		{"empty", text(""), map[string]string{"HOME": "/root"}, ""},
 	} {
 		l := &loader{top: topLevel{StateDir: c.given}, vars: &variables{env: c.env}}
-		if got := l.stateDir(); got != c.want || (len(l.faults) > 0) != (c.want == "") {
-			t.Errorf("%s: got %q, %v", c.name, got, l.faults)
+		if got := l.stateDir(); got != c.want || (len(l.errs) > 0) != (c.want == "") {
+			t.Errorf("%s: got %q, %v", c.name, got, l.errs)
 		}
 	}
 }

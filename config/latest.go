@@ -11,7 +11,8 @@ import (
 // RunsLatest reports whether the route's deliveries are notifications, which have no event key.
 func (r *Route) RunsLatest() bool { return r.Ordering != nil && r.Ordering.Latest }
 
-// runsLatest is the route's word; else the preset's, unless the route has a key of its own.
+// runsLatest reports whether a route uses run: latest. The preset's value applies only if
+// the route sets neither run nor key.
 func runsLatest(spec routeSpec, preset *provider.Preset) bool {
 	if spec.Run != nil {
 		return *spec.Run == "latest"
@@ -19,52 +20,56 @@ func runsLatest(spec routeSpec, preset *provider.Preset) bool {
 	return preset != nil && preset.Run == "latest" && spec.Key == nil
 }
 
-// withoutKey returns rules for notifications: their tags. Rules must read something.
+// withoutKey returns rules that extract the tags but no event key. They also read the
+// method, because keyextract rejects empty rules.
 func withoutKey(rules keyextract.Spec) keyextract.Spec {
-	return keyextract.Spec{Tags: rules.Tags, Named: map[string]keyextract.Part{"method": {Method: true}}}
+	return keyextract.Spec{Tags: rules.Tags, Named: map[string]keyextract.Selector{"method": {Method: true}}}
 }
 
 // compileLatest completes rules for run: latest.
-func (l *loader) compileLatest(c *Config, field string, spec routeSpec, tags map[string]keyextract.Part, r *Route, rules *order.Rules) {
+func (l *loader) compileLatest(c *Config, field string, spec routeSpec, tags map[string]keyextract.Selector, r *Route, rules *order.Rules) {
 	l.oneOf(field+".run", spec.Run, "each", "latest")
 	rules.Latest = runsLatest(spec, r.Preset)
 	if !rules.Latest {
-		if value(spec.State) {
-			l.fault(field+".state", "is for run: latest; remove it")
+		if value(spec.FullState) {
+			l.errorf(field+".full_state", "requires run: latest")
 		}
 		return
 	}
 	preset := value(r.Preset)
-	if len(spec.Turn) == 0 && preset.Object != nil {
-		kind := order.Kind{Name: r.ownKind(), Wait: r.Wait, Refuse: !r.NeverRetries}
+	if len(spec.Lock) == 0 && preset.Object != nil {
+		kind := order.Kind{Name: r.defaultKind(), Wait: r.Wait, Reject: !r.NeverRetries}
 		if r.Inbox.On {
-			kind.Wait, kind.Refuse = defaultTurnWait, true
+			kind.Wait, kind.Reject = defaultLockWait, true
 		}
 		c.kind(kind)
-		rules.Turn, rules.Kinds = l.compileTurn(c, field+".turn", []turnSpec{{Key: preset.Object}}, kind.Name, nil)
-		rules.State = preset.State && r.Verifier != nil // it is the state of that object, and of no other
+		rules.Lock, rules.Kinds = l.compileLock(c, field+".lock", []lockSpec{{Key: preset.Object}}, kind.Name, nil)
+		// The preset's full_state is valid only for the preset's own object rule.
+		rules.FullState = preset.FullState && r.Verifier != nil
 	}
-	rules.State = or(spec.State, rules.State)
-	if eventType := typeTag(tags); eventType != nil && !l.faulty(field+".tags") {
-		rules.Named = l.named(field+".tags", map[string]keyextract.Part{order.NameType: *eventType})
+	rules.FullState = or(spec.FullState, rules.FullState)
+	if eventType := typeTag(tags); eventType != nil && !l.hasError(field+".tags") {
+		rules.Named = l.compileNamed(field+".tags", map[string]keyextract.Selector{order.NameType: *eventType})
 	}
 	l.checkLatest(field, spec, r, rules)
 }
 
 func (l *loader) checkLatest(field string, spec routeSpec, r *Route, rules *order.Rules) {
-	constant := func(t turnSpec) bool {
-		return !slices.ContainsFunc(t.Key, func(p keyextract.Part) bool { return p.Const == "" })
+	constant := func(t lockSpec) bool {
+		return !slices.ContainsFunc(t.Key, func(p keyextract.Selector) bool { return p.Const == "" })
 	}
 	switch preset := value(r.Preset); {
-	case spec.Key != nil || spec.Each != nil || spec.Guard != nil || spec.Caller != nil || spec.NewestBy != nil || spec.Witness != nil || preset.Each != "":
-		l.fault(field+".run", "latest is for notifications, which are no events: it can't stand beside key, each, guard, caller, newest_by or witness")
-	case rules.Turn == nil:
-		l.fault(field+".turn", "is missing: run: latest needs to know what a notification is about, as in turn: {key: {form: id}}")
-	case len(preset.Key) > 0 && !rules.State:
-		l.fault(field+".run", "latest gives up the event keys of %s, and with them running each event once; if each body holds its object's whole state and only the last one matters, say state: true", r.Provider)
-	case rules.State && r.Verifier == nil && !l.faulty(field):
-		l.fault(field+".state", "would let a stranger's request take the place of a true one, since nothing is verified; remove it")
-	case rules.State && slices.ContainsFunc(spec.Turn[:min(1, len(spec.Turn))], constant):
-		l.fault(field+".state", "would let any notification take the place of any other, since turn names one object for all; name the object by its ID")
+	case spec.Key != nil || spec.Each != nil || spec.SecondaryKey != nil || spec.Caller != nil || spec.NewestBy != nil || spec.Witness != nil || preset.Each != "":
+		l.errorf(field+".run", "latest is for notifications without an event key, and cannot be combined with "+
+			"key, each, secondary_key, caller, newest_by or witness")
+	case rules.Lock == nil:
+		l.errorf(field+".lock", "is missing; run: latest needs a rule that identifies the object, such as lock: {key: {form: id}}")
+	case len(preset.Key) > 0 && !rules.FullState:
+		l.errorf(field+".run", "latest ignores the event IDs of %s, so events would no longer run exactly once; if each body "+
+			"contains the object's complete state and only the last one matters, set full_state: true", r.Provider)
+	case rules.FullState && r.Verifier == nil && !l.hasError(field):
+		l.errorf(field+".full_state", "requires verification, because a forged request could otherwise replace a real one; remove it")
+	case rules.FullState && slices.ContainsFunc(spec.Lock[:min(1, len(spec.Lock))], constant):
+		l.errorf(field+".full_state", "would let any notification replace any other, because the lock key is constant; use the object's ID as the lock key")
 	}
 }

@@ -18,102 +18,97 @@ import (
 	"oncegate/verify"
 )
 
-// DefaultPath is the file that is read where neither a file nor routes are
-// given.
+// DefaultPath is the file that Load reads if Options contains neither a path nor routes.
 const DefaultPath = "oncegate.yaml"
 
-// Options say where a configuration comes from.
+// Options specifies the sources of a configuration.
 type Options struct {
-	// Path is the YAML file; empty is DefaultPath, or no file at all where
-	// Flags.Routes holds routes.
+	// Path is the YAML file. If it is empty, Load reads DefaultPath, or no file if
+	// Flags.Routes is set.
 	Path string
-	// EnvFile is Laravel's .env; empty is none.
+	// EnvFile is an optional .env file that supplies values for ${NAME}.
 	EnvFile string
 	// Env is the process's environment, as os.Environ returns it.
-	Env []string
-	// Flags are what the command line says.
+	Env   []string
 	Flags Flags
-	// Instead says what to do without a file, for the fault that there is none;
-	// empty where nothing can be done without.
-	Instead string
-	// Readable says whether the store's driver can read the store's URL and
-	// options. It connects to nothing, and its error holds no secret. nil: not
-	// asked.
-	Readable func(Store) error
-	// Keys keeps what routes fetch, over reloads; nil: nothing does.
+	// NoFileHint is optional advice that is appended to the error for a missing file.
+	NoFileHint string
+	// ValidateStore, if not nil, checks that the store's driver accepts the URL and options.
+	// It must not connect, and its error must not contain secrets.
+	ValidateStore func(Store) error
+	// Keys, if not nil, caches providers' public keys across reloads.
 	Keys *verify.KeyCache
-	// Memory is how many bytes the process may use; 0: not limited, or not known.
+	// Memory is the process's memory limit in bytes, or 0 if none is known.
 	Memory int64
 }
 
 //go:embed defaults.yaml
 var defaultsYAML []byte
 
-// Load reads, compiles and checks a configuration. Its error is a
-// strictyaml.Faults that holds everything that is wrong, ordered by line.
+// Load reads, compiles and validates a configuration. A non-nil error is a
+// [strictyaml.Errors] that lists every problem, ordered by line.
 func Load(o Options) (*Config, error) {
-	config, _, faults := load(o)
-	if err := faults.Err(); err != nil {
+	config, _, errs := load(o)
+	if err := errs.Err(); err != nil {
 		return nil, err
 	}
 	return config, nil
 }
 
-// StateDir returns the state folder that a configuration names, whatever else is
-// wrong with it: whoever asks a running oncegate has not its secrets. Without a
-// file it is what the flags say, or the environment, or the default. Its error is
-// as Load's.
+// StateDir returns the configured state directory. It ignores errors in other settings,
+// because a user who queries a running oncegate may not have access to its secrets. It also
+// works without a file. Errors have the same type as those from [Load].
 func StateDir(o Options) (string, error) {
 	l := &loader{options: o, set: map[string]string{}}
 	l.readVariables()
 	if read := o.Path == "" && !exists(DefaultPath) || l.readFile(); !read {
 		l.hideValues()
-		return "", l.faults.Err()
+		return "", l.errs.Err()
 	}
 	l.applyEnvironment()
 	l.applyFlags()
 	by, set := l.setBy("state_dir")
-	l.faults = slices.DeleteFunc(l.faults, func(f strictyaml.Fault) bool {
+	l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool {
 		return f.Field != "state_dir" && (!set || f.Field != by)
 	})
 	dir := l.stateDir()
 	l.hideValues()
-	return dir, l.faults.Err()
+	return dir, l.errs.Err()
 }
 
-// load also returns the files that it looked at, whether or not they could be
-// read, since a change to any of them may change the result.
-func load(o Options) (*Config, []source, strictyaml.Faults) {
+// load is like Load but also returns every file that it tried to read, so that a Watcher can
+// monitor them.
+func load(o Options) (*Config, []source, strictyaml.Errors) {
 	l := &loader{options: o, set: map[string]string{}}
 	config := l.load()
 	l.hideValues()
-	l.faults.Sort()
-	if len(l.faults) > 0 {
-		return nil, l.sources, l.faults
+	l.errs.Sort()
+	if len(l.errs) > 0 {
+		return nil, l.sources, l.errs
 	}
 	config.Warnings, config.sources = l.warnings, l.sources
-	config.literal = l.holdsSecrets(l.text)
+	config.inlineSecrets = l.containsSecrets(l.text)
 	return config, l.sources, nil
 }
 
-// loader is the work on one configuration.
+// A loader contains the state of one call to Load.
 type loader struct {
 	options  Options
-	file     string     // the YAML file's name; empty without one
-	text     string     // what stands in it
-	root     *yaml.Node // its top value; nil without one
+	file     string     // the YAML file's name, or empty if there is no file
+	text     string     // the file's content
+	root     *yaml.Node // the parsed file, or nil
 	vars     *variables
 	top      topLevel
 	store    storeSpec
-	order    []string          // the routes' names, in order
+	order    []string          // route names in file order
 	set      map[string]string // top-level field → variable or flag that set it
 	sources  []source
-	faults   strictyaml.Faults
+	errs     strictyaml.Errors
 	warnings []string
-	hidden   []string // texts that no message may hold
+	hidden   []string // secrets to remove from messages
 
-	providers       provider.Catalog
-	providersFaulty bool // some could not be read
+	providers        provider.Catalog
+	providersInvalid bool // some provider files have errors
 }
 
 func (l *loader) load() *Config {
@@ -124,27 +119,27 @@ func (l *loader) load() *Config {
 	l.applyEnvironment()
 	l.readProviders()
 	l.applyFlags()
-	stated := l.top.MaxInFlightBytes != nil
+	explicit := l.top.MaxInFlightBytes != nil
 	l.applyDefaults()
 	c := l.compile()
 	l.checkEnvFile()
-	if c != nil && !stated && l.options.Memory > 0 {
+	if c != nil && !explicit && l.options.Memory > 0 {
 		c.fitInto(l.options.Memory)
 	}
 	return c
 }
 
-// fitInto lowers what may be in flight to a quarter of the memory, but not below the
-// largest delivery with its answer.
+// fitInto lowers MaxInFlightBytes to a quarter of memory, but leaves enough for the largest
+// request and its response.
 func (c *Config) fitInto(memory int64) {
 	budget := memory / 4
 	for _, r := range c.RoutesAndQueues() {
-		budget = max(budget, r.MaxBody+r.MaxAnswer)
+		budget = max(budget, r.MaxBody+r.MaxStoredResponse)
 	}
 	c.MaxInFlightBytes = min(c.MaxInFlightBytes, budget)
 }
 
-// readVariables reads the environment and, where there is one, the .env file.
+// readVariables reads the environment and the optional .env file.
 func (l *loader) readVariables() {
 	l.vars = &variables{env: environment(l.options.Env), fileName: l.options.EnvFile}
 	if l.options.EnvFile == "" {
@@ -157,24 +152,24 @@ func (l *loader) readVariables() {
 	}
 	if err != nil {
 		l.vars.unread = true
-		fault := strictyaml.Fault{File: l.options.EnvFile, Msg: fmt.Sprintf("can't be read (%s)", err)}
-		var at dotenvFault
+		problem := strictyaml.FieldError{File: l.options.EnvFile, Msg: fmt.Sprintf("cannot be read (%s)", err)}
+		var at dotenvError
 		if errors.As(err, &at) {
-			fault.Line, fault.Msg = at.line, at.msg
+			problem.Line, problem.Msg = at.line, at.msg
 		}
-		l.faults = append(l.faults, fault)
+		l.errs = append(l.errs, problem)
 	}
 }
 
-// read reads a small file, and notes it as a source.
+// read reads a file of at most limit bytes and records it as a source.
 func (l *loader) read(name string, limit int64) ([]byte, error) {
 	data, err := untrusted.ReadFile(name, limit)
 	l.sources = append(l.sources, sourceOf(name, limit, data, err))
 	return data, err
 }
 
-// readFile reads the YAML file, if there is to be one, and reports whether there
-// is anything to go on with.
+// readFile reads and decodes the YAML file, unless the routes come from flags. It reports
+// whether loading can continue.
 func (l *loader) readFile() bool {
 	l.file = l.options.Path
 	if l.file == "" && len(l.options.Flags.Routes) > 0 {
@@ -186,47 +181,47 @@ func (l *loader) readFile() bool {
 	data, err := l.read(l.file, strictyaml.MaxBytes)
 	l.text = string(data)
 	if err != nil {
-		msg := fmt.Sprintf("can't be read (%s); name another file with --config", err)
+		msg := fmt.Sprintf("cannot be read (%s); specify another file with --config", err)
 		if l.options.Path == "" {
-			msg = fmt.Sprintf("can't be read (%s), and there is no %s; name the file with --config or %s", err, filepath.Join(SystemDir, DefaultPath), configVariable)
+			msg = fmt.Sprintf("cannot be read (%s), and %s does not exist; specify the file with --config or %s", err, filepath.Join(SystemDir, DefaultPath), configVariable)
 		}
-		if l.options.Instead != "" && errors.Is(err, fs.ErrNotExist) {
-			msg += ", or " + l.options.Instead
+		if l.options.NoFileHint != "" && errors.Is(err, fs.ErrNotExist) {
+			msg += ", or " + l.options.NoFileHint
 		}
-		l.faults = append(l.faults, strictyaml.Fault{File: l.file, Msg: msg})
+		l.errs = append(l.errs, strictyaml.FieldError{File: l.file, Msg: msg})
 		return false
 	}
-	root, faults := strictyaml.Parse(data)
-	if faults != nil {
+	root, errs := strictyaml.Parse(data)
+	if errs != nil {
 		if bytes.Contains(data, []byte("${")) {
-			faults[0].Msg += "; note that within {...} and [...] a ${NAME} needs quotes"
+			errs[0].Msg += "; note that ${NAME} needs quotes inside {...} and [...]"
 		}
-		l.addFaults(l.file, faults)
+		l.addErrors(l.file, errs)
 		return false
 	}
 	l.root = root
-	l.addFaults(l.file, strictyaml.Decode(root, &l.top, strictyaml.Options{Expand: l.vars.expand}))
+	l.addErrors(l.file, strictyaml.Decode(root, &l.top, strictyaml.Options{Expand: l.vars.expand}))
 	l.order = strictyaml.Keys(root, "routes")
-	l.addFaults(l.file, l.decodeStore(l.top.Store))
+	l.addErrors(l.file, l.decodeStore(l.top.Store))
 	return true
 }
 
-// applyDefaults fills what is still open from defaults.yaml.
+// applyDefaults fills unset settings from defaults.yaml.
 func (l *loader) applyDefaults() {
 	var defaults topLevel
-	root, faults := strictyaml.Parse(defaultsYAML)
-	if faults == nil {
-		faults = strictyaml.Decode(root, &defaults, strictyaml.Options{})
+	root, errs := strictyaml.Parse(defaultsYAML)
+	if errs == nil {
+		errs = strictyaml.Decode(root, &defaults, strictyaml.Options{})
 	}
-	l.addFaults("defaults.yaml", faults)
+	l.addErrors("defaults.yaml", errs)
 	fill(&l.top, &defaults)
-	if l.store.URL == nil && !l.faulty("store") {
-		l.addFaults("defaults.yaml", l.decodeStore(defaults.Store))
+	if l.store.URL == nil && !l.hasError("store") {
+		l.addErrors("defaults.yaml", l.decodeStore(defaults.Store))
 	}
 }
 
-// decodeStore reads a store that is a mapping, or a single text that is its URL.
-func (l *loader) decodeStore(n yaml.Node) strictyaml.Faults {
+// decodeStore decodes the store setting, which is a mapping or a URL.
+func (l *loader) decodeStore(n yaml.Node) strictyaml.Errors {
 	o := strictyaml.Options{Field: "store", Expand: l.vars.expand}
 	switch n.Kind {
 	case 0:
@@ -237,8 +232,7 @@ func (l *loader) decodeStore(n yaml.Node) strictyaml.Faults {
 	return strictyaml.Decode(&n, &l.store.URL, o)
 }
 
-// fill sets the fields of the struct *into that are not set (nil, or zero) from
-// those of *from, which has the same type.
+// fill copies each field of the struct *from to *into if it is zero in *into.
 func fill[T any](into, from *T) {
 	fillValue(reflect.ValueOf(into).Elem(), reflect.ValueOf(from).Elem())
 }

@@ -9,40 +9,43 @@ import (
 	"oncegate/provider"
 )
 
-// thing is how the IDs of things are called to which several events happen.
-var thing = sync.OnceValue(func() *regexp.Regexp {
+// objectIDName matches field names that usually identify an object, such as an order, rather
+// than an event.
+var objectIDName = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?i)(?:^|[^a-z])(?:account|booking|cart|charge|contact|customer|invoice|issue|item|member|object|order|payment|product|refund|reference|resource|shipment|sku|subscription|ticket|transaction|user)[_.-]?(?:id|no|nr|num|number|ref|uuid|guid|reference)?$`)
 })
 
-// ownKey reports whether the key rule is the user's: the route's, or a provider file's.
-func (r *Route) ownKey() bool { return r.KeyHandmade || r.Preset.File != "" }
+// hasUserKey reports whether the user wrote the key rule, on the route or in a provider
+// file.
+func (r *Route) hasUserKey() bool { return r.CustomKey || r.Preset.File != "" }
 
-// checkHandmadeKey warns of a key that is most likely that of a thing, and not of what
-// happens to it.
-func (l *loader) checkHandmadeKey(field string, rules keyextract.Spec, r *Route) {
-	if !r.ownKey() || r.OnMismatch == MismatchRun || len(rules.Key) != 1 {
+// checkCustomKey warns if a user's key appears to identify an object instead of an event.
+func (l *loader) checkCustomKey(field string, rules keyextract.Spec, r *Route) {
+	if !r.hasUserKey() || r.OnMismatch == MismatchRun || len(rules.Key) != 1 {
 		return
 	}
 	p := rules.Key[0]
 	name := p.Header + p.Query + p.Form + p.XML + p.JSON
 	name = strings.TrimSuffix(strings.TrimSuffix(name, "/id"), "/ID")
-	if thing().MatchString(name[strings.LastIndexByte(name, '/')+1:]) {
-		l.warn(field+".key", "looks like the ID of a thing to which several events happen: they would be one event, and all but the first never reach the app; name the event's own ID, or add what tells them apart, as in key: [{json: /order_id}, {json: /type}]")
+	if objectIDName().MatchString(name[strings.LastIndexByte(name, '/')+1:]) {
+		l.warn(field+".key", "looks like the ID of an object, not of an event, so only the first event for each object would reach "+
+			"the app; use the event's own ID, or add the event type, such as key: [{json: /order_id}, {json: "+
+			"/type}]")
 	}
 }
 
-// index finds an item's number in a pointer.
-var index = regexp.MustCompile(`/[0-9]+(?:/|$)`)
+// arrayIndex matches an array index in a JSON pointer.
+var arrayIndex = regexp.MustCompile(`/[0-9]+(?:/|$)`)
 
-// checkOneItem warns of a key that is one item's of an array, of which the others may
-// be events too.
+// checkOneItem warns if the key reads a single array item, because the other items may also
+// be events.
 func (l *loader) checkOneItem(field string, rules keyextract.Spec, r *Route) {
-	if !r.ownKey() || r.Batches {
+	if !r.hasUserKey() || r.Batches {
 		return
 	}
 	for i, p := range rules.Key {
-		for _, one := range append([]keyextract.Part{p}, p.First...) {
-			if at := index.FindStringIndex(one.JSON); at != nil {
+		for _, one := range append([]keyextract.Selector{p}, p.First...) {
+			if at := arrayIndex.FindStringIndex(one.JSON); at != nil {
 				each := one.JSON[:at[0]]
 				if one.Form != "" {
 					each = strings.TrimSuffix("form:"+one.Form+":"+each, ":")
@@ -50,31 +53,31 @@ func (l *loader) checkOneItem(field string, rules keyextract.Spec, r *Route) {
 				if each == "" {
 					each = `"#"`
 				}
-				l.warn(item(field+".key", i), "is read from one item of an array: if each of them is an event, the others are lost as soon as that one is known; say each: %s, and the key as it stands in an item", each)
+				l.warn(item(field+".key", i), "reads only one item of an array; if every item is an event, the others are lost whenever that "+
+					"one is a duplicate; set each: %s and make the key relative to an item", each)
 				return
 			}
 		}
 	}
 }
 
-// setMismatch says what becomes of another payload under a known key, where
-// nobody has said it.
+// setMismatch sets the route's on_mismatch policy, choosing a default if necessary.
 //
-// A preset knows that its keys are events' IDs; by hand one easily takes the
-// order's, and what happened to it later would be answered with the first
-// answer. So it is refused where the payload is signed: then it is the sender's
-// own, and no forgery. Where nothing of it is signed a refusal keeps nobody out,
-// and a batch may be cut anew: then it is replayed, and told all the same.
+// A custom key may be an order ID by mistake, and replaying would then silently drop the
+// order's later events. The default is therefore to reject a mismatch if the payload is
+// signed, which proves that the provider sent it. The same applies to an unsigned key. If
+// the payload is unsigned, rejecting stops no attacker, and batches may legitimately be
+// regrouped. In those cases the mismatch is replayed but still reported.
 func (l *loader) setMismatch(spec routeSpec, preset *provider.Preset, p policy, r *Route) {
-	r.KeyHandmade = preset == nil || spec.Key != nil || spec.Each != nil
-	r.PayloadsVary = p.OnMismatch != nil || !r.KeyHandmade && r.KeySigned
-	does := "replay"
+	r.CustomKey = preset == nil || spec.Key != nil || spec.Each != nil
+	r.PayloadsVary = p.OnMismatch != nil || !r.CustomKey && r.KeySigned
+	action := "replay"
 	switch {
 	case r.Batches:
-	case r.KeyHandmade && r.Sample.Retry != "": // its retries have other bodies
-	case r.PayloadSigned && (r.KeyHandmade || !r.KeySigned):
-		does = "refuse"
+	case r.CustomKey && r.Sample.Retry != "": // this provider changes the body on retries
+	case r.PayloadSigned && (r.CustomKey || !r.KeySigned):
+		action = "reject"
 	}
-	r.OnMismatch = MismatchPolicy(or(p.OnMismatch, does))
-	r.RefuseUndone = r.OnMismatch == MismatchReject && r.PayloadSigned && (p.OnMismatch != nil || !r.KeySigned)
+	r.OnMismatch = MismatchPolicy(or(p.OnMismatch, action))
+	r.RejectUnfinishedMismatch = r.OnMismatch == MismatchReject && r.PayloadSigned && (p.OnMismatch != nil || !r.KeySigned)
 }

@@ -20,8 +20,8 @@ func TestKeyOfAThing(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if stated := fmt.Sprint(c.Warnings); strings.Contains(stated, "routes.a.key: looks like") != warns {
-				t.Errorf("said %s", stated)
+			if explicit := fmt.Sprint(c.Warnings); strings.Contains(explicit, "routes.a.key: looks like") != warns {
+				t.Errorf("said %s", explicit)
 			}
 		})
 	}

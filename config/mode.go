@@ -2,11 +2,11 @@ package config
 
 import "oncegate/provider"
 
-// whenVerified is the mode's word for a route that is enforced, and lets pass what
-// it can't claim: see Route.WhenVerified.
+// whenVerified is the value of mode that compiles to ModeEnforce with Route.WhenVerified
+// set.
 const whenVerified = "when-verified"
 
-// ModeName is the route's mode as a configuration writes it.
+// ModeName returns the route's mode as it is written in the configuration.
 func (r *Route) ModeName() string {
 	if r.WhenVerified {
 		return whenVerified
@@ -27,9 +27,9 @@ func (l *loader) setMode(field string, spec routeSpec, preset *provider.Preset, 
 	}
 }
 
-// mode is the route's own word; else, of the preset's and the top level's, the one
-// that does less. Nothing but the route itself opens a route about payments to what
-// is unsigned.
+// mode returns the route's own mode if it is set, and otherwise the less strict of the
+// preset's mode and the top-level mode. A payment route never inherits when-verified,
+// because that mode accepts unsigned requests.
 func (l *loader) mode(field string, spec routeSpec, preset provider.Preset, payments bool) Mode {
 	top := Mode(value(l.top.Mode))
 	switch {
@@ -38,27 +38,28 @@ func (l *loader) mode(field string, spec routeSpec, preset provider.Preset, paym
 	case top != ModeEnforce && top != inboxMode && top != whenVerified:
 		return top
 	case preset.Mode == string(ModeObserve):
-		l.warn(field+".provider", "is observed and not enforced (%s); mode: enforce on the route insists", preset.ObserveWhy)
+		l.warn(field+".provider", "defaults to mode: observe (%s); to enforce it anyway, set mode: enforce on the route", preset.ModeReason)
 		return ModeObserve
 	case top != whenVerified && preset.Mode != whenVerified:
 		return top
 	case payments:
-		l.warn(field+".provider", "is about payments and stays enforced: mode: when-verified, under which a stranger gets in by sending no signature, holds only where the route says it itself")
+		l.warn(field+".provider", "handles payments, so it stays enforced; mode: when-verified accepts unsigned requests and must be set on the route itself")
 		return ModeEnforce
 	}
 	return whenVerified
 }
 
-// completeWhenVerified sets what follows from that mode, and says what it costs.
+// completeWhenVerified applies the defaults of mode: when-verified and warns about its risk.
 func (l *loader) completeWhenVerified(field string, spec routeSpec, r *Route) {
 	switch {
 	case !r.WhenVerified:
 	case r.Verifier != nil:
 		r.OnMissingKey = Fallback(or(spec.OnMissingKey, "forward"))
-		l.warn(field+".mode", "when-verified: a stranger gets in by sending no signature, so the app must check who sends; say mode: enforce once every delivery comes signed")
-	case spec.Mode != nil && !l.faulty(field):
-		l.fault(field+".mode", "when-verified claims what verifies, and this route verifies nothing; say how under verify, or use mode: observe")
+		l.warn(field+".mode", "when-verified forwards unsigned requests, so the app must authenticate the "+
+			"sender; set mode: enforce once all deliveries are signed")
+	case spec.Mode != nil && !l.hasError(field):
+		l.errorf(field+".mode", "when-verified requires a signature scheme; set verify, or use mode: observe")
 	default:
-		r.WhenVerified = false // everybody gets in as it is
+		r.WhenVerified = false // the route already accepts unsigned requests
 	}
 }

@@ -15,65 +15,65 @@ import (
 const (
 	orderSecret = "secrets: whsec_5d41402abc4b2a76b9719d911017c592, "
 	orderStripe = orderSecret + "provider: stripe, on_unknown: hold, "
-	orderTurn   = "turn: {of: o, key: {json: /o}}, "
-	refusing    = "objects: {o: {after_wait: refuse}}\n"
-	orderPage   = "pages: {p: {path: /thanks, turn: {of: o, key: {query: o}}}}\n"
+	orderLock   = "lock: {object: o, key: {json: /o}}, "
+	rejecting   = "objects: {o: {on_timeout: reject}}\n"
+	orderPage   = "pages: {p: {path: /thanks, lock: {object: o, key: {query: o}}}}\n"
 )
 
 func loadOrder(t *testing.T, top, route string) (*Config, error) {
 	return Load(writeConfig(t, "upstream: http://127.0.0.1:1\nstate_dir: /tmp\n"+top+"\nroutes: {a: {path: /a, "+route+"}}\n"))
 }
 
-func TestOrderFaults(t *testing.T) {
+func TestOrderErrors(t *testing.T) {
 	const newest = "newest_by: {value: {json: /t}"
-	for _, c := range []struct{ top, route, says string }{
-		{"", orderStripe + "turn: {of: o}", "turn[0].key: is missing"},
-		{"", orderStripe + "turn: {of: 'a:b', key: {json: /o}}", "turn[0].of: must name"},
-		{"objects: {o: {after_wait: drop}}", orderStripe + orderTurn, "must be forward or refuse"},
-		{refusing, orderSecret + orderTurn + "provider: github", "loses the event where the sender never retries"},
+	for _, c := range []struct{ top, route, prefix string }{
+		{"", orderStripe + "lock: {object: o}", "lock[0].key: is missing"},
+		{"", orderStripe + "lock: {object: 'a:b', key: {json: /o}}", "lock[0].object: must name"},
+		{"objects: {o: {on_timeout: drop}}", orderStripe + orderLock, "must be forward or refuse"},
+		{rejecting, orderSecret + orderLock + "provider: github", "loses the event where the sender never retries"},
 		{"", orderStripe + "delay: {for: 5m}", "use mode: inbox"},
-		{"", orderStripe + newest + "}", "turn: is missing"},
-		{"", orderStripe + orderTurn + newest + "}", "after_wait: refuse"},
-		{refusing, orderStripe + orderTurn + newest + ", older: discard}", "among: [orders/updated]"},
-		{refusing, orderStripe + orderTurn + newest + ", zone: Local}", "zone: must be UTC"},
-		{refusing, orderStripe + orderTurn + newest + ", of: other}", "newest_by.of: is named by no rule"},
-		{refusing, orderStripe + orderTurn + newest + "}, each: /events", "can't stand beside each"},
-		{refusing, "verify: none, key: {json: /id}, " + orderTurn + newest + "}", "newest_by.type: is missing"},
-		{refusing, "verify: none, key: {json: /id}, " + orderTurn + newest + ", type: {const: all}, older: hold}", "dated ahead"},
-		{refusing + orderPage, orderStripe + orderTurn + newest + "}", "is compared by the newest_by"},
+		{"", orderStripe + newest + "}", "lock: is missing"},
+		{"", orderStripe + orderLock + newest + "}", "on_timeout: reject"},
+		{rejecting, orderStripe + orderLock + newest + ", on_older: discard}", "types: [orders/updated]"},
+		{rejecting, orderStripe + orderLock + newest + ", timezone: Local}", "timezone: must be UTC"},
+		{rejecting, orderStripe + orderLock + newest + ", object: other}", "newest_by.object: is named by no rule"},
+		{rejecting, orderStripe + orderLock + newest + "}, each: /events", "can't stand beside each"},
+		{rejecting, "verify: none, key: {json: /id}, " + orderLock + newest + "}", "newest_by.type: is missing"},
+		{rejecting, "verify: none, key: {json: /id}, " + orderLock + newest + ", type: {const: all}, on_older: hold}", "dated ahead"},
+		{rejecting + orderPage, orderStripe + orderLock + newest + "}", "is compared by the newest_by"},
 		{orderPage, orderStripe, "is named by no route's turn"},
-		{"pages: {p: {path: /thanks, turn: {of: o, key: {form: o}}}}", orderStripe + orderTurn, "reads the body"},
-		{"", orderStripe + orderTurn + "run: latest", "say state: true"},
-		{"", "verify: none, run: latest", "turn: is missing"},
+		{"pages: {p: {path: /thanks, lock: {object: o, key: {form: o}}}}", orderStripe + orderLock, "reads the body"},
+		{"", orderStripe + orderLock + "run: latest", "say full_state: true"},
+		{"", "verify: none, run: latest", "lock: is missing"},
 		{"", "provider: mollie-classic, run: latest, key: {form: id}", "can't stand beside key"},
 		{"", "provider: mollie-classic, run: each", "key: is missing"},
-		{"", "provider: mollie-classic, state: true", "a stranger's request"},
-		{"", orderSecret + "provider: woocommerce, state: true, turn: {key: {const: all}}", "one object for all"},
+		{"", "provider: mollie-classic, full_state: true", "a stranger's request"},
+		{"", orderSecret + "provider: woocommerce, full_state: true, lock: {key: {const: all}}", "one object for all"},
 	} {
-		if _, err := loadOrder(t, c.top, c.route); err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "\n") {
-			t.Errorf("%s%s: %v; want one fault: %q", c.top, c.route, err, c.says)
+		if _, err := loadOrder(t, c.top, c.route); err == nil || !strings.Contains(err.Error(), c.prefix) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("%s%s: %v; want one fault: %q", c.top, c.route, err, c.prefix)
 		}
 	}
 }
 
 func TestOrderWarnings(t *testing.T) {
-	for _, c := range []struct{ top, route, says string }{
-		{orderPage, orderStripe + orderTurn, "[]"},
+	for _, c := range []struct{ top, route, prefix string }{
+		{orderPage, orderStripe + orderLock, "[]"},
 		{"", "provider: mollie-classic", "[]"},
-		{refusing, orderStripe, "has no effect"},
-		{"objects: {o: {wait: 1m}}", orderStripe + orderTurn, "its sender gives up"},
-		{refusing, orderSecret + orderTurn + "provider: paystack", "comes again only after 3m"},
+		{rejecting, orderStripe, "has no effect"},
+		{"objects: {o: {wait: 1m}}", orderStripe + orderLock, "its sender gives up"},
+		{rejecting, orderSecret + orderLock + "provider: paystack", "comes again only after 3m"},
 		{"", orderSecret + "provider: woocommerce", "a run that fails is not made again"},
-		{"", orderStripe + orderTurn + "mode: inbox, order: arrival, delay: {for: 1h}, newest_by: {value: {json: /t}}", ""},
+		{"", orderStripe + orderLock + "mode: inbox, order: arrival, delay: {for: 1h}, newest_by: {value: {json: /t}}", ""},
 	} {
-		if loaded, err := loadOrder(t, c.top, c.route); err != nil || !strings.Contains(fmt.Sprint(loaded.Warnings), c.says) {
-			t.Errorf("%s%s: %v, %v; want %q", c.top, c.route, err, value(loaded).Warnings, c.says)
+		if loaded, err := loadOrder(t, c.top, c.route); err != nil || !strings.Contains(fmt.Sprint(loaded.Warnings), c.prefix) {
+			t.Errorf("%s%s: %v, %v; want %q", c.top, c.route, err, value(loaded).Warnings, c.prefix)
 		}
 	}
 }
 
 func TestObjectsOfADelivery(t *testing.T) {
-	const rules = "turn: [{when: {json: /type, equals: x}, of: o, key: {json: /o}, also: true}, {of: c, key: {json: /c}}, {key: {const: all}}], "
+	const rules = "lock: [{when: {json: /type, equals: x}, object: o, key: {json: /o}, continue: true}, {object: c, key: {json: /c}}, {key: {const: all}}], "
 	many := `[{"c":0}`
 	for i := range 40 {
 		many += fmt.Sprintf(`,{"c":%d}`, i)
@@ -83,7 +83,7 @@ func TestObjectsOfADelivery(t *testing.T) {
 		{rules, `{"type":"y","o":7,"c":"7"}`, "c:7 0s false"},
 		{rules, `{"type":"x","o":{},"c":1,"c":2}`, "a:all 0s false"},
 		{rules, `{"c":"` + strings.Repeat("x", 300) + `"}`, "c:sha256-"},
-		{"turn: {key: {cookie: session}}", `{}`, "a:sha256-"},
+		{"lock: {key: {cookie: session}}", `{}`, "a:sha256-"},
 		{rules + "each: '#'", `[{"type":"x","o":1,"c":2},{"o":3,"c":"2"}]`, "o:1 c:2 0s false"},
 		{rules + "each: '#'", many + "]", "c:15 0s true"},
 		{"delay: [{when: {json: /type, equals: x}, for: 1s}, {for: 2s}]", `{"type":"x"}`, "1s false"},

@@ -8,9 +8,10 @@ import (
 	"oncegate/config/order"
 )
 
-// checkOrder checks what routes, pages and objects say about each other.
+// checkOrder checks that the ordering settings of routes, pages and objects are consistent.
 func (l *loader) checkOrder(c *Config) {
-	named, compared := map[string]bool{}, map[string]string{} // by kind; the latter, by which route
+	// Both maps are keyed by object kind. The values of compared are route names.
+	named, compared := map[string]bool{}, map[string]string{}
 	for _, r := range c.Routes {
 		if r.Ordering == nil {
 			continue
@@ -28,40 +29,42 @@ func (l *loader) checkOrder(c *Config) {
 	}
 	for _, p := range c.Pages {
 		for i, kind := range p.Ordering.Kinds {
-			switch field := item("pages."+p.Name+".turn", i) + ".of"; {
+			switch field := item("pages."+p.Name+".lock", i) + ".object"; {
 			case compared[kind.Name] != "":
-				l.fault(field, "is compared by the newest_by of route %s, and behind a page deliveries may overtake each other; remove one of the two, or give newest_by another object with of", compared[kind.Name])
-			case !named[kind.Name] && !l.faulty("routes"):
-				l.fault(field, "is named by no route's turn, so the page would wait for no delivery; say the same on both")
+				l.errorf(field, "is also used by newest_by on route %s, but deliveries that wait for a page can overtake each "+
+					"other; remove one of the two, or set newest_by.object to another kind", compared[kind.Name])
+			case !named[kind.Name] && !l.hasError("routes"):
+				l.errorf(field, "is not locked by any route, so the page would never wait for a webhook; use the same object name on the page and the route")
 			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.top.Objects)) {
 		if !named[name] {
-			l.warn("objects."+name, "is named by no route's turn, and has no effect")
+			l.warn("objects."+name, "is not locked by any route and has no effect")
 		}
 	}
 }
 
 func (l *loader) checkNewest(r *Route) {
 	field, rules := "routes."+r.Name, r.Ordering
-	forwards := slices.IndexFunc(rules.Kinds, func(k *order.Kind) bool { return !k.Refuse && rules.Newest.Compares(k) })
+	forwards := slices.IndexFunc(rules.Kinds, func(k *order.Kind) bool { return !k.Reject && rules.Newest.Compares(k) })
 	switch {
 	case rules.Newest == nil:
-	case rules.Turn == nil:
-		l.fault(field+".turn", "is missing: newest_by compares the events of one object, as in turn: {of: order, key: {json: /id}}")
+	case rules.Lock == nil:
+		l.errorf(field+".lock", "is missing; newest_by needs a rule that identifies the object, such as lock: {object: order, key: {json: /id}}")
 	case !slices.ContainsFunc(rules.Kinds, rules.Newest.Compares):
-		l.fault(field+".newest_by.of", "is named by no rule of this route's turn")
+		l.errorf(field+".newest_by.object", "does not appear in this route's lock rules")
 	case r.Batches:
-		l.fault(field+".newest_by", "can't stand beside each: a batch is sent as one, however old its events are")
+		l.errorf(field+".newest_by", "cannot be combined with each, because a batch is forwarded as one request")
 	case forwards >= 0 && !r.Inbox.Arrival:
-		l.fault(field+".newest_by", "can't tell what is older while events overtake each other; say objects: {%s: {after_wait: refuse}}", rules.Kinds[forwards].Name)
-	case r.Verifier == nil && rules.Newest.Older != order.Forward && !l.faulty(field):
-		l.fault(field+".newest_by.older", "would let a stranger keep true events from the app by one that is dated ahead, since nothing is verified; say older: forward")
+		l.errorf(field+".newest_by", "requires that events for one object never run at the same time; set objects: {%s: {on_timeout: reject}}", rules.Kinds[forwards].Name)
+	case r.Verifier == nil && rules.Newest.Older != order.Forward && !l.hasError(field):
+		l.errorf(field+".newest_by.on_older", "requires verification, because one forged event with a future date could block all real events; set on_older: forward")
 	}
 }
 
-// checkWaits checks what a route does to a sender that waits for the app's answer.
+// checkWaits compares a route's delays and lock waits with the provider's timeout and retry
+// behavior.
 func (l *loader) checkWaits(r *Route) {
 	field, rules := "routes."+r.Name, r.Ordering
 	delay := slices.Max(append([]time.Duration{0}, rules.Delays...))
@@ -70,20 +73,21 @@ func (l *loader) checkWaits(r *Route) {
 		limit = time.Minute
 	}
 	if delay >= limit {
-		l.fault(field+".delay", "%s is no shorter than the sender waits for an answer (%s); make it shorter, or use mode: inbox", readable(delay), readable(limit))
+		l.errorf(field+".delay", "%s must be shorter than the time that the provider waits for a response (%s); shorten it or use mode: inbox", readable(delay), readable(limit))
 	}
 	for i, kind := range rules.Kinds {
 		switch first := value(r.Preset).Retries.First; {
 		case slices.Index(rules.Kinds, kind) < i:
-		case kind.Refuse && r.NeverRetries:
-			l.fault(field+".turn", "is of %s, whose after_wait: refuse loses the event where the sender never retries, as here; say forward, or use mode: inbox", kind.Name)
+		case kind.Reject && r.NeverRetries:
+			l.errorf(field+".lock", "objects.%s has on_timeout: reject, which loses events because this provider never retries; use forward, or mode: inbox", kind.Name)
 		case r.SenderTimeout > 0 && delay+kind.Wait >= r.SenderTimeout:
-			l.warn(field+".turn", "of %s may hold a delivery back for %s, and its sender gives up after %s; make objects.%[1]s.wait shorter, or use mode: inbox", kind.Name, readable(delay+kind.Wait), readable(r.SenderTimeout))
-		case kind.Refuse && first > time.Minute:
-			l.warn(field+".turn", "of %s refuses after %s, and %s comes again only after %s; mode: inbox tries again sooner", kind.Name, readable(kind.Wait), r.Provider, readable(first))
+			l.warn(field+".lock", "a delivery that locks %s can wait for %s, but the provider times out after "+
+				"%s; shorten objects.%[1]s.wait or use mode: inbox", kind.Name, readable(delay+kind.Wait), readable(r.SenderTimeout))
+		case kind.Reject && first > time.Minute:
+			l.warn(field+".lock", "a delivery that cannot lock %s is rejected after %s, and %s retries only after %s; use mode: inbox for faster retries", kind.Name, readable(kind.Wait), r.Provider, readable(first))
 		}
 	}
 	if rules.Latest && r.NeverRetries {
-		l.warn(field+".mode", "a run that fails is not made again, since this sender never retries; mode: inbox makes it")
+		l.warn(field+".mode", "failed runs are not repeated, because this provider never retries; use mode: inbox to retry them")
 	}
 }

@@ -6,58 +6,116 @@ import (
 	"oncegate/keyextract"
 )
 
-// objectSpec is what a file says about one kind of object.
+// objectSpec is one entry under objects.
 type objectSpec struct {
-	// How long a delivery or a page waits for its turn: up to 10m. The default is 3s.
+	// How long a delivery or page waits for the object lock, up to 10m.
+	//
+	// Default: `3s`
+	// Example: 5s
 	Wait *time.Duration `yaml:"wait"`
-	// What becomes of a delivery after that: forward (the default: it runs beside the other, and is counted), or refuse (503, so that its sender comes again). A page always goes on, and an event in an inbox is tried again.
-	AfterWait *string `yaml:"after_wait"`
+	// What to do with a delivery that does not get the lock in time. Pages are always
+	// forwarded, and inbox events are always retried later.
+	//   - forward: Run it without the lock, and count it in a metric.
+	//   - reject: Respond with status 503, so that the provider retries.
+	//
+	// Default: `forward`
+	OnTimeout *string `yaml:"on_timeout"`
 }
 
-// turnSpec is a rule that names an object.
-type turnSpec struct {
-	// The rule is for requests of which this holds; in a batch, for such items. Without it, for all.
+// lockSpec is one rule under lock.
+type lockSpec struct {
+	// Limits the rule to matching requests. In a batch, the condition is tested on each
+	// event.
+	//
+	// Default: all requests
+	// Example: {json: /type, equals: invoice.paid}
 	When *keyextract.Condition `yaml:"when"`
-	// The kind of object: a name, whose settings may stand under `objects`. Without it, the route's scope, or its name where the scope has other characters than a name may.
-	Of *string `yaml:"of"`
-	// Which one it is. A number is the same as its text, and {const: all} makes one object of all. Where a part is missing, the next rule is tried. Required.
-	Key []keyextract.Part `yaml:"key"`
-	// Go on to the next rule, so that the request takes several turns: at most 16.
-	Also bool `yaml:"also"`
+	// The kind of object to lock. You choose the name, and can configure it under `objects`.
+	//
+	// Default: the route's scope, or its name if the scope is not a valid name
+	// Example: customer
+	Object *string `yaml:"object"`
+	// The values that identify the object. The number 1 and the string "1" identify the same
+	// object. Use `{const: all}` for a single lock that all requests share. If a value is
+	// missing, the next rule is tried. Required.
+	//
+	// Example: {json: /data/object/customer}
+	Key []keyextract.Selector `yaml:"key"`
+	// Continues with the next rule even if this one applies, so that a request can lock up
+	// to 16 objects.
+	Continue bool `yaml:"continue"`
 }
 
-// delaySpec is a rule that holds events back.
+// delaySpec is one rule under delay.
 type delaySpec struct {
-	// The rule is for events of which this holds. Without it, for all.
+	// Limits the rule to matching events.
+	//
+	// Default: all events
+	// Example: {json: /type, equals: invoice.paid}
 	When *keyextract.Condition `yaml:"when"`
-	// How long after its first arrival the event is sent to the app at the earliest. Required.
+	// The minimum time between the event's first arrival and its delivery to the app.
+	// Required.
+	//
+	// Example: 3s
 	For *time.Duration `yaml:"for"`
 }
 
-// newestSpec says how the events of an object are compared.
+// newestSpec is the value of newest_by.
 type newestSpec struct {
-	// What grows with each change of the object: an instant (RFC 3339 and the like) or a decimal number. Required.
-	Value *keyextract.Part `yaml:"value"`
-	// Only events whose first object is of this kind are compared. Without it, all that have an object.
-	Of *string `yaml:"of"`
-	// Where the event's type stands; {const: all} where there is but one. Without it, the tag named type, topic or event.
-	Type *keyextract.Part `yaml:"type"`
-	// Types that carry the object's whole state. They are compared with each other, and no others at all. Without it each type is compared with itself.
-	Among []string `yaml:"among"`
-	// The zone of dates that name none: UTC, +02:00, Europe/Amsterdam. Without it such dates are not compared, and counted.
-	Zone *string `yaml:"zone"`
-	// What becomes of an older event: forward (the default: with Oncegate-Older: true); hold until an operator decides; or, with `among`, discard (answered 200, and never sent).
-	Older *string `yaml:"older"`
+	// The value that increases with each change to the object. It must be a decimal number
+	// or a timestamp, for example in RFC 3339 format. Required.
+	//
+	// Example: {json: /updated_at}
+	Value *keyextract.Selector `yaml:"value"`
+	// Compares only events whose first locked object is of this kind.
+	//
+	// Default: all kinds
+	// Example: subscription
+	Object *string `yaml:"object"`
+	// The location of the event's type. Use `{const: all}` if there is only one type.
+	//
+	// Default: the tag named `type`, `topic` or `event`
+	// Example: {json: /type}
+	Type *keyextract.Selector `yaml:"type"`
+	// The event types that contain the object's complete state. Events of these types are
+	// compared with each other, and other events are not compared at all.
+	//
+	// Default: each event is compared with events of its own type
+	// Example: [orders/create, orders/updated]
+	Types []string `yaml:"types"`
+	// The time zone of timestamps that do not include one: `UTC`, an offset such as
+	// `+02:00`, or a zone name. If it is not set, such timestamps are not compared.
+	//
+	// Example: Europe/Amsterdam
+	Zone *string `yaml:"timezone"`
+	// What to do with an event that is older than one that has taken effect.
+	//   - forward: Forward it with the header `Oncegate-Older: true`.
+	//   - hold: Hold it until an operator decides.
+	//   - discard: Respond with status 200 and never forward it. This requires `types`.
+	//
+	// Default: `forward`
+	Older *string `yaml:"on_older"`
 }
 
-// pageSpec is a page of the app that takes turns with deliveries.
+// pageSpec is one entry under pages.
 type pageSpec struct {
-	// The page's path; /index.php before it and / after it make no difference. Required, unless path_matches stands in its place.
+	// The path of the page. A leading `/index.php` and a trailing slash in requests are
+	// ignored. Either `path` or `path_matches` is required.
+	//
+	// Example: /checkout/success
 	Path *string `yaml:"path"`
-	// A regular expression (RE2) that the path matches, anchored only where it says so.
+	// An RE2 regular expression for the path. Add `^` and `$` to match the whole path.
+	//
+	// Example: ^/orders/[0-9]+/thanks$
 	PathMatches *string `yaml:"path_matches"`
-	// The methods that take a turn. The default is GET.
+	// The HTTP methods that take the lock.
+	//
+	// Default: `GET`
+	// Example: [GET, POST]
 	Methods []string `yaml:"methods"`
-	// Which object the page is about, by its path, query or headers. Required.
-	Turn []turnSpec `yaml:"turn"`
+	// Rules that identify the object to lock. They can read the path, query and headers, but
+	// not the body. Required.
+	//
+	// Example: {object: checkout, key: {query: session_id}}
+	Lock []lockSpec `yaml:"lock"`
 }

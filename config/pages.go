@@ -9,8 +9,8 @@ import (
 	"oncegate/keyextract"
 )
 
-// A Page is a path of the app that people visit. It passes through, and takes turns with
-// the deliveries that are about the same object.
+// A Page is a page of the app that takes an object lock, so that it does not run at the same
+// time as webhooks for the same object. Its requests are otherwise passed through.
 type Page struct {
 	Name string
 	// One of Path and PathMatches is set.
@@ -28,19 +28,19 @@ const (
 func (l *loader) compilePages(c *Config) {
 	between(l, "pages_in_flight", l.top.PagesInFlight, 1, 10_000)
 	if len(l.top.Pages) > maxPages {
-		l.fault("pages", "has more than %d pages", maxPages)
+		l.errorf("pages", "has more than %d pages", maxPages)
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.top.Pages)) {
 		if !routeName.MatchString(name) {
-			l.fault("pages", "has a page whose name is not 1 to 64 letters, digits, - and _")
+			l.errorf("pages", "page names must be 1 to 64 letters, digits, - and _")
 			continue
 		}
 		spec, field := l.top.Pages[name], "pages."+name
 		p := &Page{Name: name, Methods: l.pageMethods(field, spec), Ordering: &order.Rules{}}
 		l.setPagePath(field, spec, p)
-		l.checkPageTurn(field+".turn", spec.Turn)
-		p.Ordering.Turn, p.Ordering.Kinds = l.compileTurn(c, field+".turn", spec.Turn, "", nil)
+		l.checkPageLock(field+".lock", spec.Lock)
+		p.Ordering.Lock, p.Ordering.Kinds = l.compileLock(c, field+".lock", spec.Lock, "", nil)
 		c.Pages, c.PagesInFlight = append(c.Pages, p), or(l.top.PagesInFlight, defaultPagesInFlight)
 	}
 }
@@ -50,13 +50,13 @@ func (l *loader) setPagePath(field string, spec pageSpec, p *Page) {
 	p.Path = value(spec.Path)
 	switch {
 	case spec.Path != nil && spec.PathMatches != nil:
-		l.fault(field+".path_matches", "stands in the place of path; say one of them")
+		l.errorf(field+".path_matches", "cannot be combined with path")
 	case spec.PathMatches != nil:
 		if p.PathMatches, err = regexp.Compile(*spec.PathMatches); err != nil {
-			l.fault(field+".path_matches", "%s", err)
+			l.errorf(field+".path_matches", "%s", err)
 		}
-	case !plainPath(p.Path):
-		l.fault(field+".path", "must be the page's path, without a query and without / at its end, as in path: /checkout/success")
+	case !isCanonicalPath(p.Path):
+		l.errorf(field+".path", "must be a path without a query or trailing slash, such as /checkout/success")
 	}
 }
 
@@ -70,19 +70,19 @@ func (l *loader) pageMethods(field string, spec pageSpec) []string {
 	return spec.Methods
 }
 
-func (l *loader) checkPageTurn(field string, specs []turnSpec) {
+func (l *loader) checkPageLock(field string, specs []lockSpec) {
 	if len(specs) == 0 {
-		l.fault(field, "is missing: say which object the page is about, as in turn: {of: checkout, key: {query: session_id}}")
+		l.errorf(field, "is missing; identify the page's object, such as lock: {object: checkout, key: {query: session_id}}")
 	}
 	for i, spec := range specs {
-		if slices.ContainsFunc(spec.Key, partReadsBody) || conditionReadsBody(value(spec.When)) {
-			l.fault(item(field, i), "reads the body, and a page's passes through unread; use its path, query or headers, or key: {const: all}")
+		if slices.ContainsFunc(spec.Key, selectorReadsBody) || conditionReadsBody(value(spec.When)) {
+			l.errorf(item(field, i), "cannot read the body of a page request; use the path, query or headers, or key: {const: all}")
 		}
 	}
 }
 
-func partReadsBody(p keyextract.Part) bool {
-	return p.JSON+p.Form+p.XML+p.Digest != "" || conditionReadsBody(value(p.When)) || slices.ContainsFunc(p.First, partReadsBody)
+func selectorReadsBody(p keyextract.Selector) bool {
+	return p.JSON+p.Form+p.XML+p.Digest != "" || conditionReadsBody(value(p.When)) || slices.ContainsFunc(p.First, selectorReadsBody)
 }
 
 func conditionReadsBody(c keyextract.Condition) bool {

@@ -13,7 +13,7 @@ import (
 	"oncegate/provider"
 )
 
-// params are the values that the preset's scheme needs, its defaults included.
+// params validates the route's params and returns them with the preset's defaults added.
 func (l *loader) params(field string, spec routeSpec, preset *provider.Preset) map[string]string {
 	known := map[string]provider.Param{}
 	if preset != nil {
@@ -29,11 +29,11 @@ func (l *loader) params(field string, spec routeSpec, preset *provider.Preset) m
 		switch {
 		case !ok && mentions(&spec.Verify, "{param:"+name+"}"):
 		case !ok && len(known) == 0:
-			l.fault(at, "is of no use here: only presets that name parameters have any")
+			l.errorf(at, "is not used by this route's provider or signature scheme; remove it")
 		case !ok:
-			l.fault(at, "is no parameter of this provider; there are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
-		case !fits(param, text):
-			l.fault(at, "is not what it must be: %s", param.About)
+			l.errorf(at, "is not a parameter of this provider; its parameters are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		case !validParam(param, text):
+			l.errorf(at, "has an invalid value; expected: %s", param.Description)
 		case param.Warnings[text] != "":
 			l.warn(at, "%s", param.Warnings[text])
 		}
@@ -41,13 +41,13 @@ func (l *loader) params(field string, spec routeSpec, preset *provider.Preset) m
 	}
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		param := known[name]
-		if _, stated := params[name]; stated {
+		if _, explicit := params[name]; explicit {
 			continue
 		}
 		if param.Default != "" {
 			params[name] = param.Default
 		} else if param.Required {
-			l.fault(field+".params."+name, "is missing: %s", param.About)
+			l.errorf(field+".params."+name, "is missing: %s", param.Description)
 		}
 	}
 	return params
@@ -55,8 +55,8 @@ func (l *loader) params(field string, spec routeSpec, preset *provider.Preset) m
 
 var uuidShape = regexp.MustCompile(`^[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}$`)
 
-// fits reports whether text is a value that the parameter can have.
-func fits(param provider.Param, text string) bool {
+// validParam reports whether text is a valid value for param.
+func validParam(param provider.Param, text string) bool {
 	if param.Pattern != "" {
 		shape, err := regexp.Compile(`^(?:` + param.Pattern + `)$`)
 		if err != nil || !shape.MatchString(text) {
@@ -76,7 +76,7 @@ func fits(param provider.Param, text string) bool {
 	return strings.TrimSpace(text) != ""
 }
 
-// mentions reports whether a text stands anywhere within a value.
+// mentions reports whether any scalar in n contains text.
 func mentions(n *yaml.Node, text string) bool {
 	return strings.Contains(n.Value, text) || slices.ContainsFunc(n.Content, func(n *yaml.Node) bool { return mentions(n, text) })
 }

@@ -9,42 +9,41 @@ import (
 	"oncegate/transport/routing"
 )
 
-// pattern reads which requests are a route's.
+// pattern compiles the settings that select a route's requests.
 func (l *loader) pattern(field string, spec routeSpec) routing.Pattern {
 	p := routing.Pattern{Path: value(spec.Path), IgnoreCase: spec.PathIgnoreCase}
 	switch {
 	case spec.Path != nil && spec.PathPrefix != nil:
-		l.fault(field+".path_prefix", "stands in the place of path; say one of them")
+		l.errorf(field+".path_prefix", "cannot be combined with path")
 	case spec.PathPrefix != nil:
 		p.Path, p.Prefix = *spec.PathPrefix, true
-		if !plainPath(strings.TrimSuffix(p.Path, "/")) && p.Path != "/" {
-			l.fault(field+".path_prefix", "must be what paths begin with as the app's router has them: it begins with /, and has no query, no %%, no // or dots to resolve and no /index.php at its start")
+		if !isCanonicalPath(strings.TrimSuffix(p.Path, "/")) && p.Path != "/" {
+			l.errorf(field+".path_prefix", "must start with /, and must not contain a query, %%, //, dot segments or a leading /index.php")
 		}
 	case spec.Path == nil:
-		l.fault(field+".path", "is missing: say where deliveries arrive, as in path: /stripe/webhook")
+		l.errorf(field+".path", "is missing; set the webhook's path, such as path: /stripe/webhook")
 	case strings.Contains(p.Path, "?"):
-		l.fault(field+".path", "holds a query; where that chooses the handler, say it beside the path: %s", matchFor(p.Path))
-	case !plainPath(p.Path):
-		l.fault(field+".path", "must be the path as the app's router has it, and nothing beside: it begins with /, and has no query, no %%, no // or dots to resolve, no /index.php at its start and no / at its end")
+		l.errorf(field+".path", "must not contain a query; if the query selects the handler, use %s", matchFor(p.Path))
+	case !isCanonicalPath(p.Path):
+		l.errorf(field+".path", "must start with /, and must not contain a query, %%, //, dot segments, a leading /index.php or a trailing slash")
 	}
 	p.Match = l.match(field+".match", spec.Match)
 	return p
 }
 
-// plainPath reports whether a path is written in the one form that all others of
-// it are brought to before they are compared, so that two routes with one path
-// are plainly the same.
-func plainPath(p string) bool {
+// isCanonicalPath reports whether p is in the form to which request paths are normalized.
+// Requiring this form lets duplicate routes be found by string comparison.
+func isCanonicalPath(p string) bool {
 	return strings.HasPrefix(p, "/") && path.Clean(p) == p && !strings.HasPrefix(p, "/index.php") &&
 		!strings.ContainsAny(p, "?#%") && !strings.ContainsFunc(p, unicode.IsControl)
 }
 
-// matchFor is how a query that was written into a path is to be said.
+// matchFor suggests the path and match settings that replace a path with a query.
 func matchFor(p string) string {
 	at, query, _ := strings.Cut(p, "?")
 	name, value, _ := strings.Cut(query, "=")
 	at = strings.TrimSuffix(strings.TrimPrefix(at, "/index.php"), "/")
-	if !tidy(at+name+value) || name == "" {
+	if !safeToPrint(at+name+value) || name == "" {
 		return "match: {query: NAME, equals: VALUE}"
 	}
 	if at == "" {
@@ -53,47 +52,47 @@ func matchFor(p string) string {
 	return "path: " + at + ", match: {query: " + name + ", equals: " + value + "}"
 }
 
-func tidy(s string) bool {
+func safeToPrint(s string) bool {
 	return len(s) <= 200 && !strings.ContainsFunc(s, func(r rune) bool {
 		return !(r == '/' || r == '-' || r == '_' || '0' <= r && r <= '9' || 'a' <= r|0x20 && r|0x20 <= 'z')
 	})
 }
 
-// match reads the conditions that stand beside a path.
+// match compiles a route's match conditions.
 func (l *loader) match(field string, specs []matchSpec) (all []routing.Condition) {
 	for i, spec := range specs {
 		at := item(field, i)
 		c := routing.Condition{Query: value(spec.Query), Header: value(spec.Header), Methods: spec.Method, In: spec.In}
-		stated := 0
+		explicit := 0
 		for _, one := range []bool{spec.Query != nil, spec.Header != nil, spec.Method != nil} {
 			if one {
-				stated++
+				explicit++
 			}
 		}
 		switch {
-		case stated != 1:
-			l.fault(at, "must say what is asked for: one of query, header and method")
+		case explicit != 1:
+			l.errorf(at, "must set exactly one of query, header and method")
 		case spec.Query != nil && !queryName(c.Query):
-			l.fault(at+".query", "must be the name of a field, as in wc-api")
+			l.errorf(at+".query", "must be the name of a query parameter, such as wc-api")
 		case spec.Header != nil && !headerName.MatchString(c.Header):
-			l.fault(at+".header", "must be the name of a header")
+			l.errorf(at+".header", "must be a valid header name")
 		case spec.Equals != nil && spec.In != nil:
-			l.fault(at+".in", "stands in the place of equals; say one of them")
+			l.errorf(at+".in", "cannot be combined with equals")
 		case spec.Method != nil && (spec.Equals != nil || spec.In != nil):
-			l.fault(at+".method", "holds its values itself: {method: [POST, PUT]}")
+			l.errorf(at+".method", "cannot be combined with equals or in; list the methods directly, such as {method: [POST, PUT]}")
 		case spec.Method != nil && len(spec.Method) == 0 || spec.In != nil && len(spec.In) == 0:
-			l.fault(at, "names no value: nothing would fit")
+			l.errorf(at, "has an empty list, so no request would match")
 		}
 		if spec.Equals != nil {
 			c.In = []string{*spec.Equals}
 		}
 		for n, method := range spec.Method {
 			if !methodName.MatchString(method) {
-				l.fault(item(at+".method", n), "must be a method in capitals, as POST is")
+				l.errorf(item(at+".method", n), "must be an uppercase HTTP method, such as POST")
 			}
 		}
 		if c.Query != "" && slices.Contains(c.In, "") {
-			l.fault(at, "asks for an empty value; leave equals out for any")
+			l.errorf(at, "cannot match an empty value; omit equals to match any value")
 		}
 		all = append(all, c)
 	}
@@ -104,8 +103,8 @@ func queryName(s string) bool {
 	return s != "" && len(s) <= 128 && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r >= 0x7f || strings.ContainsRune("&;=%+#?", r) })
 }
 
-// checkPaths notes routes that can't be told apart, and such as leave a way past
-// them.
+// checkPaths rejects routes that match the same requests, and warns about routes that can be
+// bypassed.
 func (l *loader) checkPaths(routes []*Route) {
 	at := map[string][]*Route{}
 	for _, r := range routes {
@@ -124,7 +123,8 @@ func (l *loader) checkPaths(routes []*Route) {
 			if r.Pattern.Prefix {
 				field = ".path_prefix"
 			}
-			l.fault("routes."+r.Name+field, "is that of route %s too; one path is one route, unless match tells them apart: {query: wc-api, equals: wc_gateway_paypal} on one, another value on the other", other.Name)
+			l.errorf("routes."+r.Name+field, "is also used by route %s; routes can share a path only if their match conditions exclude each "+
+				"other, for example by requiring different values of a query parameter", other.Name)
 			break
 		}
 		at[key] = append(at[key], r)
@@ -132,19 +132,22 @@ func (l *loader) checkPaths(routes []*Route) {
 	}
 }
 
-// checkScript refuses a path that names a script which FastCGI does not run: index.php would
-// answer in its place, with a 200 for all that is known.
+// checkScript rejects a path to a PHP script other than index.php if the upstream is
+// FastCGI. index.php would run instead and might return 200, marking the event done.
 func (l *loader) checkScript(field string, r *Route) {
-	p, _, _ := strings.Cut(r.Path, "?") // a queue's may have a query
+	p, _, _ := strings.Cut(r.Path, "?") // a queue's path may have a query
 	if r.Pattern.Prefix {
 		field += "_prefix"
 	}
 	if r.Upstream.Scheme == "fcgi" && strings.Contains(strings.TrimPrefix(strings.ToLower(p)+"/", "/index.php/"), ".php/") {
-		l.fault(field, "names a script, but over fcgi root's index.php alone runs: events would be done without their handler; make the app's web server the upstream or, if index.php serves this path, write it without .php, which a route takes all the same")
+		l.errorf(field, "names a PHP script, but a FastCGI upstream runs only index.php, so events would be marked done "+
+			"without reaching the script; use the app's web server as the upstream, or remove .php from the path "+
+			"if index.php handles it")
 	}
 }
 
-// checkBypasses warns of what can be left out of a request to pass its route by.
+// checkBypasses warns about enforced routes that a request can avoid, or that match too
+// much.
 func (l *loader) checkBypasses(r *Route) {
 	if r.Mode != ModeEnforce {
 		return
@@ -152,13 +155,14 @@ func (l *loader) checkBypasses(r *Route) {
 	field := "routes." + r.Name
 	for i, c := range r.Pattern.Match {
 		if c.Header != "" {
-			l.warn(item(field+".match", i), "is about a header: whoever leaves it out passes the route by, unverified; take the path alone if the app runs its handler all the same")
+			l.warn(item(field+".match", i), "requests without this header bypass verification; remove the condition if the app would still run the handler for them")
 		}
 	}
 	switch {
 	case r.Path == "/" && len(r.Pattern.Match) == 0 && !r.Pattern.Prefix:
-		l.warn(field+".path", "is the front page, and every %s to it the route's; where the query chooses the handler, say so: match: {query: wc-api, equals: wc_gateway_paypal}", strings.Join(r.Methods, " and "))
+		l.warn(field+".path", "matches every %s request to the home page; if the query selects the handler, add a "+
+			"condition such as match: {query: wc-api, equals: wc_gateway_paypal}", strings.Join(r.Methods, " and "))
 	case r.Pattern.Prefix && r.Path == "/" && len(r.Pattern.Match) == 0:
-		l.warn(field+".path_prefix", "is the whole site: every %s is the route's", strings.Join(r.Methods, " and "))
+		l.warn(field+".path_prefix", "matches every %s request to the whole site", strings.Join(r.Methods, " and "))
 	}
 }

@@ -10,16 +10,15 @@ import (
 	"oncegate/provider"
 )
 
-// How long a secret is at least: fewer signs are guessed in no time. People choose
-// some; those that are issued, with a prefix that says so, are longer behind that.
+// The minimum lengths of a secret, in bytes. The second applies to the text after a prefix
+// such as whsec_, because providers generate those secrets.
 const (
-	shortest       = 8
-	shortestIssued = 16
+	minSecretLength         = 8
+	minPrefixedSecretLength = 16
 )
 
-// known are what manuals, samples and tired people write for a secret, in lower
-// case and without what joins words.
-var known = []string{
+// commonPlaceholders lists well-known dummy secrets, in lower case and without separators.
+var commonPlaceholders = []string{
 	"changeme", "changethis", "secret", "mysecret", "yoursecret", "webhooksecret", "yourwebhooksecret", "signingsecret", "yoursigningsecret",
 	"supersecret", "topsecret", "password", "passwd", "placeholder", "example", "sample", "todo", "fixme", "replaceme", "insertsecrethere",
 	"secrethere", "yoursecrethere", "yourwebhooksecrethere", "none", "null", "nil", "undefined", "true", "false", "foobar", "foobarbaz", "qwerty", "qwertyuiop", "asdfghjkl", "letmein", "admin", "administrator", "default", "dummy", "testing",
@@ -27,18 +26,19 @@ var known = []string{
 }
 
 var (
-	// issued is what providers write before their secrets.
-	issued = regexp.MustCompile(`^(v1,)?(whsec_|whsk_|whpk_|shpss_|sk_live_|sk_test_)`)
-	// named is what a secret is called, in the place of one: your_webhook_signing_secret_here, test-token.
-	named = regexp.MustCompile(`^(your|my|our|the|a|an|some|insert|enter|add|put|paste|replace|with|change|this|me|fake|dummy|test|testing|sample|example|dev|local|stripe|github|shopify)*` +
+	// secretPrefix matches the prefixes of secrets that providers generate.
+	secretPrefix = regexp.MustCompile(`^(v1,)?(whsec_|whsk_|whpk_|shpss_|sk_live_|sk_test_)`)
+	// secretDescription matches descriptions of a secret, such as your_webhook_secret_here
+	// or test-token, after their separators are removed.
+	secretDescription = regexp.MustCompile(`^(your|my|our|the|a|an|some|insert|enter|add|put|paste|replace|with|change|this|me|fake|dummy|test|testing|sample|example|dev|local|stripe|github|shopify)*` +
 		`(webhook|webhooks|signing|signature|endpoint|app|api|client|shared|hmac|secret|private|access)*(secret|secrets|key|keys|token|tokens|password|pass|test|here|123|1234)+(goes|here|value|please)*[0-9]{0,4}$`)
-	joints = strings.NewReplacer("-", "", "_", "", " ", "", ".", "", "<", "", ">", "", "[", "", "]", "", "{", "", "}", "")
+	separators = strings.NewReplacer("-", "", "_", "", " ", "", ".", "", "<", "", ">", "", "[", "", "]", "", "{", "", "}", "")
 )
 
-// isPlaceholder reports whether everybody knows the secret: one of the known, or
-// one sign over and over, as in whsec_... and xxxxxxxx.
+// isPlaceholder reports whether secret is a dummy value, such as "changeme", "whsec_..." or
+// "xxxxxxxx".
 func isPlaceholder(secret string) bool {
-	rest := issued.ReplaceAllString(strings.TrimSpace(secret), "")
+	rest := secretPrefix.ReplaceAllString(strings.TrimSpace(secret), "")
 	if rest == "" {
 		return true
 	}
@@ -46,13 +46,13 @@ func isPlaceholder(secret string) bool {
 	if strings.Trim(rest, string(first)) == "" && (len(rest) > 1 || rest != secret) && !unicode.IsLetter(first) || len(rest) > 2 && strings.Trim(strings.ToLower(rest), strings.ToLower(string(first))) == "" {
 		return true
 	}
-	plain := strings.ToLower(joints.Replace(rest))
-	return slices.Contains(known, plain) || named.MatchString(plain) || isRow(plain)
+	plain := strings.ToLower(separators.Replace(rest))
+	return slices.Contains(commonPlaceholders, plain) || secretDescription.MatchString(plain) || isSequence(plain)
 }
 
-// isRow reports whether the signs are a row of digits or letters, or one or two over
-// and over: 1234567890, abcdefgh, abababab.
-func isRow(s string) bool {
+// isSequence reports whether s is a trivial sequence, such as 1234567890, abcdefgh or
+// abababab.
+func isSequence(s string) bool {
 	if len(s) < 4 {
 		return false
 	}
@@ -64,12 +64,11 @@ func isRow(s string) bool {
 	return s == strings.Repeat(s[:2], len(s)/2)+s[:len(s)%2]
 }
 
-// A wrongPrefix is how a credential begins that is shown beside a provider's
-// signing secret, and is none.
+// A wrongPrefix identifies a credential that is easily mistaken for the signing secret.
 type wrongPrefix struct{ prefix, is string }
 
-// foreign are such prefixes, by preset; "" are those of many.
-var foreign = map[string][]wrongPrefix{
+// wrongPrefixes is keyed by preset name. The entries under "" apply to all presets.
+var wrongPrefixes = map[string][]wrongPrefix{
 	"": {
 		{"sk_live_", "a secret API key"}, {"sk_test_", "a secret API key"}, {"pk_live_", "a publishable API key"}, {"pk_test_", "a publishable API key"},
 		{"rk_live_", "a restricted API key"}, {"rk_test_", "a restricted API key"},
@@ -92,40 +91,41 @@ var foreign = map[string][]wrongPrefix{
 	"openai":      {{"sk-", "an API key"}},
 }
 
-// examineSecret refuses what can't be the secret, and warns of what was likely not
-// meant to be in it. None of it is ever shown.
-func (l *loader) examineSecret(field, secret string, preset *provider.Preset) {
+// checkSecret rejects values that cannot be a signing secret, and warns about stray
+// characters. Its messages never include the secret.
+func (l *loader) checkSecret(field, secret string, preset *provider.Preset) {
 	text := strings.TrimSpace(secret)
 	switch {
-	case text == "": // said already
+	case text == "": // already reported
 		return
 	case isPlaceholder(text):
-		l.fault(field, "is a placeholder that everybody knows; say the signing secret that the provider shows for this endpoint")
+		l.errorf(field, "is a well-known placeholder; use the signing secret that the provider shows for this endpoint")
 		return
 	}
 	if preset != nil {
-		for _, p := range slices.Concat(foreign[""], foreign[preset.Name]) {
+		for _, p := range slices.Concat(wrongPrefixes[""], wrongPrefixes[preset.Name]) {
 			if strings.HasPrefix(text, p.prefix) && (preset.Name != "paystack" || !strings.HasPrefix(text, "sk_")) {
-				l.fault(field, "begins with %s: that is %s, and no signing secret of %s's; each delivery would be refused", p.prefix, p.is, preset.Title)
+				l.errorf(field, "starts with %s, so it is %s and not a %s signing secret; use the signing secret that the provider shows for this endpoint", p.prefix, p.is, preset.Title)
 				return
 			}
 		}
 	}
-	least, behind := shortest, ""
-	if prefix := issued.FindString(text); prefix != "" {
-		least, behind, text = shortestIssued, " behind "+prefix, text[len(prefix):]
+	minLength, afterPrefix := minSecretLength, ""
+	if prefix := secretPrefix.FindString(text); prefix != "" {
+		minLength, afterPrefix, text = minPrefixedSecretLength, " after "+prefix, text[len(prefix):]
 	}
-	if len(text) < least {
-		l.fault(field, "is too short: fewer than %d signs%s are guessed in no time; say the signing secret that the provider shows for this endpoint", least, behind)
+	if len(text) < minLength {
+		l.errorf(field, "is too short: it needs at least %d characters%s; use the signing secret that the provider shows for this endpoint", minLength, afterPrefix)
 		return
 	}
-	if odd := oddSigns(secret); odd != "" {
-		l.warn(field, "%s; if that isn't part of the secret, each delivery will be refused", odd)
+	if odd := strayCharacters(secret); odd != "" {
+		l.warn(field, "%s; if that is a mistake, every delivery will be rejected", odd)
 	}
 }
 
-// oddSigns says what stands in a secret that editors and copying put there.
-func oddSigns(secret string) string {
+// strayCharacters describes characters that an editor or copying may have added to secret.
+// It returns "" if there are none.
+func strayCharacters(secret string) string {
 	first, _ := utf8.DecodeRuneInString(secret)
 	last, _ := utf8.DecodeLastRuneInString(secret)
 	switch {
@@ -134,13 +134,13 @@ func oddSigns(secret string) string {
 	case strings.Contains(secret, "-----BEGIN"):
 		return ""
 	case unicode.IsSpace(first):
-		return "begins with a blank or a line break"
+		return "begins with whitespace"
 	case unicode.IsSpace(last):
-		return "ends with a blank or a line break"
+		return "ends with whitespace"
 	case strings.ContainsFunc(secret, func(r rune) bool { return unicode.In(r, unicode.Cf, unicode.Cc) || r != ' ' && unicode.IsSpace(r) }):
-		return "holds a sign that can't be seen"
+		return "contains an invisible character"
 	case !utf8.ValidString(secret):
-		return "is no UTF-8"
+		return "is not valid UTF-8"
 	}
 	return ""
 }

@@ -30,8 +30,8 @@ func TestKnownSecrets(t *testing.T) {
 			if err == nil || c != nil || !strings.Contains(err.Error(), "routes.shop.secrets") {
 				t.Fatalf("%v", err)
 			}
-			_, stated, _ := strings.Cut(err.Error(), "routes.shop.secrets") // before it the test's own folder
-			if text := strings.TrimSpace(secret); len(text) > 6 && strings.Contains(stated, text) {
+			_, explicit, _ := strings.Cut(err.Error(), "routes.shop.secrets") // before it the test's own folder
+			if text := strings.TrimSpace(secret); len(text) > 6 && strings.Contains(explicit, text) {
 				t.Errorf("shows the secret: %v", err)
 			}
 		})
@@ -71,9 +71,9 @@ func TestOddSecrets(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			stated := strings.Join(c.Warnings, "\n")
-			if !strings.Contains(stated, "routes.shop.secrets[0]") || !strings.Contains(stated, "each delivery will be refused") || strings.Contains(stated, "s3cr") {
-				t.Errorf("warned: %q", stated)
+			explicit := strings.Join(c.Warnings, "\n")
+			if !strings.Contains(explicit, "routes.shop.secrets[0]") || !strings.Contains(explicit, "each delivery will be refused") || strings.Contains(explicit, "s3cr") {
+				t.Errorf("warned: %q", explicit)
 			}
 		})
 	}

@@ -15,7 +15,7 @@ const (
 type Fallback string
 
 const (
-	FallbackReject  Fallback = "refuse"  // respond with an error
+	FallbackReject  Fallback = "reject"  // respond with an error
 	FallbackForward Fallback = "forward" // forward the delivery without a claim
 )
 
@@ -25,18 +25,19 @@ type MismatchPolicy string
 
 const (
 	MismatchReplay MismatchPolicy = "replay" // treat it as a duplicate
-	MismatchReject MismatchPolicy = "refuse" // respond with an error
+	MismatchReject MismatchPolicy = "reject" // respond with an error
 	MismatchRun    MismatchPolicy = "run"    // treat it as a separate event
 )
 
-// A RecordPolicy is the value of record: which requests are stored with their claims.
+// A RecordPolicy is the value of store_requests: which requests are stored with their
+// claims.
 type RecordPolicy string
 
 const (
-	RecordNone      RecordPolicy = "none"      // at most those whose outcome is unknown
-	RecordUnsettled RecordPolicy = "unsettled" // every request, until its event is done
-	RecordHeaders   RecordPolicy = "headers"   // the same, and afterwards all but the body
-	RecordFull      RecordPolicy = "full"      // every request, also after its event is done
+	RecordNone      RecordPolicy = "none"       // at most those whose outcome is unknown
+	RecordUntilDone RecordPolicy = "until-done" // every request, until its event is done
+	RecordHeaders   RecordPolicy = "headers"    // like none, but keep the headers once the event is done
+	RecordFull      RecordPolicy = "full"       // every request, also after its event is done
 )
 
 // A KafkaOrder selects which Kafka records run one after the other.

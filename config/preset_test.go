@@ -40,9 +40,9 @@ func TestEveryPreset(t *testing.T) {
 	for _, p := range presets {
 		t.Run(p.Name, func(t *testing.T) {
 			c, err := Load(writeConfig(t, presetRoute(p, "")))
-			var faults strictyaml.Faults
-			errors.As(err, &faults)
-			for _, f := range faults {
+			var errs strictyaml.Errors
+			errors.As(err, &errs)
+			for _, f := range errs {
 				if f.Field != "routes.shop.secrets" && !strings.HasPrefix(f.Field, "routes.shop.verify") {
 					t.Errorf("%s", f)
 				}
@@ -101,12 +101,12 @@ func TestParams(t *testing.T) {
 		{provider.Param{Type: "uuid"}, "123e4567-e89b-12d3-a456-426614174000", true},
 		{provider.Param{Type: "uuid"}, "123e4567", false},
 	} {
-		if got := fits(c.param, c.text); got != c.want {
+		if got := validParam(c.param, c.text); got != c.want {
 			t.Errorf("%+v fits %q: %v", c.param, c.text, got)
 		}
 	}
 	preset := &provider.Preset{Params: map[string]provider.Param{
-		"needed": {Required: true, About: "what is needed"}, "chosen": {Default: "usual"}, "free": {}, "shaped": {Pattern: "[0-9]+", About: "digits"},
+		"needed": {Required: true, Description: "what is needed"}, "chosen": {Default: "usual"}, "free": {}, "shaped": {Pattern: "[0-9]+", Description: "digits"},
 	}}
 	l := &loader{}
 	got := l.params("r", routeSpec{Params: map[string]string{"shaped": "x", "other": "y"}}, preset)
@@ -115,7 +115,7 @@ func TestParams(t *testing.T) {
 	}
 	want := "r.params.other: is no parameter of this provider; there are chosen, free, needed, shaped\n" +
 		"r.params.shaped: is not what it must be: digits\nr.params.needed: is missing: what is needed"
-	if l.faults.Error() != want {
-		t.Errorf("got %s", l.faults)
+	if l.errs.Error() != want {
+		t.Errorf("got %s", l.errs)
 	}
 }

@@ -15,34 +15,36 @@ import (
 	"oncegate/provider"
 )
 
-// Providers returns the providers that a configuration's routes can name, whatever
-// else is wrong with it: who looks one up has not its secret yet. Without a file they
-// are those of the environment's folder. Its error is as Load's; the Catalog beside it
-// holds what could be read.
+// Providers returns the providers that the configuration's routes can use. It ignores errors
+// in unrelated settings, because a user who looks up a provider may not have its secret yet.
+// It also works without a file.
+//
+// Errors have the same type as those from [Load]. Even after an error, the catalog contains
+// the providers that could be read.
 func Providers(o Options) (provider.Catalog, error) {
 	l := &loader{options: o, set: map[string]string{}}
 	l.readVariables()
 	if o.Path == "" && !exists(DefaultPath) || l.readFile() {
 		l.applyEnvironment()
-		l.faults = slices.DeleteFunc(l.faults, func(f strictyaml.Fault) bool { return f.Field != "providers_dir" && f.Field != "presets" })
+		l.errs = slices.DeleteFunc(l.errs, func(f strictyaml.FieldError) bool { return f.Field != "providers_dir" && f.Field != "presets" })
 		l.readProviders()
 	}
 	l.hideValues()
-	return l.providers, l.faults.Err()
+	return l.providers, l.errs.Err()
 }
 
-// ReadProvider reads one provider file, as one in providers_dir is read. Its error is
-// as Load's.
+// ReadProvider reads and validates one provider file. Errors have the same type as those
+// from [Load].
 func ReadProvider(file string) (*provider.Preset, error) {
 	l := &loader{}
-	return l.readProvider(file), l.faults.Err()
+	return l.readProvider(file), l.errs.Err()
 }
 
-// readProviders reads the provider files of the folder and of the file itself, those
-// that no route names too.
+// readProviders reads all providers from providers_dir and presets, even those that no route
+// uses.
 func (l *loader) readProviders() {
 	l.providers = provider.Catalog{}
-	before := len(l.faults)
+	before := len(l.errs)
 	for _, file := range l.providerFiles() {
 		l.addProvider("providers_dir", l.readProvider(file))
 	}
@@ -50,14 +52,15 @@ func (l *loader) readProviders() {
 		node, field := l.top.Presets[name], "presets."+name
 		p := l.decodeProvider(&node, l.file, field, name)
 		if p != nil && p.Name != name {
-			l.fault(field+".name", "is not the name under which it stands; remove it")
+			l.errorf(field+".name", "differs from the preset's key under presets; remove it")
 		}
 		l.addProvider(field, p)
 	}
-	l.providersFaulty = len(l.faults) > before
+	l.providersInvalid = len(l.errs) > before
 }
 
-// providersDir is the folder; a relative one counts from the file that names it.
+// providersDir returns providers_dir. A relative path in the configuration file is resolved
+// against that file's directory.
 func (l *loader) providersDir() string {
 	dir := value(l.top.ProvidersDir)
 	if _, outside := l.setBy("providers_dir"); outside || dir == "" || filepath.IsAbs(dir) {
@@ -72,44 +75,45 @@ func (l *loader) providerFiles() (files []string) {
 	}
 	entries, err := os.ReadDir(l.providersDir())
 	if err != nil {
-		l.fault("providers_dir", "can't be read (%s); name a folder of provider files", err)
+		l.errorf("providers_dir", "cannot be read (%s); set it to a directory of provider files", err)
 	}
 	for _, e := range entries {
-		// What begins with a dot is an editor's, or a ConfigMap's.
+		// Skip hidden files, which editors and ConfigMap mounts create.
 		if ext := filepath.Ext(e.Name()); (ext == ".yaml" || ext == ".yml") && e.Name()[0] != '.' {
 			files = append(files, filepath.Join(l.providersDir(), e.Name()))
 		}
 	}
 	if len(files) > maxRoutes {
-		l.fault("providers_dir", "holds more than %d files", maxRoutes)
+		l.errorf("providers_dir", "contains more than %d files", maxRoutes)
 		return nil
 	}
 	return files
 }
 
-// readProvider returns nil beside a fault.
+// readProvider reads a provider file. On failure it records the errors and returns nil.
 func (l *loader) readProvider(file string) *provider.Preset {
 	data, err := l.read(file, strictyaml.MaxBytes)
 	if err != nil {
-		l.addFaults(file, strictyaml.Faults{{Msg: fmt.Sprintf("can't be read (%s)", err)}})
+		l.addErrors(file, strictyaml.Errors{{Msg: fmt.Sprintf("cannot be read (%s)", err)}})
 		return nil
 	}
-	root, faults := strictyaml.ParseAliased(data)
-	l.addFaults(file, faults)
-	if faults != nil {
+	root, errs := strictyaml.ParseAliased(data)
+	l.addErrors(file, errs)
+	if errs != nil {
 		return nil
 	}
 	return l.decodeProvider(root, file, "", strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)))
 }
 
-// decodeProvider returns nil beside a fault. Field is where the node stands in the file.
+// decodeProvider decodes the provider at the given field of file. On failure it records the
+// errors and returns nil.
 func (l *loader) decodeProvider(node *yaml.Node, file, field, name string) *provider.Preset {
-	p, faults := provider.Decode(node, name)
-	for i := range faults {
-		faults[i].Field = strings.Trim(field+"."+faults[i].Field, ".")
+	p, errs := provider.Decode(node, name)
+	for i := range errs {
+		errs[i].Field = strings.Trim(field+"."+errs[i].Field, ".")
 	}
-	l.addFaults(file, faults)
-	if faults != nil {
+	l.addErrors(file, errs)
+	if errs != nil {
 		return nil
 	}
 	p.File = file
@@ -123,18 +127,19 @@ func (l *loader) addProvider(field string, p *provider.Preset) {
 	if p == nil {
 		return
 	}
-	// Not a fault: a later oncegate may bring a preset of that name.
+	// Overriding a built-in preset is only a warning, because an upgrade may add a preset
+	// whose name the user has already taken.
 	switch other, err := l.providers.Get(p.Name); {
 	case err != nil:
 	case other.File == "":
-		l.warn(field, "%s of %s takes the place of the built-in preset", p.Name, p.File)
+		l.warn(field, "%s from %s overrides the built-in preset", p.Name, p.File)
 	default:
-		l.fault(field, "%s is described twice, in %s and in %s; remove one", p.Name, other.File, p.File)
+		l.errorf(field, "%s is defined twice, in %s and in %s; remove one", p.Name, other.File, p.File)
 	}
 	l.providers[p.Name] = p
 }
 
-// preset returns the route's preset; nil without one.
+// preset returns the route's preset, or nil if it has none.
 func (l *loader) preset(field string, spec routeSpec) *provider.Preset {
 	if spec.Provider == nil {
 		return nil
@@ -144,32 +149,32 @@ func (l *loader) preset(field string, spec routeSpec) *provider.Preset {
 	case errors.Is(err, provider.ErrUnknown):
 		l.unknownProvider(field+".provider", *spec.Provider)
 	case err != nil:
-		l.fault(field+".provider", "%s", err)
+		l.errorf(field+".provider", "%s", err)
 	}
 	return preset
 }
 
 func (l *loader) unknownProvider(field, name string) {
 	if dir := l.providersDir(); dir != "" && provider.ValidName(name) {
-		// Noted as a source, so that the configuration is read anew when the file comes.
+		// Record the missing file as a source, so that creating it triggers a reload.
 		_, _ = l.read(filepath.Join(dir, name+".yaml"), strictyaml.MaxBytes)
 	}
 	names, err := l.providers.Names()
 	switch similar, _ := provider.Similar(name, names); {
-	case l.providersFaulty:
-		l.fault(field, "names no preset that could be read; mend the provider files first")
+	case l.providersInvalid:
+		l.errorf(field, "unknown provider; fix the errors in the provider files first")
 	case err == nil && similar != nil:
-		l.fault(field, "names no preset; did you mean %s? `oncegate providers` lists them", strings.Join(similar, " or "))
+		l.errorf(field, "unknown provider; did you mean %s? Run `oncegate providers` for a list", strings.Join(similar, " or "))
 	default:
-		l.fault(field, "names no preset; `oncegate providers` lists them; without one, say path, secrets, verify and key by hand")
+		l.errorf(field, "unknown provider; run `oncegate providers` for a list, or remove this setting and configure verify and key yourself")
 	}
 }
 
-// setTraits sets what a preset says of its provider beside schemes, rules and
-// policies, unless the route says it.
+// setTraits copies the remaining provider properties to r, preferring the route's values to
+// the preset's.
 func setTraits(spec routeSpec, preset *provider.Preset, r *Route) {
 	of := value(preset)
-	r.Payments, r.Bare = or(spec.Payments, of.Payments), or(spec.Bare, of.Bare)
-	r.MismatchCoversTarget = or(spec.DigestTarget, of.DigestTarget)
+	r.Payments, r.EmptyErrorBody = or(spec.Payments, of.Payments), or(spec.EmptyErrorBody, of.EmptyErrorBody)
+	r.MismatchCoversTarget = or(spec.CompareMethodAndURL, of.CompareMethodAndURL)
 	r.Sample, r.Probe = or(spec.Sample, of.Sample).WithDefaults(r.Methods), or(spec.Probe, of.Probe)
 }

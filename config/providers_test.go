@@ -21,7 +21,7 @@ const (
 func withProviders(t *testing.T, text string, files map[string]string) Options {
 	t.Helper()
 	o := writeConfig(t, text)
-	w := &watchRig{t: t, dir: filepath.Dir(o.Path)}
+	w := &watchFixture{t: t, dir: filepath.Dir(o.Path)}
 	w.mkdir("own")
 	for name, text := range files {
 		w.write("own/"+name, text)
@@ -29,25 +29,25 @@ func withProviders(t *testing.T, text string, files map[string]string) Options {
 	return o
 }
 
-func TestProviderFileFaults(t *testing.T) {
-	for line, says := range map[string]string{
+func TestProviderFileErrors(t *testing.T) {
+	for line, prefix := range map[string]string{
 		"sender_timout: 1s":                     "sender_timout: is no field here; did you mean sender_timeout?",
 		"statuses: {busy: 200}":                 "statuses.busy: must be between 400 and 599",
 		"on_overload: foward":                   "on_overload: must be one of refuse, forward", //nolint:misspell // on purpose
 		"mode: off":                             "mode: must be one of",
 		"mode: when-verified\npayments: true":   "mode: when-verified lets a stranger in",
-		"guard: {json: id}":                     "guard[0].json: ",
+		"secondary_key: {json: id}":             "secondary_key[0].json: ",
 		"handshakes: {name: a, unsigned: true}": "handshakes[0].when: is missing",
 		"methods: [post]":                       "methods[0]: must be a method in capitals",
 		"name: ../a":                            "name: must be",
 	} {
 		t.Run("P10 "+line, func(t *testing.T) {
 			_, err := Load(withProviders(t, acmeRoute, map[string]string{"acme.yaml": acmeFile, "unused.yaml": acmeFile + line}))
-			if !strings.Contains(fmt.Sprint(err), "own/unused.yaml:3: "+says) {
+			if !strings.Contains(fmt.Sprint(err), "own/unused.yaml:3: "+prefix) {
 				t.Errorf("in the folder: %v", err)
 			}
 			_, err = Load(withProviders(t, acmeRoute+"presets:\n  acme:"+strings.ReplaceAll("\n"+acmeFile+line, "\n", "\n    "), nil))
-			if !strings.Contains(fmt.Sprint(err), "oncegate.yaml:9: presets.acme."+says) {
+			if !strings.Contains(fmt.Sprint(err), "oncegate.yaml:9: presets.acme."+prefix) {
 				t.Errorf("within the configuration: %v", err)
 			}
 		})
@@ -55,7 +55,7 @@ func TestProviderFileFaults(t *testing.T) {
 }
 
 func TestProviderFiles(t *testing.T) {
-	for name, c := range map[string]struct{ more, file, text, says string }{
+	for name, c := range map[string]struct{ more, file, text, prefix string }{
 		"one name twice":               {"", "b.yml", "name: acme\n" + acmeFile, "acme is described twice"},
 		"the name of a built-in one":   {"", "stripe.yaml", acmeFile, "takes the place of the built-in preset"},
 		"the ID of a thing":            {"", "acme.yaml", strings.Replace(acmeFile, "/id", "/order_id", 1), "looks like the ID of a thing"},
@@ -67,12 +67,12 @@ func TestProviderFiles(t *testing.T) {
 			files := map[string]string{"acme.yaml": acmeFile}
 			files[c.file] = c.text
 			loaded, err := Load(withProviders(t, acmeRoute+c.more, files))
-			says := fmt.Sprint(err)
+			prefix := fmt.Sprint(err)
 			if err == nil {
-				says = fmt.Sprint(loaded.Warnings, " key signed: ", loaded.Routes[0].KeySigned)
+				prefix = fmt.Sprint(loaded.Warnings, " key signed: ", loaded.Routes[0].KeySigned)
 			}
-			if !strings.Contains(says, c.says) {
-				t.Error(says)
+			if !strings.Contains(prefix, c.prefix) {
+				t.Error(prefix)
 			}
 		})
 	}
@@ -81,7 +81,7 @@ func TestProviderFiles(t *testing.T) {
 // TestProviderFilesAreWatched: one that changes, and one that comes after its route.
 func TestProviderFilesAreWatched(t *testing.T) {
 	o := withProviders(t, acmeRoute, nil)
-	for _, text := range []string{acmeFile, acmeFile + "bare: true\n"} {
+	for _, text := range []string{acmeFile, acmeFile + "empty_error_body: true\n"} {
 		_, sources, _ := load(o)
 		if anyChanged(sources) {
 			t.Fatal("changed by itself")
@@ -97,8 +97,8 @@ func TestProviderFilesAreWatched(t *testing.T) {
 
 func TestWhatAPresetCanSayARouteCanSay(t *testing.T) {
 	// These are read by people and by the proof, and change nothing that a route does.
-	prose := strings.Fields("name title docs confidence sources unconfirmed checked oracle observe_why secret setup stable_retries stable_resend success differs answer notes vectors")
-	onRoute := strings.NewReplacer("object", "turn", "retries", "retry_window", "caller_required", "caller", "answer_read", "accept",
+	prose := strings.Fields("name title docs confidence sources unconfirmed checked tested_against mode_reason secret setup stable_retries stable_resend success changes_on_retry response notes vectors")
+	onRoute := strings.NewReplacer("object", "lock", "retries", "retry_window", "caller_required", "caller", "needs_app_response", "inbox_response",
 		"time_in_body", "app_checks_time")
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[provider.Preset]()) {
 		name := f.Tag.Get("yaml")
@@ -111,11 +111,11 @@ func TestWhatAPresetCanSayARouteCanSay(t *testing.T) {
 upstream: http://127.0.0.1:1
 mode: when-verified
 routes:
-  a: {path: /a, verify: {http: "http://127.0.0.1:2"}, key: {json: /id}, payments: true, key_signed: true, digest_target: true, bare: true}`))
+  a: {path: /a, verify: {http: "http://127.0.0.1:2"}, key: {json: /id}, payments: true, key_signed: true, compare_method_and_url: true, empty_error_body: true}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := c.Routes[0]; !r.Payments || r.WhenVerified || !r.KeySigned || !r.MismatchCoversTarget || !r.Bare {
-		t.Error(r.Payments, r.WhenVerified, r.KeySigned, r.MismatchCoversTarget, r.Bare)
+	if r := c.Routes[0]; !r.Payments || r.WhenVerified || !r.KeySigned || !r.MismatchCoversTarget || !r.EmptyErrorBody {
+		t.Error(r.Payments, r.WhenVerified, r.KeySigned, r.MismatchCoversTarget, r.EmptyErrorBody)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// ParseOrigin reads an http or https URL that ends with its host.
+// ParseOrigin parses an http or https URL that has no path, query, fragment or credentials.
 func ParseOrigin(text string) (origin *url.URL, ok bool) {
 	u, err := url.Parse(text)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
@@ -19,7 +19,7 @@ func ParseOrigin(text string) (origin *url.URL, ok bool) {
 func (l *loader) publicURL() *url.URL {
 	u, ok := ParseOrigin(value(l.top.PublicURL))
 	if !ok && l.top.PublicURL != nil {
-		l.fault("public_url", "must be what senders were told up to the path, and no more: https://shop.example")
+		l.errorf("public_url", "must be your site's URL without a path, such as https://shop.example")
 	}
 	return u
 }
@@ -32,7 +32,7 @@ func (l *loader) probes() (every time.Duration, further []*url.URL) {
 	for i, text := range l.top.ProbeURLs {
 		u, ok := ParseOrigin(text)
 		if !ok {
-			l.fault(item("probe_urls", i), "must be a URL up to the path, and no more: https://www.shop.example")
+			l.errorf(item("probe_urls", i), "must be a URL without a path, such as https://www.shop.example")
 		}
 		further = append(further, u)
 	}

@@ -16,96 +16,202 @@ import (
 	"oncegate/witness"
 )
 
-// queueSpec is what a file says about one queue.
+// queueSpec is one entry under queues.
 type queueSpec struct {
-	// A Kafka topic. One of kafka, sqs, redis and rabbitmq is required (see below).
+	// Consumes a Kafka topic. Set exactly one of `kafka`, `sqs`, `redis` and `rabbitmq`.
+	//
+	// Example: {brokers: "kafka:9092", topic: payments, group: enrol}
 	Kafka *Kafka `yaml:"kafka"`
-	// An SQS queue.
+	// Consumes an Amazon SQS queue.
+	//
+	// Example: {url: "${QUEUE_URL}"}
 	SQS *SQS `yaml:"sqs"`
-	// A Redis stream.
+	// Consumes a Redis stream.
+	//
+	// Example: {url: "${REDIS_URL}", stream: payments, group: enrol}
 	Redis *RedisStream `yaml:"redis"`
-	// A RabbitMQ queue.
+	// Consumes a RabbitMQ queue.
+	//
+	// Example: {url: "${AMQP_URL}", queue: payments}
 	RabbitMQ *RabbitMQ `yaml:"rabbitmq"`
-	// The handler's path, with its query if it has one: each message is a POST to it. Required.
+	// The path of the app's handler, with an optional query. Each message is sent to it as a
+	// POST request. Required.
+	//
+	// Example: /internal/enrol
 	Path *string `yaml:"path"`
-	// An app of this queue's own.
+	// The address of the app for this queue.
+	//
+	// Default: the top-level `upstream`
+	// Example: http://127.0.0.1:8001
 	Upstream *string `yaml:"upstream"`
-	// The Host header. Without it public_url's host, else the app's address, else localhost.
+	// The `Host` header of the requests.
+	//
+	// Default: the host of `public_url`, or else the app's HTTP address, or else `localhost`
+	// Example: shop.example
 	Host *string `yaml:"host"`
-	// The Content-Type header, which is never taken from a message. The default is application/json.
+	// The `Content-Type` header of the requests. A message cannot override it.
+	//
+	// Default: `application/json`
+	// Example: application/xml
 	ContentType *string `yaml:"content_type"`
-	// The secret (whsec_...) by which each POST is signed, as Standard Webhooks says. Of several, the first signs.
+	// The `whsec_` secret with which oncegate signs each request, following the Standard
+	// Webhooks specification. If you list several, the first is used.
+	//
+	// Example: ${QUEUE_SIGNING_SECRET}
 	Secrets []string `yaml:"secrets"`
-	// The event key's parts, from the message's body and headers. Without it the message's place at the broker and its payload's digest, which covers redelivery, and not what was published twice. Required with rabbitmq.
-	Key []keyextract.Part `yaml:"key"`
-	// What operators can search by, as on a route.
-	Tags map[string]keyextract.Part `yaml:"tags"`
-	// Raise it, from 1, to run again what is read again after a rewind: it is a part of every key.
+	// The values from the message's body and headers that identify an event. It is required
+	// for RabbitMQ. The default detects a redelivered message, but not an event that was
+	// published twice.
+	//
+	// Default: the message's ID or offset and a hash of its payload
+	// Example: {json: /id}
+	Key []keyextract.Selector `yaml:"key"`
+	// Values by which operators can search for events, by name.
+	//
+	// Example: {order: {json: /order_id}}
+	Tags map[string]keyextract.Selector `yaml:"tags"`
+	// A number that is added to every event key. Increase it when you rewind the queue and
+	// want the old messages to run again.
+	//
+	// Default: `1`
+	// Example: 2
 	Generation *int `yaml:"generation"`
-	// What claims are kept under; never a route's. Without it source, queue and group: kafka/payments/enrol.
+	// The name under which the queue's claims are stored. It must differ from the scope of
+	// every route.
+	//
+	// Default: the broker, queue and group, such as `kafka/payments/enrol`
+	// Example: enrol
 	Scope *string `yaml:"scope"`
-	// Must be said on each of several queues with one scope: that an event which came by one must not run by the others.
+	// Confirms that an event that ran on one queue with this scope must not run on the
+	// others. Set it on every queue that shares a scope.
 	ScopeShared bool `yaml:"scope_shared"`
-	// How many messages one replica has at the app at a time: 1 to 1024. The default is 8.
+	// The maximum number of messages that each replica delivers at the same time, from 1 to
+	// 1024.
+	//
+	// Default: `8`
+	// Example: 32
 	Concurrency *int `yaml:"concurrency"`
-	// After how many failed attempts a message is a dead letter. The default is 10. With sqs the queue's redrive policy says it, if there is one.
+	// The number of failed attempts after which a message becomes a dead letter. An SQS
+	// redrive policy takes precedence.
+	//
+	// Default: `10`
+	// Example: 5
 	Tries *int `yaml:"tries"`
-	// The wait after the first failed attempt. It doubles up to a minute, or stays if it is longer. The default is 1s.
+	// The delay after the first failed attempt. It doubles after each failure, up to one
+	// minute. A delay of more than one minute stays constant.
+	//
+	// Default: `1s`
+	// Example: 5s
 	Backoff *time.Duration `yaml:"backoff"`
-	// How long after its first try a message that is not finished is parked in the inbox, so that the queue goes on. The default is 10m.
+	// How long after its first attempt an unfinished message is moved to the inbox, so that
+	// it no longer blocks the queue.
+	//
+	// Default: `10m`
+	// Example: 2m
 	ParkAfter *time.Duration `yaml:"park_after"`
-	// How long a parked message that fails, or is held, keeps back the later ones of its key. The default is 1h.
-	StuckFor *time.Duration `yaml:"stuck_for"`
-	// Nothing is received or begun.
+	// How long a failing or held message in the inbox blocks later messages with the same
+	// ordering key.
+	//
+	// Default: `1h`
+	// Example: 10m
+	UnblockAfter *time.Duration `yaml:"unblock_after"`
+	// Stops receiving messages and starting attempts.
 	Paused bool `yaml:"paused"`
-	// As on a route.
+	// What to do when oncegate cannot tell whether a message took effect.
+	//   - retry: Run the message again. It may take effect twice.
+	//   - hold: Hold the message until an operator decides.
+	//   - witness: Ask the app or its database, using the `witness` rules.
+	//
+	// Default: the top-level value
 	OnUnknown *string `yaml:"on_unknown"`
-	// A message with a done event's key and another payload: refuse (the default: it is a dead letter), replay (it is a duplicate), or run.
+	// What to do with a message that has the key of an earlier event but a different
+	// payload. It applies only if `key` is set.
+	//   - reject: Make it a dead letter.
+	//   - replay: Treat it as a duplicate.
+	//   - run: Treat it as a separate event.
+	//
+	// Default: `reject`
 	OnMismatch *string `yaml:"on_mismatch"`
-	// As on a route.
-	Attempts *int `yaml:"attempts"`
-	// As on a route.
+	// With `on_unknown: retry`, the message is held after this many attempts have ended
+	// without a response from the app. The value 0 means no limit.
+	//
+	// Default: the top-level value
+	// Example: 3
+	MaxUnknownAttempts *int `yaml:"max_unknown_attempts"`
+	// The response statuses after which the outcome is unknown.
+	//
+	// Default: the top-level value
+	// Example: [502, 504]
 	UnknownStatuses []string `yaml:"unknown_statuses"`
-	// As on a route.
-	Record *string `yaml:"record"`
-	// As on a route. It must be longer than the broker keeps a message.
+	// Which messages are stored with their claims.
+	//   - none: Only those whose outcome is unknown, until they are done.
+	//   - until-done: Every message, until it is done.
+	//   - headers: The same as `none`, but the headers remain after the message is done.
+	//   - full: Every message, for as long as its claim exists.
+	//
+	// Default: the top-level value
+	// Example: full
+	StoreRequests *string `yaml:"store_requests"`
+	// How long a settled claim is stored. It must be longer than the broker retains
+	// messages.
+	//
+	// Default: the top-level value
+	// Example: 90d
 	Retention *time.Duration `yaml:"retention"`
-	// As on a route. With sqs and redis also how long a dead replica's messages wait for another.
+	// How long a running claim stays valid without renewal. With SQS and Redis, it is also
+	// the time after which a crashed replica's messages go to another replica.
+	//
+	// Default: the top-level value
+	// Example: 1m
 	Lease *time.Duration `yaml:"lease"`
-	// As on a route.
+	// The longest time that the app can spend on one message.
+	//
+	// Default: the top-level value
+	// Example: 10m
 	AppLimit *time.Duration `yaml:"app_limit"`
-	// A larger message is a dead letter.
+	// The largest message that is delivered. Larger messages become dead letters.
+	//
+	// Default: the top-level value
+	// Example: 1MiB
 	MaxBody *strictyaml.Size `yaml:"max_body"`
-	// As on a route.
+	// With `on_unknown: witness`, the rules that check whether a message took effect.
+	//
+	// Example: {with: {id: {json: /id}}, sql: "SELECT 1 FROM events WHERE id = :id"}
 	Witness []witness.Spec `yaml:"witness"`
-	// As on a route.
+	// The database on which the `witness` rules run their SQL queries.
+	//
+	// Example: {url: "${DATABASE_URL}"}
 	WitnessDB *witnessDBSpec `yaml:"witness_db"`
 }
 
-// A Queue is a broker's queue whose consumer is a handler of the app's. It is a route that
-// no request finds: its Path is the handler's, and its Provider the kind of broker.
+// A Queue is a broker queue whose messages oncegate delivers to the app. The embedded Route
+// supplies its policies and never matches an HTTP request. Route.Path is the handler's path,
+// and Route.Provider is the kind of broker.
 type Queue struct {
 	*Route
 	Consumer
 	Host, ContentType string
-	Signer            *verify.Verifier // nil: nothing is signed
+	Signer            *verify.Verifier // nil if requests are not signed
 	Paused            bool
 }
 
-// A Consumer is what a queue's consumer is started anew for, when it changes.
+// Consumer contains the settings of a queue's consumer. If a reload changes any of them, the
+// consumer is restarted.
 type Consumer struct {
-	// One of these is not nil.
+	// Exactly one broker is set.
 	Kafka    *Kafka
 	SQS      *SQS
 	Redis    *RedisStream
 	RabbitMQ *RabbitMQ
 
-	KeyedByPlace       bool
+	KeyedByMessageID   bool
 	Concurrency, Tries int
 	Backoff, ParkAfter time.Duration
-	// Visibility is how long the broker keeps a message from others without a renewal.
+	// Visibility is how long the broker hides a received message from other consumers unless
+	// it is renewed.
 	Visibility time.Duration
-	// MaxBrokerRetention is how long the broker may keep a message; 0: any time.
+	// MaxBrokerRetention is the longest message retention that the broker may have, or 0 for
+	// no limit.
 	MaxBrokerRetention time.Duration
 }
 
@@ -120,16 +226,16 @@ func (c *Config) RoutesAndQueues() []*Route {
 
 func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 	if len(l.top.Queues) > maxRoutes {
-		l.fault("queues", "has more than %d queues", maxRoutes)
+		l.errorf("queues", "has more than %d queues", maxRoutes)
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.top.Queues)) {
 		field, spec := "queues."+name, l.top.Queues[name]
 		if !routeName.MatchString(name) {
-			l.fault("queues", "has a queue whose name is not 1 to 64 letters, digits, - and _")
+			l.errorf("queues", "queue names must be 1 to 64 letters, digits, - and _")
 			continue
 		}
-		if l.misread(field) {
+		if l.isUndecodable(field) {
 			continue
 		}
 		q := &Queue{Route: &Route{Name: name, Mode: ModeEnforce, Methods: []string{"POST"}}, Paused: spec.Paused}
@@ -145,36 +251,38 @@ func (l *loader) compileQueues(c *Config) (queues []*Queue) {
 	return queues
 }
 
-// queueWait is short: a duplicate that waits takes the place of a message that could run.
+// queueWait is short because a waiting duplicate occupies a slot that another message could
+// use.
 const queueWait = 500 * time.Millisecond
 
-// queuePolicies compiles key and policies as a route's. A message can always come again,
-// so none is ever forwarded without a claim, and nobody reads an answer's body.
+// queuePolicies compiles a queue's key and policies with the code for routes. A broker can
+// always redeliver, so messages are never forwarded without a claim. The stored response is
+// small because no sender reads it.
 func (l *loader) queuePolicies(c *Config, field string, spec queueSpec, q *Queue) {
-	refuse := new("refuse")
+	reject := new("reject")
 	route := routeSpec{Key: spec.Key, Tags: spec.Tags, Witness: spec.Witness, WitnessDB: spec.WitnessDB, policy: policy{
-		OnUnknown: spec.OnUnknown, OnMismatch: new(or(spec.OnMismatch, *refuse)), Attempts: spec.Attempts, UnknownStatuses: spec.UnknownStatuses,
-		Record: spec.Record, Retention: spec.Retention, Lease: spec.Lease, AppLimit: spec.AppLimit, MaxBody: spec.MaxBody,
-		OnMissingKey: refuse, OnStoreOutage: refuse, OnOverload: refuse, Wait: new(queueWait), MaxAnswer: new(strictyaml.Size(4 << 10)),
+		OnUnknown: spec.OnUnknown, OnMismatch: new(or(spec.OnMismatch, *reject)), MaxUnknownAttempts: spec.MaxUnknownAttempts, UnknownStatuses: spec.UnknownStatuses,
+		StoreRequests: spec.StoreRequests, Retention: spec.Retention, Lease: spec.Lease, AppLimit: spec.AppLimit, MaxBody: spec.MaxBody,
+		OnMissingKey: reject, OnStoreOutage: reject, OnOverload: reject, Wait: new(queueWait), MaxStoredResponse: new(strictyaml.Size(4 << 10)),
 	}}
 	l.checkPolicy(field+".", route.policy)
 	if spec.AppLimit != nil {
 		route.UpstreamTimeout = spec.AppLimit
 	}
-	q.KeyedByPlace = len(spec.Key) == 0
-	if q.KeyedByPlace {
-		route.Key, route.OnMismatch = []keyextract.Part{{Header: delivery.MessageHeader}}, new("run")
+	q.KeyedByMessageID = len(spec.Key) == 0
+	if q.KeyedByMessageID {
+		route.Key, route.OnMismatch = []keyextract.Selector{{Header: delivery.MessageHeader}}, new("run")
 	}
 	between(l, field+".generation", spec.Generation, 1, 1_000_000)
 	if generation := value(spec.Generation); generation > 1 {
-		route.Key = append(slices.Clip(route.Key), keyextract.Part{Const: "generation-" + strconv.Itoa(generation)})
+		route.Key = append(slices.Clip(route.Key), keyextract.Selector{Const: "generation-" + strconv.Itoa(generation)})
 	}
-	stated := l.policyOf(route, nil)
-	rules := l.compileRules(field, route, nil, stated, q.Route)
-	l.setPolicies(field, route, nil, stated, q.Route)
-	l.checkHandmadeKey(field, rules, q.Route)
+	explicit := l.policyOf(route, nil)
+	rules := l.compileRules(field, route, nil, explicit, q.Route)
+	l.setPolicies(field, route, nil, explicit, q.Route)
+	l.checkCustomKey(field, rules, q.Route)
 	l.compileWitness(field, route, q.Route)
-	l.checkRoute(c, field+".", q.Route, stated)
+	l.checkRoute(c, field+".", q.Route, explicit)
 }
 
 func (l *loader) queueConsumer(c *Config, field string, spec queueSpec, q *Queue) {
@@ -183,11 +291,11 @@ func (l *loader) queueConsumer(c *Config, field string, spec queueSpec, q *Queue
 	between(l, field+".backoff", spec.Backoff, time.Millisecond, 15*time.Minute)
 	between(l, field+".park_after", spec.ParkAfter, time.Second, 12*time.Hour)
 	q.Consumer = Consumer{
-		Kafka: spec.Kafka, SQS: spec.SQS, Redis: spec.Redis, RabbitMQ: spec.RabbitMQ, KeyedByPlace: q.KeyedByPlace,
+		Kafka: spec.Kafka, SQS: spec.SQS, Redis: spec.Redis, RabbitMQ: spec.RabbitMQ, KeyedByMessageID: q.KeyedByMessageID,
 		Concurrency: or(spec.Concurrency, 8), Tries: or(spec.Tries, 10),
 		Backoff: or(spec.Backoff, time.Second), ParkAfter: or(spec.ParkAfter, 10*time.Minute), Visibility: q.Lease,
 	}
-	l.compileInbox(field, &inboxSpec{StuckFor: spec.StuckFor}, q.Route)
+	l.compileInbox(field, &inboxSpec{UnblockAfter: spec.UnblockAfter}, q.Route)
 	q.Inbox.Concurrency = min(q.Inbox.Concurrency, q.Concurrency)
 	l.checkDurable(c, field)
 	if !c.Store.accepts("retention") {
@@ -195,19 +303,19 @@ func (l *loader) queueConsumer(c *Config, field string, spec queueSpec, q *Queue
 	}
 }
 
-// queueRequest compiles what the handler's requests have in common.
+// queueRequest compiles the settings for the HTTP requests that deliver a queue's messages.
 func (l *loader) queueRequest(c *Config, field string, spec queueSpec, q *Queue) {
 	q.Path = value(spec.Path)
 	if !regexp.MustCompile(`^/[!"$-~]*$`).MatchString(q.Path) {
-		l.fault(field+".path", "must be the handler's path, in visible ASCII, as in path: /internal/enrol")
+		l.errorf(field+".path", "must be the handler's path in visible ASCII, such as /internal/enrol")
 	}
-	q.Upstream = l.ownUpstream(c, field, spec.Upstream)
+	q.Upstream = l.upstreamFor(c, field, spec.Upstream)
 	l.checkScript(field+".path", q.Route)
 	switch {
 	case spec.Host != nil:
 		q.Host = *spec.Host
 		if !hostText.MatchString(q.Host) {
-			l.fault(field+".host", "must be a host's name, with or without a port")
+			l.errorf(field+".host", "must be a host name with an optional port")
 		}
 	case c.PublicURL != nil:
 		q.Host = c.PublicURL.Host
@@ -219,10 +327,11 @@ func (l *loader) queueRequest(c *Config, field string, spec queueSpec, q *Queue)
 	mediaType, params, err := mime.ParseMediaType(or(spec.ContentType, "application/json"))
 	q.ContentType = mime.FormatMediaType(mediaType, params)
 	if err != nil {
-		l.fault(field+".content_type", "must be a media type, as application/json is")
+		l.errorf(field+".content_type", "must be a media type, such as application/json")
 	}
 	if len(spec.Secrets) == 0 {
-		l.warn(field+".secrets", "are missing: the handler can't tell oncegate from others who reach its path; have it check a signature, or keep that path from the public")
+		l.warn(field+".secrets", "is not set, so the handler cannot verify that requests come from oncegate; set a secret and "+
+			"verify the signature in the app, or block public access to the path")
 		return
 	}
 	signed, route := routeSpec{Provider: new("standard-webhooks"), Secrets: spec.Secrets}, Route{Name: q.Name}
@@ -230,32 +339,34 @@ func (l *loader) queueRequest(c *Config, field string, spec queueSpec, q *Queue)
 	q.Signer = route.Verifier
 }
 
-// checkQueueScope refuses claims that a queue would share unknowingly: two consumers of one
-// event must both run.
+// checkQueueScope prevents a queue from sharing claims by accident. If two different
+// handlers shared a scope, only one of them would receive each event.
 func (l *loader) checkQueueScope(c *Config, field string, q *Queue, before []*Queue) {
 	if !visible128.MatchString(q.Scope) || strings.Contains(q.Scope, ":") {
-		l.fault(field+".scope", "must be 1 to 128 characters of visible ASCII without a colon; without it, it is made of the names of queue and group")
+		l.errorf(field+".scope", "must be 1 to 128 visible ASCII characters without a colon (the default is built from the queue and group names)")
 	}
 	for _, r := range c.Routes {
 		if r.Name == q.Name {
-			l.fault(field, "is a route's name too, and both would be counted under it; give it a name of its own")
+			l.errorf(field, "has the same name as a route, so their metrics would be mixed; choose another name")
 		}
 		if r.Scope == q.Scope {
-			l.fault(field+".scope", "is that of route %s too: a message would be answered from the webhook's claim, and its handler never run; give the queue a scope of its own", r.Name)
+			l.errorf(field+".scope", "is also the scope of route %s, so a message with a webhook's event ID would be "+
+				"skipped as a duplicate; give the queue its own scope", r.Name)
 		}
 	}
 	for _, s := range c.Claims.Scopes {
 		if s.Name == q.Scope || s.Name == q.Name {
-			l.fault(field, "has the name or the scope %s, which is among scopes too; give it one of its own", s.Name)
+			l.errorf(field, "uses the name or scope %s, which is also defined under scopes; choose another one", s.Name)
 		}
 	}
 	for _, other := range before {
 		switch {
 		case other.Scope != q.Scope:
 		case !l.top.Queues[q.Name].ScopeShared || !l.top.Queues[other.Name].ScopeShared:
-			l.fault(field+".scope", "is that of queue %s too: an event that one of them ran is a duplicate on the other; give each a scope of its own or, where both lead to one handler, say scope_shared: true on both", other.Name)
-		case q.KeyedByPlace || other.KeyedByPlace || q.OnUnknown != other.OnUnknown:
-			l.warn(field+".scope", "is shared with queue %s: both need a key by which they know one event, and the same on_unknown", other.Name)
+			l.errorf(field+".scope", "is also the scope of queue %s, so an event that ran on one would be skipped on the other; use "+
+				"separate scopes, or set scope_shared: true on both if they have the same handler", other.Name)
+		case q.KeyedByMessageID || other.KeyedByMessageID || q.OnUnknown != other.OnUnknown:
+			l.warn(field+".scope", "is shared with queue %s; set key on both so that they identify events in the same way, and use the same on_unknown", other.Name)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// readable says a value as a person would write it in the file.
+// readable formats v as it would be written in the configuration file.
 func readable(v any) string {
 	switch v := v.(type) {
 	case time.Duration:

@@ -6,15 +6,15 @@ import (
 	"net/url"
 )
 
-// String says what the configuration is, in one line and without secrets.
+// String returns a one-line summary of c without secrets.
 func (c *Config) String() string {
 	return fmt.Sprintf("listen %s, upstream %s, store %s, %d routes", c.Listen, c.Upstream, c.Store, len(c.Routes))
 }
 
-// Format prints String, whatever the verb.
+// Format prints c.String for every verb, so that %#v cannot reveal secrets.
 func (c *Config) Format(f fmt.State, _ rune) { fmt.Fprint(f, c.String()) }
 
-// LogValue is what a log shows of a configuration.
+// LogValue implements slog.LogValuer. It omits secrets.
 func (c *Config) LogValue() slog.Value {
 	routes := make([]string, len(c.Routes))
 	for i, r := range c.Routes {
@@ -27,13 +27,13 @@ func (c *Config) LogValue() slog.Value {
 	)
 }
 
-// String says which route it is and what is done there.
+// String returns the route's name, mode and path.
 func (r *Route) String() string { return fmt.Sprintf("%s %s %s", r.Name, r.ModeName(), r.Path) }
 
-// LogValue is String.
+// LogValue implements slog.LogValuer.
 func (r *Route) LogValue() slog.Value { return slog.StringValue(r.String()) }
 
-// String is the upstream's URL, as in a configuration.
+// String returns the upstream's URL as it is written in the configuration.
 func (up Upstream) String() string {
 	s := up.Scheme + "://" + up.Address
 	if up.Address != "" && up.Address[0] == '/' {
@@ -45,8 +45,7 @@ func (up Upstream) String() string {
 	return s
 }
 
-// String says where the store is: its kind, host and database, or its file.
-// User, password and query are left out.
+// String returns the store's URL or file path, without the user, password and query.
 func (s Store) String() string {
 	if s.Path != "" {
 		return s.Kind + ":" + s.Path
@@ -58,8 +57,8 @@ func (s Store) String() string {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
-// Format prints String, whatever the verb.
+// Format prints s.String for every verb, so that %#v cannot reveal the password.
 func (s Store) Format(f fmt.State, _ rune) { fmt.Fprint(f, s.String()) }
 
-// LogValue is String.
+// LogValue implements slog.LogValuer. It omits credentials.
 func (s Store) LogValue() slog.Value { return slog.StringValue(s.String()) }

@@ -19,21 +19,21 @@ import (
 // TestReference holds the tables of docs/reference/configuration.md to the structs' comments and to
 // defaults.yaml. With -update it writes them.
 func TestReference(t *testing.T) {
-	defaults, faults := strictyaml.Parse(defaultsYAML)
-	if faults != nil {
-		t.Fatal(faults)
+	defaults, errs := strictyaml.Parse(defaultsYAML)
+	if errs != nil {
+		t.Fatal(errs)
 	}
 	holdReference(t, "../docs/reference/configuration.md", []referenceSource{
 		{"top level", "file.go", "topLevel"}, {"both", "file.go", "policy"}, {"route", "file.go", "routeSpec"},
 		{"store", "file.go", "storeSpec"}, {"admin token", "file.go", "tokenSpec"}, {"encryption key", "file.go", "keySpec"},
-		{"witness", "../witness/spec.go", "Spec"}, {"witness_db", "file.go", "witnessDBSpec"}, {"witness_answer", "file.go", "witnessAnswerSpec"},
+		{"witness", "../witness/spec.go", "Spec"}, {"witness_db", "file.go", "witnessDBSpec"}, {"witness_response", "file.go", "witnessAnswerSpec"},
 		{"scope", "claimscopes.go", "scopeSpec"}, {"claims token", "claims.go", "claimsTokenSpec"},
-		{"object", "orderspec.go", "objectSpec"}, {"turn", "orderspec.go", "turnSpec"}, {"page", "orderspec.go", "pageSpec"},
+		{"object", "orderspec.go", "objectSpec"}, {"lock", "orderspec.go", "turnSpec"}, {"page", "orderspec.go", "pageSpec"},
 		{"delay", "orderspec.go", "delaySpec"}, {"newest_by", "orderspec.go", "newestSpec"},
 		{"inbox", "inboxspec.go", "inboxSpec"},
 		{"queue", "queue.go", "queueSpec"}, {"kafka", "brokers.go", "Kafka"}, {"sasl", "brokers.go", "SASL"}, {"sqs", "brokers.go", "SQS"},
 		{"redis", "brokers.go", "RedisStream"}, {"rabbitmq", "brokers.go", "RabbitMQ"}, {"tls", "brokers.go", "TLS"},
-		{"part", "../keyextract/spec.go", "Part"}, {"condition", "../keyextract/spec.go", "Condition"},
+		{"part", "../keyextract/spec.go", "Selector"}, {"condition", "../keyextract/spec.go", "Condition"},
 		{"handshake", "../provider/preset.go", "Handshake"}, {"match", "file.go", "matchSpec"},
 		{"scheme", "../verify/spec.go", "Spec"}, {"time", "../verify/spec.go", "Time"}, {"fields", "../verify/spec.go", "Fields"},
 		{"postback", "../verify/postback.go", "Postback"},
@@ -132,7 +132,7 @@ func referenceTable(t *testing.T, file, name string, defaults *yaml.Node) string
 		if special := map[string]string{"store": "text, or a mapping", "verify": "scheme, one or a list; or none"}[field]; special != "" && file == "file.go" {
 			kind = special
 		}
-		if special := map[string]string{"schedule": "durations, or a mapping", "gives_up_after": "duration, or a mapping"}[field]; special != "" {
+		if special := map[string]string{"schedule": "durations, or a mapping", "give_up_after": "duration, or a mapping"}[field]; special != "" {
 			kind = special
 		}
 		if withDefaults {

@@ -5,10 +5,8 @@ import (
 	"slices"
 )
 
-// NeedsRestart returns the fields in which next differs from c and which a
-// running process can't change: its listeners, its folder, its store and how that
-// is asked, and what claims are kept under. A reload that would change one of them must change
-// nothing, and say which.
+// NeedsRestart returns the settings that differ between c and next and that a running
+// process cannot change. If there are any, the caller must reject the whole reload.
 func (c *Config) NeedsRestart(next *Config) (fields []string) {
 	note := func(field string, same bool) {
 		if !same {
@@ -27,27 +25,27 @@ func (c *Config) NeedsRestart(next *Config) (fields []string) {
 	note("store_timeout", c.StoreTimeout == next.StoreTimeout)
 	note("namespace", c.Namespace == next.Namespace)
 	note("encryption_keys", slices.Equal(c.EncryptionKeys, next.EncryptionKeys))
-	note("evidence_retention", c.EvidenceRetention == next.EvidenceRetention)
+	note("delivery_log_retention", c.DeliveryLogRetention == next.DeliveryLogRetention)
 	return fields
 }
 
-// SharesClaims reports whether two configurations name one place for their claims.
+// SharesClaims reports whether c and other use the same store and namespace.
 func (c *Config) SharesClaims(other *Config) bool {
 	a, b := &c.Store, &other.Store
 	return c.Namespace == other.Namespace && a.URL == b.URL && a.Path == b.Path && a.Schema == b.Schema
 }
 
 func (s Store) equal(other Store) bool {
-	weak := slices.Equal(s.AcceptWeak, other.AcceptWeak)
+	weak := slices.Equal(s.AcceptRisks, other.AcceptRisks)
 	return weak && s.Kind == other.Kind && s.URL == other.URL && s.Path == other.Path && s.Pool == other.Pool && s.Schema == other.Schema &&
 		s.ExecMode == other.ExecMode && s.Migrate == other.Migrate && s.Replicas == other.Replicas
 }
 
-// Follows reports whether r gets the events that a route of an earlier configuration
-// has claimed: both are enforced, and have one pattern or one name.
+// Follows reports whether r replaces old, a route of the previous configuration. That is the
+// case if both are enforced and have the same name or pattern.
 func (r *Route) Follows(old *Route) bool {
 	return r.Mode == ModeEnforce && old.Mode == ModeEnforce && (r.Name == old.Name || reflect.DeepEqual(r.Pattern, old.Pattern))
 }
 
-// KeysLike reports whether two routes make their event keys by one rule.
-func (r *Route) KeysLike(other *Route) bool { return reflect.DeepEqual(r.keyedBy, other.keyedBy) }
+// SameKeyRule reports whether r and other build their event keys in the same way.
+func (r *Route) SameKeyRule(other *Route) bool { return reflect.DeepEqual(r.keyedBy, other.keyedBy) }

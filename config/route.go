@@ -14,8 +14,8 @@ import (
 var methodName = regexp.MustCompile(`^[A-Z]{1,32}$`)
 
 const (
-	// defaultWait is for senders whose timeout is not known: 80 % of 5s, which
-	// is the shortest of the known ones.
+	// defaultWait applies if the provider's timeout is not known. It is 80% of 5s, a typical
+	// short timeout.
 	defaultWait            = 4 * time.Second
 	defaultUpstreamTimeout = 120 * time.Second
 )
@@ -25,15 +25,15 @@ func (l *loader) compileRoutes(c *Config) []*Route {
 	for _, name := range l.order {
 		spec, ok := l.top.Routes[name]
 		if !ok {
-			continue // its key has a fault already
+			continue // the decoder has already reported an error
 		}
 		if !routeName.MatchString(name) {
-			f := l.locate("routes."+name, "has a route whose name is not 1 to 64 letters, digits, - and _")
+			f := l.locate("routes."+name, "route names must be 1 to 64 letters, digits, - and _")
 			f.Field = "routes"
-			l.faults = append(l.faults, f)
+			l.errs = append(l.errs, f)
 			continue
 		}
-		if l.misread("routes." + name) {
+		if l.isUndecodable("routes." + name) {
 			continue
 		}
 		r := l.compileRoute(c, name, spec)
@@ -45,8 +45,8 @@ func (l *loader) compileRoutes(c *Config) []*Route {
 	return routes
 }
 
-// compileRoute makes one route of what the route, its preset and the top level
-// say, in this order.
+// compileRoute builds a Route from the route's own settings, its preset and the top level,
+// in that order of precedence.
 func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	field := "routes." + name
 	l.checkPolicy(field+".", spec.policy)
@@ -59,41 +59,42 @@ func (l *loader) compileRoute(c *Config, name string, spec routeSpec) *Route {
 	if spec.Scope != nil {
 		r.Scope = *spec.Scope
 		if !visible128.MatchString(r.Scope) || strings.Contains(r.Scope, ":") {
-			// The app is told scope:key, which must name one event.
-			l.fault(field+".scope", "must be 1 to 128 characters of visible ASCII without a colon")
+			// The app receives "scope:key", which a colon in the scope would make ambiguous.
+			l.errorf(field+".scope", "must be 1 to 128 visible ASCII characters without a colon")
 		}
 	}
-	r.Upstream = l.ownUpstream(c, field, spec.Upstream)
+	r.Upstream = l.upstreamFor(c, field, spec.Upstream)
 	l.checkScript(field+".path", r)
 	r.Methods = l.methods(field, spec, preset)
 	r.Statuses = l.statuses(field, spec, preset)
 	setTraits(spec, preset, r)
 	l.setMode(field, spec, preset, r)
-	stated := l.policyOf(spec, preset)
-	rules := l.compileRules(field, spec, preset, stated, r)
+	explicit := l.policyOf(spec, preset)
+	rules := l.compileRules(field, spec, preset, explicit, r)
 	l.compileVerifier(c, field, spec, preset, rules, r)
-	l.setPolicies(field, spec, preset, stated, r)
+	l.setPolicies(field, spec, preset, explicit, r)
 	l.compileDoubleSubmit(field, spec, preset, rules, r)
 	setPublic(spec, r)
 	l.completeWhenVerified(field, spec, r)
-	l.checkHandmadeKey(field, rules, r)
+	l.checkCustomKey(field, rules, r)
 	l.checkOneItem(field, rules, r)
 	l.checkPrefix(field, spec, rules, r)
 	l.compileWitness(field, spec, r)
 	l.compileOrder(c, field, spec, rules.Tags, r)
 	l.compileInbox(field, &spec.inboxSpec, r)
 	l.checkInbox(c, field, &spec.inboxSpec, r)
-	l.checkRoute(c, field+".", r, stated)
+	l.checkRoute(c, field+".", r, explicit)
 	return r
 }
 
-// ownUpstream is the app of a route or a queue.
-func (l *loader) ownUpstream(c *Config, field string, own *string) Upstream {
+// upstreamFor returns the upstream of a route or queue: its own if it has one, and otherwise
+// the top-level one.
+func (l *loader) upstreamFor(c *Config, field string, own *string) Upstream {
 	switch {
 	case own != nil:
 		return l.upstream(field+".upstream", *own)
 	case l.top.Upstream == nil:
-		l.fault("upstream", "is missing: say where the app is, as in upstream: http://127.0.0.1:8000")
+		l.errorf("upstream", "is missing; set the app's address, such as upstream: http://127.0.0.1:8000")
 	}
 	return c.Upstream
 }
@@ -101,12 +102,12 @@ func (l *loader) ownUpstream(c *Config, field string, own *string) Upstream {
 func (l *loader) methods(field string, spec routeSpec, preset *provider.Preset) []string {
 	for i, method := range spec.Methods {
 		if !methodName.MatchString(method) || method == "CONNECT" || method == "TRACE" {
-			l.fault(item(field+".methods", i), "must be a method in capitals that can carry an event, as POST is")
+			l.errorf(item(field+".methods", i), "must be an uppercase HTTP method other than CONNECT and TRACE")
 		}
 	}
 	switch {
 	case spec.Methods != nil && len(spec.Methods) == 0:
-		l.fault(field+".methods", "is empty: no delivery would be taken; remove it for POST")
+		l.errorf(field+".methods", "is empty; list at least one method, or remove it to use the default")
 	case spec.Methods != nil:
 		return spec.Methods
 	case preset != nil && len(preset.Methods) > 0:
@@ -126,18 +127,18 @@ func (l *loader) statuses(field string, spec routeSpec, preset *provider.Preset)
 			at += "." + word
 		}
 		switch {
-		case !slices.Contains(provider.StatusWords(), word):
-			l.fault(at, "is no refusal's result word; there are %s", strings.Join(provider.StatusWords(), ", "))
+		case !slices.Contains(provider.ConfigurableResults(), word):
+			l.errorf(at, "is not a result whose status can be changed; use one of %s", strings.Join(provider.ConfigurableResults(), ", "))
 		case status < 400 || status > 599:
-			l.fault(at, "must be between 400 and 599: a refusal must not look like a success")
+			l.errorf(at, "must be between 400 and 599, so that the provider does not take a rejection for a success")
 		}
 		statuses[word] = status
 	}
 	return statuses
 }
 
-// policyOf takes each policy from the route, else from the preset, else from the
-// top level. What is nil was said nowhere.
+// policyOf merges the policies of the route, the preset and the top level, in that order of
+// precedence. Fields that none of them sets are nil.
 func (l *loader) policyOf(spec routeSpec, preset *provider.Preset) policy {
 	p := spec.policy
 	if preset != nil {
@@ -148,8 +149,8 @@ func (l *loader) policyOf(spec routeSpec, preset *provider.Preset) policy {
 	return p
 }
 
-// setPolicies sets the route's policies to what was said, else to what follows
-// from the rest of the route.
+// setPolicies copies p to r, and derives defaults for unset policies from the route's other
+// settings.
 func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Preset, p policy, r *Route) {
 	if preset != nil {
 		r.SenderTimeout, r.RetriesFor, r.NeverRetries = preset.SenderTimeout, preset.Retries.For, preset.Retries.Never
@@ -162,14 +163,14 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 		r.RetriesFor, r.NeverRetries = *spec.RetriesFor, *spec.RetriesFor == 0
 		between(l, field+".retry_window", spec.RetriesFor, 0, 3650*day)
 	}
-	impatient := "refuse"
+	fallback := "reject"
 	if r.NeverRetries && !r.Inbox.On {
-		impatient = "forward"
+		fallback = "forward"
 	}
 	l.setMismatch(spec, preset, p, r)
-	r.OnMissingKey, r.OnUnknown, r.Record = Fallback(value(p.OnMissingKey)), UnknownPolicy(value(p.OnUnknown)), RecordPolicy(value(p.Record))
-	r.OnStoreOutage, r.OnOverload = Fallback(or(p.OnStoreOutage, impatient)), Fallback(or(p.OnOverload, impatient))
-	r.Attempts, r.Redact = value(p.Attempts), slices.Concat(p.Redact, r.Redact, r.Verifier.Credentials())
+	r.OnMissingKey, r.OnUnknown, r.StoreRequests = Fallback(value(p.OnMissingKey)), UnknownPolicy(value(p.OnUnknown)), RecordPolicy(value(p.StoreRequests))
+	r.OnStoreOutage, r.OnOverload = Fallback(or(p.OnStoreOutage, fallback)), Fallback(or(p.OnOverload, fallback))
+	r.MaxUnknownAttempts, r.Redact = value(p.MaxUnknownAttempts), slices.Concat(p.Redact, r.Redact, r.Verifier.Credentials())
 	for _, name := range p.ReplayHeaders {
 		r.ReplayHeaders = append(r.ReplayHeaders, textproto.CanonicalMIMEHeaderKey(name))
 	}
@@ -183,22 +184,22 @@ func (l *loader) setPolicies(field string, spec routeSpec, preset *provider.Pres
 	if r.UpstreamTimeout == 0 {
 		r.UpstreamTimeout = defaultUpstreamTimeout
 	}
-	r.MaxBody, r.MaxAnswer = int64(value(p.MaxBody)), int64(value(p.MaxAnswer))
-	if (r.OnUnknown == UnknownHold || r.OnUnknown == UnknownWitness) && r.Record == RecordNone {
-		r.Record = RecordUnsettled
+	r.MaxBody, r.MaxStoredResponse = int64(value(p.MaxBody)), int64(value(p.MaxStoredResponse))
+	if (r.OnUnknown == UnknownHold || r.OnUnknown == UnknownWitness) && r.StoreRequests == RecordNone {
+		r.StoreRequests = RecordUntilDone
 	}
 }
 
-// setPublic has a route on which anybody can make claims keep requests only where it asks for that
-// itself: what the top level keeps is meant for webhooks.
+// setPublic sets r.Public. Anyone can create claims on a public route, so it does not
+// inherit request storage from the top level, which is intended for webhooks.
 func setPublic(spec routeSpec, r *Route) {
 	r.Public = r.DoubleSubmit != nil || spec.Caller != nil && r.Verifier == nil && !r.Inbox.On
-	if r.Public && spec.Record == nil && r.OnUnknown != UnknownWitness && value(spec.OnUnknown) != "hold" {
-		r.Record = RecordNone
+	if r.Public && spec.StoreRequests == nil && r.OnUnknown != UnknownWitness && value(spec.OnUnknown) != "hold" {
+		r.StoreRequests = RecordNone
 	}
 }
 
-// or is what p points to, or what holds where nothing was said.
+// or returns *p, or otherwise if p is nil.
 func or[T any](p *T, otherwise T) T {
 	if p != nil {
 		return *p
@@ -206,8 +207,8 @@ func or[T any](p *T, otherwise T) T {
 	return otherwise
 }
 
-// presetPolicy is what a preset says about policies. Its mode is not among
-// them: see mode.
+// presetPolicy returns the preset's policies, except for the mode, which loader.mode
+// handles.
 func presetPolicy(preset *provider.Preset) (p policy) {
 	for _, word := range []struct {
 		into **string

@@ -12,38 +12,40 @@ import (
 	"oncegate/provider"
 )
 
-// compileRules compiles what is read from a route's deliveries into r, and
-// returns what it compiled.
+// compileRules compiles the route's key, tags and handshakes into r. It returns the rules as
+// configured, before the caller and body digest are added to the key.
 func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Preset, p policy, r *Route) keyextract.Spec {
-	rules := keyextract.Spec{Key: spec.Key, Each: value(spec.Each), Guard: spec.Guard, Tags: map[string]keyextract.Part{}}
+	rules := keyextract.Spec{Key: spec.Key, Each: value(spec.Each), SecondaryKey: spec.SecondaryKey, Tags: map[string]keyextract.Selector{}}
 	if preset != nil {
 		if spec.Key == nil {
 			rules.Key, rules.Each = preset.Key, or(spec.Each, preset.Each)
 		} else if spec.Each == nil && preset.Each != "" && slices.ContainsFunc(spec.Key, pointsIntoBody) {
-			l.warn(field+".key", `is read from the whole delivery, but %s sends batches: where it stands in each event, it is never found and nothing is claimed; say each: %q, or each: "" if a delivery is to be one event`, r.Provider, preset.Each)
+			l.warn(field+".key", `is read from the top of the body, but %s sends batches, so a key inside each event will not be found; set each: %q, or each: "" to treat the whole delivery as one event`, r.Provider, preset.Each)
 		}
 		rules.Single = preset.Single && rules.Each == preset.Each
-		if spec.Guard == nil {
-			rules.Guard = preset.Guard
+		if spec.SecondaryKey == nil {
+			rules.SecondaryKey = preset.SecondaryKey
 		}
 		maps.Copy(rules.Tags, preset.Tags)
 	}
 	maps.Copy(rules.Tags, spec.Tags)
-	rules.Single = or(spec.Single, rules.Single)
+	rules.Single = or(spec.AllowSingleEvent, rules.Single)
 	rules.Key = withSubmission(rules.Key, spec)
-	stated := rules
+	explicit := rules
 	shift := 0
 	switch {
 	case spec.Caller != nil:
-		rules.Key = append([]keyextract.Part{digested(*spec.Caller)}, rules.Key...)
+		rules.Key = append([]keyextract.Selector{digested(*spec.Caller)}, rules.Key...)
 		shift = 1
 	case preset != nil && preset.Window > 0:
-		l.fault(field+".caller", "is missing: say what tells one visitor from another, as in caller: {cookie: PHPSESSID}, or for Laravel caller: {form: _token}")
+		l.errorf(field+".caller", "is missing; select a value that identifies the visitor, such as caller: "+
+			"{cookie: PHPSESSID}, or caller: {form: _token} for Laravel")
 	case preset != nil && preset.CallerRequired:
-		l.fault(field+".caller", "is missing: clients make these keys themselves, so the key must hold who sends it, as in caller: {header: Authorization}")
+		l.errorf(field+".caller", "is missing; clients choose their own keys, so select a value that identifies "+
+			"the client, such as caller: {header: Authorization}")
 	}
 	if value(p.OnMismatch) == "run" {
-		rules.Key = append(rules.Key[:len(rules.Key):len(rules.Key)], keyextract.Part{Digest: "body"})
+		rules.Key = append(rules.Key[:len(rules.Key):len(rules.Key)], keyextract.Selector{Digest: "body"})
 	}
 	latest := runsLatest(spec, preset)
 	if latest {
@@ -51,29 +53,29 @@ func (l *loader) compileRules(field string, spec routeSpec, preset *provider.Pre
 	}
 	r.keyedBy = keyextract.Spec{Key: rules.Key, Each: rules.Each}
 	switch {
-	case l.faulty(field + ".provider"):
-	case len(stated.Key) == 0 && !latest && r.Mode == ModeEnforce:
-		l.fault(field+".key", "is missing: say where the event's ID stands, as in key: {json: /id}, or use mode: observe")
+	case l.hasError(field + ".provider"):
+	case len(explicit.Key) == 0 && !latest && r.Mode == ModeEnforce:
+		l.errorf(field+".key", "is missing; select the event's ID, such as key: {json: /id}, or use mode: observe")
 	case len(rules.Key) > 0 || len(rules.Tags) > 0 || latest:
 		var err error
 		r.Rules, err = keyextract.Compile(rules)
-		l.ruleFaults(field, err, shift)
+		l.ruleErrors(field, err, shift)
 		l.compileBatch(field, spec, p, rules, r)
 	}
-	r.HasGuard = len(rules.Guard) > 0
+	r.HasSecondaryKey = len(rules.SecondaryKey) > 0
 	r.Redact = digestedHeaders(rules.Key)
 	l.compileHandshakes(field, spec, preset, r)
-	return stated
+	return explicit
 }
 
-func pointsIntoBody(p keyextract.Part) bool {
+func pointsIntoBody(p keyextract.Selector) bool {
 	return p.JSON != "" || p.XML != "" || slices.ContainsFunc(p.First, pointsIntoBody)
 }
 
-// digested makes a part, and those it chooses from, yield a digest: it may be a
-// credential, which must not be stored.
-func digested(p keyextract.Part) keyextract.Part {
-	first := make([]keyextract.Part, len(p.First))
+// digested returns a copy of p that hashes its value, which may be a credential that must
+// not be stored.
+func digested(p keyextract.Selector) keyextract.Selector {
+	first := make([]keyextract.Selector, len(p.First))
 	for i := range p.First {
 		first[i] = digested(p.First[i])
 	}
@@ -85,11 +87,11 @@ func digested(p keyextract.Part) keyextract.Part {
 	return p
 }
 
-// digestedHeaders returns the headers of which a key holds digests alone, since
-// they are credentials.
-func digestedHeaders(parts []keyextract.Part) (names []string) {
-	for i := range parts {
-		p := &parts[i]
+// digestedHeaders returns the headers that the selectors hash. They are treated as
+// credentials.
+func digestedHeaders(selectors []keyextract.Selector) (names []string) {
+	for i := range selectors {
+		p := &selectors[i]
 		names = append(names, digestedHeaders(p.First)...)
 		if p.Header != "" && p.As == "sha256" {
 			names = append(names, p.Header)
@@ -98,14 +100,14 @@ func digestedHeaders(parts []keyextract.Part) (names []string) {
 	return names
 }
 
-// ruleFaults takes over the faults of keyextract, whose fields count from the
-// Spec on. Where the caller was put before the key, shift is 1.
-func (l *loader) ruleFaults(field string, err error, shift int) {
-	var faults keyextract.Faults
-	if err != nil && !errors.As(err, &faults) {
-		l.fault(field+".key", "%s", err)
+// ruleErrors records keyextract's errors under field. shift is 1 if the caller was prepended
+// to the key, so that indexes can be mapped back to the user's list.
+func (l *loader) ruleErrors(field string, err error, shift int) {
+	var errs keyextract.SpecErrors
+	if err != nil && !errors.As(err, &errs) {
+		l.errorf(field+".key", "%s", err)
 	}
-	for _, f := range faults {
+	for _, f := range errs {
 		at := f.Field
 		if rest, ok := strings.CutPrefix(at, "key["); ok && shift > 0 {
 			index, after, _ := strings.Cut(rest, "]")
@@ -115,7 +117,7 @@ func (l *loader) ruleFaults(field string, err error, shift int) {
 				at = "caller" + after
 			}
 		}
-		l.fault(field+"."+at, "%s", f.Msg)
+		l.errorf(field+"."+at, "%s", f.Msg)
 	}
 }
 
@@ -128,16 +130,16 @@ func (l *loader) compileHandshakes(field string, spec routeSpec, preset *provide
 	for i, h := range handshakes {
 		at := item(field+".handshakes", i)
 		if !routeName.MatchString(h.Name) || seen[h.Name] {
-			l.fault(at+".name", "must be a name of its own, of letters, digits, - and _")
+			l.errorf(at+".name", "must be a unique name made of letters, digits, - and _")
 		}
 		seen[h.Name] = true
 		for j, method := range h.Methods {
 			if !methodName.MatchString(method) {
-				l.fault(item(at+".methods", j), "must be a method in capitals")
+				l.errorf(item(at+".methods", j), "must be an uppercase HTTP method")
 			}
 		}
 		if reflect.ValueOf(h.When).IsZero() {
-			l.fault(at+".when", "is missing: without a condition every request would be a handshake")
+			l.errorf(at+".when", "is missing: without a condition every request would be a handshake")
 			continue
 		}
 		methods := h.Methods
@@ -145,18 +147,18 @@ func (l *loader) compileHandshakes(field string, spec routeSpec, preset *provide
 			methods = r.Methods
 		}
 		match, err := keyextract.CompileCondition(h.When)
-		l.conditionFaults(at+".when", err)
+		l.conditionErrors(at+".when", err)
 		r.Handshakes = append(r.Handshakes, Handshake{Name: h.Name, Methods: methods, Unsigned: h.Unsigned, When: match})
 	}
 }
 
-// conditionFaults takes over the faults of a condition.
-func (l *loader) conditionFaults(field string, err error) {
-	var faults keyextract.Faults
-	if err != nil && !errors.As(err, &faults) {
-		l.fault(field, "%s", err)
+// conditionErrors records the errors from compiling a condition under field.
+func (l *loader) conditionErrors(field string, err error) {
+	var errs keyextract.SpecErrors
+	if err != nil && !errors.As(err, &errs) {
+		l.errorf(field, "%s", err)
 	}
-	for _, f := range faults {
-		l.fault(strings.TrimSuffix(field+"."+f.Field, "."), "%s", f.Msg)
+	for _, f := range errs {
+		l.errorf(strings.TrimSuffix(field+"."+f.Field, "."), "%s", f.Msg)
 	}
 }

@@ -7,11 +7,12 @@ import (
 	"oncegate/keyextract"
 )
 
-// checkScopes refuses routes that share claims and don't say so: what one of them
-// ran, the others' handlers never see. It warns of those that would do different
-// things with what they share.
+// checkScopes rejects routes that share a scope without scope_shared, because each event
+// would reach only one of their handlers. It warns if routes with a shared scope have
+// different settings.
 func (l *loader) checkScopes(routes []*Route) {
-	first := map[string]*Route{} // by scope; the first that is enforced, once there is one
+	// The first route of each scope, preferring enforced routes.
+	first := map[string]*Route{}
 	for _, r := range routes {
 		if r.Mode == ModeOff {
 			continue
@@ -25,11 +26,12 @@ func (l *loader) checkScopes(routes []*Route) {
 		if r.Mode == ModeEnforce && other.Mode == ModeEnforce {
 			for _, one := range []*Route{other, r} {
 				if !l.top.Routes[one.Name].ScopeShared {
-					l.fault("routes."+one.Name+".scope", "is that of another route too (%s, %s): an event that one of them ran is a duplicate on the other, whose handler never sees it; give each a scope of its own or, where both lead to one handler, say scope_shared: true on both", other.Name, r.Name)
+					l.errorf("routes."+one.Name+".scope", "is shared by routes %s and %s, so an event that ran on one would be skipped on the other; use "+
+						"separate scopes, or set scope_shared: true on both if they have the same handler", other.Name, r.Name)
 				}
 			}
 		} else if r.Mode != other.Mode {
-			l.warn(field+"scope", "is that of route %s too; once both are enforced, an event that one of them ran never reaches the other's handler", other.Name)
+			l.warn(field+"scope", "is shared with route %s; once both are enforced, an event that ran on one will be skipped on the other", other.Name)
 			if r.Mode == ModeEnforce {
 				first[r.Scope] = r
 			}
@@ -37,24 +39,28 @@ func (l *loader) checkScopes(routes []*Route) {
 		}
 		l.checkSharedInbox(r, other)
 		if r.Provider != other.Provider {
-			l.warn(field+"scope", "is that of route %s too, which has another provider: where IDs of the two are equal, the later event is taken for a duplicate and never reaches the app", other.Name)
+			l.warn(field+"scope", "is shared with route %s, which has another provider; if both providers use the "+
+				"same event ID, the later event is skipped as a duplicate", other.Name)
 		}
 		if r.Upstream != other.Upstream {
-			l.warn(field+"scope", "is that of route %s too, which has another app: an event that came to one of them never reaches the other", other.Name)
+			l.warn(field+"scope", "is shared with route %s, which has another upstream; each event will reach only one of the two apps", other.Name)
 		}
-		if r.OnUnknown != other.OnUnknown || r.Attempts != other.Attempts || !reflect.DeepEqual(r.Witness, other.Witness) {
-			l.warn(field+"on_unknown", "or what belongs to it differs from that of route %s, which shares its claims: whichever of them sees an event next decides whether it runs again; say the same on both", other.Name)
+		if r.OnUnknown != other.OnUnknown || r.MaxUnknownAttempts != other.MaxUnknownAttempts || !reflect.DeepEqual(r.Witness, other.Witness) {
+			l.warn(field+"on_unknown", "route %s has the same scope but a different on_unknown, max_unknown_attempts or witness, so the "+
+				"result depends on which route receives the retry; use the same settings on both", other.Name)
 		}
 	}
 }
 
-// checkPrefix warns of one route that may be several handlers, which share claims as
-// routes with one scope do.
+// checkPrefix warns that all paths under a path_prefix share claims, although they may have
+// different handlers.
 func (l *loader) checkPrefix(field string, spec routeSpec, rules keyextract.Spec, r *Route) {
-	if !r.Pattern.Prefix || spec.ScopeShared || runsLatest(spec, r.Preset) || r.Mode != ModeEnforce || slices.ContainsFunc(rules.Key, tellsPath) {
+	if !r.Pattern.Prefix || spec.ScopeShared || runsLatest(spec, r.Preset) || r.Mode != ModeEnforce || slices.ContainsFunc(rules.Key, readsPath) {
 		return
 	}
-	l.warn(field+".path_prefix", "takes all that is below it for one handler: an event that came to one path never reaches another's. Where there are several handlers, put the path into the key, as in {path: ^%s/?([^/]+)}, or make routes of them; where there is one, say scope_shared: true", r.Path)
+	l.warn(field+".path_prefix", "treats all paths below it as one handler, so an event sent to two of them runs only once; if they "+
+		"are different handlers, use separate routes or add {path: ^%s/?([^/]+)} to the key, and otherwise "+
+		"set scope_shared: true", r.Path)
 }
 
-func tellsPath(p keyextract.Part) bool { return p.Path != "" }
+func readsPath(p keyextract.Selector) bool { return p.Path != "" }

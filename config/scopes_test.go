@@ -20,16 +20,16 @@ func TestSharedScopes(t *testing.T) {
 		{"B11 another provider", "s", shared + ", provider: github", "routes.b.scope"},
 		{"C02 another app", "s", scheme + ", upstream: http://127.0.0.1:2", "routes.b.scope"},
 		{"another way with what is unknown", "s", scheme + ", on_unknown: hold", "routes.b.on_unknown"},
-		{"another number of attempts", "s", scheme + ", attempts: 3", "routes.b.on_unknown"},
+		{"another number of attempts", "s", scheme + ", max_unknown_attempts: 3", "routes.b.on_unknown"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			config, err := Load(writeConfig(t, fmt.Sprintf(route, c.scope, c.more)))
 			if err != nil {
 				t.Fatal(err)
 			}
-			stated := fmt.Sprint(config.Warnings)
-			if shares := strings.Contains(stated, "route a"); shares != (c.warning != "") || !strings.Contains(stated, c.warning) {
-				t.Errorf("warned %s, want %q", stated, c.warning)
+			explicit := fmt.Sprint(config.Warnings)
+			if shares := strings.Contains(explicit, "route a"); shares != (c.warning != "") || !strings.Contains(explicit, c.warning) {
+				t.Errorf("warned %s, want %q", explicit, c.warning)
 			}
 		})
 	}
@@ -40,7 +40,7 @@ func TestStarvingScopes(t *testing.T) {
 	const scheme = `, secrets: secret-of-a-route, verify: {hmac: sha256, header: X, format: "{hex}"}`
 	const key = ", key: {json: /id}}\n"
 	const a, b = "  a: {path: /a, scope: s" + scheme, "  b: {path: /b, scope: s" + scheme
-	for _, c := range []struct{ name, routes, fault, warning string }{
+	for _, c := range []struct{ name, routes, problem, warning string }{
 		{"C02 other paths", a + key + b + key, "routes.a.scope: is that of another route too (a, b)", ""},
 		{"C02 one of them says it", a + ", scope_shared: true" + key + b + key, "routes.b.scope: is that of another", ""},
 		{"C02 both say it", a + ", scope_shared: true" + key + b + ", scope_shared: true" + key, "", ""},
@@ -55,14 +55,14 @@ func TestStarvingScopes(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			config, err := Load(writeConfig(t, head+c.routes))
-			if fmt.Sprint(err) != "<nil>" && c.fault == "" || !strings.Contains(fmt.Sprint(err), c.fault) {
-				t.Fatalf("faults %v, want %q", err, c.fault)
+			if fmt.Sprint(err) != "<nil>" && c.problem == "" || !strings.Contains(fmt.Sprint(err), c.problem) {
+				t.Fatalf("faults %v, want %q", err, c.problem)
 			}
 			if err != nil {
 				return
 			}
-			if stated := fmt.Sprint(config.Warnings); !strings.Contains(stated, c.warning) || c.warning == "" && (strings.Contains(stated, "scope") || strings.Contains(stated, "path_prefix")) {
-				t.Errorf("warned %s, want %q", stated, c.warning)
+			if explicit := fmt.Sprint(config.Warnings); !strings.Contains(explicit, c.warning) || c.warning == "" && (strings.Contains(explicit, "scope") || strings.Contains(explicit, "path_prefix")) {
+				t.Errorf("warned %s, want %q", explicit, c.warning)
 			}
 		})
 	}

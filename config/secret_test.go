@@ -29,7 +29,7 @@ func writeConfig(t testing.TB, text string) Options {
 
 const routeWith = "upstream: http://127.0.0.1:8000\nroutes: {shop: {path: /hook, provider: %s, secrets: %s}}\n"
 
-func TestBadSecretsRefuseToStart(t *testing.T) {
+func TestBadSecretsRejectToStart(t *testing.T) {
 	newline := filepath.Join(t.TempDir(), "newline")
 	if err := os.WriteFile(newline, []byte("\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -57,8 +57,8 @@ func TestSecretFileLosesOneNewline(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := &loader{}
-		if got := l.secret("secrets[0]", "file:"+file); got != want || len(l.faults) > 0 {
-			t.Errorf("%q is read as %q, want %q; %v", content, got, want, l.faults)
+		if got := l.secret("secrets[0]", "file:"+file); got != want || len(l.errs) > 0 {
+			t.Errorf("%q is read as %q, want %q; %v", content, got, want, l.errs)
 		}
 	}
 }
@@ -102,12 +102,12 @@ func TestPasswordBehindTheHost(t *testing.T) {
 		"rabbitmq.url":   "queues: {q: {path: /q, key: {json: /id}, rabbitmq: {queue: q, url: 'amqp://%s'}}}",
 		"redis.url":      "queues: {q: {path: /q, redis: {stream: s, group: g, url: 'redis://%s'}}}",
 	} {
-		for rest, refused := range map[string]bool{
+		for rest, rejected := range map[string]bool{
 			"app:/Xy9=@db/shop": true, "app:123/Xy9@db/shop": true, "app:?Xy9@db": true, "app:1?Xy9=a@db/shop": true, "app:#Xy9@db/shop": true, "app:p@ss/Xy9@db/shop": true,
 			"app:%2FXy9@db/shop": false, "app:p@Xy9@db/shop": false, "db/sh%40p": false, "db:5432/shop?user=app@server": false,
 		} {
 			_, err := Load(writeConfig(t, head+fmt.Sprintf(form, rest)))
-			if got := fmt.Sprint(err); (err != nil) != refused || refused && !strings.Contains(got, field+": has an @") || strings.Contains(got, "Xy9") {
+			if got := fmt.Sprint(err); (err != nil) != rejected || rejected && !strings.Contains(got, field+": has an @") || strings.Contains(got, "Xy9") {
 				t.Errorf("%s %s: %v", field, rest, err)
 			}
 		}
@@ -121,7 +121,7 @@ func FuzzConfig(f *testing.F) {
 		f.Add(fmt.Sprintf(routeWith, provider, `"${SECRET}"`))
 	}
 	f.Add("upstream: ${SECRET}\nstore: ${SECRET}\nlease: ${SECRET}\nstate_dir: /x\nroutes: {a: {path: '${SECRET}', verify: {hmac: '${SECRET}', header: '${SECRET}', signed: '{${SECRET}}'}, key: {json: '${SECRET}'}, secrets: '${SECRET}'}}")
-	f.Add("store: {url: 'postgres://${SECRET}:x@${SECRET}:y/d', password: '${SECRET}'}\nroutes: {a: {params: {x: '${SECRET}'}, guard: {path: '(${SECRET}'}, handshakes: [{name: '${SECRET}', when: {json: /a, in: ['${SECRET}']}}]}}")
+	f.Add("store: {url: 'postgres://${SECRET}:x@${SECRET}:y/d', password: '${SECRET}'}\nroutes: {a: {params: {x: '${SECRET}'}, secondary_key: {path: '(${SECRET}'}, handshakes: [{name: '${SECRET}', when: {json: /a, in: ['${SECRET}']}}]}}")
 	f.Add("routes: {a: {path: /a, caller: {first: [{query: '${SECRET}'}, {header: a}]}, tags: {a: {form: '${SECRET}'}}, unknown_statuses: ['${SECRET}'], statuses: {busy: '${SECRET}'}}}")
 	dir := f.TempDir()
 	path := filepath.Join(dir, "oncegate.yaml")
@@ -136,12 +136,12 @@ func FuzzConfig(f *testing.F) {
 		if err == nil {
 			return
 		}
-		var faults strictyaml.Faults
-		if !errors.As(err, &faults) || len(faults) == 0 {
+		var errs strictyaml.Errors
+		if !errors.As(err, &errs) || len(errs) == 0 {
 			t.Fatalf("the error is no Faults: %T", err)
 		}
-		for _, fault := range faults {
-			if s := fault.String(); strings.Contains(s, canary) || strings.ContainsAny(s, "\r\n") {
+		for _, problem := range errs {
+			if s := problem.String(); strings.Contains(s, canary) || strings.ContainsAny(s, "\r\n") {
 				t.Fatalf("a fault holds a secret or several lines: %q", s)
 			}
 		}

@@ -14,11 +14,10 @@ import (
 	"oncegate/verify"
 )
 
-// compileVerifier compiles the route's signature schemes into r. It also says
-// whether the key lies within what they sign.
+// compileVerifier sets r.Verifier, r.KeySigned and r.PayloadSigned.
 func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset *provider.Preset, rules keyextract.Spec, r *Route) {
-	if l.faulty(field + ".provider") {
-		return // what it would have said is missing everywhere
+	if l.hasError(field + ".provider") {
+		return // avoid follow-up errors about settings that the preset would supply
 	}
 	specs := l.schemes(field, spec, preset, r.Mode)
 	r.KeySigned, r.PayloadSigned = keySigned(specs, rules), payloadSigned(specs)
@@ -29,23 +28,23 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	secrets := l.secrets(field, spec.Secrets, preset)
 	params := l.params(field, spec, preset)
 	if len(specs) == 0 || verify.Unverified(specs) {
-		if len(secrets) > 0 && !l.faulty(field+".verify") {
-			l.fault(field+".secrets", "are given, but nothing is verified with them; say how, under verify, or remove them")
+		if len(secrets) > 0 && !l.hasError(field+".verify") {
+			l.errorf(field+".secrets", "is set, but this route verifies nothing; set verify or remove secrets")
 		}
 		if len(specs) > 0 && r.Mode == ModeEnforce && spec.Caller == nil && !runsLatest(spec, preset) {
-			l.warn(field+".verify", "nothing is verified: whoever knows the path can send events, and spend the IDs of true ones")
+			l.warn(field+".verify", "deliveries are not verified, so anyone who knows the path can send events, or block real ones by using their IDs first")
 		}
 		return
 	}
 	if withKey, _ := verify.WithTestKey(specs, ""); len(secrets) == 0 && (needsSecret(withKey) || spec.TestKey == nil && needsSecret(specs)) {
-		l.fault(field+".secrets", "are missing: say the signing secret, as in secrets: ${%s}", exampleVariable(r))
+		l.errorf(field+".secrets", "is missing; set the signing secret, such as secrets: ${%s}", exampleVariable(r))
 	}
 	if slices.ContainsFunc(specs, func(s verify.Spec) bool { return s.Postback != nil && len(s.Equals) == 0 }) {
-		l.warn(field+".verify", `a provider confirms the notifications of all its customers, a stranger's too; unless the app checks whose it is, say so beside postback: equals: {"form:receiver_email": you@shop.example}`)
+		l.warn(field+".verify", `a postback also confirms notifications for other merchants' accounts; unless the app checks the recipient, add equals: {"form:receiver_email": you@shop.example} next to postback`)
 	}
 	l.schemeSecrets(field+".verify", specs, preset)
 	specs = l.testKey(field, spec.TestKey, specs, secrets)
-	if l.faulty(field+".secrets") || l.faulty(field+".test_key") || l.faulty(field+".params") || l.faulty(field+".verify") {
+	if l.hasError(field+".secrets") || l.hasError(field+".test_key") || l.hasError(field+".params") || l.hasError(field+".verify") {
 		return
 	}
 	options := verify.Options{Keys: l.options.Keys, Route: r.Name, Secrets: func() ([]string, error) { return secrets, nil }, Params: params}
@@ -54,55 +53,54 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	}
 	verifier, err := verify.Compile(specs, options)
 	if err != nil {
-		l.schemeFaults(field, len(secrets) > 0, spec.TestKey != nil, err)
+		l.schemeErrors(field, len(secrets) > 0, spec.TestKey != nil, err)
 		return
 	}
 	r.Verifier = verifier
 }
 
-// schemes are those that the route writes out, else the preset's.
+// schemes returns the route's own signature schemes if it has any, and otherwise the
+// preset's.
 func (l *loader) schemes(field string, spec routeSpec, preset *provider.Preset, mode Mode) (specs []verify.Spec) {
 	n := spec.Verify
 	switch {
 	case n.Kind == yaml.ScalarNode && n.Value == "none":
 		return []verify.Spec{{None: true}}
 	case n.Kind == yaml.ScalarNode:
-		l.fault(field+".verify", "must be a scheme, a list of schemes, or none")
+		l.errorf(field+".verify", "must be a scheme, a list of schemes, or none")
 	case n.Kind != 0:
-		faults := strictyaml.Decode(&n, &specs, strictyaml.Options{Field: field + ".verify", Expand: l.vars.expand})
-		if len(faults) == 0 && len(specs) == 0 {
-			l.fault(field+".verify", "is empty; say a scheme, or none")
+		errs := strictyaml.Decode(&n, &specs, strictyaml.Options{Field: field + ".verify", Expand: l.vars.expand})
+		if len(errs) == 0 && len(specs) == 0 {
+			l.errorf(field+".verify", "is empty; set a signature scheme or none")
 		}
-		l.addFaults(l.file, faults)
+		l.addErrors(l.file, errs)
 	case preset != nil && len(preset.Verify) > 0:
 		return slices.Clone(preset.Verify)
 	case preset == nil && spec.Provider == nil:
-		l.fault(field+".verify", "is missing: without a provider, say how deliveries are signed; verify: none lets everyone in")
+		l.errorf(field+".verify", "is missing; set provider or a signature scheme, or use verify: none to accept requests from anyone")
 	case preset != nil && mode == ModeEnforce:
-		l.fault(field+".verify", "is missing: %s signs nothing that could be verified; keep mode: observe, or write verify: none, which lets everyone in", preset.Name)
+		l.errorf(field+".verify", "is missing, and %s does not sign its webhooks; use mode: observe, or verify: none to accept requests from anyone", preset.Name)
 	}
 	return specs
 }
 
-// placeholder is what shells, templates and manuals write where a secret is to be.
-var placeholder = regexp.MustCompile(`^(?:\$[A-Z_][A-Z0-9_]*|\$\([^)]*\)|%[A-Z_][A-Z0-9_]*%|\{\{.*\}\}|<[^<>]*>)$`)
+// templateVariable matches unexpanded variables of shells and template languages.
+var templateVariable = regexp.MustCompile(`^(?:\$[A-Z_][A-Z0-9_]*|\$\([^)]*\)|%[A-Z_][A-Z0-9_]*%|\{\{.*\}\}|<[^<>]*>)$`)
 
-// secrets reads a list of secrets. It is nil where there is none. One that is
-// written out may not be a placeholder, which everybody knows.
+// secrets resolves and validates a list of signing secrets.
 func (l *loader) secrets(field string, texts []string, preset *provider.Preset) (secrets []string) {
 	for i, text := range texts {
-		if placeholder.MatchString(strings.TrimSpace(text)) {
-			l.fault(item(field+".secrets", i), "is a placeholder, in whose place nothing was put; a variable is written ${NAME}. A secret that does look so has to stand in a file: file:/path")
+		if templateVariable.MatchString(strings.TrimSpace(text)) {
+			l.errorf(item(field+".secrets", i), "looks like an unexpanded placeholder; write variables as ${NAME}, or use file:/path if this really is the secret")
 		}
 		secret := l.secret(item(field+".secrets", i), text)
-		l.examineSecret(item(field+".secrets", i), secret, preset)
+		l.checkSecret(item(field+".secrets", i), secret, preset)
 		secrets = append(secrets, secret)
 	}
 	return secrets
 }
 
-// schemeSecrets replaces the secrets that schemes have of their own by what they
-// refer to.
+// schemeSecrets resolves, in place, the secrets that are set on individual schemes.
 func (l *loader) schemeSecrets(field string, specs []verify.Spec, preset *provider.Preset) {
 	for i := range specs {
 		at := item(field, i)
@@ -116,13 +114,13 @@ func (l *loader) schemeSecrets(field string, specs []verify.Spec, preset *provid
 	}
 }
 
-// testKey puts a key of one's own in place of those that are fetched. It warns of
-// that, and of a private key among the secrets, which is the same thing where a
-// provider's public key is no secret.
+// testKey returns specs with test_key in place of the provider's fetched keys, and warns
+// about it. It also warns about a private key in secrets, which is the equivalent for
+// providers whose public key is configured directly.
 func (l *loader) testKey(field string, text *string, specs []verify.Spec, secrets []string) []verify.Spec {
 	for i, secret := range secrets {
 		if strings.HasPrefix(strings.TrimSpace(secret), "-----BEGIN") && strings.Contains(secret, "PRIVATE KEY-----") {
-			l.warn(item(field+".secrets", i), "is a private key of your own, for tests: the provider's deliveries are refused, and whoever holds the key can make events")
+			l.warn(item(field+".secrets", i), "is a private key, which is only for testing: real deliveries will be rejected, and anyone with the key can forge events")
 		}
 	}
 	if text == nil {
@@ -132,17 +130,17 @@ func (l *loader) testKey(field string, text *string, specs []verify.Spec, secret
 	key := strings.TrimSpace(l.secret(at, *text))
 	with, used := verify.WithTestKey(specs, key)
 	if !strings.HasPrefix(key, "-----BEGIN") {
-		l.fault(at, "must be a key or a certificate in PEM, as `oncegate send --make-key FILE` writes it")
+		l.errorf(at, "must be a PEM key or certificate; create one with `oncegate send --make-key FILE`")
 	}
 	if !used {
-		l.fault(at, "is of no use here: no keys are fetched on this route; remove it")
+		l.errorf(at, "has no effect because this route does not fetch keys; remove it")
 	}
-	l.warn(at, "is a key of your own, for tests: the provider's deliveries are refused, and whoever holds the private key can make events; remove it from a route that the provider calls")
+	l.warn(at, "is only for testing: real deliveries will be rejected, and anyone with the "+
+		"private key can forge events; remove it in production")
 	return with
 }
 
-// needsSecret reports whether one of the schemes checks with a secret of the
-// route's.
+// needsSecret reports whether any of the schemes uses the route's secrets.
 func needsSecret(specs []verify.Spec) bool {
 	return slices.ContainsFunc(specs, func(s verify.Spec) bool {
 		keyed := s.HMAC != "" || s.Hash != "" || s.Token || s.Basic
@@ -161,7 +159,7 @@ func sendsSecret(k *verify.Keys) bool {
 	return k.OAuth != nil
 }
 
-// exampleVariable is a good name for the variable that holds a route's secret.
+// exampleVariable suggests a variable name for the route's secret.
 func exampleVariable(r *Route) string {
 	name := r.Provider
 	if name == "" {
@@ -170,15 +168,14 @@ func exampleVariable(r *Route) string {
 	return variableOf(name, "webhook_secret")
 }
 
-// schemeFaults takes over the faults of verify, whose fields count from the list
-// of schemes on. What is wrong with the route's own secrets or test key is said
-// there.
-func (l *loader) schemeFaults(field string, own, testKey bool, err error) {
-	var faults verify.Faults
-	if !errors.As(err, &faults) {
-		l.fault(field+".verify", "%s", err)
+// schemeErrors records the errors from verify.Compile. An error about a secret is attributed
+// to the route's test_key or secrets if the secret came from there.
+func (l *loader) schemeErrors(field string, own, testKey bool, err error) {
+	var errs verify.SpecErrors
+	if !errors.As(err, &errs) {
+		l.errorf(field+".verify", "%s", err)
 	}
-	for _, f := range faults {
+	for _, f := range errs {
 		at := field + ".verify" + f.Field
 		switch of := strings.HasSuffix(f.Field, ".secrets"); {
 		case of && testKey:
@@ -186,6 +183,6 @@ func (l *loader) schemeFaults(field string, own, testKey bool, err error) {
 		case of && own:
 			at = field + ".secrets"
 		}
-		l.fault(at, "%s", f.Msg)
+		l.errorf(at, "%s", f.Msg)
 	}
 }

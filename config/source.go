@@ -7,12 +7,12 @@ import (
 	"oncegate/internal/untrusted"
 )
 
-// A source is a file that went into a configuration, as it was read.
+// A source records the state of a file at the time when the configuration was loaded.
 type source struct {
 	name  string
 	limit int64
 	sum   [sha256.Size]byte // of its content
-	ok    bool              // false: it could not be read
+	ok    bool              // false if the file could not be read
 }
 
 func sourceOf(name string, limit int64, data []byte, err error) source {
@@ -22,17 +22,15 @@ func sourceOf(name string, limit int64, data []byte, err error) source {
 	return source{name: name, limit: limit, sum: sha256.Sum256(data), ok: true}
 }
 
-// changed reports whether a file's content is another than it was.
+// changed reports whether the file's content or readability has changed since it was loaded.
 func (s source) changed() bool {
 	data, err := untrusted.ReadFile(s.name, s.limit)
 	return sourceOf(s.name, s.limit, data, err) != s
 }
 
-// anyChanged reports whether one of the files is another than it was.
 func anyChanged(sources []source) bool { return slices.ContainsFunc(sources, source.changed) }
 
-// Files are the names of the files that the configuration was made from, those
-// of secrets included.
+// Files returns the names of the files from which c was loaded, including secret files.
 func (c *Config) Files() []string {
 	names := make([]string, len(c.sources))
 	for i, s := range c.sources {
@@ -41,6 +39,6 @@ func (c *Config) Files() []string {
 	return names
 }
 
-// Literal reports whether secrets stand in the configuration file itself, and not
-// their variables' or files' names.
-func (c *Config) Literal() bool { return c.literal }
+// HasInlineSecrets reports whether the configuration file contains secrets, as opposed to
+// references to variables or files.
+func (c *Config) HasInlineSecrets() bool { return c.inlineSecrets }

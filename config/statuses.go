@@ -7,10 +7,9 @@ import (
 	"strings"
 )
 
-var errStatuses = errors.New("must be a status (500) or a class (5xx) from 300 on, with a minus where it is to be taken out: [5xx, -503]")
+var errStatuses = errors.New("must be a status or class from 300 to 599, with a minus sign to exclude it, such as [5xx, -503]")
 
-// parseStatuses reads [5xx, -503] from left to right. It returns the index of
-// the item that is none along with the error.
+// parseStatuses evaluates a list such as [5xx, -503] from left to right.
 func parseStatuses(texts []string) (set StatusSet, err error) {
 	for _, text := range texts {
 		low, high, add, ok := statusRange(text)
@@ -37,7 +36,7 @@ func statusRange(text string) (low, high int, add, ok bool) {
 func (l *loader) unknownStatuses(field string, texts []string) {
 	for i, text := range texts {
 		if _, _, _, ok := statusRange(text); !ok {
-			l.fault(item(field, i), "%s", errStatuses)
+			l.errorf(item(field, i), "%s", errStatuses)
 		}
 	}
 }

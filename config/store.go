@@ -30,10 +30,10 @@ func (l *loader) compileStore(stateDir string) Store {
 	s := l.store
 	store := Store{
 		Pool: value(s.Pool), Schema: value(s.Schema), ExecMode: value(s.ExecMode),
-		Migrate: "auto", Replicas: value(s.Replicas), AcceptWeak: s.AcceptWeak,
+		Migrate: "auto", Replicas: value(s.Replicas), AcceptRisks: s.AcceptRisks,
 	}
 	if s.URL == nil {
-		l.fault("store.url", "is missing; "+storeForms)
+		l.errorf("store.url", "is missing; "+storeForms)
 		return store
 	}
 	if text := *s.URL; text == "sqlite" || strings.HasPrefix(text, "sqlite:") {
@@ -46,9 +46,9 @@ func (l *loader) compileStore(stateDir string) Store {
 		l.oneOf("store.migrate", s.Migrate, "auto", "never")
 	}
 	l.checkStore(store)
-	if l.options.Readable != nil && store.Kind != "" && !l.faulty("store") {
-		if err := l.options.Readable(store); err != nil {
-			l.fault("store.url", "%s", err)
+	if l.options.ValidateStore != nil && store.Kind != "" && !l.hasError("store") {
+		if err := l.options.ValidateStore(store); err != nil {
+			l.errorf("store.url", "%s", err)
 		}
 	}
 	return store
@@ -56,12 +56,12 @@ func (l *loader) compileStore(stateDir string) Store {
 
 func (l *loader) sqliteStore(store *Store, text, stateDir string) {
 	store.Kind = "sqlite"
-	const none = "is for a store that is a server; sqlite has neither user nor password"
+	const none = "is not supported with SQLite; remove it"
 	if l.store.User != nil {
-		l.fault("store.user", none)
+		l.errorf("store.user", none)
 	}
 	if l.store.Password != nil {
-		l.fault("store.password", none)
+		l.errorf("store.password", none)
 	}
 	if text == "sqlite" {
 		store.Path = filepath.Join(stateDir, "oncegate.db")
@@ -69,32 +69,32 @@ func (l *loader) sqliteStore(store *Store, text, stateDir string) {
 	}
 	path, err := url.PathUnescape(strings.TrimPrefix(strings.TrimPrefix(text, "sqlite:"), "//"))
 	if err != nil || !absolute(path) {
-		l.fault("store.url", "must name the file from the root on: sqlite:/path/to/file")
+		l.errorf("store.url", "must use an absolute path, such as sqlite:/path/to/file")
 	}
 	store.Path = filepath.Clean(path)
 }
 
-// serverStore reads the URL of a store that is a server. What is wrong with it
-// is never said in the words of the URL parser, which quotes it.
+// serverStore parses the URL of a database server. It does not pass on errors from
+// url.Parse, because they quote the URL with its password.
 func (l *loader) serverStore(store *Store, text string) {
 	u, err := url.Parse(text)
 	if err != nil {
-		l.fault("store.url", "is no URL: a character needs escaping, or a host or port is wrong; user and password are easier to give as store.user and store.password, unescaped")
+		l.errorf("store.url", "is not a valid URL; check the host and port, and move credentials with special characters to store.user and store.password")
 		return
 	}
 	known, ok := storeSchemes[u.Scheme]
 	switch {
 	case !ok:
-		l.fault("store.url", storeForms)
+		l.errorf("store.url", storeForms)
 		return
-	case spilled(u):
-		l.fault("store.url", spilledPassword)
+	case hasUnescapedPassword(u):
+		l.errorf("store.url", unescapedPasswordMessage)
 	case u.Hostname() == "":
-		l.fault("store.url", "names no host")
+		l.errorf("store.url", "has no host")
 	case u.Port() != "" && !validPort(u.Port()):
-		l.fault("store.url", "has a port that is none")
+		l.errorf("store.url", "has an invalid port")
 	case u.Fragment != "":
-		l.fault("store.url", "has a #, which begins no part of a store's URL; in a password write %%23, or use store.password")
+		l.errorf("store.url", "must not contain #; write it as %%23 in a password, or use store.password")
 	}
 	store.Kind, u.Scheme = known.kind, known.scheme
 	user, password := value(l.store.User), ""
@@ -104,9 +104,9 @@ func (l *loader) serverStore(store *Store, text string) {
 	switch {
 	case l.store.User == nil && l.store.Password == nil:
 	case u.User != nil:
-		l.fault("store.url", "holds a user, and store.user or store.password is given too; keep one of both")
+		l.errorf("store.url", "contains credentials, but store.user or store.password is also set; use only one of the two forms")
 	case l.store.User == nil && known.kind != "redis":
-		l.fault("store.user", "is missing beside store.password")
+		l.errorf("store.user", "is required with store.password")
 	case l.store.Password == nil:
 		u.User = url.User(user)
 	default:
@@ -115,11 +115,12 @@ func (l *loader) serverStore(store *Store, text string) {
 	store.URL = u.String()
 }
 
-const spilledPassword = "has an @ behind its host, as when a password holds a / ? or # that is not escaped; write these as %%2F, %%3F and %%23, and an @ as %%40"
+const unescapedPasswordMessage = "has an @ after the host, probably because the password is not escaped; write / as %%2F, ? as %%3F, # as %%23 and @ as %%40"
 
-// spilled reports whether a URL's host seems to end within its password, whose rest would
-// be shown as a database's name. A parameter may hold an @, as in user=app@server.
-func spilled(u *url.URL) bool {
+// hasUnescapedPassword reports whether a /, ? or # in the password seems to have ended the
+// host early. The rest of the password could then be logged as the database name. An @ in a
+// parameter value, as in user=app@server, is allowed.
+func hasUnescapedPassword(u *url.URL) bool {
 	for parameter := range strings.SplitSeq(u.RawQuery, "&") {
 		if before, after, found := strings.Cut(parameter, "@"); found && (!strings.Contains(before, "=") || strings.Contains(after, "/")) {
 			return true
@@ -128,32 +129,33 @@ func spilled(u *url.URL) bool {
 	return u.Host != "" && strings.Contains(u.EscapedPath()+u.Fragment, "@")
 }
 
-// checkStore refuses what the kind of store does not have.
+// checkStore validates the store's settings and rejects those that its kind does not
+// support.
 func (l *loader) checkStore(store Store) {
 	s := l.store
 	if store.Pool < 0 || store.Pool > maxPool {
-		l.fault("store.pool", "must be between 0 and %d", maxPool)
+		l.errorf("store.pool", "must be between 0 and %d", maxPool)
 	}
 	if store.Kind != "sqlite" && store.Pool == 1 {
-		l.fault("store.pool", "must be at least 2 for a store that is a server: one connection reads, so another must write")
+		l.errorf("store.pool", "must be at least 2, because reads and writes use separate connections")
 	}
 	if store.Kind != "postgres" && store.Kind != "" {
 		if s.Schema != nil {
-			l.fault("store.schema", "is for PostgreSQL only; remove it")
+			l.errorf("store.schema", "is for PostgreSQL only; remove it")
 		}
 		if s.ExecMode != nil {
-			l.fault("store.exec_mode", "is for PostgreSQL only; remove it")
+			l.errorf("store.exec_mode", "is for PostgreSQL only; remove it")
 		}
 	}
 	if s.Schema != nil && !pgIdentifier.MatchString(*s.Schema) {
-		l.fault("store.schema", "must be a plain name: letters, digits and _, at most 63")
+		l.errorf("store.schema", "must be an identifier of at most 63 letters, digits and _")
 	}
 	l.oneOf("store.exec_mode", s.ExecMode, execModes...)
 	if s.Replicas != nil && store.Kind != "redis" && store.Kind != "" {
-		l.fault("store.replicas", "is for Redis only; remove it")
+		l.errorf("store.replicas", "is for Redis only; remove it")
 	}
 	if store.Replicas < 0 || store.Replicas > 16 {
-		l.fault("store.replicas", "must be between 0 and 16")
+		l.errorf("store.replicas", "must be between 0 and 16")
 	}
-	l.checkWeaknesses(store.Kind)
+	l.checkRisks(store.Kind)
 }

@@ -14,107 +14,106 @@ import (
 	"oncegate/verify"
 )
 
-// A Config is what oncegate runs by: checked, complete, immutable. A request
-// takes the pointer to it once and keeps to it.
+// A Config is a validated configuration with all defaults applied. It must not be modified.
+// A request uses the same Config from start to finish, even across a reload.
 type Config struct {
 	Listen, Health, Admin string
 	StateDir              string // absolute
 	JournalDir            string // absolute
 	Store                 Store
 	Namespace             string
-	PublicURL             *url.URL // scheme and host only; nil where none is configured
+	PublicURL             *url.URL // scheme and host only; nil if not set
 	TrustedProxies        []netip.Prefix
-	ProxyProtocol         bool // connections of trusted proxies begin with it
+	ProxyProtocol         bool // trusted proxies must use the PROXY protocol
 	HTTPServer            httpserver.Implementation
 	StoreTimeout          time.Duration
-	DrainDelay            time.Duration // new connections are still served this long after SIGTERM
-	DrainTimeout          time.Duration // then what is in flight has this long to finish
+	DrainDelay            time.Duration // how long to accept connections after SIGTERM
+	DrainTimeout          time.Duration // how long to wait for running requests after that
 	MaxInFlight           int
 	MaxInFlightBytes      int64
-	// Of bodies that pass through. The size is 0 where any may come, and Unsaid.
-	ClientBodyTimeout  time.Duration
-	ClientBodyMinRate  int64 // bytes a second; 0: any progress will do
-	ClientMaxBodySize  int64
-	ClientBodyTempPath string // absolute
-	ClientBodyTempSize int64
-	EvidenceRetention  time.Duration // 0: no evidence is kept
-	AdminTokens        []AdminToken  // in the order of their names
-	AdminURL           *url.URL      // scheme and host only; nil where none is configured
-	AdminSession       time.Duration
-	// EncryptionKeys: the first one encrypts. None: nothing is encrypted.
+	// The Client fields limit the bodies of pass-through requests. ClientMaxBodySize is 0
+	// for no limit, or Unset for the upstream's default.
+	ClientBodyTimeout        time.Duration
+	ClientBodyMinRate        int64 // bytes per second
+	ClientMaxBodySize        int64
+	ClientBodyTempPath       string // absolute
+	ClientBodyTempSize       int64
+	DeliveryLogRetention     time.Duration // 0 disables the delivery log
+	AdminTokens              []AdminToken  // sorted by name
+	AdminURL                 *url.URL      // scheme and host only; nil if not set
+	DashboardSessionLifetime time.Duration
+	// EncryptionKeys is empty if encryption is disabled. The first key encrypts new data.
 	EncryptionKeys []EncryptionKey
 	LogLevel       string // debug, info, warn, error
 	LogFormat      string // auto, json, text
-	// Upstream is where what is on no route goes; its zero value, where every
-	// route has its own and the top level has none.
+	// Upstream receives the requests that match no route. It is the zero value if only the
+	// routes have upstreams.
 	Upstream Upstream
-	Routes   []*Route // in the order of the file
+	Routes   []*Route // in file order
 	Claims   Claims
-	Queues   []*Queue // in the order of their names
-	// Warnings are what a person should look at, one line each; none of them
-	// keeps oncegate from starting.
+	Queues   []*Queue // sorted by name
+	// Warnings describes risky settings, one per line. They do not prevent startup.
 	Warnings []string
 
-	Objects       []*order.Kind // all that are named anywhere
-	Pages         []*Page       // in the order of their names
+	Objects       []*order.Kind // every kind used by objects, routes or pages
+	Pages         []*Page       // sorted by name
 	PagesInFlight int
 
 	Staging       bool          // drills are allowed
-	ProbeInterval time.Duration // 0: routes are not probed
+	ProbeInterval time.Duration // 0 disables probes
 	ProbeURLs     []*url.URL    // scheme and host only
 
-	// literal says that secrets stand in the configuration file itself.
-	literal bool
-	sources []source // the files that it was made from, those of secrets included
+	// inlineSecrets is true if the configuration file itself contains secrets.
+	inlineSecrets bool
+	sources       []source // the files that were read, including secret files
 }
 
-// Unsaid is what a number is that nobody has said.
-const Unsaid = -1
+// Unset marks a numeric setting that was not configured.
+const Unset = -1
 
-// An AdminToken lets its holder use the operators' listener.
+// An AdminToken grants access to the admin API and the dashboard.
 type AdminToken struct {
 	Name     string
 	Token    string `json:"-"` // never printed
 	ReadOnly bool
 }
 
-// An EncryptionKey encrypts what is stored.
+// An EncryptionKey is an AES-256 key for stored data.
 type EncryptionKey struct {
 	ID  string
 	Key [32]byte `json:"-"` // never printed
 }
 
-// An Upstream says where the app is.
+// An Upstream is the address of the app.
 type Upstream struct {
 	// Scheme is http, https, unix (HTTP over a unix socket) or fcgi.
 	Scheme string
 	// Address is host:port, or the absolute path of a socket.
 	Address string
-	// Host is the name for TLS; the Host header is always the sender's.
+	// Host is the TLS server name. It does not affect the Host header.
 	Host string
 	// Root is the document root of an fcgi upstream, an absolute path.
 	Root string
-	// IdleTimeout bounds how long an unused connection is kept; 0 keeps none.
+	// IdleTimeout is how long an idle connection stays open. Zero disables reuse.
 	IdleTimeout time.Duration
 }
 
-// A Store says where claims are kept.
+// A Store configures the database that stores claims.
 type Store struct {
 	Kind string // sqlite, postgres, mysql, redis
-	// URL is complete, credentials included: never printed. Its scheme is
-	// postgres, mysql, redis, rediss, redis+cluster or rediss+cluster; it is
-	// empty for sqlite.
-	URL        string `json:"-"`
-	Path       string // sqlite: the file, absolute
-	Pool       int    // 0: the store's own choice
-	Schema     string // postgres; empty: the first of the search path
-	ExecMode   string // postgres; empty: the store's own choice
-	Migrate    string // auto or never
-	Replicas   int    // redis
-	AcceptWeak []string
+	// URL includes the credentials and must never be printed. Its scheme is normalized
+	// according to storeSchemes. It is empty for SQLite.
+	URL         string `json:"-"`
+	Path        string // SQLite only: the absolute file path
+	Pool        int    // 0 selects the driver's default
+	Schema      string // PostgreSQL only; empty selects the search path
+	ExecMode    string // PostgreSQL only; empty means auto
+	Migrate     string // auto or never
+	Replicas    int    // Redis only
+	AcceptRisks []string
 }
 
-// A Mode says what a route does with its deliveries.
+// A Mode determines how a route handles deliveries.
 type Mode string
 
 const (
@@ -123,102 +122,107 @@ const (
 	ModeOff     Mode = "off"
 )
 
-// A Route is one configured path: where deliveries of one provider arrive,
-// complete with what the preset, the file's top level and the built-in
-// defaults say.
+// A Route is a webhook endpoint, with the settings from its preset, the top level and the
+// defaults already merged.
 type Route struct {
-	Name, Path string // the path, or what paths begin with
-	// Pattern says which requests are the route's: Path and what goes with it.
+	Name, Path string // Path is a prefix if Pattern.Prefix is set
+	// Pattern selects the route's requests.
 	Pattern  routing.Pattern
-	Provider string // the preset's name; empty without one
-	Scope    string // the route's name unless it says otherwise
+	Provider string // the preset's name, or empty
+	Scope    string // defaults to Name
 	Methods  []string
 	Mode     Mode
 	Upstream Upstream
-	// WhenVerified: Mode is ModeEnforce, but what bears no signature is forwarded
-	// unclaimed, not refused.
+	// WhenVerified is true if unsigned deliveries are forwarded without a claim instead of
+	// rejected. Mode is then ModeEnforce.
 	WhenVerified bool
 	Inbox        Inbox
-	// Ordering is turn, delay, newest_by and run; nil where the route has none of them.
+	// Ordering contains the lock, delay, newest_by and run settings. It is nil if none is
+	// set.
 	Ordering *order.Rules
-	// Verifier is nil where `verify: none` was written out, and on a route that
-	// is observed because its provider signs nothing.
+	// Verifier is nil for verify: none, and for an observed route whose provider does not
+	// sign.
 	Verifier *verify.Verifier
-	// Rules are nil on a route that has neither key nor tags, which is never
-	// enforced. Where the route names its caller, that is the key's first part.
-	Rules         *keyextract.Rules
-	Batches       bool // each is set: a delivery may hold several events
-	SplitBatches  bool // the app gets a batch's new events alone
-	HasGuard      bool
-	KeySigned     bool // the key lies within what is signed
-	PayloadSigned bool // the body does, or a part of it
-	KeyHandmade   bool // no preset says which IDs are events
-	// PayloadsVary: the route or its preset says what is to become of another payload
-	// under a known key, or the preset that there may be one. Else it is a mismatch
-	// that somebody should hear of.
+	// Rules extracts the event key and tags. It is nil if the route has neither, which is
+	// possible only if it is not enforced. The caller, if set, is the key's first selector.
+	Rules           *keyextract.Rules
+	Batches         bool // a delivery may contain several events
+	SplitBatches    bool // the app receives only the new events of a batch
+	HasSecondaryKey bool
+	KeySigned       bool // the signature covers the key
+	PayloadSigned   bool // the signature covers all or part of the body
+	CustomKey       bool // the key rule does not come from a preset
+	// PayloadsVary is true if different payloads with the same key are expected, either
+	// because on_mismatch is set or because the preset's key is signed. Otherwise a mismatch
+	// is reported to operators.
 	PayloadsVary bool
-	// RefuseUndone: a mismatch is refused also where the event is not done.
-	RefuseUndone         bool
-	Handshakes           []Handshake
-	OnMissingKey         Fallback
-	OnMismatch           MismatchPolicy
-	OnStoreOutage        Fallback
-	OnOverload           Fallback
-	OnUnknown            UnknownPolicy
-	Witness              *RouteWitness  // nil unless OnUnknown is witness
-	Attempts             int            // 0: no limit
-	UnknownStatuses      StatusSet      // holds no 2xx but 202
-	Statuses             map[string]int // result word → status, where the provider wants another
-	Record               RecordPolicy
-	Redact               []string // headers that a request which is kept when done loses: what the route says, what carries the secret it is verified by, and of what the key is a digest
-	ReplayHeaders        []string // of the app's answer, beside those that every route replays; canonical
-	Wait                 time.Duration
-	SenderTimeout        time.Duration // 0: not known
-	RetriesFor           time.Duration // 0: not known, or NeverRetries
-	NeverRetries         bool
-	Lease, AppLimit      time.Duration // AppLimit 0: the app ends with its connection
-	UpstreamTimeout      time.Duration
-	Retention            time.Duration
-	MaxBody, MaxAnswer   int64
-	MismatchCoversTarget bool             // the payload digest takes in method and target
-	DashboardURL         string           // with {key} and {TAG} in it; empty: none
-	Preset               *provider.Preset // nil without one
-	Payments             bool             // an event that runs twice may cost somebody money
-	Bare                 bool             // refusals have no body
-	Sample               provider.Sample  // may be Empty
-	Probe                provider.Probe
-	DoubleSubmit         *DoubleSubmit // nil unless its deliveries are the app's own forms
-	// Public: only the app knows its callers, so anybody can make claims. Their requests hold
-	// credentials, and the callers hear the app's answer themselves.
+	// RejectUnfinishedMismatch is true if a mismatch is rejected even when the event is not
+	// done.
+	RejectUnfinishedMismatch bool
+	Handshakes               []Handshake
+	OnMissingKey             Fallback
+	OnMismatch               MismatchPolicy
+	OnStoreOutage            Fallback
+	OnOverload               Fallback
+	OnUnknown                UnknownPolicy
+	Witness                  *RouteWitness  // nil unless OnUnknown is witness
+	MaxUnknownAttempts       int            // 0: no limit
+	UnknownStatuses          StatusSet      // contains no 2xx status except possibly 202
+	Statuses                 map[string]int // overrides the HTTP status of an Oncegate-Result value
+	StoreRequests            RecordPolicy
+	// Redact lists the headers to remove from a stored request once its event is done:
+	// those in the redact setting, those that carry the route's secret, and those that the
+	// key hashes.
+	Redact                     []string
+	ReplayHeaders              []string // additional response headers to replay, in canonical form
+	Wait                       time.Duration
+	SenderTimeout              time.Duration // 0 if not known
+	RetriesFor                 time.Duration // 0 if not known or if NeverRetries is set
+	NeverRetries               bool
+	Lease, AppLimit            time.Duration // AppLimit is 0 if the app stops when its connection closes
+	UpstreamTimeout            time.Duration
+	Retention                  time.Duration
+	MaxBody, MaxStoredResponse int64
+	MismatchCoversTarget       bool             // the payload digest includes the method and URL
+	DashboardURL               string           // optional template with {key} and {TAG} placeholders
+	Preset                     *provider.Preset // nil if the route has no provider
+	Payments                   bool             // the events concern payments
+	EmptyErrorBody             bool             // rejections have no body
+	Sample                     provider.Sample  // may be Empty
+	Probe                      provider.Probe
+	DoubleSubmit               *DoubleSubmit // nil unless the route deduplicates forms
+	// Public is true if only the app authenticates the route's clients, so that anyone can
+	// create claims. Such requests may contain users' credentials.
 	Public bool
 
-	keyedBy keyextract.Spec // what its event keys are made of
+	keyedBy keyextract.Spec // the key rule, for SameKeyRule
 }
 
-// KeepsNoRequest reports whether not even a claim whose outcome is unknown keeps its request.
-func (r *Route) KeepsNoRequest() bool { return r.Public && r.Record == RecordNone }
+// NeverStoresRequests reports whether the route stores no requests, even for events whose
+// outcome is unknown.
+func (r *Route) NeverStoresRequests() bool { return r.Public && r.StoreRequests == RecordNone }
 
-// RetryWindow is how long after its first delivery an event may still come again by
-// the sender's own doing. A claim that is not done by then is unfinished.
+// RetryWindow returns how long after the first delivery the provider may still retry. An
+// event that is not done by then needs an operator.
 func (r *Route) RetryWindow() time.Duration {
 	switch {
 	case r.RetriesFor > 0:
 		return r.RetriesFor
 	case r.NeverRetries:
-		return r.Lease + r.AppLimit // its one attempt has ended
+		return r.Lease + r.AppLimit // the only attempt has ended by then
 	}
 	return unknownRetryWindow
 }
 
-// unknownRetryWindow is for senders of whom it is not known how long they retry: as
-// long as most of the known ones do.
+// unknownRetryWindow is assumed if a provider's retry window is not known. Three days is
+// typical.
 const unknownRetryWindow = 3 * day
 
-// A Handshake is a request of the provider's that is no event.
+// A Handshake is a provider's request that is not an event, such as URL verification.
 type Handshake struct {
 	Name     string
 	Methods  []string
-	Unsigned bool // accepted without a signature, wherever When holds
+	Unsigned bool // matching requests need no signature
 	When     *keyextract.Match
 }
 
@@ -230,8 +234,8 @@ func (s *StatusSet) Has(status int) bool {
 	return status >= 0 && status < len(s) && s[status]
 }
 
-// Proxies returns what is known of the proxies in front.
+// Proxies returns the settings for determining a client's address and scheme.
 func (c *Config) Proxies() clientip.Proxies {
 	https := c.PublicURL != nil && c.PublicURL.Scheme == "https"
-	return clientip.Proxies{Trusted: c.TrustedProxies, HTTPS: https, Spoken: c.ProxyProtocol}
+	return clientip.Proxies{Trusted: c.TrustedProxies, HTTPS: https, ProxyProtocol: c.ProxyProtocol}
 }

@@ -46,10 +46,10 @@ func TestUnsignedPayments(t *testing.T) {
 				t.Error("a CRC-32 signs nothing, and the preset says that the key is signed")
 			}
 			warns := strings.Contains(fmt.Sprint(c.Warnings), "routes.a.provider: the event's ID lies outside")
-			if open := !p.KeySigned && len(p.Guard) == 0; warns != open {
-				t.Errorf("warns %t; key signed %t (by its scheme %t), %d parts of a guard", warns, p.KeySigned, signed, len(p.Guard))
+			if open := !p.KeySigned && len(p.SecondaryKey) == 0; warns != open {
+				t.Errorf("warns %t; key signed %t (by its scheme %t), %d parts of a guard", warns, p.KeySigned, signed, len(p.SecondaryKey))
 			}
-			if !p.KeySigned && len(p.Guard) == 0 && bodySigned(p.Verify) {
+			if !p.KeySigned && len(p.SecondaryKey) == 0 && bodySigned(p.Verify) {
 				t.Error("the whole body is signed and the ID is not: the body's digest must be the guard")
 			}
 		})

@@ -10,9 +10,11 @@ import (
 	"time"
 )
 
-const upstreamForms = "must be http://host:port, https://host:port, http+unix:/path/to.sock, fcgi://host:port?root=/app/public or fcgi+unix:/path/to.sock?root=/app/public, with no path, user or query beside"
+const upstreamForms = "must be http://host:port, https://host:port, http+unix:/path/to.sock, " +
+	"fcgi://host:port?root=/app/public or fcgi+unix:/path/to.sock?root=/app/public, with no other path, " +
+	"credentials or query"
 
-// upstream reads an upstream's URL.
+// upstream parses an upstream URL.
 func (l *loader) upstream(field, text string) Upstream {
 	var up Upstream
 	scheme, rest, _ := strings.Cut(text, ":")
@@ -28,26 +30,25 @@ func (l *loader) upstream(field, text string) Upstream {
 		ok = up.overSocket("fcgi", rest) && up.Root != ""
 	}
 	if !ok {
-		l.fault(field, upstreamForms)
+		l.errorf(field, upstreamForms)
 	}
 	if up.Scheme != "fcgi" {
 		up.IdleTimeout = or(l.top.UpstreamIdleTimeout, defaultIdle)
 	}
 	if own := l.ownListener(&up); own != "" {
-		l.fault(field, "is oncegate's own %s: every request would come back to it; say where the app listens", own)
+		l.errorf(field, "is oncegate's own %s address, so requests would loop; set it to the app's address", own)
 	}
 	return up
 }
 
-// defaultIdle is how long unused connections to the app are kept. It is below the
-// keep-alive times of the servers that apps are likely to stand behind (Apache and
-// Node.js 5 s, nginx 75 s), so that it is this side that closes one. The other way
-// round, a request can meet the app's close on the wire, and then nobody knows
-// whether it ran.
+// defaultIdle is the default upstream_idle_timeout. It is shorter than common keep-alive
+// timeouts (5s for Apache and Node.js, 75s for nginx), so that oncegate closes idle
+// connections first. If the app closed one while a request was being sent, the outcome would
+// be unknown.
 const defaultIdle = 4 * time.Second
 
-// ownListener returns the field of the listener of this process that the upstream
-// leads to; empty where it is none, as far as names tell.
+// ownListener returns the name of oncegate's listener that up points to, or "" if there is
+// none. It does not resolve host names.
 func (l *loader) ownListener(up *Upstream) string {
 	own := []struct{ field, address string }{
 		{"listen", value(l.top.Listen)}, {"health", value(l.top.Health)}, {"admin", value(l.top.Admin)},
@@ -99,7 +100,8 @@ func (up *Upstream) overSocket(scheme, rest string) bool {
 	return up.query(query)
 }
 
-// query takes root, which only fcgi has, and nothing else.
+// query parses the upstream's query and reports whether it is valid. The only parameter
+// allowed is root, for FastCGI.
 func (up *Upstream) query(raw string) bool {
 	if raw == "" {
 		return true
@@ -113,8 +115,7 @@ func (up *Upstream) query(raw string) bool {
 	return true
 }
 
-// absolute reports whether p is a path from the root on that a system call can
-// take.
+// absolute reports whether p is an absolute path other than / and contains no NUL byte.
 func absolute(p string) bool { return len(p) > 1 && p[0] == '/' && !strings.ContainsRune(p, 0) }
 
 func validPort(text string) bool {
@@ -122,20 +123,19 @@ func validPort(text string) bool {
 	return err == nil && strconv.FormatUint(n, 10) == text
 }
 
-// checkListeners sees that the listeners' addresses are addresses, and that no
-// two of them are one.
+// checkListeners checks that the listen addresses are valid and distinct.
 func (l *loader) checkListeners(c *Config) {
 	seen := map[string]string{} // port → field
 	hosts := map[string]string{}
 	for _, at := range []struct{ field, address string }{{"listen", c.Listen}, {"health", c.Health}, {"admin", c.Admin}} {
 		host, port, err := net.SplitHostPort(at.address)
 		if err != nil || !validPort(port) {
-			l.fault(at.field, "must be an address to listen on, as in 127.0.0.1:8080 or :8080")
+			l.errorf(at.field, "must be an address to listen on, such as 127.0.0.1:8080 or :8080")
 			continue
 		}
 		other, taken := seen[port]
 		if taken && port != "0" && (host == hosts[other] || wildcard(host) || wildcard(hosts[other])) {
-			l.fault(at.field, "is the same address as %s; each needs its own", other)
+			l.errorf(at.field, "is the same address as %s; choose another port", other)
 			continue
 		}
 		seen[port], hosts[at.field] = at.field, host

@@ -5,20 +5,19 @@ import (
 	"strings"
 )
 
-// variables are what ${NAME} may stand for: the process's environment, and
-// behind it what --env-file holds.
+// variables resolves ${NAME} from the process environment, and then from the --env-file.
 type variables struct {
 	env       map[string]string
 	file      map[string]dotenvValue
-	fileName  string   // empty where there is no file
-	unread    bool     // the file could not be read; that is a fault of its own
-	unclosed  int      // the file's line with a quote that is never closed; 0: none
-	used      []string // values that were given out
-	requested []string // names
+	fileName  string   // empty if there is no file
+	unread    bool     // the file could not be read, which is reported separately
+	unclosed  int      // the line of an unclosed quote in the file, or 0
+	used      []string // the values that get has returned
+	requested []string // the names passed to get
 }
 
-// environment makes a map of "NAME=value" strings. The last of a name wins, as
-// it does in a shell's child.
+// environment converts "NAME=value" strings to a map. If a name repeats, the last value
+// wins.
 func environment(list []string) map[string]string {
 	env := make(map[string]string, len(list))
 	for _, entry := range list {
@@ -29,8 +28,8 @@ func environment(list []string) map[string]string {
 	return env
 }
 
-// get returns the value of a variable that is set and not empty. The error names
-// the variable and where it was looked for, and nothing else.
+// get returns a variable's value, or an error if it is unset or empty. The error never
+// contains a value.
 func (v *variables) get(name string) (string, error) {
 	v.requested = append(v.requested, name)
 	if value, ok := v.env[name]; ok {
@@ -41,19 +40,20 @@ func (v *variables) get(name string) (string, error) {
 		return value, nil
 	}
 	if v.fileName == "" {
-		return "", fmt.Errorf("variable %s is not set; set it in the environment, or name a file that holds it with --env-file", name)
+		return "", fmt.Errorf("variable %s is not set; set it in the environment, or pass a file that defines it with --env-file", name)
 	}
 	value, ok := v.file[name]
 	switch {
 	case v.unread:
-		return "", fmt.Errorf("variable %s is not set in the environment, and %s was not read", name, v.fileName)
+		return "", fmt.Errorf("variable %s is not set in the environment, and %s could not be read", name, v.fileName)
 	case !ok && v.unclosed > 0:
-		return "", fmt.Errorf("variable %s is set neither in the environment nor in %s, as far as that goes: a quote that opens on its line %d is never closed",
+		return "", fmt.Errorf("variable %s is not set in the environment or in %s; the end of that file is "+
+			"ignored because the quote on line %d is never closed",
 			name, v.fileName, v.unclosed)
 	case !ok:
-		return "", fmt.Errorf("variable %s is set neither in the environment nor in %s", name, v.fileName)
+		return "", fmt.Errorf("variable %s is not set in the environment or in %s", name, v.fileName)
 	case value.missing != "":
-		return "", fmt.Errorf("variable %s refers to %s, which is set neither in the environment nor above it in %s", name, value.missing, v.fileName)
+		return "", fmt.Errorf("variable %s refers to %s, which is not set in the environment or earlier in %s", name, value.missing, v.fileName)
 	case value.null:
 		return "", fmt.Errorf("variable %s is null in %s; give it a value", name, v.fileName)
 	case strings.TrimSpace(value.text) == "":

@@ -11,38 +11,35 @@ import (
 	"github.com/fsnotify/fsnotify"
 )
 
-// A Watcher loads the configuration anew when one of the files that it was made
-// from changes: the YAML file, the .env, the files of secrets. It sees writes,
-// renames over a file, and swaps of any symbolic link on the way to one (a
-// ConfigMap's ..data, a deploy's current).
+// A Watcher reloads the configuration when the YAML file, the .env file, a provider file or
+// a secret file changes. It detects writes, renames, and changes to any symbolic link in a
+// file's path, such as a ConfigMap's ..data link.
 //
-// Notices of the file system are hints only. What decides is whether the files'
-// contents are others than those that were read last; that is also looked at
-// every Poll, since some file systems give no notice.
+// File system notifications are only hints: the Watcher reloads if a file's content differs
+// from the last load. It also polls, because some file systems send no notifications.
 type Watcher struct {
-	// Options are those of the first Load.
+	// Options are the options that were passed to Load.
 	Options Options
-	// Current is what the first Load returned.
+	// Current is the configuration that Load returned.
 	Current *Config
-	// Changed is called with what each further Load returned: a complete new
-	// Config, or the Faults, in which case the one before is to stay. It is not
-	// called twice at once.
+	// Changed receives the result of each reload. After an error, the caller should keep the
+	// previous configuration. Calls are never concurrent.
 	Changed func(*Config, error)
-	// Degraded is called when a folder can't be watched, so that changes in it
-	// are seen by polling only. Nil: not told.
+	// Degraded, if not nil, is called when a directory cannot be watched and is only polled.
 	Degraded func(error)
-	// Force loads anew whether or not anything changed; for SIGHUP. Nil: never.
+	// Force triggers a reload even if no file has changed. It is meant for SIGHUP and may be
+	// nil.
 	Force <-chan os.Signal
-	// Quiet is how long the files must have been left alone before they are
-	// read, since a deploy writes many; 0 is 250ms. Under constant change they
-	// are read every 8 times that.
+	// Quiet is how long to wait after the last change before reloading, because a deploy
+	// writes many files. If changes continue, the wait ends after 8 times Quiet. The default
+	// is 250ms.
 	Quiet time.Duration
-	// Poll is how often contents are compared without notice; 0 is 30s.
+	// Poll is the interval at which the files are compared regardless of notifications. The
+	// default is 30s.
 	Poll time.Duration
 }
 
-// Run watches until ctx is over, and returns when everything it began has
-// ended.
+// Run watches the files until ctx is done. It releases all resources before it returns.
 func (w *Watcher) Run(ctx context.Context) {
 	run := watchRun{Watcher: w, Quiet: w.Quiet, Poll: w.Poll, sources: w.Current.sources, watched: map[string]bool{}}
 	if run.Quiet <= 0 {
@@ -51,26 +48,26 @@ func (w *Watcher) Run(ctx context.Context) {
 	if run.Poll <= 0 {
 		run.Poll = 30 * time.Second
 	}
-	notices, err := fsnotify.NewWatcher()
+	notifier, err := fsnotify.NewWatcher()
 	if err != nil {
-		run.degraded(fmt.Errorf("files are polled every %s: %w", run.Poll, err))
+		run.degraded(fmt.Errorf("cannot watch files, polling every %s instead: %w", run.Poll, err))
 		run.loop(ctx, nil, nil)
 		return
 	}
-	defer notices.Close()
-	run.notices = notices
+	defer notifier.Close()
+	run.notifier = notifier
 	run.watch()
-	run.loop(ctx, notices.Events, notices.Errors)
+	run.loop(ctx, notifier.Events, notifier.Errors)
 }
 
-// watchRun is the state of one Run; its loop alone touches it.
+// watchRun is the state of one call to Run. Only that goroutine accesses it.
 type watchRun struct {
 	*Watcher
 	Quiet, Poll time.Duration
-	sources     []source // as they were last read, also where that gave faults
-	notices     *fsnotify.Watcher
-	points      map[point]bool  // the names whose changes matter
-	watched     map[string]bool // the folders that are watched, or whose failure was told
+	sources     []source // from the last load, even if it failed
+	notifier    *fsnotify.Watcher
+	points      map[point]bool  // the directory entries whose changes matter
+	watched     map[string]bool // directories that are watched or whose failure was reported
 }
 
 func (r *watchRun) loop(ctx context.Context, events <-chan fsnotify.Event, failures <-chan error) {
@@ -78,7 +75,7 @@ func (r *watchRun) loop(ctx context.Context, events <-chan fsnotify.Event, failu
 	defer poll.Stop()
 	quiet := time.NewTimer(0) // files may have changed since the first Load
 	defer quiet.Stop()
-	var since time.Time // the first change that was not looked at yet
+	var since time.Time // when the oldest unprocessed change occurred
 	for {
 		select {
 		case <-ctx.Done():
@@ -113,20 +110,20 @@ func (r *watchRun) loop(ctx context.Context, events <-chan fsnotify.Event, failu
 	}
 }
 
-// check loads anew if a file is another than it was.
+// check reloads the configuration if a file has changed.
 func (r *watchRun) check() {
 	if anyChanged(r.sources) {
 		r.reload()
 		return
 	}
-	r.watch() // the same content may stand behind another link now
+	r.watch() // a link may now point to another file with the same content
 }
 
 func (r *watchRun) reload() {
-	config, sources, faults := load(r.Options)
+	config, sources, errs := load(r.Options)
 	r.sources = sources
 	r.watch()
-	r.Changed(config, faults.Err())
+	r.Changed(config, errs.Err())
 }
 
 func (r *watchRun) degraded(err error) {
@@ -135,8 +132,8 @@ func (r *watchRun) degraded(err error) {
 	}
 }
 
-// watch has the file system watch the folders in which something may change
-// what the files' names lead to, and no others.
+// watch updates the set of watched directories to those that contain a source file or a
+// symbolic link in its path.
 func (r *watchRun) watch() {
 	r.points = map[point]bool{}
 	folders := map[string]bool{}
@@ -146,13 +143,13 @@ func (r *watchRun) watch() {
 			folders[p.folder] = true
 		}
 	}
-	if r.notices == nil {
+	if r.notifier == nil {
 		return
 	}
 	for folder := range folders {
-		// Adding again is right: another folder may have this name now.
-		if err := r.notices.Add(folder); err != nil && !r.watched[folder] {
-			r.degraded(fmt.Errorf("folder %s is polled every %s: %w", folder, r.Poll, err))
+		// Always add the directory again, because it may have been replaced.
+		if err := r.notifier.Add(folder); err != nil && !r.watched[folder] {
+			r.degraded(fmt.Errorf("cannot watch %s, polling every %s instead: %w", folder, r.Poll, err))
 		}
 		r.watched[folder] = true
 	}
@@ -161,10 +158,11 @@ func (r *watchRun) watch() {
 			continue
 		}
 		delete(r.watched, folder)
-		// The kernel forgets a folder that is gone, and then calls this EINVAL.
-		err := r.notices.Remove(folder)
+		// The kernel drops the watch of a deleted directory, and removing it again returns
+		// EINVAL.
+		err := r.notifier.Remove(folder)
 		if err != nil && !errors.Is(err, fsnotify.ErrNonExistentWatch) && !errors.Is(err, syscall.EINVAL) {
-			r.degraded(fmt.Errorf("folder %s can't be left alone: %w", folder, err))
+			r.degraded(fmt.Errorf("cannot stop watching %s: %w", folder, err))
 		}
 	}
 }

@@ -13,47 +13,47 @@ import (
 
 // A watched configuration in a temporary folder. What Changed was called with
 // is a lease ("11s"), which tells one configuration from another, or "faults".
-type watchRig struct {
+type watchFixture struct {
 	t       *testing.T
 	dir     string
 	results chan string
 	force   chan os.Signal
 }
 
-func (w *watchRig) path(name string) string { return filepath.Join(w.dir, name) }
+func (w *watchFixture) path(name string) string { return filepath.Join(w.dir, name) }
 
-func (w *watchRig) write(name, text string) {
+func (w *watchFixture) write(name, text string) {
 	w.t.Helper()
 	if err := os.WriteFile(w.path(name), []byte(text), 0o600); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
-func (w *watchRig) replace(name, text string) {
+func (w *watchFixture) replace(name, text string) {
 	w.t.Helper()
 	w.write(name+".new", text)
 	w.must(os.Rename(w.path(name+".new"), w.path(name)))
 }
 
-func (w *watchRig) link(target, name string) {
+func (w *watchFixture) link(target, name string) {
 	w.t.Helper()
 	w.must(os.Symlink(target, w.path(name+".new")))
 	w.must(os.Rename(w.path(name+".new"), w.path(name)))
 }
 
-func (w *watchRig) mkdir(name string) {
+func (w *watchFixture) mkdir(name string) {
 	w.t.Helper()
 	w.must(os.MkdirAll(w.path(name), 0o700))
 }
 
-func (w *watchRig) must(err error) {
+func (w *watchFixture) must(err error) {
 	w.t.Helper()
 	if err != nil {
 		w.t.Fatal(err)
 	}
 }
 
-func (w *watchRig) want(result string) {
+func (w *watchFixture) want(result string) {
 	w.t.Helper()
 	select {
 	case got := <-w.results:
@@ -71,9 +71,9 @@ func watchedFile(n int, secret string) string {
 }
 
 // startWatch watches the configuration at file until the test ends.
-func startWatch(t *testing.T, dir, file string) *watchRig {
+func startWatch(t *testing.T, dir, file string) *watchFixture {
 	t.Helper()
-	w := &watchRig{t: t, dir: dir, results: make(chan string, 100), force: make(chan os.Signal)}
+	w := &watchFixture{t: t, dir: dir, results: make(chan string, 100), force: make(chan os.Signal)}
 	o := Options{Path: file}
 	current, err := Load(o)
 	if err != nil {
@@ -108,7 +108,7 @@ func startWatch(t *testing.T, dir, file string) *watchRig {
 
 func TestWatchFile(t *testing.T) {
 	dir := t.TempDir()
-	w := &watchRig{t: t, dir: dir}
+	w := &watchFixture{t: t, dir: dir}
 	w.write("oncegate.yaml", watchedFile(10, "s3cret-of-tests"))
 	w = startWatch(t, dir, w.path("oncegate.yaml"))
 	w.write("unrelated", "x")
@@ -136,7 +136,7 @@ func TestWatchFile(t *testing.T) {
 
 func TestWatchSecretFile(t *testing.T) {
 	dir := t.TempDir()
-	w := &watchRig{t: t, dir: dir}
+	w := &watchFixture{t: t, dir: dir}
 	w.mkdir("secrets")
 	w.mkdir("others")
 	w.write("secrets/stripe", "first-one\n")
@@ -157,7 +157,7 @@ func TestWatchSecretFile(t *testing.T) {
 // A ConfigMap is mounted as links through ..data, which alone is swapped.
 func TestWatchConfigMap(t *testing.T) {
 	dir := t.TempDir()
-	w := &watchRig{t: t, dir: dir}
+	w := &watchFixture{t: t, dir: dir}
 	w.mkdir("..1")
 	w.write("..1/oncegate.yaml", watchedFile(10, "s3cret-of-tests"))
 	w.link("..1", "..data")
@@ -176,7 +176,7 @@ func TestWatchConfigMap(t *testing.T) {
 // A deploy without downtime makes a new folder and swaps the link to it.
 func TestWatchDeploy(t *testing.T) {
 	dir := t.TempDir()
-	w := &watchRig{t: t, dir: dir}
+	w := &watchFixture{t: t, dir: dir}
 	w.mkdir("shared")
 	w.write("shared/stripe", "first-one")
 	w.mkdir("releases/1")
@@ -197,7 +197,7 @@ func TestWatchDeploy(t *testing.T) {
 
 func TestWatchByPolling(t *testing.T) {
 	dir := t.TempDir()
-	w := &watchRig{t: t, dir: dir, results: make(chan string, 100)}
+	w := &watchFixture{t: t, dir: dir, results: make(chan string, 100)}
 	w.write("oncegate.yaml", watchedFile(10, "s3cret-of-tests"))
 	o := Options{Path: w.path("oncegate.yaml")}
 	current, err := Load(o)
@@ -220,7 +220,7 @@ func TestPointsOf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &watchRig{t: t, dir: dir}
+	w := &watchFixture{t: t, dir: dir}
 	w.mkdir("a/b")
 	w.write("a/b/file", "x")
 	w.link("./a", "link")

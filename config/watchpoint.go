@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// A point is a name in a folder, to which something else may come to belong.
+// A point is a directory entry to watch.
 type point struct{ folder, name string }
 
 func pointOf(path string) point { return point{filepath.Dir(path), filepath.Base(path)} }
 
-// maxLinks is where the kernel gives up too.
+// maxLinks is Linux's limit on the symbolic links in one path.
 const maxLinks = 40
 
-// pointsOf returns the names on whose meaning a path depends: each symbolic link
-// on its way, and the file at its end (or the first name that is not there).
+// pointsOf returns the directory entries that determine which file path refers to. These are
+// all symbolic links in the path, and the file itself or the first missing component.
 func pointsOf(path string) (points []point) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -58,8 +58,8 @@ func pointsOf(path string) (points []point) {
 	return points
 }
 
-// split cuts a path into its names. It keeps "..", which after a link means the
-// parent of where the link led.
+// split returns the components of path. It preserves "..", whose meaning depends on the
+// symbolic links before it.
 func split(path string) []string {
 	return strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
 }

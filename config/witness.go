@@ -8,57 +8,58 @@ import (
 	"oncegate/witness"
 )
 
-// A RouteWitness is whom a route asks about an attempt whose outcome is unknown.
+// A RouteWitness configures how a route checks whether an event with an unknown outcome took
+// effect.
 type RouteWitness struct {
 	Rules []witness.Spec
-	// DB is where SQL is asked; nil where no rule has any. It holds a password:
-	// never printed.
+	// DB is the database for SQL rules, or nil if there are none. It contains a password and
+	// must never be printed.
 	DB *witness.DatabaseSpec `json:"-"`
-	// Status and Body are what deliveries get of an event whose effect was found.
+	// Status and Body are the response for an event that the witness has confirmed.
 	Status int
 	Body   string
 }
 
-// compileWitness checks a route's rules and where they are asked. It asks
-// nobody.
+// compileWitness validates the route's witness settings and sets r.Witness. It opens no
+// connections.
 func (l *loader) compileWitness(field string, spec routeSpec, r *Route) {
-	stated := spec.Witness != nil || spec.WitnessDB != nil || spec.WitnessAnswer != nil
+	explicit := spec.Witness != nil || spec.WitnessDB != nil || spec.WitnessResponse != nil
 	switch {
-	case r.OnUnknown != UnknownWitness && stated:
-		l.fault(field+".witness", "has no meaning without on_unknown: witness")
+	case r.OnUnknown != UnknownWitness && explicit:
+		l.errorf(field+".witness", "requires on_unknown: witness")
 		return
 	case r.OnUnknown != UnknownWitness:
 		return
 	case len(spec.Witness) == 0:
-		l.fault(field+".witness", "is missing: say whom to ask, or use on_unknown: hold")
+		l.errorf(field+".witness", "is missing; add a witness rule, or use on_unknown: hold")
 		return
 	}
 	if r.Batches && r.Rules != nil {
 		if err := r.Rules.CanSplit(); err != nil {
-			l.fault(field+".on_unknown", "witness can't be asked about one event of such a batch alone: %s; use hold", err)
+			l.errorf(field+".on_unknown", "witness needs each event separately, but this batch cannot be split: %s; use hold", err)
 		}
 	}
 	w := &RouteWitness{Rules: spec.Witness, Status: 200}
-	if a := spec.WitnessAnswer; a != nil {
+	if a := spec.WitnessResponse; a != nil {
 		w.Status, w.Body = or(a.Status, 200), value(a.Body)
 		if w.Status < 200 || w.Status > 299 {
-			l.fault(field+".witness_answer.status", "must be between 200 and 299: that the effect exists is a success")
+			l.errorf(field+".witness_response.status", "must be between 200 and 299")
 		}
 	}
 	var o witness.Options
 	if spec.WitnessDB != nil {
 		o.Database = l.witnessDatabase(field+".witness_db", spec.WitnessDB, w)
 		if o.Database == nil {
-			return // rules with SQL can't be judged
+			return // SQL rules cannot be validated without a database
 		}
-		defer o.Database.Close() // it has connected to nobody
+		defer o.Database.Close()
 	}
 	rules, err := witness.Compile(w.Rules, o)
-	var faults witness.Faults
-	if errors.As(err, &faults) {
-		for _, f := range faults {
+	var errs witness.SpecErrors
+	if errors.As(err, &errs) {
+		for _, f := range errs {
 			at, msg, _ := strings.Cut(f, " ")
-			l.fault(field+"."+at, "%s", msg)
+			l.errorf(field+"."+at, "%s", msg)
 		}
 		return
 	}
@@ -68,28 +69,28 @@ func (l *loader) compileWitness(field string, spec routeSpec, r *Route) {
 		asksSQL = asksSQL || rule.SQL != ""
 	}
 	if spec.WitnessDB != nil && !asksSQL {
-		l.fault(field+".witness_db", "is asked by no rule")
+		l.errorf(field+".witness_db", "is not used, because no witness rule has sql; remove it")
 	}
 	r.Witness = w
 }
 
-// witnessDatabase completes where SQL is asked, and opens it.
+// witnessDatabase sets w.DB and returns an unconnected handle for it, or nil after an error.
 func (l *loader) witnessDatabase(field string, spec *witnessDBSpec, w *RouteWitness) *witness.Database {
 	w.DB = &witness.DatabaseSpec{URL: value(spec.URL), User: value(spec.User)}
 	if spec.Password != nil {
 		w.DB.Password = l.secret(field+".password", *spec.Password)
 	}
 	if w.DB.URL == "" {
-		l.fault(field+".url", "is missing: say where SQL is asked, as in mysql://127.0.0.1:3306/shop")
+		l.errorf(field+".url", "is missing; set the database URL, such as mysql://127.0.0.1:3306/shop")
 		return nil
 	}
-	if u, err := url.Parse(w.DB.URL); err == nil && spilled(u) {
-		l.fault(field+".url", spilledPassword)
+	if u, err := url.Parse(w.DB.URL); err == nil && hasUnescapedPassword(u) {
+		l.errorf(field+".url", unescapedPasswordMessage)
 		return nil
 	}
 	db, err := witness.OpenDatabase(*w.DB)
 	if err != nil {
-		l.fault(field+".url", "%s", err)
+		l.errorf(field+".url", "%s", err)
 		return nil
 	}
 	return db

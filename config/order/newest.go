@@ -9,51 +9,53 @@ import (
 	"oncegate/lock"
 )
 
-// A Comparison says which events are compared, and what becomes of an older one.
+// A Comparison is the compiled form of newest_by.
 type Comparison struct {
-	// Of is the kind of object whose events are compared. Empty: any.
+	// Of limits the comparison to one object kind. If it is empty, all kinds are compared.
 	Of string
-	// Among are types that are compared with each other; then no others are compared.
-	// Empty: each type is compared with itself.
-	Among []string
-	// Zone is that of dates which name none. Nil: these can't be read.
+	// Types lists the event types that are compared with each other. Other types are not
+	// compared. If it is empty, each event is compared with events of its own type.
+	Types []string
+	// Zone applies to timestamps without a time zone. If it is nil, they are not compared.
 	Zone *time.Location
-	// Rule begins the names of its series, and differs wherever Among or the reading of
-	// stamps does: a version says nothing beside a time.
+	// Rule is a hash of the settings and is the prefix of every series name. Changing the
+	// settings therefore starts a new series, so that a version number is never compared
+	// with a stored timestamp.
 	Rule  string
 	Older OlderPolicy
 }
 
-// An OlderPolicy says what becomes of an event that is older than one which took effect.
+// An OlderPolicy is what happens to an event that is older than one that has taken effect.
 type OlderPolicy string
 
-// What OnOlder can be.
+// The values of on_older.
 const (
-	Forward OlderPolicy = "forward" // the app gets it, and is told
+	Forward OlderPolicy = "forward" // forward it with the Oncegate-Older header
 	Hold    OlderPolicy = "hold"    // an operator decides
-	Discard OlderPolicy = "discard" // it is done without the app
+	Discard OlderPolicy = "discard" // mark it done without calling the app
 )
 
-// Compares reports whether events about a kind of object are compared; by a nil Comparison none are.
+// Compares reports whether events for objects of kind k are compared. It returns false if n
+// is nil.
 func (n *Comparison) Compares(k *Kind) bool { return n != nil && (n.Of == "" || n.Of == k.Name) }
 
 func (n *Comparison) series(eventType string) string {
 	switch {
-	case slices.Contains(n.Among, eventType):
+	case slices.Contains(n.Types, eventType):
 		return n.Rule + "among"
-	case len(n.Among) > 0 || eventType == "":
+	case len(n.Types) > 0 || eventType == "":
 		return ""
 	}
 	return n.Rule + "type=" + eventType
 }
 
-// parseStamp reads a decimal number that is not negative, or an instant, which counts as
-// its Unix time. It returns nil for anything else.
+// parseStamp parses a non-negative decimal number, or a timestamp as Unix time. It returns
+// nil for any other text.
 func parseStamp(text string, zone *time.Location) *lock.Stamp {
 	const digits, places = "0123456789", 9
 	whole, fraction, _ := strings.Cut(text, ".")
 	if n, err := strconv.ParseUint(whole, 10, 63); err == nil && strings.Trim(fraction, digits) == "" {
-		nanos, _ := strconv.Atoi((fraction + strings.Repeat("0", places))[:places]) // they are digits
+		nanos, _ := strconv.Atoi((fraction + strings.Repeat("0", places))[:places]) // cannot fail: only digits
 		return &lock.Stamp{Whole: int64(n), Nanos: nanos}
 	}
 	if t, ok := parseInstant(text, zone); ok {
@@ -73,15 +75,15 @@ func parseInstant(text string, zone *time.Location) (time.Time, bool) {
 			continue
 		}
 		if t, err := time.ParseInLocation(layout, text, zone); err == nil {
-			return t, !comesTwice(t)
+			return t, !isAmbiguous(t)
 		}
 	}
 	return time.Time{}, false
 }
 
-// comesTwice reports whether its zone's clocks show the same at another instant, for they are set
-// back. A later event may then have the earlier time.
-func comesTwice(t time.Time) bool {
+// isAmbiguous reports whether t's local time occurs twice because the clocks are set back.
+// During that period, a later event can have an earlier local time.
+func isAmbiguous(t time.Time) bool {
 	_, offset := t.Zone()
 	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		_, other := t.Add(near).Zone()

@@ -51,7 +51,7 @@ func FuzzParseStamp(f *testing.F) {
 }
 
 func TestSeries(t *testing.T) {
-	each, among := &Comparison{}, &Comparison{Among: []string{"created", "updated"}}
+	each, among := &Comparison{}, &Comparison{Types: []string{"created", "updated"}}
 	if each.series("paid") == "" || each.series("paid") == each.series("refunded") || each.series("") != "" {
 		t.Error("a type is not compared with itself alone")
 	}

@@ -1,6 +1,6 @@
-// Package order reads from a delivery what its route's settings about order make of it:
-// which objects it is about, how long it is held back, and how new it is. It asks no
-// store; package lock acts on what is read here. See docs/guides/ordering.md.
+// Package order extracts ordering information from a delivery: the objects to lock, the
+// delay, and the event's version or timestamp. Package lock enforces the order. See
+// docs/guides/ordering.md.
 package order
 
 import (
@@ -11,41 +11,43 @@ import (
 	"oncegate/lock"
 )
 
-// A Kind is a kind of object, such as orders, with the settings that all routes and
-// pages share which name it.
+// A Kind is a kind of object, such as "order". All routes and pages that lock this kind
+// share its settings.
 type Kind struct {
 	Name string
-	// Wait bounds the wait for a turn.
+	// Wait is the longest time to wait for an object lock.
 	Wait time.Duration
-	// Refuse says that a delivery is refused after that, and not forwarded.
-	Refuse bool
+	// Reject is true if a delivery is rejected instead of forwarded when Wait expires.
+	Reject bool
 }
 
-// An Object is one thing that several events are about.
+// An Object is something that several events can concern, such as one order.
 type Object struct {
 	Kind *Kind
 	Key  string // visible ASCII, at most 256 bytes
 }
 
-// MaxObjects bounds the objects of one delivery.
+// MaxObjects is the maximum number of objects that one delivery can lock.
 const MaxObjects = 16
 
 // Rules are the compiled settings of a route or a page. They don't change and may be
 // used concurrently.
 type Rules struct {
-	// Turn names objects, and Kinds has the kind of each of its cases. Nil: none.
-	Turn  *keyextract.Selector
+	// Lock selects the objects to lock, and may be nil. Kinds[i] is the object kind of its
+	// rule i.
+	Lock  *keyextract.ObjectRules
 	Kinds []*Kind
-	// Delay chooses among Delays in the same way.
-	Delay  *keyextract.Selector
+	// Delay selects the delay rules that apply, and may be nil. Delays[i] is the delay of
+	// its rule i.
+	Delay  *keyextract.ObjectRules
 	Delays []time.Duration
-	// Named reads NameType and NameStamp. Nil: neither is needed.
+	// Named extracts NameType and NameStamp. It is nil if neither is needed.
 	Named *keyextract.Rules
-	// Newest is newest_by. Nil: events are not compared.
+	// Newest is nil unless newest_by is set.
 	Newest *Comparison
-	// Latest is run: latest. State says that a body holds its object's whole state, so
-	// that it stands for earlier ones that differ from it.
-	Latest, State bool
+	// Latest is true for run: latest. FullState is true if each body contains its object's
+	// complete state, so that it can replace earlier notifications.
+	Latest, FullState bool
 }
 
 // The values that Rules.Named reads.
@@ -54,25 +56,27 @@ const (
 	NameStamp = "value"
 )
 
-// Values are what was read of one delivery.
+// Values contains the ordering information of one delivery.
 type Values struct {
-	// Objects are the different objects, in the order of the rules. Where only one can
-	// count, it is the first.
+	// Objects lists the distinct objects in rule order. Features that need a single object
+	// use the first.
 	Objects []Object
-	// TooMany says that there are more than these MaxObjects.
+	// TooMany is true if Objects was truncated to MaxObjects.
 	TooMany bool
-	// Delay counts from the event's arrival. Of a batch it is the longest.
+	// Delay is measured from the event's arrival. A batch uses the longest delay of its
+	// events.
 	Delay time.Duration
-	// Type is the event's type; empty where it has none, or none is needed.
+	// Type is the event type. It is empty if it is missing or not needed.
 	Type string
-	// Series names the events of the first object that this one is compared with; empty:
-	// none. Stamp is how new it is; nil where that can't be read.
+	// Series names the group of the first object's events with which this event is compared.
+	// It is empty if the event is not compared. Stamp is the event's version or time, or nil
+	// if that cannot be parsed.
 	Series string
 	Stamp  *lock.Stamp
 }
 
-// Read reads a delivery; nil Rules give nil. What is missing or malformed is left out:
-// the only error is keyextract.ErrNoRoom.
+// Read extracts the ordering information from doc. It returns nil if r is nil. Missing and
+// malformed values are skipped, so the only possible error is [keyextract.ErrNoCapacity].
 func (r *Rules) Read(doc *keyextract.Document) (*Values, error) {
 	if r == nil {
 		return nil, nil
@@ -104,10 +108,10 @@ func (r *Rules) Read(doc *keyextract.Document) (*Values, error) {
 }
 
 func (r *Rules) readObjects(doc *keyextract.Document, v *Values) error {
-	if r.Turn == nil {
+	if r.Lock == nil {
 		return nil
 	}
-	found, err := r.Turn.Select(doc, MaxObjects*len(r.Kinds)+1) // several cases may name one object
+	found, err := r.Lock.Select(doc, MaxObjects*len(r.Kinds)+1) // several rules may select the same object
 	for _, s := range found {
 		switch o := (Object{r.Kinds[s.Case], s.Key}); {
 		case slices.Contains(v.Objects, o):
@@ -120,11 +124,11 @@ func (r *Rules) readObjects(doc *keyextract.Document, v *Values) error {
 	return err
 }
 
-// Turns returns a turn for each of the objects.
-func (v *Values) Turns() []lock.Turn {
-	turns := make([]lock.Turn, len(v.Objects))
+// Locks returns an object lock for each of the objects.
+func (v *Values) Locks() []lock.ObjectLock {
+	locks := make([]lock.ObjectLock, len(v.Objects))
 	for i, o := range v.Objects {
-		turns[i] = lock.Turn{Kind: o.Kind.Name, Object: o.Key, Wait: o.Kind.Wait, Refuse: o.Kind.Refuse}
+		locks[i] = lock.ObjectLock{Kind: o.Kind.Name, Object: o.Key, Wait: o.Kind.Wait, Required: o.Kind.Reject}
 	}
-	return turns
+	return locks
 }

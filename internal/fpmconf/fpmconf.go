@@ -1,4 +1,4 @@
-// Package fpmconf reads what matters here of the files of PHP-FPM's pools.
+// Package fpmconf reads the settings that oncegate needs from PHP-FPM pool files.
 package fpmconf
 
 import (
@@ -9,22 +9,22 @@ import (
 	"time"
 )
 
-// A Pool is what the sections of one name say, in the files of one folder.
+// A Pool contains the merged settings of all sections with the same name in one directory.
 type Pool struct {
 	Name, Listen, User string
-	// Limit is request_terminate_timeout; 0: none.
+	// Limit is request_terminate_timeout, or 0 if there is no timeout.
 	Limit time.Duration
-	// File has its last setting, whose line ends at the offset End.
+	// File contains the pool's last setting. End is the byte offset of the end of that line.
 	File string
 	End  int
 
-	// display_errors, as the pool says it in the way that overrules the other, and in that.
+	// The values of display_errors from php_admin_* directives, which take precedence, and
+	// from php_* directives.
 	adminDisplay, display []string
 }
 
-// Append reads the sections of a file, and name = value, into the pools of the files
-// before it: PHP-FPM reads them in the order of their names. What it would not start with
-// is passed over.
+// Append parses a pool file, merges its sections into pools and returns the result. Pass
+// files in alphabetical order, as PHP-FPM reads them. Invalid lines are ignored.
 func Append(pools []Pool, file string, data []byte) []Pool {
 	var p *Pool
 	end := 0
@@ -57,7 +57,8 @@ func Append(pools []Pool, file string, data []byte) []Pool {
 	return pools
 }
 
-// enter returns the pool that a section of a file is about; nil: about none.
+// enter returns the pool for a section, adding it to pools if it is new. The pool is nil for
+// [global].
 func enter(pools []Pool, file, section string) ([]Pool, *Pool) {
 	if strings.EqualFold(section, "global") {
 		return pools, nil
@@ -71,8 +72,8 @@ func enter(pools []Pool, file, section string) ([]Pool, *Pool) {
 	return pools, &pools[len(pools)-1]
 }
 
-// setting returns a line without its comment, and what it sets; name is empty where it
-// sets nothing.
+// setting strips the comment from a line and splits it into name and value. name is empty if
+// the line is not an assignment.
 func setting(raw string) (line, name, value string) {
 	line, _, _ = strings.Cut(strings.TrimSpace(raw), ";")
 	name, value, ok := strings.Cut(line, "=")
@@ -82,21 +83,21 @@ func setting(raw string) (line, name, value string) {
 	return line, strings.TrimSpace(name), strings.Trim(strings.TrimSpace(value), `"'`)
 }
 
-// DisplaysErrors reports whether display_errors is on: by the pool, or else by the
-// php.ini and conf.d beside its folder, as far as read has them.
+// DisplaysErrors reports whether display_errors is on. If the pool does not set it,
+// DisplaysErrors uses read to consult php.ini and conf.d next to the pool's directory.
 func (p Pool) DisplaysErrors(read func(name string) ([]byte, error)) (on bool) {
-	// Of PHP's own settings in a pool the first one stands, unlike in php.ini.
+	// In a pool file the first value wins, whereas in php.ini the last one does.
 	if stated := append(p.adminDisplay, p.display...); stated != nil {
 		return displays(stated[0])
 	}
 	dir := filepath.Join(p.File, "../..")
-	more, _ := filepath.Glob(filepath.Join(dir, "conf.d/*.ini")) // a name that is no pattern has none
+	more, _ := filepath.Glob(filepath.Join(dir, "conf.d/*.ini")) // an invalid pattern matches no files
 	for i, file := range append([]string{filepath.Join(dir, "php.ini")}, more...) {
 		data, err := read(file)
-		on = on || i == 0 && err == nil // PHP's own value
+		on = on || i == 0 && err == nil // PHP's built-in default is on
 		for raw := range strings.Lines(string(data)) {
 			if _, name, value := setting(raw); name == "[PATH" || name == "[HOST" {
-				break // the rest is for some requests only
+				break // the remaining sections apply only to some requests
 			} else if name == "display_errors" {
 				on = displays(value)
 			}
@@ -109,7 +110,8 @@ func displays(value string) bool {
 	return slices.Contains([]string{"1", "on", "yes", "true", "stdout", "stderr"}, strings.ToLower(value))
 }
 
-// duration reads a time as PHP-FPM does: a number with s, m, h or d, seconds without.
+// duration parses a PHP-FPM duration: a number with the unit s (the default), m, h or d. It
+// returns 0 if s is invalid.
 func duration(s string) time.Duration {
 	number := strings.TrimRight(s, "smhd")
 	n, err := strconv.ParseUint(number, 10, 31)
@@ -120,20 +122,20 @@ func duration(s string) time.Duration {
 	return time.Duration(min(seconds, 1<<31)) * time.Second
 }
 
-// EndsWithin returns how long a request may work under a limit, in whole seconds: PHP-FPM
-// looks at its workers only every third of that.
+// EndsWithin returns how long a request can run if request_terminate_timeout is limit,
+// rounded up to seconds. PHP-FPM checks its workers at intervals of a third of the limit.
 func EndsWithin(limit time.Duration) time.Duration {
 	return (limit + limit/3 + time.Second - 1).Truncate(time.Second)
 }
 
-// LimitFor returns the longest limit that ends a request within a time, or else the
-// shortest that there is.
+// LimitFor returns the longest request_terminate_timeout that stops requests within the
+// given time, but at least one second.
 func LimitFor(within time.Duration) time.Duration {
 	return max(time.Second, (within.Truncate(time.Second) / 4 * 3).Truncate(time.Second))
 }
 
-// ListensAt reports whether host:port, or the path of a socket, leads to the pool:
-// Debian's /run/php/php-fpm.sock is a link to that of the version in use.
+// ListensAt reports whether the pool listens on address, which is host:port or a socket
+// path. It follows symbolic links such as Debian's /run/php/php-fpm.sock.
 func (p Pool) ListensAt(address string) bool {
 	if address == p.Listen || address == "127.0.0.1:"+p.Listen {
 		return true

@@ -7,33 +7,32 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// ParseAliased is Parse for a document that may have anchors, aliases and merge
-// keys. It returns the tree with all of them written out, which is bounded as a text
-// is: by MaxBytes, and by MaxDepth, which also ends an alias that holds itself.
-func ParseAliased(data []byte) (*yaml.Node, Faults) {
-	root, faults := soleDocument(data)
-	if faults != nil {
-		return nil, faults
+// ParseAliased is like Parse, but expands anchors, aliases and merge keys. MaxBytes and
+// MaxDepth apply to the expanded tree, so recursive aliases are rejected.
+func ParseAliased(data []byte) (*yaml.Node, Errors) {
+	root, errs := soleDocument(data)
+	if errs != nil {
+		return nil, errs
 	}
-	e := expansion{room: MaxBytes}
+	e := expansion{remaining: MaxBytes}
 	root = e.copy(root, 1)
-	if e.faults != nil {
-		return nil, e.faults
+	if e.errs != nil {
+		return nil, e.errs
 	}
 	return checked(root)
 }
 
-// nodeCost is how many bytes a value counts for beside its text.
+// nodeCost is the number of bytes charged for each node in addition to its text.
 const nodeCost = 16
 
-// An expansion writes aliases out. It ends at its first fault.
+// An expansion expands aliases. It stops at the first error.
 type expansion struct {
-	room   int // bytes
-	faults Faults
+	remaining int // bytes
+	errs      Errors
 }
 
 func (e *expansion) fail(at *yaml.Node, format string, args ...any) *yaml.Node {
-	e.faults = Faults{{Line: at.Line, Msg: fmt.Sprintf(format, args...)}}
+	e.errs = Errors{{Line: at.Line, Msg: fmt.Sprintf(format, args...)}}
 	return nil
 }
 
@@ -41,12 +40,12 @@ func (e *expansion) copy(n *yaml.Node, depth int) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	e.room -= nodeCost + len(n.Value)
+	e.remaining -= nodeCost + len(n.Value)
 	switch {
-	case e.room < 0:
-		return e.fail(n, "is larger than %d bytes once its aliases are written out", MaxBytes)
+	case e.remaining < 0:
+		return e.fail(n, "is larger than %d bytes after expanding aliases", MaxBytes)
 	case depth > MaxDepth:
-		return e.fail(n, "stands more than %d levels deep once its aliases are written out, or holds an alias of itself", MaxDepth)
+		return e.fail(n, "has a recursive alias, or is nested more than %d levels deep after expanding aliases", MaxDepth)
 	}
 	out := *n
 	out.Anchor, out.Content = "", nil
@@ -63,8 +62,9 @@ func (e *expansion) copy(n *yaml.Node, depth int) *yaml.Node {
 	return &out
 }
 
-// merge replaces a mapping's merge keys by the pairs that they bring. Its own pairs
-// take precedence, then the earlier ones (https://yaml.org/type/merge.html).
+// merge replaces the merge keys of a mapping with the entries that they refer to. The
+// mapping's own entries take precedence, followed by earlier sources
+// (https://yaml.org/type/merge.html).
 func (e *expansion) merge(n *yaml.Node) *yaml.Node {
 	var pairs, sources []*yaml.Node
 	taken := map[string]bool{}
@@ -80,7 +80,7 @@ func (e *expansion) merge(n *yaml.Node) *yaml.Node {
 	}
 	for _, source := range sources {
 		if source.Kind != yaml.MappingNode {
-			return e.fail(n, "a merge key (<<) takes mappings, and gets %s", kindName(source))
+			return e.fail(n, "a merge key (<<) must refer to a mapping, not %s", kindName(source))
 		}
 		for pair := range slices.Chunk(source.Content, 2) {
 			if !taken[pair[0].Value] {

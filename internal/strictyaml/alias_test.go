@@ -11,14 +11,14 @@ import (
 const aliased = "a: &a {x: 1, y: 2}\nb: *a\nc: {<<: *a, y: 3}\nd: {<<: [{x: 4}, *a]}\n"
 
 func TestAliases(t *testing.T) {
-	root, faults := ParseAliased([]byte(aliased))
-	if faults != nil {
-		t.Fatal(faults)
+	root, errs := ParseAliased([]byte(aliased))
+	if errs != nil {
+		t.Fatal(errs)
 	}
 	var got map[string]map[string]int
-	faults = Decode(root, &got, Options{})
-	if want := "map[a:map[x:1 y:2] b:map[x:1 y:2] c:map[x:1 y:3] d:map[x:4 y:2]]"; faults != nil || fmt.Sprint(got) != want {
-		t.Errorf("%v, %v; want %s", got, faults, want)
+	errs = Decode(root, &got, Options{})
+	if want := "map[a:map[x:1 y:2] b:map[x:1 y:2] c:map[x:1 y:3] d:map[x:4 y:2]]"; errs != nil || fmt.Sprint(got) != want {
+		t.Errorf("%v, %v; want %s", got, errs, want)
 	}
 }
 
@@ -27,7 +27,7 @@ func TestAliasesAreBounded(t *testing.T) {
 	for i := range 12 {
 		laughs += fmt.Sprintf("a%d: &a%[1]d [%s]\n", i+1, strings.Repeat(fmt.Sprintf("*a%d,", i), 9))
 	}
-	for name, c := range map[string]struct{ text, says string }{
+	for name, c := range map[string]struct{ text, wantErr string }{
 		"many values":       {laughs, "larger than"},
 		"a long text":       {"a: &a " + strings.Repeat("x", 2000) + "\nb: [" + strings.Repeat("*a,", 1000) + "]", "larger than"},
 		"a cycle":           {"a: &a [*a]", "alias of itself"},
@@ -35,8 +35,8 @@ func TestAliasesAreBounded(t *testing.T) {
 		"a merge of a text": {"a: {<<: x}", "takes mappings"},
 		"a tag":             {"a: &a !x y\nb: *a", "tags"},
 	} {
-		if _, faults := ParseAliased([]byte(c.text)); !strings.Contains(faults.Error(), c.says) {
-			t.Errorf("%s: %q, want %q", name, faults.Error(), c.says)
+		if _, errs := ParseAliased([]byte(c.text)); !strings.Contains(errs.Error(), c.wantErr) {
+			t.Errorf("%s: %q, want %q", name, errs.Error(), c.wantErr)
 		}
 	}
 }
@@ -53,7 +53,7 @@ func FuzzParseAliased(f *testing.F) {
 		return sum
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if root, faults := ParseAliased([]byte(text)); faults == nil && size(root) > MaxBytes {
+		if root, errs := ParseAliased([]byte(text)); errs == nil && size(root) > MaxBytes {
 			t.Errorf("%d bytes", size(root))
 		}
 	})

@@ -9,11 +9,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Decode fills the struct (or map, or slice) that into points to from node, and
-// returns every fault, in the order of the document; nil where there is none.
-// What stands at a fault keeps the value that into had. Decode panics where
-// into holds a type that it does not know: that is a mistake in the program.
-func Decode(node *yaml.Node, into any, o Options) Faults {
+// Decode decodes node into the value that into points to. It returns all errors in document
+// order, or nil. A field that has an error keeps its previous value. Decode panics if the
+// target contains an unsupported type.
+func Decode(node *yaml.Node, into any, o Options) Errors {
 	d := decoder{expand: o.Expand}
 	v := reflect.ValueOf(into)
 	if v.Kind() != reflect.Pointer || v.IsNil() {
@@ -23,15 +22,15 @@ func Decode(node *yaml.Node, into any, o Options) Faults {
 		node = node.Content[0]
 	}
 	if node == nil || node.IsZero() {
-		return Faults{{Field: o.Field, Msg: "is empty"}}
+		return Errors{{Field: o.Field, Msg: "is empty"}}
 	}
 	d.value(node, v.Elem(), o.Field)
-	return d.faults
+	return d.errs
 }
 
 type decoder struct {
 	expand func(string) (string, error)
-	faults Faults
+	errs   Errors
 }
 
 var (
@@ -40,8 +39,8 @@ var (
 	sizeType     = reflect.TypeFor[Size]()
 )
 
-func (d *decoder) fault(n *yaml.Node, field, format string, args ...any) {
-	d.faults = append(d.faults, Fault{Line: n.Line, Field: field, Msg: fmt.Sprintf(format, args...)})
+func (d *decoder) errorf(n *yaml.Node, field, format string, args ...any) {
+	d.errs = append(d.errs, FieldError{Line: n.Line, Field: field, Msg: fmt.Sprintf(format, args...)})
 }
 
 func (d *decoder) value(n *yaml.Node, v reflect.Value, field string) {
@@ -49,14 +48,14 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, field string) {
 	case v.Type() == nodeType:
 		v.Set(reflect.ValueOf(*n))
 	case n.Kind == yaml.AliasNode:
-		d.fault(n, field, "is an alias; write the value out")
+		d.errorf(n, field, "is an alias; repeat the value instead")
 	case n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null":
-		d.fault(n, field, "has no value; give it one, or remove the line")
+		d.errorf(n, field, "has no value; give it one, or remove the line")
 	case v.Kind() == reflect.Pointer:
-		before := len(d.faults)
+		before := len(d.errs)
 		elem := reflect.New(v.Type().Elem())
 		d.value(n, elem.Elem(), field)
-		if len(d.faults) == before {
+		if len(d.errs) == before {
 			v.Set(elem)
 		}
 	case v.Kind() == reflect.Struct:
@@ -110,11 +109,11 @@ func (d *decoder) mapping(n *yaml.Node, v reflect.Value, field string) {
 	v.Set(m)
 }
 
-// pairs calls each for every pair of the mapping n whose key is a text that did
-// not occur before.
+// pairs calls each for every entry of the mapping n. It reports and skips invalid and
+// duplicate keys.
 func (d *decoder) pairs(n *yaml.Node, field string, each func(key, value *yaml.Node)) {
 	if n.Kind != yaml.MappingNode {
-		d.fault(n, field, "must be a mapping (name: value), but is %s", kindName(n))
+		d.errorf(n, field, "must be a mapping (name: value), but is %s", kindName(n))
 		return
 	}
 	first := map[string]int{}
@@ -122,11 +121,11 @@ func (d *decoder) pairs(n *yaml.Node, field string, each func(key, value *yaml.N
 		key := n.Content[i]
 		switch line, seen := first[key.Value]; {
 		case key.Kind != yaml.ScalarNode || key.ShortTag() == "!!null":
-			d.fault(key, field, "has a key that is no name")
+			d.errorf(key, field, "has a key that is not a string")
 		case key.ShortTag() == "!!merge":
-			d.fault(key, field, "merge keys (<<) are not supported; write the fields out")
+			d.errorf(key, field, "merge keys (<<) are not supported; repeat the settings instead")
 		case seen:
-			d.fault(key, join(field, key.Value), "is given twice, first on line %d; remove one", line)
+			d.errorf(key, join(field, key.Value), "is already set on line %d; remove one of the two", line)
 		default:
 			first[key.Value] = key.Line
 			each(key, n.Content[i+1])
@@ -165,5 +164,5 @@ func kindName(n *yaml.Node) string {
 	case "!!bool":
 		return "true or false"
 	}
-	return "text"
+	return "a string"
 }

@@ -8,9 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// plainName is what a key may look like to be named in a fault. Whatever else
-// stands in a key's place may be a value that slipped there, as in
-// {password:s3cret}.
+// plainName matches the keys that are safe to show in an error. Any other key may contain a
+// misplaced secret, as in {password:s3cret}.
 var plainName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]{0,63}$`)
 
 // join appends a key to a dotted field.
@@ -24,25 +23,24 @@ func join(field, key string) string {
 	return field + "." + key
 }
 
-// keyShape is what an unknown key may look like to be quoted: narrower than
-// plainName, since a name that we know nothing about is the likeliest place for
-// a slipped secret.
+// keyShape matches the unknown keys that are safe to show. It is stricter than plainName,
+// because an unknown key is more likely to be a misplaced secret.
 var keyShape = regexp.MustCompile(`^[A-Za-z][A-Za-z_-]{0,31}$`)
 
 func (d *decoder) unknownKey(key *yaml.Node, field string, known []string) {
-	here := "known here: " + strings.Join(known, ", ")
+	hint := "valid settings here are: " + strings.Join(known, ", ")
 	if !keyShape.MatchString(key.Value) {
-		d.fault(key, field, "has an unknown key (not shown: it looks like no name); %s", here)
+		d.errorf(key, field, "has an unknown key (hidden because it may be a secret); %s", hint)
 		return
 	}
 	if near := Nearest(key.Value, known); near != "" {
-		here = "did you mean " + near + "?"
+		hint = "did you mean " + near + "?"
 	}
-	d.fault(key, join(field, key.Value), "is no field here; %s", here)
+	d.errorf(key, join(field, key.Value), "unknown setting; %s", hint)
 }
 
-// Nearest returns the known name that the key was most likely meant to be, or
-// nothing where none is near. A long key is near to none.
+// Nearest returns the name in known that is most similar to key. It returns "" if none is
+// similar enough or key is longer than 64 bytes.
 func Nearest(key string, known []string) string {
 	fold := func(s string) string { return strings.ReplaceAll(strings.ToLower(s), "-", "_") }
 	if len(key) > 64 {
@@ -57,7 +55,7 @@ func Nearest(key string, known []string) string {
 	return best
 }
 
-// editDistance is Levenshtein's; both texts are short.
+// editDistance returns the Levenshtein distance between a and b.
 func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
@@ -77,9 +75,9 @@ func editDistance(a, b string) int {
 	return row[len(b)]
 }
 
-// Line returns the line of the value at a dotted field, as faults name it: the
-// line of its key, or of its item. Where the field is not in the document it is
-// the line of what comes nearest above it; 0 for no document.
+// Line returns the line number of a field path such as "routes.stripe.secrets[0]". If the
+// field is absent, Line returns the line of its nearest ancestor. It returns 0 if root is
+// nil.
 func Line(root *yaml.Node, field string) int {
 	if root == nil {
 		return 0
@@ -98,8 +96,8 @@ func Line(root *yaml.Node, field string) int {
 	return line
 }
 
-// Keys returns the keys of the mapping at a dotted field, in the order of the
-// document; nil where there is no mapping.
+// Keys returns the keys of the mapping at a field path in document order, or nil if there is
+// no such mapping.
 func Keys(root *yaml.Node, field string) []string {
 	n := root
 	for _, step := range steps(field) {
@@ -118,7 +116,7 @@ func Keys(root *yaml.Node, field string) []string {
 	return keys
 }
 
-// steps cuts a.b[1].c into a, b, [1, c.
+// steps splits "a.b[1].c" into "a", "b", "[1" and "c".
 func steps(field string) []string {
 	return strings.FieldsFunc(strings.ReplaceAll(field, "[", ".["), func(r rune) bool { return r == '.' || r == ']' })
 }

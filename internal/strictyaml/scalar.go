@@ -19,12 +19,11 @@ var (
 	errSize     = errors.New("must be a size such as 256KiB, 5MiB, 25MB or a number of bytes")
 )
 
-// maxDays bounds durations to a century, far from overflow.
+// maxDays limits durations to about a century, which prevents overflow.
 const maxDays = 36500
 
-// ParseDuration reads a duration as Go writes them, with whole days before the
-// rest: "250ms", "1h30m", "35d", "1d12h", "0". It is never negative. The error
-// does not quote the text.
+// ParseDuration parses a non-negative Go duration with an optional leading number of days,
+// such as "250ms", "1h30m", "35d" or "1d12h". The error does not quote text.
 func ParseDuration(text string) (time.Duration, error) {
 	if text == "" || text[0] < '0' || text[0] > '9' {
 		return 0, errDuration
@@ -81,39 +80,38 @@ func ParseSize(text string) (Size, error) {
 	return Size(n * unit), nil
 }
 
-// scalar decodes one scalar. What is written as a number, and wanted as text,
-// is taken by its literal digits; true and false are not, since a person who
-// writes them means no text.
+// scalar decodes one scalar. A string field accepts a number exactly as it is written. It
+// rejects unquoted true and false, which are probably a mistake.
 func (d *decoder) scalar(n *yaml.Node, v reflect.Value, field string) {
 	if n.Kind != yaml.ScalarNode {
-		d.fault(n, field, "must be a single value, but is %s", kindName(n))
+		d.errorf(n, field, "must be a single value, but is %s", kindName(n))
 		return
 	}
 	text := n.Value
 	if d.expand != nil && n.ShortTag() == "!!str" {
 		expanded, err := d.expand(text)
 		if err != nil {
-			d.fault(n, field, "%s", err)
+			d.errorf(n, field, "%s", err)
 			return
 		}
 		text = expanded
 	}
 	if v.Kind() == reflect.String {
 		if n.ShortTag() == "!!bool" {
-			d.fault(n, field, "must be text, but is true or false; write it in quotes if it is meant")
+			d.errorf(n, field, "must be a string, not a boolean; add quotes if you mean the word")
 			return
 		}
 		v.SetString(text)
 		return
 	}
 	if err := setScalar(v, text); err != nil {
-		d.fault(n, field, "%s", err)
+		d.errorf(n, field, "%s", err)
 	}
 }
 
 var (
 	errBool   = errors.New("must be true or false")
-	errNumber = errors.New("must be a whole number, without sign of thousands or leading zeros")
+	errNumber = errors.New("must be a whole number, without separators or leading zeros")
 	errRange  = errors.New("is a number out of range")
 	errFloat  = errors.New("must be a number")
 )

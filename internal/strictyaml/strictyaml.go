@@ -1,8 +1,6 @@
-// Package strictyaml decodes YAML into plain structs and forgives nothing.
-//
-// A configuration that is half understood is worse than none: a misspelt key
-// must not leave a check switched off. So every fault is found and reported, all
-// of them at once, each with its line and its dotted field.
+// Package strictyaml decodes YAML into structs and rejects anything unexpected. @P
+// Strictness ensures that a misspelled key cannot silently disable a check. All errors are
+// reported together, each with its line and field path.
 //
 // # Use
 //
@@ -11,24 +9,14 @@
 //		faults = strictyaml.Decode(root, &into, strictyaml.Options{})
 //	}
 //
-// The target is a struct whose fields carry `yaml:"name"` tags; fields without
-// one are left alone, and `yaml:",inline"` takes in the fields of a struct
-// within. Fields may be string, bool, integers, floats, time.Duration ("35d",
-// "1h30m"), [Size] ("5MiB"), slices (where a single value is a list of one),
-// map[string]T, structs, pointers to any of these (nil where the key is
-// missing) and yaml.Node (the raw node, nothing checked or expanded).
-//
-// # What is refused
-//
-// Unknown keys (the nearest known one is suggested), keys given twice, keys
-// without a value, values of another type, tags, anchors, aliases and merge
-// keys, several documents, more than [MaxBytes] bytes, more than [MaxDepth]
-// levels. [ParseAliased] writes aliases and merge keys out instead.
-//
-// # Secrets
-//
-// A fault never quotes a value, only the places where values stand: what was
-// put into the wrong field may be a secret.
+// Only fields with a `yaml:"name"` or `yaml:",inline"` tag are decoded. The supported types
+// are strings, booleans, integers, floats, time.Duration, [Size], slices, map[string]T,
+// structs, and pointers to these. A slice also accepts a single value. A pointer stays nil
+// if its key is absent. A yaml.Node receives the raw node. @P # Rejected input @P The
+// package rejects unknown and duplicate keys, null values, values of the wrong type, tags,
+// anchors, aliases, merge keys, multiple documents, and documents that exceed [MaxBytes] or
+// [MaxDepth]. Use [ParseAliased] to allow anchors, aliases and merge keys. @P # Secrets @P
+// Errors never quote values, because a value in the wrong field may be a secret.
 package strictyaml
 
 import (
@@ -38,21 +26,21 @@ import (
 	"strings"
 )
 
-// A Fault is one thing that is wrong with a document.
-type Fault struct {
-	// File is where the document came from; empty where the caller has not said.
+// A FieldError describes one problem in a document.
+type FieldError struct {
+	// File is the document's file name. The caller sets it.
 	File string
-	// Line counts from 1; 0 where there is none.
+	// Line starts at 1. It is 0 if the position is not known.
 	Line int
 	// Field is the dotted path to the value, as in "routes.stripe.secrets[0]";
 	// empty for the document as a whole.
 	Field string
-	// Msg says what is wrong and what to do, in one line.
+	// Msg describes the problem and its fix in one line.
 	Msg string
 }
 
 // String returns "file:line: field: message", without the parts that are empty.
-func (f Fault) String() string {
+func (f FieldError) String() string {
 	var b strings.Builder
 	switch {
 	case f.File != "" && f.Line > 0:
@@ -69,15 +57,14 @@ func (f Fault) String() string {
 	return b.String()
 }
 
-// Faults is everything that is wrong with a document. As an error it is one
-// line a fault.
-type Faults []Fault
+// Errors lists all problems in a document.
+type Errors []FieldError
 
-// maxReported bounds the error's text; the rest is counted.
+// maxReported is the maximum number of problems that Errors.Error lists.
 const maxReported = 100
 
-// Error returns one line a fault.
-func (fs Faults) Error() string {
+// Error returns one line for each problem.
+func (fs Errors) Error() string {
 	lines := make([]string, 0, min(len(fs), maxReported+1))
 	for i, f := range fs {
 		if i == maxReported {
@@ -89,18 +76,18 @@ func (fs Faults) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Err returns the faults as an error, and nil where there are none. (A nil
-// Faults in an error variable is not a nil error.)
-func (fs Faults) Err() error {
+// Err returns fs as an error, or nil if fs is empty. Use it to avoid a non-nil error that
+// contains a nil slice.
+func (fs Errors) Err() error {
 	if len(fs) == 0 {
 		return nil
 	}
 	return fs
 }
 
-// Sort orders the faults by line; those without a line come last.
-func (fs Faults) Sort() {
-	slices.SortStableFunc(fs, func(a, b Fault) int {
+// Sort sorts the errors by line. Those without a line come last.
+func (fs Errors) Sort() {
+	slices.SortStableFunc(fs, func(a, b FieldError) int {
 		if (a.Line == 0) != (b.Line == 0) {
 			return cmp.Compare(b.Line, a.Line)
 		}
@@ -108,12 +95,13 @@ func (fs Faults) Sort() {
 	})
 }
 
-// Options direct Decode.
+// Options configures Decode.
 type Options struct {
-	// Field is put before the field of every fault, as in "routes.stripe".
+	// Field is the path of the node, such as "routes.stripe". It is prepended to the field
+	// of every error.
 	Field string
-	// Expand, where it is not nil, is called on every string scalar, also on
-	// one that becomes a number or a duration, and its result is decoded in its
-	// place. Its error becomes a fault, so it must not hold a secret.
+	// Expand, if not nil, transforms every string scalar before it is decoded, even if the
+	// target is a number or duration. Its errors are shown to the user and must not contain
+	// secrets.
 	Expand func(string) (string, error)
 }

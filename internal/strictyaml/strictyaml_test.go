@@ -41,13 +41,13 @@ type document struct {
 	Untagged string
 }
 
-func decode(text string, o Options) (document, Faults) {
+func decode(text string, o Options) (document, Errors) {
 	var got document
-	root, faults := Parse([]byte(text))
-	if faults == nil {
-		faults = Decode(root, &got, o)
+	root, errs := Parse([]byte(text))
+	if errs == nil {
+		errs = Decode(root, &got, o)
 	}
-	return got, faults
+	return got, errs
 }
 
 func TestDecodeFills(t *testing.T) {
@@ -68,9 +68,9 @@ inner: {json: /i}
 raw: [1, null]
 wait: 250ms
 `
-	got, faults := decode(text, Options{})
-	if faults != nil {
-		t.Fatal(faults)
+	got, errs := decode(text, Options{})
+	if errs != nil {
+		t.Fatal(errs)
 	}
 	if got.Raw.Kind != yaml.SequenceNode || len(got.Raw.Content) != 2 {
 		t.Errorf("raw node not kept: %+v", got.Raw)
@@ -89,7 +89,7 @@ wait: 250ms
 	}
 }
 
-func TestFaults(t *testing.T) {
+func TestErrors(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"unknown key, near", "nam: x", `line 1: nam: is no field here; did you mean name?`},
 		{"unknown key, dash", "max-body: 1", `line 1: max-body: is no field here; did you mean max_body?`},
@@ -130,8 +130,8 @@ func TestFaults(t *testing.T) {
 			"\nline 2: nam: is no field here; did you mean name?\nline 3: count: " + errNumber.Error()},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, faults := decode(c.text, Options{})
-			if got := faults.Error(); got != c.want {
+			_, errs := decode(c.text, Options{})
+			if got := errs.Error(); got != c.want {
 				t.Errorf("got  %s\nwant %s", got, c.want)
 			}
 		})
@@ -150,31 +150,31 @@ func TestBounds(t *testing.T) {
 		{"too large", "name: " + strings.Repeat("x", MaxBytes), "is larger than"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, faults := Parse([]byte(c.text))
-			if !strings.Contains(faults.Error(), c.want) {
-				t.Errorf("got %.200s, want %s", faults.Error(), c.want)
+			_, errs := Parse([]byte(c.text))
+			if !strings.Contains(errs.Error(), c.want) {
+				t.Errorf("got %.200s, want %s", errs.Error(), c.want)
 			}
 		})
 	}
 	t.Run("many faults are counted, not listed", func(t *testing.T) {
-		_, faults := decode(strings.Repeat("x: 1\n", 500), Options{})
-		if lines := strings.Split(faults.Error(), "\n"); len(lines) != maxReported+1 || !strings.HasPrefix(lines[maxReported], "and ") {
+		_, errs := decode(strings.Repeat("x: 1\n", 500), Options{})
+		if lines := strings.Split(errs.Error(), "\n"); len(lines) != maxReported+1 || !strings.HasPrefix(lines[maxReported], "and ") {
 			t.Errorf("%d lines, the last %q", len(lines), lines[len(lines)-1])
 		}
 	})
 }
 
 func TestExpand(t *testing.T) {
-	refused := errors.New("variable NOPE is not set")
+	rejected := errors.New("variable NOPE is not set")
 	o := Options{Field: "top", Expand: func(s string) (string, error) {
 		if s == "${NOPE}" {
-			return "", refused
+			return "", rejected
 		}
 		return strings.NewReplacer("${N}", "7", "${T}", "3s").Replace(s), nil
 	}}
-	got, faults := decode("name: a${N}\ncount: ${N}\nlease: '${T}'\nsecrets: [x, '${NOPE}']\nraw: ${N}", o)
-	if want := "line 4: top.secrets[1]: variable NOPE is not set"; faults.Error() != want {
-		t.Errorf("got %s, want %s", faults.Error(), want)
+	got, errs := decode("name: a${N}\ncount: ${N}\nlease: '${T}'\nsecrets: [x, '${NOPE}']\nraw: ${N}", o)
+	if want := "line 4: top.secrets[1]: variable NOPE is not set"; errs.Error() != want {
+		t.Errorf("got %s, want %s", errs.Error(), want)
 	}
 	if got.Name != "a7" || got.Count != 7 || got.Lease != 3*time.Second || got.Raw.Value != "${N}" {
 		t.Errorf("not expanded: %+v", got)
@@ -183,8 +183,8 @@ func TestExpand(t *testing.T) {
 
 func TestDecodeWithoutNode(t *testing.T) {
 	for _, n := range []*yaml.Node{nil, {}} {
-		if faults := Decode(n, new(document), Options{Field: "verify"}); faults.Error() != "verify: is empty" {
-			t.Errorf("got %v", faults)
+		if errs := Decode(n, new(document), Options{Field: "verify"}); errs.Error() != "verify: is empty" {
+			t.Errorf("got %v", errs)
 		}
 	}
 }
@@ -215,9 +215,9 @@ func TestParseSize(t *testing.T) {
 }
 
 func TestLineAndKeys(t *testing.T) {
-	root, faults := Parse([]byte("name: x\nroutes:\n  b:\n    secrets:\n      - one\n      - two\n  a: {path: /x}\n"))
-	if faults != nil {
-		t.Fatal(faults)
+	root, errs := Parse([]byte("name: x\nroutes:\n  b:\n    secrets:\n      - one\n      - two\n  a: {path: /x}\n"))
+	if errs != nil {
+		t.Fatal(errs)
 	}
 	for field, want := range map[string]int{
 		"name": 1, "routes": 2, "routes.b": 3, "routes.b.secrets": 4, "routes.b.secrets[1]": 6, "routes.b.secrets[9]": 4,
@@ -235,13 +235,13 @@ func TestLineAndKeys(t *testing.T) {
 	}
 }
 
-func TestFaultText(t *testing.T) {
-	fs := Faults{{Msg: "m"}, {File: "f", Field: "x", Msg: "m"}, {File: "f", Line: 9, Msg: "m"}, {Line: 2, Field: "y", Msg: "m"}}
+func TestErrorText(t *testing.T) {
+	fs := Errors{{Msg: "m"}, {File: "f", Field: "x", Msg: "m"}, {File: "f", Line: 9, Msg: "m"}, {Line: 2, Field: "y", Msg: "m"}}
 	fs.Sort()
 	if got, want := fs.Error(), "line 2: y: m\nf:9: m\nm\nf: x: m"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if Faults(nil).Err() != nil || fs.Err() == nil {
+	if Errors(nil).Err() != nil || fs.Err() == nil {
 		t.Error("Err must be nil for no faults, and only for those")
 	}
 }
@@ -255,13 +255,13 @@ func FuzzDecode(f *testing.F) {
 	f.Add("count: !CANARY7 1\n<<: &CANARY7 {}")
 	f.Add("tags: {? [CANARY7] : 1}\n%CANARY7")
 	f.Fuzz(func(t *testing.T, text string) {
-		_, faults := decode(text, Options{})
-		for _, fault := range faults {
-			if strings.Contains(fault.Msg, "CANARY7") {
-				t.Fatalf("a fault quotes the document: %s", fault.Msg)
+		_, errs := decode(text, Options{})
+		for _, error := range errs {
+			if strings.Contains(error.Msg, "CANARY7") {
+				t.Fatalf("a fault quotes the document: %s", error.Msg)
 			}
-			if strings.ContainsAny(fault.String(), "\r\n") {
-				t.Fatalf("a fault of several lines: %q", fault.String())
+			if strings.ContainsAny(error.String(), "\r\n") {
+				t.Fatalf("a fault of several lines: %q", error.String())
 			}
 		}
 	})

@@ -1,17 +1,17 @@
-// Package drill makes the faults that cause duplicates, on purpose and against a staging
-// app, and says what a route's settings and its handler make of them.
+// Package drill injects the failures that cause duplicates between oncegate and a staging
+// app, and reports whether each event still takes effect once.
 //
 //	sender ──▶ gate ──▶ relay ──▶ app
 //
-// The gate is the real request flow with the route's own policies and witness, on a
-// store in memory: a drill leaves no claim behind, and needs no running oncegate. The
-// relay loses requests, cuts and delays answers, and counts what reaches the app.
+// The gate is oncegate's real request handler with the route's policies and witness. It uses
+// an in-memory store, so a drill needs no running oncegate and leaves no claims. The relay
+// drops requests, drops or delays responses, and counts the requests that reach the app.
 //
-// The relay sees when the app has ended, so the gate does not wait for app_limit after a
-// fault. Instead the limit is compared with the time that the app really took.
+// The relay knows when the app has finished, so the gate does not wait for app_limit after a
+// failure. Instead, the drill compares app_limit with the app's measured response times.
 //
-// On an inbox the sender is content at once. There the real workers try again, on a
-// schedule of seconds, and the claim says how it ended.
+// On an inbox route, the real inbox workers retry on a shortened schedule, and the drill
+// reads the outcome from the claim.
 package drill
 
 import (
@@ -25,22 +25,25 @@ import (
 	"oncegate/delivery"
 )
 
-// ErrNotStaging says that the configuration does not allow drills.
-var ErrNotStaging = errors.New("drill sends events that the app acts on, some of them twice, so it runs only where the configuration says `staging: true`; nothing was signed or sent")
+// ErrNotStaging is returned if the configuration does not set staging: true.
+var ErrNotStaging = errors.New("drill requires `staging: true` in the configuration, because it sends events that " +
+	"take effect, some of them twice; nothing was signed or sent")
 
-// An Event returns its n-th delivery, from 0, signed at a moment. It is called concurrently.
+// An Event returns delivery number n of one event, signed at now. The first delivery is
+// number 0. It must be safe for concurrent use.
 type Event func(n int, now time.Time) (*delivery.Delivery, error)
 
-// Options say what is drilled.
+// Options configures a drill.
 type Options struct {
 	Config *config.Config
 	Route  *config.Route
-	// NewEvents returns one or more events that were never sent, in the order in which
-	// they would happen. Only the step about order takes more than the first.
+	// NewEvents returns one or more new events in chronological order. Only the "reordered"
+	// step uses more than the first.
 	NewEvents func() ([]Event, error)
-	// Effects returns how many effects the app has had so far. Nil: runs are counted instead.
+	// Effects returns the total number of effects in the app, such as rows inserted. If it
+	// is nil, requests to the app are counted instead.
 	Effects func(context.Context) (int, error)
-	// KillWorker kills what works on a request. Nil: that step is left out.
+	// KillWorker kills the app's worker processes. If it is nil, that step is skipped.
 	KillWorker func(context.Context) error
 }
 
@@ -50,27 +53,27 @@ type drill struct {
 	relay  *relay
 	gate   *gate
 	report doctor.Report
-	// perEvent is how many effects one undisturbed event has; 0 where that is not known.
+	// perEvent is the number of effects that one normal delivery causes, or 0 if not known.
 	perEvent int
 }
 
-// Unfit says why a route can't be drilled; it is empty where it can.
-func Unfit(r *config.Route) string {
+// SkipReason returns the reason why r cannot be drilled, or "" if it can.
+func SkipReason(r *config.Route) string {
 	switch {
 	case r.Mode == config.ModeOff:
 		return "the route is off"
 	case r.DoubleSubmit != nil:
 		return "the route is for a form, which needs a visitor's session"
 	case r.Ordering != nil && r.Ordering.Latest:
-		return "under run: latest a notification is meant to run again"
-	case r.Rules == nil, r.RunsLatest(), r.Preset != nil && r.Preset.Key == nil && !r.KeyHandmade:
+		return "run: latest allows notifications to run more than once"
+	case r.Rules == nil, r.RunsLatest(), r.Preset != nil && r.Preset.Key == nil && !r.CustomKey:
 		return "the route has no event key"
 	}
 	return ""
 }
 
-// Run drills one route, as if it were enforced. What does not hold is a fault in the
-// report; an error is ErrNotStaging, or says why the drill could not go on.
+// Run drills one route as if it were enforced. Failed checks appear in the report. An error
+// means that the drill could not finish, or is [ErrNotStaging].
 func Run(ctx context.Context, o Options) (report doctor.Report, err error) {
 	if !o.Config.Staging {
 		return nil, ErrNotStaging
@@ -81,21 +84,21 @@ func Run(ctx context.Context, o Options) (report doctor.Report, err error) {
 	}
 	defer func() { err = errors.Join(err, d.relay.close()) }()
 	for i, s := range d.steps() {
-		if err := d.take(ctx, s); err != nil {
+		if err := d.runStep(ctx, s); err != nil {
 			return d.report, fmt.Errorf("route %s, %s: %w", o.Route.Name, s.name, err)
 		}
-		if i == 0 && d.report.Faults() > 0 {
-			return d.report, nil // the app takes no event at all
+		if i == 0 && d.report.Errors() > 0 {
+			return d.report, nil // the other steps are pointless if a normal delivery fails
 		}
 	}
-	d.add("app_limit", d.judgeLimit())
+	d.add("app_limit", d.checkLimit())
 	return d.report, nil
 }
 
-// take takes one step with new events, and reports what came of it.
-func (d *drill) take(ctx context.Context, s step) error {
-	if s.lacks != "" {
-		d.add(s.name, verdict{doctor.Skipped, "left out", s.lacks})
+// runStep runs one step with new events and adds its result to the report.
+func (d *drill) runStep(ctx context.Context, s step) error {
+	if s.skipAdvice != "" {
+		d.add(s.name, verdict{doctor.Skipped, "skipped", s.skipAdvice})
 		return nil
 	}
 	events, err := d.NewEvents()
@@ -117,9 +120,9 @@ func (d *drill) take(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	runs, faulty := d.relay.takeRuns()
-	result.runs, result.effects, result.appFailed = runs, after-before, faulty && !s.hurtsApp
-	d.add(s.name, s.judge(result))
+	runs, sawFailure := d.relay.takeRuns()
+	result.runs, result.effects, result.appFailed = runs, after-before, sawFailure && !s.breaksApp
+	d.add(s.name, s.check(result))
 	return nil
 }
 

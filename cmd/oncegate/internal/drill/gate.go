@@ -43,8 +43,8 @@ func (s server) stop() error {
 	return err
 }
 
-// A gate is an oncegate of the drill's own, with one route, for one step: what is left
-// of another holds back no object, and is not tried again.
+// A gate is an in-process oncegate with one route. Each step gets a new gate, so that locks
+// and retries from earlier steps cannot affect it.
 type gate struct {
 	server
 	tel     *telemetry.Telemetry
@@ -55,7 +55,8 @@ type gate struct {
 	handler *proxy.Handler
 }
 
-// longestRun is how long the app is waited for: beyond its limit, to see it exceeded.
+// longestRun returns how long to wait for the app. It exceeds app_limit so that the drill
+// can detect a limit that is too short.
 func longestRun(r *config.Route) time.Duration {
 	return max(r.AppLimit, r.UpstreamTimeout) + time.Minute
 }
@@ -64,13 +65,13 @@ func startGate(ctx context.Context, c *config.Config, r *config.Route, relay str
 	route, own := *r, *c
 	route.Mode, route.Upstream = config.ModeEnforce, config.Upstream{Scheme: "http", Address: relay}
 	route.AppLimit, route.UpstreamTimeout = 0, longestRun(r)
-	route.Inbox.Schedule, route.Inbox.Interval = hurried(r.Inbox.Schedule), 0
+	route.Inbox.Schedule, route.Inbox.Interval = shortSchedule(r.Inbox.Schedule), 0
 	if r.Ordering != nil {
 		undelayed := *r.Ordering
 		undelayed.Delay, undelayed.Delays, route.Ordering = nil, nil, &undelayed
 	}
 	own.Routes, own.Upstream = []*config.Route{&route}, config.Upstream{}
-	own.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")} // the drill is in the web server's place
+	own.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")} // the drill acts as the web server in front
 
 	g = &gate{store: memlock.New()}
 	log := slog.New(slog.DiscardHandler)

@@ -14,25 +14,25 @@ import (
 	"oncegate/transport/forward"
 )
 
-// A fault is what happens to one request. It calls run to let the app have it, and
-// reports whether the answer is passed on; else the connection is cut.
+// A fault is injected into one request. It may call run to send the request to the app. It
+// returns true to pass the response on, or false to abort the connection.
 type fault func(run func()) (pass bool)
 
-// A relay stands between gate and app.
+// A relay forwards requests from the gate to the app and injects faults.
 type relay struct {
 	server
 	app    forward.App
 	https  bool
-	next   atomic.Pointer[fault] // for the next request alone
+	next   atomic.Pointer[fault] // applies only to the next request
 	failed atomic.Int64          // see failure
 
-	mu     sync.Mutex      // guards what follows
-	runs   int             // since they were last taken
-	faulty bool            // one of these had no 2xx of the app
-	times  []time.Duration // of all runs that were answered 2xx
+	mu         sync.Mutex      // guards the fields below
+	runs       int             // requests that reached the app since takeRuns
+	sawFailure bool            // a request since takeRuns got no 2xx response
+	times      []time.Duration // durations of all successful requests
 }
 
-// maxBody bounds a request and an answer, in bytes.
+// maxBody is the size limit for request and response bodies, in bytes.
 const maxBody = 64 << 20
 
 func startRelay(c *config.Config, route *config.Route) (r *relay, err error) {
@@ -52,10 +52,10 @@ func (r *relay) close() error { return errors.Join(r.stop(), r.app.Close()) }
 func (r *relay) arm(f fault) { r.next.Store(&f) }
 
 func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	var answer *forward.Answer
+	var response *forward.Response
 	var body []byte
 	var err error
-	run := func() { answer, body, err = r.run(req) }
+	run := func() { response, body, err = r.run(req) }
 	pass := true
 	if f := r.next.Swap(nil); f != nil {
 		pass = (*f)(run)
@@ -71,56 +71,57 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		r.failed.Store(http.StatusBadGateway)
 		panic(http.ErrAbortHandler)
 	default:
-		if answer.Status/100 != 2 {
-			r.failed.Store(int64(answer.Status))
+		if response.Status/100 != 2 {
+			r.failed.Store(int64(response.Status))
 		}
-		maps.Copy(w.Header(), answer.Header)
-		w.WriteHeader(answer.Status)
-		_, _ = w.Write(body) // the gate tells of an answer that broke off
+		maps.Copy(w.Header(), response.Header)
+		w.WriteHeader(response.Status)
+		_, _ = w.Write(body) // the gate detects a truncated response
 	}
 }
 
-// run lets the app have a request, and waits for all of its answer.
-func (r *relay) run(req *http.Request) (*forward.Answer, []byte, error) {
+// run sends req to the app and reads the whole response.
+func (r *relay) run(req *http.Request) (*forward.Response, []byte, error) {
 	body, err := io.ReadAll(io.LimitReader(req.Body, maxBody))
 	if err != nil {
 		return nil, nil, err
 	}
 	began, reached := time.Now(), false
-	answer, err := r.app.Forward(req.Context(), &forward.Request{
+	response, err := r.app.Forward(req.Context(), &forward.Request{
 		Method: req.Method, Target: req.RequestURI, Host: req.Host, Header: req.Header, Body: body, Remote: req.RemoteAddr, HTTPS: r.https,
 		BeforeFirstByte: func() error { reached = true; return nil },
 	})
 	if err == nil {
-		defer answer.Body.Close()
-		body, err = io.ReadAll(io.LimitReader(answer.Body, maxBody))
+		defer response.Body.Close()
+		body, err = io.ReadAll(io.LimitReader(response.Body, maxBody))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if reached {
 		r.runs++
 	}
-	if err == nil && answer.Status/100 == 2 {
+	if err == nil && response.Status/100 == 2 {
 		r.times = append(r.times, time.Since(began))
 	} else {
-		r.faulty = true
+		r.sawFailure = true
 	}
-	return answer, body, err
+	return response, body, err
 }
 
-// failure is the status of the last request that failed since the runs were taken; 0: none has.
+// failure returns the status of the last failed request since takeRuns, or 0.
 func (r *relay) failure() int { return int(r.failed.Load()) }
 
-func (r *relay) takeRuns() (n int, faulty bool) {
+func (r *relay) takeRuns() (n int, sawFailure bool) {
 	r.failed.Store(0)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n, faulty, r.runs, r.faulty = r.runs, r.faulty, 0, false
-	return n, faulty
+	n, sawFailure, r.runs, r.sawFailure = r.runs, r.sawFailure, 0, false
+	return n, sawFailure
 }
 
-// took returns the app's times: zero until it has answered 2xx.
-func (r *relay) took() (fastest, slowest time.Duration) {
+// durations returns the app's fastest and slowest successful response times, or zeros if
+// there are none.
+func (r *relay) durations() (fastest, slowest time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.times == nil {

@@ -15,60 +15,62 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A step is one kind of trouble.
+// A step is one failure scenario.
 type step struct {
-	name  string
-	do    func(context.Context, []Event) (result, error)
-	judge func(result) verdict
-	lacks string // what it would need, where it can't be taken
-	// hurtsApp: the app is meant to fail.
-	hurtsApp bool
+	name       string
+	do         func(context.Context, []Event) (result, error)
+	check      func(result) verdict
+	skipAdvice string // if not empty, the step is skipped with this advice
+	// breaksApp is true if the step makes the app fail on purpose.
+	breaksApp bool
 }
 
-// A result is what came of a step.
+// A result contains the observations from one step.
 type result struct {
-	status int            // of the last answer, or of one that was no 2xx
-	word   outcome.Result // the same answer's
-	events int            // in the step about order
-	// runs is how often the app got a request, and effects how many it had.
+	status  int            // status of the last response, or of the one that failed
+	outcome outcome.Result // Oncegate-Result of that response
+	events  int            // number of events in the "reordered" step
+	// runs is the number of requests that reached the app, and effects is the number of
+	// effects that they caused.
 	runs, effects int
 	missed        bool // the fault came too late
-	appFailed     bool // by itself
+	appFailed     bool // the app failed although the step did not break it
 }
 
-func (r result) taken() bool { return r.status/100 == 2 }
+func (r result) succeeded() bool { return r.status/100 == 2 }
 
-// held reports whether the event waits for a person, and the app is not to blame.
-func (r result) held() bool { return r.word == outcome.Held && !r.appFailed }
+// held reports whether the event is held because of the injected fault, not because of an
+// error in the app.
+func (r result) held() bool { return r.outcome == outcome.Held && !r.appFailed }
 
 func (d *drill) steps() []step {
-	alone := step{name: "handler alone", do: d.withoutGate, judge: d.judgeHandler}
+	alone := step{name: "handler alone", do: d.withoutGate, check: d.checkHandler}
 	if d.Effects == nil {
-		alone.lacks = "--count-effects tells whether the handler takes a duplicate well by itself"
+		alone.skipAdvice = "use --count-effects to test whether the handler ignores duplicates without oncegate"
 	}
-	killed := step{name: "killed worker", do: d.killedWorker, judge: d.judgeOnce, hurtsApp: true}
+	killed := step{name: "killed worker", do: d.killedWorker, check: d.checkOnce, breaksApp: true}
 	if d.KillWorker == nil {
-		killed.lacks = "--kill-worker names a command that kills the staging app's workers"
+		killed.skipAdvice = "use --kill-worker with a command that kills the staging app's workers"
 	}
 	return []step{
-		{name: "one event", do: d.after(func(run func()) bool { run(); return true }), judge: d.judgeFirst},
+		{name: "one event", do: d.withFault(func(run func()) bool { run(); return true }), check: d.checkFirst},
 		alone,
-		{name: "duplicates", do: d.duplicates, judge: d.judgeOnce},
-		{name: "slow answer", do: d.slowAnswer, judge: d.judgeOnce},
-		{name: "reordered", do: d.reordered, judge: d.judgeOrder},
-		{name: "lost request", do: d.after(func(func()) bool { return false }), judge: d.judgeOnce},
-		{name: "cut answer", do: d.after(func(run func()) bool { run(); return false }), judge: d.judgeOnce},
+		{name: "duplicates", do: d.duplicates, check: d.checkOnce},
+		{name: "slow response", do: d.slowResponse, check: d.checkOnce},
+		{name: "reordered", do: d.reordered, check: d.checkOrder},
+		{name: "lost request", do: d.withFault(func(func()) bool { return false }), check: d.checkOnce},
+		{name: "lost response", do: d.withFault(func(run func()) bool { run(); return false }), check: d.checkOnce},
 		killed,
 	}
 }
 
-// after is the step in which an event's first delivery meets a fault, and its sender
-// comes again if that left it without the app's answer.
-func (d *drill) after(f fault) func(context.Context, []Event) (result, error) {
+// withFault returns a step function that injects f into an event's first delivery, and
+// retries if the outcome is unknown.
+func (d *drill) withFault(f fault) func(context.Context, []Event) (result, error) {
 	return func(ctx context.Context, events []Event) (result, error) {
 		d.relay.arm(f)
 		r, err := d.send(ctx, d.gate.addr, events[0], 0)
-		if err != nil || r.word != outcome.Unknown {
+		if err != nil || r.outcome != outcome.Unknown {
 			return r, err
 		}
 		return d.retry(ctx, events[0])
@@ -93,8 +95,8 @@ func (d *drill) duplicates(ctx context.Context, events []Event) (result, error) 
 	return d.retry(ctx, events[0])
 }
 
-// slowAnswer holds the app's answer back until the sender has hung up and come again.
-func (d *drill) slowAnswer(ctx context.Context, events []Event) (result, error) {
+// slowResponse delays the app's response until the sender has disconnected and retried.
+func (d *drill) slowResponse(ctx context.Context, events []Event) (result, error) {
 	first, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	d.relay.arm(func(run func()) bool {
@@ -108,7 +110,7 @@ func (d *drill) slowAnswer(ctx context.Context, events []Event) (result, error) 
 	return d.retry(ctx, events[0])
 }
 
-// reordered sends the last event first, and then all of them again in their order.
+// reordered sends the events in reverse order, and then again in the right order.
 func (d *drill) reordered(ctx context.Context, events []Event) (r result, err error) {
 	if len(events) == 1 {
 		later, err := d.NewEvents()
@@ -120,7 +122,7 @@ func (d *drill) reordered(ctx context.Context, events []Event) (r result, err er
 	backward := slices.Clone(events)
 	slices.Reverse(backward)
 	for i, e := range slices.Concat(backward, events) {
-		if r, err = d.send(ctx, d.gate.addr, e, i/len(events)); err != nil || !r.taken() {
+		if r, err = d.send(ctx, d.gate.addr, e, i/len(events)); err != nil || !r.succeeded() {
 			break
 		}
 	}
@@ -128,9 +130,10 @@ func (d *drill) reordered(ctx context.Context, events []Event) (r result, err er
 	return r, err
 }
 
-// killedWorker kills when half of the time has passed that the app needs at least.
+// killedWorker kills the app's workers during a request, after half of the app's fastest
+// response time.
 func (d *drill) killedWorker(ctx context.Context, events []Event) (r result, err error) {
-	fastest, _ := d.relay.took()
+	fastest, _ := d.relay.durations()
 	var killer errgroup.Group
 	killer.Go(func() error {
 		if err := pause(ctx, fastest/2); err != nil {
@@ -139,25 +142,26 @@ func (d *drill) killedWorker(ctx context.Context, events []Event) (r result, err
 		return d.KillWorker(ctx)
 	})
 	r, err = d.send(ctx, d.gate.addr, events[0], 0)
-	if err := errors.Join(err, killer.Wait()); err != nil || r.taken() && d.relay.failure() == 0 {
+	if err := errors.Join(err, killer.Wait()); err != nil || r.succeeded() && d.relay.failure() == 0 {
 		r.missed = true
 		return r, err
 	}
 	return d.retry(ctx, events[0])
 }
 
-// A sender comes again this often, and this long where nothing runs any more.
+// The simulated sender retries every retryEvery. It gives up after retryFor unless an
+// attempt is still running.
 const (
 	retryEvery = 250 * time.Millisecond
 	retryFor   = 30 * time.Second
 )
 
-// retry delivers an event again until it is taken or held, or the app refuses it.
+// retry redelivers an event until it succeeds, is held or is rejected by the app.
 func (d *drill) retry(ctx context.Context, e Event) (result, error) {
 	for began := time.Now(); ; {
 		r, err := d.send(ctx, d.gate.addr, e, 1)
-		away := r.word == outcome.Settling || r.word != outcome.Held && r.status >= http.StatusBadGateway
-		if again := r.word == outcome.Busy || away && time.Since(began) < retryFor; err != nil || !again || d.Route.Inbox.On {
+		transient := r.outcome == outcome.Settling || r.outcome != outcome.Held && r.status >= http.StatusBadGateway
+		if again := r.outcome == outcome.Busy || transient && time.Since(began) < retryFor; err != nil || !again || d.Route.Inbox.On {
 			return r, err
 		}
 		if err := pause(ctx, retryEvery); err != nil {
@@ -173,7 +177,7 @@ func (d *drill) send(ctx context.Context, addr string, e Event, n int) (result, 
 	}
 	req, err := http.NewRequestWithContext(ctx, signed.Method, "http://"+addr+signed.Target, bytes.NewReader(signed.Body))
 	if err != nil {
-		return result{}, errors.Unwrap(err) // without the URL, in which a token may stand
+		return result{}, errors.Unwrap(err) // omit the URL, which may contain a token
 	}
 	req.Host, req.Header = signed.Host, signed.Header.Clone()
 	resp, err := probe.NewClient(2 * longestRun(d.Route)).Do(req)
@@ -182,9 +186,9 @@ func (d *drill) send(ctx context.Context, addr string, e Event, n int) (result, 
 	}
 	defer resp.Body.Close()
 	_, err = io.Copy(io.Discard, resp.Body)
-	r := result{status: resp.StatusCode, word: outcome.Result(resp.Header.Get("Oncegate-Result"))}
-	if err == nil && r.word == outcome.Accepted {
-		return d.delivered(ctx)
+	r := result{status: resp.StatusCode, outcome: outcome.Result(resp.Header.Get("Oncegate-Result"))}
+	if err == nil && r.outcome == outcome.Accepted {
+		return d.awaitInbox(ctx)
 	}
 	return r, err
 }

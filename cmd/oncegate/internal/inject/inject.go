@@ -1,9 +1,10 @@
-// Package inject adds the sidecar to a stream of Kubernetes manifests, as a Helm
-// post-renderer must. Unlike a kustomize patch it sees all of them at once, and so turns
-// a Service only where its pods have the sidecar.
+// Package inject adds the oncegate sidecar to a stream of Kubernetes manifests, for example
+// as a Helm post-renderer. Unlike a kustomize patch, it sees all manifests together, so it
+// redirects a Service only if its pods have the sidecar.
 //
-// It edits YAML's nodes, so that every scalar stays as it was written: Kubernetes reads
-// 0644 and "on" by an older YAML than this program.
+// The package edits YAML nodes so that scalars keep their original spelling. This matters
+// because Kubernetes uses YAML 1.1, which interprets values such as 0644 and "on"
+// differently.
 package inject
 
 import (
@@ -18,25 +19,28 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// sidecarPatch is deploy/k8s/sidecar/pods/sidecar.yaml; a test keeps the two alike.
+// sidecarPatch is a copy of deploy/k8s/sidecar/pods/sidecar.yaml. A test checks that they
+// are equal.
 //
 //go:embed sidecar.yaml
 var sidecarPatch []byte
 
 const sidecarPort = 9179
 
-// Options say what gets the sidecar.
+// Options configures Run.
 type Options struct {
 	Image string
-	// Workloads are names; those with the label oncegate: sidecar get it in any case.
+	// Workloads names the workloads that get the sidecar, in addition to those with the
+	// label "oncegate: sidecar".
 	Workloads []string
 	// AppPort is the port in the pod that oncegate forwards to.
 	AppPort int
-	// PodsOnly leaves Services alone.
+	// PodsOnly leaves Services unchanged.
 	PodsOnly bool
 }
 
-// Run copies manifests from in to out. With an error in them, it writes nothing.
+// Run reads manifests from in, adds the sidecar and writes them to out. If the manifests
+// cannot be changed safely, it returns an error and writes nothing.
 func Run(in io.Reader, out io.Writer, o Options) error {
 	documents, all, err := read(in)
 	if err != nil {
@@ -57,10 +61,10 @@ func Run(in io.Reader, out io.Writer, o Options) error {
 		}
 	}
 	if chosen == nil {
-		return errors.New("no workload has the label oncegate: sidecar; --workload names one")
+		return errors.New("no workload has the label oncegate: sidecar; add the label or use --workload")
 	}
 	if !o.PodsOnly {
-		if err := turnServices(all, chosen, o.AppPort); err != nil {
+		if err := redirectServices(all, chosen, o.AppPort); err != nil {
 			return err
 		}
 	}
@@ -96,57 +100,63 @@ func (m *manifest) addSidecar(image string) error {
 	return m.node.Decode(m)
 }
 
-func turnServices(all, chosen []*manifest, appPort int) error {
+func redirectServices(all, chosen []*manifest, appPort int) error {
 	protected := false
 	for _, service := range all {
-		// A headless Service may be how peers find each other, and a narrower selector would split them.
+		// Skip unlabelled headless Services. Pods may use them for peer discovery, which a
+		// narrower selector would break.
 		if service.Kind != "Service" || service.Spec.ClusterIP == "None" && !service.isLabelled() {
 			continue
 		}
-		behind := slices.DeleteFunc(slices.Clone(all), func(m *manifest) bool { return !service.selects(m) })
-		turned, err := service.turn(behind, appPort)
+		selected := slices.DeleteFunc(slices.Clone(all), func(m *manifest) bool { return !service.selects(m) })
+		redirected, err := service.redirect(selected, appPort)
 		if err != nil {
 			return err
 		}
-		protected = protected || turned
-		for _, m := range behind {
-			// Nothing but the label tells an app on another port from a worker's metrics.
-			m.served, m.protected = m.served || service.isLabelled(), m.protected || turned
+		protected = protected || redirected
+		for _, m := range selected {
+			// Only the label distinguishes an app on an unexpected port from a worker's
+			// metrics endpoint.
+			m.served, m.protected = m.served || service.isLabelled(), m.protected || redirected
 		}
 	}
 	if !protected {
-		return fmt.Errorf("no Service leads to port %d of a pod with the sidecar (a headless one needs the label oncegate: sidecar), so nothing would be protected: see --app-port, or say --pods-only", appPort)
+		return fmt.Errorf("no Service targets port %d of a pod with the sidecar, so nothing would be protected; check "+
+			"--app-port, add the label oncegate: sidecar to a headless Service, or use --pods-only", appPort)
 	}
 	for _, m := range chosen {
 		if m.served && !m.protected {
-			return fmt.Errorf("no Service of %s leads to port %d, though one has the label oncegate: sidecar: see --app-port, or take the label off that Service", m, appPort)
+			return fmt.Errorf("no Service of %s targets port %d, although one has the label oncegate: sidecar; "+
+				"check --app-port, or remove the label from that Service", m, appPort)
 		}
 	}
 	return nil
 }
 
-// turn leads the ports of a Service that are the app's to the sidecar.
-func (m *manifest) turn(behind []*manifest, appPort int) (turned bool, _ error) {
+// redirect points the Service's app ports at the sidecar, and reports whether there were
+// any. selected contains the workloads that the Service selects.
+func (m *manifest) redirect(selected []*manifest, appPort int) (redirected bool, _ error) {
 	for i, port := range m.Spec.Ports {
 		target := cmp.Or(port.TargetPort, port.Port)
-		takes := func(w *manifest) bool {
+		servesApp := func(w *manifest) bool {
 			return w.hasSidecar() && (w.port(target) == appPort || w.port(target) == sidecarPort)
 		}
-		if cmp.Or(port.Protocol, "TCP") != "TCP" || !slices.ContainsFunc(behind, takes) {
+		if cmp.Or(port.Protocol, "TCP") != "TCP" || !slices.ContainsFunc(selected, servesApp) {
 			continue
 		}
-		for _, w := range behind {
+		for _, w := range selected {
 			switch {
 			case !w.hasSidecar():
-				return false, fmt.Errorf("%s also selects the pods of %s, which have no sidecar: narrow its selector, or name that workload too", m, w)
-			case !takes(w):
-				return false, fmt.Errorf("%s also selects the pods of %s, in which its port %s is not the app's: narrow its selector", m, w, target)
+				return false, fmt.Errorf("%s also selects the pods of %s, which have no sidecar; narrow its selector, or add that workload with --workload", m, w)
+			case !servesApp(w):
+				return false, fmt.Errorf("%s also selects the pods of %s, where port %s is not the app's port; narrow its selector", m, w, target)
 			}
 		}
 		*field(field(m.node, "spec", "ports").Content[i], "targetPort") = yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(sidecarPort)}
-		// A number, unlike a name, leads into every pod: a CronJob's too, or a hook's.
+		// Unlike a named port, a numeric targetPort applies to every selected pod, including
+		// those of CronJobs and hooks. Select only pods that have the sidecar.
 		field(m.node, "spec", "selector", "oncegate").SetString("sidecar")
-		turned = true
+		redirected = true
 	}
-	return turned, nil
+	return redirected, nil
 }

@@ -11,10 +11,12 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A manifest is a workload or a Service, and what is read of it.
+// A manifest is the YAML node of a workload or Service, with the fields that this package
+// needs.
 type manifest struct {
 	node *yaml.Node
-	// A workload is served if a labelled Service selects it, and protected if a turned one does.
+	// A workload is served if a labelled Service selects it, and protected if a redirected
+	// Service selects it.
 	served, protected bool
 
 	Kind     string
@@ -60,11 +62,11 @@ func read(in io.Reader) (documents []*yaml.Node, all []*manifest, err error) {
 		}
 		n := document.Content[0]
 		if n.Kind != yaml.MappingNode {
-			continue // a template that came to nothing
+			continue // for example, a template that rendered nothing
 		}
 		unfold(n)
-		if concerns(n) {
-			// Decoding all of it refuses aliases that hold themselves, or grow beyond measure.
+		if isEditable(n) {
+			// Decoding the whole node rejects recursive aliases and excessive expansion.
 			if err := n.Decode(new(any)); err != nil {
 				return nil, nil, err
 			}
@@ -77,12 +79,12 @@ func read(in io.Reader) (documents []*yaml.Node, all []*manifest, err error) {
 	}
 }
 
-func concerns(n *yaml.Node) bool {
+func isEditable(n *yaml.Node) bool {
 	kind := lookup(n, "kind")
 	return kind != nil && slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "Rollout", "Job", "Service", "List"}, kind.Value)
 }
 
-// appendManifests adds a manifest, or a List's.
+// appendManifests appends the manifest n to all, or its items if n is a List.
 func appendManifests(all []*manifest, n *yaml.Node) (_ []*manifest, err error) {
 	items := lookup(n, "items")
 	if items == nil {
@@ -90,15 +92,15 @@ func appendManifests(all []*manifest, n *yaml.Node) (_ []*manifest, err error) {
 		return append(all, m), n.Decode(m)
 	}
 	for _, item := range items.Content {
-		if err == nil && concerns(item) {
+		if err == nil && isEditable(item) {
 			all, err = appendManifests(all, item)
 		}
 	}
 	return all, err
 }
 
-// unfold gives another style to the texts that the encoder would change: it adds lines
-// to a folded one, and writes a block that begins with a tab so that nobody can read it.
+// unfold changes the style of strings that the YAML encoder would corrupt. The encoder adds
+// lines to folded strings, and writes invalid YAML for a block that starts with a tab.
 func unfold(n *yaml.Node) {
 	if n.Style&yaml.FoldedStyle != 0 {
 		n.Style ^= yaml.FoldedStyle | yaml.LiteralStyle
@@ -123,12 +125,14 @@ func (m *manifest) hasContainer() bool {
 	return slices.ContainsFunc(m.Spec.Template.Spec.InitContainers, func(c container) bool { return c.Name == "oncegate" })
 }
 
-// hasSidecar wants the label too, by which a Service that is turned finds the pods.
+// hasSidecar reports whether the pods have both the container and the label that redirected
+// Services select.
 func (m *manifest) hasSidecar() bool {
 	return m.hasContainer() && m.Spec.Template.Metadata.Labels["oncegate"] == "sidecar"
 }
 
-// port returns the number that a Service's targetPort means in a workload's pods; 0: none.
+// port resolves a Service's targetPort to a port number in the workload's pods. It returns 0
+// if the name is not found.
 func (m *manifest) port(target string) int {
 	if n, err := strconv.Atoi(target); err == nil {
 		return n
@@ -143,8 +147,8 @@ func (m *manifest) port(target string) int {
 	return 0
 }
 
-// selects reports whether a Service leads to a workload's pods. A manifest without a
-// namespace may go to any.
+// selects reports whether Service m selects the workload's pods. A manifest without a
+// namespace matches any namespace.
 func (m *manifest) selects(workload *manifest) bool {
 	for name, value := range m.Spec.Selector {
 		if value.Alias != nil {
@@ -158,8 +162,8 @@ func (m *manifest) selects(workload *manifest) bool {
 	return len(m.Spec.Selector) > 0 && workload.isWorkload() && (here == there || here == "" || there == "")
 }
 
-// expanded returns a copy without aliases: a label that is added to the pods must not
-// turn up in a selector that shares their anchor.
+// expanded returns a copy of n with its aliases expanded. Otherwise a label added to the
+// pods would also appear in a selector that shares their anchor.
 func expanded(n *yaml.Node) *yaml.Node {
 	if n.Alias != nil {
 		return expanded(n.Alias)
@@ -172,7 +176,8 @@ func expanded(n *yaml.Node) *yaml.Node {
 	return &c
 }
 
-// lookup returns the value of a key in a mapping, or in what that merges; nil: there is none.
+// lookup returns the value of key in the mapping n, following merge keys. It returns nil if
+// the key is absent.
 func lookup(n *yaml.Node, key string) *yaml.Node {
 	merged := n.Content
 	if n.Kind == yaml.MappingNode {
@@ -194,7 +199,7 @@ func lookup(n *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// field returns the node at a path of keys, and makes what is missing of it.
+// field returns the node at path, creating missing keys along the way.
 func field(n *yaml.Node, path ...string) *yaml.Node {
 	for _, key := range path {
 		if n.Kind != yaml.MappingNode {

@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// An API is a provider's. It is only ever asked with GET, and only at its own address:
-// of a link to the next page, the query alone is followed.
+// An API is a read-only client for a provider's API. It sends requests only to URL and uses
+// only the query of pagination links, so the key never goes to another host.
 type API struct {
 	URL string
 	Key string `json:"-"` // never printed
 
-	read int64 // bytes so far
+	read int64 // total bytes read
 }
 
-// Bounds of one run.
+// Limits on the bytes per run, the pages per list and the tries per request.
 const (
 	maxRead  = 512 << 20
 	maxPages = 2000
@@ -29,14 +29,15 @@ const (
 )
 
 var (
-	// ErrKey says that the provider does not take the key.
-	ErrKey     = errors.New("the provider refuses the key")
-	errTooMuch = errors.New("the provider lists too much for one run: take a shorter --since")
+	// ErrKey is returned if the provider responds with 401 or 403.
+	ErrKey     = errors.New("the provider rejected the API key")
+	errTooMuch = errors.New("the provider returned too many events for one run; use a shorter --since")
 )
 
-// get decodes the answer to one question. Its error never quotes that: it may hold the key.
+// get sends a GET request and decodes the JSON response. Errors never quote the response,
+// which may contain the API key.
 func (a *API) get(ctx context.Context, path string, query url.Values, into any) (http.Header, error) {
-	resp, err := a.ask(ctx, a.URL+path+"?"+query.Encode())
+	resp, err := a.getWithRetry(ctx, a.URL+path+"?"+query.Encode())
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +47,7 @@ func (a *API) get(ctx context.Context, path string, query url.Values, into any) 
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return nil, fmt.Errorf("GET %s: %d: %w", path, resp.StatusCode, ErrKey)
 	default:
-		return nil, fmt.Errorf("GET %s: the provider answered %d", path, resp.StatusCode)
+		return nil, fmt.Errorf("GET %s: the provider responded with status %d", path, resp.StatusCode)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxRead-a.read+1))
 	a.read += int64(len(body))
@@ -62,8 +63,8 @@ func (a *API) get(ctx context.Context, path string, query url.Values, into any) 
 	return resp.Header, nil
 }
 
-// ask asks again where the provider is busy.
-func (a *API) ask(ctx context.Context, address string) (*http.Response, error) {
+// getWithRetry sends a GET request, and retries after status 429 or 5xx.
+func (a *API) getWithRetry(ctx context.Context, address string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return nil, err
@@ -89,15 +90,16 @@ func (a *API) ask(ctx context.Context, address string) (*http.Response, error) {
 	}
 }
 
-// paginate gives each page of a list to take, which returns the next one's query, or nil.
-func paginate[Page any](ctx context.Context, a *API, path string, query url.Values, take func(Page, http.Header) (url.Values, error)) error {
+// paginate calls visit for each page of a list. visit returns the query for the next page,
+// or nil to stop.
+func paginate[Page any](ctx context.Context, a *API, path string, query url.Values, visit func(Page, http.Header) (url.Values, error)) error {
 	for range maxPages {
 		var page Page
 		header, err := a.get(ctx, path, query, &page)
 		if err != nil {
 			return err
 		}
-		if query, err = take(page, header); err != nil || query == nil {
+		if query, err = visit(page, header); err != nil || query == nil {
 			return err
 		}
 	}
@@ -107,7 +109,7 @@ func paginate[Page any](ctx context.Context, a *API, path string, query url.Valu
 func queryOf(link string) (url.Values, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.RawQuery == "" {
-		return nil, errors.New("the provider's link to its next page can't be read")
+		return nil, errors.New("the provider returned an invalid link to the next page")
 	}
 	return u.Query(), nil
 }

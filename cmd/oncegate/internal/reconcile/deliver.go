@@ -18,20 +18,20 @@ import (
 	"oncegate/verify/signing"
 )
 
-var errDiffers = errors.New("the API's copy is not the webhook")
+var errDiffers = errors.New("cannot rebuild the webhook from the API's data")
 
-// maxFailures is after how many failures of the app in a row no more is delivered: each
-// may leave an event unknown.
+// maxFailures is the number of consecutive app failures after which Deliver stops, because
+// each failure may leave an event unknown.
 const maxFailures = 3
 
-// Deliver sends the items that are missing or unfinished to the oncegate at an origin,
-// one after the other, and notes in each what became of it. With an error, the rest was
+// Deliver sends the missing and unfinished items, one at a time, to the oncegate at the
+// given URL, and updates their statuses. If it returns an error, the remaining items were
 // not sent.
 func (r *Reconciler) Deliver(ctx context.Context, at *url.URL, items []Item) error {
 	client := probe.NewClient(r.Route.UpstreamTimeout + r.Route.Wait + time.Minute)
 	reply := probe.Prober{Client: client, Namespace: r.Config.Namespace, Route: r.Route}.Send(ctx, at, r.Route.Pattern.Target())
 	if reply.By != probe.Oncegate || reply.Mode != config.ModeEnforce {
-		return fmt.Errorf("nothing was delivered: no oncegate enforces route %s at %s (%s); --to names another address", r.Route.Name, at, reply)
+		return fmt.Errorf("nothing was delivered: no oncegate enforces route %s at %s (%s); use --to to specify another address", r.Route.Name, at, reply)
 	}
 	failures := 0
 	for i := range items {
@@ -49,15 +49,16 @@ func (r *Reconciler) Deliver(ctx context.Context, at *url.URL, items []Item) err
 		item.Status, item.Detail = Failed, fmt.Sprintf("%d %.20s", status, result)
 		switch {
 		case result == "" || result == outcome.Unclaimed || result == outcome.Observed:
-			return fmt.Errorf("stopped: event %.80q was answered %s, without a claim", item.Key, item.Detail)
+			return fmt.Errorf("stopped because event %.80q was handled without a claim (response: %s)", item.Key, item.Detail)
 		case result == outcome.Mismatch:
-			item.Status, item.Detail = Differs, "an attempt with other bytes may have taken effect: look in the app, then `oncegate claims done`, or `claims reopen` and --apply again"
+			item.Status, item.Detail = Differs, "an earlier attempt with a different body may have taken effect; check the app, then run `oncegate "+
+				"events mark-done`, or run `oncegate events retry --next-delivery` and repeat --apply"
 		case status/100 == 2:
 			item.Status, failures = Delivered, 0
 		case status >= 500 && result != outcome.Held && result != outcome.Settling && result != outcome.Busy:
 			failures++
 			if failures == maxFailures {
-				return fmt.Errorf("stopped after %d failures in a row: see the app's log", failures)
+				return fmt.Errorf("stopped after %d failures in a row; check the app's log", failures)
 			}
 		}
 	}
@@ -69,13 +70,14 @@ func (r *Reconciler) send(ctx context.Context, client *http.Client, at *url.URL,
 	if d.Header, d.Body, err = e.fetch(ctx); err != nil {
 		return 0, "", err
 	}
-	// What is not the route's would pass through to the app: signed, and without a claim.
+	// A request that does not match the route would reach the app with a valid signature but
+	// without a claim.
 	r.Config.AsPublic(d, r.Route)
-	if !r.takes(d.Target, d.Header) {
-		return 0, "", fmt.Errorf("%w: the route's match does not take it", errDiffers)
+	if !r.matchesRoute(d.Target, d.Header) {
+		return 0, "", fmt.Errorf("%w: the request does not meet the route's match conditions", errDiffers)
 	}
 	if values, err := r.Route.Rules.Extract(keyextract.Parse(d)); err != nil || !slices.Equal(values.Keys, []string{e.Key}) {
-		return 0, "", fmt.Errorf("%w: the route reads another key from it", errDiffers)
+		return 0, "", fmt.Errorf("%w: the route extracts a different event key", errDiffers)
 	}
 	if r.Route.Verifier != nil {
 		if d, err = signed(r.Route, d); err != nil {
@@ -84,7 +86,7 @@ func (r *Reconciler) send(ctx context.Context, client *http.Client, at *url.URL,
 	}
 	req, err := http.NewRequestWithContext(ctx, d.Method, at.String()+d.Target, bytes.NewReader(d.Body))
 	if err != nil {
-		return 0, "", errors.Unwrap(err) // without the URL, in which a token may stand
+		return 0, "", errors.Unwrap(err) // omit the URL, which may contain a token
 	}
 	req.Host, req.Header = d.Host, d.Header
 	resp, err := client.Do(req)
@@ -94,12 +96,12 @@ func (r *Reconciler) send(ctx context.Context, client *http.Client, at *url.URL,
 	return resp.StatusCode, outcome.Result(resp.Header.Get("Oncegate-Result")), resp.Body.Close()
 }
 
-// signed takes the signature's headers from signing.Complete, and makes sure that nothing
-// that a customer wrote into the body was taken for one of its marks.
+// signed returns d with a new signature. It fails if signing changed the body, which happens
+// if customer data looks like a placeholder of signing.Complete.
 func signed(route *config.Route, d *delivery.Delivery) (*delivery.Delivery, error) {
 	done, err := signing.Complete(route.Verifier, d, time.Now())
 	if err == nil && !bytes.Equal(done.Body, d.Body) {
-		return nil, fmt.Errorf("%w: it can't be signed as it is", errDiffers)
+		return nil, fmt.Errorf("%w: signing would change the body", errDiffers)
 	}
 	return done, err
 }

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// A githubDelivery is one try: https://docs.github.com/rest/repos/webhooks.
+// A githubDelivery is one delivery of an event. See
+// https://docs.github.com/rest/repos/webhooks.
 type githubDelivery struct {
 	ID                  int64
 	GUID, Event, Status string
@@ -28,7 +29,8 @@ type githubDelivery struct {
 
 func (r *Reconciler) listGitHub(ctx context.Context, since time.Time) (events []Event, err error) {
 	if !regexp.MustCompile(`^(repos/[\w-]+|orgs)/[\w.-]+/hooks/\d+$`).MatchString(r.Endpoint) {
-		return nil, errors.New("--endpoint must name GitHub's webhook: repos/OWNER/REPO/hooks/ID or orgs/ORG/hooks/ID, with the number that ends the address of its settings")
+		return nil, errors.New("--endpoint must be repos/OWNER/REPO/hooks/ID or orgs/ORG/hooks/ID, where ID is the " +
+			"number at the end of the webhook's settings URL on GitHub")
 	}
 	list, next := "/"+r.Endpoint+"/deliveries", regexp.MustCompile(`<([^>]+)>;\s*rel="next"`)
 	err = paginate(ctx, &r.API, list, url.Values{"per_page": {"100"}}, func(page []githubDelivery, h http.Header) (url.Values, error) {
@@ -39,11 +41,11 @@ func (r *Reconciler) listGitHub(ctx context.Context, since time.Time) (events []
 			e := Event{Key: path.Base(r.Endpoint) + "/" + d.GUID, Type: d.Event, Created: d.DeliveredAt, fetch: r.API.githubRequest(fmt.Sprint(list, "/", d.ID))}
 			switch {
 			case d.StatusCode/100 == 2:
-				e.taken = "GitHub was answered 2xx"
+				e.received = "GitHub received a 2xx response"
 			case d.StatusCode == http.StatusInternalServerError, d.StatusCode == http.StatusGatewayTimeout, strings.Contains(d.Status, "timed out"):
-				e.unclear = "GitHub met a timeout or a 500: the app may have worked on it"
+				e.unclear = "GitHub got a timeout or a 500, so the app may have processed the event"
 			case d.Redelivery:
-				e.unclear = "it was redelivered: an earlier delivery may have been taken"
+				e.unclear = "the event was redelivered, and an earlier delivery may have succeeded"
 			}
 			events = append(events, e)
 		}
@@ -55,8 +57,8 @@ func (r *Reconciler) listGitHub(ctx context.Context, since time.Time) (events []
 	return events, err
 }
 
-// githubRequest fetches what a delivery held. Its signatures are left behind: the API
-// gives the same JSON, but not the same bytes.
+// githubRequest returns a function that fetches a delivery's headers and body. It omits the
+// signatures, which are no longer valid because the API reformats the JSON.
 func (a *API) githubRequest(at string) func(context.Context) (http.Header, []byte, error) {
 	return func(ctx context.Context) (http.Header, []byte, error) {
 		var d githubDelivery

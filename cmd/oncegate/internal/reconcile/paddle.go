@@ -46,7 +46,7 @@ func (r *Reconciler) listPaddle(ctx context.Context, since time.Time) (events []
 	if err != nil {
 		return nil, err
 	}
-	ours = slices.DeleteFunc(ours, func(o paddleObject) bool { return !r.isOurs(o.ID, o.Destination) })
+	ours = slices.DeleteFunc(ours, func(o paddleObject) bool { return !r.isRouteEndpoint(o.ID, o.Destination) })
 	if len(ours) != 1 {
 		return nil, r.errEndpoints(len(ours))
 	}
@@ -61,9 +61,9 @@ func (r *Reconciler) listPaddle(ctx context.Context, since time.Time) (events []
 		if err := json.Unmarshal(n.Payload, &payload); err != nil {
 			return nil, fmt.Errorf("notification %.40q: %w", n.ID, err)
 		}
-		e := Event{Key: payload.EventID, Type: n.Type, Created: n.OccurredAt, fetch: listed(n.Payload)}
+		e := Event{Key: payload.EventID, Type: n.Type, Created: n.OccurredAt, fetch: fixedBody(n.Payload)}
 		if !slices.Contains([]string{"not_attempted", "needs_retry", "failed"}, n.Status) {
-			e.taken = takenByProvider
+			e.received = noFailedDelivery
 		}
 		events = append(events, e)
 	}

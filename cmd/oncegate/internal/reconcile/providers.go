@@ -14,18 +14,19 @@ import (
 
 const day = 24 * time.Hour
 
-// A Provider is one whose API lists what it has sent.
+// A Provider describes a provider whose API can list the events that it has sent.
 type Provider struct {
-	URL    string        // of its API
-	Rights string        // that the key needs, in the provider's words
-	Keeps  time.Duration // how far back it lists
+	URL         string        // base URL of the API
+	Permissions string        // permissions that the API key needs
+	Retention   time.Duration // how far back the API lists events
 
 	list func(r *Reconciler, ctx context.Context, since time.Time) ([]Event, error)
 }
 
-// Lookup returns the provider of a preset's name. Its error says why there is none.
+// Lookup returns the Provider for a preset name, or an error that explains why it is not
+// supported.
 func Lookup(name string) (Provider, error) {
-	why := "it is not known to list what it has sent"
+	why := "oncegate cannot list its events"
 	switch name {
 	case "stripe":
 		return Provider{"https://api.stripe.com", "a restricted key with Events: Read and Webhook Endpoints: Read", 30 * day, (*Reconciler).listStripe}, nil
@@ -36,18 +37,18 @@ func Lookup(name string) (Provider, error) {
 	case "shopify":
 		why = "the events that its API lists have neither the IDs nor the bodies of its webhooks"
 	case "mollie", "mollie-classic":
-		why = "its API gives an event by its ID, and lists none"
+		why = "its API can fetch an event by ID but cannot list events"
 	case "adyen", "adyen-platform":
-		why = "it shows and resends webhooks in its Customer Area, not by an API"
+		why = "it lists and resends webhooks only in its Customer Area, not through an API"
 	}
-	return Provider{}, fmt.Errorf("%q can't be reconciled: %s; stripe, paddle and github can", name, why)
+	return Provider{}, fmt.Errorf("%q cannot be reconciled: %s; the supported providers are stripe, paddle and github", name, why)
 }
 
-const takenByProvider = "the provider has no failed delivery of it"
+const noFailedDelivery = "the provider reports no failed delivery"
 
-// isOurs reports whether one of the provider's endpoints is the one that is meant. The
-// path alone does not tell: staging has the same.
-func (r *Reconciler) isOurs(id, address string) bool {
+// isRouteEndpoint reports whether a webhook endpoint at the provider belongs to the route.
+// It also compares the host, because a staging site has the same path.
+func (r *Reconciler) isRouteEndpoint(id, address string) bool {
 	if r.Endpoint != "" {
 		return id == r.Endpoint
 	}
@@ -57,11 +58,12 @@ func (r *Reconciler) isOurs(id, address string) bool {
 	}
 	d := &delivery.Delivery{Header: http.Header{}}
 	r.Config.AsPublic(d, r.Route)
-	return r.takes(u.RequestURI(), d.Header)
+	return r.matchesRoute(u.RequestURI(), d.Header)
 }
 
-// takes reports whether a POST is one on the route.
-func (r *Reconciler) takes(target string, h http.Header) bool {
+// matchesRoute reports whether a POST request with this target and headers matches the
+// route.
+func (r *Reconciler) matchesRoute(target string, h http.Header) bool {
 	var table routing.Table[bool]
 	table.Add(r.Route.Pattern, true)
 	_, ok := table.Find(routing.Request{Method: http.MethodPost, Target: target, Header: h})
@@ -69,11 +71,12 @@ func (r *Reconciler) takes(target string, h http.Header) bool {
 }
 
 func (r *Reconciler) errEndpoints(found int) error {
-	return fmt.Errorf("%d of the provider's endpoints fit route %s, and one must: set public_url, or name its ID with --endpoint", found, r.Route.Name)
+	return fmt.Errorf("%d of the provider's endpoints match route %s, but exactly one must match; set "+
+		"public_url, or pass the endpoint's ID with --endpoint", found, r.Route.Name)
 }
 
-// listed is the fetch of an event whose body stood in the list.
-func listed(body []byte) func(context.Context) (http.Header, []byte, error) {
+// fixedBody returns a fetch function for an event whose body is already known.
+func fixedBody(body []byte) func(context.Context) (http.Header, []byte, error) {
 	return func(context.Context) (http.Header, []byte, error) {
 		return http.Header{"Content-Type": {"application/json"}}, body, nil
 	}

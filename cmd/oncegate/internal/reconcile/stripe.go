@@ -26,7 +26,7 @@ type stripeObject struct {
 	EnabledEvents            []string `json:"enabled_events"`
 }
 
-func (o stripeObject) takes(event stripeObject) bool {
+func (o stripeObject) subscribesTo(event stripeObject) bool {
 	return event.Created >= o.Created && (slices.Contains(o.EnabledEvents, "*") || slices.Contains(o.EnabledEvents, event.Type))
 }
 
@@ -60,7 +60,7 @@ func (r *Reconciler) listStripe(ctx context.Context, since time.Time) (events []
 		return nil, err
 	}
 	endpoints = slices.DeleteFunc(endpoints, func(e stripeObject) bool { return e.Application != "" })
-	ours := slices.DeleteFunc(slices.Clone(endpoints), func(e stripeObject) bool { return !r.isOurs(e.ID, e.URL) })
+	ours := slices.DeleteFunc(slices.Clone(endpoints), func(e stripeObject) bool { return !r.isRouteEndpoint(e.ID, e.URL) })
 	if len(ours) != 1 {
 		return nil, r.errEndpoints(len(ours))
 	}
@@ -78,32 +78,33 @@ func (r *Reconciler) listStripe(ctx context.Context, since time.Time) (events []
 		failed[o.ID] = true
 	}
 	for _, o := range all {
-		if ours[0].takes(o) {
+		if ours[0].subscribesTo(o) {
 			events = append(events, stripeEvent(o, failed[o.ID], ours[0], endpoints))
 		}
 	}
 	return events, nil
 }
 
-// stripeEvent judges by what Stripe tells, which is how many endpoints failed, not which.
+// stripeEvent converts a Stripe event. Stripe reports how many endpoints have not received
+// an event but not which ones, so the result can be unclear.
 func stripeEvent(o stripeObject, failed bool, ours stripeObject, endpoints []stripeObject) Event {
-	e := Event{Key: o.ID, Type: o.Type, Created: time.Unix(o.Created, 0), fetch: listed(o.raw)}
+	e := Event{Key: o.ID, Type: o.Type, Created: time.Unix(o.Created, 0), fetch: fixedBody(o.raw)}
 	recipients := 0
 	for _, endpoint := range endpoints {
-		if endpoint.takes(o) {
+		if endpoint.subscribesTo(o) {
 			recipients++
 		}
 	}
 	switch {
 	case !failed && ours.Status == "disabled":
-		e.taken = takenByProvider + ", but the endpoint is disabled: it may never have been sent"
+		e.received = noFailedDelivery + ", but the endpoint is disabled, so the event may never have been sent"
 	case !failed:
-		e.taken = takenByProvider
+		e.received = noFailedDelivery
 	case recipients > 1 && o.Pending < recipients:
 		e.unclear = "the delivery that failed may have been to another endpoint"
 	}
 	if ours.APIVersion != "" && ours.APIVersion != o.APIVersion {
-		e.differs = fmt.Sprintf("the API has it in version %.30s, and the endpoint takes %.30s: resend it from Stripe", o.APIVersion, ours.APIVersion)
+		e.differs = fmt.Sprintf("the event has API version %.30s, but the endpoint uses %.30s; resend it from Stripe", o.APIVersion, ours.APIVersion)
 	}
 	return e
 }

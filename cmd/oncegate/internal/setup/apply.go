@@ -14,8 +14,8 @@ import (
 	"oncegate/proxy/probe"
 )
 
-// Apply writes the files, starts oncegate, and only when that is ready lets nginx send
-// it the webhooks. With an error, files and services are put back as they were.
+// Apply writes the files and starts oncegate. It reloads nginx only after oncegate is ready.
+// If a step fails, Apply restores the previous files and services.
 func (p *Plan) Apply(ctx context.Context) error {
 	if err := run(ctx, "systemctl", "list-unit-files", "--no-legend", "oncegate.service"); err != nil {
 		return fmt.Errorf("nothing was changed: --apply needs systemd and oncegate's Debian package (docs/guides/install.md): %w", err)
@@ -24,7 +24,7 @@ func (p *Plan) Apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	made := all.missingFolders()
+	made := all.missingDirs()
 	if err := all.apply(); err != nil {
 		return errors.Join(err, removeIfEmpty(made...))
 	}
@@ -34,51 +34,52 @@ func (p *Plan) Apply(ctx context.Context) error {
 		err = p.testFPM(ctx)
 	}
 	if err != nil {
-		return putBack(err, revert())
+		return rollbackError(err, revert())
 	}
 	if err := p.activate(ctx); err != nil {
 		ctx = context.WithoutCancel(ctx)
 		if !p.recorded.exists() {
-			return putBack(err, revert(), p.host.deactivate(ctx, p.record))
+			return rollbackError(err, revert(), p.host.deactivate(ctx, p.record))
 		}
-		return putBack(err, revert(), p.activate(ctx))
+		return rollbackError(err, revert(), p.activate(ctx))
 	}
 	return nil
 }
 
-// withRecord puts the record first: if the process dies among the files, Undo knows them all.
+// withRecord returns the planned changes with the record file first, so that Undo knows
+// about every file even if the process crashes partway.
 func (p *Plan) withRecord() (changes, error) {
 	text, err := json.MarshalIndent(p.record, "", "  ")
 	return append(changes{{p.host.recordFile(), p.recorded, content{Text: string(text) + "\n", Mode: 0o600}}}, p.changes...), err
 }
 
-func putBack(cause error, steps ...error) error {
+func rollbackError(cause error, steps ...error) error {
 	if err := errors.Join(steps...); err != nil {
-		return fmt.Errorf("%w\nand in putting things back: %w", cause, err)
+		return fmt.Errorf("%w\nthe rollback also failed: %w", cause, err)
 	}
-	return fmt.Errorf("%w\neverything was put back as it was", cause)
+	return fmt.Errorf("%w\nall changes were rolled back", cause)
 }
 
 func (r record) testNginx(ctx context.Context) error {
 	return run(ctx, "nginx", "-t", "-q", "-c", r.Nginx)
 }
 
-// testFPM comes before a reload, which succeeds whatever the files say: on a wrong one
-// PHP-FPM exits afterwards, with every site that it serves.
+// testFPM validates PHP-FPM's configuration. A reload appears to succeed even with an
+// invalid file, but PHP-FPM then exits and takes down all of its sites.
 func (r record) testFPM(ctx context.Context) error {
 	version := strings.TrimSuffix(strings.TrimPrefix(r.FPM, "php"), "-fpm.service")
 	return run(ctx, "php-fpm"+version, "-t")
 }
 
 func (p *Plan) activate(ctx context.Context) error {
-	// A restart, since systemd hands the secrets over only at a start.
+	// Restart instead of reloading, because systemd passes the secrets only at startup.
 	for _, command := range [][]string{{"systemctl", "daemon-reload"}, {"systemctl", "enable", "oncegate"}, {"systemctl", "restart", "oncegate"}} {
 		if err := run(ctx, command...); err != nil {
 			return err
 		}
 	}
-	if !within(ctx, 30*time.Second, p.ready) {
-		return errors.New("oncegate did not become ready; journalctl -u oncegate says why")
+	if !waitFor(ctx, 30*time.Second, p.ready) {
+		return errors.New("oncegate did not become ready; run `journalctl -u oncegate` to find the cause")
 	}
 	if p.changes.touch(p.pool.File) {
 		if err := run(ctx, "systemctl", "reload", p.FPM); err != nil {
@@ -97,11 +98,11 @@ func (p *Plan) ready() bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-// within reports whether something comes to hold within a limit.
-func within(ctx context.Context, limit time.Duration, holds func() bool) bool {
+// waitFor polls condition and reports whether it became true within limit.
+func waitFor(ctx context.Context, limit time.Duration, condition func() bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for !holds() {
+	for !condition() {
 		select {
 		case <-ctx.Done():
 			return false
@@ -111,21 +112,22 @@ func within(ctx context.Context, limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-// Probe says who answers the routes at the public address, after Apply. nginx reloads
-// after its command has returned, so a fault has some seconds to go away.
+// Probe checks that requests to the routes' public URLs reach oncegate. Call it after Apply.
+// It retries for several seconds, because nginx reloads asynchronously.
 func (p *Plan) Probe(ctx context.Context) (report doctor.Report) {
 	c := p.Config
-	// A probe that an old worker takes reaches a handler, and for a moment old and new
-	// ones take turns. If no ping comes through, the probes say why.
+	// During a reload, old nginx workers still send requests directly to the app. Wait for
+	// three successful pings in a row, so that probes do not reach the app's handlers. If
+	// the pings keep failing, the probes report the cause.
 	inARow := 0
-	within(ctx, 10*time.Second, func() bool {
+	waitFor(ctx, 10*time.Second, func() bool {
 		inARow++
 		if !probe.Ping(ctx, probe.NewClient(5*time.Second), c.PublicURL.Scheme+"://"+c.PublicURL.Host) {
 			inARow = 0
 		}
 		return inARow == 3
 	})
-	within(ctx, 15*time.Second, func() bool {
+	waitFor(ctx, 15*time.Second, func() bool {
 		report = nil
 		for _, route := range c.Routes {
 			if route.Mode == config.ModeOff {
@@ -136,7 +138,7 @@ func (p *Plan) Probe(ctx context.Context) (report doctor.Report) {
 				report = append(report, doctor.Probed(route, at, prober.Survey(ctx, at), false)...)
 			}
 		}
-		return report.Faults() == 0
+		return report.Errors() == 0
 	})
 	return report
 }

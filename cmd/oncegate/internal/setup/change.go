@@ -13,7 +13,8 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 )
 
-// A content is what stands at a path: a file, a symbolic link or, where it is zero, nothing.
+// A content describes a file or a symbolic link. The zero value means that the path does not
+// exist.
 type content struct {
 	Text string      `json:"text,omitempty"`
 	Mode fs.FileMode `json:"mode,omitempty"`
@@ -48,7 +49,7 @@ func read(path string) (content, error) {
 	return content{Text: string(text), Mode: info.Mode().Perm()}, err
 }
 
-// put replaces what stands at a path in one step, and keeps its owner.
+// put atomically replaces path with c and preserves its owner.
 func put(path string, c content) error {
 	if !c.exists() {
 		return os.Remove(path)
@@ -56,7 +57,7 @@ func put(path string, c content) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	// Hidden, so that no include with a * reads it.
+	// Use a hidden directory so that wildcard includes do not pick it up.
 	scratch, err := os.MkdirTemp(filepath.Dir(path), ".oncegate")
 	if err != nil {
 		return err
@@ -87,7 +88,7 @@ func create(path string, c content) error {
 	return errors.Join(err, f.Chmod(c.Mode), f.Sync(), f.Close())
 }
 
-// A change makes one path's content another.
+// A change replaces the content of one path.
 type change struct {
 	path     string
 	from, to content
@@ -95,14 +96,15 @@ type change struct {
 
 type changes []change
 
-// apply makes all changes or none. It writes over nothing but what was seen.
+// apply makes all changes, or rolls them back on error. It fails if a file was modified
+// after it was read for the plan.
 func (cs changes) apply() error {
 	for i, c := range cs {
 		now, err := read(c.path)
 		switch {
 		case err != nil:
 		case !now.same(c.from):
-			err = fmt.Errorf("%s was changed a moment ago; try again", c.path)
+			err = fmt.Errorf("%s was modified by another process; try again", c.path)
 		case !now.same(c.to):
 			err = put(c.path, c.to)
 		}
@@ -113,8 +115,8 @@ func (cs changes) apply() error {
 	return nil
 }
 
-// missingFolders returns those that apply would make, each before the one that it lies in.
-func (cs changes) missingFolders() (dirs []string) {
+// missingDirs returns the directories that apply would create, children before parents.
+func (cs changes) missingDirs() (dirs []string) {
 	for _, c := range cs {
 		for dir := filepath.Dir(c.path); ; dir = filepath.Dir(dir) {
 			if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {

@@ -20,8 +20,9 @@ import (
 	"oncegate/provider"
 )
 
-// planConfig plans oncegate.yaml. One that somebody has edited is theirs: it stays, and
-// nginx's lines follow it. given are the options of this run alone.
+// planConfig plans oncegate.yaml. If the user has edited the file, it is left unchanged and
+// the nginx configuration is derived from it. given contains only this run's options,
+// without the saved ones.
 func (p *Plan) planConfig(ctx context.Context, given Options) error {
 	file := p.host.configFile()
 	now, err := read(file)
@@ -40,7 +41,7 @@ func (p *Plan) planConfig(ctx context.Context, given Options) error {
 	}
 	for _, path := range slices.Sorted(maps.Keys(p.Names)) {
 		if !slices.ContainsFunc(p.Config.Routes, func(r *config.Route) bool { return r.Path == path }) {
-			return fmt.Errorf("%s has a route and would lose it: keep it with --route, or take it out of %s yourself", path, file)
+			return fmt.Errorf("the existing route for %s would be removed; keep it with --route, or delete it from %s yourself", path, file)
 		}
 	}
 	return p.write(file, text, 0o644)
@@ -49,15 +50,15 @@ func (p *Plan) planConfig(ctx context.Context, given Options) error {
 func (p *Plan) keepConfig(given Options) (err error) {
 	file := p.host.configFile()
 	if given.Mode != "" || given.Public != "" || given.Routes != nil || given.AppLimit != 0 {
-		return fmt.Errorf("%s was edited, so init leaves it alone: say it there, then run oncegate init --apply", file)
+		return fmt.Errorf("%s was edited, so init will not overwrite it; make this change in the file, then run `oncegate init --apply`", file)
 	}
 	if p.Config, err = config.Load(config.Options{Path: file, EnvFile: p.envFile, Env: []string{"STATE_DIRECTORY=" + stateDir}}); err != nil {
 		return err
 	}
 	if up := p.Config.Upstream; p.Config.PublicURL == nil || up.Scheme != "http" || up.Address != p.Inner {
-		return fmt.Errorf("%s does not have the upstream and a public_url as init writes them: move it away, and run init again", file)
+		return fmt.Errorf("%s has no public_url, or not the upstream that init configured; move the file away and run init again", file)
 	}
-	p.note(doctor.OK, "config", file, "was edited, and stays as it is; nginx's lines follow it", "")
+	p.note(doctor.OK, "config", file, "was edited and is left unchanged; the nginx configuration is derived from it", "")
 	return nil
 }
 
@@ -77,27 +78,28 @@ func (p *Plan) configText(ctx context.Context) (string, error) {
 	}
 	routes := ""
 	for _, h := range hooks {
-		// Tried as it will be enforced, so that the second day brings no surprise.
+		// Validate the route in enforce mode, so that switching from observe cannot fail
+		// later.
 		routes += p.route(h, p.topLevel(origins, config.ModeEnforce)+routes)
 	}
 	if p.Kind == Laravel {
-		p.examineLaravel(ctx, hooks, origins[0])
+		p.checkLaravel(ctx, hooks, origins[0])
 	}
 	if routes == "" {
-		return "", errors.New("there is no webhook to protect yet: see above, or name one, as in --route stripe=/stripe/webhook")
+		return "", errors.New("found no webhook to protect; fix any problems above, or specify one, such as --route stripe=/stripe/webhook")
 	}
 	return p.topLevel(origins, p.Mode) + routes, nil
 }
 
-// origins returns the address that senders were told, and then the site's others.
+// origins returns the site's public URL, followed by its other URLs.
 func (p *Plan) origins() ([]*url.URL, error) {
 	all := p.site.origins()
-	public, ok := p.statedURL()
+	public, ok := p.configuredURL()
 	if ok {
 		i := slices.IndexFunc(all, func(u *url.URL) bool { return u.Host == public.Hostname() })
 		if i >= 0 {
 			if p.Public == "" && all[i].Scheme == "https" {
-				public.Scheme = "https" // APP_URL is often older than the certificate
+				public.Scheme = "https" // APP_URL is often not updated when a site gets TLS
 			}
 			all = slices.Delete(all, i, i+1)
 		}
@@ -106,12 +108,12 @@ func (p *Plan) origins() ([]*url.URL, error) {
 		}
 	}
 	if all == nil {
-		return nil, fmt.Errorf("%s names no host: say the address that senders were told, as in --public https://shop.example", p.site.main.Where())
+		return nil, fmt.Errorf("%s has no usable server_name; specify the site's URL, such as --public https://shop.example", p.site.main.Where())
 	}
 	return all, nil
 }
 
-// chooseAddresses takes ports that are free, and far from those that apps' own servers like.
+// chooseAddresses picks two free ports, in a range that app servers rarely use.
 func (p *Plan) chooseAddresses() error {
 	const first, last = 9170, 9179
 	for port := last; port >= first && p.Inner == ""; port-- {
@@ -132,19 +134,19 @@ func (p *Plan) chooseAddresses() error {
 	return nil
 }
 
-// setting is a line of YAML with its comment.
+// setting formats a line of YAML with a trailing comment.
 func setting(text, comment string) string { return fmt.Sprintf("%-36s # %s\n", text, comment) }
 
 func list(items []string) string { return `["` + strings.Join(items, `", "`) + `"]` }
 
 func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
-	text := "# Written by oncegate init. After an edit: oncegate init --apply\n" +
-		"# Every setting: /usr/share/doc/oncegate/docs/reference/configuration.md\nversion: 1\n" +
-		setting("mode: "+string(mode), "observe counts duplicates, enforce stops them, off passes all") +
+	text := "# Written by oncegate init. After editing, run: oncegate init --apply\n" +
+		"# All settings: /usr/share/doc/oncegate/docs/reference/configuration.md\nversion: 1\n" +
+		setting("mode: "+string(mode), "observe counts duplicates, enforce stops them, off forwards everything") +
 		setting("listen: "+p.Listen, "where nginx sends the webhooks") +
 		setting("trusted_proxies: 127.0.0.1", "nginx") +
 		setting("upstream: http://"+p.Inner, "the app: "+p.host.innerFile()) +
-		setting("public_url: "+origins[0].String(), "what senders were told; probed each hour")
+		setting("public_url: "+origins[0].String(), "the URL that providers call; probed every hour")
 	var further []string
 	for _, u := range origins[1:] {
 		further = append(further, u.String())
@@ -152,19 +154,20 @@ func (p *Plan) topLevel(origins []*url.URL, mode config.Mode) string {
 	if further != nil {
 		text += setting("probe_urls: "+list(further), "the site's other names")
 	}
-	return text + setting("state_dir: "+stateDir, "the claims; no deploy touches it") +
-		setting("app_limit: "+seconds(p.appLimit()), "the longest that PHP works on one request: PHP-FPM's limit and a third") +
-		setting("drain_timeout: "+seconds(min(p.appLimit(), assumedLimit)), "how long a stop waits for the app") +
+	return text + setting("state_dir: "+stateDir, "stores the claims; must survive deploys") +
+		setting("app_limit: "+seconds(p.appLimit()), "longest possible request: PHP-FPM's timeout plus a third") +
+		setting("drain_timeout: "+seconds(min(p.appLimit(), assumedLimit)), "how long shutdown waits for running requests") +
 		"routes:\n"
 }
 
-// route returns a webhook's lines, if they make a right configuration of the text
-// before them; else nothing, and the report says why.
+// route returns the YAML for a webhook's route. If appending it to before gives an invalid
+// configuration, route adds a warning to the report and returns "".
 func (p *Plan) route(h phpapp.Webhook, before string) string {
 	preset, err := provider.Get(h.Provider)
 	if err != nil || strings.ContainsAny(h.Path, `{$"\`) || strings.ContainsFunc(h.Path, unprintable) {
-		p.note(doctor.Warning, "webhook", h.Path, "is left out: its provider or its exact path is not known ("+h.Source+")",
-			"--route PROVIDER=PATH names both; docs/reference/configuration.md shows a route for a sender that `oncegate providers` lacks")
+		p.note(doctor.Warning, "webhook", h.Path, "skipped: cannot determine the provider or the exact path ("+h.Source+")",
+			"specify both with --route PROVIDER=PATH; if `oncegate providers` does not "+
+				"list the provider, see docs/reference/configuration.md")
 		return ""
 	}
 	name, secrets := p.routeName(h), phpapp.SecretVariables(h.Provider, p.env)
@@ -172,31 +175,33 @@ func (p *Plan) route(h phpapp.Webhook, before string) string {
 	_, err = p.load(before + text)
 	file := cmp.Or(p.envFile, p.host.envFile())
 	advice := "set it in " + file
-	if faults, ok := errors.AsType[strictyaml.Faults](err); ok {
-		err = errors.New(strings.TrimPrefix(faults[0].Field, "routes."+name+".") + " " + faults[0].Msg)
-		if secrets == nil && strings.HasSuffix(faults[0].Field, ".secrets") {
+	if errs, ok := errors.AsType[strictyaml.Errors](err); ok {
+		err = errors.New(strings.TrimPrefix(errs[0].Field, "routes."+name+".") + " " + errs[0].Msg)
+		if secrets == nil && strings.HasSuffix(errs[0].Field, ".secrets") {
 			variable := phpapp.Variable(h.Provider, "webhook_secret")
 			err, advice = errors.New(variable+" is not set"), "add the line "+variable+"=... to "+file
 		}
 	}
 	if err != nil {
-		p.note(doctor.Warning, "webhook", h.Path, "is left out: "+err.Error(),
-			fmt.Sprintf("%s, and run init again; `oncegate providers %s` says where to find it", advice, h.Provider))
+		p.note(doctor.Warning, "webhook", h.Path, "skipped: "+err.Error(),
+			fmt.Sprintf("%s, and run init again; `oncegate providers %s` explains where to find the value", advice, h.Provider))
 		return ""
 	}
 	p.Names[h.Path] = name
 	if preset.Mode == string(config.ModeObserve) {
-		p.note(doctor.Warning, "webhook", h.Path, preset.Title+", found by "+h.Source+", can only be observed: "+preset.ObserveWhy, "")
+		p.note(doctor.Warning, "webhook", h.Path, preset.Title+", found by "+h.Source+", can only be observed: "+preset.ModeReason, "")
 	} else {
 		p.note(doctor.OK, "webhook", h.Path, preset.Title+", found by "+h.Source, "")
 	}
 	return text
 }
 
-// unprintable keeps out of root's files and terminal what an app may put into a path.
+// unprintable reports whether r is not printable. Paths come from the app, which must not be
+// able to inject control characters into root's files or terminal.
 func unprintable(r rune) bool { return !strconv.IsPrint(r) }
 
-// routeName never gives a path another name than it had: claims are kept under it.
+// routeName returns a unique name for the webhook's route. A path keeps its previous name,
+// because its claims are stored under that name.
 func (p *Plan) routeName(h phpapp.Webhook) string {
 	name, taken := h.Provider, slices.Collect(maps.Values(p.Names))
 	for n := 2; slices.Contains(taken, name); n++ {
@@ -223,15 +228,15 @@ func routeText(name string, h phpapp.Webhook, preset *provider.Preset, secrets [
 		text += "    params: {" + strings.Join(params, ", ") + "}\n"
 	}
 	if preset.Payments {
-		text += setting("    on_unknown: hold", "after a 500 or a lost answer you decide: oncegate claims ls --held")
+		text += setting("    on_unknown: hold", "you decide after a 500 or a lost response: oncegate events list --needs-attention")
 	}
 	if h.Provider == "stripe" {
-		text += setting("    tags: {order: {json: /data/object/metadata/order_id}}", "oncegate claims ls --tag order=4471")
+		text += setting("    tags: {order: {json: /data/object/metadata/order_id}}", "oncegate events list --tag order=4471")
 	}
-	return text + setting("    record: full", "keep requests, to run one again; they hold personal data")
+	return text + setting("    store_requests: full", "allows manual retries; requests may contain personal data")
 }
 
-// load reads a configuration's text as serve will.
+// load loads configuration text in the same way as the serve command.
 func (p *Plan) load(text string) (*config.Config, error) {
 	f, err := os.CreateTemp("", "oncegate-*.yaml")
 	if err != nil {

@@ -23,14 +23,14 @@ func (p *Plan) planNginx() error {
 	if err != nil {
 		return err
 	}
-	// The site's block may hand secrets to PHP, so its copy is for root alone.
+	// The site's server block may pass secrets to PHP, so only root may read the copy.
 	if err := cmp.Or(p.write(h.innerFile(), inner, 0o600), p.write(h.snippet(), snippet(p.Config), 0o644)); err != nil {
 		return err
 	}
 	if !h.includes(p.site.http, h.innerFile()) {
-		return fmt.Errorf("%s: the http block does not read %s; let it include %s/*.conf", p.site.http.Where(), h.innerFile(), filepath.Dir(h.innerFile()))
+		return fmt.Errorf("%s: the http block does not include %s; add `include %s/*.conf;` to it", p.site.http.Where(), h.innerFile(), filepath.Dir(h.innerFile()))
 	}
-	// From the last to the first, so that the offsets of those to come stay true.
+	// Insert from last to first so that the remaining offsets stay valid.
 	for _, server := range slices.Backward(p.site.servers) {
 		if h.includes(server, h.snippet()) {
 			continue
@@ -49,15 +49,16 @@ func (h Host) includes(block nginxconf.Directive, file string) bool {
 	})
 }
 
-// snippet decides before any location is chosen, so that none of the site's can take
-// precedence.
+// snippet returns the nginx directives that send webhooks to oncegate. They run before nginx
+// selects a location, so none of the site's locations can take precedence.
 func snippet(c *config.Config) string {
 	var b strings.Builder
-	b.WriteString("# Written by oncegate init: sends the webhooks to oncegate, in every spelling of their paths.\n")
+	b.WriteString("# Written by oncegate init. Sends webhooks to oncegate, including all variants of their URLs.\n")
 	b.WriteString("set $oncegate_target $uri?$args;\n")
 	b.WriteString("if ($uri = " + probe.PingPath + ") { rewrite ^ /.oncegate last; }\n")
-	// nginx decodes no query, and $uri lacks a fragment and what dots lead out of.
-	b.WriteString(`# No browser encodes a letter or sends these, and they may hide a webhook's path.
+	// nginx does not decode the query, and $uri omits fragments and segments removed by
+	// "..".
+	b.WriteString(`# Encoded letters, fragments and ".." can disguise a webhook's path. Browsers do not send them.
 if ($oncegate_target ~* "%(25)*(2[de]|3[0-9]|[46][1-9a-f]|5[0-9af]|7[0-9a])") { rewrite ^ /.oncegate last; }
 if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 `)
@@ -82,11 +83,11 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
     proxy_connect_timeout 2s;
     proxy_read_timeout %s;
     proxy_cache off;
-    # No second way to the app: one error_page here sets aside all of the site's.
+    # Prevent fallbacks to the app. This error_page overrides all those of the site.
     proxy_next_upstream off;
     proxy_intercept_errors off;
     error_page 599 /;
-    # Who may send, and how much, is for the site's own rules, behind oncegate.
+    # The site's own access rules and size limit apply behind oncegate.
     allow all;
     auth_basic off;
     client_max_body_size 25m;
@@ -95,11 +96,12 @@ if ($request_uri ~* "#|^[^?]*(/|%2f)(\.|%2e){2}") { rewrite ^ /.oncegate last; }
 	return b.String()
 }
 
-// targetPattern matches a route's words, in the path or in the query. It takes more
-// than the route does, which oncegate passes on as it came.
+// targetPattern returns an nginx regular expression that matches the route's path segments
+// in a path or query. It may match too much, which is harmless because oncegate passes other
+// requests through.
 func targetPattern(path string, match []routing.Condition) string {
 	if strings.Contains(path, "/wc-api/") {
-		return "wc-api" // WooCommerce drops tags and signs from the handler's name
+		return "wc-api" // WooCommerce strips tags and punctuation from the handler's name
 	}
 	path = strings.TrimPrefix(path, "/wp-json/")
 	path = strings.TrimSuffix(strings.TrimSuffix(path, "/index.php"), ".php")
@@ -110,7 +112,7 @@ func targetPattern(path string, match []routing.Condition) string {
 	}
 	for _, c := range match {
 		if len(words) == 0 && c.Query != "" {
-			// PHP drops blanks before a name, and reads several signs as "_".
+			// PHP ignores spaces before a name, and converts ".", " " and "[" to "_".
 			words = []string{`(\+|%20)*` + strings.ReplaceAll(quote(c.Query), "_", `([_.+[]|%20|%5b)`)}
 		}
 	}
@@ -129,21 +131,23 @@ func longestAttempt(c *config.Config) (longest time.Duration) {
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.0fs", d.Seconds()) }
 
-// innerServer is the site's main server block once more, for oncegate alone.
+// innerServer returns a copy of the site's main server block that listens on loopback for
+// requests from oncegate.
 func (p *Plan) innerServer() (string, error) {
 	for _, server := range p.site.servers {
-		if found := p.site.byConnection(server); len(found) > 0 {
-			return "", fmt.Errorf("%s: this rule asks about the sender's connection ($realip_remote_addr, $scheme or the like, perhaps through map, geo or set), and would not hold behind oncegate; docs/guides/manual-setup.md has the way by hand", found[0].Where())
+		if found := p.site.connectionConditions(server); len(found) > 0 {
+			return "", fmt.Errorf("%s: this rule depends on the client's connection (through a variable such as $realip_remote_addr or "+
+				"$scheme) and would not work behind oncegate; follow docs/guides/manual-setup.md instead", found[0].Where())
 		}
 		for _, d := range server.Block.All() {
 			if strings.HasSuffix(d.Name, "_by_lua_block") || strings.Contains(strings.Join(d.Args, " "), "$ssl_client") {
-				return "", fmt.Errorf("%s: Lua and rules about client certificates would not hold behind oncegate; docs/guides/manual-setup.md has the way by hand", d.Where())
+				return "", fmt.Errorf("%s: Lua blocks and client certificate rules would not work behind oncegate; follow docs/guides/manual-setup.md instead", d.Where())
 			}
 		}
 	}
 	c := p.Config
-	return fmt.Sprintf(`# Written by oncegate init: the site once more, for what oncegate forwards.
-# After a change of %s (another PHP version, say): oncegate init --apply
+	return fmt.Sprintf(`# Written by oncegate init. This copy of the site serves the requests that oncegate forwards.
+# After changing %s (for example the PHP version), run: oncegate init --apply
 upstream oncegate {
     server %s;
 }
@@ -160,8 +164,9 @@ server {
 `, p.site.main.File, c.Listen, c.Upstream.Address, seconds(longestAttempt(c)+10*time.Second), p.innerBlock(p.site.main.Block).Format("    ")), nil
 }
 
-// innerBlock copies a block, and tells PHP how the sender has connected. That is done
-// only beside other fastcgi_params: one alone would end the inheritance of all.
+// innerBlock copies a block and passes the public scheme and port to PHP. It adds them only
+// to blocks that already have a fastcgi_param, because adding the first one would stop the
+// block from inheriting the others.
 func (p *Plan) innerBlock(b nginxconf.Block) nginxconf.Block {
 	b = p.innerDirectives(b)
 	if b.Named("fastcgi_param") == nil {
@@ -200,8 +205,8 @@ func (p *Plan) innerDirectives(b nginxconf.Block) (kept nginxconf.Block) {
 	return kept
 }
 
-// aboutConnection reports whether a directive is about the sender's connection, which
-// ends at the outer server, or is one that the inner server says for itself.
+// aboutConnection reports whether d must be omitted from the inner server, either because it
+// concerns the client's connection or because the inner server sets it itself.
 func aboutConnection(d nginxconf.Directive) bool {
 	switch family, _, _ := strings.Cut(d.Name, "_"); family {
 	case "listen", "ssl", "http2", "http3", "quic", "real":

@@ -46,7 +46,7 @@ server { listen %s; %s location / { return 200 app; } }`, dir, listen, text)
 		for _, target := range targets {
 			client := testenv.Dial(t, nginx.Addr)
 			client.Get(target)
-			if _, got := client.Answer(t); got != want {
+			if _, got := client.ReadResponse(t); got != want {
 				t.Errorf("%s is answered by %q, want %s", target, got, want)
 			}
 		}

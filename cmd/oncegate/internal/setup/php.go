@@ -14,7 +14,7 @@ import (
 	"oncegate/internal/untrusted"
 )
 
-// A pool is the one of PHP-FPM's that serves the site; zero where none was found.
+// A pool is the PHP-FPM pool that serves the site. It is the zero value if none was found.
 type pool struct{ fpmconf.Pool }
 
 func (h Host) poolAt(address string) (pool, error) {
@@ -34,7 +34,8 @@ func (h Host) poolAt(address string) (pool, error) {
 	return pool{}, nil
 }
 
-// version is PHP's, where the pool's path tells it: /etc/php/8.2/fpm/pool.d/www.conf.
+// version returns the PHP version from a path such as /etc/php/8.2/fpm/pool.d/www.conf, or
+// "".
 func (p pool) version() string {
 	if dir, _, ok := strings.Cut(p.File, "/fpm/pool.d/"); ok {
 		return filepath.Base(dir)
@@ -44,8 +45,8 @@ func (p pool) version() string {
 
 func (p pool) unit() string { return "php" + p.version() + "-fpm.service" }
 
-// php runs PHP in the app's folder, in the pool's version, without this process's
-// environment. What it says on failing is not passed on: that may hold secrets.
+// php runs the pool's PHP version in the app's directory with a clean environment, and
+// returns its standard output. It discards standard error, which may contain secrets.
 func (p *Plan) php(ctx context.Context, stdin string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

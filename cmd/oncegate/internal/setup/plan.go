@@ -18,32 +18,32 @@ import (
 	"oncegate/internal/fpmconf"
 )
 
-// ErrNoApp says that no app was named, now or before.
-var ErrNoApp = errors.New("say where the app is: --laravel, --wordpress or --php, with its folder")
+// ErrNoApp is returned if neither the options nor an earlier run specify an app.
+var ErrNoApp = errors.New("specify the app's directory with --laravel, --wordpress or --php")
 
-// A Plan is what would be changed on a host.
+// A Plan is a set of changes that install oncegate on a host.
 type Plan struct {
-	// Report is what was found, and what is wrong already.
+	// Report contains the findings about the host and the app.
 	Report doctor.Report
-	// Config is what oncegate would run by.
+	// Config is the configuration that oncegate will use after Apply.
 	Config *config.Config
 
-	record           // as it will be
-	recorded content // its file as it is
+	record           // the record that Apply will write
+	recorded content // the current record file
 	host     Host
 	site     site
 	pool     pool
-	envFile  string // where the secrets are; empty where there is no such file
+	envFile  string // the file that contains the secrets, if any
 	env      map[string]string
 	changes  changes
 }
 
-// Plan looks at the host and the app, and changes nothing. With an error the plan holds
-// nothing but the Report so far. The error may be ErrNoApp or an *EditedError.
+// Plan inspects the host and the app without changing them. After an error, which may be
+// [ErrNoApp] or an [*EditedError], only the returned plan's Report is valid.
 func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 	p := &Plan{host: h}
 	for _, step := range []func() error{
-		func() error { return p.recall(o) },
+		func() error { return p.loadRecord(o) },
 		p.followLink,
 		p.planEnv,
 		p.findServers,
@@ -62,7 +62,7 @@ func (h Host) Plan(ctx context.Context, o Options) (*Plan, error) {
 // Diff returns what Apply would change, as a unified diff without secrets.
 func (p *Plan) Diff() string { return p.changes.diff() }
 
-// Export writes the files as they would be below a folder, each under its whole path.
+// Export writes the planned files under dir, which takes the place of the root directory.
 func (p *Plan) Export(dir string) error {
 	for _, c := range p.changes {
 		if err := put(filepath.Join(dir, c.path), c.to); err != nil {
@@ -76,33 +76,33 @@ func (p *Plan) note(v doctor.Verdict, what, where, found, advice string) {
 	p.Report = append(p.Report, doctor.Finding{What: what, Where: where, Verdict: v, Found: found, Advice: advice})
 }
 
-func (p *Plan) recall(o Options) (err error) {
+func (p *Plan) loadRecord(o Options) (err error) {
 	if p.record, p.recorded, err = p.host.readRecord(); err != nil {
 		return err
 	}
-	// Deploys without downtime keep the release that is served behind this link.
+	// Zero-downtime deploy tools point this link at the active release.
 	if _, err := os.Readlink(filepath.Join(o.Dir, "current")); err == nil && o.Dir != "" {
 		o.Dir = filepath.Join(o.Dir, "current")
 	}
 	if o.Dir != "" && p.Dir != "" && !sameFile(o.Dir, p.Dir) {
-		return fmt.Errorf("this server's oncegate is set up for %s, and init serves one app: oncegate undo takes it out there", p.Dir)
+		return fmt.Errorf("oncegate is already set up for %s, and init supports one app per server; run `oncegate undo` first", p.Dir)
 	}
 	p.Options, p.Nginx = o.over(p.Options), p.host.Nginx
 	if p.Dir == "" {
 		return ErrNoApp
 	}
 	if _, err := os.Stat(p.Dir); err != nil {
-		return fmt.Errorf("the app's folder can't be read (%w): run init on the app's server, with the path of your own app", err)
+		return fmt.Errorf("cannot read the app's directory (%w); run init on the app's server and check the path", err)
 	}
 	return nil
 }
 
-// followLink spells the app's folder as nginx does, where that is by a link: under sudo
-// "." is the release behind it, which a later deploy removes.
+// followLink replaces p.Dir with the symbolic link through which nginx reaches it, if there
+// is one. Under sudo, "." resolves to a release directory that a later deploy will delete.
 func (p *Plan) followLink() error {
 	s, err := p.host.findSite(p.Dir, "")
 	if err != nil {
-		return nil //nolint:nilerr // findServers says it, once the right to read is clear
+		return nil //nolint:nilerr // findServers reports the error, after planEnv has checked permissions
 	}
 	roots := []string{filepath.Clean(s.root)}
 	if target, err := os.Readlink(roots[0]); err == nil {
@@ -122,33 +122,36 @@ func (p *Plan) followLink() error {
 	return nil
 }
 
-// statedURL is the public address as a person or the app says it.
-func (p *Plan) statedURL() (*url.URL, bool) {
+// configuredURL returns the public URL from --public or the app's .env file.
+func (p *Plan) configuredURL() (*url.URL, bool) {
 	return config.ParseOrigin(cmp.Or(p.Public, p.env["APP_URL"], p.env["WP_HOME"]))
 }
 
 func (p *Plan) findServers() (err error) {
 	host := ""
-	if u, ok := p.statedURL(); ok {
+	if u, ok := p.configuredURL(); ok {
 		host = u.Hostname()
 	}
 	if p.site, err = p.host.findSite(p.Dir, host); err != nil {
 		return err
 	}
-	// Behind oncegate the main block's rules hold: through it another's could be escaped,
-	// and its webhooks would run against the main block's database.
+	// Only the main block's rules apply behind oncegate. Routing a different block through
+	// oncegate would bypass its access rules, and could run its webhooks against the wrong
+	// database.
 	var alike nginxconf.Block
 	for _, server := range p.site.servers {
-		differs := "serves the app too, but lets in or runs it by other rules than " + p.site.main.Where()
+		differs := "also serves the app, but has different access or PHP settings from " + p.site.main.Where()
 		switch {
 		case rules(server.Block).Format("") == rules(p.site.main.Block).Format(""):
 			alike = append(alike, server)
 			p.note(doctor.OK, "nginx", server.Where(), "serves the app", "")
 		case p.host.includes(server, p.host.snippet()):
-			return fmt.Errorf("%s: take the include of oncegate's snippet out of this block, or give it the same rules: it %s, which its webhooks now follow", server.Where(), differs)
+			return fmt.Errorf("%s: this block %s, whose settings now apply to its webhooks; remove the include "+
+				"of oncegate's snippet, or make the settings the same", server.Where(), differs)
 		default:
-			p.note(doctor.Fault, "nginx", server.Where(), differs+", and is left alone: it is a way round oncegate",
-				"let it redirect, give it the same rules (access, fastcgi_*, proxy_*, set), or deny the webhooks' paths there; it must not include oncegate's snippet")
+			p.note(doctor.Error, "nginx", server.Where(), differs+"; it is left unchanged, so its requests bypass oncegate",
+				"make this block redirect, give it the same rules (access, fastcgi_*, proxy_*, set), or "+
+					"deny the webhook paths in it; do not include oncegate's snippet")
 		}
 	}
 	p.site.servers = alike
@@ -156,8 +159,8 @@ func (p *Plan) findServers() (err error) {
 	return err
 }
 
-// planEnv links oncegate's file of variables to the app's .env, unless somebody has put
-// variables of their own there.
+// planEnv links oncegate's env file to the app's .env file, unless the user has already put
+// variables in it.
 func (p *Plan) planEnv() error {
 	ours, apps := p.host.envFile(), filepath.Join(p.Dir, ".env")
 	now, err := read(ours)
@@ -187,36 +190,36 @@ func (p *Plan) planEnv() error {
 	return err
 }
 
-// assumedLimit is app_limit where nothing bounds a request.
+// assumedLimit is the app_limit to use if PHP-FPM has no request timeout.
 const assumedLimit = 120 * time.Second
 
-// poolLimit is request_terminate_timeout as it will be.
+// poolLimit returns the value that request_terminate_timeout will have after Apply.
 func (p *Plan) poolLimit() time.Duration { return cmp.Or(p.AppLimit, p.pool.Limit) }
 
 func (p *Plan) appLimit() time.Duration {
 	return cmp.Or(fpmconf.EndsWithin(p.poolLimit()), assumedLimit)
 }
 
-// planPool bounds requests only where that is asked for: it holds for every page too. It
-// judges the app_limit that oncegate would run by, which somebody may have edited.
+// planPool compares the configured app_limit with PHP-FPM's request timeout. It changes that
+// timeout only if --app-limit was given, because the timeout affects every page.
 func (p *Plan) planPool() error {
-	believed := p.appLimit()
+	configured := p.appLimit()
 	for _, route := range p.Config.Routes {
 		if route.Upstream.Address == p.Inner {
-			believed = min(believed, route.AppLimit)
+			configured = min(configured, route.AppLimit)
 		}
 	}
-	limit, ends := seconds(believed), seconds(p.appLimit())
+	limit, ends := seconds(configured), seconds(p.appLimit())
 	switch {
 	case p.pool.File == "":
-		p.note(doctor.Warning, "app_limit", p.site.main.Where(), "no pool of PHP-FPM was found for the site; a request is taken to end within "+limit, "--php-fpm names the pool's file, --app-limit another time")
+		p.note(doctor.Warning, "app_limit", p.site.main.Where(), "found no PHP-FPM pool for the site; assuming that requests end within "+limit, "specify the pool's file with --php-fpm, or the limit with --app-limit")
 		return nil
 	case p.poolLimit() == 0:
-		p.note(doctor.Warning, "app_limit", p.pool.File, "no request_terminate_timeout: a request may work for longer than "+limit+", and be run again beside itself", "--app-limit "+seconds(fpmconf.LimitFor(cmp.Or(believed, assumedLimit)))+" sets it, for every page of this pool, and reloads PHP-FPM")
-	case believed < p.appLimit():
-		p.note(doctor.Fault, "app_limit", p.pool.File, "a request may work for "+ends+", longer than app_limit ("+limit+"), and be run again beside itself", "set app_limit: "+ends+" in "+p.host.configFile())
+		p.note(doctor.Warning, "app_limit", p.pool.File, "no request_terminate_timeout: a request can run for longer than "+limit+" and overlap with its own retry", "--app-limit "+seconds(fpmconf.LimitFor(cmp.Or(configured, assumedLimit)))+" sets this timeout for every page in the pool and reloads PHP-FPM")
+	case configured < p.appLimit():
+		p.note(doctor.Error, "app_limit", p.pool.File, "a request can run for "+ends+", longer than app_limit ("+limit+"), and overlap with its own retry", "set app_limit: "+ends+" in "+p.host.configFile())
 	default:
-		p.note(doctor.OK, "app_limit", p.pool.File, "a request ends after "+seconds(p.poolLimit())+", at the latest after "+ends, "")
+		p.note(doctor.OK, "app_limit", p.pool.File, "requests time out after "+seconds(p.poolLimit())+", and PHP-FPM stops them within "+ends, "")
 	}
 	if p.poolLimit() == p.pool.Limit {
 		return nil
@@ -228,13 +231,13 @@ func (p *Plan) planPool() error {
 
 func (p *Plan) planDropIn() error {
 	c := p.Config
-	killedAfter := c.DrainDelay + c.DrainTimeout + max(30*time.Second, c.StoreTimeout+config.AfterDrain)
-	return p.write(p.host.dropIn(), fmt.Sprintf(`# Written by oncegate init: at a shutdown, attempts end before the app does.
+	gracePeriod := c.DrainDelay + c.DrainTimeout + max(30*time.Second, c.StoreTimeout+config.AfterDrain)
+	return p.write(p.host.dropIn(), fmt.Sprintf(`# Written by oncegate init. At shutdown, oncegate finishes its requests before the app stops.
 [Unit]
 After=nginx.service %s
 
 [Service]
 TimeoutStopSec=%s
-Environment=ONCEGATE_KILLED_AFTER=%[2]s
-`, p.pool.unit(), seconds(killedAfter)), 0o644)
+Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=%[2]s
+`, p.pool.unit(), seconds(gracePeriod)), 0o644)
 }

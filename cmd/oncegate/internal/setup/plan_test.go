@@ -13,8 +13,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A rig is a host in a folder, with an app that is deployed by a link.
-type rig struct {
+// A fixture is a host in a folder, with an app that is deployed by a link.
+type fixture struct {
 	Host
 	dir string
 }
@@ -24,10 +24,10 @@ const (
 	mainSite = "server { listen 443 ssl; server_name shop.example; root DIR/current/public; "
 )
 
-func newRig(t *testing.T, http string) rig {
+func newFixture(t *testing.T, http string) fixture {
 	dir, err := filepath.EvalSymlinks(testenv.Dir(t))
 	must(t, err)
-	r := rig{Host{ConfigDir: dir + "/etc", UnitDir: dir + "/units", Nginx: dir + "/nginx.conf", Pools: []string{dir + "/pool.conf"}}, dir}
+	r := fixture{Host{ConfigDir: dir + "/etc", UnitDir: dir + "/units", Nginx: dir + "/nginx.conf", Pools: []string{dir + "/pool.conf"}}, dir}
 	r.write(t, "nginx.conf", "http { include conf.d/*.conf;\n"+http+"\n}")
 	r.write(t, "pool.conf", "[www]\nlisten = 9000\nrequest_terminate_timeout = 60\n")
 	r.write(t, "releases/1/.env", "STRIPE_WEBHOOK_SECRET=whsec_of_these_tests_only\n")
@@ -44,12 +44,12 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func (r rig) write(t *testing.T, name, text string) {
+func (r fixture) write(t *testing.T, name, text string) {
 	must(t, put(filepath.Join(r.dir, name), content{Text: strings.ReplaceAll(text, "DIR", r.dir), Mode: 0o644}))
 }
 
 // plan returns a plan for a folder of the rig, and all that a person is told.
-func (r rig) plan(t *testing.T, folder string, o Options) (*Plan, string) {
+func (r fixture) plan(t *testing.T, folder string, o Options) (*Plan, string) {
 	o.Dir = filepath.Join(r.dir, folder)
 	if o.Kind == "" {
 		o.Kind = PHP
@@ -59,7 +59,7 @@ func (r rig) plan(t *testing.T, folder string, o Options) (*Plan, string) {
 }
 
 // keep writes a plan's files, and starts nothing.
-func (r rig) keep(t *testing.T, p *Plan) {
+func (r fixture) keep(t *testing.T, p *Plan) {
 	if p.Config == nil {
 		t.Fatalf("there is no plan: %v", p.Report)
 	}
@@ -89,7 +89,7 @@ func TestOtherBlocksOfTheSite(t *testing.T) {
 		"fastcgi_pass 127.0.0.1:9001;":           other,
 	} {
 		t.Run(rules, func(t *testing.T) {
-			r := newRig(t, mainSite+"location / { "+toPHP+"} }\nserver { root DIR/current/public; location / { "+rules+" } }")
+			r := newFixture(t, mainSite+"location / { "+toPHP+"} }\nserver { root DIR/current/public; location / { "+rules+" } }")
 			p, output := r.plan(t, "current", Options{})
 			wantTexts(t, output, want)
 			r.keep(t, p)
@@ -99,26 +99,26 @@ func TestOtherBlocksOfTheSite(t *testing.T) {
 		})
 	}
 	t.Run("one that has the snippet already", func(t *testing.T) {
-		r := newRig(t, mainSite+"}\nserver { root DIR/current/public; include snippets/oncegate.conf; set $tenant b; }")
+		r := newFixture(t, mainSite+"}\nserver { root DIR/current/public; include snippets/oncegate.conf; set $tenant b; }")
 		_, output := r.plan(t, "current", Options{})
 		wantTexts(t, output, "DIR/nginx.conf:3: take the include")
 	})
 }
 
 func TestRulesAboutTheConnection(t *testing.T) {
-	const refused, taken = "would not hold behind oncegate", "+upstream oncegate"
+	const rejected, taken = "would not hold behind oncegate", "+upstream oncegate"
 	for _, c := range []struct{ http, server, want string }{
-		{"geo $realip_remote_addr $cf { 173.245.48.0/20 1; }", "if ($cf != 1) { return 403; }", refused},
-		{"map $x $y { 1 1; } map $scheme $x { http 1; }", "location / { if ($y) { rewrite ^ https://$host permanent; } }", refused},
-		{"map $ssl_client_verify $realm { SUCCESS off; default staff; }", "auth_basic $realm;", refused},
-		{"", `set $at "${scheme}://$host"; if ($at != https://shop.example) { return 301 /; }`, refused},
-		{"", "if ($ssl_server_name != $host) { return 421; }", refused},
+		{"geo $realip_remote_addr $cf { 173.245.48.0/20 1; }", "if ($cf != 1) { return 403; }", rejected},
+		{"map $x $y { 1 1; } map $scheme $x { http 1; }", "location / { if ($y) { rewrite ^ https://$host permanent; } }", rejected},
+		{"map $ssl_client_verify $realm { SUCCESS off; default staff; }", "auth_basic $realm;", rejected},
+		{"", `set $at "${scheme}://$host"; if ($at != https://shop.example) { return 301 /; }`, rejected},
+		{"", "if ($ssl_server_name != $host) { return 421; }", rejected},
 		{"", "if ($scheme = http) { return 301 https://$host; }", taken},
 		{"map $scheme $tls { https on; } map $host $tls_host { a 1; }", "fastcgi_param HTTPS $tls; if ($tls_host) { return 403; }", taken},
 		{"geo $banned { 10.0.0.0/8 1; }", "if ($banned) { return 403; }", taken},
 	} {
 		t.Run(c.server, func(t *testing.T) {
-			_, output := newRig(t, c.http+mainSite+c.server+"}").plan(t, "current", Options{})
+			_, output := newFixture(t, c.http+mainSite+c.server+"}").plan(t, "current", Options{})
 			wantTexts(t, output, c.want)
 		})
 	}
@@ -129,12 +129,12 @@ func TestSecretsOutliveTheRelease(t *testing.T) {
 		{"current/public", "releases/1"}, {"html", "releases/1"}, {"releases/1/public", "current"},
 	} {
 		t.Run(c.root, func(t *testing.T) {
-			_, output := newRig(t, "server { server_name shop.example; root DIR/"+c.root+"; }").plan(t, c.given, Options{})
+			_, output := newFixture(t, "server { server_name shop.example; root DIR/"+c.root+"; }").plan(t, c.given, Options{})
 			wantTexts(t, output, "+(a link to DIR/current/.env)")
 		})
 	}
 	t.Run("a link to the release is moved", func(t *testing.T) {
-		r := newRig(t, "server { server_name shop.example; root DIR/releases/1/public; }")
+		r := newFixture(t, "server { server_name shop.example; root DIR/releases/1/public; }")
 		p, _ := r.plan(t, "releases/1", Options{})
 		r.keep(t, p)
 		r.write(t, "nginx.conf", "http { include conf.d/*.conf; "+mainSite+"} }")
@@ -147,7 +147,7 @@ func TestSecretsOutliveTheRelease(t *testing.T) {
 }
 
 func TestAppLimit(t *testing.T) {
-	r := newRig(t, mainSite+toPHP+"}")
+	r := newFixture(t, mainSite+toPHP+"}")
 	_, output := r.plan(t, "current", Options{AppLimit: 10 * time.Second})
 	wantTexts(t, output, "+request_terminate_timeout = 10s", "+app_limit: 14s")
 	p, output := r.plan(t, "current", Options{})
@@ -162,13 +162,13 @@ func TestAppLimit(t *testing.T) {
 }
 
 func TestTimeToStop(t *testing.T) {
-	r := newRig(t, mainSite+toPHP+"}")
+	r := newFixture(t, mainSite+toPHP+"}")
 	p, output := r.plan(t, "current", Options{})
-	wantTexts(t, output, "+drain_timeout: 80s", "+TimeoutStopSec=110s", "+Environment=ONCEGATE_KILLED_AFTER=110s")
+	wantTexts(t, output, "+drain_timeout: 80s", "+TimeoutStopSec=110s", "+Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=110s")
 	r.keep(t, p)
 	r.write(t, "etc/oncegate.yaml", p.Files[r.configFile()].Written.Text+"store_timeout: 25s\nlease: 5m\n")
 	_, output = r.plan(t, "current", Options{})
-	wantTexts(t, output, "+TimeoutStopSec=115s", "+Environment=ONCEGATE_KILLED_AFTER=115s")
+	wantTexts(t, output, "+TimeoutStopSec=115s", "+Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=115s")
 }
 
 // After a purge that has spared an inbox, the configuration is there and the drop-in may not be.
@@ -178,9 +178,9 @@ func TestBareUnitAllowsTheDrain(t *testing.T) {
 		must(t, err)
 		return string(regexp.MustCompile(pattern).Find(text))
 	}
-	killed := find("../../../../deploy/linux/oncegate.service", `ONCEGATE_KILLED_AFTER=\w+`)
-	wantTexts(t, find("../../../../deploy/linux/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(killed, "ONCEGATE_KILLED_AFTER"))
-	r := newRig(t, mainSite+toPHP+"}")
+	killed := find("../../../../deploy/linux/oncegate.service", `ONCEGATE_TERMINATION_GRACE_PERIOD=\w+`)
+	wantTexts(t, find("../../../../deploy/linux/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(killed, "ONCEGATE_TERMINATION_GRACE_PERIOD"))
+	r := newFixture(t, mainSite+toPHP+"}")
 	p, _ := r.plan(t, "current", Options{AppLimit: time.Hour}) // the longest that init writes
 	r.keep(t, p)
 	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../../../docs/guides/manual-setup.md", `(?s)version: 1\n.*?routes:\n`) +
@@ -192,7 +192,7 @@ func TestBareUnitAllowsTheDrain(t *testing.T) {
 }
 
 func TestPoolInTwoFiles(t *testing.T) {
-	r := newRig(t, mainSite+toPHP+"}")
+	r := newFixture(t, mainSite+toPHP+"}")
 	r.write(t, "zz.conf", "[www]\nrequest_terminate_timeout = 600\n")
 	r.Pools = append(r.Pools, r.dir+"/zz.conf")
 	_, output := r.plan(t, "current", Options{})
@@ -202,7 +202,7 @@ func TestPoolInTwoFiles(t *testing.T) {
 }
 
 func TestOptionalSegments(t *testing.T) {
-	r := newRig(t, mainSite+"}")
+	r := newFixture(t, mainSite+"}")
 	must(t, os.Chmod(r.dir, 0o755)) // artisan is not run as root
 	r.write(t, "current/artisan", `[{"method":"POST","uri":"stripe/webhook/{configKey?}"}]`)
 	_, output := r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/connect"}})

@@ -9,19 +9,19 @@ import (
 	"strings"
 )
 
-// A record is what was applied on a host.
+// A record describes the changes that init has applied. It is saved as init.json.
 type record struct {
 	Options
-	// Listen and Inner are the addresses that were free for oncegate and the inner server.
+	// Listen and Inner are the addresses chosen for oncegate and the inner nginx server.
 	Listen string `json:"listen"`
 	Inner  string `json:"inner"`
-	// Names are those of the routes, by path.
+	// Names maps each webhook path to its route name.
 	Names map[string]string `json:"names"`
-	// Nginx is nginx's main file, and FPM the unit whose pool was changed, if one was.
+	// Nginx is nginx's main file. FPM is PHP-FPM's systemd unit, if init changed its pool.
 	Nginx string `json:"nginx"`
 	FPM   string `json:"fpm,omitempty"`
-	// Files are those that were written whole, and Lines those that were added to others'
-	// files; both by path.
+	// Files contains the files that init wrote, and Lines the lines that it added to
+	// existing files. Both are keyed by path.
 	Files map[string]writtenFile `json:"files"`
 	Lines map[string]addedLine   `json:"lines"`
 }
@@ -33,11 +33,12 @@ type writtenFile struct {
 
 type addedLine struct {
 	Text string `json:"text"`
-	// Mark is the part by which the line is known even when it was edited.
+	// Mark is a substring that identifies the line even if it has been edited.
 	Mark string `json:"mark"`
 }
 
-// readRecord returns an empty record where nothing was applied.
+// readRecord returns the record and the content of its file. Both are empty if init has not
+// been applied.
 func (h Host) readRecord() (record, content, error) {
 	r := record{Names: map[string]string{}, Files: map[string]writtenFile{}, Lines: map[string]addedLine{}}
 	file, err := read(h.recordFile())
@@ -49,17 +50,18 @@ func (h Host) readRecord() (record, content, error) {
 	return r, file, err
 }
 
-// An EditedError says that somebody else has written where init has, or would.
+// An EditedError reports that an operation would overwrite someone's manual edits.
 type EditedError struct {
-	Diff   string // from what init wrote to what stands there
+	Diff   string // from init's version to the current content
 	Advice string
 }
 
 func (e *EditedError) Error() string {
-	return "nothing was changed, since this is not as init wrote it:\n\n" + e.Diff + "\n" + e.Advice
+	return "nothing was changed, because these manual edits would be lost:\n\n" + e.Diff + "\n" + e.Advice
 }
 
-// write plans a file of init's own.
+// write plans a file that init owns. It returns an *EditedError if the file has manual
+// edits.
 func (p *Plan) write(path, text string, mode fs.FileMode) error {
 	now, err := read(path)
 	if err != nil {
@@ -74,8 +76,8 @@ func (p *Plan) write(path, text string, mode fs.FileMode) error {
 	return nil
 }
 
-// insert plans a line in somebody else's file, in the place of another that init has
-// added there before. Lines of one file are inserted from its end to its start.
+// insert plans to add line to an existing file at offset, replacing any different line that
+// init added earlier. Calls for the same file must have descending offsets.
 func (p *Plan) insert(path string, offset int, line, mark string) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
@@ -91,7 +93,7 @@ func (p *Plan) insert(path string, offset int, line, mark string) error {
 	}
 	text := &p.changes[i].to.Text
 	if offset > len(*text) {
-		return fmt.Errorf("%s was changed a moment ago; try again", path)
+		return fmt.Errorf("%s was modified by another process; try again", path)
 	}
 	*text = (*text)[:offset] + line + (*text)[offset:]
 	if earlier := p.Lines[path].Text; earlier != line {

@@ -1,5 +1,5 @@
-// Package setup puts oncegate in front of a PHP app on one server with nginx and
-// systemd, and takes it out again.
+// Package setup installs oncegate in front of a PHP app on a server with nginx and systemd,
+// and can undo the installation.
 //
 //	plan, err := host.Plan(ctx, setup.Options{Kind: setup.Laravel, Dir: "/home/forge/shop"})
 //	fmt.Print(plan.Diff())
@@ -7,18 +7,14 @@
 //	...
 //	diff, err := host.Undo(ctx, false)
 //
-// # What it makes
-//
-// Each server block of the site gets one line, which includes a snippet that sends the
-// webhooks' paths to oncegate. oncegate forwards them to a copy of the site's server
-// block on the loopback interface, so that the site's own rules hold for them as before.
-//
-// # Changes can be repeated and taken back
-//
-// A plan says how files are to be, so a second one finds nothing to do. What was written
-// is noted in a record before it is written. Of somebody else's file the record holds the
-// added line alone, so that Undo leaves later edits standing. If nginx, PHP-FPM or
-// oncegate does not take the new files, they are put back.
+// # The nginx configuration @P Each of the site's server blocks gets one new line. It
+// includes a snippet that sends webhook requests to oncegate. oncegate forwards them to the
+// "inner server", a copy of the site's server block on the loopback interface, so the site's
+// own rules still apply. @P # Repeating and undoing changes @P A plan describes the desired
+// content of each file, so applying it twice changes nothing. Changes are recorded before
+// they are made. For existing files, only the added line is recorded, so Undo preserves
+// later edits. If nginx, PHP-FPM or oncegate rejects the new files, Apply restores the old
+// ones.
 package setup
 
 import (
@@ -34,7 +30,7 @@ import (
 	"oncegate/config"
 )
 
-// A Kind says how an app's webhooks are found.
+// A Kind is a type of app. It determines how webhooks are found.
 type Kind string
 
 // The kinds of apps.
@@ -44,18 +40,19 @@ const (
 	PHP       Kind = "php"
 )
 
-// Options are what a person says. What is left out is as it was last applied, and else
-// found out.
+// Options contains the user's choices. An empty field keeps its value from the last applied
+// plan, or is detected.
 type Options struct {
 	Kind Kind   `json:"kind"`
-	Dir  string `json:"dir"` // the app's folder, absolute
-	// Mode is observe at first.
+	Dir  string `json:"dir"` // absolute path of the app
+	// Mode defaults to observe.
 	Mode config.Mode `json:"mode"`
-	// Public is the address that senders were told, as far as the host.
+	// Public is the site's public URL, without a path.
 	Public string `json:"public,omitempty"`
-	// Routes are webhooks as PROVIDER=PATH, beside those that are found or in their place.
+	// Routes lists webhooks as PROVIDER=PATH. They are added to the detected webhooks,
+	// replacing any with the same path.
 	Routes []string `json:"routes,omitempty"`
-	// AppLimit becomes the pool's request_terminate_timeout. 0 leaves the pool alone.
+	// AppLimit, if not 0, becomes the pool's request_terminate_timeout.
 	AppLimit time.Duration `json:"app_limit,omitempty"`
 }
 
@@ -72,10 +69,10 @@ const SystemUnitDir = "/etc/systemd/system"
 
 // A Host is the server that is set up.
 type Host struct {
-	ConfigDir string   // oncegate's: /etc/oncegate
-	UnitDir   string   // systemd's: /etc/systemd/system
+	ConfigDir string   // usually /etc/oncegate
+	UnitDir   string   // usually /etc/systemd/system
 	Nginx     string   // nginx's main file
-	Pools     []string // the files of PHP-FPM's pools
+	Pools     []string // PHP-FPM pool files
 }
 
 func (h Host) configFile() string { return filepath.Join(h.ConfigDir, config.DefaultPath) }
@@ -89,7 +86,7 @@ func (h Host) innerFile() string {
 	return filepath.Join(filepath.Dir(h.Nginx), "conf.d", "oncegate.conf")
 }
 
-// run runs one of the server's programs. Its error holds what that printed.
+// run runs a command. If it fails, the error includes its output.
 func run(ctx context.Context, command ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()

@@ -12,22 +12,23 @@ import (
 	"oncegate/cmd/oncegate/internal/setup/nginxconf"
 )
 
-// A site is what nginx's configuration says of the app.
+// A site is the part of nginx's configuration that serves the app.
 type site struct {
 	http nginxconf.Directive
-	// servers are the blocks that serve the app, and main the one that senders come to:
-	// by its name, and then by TLS.
+	// servers contains the server blocks that serve the app. main is the one that providers
+	// call, chosen by server_name and then by TLS support.
 	servers nginxconf.Block
 	main    nginxconf.Directive
 	root    string
 }
 
-// findSite finds the server blocks whose root is the app's. One that only redirects is
-// none of them.
+// findSite finds the server blocks whose root is the app in dir. It skips blocks that only
+// redirect.
 func (h Host) findSite(dir, host string) (s site, err error) {
 	conf, err := nginxconf.Load(h.Nginx)
 	if err != nil {
-		return s, fmt.Errorf("nginx's configuration: %w; --nginx names its main file, and docs/guides/other-apps.md has the way without nginx", err)
+		return s, fmt.Errorf("cannot read nginx's configuration: %w; specify its main file with --nginx, or "+
+			"see docs/guides/other-apps.md if you do not use nginx", err)
 	}
 	for _, s.http = range conf.Named("http") {
 		for _, server := range s.http.Block.Named("server") {
@@ -42,7 +43,7 @@ func (h Host) findSite(dir, host string) (s site, err error) {
 		}
 	}
 	if s.servers == nil {
-		return s, fmt.Errorf("no server block in %s has %s, or its public folder, as its root: name the folder that nginx serves", h.Nginx, dir)
+		return s, fmt.Errorf("no server block in %s has %s or its public directory as its root; specify the directory that nginx serves", h.Nginx, dir)
 	}
 	return s, nil
 }
@@ -57,8 +58,8 @@ func rank(server nginxconf.Directive, host string) (n int) {
 	return n
 }
 
-// rules returns what in a block may keep somebody out, or says which app answers and with
-// what settings, with the blocks around it.
+// rules returns the directives in b that control access or that select and configure the
+// app, together with their enclosing blocks.
 func rules(b nginxconf.Block) (found nginxconf.Block) {
 	for _, d := range b {
 		family, _, _ := strings.Cut(d.Name, "_")
@@ -76,9 +77,10 @@ func rules(b nginxconf.Block) (found nginxconf.Block) {
 	return found
 }
 
-// byConnection returns a block's conditions that the copy would judge by oncegate's
-// connection in the place of the sender's, be it by way of map, geo or set.
-func (s site) byConnection(server nginxconf.Directive) nginxconf.Block {
+// connectionConditions returns the conditions in server that depend on the client's
+// connection, directly or through map, geo or set. The inner server would evaluate them on
+// oncegate's connection instead.
+func (s site) connectionConditions(server nginxconf.Directive) nginxconf.Block {
 	all := server.Block.All()
 	names := `scheme|https|server_(addr|port)|(ssl|realip|proxy_protocol)_\w+`
 	var variables *regexp.Regexp
@@ -101,7 +103,8 @@ func (s site) byConnection(server nginxconf.Directive) nginxconf.Block {
 	})
 }
 
-// rootIn returns a server's document root, if that is the app's.
+// rootIn returns the server's document root if it belongs to the app in dir, and ""
+// otherwise.
 func rootIn(server nginxconf.Directive, dir string) string {
 	roots := server.Block.Named("root")
 	for _, location := range server.Block.Named("location") {
@@ -133,7 +136,8 @@ func hasTLS(server nginxconf.Directive) bool {
 	return slices.ContainsFunc(server.Block.Named("listen"), func(d nginxconf.Directive) bool { return slices.Contains(d.Args, "ssl") })
 }
 
-// origins returns the site's addresses, the main block's first, each host once.
+// origins returns one URL for each of the site's host names, starting with those of the main
+// block.
 func (s site) origins() (all []*url.URL) {
 	for _, server := range append(nginxconf.Block{s.main}, s.servers...) {
 		scheme := "http"
@@ -152,7 +156,7 @@ func (s site) origins() (all []*url.URL) {
 	return all
 }
 
-// fastCGI returns where the site finds PHP-FPM: host:port, or a socket's path.
+// fastCGI returns the site's PHP-FPM address, as host:port or a socket path.
 func (s site) fastCGI() string {
 	passes := s.main.Block.All().Named("fastcgi_pass")
 	if passes == nil {

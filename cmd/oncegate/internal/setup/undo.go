@@ -12,20 +12,20 @@ import (
 	"strings"
 )
 
-// Undo takes out what was applied, stops oncegate, and returns the diff: empty where
-// nothing was applied. Claims stay. Where something that init wrote was edited since,
-// it changes nothing and returns an *EditedError, unless force says to take that out too.
+// Undo reverts the applied changes, stops oncegate and returns a diff, which is empty if
+// nothing was applied. It does not delete claims. If the files have manual edits and force
+// is false, it changes nothing and returns an [*EditedError].
 func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	r, file, err := h.readRecord()
 	if err != nil || !file.exists() {
 		return "", err
 	}
-	undo, edits, err := r.undoing()
+	undo, edits, err := r.planUndo()
 	if err != nil {
 		return "", err
 	}
 	if edits != nil && !force {
-		return "", &EditedError{edits.diff(), "Keep what you need of it; then oncegate undo --force takes it out all the same."}
+		return "", &EditedError{edits.diff(), "Save the edits that you need, then run `oncegate undo --force`."}
 	}
 	if err := undo.apply(); err != nil {
 		return "", err
@@ -33,21 +33,21 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	err = r.testNginx(ctx)
 	if err == nil && r.FPM != "" {
 		if err = r.testFPM(ctx); errors.Is(err, exec.ErrNotFound) {
-			err = nil // that version of PHP is gone
+			err = nil // this PHP version has been uninstalled
 		}
 	}
 	if err != nil {
-		return "", putBack(err, undo.reversed().apply())
+		return "", rollbackError(err, undo.reversed().apply())
 	}
 	if err := h.deactivate(ctx, r); err != nil {
-		return "", err // the record stays, for another try
+		return "", err // keep the record so that undo can be run again
 	}
 	return undo.diff(), os.Remove(h.recordFile())
 }
 
-// undoing returns the changes that take out what was written, and the edits that
-// somebody has made to it. What is gone already is no edit.
-func (r record) undoing() (undo, edits changes, err error) {
+// planUndo returns the changes that revert the record, and the manual edits that they would
+// discard. A file or line that is already deleted does not count as an edit.
+func (r record) planUndo() (undo, edits changes, err error) {
 	for _, path := range slices.Sorted(maps.Keys(r.Lines)) {
 		now, err := read(path)
 		if err != nil {
@@ -68,7 +68,8 @@ func (r record) undoing() (undo, edits changes, err error) {
 		}
 		file := r.Files[path]
 		if file.Written.Link != "" && now.Link == "" {
-			continue // somebody's own variables: neither to be shown nor removed
+			// The user replaced the link with a file of secrets. Do not show or remove it.
+			continue
 		}
 		if now.exists() && !now.same(file.Written) {
 			edits = append(edits, change{path, file.Written, now})
@@ -78,7 +79,7 @@ func (r record) undoing() (undo, edits changes, err error) {
 	return undo, edits, nil
 }
 
-// deactivate stops oncegate, once nginx was told to do without it.
+// deactivate reloads nginx and then stops oncegate.
 func (h Host) deactivate(ctx context.Context, r record) error {
 	if err := run(ctx, "systemctl", "try-reload-or-restart", "nginx"); err != nil {
 		return err

@@ -1,6 +1,6 @@
-// Package nginxconf reads nginx's configuration as far as its syntax goes, and keeps
-// where each directive stands, so that a line can be added to a file and every other
-// byte left alone. What a directive means, and whether it is right, is nginx's to say.
+// Package nginxconf parses the syntax of nginx configuration files. It records the position
+// of each directive, so that callers can insert a line without changing anything else. It
+// does not validate directives.
 package nginxconf
 
 import (
@@ -10,22 +10,23 @@ import (
 	"strings"
 )
 
-// A Directive is a name with arguments, and perhaps a block.
+// A Directive is a name with arguments and an optional block.
 type Directive struct {
 	Name string
 	Args []string // as written, quotes included
 	File string
 	Line int
-	// Open is the offset in File just behind the block's "{"; 0 without a block.
+	// Open is the byte offset in File just after the block's "{", or 0 if there is no block.
 	Open int
-	// Block is what stands in the block or, of an include, in the files that it names.
+	// Block contains the nested directives. For an include, it contains those of the
+	// included files.
 	Block Block
 }
 
 // A Block is a list of directives.
 type Block []Directive
 
-// Arg returns an argument without its quotes; empty where there is none.
+// Arg returns argument i without its quotes, or "" if there is no such argument.
 func (d Directive) Arg(i int) string {
 	if i >= len(d.Args) {
 		return ""
@@ -33,10 +34,11 @@ func (d Directive) Arg(i int) string {
 	return strings.Trim(d.Args[i], `"'`)
 }
 
-// Where is file:line.
+// Where returns the directive's position as file:line.
 func (d Directive) Where() string { return fmt.Sprintf("%s:%d", d.File, d.Line) }
 
-// Named returns the block's own directives of a name, those that it includes too.
+// Named returns the directives with the given name. It searches included files but not
+// nested blocks.
 func (b Block) Named(name string) (found Block) {
 	for _, d := range b {
 		if d.Name == name {
@@ -49,7 +51,7 @@ func (b Block) Named(name string) (found Block) {
 	return found
 }
 
-// All returns the directives of every depth, in the order in which they stand.
+// All returns all directives, including nested ones, in source order.
 func (b Block) All() (all Block) {
 	for _, d := range b {
 		all = append(append(all, d), d.Block.All()...)
@@ -57,7 +59,7 @@ func (b Block) All() (all Block) {
 	return all
 }
 
-// Format writes the block as nginx reads it, each line behind indent. Comments are gone.
+// Format returns the block in nginx syntax, without comments. Each line starts with indent.
 func (b Block) Format(indent string) string {
 	var text strings.Builder
 	for _, d := range b {
@@ -71,11 +73,11 @@ func (b Block) Format(indent string) string {
 	return text.String()
 }
 
-// maxDepth bounds blocks within blocks, and files within files.
+// maxDepth limits the nesting of blocks and of includes.
 const maxDepth = 32
 
-// Load reads nginx's main file and all that it includes. An include that names no file
-// is empty.
+// Load parses nginx's main file and the files that it includes. An include that matches no
+// file is treated as empty.
 func Load(main string) (Block, error) { return load(main, filepath.Dir(main), 0) }
 
 func load(file, prefix string, depth int) (Block, error) {
@@ -108,7 +110,7 @@ func (b Block) include(prefix string, depth int) error {
 		}
 		for _, file := range files {
 			if file != pattern && strings.HasPrefix(filepath.Base(file), ".") {
-				continue // as glob(3)
+				continue // glob(3) skips hidden files
 			}
 			included, err := load(file, prefix, depth+1)
 			if err != nil {
@@ -120,7 +122,8 @@ func (b Block) include(prefix string, depth int) error {
 	return nil
 }
 
-// Pattern returns the files that an include names; prefix is the main file's folder.
+// Pattern returns the glob pattern of an include. A relative pattern is joined to prefix,
+// the directory of the main file.
 func (d Directive) Pattern(prefix string) string {
 	if filepath.IsAbs(d.Arg(0)) {
 		return d.Arg(0)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Parse reads the text of one file, and follows no include. Its error names file and line.
+// Parse parses one file without following includes. Errors contain the file name and line.
 func Parse(file, text string) (Block, error) {
 	p := parser{file: file, text: text, line: 1}
 	return p.block(0)
@@ -23,7 +23,7 @@ func (p *parser) block(depth int) (b Block, err error) {
 		case token == "" && depth == 0 && d.Name == "", token == "}" && depth > 0:
 			return b, nil
 		case token == "", token == "}", depth > maxDepth, d.Name == "" && (token == ";" || token == "{"):
-			return nil, fmt.Errorf("%s:%d: braces, quotes or semicolons don't add up; nginx -t says more", p.file, p.line)
+			return nil, fmt.Errorf("%s:%d: unbalanced braces or quotes, or a misplaced semicolon; run `nginx -t` for details", p.file, p.line)
 		case token == "{":
 			d.Open = p.at
 			if d.Block, err = p.block(depth + 1); err != nil {
@@ -42,7 +42,7 @@ func (p *parser) block(depth int) (b Block, err error) {
 
 const blanks = " \t\r\n"
 
-// token returns the next word, brace or semicolon; nothing at the end.
+// token returns the next word, brace or semicolon, or "" at the end of the text.
 func (p *parser) token() string {
 	rest := strings.TrimLeft(p.text[p.at:], blanks)
 	for strings.HasPrefix(rest, "#") {
@@ -56,8 +56,8 @@ func (p *parser) token() string {
 	return token
 }
 
-// tokenLength follows ngx_conf_read_token: within a word, quotes, "#", "}" and the "{"
-// of "${" are letters like others.
+// tokenLength returns the length of the first token in s. As in nginx's ngx_conf_read_token,
+// quotes, "#", "}" and "${" have no special meaning inside a word.
 func tokenLength(s string) int {
 	if s == "" || strings.ContainsAny(s[:1], ";{}") {
 		return min(1, len(s))

@@ -17,7 +17,7 @@ import (
 	"oncegate/provider"
 )
 
-// A Laravel is an app of that framework, version 7 or later.
+// Laravel inspects an app that uses Laravel 7 or later.
 type Laravel struct {
 	Dir string
 	// PHP runs php in Dir and returns its standard output. That runs the app's own code,
@@ -25,7 +25,8 @@ type Laravel struct {
 	PHP func(ctx context.Context, stdin string, args ...string) ([]byte, error)
 }
 
-// run decodes the last line that is JSON: PHP prints its notices on the same stream.
+// run runs PHP and decodes the last line of output that is valid JSON. Other lines may be
+// PHP notices.
 func (l Laravel) run(ctx context.Context, into any, stdin string, args ...string) error {
 	out, err := l.PHP(ctx, stdin, args...)
 	if err != nil {
@@ -36,7 +37,7 @@ func (l Laravel) run(ctx context.Context, into any, stdin string, args ...string
 			return json.Unmarshal(line, into)
 		}
 	}
-	return errors.New("it printed no JSON")
+	return errors.New("the output contains no JSON")
 }
 
 // A route is an item of `artisan route:list --json`.
@@ -45,8 +46,8 @@ type route struct {
 	Middleware                json.RawMessage // a list; before Laravel 8 a string
 }
 
-// Webhooks returns the app's webhook routes. Where artisan fails it returns that error,
-// and the paths that the app's packages have by default.
+// Webhooks returns the app's webhook routes. If artisan fails, it returns the error together
+// with the default webhook paths of the installed packages.
 func (l Laravel) Webhooks(ctx context.Context, presets []*provider.Preset) (hooks []Webhook, err error) {
 	packs, err := installed(l.Dir)
 	if err != nil {
@@ -81,15 +82,15 @@ func (l Laravel) Webhooks(ctx context.Context, presets []*provider.Preset) (hook
 	return hooks, nil
 }
 
-// Settings are what of a Laravel app bears on its webhooks.
+// Settings contains the Laravel settings that affect webhooks.
 type Settings struct {
-	CSRF    []string `json:"csrf"`    // the paths at which a POST needs a token
-	Proxies []string `json:"proxies"` // those that TrustProxies believes
+	CSRF    []string `json:"csrf"`    // paths where a POST needs a CSRF token
+	Proxies []string `json:"proxies"` // proxies that TrustProxies trusts
 	Queue   string   `json:"queue"`   // the default connection
-	// RetryAfter is after how many seconds that connection hands a job out again; 0
-	// where it has no such setting.
+	// RetryAfter is the number of seconds after which the queue redelivers a job, or 0 if it
+	// has no such setting.
 	RetryAfter int `json:"retry_after"`
-	// Timeout is the most seconds that a job may take, and TimeoutOf who says so.
+	// Timeout is the longest job timeout in seconds. TimeoutOf names where it is set.
 	Timeout   int `json:"worker_timeout"`
 	TimeoutOf string
 }
@@ -97,8 +98,8 @@ type Settings struct {
 //go:embed settings.php
 var settingsScript string
 
-// Settings boots the app and asks it, so that env() and a cached configuration count as
-// they do for the app itself.
+// Settings boots the app to read its settings, so that env() and cached configuration are
+// taken into account.
 func (l Laravel) Settings(ctx context.Context) (Settings, error) {
 	s := Settings{TimeoutOf: "config/horizon.php"}
 	if err := l.run(ctx, &s, settingsScript); err != nil {

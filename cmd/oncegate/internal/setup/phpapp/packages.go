@@ -12,15 +12,15 @@ import (
 	"oncegate/internal/untrusted"
 )
 
-// A pack is a Composer package that brings a webhook's handler.
-type pack struct {
+// A composerPackage is a Composer package that provides a webhook handler.
+type composerPackage struct {
 	name, namespace string
-	provider        string // empty: anybody's
-	path            string // where it listens unless the app says otherwise; empty: the app must say
+	provider        string // empty if the package works with any provider
+	path            string // default path, or empty if there is none
 }
 
-func knownPackages() []pack {
-	return []pack{
+func knownPackages() []composerPackage {
+	return []composerPackage{
 		{"laravel/cashier", `Laravel\Cashier\`, "stripe", "/stripe/webhook"},
 		{"laravel/cashier-paddle", `Laravel\Paddle\`, "paddle", "/paddle/webhook"},
 		{"mollie/laravel-cashier-mollie", `Laravel\Cashier\`, "mollie-classic", "/webhooks/mollie"},
@@ -31,11 +31,11 @@ func knownPackages() []pack {
 	}
 }
 
-// maxLock bounds composer.lock, in bytes.
+// maxLock is the size limit for composer.lock, in bytes.
 const maxLock = 16 << 20
 
 // installed returns the known packages that composer.lock lists.
-func installed(dir string) (packs []pack, err error) {
+func installed(dir string) (packs []composerPackage, err error) {
 	file := filepath.Join(dir, "composer.lock")
 	text, err := untrusted.ReadFile(file, maxLock)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -45,7 +45,8 @@ func installed(dir string) (packs []pack, err error) {
 	}
 	var lock struct{ Packages []struct{ Name string } }
 	if err := json.Unmarshal(text, &lock); err != nil {
-		return nil, fmt.Errorf("%s is not as Composer writes it", file) // err quotes it, and it may be a link
+		// Omit err, which quotes the content. The file could be a link to a secret.
+		return nil, fmt.Errorf("%s is not a valid Composer lock file", file)
 	}
 	for _, p := range knownPackages() {
 		for _, locked := range lock.Packages {
@@ -57,8 +58,8 @@ func installed(dir string) (packs []pack, err error) {
 	return packs, nil
 }
 
-// WordPress returns the webhooks of the WooCommerce gateways that lie in a document
-// root, in WordPress's own layout or in Bedrock's.
+// WordPress returns the webhooks of the WooCommerce payment plugins installed under root. It
+// supports the standard layout and Bedrock's.
 func WordPress(root string) (hooks []Webhook) {
 	for _, h := range []struct{ path, provider, plugin string }{
 		{"/wc-api/wc_stripe", "stripe", "woocommerce-gateway-stripe"},

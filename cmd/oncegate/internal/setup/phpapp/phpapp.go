@@ -1,8 +1,8 @@
-// Package phpapp finds the webhooks of a PHP app, and whose they are: in Laravel by its
-// routes, in WordPress by its plugins, elsewhere by its scripts. It writes nothing.
+// Package phpapp finds a PHP app's webhooks and their providers. It inspects Laravel routes,
+// WordPress plugins or plain PHP scripts, and writes nothing.
 //
-// A route that is taken for the wrong provider's refuses real deliveries once it is
-// enforced. So where there is doubt, a webhook is reported without a provider.
+// A route with the wrong provider would reject real deliveries. If the provider is
+// uncertain, the webhook is therefore reported without one.
 package phpapp
 
 import (
@@ -14,16 +14,16 @@ import (
 	"oncegate/provider"
 )
 
-// A Webhook is a path at which an app seems to take deliveries.
+// A Webhook is a path at which the app appears to receive webhooks.
 type Webhook struct {
 	Path     string
-	Optional string // segments that may follow Path, as the app writes them: /{configKey?}
-	Provider string // a preset's name; empty where that is not known
-	Source   string // how it was found, for a person
+	Optional string // optional segments after Path, such as /{configKey?}
+	Provider string // the preset's name, or empty if not known
+	Source   string // how the webhook was found, for display
 }
 
-// words returns the words of a path or a class's name in lower case, and each joined
-// with the next: PayPal and lemon-squeezy are one word in a preset's name.
+// words splits a path or class name into lowercase words. It also returns each adjacent pair
+// joined, so that PayPal and lemon-squeezy match their preset names.
 func words(text string) (all []string) {
 	last := ""
 	for _, w := range regexp.MustCompile(`[A-Z]*[a-z0-9]+|[A-Z]+`).FindAllString(text, -1) {
@@ -33,15 +33,16 @@ func words(text string) (all []string) {
 	return all
 }
 
-// namesWebhook leaves "callback" out: that is also where browsers come back to.
+// namesWebhook reports whether text contains a word that suggests a webhook. "callback" does
+// not count, because it is also used for browser redirects.
 func namesWebhook(text string) bool {
 	return slices.ContainsFunc(words(text), func(w string) bool {
 		return slices.Contains([]string{"webhook", "webhooks", "hook", "hooks", "ipn", "itn"}, w)
 	})
 }
 
-// providerIn returns the preset that a text names: of twilio and twilio-voice the
-// longer, of two that have nothing to do with each other neither.
+// providerIn returns the preset whose name appears in text. It prefers the more specific
+// name, such as twilio-voice over twilio, and returns "" if unrelated presets match.
 func providerIn(text string, presets []*provider.Preset) (name string) {
 	have := words(text)
 	for _, p := range presets {
@@ -54,7 +55,7 @@ func providerIn(text string, presets []*provider.Preset) (name string) {
 		}
 	}
 	if name == "paypal" && slices.Contains(have, "ipn") {
-		return "" // another protocol than its webhooks'
+		return "" // IPN is a different protocol from PayPal's webhooks
 	}
 	return name
 }
@@ -65,8 +66,9 @@ func Variable(provider, setting string) string {
 	return strings.ToUpper(strings.ReplaceAll(provider+"_"+setting, "-", "_"))
 }
 
-// SecretVariables returns the names of the variables that hold a provider's signing
-// secrets, the plainest first. Its API key is none, but for providers that sign with it.
+// SecretVariables returns the names of the variables in env that appear to contain the
+// provider's signing secrets, shortest first. API keys are included only for providers that
+// sign with them.
 func SecretVariables(provider string, env map[string]string) (names []string) {
 	signing := regexp.MustCompile(`(WEBHOOK|SIGNING|ENDPOINT|HMAC).*(SECRET|KEY|TOKEN)|^(PAYSTACK_SECRET(_KEY)?|SHOPIFY_API_SECRET|TWILIO_(AUTH_)?TOKEN|PAYFAST_PASSPHRASE)$`)
 	spare := regexp.MustCompile(`(^|_)(TEST|SANDBOX|OLD)(_|$)`)

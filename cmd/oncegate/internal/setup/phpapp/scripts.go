@@ -14,11 +14,11 @@ import (
 	"oncegate/verify"
 )
 
-// maxSource bounds a PHP file that is read, in bytes.
+// maxSource is the size of the largest PHP file to inspect, in bytes.
 const maxSource = 1 << 20
 
-// eachSource calls f with the app's own PHP files below dir, by their relative names.
-// It follows no link, and passes over what it may not read.
+// eachSource calls f with the relative name and content of each PHP file under dir. It skips
+// dependencies, symbolic links and unreadable files.
 func eachSource(dir string, f func(name, text string)) error {
 	return fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
@@ -43,11 +43,11 @@ func eachSource(dir string, f func(name, text string)) error {
 	})
 }
 
-// Scripts returns the scripts in a document root that read a request's body, and are
-// named like a webhook or look at one provider's signature.
+// Scripts returns the scripts under root that read the request body and either have a
+// webhook-like name or read a provider's signature header.
 func Scripts(root string, presets []*provider.Preset) (hooks []Webhook, err error) {
 	err = eachSource(root, func(name, text string) {
-		// A route at the front controller would take the whole site's forms.
+		// A route for the front controller would match every form on the site.
 		if name == "index.php" || !strings.Contains(text, "php://input") && !strings.Contains(text, "$_POST") {
 			return
 		}
@@ -58,14 +58,14 @@ func Scripts(root string, presets []*provider.Preset) (hooks []Webhook, err erro
 	return hooks, err
 }
 
-// signerIn returns the one provider whose signature header a script reads from $_SERVER.
-// Only a header that bears its name tells: X-Signature may be anybody's.
+// signerIn returns the provider whose signature header the script reads from $_SERVER, or ""
+// unless there is exactly one. Generic headers such as X-Signature are ignored.
 func signerIn(text string, presets []*provider.Preset) (name string) {
 	for _, p := range presets {
-		tells := func(header string) bool {
+		identifies := func(header string) bool {
 			return strings.Contains(text, Variable("http", header)) && slices.Contains(words(header), p.Name)
 		}
-		if slices.ContainsFunc(p.Verify, func(s verify.Spec) bool { return slices.ContainsFunc(s.Header, tells) }) {
+		if slices.ContainsFunc(p.Verify, func(s verify.Spec) bool { return slices.ContainsFunc(s.Header, identifies) }) {
 			if name != "" {
 				return ""
 			}

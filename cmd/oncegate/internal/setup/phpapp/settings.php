@@ -1,7 +1,7 @@
 <?php
 
-// Boots the Laravel app in the working folder, and prints the settings that bear on its
-// webhooks as one line of JSON. No secret is among them.
+// Boots the Laravel app in the working directory and prints the settings that affect
+// webhooks as one line of JSON. It prints no secrets.
 
 if (is_file('vendor/autoload.php')) {
     require 'vendor/autoload.php';

@@ -2,9 +2,9 @@ package config
 
 import "oncegate/delivery"
 
-// AsPublic makes a delivery that oncegate sends itself look like one that has come
-// through the public address to a route: apps refuse other hosts, and redirect what did
-// not come by https. It is to be called before signing.
+// AsPublic sets the host and headers of a delivery that oncegate generates, so that it
+// appears to have reached route r through public_url. Apps often reject other hosts and
+// redirect plain HTTP. Call AsPublic before signing the delivery.
 func (c *Config) AsPublic(d *delivery.Delivery, r *Route) {
 	if c.PublicURL != nil {
 		d.Host = c.PublicURL.Host

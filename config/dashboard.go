@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// compilePage reads the dashboard's settings.
-func (l *loader) compilePage(c *Config) {
+// compileDashboard compiles the dashboard's settings.
+func (l *loader) compileDashboard(c *Config) {
 	var ok bool
 	if c.AdminURL, ok = ParseOrigin(value(l.top.AdminURL)); !ok && l.top.AdminURL != nil {
-		l.fault("admin_url", "must be the page's address without a path: https://oncegate.corp.example")
+		l.errorf("admin_url", "must be the dashboard's URL without a path, such as https://oncegate.corp.example")
 	}
-	c.AdminSession = value(l.top.AdminSession)
-	between(l, "admin_session", l.top.AdminSession, time.Second, 30*day)
+	c.DashboardSessionLifetime = value(l.top.DashboardSessionLifetime)
+	between(l, "dashboard_session_lifetime", l.top.DashboardSessionLifetime, time.Second, 30*day)
 }
 
 func (l *loader) dashboardURL(r *Route, text *string) string {
@@ -24,14 +24,14 @@ func (l *loader) dashboardURL(r *Route, text *string) string {
 		return ""
 	}
 	rest, secure := strings.CutPrefix(*text, "https://")
-	// A sender chooses keys and tags, and must not choose where a link leads.
+	// Senders control keys and tags, so placeholders must not affect the link's host.
 	if host, _, _ := strings.Cut(rest, "/"); !secure || host == "" || strings.Contains(host, "{") {
-		l.fault("routes."+r.Name+".dashboard_url", "must be an https URL with a fixed host, as in https://pay.example/events/{key}")
+		l.errorf("routes."+r.Name+".dashboard_url", "must be an https URL with a fixed host, such as https://pay.example/events/{key}")
 	}
 	return *text
 }
 
-// WithRoutesOff returns the configuration as if the named routes said mode: off.
+// WithRoutesOff returns a copy of c in which the named routes have mode: off.
 func (c *Config) WithRoutesOff(names []string) *Config {
 	switched := *c
 	switched.Routes = slices.Clone(c.Routes)

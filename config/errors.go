@@ -1,0 +1,103 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"oncegate/internal/strictyaml"
+)
+
+// maxErrors limits the number of errors recorded for one configuration.
+const maxErrors = 1000
+
+// errorf records an error for a field. It does nothing if the field, its parent or one of
+// its children already has an error, because the new error is probably a consequence.
+func (l *loader) errorf(field, format string, args ...any) {
+	if len(l.errs) >= maxErrors || l.hasError(field) {
+		return
+	}
+	l.errs = append(l.errs, l.locate(field, fmt.Sprintf(format, args...)))
+}
+
+// hideValues removes secrets and the values of variables from all errors and warnings. It is
+// a safety net for messages from other packages. Values shorter than 4 bytes are not treated
+// as secrets.
+func (l *loader) hideValues() {
+	var pairs []string
+	for _, text := range slices.Concat(l.hidden, l.vars.used) {
+		if len(text) >= 4 {
+			pairs = append(pairs, text, "(hidden)")
+		}
+	}
+	hide := strings.NewReplacer(pairs...)
+	for i := range l.errs {
+		l.errs[i].Msg = hide.Replace(l.errs[i].Msg)
+	}
+	for i := range l.warnings {
+		l.warnings[i] = hide.Replace(l.warnings[i])
+	}
+}
+
+// locate returns an error that names the source of the field's value: a line in the file, a
+// variable or a flag.
+func (l *loader) locate(field, msg string) strictyaml.FieldError {
+	msg = strings.ReplaceAll(msg, "\n", "; ") // keep each error on one line
+	if by, ok := l.setBy(field); ok {
+		return strictyaml.FieldError{Field: by, Msg: msg}
+	}
+	f := strictyaml.FieldError{Field: field, Msg: msg}
+	if l.root != nil {
+		f.File, f.Line = l.file, strictyaml.Line(l.root, field)
+	}
+	return f
+}
+
+// setBy returns the variable or flag that set a field.
+func (l *loader) setBy(field string) (string, bool) {
+	whole, _, _ := strings.Cut(field, "[")
+	by, ok := l.set[whole]
+	return by, ok
+}
+
+// hasError reports whether a field, its parent or one of its children has an error. An error
+// on a route as a whole does not count for the route's fields.
+func (l *loader) hasError(field string) bool {
+	if by, ok := l.setBy(field); ok {
+		field = by
+	}
+	for _, f := range l.errs {
+		if f.Field == field || f.Field != "" && within(field, f.Field) && !isRoute(f.Field) || within(f.Field, field) {
+			return true
+		}
+	}
+	return false
+}
+
+// isUndecodable reports whether a route as a whole has an error, for example because it is
+// not a mapping. Errors about its missing settings would then be noise.
+func (l *loader) isUndecodable(route string) bool {
+	return slices.ContainsFunc(l.errs, func(f strictyaml.FieldError) bool { return f.Field == route })
+}
+
+func within(inner, outer string) bool {
+	rest, ok := strings.CutPrefix(inner, outer)
+	return ok && rest != "" && (rest[0] == '.' || rest[0] == '[')
+}
+
+func isRoute(field string) bool {
+	rest, ok := strings.CutPrefix(field, "routes.")
+	return field == "routes" || ok && !strings.ContainsAny(rest, ".[")
+}
+
+// addErrors records errors that already have a field path, and sets their file.
+func (l *loader) addErrors(file string, errs strictyaml.Errors) {
+	for _, f := range errs {
+		f.File = file
+		l.errs = append(l.errs, f)
+	}
+}
+
+func (l *loader) warn(field, format string, args ...any) {
+	l.warnings = append(l.warnings, l.locate(field, fmt.Sprintf(format, args...)).String())
+}
