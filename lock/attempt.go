@@ -7,47 +7,47 @@ import (
 	"time"
 )
 
-// ErrFenced says that the attempt's claim is another's by now.
+// ErrFenced means that the attempt no longer holds its claim, because another attempt, a
+// witness or an operator has taken it over.
 var ErrFenced = errors.New("the claim was taken over")
 
-// An Attempt is one forwarding of claimed events to the app. It holds its
-// claims by a lease that it renews itself, until it is settled. Its methods may
-// be called concurrently.
+// An Attempt is one forwarding of claimed events to the app. It renews the lease on its
+// claims automatically until it is settled. It is safe for concurrent use.
 type Attempt struct {
 	g      *Gate
 	req    *Request
 	token  Token
-	flight *flight  // that lay dormant when it began; nil: none
-	turns  *turnSet // nil: none
+	flight *flight  // the flight that was dormant when the attempt began, or nil
+	locks  *lockSet // nil if no object locks were requested
 
-	settled chan struct{} // closed when Settle has done its work
-	outcome SettleResult  // valid then
-	ended   time.Time     // valid then: when that was
+	settled chan struct{} // closed when Settle or Suspend finishes
+	result  SettleResult  // valid once settled is closed
+	ended   time.Time     // when settled was closed
 
-	// renewing is over when the attempt ends, so that a renewal under way
-	// doesn't keep the settle from being written.
+	// renewing is canceled when the attempt ends, so that a renewal in progress does not
+	// delay saving the outcome.
 	renewing  context.Context
 	endRenews context.CancelFunc
 
 	lost context.Context // see Lost
 	lose context.CancelFunc
 
-	// spent ends the exchange at the end of a lease that this process could not renew,
-	// by its own clock, where the app ends with its connection (no AppLimit).
-	spent *time.Timer
+	// leaseExpiry cancels lost when the lease expires by this process's clock. It is only
+	// used if the policy has no AppLimit.
+	leaseExpiry *time.Timer
 
-	// mu guards what follows. It is held through a round trip, for each write
-	// needs the version of the last.
+	// mu guards the fields below. It is held during store calls, because each write needs
+	// the version that the previous write produced.
 	mu     mutex
 	claims []*claim
-	// leaseFrom is when the oldest of the writes that the lease counts from was
-	// sent, by the monotonic clock.
+	// leaseFrom is the start of the lease on the local monotonic clock: the time at which
+	// the write that granted it was sent. With several claims, it is the earliest.
 	leaseFrom time.Time
-	firstByte time.Time // zero: nothing was sent
+	firstByte time.Time // zero until Start succeeds
 	timer     *time.Timer
-	over      bool // settled or abandoned: no more renewals
+	stopped   bool // settled or abandoned, so renewals have stopped
 	fenced    bool
-	waiting   bool // the claims say that nothing was sent
+	waiting   bool // the claims are marked with ReasonWaiting
 }
 
 func newAttempt(g *Gate, req *Request) *Attempt {
@@ -60,8 +60,9 @@ func newAttempt(g *Gate, req *Request) *Attempt {
 	return a
 }
 
-// own takes a claim in, whose begin was sent at the time given.
-func (a *Attempt) own(c *claim, sent time.Time) {
+// addClaim adds c to the attempt and starts renewing its lease. sent is the time at which
+// the write that acquired c was sent.
+func (a *Attempt) addClaim(c *claim, sent time.Time) {
 	a.mu.lock()
 	defer a.mu.unlock()
 	a.claims = append(a.claims, c)
@@ -71,14 +72,14 @@ func (a *Attempt) own(c *claim, sent time.Time) {
 	if a.timer == nil {
 		a.timer = time.AfterFunc(a.untilRenewal(), a.tick)
 	}
-	if left := a.req.Policy.Lease - time.Since(a.leaseFrom); a.spent != nil {
-		a.spent.Reset(left)
+	if left := a.req.Policy.Lease - time.Since(a.leaseFrom); a.leaseExpiry != nil {
+		a.leaseExpiry.Reset(left)
 	} else if a.req.Policy.AppLimit == 0 {
-		a.spent = time.AfterFunc(left, a.lose)
+		a.leaseExpiry = time.AfterFunc(left, a.lose)
 	}
 }
 
-// begin counts the attempt as in flight, until it is settled.
+// begin counts the attempt as in flight until it is settled.
 func (a *Attempt) begin() {
 	a.g.wg.Add(1)
 	a.g.inFlight.Add(1)
@@ -87,16 +88,21 @@ func (a *Attempt) begin() {
 	}
 }
 
-// Context is the attempt's own: the sender's leaving does not end it, the drain
-// deadline does.
+// Context returns the context for the request to the app. It is canceled when the Gate's
+// shutdown deadline passes, but not when the sender disconnects.
 func (a *Attempt) Context() context.Context { return a.g.shutdown }
 
-// Lost is over when the attempt was taken over, or cut by an operator, or its lease is
-// over by this process's own clock, and the app ends with its connection (no AppLimit):
-// who keeps that open then lets two run at once. Where the app goes on anyhow it never is, for a 2xx is proof, however late.
+// Lost returns a context that is canceled when the attempt is fenced or its lease expires by
+// the local clock. The caller must then close the connection to the app, or two attempts
+// could run at once.
+//
+// This applies only without an AppLimit, when closing the connection stops the app. With an
+// AppLimit the context is never canceled: the app keeps working anyway, and even a late 2xx
+// proves that the event took effect.
 func (a *Attempt) Lost() context.Context { return a.lost }
 
-// Number is the attempt's number: of several claims, the highest.
+// Number returns the attempt number, starting at 1. For a batch it returns the highest
+// number among the claims.
 func (a *Attempt) Number() int {
 	a.mu.lock()
 	defer a.mu.unlock()
@@ -107,16 +113,16 @@ func (a *Attempt) Number() int {
 	return n
 }
 
-// SecondRun reports whether an earlier attempt ended unknown, so that this one
-// may be a second run.
+// SecondRun reports whether an earlier attempt may have taken effect, in which case this
+// attempt may run the event a second time.
 func (a *Attempt) SecondRun() bool {
 	a.mu.lock()
 	defer a.mu.unlock()
-	return slices.ContainsFunc(a.claims, func(c *claim) bool { return c.rec.Mark&MarkDoubt != 0 })
+	return slices.ContainsFunc(a.claims, func(c *claim) bool { return c.rec.Mark&MarkUncertain != 0 })
 }
 
-// Numbers returns the attempt's number for each of the events that it is for, by
-// event key: those that were done before are not among them.
+// Numbers returns the attempt number of each claimed event, by event key. Events that were
+// already done are omitted.
 func (a *Attempt) Numbers() map[string]int {
 	a.mu.lock()
 	defer a.mu.unlock()
@@ -127,8 +133,8 @@ func (a *Attempt) Numbers() map[string]int {
 	return numbers
 }
 
-// held returns the claims by key. It holds mu.
-func (a *Attempt) held() map[Key]*claim {
+// claimsByKey indexes the attempt's claims. The caller must hold a.mu.
+func (a *Attempt) claimsByKey() map[Key]*claim {
 	held := make(map[Key]*claim, len(a.claims))
 	for _, c := range a.claims {
 		held[c.item.Key] = c
@@ -136,8 +142,8 @@ func (a *Attempt) held() map[Key]*claim {
 	return held
 }
 
-// began returns the record of the delivery's first claimed event.
-func (a *Attempt) began() Record {
+// firstRecord returns the record of the delivery's first claimed event.
+func (a *Attempt) firstRecord() Record {
 	a.mu.lock()
 	defer a.mu.unlock()
 	if c := a.first(); c != nil {
@@ -146,12 +152,12 @@ func (a *Attempt) began() Record {
 	return Record{}
 }
 
-// first returns the claim of the delivery's first claimed event. It holds mu.
+// first returns the claim of the delivery's first claimed event. The caller must hold a.mu.
 func (a *Attempt) first() *claim {
 	if len(a.claims) == 1 {
 		return a.claims[0]
 	}
-	held := a.held()
+	held := a.claimsByKey()
 	for _, it := range a.req.Items {
 		if c := held[it.Key]; c != nil {
 			return c
@@ -160,10 +166,12 @@ func (a *Attempt) first() *claim {
 	return nil
 }
 
-// Start is called right before the first byte goes to the app, and nothing may
-// be sent if it fails: with ErrFenced where the claim is lost, or with the
-// store's error where a lease that was over could not be renewed. From its
-// return on, the attempt may have taken effect.
+// Start checks that the attempt still holds its claims and object locks. Call it just before
+// sending the first byte to the app, and send nothing if it fails. Once it succeeds, the
+// attempt may have taken effect.
+//
+// It returns ErrFenced if a claim was taken over, ErrObjectLocked if a required object lock
+// was lost, or a store error if a necessary renewal failed.
 func (a *Attempt) Start() error {
 	ctx := a.g.deadline()
 	a.mu.lock()
@@ -179,13 +187,14 @@ func (a *Attempt) Start() error {
 	if a.fenced {
 		return ErrFenced
 	}
-	// Dead from here until Settle has returned: the app may have had its effect, and
-	// nobody knows. The lease runs out, and the claim becomes unknown, never free.
+	// If we crash between here and the end of Settle, the event may have taken effect with
+	// no record of it. The lease then expires and the claim becomes unknown. It is never
+	// treated as free.
 	a.firstByte = time.Now()
 	return nil
 }
 
-// appLeft is how long the app may still be working on what was sent.
+// appLeft returns how much longer the app may be working on the request.
 func (a *Attempt) appLeft() time.Duration {
 	if a.firstByte.IsZero() {
 		return 0
@@ -199,26 +208,27 @@ func (a *Attempt) empty() bool {
 	return len(a.claims) == 0
 }
 
-// stop ends the renewals. It returns holding mu.
+// stop ends lease renewal. It returns with a.mu held.
 func (a *Attempt) stop() {
 	a.endRenews()
 	a.mu.lock()
-	a.over = true
-	for _, t := range []*time.Timer{a.timer, a.spent} {
+	a.stopped = true
+	for _, t := range []*time.Timer{a.timer, a.leaseExpiry} {
 		if t != nil {
 			t.Stop()
 		}
 	}
 }
 
-// abandon ends an attempt that never came in flight.
+// abandon stops an attempt that was never returned to a caller.
 func (a *Attempt) abandon() {
 	a.stop()
 	a.mu.unlock()
 }
 
-// yield gives the claims back as they stood, before the attempt came in flight.
-// What can't be written before ctx is over is pending.
+// yield restores the given claims to their state before the attempt acquired them. It is
+// only used before the attempt is in flight. Writes that do not finish before ctx ends
+// become pending writes.
 func (a *Attempt) yield(ctx context.Context, given []*claim) {
 	if len(given) == 0 {
 		return
@@ -227,16 +237,16 @@ func (a *Attempt) yield(ctx context.Context, given []*claim) {
 	defer a.mu.unlock()
 	writes := make([]*pendingWrite, 0, len(given))
 	for _, c := range given {
-		next := undone(&c.rec, c.stood, ReasonYielded, a.req.Policy.Retention)
-		c.stood = nil
+		next := undoneRecord(&c.rec, c.previous, ReasonYielded, a.req.Policy.Retention)
+		c.previous = nil
 		writes = append(writes, &pendingWrite{key: c.item.Key, token: a.token, change: Change{Expect: c.rec.Version, Next: next}})
 	}
 	a.claims = slices.DeleteFunc(a.claims, func(c *claim) bool { return slices.Contains(given, c) })
-	left, _ := a.g.flush(ctx, writes) // why some are left was reported
+	left, _ := a.g.flush(ctx, writes) // the observer already has the error
 	a.g.pending.add(left...)
 }
 
-// A mutex is a lock whose holder may be away on a round trip.
+// A mutex is a channel-based lock that may be held during store calls.
 type mutex chan struct{}
 
 func (m mutex) lock() { m <- struct{}{} }

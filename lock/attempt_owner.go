@@ -6,15 +6,17 @@ import (
 	"time"
 )
 
-// An Owner names a holder outside this process, which may not hear the answer to its
-// begin, and ask again. It is the first half of the tokens of that holder's attempts.
-// The zero Owner is nobody.
+// An Owner identifies a lease holder outside this process, such as a queue worker. An owner
+// that misses the response to its begin request may repeat the request. The Owner forms the
+// first half of its attempts' tokens, which is how the repeat is recognized. The zero value
+// means no owner.
 type Owner [8]byte
 
-// Owner returns the owner that the token was made for, if it was made for one.
+// Owner returns the first half of the token. It is only meaningful if the token was created
+// for an Owner.
 func (t Token) Owner() Owner { return Owner(t[:]) }
 
-// newToken returns a token of the owner's that no attempt has had.
+// newToken returns a random token that starts with o, unless o is zero.
 func (o Owner) newToken() Token {
 	t := NewToken()
 	if o != (Owner{}) {
@@ -23,22 +25,22 @@ func (o Owner) newToken() Token {
 	return t
 }
 
-// holds reports whether r is an attempt of the owner's that may go on: nobody has taken
-// it over, and nobody has ended it but for want of news from its holder.
+// holds reports whether r is an attempt that o may continue. The attempt must be running, or
+// be unknown only because contact with o was lost.
 func (o Owner) holds(r *Record) bool {
-	silent := r.State == StateUnknown && (r.Reason == ReasonLapsed || r.Reason == ReasonBroken)
+	silent := r.State == StateUnknown && (r.Reason == ReasonExpired || r.Reason == ReasonBroken)
 	return r.Token.Owner() == o && (r.State == StateRunning || silent) && !r.Newer()
 }
 
-// BeginOwned is Begin for a request of one item that names its Owner. Where the owner
-// holds the claim already, it is given the same attempt again, on any process, and
-// repeated is true: by asking it says that it has not begun the work.
+// BeginOwned is like Begin for a request with one item and an Owner. If the owner already
+// holds the claim, through any process, it receives the same attempt again and repeated is
+// true. An owner may only repeat a request if it has not started the work.
 //
-// A repeated attempt is never to be settled as unsent, for the question may be an old one,
-// and its owner at work on the answer to another.
+// Never settle a repeated attempt as unsent. The request may be a delayed copy, and the
+// owner may already be working after a response to another copy.
 func (g *Gate) BeginOwned(ctx context.Context, req *Request) (d Decision, repeated bool) {
 	first := *req
-	first.Wait = 0 // nobody is to wait for itself
+	first.Wait = 0 // the owner must not wait for its own attempt
 	d = g.beginOrAskAgain(ctx, &first)
 	if d.Verdict != Busy && d.Verdict != Settling && d.Verdict != Held {
 		return d, false
@@ -48,7 +50,7 @@ func (g *Gate) BeginOwned(ctx context.Context, req *Request) (d Decision, repeat
 		case err != nil:
 			return unavailable(err), false
 		case a != nil:
-			return Decision{Verdict: Run, Attempt: a, Record: a.began()}, true
+			return Decision{Verdict: Run, Attempt: a, Record: a.firstRecord()}, true
 		}
 	} else if req.Wait == 0 || d.Verdict == Held {
 		return d, false
@@ -56,21 +58,22 @@ func (g *Gate) BeginOwned(ctx context.Context, req *Request) (d Decision, repeat
 	return g.beginOrAskAgain(ctx, req), false
 }
 
-var errUnwritten = errors.New("an earlier write of the claim waits for the store")
+var errUnwritten = errors.New("an earlier change to this claim has not been saved to the store yet")
 
-// beginOrAskAgain is Begin for an owner. What is pending may be the end or the undoing of its
-// own begin, for which others have stood back: it is the one to ask again.
+// beginOrAskAgain calls Begin, but returns Unavailable if a pending write blocks the key and
+// does not mark it done. That write may settle or undo this owner's own begin, for which
+// other workers have skipped the event, so the owner must try again.
 func (g *Gate) beginOrAskAgain(ctx context.Context, req *Request) Decision {
 	d := g.Begin(ctx, req)
-	if d.Verdict == Settling && !d.Record.Exists() && !g.pending.proves(req.Items[0].Key) {
+	if d.Verdict == Settling && !d.Record.Exists() && !g.pending.marksDone(req.Items[0].Key) {
 		d = unavailable(errUnwritten)
 	}
 	return d
 }
 
-// reclaim begins the attempt that r stands for once more; nil where that has ended
-// meanwhile. The token is new, so that the process which began it first is fenced: it
-// may think that nobody has heard of its begin, and be about to undo it.
+// reclaim restarts the attempt in r, or returns nil if it has ended in the meantime. It
+// writes a new token to fence the process that first began the attempt. That process may
+// believe that its begin failed, and be about to undo it.
 func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), g.timeout)
 	defer cancel()
@@ -79,10 +82,11 @@ func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 		next.Version, next.Token = NewVersion(), req.Owner.newToken()
 		next.State, next.Reason = StateRunning, ""
 		next.Lease, next.RunsUntil = req.Policy.Lease, req.Policy.Lease+req.Policy.AppLimit
-		if r.State == StateUnknown { // which was no ending after all
-			next.Unanswered--
+		// The owner is still alive, so revert what was counted for the unknown outcome.
+		if r.State == StateUnknown {
+			next.NoResponses--
 			if r.Attempt == 1 {
-				next.Mark &^= MarkDoubt
+				next.Mark &^= MarkUncertain
 			}
 		}
 		change, sent := Change{Expect: r.Version, Next: next}, time.Now()
@@ -90,7 +94,7 @@ func (g *Gate) reclaim(req *Request, r Record) (*Attempt, error) {
 		if err != nil {
 			return nil, err
 		}
-		r = results[0].Standing
+		r = results[0].Current
 		if results[0].Applied(change) {
 			return g.adopt(&r, req.Policy, sent)
 		}

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// tick renews the lease and sees to it that it is renewed again.
+// tick renews the lease and schedules the next renewal.
 func (a *Attempt) tick() {
 	a.mu.lock()
 	defer a.mu.unlock()
-	if a.over || a.fenced {
+	if a.stopped || a.fenced {
 		return
 	}
-	ctx, cancel := a.g.unhurried(a.renewing)
+	ctx, cancel := a.g.backgroundContext(a.renewing)
 	defer cancel()
 	switch err := a.renew(ctx); {
 	case errors.Is(err, ErrFenced):
@@ -25,10 +25,11 @@ func (a *Attempt) tick() {
 	}
 }
 
-// untilRenewal counts as the lease does: from when a write was sent, not from its reply. It holds mu.
+// untilRenewal returns the time until a third of the lease has passed. The caller must hold
+// a.mu.
 func (a *Attempt) untilRenewal() time.Duration { return a.req.Policy.Lease/3 - time.Since(a.leaseFrom) }
 
-// renew writes every claim as running under a fresh lease. It holds mu.
+// renew writes every claim as running with a fresh lease. The caller must hold a.mu.
 func (a *Attempt) renew(ctx context.Context) error {
 	p := a.req.Policy
 	runsUntil := p.Lease + p.AppLimit
@@ -45,8 +46,8 @@ func (a *Attempt) renew(ctx context.Context) error {
 			if a.waiting {
 				next.Reason = ReasonWaiting
 			}
-			// Dead before this write: the lease that stands runs out. Dead after it: the
-			// new one does. Both say the same.
+			// A crash before or after this write has the same result: the old or the new
+			// lease expires.
 			batch[i] = Change{Expect: c.rec.Version, Next: next}
 		}
 		results, err := a.g.apply(ctx, batch)
@@ -58,14 +59,16 @@ func (a *Attempt) renew(ctx context.Context) error {
 			c := todo[i]
 			switch {
 			case r.Applied(batch[i]):
-				c.rec = r.Standing
-			case heldBy(&r.Standing, a.token), !r.Standing.Exists():
-				if !r.Standing.Exists() && c.rec.Exists() {
-					a.g.observe(Event{Kind: EventForgotten, Scope: c.item.Key.Scope, Key: c.item.Key})
+				c.rec = r.Current
+			case heldBy(&r.Current, a.token), !r.Current.Exists():
+				if !r.Current.Exists() && c.rec.Exists() {
+					a.g.observe(Event{Kind: EventRecordLost, Scope: c.item.Key.Scope, Key: c.item.Key})
 				}
-				// Only the version, which is None where the store has forgotten the claim:
-				// who found the lease over counted an ending that was none.
-				c.rec.Version = r.Standing.Version
+				// Nobody has taken over, so retry against the current version (None if the
+				// store lost the record). Keep our other fields: a process that saw the
+				// lease expire recorded an unknown outcome, but the attempt is still
+				// running.
+				c.rec.Version = r.Current.Version
 				again = append(again, c)
 			default:
 				a.fence()
@@ -77,26 +80,26 @@ func (a *Attempt) renew(ctx context.Context) error {
 		todo = again
 	}
 	a.leaseFrom = sent
-	if a.spent != nil {
-		// It may have fired by now: then the exchange has ended, and the claim is held
-		// until that is settled.
-		a.spent.Reset(p.Lease - time.Since(sent))
+	if a.leaseExpiry != nil {
+		// If the timer has already fired, the request to the app has been canceled. We still
+		// hold the claim until the attempt is settled.
+		a.leaseExpiry.Reset(p.Lease - time.Since(sent))
 	}
 	return nil
 }
 
-// heldBy reports whether the holder of the token is still the holder: until
-// somebody took over, also when its lease was over and somebody said so.
+// heldBy reports whether the attempt with token t still holds r. An attempt remains the
+// holder after its lease expires, until the claim is taken over.
 func heldBy(r *Record, t Token) bool {
 	return r.Token == t && (r.State == StateRunning || r.State == StateUnknown) && !r.Newer()
 }
 
-// fence marks the attempt as no longer the holder. It holds mu.
+// fence records that the attempt has lost its claim. The caller must hold a.mu.
 func (a *Attempt) fence() {
 	if !a.fenced {
 		a.fenced = true
 		a.g.observe(Event{Kind: EventFenced, Scope: a.req.Items[0].Key.Scope})
-		if !a.over && a.req.Policy.AppLimit == 0 {
+		if !a.stopped && a.req.Policy.AppLimit == 0 {
 			a.lose()
 		}
 	}

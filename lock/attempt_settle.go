@@ -6,76 +6,79 @@ import (
 	"time"
 )
 
-// An Ending says how an attempt ended.
-type Ending struct {
+// An Outcome describes how an attempt ended.
+type Outcome struct {
 	// State is StateDone, StateReleased or StateUnknown.
 	State State
 	// Reason is one of the Reason constants.
 	Reason string
-	// Answered says that an answer of the app's own came, which proves that the
-	// app has ended. Only an unknown ending needs to say so.
-	Answered bool
-	// TurnedAway says of a released attempt that it may be a stranger's. Unless its claim has a
-	// past, that is kept briefly and without its request.
-	TurnedAway bool
-	// Answer is what is kept for replay; for StateDone.
-	Answer *Answer
-	// RetryAfter is the least pause before a worker's next attempt; GiveUp, that there is to
-	// be none.
+	// Responded is true if the app itself responded, which proves that it has stopped
+	// working on the request. It only matters for StateUnknown.
+	Responded bool
+	// Unauthenticated marks a released attempt that may have come from an unauthenticated
+	// client. Unless the claim already has marks, it is kept for at most an hour and without
+	// its request.
+	Unauthenticated bool
+	// Response is stored for replay. It is required for StateDone.
+	Response *Response
+	// RetryAfter is the minimum delay before an inbox worker's next attempt. If GiveUp is
+	// true, workers make no further attempt.
 	RetryAfter time.Duration
 	GiveUp     bool
 }
 
-// A SettleResult says what became of an Ending.
+// A SettleResult reports whether an Outcome was saved.
 type SettleResult uint8
 
 const (
-	// SettleStands: the store has it.
-	SettleStands SettleResult = iota
-	// SettlePending: the store did not answer in time; it is written later.
+	// SettleSaved means that the outcome is in the store.
+	SettleSaved SettleResult = iota
+	// SettlePending means that the store did not respond in time. The Gate will write the
+	// outcome later.
 	SettlePending
-	// SettleFenced: the claim is another's; the ending counts for nothing, but
-	// for a 2xx, which is kept and written where the protocol allows it.
+	// SettleFenced means that the claim was taken over. The outcome is ignored unless it is
+	// StateDone, which is still written when the protocol allows it.
 	SettleFenced
 )
 
-// Settle ends the attempt. It is called once; it returns when the ending is
-// durable, or when the store's timeout is over.
-func (a *Attempt) Settle(e Ending) SettleResult {
+// Settle ends the attempt and records its outcome. It must be called only once. It returns
+// when the outcome is durable or the store timeout has passed.
+func (a *Attempt) Settle(e Outcome) SettleResult {
 	sent := time.Now()
 	ctx := a.g.deadline()
 	a.stop()
 	left := a.write(ctx, &e)
-	a.outcome = SettleStands
+	a.result = SettleSaved
 	switch {
 	case a.fenced:
-		a.outcome = SettleFenced
+		a.result = SettleFenced
 	case len(left) > 0:
-		a.outcome = SettlePending
+		a.result = SettlePending
 	}
-	// Dead before this is in the journal: what the app has answered is lost, and the
-	// claim lapses. Dead after it: the next process in this folder writes it. Either
-	// way the sender has no answer yet, and comes again.
+	// If we crash before the remaining writes reach the journal, the app's response is lost
+	// and the claim becomes unknown. If we crash afterwards, the next process that uses the
+	// journal directory sends them. In both cases the sender has no response yet and will
+	// retry.
 	a.g.pending.add(left...)
-	if a.outcome == SettleStands && e.State == StateDone {
+	if a.result == SettleSaved && e.State == StateDone {
 		for _, c := range a.claims {
 			c.at = sent
-			a.g.memory.put(&c.rec, sent)
+			a.g.cache.put(&c.rec, sent)
 		}
 	}
 	a.mu.unlock()
 
-	// Dead from here on: what was to be known is in the store or in the journal; only
-	// the sender, whose answer had not left, comes again and is replayed.
+	// From here on a crash loses nothing, because the outcome is in the store or the
+	// journal. The sender's retry will find it.
 	a.leave()
-	return a.outcome
+	return a.result
 }
 
-// State returns the state in which Settle has left the delivery's first claimed event;
-// StateNone where the store has not said.
-func (a *Attempt) State() State { return a.began().State }
+// State returns the state of the delivery's first claimed event after Settle, or StateNone
+// if the store did not respond.
+func (a *Attempt) State() State { return a.firstRecord().State }
 
-// leave takes the attempt out of flight, and wakes who waits for it.
+// leave stops counting the attempt as in flight and wakes the deliveries that wait for it.
 func (a *Attempt) leave() {
 	a.ended = time.Now()
 	close(a.settled)
@@ -87,25 +90,25 @@ func (a *Attempt) leave() {
 	a.g.wg.Done()
 }
 
-// write writes for every claim how the attempt ended, and returns what is left when ctx
-// is over. It holds mu.
-func (a *Attempt) write(ctx context.Context, e *Ending) (left []*pendingWrite) {
+// write saves the outcome in every claim and returns the writes that did not finish. The
+// caller must hold a.mu.
+func (a *Attempt) write(ctx context.Context, e *Outcome) (left []*pendingWrite) {
 	writes := make([]*pendingWrite, len(a.claims))
-	first, share := a.first(), a.share(e)
+	first, share := a.first(), a.batchOutcome(e)
 	for i, c := range a.claims {
 		part := share
 		if c == first {
 			part = e
 		}
-		writes[i] = a.ending(c, part)
+		writes[i] = a.settleWrite(c, part)
 	}
-	// Dead before the first of these writes: every claim lapses and becomes unknown,
-	// though the app may have answered. Dead between two, for a batch may take several
-	// round trips: those that stand are done and replayed, the others lapse.
-	releases := a.turns.end(e)
+	// If we crash before these writes, every claim becomes unknown even if the app
+	// responded. A batch can take several round trips, so a crash can also leave some claims
+	// settled while the others become unknown.
+	releases := a.locks.end(e)
 	left, err := a.g.flush(ctx, writes, releases...) // why some are left was reported
 	a.g.releaseLater(releases)
-	for errors.Is(err, ErrTooLarge) && a.g.lightenLargest(left) {
+	for errors.Is(err, ErrTooLarge) && a.g.shrinkLargest(left) {
 		left, err = a.g.flush(ctx, left)
 	}
 	for i, d := range writes {
@@ -117,32 +120,34 @@ func (a *Attempt) write(ctx context.Context, e *Ending) (left []*pendingWrite) {
 			held := a.claims[i].rec
 			d.held = &held
 		}
-		a.claims[i].rec = d.standing
+		a.claims[i].rec = d.current
 	}
 	return left
 }
 
-// maxAnswers bounds what the events of one batch keep of its answer, all together.
-const maxAnswers = 16 << 20
+// maxBatchResponseBytes limits the total size of the response bodies that are stored for the
+// events of one batch.
+const maxBatchResponseBytes = 16 << 20
 
-// share is the ending as the claims have it, but for that of the delivery's first
-// event. Each keeps the whole answer, for a batch may be cut anew; where that would
-// be too much the first alone does, so that the same batch has the same answer.
-func (a *Attempt) share(e *Ending) *Ending {
-	if e.State != StateDone || len(a.claims)*len(e.Answer.Body) <= maxAnswers {
+// batchOutcome returns the outcome for all claims except the delivery's first. Normally each
+// claim stores the full response, because the sender may regroup events into different
+// batches. If that is too large, only the first claim stores the body, which is enough to
+// replay the same batch.
+func (a *Attempt) batchOutcome(e *Outcome) *Outcome {
+	if e.State != StateDone || len(a.claims)*len(e.Response.Body) <= maxBatchResponseBytes {
 		return e
 	}
-	stub := *e.Answer
+	stub := *e.Response
 	stub.Body, stub.Stub = nil, true
-	return &Ending{State: e.State, Reason: ReasonOversized, Answered: e.Answered, Answer: &stub}
+	return &Outcome{State: e.State, Reason: ReasonOversized, Responded: e.Responded, Response: &stub}
 }
 
-// turnedAwayRetention is for how long a caller's next try is numbered on.
-const turnedAwayRetention = time.Hour
+// unauthenticatedRetention is how long a claim is kept after Outcome.Unauthenticated. A
+// retry within this time continues the attempt numbering.
+const unauthenticatedRetention = time.Hour
 
-// settledRecord returns the record that says how an attempt on r ended. It
-// holds mu.
-func settledRecord(r *Record, e *Ending, a *Attempt) Record {
+// settledRecord returns r updated with the outcome e. The caller must hold a.mu.
+func settledRecord(r *Record, e *Outcome, a *Attempt) Record {
 	next := *r
 	next.Version = NewVersion()
 	next.State, next.Reason = e.State, e.Reason
@@ -150,23 +155,23 @@ func settledRecord(r *Record, e *Ending, a *Attempt) Record {
 	next.Retain = a.req.Policy.Retention
 	switch e.State {
 	case StateDone:
-		e.Answer.Put(&next)
+		e.Response.Put(&next)
 		next.Request = nil
-		if keep := a.req.Policy.KeepDone; keep != nil && a.req.keeps() {
+		if keep := a.req.Policy.KeepDone; keep != nil && a.req.storable() {
 			next.Request = Seal(keep(a.req.Request()))
 		}
 	case StateReleased:
-		if e.TurnedAway && next.Mark == 0 {
-			next.Request, next.Retain = nil, min(next.Retain, turnedAwayRetention)
+		if e.Unauthenticated && next.Mark == 0 {
+			next.Request, next.Retain = nil, min(next.Retain, unauthenticatedRetention)
 		}
 	case StateUnknown:
 		next.Retain = 0
-		next.Mark |= MarkDoubt
-		if !e.Answered {
+		next.Mark |= MarkUncertain
+		if !e.Responded {
 			next.RunsUntil = a.appLeft()
-			next.Unanswered++
+			next.NoResponses++
 		}
-		if next.Request == nil && a.req.keeps() {
+		if next.Request == nil && a.req.storable() {
 			next.Request = Seal(a.req.Request())
 		}
 	}
@@ -180,8 +185,8 @@ func settledRecord(r *Record, e *Ending, a *Attempt) Record {
 	return next
 }
 
-// ending returns the write that settles one claim.
-func (a *Attempt) ending(c *claim, e *Ending) *pendingWrite {
+// settleWrite returns the write that settles one claim.
+func (a *Attempt) settleWrite(c *claim, e *Outcome) *pendingWrite {
 	d := &pendingWrite{
 		key: c.item.Key, token: a.token,
 		change:  Change{Expect: c.rec.Version, Next: settledRecord(&c.rec, e, a)},

@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// Renew renews the lease now. Its error is ErrEnded, or the store's.
+// Renew renews the lease immediately. It returns ErrEnded if the attempt has ended or was
+// fenced, or a store error.
 func (a *Attempt) Renew() error {
 	ctx, cancel := context.WithTimeout(context.Background(), a.g.timeout)
 	defer cancel()
 	a.mu.lock()
 	defer a.mu.unlock()
-	if a.over || a.fenced {
+	if a.stopped || a.fenced {
 		return ErrEnded
 	}
 	err := a.renew(ctx)
@@ -22,27 +23,28 @@ func (a *Attempt) Renew() error {
 	return err
 }
 
-// Fenced reports whether a write has found the claim to be no longer this attempt's.
+// Fenced reports whether a write has shown that the attempt lost its claim.
 func (a *Attempt) Fenced() bool { return a.isFenced() }
 
-// AppLeft is how long the app may still be working on an attempt that has started.
+// AppLeft returns how much longer the app may be working on a started attempt.
 func (a *Attempt) AppLeft() time.Duration {
 	a.mu.lock()
 	defer a.mu.unlock()
 	return a.appLeft()
 }
 
-// Suspend is called in place of Settle. This process forgets the attempt and writes
-// nothing: whoever has its Ticket goes on with it, or its lease runs out.
+// Suspend is an alternative to Settle that stops tracking the attempt without writing to the
+// store. Any process can resume the attempt with its Ticket. Otherwise the lease expires.
 func (a *Attempt) Suspend() {
 	a.stop()
-	a.outcome = SettlePending // its flight is to ask the store
+	a.result = SettlePending // makes waiting duplicates read the store
 	a.mu.unlock()
 	a.leave()
 }
 
-// HandOver is Suspend for a holder that can't renew: the lease is first made to last as
-// long as the app may work. With an error it runs out as it stands.
+// HandOver is like Suspend, for a holder that cannot renew its lease. It first extends the
+// lease to cover the rest of the app limit. If that fails, the attempt is suspended with its
+// existing lease.
 func (a *Attempt) HandOver() error {
 	defer a.Suspend()
 	ctx, cancel := context.WithTimeout(context.Background(), a.g.timeout)
@@ -50,14 +52,14 @@ func (a *Attempt) HandOver() error {
 	a.stop()
 	defer a.mu.unlock()
 	next := a.claims[0].rec
-	for standing := next; heldBy(&standing, a.token); {
+	for current := next; heldBy(&current, a.token); {
 		next.Version, next.Lease, next.RunsUntil = NewVersion(), max(a.appLeft(), a.req.Policy.Lease), a.appLeft()
-		change := Change{Expect: standing.Version, Next: next}
+		change := Change{Expect: current.Version, Next: next}
 		results, err := a.g.apply(ctx, []Change{change})
 		if err != nil || results[0].Applied(change) {
 			return err
 		}
-		standing = results[0].Standing
+		current = results[0].Current
 	}
 	return nil
 }

@@ -7,66 +7,69 @@ import (
 )
 
 var (
-	// ErrEnded says that an attempt can't go on: it has ended, was taken over, or has
-	// reached its app limit; one that was found lapsed, the end of its grace too.
+	// ErrEnded means that an attempt cannot continue because it was settled, was taken over
+	// or has reached its app limit. An attempt whose lease expired can continue until its
+	// grace period has also ended.
 	ErrEnded = errors.New("the attempt has ended")
 
 	errClosing = errors.New("oncegate is stopping")
 )
 
-// A Ticket is all that a process needs to go on with an Owner's attempt on one item,
-// whichever process began it: the fields of its running Record, but for times and blobs.
-// It is believed, so whoever lets one out of the process authenticates it.
+// A Ticket lets any process continue an Owner's attempt on one item. It contains the fields
+// of the running Record, except for times and bodies. The Gate trusts tickets, so a caller
+// that sends one outside the process must authenticate it.
 type Ticket struct {
-	Key                             Key
-	Text                            string
-	Token                           Token
-	Mark                            Mark
-	Attempt, Unanswered, Deliveries int
-	Payload                         Digest
-	Tags                            []string
+	Key                              Key
+	Text                             string
+	Token                            Token
+	Mark                             Mark
+	Attempt, NoResponses, Deliveries int
+	Payload                          Digest
+	Tags                             []string
 }
 
 // Ticket returns the ticket of an attempt that is in flight.
 func (a *Attempt) Ticket() Ticket {
-	r := a.began()
-	return Ticket{r.Key, r.Text, r.Token, r.Mark, r.Attempt, r.Unanswered, r.Deliveries, r.Payload, r.Tags}
+	r := a.firstRecord()
+	return Ticket{r.Key, r.Text, r.Token, r.Mark, r.Attempt, r.NoResponses, r.Deliveries, r.Payload, r.Tags}
 }
 
-// names reports whether r was last written for the ticket's attempt, under this token or
-// that of a repeated begin.
-func (t *Ticket) names(r *Record) bool {
+// matches reports whether r belongs to the ticket's attempt. The token may differ if the
+// owner repeated its begin request.
+func (t *Ticket) matches(r *Record) bool {
 	return !r.Newer() && (r.Token == t.Token || r.Token.Owner() == t.Token.Owner() && r.Attempt == t.Attempt)
 }
 
-// record returns the claim as its holder knows it. Unless it is what stands, its version
-// is none that ever stood: a write learns so what has become of it.
-func (t *Ticket) record(standing *Record) *Record {
+// record rebuilds the running record from the ticket. If the attempt does not hold the
+// current record, the result has a random version. The next write then fails its
+// compare-and-set and returns the real state of the claim.
+func (t *Ticket) record(current *Record) *Record {
 	r := &Record{
 		Key: t.Key, Text: t.Text, State: StateRunning, Token: t.Token, Version: NewVersion(), Mark: t.Mark,
-		Attempt: t.Attempt, Unanswered: t.Unanswered, Deliveries: t.Deliveries, Payload: t.Payload, Tags: t.Tags,
+		Attempt: t.Attempt, NoResponses: t.NoResponses, Deliveries: t.Deliveries, Payload: t.Payload, Tags: t.Tags,
 	}
-	if t.names(standing) && heldBy(standing, standing.Token) {
-		r.Token, r.Version, r.Request, r.RunsUntil = standing.Token, standing.Version, standing.Request, standing.RunsUntil
+	if t.matches(current) && heldBy(current, current.Token) {
+		r.Token, r.Version, r.Request, r.RunsUntil = current.Token, current.Version, current.Request, current.RunsUntil
 	}
 	return r
 }
 
-// Resume renews the lease of a ticket's attempt, and returns the attempt, which has
-// started and must be settled or suspended. Of the app limit it has what the store says
-// is left. The error is ErrEnded, or says why the store could not tell.
+// Resume renews the lease of a ticket's attempt and returns the attempt, already started.
+// The caller must settle or suspend it. Its remaining app limit comes from the store. Resume
+// returns ErrEnded if the attempt cannot continue.
 func (g *Gate) Resume(t *Ticket, p *Policy) (*Attempt, error) {
-	standing, err := g.readOne(t.Key)
+	current, err := g.readOne(t.Key)
 	if err != nil {
 		return nil, err
 	}
-	if p.ownerSilent(&standing) {
-		standing.RunsUntil -= g.grace // which is for saying how it ended, not for working
+	if p.ownerSilent(&current) {
+		// The grace period is only for reporting an outcome, not for more work.
+		current.RunsUntil -= g.grace
 	}
-	if !t.names(&standing) || !t.Token.Owner().holds(&standing) || standing.RunsUntil <= 0 {
+	if !t.matches(&current) || !t.Token.Owner().holds(&current) || current.RunsUntil <= 0 {
 		return nil, ErrEnded
 	}
-	a, err := g.adoptStarted(t.record(&standing), p)
+	a, err := g.adoptStarted(t.record(&current), p)
 	if err != nil {
 		return nil, err
 	}
@@ -77,55 +80,57 @@ func (g *Gate) Resume(t *Ticket, p *Policy) (*Attempt, error) {
 	return a, nil
 }
 
-// A Settlement says what became of an Owner's Ending.
+// A Settlement is the result of settling an Owner's attempt.
 type Settlement struct {
-	// Result is SettleFenced only where the ending counts for nothing.
+	// Result is SettleFenced only if the outcome was ignored.
 	Result SettleResult
-	// Late says that done stands although the attempt had been taken over.
+	// Late is true if the event was marked done although the attempt had been taken over.
 	Late bool
-	// Repeated says that the ending had been taken before.
+	// Repeated is true if the same outcome had already been received.
 	Repeated bool
 }
 
-// SettleTicket ends a ticket's attempt, and may be repeated. With an error nothing was
-// taken, and its holder is to come again.
-func (g *Gate) SettleTicket(t *Ticket, p *Policy, e Ending) (Settlement, error) {
-	proof := e.State == StateDone
-	if proof && g.pending.provesAttempt(t) {
+// SettleTicket settles a ticket's attempt. It is idempotent. If it returns an error, nothing
+// was recorded and the holder should try again.
+func (g *Gate) SettleTicket(t *Ticket, p *Policy, e Outcome) (Settlement, error) {
+	succeeded := e.State == StateDone
+	if succeeded && g.pending.marksAttemptDone(t) {
 		return Settlement{Result: SettlePending, Repeated: true}, nil
 	}
-	standing, err := g.readOne(t.Key)
-	named := t.names(&standing)
+	current, err := g.readOne(t.Key)
+	named := t.matches(&current)
 	switch {
-	case err != nil && !proof: // only a proof is worth keeping unseen
+	// Only a success is queued without first reading the claim.
+	case err != nil && !succeeded:
 		return Settlement{}, err
-	case named && standing.State == e.State && (e.State != StateUnknown || standing.Reason == e.Reason):
-		return Settlement{Late: standing.Mark&MarkLate != 0, Repeated: true}, nil
-	case !proof && !(named && heldBy(&standing, standing.Token)):
+	case named && current.State == e.State && (e.State != StateUnknown || current.Reason == e.Reason):
+		return Settlement{Late: current.Mark&MarkLate != 0, Repeated: true}, nil
+	case !succeeded && !(named && heldBy(&current, current.Token)):
 		return Settlement{Result: SettleFenced}, nil
-	case g.pending.full(), !proof && g.pending.holds(t.Key):
+	case g.pending.full(), !succeeded && g.pending.holds(t.Key):
 		return Settlement{}, errTooManyPending
 	}
-	a, err := g.adoptStarted(t.record(&standing), p)
+	a, err := g.adoptStarted(t.record(&current), p)
 	if err != nil {
 		return Settlement{}, err
 	}
 	return a.SettleOwned(e), nil
 }
 
-// SettleOwned is Settle for an attempt on one item, and tells what became of a proof that
-// was fenced.
-func (a *Attempt) SettleOwned(e Ending) Settlement {
+// SettleOwned is like Settle for an attempt on one item. If the attempt succeeded but was
+// fenced, it also reports whether the success was recorded anyway.
+func (a *Attempt) SettleOwned(e Outcome) Settlement {
 	t := a.Ticket()
 	result := a.Settle(e)
 	if result != SettleFenced || e.State != StateDone {
 		return Settlement{Result: result}
 	}
-	if a.g.pending.provesAttempt(&t) {
+	if a.g.pending.marksAttemptDone(&t) {
 		return Settlement{Result: SettlePending}
 	}
 	switch r, err := a.g.readOne(t.Key); {
-	case err != nil: // it was dealt with, and a repetition will tell how
+	// The outcome has been handled. Repeating the call will report how.
+	case err != nil:
 		return Settlement{Result: SettlePending}
 	case r.State == StateDone && r.Token.Owner() == a.token.Owner():
 		return Settlement{Late: r.Mark&MarkLate != 0}
@@ -133,8 +138,8 @@ func (a *Attempt) SettleOwned(e Ending) Settlement {
 	return Settlement{Result: SettleFenced}
 }
 
-// Peek says what stands under a key, and what Begin would decide by that alone: Run, with
-// no attempt, where the claim is free. It writes nothing, and asks no witness.
+// Peek returns the record under key and the verdict that Begin would derive from it. For a
+// free claim that is Run, with a nil Attempt. Peek never writes or asks a witness.
 func (g *Gate) Peek(key Key, p *Policy) Decision {
 	pending := g.pending.holds(key)
 	r, err := g.readOne(key)
@@ -168,7 +173,7 @@ func (g *Gate) readOne(key Key) (Record, error) {
 	return records[0], nil
 }
 
-// adopt puts an attempt in flight whose claim is r, and whose lease counts from sent.
+// adopt returns an in-flight attempt for the existing claim r. Its lease starts at sent.
 func (g *Gate) adopt(r *Record, p *Policy, sent time.Time) (*Attempt, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -180,14 +185,14 @@ func (g *Gate) adopt(r *Record, p *Policy, sent time.Time) (*Attempt, error) {
 	item := Item{Key: r.Key, Text: r.Text}
 	a := newAttempt(g, &Request{Items: []Item{item}, Policy: p})
 	a.token = r.Token
-	a.own(&claim{g: g, item: item, rec: *r, mine: true}, sent)
+	a.addClaim(&claim{g: g, item: item, rec: *r, mine: true}, sent)
 	return a, nil
 }
 
-// adoptStarted is adopt for an attempt that has been at work for some time.
+// adoptStarted is like adopt for an attempt whose work has already started.
 func (g *Gate) adoptStarted(r *Record, p *Policy) (*Attempt, error) {
 	rest := *p
-	rest.AppLimit = max(r.RunsUntil, time.Nanosecond) // zero would say that there is none
+	rest.AppLimit = max(r.RunsUntil, time.Nanosecond) // zero would mean no app limit
 	now := time.Now()
 	a, err := g.adopt(r, &rest, now)
 	if err != nil {
@@ -199,9 +204,9 @@ func (g *Gate) adoptStarted(r *Record, p *Policy) (*Attempt, error) {
 	return a, nil
 }
 
-// SharedSecret returns the secret that all processes of a namespace share under a name;
-// where the store has none, that becomes the one proposed. It is kept for ever, as a
-// record's token, which nothing shows.
+// SharedSecret returns the named secret that all processes in a namespace share. If none
+// exists, it stores and returns proposed. The secret never expires. It is stored as a
+// record's token, because tokens are never displayed.
 func (g *Gate) SharedSecret(namespace, name string, proposed Token) (Token, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), g.timeout)
 	defer cancel()
@@ -210,5 +215,5 @@ func (g *Gate) SharedSecret(namespace, name string, proposed Token) (Token, erro
 	if err != nil {
 		return Token{}, err
 	}
-	return results[0].Standing.Token, nil
+	return results[0].Current.Token, nil
 }

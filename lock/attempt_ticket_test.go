@@ -17,8 +17,8 @@ func owned(owner byte) *lock.Request {
 	return &lock.Request{Items: []lock.Item{item("job")}, Policy: ownedPolicy, Owner: lock.Owner{owner}}
 }
 
-// ticket begins an attempt for an owner, and leaves it to that.
-func (r *rig) ticket(g *lock.Gate, req *lock.Request, wantRepeated bool) *lock.Ticket {
+// ticket begins and suspends an owner's attempt, and returns its ticket.
+func (r *fixture) ticket(g *lock.Gate, req *lock.Request, wantRepeated bool) *lock.Ticket {
 	r.t.Helper()
 	d, repeated := g.BeginOwned(r.t.Context(), req)
 	if d.Verdict != lock.Run {
@@ -31,15 +31,15 @@ func (r *rig) ticket(g *lock.Gate, req *lock.Request, wantRepeated bool) *lock.T
 	return new(d.Attempt.Ticket())
 }
 
-func (r *rig) settleTicket(g *lock.Gate, ticket *lock.Ticket, e lock.Ending, want lock.Settlement) {
+func (r *fixture) settleTicket(g *lock.Gate, ticket *lock.Ticket, e lock.Outcome, want lock.Settlement) {
 	r.t.Helper()
 	if got, err := g.SettleTicket(ticket, ownedPolicy, e); got != want || err != nil {
 		r.t.Fatalf("settled as %s: %+v, %v; want %+v", e.State, got, err, want)
 	}
 }
 
-// switched returns a Gate whose store fails in one way, while the switch is on.
-func (r *rig) switched(fault locktest.Fault) (*lock.Gate, *atomic.Bool) {
+// switched returns a Gate whose store calls fail with fault while the returned flag is true.
+func (r *fixture) switched(fault locktest.Fault) (*lock.Gate, *atomic.Bool) {
 	on := new(atomic.Bool)
 	on.Store(true)
 	return r.gate(locktest.NewFlaky(r.store, func(locktest.Call) locktest.Fault {
@@ -52,10 +52,10 @@ func (r *rig) switched(fault locktest.Fault) (*lock.Gate, *atomic.Bool) {
 
 func TestRepeatedBeginIsNotUndoneByTheFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		first, repliesLost := r.switched(locktest.After)
 		if d, _ := first.BeginOwned(t.Context(), owned(1)); d.Verdict != lock.Unavailable {
-			t.Fatalf("verdict %d", d.Verdict)
+			t.Fatalf("verdict = %d, want Unavailable", d.Verdict)
 		}
 		ticket := r.ticket(r.gate(), owned(1), true)
 		repliesLost.Store(false)
@@ -66,9 +66,9 @@ func TestRepeatedBeginIsNotUndoneByTheFirst(t *testing.T) {
 	})
 }
 
-func TestTicketServesOnAnyProcess(t *testing.T) {
+func TestTicketWorksOnAnyProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		ticket := r.ticket(r.gate(), owned(1), false)
 		r.ticket(r.gate(), owned(1), true)
 		if d, _ := r.gate().BeginOwned(t.Context(), owned(2)); d.Verdict != lock.Busy {
@@ -83,7 +83,7 @@ func TestTicketServesOnAnyProcess(t *testing.T) {
 
 func TestResumeEndsAtTheAppLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		g := r.gate()
 		ticket := r.ticket(g, owned(1), false)
 		for range 6 {
@@ -102,10 +102,10 @@ func TestResumeEndsAtTheAppLimit(t *testing.T) {
 	})
 }
 
-func TestLapseIsResumedWithinItsGrace(t *testing.T) {
+func TestExpiredLeaseResumesWithinGracePeriod(t *testing.T) {
 	for after, want := range map[time.Duration]error{time.Second: nil, time.Minute: lock.ErrEnded} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t)
+			r := newFixture(t)
 			ticket := r.ticket(r.gate(), owned(1), false)
 			time.Sleep(2 * ownedPolicy.AppLimit)
 			r.begin(r.gate(), owned(2), lock.Settling)
@@ -123,7 +123,7 @@ func TestLapseIsResumedWithinItsGrace(t *testing.T) {
 
 func TestLateTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		g := r.gate()
 		ticket := r.ticket(g, owned(1), false)
 		time.Sleep(2 * time.Minute)
@@ -137,52 +137,52 @@ func TestLateTicket(t *testing.T) {
 	})
 }
 
-func TestPendingProofStandsForNoOtherAttempt(t *testing.T) {
+func TestPendingSuccessDoesNotSettleAnotherAttempt(t *testing.T) {
 	for _, second := range []byte{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t)
+			r := newFixture(t)
 			g := r.gate()
 			late := r.ticket(g, owned(1), false)
 			r.settleTicket(g, late, released, lock.Settlement{})
 			next := r.ticket(g, owned(second), false)
 			r.settleTicket(g, late, done("a"), lock.Settlement{Result: lock.SettlePending})
 			r.settleTicket(g, next, done("b"), lock.Settlement{})
-			if d := r.begin(r.gate(), owned(3), lock.Replay); string(d.Answer.Body) != "b" {
-				t.Errorf("the answer is %q", d.Answer.Body)
+			if d := r.begin(r.gate(), owned(3), lock.Replay); string(d.Response.Body) != "b" {
+				t.Errorf("replayed %q, want b", d.Response.Body)
 			}
 		})
 	}
 }
 
-func TestProofByTicketWaitsForTheStore(t *testing.T) {
+func TestTicketSuccessSurvivesOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		ticket := r.ticket(r.gate(), owned(1), false)
-		g, away := r.switched(locktest.Before)
+		g, down := r.switched(locktest.Before)
 		r.settleTicket(g, ticket, done("a"), lock.Settlement{Result: lock.SettlePending})
 		time.Sleep(5 * time.Minute)
-		away.Store(false)
+		down.Store(false)
 		r.begin(r.gate(), with(owned(2), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Minute }), lock.Replay)
 	})
 }
 
-func TestOwnersGraceOutlivesItsProcess(t *testing.T) {
-	for away, appLeft := range map[time.Duration]time.Duration{2 * time.Minute: 0, 10 * time.Second: 50 * time.Second} {
+func TestOwnerGracePeriodSurvivesRestart(t *testing.T) {
+	for down, appLeft := range map[time.Duration]time.Duration{2 * time.Minute: 0, 10 * time.Second: 50 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			r, dir := newRig(t), t.TempDir()
+			r, dir := newFixture(t), t.TempDir()
 			g, f, j := r.journaled(dir)
 			a := r.run(g, with(owned(1), func(_ *lock.Request, p *lock.Policy) { p.Owned = true }))
-			f.set(out)
+			f.set(failWrites)
 			a.Settle(broken)
 			kill(g, f, j)
 			g, f, j = r.journaled(dir)
 			defer kill(g, f, j)
-			f.set(out)
-			time.Sleep(away)
+			f.set(failWrites)
+			time.Sleep(down)
 			f.set(nil)
 			time.Sleep(3 * time.Second)
 			if rec := r.record("job"); rec.State != lock.StateUnknown || rec.RunsUntil <= appLeft || rec.RunsUntil > appLeft+8*time.Second {
-				t.Errorf("after %s the claim is %s, for %s", away, rec.State, rec.RunsUntil)
+				t.Errorf("after an outage of %s: state %s, RunsUntil %s", down, rec.State, rec.RunsUntil)
 			}
 		})
 	}
@@ -190,7 +190,7 @@ func TestOwnersGraceOutlivesItsProcess(t *testing.T) {
 
 func TestHandOverLastsAsLongAsTheApp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		if err := r.run(r.gate(), owned(1)).HandOver(); err != nil {
 			t.Fatal(err)
 		}

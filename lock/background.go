@@ -6,32 +6,30 @@ import (
 	"time"
 )
 
-// BackgroundOptions says what is done in the background, and for whom.
+// BackgroundOptions configures StartBackground.
 type BackgroundOptions struct {
 	Namespace string
-	// Lease is the leader lease. The sweep runs at least every third of it.
-	// Default 30 s.
+	// Lease is the duration of the leader lease. The sweep runs about three times per lease.
+	// The default is 30 seconds.
 	Lease time.Duration
-	// PurgeBatch is how many records one transaction removes at the most. Default
+	// PurgeBatch is the maximum number of records deleted in one transaction. The default is
 	// 500.
 	PurgeBatch int
-	// Policies are those of the scopes where a witness is asked; others may be
-	// left out.
+	// Policies maps scopes to their policies. Only scopes with a witness are needed.
 	Policies map[string]*Policy
-	// RetryWindows say, by scope, for how long the sender goes on sending: a claim
-	// that isn't done and had no delivery for longer is unfinished.
+	// RetryWindows maps each scope to how long its sender keeps retrying. A claim counts as
+	// unfinished if it is not done and has had no delivery for longer than that.
 	RetryWindows map[string]time.Duration
-	// FiguresEvery is how often figures are taken. Default 1 min.
-	FiguresEvery time.Duration
-	// Figures takes them, on the replica that leads; it gets nil while another
-	// does, or may, for then that one has them. It must not block.
-	Figures func(*Figures)
+	// StatsEvery is the interval between statistics updates. The default is one minute.
+	StatsEvery time.Duration
+	// Stats receives the statistics while this replica is the leader. It receives nil when
+	// another replica is or may be the leader. It must not block.
+	Stats func(*Stats)
 }
 
-// A Background is the work that nobody waits for: the sweep, which writes
-// unknown for attempts that were not heard of again and asks witnesses; the
-// purge of what is past retention; and the taking of figures. Each replica
-// starts one, and one at a time does the work.
+// A Background runs periodic maintenance. It marks claims with expired leases as unknown
+// (the sweep), deletes records past their retention (the purge), asks witnesses and collects
+// statistics. Every replica starts one, but only the elected leader does this work.
 type Background struct {
 	g        *Gate
 	catalog  Catalog
@@ -41,16 +39,15 @@ type Background struct {
 	stop     context.CancelFunc
 	done     sync.WaitGroup
 
-	// What follows is touched by its goroutine alone.
+	// The fields below are used only by the run goroutine.
 
-	led         time.Time // when it last had the lead, or began
-	stopFigures func()    // nil: none are taken
-	more        bool      // the last purge was not done when its time was over
-	poller      witnessPoller
+	led       time.Time // when this replica was last the leader, or when it started
+	stopStats func()    // nil unless statistics are being collected
+	more      bool      // the last purge ran out of time
+	poller    witnessPoller
 }
 
-// StartBackground begins the work. It tells the Gate's observer what it did and
-// what failed.
+// StartBackground starts maintenance. Progress and errors go to the Gate's observer.
 func StartBackground(g *Gate, c Catalog, o BackgroundOptions) *Background {
 	if o.Lease == 0 {
 		o.Lease = 30 * time.Second
@@ -58,22 +55,22 @@ func StartBackground(g *Gate, c Catalog, o BackgroundOptions) *Background {
 	if o.PurgeBatch == 0 {
 		o.PurgeBatch = 500
 	}
-	if o.FiguresEvery == 0 {
-		o.FiguresEvery = time.Minute
+	if o.StatsEvery == 0 {
+		o.StatsEvery = time.Minute
 	}
-	if o.Figures == nil {
-		o.Figures = func(*Figures) {}
+	if o.Stats == nil {
+		o.Stats = func(*Stats) {}
 	}
 	b := &Background{g: g, catalog: c, o: o, leader: newLeaderLease(g.store, o.Namespace, "background", o.Lease)}
 	b.shutdown, b.stop = context.WithCancel(context.Background())
-	b.poller = witnessPoller{stopped: make(map[string]Cursor), useless: make(map[Key]Version)}
+	b.poller = witnessPoller{stopped: make(map[string]Cursor), uncovered: make(map[Key]Version)}
 	b.led = time.Now()
 	b.done.Go(func() { b.run(b.shutdown) })
 	return b
 }
 
-// Close ends the work, waits for what is under way, and lets another replica go
-// on at once. It is called before the Gate is closed.
+// Close stops maintenance, waits for it to finish and releases the leader lease so that
+// another replica can take over immediately. Call it before closing the Gate.
 func (b *Background) Close() {
 	b.stop()
 	b.done.Wait()
@@ -83,7 +80,7 @@ func (b *Background) run(ctx context.Context) {
 	for {
 		start := time.Now()
 		more := b.once(ctx)
-		pause := max(scattered(b.o.Lease/3)-time.Since(start), b.o.Lease/8)
+		pause := max(jitter(b.o.Lease/3)-time.Since(start), b.o.Lease/8)
 		if more {
 			pause = 0
 		}
@@ -94,7 +91,7 @@ func (b *Background) run(ctx context.Context) {
 			timer.Stop()
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.g.timeout)
 			defer cancel()
-			if err := b.leader.give(last); err != nil {
+			if err := b.leader.resign(last); err != nil {
 				b.failed(err)
 			}
 			return
@@ -102,13 +99,14 @@ func (b *Background) run(ctx context.Context) {
 	}
 }
 
-// once does a round, if the lead is this replica's. It ends well before the
-// leader lease, and reports whether there is more to purge. Witnesses come last, and
-// have time of their own: they may be slow, or many of them asked.
+// once runs one round of maintenance if this replica is the leader, and reports whether
+// there is more to purge. The round ends well before the leader lease does. Witnesses can be
+// slow, so they come last and have a later deadline.
 func (b *Background) once(ctx context.Context) (more bool) {
 	whole, cancel := context.WithTimeout(ctx, b.o.Lease*3/4)
 	defer cancel()
-	purging, stop := context.WithTimeout(ctx, b.o.Lease*5/8) // a sweep may take all of its time
+	// The purge has a later deadline than the sweep, which may use all of its time.
+	purging, stop := context.WithTimeout(ctx, b.o.Lease*5/8)
 	defer stop()
 	ctx, end := context.WithTimeout(ctx, b.o.Lease/2)
 	defer end()
@@ -118,15 +116,15 @@ func (b *Background) once(ctx context.Context) (more bool) {
 		b.failed(err)
 	}
 	if b.leader.lost {
-		b.g.observe(Event{Kind: EventForgotten, Scope: LeaderScope, Key: b.leader.rec.Key})
+		b.g.observe(Event{Kind: EventRecordLost, Scope: LeaderScope, Key: b.leader.rec.Key})
 	}
 	if !has && err == nil {
-		b.g.observe(Event{Kind: EventOtherLeads})
+		b.g.observe(Event{Kind: EventNotLeader})
 	}
 	if has {
 		b.led = time.Now()
-	} else if err == nil || time.Since(b.led) > b.o.Lease { // one renewal that fails ends no alert
-		b.dropFigures()
+	} else if err == nil || time.Since(b.led) > b.o.Lease { // one failed renewal must not clear alerts
+		b.dropStats()
 	}
 	b.more = false
 	if !has {
@@ -138,22 +136,22 @@ func (b *Background) once(ctx context.Context) (more bool) {
 	if err := b.purge(purging); err != nil && b.shutdown.Err() == nil {
 		b.failed(err)
 	}
-	b.startFigures()
+	b.startStats()
 	if err := b.pollWitnesses(whole); err != nil && whole.Err() == nil {
 		b.failed(err)
 	}
 	return b.more
 }
 
-// adopt flushes what processes left pending that have ended and left their journal in this one's
-// folder. Each replica does, for it need not be the one that leads that finds it.
+// adopt takes over the pending writes that exited processes left in the journal directory.
+// Every replica does this, because the leader may use another directory.
 func (b *Background) adopt() {
 	journal := b.g.pending.journal
 	if journal == nil {
 		return
 	}
 	saved, err := journal.Adopt()
-	if found := savedBefore(saved); len(found) > 0 {
+	if found := decodeSaved(saved); len(found) > 0 {
 		b.g.pending.keep(found)
 	}
 	if err != nil {
@@ -163,8 +161,8 @@ func (b *Background) adopt() {
 
 func (b *Background) failed(err error) { b.g.observe(Event{Kind: EventBackgroundErr, Err: err}) }
 
-// purge removes what is past retention, and leaves half of the round for the rest of
-// the work.
+// purge deletes expired records for at most a quarter of the lease, to leave time for the
+// rest of the round.
 func (b *Background) purge(ctx context.Context) error {
 	part, cancel := context.WithTimeout(ctx, b.o.Lease/4)
 	defer cancel()

@@ -6,20 +6,19 @@ import (
 	"time"
 )
 
-// LeaderScope is the scope of leader leases. No route may have it.
+// LeaderScope is the reserved scope of leader leases.
 const LeaderScope = "oncegate:leader"
 
-// A leaderLease is what the one replica holds that does a piece of background work: it is
-// claimed and leased as an event is, and taken over when its holder is not heard
-// of. It ends in released, never in unknown: all such work may be done twice.
-// It belongs to one goroutine.
+// A leaderLease elects the replica that does a piece of background work. Another replica
+// takes over when the lease expires. It never becomes unknown, because background work is
+// safe to repeat. It is not safe for concurrent use.
 type leaderLease struct {
 	store Store
 	lease time.Duration
-	rec   Record // as it stood last
+	rec   Record // as last seen in the store
 	token Token
-	// lost says that the store has forgotten a leader lease that was this replica's: it was
-	// emptied, or is another one.
+	// lost is true if the record disappeared while this replica held the lease. This means
+	// that the store was emptied or replaced.
 	lost bool
 }
 
@@ -30,8 +29,8 @@ func newLeaderLease(store Store, namespace, name string, lease time.Duration) *l
 	}
 }
 
-// claim takes the lease, or keeps it, and reports whether it is this
-// replica's for a lease from the call on.
+// claim acquires or renews the lease. If it returns true, this replica is the leader for one
+// lease duration from the start of the call.
 func (d *leaderLease) claim(ctx context.Context) (bool, error) {
 	if d.rec.Token != d.token || d.rec.State != StateRunning || d.rec.Newer() {
 		records, err := d.store.Read(ctx, []Key{d.rec.Key})
@@ -41,19 +40,20 @@ func (d *leaderLease) claim(ctx context.Context) (bool, error) {
 		if r := &records[0]; r.Newer() || r.State == StateRunning && r.Lease > 0 && r.Token != d.token {
 			return false, nil
 		}
-		d.took(&records[0])
+		d.remember(&records[0])
 	}
 	return d.write(ctx, StateRunning)
 }
 
-// give lets another replica take the lease at once.
-func (d *leaderLease) give(ctx context.Context) error {
-	if d.rec.Token == (Token{}) && d.rec.Exists() { // a write was cut short, and may have been made
+// resign releases the lease so that another replica can acquire it immediately.
+func (d *leaderLease) resign(ctx context.Context) error {
+	// The last write failed but may have been applied, so read the record again.
+	if d.rec.Token == (Token{}) && d.rec.Exists() {
 		records, err := d.store.Read(ctx, []Key{d.rec.Key})
 		if err != nil {
 			return fmt.Errorf("leader lease %s: %w", d.rec.Text, err)
 		}
-		d.took(&records[0])
+		d.remember(&records[0])
 	}
 	if d.rec.Token != d.token || d.rec.State != StateRunning || d.rec.Newer() {
 		return nil
@@ -62,7 +62,7 @@ func (d *leaderLease) give(ctx context.Context) error {
 	return err
 }
 
-// write makes the lease this replica's, or gives it back, on the version known.
+// write sets the lease to state s if the record is unchanged since it was last seen.
 func (d *leaderLease) write(ctx context.Context, s State) (bool, error) {
 	next := d.rec
 	next.Version, next.Token, next.State, next.Reason = NewVersion(), d.token, s, ReasonLeader
@@ -79,16 +79,16 @@ func (d *leaderLease) write(ctx context.Context, s State) (bool, error) {
 		err = results[0].Err
 	}
 	if err != nil {
-		d.rec.Token = Token{} // read again
+		d.rec.Token = Token{} // forces a read on the next call
 		return false, fmt.Errorf("leader lease %s: %w", d.rec.Text, err)
 	}
-	d.lost = d.rec.Exists() && d.rec.Token == d.token && d.rec.State == StateRunning && !results[0].Standing.Exists()
-	d.took(&results[0].Standing)
+	d.lost = d.rec.Exists() && d.rec.Token == d.token && d.rec.State == StateRunning && !results[0].Current.Exists()
+	d.remember(&results[0].Current)
 	return results[0].Applied(change), nil
 }
 
-// took takes over what stands, which may be nothing.
-func (d *leaderLease) took(r *Record) {
+// remember saves r, which may be absent, as the last seen record.
+func (d *leaderLease) remember(r *Record) {
 	if r.Exists() {
 		d.rec = *r
 		return

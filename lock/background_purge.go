@@ -5,35 +5,35 @@ import (
 	"time"
 )
 
-// A PurgeResult says what one step of a purge did.
+// A PurgeResult describes one step of a purge.
 type PurgeResult struct {
 	Removed int
-	// More says that another step right away has something to do, or to look at.
+	// More is true if there are more records to delete or examine.
 	More bool
 }
 
 const (
-	// stepTime is how long a step of a purge should take: those who claim beside
-	// it may have to wait for it.
+	// stepTime is the target duration of a purge step. Steps are short because they can
+	// block concurrent claims.
 	stepTime = 5 * time.Millisecond
-	// leastSteps is how many times a step may shrink by half: where the commit alone
-	// takes longer than stepTime, fewer records would not help.
-	leastSteps = 2
-	// perSecond is how many records are removed in a second at the most: three times
-	// as many as a busy shop makes in its busiest. What they write to the disk is in the
-	// way of commits, however short the steps.
-	perSecond = 1000
+	// maxHalvings limits how far the step size shrinks. If the commit alone takes longer
+	// than stepTime, smaller steps do not help.
+	maxHalvings = 2
+	// maxPurgeRate is the maximum number of records deleted per second, about three times
+	// the peak rate of a busy shop. The disk writes of a faster purge would slow down other
+	// commits, however short the steps.
+	maxPurgeRate = 1000
 )
 
-// PurgeAll removes what is past its retention in a namespace, until there is no
-// more or ctx is over, and tells of each step that did something. It leaves the
-// store to those who claim: it removes up to most records in a step, fewer where
-// that takes long, and pauses after each for twice as long as it took. So it has a
-// third of a store's time at the most, and where the store is slow, so is it. Of a
-// fast one it removes 1000 records a second, and no more.
-func PurgeAll(ctx context.Context, c Catalog, namespace string, most int, report func(removed int, err error)) error {
-	least := max(most>>leastSteps, 1)
-	for limit := least; ; {
+// PurgeAll deletes a namespace's expired records until none remain or ctx ends. It calls
+// report after each step that deleted records, and after the last step.
+//
+// To avoid slowing down deliveries, it deletes at most maxBatch records per step, and fewer
+// if steps are slow. It pauses between steps so that it uses at most a third of the store's
+// time and deletes at most 1000 records per second.
+func PurgeAll(ctx context.Context, c Catalog, namespace string, maxBatch int, report func(removed int, err error)) error {
+	minBatch := max(maxBatch>>maxHalvings, 1)
+	for limit := minBatch; ; {
 		start := time.Now()
 		p, err := c.Purge(ctx, namespace, limit)
 		took := time.Since(start)
@@ -45,11 +45,11 @@ func PurgeAll(ctx context.Context, c Catalog, namespace string, most int, report
 		}
 		switch {
 		case took > stepTime:
-			limit = max(limit/2, least)
+			limit = max(limit/2, minBatch)
 		case took < stepTime/2:
-			limit = min(limit*2, most)
+			limit = min(limit*2, maxBatch)
 		}
-		pause := time.NewTimer(max(2*took, time.Duration(p.Removed)*time.Second/perSecond-took))
+		pause := time.NewTimer(max(2*took, time.Duration(p.Removed)*time.Second/maxPurgeRate-took))
 		select {
 		case <-pause.C:
 		case <-ctx.Done():

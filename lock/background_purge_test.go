@@ -10,14 +10,14 @@ import (
 	"oncegate/lock"
 )
 
-// A backlog takes each for the removal of a record, and counts.
+// A backlog is a fake Catalog that sleeps for each purged record and measures the steps.
 type backlog struct {
 	lock.Catalog
 	left    int
 	each    time.Duration
 	steps   int
-	longest time.Duration // of a step
-	took    time.Duration // in all
+	longest time.Duration // the longest step
+	took    time.Duration // total time
 	err     error
 }
 
@@ -36,11 +36,11 @@ func TestPurgeAll(t *testing.T) {
 		name    string
 		each    time.Duration
 		longest time.Duration
-		steps   int // at the most
+		steps   int // upper limit
 	}{
-		{"B59 a fast store is purged in large steps", time.Microsecond, 500 * time.Microsecond, 30},
-		{"B59 a slower one in smaller steps", 30 * time.Microsecond, 10 * time.Millisecond, 150},
-		{"B59 a slow one in the smallest", time.Millisecond, 125 * time.Millisecond, 100},
+		{"a fast store is purged in large steps", time.Microsecond, 500 * time.Microsecond, 30},
+		{"a slower store is purged in smaller steps", 30 * time.Microsecond, 10 * time.Millisecond, 150},
+		{"a slow store is purged in the smallest steps", time.Millisecond, 125 * time.Millisecond, 100},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -59,22 +59,22 @@ func TestPurgeAll(t *testing.T) {
 					t.Errorf("%d steps, the longest took %v", b.steps, b.longest)
 				}
 				if rate := 10_000 / time.Since(start).Seconds(); rate > 1050 {
-					t.Errorf("it removed %.0f a second", rate)
+					t.Errorf("purged %.0f records per second, want at most about 1000", rate)
 				}
 				if share := float64(b.took) / float64(time.Since(start)); share > 0.34 {
-					t.Errorf("it had %.2f of the store's time", share)
+					t.Errorf("the purge used %.2f of the store's time, want at most a third", share)
 				}
 			})
 		})
 	}
-	t.Run("a step that fails is the last, and what it removed is told", func(t *testing.T) {
+	t.Run("a failed step is reported and ends the purge", func(t *testing.T) {
 		b := &backlog{left: 100, err: errors.New("cut off")}
 		sum := 0
 		if err := lock.PurgeAll(t.Context(), b, "shop", 500, func(n int, _ error) { sum += n }); !errors.Is(err, b.err) || sum != 100 || b.steps != 1 {
 			t.Errorf("%d removed in %d steps, %v", sum, b.steps, err)
 		}
 	})
-	t.Run("it ends with its context, also while it rests", func(t *testing.T) {
+	t.Run("the purge stops when its context ends", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()

@@ -6,48 +6,49 @@ import (
 	"time"
 )
 
-// Figures are how many records there are.
-type Figures struct {
-	// Claims that are running or unknown are as of now (but see Filter.SoFar); of a scope that has a
-	// retry window at most MostUnfinished of each state are counted, or as many as the
-	// last survey found. All others are the last survey's, and missing before it.
+// Stats contains counts of the records in a namespace.
+type Stats struct {
+	// Claims counts claims by scope and state, as of the last survey (a scan of all
+	// records). In scopes with a retry window, running and unknown claims are recounted on
+	// every update, subject to Filter.Partial. If a recount reaches MaxUnfinished, the
+	// survey's count is used if it is higher.
 	Claims map[ScopeState]int
-	// Surveyed says that all records have been looked at, once at least. In a large
-	// store that is done rarely: after twenty times as long as it took.
+	// Surveyed is true once a survey has finished. Surveys of a large store are rare: the
+	// pause after each is twenty times its duration.
 	Surveyed bool
-	// Over is how many records were past their retention then.
-	Over int
-	// Unfinished claims by scope, of the scopes that have a retry window; of each
-	// state at most MostUnfinished are counted. Released ones are the survey's. What an
-	// inbox will try again is not among them: it waits for no sender.
+	// Expired is the number of records past their retention at the last survey.
+	Expired int
+	// Unfinished counts, by scope, the claims that are not done although the sender's retry
+	// window has passed. At most MaxUnfinished are counted per state, and released claims
+	// come from the last survey. Events that the inbox will retry are excluded.
 	Unfinished map[string]int
-	// Unknown is how long ago the claim that is unknown the longest became so,
-	// by scope, of the scopes that have a retry window; at most MostUnfinished are
-	// looked at.
+	// Unknown is the age of the oldest unknown outcome in each scope that has a retry
+	// window. At most MaxUnfinished claims are examined.
 	Unknown map[string]time.Duration
 }
 
-// MostUnfinished bounds how many claims of one scope and state are looked at.
-const MostUnfinished = 10_000
+// MaxUnfinished limits how many claims of one scope and state are examined for Stats.
+const MaxUnfinished = 10_000
 
-// startFigures has figures taken from now on, unless they are. That is done beside the
-// rounds: of many scopes, or in a slow store, it takes longer than one may.
-func (b *Background) startFigures() {
-	if b.stopFigures != nil {
+// startStats starts collecting statistics, unless that is already running. It uses its own
+// goroutine, because with many scopes or a slow store an update can take longer than a
+// round.
+func (b *Background) startStats() {
+	if b.stopStats != nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(b.shutdown)
 	ended := make(chan struct{})
-	b.stopFigures = func() { cancel(); <-ended }
+	b.stopStats = func() { cancel(); <-ended }
 	b.done.Go(func() {
 		defer close(ended)
 		s := &surveyor{ended: make(chan surveyResult, 1), wait: b.o.Lease / 8}
 		for {
-			if err := b.figures(ctx, s); err != nil && ctx.Err() == nil {
+			if err := b.stats(ctx, s); err != nil && ctx.Err() == nil {
 				b.failed(err)
 			}
 			select {
-			case <-time.After(b.o.FiguresEvery):
+			case <-time.After(b.o.StatsEvery):
 			case <-ctx.Done():
 				return
 			}
@@ -55,36 +56,37 @@ func (b *Background) startFigures() {
 	})
 }
 
-// dropFigures takes back the figures, also those of a Background before this one.
-func (b *Background) dropFigures() {
-	if b.stopFigures != nil {
-		b.stopFigures()
-		b.stopFigures = nil
+// dropStats stops collecting and clears the published statistics, including those of an
+// earlier Background.
+func (b *Background) dropStats() {
+	if b.stopStats != nil {
+		b.stopStats()
+		b.stopStats = nil
 	}
-	b.o.Figures(nil)
+	b.o.Stats(nil)
 }
 
-// figures takes the figures. What is open is looked at each time, also where the
-// survey of all the rest fails.
-func (b *Background) figures(ctx context.Context, s *surveyor) error {
-	unsurveyed := b.survey(ctx, s)
-	f := s.figures()
+// stats collects and publishes the statistics. It counts running and unknown claims even if
+// the survey fails.
+func (b *Background) stats(ctx context.Context, s *surveyor) error {
+	surveyErr := b.survey(ctx, s)
+	f := s.stats()
 	for scope, retryWindow := range b.o.RetryWindows {
 		for _, state := range []State{StateRunning, StateUnknown} {
 			if err := b.countOpen(ctx, f, ScopeState{scope, state}, retryWindow); err != nil {
-				return errors.Join(unsurveyed, err)
+				return errors.Join(surveyErr, err)
 			}
 		}
 	}
-	b.o.Figures(f)
-	return unsurveyed
+	b.o.Stats(f)
+	return surveyErr
 }
 
-// countOpen puts into f what is running or unknown in a scope.
-func (b *Background) countOpen(ctx context.Context, f *Figures, at ScopeState, retryWindow time.Duration) error {
+// countOpen updates f with the running or unknown claims of one scope.
+func (b *Background) countOpen(ctx context.Context, f *Stats, at ScopeState, retryWindow time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, b.o.Lease/2)
 	defer cancel()
-	found, err := b.catalog.List(ctx, Filter{Namespace: b.o.Namespace, Scope: at.Scope, State: at.State, SoFar: true}, Cursor{}, MostUnfinished)
+	found, err := b.catalog.List(ctx, Filter{Namespace: b.o.Namespace, Scope: at.Scope, State: at.State, Partial: true}, Cursor{}, MaxUnfinished)
 	if err != nil {
 		return err
 	}
@@ -101,7 +103,7 @@ func (b *Background) countOpen(ctx context.Context, f *Figures, at ScopeState, r
 	switch n := len(found); {
 	case n == 0:
 		delete(f.Claims, at)
-	case n < MostUnfinished || n > f.Claims[at]:
+	case n < MaxUnfinished || n > f.Claims[at]:
 		f.Claims[at] = n
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 	"oncegate/lock"
 )
 
-// A slowCatalog takes as long for a listing as its store for a call.
+// A slowCatalog delays List by the latency of store.
 type slowCatalog struct {
 	lock.Catalog
 	store *slowStore
@@ -23,45 +23,45 @@ func (c slowCatalog) List(ctx context.Context, f lock.Filter, after lock.Cursor,
 	return c.Catalog.List(ctx, f, after, limit)
 }
 
-// figuresInto are the options of a replica that holds its newest figures in last.
-func figuresInto(last *atomic.Pointer[lock.Figures]) lock.BackgroundOptions {
+// statsInto returns options that save the latest statistics in last.
+func statsInto(last *atomic.Pointer[lock.Stats]) lock.BackgroundOptions {
 	return lock.BackgroundOptions{
-		Namespace: "shop", Lease: 30 * time.Second, RetryWindows: map[string]time.Duration{"stripe": time.Minute}, Figures: last.Store,
+		Namespace: "shop", Lease: 30 * time.Second, RetryWindows: map[string]time.Duration{"stripe": time.Minute}, Stats: last.Store,
 	}
 }
 
-func TestFigures(t *testing.T) {
-	bubble(t, "a leader that is started anew and leads no more has none", testFiguresEndWithLead)
-	bubble(t, "they are taken of many scopes in a slow store", testFiguresOfSlowStore)
-	bubble(t, "they outlast a failed renewal, and are whole again after an outage", testFiguresOverOutage)
-	bubble(t, "what an inbox will try again is not unfinished", testScheduledIsNotUnfinished)
+func TestStats(t *testing.T) {
+	runInFakeTime(t, "a restarted replica clears its statistics if it is no longer the leader", testStatsEndWithLead)
+	runInFakeTime(t, "statistics are collected for many scopes on a slow store", testStatsOfSlowStore)
+	runInFakeTime(t, "statistics survive a failed renewal and return after an outage", testStatsOverOutage)
+	runInFakeTime(t, "scheduled inbox events are not counted as unfinished", testScheduledIsNotUnfinished)
 }
 
-func testFiguresEndWithLead(t *testing.T, r *rig) {
-	var mine, others atomic.Pointer[lock.Figures]
+func testStatsEndWithLead(t *testing.T, r *fixture) {
+	var mine, others atomic.Pointer[lock.Stats]
 	g := r.gate()
-	before := lock.StartBackground(g, r.store, figuresInto(&mine))
+	before := lock.StartBackground(g, r.store, statsInto(&mine))
 	time.Sleep(time.Second)
 	before.Close()
 	if mine.Load() == nil {
-		t.Error("a reload leaves a gap in the figures")
+		t.Error("Close cleared the statistics, which would leave a gap during a reload")
 	}
-	defer lock.StartBackground(r.gate(), r.store, figuresInto(&others)).Close()
+	defer lock.StartBackground(r.gate(), r.store, statsInto(&others)).Close()
 	time.Sleep(time.Second)
-	defer lock.StartBackground(g, r.store, figuresInto(&mine)).Close()
+	defer lock.StartBackground(g, r.store, statsInto(&mine)).Close()
 	time.Sleep(time.Second)
 	if mine.Load() != nil || others.Load() == nil {
 		t.Errorf("the former leader has %+v, the new one %+v", mine.Load(), others.Load())
 	}
-	if n := r.count(lock.EventOtherLeads); n != 1 {
-		t.Errorf("it was told %d times that another leads", n)
+	if n := r.count(lock.EventNotLeader); n != 1 {
+		t.Errorf("EventNotLeader was reported %d times, want 1", n)
 	}
 }
 
-func testFiguresOfSlowStore(t *testing.T, r *rig) {
+func testStatsOfSlowStore(t *testing.T, r *fixture) {
 	g, s := r.slow(overHalf)
-	var last atomic.Pointer[lock.Figures]
-	o := figuresInto(&last)
+	var last atomic.Pointer[lock.Stats]
+	o := statsInto(&last)
 	for i := range 20 {
 		o.RetryWindows[fmt.Sprint("scope", i)] = time.Minute
 	}
@@ -72,12 +72,12 @@ func testFiguresOfSlowStore(t *testing.T, r *rig) {
 	}
 }
 
-func testFiguresOverOutage(t *testing.T, r *rig) {
+func testStatsOverOutage(t *testing.T, r *fixture) {
 	f := &faultyStore{Store: r.store.Sibling()}
 	g := r.gate(f)
-	r.run(g, ask("evt_1")).Settle(released)
-	var last atomic.Pointer[lock.Figures]
-	defer lock.StartBackground(g, &vastStore{Store: r.store, takes: 90 * time.Second}, figuresInto(&last)).Close()
+	r.run(g, request("evt_1")).Settle(released)
+	var last atomic.Pointer[lock.Stats]
+	defer lock.StartBackground(g, &largeStore{Store: r.store, latency: 90 * time.Second}, statsInto(&last)).Close()
 	whole := func(when string) {
 		t.Helper()
 		if got := last.Load(); got == nil || got.Unfinished["stripe"] != 1 {
@@ -85,7 +85,7 @@ func testFiguresOverOutage(t *testing.T, r *rig) {
 		}
 	}
 	time.Sleep(4 * time.Minute)
-	f.set(out)
+	f.set(failWrites)
 	for r.count(lock.EventBackgroundErr) == 0 {
 		time.Sleep(time.Second)
 	}
@@ -94,30 +94,30 @@ func testFiguresOverOutage(t *testing.T, r *rig) {
 		whole("after one failed renewal")
 		time.Sleep(time.Second)
 	}
-	f.set(out)
+	f.set(failWrites)
 	time.Sleep(2 * time.Minute)
 	if last.Load() != nil {
-		t.Error("it has figures while another may lead")
+		t.Error("statistics are still published although the leader lease has expired")
 	}
-	if r.count(lock.EventOtherLeads) > 0 {
-		t.Error("an outage passes for another's lead, and no alert tells that nobody purges")
+	if r.count(lock.EventNotLeader) > 0 {
+		t.Error("an outage was reported as EventNotLeader, which would suppress the purge alert")
 	}
 	f.set(nil)
 	time.Sleep(4 * time.Minute)
 	whole("after the outage")
 }
 
-func testScheduledIsNotUnfinished(t *testing.T, r *rig) {
+func testScheduledIsNotUnfinished(t *testing.T, r *fixture) {
 	g := r.gate()
 	for id, onUnknown := range map[string]lock.UnknownPolicy{"retried": lock.RetryUnknown, "held": lock.HoldUnknown} {
 		r.announce(g, id, true)
-		r.startsAfter(0, g, with(r.asWorker(id), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = onUnknown })).Settle(fiveOO)
+		r.startsAfter(0, g, with(r.asWorker(id), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = onUnknown })).Settle(serverError)
 	}
 	r.announce(g, "running", true)
 	defer r.startsAfter(0, g, r.asWorker("running")).Settle(done(""))
 	time.Sleep(2 * time.Minute)
-	var last atomic.Pointer[lock.Figures]
-	defer lock.StartBackground(g, r.store, figuresInto(&last)).Close()
+	var last atomic.Pointer[lock.Stats]
+	defer lock.StartBackground(g, r.store, statsInto(&last)).Close()
 	time.Sleep(time.Second)
 	if f := last.Load(); f.Unfinished["stripe"] != 1 || f.Claims[lock.ScopeState{Scope: "stripe", State: lock.StateUnknown}] != 2 {
 		t.Errorf("%+v", f)

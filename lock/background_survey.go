@@ -6,70 +6,68 @@ import (
 	"time"
 )
 
-// A survey is what was found when all records of a namespace were looked at. In
-// a large store that takes minutes, so it holds up no figures: it is made
-// beside, and pauses for twenty times as long as it took.
+// A survey is the result of scanning all records in a namespace. That takes minutes in a
+// large store, so it runs in its own goroutine and is followed by a pause of surveyPause
+// times its duration.
 type survey struct {
 	counts Counts
-	// unfinished released claims, by scope; at most MostUnfinished of each.
+	// unfinished counts unfinished released claims by scope, up to MaxUnfinished each.
 	unfinished map[string]int
 }
 
 const (
 	surveyPause = 20
-	// What takes longer is given up, and counts as failed.
-	surveyTime = 30 * time.Minute
+	// A survey that takes longer than surveyTimeout is canceled and reported as failed.
+	surveyTimeout = 30 * time.Minute
 )
 
-// A surveyor makes surveys, one at a time. It belongs to the goroutine that takes
-// figures, and ends with the lead.
+// A surveyor runs one survey at a time. Only the statistics goroutine uses it.
 type surveyor struct {
-	last  *survey           // nil: none was made yet
-	under bool              // one is under way
-	next  time.Time         // when the next one may begin
-	ended chan surveyResult // with room for one
-	wait  time.Duration     // how long figures wait for one at most
+	last    *survey // nil before the first survey finishes
+	running bool
+	next    time.Time         // earliest start of the next survey
+	ended   chan surveyResult // buffered for one result
+	wait    time.Duration     // how long a statistics update waits for a survey
 }
 
-// A surveyResult says how a survey ended.
 type surveyResult struct {
 	survey *survey
 	err    error
 	took   time.Duration
 }
 
-// survey begins a survey where it is time, and takes in one that has ended. It
-// waits for it a little: so a small store is surveyed at once.
+// survey starts a survey if one is due and collects the result if it is ready. It waits
+// briefly, so that the result for a small store is available immediately.
 func (b *Background) survey(ctx context.Context, s *surveyor) error {
-	if !s.under {
+	if !s.running {
 		if time.Now().Before(s.next) {
 			return nil
 		}
-		s.under = true
-		b.done.Go(func() { s.ended <- b.look(ctx) })
+		s.running = true
+		b.done.Go(func() { s.ended <- b.runSurvey(ctx) })
 	}
 	short, cancel := context.WithTimeout(ctx, s.wait)
 	defer cancel()
 	select {
 	case end := <-s.ended:
-		s.under = false
+		s.running = false
 		if end.err != nil {
-			s.next = time.Now().Add(max(b.o.FiguresEvery, end.took))
+			s.next = time.Now().Add(max(b.o.StatsEvery, end.took))
 			return end.err
 		}
-		s.last, s.next = end.survey, time.Now().Add(max(b.o.FiguresEvery, surveyPause*end.took))
+		s.last, s.next = end.survey, time.Now().Add(max(b.o.StatsEvery, surveyPause*end.took))
 	case <-short.Done():
 	}
 	return nil
 }
 
-// figures are what the last survey has found.
-func (s *surveyor) figures() *Figures {
-	f := &Figures{Claims: map[ScopeState]int{}, Unfinished: map[string]int{}, Unknown: map[string]time.Duration{}, Surveyed: s.last != nil}
+// stats returns the counts from the last survey.
+func (s *surveyor) stats() *Stats {
+	f := &Stats{Claims: map[ScopeState]int{}, Unfinished: map[string]int{}, Unknown: map[string]time.Duration{}, Surveyed: s.last != nil}
 	if s.last == nil {
 		return f
 	}
-	f.Over = s.last.counts.Over
+	f.Expired = s.last.counts.Expired
 	maps.Copy(f.Unfinished, s.last.unfinished)
 	for at, n := range s.last.counts.Claims {
 		if at.Scope != LeaderScope && at.State != StateNone {
@@ -79,9 +77,8 @@ func (s *surveyor) figures() *Figures {
 	return f
 }
 
-// look makes a survey.
-func (b *Background) look(ctx context.Context) (end surveyResult) {
-	ctx, cancel := context.WithTimeout(ctx, surveyTime)
+func (b *Background) runSurvey(ctx context.Context) (end surveyResult) {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	start := time.Now()
 	defer func() { end.took = time.Since(start) }()
@@ -94,7 +91,7 @@ func (b *Background) look(ctx context.Context) (end surveyResult) {
 		if counts.Claims[ScopeState{scope, StateReleased}] == 0 {
 			continue
 		}
-		released, err := b.catalog.List(ctx, Filter{Namespace: b.o.Namespace, Scope: scope, State: StateReleased, NotSeenFor: retryWindow}, Cursor{}, MostUnfinished)
+		released, err := b.catalog.List(ctx, Filter{Namespace: b.o.Namespace, Scope: scope, State: StateReleased, NotSeenFor: retryWindow}, Cursor{}, MaxUnfinished)
 		if err != nil {
 			return surveyResult{err: err}
 		}

@@ -2,15 +2,15 @@ package lock
 
 import "context"
 
-// sweep writes unknown for the attempts whose lease is over, so that nothing
-// stays running because nobody asks.
+// sweep marks running claims whose lease has expired as unknown. Without it they would stay
+// running until the next delivery, which may never come.
 func (b *Background) sweep(ctx context.Context) error {
-	f := Filter{Namespace: b.o.Namespace, State: StateRunning, LeaseOver: true, SoFar: true}
+	f := Filter{Namespace: b.o.Namespace, State: StateRunning, LeaseExpired: true, Partial: true}
 	return b.pages(ctx, f, Cursor{}, func(records []Record) error {
 		var batch []Change
 		for i := range records {
 			if r := &records[i]; r.Role == RoleEvent && r.State == StateRunning && r.Lease <= 0 && !r.Newer() {
-				batch = append(batch, Change{Expect: r.Version, Next: lapsed(r, b.g.grace)})
+				batch = append(batch, Change{Expect: r.Version, Next: expiredRecord(r, b.g.grace)})
 			}
 		}
 		if len(batch) == 0 {
@@ -24,7 +24,7 @@ func (b *Background) sweep(ctx context.Context) error {
 		for i, r := range results {
 			if r.Applied(batch[i]) {
 				swept++
-				b.g.observe(Event{Kind: EventLapsed, Scope: batch[i].Next.Scope})
+				b.g.observe(Event{Kind: EventLeaseExpired, Scope: batch[i].Next.Scope})
 				b.g.countGrace(&batch[i].Next)
 				b.g.wake(batch[i].Next.Digest)
 			}
@@ -36,10 +36,9 @@ func (b *Background) sweep(ctx context.Context) error {
 	})
 }
 
-// pages calls do with the records that match and come after the cursor, read whole, a
-// batch at a time.
+// pages calls do with batches of the full records that match f, starting after the cursor.
 func (b *Background) pages(ctx context.Context, f Filter, after Cursor, do func([]Record) error) error {
-	const page = 64 // records are read with their requests
+	const page = 64 // small, because records include their requests
 	for {
 		listed, err := b.catalog.List(ctx, f, after, page)
 		if err != nil || len(listed) == 0 {

@@ -12,17 +12,17 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// BenchmarkGate shows what the Gate costs above a store that costs nothing.
+// BenchmarkGate measures the Gate's own overhead, using an in-memory store.
 func BenchmarkGate(b *testing.B) {
 	var n atomic.Int64
 	fresh := func(b *testing.B, g *lock.Gate) {
-		d := g.Begin(context.Background(), ask(fmt.Sprint("evt_", n.Add(1))))
-		if d.Verdict != lock.Run || d.Attempt.Start() != nil || d.Attempt.Settle(done("ok")) != lock.SettleStands {
-			b.Error("not fresh")
+		d := g.Begin(context.Background(), request(fmt.Sprint("evt_", n.Add(1))))
+		if d.Verdict != lock.Run || d.Attempt.Start() != nil || d.Attempt.Settle(done("ok")) != lock.SettleSaved {
+			b.Error("the new event was not run and saved")
 		}
 	}
 	replay := func(b *testing.B, g *lock.Gate) {
-		if d := g.Begin(context.Background(), ask("evt_old")); d.Verdict != lock.Replay {
+		if d := g.Begin(context.Background(), request("evt_old")); d.Verdict != lock.Replay {
 			b.Error("no replay")
 		}
 	}
@@ -30,13 +30,13 @@ func BenchmarkGate(b *testing.B) {
 		name   string
 		memory int64
 		once   func(*testing.B, *lock.Gate)
-	}{{"fresh", 0, fresh}, {"replay", 0, replay}, {"remembered", 1 << 20, replay}} {
+	}{{"fresh", 0, fresh}, {"replay", 0, replay}, {"cached", 1 << 20, replay}} {
 		for _, goroutines := range []int{1, 32} {
 			b.Run(fmt.Sprintf("%s/%d", c.name, goroutines), func(b *testing.B) {
-				g := lock.NewGate(batcher.New(memlock.New(), 10*time.Second), lock.Options{Memory: c.memory, StoreTimeout: 10 * time.Second})
-				g.Begin(context.Background(), ask("evt_old")).Attempt.Settle(done("old"))
+				g := lock.NewGate(batcher.New(memlock.New(), 10*time.Second), lock.Options{CacheSize: c.memory, StoreTimeout: 10 * time.Second})
+				g.Begin(context.Background(), request("evt_old")).Attempt.Settle(done("old"))
 				b.ReportAllocs()
-				b.SetParallelism(max(1, goroutines/2)) // of two processors
+				b.SetParallelism(max(1, goroutines/2)) // assumes GOMAXPROCS=2
 				if goroutines == 1 {
 					for b.Loop() {
 						c.once(b, g)

@@ -4,45 +4,46 @@ import (
 	"time"
 )
 
-// A claim is what a flight knows of one item.
+// A claim is a flight's view of one event's record.
 type claim struct {
 	g           *Gate
 	item        Item
 	rec         Record
-	known       bool          // rec is what stood when the store was asked last
-	requested   bool          // the store was asked before
-	mine        bool          // rec is running under the token of the attempt at hand, which then guards rec
-	stood       *Record       // what that began over, until it may send; nil: nothing
-	at          time.Time     // when the request that rec answers was sent
-	lastWitness witnessAnswer // what a witness said last
+	known       bool      // rec is from the latest store call
+	requested   bool      // the store has been asked at least once
+	mine        bool      // our attempt holds the claim, and its mutex guards rec
+	previous    *Record   // the record that our begin replaced, if any; kept for yield
+	at          time.Time // when the store call that returned rec was sent
+	lastWitness witnessReply
 }
 
-// stale reports whether the claim was found done so long ago that an operator's verb may have
-// returned since.
+// stale reports whether a done record was read so long ago that an operator may have changed
+// it since. See CacheTTL.
 func (c *claim) stale() bool {
-	return c.known && c.rec.State == StateDone && time.Since(c.at) >= MemoryTTL
+	return c.known && c.rec.State == StateDone && time.Since(c.at) >= CacheTTL
 }
 
-// means says what the claim means for a delivery: what its record does, and
-// where that is for a witness to say, what the witness said.
+// means returns what a delivery should do with the claim. It extends decide with the last
+// witness result and the grace period of an unresponsive lease holder.
 func (c *claim) means(p *Policy) (meaning, time.Duration) {
-	m, until := c.meansAlone(p)
+	m, until := c.meansIgnoringGrace(p)
 	if !p.ownerSilent(&c.rec) && !holderSilent(&c.rec) {
 		return m, until
 	}
 	if m == meansBegin {
-		// The grace is over by the store's clock; the store may have been away in it.
-		if left := c.g.grace - c.g.contact.steady(); left > 0 {
+		// The grace period has ended by the store's clock, but the store may have been down
+		// during it. Take over only after we have had contact for a full grace period.
+		if left := c.g.grace - c.g.contact.reachableFor(); left > 0 {
 			m, until = meansSettling, left
 		}
 	}
 	if m == meansSettling {
-		c.g.lookout(c.item.Key, until)
+		c.g.probe(c.item.Key, until)
 	}
 	return m, until
 }
 
-func (c *claim) meansAlone(p *Policy) (meaning, time.Duration) {
+func (c *claim) meansIgnoringGrace(p *Policy) (meaning, time.Duration) {
 	m, until := decide(&c.rec, p)
 	if m != meansWitness || c.lastWitness.version != c.rec.Version {
 		return m, until

@@ -8,33 +8,34 @@ import (
 	"time"
 )
 
-// ErrProven says that the store can't be asked about an event that has had its
-// effect, as this process knows. It must not run again for that.
-var ErrProven = errors.New("the event is done, and the store does not confirm that")
+// ErrAlreadyDone means that the store is unavailable, but this process knows that the event
+// has taken effect. The caller must not forward the event without a claim.
+var ErrAlreadyDone = errors.New("the event is already done, but its record could not be read from the store")
 
 const (
-	// A request is decided in this many writes or not at all: each round but
-	// the last lost a race against another process.
+	// maxRounds limits how often a write is retried after losing a race with another
+	// process.
 	maxRounds = 16
-	// heldRetry is what a sender is told whose event waits for an operator.
+	// heldRetry is the retry delay for a sender whose event waits for an operator.
 	heldRetry = 5 * time.Minute
-	// pendingRetry is what a sender is told while this process still has to write the
-	// outcome of the event's last attempt.
+	// pendingRetry is the retry delay for a sender when the store is unavailable or the
+	// event's last outcome has not been saved yet.
 	pendingRetry = 2 * time.Second
 )
 
-// An acquisition tries to acquire the claims of a set. It belongs to one flight.
+// An acquisition acquires the claims on a set of events for one flight.
 type acquisition struct {
 	g      *Gate
 	claims []*claim // in digest order
-	hold   *Attempt // owns the claims that are mine; nil where none is
-	turns  *turnSet // that went along with its begins; nil: none
-	// awaited is what the set was found to wait for; nil: it must be looked at whole.
+	hold   *Attempt // holds the claims acquired so far, or nil
+	locks  *lockSet // object locks requested together with the claims, or nil
+	// awaited is the claim that the set is waiting for. If it is nil, all claims must be
+	// checked.
 	awaited *claim
-	// witnessed is when the last round of questions to a witness ended.
+	// witnessed is when the last round of witness queries ended.
 	witnessed time.Time
-	// closing says that the Gate was, when it was asked: nothing begins, and only
-	// what another runs is waited for.
+	// closing is true if the Gate was closing when acquire was called. No attempt starts
+	// then, but deliveries still wait for running attempts.
 	closing bool
 }
 
@@ -46,12 +47,14 @@ func newAcquisition(g *Gate, items []Item) acquisition {
 	return q
 }
 
-// acquire returns Run with an attempt that holds every item not yet done, or the
-// reason why there is none. For Busy and Settling the claims before the first
-// one that runs elsewhere stay held (keeping all deadlocks, releasing all
-// livelocks).
+// acquire returns Run with an attempt that holds every event that is not done, or a verdict
+// that explains why it cannot.
+//
+// With Busy and Settling it keeps the claims that sort before the first blocked one and
+// gives back the rest. Two overlapping batches could deadlock if they kept all claims, and
+// livelock if they kept none.
 func (q *acquisition) acquire(req *Request) Decision {
-	defer q.dropTurns()
+	defer q.dropLocks()
 	ctx := q.g.deadline()
 	if q.hold != nil && (q.hold.req != req || q.hold.isFenced()) {
 		q.drop(ctx, 0)
@@ -61,14 +64,13 @@ func (q *acquisition) acquire(req *Request) Decision {
 		q.drop(ctx, 0)
 	}
 	if q.hasPending() {
-		// A pending write waits for the store; the sender waits with it only if the
-		// store answers.
+		// Let the sender wait for the pending write only if the store is reachable.
 		if _, err := q.g.read(ctx, q.keys()); err != nil {
-			return q.unread(err)
+			return q.readFailed(err)
 		}
 		return Decision{Verdict: Settling, RetryAfter: pendingRetry}
 	}
-	if q.g.pending.refuses(req) {
+	if q.g.pending.rejects(req) {
 		q.drop(ctx, 0)
 		return unavailable(errTooManyPending)
 	}
@@ -77,7 +79,7 @@ func (q *acquisition) acquire(req *Request) Decision {
 		err = q.refresh(ctx, req.Follow || q.closing)
 	}
 	if err != nil {
-		d := q.unread(err)
+		d := q.readFailed(err)
 		if len(q.claims) == 1 && q.awaited != nil {
 			d.Record = q.awaited.rec
 		}
@@ -109,16 +111,16 @@ func unavailable(err error) Decision {
 	return Decision{Verdict: Unavailable, Err: err, RetryAfter: pendingRetry}
 }
 
-// unread is what a delivery is told whose claims could not be read.
-func (q *acquisition) unread(err error) Decision {
-	if q.proven() {
-		err = fmt.Errorf("%w: %w", ErrProven, err)
+// readFailed returns the decision for a delivery whose claims could not be read.
+func (q *acquisition) readFailed(err error) Decision {
+	if q.allDone() {
+		err = fmt.Errorf("%w: %w", ErrAlreadyDone, err)
 	}
 	return unavailable(err)
 }
 
-// hasPending reports whether this process still has a pending write on one of the
-// keys: until that stands it begins no attempt on them.
+// hasPending reports whether this process has a pending write on any of the keys. It must
+// not start an attempt until that write is saved.
 func (q *acquisition) hasPending() bool {
 	for _, c := range q.claims {
 		if q.g.pending.holds(c.item.Key) {
@@ -128,10 +130,10 @@ func (q *acquisition) hasPending() bool {
 	return false
 }
 
-// proven reports whether this process knows of all events that they are done.
-func (q *acquisition) proven() bool {
+// allDone reports whether this process knows that every event is done.
+func (q *acquisition) allDone() bool {
 	return !slices.ContainsFunc(q.claims, func(c *claim) bool {
-		return !(c.known && c.rec.State == StateDone) && !q.g.pending.proves(c.item.Key)
+		return !(c.known && c.rec.State == StateDone) && !q.g.pending.marksDone(c.item.Key)
 	})
 }
 
@@ -143,7 +145,7 @@ func (q *acquisition) keys() []Key {
 	return keys
 }
 
-// conclude says what the claims, which now need no write, mean together.
+// conclude combines the claims into one decision once no more writes are needed.
 func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 	waits, held, mine := -1, -1, false
 	var d Decision
@@ -162,7 +164,7 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 			held = i
 		default:
 			if q.closing && m == meansBegin {
-				closing = c.unbegun(closing)
+				closing = c.closingDecision(closing)
 				continue
 			}
 			if waits >= 0 {
@@ -197,40 +199,41 @@ func (q *acquisition) conclude(ctx context.Context, req *Request) Decision {
 		a := q.hold
 		q.hold, q.awaited = nil, nil
 		for _, c := range q.claims {
-			c.stood = nil
+			c.previous = nil
 		}
-		a.turns, q.turns = q.turns, nil
+		a.locks, q.locks = q.locks, nil
 		a.begin()
-		return Decision{Verdict: Run, Attempt: a, Record: a.began()}
+		return Decision{Verdict: Run, Attempt: a, Record: a.firstRecord()}
 	}
 	q.drop(ctx, 0)
 	return q.replay(req)
 }
 
-// unbegun adds to a closing Gate's decision, which may be nil yet, a claim that could have begun.
-func (c *claim) unbegun(d *Decision) *Decision {
+// closingDecision returns the Closing decision d, creating it if it is nil. It attaches the
+// claim's record if the event must not be forwarded without a claim.
+func (c *claim) closingDecision(d *Decision) *Decision {
 	if d == nil {
 		d = &Decision{Verdict: Closing, RetryAfter: time.Second}
 	}
-	if r := &c.rec; r.State == StateUnknown || r.Mark&MarkDoubt != 0 || r.Reason == ReasonOlder {
+	if r := &c.rec; r.State == StateUnknown || r.Mark&MarkUncertain != 0 || r.Reason == ReasonOlder {
 		d.Record = *r
 	}
 	return d
 }
 
-// replay returns the answer of the delivery's first item.
+// replay returns the stored response of the delivery's first event.
 func (q *acquisition) replay(req *Request) Decision {
 	for _, c := range q.claims {
 		if c.item.Key == req.Items[0].Key {
-			q.g.memory.put(&c.rec, c.at)
+			q.g.cache.put(&c.rec, c.at)
 			return replayOf(&c.rec)
 		}
 	}
-	return Decision{Verdict: Busy, RetryAfter: time.Second} // a member of the same set has the same keys
+	return Decision{Verdict: Busy, RetryAfter: time.Second} // unreachable: all members have the same keys
 }
 
-// drop gives up the claims that are mine, from the i-th on; with the first the
-// attempt ends.
+// drop gives back the acquired claims from index i on. It abandons the attempt if none
+// remain.
 func (q *acquisition) drop(ctx context.Context, i int) {
 	if q.hold == nil {
 		return
@@ -250,11 +253,11 @@ func (q *acquisition) drop(ctx context.Context, i int) {
 	}
 }
 
-// learn takes over what the attempt's settle left standing.
-func (q *acquisition) learn(a *Attempt) {
+// noteSettled updates which records are still current after a was settled.
+func (q *acquisition) noteSettled(a *Attempt) {
 	for _, c := range q.claims {
 		if c.mine {
-			c.mine, c.known = false, a.outcome == SettleStands
+			c.mine, c.known = false, a.result == SettleSaved
 		} else {
 			c.known = c.known && c.rec.State == StateDone
 		}

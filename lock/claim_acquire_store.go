@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// stillWaits looks at what the set waits for, alone: until that changes the others
-// are of no interest, and they may be many and large.
+// stillWaits rereads only the awaited claim and reports whether it still blocks the set. The
+// other claims may be many and large, and do not matter until it changes.
 func (q *acquisition) stillWaits(ctx context.Context, p *Policy) (bool, error) {
 	c := q.awaited
 	if c == nil || c.mine {
@@ -24,9 +24,9 @@ func (q *acquisition) stillWaits(ctx context.Context, p *Policy) (bool, error) {
 	return c.rec.Version == before && (m == meansWait || m == meansSettling), nil
 }
 
-// refresh reads the claims that were asked for before and may have changed. The
-// first request of all is no read but a begin, so that a new event costs one
-// round trip; unless nothing may begin.
+// refresh rereads the claims that may have changed. Unless readOnly is set, it skips claims
+// that were never requested. Those are inserted without a prior read, so that claiming a new
+// event takes one round trip.
 func (q *acquisition) refresh(ctx context.Context, readOnly bool) error {
 	var keys []Key
 	var of []*claim
@@ -49,9 +49,9 @@ func (q *acquisition) refresh(ctx context.Context, readOnly bool) error {
 	return nil
 }
 
-// changes returns what is to be written for the acquisition to go on, and of which
-// claims. Nothing is begun after one that is known to be in the way: it would have
-// to be given back at once.
+// changes returns the next writes and the claim that each belongs to. It begins no claim
+// that sorts after a blocked one, because that claim would have to be given back
+// immediately.
 func (q *acquisition) changes(req *Request) (batch []Change, of []*claim) {
 	free := !req.Follow && !q.closing
 	for _, c := range q.claims {
@@ -60,10 +60,10 @@ func (q *acquisition) changes(req *Request) (batch []Change, of []*claim) {
 		}
 		var next Record
 		switch m, _ := c.means(req.Policy); {
-		case m == meansLapsed:
-			next = lapsed(&c.rec, q.g.grace)
+		case m == meansExpired:
+			next = expiredRecord(&c.rec, q.g.grace)
 		case m == meansBegin && free:
-			next = begun(&c.rec, c.item, req, q.token(req))
+			next = runningRecord(&c.rec, c.item, req, q.token(req))
 		case m == meansReplay:
 			continue
 		default:
@@ -77,7 +77,7 @@ func (q *acquisition) changes(req *Request) (batch []Change, of []*claim) {
 	return batch, of
 }
 
-// token returns the token of the attempt at hand, which it makes if need be.
+// token returns the token of the acquisition's attempt, creating the attempt if needed.
 func (q *acquisition) token(req *Request) Token {
 	if q.hold == nil {
 		q.hold = newAttempt(q.g, req)
@@ -85,13 +85,12 @@ func (q *acquisition) token(req *Request) Token {
 	return q.hold.token
 }
 
-// write makes the changes stand, or learns what stands instead. Begins whose
-// reply never came have to be undone.
+// write applies batch and updates the claims from the results. If the store call fails, the
+// begins may still be applied later, so it queues an undo for each.
 func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, of []*claim) error {
 	sent := time.Now()
-	// Whoever dies from here on has sent nothing to the app. A begin that stands is
-	// found lapsed when its lease is over, and counts as one that may have been sent:
-	// the store can't tell the two apart.
+	// If we crash after this write, the claim becomes unknown when its lease expires.
+	// Nothing was sent to the app, but other processes cannot tell that from the record.
 	results, err := q.apply(ctx, req, batch)
 	if errors.Is(err, ErrTooLarge) && q.g.withoutRequests(req, batch, of) {
 		results, err = q.g.apply(ctx, batch)
@@ -104,47 +103,47 @@ func (q *acquisition) write(ctx context.Context, req *Request, batch []Change, o
 				undos = append(undos, undoOf(&batch[i], &of[i].rec, req.Policy))
 			}
 		}
-		// Dead before this is in the journal: the begin, if it arrived, lapses as above.
-		// Dead after it: the next process undoes it, by what stands then.
+		// If we crash before the undos reach the journal, an applied begin becomes unknown
+		// as above. If we crash afterwards, the next process undoes it.
 		q.g.pending.add(undos...)
 		return err
 	}
 	for i, r := range results {
-		c, stood := of[i], of[i].rec
-		c.rec, c.at, c.known, c.requested = r.Standing, sent, true, true
+		c, previous := of[i], of[i].rec
+		c.rec, c.at, c.known, c.requested = r.Current, sent, true, true
 		if !r.Applied(batch[i]) {
 			continue
 		}
 		switch c.rec.State {
 		case StateRunning:
 			c.mine = true
-			c.stood = nil
-			if stood.Exists() {
-				c.stood = new(stood)
+			c.previous = nil
+			if previous.Exists() {
+				c.previous = new(previous)
 			}
-			q.hold.own(c, sent)
+			q.hold.addClaim(c, sent)
 		case StateUnknown:
-			q.g.observe(Event{Kind: EventLapsed, Scope: c.item.Key.Scope})
+			q.g.observe(Event{Kind: EventLeaseExpired, Scope: c.item.Key.Scope})
 			q.g.countGrace(&batch[i].Next)
 		}
 	}
 	return nil
 }
 
-// withoutRequests takes the requests off begins that are too large for the store, and
-// reports whether there were any. What stood with one keeps that, which fits, unless it asks for
-// something else.
-func (g *Gate) withoutRequests(req *Request, batch []Change, of []*claim) (any bool) {
+// withoutRequests removes the requests from begins that are too large for the store, and
+// reports whether it changed any. A previously stored request is known to fit, so it is
+// kept, unless its payload differs and the policy rejects mismatches.
+func (g *Gate) withoutRequests(req *Request, batch []Change, of []*claim) (changed bool) {
 	for i := range batch {
-		n, stood := &batch[i].Next, of[i].rec.Request
-		if n.State != StateRunning || n.Request == nil || bytes.Equal(n.Request, stood) {
+		n, previous := &batch[i].Next, of[i].rec.Request
+		if n.State != StateRunning || n.Request == nil || bytes.Equal(n.Request, previous) {
 			continue
 		}
-		if req.Policy.RefuseMismatch && req.itemDiffers(&of[i].item, &of[i].rec) {
-			stood = nil
+		if req.Policy.RejectMismatch && req.itemDiffers(&of[i].item, &of[i].rec) {
+			previous = nil
 		}
-		n.Request, any = stood, true
-		g.lightened(&n.Key)
+		n.Request, changed = previous, true
+		g.reportBodyDropped(&n.Key)
 	}
-	return any
+	return changed
 }

@@ -5,83 +5,84 @@ import (
 	"time"
 )
 
-// An UnknownPolicy is a route's policy for a claim whose last attempt may have taken
+// An UnknownPolicy determines what happens to a claim whose last attempt may have taken
 // effect.
 type UnknownPolicy uint8
 
 const (
-	// RetryUnknown lets the next delivery be the next attempt, once the app
-	// can't be running any more; it is announced and counted as a possible
-	// second run.
+	// RetryUnknown lets the next delivery run once the app can no longer be working on the
+	// previous attempt. The new attempt is reported as a possible second run.
 	RetryUnknown UnknownPolicy = iota
-	// HoldUnknown refuses deliveries until an operator decides.
+	// HoldUnknown rejects deliveries until an operator decides.
 	HoldUnknown
-	// WitnessUnknown asks the policy's Witness: an effect that it finds makes the
-	// claim done, one that it doesn't find released. While it can't tell,
-	// deliveries are refused.
+	// WitnessUnknown asks the policy's Witness. The claim becomes done if the event took
+	// effect, and released if it did not. Deliveries are rejected until the witness can
+	// tell.
 	WitnessUnknown
 )
 
-// A Policy is what a route says about its claims. It is not changed while any
+// A Policy contains a route's settings for its claims. It must not be modified while an
 // attempt uses it.
 type Policy struct {
-	// Lease is how long a running claim may go without renewal; at least 1 s.
+	// Lease is how long a running claim stays valid without renewal. It must be at least one
+	// second.
 	Lease time.Duration
-	// AppLimit is the longest the app can work on one request, its queue
-	// included; zero: the app ends with its connection.
+	// AppLimit is the longest that the app can work on one request, including time in its
+	// queue. Zero means that the app stops when its connection closes.
 	AppLimit time.Duration
 	// Retention is how long done and released claims are kept.
 	Retention time.Duration
 	OnUnknown UnknownPolicy
-	// Witness is asked under WitnessUnknown.
+	// Witness is required if OnUnknown is WitnessUnknown.
 	Witness Witness
-	// WitnessAnswer is what deliveries get of an event whose effect a witness
-	// found. Nil: 200 and no body.
-	WitnessAnswer *Answer
-	// Attempts turns RetryUnknown into HoldUnknown after that many endings
-	// without an answer of the app's own; zero: never.
+	// WitnessResponse is replayed for an event that a witness has confirmed. If it is nil,
+	// an empty 200 response is used.
+	WitnessResponse *Response
+	// Attempts makes RetryUnknown act like HoldUnknown after this many attempts have ended
+	// without a response from the app. Zero means no limit.
 	Attempts int
-	// RefuseMismatch refuses a delivery whose payload differs from the one
-	// that made the claim done.
-	RefuseMismatch bool
-	// RefuseUndone refuses it also while an attempt with the other payload runs, or
-	// may have taken effect: for keys that whoever captured a delivery could put
-	// beside another's payload. Without it such a delivery waits for the attempt,
-	// and may be the next one.
-	RefuseUndone bool
-	// KeepRequest stores the request from begin on, and drops it when done.
+	// RejectMismatch rejects a delivery if the event is done or in the inbox with a
+	// different payload.
+	RejectMismatch bool
+	// RejectUnfinishedMismatch extends RejectMismatch to running and unknown claims. Use it
+	// if an attacker could pair the key of a captured delivery with another payload. Without
+	// it, such a delivery waits and may become the next attempt.
+	RejectUnfinishedMismatch bool
+	// KeepRequest stores the request from the start of the attempt until the event is done.
 	KeepRequest bool
-	// KeepDone says what of the request is kept when it is done. Nil: nothing.
+	// KeepDone returns the part of the request to keep after the event is done. If it is
+	// nil, nothing is kept.
 	KeepDone func(request []byte) []byte
-	// Schedule makes it the policy of the inbox's workers, who alone run what is acknowledged.
+	// Schedule is set only for inbox workers. Only a policy with a Schedule can run
+	// acknowledged events.
 	Schedule *Schedule
-	// Owned makes it the policy of Owners, who may tell any process how an attempt ended. So
-	// one that ends without an answer is given the grace of a lapse.
+	// Owned is set if attempts are held by Owners. An owner may report its outcome to any
+	// replica, so a timeout or a broken connection gets the same grace period as an expired
+	// lease.
 	Owned bool
 }
 
-// holds reports whether an unknown claim is for an operator to decide, whatever a witness
-// might say.
+// holds reports whether the policy leaves the unknown claim r to an operator.
 func (p *Policy) holds(r *Record) bool {
-	return p.OnUnknown == HoldUnknown || p.OnUnknown == RetryUnknown && p.Attempts > 0 && r.Unanswered >= p.Attempts
+	return p.OnUnknown == HoldUnknown || p.OnUnknown == RetryUnknown && p.Attempts > 0 && r.NoResponses >= p.Attempts
 }
 
-// What a record means for a delivery.
+// A meaning is the action that a record requires of a delivery.
 type meaning uint8
 
 const (
-	meansBegin    meaning = iota // the delivery may be the next attempt, over this version
-	meansReplay                  // the answer is there
-	meansWait                    // an attempt is running, under a live lease
-	meansLapsed                  // the lease is over: unknown is to be written first
-	meansSettling                // unknown, and the app may still be running
-	meansHeld                    // unknown, and an operator must decide; or another release's
-	meansWitness                 // unknown, and a witness is to be asked
-	meansAccepted                // acknowledged: the next attempt is a worker's
+	meansBegin    meaning = iota // start the next attempt
+	meansReplay                  // return the stored response
+	meansWait                    // wait for a running attempt with a valid lease
+	meansExpired                 // first record that the lease has expired
+	meansSettling                // wait, because the app may still be working
+	meansHeld                    // reject until an operator or a newer release decides
+	meansWitness                 // ask a witness
+	meansAccepted                // leave the event to an inbox worker
 )
 
-// decide says what a record means for a delivery, and for how long at least
-// that can't change by the passing of time alone.
+// decide returns what a delivery should do with r. For results that involve waiting, it also
+// returns how long the result stays valid unless the record is written.
 func decide(r *Record, p *Policy) (meaning, time.Duration) {
 	if r.Newer() || r.Role != RoleEvent {
 		return meansHeld, 0
@@ -92,7 +93,8 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 	switch r.State {
 	case StateNone, StateReleased, StateTombstone:
 		return meansBegin, 0
-	case StateAccepted, StateDead: // dead is never due, but goes along with a batch that is
+		// A dead event is never due itself, but it runs with a batch that is.
+	case StateAccepted, StateDead:
 		if r.RunsUntil > 0 {
 			return meansSettling, r.RunsUntil
 		}
@@ -103,7 +105,7 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 		if r.Lease > 0 {
 			return meansWait, r.Lease
 		}
-		return meansLapsed, 0
+		return meansExpired, 0
 	case StateDone:
 		return meansReplay, 0
 	case StateUnknown:
@@ -118,46 +120,48 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 		}
 		return meansBegin, 0
 	}
-	return meansHeld, 0 // nothing that isn't known to be free is run
+	return meansHeld, 0 // never run an event unless its claim is known to be free
 }
 
-// lapsed returns the record that says of a running one that its lease ran out. The
-// app limit stands as it was; but who knows how the attempt ended, and could not say
-// it while the store was away, has at least a grace from now on.
+// expiredRecord returns the record that replaces the running record r after its lease has
+// expired. It extends RunsUntil to at least grace, so that a holder that could not reach the
+// store has time to save its outcome.
 //
-// Whoever dies once this stands takes nothing away: the token is still the holder's,
-// and any process goes on from the record.
-func lapsed(r *Record, grace time.Duration) Record {
+// The token stays the same, so the holder can still renew or settle. The writer gains no
+// ownership, and any process can continue from the new record if the writer crashes.
+func expiredRecord(r *Record, grace time.Duration) Record {
 	next := *r
 	next.Version = NewVersion()
-	if r.Reason == ReasonWaiting { // nothing was sent, and nothing is once this stands
+	// Nothing was sent, and this write prevents the holder from sending later.
+	if r.Reason == ReasonWaiting {
 		next.State, next.Reason = StateReleased, ReasonUnsent
 		next.Lease, next.RunsUntil, next.Retain = 0, 0, waitingRetention
 		return next
 	}
-	next.State, next.Reason = StateUnknown, ReasonLapsed
-	next.Unanswered++
-	next.Mark |= MarkDoubt
+	next.State, next.Reason = StateUnknown, ReasonExpired
+	next.NoResponses++
+	next.Mark |= MarkUncertain
 	next.Retain = 0
 	next.Lease = 0
 	next.RunsUntil = max(next.RunsUntil, grace)
 	return next
 }
 
-// holderSilent reports whether r is unknown because its holder was not heard of, or was
-// cut: then there may be one who knows more than the store.
+// holderSilent reports whether r is unknown because its lease expired or an operator aborted
+// the attempt. The holder may then know an outcome that the store lacks.
 func holderSilent(r *Record) bool {
-	return r.State == StateUnknown && (r.Reason == ReasonLapsed || strings.HasPrefix(r.Reason, ReasonOperator))
+	return r.State == StateUnknown && (r.Reason == ReasonExpired || strings.HasPrefix(r.Reason, ReasonOperator))
 }
 
-// ownerSilent reports whether r is unknown because one process has not heard of its Owner,
-// who may have told another.
+// ownerSilent reports whether r is unknown because one replica lost contact with its Owner.
+// The owner may have reported the outcome to another replica.
 func (p *Policy) ownerSilent(r *Record) bool {
 	return p.Owned && r.State == StateUnknown && (r.Reason == ReasonTimeout || r.Reason == ReasonBroken)
 }
 
-// begun returns the record of the attempt that follows r, which may be absent.
-func begun(r *Record, item Item, req *Request, token Token) Record {
+// runningRecord returns the record that starts the next attempt after r, which may be
+// absent.
+func runningRecord(r *Record, item Item, req *Request, token Token) Record {
 	next := Record{
 		Key:        item.Key,
 		Text:       item.Text,
@@ -174,20 +178,21 @@ func begun(r *Record, item Item, req *Request, token Token) Record {
 	}
 	next.Mark = r.Mark & markDecisions
 	if r.State != StateTombstone {
-		next.Mark |= r.Mark & MarkDoubt
-		next.Unanswered = r.Unanswered
-		next.Request = r.Request // until the event is done there may be no other copy
+		next.Mark |= r.Mark & MarkUncertain
+		next.NoResponses = r.NoResponses
+		next.Request = r.Request // may be the only copy until the event is done
 	}
-	if r.Acknowledged() { // no delivery has come: it is the stored one
+	// A worker is sending the stored request, which does not count as a new delivery.
+	if r.Acknowledged() {
 		next.Mark |= MarkAcknowledged | MarkInbox
 		next.Deliveries, next.Payload, next.Tags = r.Deliveries, r.Payload, r.Tags
 		next.Group, next.Tries, next.FailedAt = r.Group, r.Tries, r.FailedAt
 		return next
 	}
-	if req.keeps() && (req.Policy.KeepRequest || next.Request != nil && r.Payload != next.Payload) {
+	if req.storable() && (req.Policy.KeepRequest || next.Request != nil && r.Payload != next.Payload) {
 		next.Request = Seal(req.Request())
-	} else if req.Unkept && req.itemDiffers(&item, r) {
-		next.Request = nil // a rerun would send what has been replaced
+	} else if req.NoStore && req.itemDiffers(&item, r) {
+		next.Request = nil // otherwise a retry would send the outdated payload
 	}
 	return next
 }

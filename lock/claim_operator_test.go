@@ -12,8 +12,8 @@ import (
 	"oncegate/lock/locktest"
 )
 
-// say lets an operator decide about an event as it stands.
-func (r *rig) say(id string, verb decision.Verb, changes ...func(*decision.Decision)) decision.Result {
+// decide applies an operator's decision to the event's current version.
+func (r *fixture) decide(id string, verb decision.Verb, changes ...func(*decision.Decision)) decision.Result {
 	r.t.Helper()
 	w := decision.Decision{Verb: verb, Key: item(id).Key, Version: r.record(id).Version, Who: "alice", Why: "looked into the books", Retention: time.Hour}
 	for _, change := range changes {
@@ -22,46 +22,46 @@ func (r *rig) say(id string, verb decision.Verb, changes ...func(*decision.Decis
 	return decision.Decide(context.Background(), r.store.Sibling(), []decision.Decision{w})[0]
 }
 
-// What an operator decides, and those who claim.
-func TestVerbs(t *testing.T) {
-	bubble(t, "B72 what was forgotten is fresh, in every process, when the verb returns", testWhatWasForgottenIsFresh)
-	bubble(t, "B72 no process remembers longer than the verb takes, however slow its read was", testNoProcessRemembersLongerThanVerbTakes)
-	bubble(t, "B72 nor does a batch that is still running", testRunningBatchForgetsWhatWasDone)
-	bubble(t, "what it has forgotten so does not run again for the store's being away", testForgottenByBatchStaysProven)
-	bubble(t, "what ran and is opened again is announced as a second run", testReopenAnnouncesSecondRun)
-	bubble(t, "done as an operator says it is replayed", testDoneAsOperatorSaysItIsReplayed)
-	bubble(t, "a cut attempt's holder is fenced, and the app keeps its time", testCutAttemptsHolderIsFenced)
+// TestOperatorDecisions checks how decisions interact with running Gates.
+func TestOperatorDecisions(t *testing.T) {
+	runInFakeTime(t, "a forgotten event runs again in any process", testForgottenEventRunsAgain)
+	runInFakeTime(t, "a slow read does not extend the cache TTL", testSlowReadDoesNotExtendCache)
+	runInFakeTime(t, "a running batch notices that a done event was reopened", testRunningBatchNoticesReopen)
+	runInFakeTime(t, "a done batch returns ErrAlreadyDone if it cannot be reread", testDoneBatchDuringOutage)
+	runInFakeTime(t, "a reopened event is reported as a second run", testReopenAnnouncesSecondRun)
+	runInFakeTime(t, "the operator's response is replayed", testOperatorResponseIsReplayed)
+	runInFakeTime(t, "aborting an attempt fences its holder and keeps the app limit", testAbortFencesHolder)
 
 	for _, c := range []struct {
 		name  string
-		since func(r *rig, b *lock.Gate) // the cut, before the 2xx
-		after func(r *rig, b *lock.Gate) // the 2xx
+		since func(r *fixture, b *lock.Gate) // runs between the abort and the 2xx
+		after func(r *fixture, b *lock.Gate)
 		want  lock.State
 		body  string
 	}{
-		{"settles it, so that nothing runs twice", nil, nil, lock.StateDone, "late"},
-		{"counts for nothing where an operator has opened it since", func(r *rig, _ *lock.Gate) {
-			r.say("evt_1", decision.Reopen, func(w *decision.Decision) { w.Now = true })
+		{"marks the event done", nil, nil, lock.StateDone, "late"},
+		{"is ignored if an operator has reopened the event", func(r *fixture, _ *lock.Gate) {
+			r.decide("evt_1", decision.Reopen, func(w *decision.Decision) { w.Force = true })
 		}, nil, lock.StateReleased, ""},
-		{"does not replace what an operator has called done since", func(r *rig, _ *lock.Gate) {
-			r.say("evt_1", decision.Done, func(w *decision.Decision) { w.Answer = &lock.Answer{Status: 200, Body: []byte("operator")} })
+		{"does not replace the operator's response", func(r *fixture, _ *lock.Gate) {
+			r.decide("evt_1", decision.Done, func(w *decision.Decision) { w.Response = &lock.Response{Status: 200, Body: []byte("operator")} })
 		}, nil, lock.StateDone, "operator"},
 	} {
-		bubble(t, "a 2xx of an attempt that was cut "+c.name, func(t *testing.T, r *rig) {
+		runInFakeTime(t, "the 2xx of an aborted attempt "+c.name, func(t *testing.T, r *fixture) {
 			a, b := r.gate(), r.gate()
-			limited := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
+			limited := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
 			hung := r.run(a, limited)
-			r.say("evt_1", decision.Release)
+			r.decide("evt_1", decision.Release)
 			if c.since != nil {
 				c.since(r, b)
 			}
 			if got := hung.Settle(done("late")); got != lock.SettleFenced {
-				t.Errorf("settle: %d", got)
+				t.Errorf("Settle = %d, want SettleFenced", got)
 			}
 			time.Sleep(2 * time.Minute)
 			rec := r.record("evt_1")
 			if rec.State != c.want || a.Pending() != 0 {
-				t.Fatalf("comes to rest as %s, %d pending", rec.State, a.Pending())
+				t.Fatalf("unexpected final state %s, %d pending", rec.State, a.Pending())
 			}
 			if c.want == lock.StateDone {
 				if late := rec.Mark&lock.MarkLate != 0; late != (c.body == "late") {
@@ -72,66 +72,66 @@ func TestVerbs(t *testing.T) {
 		})
 	}
 
-	bubble(t, "a 2xx of an attempt that was cut waits for the attempt begun since", test2xxOfAttemptThatWasCutWaitsForAttemptBegun)
+	runInFakeTime(t, "the 2xx of an aborted attempt waits for the next attempt", testAborted2xxWaitsForNextAttempt)
 }
 
-// What an operator decides about a claim that an attempt has lost, whose 2xx comes late.
-func TestVerbsAndLate2xx(t *testing.T) {
+// An operator's decision overrules a late 2xx from an earlier attempt.
+func TestDecisionsAndLate2xx(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		// between is what happens between the first attempt's loss of its claim
 		// and its late 2xx.
-		between func(r *rig, b *lock.Gate)
+		between func(r *fixture, b *lock.Gate)
 		want    lock.State
 	}{
-		{"reopened", func(r *rig, _ *lock.Gate) { r.say("evt_1", decision.Reopen) }, lock.StateReleased},
-		{"reopened, run again and released", func(r *rig, b *lock.Gate) {
-			r.say("evt_1", decision.Reopen)
-			r.run(b, ask("evt_1")).Settle(released)
+		{"reopened", func(r *fixture, _ *lock.Gate) { r.decide("evt_1", decision.Reopen) }, lock.StateReleased},
+		{"reopened, run again and released", func(r *fixture, b *lock.Gate) {
+			r.decide("evt_1", decision.Reopen)
+			r.run(b, request("evt_1")).Settle(released)
 		}, lock.StateReleased},
-		{"reopened, run again and unknown", func(r *rig, b *lock.Gate) {
-			r.say("evt_1", decision.Reopen)
-			r.run(b, ask("evt_1")).Settle(broken)
+		{"reopened, run again and unknown", func(r *fixture, b *lock.Gate) {
+			r.decide("evt_1", decision.Reopen)
+			r.run(b, request("evt_1")).Settle(broken)
 		}, lock.StateUnknown},
-		{"forgotten, run again and released", func(r *rig, b *lock.Gate) {
-			r.say("evt_1", decision.Reopen)
-			r.say("evt_1", decision.Forget)
-			r.run(b, ask("evt_1")).Settle(released)
+		{"forgotten, run again and released", func(r *fixture, b *lock.Gate) {
+			r.decide("evt_1", decision.Reopen)
+			r.decide("evt_1", decision.Forget)
+			r.run(b, request("evt_1")).Settle(released)
 		}, lock.StateReleased},
-		{"run again and released, with no word of an operator", func(r *rig, b *lock.Gate) {
-			r.run(b, ask("evt_1")).Settle(released)
+		{"run again and released without an operator's decision", func(r *fixture, b *lock.Gate) {
+			r.run(b, request("evt_1")).Settle(released)
 		}, lock.StateDone},
 	} {
-		bubble(t, "a late 2xx of what was "+c.name, func(t *testing.T, r *rig) {
+		runInFakeTime(t, "late 2xx after the event was "+c.name, func(t *testing.T, r *fixture) {
 			a, b := r.frozen(), r.gate()
-			first := r.run(a.gate, ask("evt_1"))
+			first := r.run(a.gate, request("evt_1"))
 			a.freeze()
 			time.Sleep(3 * time.Second)
-			hold := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
-			r.begin(b, hold, lock.Held) // it lapses
+			hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
+			r.begin(b, hold, lock.Held) // records the expired lease
 			time.Sleep(grace)
 			c.between(r, b)
 			a.thaw()
 			first.Settle(done("late"))
 			time.Sleep(10 * time.Second)
 			if rec := r.record("evt_1"); rec.State != c.want {
-				t.Errorf("comes to rest as %s", rec.State)
+				t.Errorf("unexpected final state %s", rec.State)
 			}
 			if a.gate.Pending() != 0 {
-				t.Error("still pending")
+				t.Error("a write is still pending")
 			}
 		})
 	}
 
-	bubble(t, "an attempt that began after an operator's word is as good as any", testAttemptAfterDecision)
+	runInFakeTime(t, "a late 2xx counts if its attempt began after the decision", testAttemptAfterDecision)
 }
 
-func testWhatWasForgottenIsFresh(t *testing.T, r *rig) {
+func testForgottenEventRunsAgain(t *testing.T, r *fixture) {
 	a, b := r.gate(), r.gate()
-	r.run(a, ask("evt_1")).Settle(done("bug"))
+	r.run(a, request("evt_1")).Settle(done("bug"))
 	r.replays(b, "evt_1", "bug")
-	r.say("evt_1", decision.Forget)
-	next := r.run(b, ask("evt_1"))
+	r.decide("evt_1", decision.Forget)
+	next := r.run(b, request("evt_1"))
 	if next.Number() != 2 || next.SecondRun() {
 		t.Errorf("attempt %d, second run %v", next.Number(), next.SecondRun())
 	}
@@ -140,85 +140,85 @@ func testWhatWasForgottenIsFresh(t *testing.T, r *rig) {
 	r.replays(a, "evt_1", "fixed")
 }
 
-func testRunningBatchForgetsWhatWasDone(t *testing.T, r *rig) {
+func testRunningBatchNoticesReopen(t *testing.T, r *fixture) {
 	g := r.gate()
-	r.run(g, ask("a")).Settle(done("bug"))
-	first := r.run(g, ask("a", "b"))
-	r.say("a", decision.Reopen)
+	r.run(g, request("a")).Settle(done("bug"))
+	first := r.run(g, request("a", "b"))
+	r.decide("a", decision.Reopen)
 	time.AfterFunc(time.Second, func() { first.Settle(done("b")) })
-	r.run(g, ask("a", "b")).Settle(done("fixed"))
+	r.run(g, request("a", "b")).Settle(done("fixed"))
 	r.replays(g, "a", "fixed")
 	r.replays(g, "b", "b")
 }
 
-func testForgottenByBatchStaysProven(t *testing.T, r *rig) {
-	var away atomic.Bool
+func testDoneBatchDuringOutage(t *testing.T, r *fixture) {
+	var down atomic.Bool
 	g := r.gate(locktest.NewFlaky(r.store, func(c locktest.Call) locktest.Fault {
-		if away.Load() && c.Batch == nil {
+		if down.Load() && c.Batch == nil {
 			return locktest.Before
 		}
 		return locktest.NoFault
 	}))
-	r.run(g, ask("a")).Settle(done("a"))
-	first := r.run(g, ask("a", "b"))
-	time.AfterFunc(2*lock.MemoryTTL, func() { away.Store(true); first.Settle(done("b")) })
-	if d := r.begin(g, ask("a", "b"), lock.Unavailable); !errors.Is(d.Err, lock.ErrProven) {
-		t.Errorf("got %v, on which a route may forward without a claim", d.Err)
+	r.run(g, request("a")).Settle(done("a"))
+	first := r.run(g, request("a", "b"))
+	time.AfterFunc(2*lock.CacheTTL, func() { down.Store(true); first.Settle(done("b")) })
+	if d := r.begin(g, request("a", "b"), lock.Unavailable); !errors.Is(d.Err, lock.ErrAlreadyDone) {
+		t.Errorf("error = %v, want ErrAlreadyDone to prevent forwarding without a claim", d.Err)
 	}
 }
 
-func testNoProcessRemembersLongerThanVerbTakes(t *testing.T, r *rig) {
-	r.run(r.gate(), ask("evt_1")).Settle(done("bug"))
+func testSlowReadDoesNotExtendCache(t *testing.T, r *fixture) {
+	r.run(r.gate(), request("evt_1")).Settle(done("bug"))
 	slow := r.frozen()
 	slow.slowReply = 1900 * time.Millisecond
-	go r.say("evt_1", decision.Forget, func(*decision.Decision) { time.Sleep(time.Millisecond) })
+	go r.decide("evt_1", decision.Forget, func(*decision.Decision) { time.Sleep(time.Millisecond) })
 	r.replays(slow.gate, "evt_1", "bug")
-	time.Sleep(200 * time.Millisecond) // the verb has returned
+	time.Sleep(200 * time.Millisecond) // Decide has returned by now
 	slow.slowReply = 0
-	r.run(slow.gate, ask("evt_1")).Settle(done("fixed"))
+	r.run(slow.gate, request("evt_1")).Settle(done("fixed"))
 }
 
-func testReopenAnnouncesSecondRun(t *testing.T, r *rig) {
+func testReopenAnnouncesSecondRun(t *testing.T, r *fixture) {
 	g := r.gate()
-	r.run(g, ask("evt_1")).Settle(done("first"))
-	r.say("evt_1", decision.Reopen)
-	next := r.run(g, ask("evt_1"))
+	r.run(g, request("evt_1")).Settle(done("first"))
+	r.decide("evt_1", decision.Reopen)
+	next := r.run(g, request("evt_1"))
 	if !next.SecondRun() || next.Number() != 2 {
 		t.Errorf("attempt %d, second run %v", next.Number(), next.SecondRun())
 	}
 	next.Settle(done("second"))
 }
 
-func testDoneAsOperatorSaysItIsReplayed(t *testing.T, r *rig) {
+func testOperatorResponseIsReplayed(t *testing.T, r *fixture) {
 	g := r.gate()
-	hold := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
+	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	r.run(g, hold).Settle(broken)
-	r.say("evt_1", decision.Done, func(w *decision.Decision) { w.Answer = &lock.Answer{Status: 204} })
-	if d := r.begin(g, hold, lock.Replay); d.Answer.Status != 204 || len(d.Answer.Body) != 0 {
-		t.Errorf("replay of %d %q", d.Answer.Status, d.Answer.Body)
+	r.decide("evt_1", decision.Done, func(w *decision.Decision) { w.Response = &lock.Response{Status: 204} })
+	if d := r.begin(g, hold, lock.Replay); d.Response.Status != 204 || len(d.Response.Body) != 0 {
+		t.Errorf("replay of %d %q", d.Response.Status, d.Response.Body)
 	}
 }
 
-func testCutAttemptsHolderIsFenced(t *testing.T, r *rig) {
+func testAbortFencesHolder(t *testing.T, r *fixture) {
 	g := r.gate()
 	limited := func() *lock.Request {
-		return with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
+		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
 	}
 	hung := r.run(g, limited())
-	r.say("evt_1", decision.Release)
-	if rec := r.record("evt_1"); rec.State != lock.StateUnknown || rec.RunsUntil < 50*time.Second || rec.Mark&lock.MarkDoubt == 0 {
+	r.decide("evt_1", decision.Release)
+	if rec := r.record("evt_1"); rec.State != lock.StateUnknown || rec.RunsUntil < 50*time.Second || rec.Mark&lock.MarkUncertain == 0 {
 		t.Errorf("%s, runs for %v", rec.State, rec.RunsUntil)
 	}
 	time.Sleep(5 * time.Second)
 	if got := hung.Settle(released); got != lock.SettleFenced {
-		t.Errorf("settle: %d", got)
+		t.Errorf("Settle = %d, want SettleFenced", got)
 	}
 	r.begin(r.gate(), limited(), lock.Settling)
 }
 
-func test2xxOfAttemptThatWasCutWaitsForAttemptBegun(t *testing.T, r *rig) {
+func testAborted2xxWaitsForNextAttempt(t *testing.T, r *fixture) {
 	for id, ends := range map[string]struct {
-		second lock.Ending
+		second lock.Outcome
 		replay string
 	}{
 		"evt_1": {done("second"), "second"},
@@ -226,15 +226,15 @@ func test2xxOfAttemptThatWasCutWaitsForAttemptBegun(t *testing.T, r *rig) {
 		"evt_3": {broken, "late"},
 	} {
 		a, b := r.gate(), r.gate()
-		hung := r.run(a, ask(id))
-		r.say(id, decision.Release)
-		second := r.run(b, ask(id))
+		hung := r.run(a, request(id))
+		r.decide(id, decision.Release)
+		second := r.run(b, request(id))
 		if !second.SecondRun() {
-			t.Errorf("%s: not announced", id)
+			t.Errorf("%s: not reported as a second run", id)
 		}
 		hung.Settle(done("late"))
 		if rec := r.record(id); rec.State != lock.StateRunning || rec.Attempt != 2 {
-			t.Errorf("%s: %s under an attempt that runs", id, rec.State)
+			t.Errorf("%s: state = %s, want attempt 2 to be running", id, rec.State)
 		}
 		second.Settle(ends.second)
 		time.Sleep(10 * time.Second)
@@ -242,14 +242,14 @@ func test2xxOfAttemptThatWasCutWaitsForAttemptBegun(t *testing.T, r *rig) {
 	}
 }
 
-func testAttemptAfterDecision(t *testing.T, r *rig) {
+func testAttemptAfterDecision(t *testing.T, r *fixture) {
 	a, b := r.frozen(), r.gate()
-	r.run(b, ask("evt_1")).Settle(broken)
-	r.say("evt_1", decision.Reopen)
-	second := r.run(a.gate, ask("evt_1"))
+	r.run(b, request("evt_1")).Settle(broken)
+	r.decide("evt_1", decision.Reopen)
+	second := r.run(a.gate, request("evt_1"))
 	a.freeze()
 	time.Sleep(3 * time.Second)
-	r.run(b, ask("evt_1")).Settle(broken)
+	r.run(b, request("evt_1")).Settle(broken)
 	a.thaw()
 	second.Settle(done("late"))
 	time.Sleep(5 * time.Second)

@@ -1,69 +1,75 @@
-// Package lock lets each event take effect once. It is the claim protocol: who
-// may forward an event to the app, who waits, and what is known afterwards.
+// Package lock implements the claim protocol, which makes each event take effect once. It
+// decides which delivery of an event is forwarded to the app, makes duplicates wait, and
+// records the outcome.
 //
-// # Begin, perform, settle
+// # Usage
 //
-// A delivery asks the Gate. One of all that carry the same event gets an
-// Attempt, forwards it to the app, and settles the attempt with how it ended;
-// the others get the stored answer.
+// Call [Gate.Begin] for every delivery. One delivery of each event receives an [Attempt]. It
+// forwards the event and then settles the attempt, which records the outcome. The other
+// deliveries receive the stored response.
 //
 //	d := gate.Begin(ctx, &lock.Request{Items: items, Policy: policy, Payload: sum, Wait: wait})
-//	if d.Verdict == lock.Run {
-//		if err := d.Attempt.Start(); err == nil { // right before the first byte
-//			answer := forward(d.Attempt.Context())
-//			d.Attempt.Settle(lock.Ending{State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: answer})
-//		}
+//	if d.Verdict != lock.Run {
+//		return // replay d.Response or reject, depending on d.Verdict
 //	}
+//	if err := d.Attempt.Start(); err != nil {
+//		d.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent})
+//		return
+//	}
+//	resp := forward(d.Attempt.Context()) // assume a 2xx
+//	d.Attempt.Settle(lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: resp})
 //
-// # The register
+// # Records and versions
 //
-// What is known of an event is one Record in a Store, a compare-and-set
-// register: a change names the version it expects, and nothing else decides.
-// The insert is the lock. Because every write makes a new version, a change can
-// be sent again when its reply was lost, and a write that comes late finds its
-// version gone. Comparing the token alone would not do: a late renewal would
-// turn done back into running.
+// Each event has one [Record], its claim, in a [Store]. The write that starts an attempt is
+// called a begin, and the write that records its outcome is called a settle.
 //
-// # Leases and doubt
+// Every write is a compare-and-set on the record's version and sets a new random version. A
+// write can therefore be repeated after a lost reply, and a delayed write cannot overwrite a
+// newer one. Comparing only the attempt's token would not be enough, because a delayed
+// renewal could turn a done claim back into a running one.
 //
-// A running claim lives by a lease that its holder renews. A lease that runs
-// out says only that the holder was not heard of: the claim becomes unknown,
-// never free. Unknown is a state of its own, for an attempt that may have taken
-// effect and has no 2xx, and the route's Policy says what follows from it. While
-// the app may still be working on an attempt (RunsUntil), nobody makes another; nor,
-// when a lapse is found, before its holder had a grace to say how it ended.
+// # Leases and unknown outcomes
+//
+// The holder of a running claim keeps renewing its lease. An expired lease does not show
+// whether the event took effect, so the claim becomes unknown, and the route's [Policy]
+// determines what happens next.
+//
+// No new attempt starts while the app may still be working on the previous one
+// (Record.RunsUntil). After a lease expires, its holder also gets a grace period to save its
+// outcome. An attempt whose claim has been taken over is fenced: its writes no longer apply,
+// except that a 2xx may still mark the event done.
 //
 // # Pending writes
 //
-// When the store does not take an attempt's ending in time, the Gate keeps it
-// and writes it later; it also undoes begins whose reply never came, which may
-// still be under way. While a write on a key is pending, it begins nothing there. A
-// Journal keeps these writes for the next process (package journal keeps them on disk).
+// If an outcome cannot be saved in time, the Gate keeps retrying it in the background. In
+// the same way, it undoes a begin that got no reply and may still be applied. It starts no
+// attempt on a key that has a pending write. A [Journal] preserves pending writes across
+// restarts.
 //
 // # The inbox
 //
-// Accept stores an event with its request, so that its sender can be answered before the
-// app is asked. A worker finds it among the Candidates when it is due, has the Gate Prepare
-// it, and makes an attempt like any other. What would be released is accepted again, on a
-// Schedule, and in the end dead.
+// [Gate.Accept] stores an event with its request, so that the sender can be acknowledged
+// before the app is called. A worker finds due events with [Gate.Candidates], calls
+// [Gate.Prepare] and makes an ordinary attempt. A failed event is retried on a [Schedule]
+// and becomes dead when its retries run out.
 //
-// # Turns
+// # Object locks
 //
-// A Turn keeps the events of one object from running at once. It is no claim: it has no
-// attempts, no doubt and no answer. It is asked for and given back in the claim's round
-// trips; where another has it, the attempt keeps its claims and waits.
+// An [ObjectLock] prevents different events about one object from running at once. It is
+// acquired and released in the same round trips as the claim. If the object is locked, the
+// attempt keeps its claims and waits.
 //
 // # Operators
 //
-// Who decides about a claim from outside makes one change of it, with Record.Decided, on
-// the version that was shown: a holder is fenced by it as by any takeover (package
-// decision).
+// An operator's decision is one write against the version that the operator saw. It fences
+// the lease holder like any other takeover. See package decision.
 //
-// # Few round trips
+// # Performance
 //
-// A flight makes one request of a thousand duplicates in one process. A store that is a
-// Reporter makes one round trip of what many flights ask at the same time (package
-// batcher). A memory of done claims answers a storm without a round trip.
+// Concurrent duplicates in one process form a flight and share its store calls. Package
+// batcher combines the calls of many flights into one round trip. A short-lived cache of
+// done claims serves bursts of duplicates without using the store.
 //
 // # The files, in the order to read them
 //
@@ -108,7 +114,7 @@
 //	witness.go        asking whether an attempt took effect
 //	witness_round.go  asking in the background
 //
-// Object locks (turns):
+// Object locks:
 //
 //	objectlock.go          the lock on one object
 //	objectlock_set.go      the locks of one holder

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// IsSettled lets tests end what a failed step has left running.
+// IsSettled reports whether the attempt has ended, so that test cleanup can settle it if
+// not.
 func (a *Attempt) IsSettled() bool {
 	select {
 	case <-a.settled:
@@ -15,7 +16,7 @@ func (a *Attempt) IsSettled() bool {
 	}
 }
 
-// LimitPending sets after how many pending writes no attempt begins.
+// LimitPending overrides maxPending.
 func (g *Gate) LimitPending(n int) { g.pending.limit = n }
 
 func someWrites(n int) []*pendingWrite {
@@ -25,22 +26,22 @@ func someWrites(n int) []*pendingWrite {
 			Key: Key{Namespace: "shop", Scope: "stripe", Digest: Digest{byte(i)}}, Text: "evt", State: StateDone,
 			Attempt: 1, Token: NewToken(), Version: NewVersion(), Retain: time.Hour, Tags: []string{"order=1"},
 		}
-		answer := Answer{Status: 200, Header: []Line{{"Content-Type", "text/plain"}}, Body: make([]byte, 300)}
-		answer.Put(&next)
+		response := Response{Status: 200, Header: []HeaderField{{"Content-Type", "text/plain"}}, Body: make([]byte, 300)}
+		response.Put(&next)
 		held := next
 		held.State, held.Request = StateRunning, Seal([]byte("request"))
 		writes[i] = &pendingWrite{key: next.Key, token: next.Token, change: Change{Expect: NewVersion(), Next: next}, held: &held, lease: time.Minute}
 		if i%2 == 1 {
-			begin, stood := writes[i].change, held
-			stood.State, stood.Retain = StateReleased, time.Hour
+			begin, previous := writes[i].change, held
+			previous.State, previous.Retain = StateReleased, time.Hour
 			begin.Next.Request = held.Request
-			writes[i] = undoOf(&begin, &stood, &Policy{Retention: time.Hour})
+			writes[i] = undoOf(&begin, &previous, &Policy{Retention: time.Hour})
 		}
 	}
 	return writes
 }
 
-// Texts are examples of what lies in a journal.
+// Texts returns sample journal entries.
 func Texts() (texts [][]byte) {
 	for _, d := range someWrites(2) {
 		p, err := d.save(nil)
@@ -52,13 +53,13 @@ func Texts() (texts [][]byte) {
 	return texts
 }
 
-// Resave reads a text and saves what it says.
+// Resave decodes a journal entry and encodes it again.
 func Resave(text []byte) ([]byte, error) {
 	d, err := readSaved(text)
 	if err != nil {
 		return nil, err
 	}
-	d.appUntil = time.Time{} // moves with the clock
+	d.appUntil = time.Time{} // depends on the current time
 	d.change.Next.RunsUntil = 0
 	return d.save(nil)
 }
@@ -71,11 +72,11 @@ func Sweep(g *Gate, c Catalog, namespace string) {
 	}
 }
 
-// TurnsInMemory counts what the Gate remembers of turns and series.
-func (g *Gate) TurnsInMemory() int {
-	g.turnQueues.mu.Lock()
-	defer g.turnQueues.mu.Unlock()
+// LocksInMemory counts the Gate's in-memory entries for object locks and series.
+func (g *Gate) LocksInMemory() int {
+	g.lockQueues.mu.Lock()
+	defer g.lockQueues.mu.Unlock()
 	g.releaser.mu.Lock()
 	defer g.releaser.mu.Unlock()
-	return len(g.turnQueues.queues) + len(g.releaser.waiting) + len(g.arrivals.open) + len(g.runs.open)
+	return len(g.lockQueues.queues) + len(g.releaser.waiting) + len(g.arrivals.open) + len(g.runs.open)
 }

@@ -10,21 +10,21 @@ import (
 	"oncegate/internal/deadline"
 )
 
-// Options says how a Gate works.
+// Options configures a Gate.
 type Options struct {
-	// StoreTimeout bounds what one delivery waits for the store, and one round
-	// trip. Default 2 s.
+	// StoreTimeout limits each store call, and the time that a delivery waits for the store.
+	// The default is two seconds.
 	StoreTimeout time.Duration
-	// Memory bounds the memory of done claims, in bytes. Zero: none.
-	Memory int64
-	// Journal keeps pending writes across restarts. Whoever opened it closes it,
-	// after the Gate. Nil: pending writes are kept in memory only, and lost with the
-	// process; whoever starts it says so.
+	// CacheSize is the size of the cache of done claims, in bytes. Zero disables the cache.
+	CacheSize int64
+	// Journal preserves pending writes across restarts. The caller must close it after
+	// closing the Gate. If it is nil, pending writes are lost when the process exits, and
+	// the caller should warn about that.
 	Journal Journal
-	// Seal encrypts the blobs of a record before the Journal gets it, so that the store
-	// can read them later. Nil: nothing is encrypted.
+	// Seal, if not nil, encrypts a record's request and response before they go to the
+	// Journal. It must use the same encryption as the store.
 	Seal func(*Record) error
-	// Observe is told of what happens; it must not block. Nil: nobody is.
+	// Observe, if not nil, is called for each Event. It must not block.
 	Observe func(Event)
 }
 
@@ -32,9 +32,9 @@ type Options struct {
 type Gate struct {
 	store    Store
 	timeout  time.Duration
-	grace    time.Duration // see graceOf
+	grace    time.Duration // see gracePeriod
 	contact  *contact
-	memory   *memory
+	cache    *doneCache
 	observe  func(Event)
 	pending  *pendingWrites
 	inFlight atomic.Int64
@@ -42,31 +42,30 @@ type Gate struct {
 	accepts  singleflight.Group
 	queues   queueLocks
 
-	turnQueues  turnQueues
+	lockQueues  lockQueues
 	releaser    releaser
 	arrivals    groups[arrivals]
 	runs        groups[run]
-	pages       atomic.Int64              // that have turns, or wait for them
-	slowForPage atomic.Pointer[time.Time] // when the store last was
+	pages       atomic.Int64              // page requests that hold or wait for object locks
+	slowForPage atomic.Pointer[time.Time] // when a page request last found the store slow
 
 	deadlines *deadline.Shared
 
-	// shutdown is over when attempts are to be cut: at the drain deadline.
-	shutdown context.Context
-	cut      context.CancelFunc
-	closing  chan struct{}
+	// shutdown is canceled when Close stops waiting for running attempts.
+	shutdown       context.Context
+	cancelAttempts context.CancelFunc
+	closing        chan struct{}
 
 	closeOnce sync.Once
-	wg        sync.WaitGroup // flights, attempts, the watch
+	wg        sync.WaitGroup // flights, attempts and helper goroutines
 
-	mu      sync.Mutex // guards what follows; taken before any flight.mu
+	mu      sync.Mutex // guards the fields below; lock it before any flight.mu
 	flights map[Digest]*flight
-	waiters map[Digest][]*flight // by each item's digest: flights that wait for a change
+	waiters map[Digest][]*flight // flights that wait for a record to change, by its digest
 }
 
-// NewGate returns a Gate on a store, which is best one that makes one round trip of
-// what many ask at the same time (a Reporter). The store stays the caller's to close,
-// after Close has returned.
+// NewGate returns a Gate that keeps its claims in store. For best throughput, wrap the store
+// with package batcher. The caller must close the store after Close has returned.
 func NewGate(store Store, o Options) *Gate {
 	if o.StoreTimeout == 0 {
 		o.StoreTimeout = 2 * time.Second
@@ -76,8 +75,8 @@ func NewGate(store Store, o Options) *Gate {
 	}
 	g := &Gate{
 		timeout: o.StoreTimeout,
-		grace:   graceOf(o.StoreTimeout),
-		memory:  newMemory(o.Memory),
+		grace:   gracePeriod(o.StoreTimeout),
+		cache:   newDoneCache(o.CacheSize),
 		observe: o.Observe,
 		closing: make(chan struct{}),
 		queues:  queueLocks{held: make(map[string]*queueLock)},
@@ -85,17 +84,17 @@ func NewGate(store Store, o Options) *Gate {
 		waiters: make(map[Digest][]*flight),
 	}
 	g.contact, g.deadlines = newContact(), deadline.New(context.Background(), g.timeout)
-	g.turnQueues.queues = make(map[Key]*turnQueue)
+	g.lockQueues.queues = make(map[Key]*lockQueue)
 	g.store = store
 	if r, ok := store.(Reporter); ok {
 		r.Report(g.roundTrip)
 	} else {
 		g.store = &reportingStore{store, g.roundTrip}
 	}
-	g.shutdown, g.cut = context.WithCancel(context.Background())
+	g.shutdown, g.cancelAttempts = context.WithCancel(context.Background())
 	g.pending = newPendingWrites(g, o)
 	if o.Journal != nil {
-		if found := savedBefore(o.Journal.Take()); len(found) > 0 {
+		if found := decodeSaved(o.Journal.Take()); len(found) > 0 {
 			g.pending.keep(found)
 		}
 	}
@@ -105,26 +104,27 @@ func NewGate(store Store, o Options) *Gate {
 	return g
 }
 
-// Store returns the Gate's way to its store. By what is asked through it, too, the Gate
-// learns when the store is away.
+// Store returns the Gate's store. Calls made through it also help the Gate to detect
+// outages.
 func (g *Gate) Store() Store { return g.store }
 
-// Context is that of all attempts; see [Attempt.Context].
+// Context returns the context shared by all attempts. See [Attempt.Context].
 func (g *Gate) Context() context.Context { return g.shutdown }
 
 // InFlight returns how many attempts have begun and not settled.
 func (g *Gate) InFlight() int { return int(g.inFlight.Load()) }
 
-// Pending returns how many writes wait for the store.
+// Pending returns the number of writes that have not been saved to the store yet.
 func (g *Gate) Pending() int { return g.pending.len() }
 
-// Close shuts the Gate down. It begins no more attempts. Attempts in flight and pages' turns
-// go on until ctx is over, and deliveries wait for them, and for those of other
-// processes, as long as they would have; then attempts are cut: their context ends,
-// and who holds them settles them. Pending writes are then tried until ctx is over, and
-// for the store's timeout at least: who stops while the store is away takes what it
-// knows along, or leaves it to a journal that may go with it. An error says what is
-// lost; see Left. A second call waits as the first does.
+// Close shuts the Gate down gracefully. No new attempts start. Running attempts, waiting
+// deliveries and page requests with object locks continue until ctx ends. Close then cancels
+// the attempts' context and waits for their holders to settle them.
+//
+// Pending writes are retried until ctx's deadline, but for at least the store timeout,
+// because the journal's disk may not outlive the process. Close returns an error if any
+// write is in neither the store nor the journal; see [Gate.Unsaved]. It may be called more
+// than once.
 func (g *Gate) Close(ctx context.Context) error {
 	g.mu.Lock()
 	g.closeOnce.Do(func() { close(g.closing) })
@@ -138,7 +138,7 @@ func (g *Gate) Close(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	g.cut()
+	g.cancelAttempts()
 	g.wg.Wait()
 	end := time.Now().Add(g.timeout)
 	if deadline, ok := ctx.Deadline(); ok && deadline.After(end) {
@@ -149,7 +149,7 @@ func (g *Gate) Close(ctx context.Context) error {
 	return g.pending.close(last)
 }
 
-// waiting reports whether any delivery is undecided.
+// waiting reports whether any delivery is still waiting for a decision.
 func (g *Gate) waiting() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -170,46 +170,45 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// An Event tells an observer what the claim protocol did beside the answer to
-// a delivery.
+// An Event reports activity of the Gate for logs and metrics. It is not a webhook event.
 type Event struct {
 	Kind  EventKind
-	Scope string        // empty for what concerns the store as a whole
-	Took  time.Duration // of a round trip
-	// TurnResult is what came of asking for a turn, after Took.
-	TurnResult TurnResult
-	// WitnessResult is a witness's, about the event that Key and Text name.
+	Scope string        // empty if the event concerns the whole store
+	Took  time.Duration // duration of a round trip, or of the wait for an object lock
+	// ObjectLockResult is set for EventObjectLock and EventPageLock.
+	ObjectLockResult ObjectLockResult
+	// WitnessResult is set for EventWitness. Key and Text identify the claim.
 	WitnessResult WitnessResult
 	Key           Key
 	Text          string
-	N             int   // changes or keys in a round trip, or how many it concerns
-	Err           error // of what failed; nil where that was told otherwise
+	N             int   // number of changes, keys or records involved
+	Err           error // may be nil for a failure that is reported elsewhere
 }
 
-// An EventKind says what happened.
+// An EventKind is the type of an Event.
 type EventKind uint8
 
 const (
 	EventRenewed        EventKind = iota // a lease was renewed
-	EventFenced                          // a write of an attempt found another's claim
-	EventLapsed                          // a running claim was found without a lease
-	EventGrace                           // a lapse's holder has time to be heard that the app limit no longer gave
-	EventSecondRun                       // an attempt began after one that ended unknown
+	EventFenced                          // an attempt found that its claim was taken over
+	EventLeaseExpired                    // a running claim was found with an expired lease
+	EventGrace                           // a grace period extended the wait beyond the app limit
+	EventSecondRun                       // an attempt began after one that may have taken effect
 	EventLate                            // a 2xx was written as done after its attempt was fenced
 	EventPending                         // a settle or an undo could not be written in time
-	EventFlushed                         // a pending write is made, or settled otherwise
-	EventMemoryHit                       // a replay needed no store
+	EventFlushed                         // a pending write was saved or became unnecessary
+	EventCacheHit                        // a response was replayed from the cache
 	EventWriteRoundTrip                  // a round trip that writes
 	EventReadRoundTrip                   // a round trip that reads
 	EventStoreError                      // a round trip that failed
-	EventSwept                           // the sweep wrote N lapsed claims as unknown
-	EventPurged                          // N records past retention were removed, as far as Err allowed; none, where there was none
-	EventBackgroundErr                   // sweep or purge failed
-	EventWitness                         // a witness was asked, and gave its WitnessResult, or Err
-	EventLightened                       // a claim lost its kept request, or its answer's body: the store takes nothing so large
-	EventForgotten                       // the store has lost a record that it had taken, and that no retention removes
-	EventTurn                            // a delivery asked for a turn on the kind of object in Scope
-	EventPageTurn                        // a page did
-	EventJournalError                    // N pending writes could not be kept on disk: memory alone has them
-	EventOtherLeads                      // sweep and purge are another replica's, this round
+	EventSwept                           // the sweep handled N expired leases
+	EventPurged                          // N expired records were deleted; N may be 0 and Err may be set
+	EventBackgroundErr                   // background maintenance failed
+	EventWitness                         // a witness returned WitnessResult or Err
+	EventBodyDropped                     // a request or response body was too large to store
+	EventRecordLost                      // the store lost a record that cannot have expired
+	EventObjectLock                      // a delivery requested an object lock; Scope is the object kind
+	EventPageLock                        // a page request requested an object lock
+	EventJournalError                    // N pending writes could not be saved to disk
+	EventNotLeader                       // another replica does this round of maintenance
 )

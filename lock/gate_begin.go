@@ -7,35 +7,36 @@ import (
 	"time"
 )
 
-// Begin asks whether a delivery may go through. It returns when that is
-// decided, or when the wait or ctx is over; in any case the store has been
-// asked once. Where the verdict is Run, the caller must settle the attempt.
+// Begin decides whether a delivery may be forwarded to the app. If another attempt is
+// running, it waits until req.Wait has passed or ctx ends. It always completes one lookup,
+// even if ctx has already ended. If the verdict is Run, the caller must settle the attempt.
 func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
-	if d, ok := g.remembered(req); ok {
+	if d, ok := g.fromCache(req); ok {
 		return d
 	}
-	if req.Guard.Text != "" {
-		through, err := g.throughGuard(req)
+	if req.Alias.Text != "" {
+		resolved, err := g.resolveAlias(req)
 		switch {
-		case errors.Is(err, errHeld):
+		case errors.Is(err, errNewer):
 			return Decision{Verdict: Held, RetryAfter: heldRetry}
 		case err == nil:
-			req = through
+			req = resolved
 		case !g.knows(req):
 			return unavailable(err)
 		default:
-			// Begun without its guard, it could run again under another key.
+			// The alias was not saved, so only wait for the existing attempt. An event that
+			// starts without its alias could run again under another key.
 			follow := *req
-			follow.Guard, follow.Follow = Item{}, true
+			follow.Alias, follow.Follow = Item{}, true
 			req = &follow
 		}
 	}
 	now := time.Now()
-	m := &member{req: req, came: now, until: now.Add(req.Wait)}
+	m := &member{req: req, joined: now, until: now.Add(req.Wait)}
 	f, first := g.join(m)
 	if f == nil {
-		// Nothing begins any more, but what is done, or runs, is not to run again
-		// where a route would rather forward than refuse.
+		// The Gate is closing, but we still check the store. Some routes forward without a
+		// claim on Closing, which must not happen to a done or running event.
 		q := newAcquisition(g, req.inOrder())
 		d := q.acquire(req)
 		if d.Verdict == Unavailable && g.knows(req) {
@@ -63,8 +64,8 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 	return <-m.reply
 }
 
-// join puts m into the flight of its events, and makes one if there is none: then m is its
-// first, and calls acquireAlone. It returns nil when the Gate is closing.
+// join adds m to the flight for its events. If there is none, it creates one and sets first,
+// and the caller must call acquireAlone. It returns nil if the Gate is closing.
 func (g *Gate) join(m *member) (f *flight, first bool) {
 	items := m.req.inOrder()
 	id := setID(items)
@@ -93,23 +94,24 @@ func (g *Gate) join(m *member) (f *flight, first bool) {
 	return f, false
 }
 
-// acquireAlone asks the store for a flight's first member, and returns its decision where
-// nobody has joined meanwhile and nothing is to be waited for. Else it returns nil, and the
-// flight goes on by itself.
+// acquireAlone is the fast path that runs on the goroutine of a flight's first member. It
+// returns the decision if that is Run or Replay and no duplicate has joined. Otherwise it
+// starts the flight's goroutine and returns nil.
 func (f *flight) acquireAlone(m *member) *Decision {
 	g := f.g
 	defer g.wg.Done()
 	returned := false
 	defer func() {
-		if !returned { // a panic ends the caller's request; its duplicates must not wait for ever
+		// If acquire panicked, keep the flight running so that duplicates do not wait forever.
+		if !returned {
 			m.reply = make(chan Decision, 1)
-			f.answer(m, Decision{})
+			f.reply(m, Decision{})
 			g.wg.Go(f.run)
 		}
 	}()
 	d := f.acquisition.acquire(m.req)
 	returned = true
-	g.mu.Lock() // without which nobody joins
+	g.mu.Lock() // prevents new members from joining
 	defer g.mu.Unlock()
 	if len(f.members) > 1 || d.Verdict != Run && d.Verdict != Replay {
 		m.reply = make(chan Decision, 1)
@@ -118,14 +120,14 @@ func (f *flight) acquireAlone(m *member) *Decision {
 	}
 	d = f.acquisition.decisionFor(m, d)
 	if d.Verdict == Run {
-		f.members, f.parting, f.dormant, d.Attempt.flight = nil, &d, d.Attempt, f
+		f.members, f.interim, f.dormant, d.Attempt.flight = nil, &d, d.Attempt, f
 	} else {
 		delete(g.flights, f.id)
 	}
 	return &d
 }
 
-// endDormant ends a flight that nobody has joined until its attempt was settled.
+// endDormant removes the flight if no duplicate joined it while a was running.
 func (f *flight) endDormant(a *Attempt) {
 	if f == nil {
 		return
@@ -137,8 +139,8 @@ func (f *flight) endDormant(a *Attempt) {
 	}
 }
 
-// knows reports whether this process has the request's events in flight, or has yet to tell the
-// store how that ended.
+// knows reports whether this process has a flight or a pending write for the request's
+// events.
 func (g *Gate) knows(req *Request) bool {
 	g.mu.Lock()
 	flying := g.flights[setID(req.inOrder())] != nil
@@ -146,7 +148,7 @@ func (g *Gate) knows(req *Request) bool {
 	return flying || g.pending.holds(req.Items[0].Key)
 }
 
-// setID names a set of items.
+// setID returns a hash of the items' keys, in the given order.
 func setID(items []Item) Digest {
 	b := make([]byte, 0, 256)
 	for _, it := range items {
@@ -157,50 +159,49 @@ func setID(items []Item) Digest {
 	return sha256.Sum256(b)
 }
 
-// replayOf makes of a done record the decision to replay it.
+// replayOf returns the Replay decision for a done record.
 func replayOf(r *Record) Decision {
-	answer, err := r.StoredAnswer()
+	response, err := r.StoredResponse()
 	if err != nil {
 		return unavailable(err)
 	}
-	return Decision{Verdict: Replay, Record: *r, Answer: answer}
+	return Decision{Verdict: Replay, Record: *r, Response: response}
 }
 
-// errHeld says that a newer release's record stands under a guard.
-var errHeld = errors.New("a newer release's record stands there")
+// errNewer means that an alias, queue or series record cannot be used. See Record.Newer.
+var errNewer = errors.New("the record was written by a newer version of oncegate; upgrade this replica")
 
-// throughGuard writes the alias that the request's guard is, and returns the request
-// that the delivery is by it: itself, or that of the event which the guard
-// already stands for.
-func (g *Gate) throughGuard(req *Request) (*Request, error) {
+// resolveAlias stores req.Alias as a second key of the request's event and returns req. If
+// the alias already points to another event, it returns a copy of req for that event.
+func (g *Gate) resolveAlias(req *Request) (*Request, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), g.timeout)
 	defer cancel()
 	item := req.Items[0]
 	alias := Record{
-		Key: req.Guard.Key, Text: item.Text, Role: RoleAlias, Names: item.Key.Digest,
+		Key: req.Alias.Key, Text: item.Text, Role: RoleAlias, AliasOf: item.Key.Digest,
 		Version: NewVersion(), Retain: req.Policy.Retention,
 	}
-	// Of a storm of duplicates one writes it.
+	// Concurrent duplicates share one write.
 	once := string(alias.Digest[:]) + alias.Scope + "\x00" + alias.Namespace + "\x00" + item.Text
-	stands, err, _ := g.aliases.Do(once, func() (any, error) {
+	current, err, _ := g.aliases.Do(once, func() (any, error) {
 		results, err := g.apply(ctx, []Change{{Expect: None, Next: alias, Seen: true}})
 		if err != nil {
 			return nil, err
 		}
-		return &results[0].Standing, nil
+		return &results[0].Current, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	st := stands.(*Record)
+	st := current.(*Record)
 	if st.Newer() {
-		return nil, errHeld
+		return nil, errNewer
 	}
-	if st.Role != RoleAlias || st.Names == item.Key.Digest {
+	if st.Role != RoleAlias || st.AliasOf == item.Key.Digest {
 		return req, nil
 	}
 	other := *req
-	other.Guard = Item{}
-	other.Items = []Item{{Key: Key{Namespace: item.Key.Namespace, Scope: item.Key.Scope, Digest: st.Names}, Text: st.Text}}
+	other.Alias = Item{}
+	other.Items = []Item{{Key: Key{Namespace: item.Key.Namespace, Scope: item.Key.Scope, Digest: st.AliasOf}, Text: st.Text}}
 	return &other, nil
 }

@@ -7,47 +7,47 @@ import (
 	"time"
 )
 
-// MemoryTTL is how long a done claim is believed after it was read: operators' verbs return
-// only after that, so that no process replays what was reopened.
-const MemoryTTL = 2 * time.Second
+// CacheTTL is how long a done claim is cached. An operator's decision waits this long before
+// it returns, so that no replica still replays the old response afterwards.
+const CacheTTL = 2 * time.Second
 
-// memory remembers done claims for a moment, so that a storm of duplicates costs the store
-// nothing. It is bounded in bytes, and forgets the older half of what it has at a time.
-type memory struct {
+// A doneCache caches done claims briefly, so that a burst of duplicates does not load the
+// store. It has two generations, and evicts the older one as a whole.
+type doneCache struct {
 	limit int64
 	seed  maphash.Seed
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	young, old generation
 }
 
-// A generation is what was put in during some time. Hardly any of that is asked for again, so
-// it lies there encoded and without pointers: as records it was most of the collector's work.
+// A generation contains the records added during one period. Few of them are ever read, so
+// they are kept encoded and without pointers to reduce garbage collection work.
 type generation struct {
 	since   time.Time
-	entries map[uint64]memoryEntry // by the hash of the key
+	entries map[uint64]cacheEntry // by the hash of the key
 	encoded []byte
-	decoded map[uint64]*Record // those that were asked for, as far as there is room
+	decoded map[uint64]*Record // records that have been read, if they fit the size limit
 	bytes   int64
 }
 
-type memoryEntry struct {
-	from, to                     int           // in encoded
-	at                           time.Duration // after since
-	firstSeen, lastSeen, written time.Duration // which are not encoded
+type cacheEntry struct {
+	from, to                     int           // offsets in generation.encoded
+	at                           time.Duration // relative to generation.since
+	firstSeen, lastSeen, written time.Duration // not included in Record.Encode
 }
 
-func newMemory(limit int64) *memory { return &memory{limit: limit, seed: maphash.MakeSeed()} }
+func newDoneCache(limit int64) *doneCache { return &doneCache{limit: limit, seed: maphash.MakeSeed()} }
 
 func weight(r *Record) int64 {
-	return int64(256 + len(r.Text) + len(r.AnswerHeader) + len(r.AnswerBody))
+	return int64(256 + len(r.Text) + len(r.ResponseHeader) + len(r.ResponseBody))
 }
 
-// put remembers a done record. It is as old as the request that it answers: at
-// is when that was sent. One that would outlive its retention here is left to the store.
-func (m *memory) put(r *Record, at time.Time) {
+// put caches a done record. Its TTL starts at the time at, when the store call that returned
+// it was sent. A record whose retention ends within the TTL is not cached.
+func (m *doneCache) put(r *Record, at time.Time) {
 	w := weight(r)
-	if r.State != StateDone || w > m.limit/2 || time.Since(at) >= MemoryTTL || r.Expires() && r.Retain < MemoryTTL {
+	if r.State != StateDone || w > m.limit/2 || time.Since(at) >= CacheTTL || r.Expires() && r.Retain < CacheTTL {
 		return
 	}
 	kept, hash := *r, maphash.Comparable(m.seed, r.Key)
@@ -58,48 +58,49 @@ func (m *memory) put(r *Record, at time.Time) {
 		return
 	}
 	g := &m.young
-	if g.entries == nil || g.bytes+w > m.limit/2 || time.Since(g.since) >= MemoryTTL {
+	if g.entries == nil || g.bytes+w > m.limit/2 || time.Since(g.since) >= CacheTTL {
 		m.old, *g = *g, g.successor()
 	}
 	from := len(g.encoded)
 	g.encoded, g.bytes = kept.Encode(g.encoded), g.bytes+w
-	g.entries[hash] = memoryEntry{from, len(g.encoded), at.Sub(g.since), r.FirstSeen, r.LastSeen, r.Written}
+	g.entries[hash] = cacheEntry{from, len(g.encoded), at.Sub(g.since), r.FirstSeen, r.LastSeen, r.Written}
 	delete(g.decoded, hash)
 }
 
-// successor returns an empty generation with room for as much as g has got. That room is not
-// counted, and is half the limit at most.
+// successor returns an empty generation preallocated to the size of g. That capacity is at
+// most half the limit and is not counted against it.
 func (g *generation) successor() generation {
 	return generation{
 		since: time.Now(), encoded: make([]byte, 0, len(g.encoded)),
-		entries: make(map[uint64]memoryEntry, len(g.entries)), decoded: map[uint64]*Record{},
+		entries: make(map[uint64]cacheEntry, len(g.entries)), decoded: map[uint64]*Record{},
 	}
 }
 
-// find returns the last entry under a hash, and where it is; nil: nowhere. It holds mu.
-func (m *memory) find(hash uint64) (*generation, memoryEntry) {
+// find returns the newest entry for hash and its generation, which is nil if there is no
+// entry. The caller must hold m.mu.
+func (m *doneCache) find(hash uint64) (*generation, cacheEntry) {
 	for _, g := range [...]*generation{&m.young, &m.old} {
 		if e, ok := g.entries[hash]; ok {
 			return g, e
 		}
 	}
-	return nil, memoryEntry{}
+	return nil, cacheEntry{}
 }
 
-// get returns a done record that is still believed. It is not to be changed.
-func (m *memory) get(k Key) (*Record, bool) {
+// get returns the cached record for k, unless it has expired. The caller must not modify it.
+func (m *doneCache) get(k Key) (*Record, bool) {
 	hash := maphash.Comparable(m.seed, k)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	g, e := m.find(hash)
-	if g == nil || time.Since(g.since)-e.at >= MemoryTTL {
+	if g == nil || time.Since(g.since)-e.at >= CacheTTL {
 		return nil, false
 	}
 	r := g.decoded[hash]
 	if r == nil {
 		r = &Record{FirstSeen: e.firstSeen, LastSeen: e.lastSeen, Written: e.written}
 		if r.Decode(bytes.Clone(g.encoded[e.from:e.to])) != nil {
-			return nil, false // the store has it
+			return nil, false // fall back to the store
 		}
 		if w := weight(r); g.bytes+w <= m.limit/2 {
 			g.decoded[hash], g.bytes = r, g.bytes+w
@@ -108,12 +109,12 @@ func (m *memory) get(k Key) (*Record, bool) {
 	return r, r.Key == k
 }
 
-// remembered answers a delivery from memory, if all its events are there.
-func (g *Gate) remembered(req *Request) (Decision, bool) {
+// fromCache returns the decision for a delivery if all of its events are cached.
+func (g *Gate) fromCache(req *Request) (Decision, bool) {
 	var first *Record
 	differs := false
 	for _, it := range req.Items {
-		r, ok := g.memory.get(it.Key)
+		r, ok := g.cache.get(it.Key)
 		if !ok {
 			return Decision{}, false
 		}
@@ -122,7 +123,7 @@ func (g *Gate) remembered(req *Request) (Decision, bool) {
 		}
 		differs = differs || req.itemDiffers(&it, r)
 	}
-	g.observe(Event{Kind: EventMemoryHit, Scope: first.Scope})
+	g.observe(Event{Kind: EventCacheHit, Scope: first.Scope})
 	d := replayOf(first)
 	d.Differs = differs
 	if req.mismatch(first) {

@@ -8,54 +8,55 @@ import (
 
 const (
 	firstPoll = 25 * time.Millisecond
-	mostPoll  = 200 * time.Millisecond
-	// So many waiters are woken at once, and the rest a slice after each pause: all at once, their
-	// answers would be in the way of every other delivery. Slices grow where they would be more.
+	maxPoll   = 200 * time.Millisecond
+	// The first wakeAtOnce waiters are woken together. The rest are woken in groups, with a
+	// pause in between, so that their responses do not delay other deliveries. A group has
+	// wakeSlice waiters, or more if there would be over wakeSlices groups.
 	wakeAtOnce, wakeSlice, wakeSlices = 64, 4, 250
 	wakePause                         = time.Millisecond
 )
 
-// A flight is all that one process does at one time about one set of events. A
-// thousand duplicates are its members, and one request to the store. One
-// goroutine at a time runs it and alone decides; members only join, leave and wait.
+// A flight groups the concurrent deliveries of one set of events in this process, so that
+// they share store calls. One goroutine at a time runs the flight and makes all decisions.
+// Members only join, wait and leave.
 //
-// Most events have no duplicate beside them. So the first member asks the store itself,
-// and the flight lies dormant while that member's attempt runs: it gets a goroutine only
-// when there is somebody to wait.
+// Most events have no concurrent duplicate. The first member therefore calls the store
+// itself, and the flight is dormant while its attempt runs. The flight gets a goroutine only
+// when a member has to wait.
 type flight struct {
 	g     *Gate
 	id    Digest
 	items []Item // in digest order
 
-	notified chan struct{} // look at the members again
-	dormant  *Attempt      // what it would be waiting for; guarded by the Gate's mutex
+	notified chan struct{} // signals that members or woken has changed
+	dormant  *Attempt      // the running attempt while dormant; guarded by Gate.mu
 
-	mu      sync.Mutex // guards what follows, and leaving of every member
+	mu      sync.Mutex // guards members, woken and member.leaving
 	members []*member
-	woken   bool // a record may have changed: look at the claims again
+	woken   bool // a record may have changed and should be reread
 
-	// What follows is touched by the flight's goroutine alone.
+	// The fields below are used only by the goroutine that runs the flight.
 
 	acquisition acquisition
-	// parting is what a member is told that leaves now; nothing before the
-	// store was asked.
-	parting *Decision
+	// interim is the decision for a member that stops waiting now. It is nil until the store
+	// has been checked.
+	interim *Decision
 	poll    time.Duration
-	// consulted says that the last thing it did was to ask a witness.
+	// consulted is true if the previous step asked a witness.
 	consulted bool
 }
 
 // A member is one delivery in a flight.
 type member struct {
 	req     *Request
-	reply   chan Decision // receives exactly one
-	came    time.Time     // when it joined
-	until   time.Time     // when its wait is over
+	reply   chan Decision // receives exactly one decision
+	joined  time.Time
+	until   time.Time // when the member stops waiting
 	leaving bool
-	waited  bool // it waited for another's attempt; touched by the flight alone
+	waited  bool // waited for another attempt; used only by the flight's goroutine
 }
 
-// notify makes the flight look at its members again.
+// notify makes the flight check its members again.
 func (f *flight) notify() {
 	select {
 	case f.notified <- struct{}{}:
@@ -63,60 +64,63 @@ func (f *flight) notify() {
 	}
 }
 
-// run decides for the members until there are none.
+// run makes decisions until the flight has no members.
 func (f *flight) run() {
 	for {
 		lead := f.lead()
 		if lead == nil {
-			f.acquisition.drop(f.g.deadline(), 0) // nobody wants it any more
+			f.acquisition.drop(f.g.deadline(), 0) // no member is left to run the attempt
 			if f.end() {
 				return
 			}
 			continue
 		}
-		if f.g.shutdown.Err() != nil { // nobody waits any longer
-			f.answerAll(Decision{Verdict: Busy, RetryAfter: time.Second})
+		if f.g.shutdown.Err() != nil {
+			f.replyAll(Decision{Verdict: Busy, RetryAfter: time.Second})
 			continue
 		}
 		f.act(lead, f.acquisition.acquire(lead.req))
 	}
 }
 
-// act does what the store's answer to the lead's request calls for.
+// act handles the decision for the lead member by replying to members or by waiting.
 func (f *flight) act(lead *member, d Decision) {
-	f.parting = &d
-	soon := witnessSoon
-	if f.consulted { // on a slow store one round follows another, and nobody would ever leave
-		soon = 0
+	f.interim = &d
+	minWait := witnessMinWait
+	// With a slow store, witness rounds follow each other directly. If each round delayed
+	// the members, they could never leave.
+	if f.consulted {
+		minWait = 0
 	}
 	f.consulted = false
 	switch d.Verdict {
 	case Run:
-		f.answer(lead, d)
+		f.reply(lead, d)
 		f.await(d.Attempt)
 	case Busy, Settling:
-		if claims := f.acquisition.doubtful(lead.req.Policy); claims != nil {
-			f.witnessRound(claims, lead.req, soon)
+		if claims := f.acquisition.needWitness(lead.req.Policy); claims != nil {
+			f.witnessRound(claims, lead.req, minWait)
 			f.consulted = true
 		} else {
 			f.sleep(d.RetryAfter)
 		}
 	case Mismatch:
-		f.answer(lead, d)
-	case Closing: // on which a route may forward: not each of them
-		f.answer(lead, d)
-		f.answerAll(Decision{Verdict: Busy, RetryAfter: d.RetryAfter})
+		f.reply(lead, d)
+		// A route may forward without a claim on Closing, so only one member gets that
+		// verdict.
+	case Closing:
+		f.reply(lead, d)
+		f.replyAll(Decision{Verdict: Busy, RetryAfter: d.RetryAfter})
 	default:
-		f.answerAll(d)
+		f.replyAll(d)
 	}
-	f.parting = nil
+	f.interim = nil
 }
 
-// lead serves those who leave and returns the member whose delivery would be
-// the next attempt: the first that may become one, else the first; nil if there
-// is none.
+// lead dismisses departing members and returns the member that would make the next attempt.
+// It prefers the first member without Request.Follow, and returns nil if no members remain.
 func (f *flight) lead() *member {
-	f.serve()
+	f.dismiss()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, m := range f.members {
@@ -130,8 +134,8 @@ func (f *flight) lead() *member {
 	return nil
 }
 
-// end takes the flight off the Gate's list. It reports false when somebody has
-// joined in the meantime.
+// end removes the flight from the Gate. It returns false if a member has joined in the
+// meantime.
 func (f *flight) end() bool {
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()
@@ -144,26 +148,28 @@ func (f *flight) end() bool {
 	return true
 }
 
-// await serves the members until the attempt has settled.
+// await waits until a is settled, and dismisses departing members in the meantime.
 func (f *flight) await(a *Attempt) {
-	f.parting = &Decision{Verdict: Busy, Record: f.parting.Record, RetryAfter: a.req.Policy.Lease}
-	defer func() { f.parting = nil }()
-	for !isClosed(a.settled) { // who comes after that is not told that it runs
-		f.serve()
+	f.interim = &Decision{Verdict: Busy, Record: f.interim.Record, RetryAfter: a.req.Policy.Lease}
+	defer func() { f.interim = nil }()
+	// Check first, so that a member that joins after the settle does not get Busy.
+	for !isClosed(a.settled) {
+		f.dismiss()
 		select {
 		case <-a.settled:
 		case <-f.notified:
 		}
 	}
 	f.markWaited(a.ended)
-	f.acquisition.learn(a)
+	f.acquisition.noteSettled(a)
 	f.poll = 0
 }
 
-// sleep serves the members until the claims may have changed: within a poll,
-// which grows; when `until` is over; or when the Gate hears of it.
+// sleep waits until the claims may have changed, and dismisses departing members in the
+// meantime. It returns after the growing poll interval, after until, or when the Gate wakes
+// the flight, whichever comes first.
 func (f *flight) sleep(until time.Duration) {
-	f.poll = min(max(f.poll*3/2, firstPoll), mostPoll)
+	f.poll = min(max(f.poll*3/2, firstPoll), maxPoll)
 	pause := f.poll
 	if until > 0 {
 		pause = min(pause, until+time.Millisecond)
@@ -173,7 +179,7 @@ func (f *flight) sleep(until time.Duration) {
 	defer func() { f.markWaited(time.Now()) }()
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
-	for f.serve() > 0 {
+	for f.dismiss() > 0 {
 		select {
 		case <-timer.C:
 			return
@@ -196,32 +202,32 @@ func (f *flight) takeWoken() bool {
 	return woken
 }
 
-// markWaited notes of those who came before the moment given that they waited
-// for another's attempt.
+// markWaited records that the members who joined before the given time have waited for
+// another attempt.
 func (f *flight) markWaited(before time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, m := range f.members {
-		m.waited = m.waited || m.came.Before(before)
+		m.waited = m.waited || m.joined.Before(before)
 	}
 }
 
-// serve answers the members who leave, those whose payload the route refuses,
-// and those whose wait ends before anything can change, by what is known now.
-// It returns how many stay.
-func (f *flight) serve() int {
+// dismiss replies to the members that should stop waiting: those that are leaving, have a
+// mismatched payload, or will time out before the claim can change. It returns the number of
+// remaining members.
+func (f *flight) dismiss() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.parting == nil {
+	if f.interim == nil {
 		return len(f.members)
 	}
 	stay := f.members[:0]
 	for _, m := range f.members {
 		switch {
-		case m.req.mismatch(&f.parting.Record):
-			m.reply <- f.acquisition.decisionFor(m, Decision{Verdict: Mismatch, Record: f.parting.Record})
-		case m.leaving, m.until.Before(f.parting.notBefore):
-			m.reply <- f.acquisition.decisionFor(m, *f.parting)
+		case m.req.mismatch(&f.interim.Record):
+			m.reply <- f.acquisition.decisionFor(m, Decision{Verdict: Mismatch, Record: f.interim.Record})
+		case m.leaving, m.until.Before(f.interim.notBefore):
+			m.reply <- f.acquisition.decisionFor(m, *f.interim)
 		default:
 			stay = append(stay, m)
 		}
@@ -231,8 +237,8 @@ func (f *flight) serve() int {
 	return len(stay)
 }
 
-// answer gives one member its decision and lets it go.
-func (f *flight) answer(m *member, d Decision) {
+// reply sends d to m and removes m from the flight.
+func (f *flight) reply(m *member, d Decision) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i := range f.members {
@@ -244,8 +250,8 @@ func (f *flight) answer(m *member, d Decision) {
 	m.reply <- f.acquisition.decisionFor(m, d)
 }
 
-// answerAll gives all members the same decision, a slice at a time.
-func (f *flight) answerAll(d Decision) {
+// replyAll sends d to all members and removes them. Replays are paced; see wakeAtOnce.
+func (f *flight) replyAll(d Decision) {
 	f.mu.Lock()
 	all := f.members
 	f.members = nil
@@ -260,13 +266,13 @@ func (f *flight) answerAll(d Decision) {
 			continue
 		}
 		if d.Verdict == Replay && len(f.items) > 1 {
-			d = f.acquisition.replay(m.req) // each has a first item of its own
+			d = f.acquisition.replay(m.req) // members may list the events in different orders
 		}
 		m.reply <- f.acquisition.decisionFor(m, d)
 	}
 }
 
-// decisionFor makes of the set's decision a member's own.
+// decisionFor returns d with Waited and Differs set for m.
 func (q *acquisition) decisionFor(m *member, d Decision) Decision {
 	d.Waited = m.waited
 	d.Differs = m.req.differs(&d.Record)

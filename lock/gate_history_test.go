@@ -20,38 +20,38 @@ import (
 
 var (
 	histories = flag.Int("histories", 150, "how many random histories to run")
-	firstSeed = flag.Uint64("seed", 1, "the first of their seeds")
+	firstSeed = flag.Uint64("seed", 1, "seed of the first history")
 )
 
-// TestHistories runs many small worlds, each with some processes on one store
-// that all fail at random: what the ledger of the app then says must fit what
-// the senders were told. One history alone:
+// TestHistories runs many random scenarios in which several processes share a store while
+// faults are injected. The effects in the app must match the responses that senders
+// received. To run one scenario:
 //
 //	go test ./lock -run TestHistories -seed 17 -histories 1
 func TestHistories(t *testing.T) {
-	var total worldCounts
+	var total scenarioCounts
 	for i := range *histories {
 		seed := *firstSeed + uint64(i)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, seed)
-				w.live()
+				w := newScenario(t, seed)
+				w.simulate()
 				total.add(&w.counts)
 			})
 		})
 	}
 	t.Logf("%+v", total)
-	if *histories >= 1000 { // late answers are rare
+	if *histories >= 1000 { // late responses are too rare for smaller runs
 		total.check(t)
 	}
 }
 
-// worldCounts say whether the histories were worth running.
-type worldCounts struct {
-	Runs, Effects, SecondRuns, Broken, Kills, Freezes, Faults, Late, Held, Fenced, Pending, Lapsed, Replays, Swept, Consulted, Moved, Leapt int
+// scenarioCounts records which situations the scenarios covered.
+type scenarioCounts struct {
+	Runs, Effects, SecondRuns, Broken, Kills, Freezes, Faults, Late, Held, Fenced, Pending, Expired, Replays, Swept, Consulted, Moved, Jumped int
 }
 
-func (c *worldCounts) add(o *worldCounts) {
+func (c *scenarioCounts) add(o *scenarioCounts) {
 	c.Runs += o.Runs
 	c.Effects += o.Effects
 	c.SecondRuns += o.SecondRuns
@@ -63,19 +63,19 @@ func (c *worldCounts) add(o *worldCounts) {
 	c.Held += o.Held
 	c.Fenced += o.Fenced
 	c.Pending += o.Pending
-	c.Lapsed += o.Lapsed
+	c.Expired += o.Expired
 	c.Replays += o.Replays
 	c.Swept += o.Swept
 	c.Consulted += o.Consulted
 	c.Moved += o.Moved
-	c.Leapt += o.Leapt
+	c.Jumped += o.Jumped
 }
 
-func (c *worldCounts) check(t *testing.T) {
+func (c *scenarioCounts) check(t *testing.T) {
 	for name, n := range map[string]int{
 		"second runs": c.SecondRuns, "broken attempts": c.Broken, "kills": c.Kills, "freezes": c.Freezes, "faults": c.Faults,
-		"late answers": c.Late, "held": c.Held, "fenced": c.Fenced, "pending": c.Pending, "lapsed": c.Lapsed, "replays": c.Replays, "swept": c.Swept, "asked witnesses": c.Consulted,
-		"wrong clocks": c.Moved, "leaps of the clock": c.Leapt,
+		"late responses": c.Late, "held": c.Held, "fenced": c.Fenced, "pending": c.Pending, "expired leases": c.Expired, "replays": c.Replays, "swept": c.Swept, "asked witnesses": c.Consulted,
+		"wrong clocks": c.Moved, "clock jumps": c.Jumped,
 	} {
 		if n == 0 {
 			t.Errorf("no history had any %s", name)
@@ -83,60 +83,58 @@ func (c *worldCounts) check(t *testing.T) {
 	}
 }
 
-// A world is one history: a store, processes, an app with its ledger, senders,
-// an operator, and what befalls them.
-type world struct {
+// A scenario simulates a store, processes, an app, senders and an operator under random
+// faults.
+type scenario struct {
 	t     *testing.T
 	seed  uint64
 	store *memlock.Store
 	start time.Time
 
 	policy *lock.Policy
-	// off is how far the store's clock may be off. The app keeps a limit that is
-	// as much shorter.
+	// off is the maximum error of the store's clock. AppLimit includes it as a margin.
 	off  time.Duration
 	wait time.Duration
-	// journals says that what is pending outlives a process.
+	// journals is true if pending writes survive a crash.
 	journals bool
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	random *rand.Rand
 	faulty bool // faults may still happen
 	procs  []*proc
 	named  int
 	events map[string]*ledger
-	leapt  time.Time // when the store's clock last leapt past all limits
-	counts worldCounts
+	jumped time.Time // when the store's clock last jumped past all limits
+	counts scenarioCounts
 	all    sync.WaitGroup
 	log    []string
 }
 
-// A ledger is what the app knows of one event, and what senders were told.
+// A ledger records one event's runs and effects in the app, and the responses to senders.
 type ledger struct {
-	held    time.Time // the last run's claim: since then, or later
+	held    time.Time // the earliest possible start of the last run's lease
 	until   time.Time // the app is working on it until then
 	runs    int
 	effects int
-	// spoken counts the effects that came before an operator last let the
-	// event run again.
-	spoken  int
-	commits []time.Time     // when the effects can be seen
-	lost    bool            // a settle was pending by a process that died and kept no journal
-	answers map[string]bool // bodies of 2xx
-	replay  string
+	// reviewed is the number of effects at the operator's last decision.
+	reviewed  int
+	commits   []time.Time     // when each effect becomes visible
+	lost      bool            // a 2xx was only in memory and may have been lost in a crash
+	responses map[string]bool // bodies of 2xx responses
+	replay    string
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, seed: seed, store: memlock.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
+func newScenario(t *testing.T, seed uint64) *scenario {
+	w := &scenario{t: t, seed: seed, store: memlock.New(), start: time.Now(), faulty: true, events: map[string]*ledger{}}
 	w.random = rand.New(rand.NewPCG(seed, 1))
 	w.policy = &lock.Policy{
-		Lease:         w.upTo(3*time.Second) + time.Second,
-		AppLimit:      w.upTo(5*time.Second) + 500*time.Millisecond,
-		Retention:     time.Hour,
-		OnUnknown:     lock.UnknownPolicy(w.pick(3)),
-		Witness:       w,
-		WitnessAnswer: &lock.Answer{Status: 200, Body: []byte("witness")},
-		KeepRequest:   w.chance(50),
+		Lease:           w.upTo(3*time.Second) + time.Second,
+		AppLimit:        w.upTo(5*time.Second) + 500*time.Millisecond,
+		Retention:       time.Hour,
+		OnUnknown:       lock.UnknownPolicy(w.pick(3)),
+		Witness:         w,
+		WitnessResponse: &lock.Response{Status: 200, Body: []byte("witness")},
+		KeepRequest:     w.chance(50),
 	}
 	w.wait = w.upTo(8 * time.Second)
 	w.journals = w.chance(30)
@@ -147,69 +145,69 @@ func newWorld(t *testing.T, seed uint64) *world {
 	return w
 }
 
-func (w *world) pick(n int) int {
+func (w *scenario) pick(n int) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.random.IntN(n)
 }
 
-func (w *world) upTo(d time.Duration) time.Duration {
+func (w *scenario) upTo(d time.Duration) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return time.Duration(w.random.Int64N(int64(d)))
 }
 
-func (w *world) chance(percent int) bool { return w.pick(100) < percent }
+func (w *scenario) chance(percent int) bool { return w.pick(100) < percent }
 
-// trouble reports whether a fault of this probability happens.
-func (w *world) trouble(percent int) bool {
+// injectFault reports, with the given probability, that a fault should happen now.
+func (w *scenario) injectFault(percent int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.faulty && w.random.IntN(100) < percent
 }
 
-func (w *world) note(format string, args ...any) {
+func (w *scenario) note(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.log = append(w.log, fmt.Sprintf("%8.3f ", time.Since(w.start).Seconds())+fmt.Sprintf(format, args...))
 }
 
-func (w *world) count(n *int) {
+func (w *scenario) count(n *int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	*n++
 }
 
-// live lets the world live: senders send, things break for a while, then no
-// more, and all must come to rest.
-func (w *world) live() {
+// simulate runs senders while injecting faults. It then stops the faults, waits for all work
+// to finish and checks the result.
+func (w *scenario) simulate() {
 	for range 3 {
 		w.procs = append(w.procs, w.newProc(w.t.TempDir()))
 	}
 	ids := 1 + w.pick(3)
-	var senders, breakers sync.WaitGroup
+	var senders, disruptors sync.WaitGroup
 	for i := range ids {
 		id := fmt.Sprint("evt_", i)
-		w.events[id] = &ledger{answers: map[string]bool{}}
+		w.events[id] = &ledger{responses: map[string]bool{}}
 		for range 1 + w.pick(3) {
 			senders.Go(func() { w.sender(id) })
 		}
 	}
 	for i := range w.procs {
-		breakers.Go(func() { w.breaker(i) })
+		disruptors.Go(func() { w.disrupt(i) })
 	}
 	if w.off > 0 {
-		breakers.Go(w.clock)
+		disruptors.Go(w.clock)
 	}
-	breakers.Wait()
+	disruptors.Wait()
 	w.mu.Lock()
 	w.faulty = false
 	w.mu.Unlock()
 	w.note("no more faults")
 	senders.Wait()
-	time.Sleep(30 * time.Second) // what is pending is flushed
+	time.Sleep(30 * time.Second) // let pending writes finish
 	w.all.Wait()
-	w.judge(ids)
+	w.check(ids)
 	for _, p := range w.procs {
 		p.end()
 	}
@@ -220,7 +218,7 @@ func (w *world) live() {
 	}
 }
 
-func (w *world) judge(ids int) {
+func (w *scenario) check(ids int) {
 	for i := range ids {
 		id := fmt.Sprint("evt_", i)
 		l := w.events[id]
@@ -229,7 +227,7 @@ func (w *world) judge(ids int) {
 			w.t.Fatal(err)
 		}
 		if r := records[0]; r.State != lock.StateDone && !l.lost {
-			w.t.Errorf("%s comes to rest as %s (%s)", id, r.State, r.Reason)
+			w.t.Errorf("%s has unexpected final state %s (%s)", id, r.State, r.Reason)
 		}
 		if l.effects == 0 {
 			w.t.Errorf("%s was acknowledged and had no effect", id)
@@ -245,8 +243,8 @@ func (w *world) judge(ids int) {
 	}
 }
 
-// A sender sends an event until it is acknowledged.
-func (w *world) sender(id string) {
+// sender delivers an event until it is acknowledged.
+func (w *scenario) sender(id string) {
 	time.Sleep(w.upTo(10 * time.Second))
 	for range 2000 {
 		if w.deliver(id) {
@@ -259,12 +257,12 @@ func (w *world) sender(id string) {
 
 // deliver makes one delivery to some process, and reports whether it was
 // acknowledged.
-func (w *world) deliver(id string) bool {
+func (w *scenario) deliver(id string) bool {
 	w.mu.Lock()
 	p := w.procs[w.random.IntN(len(w.procs))]
 	w.mu.Unlock()
 	ctx := context.Background()
-	if w.trouble(10) {
+	if w.injectFault(10) {
 		hurry, cancel := context.WithTimeout(ctx, w.upTo(2*time.Second))
 		defer cancel()
 		ctx = hurry
@@ -278,7 +276,7 @@ func (w *world) deliver(id string) bool {
 		if p.isDead() {
 			return false
 		}
-		w.replayed(id, string(d.Answer.Body))
+		w.replayed(id, string(d.Response.Body))
 		return true
 	case lock.Held:
 		w.count(&w.counts.Held)
@@ -289,43 +287,44 @@ func (w *world) deliver(id string) bool {
 	return false
 }
 
-// replayed checks an answer that a duplicate got.
-func (w *world) replayed(id, body string) {
+// replayed checks the response that a duplicate received.
+func (w *scenario) replayed(id, body string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.counts.Replays++
 	l := w.events[id]
-	if !l.answers[body] {
-		w.t.Errorf("%s: replay of %q, which the app never said", id, body)
+	if !l.responses[body] {
+		w.t.Errorf("%s: replayed %q, which the app never returned", id, body)
 	}
 	if l.replay != "" && l.replay != body {
-		w.t.Errorf("%s: done is not final: %q, then %q", id, l.replay, body)
+		w.t.Errorf("%s: the stored response changed from %q to %q", id, l.replay, body)
 	}
 	l.replay = body
 }
 
-// run is what a proxy does with an attempt. The sender is told when it is over.
-func (w *world) run(p *proc, id string, a *lock.Attempt) bool {
-	if w.trouble(15) {
-		time.Sleep(w.upTo(4 * time.Second)) // stopped before the first byte
+// run forwards and settles an attempt as the proxy would. It reports whether the sender
+// received a 2xx.
+func (w *scenario) run(p *proc, id string, a *lock.Attempt) bool {
+	if w.injectFault(15) {
+		time.Sleep(w.upTo(4 * time.Second)) // paused before the first byte
 	}
 	if p.isDead() {
-		a.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent})
+		a.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent})
 		return false
 	}
 	if err := a.Start(); err != nil || p.isDead() {
 		w.note("%s start: %v", id, err)
-		a.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent})
+		a.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent})
 		return false
 	}
 	body := fmt.Sprint(id, " attempt ", a.Number(), " of ", p.name)
-	ending, ok := w.app(id, body, a)
-	if w.trouble(20) {
-		time.Sleep(w.upTo(6 * time.Second)) // stopped before the settle
+	outcome, ok := w.app(id, body, a)
+	if w.injectFault(20) {
+		time.Sleep(w.upTo(6 * time.Second)) // paused before the settle
 	}
-	got := a.Settle(ending)
-	w.note("%s settled %s: %d (dead %v)", body, ending.State, got, p.isDead())
-	if ok && got != lock.SettleStands && !w.journals {
+	got := a.Settle(outcome)
+	w.note("%s settled %s: %d (dead %v)", body, outcome.State, got, p.isDead())
+	if ok && got != lock.SettleSaved && !w.journals {
 		w.mu.Lock()
 		w.events[id].lost = true // if the process dies too early
 		w.mu.Unlock()
@@ -333,25 +332,24 @@ func (w *world) run(p *proc, id string, a *lock.Attempt) bool {
 	return ok && !p.isDead()
 }
 
-// app works on an event, and says how that looks from the other end of the
-// connection. It has an effect or not, and takes its time, also when the
-// connection breaks.
-func (w *world) app(id, body string, a *lock.Attempt) (lock.Ending, bool) {
-	takes := w.upTo(w.policy.AppLimit - w.off)
+// app simulates the app and returns the outcome that the proxy sees, and whether it is a
+// 2xx. The app keeps working if the connection breaks.
+func (w *scenario) app(id, body string, a *lock.Attempt) (lock.Outcome, bool) {
+	latency := w.upTo(w.policy.AppLimit - w.off)
 	kind := w.pick(10)
 	effect := kind < 4 || w.chance(50)
-	breaks := w.trouble(30)
+	breaks := w.injectFault(30)
 
 	w.mu.Lock()
 	l := w.events[id]
 	now := time.Now()
-	if l.until.After(now) && !w.leapt.After(l.held) {
-		w.t.Errorf("%s runs twice at a time, %v too early", body, l.until.Sub(now))
+	if l.until.After(now) && !w.jumped.After(l.held) {
+		w.t.Errorf("%s overlaps the previous run by %v", body, l.until.Sub(now))
 	}
 	l.held = now.Add(-w.policy.Lease)
-	if l.effects > l.spoken {
+	if l.effects > l.reviewed {
 		if !a.SecondRun() {
-			w.t.Errorf("%s is a second run after an effect, and not announced", body)
+			w.t.Errorf("%s follows an effect but is not reported as a second run", body)
 		}
 		if w.policy.OnUnknown != lock.RetryUnknown && effect {
 			w.t.Errorf("%s: second effect under hold or witness", body)
@@ -360,7 +358,7 @@ func (w *world) app(id, body string, a *lock.Attempt) (lock.Ending, bool) {
 	if a.SecondRun() {
 		w.counts.SecondRuns++
 	}
-	l.until = now.Add(takes)
+	l.until = now.Add(latency)
 	l.runs++
 	w.counts.Runs++
 	if breaks {
@@ -368,38 +366,37 @@ func (w *world) app(id, body string, a *lock.Attempt) (lock.Ending, bool) {
 	}
 	happens := effect && kind != 4 && kind != 5
 	if happens {
-		// The effect is counted from the start on: who comes later finds it.
+		// Count the effect immediately, so that an overlapping run detects it.
 		l.effects++
 		w.counts.Effects++
-		l.commits = append(l.commits, now.Add(time.Duration(w.random.Int64N(int64(takes)+1))))
+		l.commits = append(l.commits, now.Add(time.Duration(w.random.Int64N(int64(latency)+1))))
 	}
 	if kind < 4 {
-		l.answers[body] = true
+		l.responses[body] = true
 	}
 	w.mu.Unlock()
-	w.note("%s runs for %v: kind %d, effect %v, breaks %v", body, takes, kind, happens, breaks)
+	w.note("%s runs for %v: kind %d, effect %v, breaks %v", body, latency, kind, happens, breaks)
 
 	if breaks {
-		time.Sleep(w.upTo(takes + 1))
+		time.Sleep(w.upTo(latency + 1))
 		return broken, false
 	}
-	time.Sleep(takes)
+	time.Sleep(latency)
 	switch {
 	case kind < 4:
 		return done(body), true
 	case kind < 6:
 		return released, false // a 404: nothing happened
 	default:
-		return fiveOO, false
+		return serverError, false
 	}
 }
 
-// Ask is lock.Witness's: a witness that looks into the ledger, and tells what can
-// be seen there by now.
-func (w *world) Ask(_ context.Context, q lock.Question) (lock.WitnessResult, error) {
+// Ask implements lock.Witness using the effects that are committed so far.
+func (w *scenario) Ask(_ context.Context, q lock.Question) (lock.WitnessResult, error) {
 	time.Sleep(w.upTo(50 * time.Millisecond))
-	if w.trouble(20) {
-		return lock.WitnessYes, errCut
+	if w.injectFault(20) {
+		return lock.WitnessYes, errConnLost
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -407,40 +404,40 @@ func (w *world) Ask(_ context.Context, q lock.Question) (lock.WitnessResult, err
 	l := w.events[string(q.Request)]
 	for _, at := range l.commits {
 		if !at.After(time.Now()) {
-			l.answers["witness"] = true
+			l.responses["witness"] = true
 			return lock.WitnessYes, nil
 		}
 	}
 	return lock.WitnessNo, nil
 }
 
-// operator looks at the ledger, and decides: done, or another run.
-func (w *world) operator(id string) {
+// operator checks the ledger and marks an unknown event done or reopens it.
+func (w *scenario) operator(id string) {
 	records, err := w.store.Read(context.Background(), []lock.Key{item(id).Key})
 	if err != nil || records[0].State != lock.StateUnknown || records[0].RunsUntil > 0 {
 		return
 	}
-	word := decision.Decision{
+	choice := decision.Decision{
 		Verb: decision.Reopen, Key: item(id).Key, Version: records[0].Version,
-		Who: "op", Why: "a look into the ledger", Retention: time.Hour,
+		Who: "op", Why: "checked the ledger", Retention: time.Hour,
 	}
 	w.mu.Lock()
 	l := w.events[id]
-	l.spoken = l.effects
+	l.reviewed = l.effects
 	had := l.effects > 0
 	w.mu.Unlock()
 	if had && w.chance(80) {
-		word.Verb, word.Answer = decision.Done, &lock.Answer{Status: 200, Body: []byte("operator")}
+		choice.Verb, choice.Response = decision.Done, &lock.Response{Status: 200, Body: []byte("operator")}
 		w.mu.Lock()
-		l.answers["operator"] = true
+		l.responses["operator"] = true
 		w.mu.Unlock()
 	}
-	reported := decision.Decide(context.Background(), w.store.Sibling(), []decision.Decision{word})[0]
-	w.note("operator says %s of %s: %v", word.Verb, id, reported.Err)
+	reported := decision.Decide(context.Background(), w.store.Sibling(), []decision.Decision{choice})[0]
+	w.note("operator applied %s to %s: %v", choice.Verb, id, reported.Err)
 }
 
-// breaker freezes and kills a process now and then.
-func (w *world) breaker(i int) {
+// disrupt randomly freezes, kills or disconnects process i.
+func (w *scenario) disrupt(i int) {
 	for range 4 {
 		time.Sleep(w.upTo(12 * time.Second))
 		w.mu.Lock()
@@ -465,9 +462,9 @@ func (w *world) breaker(i int) {
 	}
 }
 
-// clock puts the store's clock forward and back, within what the app limit has to
-// spare; under retry it also leaps, once, past all limits, and stays there.
-func (w *world) clock() {
+// clock moves the store's clock back and forth within the margin w.off. Under RetryUnknown
+// it may also jump past all limits once.
+func (w *scenario) clock() {
 	ahead := time.Duration(0)
 	for range 6 {
 		time.Sleep(w.upTo(6 * time.Second))
@@ -478,19 +475,20 @@ func (w *world) clock() {
 		w.note("the store's clock is %v ahead", ahead)
 		if w.policy.OnUnknown == lock.RetryUnknown && w.chance(8) {
 			w.mu.Lock()
-			w.leapt = time.Now()
-			w.counts.Leapt++
+			w.jumped = time.Now()
+			w.counts.Jumped++
 			w.mu.Unlock()
 			w.store.Advance(w.policy.Lease + w.policy.AppLimit + w.upTo(time.Minute))
-			w.note("the store's clock leaps")
+			w.note("the store's clock jumps")
 			return
 		}
 	}
 }
 
-// A proc is one process, and the store as that process sees it.
+// A proc is one simulated process. It implements lock.Store as that process's faulty
+// connection.
 type proc struct {
-	w     *world
+	w     *scenario
 	name  string
 	dir   string
 	gate  *lock.Gate
@@ -499,13 +497,13 @@ type proc struct {
 	journal    *journal.Journal
 	background *lock.Background
 
-	mu   sync.Mutex // guards what follows
-	dead bool
-	out  time.Time     // the store is out of reach until then
-	ice  chan struct{} // closed when it thaws
+	mu     sync.Mutex // guards the fields below
+	dead   bool
+	out    time.Time     // the store is unreachable until this time
+	thawed chan struct{} // closed when the freeze ends
 }
 
-func (w *world) newProc(dir string) *proc {
+func (w *scenario) newProc(dir string) *proc {
 	p := &proc{w: w, dir: dir, store: w.store.Sibling()}
 	w.mu.Lock()
 	p.name = fmt.Sprint("p", w.named)
@@ -520,7 +518,7 @@ func (w *world) newProc(dir string) *proc {
 		p.journal, kept = opened, opened
 	}
 	p.gate = lock.NewGate(batcher.New(p, 500*time.Millisecond), lock.Options{
-		StoreTimeout: 500 * time.Millisecond, Memory: 1 << 20, Journal: kept,
+		StoreTimeout: 500 * time.Millisecond, CacheSize: 1 << 20, Journal: kept,
 		Observe: func(e lock.Event) {
 			switch e.Kind {
 			case lock.EventFenced:
@@ -529,8 +527,8 @@ func (w *world) newProc(dir string) *proc {
 				w.count(&w.counts.Late)
 			case lock.EventPending:
 				w.count(&w.counts.Pending)
-			case lock.EventLapsed:
-				w.count(&w.counts.Lapsed)
+			case lock.EventLeaseExpired:
+				w.count(&w.counts.Expired)
 			case lock.EventSwept:
 				w.count(&w.counts.Swept)
 			}
@@ -549,15 +547,15 @@ func (p *proc) isDead() bool {
 }
 
 func (p *proc) freeze(d time.Duration) {
-	ice := make(chan struct{})
+	thawed := make(chan struct{})
 	p.mu.Lock()
-	p.ice = ice
+	p.thawed = thawed
 	p.mu.Unlock()
 	p.w.note("%s is frozen for %v", p.name, d)
 	time.Sleep(d)
-	close(ice)
+	close(thawed)
 	p.mu.Lock()
-	p.ice = nil
+	p.thawed = nil
 	p.mu.Unlock()
 }
 
@@ -573,12 +571,11 @@ func (p *proc) kill() {
 	p.dead = true
 	p.mu.Unlock()
 	if p.journal != nil {
-		_ = p.journal.Close() // and nothing gets into it any more
+		_ = p.journal.Close() // a killed process cannot write to it
 	}
 }
 
-// end lets the goroutines of a process come home. What a dead one still does
-// gets nowhere.
+// end stops the process's goroutines. A killed process's remaining store calls fail.
 func (p *proc) end() {
 	p.background.Close()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -595,14 +592,14 @@ func (p *proc) end() {
 	}
 }
 
-// pass lets a call through when the process runs, and says whether it may take
-// effect and whether its reply comes.
+// pass blocks while the process is frozen or disconnected. It reports whether the call is
+// applied and whether its reply arrives.
 func (p *proc) pass(ctx context.Context) (applied, replied bool) {
 	p.mu.Lock()
-	ice, out, dead := p.ice, p.out, p.dead
+	thawed, out, dead := p.thawed, p.out, p.dead
 	p.mu.Unlock()
-	if ice != nil {
-		<-ice
+	if thawed != nil {
+		<-thawed
 	}
 	if dead {
 		return false, false
@@ -618,46 +615,44 @@ func (p *proc) pass(ctx context.Context) (applied, replied bool) {
 	if ctx.Err() != nil || p.isDead() {
 		return false, false
 	}
-	if p.w.trouble(12) {
+	if p.w.injectFault(12) {
 		p.w.count(&p.w.counts.Faults)
 		return p.w.chance(50), false
 	}
 	return true, true
 }
 
-// Apply is lock.Store's, by a bad network: a change may get lost, its reply may,
-// and it may be late.
+// Apply implements lock.Store. It may lose the write, lose the reply or apply the write
+// late.
 func (p *proc) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	applied, replied := p.pass(ctx)
 	if !applied {
-		if p.w.trouble(50) {
+		if p.w.injectFault(50) {
 			late := append([]lock.Change(nil), batch...)
 			p.w.all.Go(func() {
 				time.Sleep(p.w.upTo(10 * time.Second))
 				_, _ = p.store.Apply(context.Background(), late)
 			})
 		}
-		return nil, errCut
+		return nil, errConnLost
 	}
 	results, err := p.store.Apply(ctx, batch)
 	if !replied {
-		return nil, errCut
+		return nil, errConnLost
 	}
-	if p.w.trouble(5) {
+	if p.w.injectFault(5) {
 		for i := 0; i < len(results); i += 2 {
-			results[i] = lock.Result{Err: errCut}
+			results[i] = lock.Result{Err: errConnLost}
 		}
 	}
 	return results, err
 }
 
-// Read is lock.Store's.
 func (p *proc) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
 	if _, replied := p.pass(ctx); !replied {
-		return nil, errCut
+		return nil, errConnLost
 	}
 	return p.store.Read(ctx, keys)
 }
 
-// Close is lock.Store's.
 func (p *proc) Close() error { return nil }

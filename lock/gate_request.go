@@ -10,50 +10,50 @@ import (
 type Item struct {
 	Key  Key
 	Text string // the event key
-	// Payload is the digest of what the delivery says of this event. Zero: that of
-	// the delivery where it carries one event, and not compared where it carries
-	// several.
+	// Payload is the digest of this event's part of the delivery. If it is zero, a single
+	// event uses Request.Payload, and the events of a batch are not compared.
 	Payload Digest
 }
 
-// A Request is one delivery's: may it go through to the app? It is not
-// changed once it is made.
+// A Request asks the Gate for permission to forward one delivery. It must not be modified
+// after it is passed to the Gate.
 type Request struct {
-	// Items holds the delivery's different events, in its own order; at least one.
+	// Items lists the delivery's distinct events in their original order. It must not be
+	// empty.
 	Items []Item
-	// Guard is a second key of a delivery of one event, such as its body's
-	// digest. Where it is known to stand for another event, the delivery is that
-	// event's. An empty text: none.
-	Guard  Item
+	// Alias is an optional second key for a single event, such as the digest of the body. If
+	// the alias already belongs to another event, the delivery is treated as a duplicate of
+	// that event. It is ignored if its Text is empty.
+	Alias  Item
 	Policy *Policy
-	// Payload is the digest of what the delivery carries.
+	// Payload is the digest of the delivery's content.
 	Payload Digest
 	Tags    []string
-	// Request returns the delivery, for a witness and as it is kept for later; nil:
-	// there is none.
+	// Request, if not nil, returns the encoded delivery for storage and for witnesses.
 	Request func() []byte
-	// Unkept: no claim keeps it, as where it is too large for each of its events to.
-	Unkept bool
-	// Wait is the budget for waiting on other attempts, from the call of Begin.
+	// NoStore prevents the request from being stored, for example because it is too large to
+	// store with every event of a batch.
+	NoStore bool
+	// Wait is how long Begin may wait for other attempts.
 	Wait time.Duration
-	// Turns are the different objects that the attempt wants for itself, and Delay is how long
-	// after its events first came it may be sent. Who sets either calls Attempt.Await.
-	Turns []Turn
-	Delay time.Duration
-	// Follow makes of the delivery a mere duplicate: it gets the answer of
-	// others' attempts and never becomes one.
+	// ObjectLocks lists the distinct objects to lock. Delay is the minimum time from the
+	// events' first arrival until they are sent. If either is set, the caller must call
+	// Attempt.Await.
+	ObjectLocks []ObjectLock
+	Delay       time.Duration
+	// Follow lets the delivery receive another attempt's response, but never start an
+	// attempt itself.
 	Follow bool
-	// Owner is who holds the attempt from outside this process; see BeginOwned.
+	// Owner identifies a lease holder outside this process. See BeginOwned.
 	Owner Owner
-	// Due is, of a worker's request, the one of its events that it has come for.
+	// Due is set by an inbox worker to the due event, which must be one of Items.
 	Due *DueEvent
 }
 
-// keeps reports whether the delivery can be kept.
-func (a *Request) keeps() bool { return a.Request != nil && !a.Unkept }
+// storable reports whether the request can be stored with its claims.
+func (a *Request) storable() bool { return a.Request != nil && !a.NoStore }
 
-// inOrder returns the items in digest order, the order in which sets of claims
-// are begun.
+// inOrder returns the items sorted by digest. All processes acquire claims in this order.
 func (a *Request) inOrder() []Item {
 	if len(a.Items) == 1 {
 		return a.Items
@@ -69,54 +69,54 @@ func (a *Request) inOrder() []Item {
 type Verdict uint8
 
 const (
-	// Run: this delivery is the next attempt. Decision.Attempt must be settled.
+	// Run means that the delivery is the next attempt. Decision.Attempt must be settled.
 	Run Verdict = iota
-	// Replay: the answer is there.
+	// Replay means that the event is done and has a stored response.
 	Replay
-	// Busy: an attempt is running, and the wait is over.
+	// Busy means that another attempt was still running when the wait ended.
 	Busy
-	// Settling: the outcome of an attempt is unknown, and will become known
-	// without anybody's doing.
+	// Settling means that the last outcome is unknown or not saved yet, and that the claim
+	// will be resolved without an operator.
 	Settling
-	// Held: the outcome is unknown, and an operator must decide.
+	// Held means that the outcome is unknown and an operator must decide.
 	Held
-	// Mismatch: the claim was begun with another payload, and the route minds.
+	// Mismatch means that the claim has a different payload and the policy rejects that.
 	Mismatch
-	// Unavailable: the store did not answer in time.
+	// Unavailable means that the store failed or did not respond in time.
 	Unavailable
-	// Closing: nothing stands in the way of an attempt, but the Gate begins no more.
+	// Closing means that the event could run, but the Gate is shutting down.
 	Closing
-	// Accepted: from Accept, all events are stored or done. From Begin, one of them is the
-	// inbox's, and not for this caller to run now: a sender's delivery goes to Accept.
+	// Accepted from Accept means that all events are stored or done. From Begin it means
+	// that an event is in the inbox and this caller may not run it now. A sender's delivery
+	// should then be passed to Accept.
 	Accepted
 )
 
-// A Decision is the Gate's answer to a Request.
+// A Decision is the Gate's response to a Request.
 type Decision struct {
 	Verdict Verdict
-	Attempt *Attempt // where the verdict is Run
-	// Record is what stands for the delivery's first event; zero where that is
-	// not known. With Closing and Unavailable it is set only for an event that may have had
-	// its effect, or is held back: one that must not reach the app without a claim.
-	Record Record
-	Answer *Answer // where the verdict is Replay
-	// Waited says that the delivery waited for another's attempt.
+	Attempt *Attempt // set for Run
+	// Record is the record that determined the verdict, or zero if it is not known. With
+	// Closing and Unavailable, it is set only if the event must not be forwarded without a
+	// claim, because it may have taken effect or is superseded.
+	Record   Record
+	Response *Response // set for Replay
+	// Waited is true if the delivery waited for another attempt.
 	Waited bool
-	// Differs says that the claim was begun with another payload.
+	// Differs is true if the claim has a different payload from the delivery.
 	Differs bool
-	// Stored is how many events this delivery has put into the inbox.
+	// Stored is the number of events that this delivery added to the inbox.
 	Stored int
-	// RetryAfter is when the sender may come again, where it must.
+	// RetryAfter is how long a rejected sender should wait before retrying.
 	RetryAfter time.Duration
-	// Err says what kept the store from answering, where the verdict is Unavailable.
+	// Err is the cause of an Unavailable verdict.
 	Err error
 
-	// notBefore is set where nothing can come of waiting for less.
+	// notBefore, if set, is the earliest time at which the event may run again.
 	notBefore time.Time
 }
 
-// payload is the digest of what the delivery says of an item; zero where that
-// can't be told.
+// payload returns the payload digest for item, or zero if there is none.
 func (a *Request) payload(item *Item) Digest {
 	if item.Payload == (Digest{}) && len(a.Items) == 1 {
 		return a.Payload
@@ -124,8 +124,7 @@ func (a *Request) payload(item *Item) Digest {
 	return item.Payload
 }
 
-// differs reports whether the claim was begun with another payload than the
-// request carries for it.
+// differs reports whether r has a different payload from the request's matching item.
 func (a *Request) differs(r *Record) bool {
 	if !r.Exists() {
 		return false
@@ -139,18 +138,18 @@ func (a *Request) differs(r *Record) bool {
 	return false
 }
 
-// itemDiffers is differs without the search, for the record of a known item.
+// itemDiffers is like differs when the item that belongs to r is already known.
 func (a *Request) itemDiffers(it *Item, r *Record) bool {
 	sum := a.payload(it)
 	return sum != (Digest{}) && r.Payload != sum
 }
 
-// mismatch reports whether the request must be refused for its payload: never that of
-// a batch, which may be cut anew. A released claim took no effect, so the next
-// payload may be another.
+// mismatch reports whether the request must be rejected because its payload differs from
+// r's. Batches are exempt because senders may regroup them. Released claims are exempt
+// because the earlier payload had no effect.
 func (a *Request) mismatch(r *Record) bool {
-	if !a.Policy.RefuseMismatch || len(a.Items) > 1 || !a.differs(r) || r.Newer() {
+	if !a.Policy.RejectMismatch || len(a.Items) > 1 || !a.differs(r) || r.Newer() {
 		return false
 	}
-	return r.State == StateDone || r.Acknowledged() || a.Policy.RefuseUndone && (r.State == StateRunning || r.State == StateUnknown)
+	return r.State == StateDone || r.Acknowledged() || a.Policy.RejectUnfinishedMismatch && (r.State == StateRunning || r.State == StateUnknown)
 }

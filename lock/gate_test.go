@@ -17,30 +17,29 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// A rig is one store and the processes that share it, in a bubble of fake time.
-type rig struct {
+// A fixture is one store shared by several simulated processes, in fake time.
+type fixture struct {
 	t      *testing.T
 	store  *memlock.Store
 	events map[lock.EventKind]*atomic.Int64
 }
 
-func newRig(t *testing.T) *rig {
-	r := &rig{t: t, store: memlock.New(), events: map[lock.EventKind]*atomic.Int64{}}
-	for k := range lock.EventOtherLeads + 1 {
+func newFixture(t *testing.T) *fixture {
+	r := &fixture{t: t, store: memlock.New(), events: map[lock.EventKind]*atomic.Int64{}}
+	for k := range lock.EventNotLeader + 1 {
 		r.events[k] = new(atomic.Int64)
 	}
 	return r
 }
 
-// gate returns the Gate of another process, on the shared store or one that
-// stands before it.
-func (r *rig) gate(through ...lock.Store) *lock.Gate {
+// gate returns a new process's Gate. It uses through, if given, instead of the shared store.
+func (r *fixture) gate(through ...lock.Store) *lock.Gate {
 	var store lock.Store = r.store.Sibling()
 	if len(through) > 0 {
 		store = through[0]
 	}
 	g := lock.NewGate(batcher.New(store, 2*time.Second), lock.Options{
-		StoreTimeout: 2 * time.Second, Memory: 1 << 20,
+		StoreTimeout: 2 * time.Second, CacheSize: 1 << 20,
 		Observe: func(e lock.Event) { r.events[e.Kind].Add(1) },
 	})
 	r.t.Cleanup(func() {
@@ -51,11 +50,11 @@ func (r *rig) gate(through ...lock.Store) *lock.Gate {
 	return g
 }
 
-func (r *rig) count(k lock.EventKind) int { return int(r.events[k].Load()) }
+func (r *fixture) count(k lock.EventKind) int { return int(r.events[k].Load()) }
 
-// record reads a record once all goroutines rest: what a Gate gives back or
-// writes, it does beside its answer.
-func (r *rig) record(id string) lock.Record {
+// record reads a record once all goroutines are idle, because a Gate may still be writing
+// after Begin has returned.
+func (r *fixture) record(id string) lock.Record {
 	r.t.Helper()
 	synctest.Wait()
 	records, err := r.store.Read(context.Background(), []lock.Key{item(id).Key})
@@ -69,7 +68,7 @@ var policy = &lock.Policy{Lease: 2 * time.Second, Retention: time.Hour}
 
 func item(id string) lock.Item { return lock.Item{Key: lock.KeyOf("shop", "stripe", id), Text: id} }
 
-func ask(ids ...string) *lock.Request {
+func request(ids ...string) *lock.Request {
 	a := &lock.Request{Policy: policy, Wait: 5 * time.Second, Payload: lock.KeyOf("", "", "X").Digest}
 	for _, id := range ids {
 		a.Items = append(a.Items, item(id))
@@ -84,19 +83,19 @@ func with(a *lock.Request, change func(*lock.Request, *lock.Policy)) *lock.Reque
 	return a
 }
 
-func done(body string) lock.Ending {
-	return lock.Ending{State: lock.StateDone, Reason: lock.ReasonAnswered, Answer: &lock.Answer{
-		Status: 200, Header: []lock.Line{{Name: "Content-Type", Value: "text/plain"}}, Body: []byte(body),
+func done(body string) lock.Outcome {
+	return lock.Outcome{State: lock.StateDone, Reason: lock.ReasonResponded, Response: &lock.Response{
+		Status: 200, Header: []lock.HeaderField{{Name: "Content-Type", Value: "text/plain"}}, Body: []byte(body),
 	}}
 }
 
 var (
-	broken   = lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonBroken}
-	fiveOO   = lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonAnswered, Answered: true}
-	released = lock.Ending{State: lock.StateReleased, Reason: lock.ReasonAnswered}
+	broken      = lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonBroken}
+	serverError = lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonResponded, Responded: true}
+	released    = lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonResponded}
 )
 
-func (r *rig) begin(g *lock.Gate, a *lock.Request, want lock.Verdict) lock.Decision {
+func (r *fixture) begin(g *lock.Gate, a *lock.Request, want lock.Verdict) lock.Decision {
 	r.t.Helper()
 	d := g.Begin(context.Background(), a)
 	if d.Verdict != want {
@@ -104,7 +103,7 @@ func (r *rig) begin(g *lock.Gate, a *lock.Request, want lock.Verdict) lock.Decis
 	}
 	if a := d.Attempt; a != nil {
 		r.t.Cleanup(func() {
-			synctest.Wait() // for a Settle that has woken the test, and has not returned yet
+			synctest.Wait() // a concurrent Settle may not have returned yet
 			if !a.IsSettled() {
 				a.Settle(broken)
 			}
@@ -116,11 +115,11 @@ func (r *rig) begin(g *lock.Gate, a *lock.Request, want lock.Verdict) lock.Decis
 	return d
 }
 
-// grace is how long a lapse's holder has from when it is found, for a Gate of the rig's.
+// grace is the grace period of the fixture's Gates.
 const grace = 8 * time.Second
 
-// run begins an attempt, if need be after a grace, and starts it.
-func (r *rig) run(g *lock.Gate, a *lock.Request) *lock.Attempt {
+// run begins and starts an attempt. It waits through a grace period if necessary.
+func (r *fixture) run(g *lock.Gate, a *lock.Request) *lock.Attempt {
 	r.t.Helper()
 	waits := *a
 	waits.Wait += grace
@@ -131,84 +130,84 @@ func (r *rig) run(g *lock.Gate, a *lock.Request) *lock.Attempt {
 	return attempt
 }
 
-func (r *rig) replays(g *lock.Gate, id, body string) {
+func (r *fixture) replays(g *lock.Gate, id, body string) {
 	r.t.Helper()
-	d := r.begin(g, ask(id), lock.Replay)
-	if got := string(d.Answer.Body); got != body {
+	d := r.begin(g, request(id), lock.Replay)
+	if got := string(d.Response.Body); got != body {
 		r.t.Fatalf("replay of %q, want %q", got, body)
 	}
 }
 
-func bubble(t *testing.T, name string, f func(t *testing.T, r *rig)) {
+func runInFakeTime(t *testing.T, name string, f func(t *testing.T, r *fixture)) {
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { f(t, newRig(t)) })
+		synctest.Test(t, func(t *testing.T) { f(t, newFixture(t)) })
 	})
 }
 
 func TestGate(t *testing.T) {
-	bubble(t, "fresh, then replay in every process", testFreshThenReplayInEveryProcess)
-	bubble(t, "B30 duplicates of two processes wait for one attempt", testDuplicatesOfTwoProcessesWaitForOneAttempt)
-	bubble(t, "B30 the wait is over before the attempt", testWaitIsOverBeforeAttempt)
-	bubble(t, "B25 a lease is renewed while the app works", testLeaseIsRenewedWhileAppWorks)
-	bubble(t, "B27 what did nothing is released, and runs again at once", testWhatDidNothingIsReleased)
-	bubble(t, "B27 a 500 has ended, and its successor may be a second run", test500HasEnded)
-	bubble(t, "B27 nobody runs an event again while the app may be running", testNobodyRunsEventAgainWhileAppMayBeRunning)
-	bubble(t, "hold waits for an operator", testHoldWaitsForOperator)
-	bubble(t, "attempts without an answer turn into hold", testAttemptsWithoutAnswerTurnIntoHold)
-	bubble(t, "B34 a sender that hangs up stops nothing", testSenderThatHangsUpStopsNothing)
-	bubble(t, "B16 another payload under the same key", testAnotherPayloadUnderSameKey)
-	bubble(t, "N57 another payload of an event that is not done", testAnotherPayloadOfEventThatIsNotDone)
-	bubble(t, "C01 a batch's items that came with another payload", testBatchMismatch)
-	bubble(t, "B67 who waits for an attempt gets its answer, though the Gate is closing", testWhoWaitsForAttemptGetsItsAnswer)
-	bubble(t, "B67 a closing Gate makes no attempt of who waits", testClosingGateMakesNoAttemptOfWhoWaits)
-	bubble(t, "B67 what is done or in doubt is known for that to the end", testClosedGateKnowsWhatHasRun)
-	bubble(t, "B35 what was seen running is known for that when the store fails", testRunningIsKnownWithoutTheStore)
-	bubble(t, "Close answers who waits and cuts who runs", testCloseAnswersWhoWaitsAndCutsWhoRuns)
+	runInFakeTime(t, "an event runs once and is then replayed by every process", testFreshThenReplayInEveryProcess)
+	runInFakeTime(t, "duplicates of two processes wait for one attempt", testDuplicatesOfTwoProcessesWaitForOneAttempt)
+	runInFakeTime(t, "a duplicate gets Busy when its wait ends", testBusyAfterWait)
+	runInFakeTime(t, "a lease is renewed while the app works", testLeaseIsRenewedWhileAppWorks)
+	runInFakeTime(t, "a released event runs again immediately", testReleasedEventRunsAgain)
+	runInFakeTime(t, "after a 500 the next attempt starts immediately as a second run", testRetryAfter500)
+	runInFakeTime(t, "no attempt starts while the app may still be working", testRetryWaitsForAppLimit)
+	runInFakeTime(t, "hold waits for an operator", testHoldWaitsForOperator)
+	runInFakeTime(t, "an event is held after too many attempts without a response", testHeldAfterTooManyAttempts)
+	runInFakeTime(t, "a sender's disconnect does not cancel the attempt", testSenderDisconnect)
+	runInFakeTime(t, "another payload under the same key", testAnotherPayloadUnderSameKey)
+	runInFakeTime(t, "a different payload may replace that of an unfinished event", testAnotherPayloadOfEventThatIsNotDone)
+	runInFakeTime(t, "payloads in a batch are compared per event", testBatchMismatch)
+	runInFakeTime(t, "waiting duplicates get the response while the Gate closes", testWaitersGetResponseDuringClose)
+	runInFakeTime(t, "a closing Gate starts no attempt for waiting duplicates", testClosingGateStartsNoAttempt)
+	runInFakeTime(t, "a closed Gate still recognizes done and unknown events", testClosedGateKnowsWhatHasRun)
+	runInFakeTime(t, "a running event is still recognized after the store fails", testRunningIsKnownWithoutTheStore)
+	runInFakeTime(t, "Close cancels attempts and releases waiters at its deadline", testCloseDeadline)
 }
 
-func testFreshThenReplayInEveryProcess(t *testing.T, r *rig) {
+func testFreshThenReplayInEveryProcess(t *testing.T, r *fixture) {
 	a, b := r.gate(), r.gate()
-	if got := r.run(a, ask("evt_1")).Settle(done("hello")); got != lock.SettleStands {
-		t.Fatalf("settle: %d", got)
+	if got := r.run(a, request("evt_1")).Settle(done("hello")); got != lock.SettleSaved {
+		t.Fatalf("Settle = %d, want SettleSaved", got)
 	}
 	r.replays(a, "evt_1", "hello")
 	r.replays(b, "evt_1", "hello")
 	time.Sleep(time.Hour)
-	if d := r.begin(b, ask("evt_1"), lock.Run); d.Attempt.Number() != 1 {
-		t.Fatal("after retention the event is new")
+	if d := r.begin(b, request("evt_1"), lock.Run); d.Attempt.Number() != 1 {
+		t.Fatal("the event was not treated as new after its retention")
 	} else {
 		d.Attempt.Settle(released)
 	}
 }
 
-func testDuplicatesOfTwoProcessesWaitForOneAttempt(t *testing.T, r *rig) {
+func testDuplicatesOfTwoProcessesWaitForOneAttempt(t *testing.T, r *fixture) {
 	a, b := r.gate(), r.gate()
-	attempt := r.run(a, ask("evt_1"))
+	attempt := r.run(a, request("evt_1"))
 	start := time.Now()
 	var waiters sync.WaitGroup
 	for i := range 20 {
 		g := []*lock.Gate{a, b}[i%2]
 		waiters.Go(func() {
-			d := g.Begin(context.Background(), ask("evt_1"))
-			if d.Verdict != lock.Replay || !d.Waited || string(d.Answer.Body) != "B30" {
+			d := g.Begin(context.Background(), request("evt_1"))
+			if d.Verdict != lock.Replay || !d.Waited || string(d.Response.Body) != "shared" {
 				t.Errorf("verdict %d, waited %v", d.Verdict, d.Waited)
 			}
 			if late := time.Since(start) - 1500*time.Millisecond; late > 300*time.Millisecond {
-				t.Errorf("answered %v after the attempt", late)
+				t.Errorf("the duplicate returned %v after the attempt, want at most 300ms", late)
 			}
 		})
 	}
 	time.Sleep(1500 * time.Millisecond)
-	attempt.Settle(done("B30"))
+	attempt.Settle(done("shared"))
 	waiters.Wait()
 }
 
-func testWaitIsOverBeforeAttempt(t *testing.T, r *rig) {
+func testBusyAfterWait(t *testing.T, r *fixture) {
 	a, b := r.gate(), r.gate()
-	attempt := r.run(a, ask("evt_1"))
+	attempt := r.run(a, request("evt_1"))
 	for _, g := range []*lock.Gate{a, b} {
 		start := time.Now()
-		d := r.begin(g, ask("evt_1"), lock.Busy)
+		d := r.begin(g, request("evt_1"), lock.Busy)
 		if took := time.Since(start); took < 4500*time.Millisecond || took > 5500*time.Millisecond {
 			t.Errorf("busy after %v", took)
 		}
@@ -220,12 +219,12 @@ func testWaitIsOverBeforeAttempt(t *testing.T, r *rig) {
 	r.replays(b, "evt_1", "late")
 }
 
-func testLeaseIsRenewedWhileAppWorks(t *testing.T, r *rig) {
+func testLeaseIsRenewedWhileAppWorks(t *testing.T, r *fixture) {
 	a, b := r.gate(), r.gate()
-	attempt := r.run(a, ask("evt_1"))
+	attempt := r.run(a, request("evt_1"))
 	for range 3 {
 		time.Sleep(3 * time.Second)
-		short := with(ask("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Second })
+		short := with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Second })
 		r.begin(b, short, lock.Busy)
 	}
 	if r.count(lock.EventRenewed) < 9 {
@@ -235,38 +234,38 @@ func testLeaseIsRenewedWhileAppWorks(t *testing.T, r *rig) {
 	r.replays(b, "evt_1", "long")
 }
 
-func testWhatDidNothingIsReleased(t *testing.T, r *rig) {
+func testReleasedEventRunsAgain(t *testing.T, r *fixture) {
 	a, b := r.gate(), r.gate()
-	r.run(a, ask("evt_1")).Settle(released)
-	second := r.run(b, ask("evt_1"))
+	r.run(a, request("evt_1")).Settle(released)
+	second := r.run(b, request("evt_1"))
 	if second.Number() != 2 || second.SecondRun() {
 		t.Errorf("attempt %d, second run %v", second.Number(), second.SecondRun())
 	}
 	second.Settle(done("ok"))
 }
 
-func test500HasEnded(t *testing.T, r *rig) {
+func testRetryAfter500(t *testing.T, r *fixture) {
 	g := r.gate()
 	limited := func() *lock.Request {
-		return with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
+		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
 	}
-	r.run(g, limited()).Settle(fiveOO)
+	r.run(g, limited()).Settle(serverError)
 	third := r.run(g, limited())
 	if !third.SecondRun() || r.count(lock.EventSecondRun) != 1 {
-		t.Error("not announced as a possible second run")
+		t.Error("not reported as a possible second run")
 	}
 	third.Settle(released)
 	fourth := r.run(g, limited())
 	if !fourth.SecondRun() {
-		t.Error("the doubt is gone after a release")
+		t.Error("a released attempt cleared MarkUncertain")
 	}
 	fourth.Settle(done(""))
 }
 
-func testNobodyRunsEventAgainWhileAppMayBeRunning(t *testing.T, r *rig) {
+func testRetryWaitsForAppLimit(t *testing.T, r *fixture) {
 	a, b := r.gate(), r.gate()
 	limited := func() *lock.Request {
-		return with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = 10 * time.Second })
+		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = 10 * time.Second })
 	}
 	attempt := r.run(a, limited())
 	time.Sleep(3 * time.Second)
@@ -284,10 +283,10 @@ func testNobodyRunsEventAgainWhileAppMayBeRunning(t *testing.T, r *rig) {
 	second.Settle(done(""))
 }
 
-func testHoldWaitsForOperator(t *testing.T, r *rig) {
+func testHoldWaitsForOperator(t *testing.T, r *fixture) {
 	g := r.gate()
 	hold := func() *lock.Request {
-		return with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
+		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	}
 	r.run(g, hold()).Settle(broken)
 	for range 3 {
@@ -296,28 +295,28 @@ func testHoldWaitsForOperator(t *testing.T, r *rig) {
 	}
 }
 
-func testAttemptsWithoutAnswerTurnIntoHold(t *testing.T, r *rig) {
+func testHeldAfterTooManyAttempts(t *testing.T, r *fixture) {
 	g := r.gate()
 	two := func() *lock.Request {
-		return with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Attempts = 2 })
+		return with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Attempts = 2 })
 	}
 	r.run(g, two()).Settle(broken)
-	r.run(g, two()).Settle(fiveOO)
+	r.run(g, two()).Settle(serverError)
 	r.run(g, two()).Settle(broken)
 	r.begin(g, two(), lock.Held)
 }
 
-func testSenderThatHangsUpStopsNothing(t *testing.T, r *rig) {
+func testSenderDisconnect(t *testing.T, r *fixture) {
 	g := r.gate()
 	ctx, hangUp := context.WithCancel(context.Background())
-	d := g.Begin(ctx, ask("evt_1"))
+	d := g.Begin(ctx, request("evt_1"))
 	hangUp()
 	if d.Attempt.Context().Err() != nil {
 		t.Fatal("the attempt was cancelled")
 	}
-	left := g.Begin(ctx, ask("evt_1"))
+	left := g.Begin(ctx, request("evt_1"))
 	if left.Verdict != lock.Busy {
-		t.Errorf("who hangs up while waiting is let go with %d", left.Verdict)
+		t.Errorf("verdict for a disconnected duplicate = %d, want Busy", left.Verdict)
 	}
 	if err := d.Attempt.Start(); err != nil {
 		t.Fatal(err)
@@ -326,50 +325,50 @@ func testSenderThatHangsUpStopsNothing(t *testing.T, r *rig) {
 	r.replays(g, "evt_1", "kept")
 }
 
-func testAnotherPayloadUnderSameKey(t *testing.T, r *rig) {
-	other := func(refuse bool) *lock.Request {
-		return with(ask("evt_1"), func(a *lock.Request, p *lock.Policy) {
+func testAnotherPayloadUnderSameKey(t *testing.T, r *fixture) {
+	other := func(reject bool) *lock.Request {
+		return with(request("evt_1"), func(a *lock.Request, p *lock.Policy) {
 			a.Payload = lock.KeyOf("", "", "Y").Digest
-			p.RefuseMismatch, p.RefuseUndone = refuse, refuse
+			p.RejectMismatch, p.RejectUnfinishedMismatch = reject, reject
 		})
 	}
 	a, b := r.gate(), r.gate()
-	attempt := r.run(a, ask("evt_1"))
+	attempt := r.run(a, request("evt_1"))
 	r.begin(a, other(true), lock.Mismatch)
 	r.begin(b, other(true), lock.Mismatch)
-	attempt.Settle(fiveOO)
+	attempt.Settle(serverError)
 	r.begin(b, other(true), lock.Mismatch)
-	r.run(b, ask("evt_1")).Settle(done("X"))
+	r.run(b, request("evt_1")).Settle(done("X"))
 	r.begin(a, other(true), lock.Mismatch)
 	r.begin(b, other(true), lock.Mismatch)
-	if d := r.begin(b, other(false), lock.Replay); !d.Differs || string(d.Answer.Body) != "X" {
-		t.Error("the difference goes unsaid")
+	if d := r.begin(b, other(false), lock.Replay); !d.Differs || string(d.Response.Body) != "X" {
+		t.Error("want the original response with Differs set")
 	}
 }
 
-func testAnotherPayloadOfEventThatIsNotDone(t *testing.T, r *rig) {
+func testAnotherPayloadOfEventThatIsNotDone(t *testing.T, r *fixture) {
 	other := func() *lock.Request {
-		return with(ask("evt_1"), func(a *lock.Request, p *lock.Policy) {
+		return with(request("evt_1"), func(a *lock.Request, p *lock.Policy) {
 			a.Payload = lock.KeyOf("", "", "Y").Digest
-			p.RefuseMismatch = true
+			p.RejectMismatch = true
 		})
 	}
 	a, b := r.gate(), r.gate()
-	attempt := r.run(a, ask("evt_1"))
+	attempt := r.run(a, request("evt_1"))
 	r.begin(a, other(), lock.Busy)
 	r.begin(b, other(), lock.Busy)
-	attempt.Settle(fiveOO)
+	attempt.Settle(serverError)
 	r.run(b, other()).Settle(done("Y"))
-	r.begin(a, ask("evt_1"), lock.Replay)
+	r.begin(a, request("evt_1"), lock.Replay)
 	r.begin(a, other(), lock.Replay)
-	refused := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.RefuseMismatch = true })
-	r.begin(a, refused, lock.Mismatch)
-	r.begin(b, refused, lock.Mismatch)
+	rejected := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.RejectMismatch = true })
+	r.begin(a, rejected, lock.Mismatch)
+	r.begin(b, rejected, lock.Mismatch)
 }
 
-func testBatchMismatch(t *testing.T, r *rig) {
+func testBatchMismatch(t *testing.T, r *fixture) {
 	batch := func(payload byte, ids ...string) *lock.Request {
-		return with(ask(ids...), func(a *lock.Request, _ *lock.Policy) {
+		return with(request(ids...), func(a *lock.Request, _ *lock.Policy) {
 			a.Payload = lock.Digest{byte(len(ids)), payload}
 			for i := range a.Items {
 				a.Items[i].Payload = lock.Digest{payload}
@@ -384,7 +383,7 @@ func testBatchMismatch(t *testing.T, r *rig) {
 			differs bool
 		}{
 			{batch(1, "evt_2", "evt_1"), false}, {batch(1, "evt_2"), false}, {batch(2, "evt_2"), true}, {batch(2, "evt_1", "evt_2"), true},
-			{ask("evt_1", "evt_2"), false},
+			{request("evt_1", "evt_2"), false},
 		} {
 			if d := r.begin(g, c.req, lock.Replay); d.Differs != c.differs {
 				t.Errorf("differs: %t, want %t", d.Differs, c.differs)
@@ -393,38 +392,38 @@ func testBatchMismatch(t *testing.T, r *rig) {
 	}
 	d := r.begin(a, batch(2, "evt_2", "evt_3"), lock.Run)
 	if !d.Differs {
-		t.Error("that one that is done differs goes unsaid where another begins")
+		t.Error("Differs is false although the batch's done event has a different payload")
 	}
 	d.Attempt.Settle(done("Z"))
 }
 
-func testWhoWaitsForAttemptGetsItsAnswer(t *testing.T, r *rig) {
+func testWaitersGetResponseDuringClose(t *testing.T, r *fixture) {
 	here, there := r.gate(), r.gate()
-	r.run(there, ask("evt_0")).Settle(done("W"))
-	attempts := []*lock.Attempt{r.run(here, ask("evt_1")), r.run(there, ask("evt_2"))}
+	r.run(there, request("evt_0")).Settle(done("W"))
+	attempts := []*lock.Attempt{r.run(here, request("evt_1")), r.run(there, request("evt_2"))}
 	verdicts := make(chan lock.Decision)
 	for i := range attempts {
-		go func() { verdicts <- here.Begin(context.Background(), ask(fmt.Sprintf("evt_%d", i+1))) }()
+		go func() { verdicts <- here.Begin(context.Background(), request(fmt.Sprintf("evt_%d", i+1))) }()
 	}
 	synctest.Wait()
 	closed := make(chan error)
 	go func() { closed <- here.Close(t.Context()) }()
 	time.Sleep(time.Second)
-	if d := here.Begin(context.Background(), ask("evt_3")); d.Verdict != lock.Closing {
-		t.Errorf("a delivery that comes after it got %d", d.Verdict)
+	if d := here.Begin(context.Background(), request("evt_3")); d.Verdict != lock.Closing {
+		t.Errorf("verdict for a new event = %d, want Closing", d.Verdict)
 	}
 	for i := range attempts {
-		if d := here.Begin(context.Background(), ask(fmt.Sprintf("evt_%d", i+1))); d.Verdict != lock.Busy {
-			t.Errorf("a duplicate of what runs got %d", d.Verdict)
+		if d := here.Begin(context.Background(), request(fmt.Sprintf("evt_%d", i+1))); d.Verdict != lock.Busy {
+			t.Errorf("verdict for a running event = %d, want Busy", d.Verdict)
 		}
 	}
-	if d := here.Begin(context.Background(), ask("evt_0")); d.Verdict != lock.Replay || string(d.Answer.Body) != "W" {
-		t.Errorf("a duplicate of what is done got %d", d.Verdict)
+	if d := here.Begin(context.Background(), request("evt_0")); d.Verdict != lock.Replay || string(d.Response.Body) != "W" {
+		t.Errorf("verdict for a done event = %d, want Replay", d.Verdict)
 	}
 	for _, a := range attempts {
 		a.Settle(done("X"))
 		if d := <-verdicts; d.Verdict != lock.Replay || !d.Waited {
-			t.Errorf("who waited got %d", d.Verdict)
+			t.Errorf("verdict for the waiter = %d, want Replay after waiting", d.Verdict)
 		}
 	}
 	if err := <-closed; err != nil {
@@ -432,52 +431,54 @@ func testWhoWaitsForAttemptGetsItsAnswer(t *testing.T, r *rig) {
 	}
 }
 
-func testClosingGateMakesNoAttemptOfWhoWaits(t *testing.T, r *rig) {
+func testClosingGateStartsNoAttempt(t *testing.T, r *fixture) {
 	here, there := r.gate(), r.gate()
-	attempt := r.run(there, ask("evt_1"))
+	attempt := r.run(there, request("evt_1"))
 	verdict := make(chan lock.Decision)
 	for range 3 {
-		go func() { verdict <- here.Begin(context.Background(), ask("evt_1")) }()
+		go func() { verdict <- here.Begin(context.Background(), request("evt_1")) }()
 	}
 	synctest.Wait()
 	closed := make(chan error)
 	go func() { closed <- here.Close(t.Context()) }()
 	synctest.Wait()
-	attempt.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonAnswered})
+	attempt.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonResponded})
 	got := map[lock.Verdict]int{}
 	for range 3 {
 		got[(<-verdict).Verdict]++
 	}
-	if got[lock.Closing] != 1 || got[lock.Busy] != 2 { // a route may forward that one
-		t.Errorf("who waited got %v", got)
+	// Only one may get Closing, because a route may forward that delivery without a claim.
+	if got[lock.Closing] != 1 || got[lock.Busy] != 2 {
+		t.Errorf("verdicts = %v, want one Closing and two Busy", got)
 	}
 	if err := <-closed; err != nil {
 		t.Error(err)
 	}
 }
 
-// A route may forward what is told Closing without a record.
-func testClosedGateKnowsWhatHasRun(t *testing.T, r *rig) {
+// A route may forward a delivery without a claim if it gets Closing with no Record, so only
+// events that are safe to run may get that.
+func testClosedGateKnowsWhatHasRun(t *testing.T, r *fixture) {
 	here, there := r.gate(), r.gate()
-	w := &teller{says: []lock.WitnessResult{lock.WitnessYes}}
-	r.run(there, ask("done")).Settle(done("X"))
-	r.run(there, ask("runs"))
+	w := &fakeWitness{results: []lock.WitnessResult{lock.WitnessYes}}
+	r.run(there, request("done")).Settle(done("X"))
+	r.run(there, request("runs"))
 	r.run(there, witnessed(w)).Settle(broken)
-	r.run(there, limited("held", lock.HoldUnknown)).Settle(fiveOO)
+	r.run(there, limited("held", lock.HoldUnknown)).Settle(serverError)
 	r.run(there, limited("may run", lock.RetryUnknown)).Settle(broken)
-	r.run(there, ask("declined")).Settle(released)
-	r.run(there, ask("failed, then declined")).Settle(fiveOO)
-	r.run(there, ask("failed, then declined")).Settle(released)
-	r.begin(there, ask("older"), lock.Run).Attempt.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonOlder})
-	last := r.run(here, ask("last"))
+	r.run(there, request("declined")).Settle(released)
+	r.run(there, request("failed, then declined")).Settle(serverError)
+	r.run(there, request("failed, then declined")).Settle(released)
+	r.begin(there, request("older"), lock.Run).Attempt.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonOlder})
+	last := r.run(here, request("last"))
 	knows := func() {
 		for id, heldBack := range map[string]bool{"new": false, "declined": false, "failed, then declined": true, "older": true} {
-			if d := r.begin(here, ask(id), lock.Closing); d.Record.Exists() != heldBack {
+			if d := r.begin(here, request(id), lock.Closing); d.Record.Exists() != heldBack {
 				t.Errorf("%s: held back: %t", id, !heldBack)
 			}
 		}
-		r.begin(here, ask("runs"), lock.Busy)
-		r.begin(here, ask("new", "runs", "newer"), lock.Busy)
+		r.begin(here, request("runs"), lock.Busy)
+		r.begin(here, request("new", "runs", "newer"), lock.Busy)
 		r.begin(here, witnessed(w), lock.Settling)
 		r.begin(here, limited("held", lock.HoldUnknown), lock.Held)
 		r.begin(here, limited("may run", lock.RetryUnknown), lock.Settling)
@@ -494,40 +495,40 @@ func testClosedGateKnowsWhatHasRun(t *testing.T, r *rig) {
 	r.replays(here, "done", "X")
 }
 
-func testRunningIsKnownWithoutTheStore(t *testing.T, r *rig) {
-	here, away := r.switched(locktest.Before)
-	away.Store(false)
-	r.run(r.gate(), ask("there"))
-	own := r.run(here, ask("here"))
+func testRunningIsKnownWithoutTheStore(t *testing.T, r *fixture) {
+	here, down := r.switched(locktest.Before)
+	down.Store(false)
+	r.run(r.gate(), request("there"))
+	own := r.run(here, request("here"))
 	waiter := make(chan lock.Decision)
-	go func() { waiter <- here.Begin(context.Background(), ask("there")) }()
+	go func() { waiter <- here.Begin(context.Background(), request("there")) }()
 	synctest.Wait()
-	away.Store(true)
+	down.Store(true)
 	if d := <-waiter; d.Verdict != lock.Unavailable || d.Record.State != lock.StateRunning {
-		t.Errorf("who waited got %d, and a claim that is %s", d.Verdict, d.Record.State)
+		t.Errorf("the waiter got verdict %d and state %s, want Unavailable and running", d.Verdict, d.Record.State)
 	}
 	closed := make(chan error)
 	go func() { closed <- here.Close(t.Context()) }()
 	synctest.Wait()
-	r.begin(here, ask("here"), lock.Busy)
-	away.Store(false)
+	r.begin(here, request("here"), lock.Busy)
+	down.Store(false)
 	own.Settle(done(""))
 	if err := <-closed; err != nil {
 		t.Error(err)
 	}
 }
 
-func testCloseAnswersWhoWaitsAndCutsWhoRuns(t *testing.T, r *rig) {
+func testCloseDeadline(t *testing.T, r *fixture) {
 	g := r.gate()
-	attempt := r.run(g, ask("evt_1"))
+	attempt := r.run(g, request("evt_1"))
 	waiter := make(chan lock.Decision)
-	go func() { waiter <- g.Begin(context.Background(), ask("evt_1")) }()
+	go func() { waiter <- g.Begin(context.Background(), request("evt_1")) }()
 	synctest.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 	go func() {
 		<-attempt.Context().Done()
-		attempt.Settle(lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonShutdown})
+		attempt.Settle(lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonShutdown})
 	}()
 	if err := g.Close(ctx); err != nil {
 		t.Fatal(err)
@@ -541,54 +542,54 @@ func testCloseAnswersWhoWaitsAndCutsWhoRuns(t *testing.T, r *rig) {
 }
 
 func TestTakeover(t *testing.T) {
-	bubble(t, "a renewal before the first byte leaves the app its time", testRenewalBeforeFirstByteLeavesAppItsTime)
-	bubble(t, "B24 a lapsed lease is taken over, once", testLapsedLeaseIsTakenOver)
+	runInFakeTime(t, "a renewal before the first byte keeps the full app limit", testEarlyRenewalKeepsAppLimit)
+	runInFakeTime(t, "an expired lease is taken over once", testExpiredLeaseIsTakenOver)
 
-	for _, ending := range []struct {
+	for _, outcome := range []struct {
 		name string
-		end  lock.Ending
-		body string // what replays in the end
+		end  lock.Outcome
+		body string // the expected replay
 	}{
 		{"a 2xx", done("A"), "B"},
 		{"a failure", released, "B"},
-		{"an unknown", broken, "B"},
+		{"an unknown outcome", broken, "B"},
 	} {
-		bubble(t, "B26 a paused holder comes back with "+ending.name+" after its successor is done", func(t *testing.T, r *rig) {
+		runInFakeTime(t, "a paused holder comes back with "+outcome.name+" after its successor is done", func(t *testing.T, r *fixture) {
 			a, b := r.frozen(), r.gate()
-			first := r.run(a.gate, ask("evt_1"))
+			first := r.run(a.gate, request("evt_1"))
 			a.freeze()
 			time.Sleep(3 * time.Second)
-			r.run(b, ask("evt_1")).Settle(done("B"))
+			r.run(b, request("evt_1")).Settle(done("B"))
 			before := r.record("evt_1")
 			a.thaw()
-			if got := first.Settle(ending.end); got != lock.SettleFenced {
-				t.Errorf("settle: %d", got)
+			if got := first.Settle(outcome.end); got != lock.SettleFenced {
+				t.Errorf("Settle = %d, want SettleFenced", got)
 			}
 			if after := r.record("evt_1"); after.Version != before.Version {
-				t.Error("the record was written")
+				t.Error("the fenced holder changed the record")
 			}
-			r.replays(b, "evt_1", ending.body)
+			r.replays(b, "evt_1", outcome.body)
 			if r.count(lock.EventFenced) != 1 {
 				t.Errorf("%d fenced writes", r.count(lock.EventFenced))
 			}
 		})
 	}
 
-	bubble(t, "B26 a late 2xx waits for its successor, and stands if that fails", testLate2xxWaitsForItsSuccessor)
-	bubble(t, "a delivery may come before a late 2xx, announced; that stands in the end", testDeliveryBeforeLate2xx)
-	bubble(t, "the holder comes back before anybody took over", testHolderComesBackBeforeAnybodyTookOver)
+	runInFakeTime(t, "a late 2xx waits for the next attempt and is saved if that fails", testLate2xxWaitsForItsSuccessor)
+	runInFakeTime(t, "a late 2xx is saved even if another attempt starts first", testDeliveryBeforeLate2xx)
+	runInFakeTime(t, "a holder with an expired lease can settle before a takeover", testHolderComesBackBeforeAnybodyTookOver)
 
 	for _, state := range []lock.State{lock.StateReleased, lock.StateDone} {
-		bubble(t, "a witness's word, "+state.String()+", ends the holder's claim although its token stands", func(t *testing.T, r *rig) { testWitnessEndsHoldersClaim(t, r, state) })
+		runInFakeTime(t, "a witness result of "+state.String()+" fences the holder although the token is unchanged", func(t *testing.T, r *fixture) { testWitnessEndsHoldersClaim(t, r, state) })
 	}
 
-	bubble(t, "nothing is sent on a lease that is over", testNothingIsSentOnLeaseThatIsOver)
-	bubble(t, "a lease that is over and nobody's is renewed before the first byte", testRenewalBeforeSend)
+	runInFakeTime(t, "Start fails after a takeover", testStartFailsAfterTakeover)
+	runInFakeTime(t, "Start renews an expired lease that was not taken over", testRenewalBeforeSend)
 }
 
-func testWitnessEndsHoldersClaim(t *testing.T, r *rig, state lock.State) {
+func testWitnessEndsHoldersClaim(t *testing.T, r *fixture, state lock.State) {
 	a, b := r.frozen(), r.gate()
-	hold := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
+	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	first := r.run(a.gate, hold)
 	a.freeze()
 	time.Sleep(3 * time.Second)
@@ -600,22 +601,22 @@ func testWitnessEndsHoldersClaim(t *testing.T, r *rig, state lock.State) {
 		t.Fatal(err)
 	}
 	a.thaw()
-	time.Sleep(3 * time.Second) // it would renew
+	time.Sleep(3 * time.Second) // long enough for a renewal
 	first.Settle(broken)
 	if now := r.record("evt_1"); now.Version != next.Version {
-		t.Errorf("written as %s", now.State)
+		t.Errorf("the fenced holder changed the record to %s", now.State)
 	}
 }
 
-func testLapsedLeaseIsTakenOver(t *testing.T, r *rig) {
+func testExpiredLeaseIsTakenOver(t *testing.T, r *fixture) {
 	dead, b := r.frozen(), r.gate()
-	first := r.run(dead.gate, ask("evt_1"))
+	first := r.run(dead.gate, request("evt_1"))
 	dead.freeze()
 	var hits atomic.Int64
 	var both sync.WaitGroup
 	for range 2 {
 		both.Go(func() {
-			d := b.Begin(context.Background(), with(ask("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait += grace }))
+			d := b.Begin(context.Background(), with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait += grace }))
 			if d.Verdict == lock.Run {
 				hits.Add(1)
 				if d.Attempt.Number() != 2 || !d.Attempt.SecondRun() {
@@ -623,27 +624,27 @@ func testLapsedLeaseIsTakenOver(t *testing.T, r *rig) {
 				}
 				d.Attempt.Settle(done("second"))
 			} else if d.Verdict != lock.Replay {
-				t.Errorf("verdict %d", d.Verdict)
+				t.Errorf("verdict = %d, want Replay", d.Verdict)
 			}
 		})
 	}
 	both.Wait()
-	if hits.Load() != 1 || r.count(lock.EventLapsed) != 1 {
-		t.Errorf("%d runs, %d lapses", hits.Load(), r.count(lock.EventLapsed))
+	if hits.Load() != 1 || r.count(lock.EventLeaseExpired) != 1 {
+		t.Errorf("got %d runs and %d expired leases, want 1 of each", hits.Load(), r.count(lock.EventLeaseExpired))
 	}
 	dead.thaw()
 	first.Settle(broken)
 }
 
-func testLate2xxWaitsForItsSuccessor(t *testing.T, r *rig) {
+func testLate2xxWaitsForItsSuccessor(t *testing.T, r *fixture) {
 	a, b := r.frozen(), r.gate()
-	first := r.run(a.gate, ask("evt_1"))
+	first := r.run(a.gate, request("evt_1"))
 	a.freeze()
 	time.Sleep(3 * time.Second)
-	second := r.run(b, ask("evt_1"))
+	second := r.run(b, request("evt_1"))
 	a.thaw()
 	if got := first.Settle(done("A")); got != lock.SettleFenced {
-		t.Errorf("settle: %d", got)
+		t.Errorf("Settle = %d, want SettleFenced", got)
 	}
 	if rec := r.record("evt_1"); rec.State != lock.StateRunning || rec.Attempt != 2 {
 		t.Fatal("the successor's claim was touched")
@@ -656,27 +657,27 @@ func testLate2xxWaitsForItsSuccessor(t *testing.T, r *rig) {
 	}
 }
 
-func testDeliveryBeforeLate2xx(t *testing.T, r *rig) {
+func testDeliveryBeforeLate2xx(t *testing.T, r *fixture) {
 	a, b := r.frozen(), r.gate()
-	first := r.run(a.gate, ask("evt_1"))
+	first := r.run(a.gate, request("evt_1"))
 	a.freeze()
 	time.Sleep(3 * time.Second)
-	second := r.run(b, ask("evt_1"))
+	second := r.run(b, request("evt_1"))
 	a.thaw()
 	first.Settle(done("A"))
-	time.AfterFunc(time.Second, func() { second.Settle(fiveOO) }) // between two of a's tries
-	third := r.run(b, ask("evt_1"))
+	time.AfterFunc(time.Second, func() { second.Settle(serverError) }) // between two flushes by a
+	third := r.run(b, request("evt_1"))
 	if third.Number() != 3 || !third.SecondRun() {
-		t.Errorf("attempt %d, announced: %v", third.Number(), third.SecondRun())
+		t.Errorf("attempt %d, second run %v; want 3, true", third.Number(), third.SecondRun())
 	}
-	third.Settle(fiveOO)
+	third.Settle(serverError)
 	time.Sleep(time.Second)
 	r.replays(b, "evt_1", "A")
 }
 
-func testRenewalBeforeFirstByteLeavesAppItsTime(t *testing.T, r *rig) {
+func testEarlyRenewalKeepsAppLimit(t *testing.T, r *fixture) {
 	a, b := r.frozen(), r.gate()
-	limited := with(ask("evt_1"), func(a *lock.Request, p *lock.Policy) { a.Wait, p.AppLimit = time.Second, time.Minute })
+	limited := with(request("evt_1"), func(a *lock.Request, p *lock.Policy) { a.Wait, p.AppLimit = time.Second, time.Minute })
 	attempt := r.begin(a.gate, limited, lock.Run).Attempt
 	time.Sleep(time.Second)
 	if r.count(lock.EventRenewed) != 1 {
@@ -687,45 +688,45 @@ func testRenewalBeforeFirstByteLeavesAppItsTime(t *testing.T, r *rig) {
 	}
 	a.freeze() // before the next renewal
 	time.Sleep(3 * time.Second)
-	r.begin(b, limited, lock.Settling) // it lapses
+	r.begin(b, limited, lock.Settling) // records the expired lease
 	time.Sleep(2 * grace)
 	r.begin(b, limited, lock.Settling)
 	a.thaw()
 }
 
-func testHolderComesBackBeforeAnybodyTookOver(t *testing.T, r *rig) {
+func testHolderComesBackBeforeAnybodyTookOver(t *testing.T, r *fixture) {
 	a, b := r.frozen(), r.gate()
-	hold := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
+	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	first := r.run(a.gate, hold)
 	a.freeze()
 	time.Sleep(3 * time.Second)
 	r.begin(b, hold, lock.Held)
-	synctest.Wait() // what looked for it is over, and nobody who comes now shares its answer
+	synctest.Wait() // let the flight end, so that the next delivery does not share its verdict
 	a.thaw()
-	if got := first.Settle(done("A")); got != lock.SettleStands {
-		t.Errorf("settle: %d", got)
+	if got := first.Settle(done("A")); got != lock.SettleSaved {
+		t.Errorf("Settle = %d, want SettleSaved", got)
 	}
 	r.replays(b, "evt_1", "A")
 }
 
-func testNothingIsSentOnLeaseThatIsOver(t *testing.T, r *rig) {
+func testStartFailsAfterTakeover(t *testing.T, r *fixture) {
 	a, b := r.frozen(), r.gate()
-	d := r.begin(a.gate, ask("evt_1"), lock.Run)
+	d := r.begin(a.gate, request("evt_1"), lock.Run)
 	a.freeze()
 	time.Sleep(3 * time.Second)
-	second := r.run(b, ask("evt_1"))
+	second := r.run(b, request("evt_1"))
 	a.thaw()
 	if err := d.Attempt.Start(); err != lock.ErrFenced {
 		t.Fatalf("start: %v", err)
 	}
-	d.Attempt.Settle(lock.Ending{State: lock.StateReleased, Reason: lock.ReasonUnsent})
+	d.Attempt.Settle(lock.Outcome{State: lock.StateReleased, Reason: lock.ReasonUnsent})
 	second.Settle(done("B"))
 	r.replays(a.gate, "evt_1", "B")
 }
 
-func testRenewalBeforeSend(t *testing.T, r *rig) {
+func testRenewalBeforeSend(t *testing.T, r *fixture) {
 	a := r.frozen()
-	d := r.begin(a.gate, ask("evt_1"), lock.Run)
+	d := r.begin(a.gate, request("evt_1"), lock.Run)
 	a.freeze()
 	time.Sleep(3 * time.Second)
 	a.thaw()
@@ -738,27 +739,27 @@ func testRenewalBeforeSend(t *testing.T, r *rig) {
 	d.Attempt.Settle(done(""))
 }
 
-func TestSets(t *testing.T) {
-	bubble(t, "B13 any unseen item runs, all seen replays", testAnyUnseenItemRuns)
-	bubble(t, "B57 a batch that waits for one event begins none of the others, and looks at that one alone", testBatchThatWaitsForOneEventBeginsNoneOfOthers)
-	bubble(t, "B13 overlapping batches at once never deadlock", testOverlappingBatchesAtOnceNeverDeadlock)
-	bubble(t, "a set that can't be had together gives back what it holds", testRefusedSetReleases)
-	bubble(t, "a set that waits keeps what comes before, and gives back what comes after", testWaitingSetKeepsPrefix)
-	bubble(t, "B08 a guard makes of two IDs one event", testGuardMakesOfTwoIDsOneEvent)
+func TestBatches(t *testing.T) {
+	runInFakeTime(t, "a batch runs if any event is new and is replayed otherwise", testAnyUnseenItemRuns)
+	runInFakeTime(t, "a blocked batch polls only the blocking event", testBlockedBatchPollsOneEvent)
+	runInFakeTime(t, "concurrent overlapping batches do not deadlock", testOverlappingBatchesAtOnceNeverDeadlock)
+	runInFakeTime(t, "a rejected batch gives back its claims", testRejectedSetReleases)
+	runInFakeTime(t, "a waiting batch keeps only the claims before the blocked one", testWaitingSetKeepsPrefix)
+	runInFakeTime(t, "two IDs with the same alias are one event", testAliasMergesEvents)
 }
 
-func testAnyUnseenItemRuns(t *testing.T, r *rig) {
+func testAnyUnseenItemRuns(t *testing.T, r *fixture) {
 	g := r.gate()
-	r.run(g, ask("e1", "e2")).Settle(done("12"))
-	r.begin(g, ask("e1", "e2"), lock.Replay)
-	r.begin(g, ask("e2", "e1"), lock.Replay)
-	r.run(g, ask("e1", "e3")).Settle(done("13"))
-	if d := r.begin(g, ask("e3", "e1"), lock.Replay); string(d.Answer.Body) != "13" {
-		t.Error("the first item's answer is replayed")
+	r.run(g, request("e1", "e2")).Settle(done("12"))
+	r.begin(g, request("e1", "e2"), lock.Replay)
+	r.begin(g, request("e2", "e1"), lock.Replay)
+	r.run(g, request("e1", "e3")).Settle(done("13"))
+	if d := r.begin(g, request("e3", "e1"), lock.Replay); string(d.Response.Body) != "13" {
+		t.Error("the replay is not the first event's response")
 	}
 }
 
-func testBatchThatWaitsForOneEventBeginsNoneOfOthers(t *testing.T, r *rig) {
+func testBlockedBatchPollsOneEvent(t *testing.T, r *fixture) {
 	ids := make([]string, 40)
 	for i := range ids {
 		ids[i] = fmt.Sprint("evt_", i)
@@ -767,11 +768,11 @@ func testBatchThatWaitsForOneEventBeginsNoneOfOthers(t *testing.T, r *rig) {
 		a, b := item(x).Key.Digest, item(y).Key.Digest
 		return bytes.Compare(a[:], b[:])
 	})
-	elsewhere := r.run(r.gate(), ask(ids[0]))
+	elsewhere := r.run(r.gate(), request(ids[0]))
 	store := &countingStore{Store: r.store.Sibling()}
 	here := r.gate(store)
 	batch := make(chan lock.Decision)
-	go func() { batch <- here.Begin(context.Background(), ask(ids...)) }()
+	go func() { batch <- here.Begin(context.Background(), request(ids...)) }()
 	time.Sleep(4 * time.Second)
 	for _, id := range ids[1:] {
 		if rec := r.record(id); rec.Attempt > 1 {
@@ -789,7 +790,7 @@ func testBatchThatWaitsForOneEventBeginsNoneOfOthers(t *testing.T, r *rig) {
 	d.Attempt.Settle(done("Y"))
 }
 
-func testOverlappingBatchesAtOnceNeverDeadlock(t *testing.T, r *rig) {
+func testOverlappingBatchesAtOnceNeverDeadlock(t *testing.T, r *fixture) {
 	var runs [8]atomic.Int64
 	var all sync.WaitGroup
 	for i := range 24 {
@@ -801,7 +802,7 @@ func testOverlappingBatchesAtOnceNeverDeadlock(t *testing.T, r *rig) {
 			}
 			slices.Sort(ids)
 			ids = slices.Compact(ids)
-			d := g.Begin(context.Background(), with(ask(ids...), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Minute }))
+			d := g.Begin(context.Background(), with(request(ids...), func(a *lock.Request, _ *lock.Policy) { a.Wait = time.Minute }))
 			if d.Verdict == lock.Replay {
 				return
 			}
@@ -829,35 +830,35 @@ func testOverlappingBatchesAtOnceNeverDeadlock(t *testing.T, r *rig) {
 	}
 }
 
-func testRefusedSetReleases(t *testing.T, r *rig) {
+func testRejectedSetReleases(t *testing.T, r *fixture) {
 	a, b := r.gate(), r.gate()
-	other := r.run(a, ask("e2"))
-	r.begin(b, ask("e1", "e2", "e3"), lock.Busy)
+	other := r.run(a, request("e2"))
+	r.begin(b, request("e1", "e2", "e3"), lock.Busy)
 	for _, id := range []string{"e1", "e3"} {
 		if rec := r.record(id); rec.Exists() && rec.State != lock.StateReleased {
 			t.Errorf("%s is left %s", id, rec.State)
 		}
 	}
 	other.Settle(done(""))
-	r.run(b, ask("e1", "e2", "e3")).Settle(done(""))
+	r.run(b, request("e1", "e2", "e3")).Settle(done(""))
 }
 
-func testWaitingSetKeepsPrefix(t *testing.T, r *rig) {
+func testWaitingSetKeepsPrefix(t *testing.T, r *fixture) {
 	ids := []string{"e1", "e2", "e3"}
 	slices.SortFunc(ids, func(x, y string) int {
 		a, b := item(x).Key.Digest, item(y).Key.Digest
 		return bytes.Compare(a[:], b[:])
 	})
 	a, b := r.gate(), r.gate()
-	other := r.run(a, ask(ids[1]))
+	other := r.run(a, request(ids[1]))
 	waits := make(chan lock.Decision)
-	go func() { waits <- b.Begin(context.Background(), ask(ids...)) }()
+	go func() { waits <- b.Begin(context.Background(), request(ids...)) }()
 	time.Sleep(time.Second)
 	if rec := r.record(ids[0]); rec.State != lock.StateRunning {
-		t.Errorf("before it: %s", rec.State)
+		t.Errorf("the claim before the blocked one is %s, want running", rec.State)
 	}
 	if rec := r.record(ids[2]); rec.State == lock.StateRunning {
-		t.Error("after it: running")
+		t.Error("the claim after the blocked one is still running")
 	}
 	other.Settle(done(""))
 	d := <-waits
@@ -867,16 +868,16 @@ func testWaitingSetKeepsPrefix(t *testing.T, r *rig) {
 	d.Attempt.Settle(done(""))
 }
 
-func testGuardMakesOfTwoIDsOneEvent(t *testing.T, r *rig) {
+func testAliasMergesEvents(t *testing.T, r *fixture) {
 	g := r.gate()
 	guarded := func(id string) *lock.Request {
-		return with(ask(id), func(a *lock.Request, _ *lock.Policy) {
-			a.Guard = lock.Item{Key: lock.KeyOf("shop", "stripe", " guard body"), Text: "body"}
+		return with(request(id), func(a *lock.Request, _ *lock.Policy) {
+			a.Alias = lock.Item{Key: lock.KeyOf("shop", "stripe", " guard body"), Text: "body"}
 		})
 	}
 	r.run(g, guarded("D1")).Settle(done("one"))
-	if d := r.begin(g, guarded("D2"), lock.Replay); string(d.Answer.Body) != "one" {
-		t.Error("another answer")
+	if d := r.begin(g, guarded("D2"), lock.Replay); string(d.Response.Body) != "one" {
+		t.Error("the replay has the wrong response")
 	}
 	if rec := r.record("D2"); rec.Exists() {
 		t.Error("the second ID has a claim of its own")
@@ -900,12 +901,12 @@ func TestPanicLeavesNoFlightBehind(t *testing.T) {
 		defer g.Close(t.Context())
 		func() {
 			defer func() { _ = recover() }()
-			g.Begin(t.Context(), with(ask("evt_1"), func(r *lock.Request, p *lock.Policy) {
+			g.Begin(t.Context(), with(request("evt_1"), func(r *lock.Request, p *lock.Policy) {
 				p.KeepRequest, r.Request = true, func() []byte { panic("a programming error") }
 			}))
 			t.Fatal("no panic")
 		}()
-		d := g.Begin(t.Context(), ask("evt_1"))
+		d := g.Begin(t.Context(), request("evt_1"))
 		if d.Verdict != lock.Run {
 			t.Fatalf("the next delivery's verdict is %d", d.Verdict)
 		}

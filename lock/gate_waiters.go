@@ -2,7 +2,7 @@ package lock
 
 import "time"
 
-// addWaiter puts a flight among those that wait for their records to change.
+// addWaiter registers f to be woken when one of its records changes.
 func (g *Gate) addWaiter(f *flight) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -11,7 +11,6 @@ func (g *Gate) addWaiter(f *flight) {
 	}
 }
 
-// removeWaiter takes it away again.
 func (g *Gate) removeWaiter(f *flight) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -30,7 +29,7 @@ func (g *Gate) removeWaiter(f *flight) {
 	}
 }
 
-// wake makes the flights that wait for a record look at it again.
+// wake makes the flights that wait for a record read it again.
 func (g *Gate) wake(d Digest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -42,25 +41,25 @@ func (g *Gate) wake(d Digest) {
 	}
 }
 
-// watch wakes waiters as the store tells of records that came to rest. When
-// the store stops telling it begins again, with backoff; waiters poll anyhow.
+// watch wakes waiters when the store reports a settled record. It resubscribes with backoff
+// after a failure. Missed notifications are harmless because waiters also poll.
 func (g *Gate) watch(w Watcher) {
-	const most = 30 * time.Second
+	const limit = 30 * time.Second
 	pause := time.Second
 	for g.shutdown.Err() == nil {
 		start := time.Now()
 		if err := w.Watch(g.shutdown, g.wake); err != nil && g.shutdown.Err() == nil {
 			g.observe(Event{Kind: EventStoreError})
 		}
-		if time.Since(start) > most {
+		if time.Since(start) > limit {
 			pause = time.Second
 		}
-		timer := time.NewTimer(scattered(pause))
+		timer := time.NewTimer(jitter(pause))
 		select {
 		case <-timer.C:
 		case <-g.shutdown.Done():
 			timer.Stop()
 		}
-		pause = min(2*pause, most)
+		pause = min(2*pause, limit)
 	}
 }

@@ -5,27 +5,28 @@ import (
 	"time"
 )
 
-// Values of Record.Due that are no time.
+// Special values of Record.Due.
 const (
-	// DueNow is what is due at once, for zero says that there is no due time.
+	// DueNow makes an event due immediately. Zero would mean that it has no due time.
 	DueNow = time.Nanosecond
-	// Never is what waits for a person or a witness. It is a due time all the same, so that
-	// one index finds all that is acknowledged.
+	// Never is the due time of an event that waits for an operator or a witness. Such events
+	// still have a due time so that one index covers the whole inbox.
 	Never = 100 * 365 * 24 * time.Hour
 )
 
-// Acknowledged reports whether the event is the inbox's: its sender has had its 2xx and will
-// not come again, and it is not done. Such a record is the only copy of the event.
+// Acknowledged reports whether the event is in the inbox and not done. Its sender has
+// received a 2xx and will not retry, so the record is the only copy of the event.
 func (r *Record) Acknowledged() bool { return r.Mark&MarkAcknowledged != 0 }
 
-// Scheduled reports whether a worker will come to an acknowledged event without anybody's
-// doing.
+// Scheduled reports whether the event is in the inbox and a worker will pick it up
+// automatically.
 func (r *Record) Scheduled() bool { return r.Acknowledged() && r.Due < Never/2 }
 
-// isDue reports whether it is time for a worker to look at the record.
+// isDue reports whether a worker should process the record now.
 func (r *Record) isDue() bool { return r.Acknowledged() && r.Due <= DueNow && !r.Newer() }
 
-// failingFor is how long ago an acknowledged event failed first; zero: it has not.
+// failingFor returns the time since an inbox event first failed, or zero if it has not
+// failed.
 func (r *Record) failingFor() time.Duration {
 	if r.FailedAt == 0 {
 		return 0
@@ -33,23 +34,23 @@ func (r *Record) failingFor() time.Duration {
 	return max(r.FirstSeen-r.FailedAt, 1)
 }
 
-// delayLeft is when an event that has not been tried may be.
+// delayLeft returns the rest of the event's initial delay, or DueNow if that has passed.
 func (r *Record) delayLeft() time.Duration { return max(r.ReadyAt-r.FirstSeen, DueNow) }
 
-// Normalize makes a record that is about to be written keep the inbox's promise: what is
-// acknowledged is never released, never expires, and always has a due time. So no step of
-// the protocol need know of the inbox to be right with it. A Gate does this to each change;
-// whoever else writes a claim calls it.
+// Normalize enforces the inbox's invariant on a record that is about to be written: an
+// acknowledged event is never released, never expires and always has a due time. The rest of
+// the protocol therefore needs no special cases for the inbox. The Gate normalizes its own
+// writes. Other code that writes claims must call Normalize.
 func (r *Record) Normalize() {
 	if !r.Acknowledged() {
 		return
 	}
 	switch r.State {
-	case StateDone: // a record like any other
+	case StateDone: // the event leaves the inbox
 		r.Mark &^= inboxMarks
 		r.Due, r.Group, r.Tries, r.ReadyAt, r.FailedAt = 0, "", 0, 0, 0
 		return
-	case StateRunning: // a worker comes when the lease has lapsed
+	case StateRunning: // a worker takes over if the lease expires
 		r.Due = r.Lease
 	case StateUnknown:
 		r.Due = max(r.Due, r.RunsUntil)
@@ -78,29 +79,32 @@ func (r *Record) noteFailure() {
 	}
 }
 
-// Reschedule makes an acknowledged event due at once, with all of its tries before it.
+// Reschedule makes an acknowledged event due immediately and resets its retry count.
 func (r *Record) Reschedule() {
 	r.Mark = r.Mark&^inboxMarks | MarkAcknowledged
 	r.Due, r.Tries, r.ReadyAt, r.FailedAt = DueNow, 0, 0, 0
 }
 
-// A Schedule says when an acknowledged event that has failed is tried again, and until when.
+// A Schedule determines when and for how long a failed inbox event is retried.
 type Schedule struct {
-	// Backoff holds the pause after each failure, at least one; the last is repeated. Each is
-	// up to a tenth longer, at random, so that what failed together does not come together.
+	// Backoff lists the delay after each failure and must not be empty. The last delay is
+	// repeated. Up to 10% of jitter is added to spread out retries.
 	Backoff []time.Duration
-	// MaxTries and MaxAge end the trying: a failure makes the event dead if it is that
-	// many-th, or comes so long after the first. Zero: no such limit.
+	// A failure makes the event dead if it has failed MaxTries times, or if MaxAge has
+	// passed since its first failure. Zero disables a limit.
 	MaxTries int
 	MaxAge   time.Duration
-	// StuckFor is how long after its first failure an event holds back its object's others.
+	// StuckFor is how long after its first failure an event may block later events of the
+	// same object.
 	StuckFor time.Duration
 }
 
-// failed notes in r, whose ages are as of now, that an attempt has ended without success.
-func (s *Schedule) failed(r *Record, e *Ending) {
+// failed records a failed attempt in r and schedules the next one. r's ages must be up to
+// date.
+func (s *Schedule) failed(r *Record, e *Outcome) {
 	step := 0
-	if e.Reason != ReasonUnsent || e.GiveUp { // what the app has not seen spends no try
+	// A request that never reached the app does not count as a try.
+	if e.Reason != ReasonUnsent || e.GiveUp {
 		step = min(r.Tries, len(s.Backoff)-1)
 		r.Tries++
 		r.noteFailure()
@@ -113,8 +117,9 @@ func (s *Schedule) failed(r *Record, e *Ending) {
 	r.Due = max(pause+rand.N(pause/10+1), e.RetryAfter)
 }
 
-// afterFailure says in r, the record of an ending that is no success, what follows.
-func (p *Policy) afterFailure(r *Record, e *Ending) {
+// afterFailure updates the inbox event r after an unsuccessful attempt. The event is
+// rescheduled, held for an operator or marked dead.
+func (p *Policy) afterFailure(r *Record, e *Outcome) {
 	p.Schedule.failed(r, e)
 	if r.State != StateUnknown || p.OnUnknown == WitnessUnknown {
 		return

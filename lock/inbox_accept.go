@@ -6,35 +6,38 @@ import (
 	"time"
 )
 
-// AcceptOptions say on what terms a delivery is taken into the inbox.
+// AcceptOptions controls how a delivery is stored in the inbox.
 type AcceptOptions struct {
-	// Delay is how long after now its events are due.
+	// Delay is the time until the events are due.
 	Delay time.Duration
-	// Object puts a delivery of one event behind those that were accepted for the same object
-	// before, in whatever scope. Visible ASCII. Empty: it waits for no other.
+	// Object, if not empty, queues a single event behind earlier events for the same object,
+	// in any scope. It must be visible ASCII.
 	Object string
-	// Full says that there is no room: only what is stored already is accepted.
+	// Full means that the inbox is at capacity, so only events that are already stored are
+	// accepted.
 	Full bool
-	// Dead, if not empty, is the reason why its events are given up from the start.
+	// Dead, if not empty, stores the events as dead letters with this reason.
 	Dead string
 }
 
-// ErrFull says that the inbox has no room for an event, or its object's queue has none.
+// ErrFull means that the inbox or an object's queue is at capacity.
 var ErrFull = errors.New("the inbox is full")
 
-// Accept stores a delivery's events with its request, for workers to deliver. The sender may
-// be acknowledged on two verdicts: Replay, where all of them are done (without an Answer), and
-// Accepted. An attempt that runs for a sender is waited for, as Begin does.
+// Accept stores a delivery's events and request in the inbox. The caller may acknowledge the
+// sender if the verdict is Accepted or Replay. Replay means that all events are done, and
+// may have no Response. Like Begin, Accept waits for a running attempt that is not an inbox
+// worker's.
 //
-// An accept is never undone: after Unavailable it may stand, and the sender's next try finds
-// that. Err may wrap ErrFull or ErrTooLarge then, and Record is set if no event was found to be new.
+// The write is never undone. After Unavailable the events may be stored anyway, and the
+// sender's retry finds them. In that case Err may wrap ErrFull or ErrTooLarge, and Record is
+// set if none of the events was new.
 func (g *Gate) Accept(ctx context.Context, req *Request, o AcceptOptions) Decision {
-	if !req.keeps() {
+	if !req.storable() {
 		return unavailable(ErrTooLarge)
 	}
-	if req.Guard.Text != "" {
+	if req.Alias.Text != "" {
 		var err error
-		if req, err = g.throughGuard(req); errors.Is(err, errHeld) {
+		if req, err = g.resolveAlias(req); errors.Is(err, errNewer) {
 			return Decision{Verdict: Held, RetryAfter: heldRetry}
 		} else if err != nil {
 			return unavailable(err)
@@ -43,11 +46,11 @@ func (g *Gate) Accept(ctx context.Context, req *Request, o AcceptOptions) Decisi
 	until := time.Now().Add(req.Wait)
 	for {
 		d := g.acceptOnce(req, &o)
-		if d.Verdict != Busy || time.Until(until) < mostPoll {
+		if d.Verdict != Busy || time.Until(until) < maxPoll {
 			return d
 		}
 		select {
-		case <-time.After(mostPoll):
+		case <-time.After(maxPoll):
 		case <-ctx.Done():
 			return d
 		case <-g.closing:
@@ -56,21 +59,21 @@ func (g *Gate) Accept(ctx context.Context, req *Request, o AcceptOptions) Decisi
 	}
 }
 
-// acceptOnce lets one of a storm of duplicates ask the store for all.
+// acceptOnce tries to store the events without waiting. Concurrent duplicates share one try.
 func (g *Gate) acceptOnce(req *Request, o *AcceptOptions) Decision {
-	if d, ok := g.remembered(req); ok && d.Verdict != Unavailable {
+	if d, ok := g.fromCache(req); ok && d.Verdict != Unavailable {
 		return d
 	}
 	id, first := setID(req.Items), false
 	shared, _, _ := g.accepts.Do(string(id[:])+string(req.Payload[:]), func() (any, error) {
 		first = true
 		n := len(req.Items)
-		a := &acceptance{req: req, options: o, request: Seal(req.Request()), stand: make([]Record, n), durable: make([]bool, n)}
+		a := &acceptance{req: req, options: o, request: Seal(req.Request()), current: make([]Record, n), durable: make([]bool, n)}
 		d, err := g.accept(g.deadline(), a)
 		if err != nil {
 			d = unavailable(err)
 			if a.nothingNew() {
-				d.Record = a.stand[0]
+				d.Record = a.current[0]
 			}
 		}
 		return &d, nil
@@ -82,13 +85,13 @@ func (g *Gate) acceptOnce(req *Request, o *AcceptOptions) Decision {
 	return d
 }
 
-// An acceptance is one delivery on its way into the inbox.
+// An acceptance tracks the progress of storing one delivery in the inbox.
 type acceptance struct {
 	req     *Request
 	options *AcceptOptions
 	request []byte   // sealed
-	stand   []Record // by item; absent until the store says otherwise
-	durable []bool   // by item: the store has said of what stands that it is applied
+	current []Record // by item; assumed absent until the store reports a record
+	durable []bool   // by item; the store has confirmed a write of the current record
 	stored  int
 }
 
@@ -116,20 +119,21 @@ func (g *Gate) accept(ctx context.Context, a *acceptance) (d Decision, err error
 		} else if o.Full {
 			return d, ErrFull
 		}
-		// Dead after this: the queue lists an event that never comes, which is struck.
+		// If we crash after this write, the queue lists an event that was never stored. trim
+		// removes such entries.
 		if next := &batch[0].Next; q != nil && next.Group == o.Object {
 			if err := g.enqueue(ctx, q, next); err != nil {
 				return d, err
 			}
 		}
-		// Dead after this: the event is delivered, and its sender, who has no answer, comes
-		// again and finds it stored.
+		// If we crash after this write, a worker still delivers the event. The sender gets
+		// no response, retries and finds the event stored.
 		results, err := g.apply(ctx, batch)
 		if err != nil {
 			return d, err
 		}
 		for i, at := range of {
-			a.stand[at], a.durable[at] = results[i].Standing, results[i].Applied(batch[i])
+			a.current[at], a.durable[at] = results[i].Current, results[i].Applied(batch[i])
 			if a.durable[at] && batch[i].Seen {
 				a.stored++
 			}
@@ -138,8 +142,8 @@ func (g *Gate) accept(ctx context.Context, a *acceptance) (d Decision, err error
 	return Decision{Verdict: Busy, RetryAfter: time.Second}, nil
 }
 
-// read looks before the first write where that must not be tried blindly, and returns the
-// object's queue, if there is an object.
+// read loads the current records if the inbox is full or the event must be queued. Otherwise
+// the first write needs no read. It returns the object's queue, if any.
 func (a *acceptance) read(ctx context.Context, g *Gate) (*queue, error) {
 	object := a.options.Object
 	if object == "" && !a.options.Full {
@@ -153,44 +157,46 @@ func (a *acceptance) read(ctx context.Context, g *Gate) (*queue, error) {
 		keys = append(keys, KeyOf(keys[0].Namespace, QueueScope, object))
 	}
 	records, err := g.read(ctx, keys)
-	copy(a.stand, records)
+	copy(a.current, records)
 	if err != nil || object == "" {
 		return nil, err
 	}
 	q := &queue{namespace: keys[0].Namespace, object: object}
-	return q, q.decode(&records[len(a.stand)])
+	return q, q.decode(&records[len(a.current)])
 }
 
-// changes returns what is still to be written, and for which items.
+// changes returns the writes that are still needed and the item index of each.
 func (a *acceptance) changes(grace time.Duration) (batch []Change, of []int) {
-	for i := range a.stand {
-		switch r := &a.stand[i]; {
+	for i := range a.current {
+		switch r := &a.current[i]; {
 		case r.Newer(), r.Role != RoleEvent, r.State == StateDone, isStored(r), a.req.mismatch(r):
 		case r.State != StateRunning:
 			batch, of = append(batch, Change{Expect: r.Version, Next: a.accepted(r, &a.req.Items[i]), Seen: true}), append(of, i)
 		case r.Lease <= 0:
-			batch, of = append(batch, Change{Expect: r.Version, Next: lapsed(r, grace)}), append(of, i)
+			batch, of = append(batch, Change{Expect: r.Version, Next: expiredRecord(r, grace)}), append(of, i)
 		}
 	}
 	return batch, of
 }
 
-// confirmations returns changes that change nothing, for the items that were found stored. What
-// an accept that timed out has left can be read, though no standby has it.
+// confirmations returns a no-op write for each event that was already stored. A record left
+// by a timed-out write can be readable before it is replicated, and the no-op write waits
+// for replication before we acknowledge the sender.
 func (a *acceptance) confirmations() (batch []Change, of []int) {
-	for i := range a.stand {
-		if r := &a.stand[i]; !a.durable[i] && !r.Newer() && isStored(r) {
+	for i := range a.current {
+		if r := &a.current[i]; !a.durable[i] && !r.Newer() && isStored(r) {
 			batch, of = append(batch, Change{Expect: NewVersion(), Next: Record{Key: a.req.Items[i].Key, Version: r.Version}}), append(of, i)
 		}
 	}
 	return batch, of
 }
 
-// nothingNew reports whether each event was found stored, or may have had its effect. Forwarded
-// without a claim it would run twice; but a batch with a new one must not be lost for that.
+// nothingNew reports whether every event is already stored or may have taken effect.
+// Forwarding such a delivery without a claim could only run events twice. A batch with a new
+// event may still be forwarded, so that the new event is not lost.
 func (a *acceptance) nothingNew() bool {
-	for i := range a.stand {
-		switch a.stand[i].State {
+	for i := range a.current {
+		switch a.current[i].State {
 		case StateNone, StateReleased, StateTombstone:
 			return false
 		}
@@ -198,17 +204,18 @@ func (a *acceptance) nothingNew() bool {
 	return true
 }
 
-// isStored reports whether r is acknowledged, with a request that can be read.
+// isStored reports whether r is acknowledged and has a readable request.
 func isStored(r *Record) bool {
 	request, err := Unseal(r.Request)
 	return r.Acknowledged() && request != nil && err == nil
 }
 
-// accepted returns the record that takes the place of r, which may be absent.
+// accepted returns the inbox record that replaces r, which may be absent.
 func (a *acceptance) accepted(r *Record, item *Item) Record {
 	next := *r
 	next.Key, next.Text, next.Version = item.Key, item.Text, NewVersion()
-	// A holder whose lease has lapsed is fenced, or its next write would erase all this.
+	// Fence any holder whose lease has expired. Otherwise its next write would overwrite the
+	// stored event.
 	next.Token = NewToken()
 	next.Request, next.Payload, next.Tags = a.request, a.req.payload(item), a.req.Tags
 	next.Deliveries++
@@ -227,11 +234,11 @@ func (a *acceptance) accepted(r *Record, item *Item) Record {
 	return next
 }
 
-// conclude says what the records, which need no more writes, mean together.
+// conclude combines the records into one decision once no more writes are needed.
 func (a *acceptance) conclude() Decision {
-	d := Decision{Verdict: Replay, Record: a.stand[0], Stored: a.stored}
-	for i := range a.stand {
-		r := &a.stand[i]
+	d := Decision{Verdict: Replay, Record: a.current[0], Stored: a.stored}
+	for i := range a.current {
+		r := &a.current[i]
 		d.Differs = d.Differs || a.req.itemDiffers(&a.req.Items[i], r)
 		switch {
 		case r.Newer(), r.Role != RoleEvent:

@@ -7,23 +7,26 @@ import (
 	"time"
 )
 
-// The end of a queue's head makes the next event due. But that is another write, and the
-// head may be ended by an operator, or by a process that dies then. So the event behind it
-// looks for itself after this long: the longer, the longer the head has been failing.
+// When the head of a queue finishes, a separate write makes the next event due. That write
+// may never happen, for example after a crash. The next event therefore also rechecks the
+// queue, at an interval between these bounds that grows while the head keeps failing.
 const minRecheck, maxRecheck = 5 * time.Second, 30 * time.Second
 
 const (
-	// barRetention is longer than a write can be under way.
-	barRetention = 24 * time.Hour
-	// maxStruck bounds what is struck from a queue before that is written.
-	maxStruck = 32
+	// fenceRetention is how long fenceAccept's tombstone is kept. It is longer than any
+	// write can be delayed.
+	fenceRetention = 24 * time.Hour
+	// maxTrimmed limits how many entries are removed from a queue in one write.
+	maxTrimmed = 32
 )
 
-// enqueue lists an event whose record is about to be written, and sets its due time by its
-// position. The queue is written even where it lists the event already: whoever has found the
-// event missing, and is about to strike it, then finds the queue's version gone.
+// enqueue adds an event to q before its record r is written, and sets r's due time from its
+// position. It writes the queue even if the event is already listed. Another process may
+// have found the record missing and be about to remove the entry, and the new version makes
+// that removal fail.
 func (g *Gate) enqueue(ctx context.Context, q *queue, r *Record) error {
-	if len(q.waiting) >= MaxQueued { // they may all have ended, and left nobody to strike them
+	// The listed events may all be finished, with no worker left to remove them.
+	if len(q.waiting) >= MaxQueued {
 		if _, err := g.advance(ctx, q, Never); err != nil {
 			return err
 		}
@@ -33,7 +36,7 @@ func (g *Gate) enqueue(ctx context.Context, q *queue, r *Record) error {
 		if position < 0 {
 			position = len(q.waiting)
 			if position >= MaxQueued {
-				return fmt.Errorf("%w: %d events wait for one object", ErrFull, position)
+				return fmt.Errorf("%w: %d events are already waiting for the same object", ErrFull, position)
 			}
 			q.waiting = append(q.waiting, r.Key)
 		}
@@ -50,17 +53,18 @@ func (g *Gate) enqueue(ctx context.Context, q *queue, r *Record) error {
 	}
 }
 
-// queueFor has an event wait behind others, and look again after a time.
+// queueFor marks the event as waiting behind others and schedules a recheck after d.
 func (r *Record) queueFor(d time.Duration) {
 	r.Mark |= markQueued
 	r.Due = max(d, r.delayLeft())
 }
 
-// Queued reports whether an acknowledged event was last found behind others of its object.
+// Queued reports whether an inbox event was waiting behind other events of its object when
+// it was last checked.
 func (r *Record) Queued() bool { return r.Mark&markQueued != 0 }
 
-// isNext reports whether no earlier event of its object is in a due event's way. If one is,
-// the event is due later.
+// isNext reports whether the due event e has no earlier event of its object ahead of it. If
+// it has one, isNext reschedules e.
 func (g *Gate) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 	r := &e.Record
 	unlock, err := g.queues.lock(g.deadline(), r.Group)
@@ -68,7 +72,7 @@ func (g *Gate) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 		return false, err
 	}
 	defer unlock()
-	ctx, cancel := g.unhurried(g.shutdown)
+	ctx, cancel := g.backgroundContext(g.shutdown)
 	defer cancel()
 	q := &queue{namespace: r.Namespace, object: r.Group}
 	head, err := g.advance(ctx, q, stuckFor)
@@ -82,14 +86,15 @@ func (g *Gate) isNext(e *DueEvent, stuckFor time.Duration) (bool, error) {
 	}
 	r.queueFor(time.Duration(position) * recheck(head, stuckFor))
 	if _, err = g.rewrite(ctx, r); err == nil && position == 1 {
-		// The head may have ended on another replica meanwhile, which found this one due.
+		// The head may have just finished on another replica, which saw e as already due and
+		// did not wake it. Check again now that we have postponed e.
 		_, err = g.advance(ctx, q, stuckFor)
 	}
 	return false, err
 }
 
-// Advance is called after an attempt at an event. It returns the next one of its object, if
-// that is due now.
+// Advance updates the object's queue after an attempt on e. It returns the object's next
+// event, and ok is true if that event is due now.
 func (g *Gate) Advance(e *DueEvent, p *Policy) (next Key, ok bool, err error) {
 	r := &e.Record
 	if r.Group == "" {
@@ -100,9 +105,10 @@ func (g *Gate) Advance(e *DueEvent, p *Policy) (next Key, ok bool, err error) {
 		return Key{}, false, err
 	}
 	defer unlock()
-	ctx, cancel := g.unhurried(context.Background())
+	ctx, cancel := g.backgroundContext(context.Background())
 	defer cancel()
-	// The Gate closes as soon as the last attempt has ended, which is just before this.
+	// The Gate shuts down as soon as the last attempt is settled, which is just before this
+	// call. Allow one more store timeout to finish.
 	defer context.AfterFunc(g.shutdown, func() { time.AfterFunc(g.timeout, cancel) })()
 	head, err := g.advance(ctx, &queue{namespace: r.Namespace, object: r.Group}, p.Schedule.StuckFor)
 	if head == nil || head.Key == r.Key {
@@ -111,26 +117,28 @@ func (g *Gate) Advance(e *DueEvent, p *Policy) (next Key, ok bool, err error) {
 	return head.Key, head.isDue(), nil
 }
 
-// AdvanceQueue is for who ends events that wait behind others, and is no worker: those further
-// back look for themselves the later, the more were before them. It overtakes nothing.
+// AdvanceQueue removes finished events from the front of an object's queue and wakes the new
+// head. Call it after finishing queued events outside a worker, because events far back in
+// the queue rarely recheck. It never skips an unfinished event.
 func AdvanceQueue(ctx context.Context, s Store, namespace, object string) error {
 	_, err := (&Gate{store: s}).advance(ctx, &queue{namespace: namespace, object: object}, Never)
 	return err
 }
 
-// advance reads a queue, strikes from its front what is in nobody's way any more, and returns
-// its head; nil if there is none.
+// advance reads q, removes the entries at its front that no longer block others, and returns
+// the head. It returns nil if the queue is empty.
 func (g *Gate) advance(ctx context.Context, q *queue, stuckFor time.Duration) (*Record, error) {
 	for {
 		if err := g.readQueue(ctx, q); err != nil {
 			return nil, err
 		}
-		front, struck, err := g.trim(ctx, q, stuckFor)
+		front, trimmed, err := g.trim(ctx, q, stuckFor)
 		if err != nil {
 			return nil, err
 		}
-		if struck > 0 {
-			// Dead before this, or after: the next who comes finds what this one has found.
+		if trimmed > 0 {
+			// A crash around this write is harmless. The next caller derives the same result
+			// from the events' records.
 			applied, err := g.rewrite(ctx, q.record())
 			if err != nil {
 				return nil, err
@@ -142,17 +150,17 @@ func (g *Gate) advance(ctx context.Context, q *queue, stuckFor time.Duration) (*
 		if len(front) == 0 {
 			return nil, nil
 		}
-		return &front[0], g.hasten(ctx, front, stuckFor)
+		return &front[0], g.wakeFront(ctx, front, stuckFor)
 	}
 }
 
-// trim changes q until its first two events are acknowledged, and the first is not stuck,
-// and returns these. It returns none where it stops early, so that what it has struck is
-// written before ctx is over.
-func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (front []Record, struck int, err error) {
+// trim removes entries from q until the first two events are acknowledged and the first is
+// not stuck, and returns their records. It may stop early and return none, so that the
+// caller can save the progress before ctx ends.
+func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (front []Record, trimmed int, err error) {
 	start := time.Now()
-	for ; struck < maxStruck; struck++ {
-		if end, bounded := ctx.Deadline(); bounded && struck > 0 && time.Until(end) < time.Since(start) {
+	for ; trimmed < maxTrimmed; trimmed++ {
+		if end, bounded := ctx.Deadline(); bounded && trimmed > 0 && time.Until(end) < time.Since(start) {
 			break
 		}
 		n, last := min(2, len(q.waiting)), max(0, len(q.overtaken)-1)
@@ -168,51 +176,52 @@ func (g *Gate) trim(ctx context.Context, q *queue, stuckFor time.Duration) (fron
 		case i == n:
 			q.overtaken = q.overtaken[:last]
 		case i >= 0:
-			if barred, err := g.bar(ctx, keys[i], &records[i]); err != nil {
+			if fenced, err := g.fenceAccept(ctx, keys[i], &records[i]); err != nil {
 				return nil, 0, err
-			} else if barred {
+			} else if fenced {
 				q.waiting = slices.Delete(q.waiting, i, i+1)
 			}
 		case n == 2 && isStuck(&records[0], stuckFor):
 			q.overtaken = append(q.overtaken[max(0, len(q.overtaken)+1-maxOvertaken):], keys[0])
 			q.waiting = q.waiting[1:]
 		default:
-			return records[:n], struck, nil
+			return records[:n], trimmed, nil
 		}
 	}
-	return nil, struck, nil
+	return nil, trimmed, nil
 }
 
-// isStuck reports whether a head has held back the next event for long enough. Order is not
-// given up for one that had no chance: while its app is out of reach, another has its turn, or
-// its workers have not come, as after a pause.
+// isStuck reports whether head has been failing for so long that the next event may overtake
+// it. A head that had no chance to run is not stuck: the app may have been unreachable, the
+// object locked or the workers paused.
 func isStuck(head *Record, stuckFor time.Duration) bool {
 	over := head.failingFor() - stuckFor
 	if over < 0 || head.State == StateRunning {
 		return false
 	}
 	unreached := head.State == StateAccepted && (head.Reason == ReasonUnsent || head.Reason == ReasonWaiting)
-	madeDue := head.Due+head.Written <= DueNow // its last write was no try's, which sets a pause
+	// The last write was not a failed attempt, which would have set a backoff.
+	madeDue := head.Due+head.Written <= DueNow
 	untried := head.isDue() && (head.Written > over || madeDue)
 	return !unreached && !untried
 }
 
-// bar makes sure that an event which is listed and not acknowledged does not become so by an
-// accept that is under way: that finds its version gone, and lists the event anew.
-func (g *Gate) bar(ctx context.Context, k Key, r *Record) (bool, error) {
+// fenceAccept changes the version of an event that is listed but not stored, and reports
+// whether its entry can be removed. A concurrent Accept then fails its compare-and-set and
+// lists the event again.
+func (g *Gate) fenceAccept(ctx context.Context, k Key, r *Record) (bool, error) {
 	if r.State == StateDone {
 		return true, nil
 	}
 	if !r.Exists() {
-		r = &Record{Key: k, State: StateTombstone, Reason: ReasonGivenUp, Retain: barRetention}
+		r = &Record{Key: k, State: StateTombstone, Reason: ReasonUndone, Retain: fenceRetention}
 	}
 	return g.rewrite(ctx, r)
 }
 
-// hasten makes a head due that has waited behind others, and has the event behind it look
-// again in time.
-func (g *Gate) hasten(ctx context.Context, front []Record, stuckFor time.Duration) error {
-	const slack = 100 * time.Millisecond // what is due about then is left alone
+// wakeFront makes a newly promoted head due, and moves the second event's recheck forward.
+func (g *Gate) wakeFront(ctx context.Context, front []Record, stuckFor time.Duration) error {
+	const slack = 100 * time.Millisecond // a smaller gain is not worth a write
 	var batch []Change
 	for i := range front {
 		r := &front[i]
@@ -233,11 +242,12 @@ func (g *Gate) hasten(ctx context.Context, front []Record, stuckFor time.Duratio
 	if len(batch) == 0 {
 		return nil
 	}
-	_, err := g.apply(ctx, batch) // whoever has written them since has looked at the queue too
+	// Conflicts can be ignored, because the other writer has also checked the queue.
+	_, err := g.apply(ctx, batch)
 	return err
 }
 
-// recheck is after how long the event behind this head looks again.
+// recheck returns how long the event behind head waits before it checks the queue again.
 func recheck(head *Record, stuckFor time.Duration) time.Duration {
 	failing := head.failingFor()
 	after := min(max(failing, minRecheck), maxRecheck)

@@ -6,39 +6,42 @@ import (
 	"time"
 )
 
-// A DueEvent is an acknowledged event that a worker may begin now: with a Request that
-// names it as Due, under a Policy that has a Schedule.
+// A DueEvent is an inbox event that is ready for an attempt. Pass it to Begin in
+// Request.Due, with a Policy that has a Schedule.
 type DueEvent struct {
-	// Record is what stood when that was found.
+	// Record is the record as Prepare saw it.
 	Record Record
-	// Request is the delivery, as Accept was given it.
+	// Request is the encoded delivery that was passed to Accept.
 	Request []byte
-	// OutOfOrder says that an earlier event of its object was overtaken and is not done, or
-	// that it was overtaken itself.
+	// OutOfOrder is true if this event was overtaken, or overtakes an unfinished event of
+	// the same object.
 	OutOfOrder bool
 
-	witnessed witnessAnswer
+	witnessed witnessReply
 }
 
-// Candidates returns what Catalog.Due does, within the store's timeout. The Gate learns by
-// it when the store is away, and so gives holders their grace afterwards.
+// Candidates calls Catalog.Due with the store timeout. The Gate uses the result to detect
+// outages, so that lease holders get a full grace period afterwards.
 func (g *Gate) Candidates(c Catalog, namespace, scope string, limit int) ([]Record, error) {
 	due, err := c.Due(g.deadline(), namespace, scope, limit)
 	if err != nil {
 		g.contact.failed(false)
 		return nil, err
 	}
-	g.contact.answered(false)
+	g.contact.succeeded(false)
 	return due, nil
 }
 
-// Prepare looks at a candidate, which may be a mere Key, and returns it if it is time for an
-// attempt. Else it returns nil, and has seen to it that the event is due again when it may be.
-// An error is the store's, or wraps ErrSealed where the request can't be read: that spends a try.
+// Prepare returns a DueEvent if the candidate is ready for an attempt. Otherwise it
+// reschedules the event as needed and returns nil. Only the candidate's Key is required.
+//
+// If the stored request cannot be read, Prepare counts a failed try and returns an error
+// that wraps ErrUnreadable. Other errors come from the store.
 func (g *Gate) Prepare(ctx context.Context, candidate *Record, p *Policy) (e *DueEvent, err error) {
 	e = &DueEvent{Record: *candidate}
 	r := &e.Record
-	if r.Request == nil || r.State != StateAccepted || r.Group != "" { // else its begin finds out whether it still stands
+	// A complete, unqueued record needs no read, because Begin checks its version.
+	if r.Request == nil || r.State != StateAccepted || r.Group != "" {
 		records, err := g.read(g.deadline(), []Key{r.Key})
 		if err != nil {
 			return nil, err
@@ -62,13 +65,14 @@ func (g *Gate) Prepare(ctx context.Context, candidate *Record, p *Policy) (e *Du
 		if err := g.Undeliverable(e, p); err != nil {
 			return nil, err
 		}
-		return nil, fmt.Errorf("request of %s: %w", r.Digest, err)
+		return nil, fmt.Errorf("read the stored request of event %s: %w", r.Digest, err)
 	}
 	return e, nil
 }
 
-// mayRunAgain reports whether the policy lets an unknown event run again as it stands. If
-// not, it is left to a person, or to the Background, which goes on asking its witness.
+// mayRunAgain reports whether the policy allows an unknown event to run again now. If not,
+// the event is resolved by its witness, marked dead, or left for an operator or for the
+// background witness queries.
 func (g *Gate) mayRunAgain(ctx context.Context, e *DueEvent, p *Policy) (bool, error) {
 	r, retrying := &e.Record, *p
 	if p.OnUnknown == WitnessUnknown {
@@ -94,24 +98,25 @@ func (g *Gate) mayRunAgain(ctx context.Context, e *DueEvent, p *Policy) (bool, e
 	return false, err
 }
 
-// Undeliverable counts it as a failed try that the event's request can't be read or sent
-// here. Another replica may have the key or the rule that it takes.
+// Undeliverable counts a failed try for an event whose request this replica cannot read or
+// send. The event is retried, because another replica may have the necessary encryption key
+// or configuration.
 func (g *Gate) Undeliverable(e *DueEvent, p *Policy) error {
 	next := e.Record
 	switch next.State {
 	case StateRunning:
-		next = lapsed(&e.Record, g.grace)
+		next = expiredRecord(&e.Record, g.grace)
 		next.Version = e.Record.Version
 	case StateAccepted:
 		next.Reason = ReasonUnreadable
 	}
-	p.afterFailure(&next, &Ending{Reason: ReasonUnreadable})
+	p.afterFailure(&next, &Outcome{Reason: ReasonUnreadable})
 	_, err := g.rewrite(g.deadline(), &next)
 	return err
 }
 
-// Postpone makes an event due later that could not be begun and is due still, so that it is
-// not in the way of others. It spends no try.
+// Postpone delays a due event that could not be started, so that it does not block other
+// events. This does not count as a try.
 func (g *Gate) Postpone(k Key, by time.Duration) error {
 	ctx := g.deadline()
 	records, err := g.read(ctx, []Key{k})
@@ -124,12 +129,12 @@ func (g *Gate) Postpone(k Key, by time.Duration) error {
 	return err
 }
 
-// rewrite is write for who works the inbox off.
+// rewrite calls write with Change.Drains set, for writes that help to empty the inbox.
 func (g *Gate) rewrite(ctx context.Context, r *Record) (applied bool, err error) {
 	return g.write(ctx, r, true)
 }
 
-// write writes a record that was read and then changed, unless another has written since.
+// write saves a modified record, unless the stored record has changed since r was read.
 func (g *Gate) write(ctx context.Context, r *Record, drains bool) (applied bool, err error) {
 	change := Change{Expect: r.Version, Next: *r, Drains: drains}
 	change.Next.Version = NewVersion()
@@ -137,14 +142,15 @@ func (g *Gate) write(ctx context.Context, r *Record, drains bool) (applied bool,
 	return err == nil && results[0].Applied(change), err
 }
 
-// stillDue reports whether the event that a worker has come for stands as it was
-// prepared, as far as the acquisition knows. The others of its batch go with it, due or not.
+// stillDue reports whether e's record is unchanged since Prepare, as far as the acquisition
+// knows. The other events of its batch run with it even if they are not due.
 func (q *acquisition) stillDue(e *DueEvent) bool {
 	for _, c := range q.claims {
 		if c.item.Key != e.Record.Key {
 			continue
 		}
-		if !c.requested { // what Prepare has read spares a round trip
+		// Reuse the record from Prepare to save a round trip.
+		if !c.requested {
 			c.rec, c.known, c.requested, c.lastWitness = e.Record, true, true, e.witnessed
 		}
 		return c.mine || c.rec.Version == e.Record.Version

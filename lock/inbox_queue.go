@@ -7,31 +7,32 @@ import (
 	"time"
 )
 
-// QueueScope is the scope of the records that list, for one object each, its acknowledged
-// events in the order of their arrival. No route may have it.
+// QueueScope is the reserved scope of object queues. Each queue lists one object's inbox
+// events in order of arrival.
 const QueueScope = "oncegate:order"
 
 const (
-	// MaxQueued bounds the events that wait for one object.
+	// MaxQueued is the maximum number of events that can wait for one object.
 	MaxQueued = 1000
-	// maxOvertaken bounds those that are remembered beside them.
+	// maxOvertaken is the maximum number of overtaken events that a queue remembers.
 	maxOvertaken = 16
-	// An event that its queue does not list runs out of order, so one that lists any is kept
-	// for long.
+	// A non-empty queue is kept for a long time, because its events would run out of order
+	// if it expired.
 	queueRetention, emptyQueueRetention = 365 * 24 * time.Hour, time.Minute
 )
 
-// A queue is one such record. It is never running: each change is a compare-and-set.
+// A queue is a decoded record in QueueScope. It has no lease, and any process may update it
+// by compare-and-set.
 type queue struct {
 	namespace, object string
 	version           Version
 
-	overtaken []Key // were stuck for too long, and may not be done yet
-	waiting   []Key // the head first
+	overtaken []Key // events that were stuck for too long and may not be done yet
+	waiting   []Key // oldest first
 }
 
-// record returns the queue as it is stored, under the version that it was read at. The list
-// is in Group, which is not encrypted: it must outlive a lost key.
+// record encodes the queue with the version at which it was read. The list goes in Group,
+// which is not encrypted, so that it survives the loss of an encryption key.
 func (q *queue) record() *Record {
 	list := []byte{byte(len(q.overtaken))}
 	for _, keys := range [][]Key{q.overtaken, q.waiting} {
@@ -40,7 +41,7 @@ func (q *queue) record() *Record {
 		}
 	}
 	r := &Record{
-		Key: KeyOf(q.namespace, QueueScope, q.object), Role: RoleTurn, Version: q.version,
+		Key: KeyOf(q.namespace, QueueScope, q.object), Role: RoleObject, Version: q.version,
 		Group: string(list), Retain: queueRetention,
 	}
 	if len(list) == 1 {
@@ -49,10 +50,10 @@ func (q *queue) record() *Record {
 	return r
 }
 
-// decode takes over what stands, which may be nothing.
+// decode loads the queue from r. An absent record is an empty queue.
 func (q *queue) decode(r *Record) error {
 	if r.Newer() {
-		return fmt.Errorf("the queue of an object: %w", errHeld)
+		return fmt.Errorf("read the object's event queue: %w", errNewer)
 	}
 	q.version, q.overtaken, q.waiting = r.Version, nil, nil
 	if r.Group == "" {
@@ -82,7 +83,8 @@ func (g *Gate) readQueue(ctx context.Context, q *queue) error {
 	return q.decode(&records[0])
 }
 
-// HasQueued reports whether events are listed for any of the objects. It waits for the store's timeout at most.
+// HasQueued reports whether any of the objects has queued events. It takes at most the store
+// timeout.
 func (g *Gate) HasQueued(namespace string, objects ...string) (bool, error) {
 	keys := make([]Key, len(objects))
 	for i, object := range objects {
@@ -101,8 +103,7 @@ func (g *Gate) HasQueued(namespace string, objects ...string) (bool, error) {
 	return false, nil
 }
 
-// Queued returns the events that are listed for an object, the earliest first. Some may be
-// done by now.
+// Queued returns the events in an object's queue, oldest first. Some may already be done.
 func Queued(ctx context.Context, s Store, namespace, object string) ([]Key, error) {
 	records, err := s.Read(ctx, []Key{KeyOf(namespace, QueueScope, object)})
 	if err != nil {
@@ -113,8 +114,8 @@ func Queued(ctx context.Context, s Store, namespace, object string) ([]Key, erro
 	return q.waiting, err
 }
 
-// queueLocks let one goroutine of a process at a time work on an object's queue. Nothing
-// rests on them but that those of a hot object don't undo each other's round trips.
+// queueLocks serializes this process's updates to each object's queue. It is only an
+// optimization that avoids compare-and-set conflicts on a busy object.
 type queueLocks struct {
 	mu   sync.Mutex
 	held map[string]*queueLock
@@ -122,7 +123,7 @@ type queueLocks struct {
 
 type queueLock struct {
 	taken chan struct{}
-	users int // guarded by the queueLocks' mutex
+	users int // guarded by queueLocks.mu
 }
 
 func (l *queueLocks) lock(ctx context.Context, object string) (unlock func(), err error) {
@@ -132,7 +133,7 @@ func (l *queueLocks) lock(ctx context.Context, object string) (unlock func(), er
 		return func() { <-q.taken; l.use(object, -1) }, nil
 	case <-ctx.Done():
 		l.use(object, -1)
-		return nil, fmt.Errorf("%w: an object's events come faster than it takes them", ErrUnavailable)
+		return nil, fmt.Errorf("%w: events for one object are arriving faster than they can be stored", ErrUnavailable)
 	}
 }
 

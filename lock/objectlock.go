@@ -7,50 +7,52 @@ import (
 	"time"
 )
 
-// What scopes begin with that hold no claims. No route's scope has a colon.
+// Prefixes of internal scopes. A route's scope cannot contain a colon, so they never collide
+// with one.
 const (
 	ownScope = "oncegate:"
-	// TurnScope and a kind of object are the scope of the turns on such objects.
-	TurnScope   = ownScope + "turn:"
-	objectScope = ownScope + "object:"
+	// ObjectLockScope followed by an object kind is the scope of the locks on such objects.
+	ObjectLockScope = ownScope + "turn:"
+	objectScope     = ownScope + "object:"
 )
 
-// Internal reports whether a scope holds oncegate's own records, and no claims.
+// Internal reports whether a scope contains oncegate's own records instead of claims.
 func Internal(scope string) bool { return strings.HasPrefix(scope, ownScope) }
 
-// A Turn asks to be the only one that works on an object.
+// An ObjectLock requests exclusive access to an object, such as an order.
 //
-// Its record has no state: it is taken for as long as it is retained, which is until the
-// app can't be running any more. So the turn of a dead holder ends by the store's clock,
-// without a sweep, and a turn that was given back is absent, so that the next one is an
-// insert which goes along with its claim's.
-type Turn struct {
+// The lock is held for as long as its record is retained, which is until the app can no
+// longer be working. The lock of a crashed holder therefore expires without a sweep. A
+// released lock has no record, so the next holder can insert it in the same round trip as
+// its claim.
+type ObjectLock struct {
 	// Kind and Object name the object, in visible ASCII.
 	Kind, Object string
-	// Wait bounds the wait for it.
+	// Wait is how long to wait for the lock.
 	Wait time.Duration
-	// Refuse says that a delivery does not go on without it.
-	Refuse bool
+	// Required rejects the delivery if the wait times out. Otherwise the delivery continues
+	// without the lock.
+	Required bool
 }
 
-// ErrNoTurn says that another event of the same object is being worked on.
-var ErrNoTurn = errors.New("another event of the same object is running")
+// ErrObjectLocked means that another event for the same object is being processed.
+var ErrObjectLocked = errors.New("another event of the same object is running")
 
-// A TurnResult says what came of asking for a turn.
-type TurnResult string
+// An ObjectLockResult is the result of requesting an object lock.
+type ObjectLockResult string
 
-// What a TurnResult can be.
+// Values of ObjectLockResult.
 const (
-	TurnTaken     TurnResult = "taken"     // at once
-	TurnWaited    TurnResult = "waited"    // taken after a wait
-	TurnOvertook  TurnResult = "overtook"  // it went on beside the holder
-	TurnRefused   TurnResult = "refused"   // it did not go on
-	TurnPostponed TurnResult = "postponed" // a worker left the event in the inbox
-	TurnLost      TurnResult = "lost"      // it was taken, and then found to be another's
-	TurnSkipped   TurnResult = "skipped"   // a page did not ask
+	ObjectLockTaken     ObjectLockResult = "taken"     // acquired immediately
+	ObjectLockWaited    ObjectLockResult = "waited"    // acquired after waiting
+	ObjectLockBypassed  ObjectLockResult = "bypassed"  // the request ran while the previous holder was still running
+	ObjectLockRejected  ObjectLockResult = "rejected"  // the delivery was rejected
+	ObjectLockPostponed ObjectLockResult = "postponed" // a worker left the event in the inbox
+	ObjectLockLost      ObjectLockResult = "lost"      // acquired, but then expired or taken by another holder
+	ObjectLockSkipped   ObjectLockResult = "skipped"   // a page request did not try, for example because the store was slow
 )
 
-// The word of a turn's reason says who has it; a name follows.
+// The Reason of a lock record is one of these holder types, followed by the holder's name.
 const (
 	holderDelivery = "delivery"
 	holderPage     = "page"
@@ -58,21 +60,23 @@ const (
 	maxHolder      = 200
 )
 
-// expireNow is the shortest retention that all stores keep: they have no verb that deletes.
+// expireNow is the shortest retention that all stores support. It is used to delete a
+// record, because Store has no delete method.
 const expireNow = time.Microsecond
 
-// TurnHolder says of a turn's record who has it, for people; empty: nobody.
-func (r *Record) TurnHolder() string {
+// LockHolder describes the holder of an object lock record for display. It returns "" if the
+// lock is free.
+func (r *Record) LockHolder() string {
 	if r.Reason == holderNobody {
 		return ""
 	}
 	return r.Reason
 }
 
-// FreeTurn ends a turn that stands at the version given, and reports whether it did. Its
-// holder is not stopped.
-func FreeTurn(ctx context.Context, s Store, k Key, at Version) (bool, error) {
-	change := Change{Expect: at, Next: freeTurn(k, expireNow)}
+// ForceUnlock releases an object lock if it still has the given version, and reports whether
+// it did. It does not stop the holder.
+func ForceUnlock(ctx context.Context, s Store, k Key, at Version) (bool, error) {
+	change := Change{Expect: at, Next: freeLock(k, expireNow)}
 	results, err := s.Apply(ctx, []Change{change})
 	if err != nil {
 		return false, err
@@ -80,24 +84,26 @@ func FreeTurn(ctx context.Context, s Store, k Key, at Version) (bool, error) {
 	return results[0].Applied(change), results[0].Err
 }
 
-func freeTurn(k Key, retain time.Duration) Record {
-	return Record{Key: k, Role: RoleTurn, Reason: holderNobody, Version: NewVersion(), Retain: retain}
+func freeLock(k Key, retain time.Duration) Record {
+	return Record{Key: k, Role: RoleObject, Reason: holderNobody, Version: NewVersion(), Retain: retain}
 }
 
-// A turnState is what one who asks for a turn knows of it.
-type turnState struct {
-	Turn
+// A lockState is one requester's view of an object lock.
+type lockState struct {
+	ObjectLock
 	key   Key
 	place place
 
-	token    Token     // new each time it is asked for: an earlier release may be under way
-	standing Record    // when the store was heard last; at first, taken to be absent
-	sent     time.Time // the last write that took or renewed it
-	unsure   bool      // such a write had no reply
+	token   Token     // new for each acquisition, since an earlier release may be in progress
+	current Record    // as last seen in the store; initially assumed absent
+	sent    time.Time // when the last successful acquire or renewal was sent
+	unsure  bool      // the last such write got no reply and may have been applied
 }
 
-func (t *turnState) held() bool { return t.standing.Token == t.token }
+func (t *lockState) held() bool { return t.current.Token == t.token }
 
-func (t *turnState) free() bool { return t.standing.TurnHolder() == "" && !t.standing.Newer() }
+func (t *lockState) free() bool { return t.current.LockHolder() == "" && !t.current.Newer() }
 
-func (t *turnState) heldByPage() bool { return t.standing.Why() == holderPage && !t.standing.Newer() }
+func (t *lockState) heldByPage() bool {
+	return t.current.ReasonCode() == holderPage && !t.current.Newer()
+}

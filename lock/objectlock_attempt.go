@@ -6,48 +6,50 @@ import (
 	"time"
 )
 
-// waitingRetention is for a claim whose holder was lost while it waited. Whoever finds that
-// knows no route; this is longer than senders retry.
+// waitingRetention is the retention of a claim whose lease expired before anything was sent.
+// The sweep does not know the route's retention, so this is longer than any sender retries.
 const waitingRetention = 35 * 24 * time.Hour
 
-func (g *Gate) turnsOf(req *Request) *turnSet {
+func (g *Gate) locksOf(req *Request) *lockSet {
 	event := &req.Items[0]
-	s := g.newTurnSet(event.Key.Namespace, req.Turns, holderDelivery+": "+event.Key.Scope+":"+event.Text, req.Policy)
+	s := g.newLockSet(event.Key.Namespace, req.ObjectLocks, holderDelivery+": "+event.Key.Scope+":"+event.Text, req.Policy)
 	s.worker = req.Due != nil
 	return s
 }
 
-// apply sends an acquisition's changes. With its first begins go those of the request's
-// turns that nobody in this process has.
+// apply sends an acquisition's changes. To save a round trip, the first batch that begins a
+// claim also requests the object locks, up to the first one that is in use in this process.
 func (q *acquisition) apply(ctx context.Context, req *Request, batch []Change) ([]Result, error) {
 	begins := func(c Change) bool { return c.Next.State == StateRunning }
-	if len(req.Turns) == 0 || req.Delay > 0 || q.turns != nil || !slices.ContainsFunc(batch, begins) {
+	if len(req.ObjectLocks) == 0 || req.Delay > 0 || q.locks != nil || !slices.ContainsFunc(batch, begins) {
 		return q.g.apply(ctx, batch)
 	}
-	q.turns = q.g.turnsOf(req)
-	turns := q.turns.turns
-	for i, t := range turns {
-		if !q.g.turnQueues.enter(t) || !t.place.head {
-			turns = turns[:i]
+	q.locks = q.g.locksOf(req)
+	locks := q.locks.locks
+	for i, t := range locks {
+		if !q.g.lockQueues.enter(t) || !t.place.head {
+			locks = locks[:i]
 			break
 		}
 	}
-	return q.turns.take(ctx, batch, turns...)
+	return q.locks.take(ctx, batch, locks...)
 }
 
-// dropTurns gives back the turns that no attempt has taken along: events decide first, and
-// who waits for one holds no turn.
-func (q *acquisition) dropTurns() {
-	if q.turns != nil {
-		q.turns.giveBack(q.turns.turns)
-		q.turns = nil
+// dropLocks releases object locks that were not handed to an attempt. Claims come before
+// object locks, so a delivery must hold no lock while it waits for a claim.
+func (q *acquisition) dropLocks() {
+	if q.locks != nil {
+		q.locks.giveBack(q.locks.locks)
+		q.locks = nil
 	}
 }
 
-// Await waits until the request's delay is over and the attempt has its turns, or may go
-// without. It is called once, before Start and beside no other method. After an error,
-// which is ErrNoTurn, ErrClosing, ErrFenced or the store's, nothing may be sent, and the
-// attempt is still to be settled: as released, for ReasonWaiting.
+// Await waits until the request's Delay has passed and the attempt has its object locks or
+// may continue without them. Call it once, before Start, and not concurrently with other
+// methods.
+//
+// It returns ErrObjectLocked, ErrClosing, ErrFenced or a store error. The caller must then
+// send nothing, and settle the attempt with StateReleased and ReasonWaiting.
 func (a *Attempt) Await() error {
 	if left := a.req.Delay - a.age(); a.req.Delay > 0 && left > 0 {
 		over := time.Now().Add(left)
@@ -58,16 +60,16 @@ func (a *Attempt) Await() error {
 			return ErrClosing
 		}
 	}
-	if len(a.req.Turns) == 0 {
+	if len(a.req.ObjectLocks) == 0 {
 		return nil
 	}
-	if a.turns == nil {
-		a.turns = a.g.turnsOf(a.req)
+	if a.locks == nil {
+		a.locks = a.g.locksOf(a.req)
 	}
-	return a.turns.await(time.Now(), a.markWaiting)
+	return a.locks.await(time.Now(), a.markWaiting)
 }
 
-// age is how long ago the youngest of the attempt's events came first.
+// age returns the time since the first delivery of the attempt's newest event.
 func (a *Attempt) age() time.Duration {
 	a.mu.lock()
 	defer a.mu.unlock()
@@ -78,8 +80,8 @@ func (a *Attempt) age() time.Duration {
 	return age
 }
 
-// markWaiting writes into the claims that nothing was sent, so that they are released, and
-// not unknown, should this process die while it waits.
+// markWaiting records in the claims that nothing has been sent. If we crash while waiting,
+// they are then released instead of becoming unknown.
 func (a *Attempt) markWaiting() error {
 	a.mu.lock()
 	defer a.mu.unlock()
@@ -90,7 +92,8 @@ func (a *Attempt) markWaiting() error {
 	return a.renew(a.g.deadline())
 }
 
-// endWaiting takes that back, and sees that the turns still hold. It holds mu.
+// endWaiting reverts markWaiting and checks that the object locks are still held. The caller
+// must hold a.mu.
 func (a *Attempt) endWaiting(ctx context.Context) error {
 	if a.waiting {
 		a.waiting = false
@@ -98,14 +101,15 @@ func (a *Attempt) endWaiting(ctx context.Context) error {
 			return err
 		}
 	}
-	return a.turns.start()
+	return a.locks.start()
 }
 
-// postpone completes the record of an attempt that only waited. That has spent no number and
-// no try, and a worker comes again soon: the less soon, the longer the event has been there.
+// postpone updates the record of an attempt that waited but sent nothing. Such an attempt
+// uses up no attempt number or try. An inbox event is due again after a short delay that
+// grows with its age.
 func (r *Record) postpone() {
 	r.Attempt--
 	if r.Acknowledged() {
-		r.Due = scattered(min(time.Second+r.FirstSeen/4, 30*time.Second))
+		r.Due = jitter(min(time.Second+r.FirstSeen/4, 30*time.Second))
 	}
 }

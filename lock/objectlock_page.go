@@ -6,66 +6,71 @@ import (
 )
 
 const (
-	// MaxPageTurn bounds how long a page has a turn.
-	MaxPageTurn = 15 * time.Second
-	// Pages ask nothing for so long after the store was slow for one.
+	// MaxPageLock is the longest that a page request can hold an object lock.
+	MaxPageLock = 15 * time.Second
+	// pageBackoff is how long page requests skip locking after a slow store call.
 	pageBackoff = 5 * time.Second
 )
 
-// AwaitPage gets turns for a page of the app, which has no claim, and returns what ends
-// them; that may be called more than once. It never fails: a page goes on without a turn when
-// the wait or ctx is over, and while the store is slow. Deliveries go first.
-func (g *Gate) AwaitPage(ctx context.Context, namespace, name string, turns []Turn) (end func()) {
+// AwaitPage acquires object locks for a page request, which is an ordinary request to the
+// app that has no claim. It returns a function that releases them and may be called more
+// than once.
+//
+// It never fails. The page continues without a lock if the wait times out, ctx ends or the
+// store is slow. Deliveries have priority over pages.
+func (g *Gate) AwaitPage(ctx context.Context, namespace, name string, locks []ObjectLock) (end func()) {
 	if !g.enter() {
 		return func() {}
 	}
 	g.pages.Add(1)
-	s := g.newTurnSet(namespace, turns, holderPage+": "+name, &Policy{Lease: MaxPageTurn})
-	s.event = EventPageTurn
+	s := g.newLockSet(namespace, locks, holderPage+": "+name, &Policy{Lease: MaxPageLock})
+	s.event = EventPageLock
 	since := time.Now()
-	for _, t := range s.turns {
+	for _, t := range s.locks {
 		result := s.awaitForPage(ctx, t, since)
 		s.count(t, result, time.Since(since))
 	}
-	held, end := context.WithTimeout(g.shutdown, MaxPageTurn)
+	held, end := context.WithTimeout(g.shutdown, MaxPageLock)
 	context.AfterFunc(held, func() {
 		defer g.wg.Done()
-		s.giveBack(s.turns)
+		s.giveBack(s.locks)
 		g.pages.Add(-1)
 	})
 	return end
 }
 
-func (s *turnSet) awaitForPage(ctx context.Context, t *turnState, since time.Time) TurnResult {
-	for result := TurnTaken; ; result = TurnWaited {
+func (s *lockSet) awaitForPage(ctx context.Context, t *lockState, since time.Time) ObjectLockResult {
+	for result := ObjectLockTaken; ; result = ObjectLockWaited {
 		if slow := s.g.slowForPage.Load(); slow != nil && time.Since(*slow) < pageBackoff || s.g.shutdown.Err() != nil {
-			return TurnSkipped
+			return ObjectLockSkipped
 		}
-		if !s.g.turnQueues.wanted(t.key) && s.tryForPage(t) != nil {
-			return TurnSkipped
+		if !s.g.lockQueues.wanted(t.key) && s.tryForPage(t) != nil {
+			return ObjectLockSkipped
 		}
 		if t.held() {
 			return result
 		}
-		if left := t.Wait - time.Since(since); left <= 0 || !sleep(ctx, min(2*turnPoll, left)) {
-			return TurnOvertook
+		if left := t.Wait - time.Since(since); left <= 0 || !sleep(ctx, min(2*lockPoll, left)) {
+			return ObjectLockBypassed
 		}
 	}
 }
 
-// tryForPage takes a turn if it is free, and notes a store that is slow to say.
-func (s *turnSet) tryForPage(t *turnState) error {
+// tryForPage acquires the lock if it is free. If the store is slow to respond, it starts the
+// pageBackoff period.
+func (s *lockSet) tryForPage(t *lockState) error {
 	slow := time.AfterFunc(s.g.timeout/8, func() { s.g.slowForPage.Store(new(time.Now())) })
 	defer slow.Stop()
 	if !t.free() {
-		if err := s.look(t); err != nil {
+		if err := s.refresh(t); err != nil {
 			return err
 		}
 	}
 	return s.takeIfFree(t)
 }
 
-// enter has Close wait for the caller, who calls g.wg.Done. It reports false once that has begun.
+// enter makes Close wait until the caller calls g.wg.Done. It returns false if the Gate is
+// already closing.
 func (g *Gate) enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -11,35 +11,35 @@ import (
 	"oncegate/lock/locktest"
 )
 
-// pageAfter wants a page about object 7 to go on after a time, give or take a few polls.
-func (r *rig) pageAfter(want time.Duration, g *lock.Gate) (end func()) {
+// pageAfter checks that a page request for object 7 continues after about want.
+func (r *fixture) pageAfter(want time.Duration, g *lock.Gate) (end func()) {
 	r.t.Helper()
 	began := time.Now()
-	end = g.AwaitPage(r.t.Context(), "shop", "thanks", turnsOn("7"))
+	end = g.AwaitPage(r.t.Context(), "shop", "thanks", locksOn("7"))
 	if took := time.Since(began); (took - want).Abs() > 100*time.Millisecond {
-		r.t.Errorf("the page went on after %v, want %v", took, want)
+		r.t.Errorf("the page continued after %v, want %v", took, want)
 	}
 	return end
 }
 
-func TestPageTurn(t *testing.T) {
-	bubble(t, "page and delivery wait for each other, and nothing is left", func(_ *testing.T, r *rig) {
+func TestPageLock(t *testing.T) {
+	runInFakeTime(t, "pages and deliveries wait for each other", func(_ *testing.T, r *fixture) {
 		one, other := r.gate(), r.gate()
 		time.AfterFunc(time.Second, r.pageAfter(0, one))
 		a := r.startsAfter(time.Second, other, about("a", "7"))
-		r.pageAfter(turnWait, one)()
+		r.pageAfter(lockWait, one)()
 		time.AfterFunc(time.Second, func() { a.Settle(done("ok")) })
 		r.pageAfter(time.Second, one)()
-		r.noTurnsLeft(one, other)
+		r.noLocksLeft(one, other)
 	})
-	bubble(t, "a page that never ends has its turn for 15 s", func(_ *testing.T, r *rig) {
+	runInFakeTime(t, "a page's lock expires after MaxPageLock", func(_ *testing.T, r *fixture) {
 		r.pageAfter(0, r.gate())
-		time.Sleep(lock.MaxPageTurn - time.Second)
+		time.Sleep(lock.MaxPageLock - time.Second)
 		r.startsAfter(time.Second, r.gate(), about("a", "7"))
 	})
-	bubble(t, "behind a page no delivery fails, and no two run at once", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "deliveries behind a page all run, one at a time", func(t *testing.T, r *fixture) {
 		gates := []*lock.Gate{r.gate(), r.gate()}
-		time.AfterFunc(turnWait+10*time.Millisecond, r.pageAfter(0, gates[0]))
+		time.AfterFunc(lockWait+10*time.Millisecond, r.pageAfter(0, gates[0]))
 		var wg sync.WaitGroup
 		var running sync.Map
 		var ran atomic.Int32
@@ -51,7 +51,7 @@ func TestPageTurn(t *testing.T) {
 			t.Errorf("%d of 10 ran", ran.Load())
 		}
 	})
-	bubble(t, "pages ask nothing of a store that is slow", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "pages skip locking while the store is slow", func(t *testing.T, r *fixture) {
 		g, fail := r.gateWithFault()
 		fail(locktest.Before)
 		r.pageAfter(2*time.Second, g)()
@@ -60,43 +60,43 @@ func TestPageTurn(t *testing.T) {
 		before := r.roundTrips()
 		r.pageAfter(0, g)()
 		if r.roundTrips() != before {
-			t.Error("the next page asked")
+			t.Error("the next page called the store")
 		}
 		time.Sleep(5 * time.Second)
 		r.pageAfter(0, g)
-		r.startsAfter(turnWait, g, about("a", "7"))
+		r.startsAfter(lockWait, g, about("a", "7"))
 	})
 }
 
-// aboutOrderAnd is about object 7, and about a second one of a kind that is asked for before or
-// after "order".
+// aboutOrderAnd returns a request that locks order 7 and one object of the given kind. Locks
+// are acquired alphabetically by kind.
 func aboutOrderAnd(id, kind string) *lock.Request {
 	req := about(id, "7", "8")
-	req.Turns[1].Kind = kind
+	req.ObjectLocks[1].Kind = kind
 	return req
 }
 
 func aboutOnly(id, kind string) *lock.Request {
 	req := aboutOrderAnd(id, kind)
-	req.Turns = req.Turns[1:]
+	req.ObjectLocks = req.ObjectLocks[1:]
 	return req
 }
 
-func TestPageBeforeSeveralTurns(t *testing.T) {
-	bubble(t, "it takes nothing from the wait for the next", func(_ *testing.T, r *rig) {
+func TestPageWithSeveralLocks(t *testing.T) {
+	runInFakeTime(t, "time behind a page does not shorten the wait for the next lock", func(_ *testing.T, r *fixture) {
 		g := r.gate()
 		r.pageAfter(0, g)
 		other := r.startsAfter(0, r.gate(), aboutOnly("other", "user"))
-		time.AfterFunc(turnWait+time.Second, func() { other.Settle(done("ok")) })
-		r.startsAfter(turnWait+time.Second, g, aboutOrderAnd("a", "user"))
+		time.AfterFunc(lockWait+time.Second, func() { other.Settle(done("ok")) })
+		r.startsAfter(lockWait+time.Second, g, aboutOrderAnd("a", "user"))
 	})
-	bubble(t, "pages before all of them are waited for once", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "pages on several locks cost only one wait", func(t *testing.T, r *fixture) {
 		g, objects := r.gate(), []string{"1", "2", "3", "4"}
-		g.AwaitPage(t.Context(), "shop", "thanks", turnsOn(objects...))
-		r.startsAfter(turnWait, g, about("a", objects...))
+		g.AwaitPage(t.Context(), "shop", "thanks", locksOn(objects...))
+		r.startsAfter(lockWait, g, about("a", objects...))
 	})
 	for name, queued := range map[string]bool{"": false, ", also in a queue": true} {
-		bubble(t, "who waits for one that is held meanwhile is behind the page"+name, func(t *testing.T, r *rig) {
+		runInFakeTime(t, "a delivery that a page blocks indirectly is not rejected"+name, func(t *testing.T, r *fixture) {
 			g, requests := r.gate(), []*lock.Request{aboutOrderAnd("a", "customer"), aboutOnly("b", "customer")}
 			r.pageAfter(0, g)
 			if queued {
@@ -107,7 +107,7 @@ func TestPageBeforeSeveralTurns(t *testing.T) {
 			for _, req := range requests {
 				wg.Go(func() {
 					if r.workAlone(g, req, &running) == 0 {
-						t.Errorf("%s was refused", req.Items[0].Text)
+						t.Errorf("%s was rejected", req.Items[0].Text)
 					}
 				})
 				time.Sleep(time.Millisecond)
@@ -117,10 +117,10 @@ func TestPageBeforeSeveralTurns(t *testing.T) {
 	}
 }
 
-func TestPageBeforeAShorterWait(t *testing.T) {
-	bubble(t, "who waits for one that sleeps in the page's queue is not refused", func(t *testing.T, r *rig) {
+func TestPageWithDifferentWaits(t *testing.T) {
+	runInFakeTime(t, "a delivery is not rejected if its lock's holder is queued behind a page", func(t *testing.T, r *fixture) {
 		g, a, b := r.gate(), aboutOrderAnd("a", "customer"), aboutOnly("b", "customer")
-		a.Turns[1].Wait, b.Turns[0].Wait = time.Second, time.Second
+		a.ObjectLocks[1].Wait, b.ObjectLocks[0].Wait = time.Second, time.Second
 		r.pageAfter(0, g)
 		var wg sync.WaitGroup
 		for _, req := range []*lock.Request{about("head", "7"), a} {
@@ -130,87 +130,88 @@ func TestPageBeforeAShorterWait(t *testing.T) {
 		defer wg.Wait()
 		r.startsAfter(2*time.Second, g, b).Settle(done("ok"))
 	})
-	bubble(t, "the next turn has its own wait all the same", func(_ *testing.T, r *rig) {
+	runInFakeTime(t, "the next lock still gets its full wait", func(_ *testing.T, r *fixture) {
 		g, a := r.gate(), aboutOrderAnd("a", "user")
-		a.Turns[1].Wait = time.Second
+		a.ObjectLocks[1].Wait = time.Second
 		r.pageAfter(0, g)
 		other := r.startsAfter(0, r.gate(), aboutOnly("other", "user"))
-		time.AfterFunc(turnWait+time.Second/2, func() { other.Settle(done("ok")) })
-		r.startsAfter(turnWait+time.Second/2, g, a)
+		time.AfterFunc(lockWait+time.Second/2, func() { other.Settle(done("ok")) })
+		r.startsAfter(lockWait+time.Second/2, g, a)
 	})
 }
 
-func TestPagesCostOneWaitMore(t *testing.T) {
-	for name, secondPage := range map[string]bool{"a page before the first turn": false, "and before the second": true} {
-		bubble(t, name, func(t *testing.T, r *rig) {
+func TestPagesAtMostDoubleTheWait(t *testing.T) {
+	for name, secondPage := range map[string]bool{"a page holds the first lock": false, "pages hold both locks": true} {
+		runInFakeTime(t, name, func(t *testing.T, r *fixture) {
 			g, user := r.gate(), aboutOnly("user", "user")
 			r.pageAfter(0, g)
 			if secondPage {
-				g.AwaitPage(t.Context(), "shop", "thanks", user.Turns)
+				g.AwaitPage(t.Context(), "shop", "thanks", user.ObjectLocks)
 			}
-			for _, req := range []*lock.Request{about("order", "7"), user} { // which go on for long
+			for _, req := range []*lock.Request{about("order", "7"), user} { // long-running deliveries
 				go func() {
-					if a, err := r.inTurn(g, req); err == nil {
-						time.Sleep(5 * turnWait)
+					if a, err := r.lockAndStart(g, req); err == nil {
+						time.Sleep(5 * lockWait)
 						a.Settle(done("ok"))
 					}
 				}()
 			}
 			time.Sleep(time.Millisecond)
-			defer time.Sleep(6 * turnWait)
-			r.startsAfter(2*turnWait, g, aboutOrderAnd("a", "user")).Settle(done("ok"))
+			defer time.Sleep(6 * lockWait)
+			r.startsAfter(2*lockWait, g, aboutOrderAnd("a", "user")).Settle(done("ok"))
 		})
 	}
-	bubble(t, "who had all of its wait for another delivery is refused", func(_ *testing.T, r *rig) {
+	runInFakeTime(t, "a delivery is rejected after a full wait for another delivery", func(_ *testing.T, r *fixture) {
 		g := r.gate()
 		r.pageAfter(0, g)
 		r.startsAfter(0, r.gate(), aboutOnly("other", "user"))
-		r.getsNoTurn(g, aboutOrderAnd("a", "user"))
+		r.getsNoLock(g, aboutOrderAnd("a", "user"))
 	})
 }
 
-func TestPageAtAStop(t *testing.T) {
-	bubble(t, "one that runs keeps its turn", func(t *testing.T, r *rig) {
+func TestPageDuringShutdown(t *testing.T) {
+	runInFakeTime(t, "a running page keeps its lock", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		time.AfterFunc(time.Second, r.pageAfter(0, g))
 		go g.Close(t.Context())
 		r.startsAfter(time.Second, r.gate(), about("a", "7"))
 	})
-	bubble(t, "one that waits goes on waiting", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "a waiting page keeps waiting", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		a := r.startsAfter(0, g, about("a", "7"))
 		time.AfterFunc(time.Second, func() { g.Close(t.Context()) })
 		time.AfterFunc(2*time.Second, func() { a.Settle(done("ok")) })
 		r.pageAfter(2*time.Second, g)()
-		r.noTurnsLeft(g)
+		r.noLocksLeft(g)
 	})
 }
 
-// A stranger opens a hundred pages a second and ends none, on the objects of the deliveries to come.
+// An attacker opens 100 pages per second for the objects of upcoming deliveries, and never
+// finishes them.
 func TestManyPages(t *testing.T) {
-	bubble(t, "each delivery runs, alone and within its wait", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "each delivery runs exclusively and in time", func(t *testing.T, r *fixture) {
 		gates := []*lock.Gate{r.gate(), r.gate()}
 		var wg sync.WaitGroup
 		var running sync.Map
-		for i := range max(1000, *manyTurns) {
+		for i := range max(1000, *manyLocks) {
 			object := fmt.Sprint(i)
-			gates[i%2].AwaitPage(t.Context(), "shop", "thanks", turnsOn(object))
+			gates[i%2].AwaitPage(t.Context(), "shop", "thanks", locksOn(object))
 			time.Sleep(10 * time.Millisecond)
 			if i%99 != 0 {
 				continue
 			}
 			for k, g := range gates {
-				wg.Go(func() { g.AwaitPage(t.Context(), "shop", "thanks", turnsOn(object)) })
+				wg.Go(func() { g.AwaitPage(t.Context(), "shop", "thanks", locksOn(object)) })
 				wg.Go(func() {
 					began := time.Now()
-					if ran := r.workAlone(g, about(fmt.Sprint(i, "-", k), object), &running); ran == 0 || time.Since(began) > 2*turnWait {
+					if ran := r.workAlone(g, about(fmt.Sprint(i, "-", k), object), &running); ran == 0 || time.Since(began) > 2*lockWait {
 						t.Errorf("on object %s: %d attempts after %v", object, ran, time.Since(began))
 					}
 				})
 			}
 		}
 		wg.Wait()
-		time.Sleep(lock.MaxPageTurn)
-		r.noTurnsLeft(gates...)
+		time.Sleep(lock.MaxPageLock)
+		r.noLocksLeft(gates...)
 	})
 }

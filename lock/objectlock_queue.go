@@ -5,43 +5,43 @@ import (
 	"time"
 )
 
-// maxTurnWaiters bounds the deliveries of one process that wait for one turn.
-const maxTurnWaiters = 64
+// maxLockWaiters limits how many deliveries in one process wait for one object lock.
+const maxLockWaiters = 64
 
-// turnQueues line up the deliveries of this process by the turn that they want. Only the
-// head of a queue asks the store, so that a hot object costs no more than another.
-type turnQueues struct {
-	mu     sync.Mutex // guards the map, and length, moved, pageSeen and awaits of each queue
-	queues map[Key]*turnQueue
+// lockQueues queues this process's deliveries by the object lock that they need. Only the
+// head of each queue calls the store, so a busy object adds no load.
+type lockQueues struct {
+	mu     sync.Mutex // guards the map and each queue's length, moved, pageSeen and awaits
+	queues map[Key]*lockQueue
 }
 
-type turnQueue struct {
-	head     chan struct{} // who has sent to it is the head; senders are served in order
+type lockQueue struct {
+	head     chan struct{} // semaphore held by the head; waiters acquire it in order
 	length   int
 	moved    time.Time // when the head last changed
-	pageSeen time.Time // when a page was last found to have the turn
-	awaits   Key       // the later turn for which the head, who has this one, waits; zero: none
-	since    time.Time // when other processes last had their chance; the head's to touch
+	pageSeen time.Time // when a page request was last seen holding the lock
+	awaits   Key       // another lock that the head waits for while holding this one, or zero
+	since    time.Time // when other processes last had a chance at the lock; used only by the head
 }
 
-// A place is one in a turnQueue; the zero place is in none.
+// A place is a position in a lockQueue. The zero value is not in any queue.
 type place struct {
-	queue *turnQueue
+	queue *lockQueue
 	head  bool
 }
 
-// enter gives t a place unless it has one, the head's if that is vacant. It reports false
-// where the queue is full.
-func (qs *turnQueues) enter(t *turnState) bool {
+// enter adds t to its queue if necessary, and makes it the head if there is none. It returns
+// false if the queue is full.
+func (qs *lockQueues) enter(t *lockState) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	if t.place.queue == nil {
 		q := qs.queues[t.key]
 		if q == nil {
-			q = &turnQueue{head: make(chan struct{}, 1), moved: time.Now(), since: time.Now()}
+			q = &lockQueue{head: make(chan struct{}, 1), moved: time.Now(), since: time.Now()}
 			qs.queues[t.key] = q
 		}
-		if q.length > maxTurnWaiters {
+		if q.length > maxLockWaiters {
 			return false
 		}
 		q.length++
@@ -55,8 +55,8 @@ func (qs *turnQueues) enter(t *turnState) bool {
 	return true
 }
 
-// leave gives up t's place, if it has one.
-func (qs *turnQueues) leave(t *turnState) {
+// leave removes t from its queue, if it is in one.
+func (qs *lockQueues) leave(t *lockState) {
 	q := t.place.queue
 	if q == nil {
 		return
@@ -74,40 +74,41 @@ func (qs *turnQueues) leave(t *turnState) {
 	t.place = place{}
 }
 
-// wanted reports whether a delivery of this process has the turn, or waits for it.
-func (qs *turnQueues) wanted(k Key) bool {
+// wanted reports whether a delivery in this process holds or waits for the lock.
+func (qs *lockQueues) wanted(k Key) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	return qs.queues[k] != nil
 }
 
-// stalledFor is how long a queue has had the same head.
-func (qs *turnQueues) stalledFor(q *turnQueue) time.Duration {
+// stalledFor returns how long q has had the same head.
+func (qs *lockQueues) stalledFor(q *lockQueue) time.Duration {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	return time.Since(q.moved)
 }
 
-func (qs *turnQueues) notePage(q *turnQueue) {
+func (qs *lockQueues) notePage(q *lockQueue) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	q.pageSeen = time.Now()
 }
 
-// noteAwaited says of those turns that are held for which their holder waits.
-func (qs *turnQueues) noteAwaited(turns []*turnState, k Key) {
+// noteAwaited records on each held lock that its holder is waiting for the lock k.
+func (qs *lockQueues) noteAwaited(locks []*lockState, k Key) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	for _, t := range turns {
+	for _, t := range locks {
 		if t.held() && t.key != k {
 			t.place.queue.awaits = k
 		}
 	}
 }
 
-// pageSince reports whether a page has held up the turn's queue since a moment, or one in which
-// its head waits. Turns are asked for in one order, so that this is no circle.
-func (qs *turnQueues) pageSince(k Key, since time.Time) bool {
+// pageSince reports whether a page request has blocked the queue for k since the given time,
+// directly or through a lock that the head waits for. The loop ends because locks are
+// acquired in a fixed order and cannot form a cycle.
+func (qs *lockQueues) pageSince(k Key, since time.Time) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	q := qs.queues[k]

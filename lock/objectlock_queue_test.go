@@ -13,11 +13,11 @@ import (
 	"oncegate/lock/locktest"
 )
 
-// Events of up to three objects each, in any order, with duplicates, on three processes.
-// Without faults none may be refused: nobody waits in a circle, and nobody starves.
-func TestTurnsExclude(t *testing.T) {
+// Three processes run duplicated events that lock up to three objects in random order.
+// Without faults, every event must run, which rules out deadlock and starvation.
+func TestLocksExclude(t *testing.T) {
 	for seed := range uint64(12) {
-		bubble(t, fmt.Sprint("seed ", seed), func(t *testing.T, r *rig) {
+		runInFakeTime(t, fmt.Sprint("seed ", seed), func(t *testing.T, r *fixture) {
 			faults, random := float64(seed%3)*0.1, rand.New(rand.NewPCG(seed, 0))
 			var gates [3]*lock.Gate
 			for i := range gates {
@@ -30,7 +30,7 @@ func TestTurnsExclude(t *testing.T) {
 			for i := range events {
 				req := about(fmt.Sprint(i))
 				for _, object := range random.Perm(4)[:1+random.IntN(3)] {
-					req.Turns = append(req.Turns, turnsOn(fmt.Sprint(object))...)
+					req.ObjectLocks = append(req.ObjectLocks, locksOn(fmt.Sprint(object))...)
 				}
 				for range 2 {
 					g := gates[random.IntN(len(gates))]
@@ -46,26 +46,26 @@ func TestTurnsExclude(t *testing.T) {
 	}
 }
 
-// workAlone makes an attempt, if it gets one, and wants no other on its objects meanwhile. It
-// returns how many it made.
-func (r *rig) workAlone(g *lock.Gate, req *lock.Request, running *sync.Map) int32 {
-	a, err := r.inTurn(g, req)
+// workAlone runs req and checks that no other attempt uses its objects at the same time. It
+// returns 1 if the event ran, and 0 otherwise.
+func (r *fixture) workAlone(g *lock.Gate, req *lock.Request, running *sync.Map) int32 {
+	a, err := r.lockAndStart(g, req)
 	if err != nil {
 		return 0
 	}
 	defer a.Settle(done("ok"))
-	for _, turn := range req.Turns {
-		if other, both := running.LoadOrStore(turn.Object, req.Items[0].Text); both {
-			r.t.Errorf("events %s and %s run at once on object %s", other, req.Items[0].Text, turn.Object)
+	for _, l := range req.ObjectLocks {
+		if other, both := running.LoadOrStore(l.Object, req.Items[0].Text); both {
+			r.t.Errorf("events %s and %s run at once on object %s", other, req.Items[0].Text, l.Object)
 		}
-		defer running.Delete(turn.Object)
+		defer running.Delete(l.Object)
 	}
 	time.Sleep(20 * time.Millisecond)
 	return 1
 }
 
 func TestHotObject(t *testing.T) {
-	bubble(t, "64 wait, and one of them asks the store", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "at most 64 deliveries queue and only the head polls the store", func(t *testing.T, r *fixture) {
 		g, holder := r.gate(), r.startsAfter(0, r.gate(), about("holder", "7"))
 		var wg sync.WaitGroup
 		var running sync.Map
@@ -78,9 +78,9 @@ func TestHotObject(t *testing.T) {
 		}
 		holder.Settle(done("ok"))
 		wg.Wait()
-		r.noTurnsLeft(g)
+		r.noLocksLeft(g)
 	})
-	bubble(t, "a busy process leaves another its chance", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "a busy process does not starve another", func(t *testing.T, r *fixture) {
 		busy := r.gate()
 		var wg sync.WaitGroup
 		var running sync.Map
@@ -93,32 +93,32 @@ func TestHotObject(t *testing.T) {
 		}
 		time.Sleep(time.Millisecond)
 		if r.workAlone(r.gate(), about("elsewhere", "7"), &running) == 0 {
-			t.Error("it never found the turn free")
+			t.Error("the other process never acquired the lock")
 		}
 		wg.Wait()
 	})
 }
 
-var manyTurns = flag.Int("turns", 500, "how many events TestManyTurns runs")
+var manyLocks = flag.Int("locks", 500, "number of events in TestManyLocks")
 
-func TestManyTurns(t *testing.T) {
-	for _, objects := range []int{1, *manyTurns} {
-		bubble(t, fmt.Sprint("objects: ", objects), func(t *testing.T, r *rig) {
+func TestManyLocks(t *testing.T) {
+	for _, objects := range []int{1, *manyLocks} {
+		runInFakeTime(t, fmt.Sprint("objects: ", objects), func(t *testing.T, r *fixture) {
 			const senders = 20
 			gates := []*lock.Gate{r.gate(), r.gate()}
 			var wg sync.WaitGroup
 			var running sync.Map
 			for sender := range senders {
 				wg.Go(func() {
-					for i := sender; i < *manyTurns; i += senders {
+					for i := sender; i < *manyLocks; i += senders {
 						if r.workAlone(gates[sender%2], about(fmt.Sprint(i), fmt.Sprint(i%objects)), &running) == 0 {
-							t.Errorf("event %d got no turn", i)
+							t.Errorf("event %d did not acquire its lock", i)
 						}
 					}
 				})
 			}
 			wg.Wait()
-			r.noTurnsLeft(gates...)
+			r.noLocksLeft(gates...)
 		})
 	}
 }

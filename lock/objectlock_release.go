@@ -8,53 +8,56 @@ import (
 )
 
 const (
-	// While so many releases wait for the store, none is added of a turn that may never
-	// have been taken.
+	// Once maxUnsureReleases releases are queued, we drop further releases of locks that may
+	// never have been acquired.
 	maxUnsureReleases = 4096
 	releaseBatch      = 128
-	// lateTake is for how long a take that had no reply is kept from arriving.
+	// lateTake is how long a free record is kept to block an acquire that got no reply and
+	// may still reach the store.
 	lateTake = time.Minute
 )
 
-// A release ends a turn. Unlike the end of an attempt it is no pending write: it is not
-// journaled and holds up no claim, for a turn that nobody ends ends by itself.
+// A release is a write that frees an object lock. Unlike a pendingWrite, it is not journaled
+// and blocks no claim, because the lock eventually expires anyway.
 type release struct {
-	turnState
-	appUntil time.Time // the turn lasts until then: the app may be running
-	useless  time.Time // it has ended by itself then
+	lockState
+	appUntil time.Time // keep the lock until this time, because the app may still be working
+	expires  time.Time // when the lock expires even without this release
 	done     bool
 }
 
 func (r *release) change() Change {
-	next := freeTurn(r.key, expireNow)
+	next := freeLock(r.key, expireNow)
 	if left := time.Until(r.appUntil); left > expireNow && r.held() {
-		next = r.standing
+		next = r.current
 		next.Version, next.Retain = NewVersion(), left
 	} else if r.unsure {
 		next.Retain = lateTake
 	}
-	return Change{Expect: r.standing.Version, Next: next, Drains: r.held()}
+	return Change{Expect: r.current.Version, Next: next, Drains: r.held()}
 }
 
-// detach makes releases of some of the set's turns, which may then be asked for again.
-func (s *turnSet) detach(turns []*turnState, appUntil time.Time) (releases []*release) {
-	for _, t := range turns {
+// detach returns the releases for the given locks, and resets the locks so that they can be
+// acquired again.
+func (s *lockSet) detach(locks []*lockState, appUntil time.Time) (releases []*release) {
+	for _, t := range locks {
 		if !t.held() {
-			s.g.turnQueues.leave(t)
+			s.g.lockQueues.leave(t)
 		}
 		if t.held() || t.unsure {
-			releases = append(releases, &release{turnState: *t, appUntil: appUntil, useless: time.Now().Add(s.lease + s.appLimit)})
+			releases = append(releases, &release{lockState: *t, appUntil: appUntil, expires: time.Now().Add(s.lease + s.appLimit)})
 		}
-		*t = turnState{Turn: t.Turn, key: t.key, token: NewToken()}
+		*t = lockState{ObjectLock: t.ObjectLock, key: t.key, token: NewToken()}
 	}
 	return releases
 }
 
-// giveBack ends turns under which nothing runs, and does not wait for that.
-func (s *turnSet) giveBack(turns []*turnState) { s.g.releaseLater(s.detach(turns, time.Time{})) }
+// giveBack releases locks in the background. No work may be running under them.
+func (s *lockSet) giveBack(locks []*lockState) { s.g.releaseLater(s.detach(locks, time.Time{})) }
 
-// end returns the releases that follow from how the holder's work ended. A nil set has none.
-func (s *turnSet) end(e *Ending) []*release {
+// end stops renewal and returns the releases for the outcome e. If the app may still be
+// working, they keep the locks until the app limit. s may be nil.
+func (s *lockSet) end(e *Outcome) []*release {
 	if s == nil {
 		return nil
 	}
@@ -62,14 +65,14 @@ func (s *turnSet) end(e *Ending) []*release {
 		s.stopRenewing()
 	}
 	var appUntil time.Time
-	if e.State == StateUnknown && !e.Answered {
+	if e.State == StateUnknown && !e.Responded {
 		appUntil = s.firstByte.Add(s.appLimit)
 	}
-	return s.detach(s.turns, appUntil)
+	return s.detach(s.locks, appUntil)
 }
 
-// release tries releases, no two of one turn. Other changes go in the same round trip, and
-// their results are returned.
+// release sends releases, at most one per lock, in the same round trip as others. It returns
+// the results for others.
 func (g *Gate) release(ctx context.Context, others []Change, releases []*release) ([]Result, error) {
 	batch := slices.Clip(others)
 	for _, r := range releases {
@@ -77,31 +80,32 @@ func (g *Gate) release(ctx context.Context, others []Change, releases []*release
 	}
 	results, err := g.apply(ctx, batch)
 	for _, r := range releases {
-		g.turnQueues.leave(&r.turnState)
+		g.lockQueues.leave(&r.lockState)
 	}
 	if err != nil {
 		return nil, err
 	}
 	for i, r := range releases {
 		at, wasDelivery := len(others)+i, r.held() && !r.heldByPage()
-		r.standing = results[at].Standing
+		r.current = results[at].Current
 		r.done = results[at].Applied(batch[at]) || !r.held()
 		if wasDelivery && !r.held() && !r.free() {
-			g.observe(Event{Kind: EventTurn, Scope: r.Kind, TurnResult: TurnLost})
+			g.observe(Event{Kind: EventObjectLock, Scope: r.Kind, ObjectLockResult: ObjectLockLost})
 		}
 	}
 	return results[:len(others)], nil
 }
 
-// A releaser keeps the releases that nobody waits for. One goroutine makes them, and runs
-// while there are any.
+// A releaser queues background releases. Its goroutine runs only while the queue is not
+// empty.
 type releaser struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	waiting []*release
 	running bool
 }
 
-// releaseLater sees to those releases that are not done. The Gate's Close waits for its caller.
+// releaseLater queues the unfinished releases to be sent in the background. The caller must
+// be counted in g.wg.
 func (g *Gate) releaseLater(releases []*release) {
 	if len(releases) == 0 {
 		return
@@ -110,10 +114,10 @@ func (g *Gate) releaseLater(releases []*release) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, r := range releases {
-		if !r.done && time.Now().Before(r.useless) && (r.held() || len(l.waiting) < maxUnsureReleases) {
+		if !r.done && time.Now().Before(r.expires) && (r.held() || len(l.waiting) < maxUnsureReleases) {
 			l.waiting = append(l.waiting, r)
 		} else {
-			g.turnQueues.leave(&r.turnState)
+			g.lockQueues.leave(&r.lockState)
 		}
 	}
 	if len(l.waiting) > 0 && !l.running {
@@ -124,14 +128,15 @@ func (g *Gate) releaseLater(releases []*release) {
 
 func (g *Gate) releaseAll() {
 	for batch := g.releaser.next(); len(batch) > 0; batch = g.releaser.next() {
-		if _, err := g.release(g.deadline(), nil, batch); err != nil && !sleep(g.shutdown, mostTryPause) {
+		if _, err := g.release(g.deadline(), nil, batch); err != nil && !sleep(g.shutdown, maxRetryPause) {
 			return
 		}
 		g.releaseLater(batch)
 	}
 }
 
-// next takes a batch off the list. Where that is empty, the goroutine must end.
+// next removes and returns a batch with distinct keys. If the batch is empty, the calling
+// goroutine must exit.
 func (l *releaser) next() (batch []*release) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

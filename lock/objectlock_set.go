@@ -8,49 +8,51 @@ import (
 	"time"
 )
 
-// A turnSet is the turns of one delivery or page. One goroutine uses it at a time.
-type turnSet struct {
+// A lockSet contains the object locks of one delivery or page request. It is not safe for
+// concurrent use.
+type lockSet struct {
 	g      *Gate
-	turns  []*turnState // in the one order in which all ask, so that none waits in a circle
+	locks  []*lockState // sorted in a global order to prevent deadlocks
 	holder string
-	worker bool // of the inbox
+	worker bool // the holder is an inbox worker
 	event  EventKind
-	// A turn is taken for the sum of these: the first byte goes out within the lease.
+	// A lock is acquired for lease+appLimit: the request is sent within the lease, and the
+	// app may then work for appLimit.
 	lease, appLimit time.Duration
 
-	firstByte    time.Time // zero: nothing was sent
-	stopRenewing func()    // nil: nothing renews
+	firstByte    time.Time // zero until start succeeds
+	stopRenewing func()    // nil unless keepRenewing was called
 }
 
-func (g *Gate) newTurnSet(namespace string, turns []Turn, holder string, p *Policy) *turnSet {
-	s := &turnSet{g: g, holder: holder[:min(len(holder), maxHolder)], event: EventTurn, lease: p.Lease, appLimit: p.AppLimit}
-	for _, t := range turns {
-		s.turns = append(s.turns, &turnState{Turn: t, key: KeyOf(namespace, TurnScope+t.Kind, t.Object), token: NewToken()})
+func (g *Gate) newLockSet(namespace string, locks []ObjectLock, holder string, p *Policy) *lockSet {
+	s := &lockSet{g: g, holder: holder[:min(len(holder), maxHolder)], event: EventObjectLock, lease: p.Lease, appLimit: p.AppLimit}
+	for _, t := range locks {
+		s.locks = append(s.locks, &lockState{ObjectLock: t, key: KeyOf(namespace, ObjectLockScope+t.Kind, t.Object), token: NewToken()})
 	}
-	slices.SortFunc(s.turns, func(a, b *turnState) int {
+	slices.SortFunc(s.locks, func(a, b *lockState) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), bytes.Compare(a.key.Digest[:], b.key.Digest[:]))
 	})
 	return s
 }
 
-// take writes turns as the set's, over what is known to stand. Other changes go in the same
-// round trip, and their results are returned.
-func (s *turnSet) take(ctx context.Context, others []Change, turns ...*turnState) ([]Result, error) {
+// take tries to acquire or renew locks against their last seen versions, in the same round
+// trip as others. It returns the results for others.
+func (s *lockSet) take(ctx context.Context, others []Change, locks ...*lockState) ([]Result, error) {
 	batch, sent := slices.Clip(others), time.Now()
-	for _, t := range turns {
-		batch = append(batch, Change{Expect: t.standing.Version, Drains: s.worker, Next: Record{
-			Key: t.key, Text: t.Object, Role: RoleTurn, Reason: s.holder,
+	for _, t := range locks {
+		batch = append(batch, Change{Expect: t.current.Version, Drains: s.worker, Next: Record{
+			Key: t.key, Text: t.Object, Role: RoleObject, Reason: s.holder,
 			Token: t.token, Version: NewVersion(), Retain: s.lease + s.appLimit,
 		}})
 	}
 	results, err := s.g.apply(ctx, batch)
-	for i, t := range turns {
+	for i, t := range locks {
 		t.unsure = err != nil
 		if t.unsure {
 			continue
 		}
 		at := len(others) + i
-		t.standing = results[at].Standing
+		t.current = results[at].Current
 		if results[at].Applied(batch[at]) {
 			t.sent = sent
 		}
@@ -61,25 +63,25 @@ func (s *turnSet) take(ctx context.Context, others []Change, turns ...*turnState
 	return results[:len(others)], nil
 }
 
-// look reads what stands for a turn.
-func (s *turnSet) look(t *turnState) error {
+// refresh rereads the lock's record.
+func (s *lockSet) refresh(t *lockState) error {
 	records, err := s.g.read(s.g.deadline(), []Key{t.key})
 	if err == nil {
-		t.standing = records[0]
+		t.current = records[0]
 	}
 	return err
 }
 
-// start is called right before the first byte, and nothing may be sent if it fails. A nil
-// set has no turns.
-func (s *turnSet) start() error {
+// start renews the locks if necessary, just before the first byte goes to the app. Nothing
+// may be sent if it fails. s may be nil.
+func (s *lockSet) start() error {
 	if s == nil || !s.firstByte.IsZero() {
 		return nil
 	}
 	if err := s.renew(s.g.deadline()); err != nil {
 		return err
 	}
-	// With an app limit the turns outlast the app's work as they are.
+	// With an app limit, the locks already outlast the app's work and need no renewal.
 	s.firstByte = time.Now()
 	if s.appLimit == 0 {
 		s.keepRenewing()
@@ -87,11 +89,11 @@ func (s *turnSet) start() error {
 	return nil
 }
 
-// renew takes the turns anew that are a third of a lease old. It returns ErrNoTurn where one
-// is lost that the holder can't do without.
-func (s *turnSet) renew(ctx context.Context) (refusal error) {
+// renew renews the locks that are older than a third of the lease. It returns
+// ErrObjectLocked if a required lock was lost.
+func (s *lockSet) renew(ctx context.Context) (rejection error) {
 	before := time.Now().Add(-s.lease / 3)
-	for _, t := range s.turns {
+	for _, t := range s.locks {
 		for t.held() && t.sent.Before(before) {
 			if _, err := s.take(ctx, nil, t); err != nil {
 				return err
@@ -99,16 +101,16 @@ func (s *turnSet) renew(ctx context.Context) (refusal error) {
 			if t.held() {
 				continue
 			}
-			s.count(t, TurnLost, 0)
-			if t.Refuse {
-				refusal = ErrNoTurn
+			s.count(t, ObjectLockLost, 0)
+			if t.Required {
+				rejection = ErrObjectLocked
 			}
 		}
 	}
-	return refusal
+	return rejection
 }
 
-func (s *turnSet) keepRenewing() {
+func (s *lockSet) keepRenewing() {
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan struct{})
 	s.stopRenewing = func() { cancel(); <-stopped }
@@ -116,17 +118,17 @@ func (s *turnSet) keepRenewing() {
 		defer close(stopped)
 		for sleep(ctx, s.lease/9) {
 			try, done := context.WithTimeout(ctx, s.g.timeout)
-			_ = s.renew(try) // a failure was counted, and the app's work goes on
+			_ = s.renew(try) // failures go to the observer and do not stop the app
 			done()
 		}
 	}()
 }
 
-func (s *turnSet) count(t *turnState, result TurnResult, waited time.Duration) {
-	s.g.observe(Event{Kind: s.event, Scope: t.Kind, TurnResult: result, Took: waited})
+func (s *lockSet) count(t *lockState, result ObjectLockResult, waited time.Duration) {
+	s.g.observe(Event{Kind: s.event, Scope: t.Kind, ObjectLockResult: result, Took: waited})
 }
 
-// sleep reports whether d was over before ctx was.
+// sleep waits for d. It returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

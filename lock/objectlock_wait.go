@@ -6,28 +6,28 @@ import (
 )
 
 const (
-	// turnPoll is how often one who waits for another process's turn looks.
-	turnPoll = 25 * time.Millisecond
-	// A process that has passed a turn among its own for so long leaves it free for two
-	// polls: else no other would ever find it so.
-	turnStreak = 500 * time.Millisecond
-	// A worker of the inbox leaves a queue that has not moved for so long: one slow object
-	// would else occupy them all.
+	// lockPoll is the polling interval for a lock that another process holds.
+	lockPoll = 25 * time.Millisecond
+	// After a process has passed a lock among its own deliveries for lockStreak, it leaves
+	// the lock free for two polls. Otherwise other processes would starve.
+	lockStreak = 500 * time.Millisecond
+	// An inbox worker leaves a queue that has not moved for workerStall. Otherwise one slow
+	// object could occupy all workers.
 	workerStall = 250 * time.Millisecond
 )
 
-// ErrClosing says that the Gate was closed before anything was sent.
+// ErrClosing means that the Gate was closed before anything was sent.
 var ErrClosing = errors.New("the gate is closing")
 
-// await gets a delivery's turns, or goes without those that it may. The waits count from
-// since, but for the time that pages have cost. Before it waits it calls pause, whose error
-// ends it.
-func (s *turnSet) await(since time.Time, pause func() error) error {
+// await acquires a delivery's locks in order, and skips optional locks that time out. Waits
+// are measured from since, excluding time spent behind page requests. It calls pause before
+// each wait and stops if that fails.
+func (s *lockSet) await(since time.Time, pause func() error) error {
 	var lost time.Duration
-	for i, t := range s.turns {
-		result := TurnTaken
+	for i, t := range s.locks {
+		result := ObjectLockTaken
 		if !t.held() {
-			s.giveBack(s.turns[i+1:])
+			s.giveBack(s.locks[i+1:])
 			var err error
 			if result, err = s.awaitOne(t, since, lost, pause); err != nil {
 				return err
@@ -37,30 +37,36 @@ func (s *turnSet) await(since time.Time, pause func() error) error {
 			}
 		}
 		if !t.held() {
-			s.g.turnQueues.leave(t)
+			s.g.lockQueues.leave(t)
 		}
 		s.count(t, result, time.Since(since))
-		if result == TurnRefused || result == TurnPostponed {
-			return ErrNoTurn
+		if result == ObjectLockRejected || result == ObjectLockPostponed {
+			return ErrObjectLocked
 		}
 	}
 	return nil
 }
 
-// awaitOne waits for one turn. Anybody can load a page, so that none may make a delivery
-// fail, or make two run at once: when the wait is over the head of the queue takes a page's
-// turn away, and those behind it have their wait once more, and are not refused. What was
-// lost behind pages before is added to the wait, but no page is waited for any longer. All of it
-// ends at twice the longest wait, for a sender is waiting; who is cut short so is not refused.
-func (s *turnSet) awaitOne(t *turnState, since time.Time, lost time.Duration, pause func() error) (TurnResult, error) {
-	queues, result := &s.g.turnQueues, TurnTaken
-	queues.noteAwaited(s.turns, t.key)
-	defer queues.noteAwaited(s.turns, Key{})
-	most := 2 * s.longestWait()
+// awaitOne waits for one lock.
+//
+// Anyone can load a page, so a page request must not be able to make a delivery fail or make
+// two deliveries run at once. Therefore:
+//   - When its wait ends, the head of the queue takes the lock away from a page.
+//   - Deliveries behind the head get a second wait and are not rejected.
+//   - The time already lost behind pages extends a wait for a delivery, but not a wait for
+//     another page.
+//
+// Because a sender is waiting, the total is capped at twice the longest Wait. A delivery
+// whose wait is shortened by this cap is not rejected.
+func (s *lockSet) awaitOne(t *lockState, since time.Time, lost time.Duration, pause func() error) (ObjectLockResult, error) {
+	queues, result := &s.g.lockQueues, ObjectLockTaken
+	queues.noteAwaited(s.locks, t.key)
+	defer queues.noteAwaited(s.locks, Key{})
+	limit := 2 * s.longestWait()
 	for queues.enter(t) {
 		if t.place.head {
 			if t.heldByPage() && time.Since(since) >= t.Wait {
-				t.standing.Reason, result = holderNobody, TurnOvertook
+				t.current.Reason, result = holderNobody, ObjectLockBypassed
 			}
 			if err := s.takeIfFree(t); err != nil || t.held() {
 				return result, err
@@ -73,14 +79,14 @@ func (s *turnSet) awaitOne(t *turnState, since time.Time, lost time.Duration, pa
 		if s.behindPage(t, since) && left <= 0 {
 			left += t.Wait
 		}
-		left = min(left, most-time.Since(since))
+		left = min(left, limit-time.Since(since))
 		if s.worker && !t.place.head {
 			left = min(left, workerStall-queues.stalledFor(t.place.queue))
 		}
 		if left <= 0 {
 			break
 		}
-		result = TurnWaited
+		result = ObjectLockWaited
 		if err := pause(); err != nil {
 			return "", err
 		}
@@ -88,58 +94,59 @@ func (s *turnSet) awaitOne(t *turnState, since time.Time, lost time.Duration, pa
 			return "", err
 		}
 	}
-	if s.worker { // no sender waits, so there is no need to overtake
-		return TurnPostponed, nil
+	// No sender is waiting, so the event can be retried later.
+	if s.worker {
+		return ObjectLockPostponed, nil
 	}
-	if cut := t.Wait+lost > most+2*turnPoll; t.Refuse && !cut && !s.behindPage(t, since) {
-		return TurnRefused, nil
+	if cut := t.Wait+lost > limit+2*lockPoll; t.Required && !cut && !s.behindPage(t, since) {
+		return ObjectLockRejected, nil
 	}
-	return TurnOvertook, nil
+	return ObjectLockBypassed, nil
 }
 
-func (s *turnSet) longestWait() (longest time.Duration) {
-	for _, t := range s.turns {
+func (s *lockSet) longestWait() (longest time.Duration) {
+	for _, t := range s.locks {
 		longest = max(longest, t.Wait)
 	}
 	return longest
 }
 
-// behindPage reports whether a page has held up the wait for t. Then it has held up those too
-// who wait for the turns that the set has meanwhile.
-func (s *turnSet) behindPage(t *turnState, since time.Time) bool {
-	if !s.g.turnQueues.pageSince(t.key, since.Add(-2*turnPoll)) {
+// behindPage reports whether a page request has delayed the wait for t. If so, it marks the
+// queues of the locks that s holds, because their waiters were delayed too.
+func (s *lockSet) behindPage(t *lockState, since time.Time) bool {
+	if !s.g.lockQueues.pageSince(t.key, since.Add(-2*lockPoll)) {
 		return false
 	}
-	for _, other := range s.turns {
+	for _, other := range s.locks {
 		if other != t && other.held() {
-			s.g.turnQueues.notePage(other.place.queue)
+			s.g.lockQueues.notePage(other.place.queue)
 		}
 	}
 	return true
 }
 
-func (s *turnSet) takeIfFree(t *turnState) (err error) {
+func (s *lockSet) takeIfFree(t *lockState) (err error) {
 	for round := 0; round < maxRounds && t.free() && err == nil; round++ {
 		_, err = s.take(s.g.deadline(), nil, t)
 	}
 	return err
 }
 
-// moveUp waits, for no longer than limit, until the turn may be free.
-func (s *turnSet) moveUp(t *turnState, limit time.Duration) error {
+// moveUp waits for at most limit until the lock may be free.
+func (s *lockSet) moveUp(t *lockState, limit time.Duration) error {
 	q := t.place.queue
 	if t.place.head {
-		if !sleep(s.g.shutdown, min(turnPoll, limit)) {
+		if !sleep(s.g.shutdown, min(lockPoll, limit)) {
 			return ErrClosing
 		}
 		q.since = time.Now()
-		return s.look(t)
+		return s.refresh(t)
 	}
 	select {
 	case q.head <- struct{}{}:
 		t.place.head = true
-		if time.Since(q.since) >= turnStreak {
-			time.Sleep(2 * turnPoll)
+		if time.Since(q.since) >= lockStreak {
+			time.Sleep(2 * lockPoll)
 			q.since = time.Now()
 		}
 	case <-time.After(limit):

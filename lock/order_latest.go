@@ -6,26 +6,31 @@ import (
 	"time"
 )
 
-// A run serves the notifications of one series that wait in this process.
+// A run is one request to the app on behalf of all notifications of a series that are
+// waiting in this process.
 type run struct {
-	last  atomic.Pointer[position] // of the one whose request is sent
+	last  atomic.Pointer[position] // the latest notification, whose request is sent
 	ended chan struct{}
 
-	// Once it is ready, it has turns and is to be made, or it has an answer or an error.
-	turns  *turnSet
-	answer *Answer
-	err    error
+	// After prepareRun, either locks is set and the request must be sent, or response or err
+	// contains the result.
+	locks    *lockSet
+	response *Response
+	err      error
 }
 
-// A SendFunc sends a notification to the app. It calls start right before the first byte, and
-// sends nothing if that fails. Its Ending has an Answer whatever its state.
-type SendFunc func(start func() error) Ending
+// A SendFunc sends a notification to the app. It must call start just before the first byte,
+// and send nothing if start fails. The Outcome must always have a Response.
+type SendFunc func(start func() error) Outcome
 
-// RunLatest has a notification served, and returns the answer of the run that did, be that a
-// success or not. While one runs, those that come wait; then one further run, of the last of
-// them, answers them all. perform is called, on the caller's goroutine, only if this is that
-// one. After an error, which is ErrNoTurn, ErrClosing or the store's, it was not called.
-func (g *Gate) RunLatest(n *Notification, perform SendFunc) (*Answer, error) {
+// RunLatest merges concurrent notifications of a series. Notifications that arrive while one
+// is running wait. Only the latest of them is then sent, and all receive its response,
+// whether or not it is a success.
+//
+// perform is called, on the caller's goroutine, only if n is the one to send. It has not
+// been called if RunLatest returns an error, which is ErrObjectLocked, ErrClosing or a store
+// error.
+func (g *Gate) RunLatest(n *Notification, perform SendFunc) (*Response, error) {
 	if !g.enter() {
 		return nil, ErrClosing
 	}
@@ -53,78 +58,84 @@ func (g *Gate) RunLatest(n *Notification, perform SendFunc) (*Answer, error) {
 		}
 		<-group.ready
 		switch {
-		case r.turns != nil && r.last.Load() == &me:
+		case r.locks != nil && r.last.Load() == &me:
 			g.makeRun(n, r, perform)
-		case r.turns != nil:
+		case r.locks != nil:
 			<-r.ended
-		case errors.Is(r.err, ErrNoTurn) && !first:
-			continue // it was the first one's wait that was over
+		case errors.Is(r.err, ErrObjectLocked) && !first:
+			continue // only the first member's wait has timed out
 		}
-		return r.answer, r.err
+		return r.response, r.err
 	}
 }
 
-// retention is longer than a notification waits for its run.
+// retention returns how long to keep the series, which is longer than a notification can
+// wait.
 func (n *Notification) retention() time.Duration { return time.Hour + n.Policy.AppLimit }
 
-// prepareRun waits for a run's turns, while others join it.
+// prepareRun acquires the run's object locks while other notifications join it. It releases
+// them again if another run has already covered these notifications.
 func (g *Gate) prepareRun(n *Notification, r *run, since time.Time) {
-	turns := g.newTurnSet(n.Series.Namespace, n.Turns, holderDelivery+": "+n.Scope, n.Policy)
-	s, err := g.readUnder(turns, n.Series, since)
-	if last := r.last.Load(); err == nil && s.Arrived > last.number && s.answerTo(last) == nil {
-		// A later one waits elsewhere, and its run would serve these too. It gets one chance.
-		turns.giveBack(turns.turns)
-		time.Sleep(4 * turnPoll)
-		s, err = g.readUnder(turns, n.Series, time.Now())
+	locks := g.newLockSet(n.Series.Namespace, n.ObjectLocks, holderDelivery+": "+n.Scope, n.Policy)
+	s, err := g.lockAndRead(locks, n.Series, since)
+	if last := r.last.Load(); err == nil && s.Arrived > last.number && s.responseFor(last) == nil {
+		// A later notification is waiting in another process, and its run would cover ours.
+		// Give it one chance to acquire the locks.
+		locks.giveBack(locks.locks)
+		time.Sleep(4 * lockPoll)
+		s, err = g.lockAndRead(locks, n.Series, time.Now())
 	}
 	g.runs.seal(n.Series)
 	r.err = err
 	if err == nil {
-		r.answer = s.answerTo(r.last.Load())
-		if r.answer == nil {
-			r.turns, r.ended = turns, make(chan struct{})
+		r.response = s.responseFor(r.last.Load())
+		if r.response == nil {
+			r.locks, r.ended = locks, make(chan struct{})
 			return
 		}
 	}
-	turns.giveBack(turns.turns)
+	locks.giveBack(locks.locks)
 }
 
-// readUnder reads a series once it has the turns.
-func (g *Gate) readUnder(turns *turnSet, k Key, since time.Time) (*series, error) {
-	if err := turns.await(since, func() error { return nil }); err != nil {
+// lockAndRead acquires the locks and then reads the series.
+func (g *Gate) lockAndRead(locks *lockSet, k Key, since time.Time) (*series, error) {
+	if err := locks.await(since, func() error { return nil }); err != nil {
 		return nil, err
 	}
 	return g.readSeries(g.deadline(), k)
 }
 
-// answerTo returns the answer of a run that has served a notification; nil if none has.
-func (s *series) answerTo(p *position) *Answer {
-	if s.record.Token != p.series || s.Answered < p.number {
+// responseFor returns the response of a run that covered the notification at p, or nil.
+func (s *series) responseFor(p *position) *Response {
+	if s.record.Token != p.series || s.LastRun < p.number {
 		return nil
 	}
-	if answer, err := s.record.StoredAnswer(); err == nil {
-		return answer
+	if response, err := s.record.StoredResponse(); err == nil {
+		return response
 	}
-	return &Answer{Status: s.record.AnswerStatus, Stub: true} // under a key that this process lacks
+	// This process lacks the encryption key, so return only the status.
+	return &Response{Status: s.record.ResponseStatus, Stub: true}
 }
 
-// makeRun sends the last request, and tells all who wait, here and elsewhere, what came of it.
+// makeRun sends the latest notification and shares the response with waiters in all
+// processes.
 func (g *Gate) makeRun(n *Notification, r *run, perform SendFunc) {
-	ending, last := Ending{State: StateUnknown}, r.last.Load()
-	r.err = ErrNoTurn // with the ending, what a panic leaves
+	outcome, last := Outcome{State: StateUnknown}, r.last.Load()
+	r.err = ErrObjectLocked // the result if perform panics
 	defer func() {
-		g.releaseLater(r.turns.end(&ending))
+		g.releaseLater(r.locks.end(&outcome))
 		close(r.ended)
 	}()
-	ending = perform(r.turns.start)
-	r.answer, r.err = ending.Answer, nil
-	// Where this fails, which is counted, those who wait elsewhere make a run of their own.
+	outcome = perform(r.locks.start)
+	r.response, r.err = outcome.Response, nil
+	// If this write fails, waiters in other processes send their own request. The observer
+	// receives the error.
 	_ = g.updateSeries(g.deadline(), n.Series, n.retention(), false, func(s *series) (bool, error) {
-		if s.record.Token != last.series || s.Answered >= last.number {
+		if s.record.Token != last.series || s.LastRun >= last.number {
 			return false, nil
 		}
-		s.Succeeded, s.Answered = s.lastSuccess(), last.number
-		r.answer.Put(&s.record)
+		s.Succeeded, s.LastRun = s.lastSuccess(), last.number
+		r.response.Put(&s.record)
 		return true, nil
 	})
 }

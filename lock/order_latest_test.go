@@ -12,32 +12,33 @@ import (
 	"oncegate/lock"
 )
 
-// A notifiedApp takes a time for each notification, and answers with its number.
+// A notifiedApp is a slow app that responds with the number of each notification.
 type notifiedApp struct {
-	takes  time.Duration
-	status int
-	wg     sync.WaitGroup
+	latency time.Duration
+	status  int
+	wg      sync.WaitGroup
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	runs     []int
 	running  bool
-	servedBy map[int]int // -1: refused
+	servedBy map[int]int // the run that covered each notification, or -1 if rejected
 }
 
-// notify sends n notifications, a gap apart, to the gates in turn, and waits for their answers.
+// notify sends n notifications round-robin to gates, one every gap, and waits for the
+// responses.
 func (app *notifiedApp) notify(t *testing.T, n int, gap time.Duration, gates ...*lock.Gate) {
 	app.servedBy = map[int]int{}
-	notification := &lock.Notification{Series: orderSeries, Scope: "mollie", Turns: turnsOn("7"), Policy: policy}
+	notification := &lock.Notification{Series: orderSeries, Scope: "mollie", ObjectLocks: locksOn("7"), Policy: policy}
 	for i := range n {
 		app.wg.Go(func() {
-			answer, err := gates[i%len(gates)].RunLatest(notification, func(start func() error) lock.Ending { return app.run(t, i, start) })
+			response, err := gates[i%len(gates)].RunLatest(notification, func(start func() error) lock.Outcome { return app.run(t, i, start) })
 			app.mu.Lock()
 			defer app.mu.Unlock()
 			app.servedBy[i] = -1
-			if err == nil && answer.Status == app.status {
-				app.servedBy[i], _ = strconv.Atoi(string(answer.Body))
-			} else if !errors.Is(err, lock.ErrNoTurn) {
-				t.Errorf("notification %d: %+v, %v", i, answer, err)
+			if err == nil && response.Status == app.status {
+				app.servedBy[i], _ = strconv.Atoi(string(response.Body))
+			} else if !errors.Is(err, lock.ErrObjectLocked) {
+				t.Errorf("notification %d: %+v, %v", i, response, err)
 			}
 		})
 		time.Sleep(gap)
@@ -45,25 +46,25 @@ func (app *notifiedApp) notify(t *testing.T, n int, gap time.Duration, gates ...
 	app.wg.Wait()
 }
 
-func (app *notifiedApp) run(t *testing.T, i int, start func() error) lock.Ending {
+func (app *notifiedApp) run(t *testing.T, i int, start func() error) lock.Outcome {
 	err := start()
 	app.mu.Lock()
 	if err != nil || app.running {
-		t.Errorf("run %d: beside another: %v; %v", i, app.running, err)
+		t.Errorf("run %d: overlaps another run = %v, start error = %v", i, app.running, err)
 	}
 	app.runs, app.running = append(app.runs, i), true
 	app.mu.Unlock()
-	time.Sleep(app.takes)
+	time.Sleep(app.latency)
 	app.mu.Lock()
 	defer app.mu.Unlock()
 	app.running = false
-	return lock.Ending{State: lock.StateReleased, Answer: &lock.Answer{Status: app.status, Body: []byte(strconv.Itoa(i))}}
+	return lock.Outcome{State: lock.StateReleased, Response: &lock.Response{Status: app.status, Body: []byte(strconv.Itoa(i))}}
 }
 
 func TestRunLatest(t *testing.T) {
 	for _, c := range []struct{ n, status int }{{200, 200}, {201, 200}, {10, 500}} {
-		bubble(t, fmt.Sprintf("one further run, of the last of %d, answers all with %d", c.n, c.status), func(t *testing.T, r *rig) {
-			app, one, other := &notifiedApp{takes: time.Second, status: c.status}, r.gate(), r.gate()
+		runInFakeTime(t, fmt.Sprintf("of %d notifications only the first and last run, and all get status %d", c.n, c.status), func(t *testing.T, r *fixture) {
+			app, one, other := &notifiedApp{latency: time.Second, status: c.status}, r.gate(), r.gate()
 			app.notify(t, c.n, time.Millisecond, one, other)
 			if !slices.Equal(app.runs, []int{0, c.n - 1}) {
 				t.Errorf("runs: %v", app.runs)
@@ -73,11 +74,11 @@ func TestRunLatest(t *testing.T) {
 					t.Fatalf("%d was served by %d", i, app.servedBy[i])
 				}
 			}
-			r.noTurnsLeft(one, other)
+			r.noLocksLeft(one, other)
 		})
 	}
-	bubble(t, "in a stream none starves, and none is served by an earlier one", func(t *testing.T, r *rig) {
-		app := &notifiedApp{takes: 130 * time.Millisecond, status: 200}
+	runInFakeTime(t, "in a steady stream, each notification is covered by its own or a later run", func(t *testing.T, r *fixture) {
+		app := &notifiedApp{latency: 130 * time.Millisecond, status: 200}
 		app.notify(t, 400, 17*time.Millisecond, r.gate(), r.gate())
 		if !slices.IsSorted(app.runs) {
 			t.Errorf("runs: %v", app.runs)
@@ -88,12 +89,12 @@ func TestRunLatest(t *testing.T) {
 			}
 		}
 	})
-	bubble(t, "one that is delayed is not the later for that", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "a delayed notification keeps its position", func(t *testing.T, r *fixture) {
 		app, g := &notifiedApp{status: 200}, r.gate()
 		for i, delay := range []time.Duration{3 * time.Second, 0} {
-			n := &lock.Notification{Series: orderSeries, Scope: "mollie", Turns: turnsOn("7"), Policy: policy, Delay: delay}
+			n := &lock.Notification{Series: orderSeries, Scope: "mollie", ObjectLocks: locksOn("7"), Policy: policy, Delay: delay}
 			app.wg.Go(func() {
-				if _, err := g.RunLatest(n, func(start func() error) lock.Ending { return app.run(t, i, start) }); err != nil {
+				if _, err := g.RunLatest(n, func(start func() error) lock.Outcome { return app.run(t, i, start) }); err != nil {
 					t.Error(err)
 				}
 			})
@@ -104,8 +105,8 @@ func TestRunLatest(t *testing.T) {
 			t.Errorf("runs: %v", app.runs)
 		}
 	})
-	bubble(t, "each has a wait of its own", func(t *testing.T, r *rig) {
-		app := &notifiedApp{takes: 4500 * time.Millisecond, status: 200}
+	runInFakeTime(t, "each notification has its own timeout", func(t *testing.T, r *fixture) {
+		app := &notifiedApp{latency: 4500 * time.Millisecond, status: 200}
 		app.notify(t, 3, time.Second, r.gate())
 		if app.servedBy[1] != -1 || app.servedBy[2] != 2 {
 			t.Errorf("served by: %v", app.servedBy)
@@ -113,11 +114,12 @@ func TestRunLatest(t *testing.T) {
 	})
 }
 
-var workerPolicy = &lock.Policy{Lease: 2 * time.Second, AppLimit: turnAppLimit, Retention: time.Hour, Schedule: &lock.Schedule{Backoff: []time.Duration{time.Hour}}}
+var workerPolicy = &lock.Policy{Lease: 2 * time.Second, AppLimit: lockAppLimit, Retention: time.Hour, Schedule: &lock.Schedule{Backoff: []time.Duration{time.Hour}}}
 
-// announce notes a notification, and stores it unless its process dies in between.
-func (r *rig) announce(g *lock.Gate, id string, stored bool) {
-	req := ask(id)
+// announce adds a notification to the series and stores it. If stored is false, it simulates
+// a crash between the two steps.
+func (r *fixture) announce(g *lock.Gate, id string, stored bool) {
+	req := request(id)
 	req.Request = func() []byte { return []byte(id) }
 	err := g.Announce(&lock.Notification{Series: orderSeries, Policy: policy}, item(id).Key)
 	if err != nil || stored && g.Accept(r.t.Context(), req, lock.AcceptOptions{}).Verdict != lock.Accepted {
@@ -125,28 +127,29 @@ func (r *rig) announce(g *lock.Gate, id string, stored bool) {
 	}
 }
 
-func (r *rig) asWorker(id string) *lock.Request {
+func (r *fixture) asWorker(id string) *lock.Request {
 	req := about(id, "7")
 	req.Policy, req.Due = workerPolicy, &lock.DueEvent{Record: r.record(id)}
 	return req
 }
 
-// superseded delivers a stored notification, and reports whether the app was spared it.
-func (r *rig) superseded(g *lock.Gate, id string) bool {
-	a, ending := r.startsAfter(0, g, r.asWorker(id)), done("ok")
+// superseded processes a stored notification as a worker would, and reports whether it was
+// skipped.
+func (r *fixture) superseded(g *lock.Gate, id string) bool {
+	a, outcome := r.startsAfter(0, g, r.asWorker(id)), done("ok")
 	superseded, err := a.Superseded(orderSeries)
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	if superseded {
-		ending.Reason = lock.ReasonMerged
+		outcome.Reason = lock.ReasonMerged
 	}
-	a.Settle(ending)
+	a.Settle(outcome)
 	return superseded
 }
 
 func TestSuperseded(t *testing.T) {
-	bubble(t, "by what is stored or done, and not by what was only announced", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "by a stored or done notification, but not by one that was only announced", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		for i := range 40 {
 			r.announce(g, fmt.Sprint(i), i < 39)
@@ -157,24 +160,24 @@ func TestSuperseded(t *testing.T) {
 			}
 		}
 	})
-	bubble(t, "by one whose sender waited", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "by a notification that was sent directly", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		r.announce(g, "before", true)
 		(&notifiedApp{status: 200}).notify(t, 1, 0, g)
 		if !r.superseded(g, "before") {
-			t.Error("it is sent after the later one")
+			t.Error("the notification was sent after a later one")
 		}
 		r.announce(g, "between", true)
 		(&notifiedApp{status: 500}).notify(t, 1, 0, g)
 		if r.superseded(g, "between") {
-			t.Error("one that failed stands for it")
+			t.Error("the notification was superseded by a failed one")
 		}
 		r.announce(g, "after", true)
 		if r.superseded(g, "after") {
-			t.Error("an earlier one stands for it")
+			t.Error("the notification was superseded by an earlier one")
 		}
 	})
-	bubble(t, "not for ever, where workers lag behind a stream", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "for a limited time if workers lag behind", func(t *testing.T, r *fixture) {
 		g, runs := r.gate(), 0
 		r.announce(g, "0", true)
 		for i := range 100 {
@@ -191,17 +194,17 @@ func TestSuperseded(t *testing.T) {
 }
 
 func TestSupersededLater(t *testing.T) {
-	bubble(t, "a failure does not undo the success before it", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "a failure does not undo the success before it", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		r.announce(g, "stored", true)
 		for _, status := range []int{200, 500, 500} {
 			(&notifiedApp{status: status}).notify(t, 1, 0, g)
 		}
 		if !r.superseded(g, "stored") {
-			t.Error("it is sent after a later one that took effect")
+			t.Error("the notification was sent after a later one took effect")
 		}
 	})
-	bubble(t, "a burst is one run, however long ago the last was", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "each burst causes one run, even after a long pause", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		for burst := range 3 {
 			ids := []string{fmt.Sprint(burst, "a"), fmt.Sprint(burst, "b"), fmt.Sprint(burst, "c")}
@@ -216,7 +219,7 @@ func TestSupersededLater(t *testing.T) {
 			}
 		}
 	})
-	bubble(t, "none is sent after a later one that may have taken effect", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "none is sent after a later one that may have taken effect", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		for _, id := range []string{"1", "2", "3", "4"} {
 			r.announce(g, id, true)
@@ -225,42 +228,42 @@ func TestSupersededLater(t *testing.T) {
 		held := r.asWorker("3")
 		held.Policy = new(*workerPolicy)
 		held.Policy.OnUnknown = lock.HoldUnknown
-		r.startsAfter(0, g, held).Settle(lock.Ending{State: lock.StateUnknown, Reason: lock.ReasonTimeout})
-		time.Sleep(time.Minute + turnAppLimit)
+		r.startsAfter(0, g, held).Settle(lock.Outcome{State: lock.StateUnknown, Reason: lock.ReasonTimeout})
+		time.Sleep(time.Minute + lockAppLimit)
 		if !r.superseded(g, "2") {
-			t.Error("it is sent")
+			t.Error("the earlier notification was sent")
 		}
 	})
-	bubble(t, "what was announced in another series is not merged into the past", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "a notification from another series is not superseded by earlier ones", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		r.announce(g, "earlier", true)
 		r.superseded(g, "earlier")
 		(&notifiedApp{status: 200}).notify(t, 1, 0, g)
 		time.Sleep(time.Second)
-		req := ask("later")
+		req := request("later")
 		req.Request = func() []byte { return []byte("later") }
 		g.Accept(t.Context(), req, lock.AcceptOptions{})
 		if r.superseded(g, "later") {
-			t.Error("it is not sent")
+			t.Error("the later notification was skipped")
 		}
 	})
 }
 
-func TestWorkerLeavesSlowTurn(t *testing.T) {
-	bubble(t, "at once, spends nothing, comes again soon, and never overtakes", func(t *testing.T, r *rig) {
+func TestWorkerLeavesSlowLock(t *testing.T) {
+	runInFakeTime(t, "the event is postponed without using a try or bypassing the lock", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		r.startsAfter(0, g, about("slow", "7"))
 		time.Sleep(time.Second)
 		r.announce(g, "b", true)
 		req, began := r.asWorker("b"), time.Now()
-		req.Turns[0].Refuse = false
-		r.getsNoTurn(g, req)
+		req.ObjectLocks[0].Required = false
+		r.getsNoLock(g, req)
 		if b := r.record("b"); time.Since(began) > 0 || b.State != lock.StateAccepted || b.Attempt+b.Tries > 0 || b.Due > time.Second {
 			t.Errorf("after %v: %+v", time.Since(began), b)
 		}
 		time.Sleep(time.Second)
 		req = r.asWorker("b")
-		req.Turns[0].Refuse = false
-		r.getsNoTurn(r.gate(), req)
+		req.ObjectLocks[0].Required = false
+		r.getsNoLock(r.gate(), req)
 	})
 }

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// A Stamp says how new an event is among those of its object: a number with nine places.
+// A Stamp orders the events of one object. It is a timestamp or sequence number with nine
+// decimal places.
 type Stamp struct {
 	Whole int64 `json:"whole"`
 	Nanos int   `json:"nanos,omitempty"`
@@ -19,9 +20,11 @@ func (s Stamp) compare(other Stamp) int {
 	return cmp.Or(cmp.Compare(s.Whole, other.Whole), cmp.Compare(s.Nanos, other.Nanos))
 }
 
-// Older reports whether an event of the series with a later stamp has taken effect. If none
-// has, the attempt's one event is noted there. It is called between Await and Start, and has
-// Await's errors: ErrNoTurn where a newer event has not ended within the wait.
+// Older reports whether an event with a later stamp has already taken effect in series k. If
+// not, it adds the attempt's single event to the series.
+//
+// Call it between Await and Start. It returns the same errors as Await, including
+// ErrObjectLocked if a newer event is still running after wait.
 func (a *Attempt) Older(k Key, stamp Stamp, wait time.Duration) (older bool, err error) {
 	event := a.req.Items[0].Key
 	for until := time.Now().Add(wait); ; {
@@ -31,20 +34,21 @@ func (a *Attempt) Older(k Key, stamp Stamp, wait time.Duration) (older bool, err
 			return !older, err
 		})
 		cancel()
-		if !errors.Is(err, ErrNoTurn) || !time.Now().Before(until) {
+		if !errors.Is(err, ErrObjectLocked) || !time.Now().Before(until) {
 			return older, err
 		}
 		if err := a.markWaiting(); err != nil {
 			return false, err
 		}
-		if !sleep(a.g.shutdown, turnPoll) {
+		if !sleep(a.g.shutdown, lockPoll) {
 			return false, ErrClosing
 		}
 	}
 }
 
-// compare reports whether an event is older than what has taken effect, and makes it a
-// candidate if not. Claims are read only where that hangs on them, or to make room.
+// compare reports whether event is older than one that has taken effect, and adds it to the
+// candidates if not. It reads the candidates' claims only if one of them is newer or the
+// list needs pruning.
 func (g *Gate) compare(ctx context.Context, s *series, event Key, stamp Stamp) (older bool, err error) {
 	s.Candidates = slices.DeleteFunc(s.Candidates, func(c candidate) bool { return c.Digest == event.Digest })
 	newer := func(c candidate) bool { return c.Stamp.compare(stamp) > 0 }
@@ -57,17 +61,17 @@ func (g *Gate) compare(ctx context.Context, s *series, event Key, stamp Stamp) (
 		settled := 0
 		for i, c := range s.Candidates {
 			if tookEffect(&claims[i]) {
-				s.Took, settled = &c.Stamp, i+1
+				s.NewestDone, settled = &c.Stamp, i+1
 			}
 			undecided = undecided || newer(c) && mayBeRunning(&claims[i])
 		}
 		s.Candidates = s.Candidates[settled:]
 	}
 	switch {
-	case s.Took != nil && s.Took.compare(stamp) > 0:
+	case s.NewestDone != nil && s.NewestDone.compare(stamp) > 0:
 		return true, nil
 	case undecided:
-		return false, ErrNoTurn
+		return false, ErrObjectLocked
 	}
 	s.Candidates = append(s.Candidates, candidate{stamp, event.Digest})
 	slices.SortStableFunc(s.Candidates, func(a, b candidate) int { return a.Stamp.compare(b.Stamp) })
@@ -78,8 +82,8 @@ func tookEffect(r *Record) bool {
 	return r.State == StateDone && !strings.HasPrefix(r.Reason, ReasonOperator+": discard ")
 }
 
-// mayBeRunning reports whether the app may be working on a claim, or its holder may be about
-// to say that it is done.
+// mayBeRunning reports whether the app may be working on r, or its holder may still report a
+// success.
 func mayBeRunning(r *Record) bool {
 	if r.State == StateRunning {
 		return r.Reason != ReasonWaiting
@@ -87,5 +91,5 @@ func mayBeRunning(r *Record) bool {
 	return r.RunsUntil > 0
 }
 
-// Reopened reports whether an operator has decided that the attempt's first event is to run.
-func (a *Attempt) Reopened() bool { return a.began().Mark&markDecisions != 0 }
+// Reopened reports whether an operator has allowed the attempt's first event to run again.
+func (a *Attempt) Reopened() bool { return a.firstRecord().Mark&markDecisions != 0 }

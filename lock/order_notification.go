@@ -5,14 +5,16 @@ import (
 	"time"
 )
 
-// A Notification is a delivery that says that something has changed, and carries no event.
-// Any run that begins after it came, with its request or a later one of its series, serves it.
+// A Notification is a delivery that has no event ID and only reports that an object has
+// changed. It is covered by any run that starts after its arrival and sends this
+// notification or a later one of the same series.
 type Notification struct {
-	Series Key    // see SeriesKey
-	Scope  string // its route's
-	Turns  []Turn // at least one; the same for all of a series
-	Policy *Policy
-	// Delay is how long after it came it may run, if its sender waits. It keeps its place meanwhile.
+	Series      Key          // see SeriesKey
+	Scope       string       // the route's scope
+	ObjectLocks []ObjectLock // not empty, and the same for the whole series
+	Policy      *Policy
+	// Delay is how long RunLatest waits before the notification may run. The notification
+	// keeps its position in the series.
 	Delay time.Duration
 }
 
@@ -24,12 +26,12 @@ type position struct {
 
 // arrivals are notifications of one series that are numbered by one write.
 type arrivals struct {
-	events []Digest // zero where one is not stored
+	events []Digest // zero for a notification that is not stored in the inbox
 	before position
 	err    error
 }
 
-// arrive numbers a notification.
+// arrive assigns the next position in series k to a notification.
 func (g *Gate) arrive(k Key, retain time.Duration, event Digest) (position, error) {
 	var nth int
 	group, first := g.arrivals.join(k, func(a *arrivals) {
@@ -45,7 +47,8 @@ func (g *Gate) arrive(k Key, retain time.Duration, event Digest) (position, erro
 	return position{a.before.series, a.before.number + int64(nth)}, a.err
 }
 
-// number writes the arrivals that gather while the write before is under way.
+// number assigns positions, in one write, to the notifications that arrived during the
+// previous write.
 func (g *Gate) number(k Key, retain time.Duration, a *arrivals) error {
 	ctx := g.deadline()
 	unlock, err := g.queues.lock(ctx, k.Digest.String())
@@ -74,10 +77,11 @@ type groups[T any] struct {
 
 type group[T any] struct {
 	value T
-	ready chan struct{} // closed by the first, when it has acted
+	ready chan struct{} // closed by the first member when value has its result
 }
 
-// join calls add with the value of the key's open group, which it makes if there is none.
+// join adds the caller to the open group for k, creating it if needed, and calls add with
+// its value.
 func (gs *groups[T]) join(k Key, add func(*T)) (g *group[T], first bool) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
@@ -93,7 +97,7 @@ func (gs *groups[T]) join(k Key, add func(*T)) (g *group[T], first bool) {
 	return g, first
 }
 
-// seal lets nobody else join the key's group.
+// seal closes the group for k to new members.
 func (gs *groups[T]) seal(k Key) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()

@@ -8,43 +8,44 @@ import (
 	"time"
 )
 
-// SeriesKey returns the key of what is remembered of a series: those deliveries about one
-// object of which a later one takes the place of an earlier. Name is any text that tells it
-// from the other series of its kind of object.
+// SeriesKey returns the key of a series: the deliveries about one object in which a later
+// delivery supersedes an earlier one. name must be unique among the series of that object
+// kind.
 func SeriesKey(namespace, kind, name string) Key { return KeyOf(namespace, objectScope+kind, name) }
 
-// A series is the record under such a key. It is apart from the object's turn, which only its
-// holder may write: anybody changes this one, by compare-and-set.
+// A series is the decoded record under a SeriesKey. Any process may update it by
+// compare-and-set. It is separate from the object's lock, which only the holder may write.
 type series struct {
-	record Record // its token stays the same for as long as it exists
+	record Record // its token is constant and identifies this instance of the series
 
-	// Took is the stamp of the newest event that is known to be done.
-	Took *Stamp `json:"took,omitempty"`
-	// Candidates are the events that may be newer, the oldest first. Whether one took effect
-	// is for its claim to say: so a witness, an operator and a late 2xx count by themselves,
-	// and no crash between two writes makes this lie.
+	// NewestDone is the stamp of the newest event that is known to be done.
+	NewestDone *Stamp `json:"took,omitempty"`
+	// Candidates lists the events that may be newer, oldest first. Only their claims record
+	// whether they took effect. Witnesses, operators and late responses therefore need not
+	// update the series, and a crash cannot make the two disagree.
 	Candidates []candidate `json:"candidates,omitempty"`
 
-	// Arrived counts notifications. Answered is the number of the last one that was run, and
-	// the record has its answer; Succeeded that of the last success before it.
+	// Arrived counts notifications. LastRun is the number of the last one that was sent,
+	// whose response is in the record. Succeeded is the number of the last success before
+	// it.
 	Arrived   int64 `json:"arrived,omitempty"`
-	Answered  int64 `json:"answered,omitempty"`
+	LastRun   int64 `json:"answered,omitempty"`
 	Succeeded int64 `json:"succeeded,omitempty"`
-	// MergingSince is the record's age when workers began to leave notifications to later ones
-	// that have not run; zero: one has run since.
+	// MergingSince is the record's age when workers started skipping notifications in favour
+	// of later ones. It is reset to zero when a notification runs.
 	MergingSince time.Duration `json:"merging_since,omitempty"`
 }
 
 // lastSuccess returns the number of the last notification whose waiting sender got a 2xx.
 func (s *series) lastSuccess() int64 {
-	if s.record.AnswerStatus/100 == 2 {
-		return s.Answered
+	if s.record.ResponseStatus/100 == 2 {
+		return s.LastRun
 	}
 	return s.Succeeded
 }
 
 type candidate struct {
-	Stamp  Stamp  `json:"stamp"` // of a notification, its number
+	Stamp  Stamp  `json:"stamp"` // for a notification, its number
 	Digest Digest `json:"digest"`
 }
 
@@ -54,18 +55,19 @@ func (s *series) index(event Digest) int {
 	return slices.IndexFunc(s.Candidates, func(c candidate) bool { return c.Digest == event })
 }
 
-// seriesOf decodes what stands, which may be nothing. The fields are in Group, which is not
-// encrypted: a lost key must not stop an object for good.
+// seriesOf decodes r, or returns a new series if r is absent. The fields are stored in
+// Group, which is not encrypted, so that a lost encryption key cannot block an object
+// forever.
 func seriesOf(k Key, r *Record) (*series, error) {
 	if !r.Exists() {
-		return &series{record: Record{Key: k, Role: RoleTurn, Token: NewToken()}}, nil
+		return &series{record: Record{Key: k, Role: RoleObject, Token: NewToken()}}, nil
 	}
 	if r.Newer() {
-		return nil, fmt.Errorf("the record of an object: %w", errHeld)
+		return nil, fmt.Errorf("read the object's ordering record: %w", errNewer)
 	}
 	s := &series{record: *r}
 	if err := json.Unmarshal([]byte(r.Group), s); err != nil {
-		return nil, fmt.Errorf("the record of an object: %w", err)
+		return nil, fmt.Errorf("decode the object's ordering record: %w", err)
 	}
 	return s, nil
 }
@@ -78,8 +80,9 @@ func (g *Gate) readSeries(ctx context.Context, k Key) (*series, error) {
 	return seriesOf(k, &records[0])
 }
 
-// updateSeries calls change with what stands, until what that makes of it is written, or it
-// reports that nothing is to be. After a lost reply it may find its own change made.
+// updateSeries reads the series, calls change, and saves the result if change returns true.
+// It repeats this after a conflict. After a lost reply, change may see its own earlier
+// update.
 func (g *Gate) updateSeries(ctx context.Context, k Key, retain time.Duration, drains bool, change func(*series) (bool, error)) error {
 	s, err := g.readSeries(ctx, k)
 	for err == nil {
@@ -94,20 +97,21 @@ func (g *Gate) updateSeries(ctx context.Context, k Key, retain time.Duration, dr
 		if results, err = g.apply(ctx, []Change{c}); err != nil || results[0].Applied(c) {
 			break
 		}
-		s, err = seriesOf(k, &results[0].Standing)
+		s, err = seriesOf(k, &results[0].Current)
 	}
 	return err
 }
 
-// seriesContext is the time that an attempt has for looking at its series.
+// seriesContext returns the context for updating a series. Inbox workers get a longer
+// deadline because no sender is waiting.
 func (a *Attempt) seriesContext() (context.Context, context.CancelFunc) {
 	if a.req.Due != nil {
-		return a.g.unhurried(a.g.shutdown)
+		return a.g.backgroundContext(a.g.shutdown)
 	}
 	return a.g.deadline(), func() {}
 }
 
-// claimsOf reads the claims of candidates, which have the scope of the event given.
+// claimsOf reads the candidates' claims, which are in the same scope as event.
 func (g *Gate) claimsOf(ctx context.Context, event Key, candidates []candidate) ([]Record, error) {
 	keys := make([]Key, len(candidates))
 	for i, c := range candidates {

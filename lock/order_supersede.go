@@ -8,28 +8,29 @@ import (
 	"time"
 )
 
-// A series that never pauses is run at least this often, though each of its notifications has
-// a later one behind it by the time a worker comes.
+// maxSuperseded limits how long notifications are skipped in favour of later ones. Without
+// it, a series with constant traffic would never run.
 const maxSuperseded = 30 * time.Second
 
-// Announce notes that a notification is about to be accepted as the event given, whose key
-// no other has. Its error is the store's.
+// Announce adds a notification to its series before it is passed to Accept under the unique
+// key event. Any error comes from the store.
 func (g *Gate) Announce(n *Notification, event Key) error {
 	_, err := g.arrive(n.Series, n.Policy.Retention, event.Digest)
 	return err
 }
 
-// Superseded reports whether the attempt's event, a notification in the inbox, need not be
-// sent: a later one of its series is done, may have taken effect, or is stored and will be
-// sent. One that was announced and never accepted does not count. It is called between Await
-// and Start, and its error is the store's.
+// Superseded reports whether the attempt's inbox notification can be skipped because a later
+// one in series k is done, may have taken effect or is scheduled. Notifications that were
+// announced but never stored do not count. Call it between Await and Start. Any error comes
+// from the store.
 func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	ctx, cancel := a.seriesContext()
 	defer cancel()
 	event := a.req.Items[0].Key
 	err = a.g.updateSeries(ctx, k, a.req.Policy.Retention, a.req.Due != nil, func(s *series) (bool, error) {
 		number, later, err := a.g.after(ctx, s, event)
-		// The success is of one whose sender waited, as while the inbox drains.
+		// lastSuccess covers notifications that RunLatest sent directly, for example while a
+		// disabled inbox is still draining.
 		superseded = s.lastSuccess() > number || slices.ContainsFunc(later, wasSent)
 		if superseded || err != nil {
 			return false, err
@@ -46,14 +47,15 @@ func (a *Attempt) Superseded(k Key) (superseded bool, err error) {
 	return superseded, err
 }
 
-// after returns the claims of the notifications that came after an event, and a number that
-// none before it exceeds.
+// after returns the claims of the notifications that arrived after event, and the event's
+// number in the series, or an upper bound for it.
 func (g *Gate) after(ctx context.Context, s *series, event Key) (number int64, later []Record, err error) {
 	if i := s.index(event.Digest); i >= 0 {
 		later, err = g.claimsOf(ctx, event, s.Candidates[i+1:])
 		return s.Candidates[i].Stamp.Whole, later, err
 	}
-	// It has made room for later ones, or was announced in another series, by other settings.
+	// The event was pruned from the list, or was announced in another series before a
+	// configuration change. Compare arrival times instead.
 	claims, err := g.claimsOf(ctx, event, append([]candidate{{Digest: event.Digest}}, s.Candidates...))
 	for i := 1; i < len(claims); i++ {
 		if claims[i].Exists() && claims[i].FirstSeen <= claims[0].FirstSeen {
@@ -63,8 +65,8 @@ func (g *Gate) after(ctx context.Context, s *series, event Key) (number int64, l
 	return math.MaxInt64, nil, err
 }
 
-// wasSent reports whether a stored notification has taken effect, or may have and has not
-// ended. An earlier one that followed it would overwrite its state.
+// wasSent reports whether a stored notification has taken effect, or is unfinished and may
+// have. Sending an earlier notification after it would overwrite newer data in the app.
 func wasSent(r Record) bool {
 	return tookEffect(&r) && r.Reason != ReasonMerged || r.Acknowledged() && (r.State == StateUnknown || mayBeRunning(&r))
 }

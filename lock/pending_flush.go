@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// flush makes the writes, no two on one key. It returns those that have to wait
-// for another's attempt to end, and, with the error, those not written when ctx
-// was over. Releases of turns go along with the first round trip.
+// flush sends writes, which must have distinct keys. It returns those that must wait for
+// another attempt to end and, on error, those that were not saved. The object lock releases
+// are sent with the first round trip.
 func (g *Gate) flush(ctx context.Context, writes []*pendingWrite, releases ...*release) (left []*pendingWrite, err error) {
 	for len(writes) > 0 {
 		if writes, left, err = g.resolveUndos(ctx, writes, left); err != nil {
@@ -21,8 +21,8 @@ func (g *Gate) flush(ctx context.Context, writes []*pendingWrite, releases ...*r
 		for i, d := range writes {
 			batch[i] = d.due()
 		}
-		// Dead before the reply: the change may stand or not, and the journal, if it has
-		// the write, sends it again. Its version is the same, so that it is found made.
+		// If we crash before the reply, the change may or may not be applied. Resending it
+		// from the journal is safe: it has the same version, so it is not applied twice.
 		results, err := g.release(ctx, batch, releases)
 		releases = nil
 		if err != nil {
@@ -30,11 +30,11 @@ func (g *Gate) flush(ctx context.Context, writes []*pendingWrite, releases ...*r
 		}
 		var again, stuck []*pendingWrite
 		for i, r := range results {
-			switch d := writes[i]; d.next(&r.Standing) {
+			switch d := writes[i]; d.next(&r.Current) {
 			case stepAgain:
 				again = append(again, d)
 			case stepWaits:
-				if d.standing.Lease <= 0 && !d.standing.Newer() {
+				if d.current.Lease <= 0 && !d.current.Newer() {
 					stuck = append(stuck, d)
 				} else {
 					left = append(left, d)
@@ -43,7 +43,7 @@ func (g *Gate) flush(ctx context.Context, writes []*pendingWrite, releases ...*r
 				g.observe(Event{Kind: EventLate, Scope: d.key.Scope})
 			}
 		}
-		if err := g.lapse(ctx, stuck); err != nil {
+		if err := g.expireBlockers(ctx, stuck); err != nil {
 			return append(append(left, again...), stuck...), err
 		}
 		writes = append(again, stuck...)
@@ -51,60 +51,62 @@ func (g *Gate) flush(ctx context.Context, writes []*pendingWrite, releases ...*r
 	return left, nil
 }
 
-// lightenLargest lightens the largest of the writes that can be, and reports whether
-// there was one.
-func (g *Gate) lightenLargest(writes []*pendingWrite) bool {
+// shrinkLargest drops a body from the largest write that has one, and reports whether it
+// did.
+func (g *Gate) shrinkLargest(writes []*pendingWrite) bool {
 	var largest *pendingWrite
 	for _, d := range writes {
 		n := &d.change.Next
-		if d.undo == nil && (n.Request != nil || n.AnswerBody != nil) && (largest == nil || d.change.Size() > largest.change.Size()) {
+		if d.undo == nil && (n.Request != nil || n.ResponseBody != nil) && (largest == nil || d.change.Size() > largest.change.Size()) {
 			largest = d
 		}
 	}
-	if largest == nil || !largest.lighten() {
+	if largest == nil || !largest.shrink() {
 		return false
 	}
-	g.lightened(&largest.key)
+	g.reportBodyDropped(&largest.key)
 	return true
 }
 
-// lightened tells that a claim is written without its request, or its answer's body.
-func (g *Gate) lightened(k *Key) { g.observe(Event{Kind: EventLightened, Scope: k.Scope, Key: *k}) }
+// reportBodyDropped reports that a claim is saved without its request or response body.
+func (g *Gate) reportBodyDropped(k *Key) {
+	g.observe(Event{Kind: EventBodyDropped, Scope: k.Scope, Key: *k})
+}
 
-// lapse writes unknown for the attempts that these writes wait for, whose lease
-// is over: nobody else may be looking.
-func (g *Gate) lapse(ctx context.Context, stuck []*pendingWrite) error {
+// expireBlockers records the expired leases of the attempts that block these writes. No
+// other process may be watching those claims.
+func (g *Gate) expireBlockers(ctx context.Context, stuck []*pendingWrite) error {
 	if len(stuck) == 0 {
 		return nil
 	}
 	batch := make([]Change, len(stuck))
 	for i, d := range stuck {
-		batch[i] = Change{Expect: d.standing.Version, Next: lapsed(&d.standing, g.grace)}
+		batch[i] = Change{Expect: d.current.Version, Next: expiredRecord(&d.current, g.grace)}
 	}
-	// Dead here: the attempt that stands in the way is unknown or still running; any
-	// process goes on from either.
+	// A crash here leaves the blocking attempt either running or unknown. Any process can
+	// continue from both states.
 	results, err := g.apply(ctx, batch)
 	if err != nil {
 		return err
 	}
 	for i, r := range results {
 		if r.Applied(batch[i]) {
-			g.observe(Event{Kind: EventLapsed, Scope: stuck[i].key.Scope})
+			g.observe(Event{Kind: EventLeaseExpired, Scope: stuck[i].key.Scope})
 			g.countGrace(&batch[i].Next)
 		}
 	}
 	return nil
 }
 
-// countGrace tells of a lapse that was written whose holder got time by it.
+// countGrace reports EventGrace if the grace period extended next.RunsUntil.
 func (g *Gate) countGrace(next *Record) {
 	if next.RunsUntil == g.grace {
 		g.observe(Event{Kind: EventGrace, Scope: next.Scope})
 	}
 }
 
-// resolveUndos turns the undos among the writes into changes, by what stands. Those
-// that need none are done; all are left where the read fails.
+// resolveUndos reads the current record for each undo in writes and computes its change. It
+// drops undos that are no longer needed. If the read fails, it appends all undos to left.
 func (g *Gate) resolveUndos(ctx context.Context, writes, left []*pendingWrite) (rest, stillLeft []*pendingWrite, err error) {
 	if !slices.ContainsFunc(writes, func(d *pendingWrite) bool { return d.undo != nil }) {
 		return writes, left, nil
@@ -123,7 +125,7 @@ func (g *Gate) resolveUndos(ctx context.Context, writes, left []*pendingWrite) (
 		return rest, append(left, undos...), err
 	}
 	for i, d := range undos {
-		if c, ok := d.undoing(&records[i]); ok {
+		if c, ok := d.undoChange(&records[i]); ok {
 			d.change = c
 			rest = append(rest, d)
 		}
@@ -131,8 +133,8 @@ func (g *Gate) resolveUndos(ctx context.Context, writes, left []*pendingWrite) (
 	return rest, left, nil
 }
 
-// renewPending renews the claims whose end the store did not take, where it is
-// time, so that nobody takes over what has ended here.
+// renewPending renews the leases of claims whose outcome is not saved yet, so that no other
+// process takes over an attempt that has finished here.
 func (g *Gate) renewPending(ctx context.Context, writes []*pendingWrite) error {
 	var batch []Change
 	var of []*pendingWrite
@@ -153,10 +155,11 @@ func (g *Gate) renewPending(ctx context.Context, writes []*pendingWrite) error {
 	for i, r := range results {
 		switch d := of[i]; {
 		case r.Applied(batch[i]):
-			d.change.Expect, d.renewed = r.Standing.Version, sent
+			d.change.Expect, d.renewed = r.Current.Version, sent
 			g.observe(Event{Kind: EventRenewed, Scope: d.key.Scope})
-		case heldBy(&r.Standing, d.token) && r.Standing.Version != d.change.Next.Version: // else the next flush finds out
-			d.change.Expect, again = r.Standing.Version, append(again, d)
+			// We still hold the claim at another version. The next flush handles all other cases.
+		case heldBy(&r.Current, d.token) && r.Current.Version != d.change.Next.Version:
+			d.change.Expect, again = r.Current.Version, append(again, d)
 		}
 	}
 	return g.renewPending(ctx, again)

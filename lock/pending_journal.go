@@ -9,27 +9,28 @@ import (
 	"time"
 )
 
-var errNoWrite = errors.New("no pending write")
+var errNoWrite = errors.New("journal entry is not a valid pending write")
 
-// A writeForm is what the text of a SavedWrite says, as JSON. Durations count from when it is
-// read again: so the app is given too much time rather than too little.
-type writeForm struct {
+// A journalEntry is the JSON form of SavedWrite.Text. Durations restart when the entry is
+// loaded, which gives the app too much time rather than too little.
+type journalEntry struct {
 	Token     Token
 	Change    *savedChange `json:",omitempty"`
 	Undo      *savedChange `json:",omitempty"`
 	Retention time.Duration
 	Grace     time.Duration `json:",omitempty"`
-	// Stood is what Undo was made over. It lacks the request where Undo wrote the same.
-	Stood       *savedRecord `json:",omitempty"`
+	// Previous is the record that the begin in Undo replaced. If SameRequest is set, its
+	// request is omitted because the begin wrote the same one.
+	Previous    *savedRecord `json:",omitempty"`
 	SameRequest bool         `json:",omitempty"`
-	// Held and Lease say as what, and for how long, the claim is renewed until the
-	// change stands. Held lacks the request where the change has the same.
+	// Held is the running record, which is renewed with Lease until Change is saved. If
+	// HeldRequest is set, its request is omitted because Change has the same one.
 	Held        *savedRecord  `json:",omitempty"`
 	HeldRequest bool          `json:",omitempty"`
 	Lease       time.Duration `json:",omitempty"`
 }
 
-// A savedRecord is a Record whose text is its encoding, in base64.
+// A savedRecord is a Record that marshals as its binary encoding in base64.
 type savedRecord struct{ Record }
 
 func (r *savedRecord) MarshalText() ([]byte, error) {
@@ -42,7 +43,7 @@ func (r *savedRecord) UnmarshalText(text []byte) error {
 		err = r.Decode(b)
 	}
 	if err == nil && r.Mark&markNewer != 0 {
-		return errors.New("a newer release has saved it")
+		return errors.New("written by a newer version of oncegate")
 	}
 	return err
 }
@@ -59,16 +60,16 @@ func (c *savedChange) change() Change {
 	return Change{Expect: c.Expect, Next: c.Next.Record, Seen: c.Seen}
 }
 
-// save returns the text of a pending write, with its blobs encrypted where seal is not
-// nil.
+// save encodes the write for the journal. If seal is not nil, it encrypts the requests and
+// responses.
 func (d *pendingWrite) save(seal func(*Record) error) ([]byte, error) {
-	s := writeForm{Token: d.token, Retention: d.retention, Grace: d.grace}
+	s := journalEntry{Token: d.token, Retention: d.retention, Grace: d.grace}
 	if d.undo == nil {
 		s.Change = saveChange(d.due())
 	} else {
 		s.Undo = saveChange(*d.undo)
-		if d.stood != nil {
-			s.Stood, s.SameRequest = &savedRecord{*d.stood}, d.sameRequest
+		if d.previous != nil {
+			s.Previous, s.SameRequest = &savedRecord{*d.previous}, d.sameRequest
 		}
 	}
 	if d.held != nil && d.lease > 0 {
@@ -80,17 +81,17 @@ func (d *pendingWrite) save(seal func(*Record) error) ([]byte, error) {
 	}
 	err := s.seal(seal)
 	if err != nil {
-		return nil, fmt.Errorf("save a pending write: %w", err)
+		return nil, fmt.Errorf("encrypt a pending write for the journal: %w", err)
 	}
 	text, err := json.Marshal(&s)
 	if err != nil {
-		return nil, fmt.Errorf("save a pending write: %w", err)
+		return nil, fmt.Errorf("encode a pending write for the journal: %w", err)
 	}
 	return text, nil
 }
 
-// seal encrypts the blobs.
-func (s *writeForm) seal(seal func(*Record) error) error {
+// seal encrypts the request and response of every record in the entry.
+func (s *journalEntry) seal(seal func(*Record) error) error {
 	if seal == nil {
 		return nil
 	}
@@ -100,7 +101,7 @@ func (s *writeForm) seal(seal func(*Record) error) error {
 			errs = append(errs, seal(&c.Next.Record))
 		}
 	}
-	for _, r := range []*savedRecord{s.Held, s.Stood} {
+	for _, r := range []*savedRecord{s.Held, s.Previous} {
 		if r != nil {
 			errs = append(errs, seal(&r.Record))
 		}
@@ -108,15 +109,14 @@ func (s *writeForm) seal(seal func(*Record) error) error {
 	return errors.Join(errs...)
 }
 
-// CanRead reports whether a text is that of a SavedWrite, of a release that this one
-// understands.
+// CanRead reports whether text is a SavedWrite.Text that this release can decode.
 func CanRead(text []byte) bool {
 	_, err := readSaved(text)
 	return err == nil
 }
 
 func readSaved(text []byte) (*pendingWrite, error) {
-	var s writeForm
+	var s journalEntry
 	if err := json.Unmarshal(text, &s); err != nil {
 		return nil, fmt.Errorf("%w: %w", errNoWrite, err)
 	}
@@ -124,10 +124,10 @@ func readSaved(text []byte) (*pendingWrite, error) {
 	switch {
 	case s.Undo != nil && s.Change == nil:
 		d.undo, d.key, d.sameRequest = new(s.Undo.change()), s.Undo.Next.Key, s.SameRequest
-		if s.Stood != nil {
-			d.stood = &s.Stood.Record
+		if s.Previous != nil {
+			d.previous = &s.Previous.Record
 		}
-		if d.stood == nil && d.sameRequest || d.stood != nil && d.stood.Key != d.key {
+		if d.previous == nil && d.sameRequest || d.previous != nil && d.previous.Key != d.key {
 			return nil, errNoWrite
 		}
 	case s.Undo == nil && s.Change != nil:
@@ -138,15 +138,15 @@ func readSaved(text []byte) (*pendingWrite, error) {
 	default:
 		return nil, errNoWrite
 	}
-	if err := d.hold(&s); err != nil {
+	if err := d.restoreLease(&s); err != nil {
 		return nil, err
 	}
 	return d, nil
 }
 
-// hold takes over how the claim is renewed. How long ago it was is not known, so
-// that the first renewal is due at once.
-func (d *pendingWrite) hold(s *writeForm) error {
+// restoreLease loads the data for renewing the claim. The time of the last renewal is not
+// saved, so the first renewal is due immediately.
+func (d *pendingWrite) restoreLease(s *journalEntry) error {
 	if s.Held == nil {
 		return nil // an undo, or a claim that was given back
 	}
@@ -160,37 +160,37 @@ func (d *pendingWrite) hold(s *writeForm) error {
 	return nil
 }
 
-// A Journal keeps a Gate's pending writes for the next process. What it gives out may
-// have been given out before, which the versions make harmless. It is safe for
-// concurrent use. Texts given to it are its own from then on.
+// A Journal preserves a Gate's pending writes for the next process. It may return a write
+// that was already applied, which is harmless because writes compare versions. It takes
+// ownership of the texts passed to it and must be safe for concurrent use.
 type Journal interface {
-	// Number returns a number for a write that is about to be written: whoever has
-	// made it in the meantime strikes it off by that.
+	// Number reserves a number for a new write. Remove may be called with the number even
+	// before Write.
 	Number() uint64
-	// Write returns when writes are on disk. Its error means that some may not be.
+	// Write returns once the writes are on disk. After an error, some may be missing.
 	Write(writes []SavedWrite) error
-	// Strike takes writes off that were made. It need not be on disk at once.
-	Strike(numbers []uint64)
-	// Has reports whether a write is kept.
+	// Remove deletes completed writes. The deletion need not be durable immediately.
+	Remove(numbers []uint64)
+	// Has reports whether the journal contains the write.
 	Has(number uint64) bool
-	// Take returns, once, the writes that processes have left which had ended when the
-	// journal was opened.
+	// Take returns the writes that were recovered when the journal was opened. Later calls
+	// return nothing.
 	Take() []SavedWrite
-	// Adopt returns those of processes that have ended since. With an error there may
-	// be some all the same.
+	// Adopt returns the writes of processes that have exited since then. It may return
+	// writes together with an error.
 	Adopt() ([]SavedWrite, error)
 }
 
-// A SavedWrite is a pending write as a Journal keeps it. The text is a JSON object on one
-// line. It holds answers of the app's and may hold requests; see Options.Seal.
+// A SavedWrite is a pending write in a Journal. Text is a JSON object on one line. It can
+// contain the app's response and the request; see Options.Seal.
 type SavedWrite struct {
 	Number uint64
 	Text   []byte
 }
 
-// savedBefore makes pending writes of what a journal gave out. Which of them can't be read
-// the journal has said.
-func savedBefore(found []SavedWrite) []*pendingWrite {
+// decodeSaved decodes writes from a journal. It skips unreadable ones, which the journal has
+// already reported.
+func decodeSaved(found []SavedWrite) []*pendingWrite {
 	writes := make([]*pendingWrite, 0, len(found))
 	for _, w := range found {
 		if d, err := readSaved(w.Text); err == nil {

@@ -12,8 +12,8 @@ import (
 	"oncegate/lock/journal"
 )
 
-// journaled returns a Gate whose store fails as told, and its journal.
-func (r *rig) journaled(dir string) (*lock.Gate, *faultyStore, *journal.Journal) {
+// journaled returns a Gate with a faulty store and a journal in dir.
+func (r *fixture) journaled(dir string) (*lock.Gate, *faultyStore, *journal.Journal) {
 	r.t.Helper()
 	j, err := journal.Open(dir, 0)
 	if err != nil {
@@ -24,7 +24,7 @@ func (r *rig) journaled(dir string) (*lock.Gate, *faultyStore, *journal.Journal)
 	return g, f, j
 }
 
-// kill ends a process as SIGKILL does: nothing it does has any effect from now on.
+// kill simulates SIGKILL: the Gate can no longer write to its store or journal.
 func kill(g *lock.Gate, f *faultyStore, j *journal.Journal) {
 	_ = j.Close()
 	f.set(func(int, []lock.Change) (bool, bool) { return false, false })
@@ -36,70 +36,70 @@ func kill(g *lock.Gate, f *faultyStore, j *journal.Journal) {
 	_ = g.Close(ctx)
 }
 
-var out = func(int, []lock.Change) (bool, bool) { return false, false }
+var failWrites = func(int, []lock.Change) (bool, bool) { return false, false }
 
 func TestJournal(t *testing.T) {
-	bubble(t, "B35 a settle that was pending is delivered by the next process", testSettleThatWasPendingIsDeliveredByNextProcess)
-	bubble(t, "B25 a claim whose settle is pending is renewed by the next process until that stands", testClaimWhoseSettleIsPendingIsRenewedByNextProcess)
-	bubble(t, "a given-up begin is undone by the next process", testGivenUpBeginIsUndoneByNextProcess)
-	bubble(t, "what is pending and kept is not lost, says Close", testWhatIsPendingAndKeptIsNotLost)
-	bubble(t, "an unknown that is delivered later gives the app its time", testUnknownThatIsDeliveredLaterGivesAppItsTime)
-	bubble(t, "a full journal is told, and the write kept in memory", testFullJournalIsReported)
+	runInFakeTime(t, "the next process saves a pending settle", testNextProcessSavesSettle)
+	runInFakeTime(t, "the next process renews a claim until its settle is saved", testNextProcessRenewsClaim)
+	runInFakeTime(t, "the next process undoes an abandoned begin", testNextProcessUndoesBegin)
+	runInFakeTime(t, "Close reports an error only for writes that are not journaled", testCloseReportsLostWrites)
+	runInFakeTime(t, "a recovered unknown outcome keeps the app limit", testRecoveredUnknownKeepsAppLimit)
+	runInFakeTime(t, "a full journal is reported and the write stays in memory", testFullJournalIsReported)
 }
 
-func testSettleThatWasPendingIsDeliveredByNextProcess(t *testing.T, r *rig) {
+func testNextProcessSavesSettle(t *testing.T, r *fixture) {
 	dir := t.TempDir()
 	g, f, j := r.journaled(dir)
-	long := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Lease = time.Second })
+	long := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Lease = time.Second })
 	attempt := r.run(g, long)
-	f.set(out)
+	f.set(failWrites)
 	if got := attempt.Settle(done("paid")); got != lock.SettlePending {
-		t.Fatalf("settle: %d", got)
+		t.Fatalf("Settle = %d, want SettlePending", got)
 	}
 	kill(g, f, j)
 
-	// Another process finds the lease over, and runs the event no more than the policy lets it.
+	// Another process finds the expired lease and holds the event.
 	b := r.gate()
-	hold := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
+	hold := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	r.begin(b, hold, lock.Held)
 
 	g, f, j = r.journaled(dir)
 	if j.Found.Pending != 1 || g.Pending() != 1 {
 		t.Errorf("found %+v, pending %d", j.Found, g.Pending())
 	}
-	if d := r.begin(g, ask("evt_1"), lock.Replay); !d.Waited || string(d.Answer.Body) != "paid" {
-		t.Error("the delivery did not wait for what was pending")
+	if d := r.begin(g, request("evt_1"), lock.Replay); !d.Waited || string(d.Response.Body) != "paid" {
+		t.Error("the delivery did not wait for the pending write")
 	}
 	r.replays(b, "evt_1", "paid")
 	kill(g, f, j)
 	g, f, j = r.journaled(dir)
 	if j.Found.Pending != 0 {
-		t.Errorf("flushed, and still found: %+v", j.Found)
+		t.Errorf("the flushed write is still in the journal: %+v", j.Found)
 	}
 	kill(g, f, j)
 }
 
-func testClaimWhoseSettleIsPendingIsRenewedByNextProcess(t *testing.T, r *rig) {
+func testNextProcessRenewsClaim(t *testing.T, r *fixture) {
 	dir := t.TempDir()
 	g, f, j := r.journaled(dir)
 	long := func(id string) *lock.Request {
-		return with(ask(id), func(a *lock.Request, p *lock.Policy) {
+		return with(request(id), func(a *lock.Request, p *lock.Policy) {
 			p.Lease, p.KeepRequest, a.Wait = 10*time.Second, true, time.Second
 			a.Request = func() []byte { return []byte("request of " + id) }
 		})
 	}
-	big, small := r.run(g, long("evt_1")), small(lock.ErrUnavailable)
+	big, small := r.run(g, long("evt_1")), rejectLarge(lock.ErrUnavailable)
 	hung := r.run(g, long("evt_2"))
-	f.set(out)
+	f.set(failWrites)
 	go hung.Settle(broken)
 	if got := big.Settle(done(string(make([]byte, 2000)))); got != lock.SettlePending {
-		t.Fatalf("settle: %d", got)
+		t.Fatalf("Settle = %d, want SettlePending", got)
 	}
 	time.Sleep(time.Second)
 	kill(g, f, j)
 
 	g, f, j = r.journaled(dir)
-	f.refuse(func(batch []lock.Change) error {
+	f.reject(func(batch []lock.Change) error {
 		for i := range batch {
 			if batch[i].Next.State == lock.StateUnknown {
 				return lock.ErrUnavailable
@@ -113,42 +113,42 @@ func testClaimWhoseSettleIsPendingIsRenewedByNextProcess(t *testing.T, r *rig) {
 		time.Sleep(10 * time.Second)
 		r.begin(b, long("evt_1"), lock.Busy)
 		if rec := r.record("evt_2"); rec.State != lock.StateRunning || rec.Lease <= 0 || string(unsealed(t, rec.Request)) != "request of evt_2" {
-			t.Errorf("%s for another %v", rec.State, rec.Lease)
+			t.Errorf("state %s with lease %v, want a renewed claim with its request", rec.State, rec.Lease)
 		}
 	}
-	f.refuse(nil)
+	f.reject(nil)
 	time.Sleep(5 * time.Second)
-	if d := r.begin(b, long("evt_1"), lock.Replay); len(d.Answer.Body) != 2000 {
-		t.Error("another answer")
+	if d := r.begin(b, long("evt_1"), lock.Replay); len(d.Response.Body) != 2000 {
+		t.Error("the replay has the wrong response")
 	}
-	if rec := r.record("evt_2"); rec.State != lock.StateUnknown || rec.Reason != lock.ReasonBroken || rec.Unanswered != 1 {
-		t.Errorf("stands as %s (%s), %d without an answer", rec.State, rec.Reason, rec.Unanswered)
+	if rec := r.record("evt_2"); rec.State != lock.StateUnknown || rec.Reason != lock.ReasonBroken || rec.NoResponses != 1 {
+		t.Errorf("state %s (%s) with NoResponses = %d, want unknown (broken) and 1", rec.State, rec.Reason, rec.NoResponses)
 	}
 	kill(g, f, j)
 }
 
-func testGivenUpBeginIsUndoneByNextProcess(t *testing.T, r *rig) {
+func testNextProcessUndoesBegin(t *testing.T, r *fixture) {
 	dir := t.TempDir()
 	g, f, j := r.journaled(dir)
 	var late []lock.Change
 	f.set(func(_ int, batch []lock.Change) (bool, bool) { late = batch; return false, false })
-	r.begin(g, ask("evt_1"), lock.Unavailable)
+	r.begin(g, request("evt_1"), lock.Unavailable)
 	kill(g, f, j)
 	g, f, j = r.journaled(dir)
 	time.Sleep(time.Second)
 	if _, err := r.store.Apply(context.Background(), late); err != nil {
 		t.Fatal(err)
 	}
-	if rec := r.record("evt_1"); rec.State != lock.StateReleased || rec.Reason != lock.ReasonGivenUp {
-		t.Errorf("stands as %s (%s)", rec.State, rec.Reason)
+	if rec := r.record("evt_1"); rec.State != lock.StateReleased || rec.Reason != lock.ReasonUndone {
+		t.Errorf("unexpected state %s (%s)", rec.State, rec.Reason)
 	}
 	kill(g, f, j)
 }
 
-func testWhatIsPendingAndKeptIsNotLost(t *testing.T, r *rig) {
+func testCloseReportsLostWrites(t *testing.T, r *fixture) {
 	g, f, j := r.journaled(t.TempDir())
-	attempt := r.run(g, ask("evt_1"))
-	f.set(out)
+	attempt := r.run(g, request("evt_1"))
+	f.set(failWrites)
 	attempt.Settle(done("kept"))
 	if err := g.Close(context.Background()); err != nil {
 		t.Error(err)
@@ -159,20 +159,20 @@ func testWhatIsPendingAndKeptIsNotLost(t *testing.T, r *rig) {
 
 	bare := r.gate(f)
 	f.set(nil)
-	attempt = r.run(bare, ask("evt_2"))
-	f.set(out)
+	attempt = r.run(bare, request("evt_2"))
+	f.set(failWrites)
 	attempt.Settle(done("lost"))
 	if err := bare.Close(context.Background()); err == nil {
-		t.Error("without a journal it is lost, and Close does not say so")
+		t.Error("Close returned no error although a write was lost")
 	}
 }
 
-func testUnknownThatIsDeliveredLaterGivesAppItsTime(t *testing.T, r *rig) {
+func testRecoveredUnknownKeepsAppLimit(t *testing.T, r *fixture) {
 	dir := t.TempDir()
 	g, f, j := r.journaled(dir)
-	limited := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
+	limited := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.AppLimit = time.Minute })
 	attempt := r.run(g, limited)
-	f.set(out)
+	f.set(failWrites)
 	attempt.Settle(broken)
 	kill(g, f, j)
 	time.Sleep(10 * time.Second)
@@ -184,7 +184,7 @@ func testUnknownThatIsDeliveredLaterGivesAppItsTime(t *testing.T, r *rig) {
 	kill(g, f, j)
 }
 
-func testFullJournalIsReported(t *testing.T, r *rig) {
+func testFullJournalIsReported(t *testing.T, r *fixture) {
 	j, err := journal.Open(t.TempDir(), 100)
 	if err != nil {
 		t.Fatal(err)
@@ -196,10 +196,10 @@ func testFullJournalIsReported(t *testing.T, r *rig) {
 			reported = e.Err
 		}
 	}})
-	attempt := r.run(g, ask("evt_1"))
-	f.set(out)
+	attempt := r.run(g, request("evt_1"))
+	f.set(failWrites)
 	if got := attempt.Settle(done("kept")); got != lock.SettlePending || !errors.Is(reported, journal.ErrFull) {
-		t.Errorf("settle: %d, told %v", got, reported)
+		t.Errorf("Settle = %d and reported %v, want SettlePending and ErrFull", got, reported)
 	}
 	f.set(nil)
 	time.Sleep(5 * time.Second)
@@ -218,7 +218,7 @@ func unsealed(t *testing.T, blob []byte) []byte {
 	return text
 }
 
-// FuzzPendingWrite reads any text, and what it could read it reads the same again.
+// FuzzPendingWrite checks that any decodable journal entry survives a round trip.
 func FuzzPendingWrite(f *testing.F) {
 	for _, p := range lock.Texts() {
 		f.Add(p)

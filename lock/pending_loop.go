@@ -9,27 +9,27 @@ import (
 
 const (
 	firstFlushPause = 50 * time.Millisecond
-	mostFlushPause  = 500 * time.Millisecond // see graceOf
-	// mostFlushed bounds the writes of one round trip.
-	mostFlushed = 256
+	maxFlushPause   = 500 * time.Millisecond // see gracePeriod
+	// maxFlushBatch limits the number of writes in one round trip.
+	maxFlushBatch = 256
 )
 
-// flush writes until nothing is pending.
+// flush retries the pending writes, with backoff, until none remain.
 func (o *pendingWrites) flush() {
 	pause := firstFlushPause
 	for {
 		timer := time.NewTimer(pause)
 		select {
 		case <-timer.C:
-		case <-o.g.contact.back: // somebody else in this process had an answer
-			o.proofsFirst()
+		case <-o.g.contact.recovered: // the store is responding again
+			o.doneFirst()
 		case <-o.ctx.Done():
 			timer.Stop()
 			return
 		}
 		timer.Stop()
 		if o.round() == 0 {
-			pause = min(pause*2, mostFlushPause)
+			pause = min(pause*2, maxFlushPause)
 		} else {
 			pause = firstFlushPause
 		}
@@ -43,50 +43,50 @@ func (o *pendingWrites) flush() {
 	}
 }
 
-// round tries to flush all that is pending, and says how much it wrote. It ends with
-// the first round trip that fails: then the next round's round trips are smaller and begin
-// with other writes, so that one that the store will not take keeps none from
-// being written.
+// round tries to save all pending writes and returns how many it completed. It stops at the
+// first failed round trip. The next round then uses smaller batches and starts with other
+// writes, so that one rejected write cannot block the rest.
 func (o *pendingWrites) round() (flushed int) {
 	tried, renews := make(map[*pendingWrite]bool), true
 	for batch := o.untried(tried); len(batch) > 0; batch = o.untried(tried) {
-		ctx, cancel := o.g.unhurried(o.ctx)
+		ctx, cancel := o.g.backgroundContext(o.ctx)
 		left, err := o.g.flush(ctx, batch)
 		cancel()
 		o.reportFenced(batch)
 		o.remove(batch, left)
 		flushed += len(batch) - len(left)
 		if err != nil {
-			if len(left) == 1 && refused(err) && left[0].lighten() {
-				o.g.lightened(&left[0].key)
+			if len(left) == 1 && isRejection(err) && left[0].shrink() {
+				o.g.reportBodyDropped(&left[0].key)
 			}
 			o.postpone(left)
 			o.renew()
 			return flushed
 		}
-		o.most = min(o.most*2, mostFlushed)
-		if o.most < mostFlushed && renews {
-			// After an outage the rest would wait for round trips to grow, beyond their grace. But a
-			// renewal has its request with it, and one that is too much must not be in their way again.
+		o.batchSize = min(o.batchSize*2, maxFlushBatch)
+		if o.batchSize < maxFlushBatch && renews {
+			// Batches are small after an outage, so the remaining claims could miss their
+			// grace period unless we renew them. Stop renewing after a failure: a renewal
+			// includes the request, and an oversized one would delay every batch.
 			renews = o.renew()
 		}
 		select {
-		case <-o.g.contact.back:
-			o.proofsFirst()
+		case <-o.g.contact.recovered:
+			o.doneFirst()
 		default:
 		}
 	}
 	return flushed
 }
 
-// untried returns what one round trip of the round takes next: each key once, and nothing
-// that was tried.
+// untried returns the next batch of writes that are not in tried, with distinct keys, and
+// adds them to tried.
 func (o *pendingWrites) untried(tried map[*pendingWrite]bool) (batch []*pendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	inBatch := make(map[Key]bool)
 	for _, d := range o.writes {
-		if len(batch) == o.most {
+		if len(batch) == o.batchSize {
 			break
 		}
 		if !tried[d] && !inBatch[d.key] {
@@ -97,17 +97,16 @@ func (o *pendingWrites) untried(tried map[*pendingWrite]bool) (batch []*pendingW
 	return batch
 }
 
-// proofsFirst puts what says that an event is done before all else, when the store
-// answers again: each that comes after its grace is over may mean a second run. What
-// the store would not take while it took others keeps its place, so that it does
-// not stand in the way of the rest.
-func (o *pendingWrites) proofsFirst() {
+// doneFirst moves writes that mark an event done to the front when the store recovers. If
+// such a write misses its grace period, the event may run twice. Writes that keep failing
+// while others succeed are not moved, so that they cannot block the rest.
+func (o *pendingWrites) doneFirst() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	slices.SortStableFunc(o.writes, func(a, b *pendingWrite) int { return a.rank() - b.rank() })
 }
 
-// reportFenced tells of the writes that were found to be of an attempt that is fenced.
+// reportFenced reports EventFenced once for each write whose attempt was fenced.
 func (o *pendingWrites) reportFenced(batch []*pendingWrite) {
 	for _, d := range batch {
 		if d.fenced && !d.reported {
@@ -117,21 +116,20 @@ func (o *pendingWrites) reportFenced(batch []*pendingWrite) {
 	}
 }
 
-// refused reports whether the store answered that it will not take this very write.
-// One that takes none, for it is read-only or full for a moment, is waited for.
-func refused(err error) bool {
-	return !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnfit) && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled)
+// isRejection reports whether the store rejected this particular write. It returns false if
+// the store is unreachable, read-only or full, since a retry may then succeed.
+func isRejection(err error) bool {
+	return !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnusable) && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled)
 }
 
-// batches cuts what is pending into round trips of at most so many, each key once in a
-// round trip.
-func (o *pendingWrites) batches(most int) (batches [][]*pendingWrite) {
+// batches splits the pending writes into batches of limited size with distinct keys.
+func (o *pendingWrites) batches(limit int) (batches [][]*pendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var batch []*pendingWrite
 	inBatch := make(map[Key]bool)
 	for _, d := range o.writes {
-		if len(batch) == most || inBatch[d.key] {
+		if len(batch) == limit || inBatch[d.key] {
 			batches, batch = append(batches, batch), nil
 			clear(inBatch)
 		}
@@ -141,20 +139,20 @@ func (o *pendingWrites) batches(most int) (batches [][]*pendingWrite) {
 	return append(batches, batch)
 }
 
-// renew renews the claims whose end is pending, and reports whether the store let it.
+// renew renews the claims whose outcome is pending, and reports whether it succeeded.
 func (o *pendingWrites) renew() bool {
-	for _, batch := range o.batches(mostFlushed) {
-		ctx, cancel := o.g.unhurried(o.ctx)
+	for _, batch := range o.batches(maxFlushBatch) {
+		ctx, cancel := o.g.backgroundContext(o.ctx)
 		err := o.g.renewPending(ctx, batch)
 		cancel()
 		if err != nil {
-			return false // which was reported
+			return false // the observer already has the error
 		}
 	}
 	return true
 }
 
-// postpone puts writes that failed behind the others.
+// postpone moves failed writes to the back of the list and halves the batch size.
 func (o *pendingWrites) postpone(failed []*pendingWrite) {
 	last := make(map[*pendingWrite]bool, len(failed))
 	for _, d := range failed {
@@ -174,5 +172,5 @@ func (o *pendingWrites) postpone(failed []*pendingWrite) {
 	}
 	o.writes = append(first, failed...)
 	o.mu.Unlock()
-	o.most = max(1, o.most/2)
+	o.batchSize = max(1, o.batchSize/2)
 }

@@ -7,42 +7,42 @@ import (
 	"sync"
 )
 
-// While this many writes are pending, no sender's attempt begins. One whose begin is given
-// up leaves one, so that many events can come in vain while the store is out of reach.
-const mostPending = 1 << 16
+// maxPending is the number of pending writes at which senders' deliveries stop starting
+// attempts. During a store outage, every failed begin adds one undo.
+const maxPending = 1 << 16
 
 var (
-	errTooManyPending = errors.New("too many writes wait for the store")
-	errNoJournal      = errors.New("there is no journal")
+	errTooManyPending = errors.New("too many writes are waiting to be saved; check that the store is available")
+	errNoJournal      = errors.New("no journal is configured")
 )
 
-// pendingWrites keeps the writes that the store did not take in time, and writes them
-// when it can. One goroutine flushes; it runs while anything is pending.
+// pendingWrites retries the writes that the store did not accept in time. Its goroutine runs
+// only while there are any.
 type pendingWrites struct {
 	g       *Gate
-	journal Journal // nil: pending writes die with the process
+	journal Journal // if nil, pending writes are lost when the process exits
 	seal    func(*Record) error
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	writes   []*pendingWrite
-	keys     map[Key]int // how many writes are on it
-	proven   map[Key]int // and how many of those say that it is done
+	keys     map[Key]int // number of pending writes per key
+	doneKeys map[Key]int // number of those that mark the event done
 	flushing bool
 	closed   bool
-	ctx      context.Context // over when flushing must end
+	ctx      context.Context // canceled to stop flushing
 	stop     context.CancelFunc
 	done     sync.WaitGroup
 
-	most  int // writes in a round trip; touched by the flushing goroutine alone
-	limit int // so many are too many
+	batchSize int // used only by the flush goroutine
+	limit     int // maxPending, except in tests
 }
 
 func newPendingWrites(g *Gate, o Options) *pendingWrites {
 	ctx, stop := context.WithCancel(context.Background())
 	return &pendingWrites{
 		g: g, journal: o.Journal, seal: o.Seal,
-		keys: make(map[Key]int), proven: make(map[Key]int), ctx: ctx, stop: stop,
-		most: mostFlushed, limit: mostPending,
+		keys: make(map[Key]int), doneKeys: make(map[Key]int), ctx: ctx, stop: stop,
+		batchSize: maxFlushBatch, limit: maxPending,
 	}
 }
 
@@ -52,12 +52,13 @@ func (o *pendingWrites) len() int {
 	return len(o.writes)
 }
 
-// full reports whether so much is pending that no attempt may begin.
+// full reports whether the limit on pending writes has been reached.
 func (o *pendingWrites) full() bool { return o.len() >= o.limit }
 
-// refuses is full for a request. Workers have as much room again: senders' undos wait for room in
-// a full store, which only workers can make.
-func (o *pendingWrites) refuses(req *Request) bool {
+// rejects reports whether too many writes are pending for req to start. Inbox workers get
+// twice the limit: if the store is full, pending undos need space that only workers can
+// free.
+func (o *pendingWrites) rejects(req *Request) bool {
 	return o.full() && (req.Due == nil || o.len() >= 2*o.limit)
 }
 
@@ -68,24 +69,25 @@ func (o *pendingWrites) holds(k Key) bool {
 	return o.keys[k] > 0
 }
 
-// proves reports whether it is still to be written that the key's event is done.
-func (o *pendingWrites) proves(k Key) bool {
+// marksDone reports whether a pending write marks the event k as done.
+func (o *pendingWrites) marksDone(k Key) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.proven[k] > 0
+	return o.doneKeys[k] > 0
 }
 
-// provesAttempt is proves for one attempt: the proof of another may yet count for nothing.
-func (o *pendingWrites) provesAttempt(t *Ticket) bool {
+// marksAttemptDone is like marksDone, but only for the ticket's attempt. Another attempt's
+// success may still be ignored after an operator's decision.
+func (o *pendingWrites) marksAttemptDone(t *Ticket) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.proven[t.Key] > 0 && slices.ContainsFunc(o.writes, func(d *pendingWrite) bool {
-		return d.key == t.Key && d.would == StateDone && d.held != nil && t.names(d.held)
+	return o.doneKeys[t.Key] > 0 && slices.ContainsFunc(o.writes, func(d *pendingWrite) bool {
+		return d.key == t.Key && d.target == StateDone && d.held != nil && t.matches(d.held)
 	})
 }
 
-// add takes writes over, and returns when the journal has them, or has failed to
-// take them: then this process is their only keeper.
+// add queues writes and returns once they are in the journal. If the journal fails, they are
+// kept only in memory.
 func (o *pendingWrites) add(writes ...*pendingWrite) {
 	if len(writes) == 0 {
 		return
@@ -95,15 +97,15 @@ func (o *pendingWrites) add(writes ...*pendingWrite) {
 		o.g.observe(Event{Kind: EventJournalError, N: len(writes), Err: errNoJournal})
 		return
 	}
-	saved, failed := o.save(writes) // before somebody begins to flush them
+	saved, failed := o.save(writes) // encode before the flush goroutine can modify them
 	o.keep(writes)
-	// Dead here: memory alone had them, and the claims lapse.
+	// If we crash here, the writes are lost and the claims' leases expire.
 	if err := errors.Join(failed, o.journal.Write(saved)); err != nil {
 		o.g.observe(Event{Kind: EventJournalError, N: len(writes), Err: err})
 	}
 }
 
-// save numbers the writes, and returns them as they are now for the journal.
+// save assigns journal numbers to the writes and encodes them.
 func (o *pendingWrites) save(writes []*pendingWrite) (saved []SavedWrite, err error) {
 	var errs []error
 	for _, d := range writes {
@@ -118,12 +120,13 @@ func (o *pendingWrites) save(writes []*pendingWrite) (saved []SavedWrite, err er
 	return saved, errors.Join(errs...)
 }
 
-// keep holds the writes' keys, and sees to it that they are written.
+// keep queues the writes in memory, which blocks new attempts on their keys, and starts the
+// flush goroutine if needed.
 func (o *pendingWrites) keep(writes []*pendingWrite) {
 	for _, d := range writes {
-		d.text, d.would = d.change.Next.Text, d.change.Next.State
+		d.text, d.target = d.change.Next.Text, d.change.Next.State
 		if d.undo != nil {
-			d.text, d.would = d.undo.Next.Text, StateNone
+			d.text, d.target = d.undo.Next.Text, StateNone
 		}
 		o.g.observe(Event{Kind: EventPending, Scope: d.key.Scope})
 	}
@@ -132,8 +135,8 @@ func (o *pendingWrites) keep(writes []*pendingWrite) {
 	o.writes = append(o.writes, writes...)
 	for _, d := range writes {
 		o.keys[d.key]++
-		if d.proves() {
-			o.proven[d.key]++
+		if d.marksDone() {
+			o.doneKeys[d.key]++
 		}
 	}
 	if !o.flushing && !o.closed {
@@ -142,8 +145,8 @@ func (o *pendingWrites) keep(writes []*pendingWrite) {
 	}
 }
 
-// remove takes the writes of a batch but those left off the list and out of the
-// journal, and wakes who waits for their keys.
+// remove deletes the writes in batch that are not in left from memory and from the journal,
+// and wakes the deliveries that wait for their keys.
 func (o *pendingWrites) remove(batch, left []*pendingWrite) {
 	gone := make(map[*pendingWrite]bool, len(batch))
 	for _, d := range batch {
@@ -155,14 +158,14 @@ func (o *pendingWrites) remove(batch, left []*pendingWrite) {
 	if len(gone) == 0 {
 		return
 	}
-	// Dead here: the store has them and the journal too; the next process sends them
-	// again, and finds them made.
+	// If we crash here, the next process resends the writes from the journal and finds that
+	// they were already applied.
 	if o.journal != nil {
 		numbers := make([]uint64, 0, len(gone))
 		for d := range gone {
 			numbers = append(numbers, d.saved)
 		}
-		o.journal.Strike(numbers)
+		o.journal.Remove(numbers)
 	}
 	o.mu.Lock()
 	kept := make([]*pendingWrite, 0, len(o.writes))
@@ -174,9 +177,9 @@ func (o *pendingWrites) remove(batch, left []*pendingWrite) {
 		o.keys[d.key]--
 		if o.keys[d.key] == 0 {
 			delete(o.keys, d.key)
-			delete(o.proven, d.key)
-		} else if d.proves() {
-			o.proven[d.key]--
+			delete(o.doneKeys, d.key)
+		} else if d.marksDone() {
+			o.doneKeys[d.key]--
 		}
 	}
 	o.writes = kept

@@ -6,22 +6,22 @@ import (
 	"slices"
 )
 
-// A Leftover is a write that the store has not taken.
-type Leftover struct {
+// An UnsavedWrite describes a write that has not reached the store.
+type UnsavedWrite struct {
 	Key  Key
 	Text string // the event key
-	// State is what the claim would have become; StateNone, where a begin whose reply
-	// never came was to be undone.
+	// State is the state that the write would set, or StateNone if it undoes a begin.
 	State State
-	// Kept says that it is in the journal, for the next process.
-	Kept bool
+	// Journaled is true if the write is in the journal, where the next process finds it.
+	Journaled bool
 }
 
-// Left returns what is pending, what would be done first. After Close it stays so.
-func (g *Gate) Left() []Leftover { return g.pending.left() }
+// Unsaved returns the pending writes, starting with those that mark an event done. The
+// result does not change after Close.
+func (g *Gate) Unsaved() []UnsavedWrite { return g.pending.left() }
 
-// urgency is less, the more is lost with it.
-func (l *Leftover) urgency() int {
+// urgency returns a sort key that is lowest for the writes whose loss matters most.
+func (l *UnsavedWrite) urgency() int {
 	switch l.State {
 	case StateDone:
 		return 0
@@ -31,20 +31,19 @@ func (l *Leftover) urgency() int {
 	return 1
 }
 
-// left is what is still pending.
-func (o *pendingWrites) left() []Leftover {
+func (o *pendingWrites) left() []UnsavedWrite {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	left := make([]Leftover, len(o.writes))
+	left := make([]UnsavedWrite, len(o.writes))
 	for i, d := range o.writes {
-		left[i] = Leftover{Key: d.key, Text: d.text, State: d.would, Kept: o.saved(d)}
+		left[i] = UnsavedWrite{Key: d.key, Text: d.text, State: d.target, Journaled: o.saved(d)}
 	}
-	slices.SortStableFunc(left, func(a, b Leftover) int { return a.urgency() - b.urgency() })
+	slices.SortStableFunc(left, func(a, b UnsavedWrite) int { return a.urgency() - b.urgency() })
 	return left
 }
 
-// close gives pending writes until ctx is over. Its error says how
-// much is left, and where.
+// close waits for the pending writes until ctx ends. It returns an error if any remaining
+// write is not in the journal.
 func (o *pendingWrites) close(ctx context.Context) error {
 	o.mu.Lock()
 	o.closed = true
@@ -69,12 +68,13 @@ func (o *pendingWrites) close(ctx context.Context) error {
 		}
 	}
 	if lost > 0 {
-		return fmt.Errorf("the store took %d writes too few: the claims they settle will be found lapsed; the log names them", lost)
+		return fmt.Errorf("could not save %d results before shutdown; these events are listed in the "+
+			"log and will become unknown when their leases expire", lost)
 	}
 	return nil
 }
 
-// saved reports whether the journal keeps the write.
+// saved reports whether d is in the journal.
 func (o *pendingWrites) saved(d *pendingWrite) bool {
 	return o.journal != nil && o.journal.Has(d.saved)
 }

@@ -11,24 +11,24 @@ import (
 	"oncegate/lock/decision"
 )
 
-// standings are records over which a begin can be made, of all that can stand.
-func standings() map[string]lock.Record {
+// replaceableRecords returns one of each kind of record that a begin can replace.
+func replaceableRecords() map[string]lock.Record {
 	whole := lock.Record{
 		Key: item("evt_1").Key, Text: "evt_1", State: lock.StateReleased, Reason: "operator: rerun by alice: looked",
-		Mark: lock.MarkOperator | lock.MarkDoubt | lock.MarkLate | 5<<5, Attempt: 3, Unanswered: 2, Deliveries: 7,
+		Mark: lock.MarkOperator | lock.MarkUncertain | lock.MarkLate | 5<<5, Attempt: 3, NoResponses: 2, Deliveries: 7,
 		Token: lock.NewToken(), Version: lock.NewVersion(), Retain: time.Hour, Group: "orders",
-		AnswerStatus: 202, AnswerHeader: lock.Seal([]byte{0}), AnswerBody: lock.Seal([]byte("answer")),
+		ResponseStatus: 202, ResponseHeader: lock.Seal([]byte{0}), ResponseBody: lock.Seal([]byte("response")),
 		Request: lock.Seal([]byte("the one copy")), Payload: lock.KeyOf("", "", "X").Digest, Tags: []string{"order=1", "shop=2"},
 	}
 	unknown, forgotten, forever := whole, whole, whole
-	unknown.State, unknown.Retain, unknown.Reason, unknown.Mark = lock.StateUnknown, 0, lock.ReasonTimeout, lock.MarkDoubt|5<<5
+	unknown.State, unknown.Retain, unknown.Reason, unknown.Mark = lock.StateUnknown, 0, lock.ReasonTimeout, lock.MarkUncertain|5<<5
 	forgotten.State, forgotten.Request, forgotten.Tags, forgotten.Text = lock.StateTombstone, nil, nil, ""
 	forever.Retain = 0
 	return map[string]lock.Record{"reopened": whole, "unknown": unknown, "forgotten": forgotten, "kept for ever": forever}
 }
 
-// put writes a record, a second after which nothing is at work on it.
-func (r *rig) put(rec lock.Record) lock.Record {
+// put stores rec, waits for a second and returns the stored record.
+func (r *fixture) put(rec lock.Record) lock.Record {
 	r.t.Helper()
 	if _, err := r.store.Apply(context.Background(), []lock.Change{{Next: rec, Seen: true}}); err != nil {
 		r.t.Fatal(err)
@@ -37,36 +37,36 @@ func (r *rig) put(rec lock.Record) lock.Record {
 	return r.record("evt_1")
 }
 
-// stands fails unless the record stands as it did, but for its version, its times,
-// and how many deliveries came.
-func (r *rig) stands(before lock.Record) {
+// wantRestored checks that the record was rewritten and equals before, except for its
+// version, times and delivery count.
+func (r *fixture) wantRestored(before lock.Record) {
 	r.t.Helper()
 	after := r.record("evt_1")
 	if after.Version == before.Version {
 		r.t.Error("nothing was undone")
 	}
 	if after.Retain <= 0 != (before.Retain <= 0) || after.Lease > 0 || after.RunsUntil > 0 {
-		r.t.Errorf("kept for %v, was for %v; lease %v, runs until %v", after.Retain, before.Retain, after.Lease, after.RunsUntil)
+		r.t.Errorf("Retain = %v (was %v), Lease = %v, RunsUntil = %v", after.Retain, before.Retain, after.Lease, after.RunsUntil)
 	}
 	for _, rec := range []*lock.Record{&before, &after} {
 		rec.Version, rec.Deliveries = lock.None, 0
 		rec.Lease, rec.RunsUntil, rec.Retain, rec.FirstSeen, rec.LastSeen, rec.Written = 0, 0, 0, 0, 0, 0
 	}
 	if !reflect.DeepEqual(after, before) {
-		r.t.Errorf("stands as\n%+v, stood as\n%+v", after, before)
+		r.t.Errorf("record after the undo =\n%+v, want\n%+v", after, before)
 	}
 }
 
-// begins reports whether a write begins an attempt over what stands.
+// begins reports whether batch begins an attempt on an existing record.
 func begins(batch []lock.Change) bool {
 	return batch[0].Next.State == lock.StateRunning && batch[0].Expect != lock.None
 }
 
-// undonePolicies say what the begin that is undone has written.
+// undonePolicies varies the request that the undone begin stores.
 var undonePolicies = map[string]func(*lock.Request, *lock.Policy){
-	"nothing is kept": func(a *lock.Request, _ *lock.Policy) { a.Request = func() []byte { return []byte("a delivery") } },
-	"nothing can be":  func(*lock.Request, *lock.Policy) {},
-	"kept from begin on": func(a *lock.Request, p *lock.Policy) {
+	"request not stored": func(a *lock.Request, _ *lock.Policy) { a.Request = func() []byte { return []byte("a delivery") } },
+	"no request":         func(*lock.Request, *lock.Policy) {},
+	"request stored at begin": func(a *lock.Request, p *lock.Policy) {
 		a.Request, p.KeepRequest = func() []byte { return []byte("a delivery") }, true
 	},
 	"another payload": func(a *lock.Request, p *lock.Policy) {
@@ -75,74 +75,74 @@ var undonePolicies = map[string]func(*lock.Request, *lock.Policy){
 }
 
 func TestUndo(t *testing.T) {
-	for stood, rec := range standings() {
+	for previous, rec := range replaceableRecords() {
 		for policy, change := range undonePolicies {
 			for _, applied := range []bool{true, false} {
-				name := fmt.Sprintf("C07 what stood is restored: %s, %s, applied %v", stood, policy, applied)
-				bubble(t, name, func(t *testing.T, r *rig) {
+				name := fmt.Sprintf("the previous record is restored: %s, %s, applied %v", previous, policy, applied)
+				runInFakeTime(t, name, func(t *testing.T, r *fixture) {
 					before := r.put(rec)
 					f := &faultyStore{Store: r.store.Sibling()}
 					g := r.gate(f)
 					f.set(func(_ int, batch []lock.Change) (bool, bool) { return applied || !begins(batch), !begins(batch) })
-					r.begin(g, with(ask("evt_1"), change), lock.Unavailable)
+					r.begin(g, with(request("evt_1"), change), lock.Unavailable)
 					f.set(nil)
 					time.Sleep(5 * time.Second)
 					if g.Pending() != 0 {
 						t.Fatal("the undo is still pending")
 					}
-					r.stands(before)
+					r.wantRestored(before)
 				})
 			}
 		}
-		bubble(t, "C07 by the next process, over a lapse that was found: "+stood, func(t *testing.T, r *rig) {
+		runInFakeTime(t, "the next process restores the record after the lease expired: "+previous, func(t *testing.T, r *fixture) {
 			before := r.put(rec)
 			dir := t.TempDir()
 			g, f, j := r.journaled(dir)
 			f.set(func(_ int, batch []lock.Change) (bool, bool) { return true, !begins(batch) })
-			r.begin(g, ask("evt_1"), lock.Unavailable)
+			r.begin(g, request("evt_1"), lock.Unavailable)
 			kill(g, f, j)
 			time.Sleep(10 * time.Second)
-			held := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
+			held := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 			r.begin(r.gate(), held, lock.Held)
-			if lapsed := r.record("evt_1"); lapsed.State != lock.StateUnknown || string(lapsed.Request) != string(before.Request) {
-				t.Errorf("%s, request %q", lapsed.State, lapsed.Request)
+			if expired := r.record("evt_1"); expired.State != lock.StateUnknown || string(expired.Request) != string(before.Request) {
+				t.Errorf("%s, request %q", expired.State, expired.Request)
 			}
 			g, f, j = r.journaled(dir)
 			time.Sleep(time.Second)
-			r.stands(before)
+			r.wantRestored(before)
 			kill(g, f, j)
 		})
-		bubble(t, "C07 what a set gives back: "+stood, func(t *testing.T, r *rig) {
+		runInFakeTime(t, "a blocked batch restores the record: "+previous, func(t *testing.T, r *fixture) {
 			before := r.put(rec)
 			other := r.gate()
 			second := "evt_2" // must come after evt_1
 			for i := 2; item(second).Key.Digest.String() < item("evt_1").Key.Digest.String(); i++ {
 				second = fmt.Sprint("evt_", i)
 			}
-			a := r.run(other, ask(second))
-			short := with(ask("evt_1", second), func(a *lock.Request, _ *lock.Policy) { a.Wait = 100 * time.Millisecond })
+			a := r.run(other, request(second))
+			short := with(request("evt_1", second), func(a *lock.Request, _ *lock.Policy) { a.Wait = 100 * time.Millisecond })
 			r.begin(r.gate(), short, lock.Busy)
-			r.stands(before)
+			r.wantRestored(before)
 			a.Settle(done(""))
 		})
 	}
-	bubble(t, "C07 a rerun that dies leaves the request to the next", testRerunThatDiesLeavesRequest)
+	runInFakeTime(t, "a retry that crashes keeps the stored request", testCrashedRetryKeepsRequest)
 }
 
-func testRerunThatDiesLeavesRequest(t *testing.T, r *rig) {
-	before := r.put(standings()["reopened"])
+func testCrashedRetryKeepsRequest(t *testing.T, r *fixture) {
+	before := r.put(replaceableRecords()["reopened"])
 	f := &faultyStore{Store: r.store.Sibling()}
 	g := r.gate(f)
-	r.run(g, ask("evt_1"))
-	f.set(out)
+	r.run(g, request("evt_1"))
+	f.set(failWrites)
 	time.Sleep(10 * time.Second)
-	held := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
+	held := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown })
 	r.begin(r.gate(), held, lock.Held)
 	rec := r.record("evt_1")
 	if string(rec.Request) != string(before.Request) {
 		t.Errorf("request %q", rec.Request)
 	}
-	reported := decision.Decide(t.Context(), r.store, []decision.Decision{{Verb: decision.Rerun, Key: rec.Key, Version: rec.Version, Who: "alice", Why: "again", Now: true}})
+	reported := decision.Decide(t.Context(), r.store, []decision.Decision{{Verb: decision.Rerun, Key: rec.Key, Version: rec.Version, Who: "alice", Why: "again", Force: true}})
 	if reported[0].Err != nil || string(unsealed(t, reported[0].Record.Request)) != "the one copy" {
 		t.Errorf("%q, %v", unsealed(t, reported[0].Record.Request), reported[0].Err)
 	}

@@ -5,63 +5,65 @@ import (
 	"time"
 )
 
-// A pendingWrite is one write that waits for the store: the end of an attempt on one
-// key, or the undoing of a begin whose reply never came. Its change may be sent
-// again, however late.
+// A pendingWrite is a write to one claim that is retried until it is saved. It either ends
+// an attempt or undoes a begin that got no reply. It is safe to resend at any time.
 type pendingWrite struct {
 	key    Key
 	token  Token
 	change Change
-	// undo is the begin that was given up; it is not sent. The change that
-	// undoes it is made from what stands.
+	// undo is the begin to be undone, if any. It is never resent; undoChange computes change
+	// from it and from the current record.
 	undo      *Change
-	retention time.Duration // of an undone begin
-	// stood is what the begin was made over; nil: nothing. Its request is left out
-	// where the begin wrote the same.
-	stood       *Record
+	retention time.Duration // for the record that an undo leaves
+	// previous is the record that the begin replaced, or nil. If sameRequest is set, its
+	// request is omitted because the begin wrote the same one.
+	previous    *Record
 	sameRequest bool
 
-	// While the end of an attempt is pending, its claim is renewed as what it was:
-	// held, with this lease, last renewed then; zero where that was in an earlier
-	// process. No held or zero lease: it is not.
+	// held is the running record, which is renewed with lease while the outcome is pending.
+	// Nothing is renewed if either is unset. renewed is the time of the last renewal, or
+	// zero if the write was loaded from a journal.
 	held    *Record
 	lease   time.Duration
 	renewed time.Time
-	// appUntil is when the app can't be working any more; zero: it has ended.
+	// appUntil is the latest time at which the app may be working, or zero if it has
+	// finished.
 	appUntil time.Time
-	// grace is what an unknown ending leaves its holder beyond that, and from when it is written.
+	// grace is added to RunsUntil when an unknown outcome is written.
 	grace time.Duration
 
-	// text and would are for a Leftover: change is the flusher's alone.
-	text  string
-	would State
+	// text and target are copies for other goroutines, which must not read change while it
+	// is being flushed.
+	text   string
+	target State
 
-	failed  bool   // it failed alone,
-	written uint64 // when the store had taken so many round trips,
-	stuck   bool   // and again when it had taken more
+	failed  bool   // the write has failed in a batch of its own
+	written uint64 // the number of successful write round trips at that time
+	stuck   bool   // it failed again although other writes had succeeded since
 
-	saved    uint64 // its number in the journal; zero: it is not there
-	standing Record // what stood last
-	fenced   bool   // found another's claim
-	reported bool   // of that
+	saved    uint64 // journal number, or zero
+	current  Record // as last seen in the store
+	fenced   bool   // the claim was taken over
+	reported bool   // EventFenced has been reported
 }
 
-// undoOf is the undoing of a begin that was made over stood, which may be nothing.
-func undoOf(begin *Change, stood *Record, p *Policy) *pendingWrite {
+// undoOf returns the write that undoes begin. previous is the record that begin was meant to
+// replace, and may be absent.
+func undoOf(begin *Change, previous *Record, p *Policy) *pendingWrite {
 	kept := *begin
 	d := &pendingWrite{key: begin.Next.Key, token: begin.Next.Token, undo: &kept, retention: p.Retention}
-	if stood.Exists() {
-		before := *stood
+	if previous.Exists() {
+		before := *previous
 		if before.Request != nil && bytes.Equal(before.Request, kept.Next.Request) {
 			before.Request, d.sameRequest = nil, true
 		}
-		d.stood = &before
+		d.previous = &before
 	}
-	kept.Next.Request = nil // what a begin wrote is in the store, or never will be
+	kept.Next.Request = nil // if the begin was applied, the store has the request
 	return d
 }
 
-// appLeft is how long the app may still be working on the attempt.
+// appLeft returns how much longer the app may be working on the attempt.
 func (d *pendingWrite) appLeft() time.Duration {
 	if d.appUntil.IsZero() {
 		return 0
@@ -69,18 +71,18 @@ func (d *pendingWrite) appLeft() time.Duration {
 	return max(0, time.Until(d.appUntil))
 }
 
-// proves reports whether it says that the event is done.
-func (d *pendingWrite) proves() bool { return d.undo == nil && d.change.Next.State == StateDone }
+// marksDone reports whether the write marks its event as done.
+func (d *pendingWrite) marksDone() bool { return d.undo == nil && d.change.Next.State == StateDone }
 
-// rank says which writes go first when the store is back.
+// rank returns the sort key for doneFirst. Lower ranks are sent first.
 func (d *pendingWrite) rank() int {
-	if d.proves() && !d.stuck {
+	if d.marksDone() && !d.stuck {
 		return 0
 	}
 	return 1
 }
 
-// due returns the change as it is to be sent now.
+// due returns the change to send, with RunsUntil adjusted for the time that has passed.
 func (d *pendingWrite) due() Change {
 	if n := &d.change.Next; d.undo == nil && n.State == StateUnknown && (n.RunsUntil > 0 || d.grace > 0) {
 		n.RunsUntil = d.appLeft() + d.grace
@@ -91,15 +93,16 @@ func (d *pendingWrite) due() Change {
 type flushStep uint8
 
 const (
-	stepWritten flushStep = iota // written, or settled otherwise
-	stepLate                     // written over another's ending
-	stepAgain                    // to be sent in its new form
-	stepWaits                    // a 2xx that another's attempt, or release, keeps from being written
+	stepWritten flushStep = iota // saved, or no longer needed
+	stepLate                     // saved as done after the attempt was fenced
+	stepAgain                    // must be sent again with an updated change
+	stepWaits                    // a 2xx blocked by a running attempt or a newer release's record
 )
 
-// next says what the standing record makes of a pending write whose change was sent.
+// next returns the next step after the change was sent and the store returned st. It updates
+// the change if that must be sent again.
 func (d *pendingWrite) next(st *Record) flushStep {
-	d.standing = *st
+	d.current = *st
 	late := d.change.Next.Mark&MarkLate != 0
 	switch {
 	case st.Version == d.change.Next.Version:
@@ -110,10 +113,12 @@ func (d *pendingWrite) next(st *Record) flushStep {
 	case d.undo != nil:
 		return stepAgain
 	case heldBy(st, d.token) && !late, !st.Exists():
-		// No record: the store has forgotten the claim, and nobody took it over. Or another
-		// did it a retention ago, so no worker may run it unasked.
+		// A missing record usually means that the store lost it. But if our lease has
+		// expired, another attempt may have finished the event and its retention may have
+		// passed. Mark an inbox event dead in that case, so that it does not run again
+		// automatically.
 		if n := &d.change.Next; !st.Exists() && n.Acknowledged() && time.Since(d.renewed) > d.lease {
-			n.State, n.Mark = StateDead, n.Mark|MarkDoubt
+			n.State, n.Mark = StateDead, n.Mark|MarkUncertain
 		}
 		d.change.Expect = st.Version
 		d.change.Next.Version = NewVersion()
@@ -122,19 +127,19 @@ func (d *pendingWrite) next(st *Record) flushStep {
 	d.fenced = true
 	n := &d.change.Next
 	if n.State != StateDone || n.Mark&markDecisions != st.Mark&markDecisions {
-		return stepWritten // it is no proof, or an operator has decided since
+		return stepWritten // not a success, or overruled by an operator
 	}
 	if st.Newer() {
-		return stepWaits // until a newer release says what has become of it
+		return stepWaits // a newer release must resolve the claim first
 	}
 	switch st.State {
 	case StateUnknown, StateReleased, StateAccepted, StateDead:
-		// A 2xx is proof, however late.
+		// Even a late 2xx proves that the event took effect.
 		d.change.Expect = st.Version
 		n.Version = NewVersion()
-		n.Mark |= MarkLate | st.Mark&(MarkDoubt|MarkInbox)
+		n.Mark |= MarkLate | st.Mark&(MarkUncertain|MarkInbox)
 		n.Attempt = st.Attempt
-		n.Unanswered = st.Unanswered
+		n.NoResponses = st.NoResponses
 		n.Deliveries = st.Deliveries
 		return stepAgain
 	case StateRunning:
@@ -143,21 +148,21 @@ func (d *pendingWrite) next(st *Record) flushStep {
 	return stepWritten
 }
 
-// undoing returns the change after which a given-up begin can't stand, even if
-// it is still under way.
-func (d *pendingWrite) undoing(st *Record) (Change, bool) {
+// undoChange returns the change that reverts an abandoned begin, or that prevents it from
+// being applied if it is still on its way. It returns false if no change is needed.
+func (d *pendingWrite) undoChange(st *Record) (Change, bool) {
 	begin := d.undo
 	switch {
 	case heldBy(st, d.token):
-		from, stood := begin.Next, d.stood
+		from, previous := begin.Next, d.previous
 		from.Request = st.Request
 		if d.sameRequest {
-			before := *d.stood
-			before.Request, stood = st.Request, &before
+			before := *d.previous
+			before.Request, previous = st.Request, &before
 		}
-		return Change{Expect: st.Version, Next: undone(&from, stood, ReasonGivenUp, d.retention)}, true
+		return Change{Expect: st.Version, Next: undoneRecord(&from, previous, ReasonUndone, d.retention)}, true
 	case !st.Exists() && begin.Expect == None:
-		return Change{Expect: None, Next: undone(&begin.Next, nil, ReasonGivenUp, d.retention)}, true
+		return Change{Expect: None, Next: undoneRecord(&begin.Next, nil, ReasonUndone, d.retention)}, true
 	case st.Exists() && st.Version == begin.Expect:
 		next := *st
 		next.Version = NewVersion()
@@ -166,39 +171,39 @@ func (d *pendingWrite) undoing(st *Record) (Change, bool) {
 	return Change{}, false
 }
 
-// undone returns the record that takes the place of one that was begun, and of
-// which nothing was sent: what stood before. Where nothing did, that is a released
-// claim, for something must be in the way of a begin that comes late.
-func undone(begun, stood *Record, reason string, retention time.Duration) (next Record) {
-	if stood == nil {
+// undoneRecord returns the record that replaces begun when nothing was sent to the app. It
+// restores previous. If there was no previous record, it returns a released claim, because a
+// record must exist to make a delayed begin fail.
+func undoneRecord(begun, previous *Record, reason string, retention time.Duration) (next Record) {
+	if previous == nil {
 		next = *begun
 		next.State, next.Reason = StateReleased, reason
 		next.Lease, next.RunsUntil, next.Retain = 0, 0, retention
 	} else {
-		next = *stood
+		next = *previous
 		next.Deliveries = begun.Deliveries
-		next.Lease, next.RunsUntil = 0, max(0, stood.RunsUntil)
-		if stood.Expires() {
-			next.Retain = max(stood.Retain, retention)
+		next.Lease, next.RunsUntil = 0, max(0, previous.RunsUntil)
+		if previous.Expires() {
+			next.Retain = max(previous.Retain, retention)
 		}
 	}
 	next.Version = NewVersion()
 	return next
 }
 
-// lighten drops what is large from a change that the store refuses, the kept request
-// before the answer's body: rather a claim without them than one that never ends. It
-// reports whether there was anything.
-func (d *pendingWrite) lighten() bool {
+// shrink drops the request, or else the response body, from a change that the store rejects.
+// Losing them is better than never saving the outcome. It reports whether it dropped
+// anything.
+func (d *pendingWrite) shrink() bool {
 	n := &d.change.Next
 	switch {
-	case d.undo != nil, n.Acknowledged(): // whose request is the event
+	case d.undo != nil, n.Acknowledged(): // an inbox event's request is its only copy
 		return false
 	case n.Request != nil:
 		n.Request = nil
-	case n.AnswerBody != nil:
-		n.AnswerBody = nil
-		n.AnswerHeader = stubbed(n.AnswerHeader)
+	case n.ResponseBody != nil:
+		n.ResponseBody = nil
+		n.ResponseHeader = stubbed(n.ResponseHeader)
 		n.Reason = ReasonOversized
 	default:
 		return false
@@ -206,8 +211,8 @@ func (d *pendingWrite) lighten() bool {
 	return true
 }
 
-// renewal returns the change that renews the claim while its end is pending; false
-// where it is not time, or no longer this process's claim.
+// renewal returns the change that renews the claim while its outcome is pending. It returns
+// false if no renewal is due or the claim was taken over.
 func (d *pendingWrite) renewal() (Change, bool) {
 	if d.undo != nil || d.fenced || d.held == nil || d.lease == 0 || time.Since(d.renewed) < d.lease/3 {
 		return Change{}, false

@@ -2,75 +2,75 @@ package lock
 
 import "time"
 
-// A Record is what a store keeps under a Key, and what the next change wants
-// it to be. Moments are durations: in a record handed to a store they count
-// from the moment of the write; in a record that came from a store they say
-// what is left (negative: how long it has been over), by the store's clock.
+// A Record is the data stored under a Key.
+//
+// Deadlines are expressed as durations, so that only the store's clock matters. In a record
+// passed to a store, they start at the time of the write. In a record returned by a store,
+// they are the time remaining, which is negative after the deadline.
 type Record struct {
 	Key
 	// Text is the event key: visible ASCII, at most MaxKeyText bytes.
 	Text string
 	Role Role
-	// Names is, on an alias, the digest of the event key it stands for.
-	Names  Digest
-	State  State
-	Mark   Mark
-	Reason string // why the record is in its state; one of the Reason constants
-	// Attempt numbers the attempts from 1. A number may be spent on an attempt
-	// that sent nothing.
+	// AliasOf is the digest of the event key that an alias points to.
+	AliasOf Digest
+	State   State
+	Mark    Mark
+	Reason  string // why the record is in its state; one of the Reason constants
+	// Attempt is the attempt number, starting at 1. Attempts that sent nothing may also use
+	// up a number.
 	Attempt int
-	// Unanswered counts the attempts that ended unknown without an answer of
-	// the app's own: time-outs, broken connections, lapses, 502 and 504.
-	Unanswered int
-	Token      Token
-	Version    Version
+	// NoResponses counts the attempts that became unknown without a response from the app
+	// itself: timeouts, broken connections, expired leases, and 502 or 504 responses.
+	NoResponses int
+	Token       Token
+	Version     Version
 	// Lease is how long a running claim may go without renewal.
 	Lease time.Duration
-	// RunsUntil bounds how long the app may still be working on the attempt, or, of a
-	// lapse, how long its holder may still come to say how it ended.
+	// RunsUntil is how much longer the app may be working on the attempt. After a lease has
+	// expired, it also covers the holder's grace period.
 	RunsUntil time.Duration
-	// Retain is how long the record is kept, from its last write; a read
-	// record has what is left of it. Zero means for ever, and running, unknown
-	// and acknowledged records always are kept.
+	// Retain is how much longer the record is kept. Zero means forever. Running, unknown and
+	// acknowledged records never expire.
 	Retain time.Duration
-	// Due is when a worker looks at an acknowledged event next, Group the object in whose
-	// queue it waits, and Tries how often it has failed. ReadyAt and FailedAt are what
-	// FirstSeen reads when its delay is over, and read when it failed first. All are zero on
-	// other events.
+	// These fields are zero for events outside the inbox. Due is the time until a worker
+	// next processes the event. Group is the object in whose queue it waits. Tries counts
+	// its failures. ReadyAt and FailedAt are the record's age (FirstSeen) at the end of its
+	// initial delay and at its first failure.
 	Due               time.Duration
 	Group             string
 	Tries             int
 	ReadyAt, FailedAt time.Duration
-	// FirstSeen and LastSeen are ages: how long ago the first and the last
-	// delivery moved the record; Written is the age of its last write. The
-	// store keeps all three, and ignores them in a change.
+	// FirstSeen and LastSeen are the times since the first and the last delivery that
+	// changed the record. Written is the time since the last write. The store maintains all
+	// three and ignores them in a Change.
 	FirstSeen, LastSeen, Written time.Duration
-	// Clock is, in a listing, the reading of the store's clock that these ages were
-	// counted from. Clock minus an age is the same in every listing, so that sorted pages
-	// can follow one another; it is compared with no other clock, and never stored.
+	// Clock is set in listings to the store's clock reading from which the ages were
+	// computed. Clock minus an age is the same in every listing, which allows stable
+	// pagination. It is never stored or compared with another clock.
 	Clock time.Duration `json:"-"`
-	// Deliveries counts the deliveries that moved the record. In a change it
-	// is what the record will hold.
+	// Deliveries counts the deliveries that changed the record. In a Change it is the new
+	// total, not an increment.
 	Deliveries int
-	// AnswerStatus, AnswerHeader and AnswerBody are the stored answer; the
-	// last two are sealed (see Seal), and opaque to a store.
-	AnswerStatus             int
-	AnswerHeader, AnswerBody []byte
-	// Request is the kept request, sealed; nil where none is kept.
+	// ResponseStatus, ResponseHeader and ResponseBody are the stored response. The last two
+	// are sealed (see Seal) and opaque to a store.
+	ResponseStatus               int
+	ResponseHeader, ResponseBody []byte
+	// Request is the sealed stored request, or nil.
 	Request []byte
-	// Payload is the SHA-256 of the delivery's body (with method and target
-	// where the route says so).
+	// Payload is the SHA-256 of the delivery's body. Some routes also include the method and
+	// URL.
 	Payload Digest
-	// Tags are what an operator can search by: sorted "name=value" strings.
+	// Tags are sorted "name=value" strings that operators can search for.
 	Tags []string
 }
 
-// Exists reports whether there is a record at all.
+// Exists reports whether the record is present in the store.
 func (r *Record) Exists() bool { return r.Version != None }
 
-// Decided returns the record as an operator's decision leaves it, until that says more:
-// under a version and a token of its own, and without a lease. Retain is how long it is
-// kept where it can expire.
+// Decided returns a copy of r as the basis for an operator's decision. The copy has a new
+// version, no lease and a new token, which fences the holder. retain applies if the caller
+// sets a state that can expire.
 func (r *Record) Decided(reason string, retain time.Duration) Record {
 	next := *r
 	next.Version, next.Token = NewVersion(), NewToken()
@@ -80,9 +80,9 @@ func (r *Record) Decided(reason string, retain time.Duration) Record {
 	return next
 }
 
-// Newer reports whether a newer release has written the record: its role, state or
-// mark is none that this one knows. Such a claim is held: this release neither
-// runs nor replays it, and writes nothing over it.
+// Newer reports whether the record has a role, state or mark that only a newer release of
+// oncegate understands. Such a claim is held: this release never runs, replays or overwrites
+// it.
 func (r *Record) Newer() bool { return r.Exists() && !r.known() }
 
 func (r *Record) known() bool {
@@ -90,7 +90,7 @@ func (r *Record) known() bool {
 		(r.State != StateNone || r.Role != RoleEvent)
 }
 
-// Expires reports whether the record is of a kind that retention removes.
+// Expires reports whether the record is deleted when its retention ends.
 func (r *Record) Expires() bool {
 	switch r.State {
 	case StateRunning, StateUnknown, StateAccepted, StateDead:

@@ -6,21 +6,22 @@ import (
 	"fmt"
 )
 
-var errDamaged = fmt.Errorf("a record is damaged: %w", ErrUnfit)
+var errDamaged = fmt.Errorf("a stored record is corrupt: %w", ErrUnusable)
 
-// Encode appends the record's encoding to b: the one form in which stores and the journal
-// keep it. It is a run of fields, by rising number: one byte for that, the value's length
-// as a varint, and the value. Zero values are left out, so a store clears what it keeps in
-// columns or in a key. Ages are the store's to keep, and no part of it.
+// Encode appends the record's binary encoding, which stores and the journal use, to b.
+//
+// The encoding is a sequence of fields in ascending order. Each has a one-byte field number,
+// a varint length and a value. Zero values are omitted, so a store can clear the fields that
+// it saves elsewhere. FirstSeen, LastSeen and Written are not encoded.
 func (r *Record) Encode(b []byte) []byte {
 	c := codec{b: b}
 	c.record(r)
 	return c.b
 }
 
-// Decode sets the fields that b holds, and leaves the others. The record's blobs share
-// b's memory. A field that this release does not know makes the record [Record.Newer].
-// An error is an ErrUnfit.
+// Decode sets the fields that are present in b and leaves the others unchanged. The request
+// and response share b's memory. An unrecognized field makes [Record.Newer] true. Errors
+// wrap ErrUnusable.
 func (r *Record) Decode(b []byte) error {
 	c := codec{b: b, decoding: true}
 	c.record(r)
@@ -36,8 +37,9 @@ func (r *Record) Decode(b []byte) error {
 
 const lastField = 28
 
-// record names the fields. A number keeps its meaning for ever. Who adds a field writes a
-// new Mark with it: a store judges retention without decoding anything.
+// record encodes or decodes every field. Never reuse a field number. A record that uses a
+// new field must also set a new Mark, because stores decide on expiry without decoding the
+// record.
 func (c *codec) record(r *Record) {
 	c.text(1, &r.Namespace)
 	c.text(2, &r.Scope)
@@ -54,28 +56,28 @@ func (c *codec) record(r *Record) {
 	integer(c, 13, &r.Retain)
 	integer(c, 14, &r.Due)
 	c.array(15, r.Token[:])
-	c.array(16, r.Names[:])
+	c.array(16, r.AliasOf[:])
 	c.array(17, r.Payload[:])
 	integer(c, 18, &r.Attempt)
-	integer(c, 19, &r.Unanswered)
+	integer(c, 19, &r.NoResponses)
 	integer(c, 20, &r.Deliveries)
 	c.text(21, &r.Group)
-	integer(c, 22, &r.AnswerStatus)
-	c.blob(23, &r.AnswerHeader)
-	c.blob(24, &r.AnswerBody)
+	integer(c, 22, &r.ResponseStatus)
+	c.blob(23, &r.ResponseHeader)
+	c.blob(24, &r.ResponseBody)
 	c.blob(25, &r.Request)
 	integer(c, 26, &r.Tries)
 	integer(c, 27, &r.ReadyAt)
 	integer(c, lastField, &r.FailedAt)
 }
 
-// A codec appends fields to b, or takes them from it.
+// A codec appends fields to b or, when decoding, consumes them from b.
 type codec struct {
 	b                 []byte
 	decoding, damaged bool
 }
 
-// next takes the next field, if it has this number.
+// next consumes the next field if it has the given number.
 func (c *codec) next(field byte) (value []byte, ok bool) {
 	if len(c.b) == 0 || c.b[0] != field {
 		return nil, false
@@ -104,7 +106,7 @@ func (c *codec) text(field byte, s *string) {
 	}
 }
 
-// texts is a field that is repeated.
+// texts handles a repeated string field.
 func (c *codec) texts(field byte, list *[]string) {
 	if c.decoding {
 		for value, ok := c.next(field); ok; value, ok = c.next(field) {
@@ -127,7 +129,7 @@ func (c *codec) blob(field byte, b *[]byte) {
 	}
 }
 
-// array is a field of a fixed length, a digest's at most.
+// array handles a fixed-length field that is no longer than a Digest.
 func (c *codec) array(field byte, a []byte) {
 	var zero Digest
 	if c.decoding {

@@ -10,7 +10,8 @@ import (
 	"oncegate/lock"
 )
 
-// fullRecord has a value in every field that is encoded, those yet to be added too.
+// fullRecord sets every encoded field. It uses reflection, so that future fields are covered
+// too.
 func fullRecord() (r lock.Record) {
 	random := rand.New(rand.NewSource(1))
 	for _, field := range reflect.ValueOf(&r).Elem().Fields() {
@@ -24,7 +25,7 @@ func fullRecord() (r lock.Record) {
 }
 
 func TestEncoding(t *testing.T) {
-	t.Run("every field comes back", func(t *testing.T) {
+	t.Run("every field survives a round trip", func(t *testing.T) {
 		var got lock.Record
 		want := fullRecord()
 		if err := got.Decode(want.Encode(nil)); err != nil || !reflect.DeepEqual(got, want) {
@@ -33,22 +34,22 @@ func TestEncoding(t *testing.T) {
 	})
 	const stored = "\x04\x100123456789abcdef" + "\x06\x01\x04" + "\x08\x05evt_1" + "\x16\x02\x90\x03" + "\x18\x02ok"
 	want := lock.Record{
-		Version: lock.Version([]byte("0123456789abcdef")), State: lock.StateDone, Text: "evt_1", AnswerStatus: 200, AnswerBody: []byte("ok"),
+		Version: lock.Version([]byte("0123456789abcdef")), State: lock.StateDone, Text: "evt_1", ResponseStatus: 200, ResponseBody: []byte("ok"),
 	}
-	t.Run("what is stored keeps its meaning", func(t *testing.T) {
+	t.Run("the format is stable", func(t *testing.T) {
 		if got := string(want.Encode(nil)); got != stored || want.Newer() {
 			t.Errorf("got %q", got)
 		}
 	})
-	t.Run("C04 a field of a newer release holds the record", func(t *testing.T) {
+	t.Run("an unrecognized field marks the record as newer", func(t *testing.T) {
 		var got lock.Record
 		if err := got.Decode([]byte(stored + "\xc8\x03new")); err != nil || !got.Newer() || got.Text != want.Text {
 			t.Errorf("got %+v, %v", got, err)
 		}
 	})
-	t.Run("damage is no record", func(t *testing.T) {
+	t.Run("corrupt data is rejected", func(t *testing.T) {
 		for _, text := range []string{stored[:len(stored)-1], stored + "\x01\x01n", "\x04\x01v", "\x06\x02\x84\x04", "\xc8"} {
-			if err := new(lock.Record).Decode([]byte(text)); !errors.Is(err, lock.ErrUnfit) {
+			if err := new(lock.Record).Decode([]byte(text)); !errors.Is(err, lock.ErrUnusable) {
 				t.Errorf("%q: %v", text, err)
 			}
 		}

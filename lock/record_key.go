@@ -6,8 +6,7 @@ import (
 	"encoding/hex"
 )
 
-// A Digest is a SHA-256 sum: of an event key's text, where it is the indexed
-// key of a record, or of a delivery's payload.
+// A Digest is the SHA-256 of an event key or of a delivery's payload.
 type Digest [sha256.Size]byte
 
 // String returns the digest in lower-case hex.
@@ -16,7 +15,7 @@ func (d Digest) String() string { return hex.EncodeToString(d[:]) }
 // MarshalText returns the digest in hex.
 func (d Digest) MarshalText() ([]byte, error) { return marshalHex(d[:]) }
 
-// UnmarshalText takes what MarshalText returned.
+// UnmarshalText parses a digest in hex.
 func (d *Digest) UnmarshalText(text []byte) error { return unmarshalHex(d[:], text) }
 
 func marshalHex(b []byte) ([]byte, error) { return hex.AppendEncode(nil, b), nil }
@@ -29,8 +28,7 @@ func unmarshalHex(into, text []byte) error {
 	return err
 }
 
-// A Token says whose claim a record is: a random value, one per attempt, made
-// before the first write.
+// A Token is a random value that identifies the attempt that holds a claim.
 type Token [16]byte
 
 // NewToken returns a random token.
@@ -42,12 +40,11 @@ func NewToken() (t Token) {
 // MarshalText returns the token in hex.
 func (t Token) MarshalText() ([]byte, error) { return marshalHex(t[:]) }
 
-// UnmarshalText takes what MarshalText returned.
+// UnmarshalText parses a token in hex.
 func (t *Token) UnmarshalText(text []byte) error { return unmarshalHex(t[:], text) }
 
-// A Version names one write of a record: a random value, new for every write.
-// A change names the version it expects, and nothing else is compared. The
-// zero Version, None, expects that there is no record.
+// A Version is a random value that identifies one write of a record. It is the only value
+// that a Change compares.
 type Version [16]byte
 
 // None is the version of a record that does not exist.
@@ -62,24 +59,25 @@ func NewVersion() (v Version) {
 // MarshalText returns the version in hex.
 func (v Version) MarshalText() ([]byte, error) { return marshalHex(v[:]) }
 
-// UnmarshalText takes what MarshalText returned.
+// UnmarshalText parses a version in hex.
 func (v *Version) UnmarshalText(text []byte) error { return unmarshalHex(v[:], text) }
 
 // A Key addresses one record.
 type Key struct {
-	// Namespace says which apps share claims. At most 64 bytes of visible ASCII.
+	// Namespace separates apps that use the same store. It is at most 64 bytes of visible
+	// ASCII.
 	Namespace string
-	// Scope is the route's name, or what the route calls its scope. At most
-	// 128 bytes of visible ASCII.
+	// Scope is the route's configured scope, by default its name. It is at most 128 bytes of
+	// visible ASCII.
 	Scope string
 	// Digest is the SHA-256 of the event key's text.
 	Digest Digest
 }
 
-// KeyOf returns the key under which the event with this key text is claimed.
+// KeyOf returns the Key for the event key text.
 func KeyOf(namespace, scope, text string) Key {
 	return Key{Namespace: namespace, Scope: scope, Digest: sha256.Sum256([]byte(text))}
 }
 
-// MaxKeyText bounds an event key's text, in bytes.
+// MaxKeyText is the maximum length of an event key, in bytes.
 const MaxKeyText = 16 << 10

@@ -12,20 +12,20 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// rewrites are what a newer release may have written.
+// rewrites lists values that only a newer release could write.
 var rewrites = []struct {
 	column string
 	n      int
 }{{"state", int(lock.LastState) + 1}, {"state", 200}, {"state", 0}, {"role", 4}, {"role", 200}, {"mark", int(lock.KnownMarks) + 1}, {"mark", 1 << 20}}
 
-// newer makes a record of each kind, and then a newer release's of it.
-func (r *rig) newer(column string, n int) map[string]lock.Record {
+// newer stores a record in each state, sets column to n in all of them, and returns them.
+func (r *fixture) newer(column string, n int) map[string]lock.Record {
 	r.t.Helper()
 	g := r.gate()
 	keep := func(a *lock.Request, _ *lock.Policy) { a.Request = func() []byte { return []byte("request") } }
-	r.run(g, with(ask("done"), keep)).Settle(done("x"))
-	r.run(g, with(ask("released"), keep)).Settle(released)
-	r.run(g, with(ask("unknown"), keep)).Settle(broken)
+	r.run(g, with(request("done"), keep)).Settle(done("x"))
+	r.run(g, with(request("released"), keep)).Settle(released)
+	r.run(g, with(request("unknown"), keep)).Settle(broken)
 	running := lock.Record{
 		Key: item("running").Key, Text: "running", State: lock.StateRunning, Attempt: 1, Token: lock.NewToken(),
 		Version: lock.NewVersion(), Lease: time.Second, Request: lock.Seal([]byte("request")),
@@ -35,14 +35,14 @@ func (r *rig) newer(column string, n int) map[string]lock.Record {
 	}
 	r.store.Rewrite(column, n)
 	time.Sleep(30 * time.Second)
-	stood := map[string]lock.Record{}
+	previous := map[string]lock.Record{}
 	for _, id := range []string{"done", "released", "unknown", "running"} {
-		stood[id] = r.record(id)
+		previous[id] = r.record(id)
 	}
-	return stood
+	return previous
 }
 
-// A yesWitness always finds one.
+// A yesWitness always reports that the event took effect.
 type yesWitness struct{}
 
 func (yesWitness) Ask(context.Context, lock.Question) (lock.WitnessResult, error) {
@@ -51,11 +51,11 @@ func (yesWitness) Ask(context.Context, lock.Question) (lock.WitnessResult, error
 
 func TestNewer(t *testing.T) {
 	for _, c := range rewrites {
-		bubble(t, fmt.Sprintf("C04 %s %d is held, and left alone", c.column, c.n), func(t *testing.T, r *rig) {
-			stood := r.newer(c.column, c.n)
+		runInFakeTime(t, fmt.Sprintf("a record with %s %d is held and never modified", c.column, c.n), func(t *testing.T, r *fixture) {
+			previous := r.newer(c.column, c.n)
 			policies := map[string]func(*lock.Request, *lock.Policy){
 				"retry":    func(*lock.Request, *lock.Policy) {},
-				"mismatch": func(a *lock.Request, p *lock.Policy) { a.Payload, p.RefuseMismatch = lock.Digest{9}, true },
+				"mismatch": func(a *lock.Request, p *lock.Policy) { a.Payload, p.RejectMismatch = lock.Digest{9}, true },
 				"witness":  func(_ *lock.Request, p *lock.Policy) { p.OnUnknown, p.Witness = lock.WitnessUnknown, yesWitness{} },
 			}
 			g := r.gate()
@@ -63,26 +63,26 @@ func TestNewer(t *testing.T) {
 				"stripe": {OnUnknown: lock.WitnessUnknown, Witness: yesWitness{}, Lease: time.Second},
 			}})
 			defer b.Close()
-			for id := range stood {
+			for id := range previous {
 				for name, change := range policies {
-					d := g.Begin(context.Background(), with(ask(id), change))
+					d := g.Begin(context.Background(), with(request(id), change))
 					if d.Verdict != lock.Held || d.RetryAfter == 0 {
 						t.Errorf("%s under %s: verdict %d", id, name, d.Verdict)
 					}
-					r.begin(g, with(ask(id, "fresh"), change), lock.Held)
+					r.begin(g, with(request(id, "fresh"), change), lock.Held)
 				}
 			}
-			for id, rec := range stood {
+			for id, rec := range previous {
 				for verb := decision.Done; verb <= decision.Forget; verb++ {
-					reported := decision.Decide(t.Context(), r.store, []decision.Decision{{Verb: verb, Key: rec.Key, Version: rec.Version, Who: "alice", Why: "try", Now: true}})
-					if !errors.Is(reported[0].Err, decision.ErrRefused) {
+					reported := decision.Decide(t.Context(), r.store, []decision.Decision{{Verb: verb, Key: rec.Key, Version: rec.Version, Who: "alice", Why: "try", Force: true}})
+					if !errors.Is(reported[0].Err, decision.ErrRejected) {
 						t.Errorf("%s of %s: %v", verb, id, reported[0].Err)
 					}
 				}
 			}
 			r.store.Advance(2 * time.Hour) // past retention
 			time.Sleep(15 * time.Minute)   // many rounds
-			for id, rec := range stood {
+			for id, rec := range previous {
 				if now := r.record(id); now.Version != rec.Version || now.State != rec.State || now.Role != rec.Role || now.Mark != rec.Mark {
 					t.Errorf("%s has become %+v", id, now)
 				}
@@ -90,69 +90,69 @@ func TestNewer(t *testing.T) {
 		})
 	}
 
-	bubble(t, "C04 the holder of what a newer release has taken over is fenced, and its 2xx waits", testHolderOfWhatNewerReleaseHasTakenOverIsFenced)
-	bubble(t, "C04 a 2xx is not written over what a newer release says of an attempt that was cut", test2xxIsNotWrittenOverWhatNewerReleaseSays)
-	bubble(t, "C04 what stands under a guard", testWhatStandsUnderGuard)
-	bubble(t, "C04 a leader lease of a newer release's", testLeaderLeaseOfNewerReleases)
+	runInFakeTime(t, "a newer record fences the holder, whose 2xx stays pending", testNewerRecordFencesHolder)
+	runInFakeTime(t, "the 2xx of an aborted attempt does not overwrite a newer record", testLate2xxKeepsNewerRecord)
+	runInFakeTime(t, "a newer alias record holds the event", testNewerAlias)
+	runInFakeTime(t, "a newer leader lease is not modified", testLeaderLeaseOfNewerReleases)
 }
 
-func testHolderOfWhatNewerReleaseHasTakenOverIsFenced(t *testing.T, r *rig) {
+func testNewerRecordFencesHolder(t *testing.T, r *fixture) {
 	g := r.gate()
-	a := r.run(g, ask("evt_1"))
+	a := r.run(g, request("evt_1"))
 	r.store.Rewrite("mark", int(lock.KnownMarks)+1)
-	stood := r.record("evt_1")
-	if got := a.Settle(done("proof")); got != lock.SettleFenced {
-		t.Errorf("settle: %d", got)
+	previous := r.record("evt_1")
+	if got := a.Settle(done("late")); got != lock.SettleFenced {
+		t.Errorf("Settle = %d, want SettleFenced", got)
 	}
 	time.Sleep(10 * time.Minute)
-	if rec := r.record("evt_1"); rec.Version != stood.Version || g.Pending() != 1 {
+	if rec := r.record("evt_1"); rec.Version != previous.Version || g.Pending() != 1 {
 		t.Errorf("%+v, %d pending", rec, g.Pending())
 	}
 	r.store.Rewrite("mark", 0)
 	time.Sleep(time.Minute)
 	if g.Pending() != 0 {
-		t.Error("still pending")
+		t.Error("a write is still pending")
 	}
-	r.replays(r.gate(), "evt_1", "proof")
+	r.replays(r.gate(), "evt_1", "late")
 }
 
-func test2xxIsNotWrittenOverWhatNewerReleaseSays(t *testing.T, r *rig) {
+func testLate2xxKeepsNewerRecord(t *testing.T, r *fixture) {
 	g := r.gate()
-	a := r.run(g, ask("evt_1"))
-	r.say("evt_1", decision.Release)
+	a := r.run(g, request("evt_1"))
+	r.decide("evt_1", decision.Release)
 	r.store.Rewrite("mark", int(lock.KnownMarks)+1)
-	stood := r.record("evt_1")
-	if got := a.Settle(done("proof")); got != lock.SettleFenced {
-		t.Errorf("settle: %d", got)
+	previous := r.record("evt_1")
+	if got := a.Settle(done("late")); got != lock.SettleFenced {
+		t.Errorf("Settle = %d, want SettleFenced", got)
 	}
 	time.Sleep(10 * time.Minute)
-	if rec := r.record("evt_1"); rec.Version != stood.Version || rec.State != lock.StateUnknown || g.Pending() != 1 {
+	if rec := r.record("evt_1"); rec.Version != previous.Version || rec.State != lock.StateUnknown || g.Pending() != 1 {
 		t.Errorf("%+v, %d pending", rec, g.Pending())
 	}
 	r.store.Rewrite("mark", 0)
 	time.Sleep(time.Minute)
-	r.replays(r.gate(), "evt_1", "proof")
+	r.replays(r.gate(), "evt_1", "late")
 }
 
-func testWhatStandsUnderGuard(t *testing.T, r *rig) {
+func testNewerAlias(t *testing.T, r *fixture) {
 	g := r.gate()
-	guarded := with(ask("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Guard = item("guard") })
+	guarded := with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Alias = item("alias") })
 	r.run(g, guarded).Settle(done("x"))
 	for _, c := range []struct {
 		column string
 		n      int
 	}{{"role", 9}, {"mark", int(lock.KnownMarks) + 1}} {
 		other := memlock.New()
-		alias := r.record("guard")
+		alias := r.record("alias")
 		if _, err := other.Apply(t.Context(), []lock.Change{{Next: alias}}); err != nil {
 			t.Fatal(err)
 		}
 		other.Rewrite(c.column, c.n)
-		r.begin(r.gate(other), with(ask("evt_2"), func(a *lock.Request, _ *lock.Policy) { a.Guard = item("guard") }), lock.Held)
+		r.begin(r.gate(other), with(request("evt_2"), func(a *lock.Request, _ *lock.Policy) { a.Alias = item("alias") }), lock.Held)
 	}
 }
 
-func testLeaderLeaseOfNewerReleases(t *testing.T, r *rig) {
+func testLeaderLeaseOfNewerReleases(t *testing.T, r *fixture) {
 	g := r.gate()
 	start := func() *lock.Background {
 		return lock.StartBackground(g, r.store, lock.BackgroundOptions{Namespace: "shop", Lease: 3 * time.Second})

@@ -7,25 +7,25 @@ import (
 	"slices"
 )
 
-// An Answer is what the app said to an attempt, as it is kept for replay. To
-// this package it is a number, a list and bytes.
-type Answer struct {
+// A Response is the app's response to an attempt, as stored for replay.
+type Response struct {
 	Status int
-	Header []Line
+	Header []HeaderField
 	Body   []byte
-	// Stub says that the body was too large to keep and is not here.
+	// Stub is true if the body was omitted, usually because it was too large to store.
 	Stub bool
 }
 
-// A Line is one header line of a stored answer.
-type Line struct{ Name, Value string }
+// A HeaderField is one header line of a stored response.
+type HeaderField struct{ Name, Value string }
 
-// sealFormat is the first byte of every sealed blob: its format. After it
-// comes the length of the id of the key it is encrypted under, and the id;
-// length zero says that it is not encrypted.
+// sealFormat is the format number in the first byte of a sealed blob. It is followed by the
+// length of the encryption key's ID and the ID itself. A length of zero means that the blob
+// is not encrypted.
 const sealFormat = 1
 
-// Seal makes of b a blob as stores keep them. It returns nil for nil.
+// Seal adds the prefix of an unencrypted stored blob to b. It does not encrypt; package
+// encryption does that. It returns nil if b is nil.
 func Seal(b []byte) []byte {
 	if b == nil {
 		return nil
@@ -33,27 +33,26 @@ func Seal(b []byte) []byte {
 	return append(append(make([]byte, 0, 2+len(b)), sealFormat, 0), b...)
 }
 
-// ErrSealed says that a stored blob can't be read: of a format this version
-// does not know, or damaged.
-var ErrSealed = errors.New("stored blob can't be read")
+// ErrUnreadable means that a stored request or response is corrupt, has an unsupported
+// format or could not be decrypted.
+var ErrUnreadable = errors.New("stored data is corrupt or its encryption key is not configured")
 
-// Unseal returns what was sealed. The result shares b's memory.
+// Unseal reverses Seal, or returns ErrUnreadable. The result shares b's memory.
 func Unseal(b []byte) ([]byte, error) {
 	if b == nil {
 		return nil, nil
 	}
 	if len(b) < 2 || b[0] != sealFormat || b[1] != 0 {
-		return nil, ErrSealed
+		return nil, ErrUnreadable
 	}
 	return b[2:], nil
 }
 
-// stubFlag is set in the first byte of an encoded header list whose answer
-// lost its body.
+// stubFlag is the bit for Response.Stub in the first byte of an encoded header list.
 const stubFlag = 1
 
-// Put writes the answer into the record's columns.
-func (a *Answer) Put(r *Record) {
+// Put encodes the response into r.
+func (a *Response) Put(r *Record) {
 	flags := byte(0)
 	if a.Stub {
 		flags = stubFlag
@@ -69,15 +68,15 @@ func (a *Answer) Put(r *Record) {
 			header = append(header, s...)
 		}
 	}
-	r.AnswerStatus, r.AnswerHeader = a.Status, header
-	r.AnswerBody = nil
+	r.ResponseStatus, r.ResponseHeader = a.Status, header
+	r.ResponseBody = nil
 	if len(a.Body) > 0 {
-		r.AnswerBody = Seal(a.Body)
+		r.ResponseBody = Seal(a.Body)
 	}
 }
 
-// stubbed returns an encoded header list that says that the body is not there. One that
-// comes encrypted from the journal can't be changed, and loses its lines.
+// stubbed returns a copy of an encoded header list with stubFlag set. An encrypted list from
+// the journal cannot be edited, so it is replaced with an empty one.
 func stubbed(header []byte) []byte {
 	if plain, _ := Unseal(header); len(plain) == 0 {
 		return Seal([]byte{stubFlag})
@@ -87,28 +86,27 @@ func stubbed(header []byte) []byte {
 	return header
 }
 
-// StoredAnswer returns the answer kept in the record. Its error is ErrSealed,
-// wrapped, where the columns can't be read.
-func (r *Record) StoredAnswer() (*Answer, error) {
-	header, err := Unseal(r.AnswerHeader)
+// StoredResponse decodes the record's response. Errors wrap ErrUnreadable.
+func (r *Record) StoredResponse() (*Response, error) {
+	header, err := Unseal(r.ResponseHeader)
 	if err != nil {
-		return nil, fmt.Errorf("answer of %s, header: %w", r.Digest, err)
+		return nil, fmt.Errorf("read the stored response headers of event %s: %w", r.Digest, err)
 	}
-	body, err := Unseal(r.AnswerBody)
+	body, err := Unseal(r.ResponseBody)
 	if err != nil {
-		return nil, fmt.Errorf("answer of %s, body: %w", r.Digest, err)
+		return nil, fmt.Errorf("read the stored response body of event %s: %w", r.Digest, err)
 	}
-	a := &Answer{Status: r.AnswerStatus, Body: body}
+	a := &Response{Status: r.ResponseStatus, Body: body}
 	if len(header) > 0 {
 		a.Stub = header[0]&stubFlag != 0
 		header = header[1:]
 	}
 	for text := string(header); len(header) > 0; {
-		var l Line
+		var l HeaderField
 		for _, s := range [2]*string{&l.Name, &l.Value} {
 			n, w := binary.Uvarint(header)
 			if w <= 0 || n > uint64(len(header)-w) {
-				return nil, fmt.Errorf("answer of %s, header: %w", r.Digest, ErrSealed)
+				return nil, fmt.Errorf("read the stored response headers of event %s: %w", r.Digest, ErrUnreadable)
 			}
 			end := w + int(n)
 			*s, text, header = text[w:end], text[end:], header[end:]

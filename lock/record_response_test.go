@@ -8,23 +8,23 @@ import (
 	"oncegate/lock"
 )
 
-// What the events of a batch keep of its answer is bounded, all together.
-func TestBatchAnswer(t *testing.T) {
+// The total size of the responses stored for a batch is limited.
+func TestBatchResponse(t *testing.T) {
 	ids := func(n int) (ids []string) {
 		for i := range n {
-			ids = append(ids, fmt.Sprint("evt_", n-i)) // in another order than their digests
+			ids = append(ids, fmt.Sprint("evt_", n-i)) // not in digest order
 		}
 		return ids
 	}
-	answer := func(body string) lock.Ending {
+	response := func(body string) lock.Outcome {
 		e := done(body)
-		e.Answer.Header = []lock.Line{{Name: "Content-Type", Value: "text/html"}}
+		e.Response.Header = []lock.HeaderField{{Name: "Content-Type", Value: "text/html"}}
 		return e
 	}
-	kept := func(r *rig, ids []string) (whole int) {
+	kept := func(r *fixture, ids []string) (whole int) {
 		for _, id := range ids {
 			rec := r.record(id)
-			a, err := rec.StoredAnswer()
+			a, err := rec.StoredResponse()
 			if err != nil || rec.State != lock.StateDone || a.Status != 200 || len(a.Header) != 1 || a.Stub != (len(a.Body) == 0) {
 				t.Fatalf("%s is %s, %v, %+v", id, rec.State, err, a)
 			}
@@ -39,20 +39,20 @@ func TestBatchAnswer(t *testing.T) {
 		name, body   string
 		items, whole int
 	}{
-		{"B41 each keeps a small answer", "ok", 1000, 1000},
-		{"B41 each keeps a large answer, as long as there are few", large, 64, 64},
-		{"B41 of many, the first alone keeps a large answer", large, 65, 1},
+		{"every event stores a small response", "ok", 1000, 1000},
+		{"every event of a small batch stores a large response", large, 64, 64},
+		{"only the first event of a large batch stores a large response", large, 65, 1},
 	} {
-		bubble(t, c.name, func(t *testing.T, r *rig) {
+		runInFakeTime(t, c.name, func(t *testing.T, r *fixture) {
 			g, all := r.gate(), ids(c.items)
-			if got := r.run(g, ask(all...)).Settle(answer(c.body)); got != lock.SettleStands {
-				t.Fatalf("settled: %d", got)
+			if got := r.run(g, request(all...)).Settle(response(c.body)); got != lock.SettleSaved {
+				t.Fatalf("Settle = %d, want SettleSaved", got)
 			}
 			if n := kept(r, all); n != c.whole {
-				t.Errorf("%d keep all of it", n)
+				t.Errorf("unexpected number of full responses: %d", n)
 			}
-			if d := r.begin(g, ask(all...), lock.Replay); string(d.Answer.Body) != c.body {
-				t.Errorf("replayed %d bytes", len(d.Answer.Body))
+			if d := r.begin(g, request(all...), lock.Replay); string(d.Response.Body) != c.body {
+				t.Errorf("replayed %d bytes", len(d.Response.Body))
 			}
 		})
 	}

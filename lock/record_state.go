@@ -5,54 +5,51 @@ import (
 	"strings"
 )
 
-// A Role says what a record stands for.
+// A Role is the type of a record.
 type Role uint8
 
 const (
 	// RoleEvent is the claim on one event.
 	RoleEvent Role = iota
-	// RoleAlias is a second key of an event; it has no state and names the
-	// event's digest.
+	// RoleAlias is a second key for an event. It has no state and points to the event with
+	// Record.AliasOf.
 	RoleAlias
-	// RoleTurn is a turn on an object that several events change.
-	RoleTurn
-	// RoleLeader is a piece of background work that one replica does at a time.
+	// RoleObject is the lock, queue or series of an object that several events change.
+	RoleObject
+	// RoleLeader is a leader lease or a secret that the replicas share.
 	RoleLeader
 )
 
-// A State is where a claim stands. The zero State is that of a record without
-// one: an alias, or no record at all.
+// A State is the stage of a claim's life cycle.
 type State uint8
 
 const (
-	// StateNone is the state of an alias and of an absent record.
+	// StateNone is the state of absent records, aliases and object records.
 	StateNone State = iota
-	// StateRunning: an attempt holds the claim under a lease.
+	// StateRunning means that an attempt holds the claim under a lease.
 	StateRunning
-	// StateDone: the app answered 2xx (or a witness or an operator said so)
-	// and the answer is stored.
+	// StateDone means that the app returned a 2xx, or that a witness or an operator marked
+	// the event done. The record contains the response to replay.
 	StateDone
-	// StateReleased: the last attempt did nothing that counts; the next
-	// delivery makes another.
+	// StateReleased means that the last attempt did not take effect. The next delivery
+	// starts a new one.
 	StateReleased
-	// StateUnknown: an attempt may have taken effect and has no 2xx.
+	// StateUnknown means that an attempt got no 2xx but may have taken effect.
 	StateUnknown
-	// StateTombstone: an operator forgot the event; digest and attempt number
-	// remain.
+	// StateTombstone means that an operator deleted the event's data. The digest and the
+	// attempt number remain.
 	StateTombstone
-	// StateAccepted: the sender was acknowledged, and a worker makes the next attempt when
-	// that is due.
+	// StateAccepted means that the event is in the inbox, waiting for a worker.
 	StateAccepted
-	// StateDead: the sender was acknowledged, and workers have given up.
+	// StateDead means that the event is in the inbox, but workers no longer retry it.
 	StateDead
 
-	// StateNewer is no state that is written: it stands for all that this release
-	// does not know, where claims are counted by state, and for those that a store
-	// holds as a number that no State has.
+	// StateNewer represents any state that this release does not recognize, for example in
+	// counts. It is never written.
 	StateNewer State = math.MaxUint8
 )
 
-// String returns the state's word, as operators see it.
+// String returns the state's name in lower case.
 func (s State) String() string {
 	switch s {
 	case StateNone:
@@ -75,31 +72,30 @@ func (s State) String() string {
 	return "newer"
 }
 
-// Waiting reports whether a claim in this state is unfinished while nobody works on it:
-// it waits for a delivery or a person. Every store lists these states by an index.
+// Waiting reports whether a claim in this state is unfinished and waits for a delivery or an
+// operator. Every store has an index for these states.
 func (s State) Waiting() bool { return s == StateReleased || s == StateUnknown || s == StateDead }
 
-// A Mark is a set of facts about how a record came to its state.
+// A Mark is a set of flags that describe a record's history.
 type Mark uint32
 
 const (
-	// MarkLate: done was written by an attempt that had been fenced before its
-	// 2xx arrived.
+	// MarkLate means that a fenced attempt received a 2xx and marked the event done.
 	MarkLate Mark = 1 << iota
-	// MarkOperator: an operator wrote the record's state.
+	// MarkOperator means that an operator set the state.
 	MarkOperator
-	// MarkWitness: a witness's answer wrote the record's state.
+	// MarkWitness means that a witness determined the state.
 	MarkWitness
-	// MarkInbox: the sender was answered before the app was.
+	// MarkInbox means that the event went through the inbox.
 	MarkInbox
-	// MarkDoubt: an attempt of this claim ended unknown at some time, so that
-	// every later one is a possible second run.
-	MarkDoubt
+	// MarkUncertain means that an attempt may already have taken effect, so every later
+	// attempt is a possible second run.
+	MarkUncertain
 )
 
-// The three bits of a Mark after these count, modulo eight, how often an operator
-// has spoken about the claim's effect. They go with it from attempt to attempt, so that
-// an attempt knows whether an operator has decided since it began.
+// The next three bits count, modulo eight, operators' decisions about whether the event took
+// effect. The count carries over between attempts, so that an attempt can detect a decision
+// made since it began.
 const (
 	markDecisions Mark = 7 << 5
 	oneDecision   Mark = 1 << 5
@@ -107,37 +103,38 @@ const (
 
 // These marks are set while an event is in the inbox.
 const (
-	// MarkAcknowledged: see Record.Acknowledged.
+	// MarkAcknowledged is the flag behind Record.Acknowledged.
 	MarkAcknowledged Mark = 1 << (8 + iota)
-	// markExhausted: its tries are spent.
+	// markExhausted means that the event has no retries left.
 	markExhausted
-	// markQueued: its due time is only when to look at its object's queue again.
+	// markQueued means that the event waits behind others. Its due time only schedules a
+	// recheck of the queue.
 	markQueued
 
 	inboxMarks = MarkAcknowledged | markExhausted | markQueued
 )
 
-// markNewer is no mark that is written: it stands for what this release can't read.
+// markNewer flags a record that this release cannot fully decode. It is never written.
 const markNewer Mark = 1 << 31
 
-// decided is the mark of a record that an operator writes next.
+// decided returns m updated for a new decision by an operator.
 func (m Mark) decided() Mark {
 	return m&^(markDecisions|MarkLate|MarkWitness) | (m+oneDecision)&markDecisions | MarkOperator
 }
 
-// DecidedAs returns m with another's count of decisions: what is written says nothing
-// of the effect.
+// DecidedAs returns m with the decision count of other. Use it for an operator's action that
+// does not decide whether the event took effect.
 func (m Mark) DecidedAs(other Mark) Mark { return m&^markDecisions | other&markDecisions }
 
-// What this release knows: roles and states up to these, and these marks.
+// The roles, states and marks that this release understands.
 const (
 	LastRole   = RoleLeader
 	LastState  = StateDead
-	KnownMarks = MarkLate | MarkOperator | MarkWitness | MarkInbox | MarkDoubt | markDecisions | inboxMarks
+	KnownMarks = MarkLate | MarkOperator | MarkWitness | MarkInbox | MarkUncertain | markDecisions | inboxMarks
 )
 
-// RoleOf, StateOf and MarkOf tell what a store holds as a number, which may be none
-// that this release knows.
+// RoleOf converts a stored number to a Role. An out-of-range number gives a value for which
+// Record.Newer is true.
 func RoleOf(n int64) Role {
 	if n < 0 || n > math.MaxUint8 {
 		return math.MaxUint8
@@ -145,7 +142,7 @@ func RoleOf(n int64) Role {
 	return Role(n)
 }
 
-// StateOf is as RoleOf.
+// StateOf is like RoleOf for a State.
 func StateOf(n int64) State {
 	if n < 0 || n > math.MaxUint8 {
 		return StateNewer
@@ -153,7 +150,7 @@ func StateOf(n int64) State {
 	return State(n)
 }
 
-// MarkOf is as RoleOf.
+// MarkOf is like RoleOf for a Mark.
 func MarkOf(n int64) Mark {
 	if n < 0 || n > math.MaxUint32 {
 		return markNewer
@@ -161,42 +158,42 @@ func MarkOf(n int64) Mark {
 	return Mark(n)
 }
 
-// Why a record is in its state.
+// Values of Record.Reason.
 const (
-	ReasonAnswered  = "answered"  // the app's answer decided
+	ReasonResponded = "responded" // the app's response determined the state
 	ReasonUnsent    = "unsent"    // nothing was sent
-	ReasonBroken    = "broken"    // the connection broke after the first byte, or a gateway says so: 502
-	ReasonTimeout   = "timeout"   // no complete answer within the upstream timeout, or a gateway's: 504
-	ReasonLapsed    = "lapsed"    // the lease ran out
-	ReasonShutdown  = "shutdown"  // the drain deadline cut the attempt
-	ReasonGivenUp   = "given up"  // a begin whose reply never came was undone
-	ReasonYielded   = "yielded"   // a set of claims could not be had together
-	ReasonWitness   = "witness"   // a witness said yes or no
+	ReasonBroken    = "broken"    // the connection broke after sending began, or a gateway returned 502
+	ReasonTimeout   = "timeout"   // the upstream timeout passed, or a gateway returned 504
+	ReasonExpired   = "expired"   // the lease expired
+	ReasonShutdown  = "shutdown"  // the attempt was canceled at the shutdown deadline
+	ReasonUndone    = "undone"    // a write that got no reply was undone or blocked
+	ReasonYielded   = "yielded"   // the claims of a batch could not all be acquired
+	ReasonWitness   = "witness"   // a witness determined the state
 	ReasonOperator  = "operator"  // an operator decided
-	ReasonOversized = "oversized" // done, answer kept as a stub
-	ReasonUpgraded  = "upgraded"  // the app answered 101
-	ReasonCut       = "cut"       // an operator cut a hung attempt
-	ReasonLeader    = "leader"    // a leader lease was given up
+	ReasonOversized = "oversized" // done, but the response body was too large to store
+	ReasonUpgraded  = "upgraded"  // the app responded with 101
+	ReasonAborted   = "aborted"   // an operator aborted a hung attempt
+	ReasonLeader    = "leader"    // the record is a leader lease
 
-	ReasonStored     = "stored"     // accepted, and not tried yet
-	ReasonUnreadable = "unreadable" // the stored request can't be decrypted, or sent as its route stands
-	ReasonWaiting    = "waiting"    // nothing is sent yet: it waits for a turn, or the end of a delay
+	ReasonStored     = "stored"     // in the inbox and not tried yet
+	ReasonUnreadable = "unreadable" // the stored request cannot be decrypted, or sent with the current route
+	ReasonWaiting    = "waiting"    // not sent yet: waiting for an object lock or a delay
 	ReasonOlder      = "older"      // not sent: a newer event of its object has taken effect
-	ReasonMerged     = "merged"     // not sent: a later notification stands for it, or the same message under its own key
+	ReasonMerged     = "merged"     // not sent: covered by a later notification, or by the same message under its own key
 )
 
-// Why returns the word of the record's reason, without what an operator said
-// beside it.
-func (r *Record) Why() string {
+// ReasonCode returns the Reason constant at the start of r.Reason, without details such as
+// an operator's comment.
+func (r *Record) ReasonCode() string {
 	word, _, _ := strings.Cut(r.Reason, ": ")
 	return word
 }
 
-// Reasons returns the words that say why a claim is in its state.
+// Reasons returns the reason codes that an event's claim can have.
 func Reasons() []string {
 	return []string{
-		ReasonAnswered, ReasonUnsent, ReasonBroken, ReasonTimeout, ReasonLapsed, ReasonShutdown, ReasonGivenUp, ReasonYielded,
-		ReasonWitness, ReasonOperator, ReasonOversized, ReasonUpgraded, ReasonCut,
+		ReasonResponded, ReasonUnsent, ReasonBroken, ReasonTimeout, ReasonExpired, ReasonShutdown, ReasonUndone, ReasonYielded,
+		ReasonWitness, ReasonOperator, ReasonOversized, ReasonUpgraded, ReasonAborted,
 		ReasonStored, ReasonUnreadable,
 		ReasonWaiting, ReasonOlder, ReasonMerged,
 	}

@@ -6,158 +6,150 @@ import (
 	"time"
 )
 
-// A Store is a compare-and-set register: one verb that writes and one that
-// reads.
+// A Store is a key-value store of records with compare-and-set writes.
 //
 // # Consistency
 //
-// Changes to one key are linearizable. Reads see every change whose Apply
-// returned before the read began. Nothing is promised across keys: a batch is a
-// transport, not a transaction.
+// Changes to one key are linearizable. A read sees every change whose Apply returned before
+// the read began. There is no guarantee across keys: a batch is not a transaction.
 //
 // # Durability
 //
-// A change that was applied survives what the store's documentation says it
-// survives; for the strict stores, the loss of the process and of the power. What
-// is only read may not have reached a standby yet. To wait for that, send a change
-// that expects a version which never stood, and whose Next has the one that stands.
+// Each driver documents which failures an applied change survives. For strict stores, these
+// include a crash and a power loss. A record that was only read may not have reached a
+// standby yet. To wait for replication, send a change with a random Expect and the current
+// version in Next.Version.
 //
 // # Time
 //
-// Only durations cross this seam. The store's own clock turns them into moments
-// and judges them.
+// Records contain only durations. The store converts them to and from deadlines with its own
+// clock.
 //
 // # Errors
 //
-// An error, of the call or of one Result, means "not known whether applied".
-// The same change may be sent again, however late: where its Next.Version
-// stands already, nothing changes. A store retries at most once, on a new
-// connection, and only where its own protocol lost the connection; all other
-// retrying is the caller's. A store translates its library's errors so that
-// errors.Is finds ErrUnavailable, ErrUnfit or ErrTooLarge where they hold. Where a
-// change alone is not too large, no batch is.
+// After an error from Apply or in a Result, the change may or may not have been applied. It
+// is safe to resend at any time: if the record already has Next.Version, nothing changes. A
+// store retries at most once, and only after losing its connection. All other retries are up
+// to the caller.
+//
+// Errors must wrap ErrUnavailable, ErrUnusable or ErrTooLarge where these apply. A batch
+// must not fail with ErrTooLarge if each of its changes fits on its own.
 //
 // # Concurrency and ownership
 //
-// All methods may be called concurrently. The store does not keep or change
-// the slices it is given, and the caller owns those it gets.
+// All methods may be called concurrently. The store does not retain or modify the slices
+// passed to it, and the caller owns the slices that it returns.
 type Store interface {
-	// Apply makes each change whose expectation holds, and says for each what
-	// stands afterwards, in the order given. No key occurs twice in a batch.
+	// Apply applies each change whose expected version matches. It returns one Result per
+	// change, in order. The keys in a batch must be distinct.
 	Apply(ctx context.Context, batch []Change) ([]Result, error)
 
-	// Read returns what stands under each key, in the order given; a zero
-	// Record where nothing does. A record past its retention is not there.
+	// Read returns one record per key, in order. A missing or expired record is returned as
+	// the zero Record.
 	Read(ctx context.Context, keys []Key) ([]Record, error)
 
-	// Close releases what the store holds. It waits for calls under way.
+	// Close waits for calls in progress and releases the store's resources.
 	Close() error
 }
 
-// A Change asks that a record become Next, if it stands at version Expect.
+// A Change replaces the record under Next.Key with Next if its version is Expect.
+// Next.Version must be new and not None.
 //
-// Expect None holds where there is no record, or one past its retention (which
-// only done, released, alias and tombstone records ever are, and none of a newer
-// release's; see [Record.Newer]). The key is
-// Next.Key; Next.Version is new and not None.
+// A missing or expired record has the version None. A change that expects an expired
+// record's old version is not applied and returns the zero Record. See [Record.Expires] for
+// which records expire; those of a newer release never do.
 //
-// Of Next the store takes every field but FirstSeen, LastSeen and Written,
-// which it keeps itself: FirstSeen is set where Expect is None and kept
-// otherwise; LastSeen is set where Seen is true or Expect is None, and kept
-// otherwise; Written is always set. Retain is kept where Next.Expires, and
-// reads as zero otherwise. Due is kept to the microsecond, but zero means none:
-// what is due at once says one nanosecond.
-//
-// A record past its retention is not there, so a change that expects its
-// version is refused and finds the zero Record standing.
+// The store saves all fields of Next, with these exceptions:
+//   - FirstSeen is reset if Expect is None, and preserved otherwise.
+//   - LastSeen is reset if Seen is true or Expect is None, and preserved otherwise.
+//   - Written is always reset.
+//   - Retain is saved as zero unless Next.Expires is true.
+//   - Due has microsecond precision, but DueNow must stay distinct from zero.
 type Change struct {
 	Expect Version
 	Next   Record
-	// Seen says that a delivery caused this change.
+	// Seen is true if a delivery caused this change.
 	Seen bool
-	// Scrub asks that what Next replaces leave the store's log too, where a driver can see to that.
+	// Scrub asks the driver to also remove the old data from its write-ahead log, if it can.
 	Scrub bool
-	// SameRequest says that the record which is expected has Next.Request already, so that a
+	// SameRequest is true if the expected record already contains Next.Request, so the
 	// driver need not send it.
 	SameRequest bool
-	// Drains says that the inbox can't deliver what it holds without this change, so that a full
-	// store takes it if it can. A change of what is acknowledged need not say so.
+	// Drains is true if the change is needed to empty the inbox, so even a full store should
+	// try to apply it. This is implied for acknowledged records.
 	Drains bool
 }
 
-// Size is about how many bytes of a round trip the change takes.
+// Size estimates the size of the change on the wire, in bytes.
 func (c *Change) Size() int {
 	r := &c.Next
-	return 512 + len(r.Text) + len(r.AnswerHeader) + len(r.AnswerBody) + len(r.Request)
+	return 512 + len(r.Text) + len(r.ResponseHeader) + len(r.ResponseBody) + len(r.Request)
 }
 
-// A Result is what stands after a change. Where the change was applied, now or
-// before, Standing.Version is its Next.Version.
+// A Result contains the record after a change. If the change was applied, by this call or an
+// earlier one, Current.Version equals its Next.Version.
 type Result struct {
-	Standing Record
-	Err      error
+	Current Record
+	Err     error
 }
 
-// Applied reports whether c is what stands.
+// Applied reports whether the current record is the one that c wrote.
 func (r Result) Applied(c Change) bool {
-	return r.Err == nil && r.Standing.Version == c.Next.Version
+	return r.Err == nil && r.Current.Version == c.Next.Version
 }
 
 var (
-	// ErrUnavailable says that the store could not be reached or did not
-	// answer in time.
-	ErrUnavailable = errors.New("store out of reach")
-	// ErrUnfit says that the store answers but would break its promise: it
-	// evicts, does not persist, is read-only, lacks a table.
-	ErrUnfit = errors.New("store unfit")
-	// ErrTooLarge says that the store takes no change of this size, whenever it is
-	// sent; nothing of it was applied. It is neither of the other two.
+	// ErrUnavailable means that the store could not be reached or did not respond in time.
+	ErrUnavailable = errors.New("store unavailable")
+	// ErrUnusable means that the store responds but cannot keep claims safely. For example,
+	// it evicts keys, does not persist data, is read-only or lacks a table.
+	ErrUnusable = errors.New("store unusable")
+	// ErrTooLarge means that a change exceeds the store's size limit. The change was not
+	// applied, and retrying will not help. It is never combined with the other two errors.
 	ErrTooLarge = errors.New("too large for the store")
 )
 
-// A Catalog is the other half of a store: what operators and background work
-// read, and the removal of what is past retention. Every store has one; it is
-// apart from Store so that the claim protocol can't come to depend on it.
+// A Catalog provides the queries and cleanup that operators and background work need. Every
+// driver implements it. It is separate from Store so that the claim protocol cannot depend
+// on it.
 type Catalog interface {
-	// List returns up to limit records that match, ordered by (scope, digest),
-	// those after the cursor only; the zero cursor starts. Expired records are
-	// left out. The returned records may lack AnswerBody, and what is in Request: a
-	// byte stands for it then, and it is nil only where none is kept. With
-	// f.Newest they are the last ones that were written, the latest first, and
-	// there is no cursor. Of a state that is [State.Waiting] or accepted it reads no done
-	// record.
+	// List returns up to limit unexpired records that match f and follow the cursor, ordered
+	// by scope and digest. The zero Cursor starts at the beginning. With f.Newest, it
+	// ignores the cursor and returns the most recently written records first.
+	//
+	// ResponseBody may be omitted, and a stored Request may be replaced by a one-byte
+	// placeholder. Listing StateAccepted or a [State.Waiting] state must not scan done
+	// records.
 	List(ctx context.Context, f Filter, after Cursor, limit int) ([]Record, error)
-	// Count returns how many records of the namespace there are. In a large store
-	// it reads much and takes long: it is for people, and for background work
-	// that rests in between. While others write it may be off by what they wrote.
+	// Count counts the records in a namespace. It is slow in a large store and should be
+	// called rarely. Concurrent writes may make it inexact.
 	Count(ctx context.Context, namespace string) (Counts, error)
-	// Purge makes one short step of a purge: it removes up to limit records of
-	// the namespace that are past their retention, or looks at about as many that
-	// may be. Steps until there is no more remove all that there was; see PurgeAll.
+	// Purge deletes up to limit expired records, or examines about that many. Calling it
+	// until More is false deletes all of them; see PurgeAll.
 	Purge(ctx context.Context, namespace string, limit int) (PurgeResult, error)
-	// Due returns up to limit acknowledged records of a scope whose due time has come, the
-	// earliest first, by an index. They are candidates: it takes none, and may leave some
-	// out. One that has its Request is whole; of any other only the Key counts, as of all
-	// whose request is longer than MaxDueRequest.
+	// Due uses an index to return up to limit inbox events that are due, earliest first. It
+	// does not claim them and may omit some. A record with a Request is complete. In any
+	// other record only Key is valid, which is always the case if the request exceeds
+	// MaxDueRequest.
 	Due(ctx context.Context, namespace, scope string, limit int) ([]Record, error)
-	// Backlogs counts what is acknowledged and not done. It reads no other record.
+	// Backlogs counts the events in the inbox without scanning other records.
 	Backlogs(ctx context.Context, namespace string) (Backlogs, error)
 }
 
-// MaxDueRequest bounds the requests that Catalog.Due reads, in bytes.
+// MaxDueRequest is the size in bytes of the largest request that Catalog.Due returns.
 const MaxDueRequest = 16 << 10
 
-// A Backlog is what the inbox holds of one scope.
+// A Backlog summarizes the inbox events of one scope.
 type Backlog struct {
-	// Events are all of them; those that are in none of the three states are running.
+	// Events is the total. Events that are not accepted, unknown or dead are running.
 	Events, Accepted, Unknown, Dead int64
-	// Bytes is about what their requests take.
+	// Bytes is the approximate size of the stored requests.
 	Bytes int64
-	// Overdue is for how long the earliest has been due; zero: none is.
+	// Overdue is how long the earliest event has been due, or zero if none is due.
 	Overdue time.Duration
 }
 
-// Backlogs are by scope. One without events is left out.
+// Backlogs maps scopes to their backlogs. Scopes without events are omitted.
 type Backlogs map[string]Backlog
 
 // Add adds events of one state.
@@ -181,22 +173,22 @@ type Cursor struct {
 	Digest Digest
 }
 
-// ScopeState is what figures are counted by.
+// ScopeState is the key by which claims are counted.
 type ScopeState struct {
 	Scope string
 	State State
 }
 
-// Counts are how many records a namespace has.
+// Counts contains the numbers of records in a namespace.
 type Counts struct {
-	// Claims counts those within their retention.
+	// Claims counts the unexpired records.
 	Claims map[ScopeState]int
-	// Over is how many are past their retention and were not removed yet. Where
-	// the server removes them by itself it is 0.
-	Over int
+	// Expired counts the records that are past their retention but not yet deleted. It is
+	// zero if the server deletes them itself.
+	Expired int
 }
 
-// Add adds records of one kind: those within their retention, and those past it.
+// Add adds the numbers of unexpired and expired records for one scope and state.
 func (c *Counts) Add(k ScopeState, within, over int) {
 	if k.State > LastState {
 		k.State = StateNewer
@@ -204,7 +196,7 @@ func (c *Counts) Add(k ScopeState, within, over int) {
 	if within > 0 {
 		c.Claims[k] += within
 	}
-	c.Over += over
+	c.Expired += over
 }
 
 // A Filter selects records; zero fields select all.
@@ -213,59 +205,57 @@ type Filter struct {
 	Scope     string
 	State     State
 	Role      Role
-	// TextPart selects records whose key text contains it, byte for byte.
-	TextPart string
+	// TextContains selects records whose event key contains this exact substring.
+	TextContains string
 	// Tag selects records that carry this "name=value".
 	Tag string
-	// LeaseOver selects running records whose lease has run out.
-	LeaseOver bool
-	// Recent lets a listing of running records leave out those whose lease ran out over five
-	// minutes ago, which a sweep would have found. Then no store reads its table for it.
+	// LeaseExpired selects running records whose lease has expired.
+	LeaseExpired bool
+	// Recent allows a listing of running records to omit those whose lease expired over five
+	// minutes ago, which the sweep normally has handled. This avoids a table scan.
 	Recent bool
-	// SoFar lets such a listing leave out what the store has not come to yet, where it reads its
-	// table a part at a time. It is for who asks again and again: each listing takes that further.
-	SoFar bool
-	// Newer selects what a newer release has written.
+	// Partial allows a store that scans its table incrementally to omit running records that
+	// it has not reached yet. Each call continues the scan, so this suits periodic callers.
+	Partial bool
+	// Newer selects records written by a newer release.
 	Newer bool
-	// RunsOver selects records whose app can't be running any more.
-	RunsOver bool
+	// AppFinished selects records whose RunsUntil has passed.
+	AppFinished bool
 	// SeenWithin and NotSeenFor bound the age of the last delivery.
 	SeenWithin, NotSeenFor time.Duration
-	// Why selects records whose reason is this word; see Record.Why.
-	Why string
-	// Newest orders by the last write, the latest first. It is for people: in a
-	// large store it goes through all that the other fields select.
+	// Reason selects records with this Record.ReasonCode.
+	Reason string
+	// Newest sorts by the last write, most recent first. It scans all matching records, so
+	// use it only for interactive queries.
 	Newest bool
 }
 
-// A Watcher is a store that can tell of changes made by others, so that waiters
-// need not poll. It is a hint: it may lose some, and it may end.
+// A Watcher is a store that reports changes by other processes, so that waiters wake before
+// their next poll. Notifications may be lost.
 type Watcher interface {
-	// Watch sends the digest of each record that came to rest (done, released,
-	// unknown) until ctx is over or the connection is lost, and returns why it
-	// ended.
-	Watch(ctx context.Context, rested func(Digest)) error
+	// Watch calls settled with the digest of each record that becomes done, released or
+	// unknown. It blocks until ctx ends or the connection is lost, and returns the cause.
+	Watch(ctx context.Context, settled func(Digest)) error
 }
 
-// A Checker is a store that can examine its own server's promise.
+// A Checker is a store that can check its server for unsafe settings.
 type Checker interface {
-	// Check returns what is weak or unfit, each with the name by which
-	// accept_weak lets it pass. An error means that nothing could be learned.
+	// Check returns the unsafe settings that it finds. An error means that the check could
+	// not run.
 	Check(ctx context.Context) ([]Weakness, error)
 }
 
-// A ConnectNotifier is a store that tells of each new connection that it has made: another server
-// may answer there, or the same one with other settings.
+// A ConnectNotifier is a store that reports new connections. A new connection may reach a
+// different server, or one whose settings have changed.
 type ConnectNotifier interface {
-	// OnConnect says whom to tell. It is called before the store is used, and notify
-	// must not block.
+	// OnConnect registers notify, which must not block. Call it before using the store.
 	OnConnect(notify func())
 }
 
-// A Weakness is one way in which a store's server would break its promise.
+// A Weakness is a server setting that could cause claims to be lost.
 type Weakness struct {
-	Name   string // eviction, persistence, fsync, ...
-	Detail string // what was found and what to change, for a person
-	// Unknown says that the server did not let itself be asked.
+	Name   string // the name used to accept the risk in the configuration, such as "eviction"
+	Detail string // the problem and its fix, for display
+	// Unknown is true if the server did not allow the setting to be read.
 	Unknown bool
 }

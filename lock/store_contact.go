@@ -6,43 +6,43 @@ import (
 	"time"
 )
 
-// mostSilence is how long the store may fail to answer, whatever it is asked in
-// between, without that being an outage.
-const mostSilence = time.Second
+// outageThreshold is how long store calls may fail, measured from the last success, before
+// that counts as an outage.
+const outageThreshold = time.Second
 
-// graceOf is how long those who know how an attempt ended have to say it, from
-// when its lapse is found. A process with a pending write tries again at least every
-// mostFlushPause, and a try hangs for no longer than the timeout: of two tries one
-// lies wholly in this time, and there is some left for what else a network that
-// comes back loses at first.
-func graceOf(timeout time.Duration) time.Duration { return 2*timeout + 4*time.Second }
+// gracePeriod returns how long a holder has to save its outcome after its lease is found
+// expired. A process retries pending writes after at most maxFlushPause, and each try takes
+// at most timeout. The period therefore covers one hanging try and one complete try, with a
+// margin for packet loss while the network recovers.
+func gracePeriod(timeout time.Duration) time.Duration { return 2*timeout + 4*time.Second }
 
-// A contact is what a process knows of its own touch with the store. A grace runs
-// by the store's clock, and so also while the store is away once more; therefore
-// who takes over must have had the store's answers for as long as a grace itself.
+// A contact tracks whether this process can reach the store. A grace period runs on the
+// store's clock and keeps running during an outage, when the holder cannot use it. A process
+// may therefore take over a claim only after it has had uninterrupted contact for a full
+// grace period.
 type contact struct {
-	back chan struct{} // holds one element when the store answers again
+	recovered chan struct{} // signaled when the store responds after a failure
 
-	mu    sync.Mutex // guards what follows
-	first time.Time  // the first answer of all
-	// lookout is until when the store is asked for that alone; looking, whether it is.
-	lookout time.Time
-	looking bool
-	queues  [2]touch // of reads and of writes: a store that is read-only takes no settle
+	mu    sync.Mutex // guards the fields below
+	first time.Time  // the first successful round trip
+	// probeUntil is when Gate.probe stops. probing is true while it runs.
+	probeUntil time.Time
+	probing    bool
+	queues     [2]callHistory // reads and writes, kept apart because a read-only store cannot save outcomes
 }
 
-// A touch is what is known from round trips of one kind.
-type touch struct {
-	last    time.Time // the last answer
-	failing bool      // since then
-	away    time.Time // the last that is known of an outage; zero: there was none
-	answers uint64
+// A callHistory summarizes either the read or the write round trips.
+type callHistory struct {
+	last       time.Time // the last success
+	failing    bool      // a call has failed since then
+	lastOutage time.Time // the last known time of an outage, or zero
+	successes  uint64
 }
 
-func newContact() *contact { return &contact{back: make(chan struct{}, 1)} }
+func newContact() *contact { return &contact{recovered: make(chan struct{}, 1)} }
 
-// answered notes that a round trip came back.
-func (c *contact) answered(writes bool) {
+// succeeded records a successful round trip.
+func (c *contact) succeeded(writes bool) {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -51,48 +51,48 @@ func (c *contact) answered(writes bool) {
 	}
 	t, other := c.queue(writes), c.queue(false)
 	if t.failing || other.failing {
-		// What takes writes can be read too; the other way round it need not be so.
-		for _, each := range []*touch{t, other} {
-			if each.failing && now.Sub(each.last) > mostSilence {
-				each.away = now
+		// A successful write shows that reads work too, but not the other way round.
+		for _, each := range []*callHistory{t, other} {
+			if each.failing && now.Sub(each.last) > outageThreshold {
+				each.lastOutage = now
 			}
 			each.failing = false
 		}
 		select {
-		case c.back <- struct{}{}:
+		case c.recovered <- struct{}{}:
 		default:
 		}
 	}
 	t.last = now
-	t.answers++
+	t.successes++
 }
 
-// failed notes that one did not, or that the store could do nothing then.
+// failed records a round trip that found the store unavailable or unusable.
 func (c *contact) failed(writes bool) {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.queue(writes)
 	t.failing = true
-	if now.Sub(t.last) > mostSilence {
-		t.away = now
+	if now.Sub(t.last) > outageThreshold {
+		t.lastOutage = now
 	}
 }
 
-func (c *contact) queue(writes bool) *touch {
+func (c *contact) queue(writes bool) *callHistory {
 	if writes {
 		return &c.queues[1]
 	}
 	return &c.queues[0]
 }
 
-// steady is for how long the store has answered this process.
-func (c *contact) steady() time.Duration {
+// reachableFor returns how long the store has been responding without an outage.
+func (c *contact) reachableFor() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	since := c.first
 	for i := range c.queues {
-		if away := c.queues[i].away; away.After(since) {
+		if away := c.queues[i].lastOutage; away.After(since) {
 			since = away
 		}
 	}
@@ -102,68 +102,68 @@ func (c *contact) steady() time.Duration {
 	return time.Since(since)
 }
 
-// lookout keeps in touch with the store while a lapse has its grace, for else a
-// process that has nothing to ask would not see that the store is away once more.
-// There is one at most.
-func (g *Gate) lookout(k Key, until time.Duration) {
+// probe reads k periodically during a grace period. An idle process would otherwise not
+// notice another outage. At most one probe goroutine runs at a time.
+func (g *Gate) probe(k Key, until time.Duration) {
 	c := g.contact
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if end := time.Now().Add(min(until, g.grace)); end.After(c.lookout) {
-		c.lookout = end
+	if end := time.Now().Add(min(until, g.grace)); end.After(c.probeUntil) {
+		c.probeUntil = end
 	}
-	if c.looking || g.isClosing() {
+	if c.probing || g.isClosing() {
 		return
 	}
-	c.looking = true
+	c.probing = true
 	g.wg.Go(func() {
-		tick := time.NewTicker(mostSilence / 2)
+		tick := time.NewTicker(outageThreshold / 2)
 		defer tick.Stop()
-		for c.looks() {
+		for c.keepProbing() {
 			select {
 			case <-tick.C:
 			case <-g.closing:
 				return
 			}
 			ctx, cancel := context.WithTimeout(g.shutdown, g.timeout)
-			_, _ = g.store.Read(ctx, []Key{k}) // whether it answers is noted by roundTrip
+			_, _ = g.store.Read(ctx, []Key{k}) // roundTrip records the result
 			cancel()
 		}
 	})
 }
 
-// looks reports whether the lookout is to go on.
-func (c *contact) looks() bool {
+// keepProbing reports whether the probe goroutine should continue.
+func (c *contact) keepProbing() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.looking = time.Now().Before(c.lookout)
-	return c.looking
+	c.probing = time.Now().Before(c.probeUntil)
+	return c.probing
 }
 
-// writes counts the round trips in which the store took what was to be written.
+// writes returns the number of successful write round trips.
 func (c *contact) writes() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.queues[1].answers
+	return c.queues[1].successes
 }
 
 // A RoundTrip is one exchange with a store.
 type RoundTrip struct {
-	Writes bool          // else it reads
-	N      int           // changes or keys
-	Took   time.Duration // until its reply, or its failure
-	Err    error         // nil: the store answered
+	Writes bool // false for a read
+	N      int  // number of changes or keys
+	Took   time.Duration
+	Err    error
 }
 
-// A Reporter is a Store that makes one round trip of what several callers ask, and so
-// tells of each itself. Report is called once, before anything is asked; what it is
-// given returns at once and may be called concurrently. Of any other Store each call is
-// a round trip.
+// A Reporter is a Store that combines calls into round trips and reports those itself. For
+// any other Store, the Gate counts each call as one round trip.
+//
+// Report is called once, before the store is used. The callback does not block and is safe
+// for concurrent use.
 type Reporter interface {
 	Report(func(RoundTrip))
 }
 
-// A reportingStore is a Store that is no Reporter, and whose calls are reported.
+// A reportingStore reports each call of a plain Store as one round trip.
 type reportingStore struct {
 	Store
 	report func(RoundTrip)
@@ -183,7 +183,7 @@ func (s *reportingStore) Read(ctx context.Context, keys []Key) ([]Record, error)
 	return records, err
 }
 
-// roundTrip notes what a round trip says of the store, and tells of it.
+// roundTrip updates g.contact and notifies the observer.
 func (g *Gate) roundTrip(t RoundTrip) {
 	kind := EventReadRoundTrip
 	if t.Writes {
@@ -192,8 +192,8 @@ func (g *Gate) roundTrip(t RoundTrip) {
 	g.observe(Event{Kind: kind, Took: t.Took, N: t.N})
 	switch {
 	case t.Err == nil:
-		g.contact.answered(t.Writes)
-	case !refused(t.Err):
+		g.contact.succeeded(t.Writes)
+	case !isRejection(t.Err):
 		g.contact.failed(t.Writes)
 	}
 	if t.Err != nil {

@@ -11,8 +11,8 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// A forgetfulStore is one whose server can be replaced by an empty one: a replica
-// to which nothing was copied, a Redis that kept nothing on disk.
+// A forgetfulStore can lose all its data, as in a failover to an empty replica or a restart
+// of Redis without persistence.
 type forgetfulStore struct{ now atomic.Pointer[memlock.Store] }
 
 func (f *forgetfulStore) forget() { f.now.Store(memlock.New()) }
@@ -24,11 +24,10 @@ func (f *forgetfulStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Reco
 }
 func (f *forgetfulStore) Close() error { return nil }
 
-// What a process knows of a claim that the store has forgotten is not lost, as long
-// as nobody else has begun it.
-func TestForgotten(t *testing.T) {
-	// begun is an attempt that has sent something when the store forgets it.
-	begun := func(t *testing.T, r *rig, a *lock.Request) (*lock.Attempt, *lock.Gate, *forgetfulStore) {
+// If the store loses a claim, its holder recreates it unless another attempt has begun.
+func TestStoreLosesClaim(t *testing.T) {
+	// begun starts an attempt and then empties the store.
+	begun := func(t *testing.T, r *fixture, a *lock.Request) (*lock.Attempt, *lock.Gate, *forgetfulStore) {
 		store := &forgetfulStore{}
 		store.forget()
 		attempt := r.run(r.gate(store), a)
@@ -40,82 +39,81 @@ func TestForgotten(t *testing.T) {
 	}
 	held := func(_ *lock.Request, p *lock.Policy) { p.OnUnknown = lock.HoldUnknown }
 
-	bubble(t, "B63 a 2xx is written all the same", func(t *testing.T, r *rig) {
-		a, other, _ := begun(t, r, ask("evt_1"))
-		if got := a.Settle(done("A")); got != lock.SettleStands {
-			t.Errorf("settled: %d", got)
+	runInFakeTime(t, "a 2xx is still saved", func(t *testing.T, r *fixture) {
+		a, other, _ := begun(t, r, request("evt_1"))
+		if got := a.Settle(done("A")); got != lock.SettleSaved {
+			t.Errorf("Settle = %d, want SettleSaved", got)
 		}
-		if d := r.begin(other, ask("evt_1"), lock.Replay); string(d.Answer.Body) != "A" || d.Record.Attempt != 1 {
-			t.Errorf("replayed %q, attempt %d", d.Answer.Body, d.Record.Attempt)
+		if d := r.begin(other, request("evt_1"), lock.Replay); string(d.Response.Body) != "A" || d.Record.Attempt != 1 {
+			t.Errorf("replayed %q, attempt %d", d.Response.Body, d.Record.Attempt)
 		}
 	})
-	bubble(t, "B63 what may have taken effect is unknown", func(t *testing.T, r *rig) {
-		a, other, _ := begun(t, r, with(ask("evt_1"), held))
+	runInFakeTime(t, "an unknown outcome is still saved", func(t *testing.T, r *fixture) {
+		a, other, _ := begun(t, r, with(request("evt_1"), held))
 		a.Settle(broken)
-		r.begin(other, with(ask("evt_1"), held), lock.Held)
+		r.begin(other, with(request("evt_1"), held), lock.Held)
 	})
-	bubble(t, "B63 a renewal makes the claim anew", func(t *testing.T, r *rig) {
-		a, other, _ := begun(t, r, ask("evt_1"))
-		time.Sleep(time.Second) // a third of the lease is over
+	runInFakeTime(t, "a renewal recreates the claim", func(t *testing.T, r *fixture) {
+		a, other, _ := begun(t, r, request("evt_1"))
+		time.Sleep(time.Second) // long enough for a renewal
 		synctest.Wait()
-		r.begin(other, with(ask("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = 0 }), lock.Busy)
+		r.begin(other, with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = 0 }), lock.Busy)
 		a.Settle(done("A"))
-		r.begin(other, ask("evt_1"), lock.Replay)
+		r.begin(other, request("evt_1"), lock.Replay)
 	})
-	bubble(t, "B63 the record of who began it meanwhile stands", func(t *testing.T, r *rig) {
-		a, other, _ := begun(t, r, ask("evt_1"))
-		b := r.run(other, ask("evt_1"))
+	runInFakeTime(t, "another attempt's claim is not overwritten", func(t *testing.T, r *fixture) {
+		a, other, _ := begun(t, r, request("evt_1"))
+		b := r.run(other, request("evt_1"))
 		if got := a.Settle(done("A")); got != lock.SettleFenced {
-			t.Errorf("settled: %d", got)
+			t.Errorf("Settle = %d, want SettleFenced", got)
 		}
 		b.Settle(done("B"))
-		if d := r.begin(other, ask("evt_1"), lock.Replay); string(d.Answer.Body) != "B" {
-			t.Errorf("replayed %q", d.Answer.Body)
+		if d := r.begin(other, request("evt_1"), lock.Replay); string(d.Response.Body) != "B" {
+			t.Errorf("replayed %q", d.Response.Body)
 		}
 	})
-	bubble(t, "B63 a 2xx that comes late is written over nothing", func(t *testing.T, r *rig) {
-		a, other, store := begun(t, r, ask("evt_1"))
-		r.run(other, ask("evt_1"))
+	runInFakeTime(t, "a late 2xx is saved if the record is lost again", func(t *testing.T, r *fixture) {
+		a, other, store := begun(t, r, request("evt_1"))
+		r.run(other, request("evt_1"))
 		a.Settle(done("A"))
 		store.forget()
 		time.Sleep(3 * time.Second)
-		r.begin(r.gate(store), ask("evt_1"), lock.Replay)
+		r.begin(r.gate(store), request("evt_1"), lock.Replay)
 	})
 }
 
-// C12: a store that is emptied while it is used, in whichever way: FLUSHALL, TRUNCATE, a
-// table that is made again.
+// Emptying a store in use, as FLUSHALL or TRUNCATE does, is reported as EventRecordLost.
 func TestStoreIsEmptied(t *testing.T) {
-	empty := func(r *rig) {
+	empty := func(r *fixture) {
 		keys := []lock.Key{lock.KeyOf("shop", lock.LeaderScope, "background"), item("evt_1").Key}
 		for _, k := range keys {
 			r.store.Remove(k)
 		}
 	}
-	bubble(t, "C12 who leads finds out", func(t *testing.T, r *rig) {
+	runInFakeTime(t, "the leader detects the loss", func(t *testing.T, r *fixture) {
 		g := r.gate()
 		b := lock.StartBackground(g, r.store, lock.BackgroundOptions{Namespace: "shop", Lease: 30 * time.Second})
 		time.Sleep(time.Minute)
-		if n := r.count(lock.EventForgotten); n != 0 {
-			t.Errorf("told %d times, and nothing was lost", n)
+		if n := r.count(lock.EventRecordLost); n != 0 {
+			t.Errorf("got %d reports before any loss", n)
 		}
 		empty(r)
 		time.Sleep(30 * time.Second)
-		if n := r.count(lock.EventForgotten); n != 1 {
-			t.Errorf("told %d times", n)
+		if n := r.count(lock.EventRecordLost); n != 1 {
+			t.Errorf("unexpected number of reports: %d", n)
 		}
 		b.Close()
 	})
-	bubble(t, "C12 who renews finds out", func(t *testing.T, r *rig) {
-		a := r.run(r.gate(), ask("evt_1"))
+	runInFakeTime(t, "a renewal detects the loss", func(t *testing.T, r *fixture) {
+		a := r.run(r.gate(), request("evt_1"))
 		r.record("evt_1")
 		empty(r)
 		time.Sleep(time.Second)
-		if n := r.count(lock.EventForgotten); n != 1 {
-			t.Errorf("told %d times", n)
+		if n := r.count(lock.EventRecordLost); n != 1 {
+			t.Errorf("unexpected number of reports: %d", n)
 		}
-		if got := a.Settle(done("")); got != lock.SettleStands {
-			t.Errorf("settle: %d", got)
+		if got := a.Settle(done("")); got != lock.SettleSaved {
+			t.Errorf("Settle = %d, want SettleSaved", got)
 		}
 	})
 }

@@ -10,20 +10,20 @@ import (
 	"oncegate/lock"
 )
 
-// A faultyStore stands before the real one and fails calls as told.
+// A faultyStore wraps a store and injects failures.
 type faultyStore struct {
 	lock.Store
 	mu sync.Mutex
-	// fault is asked before each write: it says whether the write happens and
-	// whether its reply comes.
+	// fault is called before each write. It decides whether the write is applied and whether
+	// its reply arrives.
 	fault func(n int, batch []lock.Change) (applied, replied bool)
-	// refuses says why the store does not take a write; nil: it does.
-	refuses func([]lock.Change) error
-	reads   func() bool // whether reads succeed; nil: they do
+	// rejects, if not nil, can fail a write with its own error.
+	rejects func([]lock.Change) error
+	reads   func() bool // if not nil, decides whether a read succeeds
 	calls   int
 }
 
-var errCut = fmt.Errorf("connection cut: %w", lock.ErrUnavailable)
+var errConnLost = fmt.Errorf("connection lost: %w", lock.ErrUnavailable)
 
 func (f *faultyStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	f.mu.Lock()
@@ -32,19 +32,19 @@ func (f *faultyStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Re
 	if f.fault != nil {
 		applied, replied = f.fault(f.calls, batch)
 	}
-	refuses := f.refuses
+	rejects := f.rejects
 	f.mu.Unlock()
 	if !applied {
-		return nil, errCut
+		return nil, errConnLost
 	}
-	if refuses != nil {
-		if err := refuses(batch); err != nil {
+	if rejects != nil {
+		if err := rejects(batch); err != nil {
 			return nil, err
 		}
 	}
 	results, err := f.Store.Apply(ctx, batch)
 	if !replied {
-		return nil, errCut
+		return nil, errConnLost
 	}
 	return results, err
 }
@@ -54,16 +54,16 @@ func (f *faultyStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record,
 	ok := f.reads == nil || f.reads()
 	f.mu.Unlock()
 	if !ok {
-		return nil, errCut
+		return nil, errConnLost
 	}
 	return f.Store.Read(ctx, keys)
 }
 
-// refuse ends all other faults.
-func (f *faultyStore) refuse(refuses func([]lock.Change) error) {
+// reject sets f.rejects and clears f.fault.
+func (f *faultyStore) reject(rejects func([]lock.Change) error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.fault, f.refuses = nil, refuses
+	f.fault, f.rejects = nil, rejects
 }
 
 func (f *faultyStore) set(fault func(int, []lock.Change) (bool, bool)) {
@@ -72,18 +72,18 @@ func (f *faultyStore) set(fault func(int, []lock.Change) (bool, bool)) {
 	f.fault, f.calls = fault, 0
 }
 
-// A process whose store calls stand still is frozen, as SIGSTOP would freeze it:
-// what it has begun stands, and nothing it does gets through until it thaws.
+// A process is a Gate that can be frozen, as if by SIGSTOP. Its store calls then block until
+// it is thawed.
 type process struct {
-	gate *lock.Gate
-	f    *faultyStore
-	mu   sync.Mutex
-	ice  chan struct{}
-	// slowReply is how long the replies of the store are under way.
+	gate   *lock.Gate
+	f      *faultyStore
+	mu     sync.Mutex
+	thawed chan struct{}
+	// slowReply delays the reply to each write.
 	slowReply time.Duration
 }
 
-func (r *rig) frozen() *process {
+func (r *fixture) frozen() *process {
 	p := &process{f: &faultyStore{Store: r.store.Sibling()}}
 	p.gate = r.gate(frozenStore{p})
 	r.t.Cleanup(p.thaw)
@@ -94,10 +94,10 @@ type frozenStore struct{ p *process }
 
 func (s frozenStore) wait() {
 	s.p.mu.Lock()
-	ice := s.p.ice
+	thawed := s.p.thawed
 	s.p.mu.Unlock()
-	if ice != nil {
-		<-ice
+	if thawed != nil {
+		<-thawed
 	}
 }
 
@@ -123,53 +123,53 @@ func (s frozenStore) Close() error { return nil }
 func (p *process) freeze() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ice = make(chan struct{})
+	p.thawed = make(chan struct{})
 }
 
 func (p *process) thaw() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.ice != nil {
-		close(p.ice)
-		p.ice = nil
+	if p.thawed != nil {
+		close(p.thawed)
+		p.thawed = nil
 	}
 }
 
 func TestLostReplies(t *testing.T) {
-	bubble(t, "B64 a begin whose reply was lost knows its own claim", testBeginWhoseReplyWasLostKnowsItsOwnClaim)
-	bubble(t, "B36 a store out of reach refuses within its timeout, and the event is fresh afterwards", testStoreOutOfReachRefusesWithinItsTimeout)
-	bubble(t, "a given-up begin that lands late does not stand", testGivenUpBeginThatLandsLateDoesNotStand)
-	bubble(t, "a given-up begin over an unknown claim finds its version gone", testGivenUpBeginOverUnknownClaimFindsItsVersionGone)
-	bubble(t, "B35 a settle that the store does not take is pending, and written later", testSettleThatStoreDoesNotTakeIsPending)
-	bubble(t, "B64 a settle whose reply was lost stands", testSettleWhoseReplyWasLostStands)
+	runInFakeTime(t, "a begin with a lost reply recognizes its own claim", testBeginWithLostReply)
+	runInFakeTime(t, "an outage rejects a delivery within the timeout, and the event runs later", testOutageRejectsWithinTimeout)
+	runInFakeTime(t, "an abandoned insert that arrives late is not applied", testLateInsertIsNotApplied)
+	runInFakeTime(t, "an abandoned takeover that arrives late is not applied", testLateTakeoverIsNotApplied)
+	runInFakeTime(t, "a failed settle is saved later", testFailedSettleIsSavedLater)
+	runInFakeTime(t, "a settle with a lost reply is reported as saved", testSettleWithLostReply)
 }
 
-func testBeginWhoseReplyWasLostKnowsItsOwnClaim(t *testing.T, r *rig) {
+func testBeginWithLostReply(t *testing.T, r *fixture) {
 	f := &faultyStore{Store: r.store.Sibling()}
 	f.set(func(n int, _ []lock.Change) (bool, bool) { return true, n > 1 })
 	g := r.gate(f)
 	start := time.Now()
-	a := r.run(g, ask("evt_1"))
+	a := r.run(g, request("evt_1"))
 	if a.Number() != 1 || time.Since(start) > time.Second {
-		t.Errorf("attempt %d after %v: it waited for itself", a.Number(), time.Since(start))
+		t.Errorf("got attempt %d after %v, want attempt 1 without waiting", a.Number(), time.Since(start))
 	}
 	a.Settle(done("once"))
 	r.replays(g, "evt_1", "once")
 }
 
-func testStoreOutOfReachRefusesWithinItsTimeout(t *testing.T, r *rig) {
+func testOutageRejectsWithinTimeout(t *testing.T, r *fixture) {
 	f := &faultyStore{Store: r.store.Sibling(), reads: func() bool { return false }}
 	f.set(func(int, []lock.Change) (bool, bool) { return false, false })
 	g := r.gate(f)
 	start := time.Now()
-	r.begin(g, ask("evt_1"), lock.Unavailable)
+	r.begin(g, request("evt_1"), lock.Unavailable)
 	if took := time.Since(start); took > 2100*time.Millisecond {
-		t.Errorf("refused after %v", took)
+		t.Errorf("Begin returned after %v, want about 2s", took)
 	}
 	start = time.Now()
-	r.begin(g, ask("evt_1"), lock.Unavailable)
+	r.begin(g, request("evt_1"), lock.Unavailable)
 	if took := time.Since(start); took > 2100*time.Millisecond {
-		t.Errorf("a duplicate, whose begin is to be undone, was refused after %v", took)
+		t.Errorf("Begin with a pending undo returned after %v, want about 2s", took)
 	}
 	f.set(nil)
 	f.mu.Lock()
@@ -179,11 +179,11 @@ func testStoreOutOfReachRefusesWithinItsTimeout(t *testing.T, r *rig) {
 	if g.Pending() != 0 {
 		t.Error("the undo is still pending")
 	}
-	a := r.run(g, ask("evt_1"))
+	a := r.run(g, request("evt_1"))
 	a.Settle(done("fresh"))
 }
 
-func testGivenUpBeginThatLandsLateDoesNotStand(t *testing.T, r *rig) {
+func testLateInsertIsNotApplied(t *testing.T, r *fixture) {
 	var late []lock.Change
 	f := &faultyStore{Store: r.store.Sibling()}
 	f.set(func(_ int, batch []lock.Change) (bool, bool) {
@@ -193,27 +193,27 @@ func testGivenUpBeginThatLandsLateDoesNotStand(t *testing.T, r *rig) {
 		return batch[0].Next.State != lock.StateRunning, true
 	})
 	g := r.gate(f)
-	r.begin(g, ask("evt_1"), lock.Unavailable)
+	r.begin(g, request("evt_1"), lock.Unavailable)
 	f.set(nil)
 	time.Sleep(5 * time.Second)
 	if _, err := r.store.Apply(context.Background(), late); err != nil {
 		t.Fatal(err)
 	}
 	rec := r.record("evt_1")
-	if rec.State != lock.StateReleased || rec.Attempt != 1 || rec.Reason != lock.ReasonGivenUp {
-		t.Errorf("stands as %s, attempt %d, %s", rec.State, rec.Attempt, rec.Reason)
+	if rec.State != lock.StateReleased || rec.Attempt != 1 || rec.Reason != lock.ReasonUndone {
+		t.Errorf("unexpected state %s, attempt %d, %s", rec.State, rec.Attempt, rec.Reason)
 	}
-	if a := r.run(g, ask("evt_1")); a.Number() != 2 {
+	if a := r.run(g, request("evt_1")); a.Number() != 2 {
 		t.Errorf("attempt %d", a.Number())
 	} else {
 		a.Settle(done(""))
 	}
 }
 
-func testGivenUpBeginOverUnknownClaimFindsItsVersionGone(t *testing.T, r *rig) {
+func testLateTakeoverIsNotApplied(t *testing.T, r *fixture) {
 	f := &faultyStore{Store: r.store.Sibling()}
 	g := r.gate(f)
-	r.run(g, ask("evt_1")).Settle(broken)
+	r.run(g, request("evt_1")).Settle(broken)
 	var late []lock.Change
 	f.set(func(_ int, batch []lock.Change) (bool, bool) {
 		if batch[0].Next.State != lock.StateRunning || batch[0].Expect == lock.None {
@@ -222,45 +222,45 @@ func testGivenUpBeginOverUnknownClaimFindsItsVersionGone(t *testing.T, r *rig) {
 		late = batch
 		return false, false
 	})
-	r.begin(g, ask("evt_1"), lock.Unavailable)
+	r.begin(g, request("evt_1"), lock.Unavailable)
 	f.set(nil)
 	time.Sleep(5 * time.Second)
 	if _, err := r.store.Apply(context.Background(), late); err != nil {
 		t.Fatal(err)
 	}
 	if rec := r.record("evt_1"); rec.State != lock.StateUnknown || rec.Attempt != 1 {
-		t.Errorf("stands as %s, attempt %d", rec.State, rec.Attempt)
+		t.Errorf("unexpected state %s, attempt %d", rec.State, rec.Attempt)
 	}
 }
 
-func testSettleThatStoreDoesNotTakeIsPending(t *testing.T, r *rig) {
+func testFailedSettleIsSavedLater(t *testing.T, r *fixture) {
 	f := &faultyStore{Store: r.store.Sibling()}
 	a, b := r.gate(f), r.gate()
-	long := with(ask("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Lease = 30 * time.Second })
+	long := with(request("evt_1"), func(_ *lock.Request, p *lock.Policy) { p.Lease = 30 * time.Second })
 	attempt := r.run(a, long)
 	f.set(func(int, []lock.Change) (bool, bool) { return false, false })
 	start := time.Now()
 	if got := attempt.Settle(done("pending")); got != lock.SettlePending {
-		t.Fatalf("settle: %d", got)
+		t.Fatalf("Settle = %d, want SettlePending", got)
 	}
 	if took := time.Since(start); took > 2100*time.Millisecond {
-		t.Errorf("the answer was kept for %v", took)
+		t.Errorf("Settle returned after %v, want about 2s", took)
 	}
-	// Neither this process nor another runs the event meanwhile, nor answers as if done.
-	short := with(ask("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = 100 * time.Millisecond })
+	// The event is neither run nor replayed until the settle is saved.
+	short := with(request("evt_1"), func(a *lock.Request, _ *lock.Policy) { a.Wait = 100 * time.Millisecond })
 	r.begin(a, short, lock.Settling)
 	f.set(nil)
 	r.replays(b, "evt_1", "pending")
 	r.replays(a, "evt_1", "pending")
 }
 
-func testSettleWhoseReplyWasLostStands(t *testing.T, r *rig) {
+func testSettleWithLostReply(t *testing.T, r *fixture) {
 	f := &faultyStore{Store: r.store.Sibling()}
 	g := r.gate(f)
-	attempt := r.run(g, ask("evt_1"))
+	attempt := r.run(g, request("evt_1"))
 	f.set(func(n int, _ []lock.Change) (bool, bool) { return true, n > 2 })
-	if got := attempt.Settle(done("stands")); got != lock.SettleStands {
-		t.Fatalf("settle: %d", got)
+	if got := attempt.Settle(done("saved")); got != lock.SettleSaved {
+		t.Fatalf("Settle = %d, want SettleSaved", got)
 	}
-	r.replays(g, "evt_1", "stands")
+	r.replays(g, "evt_1", "saved")
 }

@@ -7,18 +7,19 @@ import (
 	"time"
 )
 
-// mostTryPause is the longest pause between two tries of somebody who waits.
-const mostTryPause = 200 * time.Millisecond
+// maxRetryPause is the longest pause between two tries of a store call.
+const maxRetryPause = 200 * time.Millisecond
 
-// Persist tries until it succeeds or ctx is over. A store that is unfit may be so for
-// a moment: a failover leaves a server read-only, a purge makes room on its disk.
-func Persist(ctx context.Context, try func() error) error {
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, mostTryPause) {
+// Retry calls try with backoff until it succeeds, returns ErrTooLarge or ctx ends, and
+// returns the last error. It also retries ErrUnusable, because a store can be briefly
+// read-only after a failover or full before a purge.
+func Retry(ctx context.Context, try func() error) error {
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, maxRetryPause) {
 		err := try()
 		if err == nil || errors.Is(err, ErrTooLarge) {
 			return err
 		}
-		timer := time.NewTimer(scattered(pause))
+		timer := time.NewTimer(jitter(pause))
 		select {
 		case <-timer.C:
 		case <-ctx.Done():
@@ -28,23 +29,23 @@ func Persist(ctx context.Context, try func() error) error {
 	}
 }
 
-// scattered returns between a half and the whole of a pause, so that replicas
-// that failed together do not come again together.
-func scattered(pause time.Duration) time.Duration {
+// jitter returns a random duration between pause/2 and pause, so that replicas do not retry
+// in step.
+func jitter(pause time.Duration) time.Duration {
 	return pause/2 + rand.N(pause/2+1)
 }
 
-// maxTimeouts is for how many of the store's timeouts work may go on that no sender waits for.
+// maxTimeouts is the time limit of backgroundContext, as a multiple of the store timeout.
 const maxTimeouts = 8
 
-// unhurried returns the context of such work. Under one timeout for all of its round trips it
-// would never end on a store that is slow.
-func (g *Gate) unhurried(ctx context.Context) (context.Context, context.CancelFunc) {
+// backgroundContext returns a context for work that no sender waits for. Such work can take
+// several round trips, and would never finish within one timeout on a slow store.
+func (g *Gate) backgroundContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, maxTimeouts*g.timeout)
 }
 
-// oneCall ends ctx after the store's timeout, if it would last longer: a store that is away is
-// found so as soon by unhurried work.
+// oneCall limits ctx to the store timeout, so that background work detects an outage as
+// quickly as a delivery does.
 func (g *Gate) oneCall(ctx context.Context) (context.Context, context.CancelFunc) {
 	if end, bounded := ctx.Deadline(); bounded && g.timeout > 0 && time.Until(end) > g.timeout {
 		return context.WithTimeout(ctx, g.timeout)
@@ -52,15 +53,15 @@ func (g *Gate) oneCall(ctx context.Context) (context.Context, context.CancelFunc
 	return ctx, func() {}
 }
 
-// apply sends a batch until it is answered or its time is over: every change is safe
-// to send again, and one whose reply was lost is found applied.
+// apply normalizes and sends batch, and retries until the store timeout. Retrying is safe: a
+// change whose reply was lost is reported as applied.
 func (g *Gate) apply(ctx context.Context, batch []Change) (results []Result, err error) {
 	ctx, cancel := g.oneCall(ctx)
 	defer cancel()
 	for i := range batch {
 		batch[i].Next.Normalize()
 	}
-	err = Persist(ctx, func() error {
+	err = Retry(ctx, func() error {
 		if results, err = g.store.Apply(ctx, batch); err != nil {
 			return err
 		}
@@ -74,11 +75,11 @@ func (g *Gate) apply(ctx context.Context, batch []Change) (results []Result, err
 	return results, err
 }
 
-// read reads until it is answered or its time is over.
+// read reads keys, and retries until the store timeout.
 func (g *Gate) read(ctx context.Context, keys []Key) (records []Record, err error) {
 	ctx, cancel := g.oneCall(ctx)
 	defer cancel()
-	err = Persist(ctx, func() error {
+	err = Retry(ctx, func() error {
 		records, err = g.store.Read(ctx, keys)
 		return err
 	})

@@ -7,74 +7,76 @@ import (
 	"time"
 )
 
-// A Witness can tell whether an event has had its effect. It may be asked
-// concurrently, and bounds its own time.
+// A Witness checks whether an event has taken effect. It must be safe for concurrent use and
+// should apply its own timeout.
 type Witness interface {
-	// Ask asks once. An error says that it is not known.
+	// Ask checks once. An error is treated as WitnessInconclusive.
 	Ask(ctx context.Context, q Question) (WitnessResult, error)
 }
 
-// A Question is about one event whose last attempt ended unknown.
+// A Question identifies an event whose last outcome is unknown.
 type Question struct {
 	Key  Key
 	Text string // the event key
-	// Request is the event's delivery, as the Gate was given it.
+	// Request is the encoded delivery from Request.Request.
 	Request []byte
 }
 
-// A WitnessResult is what a witness says.
+// A WitnessResult is the result of asking a Witness.
 type WitnessResult uint8
 
 const (
-	// WitnessNothing: it is not known.
-	WitnessNothing WitnessResult = iota
-	// WitnessYes: the effect exists.
+	// WitnessInconclusive means that the witness could not tell.
+	WitnessInconclusive WitnessResult = iota
+	// WitnessYes means that the event has taken effect.
 	WitnessYes
-	// WitnessNo: it does not.
+	// WitnessNo means that the event has not taken effect.
 	WitnessNo
-	// WitnessRetry: this event has no witness; proceed as under RetryUnknown.
+	// WitnessRetry means that no witness covers this event and RetryUnknown applies.
 	WitnessRetry
-	// WitnessHold: this event has no witness; proceed as under HoldUnknown.
+	// WitnessHold means that no witness covers this event and HoldUnknown applies.
 	WitnessHold
 )
 
-// String returns the result's name, for evidence and metrics.
+// String returns the result's name for the delivery log and metrics.
 func (t WitnessResult) String() string {
-	return [...]string{"nothing", "yes", "no", "retry", "hold"}[t]
+	return [...]string{"inconclusive", "yes", "no", "retry", "hold"}[t]
 }
 
 const (
-	// A witness's answer that settles nothing is believed this long, from the end of its round.
+	// witnessPause is the minimum time between rounds of queries about an unchanged claim.
 	witnessPause = time.Second
-	// What a witness answers in this time, about a whole set, is heard by those too who don't wait.
-	witnessSoon = 100 * time.Millisecond
-	// witnessLimit bounds what a witness that doesn't bound itself may take.
+	// witnessMinWait is how long a delivery waits for a round of witness queries even if its
+	// own wait has ended.
+	witnessMinWait = 100 * time.Millisecond
+	// witnessLimit is the timeout for a witness that does not apply its own.
 	witnessLimit = 30 * time.Second
 )
 
-var errNoRequest = errors.New("the event's request was not kept, so the witness can't be asked")
+var errNoRequest = errors.New("cannot ask the witness because the event's request was not stored")
 
-// A witnessAnswer is what came of asking a witness about a version of a record.
-type witnessAnswer struct {
+// A witnessReply is a witness's result for one version of a record.
+type witnessReply struct {
 	result  WitnessResult
 	version Version
-	settles bool // the record is another now
+	settles bool // the record has changed, by our write or by another
 	err     error
 }
 
-// consultWitness asks the policy's witness about an unknown claim as it was read, and
-// writes what follows. "Yes" is done at once. "No" counts where the app could
-// not be running any more when the record was read, and is asked twice; as the
-// change expects the version that was read before asking, it counts for that
-// alone. Request is the delivery at hand, where the record keeps none.
-func (g *Gate) consultWitness(ctx context.Context, r *Record, request []byte, p *Policy) (s witnessAnswer) {
+// consultWitness asks the policy's witness about the unknown claim r and saves the result.
+// request is used if r has no stored request.
+//
+// A yes marks the claim done immediately. A no releases it only if the app could no longer
+// be working when r was read, and a second query confirms it. The write expects r's version,
+// so the result is never applied to a later attempt.
+func (g *Gate) consultWitness(ctx context.Context, r *Record, request []byte, p *Policy) (s witnessReply) {
 	ctx, cancel := context.WithTimeout(ctx, witnessLimit)
 	defer cancel()
 	s.version = r.Version
 	s.result, s.err = g.askWitness(ctx, r, request, p)
 	if s.result == WitnessNo {
 		if r.RunsUntil > 0 {
-			return s // it may still come to be
+			return s // the app may still be working
 		}
 		s.result, s.err = g.askWitness(ctx, r, request, p)
 	}
@@ -89,25 +91,25 @@ func (g *Gate) consultWitness(ctx context.Context, r *Record, request []byte, p 
 	return s
 }
 
-// askWitness asks once, and reports it.
+// askWitness asks the witness once and notifies the observer.
 func (g *Gate) askWitness(ctx context.Context, r *Record, request []byte, p *Policy) (t WitnessResult, err error) {
 	if r.Request != nil {
 		if request, err = Unseal(r.Request); err != nil {
-			return WitnessNothing, fmt.Errorf("kept request of %s: %w", r.Digest, err)
+			return WitnessInconclusive, fmt.Errorf("read the stored request of event %s: %w", r.Digest, err)
 		}
 	}
 	if request == nil {
-		return WitnessNothing, errNoRequest
+		return WitnessInconclusive, errNoRequest
 	}
 	t, err = p.Witness.Ask(ctx, Question{Key: r.Key, Text: r.Text, Request: request})
 	if err != nil {
-		t = WitnessNothing
+		t = WitnessInconclusive
 	}
 	g.observe(Event{Kind: EventWitness, Scope: r.Scope, Key: r.Key, Text: r.Text, WitnessResult: t, Err: err})
 	return t, err
 }
 
-// witnessed returns the record that the witness's yes or no makes of r.
+// witnessed returns r marked done for WitnessYes, or released for WitnessNo.
 func witnessed(r *Record, t WitnessResult, p *Policy) Record {
 	next := *r
 	next.Version = NewVersion()
@@ -120,10 +122,10 @@ func witnessed(r *Record, t WitnessResult, p *Policy) Record {
 	}
 	next.State = StateDone
 	next.Request = nil
-	answer := p.WitnessAnswer
-	if answer == nil {
-		answer = &Answer{Status: 200}
+	response := p.WitnessResponse
+	if response == nil {
+		response = &Response{Status: 200}
 	}
-	answer.Put(&next)
+	response.Put(&next)
 	return next
 }

@@ -10,14 +10,14 @@ import (
 	"oncegate/lock"
 )
 
-func TestManyWitnessed(t *testing.T) {
-	// unknown leaves so many claims unknown, and one that is past its retention.
-	unknown := func(r *rig, g *lock.Gate, w *teller, n int) map[string]*lock.Policy {
-		r.run(g, ask("old")).Settle(done(""))
+func TestBackgroundWitnessQueries(t *testing.T) {
+	// unknown creates n unknown claims and one expired claim.
+	unknown := func(r *fixture, g *lock.Gate, w *fakeWitness, n int) map[string]*lock.Policy {
+		r.run(g, request("old")).Settle(done(""))
 		time.Sleep(2 * time.Hour)
 		var policy *lock.Policy
 		for i := range n {
-			a := with(ask(fmt.Sprint("evt_", i)), func(a *lock.Request, p *lock.Policy) {
+			a := with(request(fmt.Sprint("evt_", i)), func(a *lock.Request, p *lock.Policy) {
 				p.OnUnknown, p.Witness, policy = lock.WitnessUnknown, w, p
 				a.Request = func() []byte { return []byte("the delivery") }
 			})
@@ -26,20 +26,20 @@ func TestManyWitnessed(t *testing.T) {
 		return map[string]*lock.Policy{"stripe": policy}
 	}
 
-	bubble(t, "B59 a witness that does not answer holds up neither purge nor figures, and is asked about each claim", func(t *testing.T, r *rig) {
-		g, w := r.gate(), &teller{err: errors.New("away"), hook: func(int) { time.Sleep(2 * time.Second) }}
-		var figures atomic.Int64
+	runInFakeTime(t, "a slow, failing witness is asked about every claim and blocks no other work", func(t *testing.T, r *fixture) {
+		g, w := r.gate(), &fakeWitness{err: errors.New("down"), hook: func(int) { time.Sleep(2 * time.Second) }}
+		var stats atomic.Int64
 		b := lock.StartBackground(g, r.store, lock.BackgroundOptions{
 			Namespace: "shop", Lease: 12 * time.Second, Policies: unknown(r, g, w, 100),
-			FiguresEvery: time.Minute, Figures: func(*lock.Figures) { figures.Add(1) },
+			StatsEvery: time.Minute, Stats: func(*lock.Stats) { stats.Add(1) },
 		})
 		time.Sleep(10 * time.Minute)
 		b.Close()
 		if rec := r.record("old"); rec.Exists() || r.count(lock.EventPurged) == 0 {
 			t.Error("nothing is purged")
 		}
-		if n := figures.Load(); n < 9 {
-			t.Errorf("figures were taken %d times", n)
+		if n := stats.Load(); n < 9 {
+			t.Errorf("statistics were collected %d times, want at least 9", n)
 		}
 		if n := r.count(lock.EventBackgroundErr); n > 0 {
 			t.Errorf("%d rounds failed", n)
@@ -53,14 +53,14 @@ func TestManyWitnessed(t *testing.T) {
 		}
 	})
 
-	for _, says := range []lock.WitnessResult{lock.WitnessHold, lock.WitnessRetry} {
-		bubble(t, "B59 what there is no witness for is not asked about again and again: "+says.String(), func(t *testing.T, r *rig) {
-			g, w := r.gate(), &teller{says: []lock.WitnessResult{says}}
+	for _, result := range []lock.WitnessResult{lock.WitnessHold, lock.WitnessRetry} {
+		runInFakeTime(t, "a claim that no witness covers is queried only once: "+result.String(), func(t *testing.T, r *fixture) {
+			g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{result}}
 			b := lock.StartBackground(g, r.store, lock.BackgroundOptions{Namespace: "shop", Lease: 12 * time.Second, Policies: unknown(r, g, w, 3)})
 			time.Sleep(time.Hour)
 			b.Close()
 			if n := w.times(); n != 3 {
-				t.Errorf("asked %d times", n)
+				t.Errorf("the witness was asked %d times", n)
 			}
 		})
 	}

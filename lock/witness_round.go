@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// doubtful returns the claims that a witness is to be asked about now.
-func (q *acquisition) doubtful(p *Policy) (claims []*claim) {
+// needWitness returns the claims that are due for a witness query.
+func (q *acquisition) needWitness(p *Policy) (claims []*claim) {
 	for _, c := range q.claims {
 		if c.mine {
 			continue
@@ -20,23 +20,23 @@ func (q *acquisition) doubtful(p *Policy) (claims []*claim) {
 	return claims
 }
 
-// witnessRound asks a witness about each of the claims once. Those whose wait is over stay for
-// what it says within the time that is left. When all have gone it goes on for as long as that
-// leads anywhere: a sender's few retries must be enough for a large batch.
+// witnessRound asks the witness about each claim once. Members whose wait has ended stay for
+// up to left to receive the results. The round continues without members while it makes
+// progress, so that a large batch is resolved within a sender's few retries.
 func (f *flight) witnessRound(claims []*claim, req *Request, left time.Duration) {
 	defer func() {
 		f.acquisition.witnessed = time.Now()
 		f.markWaited(f.acquisition.witnessed)
 	}()
-	var request []byte // taken while its delivery is still here
+	var request []byte // copied now, before the delivery can return
 	if req.Request != nil && slices.ContainsFunc(claims, func(c *claim) bool { return c.rec.Request == nil }) {
 		request = req.Request()
 	}
 	for _, c := range claims {
 		start := time.Now()
 		f.awaitWitness(c, request, req.Policy, left)
-		// What writes nothing (retry, hold) is known to this flight alone, so its time does not
-		// count: of members who can't wait at all none would ever come to hear it.
+		// A WitnessRetry result is not stored, so only this flight knows it. Do not count
+		// its time, or deliveries that cannot wait would always leave before using it.
 		retry := c.lastWitness.result == WitnessRetry
 		if !retry {
 			left -= time.Since(start)
@@ -45,63 +45,65 @@ func (f *flight) witnessRound(claims []*claim, req *Request, left time.Duration)
 			return
 		}
 		goesOn := (retry || c.lastWitness.settles) && !f.g.isClosing()
-		if !goesOn && left <= 0 && f.serve() == 0 {
+		if !goesOn && left <= 0 && f.dismiss() == 0 {
 			return
 		}
 	}
 }
 
-// awaitWitness waits until a witness has spoken, and serves the members once soon is over.
-func (f *flight) awaitWitness(c *claim, request []byte, p *Policy, soon time.Duration) {
-	answers := make(chan witnessAnswer, 1)
+// awaitWitness waits for the witness's result for c. It starts dismissing departing members
+// after minWait.
+func (f *flight) awaitWitness(c *claim, request []byte, p *Policy, minWait time.Duration) {
+	replies := make(chan witnessReply, 1)
 	rec := c.rec
-	go func() { answers <- f.g.consultWitness(f.g.shutdown, &rec, request, p) }()
-	if soon > 0 {
-		timer := time.NewTimer(soon)
+	go func() { replies <- f.g.consultWitness(f.g.shutdown, &rec, request, p) }()
+	if minWait > 0 {
+		timer := time.NewTimer(minWait)
 		defer timer.Stop()
 		select {
-		case c.lastWitness = <-answers:
+		case c.lastWitness = <-replies:
 			return
 		case <-timer.C:
 		}
 	}
 	for {
-		if f.serve() == 0 { // nobody is left to send what was begun, and the round may be long
+		// No member is left to run the attempt, so do not hold its claims during a long round.
+		if f.dismiss() == 0 {
 			f.acquisition.drop(f.g.deadline(), 0)
 		}
 		select {
-		case c.lastWitness = <-answers:
+		case c.lastWitness = <-replies:
 			return
 		case <-f.notified:
 		}
 	}
 }
 
-// A witnessPoller knows what need not be asked of witnesses in a round. It belongs to the
-// goroutine of its Background.
+// A witnessPoller tracks the progress of background witness queries between rounds. Only the
+// Background's goroutine uses it.
 type witnessPoller struct {
-	// stopped says, by scope, which claim was asked about last when a round's time
-	// was over; missing: all had been.
+	// stopped contains, by scope, the last claim queried before a round ran out of time. A
+	// completed scope has no entry.
 	stopped map[string]Cursor
-	// useless holds the claims for which there is no witness (retry, hold): what it
-	// says of a version comes from the configuration alone. At most MostUnfinished.
-	useless map[Key]Version
+	// uncovered contains up to MaxUnfinished claims that no witness covers. That result
+	// depends only on the configuration, so the same version is not queried again.
+	uncovered map[Key]Version
 }
 
-// pollWitnesses asks about unknown claims, so that nobody need wait for the next
-// delivery. Those whose request was not kept wait for one all the same: what to
-// ask stands in it. What there is no time for comes first in the next round.
+// pollWitnesses asks witnesses about unknown claims, so that they are resolved without
+// another delivery. It skips claims without a stored request, because the query is built
+// from the request. If time runs out, the next round continues from the same position.
 func (b *Background) pollWitnesses(ctx context.Context) error {
 	k := &b.poller
 	for scope, p := range b.o.Policies {
 		if p.OnUnknown != WitnessUnknown {
 			continue
 		}
-		f := Filter{Namespace: b.o.Namespace, Scope: scope, State: StateUnknown, RunsOver: true}
+		f := Filter{Namespace: b.o.Namespace, Scope: scope, State: StateUnknown, AppFinished: true}
 		err := b.pages(ctx, f, k.stopped[scope], func(records []Record) error {
 			for i := range records {
 				r := &records[i]
-				if r.Role != RoleEvent || r.State != StateUnknown || r.Newer() || r.Request == nil || k.useless[r.Key] == r.Version {
+				if r.Role != RoleEvent || r.State != StateUnknown || r.Newer() || r.Request == nil || k.uncovered[r.Key] == r.Version {
 					continue
 				}
 				if err := ctx.Err(); err != nil {
@@ -120,13 +122,13 @@ func (b *Background) pollWitnesses(ctx context.Context) error {
 	return nil
 }
 
-// note takes in what a witness said of a claim.
-func (k *witnessPoller) note(r *Record, s witnessAnswer) {
+// note remembers r if no witness covers it.
+func (k *witnessPoller) note(r *Record, s witnessReply) {
 	if s.result != WitnessRetry && s.result != WitnessHold {
 		return
 	}
-	if len(k.useless) >= MostUnfinished {
-		clear(k.useless)
+	if len(k.uncovered) >= MaxUnfinished {
+		clear(k.uncovered)
 	}
-	k.useless[r.Key] = r.Version
+	k.uncovered[r.Key] = r.Version
 }

@@ -11,31 +11,32 @@ import (
 	"oncegate/lock"
 )
 
-// A byKey is a witness that takes its time, and says what the first word of an event's key does.
+// A byKey is a slow witness whose result is the first word of the event key. It fails for
+// any other word.
 type byKey struct {
-	teller
-	takes time.Duration
+	fakeWitness
+	latency time.Duration
 }
 
 func (w *byKey) Ask(ctx context.Context, q lock.Question) (lock.WitnessResult, error) {
-	_, _ = w.teller.Ask(ctx, q) // which counts
+	_, _ = w.fakeWitness.Ask(ctx, q) // records the query
 	select {
-	case <-time.After(w.takes):
+	case <-time.After(w.latency):
 	case <-ctx.Done():
-		return lock.WitnessNothing, ctx.Err()
+		return lock.WitnessInconclusive, ctx.Err()
 	}
 	for result := range lock.WitnessHold + 1 {
 		if strings.HasPrefix(q.Text, result.String()+" ") {
 			return result, nil
 		}
 	}
-	return lock.WitnessNothing, errors.New("database away")
+	return lock.WitnessInconclusive, errors.New("database down")
 }
 
-// inDoubt leaves n events unknown, of which the witness says these things in turn, and returns
-// their next delivery.
-func (r *rig) inDoubt(g *lock.Gate, n int, says string, takes, appLimit time.Duration) (*lock.Request, *byKey) {
-	w, words := &byKey{teller: teller{says: []lock.WitnessResult{lock.WitnessNothing}}, takes: takes}, strings.Fields(says)
+// unknownBatch makes a batch of n events unknown and returns its request. The events'
+// witness results cycle through the words in results.
+func (r *fixture) unknownBatch(g *lock.Gate, n int, results string, latency, appLimit time.Duration) (*lock.Request, *byKey) {
+	w, words := &byKey{fakeWitness: fakeWitness{results: []lock.WitnessResult{lock.WitnessInconclusive}}, latency: latency}, strings.Fields(results)
 	req := witnessed(nil, func(a *lock.Request, p *lock.Policy) {
 		a.Items, p.Witness, p.AppLimit, p.Lease = nil, w, appLimit, time.Minute
 		for i := range n {
@@ -47,8 +48,8 @@ func (r *rig) inDoubt(g *lock.Gate, n int, says string, takes, appLimit time.Dur
 	return req, w
 }
 
-// within is Begin for a test that fails where that takes longer than most.
-func (r *rig) within(most time.Duration, g *lock.Gate, req *lock.Request) lock.Verdict {
+// within calls Begin and fails the test if that takes longer than limit.
+func (r *fixture) within(limit time.Duration, g *lock.Gate, req *lock.Request) lock.Verdict {
 	r.t.Helper()
 	verdict := make(chan lock.Verdict, 1)
 	go func() {
@@ -61,48 +62,48 @@ func (r *rig) within(most time.Duration, g *lock.Gate, req *lock.Request) lock.V
 	select {
 	case v := <-verdict:
 		return v
-	case <-time.After(most):
-		r.t.Fatalf("no verdict after %v", most)
+	case <-time.After(limit):
+		r.t.Fatalf("no verdict after %v", limit)
 		return 0
 	}
 }
 
 const quickly = 20 * time.Millisecond
 
-func TestWitnessKeepsNobodyPastTheirWait(t *testing.T) {
+func TestWitnessRespectsWait(t *testing.T) {
 	for _, c := range []struct {
-		name, says        string
-		events, questions int // at most, where the wait is five seconds
+		name, results     string
+		events, questions int // questions is the upper limit for a wait of five seconds
 		latency, appLimit time.Duration
 	}{
-		{"it can't tell of a batch", "away", 60, 3 * 60, 0, 0},
-		{"it can't tell, and the store is slow", "away", 1, 6, overHalf, 0},
-		{"it says no while the app may be running", "no", 60, 3 * 60, 0, time.Hour},
-		{"it has no rule for some, and can't tell of others", "retry away", 60, 30 + 4*30, 0, 0},
-		{"it says yes of very many", "yes", 600, 600, 0, 0},
+		{"the witness fails for a batch", "down", 60, 3 * 60, 0, 0},
+		{"the witness fails and the store is slow", "down", 1, 6, overHalf, 0},
+		{"the witness returns no while the app may be running", "no", 60, 3 * 60, 0, time.Hour},
+		{"the witness does not cover some events and fails for others", "retry down", 60, 30 + 4*30, 0, 0},
+		{"the witness confirms a large batch", "yes", 600, 600, 0, 0},
 	} {
 		for _, wait := range []time.Duration{0, 5 * time.Second} {
-			bubble(t, fmt.Sprint(c.name, ", wait ", wait), func(t *testing.T, r *rig) {
+			runInFakeTime(t, fmt.Sprint(c.name, ", wait ", wait), func(t *testing.T, r *fixture) {
 				g, s := r.slow(0)
-				req, w := r.inDoubt(g, c.events, c.says, quickly, c.appLimit)
+				req, w := r.unknownBatch(g, c.events, c.results, quickly, c.appLimit)
 				s.latency.Store(int64(c.latency))
 				req.Wait = wait
 				if v := r.within(wait+time.Second/2+2*c.latency, g, req); v != lock.Settling {
-					t.Errorf("verdict %d", v)
+					t.Errorf("verdict = %d, want Settling", v)
 				}
 				time.Sleep(time.Minute)
-				if n := w.times(); n > c.questions || wait > 0 && n < c.events || wait == 0 && c.says != "yes" && n > 20 {
-					t.Errorf("asked %d times", n)
+				if n := w.times(); n > c.questions || wait > 0 && n < c.events || wait == 0 && c.results != "yes" && n > 20 {
+					t.Errorf("the witness was asked %d times", n)
 				}
 			})
 		}
 	}
 }
 
-// An inbox's worker is such a delivery too.
-func TestBatchInDoubtGetsOnThoughNobodyWaits(t *testing.T) {
+// Inbox workers also deliver with a wait of zero.
+func TestUnknownBatchResolvesWithoutWaiting(t *testing.T) {
 	for _, c := range []struct {
-		says       string
+		results    string
 		deliveries int
 		want       lock.Verdict
 	}{
@@ -112,9 +113,9 @@ func TestBatchInDoubtGetsOnThoughNobodyWaits(t *testing.T) {
 		{"yes retry no", 2, lock.Run},
 		{"retry hold", 1, lock.Held},
 	} {
-		bubble(t, c.says, func(t *testing.T, r *rig) {
+		runInFakeTime(t, c.results, func(t *testing.T, r *fixture) {
 			g, s := r.slow(0)
-			req, _ := r.inDoubt(g, 60, c.says, quickly, 0)
+			req, _ := r.unknownBatch(g, 60, c.results, quickly, 0)
 			s.latency.Store(int64(quickly))
 			req.Wait = 0
 			v := lock.Settling
@@ -129,11 +130,11 @@ func TestBatchInDoubtGetsOnThoughNobodyWaits(t *testing.T) {
 	}
 }
 
-func TestWitnessHoldsUpNoNewEvent(t *testing.T) {
-	for _, takes := range []time.Duration{quickly, 10 * time.Second} {
-		bubble(t, fmt.Sprint("it takes ", takes), func(t *testing.T, r *rig) {
+func TestWitnessDoesNotBlockNewEvent(t *testing.T) {
+	for _, latency := range []time.Duration{quickly, 10 * time.Second} {
+		runInFakeTime(t, fmt.Sprint("witness latency ", latency), func(t *testing.T, r *fixture) {
 			g := r.gate()
-			req, _ := r.inDoubt(g, 600, "yes", takes, 0)
+			req, _ := r.unknownBatch(g, 600, "yes", latency, 0)
 			first := item("new")
 			for i := 0; first.Key.Digest[0] > 0 || first.Key.Digest[1] > 0; i++ {
 				first = item(fmt.Sprint("new ", i))
@@ -142,17 +143,17 @@ func TestWitnessHoldsUpNoNewEvent(t *testing.T) {
 			r.within(time.Second, g, req)
 			time.Sleep(time.Second)
 			if rec := r.record(first.Text); rec.State != lock.StateReleased {
-				t.Errorf("it is %s", rec.State)
+				t.Errorf("the new event is %s, want released", rec.State)
 			}
-			r.begin(r.gate(), ask(first.Text), lock.Run).Attempt.Settle(done(""))
+			r.begin(r.gate(), request(first.Text), lock.Run).Attempt.Settle(done(""))
 		})
 	}
 }
 
-func TestWitnessHoldsUpNoStop(t *testing.T) {
-	bubble(t, "nobody waits for its answers", func(t *testing.T, r *rig) {
+func TestWitnessDoesNotDelayClose(t *testing.T) {
+	runInFakeTime(t, "no delivery is waiting for the results", func(t *testing.T, r *fixture) {
 		g := r.gate()
-		req, _ := r.inDoubt(g, 600, "yes", quickly, 0)
+		req, _ := r.unknownBatch(g, 600, "yes", quickly, 0)
 		req.Wait = 0
 		r.within(time.Second, g, req)
 		start := time.Now()

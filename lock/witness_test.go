@@ -12,16 +12,16 @@ import (
 	"oncegate/lock"
 )
 
-// A teller is a witness that says what it is told to, the last for ever.
-type teller struct {
+// A fakeWitness returns the configured results in order, and then repeats the last one.
+type fakeWitness struct {
 	mu        sync.Mutex
-	says      []lock.WitnessResult
+	results   []lock.WitnessResult
 	err       error
 	requested []lock.Question
 	hook      func(n int)
 }
 
-func (w *teller) Ask(_ context.Context, q lock.Question) (lock.WitnessResult, error) {
+func (w *fakeWitness) Ask(_ context.Context, q lock.Question) (lock.WitnessResult, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.requested = append(w.requested, q)
@@ -29,30 +29,30 @@ func (w *teller) Ask(_ context.Context, q lock.Question) (lock.WitnessResult, er
 		w.hook(len(w.requested))
 	}
 	if w.err != nil {
-		return lock.WitnessYes, w.err // an error is no yes
+		return lock.WitnessYes, w.err // the Gate must ignore a result that comes with an error
 	}
-	stated := w.says[0]
-	if len(w.says) > 1 {
-		w.says = w.says[1:]
+	result := w.results[0]
+	if len(w.results) > 1 {
+		w.results = w.results[1:]
 	}
-	return stated, nil
+	return result, nil
 }
 
-func (w *teller) set(says ...lock.WitnessResult) {
+func (w *fakeWitness) set(results ...lock.WitnessResult) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.says, w.err = says, nil
+	w.results, w.err = results, nil
 }
 
-func (w *teller) times() int {
+func (w *fakeWitness) times() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.requested)
 }
 
-func witnessed(w *teller, changes ...func(*lock.Request, *lock.Policy)) *lock.Request {
-	return with(ask("evt_1"), func(a *lock.Request, p *lock.Policy) {
-		p.OnUnknown, p.Witness, p.WitnessAnswer = lock.WitnessUnknown, w, &lock.Answer{Status: 202}
+func witnessed(w *fakeWitness, changes ...func(*lock.Request, *lock.Policy)) *lock.Request {
+	return with(request("evt_1"), func(a *lock.Request, p *lock.Policy) {
+		p.OnUnknown, p.Witness, p.WitnessResponse = lock.WitnessUnknown, w, &lock.Response{Status: 202}
 		a.Request = func() []byte { return []byte("the delivery") }
 		for _, change := range changes {
 			change(a, p)
@@ -62,58 +62,58 @@ func witnessed(w *teller, changes ...func(*lock.Request, *lock.Policy)) *lock.Re
 
 func TestWitness(t *testing.T) {
 	limited := func(_ *lock.Request, p *lock.Policy) { p.AppLimit = 10 * time.Second }
-	bubble(t, "yes is done, with the configured answer", testYesIsDone)
-	bubble(t, "what is too large to keep is asked about while a delivery of it is there", testWitnessOfOversizedRequest)
-	bubble(t, "no, asked twice, lets the delivery run, announced", testSecondNoReleases)
-	bubble(t, "no, then yes, is yes", func(t *testing.T, r *rig) {
-		g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessNo, lock.WitnessYes}}
+	runInFakeTime(t, "yes marks the event done with the configured response", testYesIsDone)
+	runInFakeTime(t, "the current delivery is used if no request is stored", testWitnessOfOversizedRequest)
+	runInFakeTime(t, "a confirmed no allows a second run", testSecondNoReleases)
+	runInFakeTime(t, "no followed by yes marks the event done", func(t *testing.T, r *fixture) {
+		g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessNo, lock.WitnessYes}}
 		r.run(g, witnessed(w)).Settle(broken)
 		r.begin(g, witnessed(w), lock.Replay)
 	})
 
-	bubble(t, "no does not count while the app may be running", func(t *testing.T, r *rig) {
-		g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessNo}}
+	runInFakeTime(t, "no does not count while the app may be running", func(t *testing.T, r *fixture) {
+		g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessNo}}
 		r.run(g, witnessed(w, limited)).Settle(broken)
 		d := r.begin(g, witnessed(w, limited, brief), lock.Settling)
 		if d.RetryAfter < 5*time.Second {
 			t.Errorf("retry after %v", d.RetryAfter)
 		}
 		if rec := r.record("evt_1"); rec.State != lock.StateUnknown || w.times() == 0 {
-			t.Errorf("stands as %s, asked %d times", rec.State, w.times())
+			t.Errorf("unexpected state %s, asked %d times", rec.State, w.times())
 		}
 		time.Sleep(5 * time.Second)
-		w.set(lock.WitnessYes) // the app commits in the end
+		w.set(lock.WitnessYes) // the app finally commits
 		r.begin(g, witnessed(w, limited), lock.Replay)
 	})
 
-	bubble(t, "a no counts only for the version read before asking", testNoCountsForOneVersion)
+	runInFakeTime(t, "a no counts only for the version read before asking", testNoCountsForOneVersion)
 
-	bubble(t, "a question that fails settles nothing, and is asked again", testQuestionThatFailsSettlesNothing)
-	bubble(t, "otherwise: retry", func(t *testing.T, r *rig) {
-		g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessRetry}}
+	runInFakeTime(t, "a failed query changes nothing and is retried", testFailedQueryIsRetried)
+	runInFakeTime(t, "otherwise: retry", func(t *testing.T, r *fixture) {
+		g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessRetry}}
 		r.run(g, witnessed(w, limited)).Settle(broken)
 		r.begin(g, witnessed(w, limited, brief), lock.Settling)
 		time.Sleep(10 * time.Second)
 		r.run(g, witnessed(w, limited)).Settle(done(""))
 	})
 
-	bubble(t, "otherwise: hold", testOtherwiseHold)
-	bubble(t, "B27 who does not wait hears what settles nothing", testWhoDoesNotWaitHearsWhatSettlesNothing)
-	bubble(t, "a request that was kept is what the witness is asked about", testWitnessGetsKeptRequest)
-	bubble(t, "a late 2xx is better than a no", testLate2xxIsBetterThanNo)
+	runInFakeTime(t, "otherwise: hold", testOtherwiseHold)
+	runInFakeTime(t, "retry and hold apply to a delivery that does not wait", testRetryAndHoldWithoutWaiting)
+	runInFakeTime(t, "the witness receives the stored request", testWitnessGetsKeptRequest)
+	runInFakeTime(t, "a late 2xx overrules a no", testLate2xxIsBetterThanNo)
 }
 
 func brief(a *lock.Request, _ *lock.Policy) { a.Wait = 500 * time.Millisecond }
 
-func testNoCountsForOneVersion(t *testing.T, r *rig) {
-	g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessNo}}
+func testNoCountsForOneVersion(t *testing.T, r *fixture) {
+	g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessNo}}
 	r.run(g, witnessed(w)).Settle(broken)
 	w.hook = func(n int) {
 		if n != 2 {
 			return
 		}
-		// The record changes while the witness thinks: as if another had taken
-		// over, and ended unknown with the app still running.
+		// Change the record during the query, as if another attempt had become unknown with
+		// the app still working.
 		rec := r.record("evt_1")
 		next := rec
 		next.Version, next.RunsUntil = lock.NewVersion(), time.Minute
@@ -123,16 +123,16 @@ func testNoCountsForOneVersion(t *testing.T, r *rig) {
 	}
 	r.begin(g, witnessed(w, brief), lock.Settling)
 	if rec := r.record("evt_1"); rec.State != lock.StateUnknown {
-		t.Errorf("stands as %s", rec.State)
+		t.Errorf("unexpected state %s", rec.State)
 	}
 }
 
-func testYesIsDone(t *testing.T, r *rig) {
-	g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessYes}}
+func testYesIsDone(t *testing.T, r *fixture) {
+	g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessYes}}
 	r.run(g, witnessed(w)).Settle(broken)
 	d := r.begin(g, witnessed(w), lock.Replay)
-	if d.Answer.Status != 202 || w.times() != 1 {
-		t.Errorf("status %d, asked %d times", d.Answer.Status, w.times())
+	if d.Response.Status != 202 || w.times() != 1 {
+		t.Errorf("status %d, asked %d times", d.Response.Status, w.times())
 	}
 	if rec := r.record("evt_1"); rec.Mark&lock.MarkWitness == 0 || rec.Reason != lock.ReasonWitness || rec.Request != nil {
 		t.Errorf("mark %d, %s", rec.Mark, rec.Reason)
@@ -142,20 +142,20 @@ func testYesIsDone(t *testing.T, r *rig) {
 	}
 }
 
-func testWitnessOfOversizedRequest(t *testing.T, r *rig) {
-	large := func(a *lock.Request, p *lock.Policy) { a.Unkept, p.KeepRequest = true, true }
-	g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessYes}}
+func testWitnessOfOversizedRequest(t *testing.T, r *fixture) {
+	large := func(a *lock.Request, p *lock.Policy) { a.NoStore, p.KeepRequest = true, true }
+	g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessYes}}
 	r.run(g, witnessed(w, large)).Settle(broken)
 	if rec := r.record("evt_1"); rec.Request != nil {
 		t.Errorf("kept %q", rec.Request)
 	}
-	if d := r.begin(g, witnessed(w, large), lock.Replay); d.Answer.Status != 202 {
-		t.Errorf("status %d", d.Answer.Status)
+	if d := r.begin(g, witnessed(w, large), lock.Replay); d.Response.Status != 202 {
+		t.Errorf("status %d", d.Response.Status)
 	}
 }
 
-func testSecondNoReleases(t *testing.T, r *rig) {
-	g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessNo}}
+func testSecondNoReleases(t *testing.T, r *fixture) {
+	g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessNo}}
 	r.run(g, witnessed(w)).Settle(broken)
 	a := r.run(g, witnessed(w))
 	if a.Number() != 2 || !a.SecondRun() || w.times() != 2 {
@@ -164,38 +164,38 @@ func testSecondNoReleases(t *testing.T, r *rig) {
 	a.Settle(done(""))
 }
 
-func testQuestionThatFailsSettlesNothing(t *testing.T, r *rig) {
-	g, w := r.gate(), &teller{err: errors.New("database away")}
+func testFailedQueryIsRetried(t *testing.T, r *fixture) {
+	g, w := r.gate(), &fakeWitness{err: errors.New("database down")}
 	r.run(g, witnessed(w)).Settle(broken)
 	start := time.Now()
 	r.begin(g, witnessed(w), lock.Settling)
 	if n := w.times(); n < 3 || n > 7 || time.Since(start) > 5100*time.Millisecond {
-		t.Errorf("asked %d times in %v", n, time.Since(start))
+		t.Errorf("the witness was asked %d times in %v", n, time.Since(start))
 	}
 	w.set(lock.WitnessYes)
 	r.begin(g, witnessed(w), lock.Replay)
 }
 
-func testOtherwiseHold(t *testing.T, r *rig) {
-	g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessHold}}
+func testOtherwiseHold(t *testing.T, r *fixture) {
+	g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessHold}}
 	r.run(g, witnessed(w)).Settle(broken)
 	r.begin(g, witnessed(w), lock.Held)
 	time.Sleep(time.Hour)
 	r.begin(g, witnessed(w), lock.Held)
 }
 
-func testWhoDoesNotWaitHearsWhatSettlesNothing(t *testing.T, r *rig) {
+func testRetryAndHoldWithoutWaiting(t *testing.T, r *fixture) {
 	impatient := func(a *lock.Request, _ *lock.Policy) { a.Wait = 0 }
-	g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessRetry}}
+	g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessRetry}}
 	r.run(g, witnessed(w)).Settle(broken)
 	r.run(g, witnessed(w, impatient)).Settle(broken)
-	synctest.Wait() // until its flight knows that the attempt is over
+	synctest.Wait() // let the flight see that the attempt has ended
 	w.set(lock.WitnessHold)
 	r.begin(g, witnessed(w, impatient), lock.Held)
 }
 
-func testWitnessGetsKeptRequest(t *testing.T, r *rig) {
-	g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessYes}}
+func testWitnessGetsKeptRequest(t *testing.T, r *fixture) {
+	g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessYes}}
 	r.run(g, witnessed(w)).Settle(broken)
 	r.begin(g, witnessed(w, func(a *lock.Request, _ *lock.Policy) {
 		a.Request = func() []byte { return []byte("another delivery") }
@@ -205,8 +205,8 @@ func testWitnessGetsKeptRequest(t *testing.T, r *rig) {
 	}
 }
 
-func testLate2xxIsBetterThanNo(t *testing.T, r *rig) {
-	a, b, w := r.frozen(), r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessNo}}
+func testLate2xxIsBetterThanNo(t *testing.T, r *fixture) {
+	a, b, w := r.frozen(), r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessNo}}
 	first := r.run(a.gate, witnessed(w))
 	a.freeze()
 	time.Sleep(3 * time.Second)
@@ -218,20 +218,20 @@ func testLate2xxIsBetterThanNo(t *testing.T, r *rig) {
 }
 
 func TestBackground(t *testing.T) {
-	bubble(t, "a lapsed attempt becomes unknown although nobody asks, by one replica", testLapsedAttemptBecomesUnknownAlthoughNobodyAsks)
-	bubble(t, "the lead is taken over when its replica stops, and at once when it ends", testLeadIsTakenOverWhenItsReplicaStops)
-	bubble(t, "B59 what is past retention is removed in batches, and nothing else", testWhatIsPastRetentionIsRemovedInBatches)
-	bubble(t, "figures: how many, and which are unfinished", testFiguresHowManyAndWhichAreUnfinished)
-	bubble(t, "the sweep asks the witness, and forwards nothing", testSweepAsksWitness)
-	bubble(t, "what fails is told, and tried again", testWhatFailsIsReported)
+	runInFakeTime(t, "one replica sweeps expired leases", testSweepFindsExpiredLeases)
+	runInFakeTime(t, "another replica takes over when the leader hangs or closes", testLeadIsTakenOverWhenItsReplicaStops)
+	runInFakeTime(t, "only expired records are purged, in batches", testPurgeInBatches)
+	runInFakeTime(t, "statistics count claims and unfinished events", testStatsCountUnfinished)
+	runInFakeTime(t, "witnesses are asked without a delivery", testSweepAsksWitness)
+	runInFakeTime(t, "failures are reported and retried", testBackgroundFailureIsReported)
 }
 
-func testLapsedAttemptBecomesUnknownAlthoughNobodyAsks(t *testing.T, r *rig) {
+func testSweepFindsExpiredLeases(t *testing.T, r *fixture) {
 	dead := r.frozen()
-	r.run(dead.gate, with(ask("evt_1"), func(a *lock.Request, p *lock.Policy) {
+	r.run(dead.gate, with(request("evt_1"), func(a *lock.Request, p *lock.Policy) {
 		p.KeepRequest, a.Request = true, func() []byte { return []byte("kept") }
 	}))
-	r.run(dead.gate, ask("evt_2"))
+	r.run(dead.gate, request("evt_2"))
 	dead.freeze()
 	defer dead.thaw()
 	var all []*lock.Background
@@ -240,30 +240,30 @@ func testLapsedAttemptBecomesUnknownAlthoughNobodyAsks(t *testing.T, r *rig) {
 	}
 	time.Sleep(5 * time.Second)
 	for _, id := range []string{"evt_1", "evt_2"} {
-		if rec := r.record(id); rec.State != lock.StateUnknown || rec.Reason != lock.ReasonLapsed {
-			t.Errorf("%s stands as %s", id, rec.State)
+		if rec := r.record(id); rec.State != lock.StateUnknown || rec.Reason != lock.ReasonExpired {
+			t.Errorf("%s has unexpected state %s", id, rec.State)
 		}
 	}
 	if rec := r.record("evt_1"); rec.Request == nil {
-		t.Error("the kept request is lost")
+		t.Error("the stored request was lost")
 	}
 	if n := r.count(lock.EventSwept); n != 1 {
-		t.Errorf("%d sweeps swept", n)
+		t.Errorf("EventSwept was reported %d times, want 1", n)
 	}
-	if n := r.count(lock.EventLapsed); n != 2 {
-		t.Errorf("%d lapses were told", n)
+	if n := r.count(lock.EventLeaseExpired); n != 2 {
+		t.Errorf("got %d expired leases, want 2", n)
 	}
 	for _, b := range all {
 		b.Close()
 	}
 }
 
-func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, r *rig) {
+func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, r *fixture) {
 	dead, b, c := r.frozen(), r.gate(), r.gate()
 	start := func(g *lock.Gate, n *atomic.Int64) *lock.Background {
 		return lock.StartBackground(g, r.store, lock.BackgroundOptions{
-			Namespace: "shop", Lease: 3 * time.Second, FiguresEvery: time.Second,
-			Figures: func(f *lock.Figures) {
+			Namespace: "shop", Lease: 3 * time.Second, StatsEvery: time.Second,
+			Stats: func(f *lock.Stats) {
 				if f != nil {
 					n.Add(1)
 				}
@@ -276,15 +276,15 @@ func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, r *rig) {
 	y := start(b, &second)
 	time.Sleep(10 * time.Second)
 	if first.Load() < 10 || second.Load() != 0 {
-		t.Errorf("figures taken %d and %d times", first.Load(), second.Load())
+		t.Errorf("the leader collected statistics %d times and the other replica %d times", first.Load(), second.Load())
 	}
 	dead.freeze()
 	time.Sleep(6 * time.Second)
 	if second.Load() == 0 {
-		t.Error("nobody took over")
+		t.Error("no replica took over")
 	}
 	dead.thaw()
-	synctest.Wait() // it learns that the lead is lost
+	synctest.Wait() // let the old leader notice the takeover
 	before := first.Load()
 	time.Sleep(5 * time.Second)
 	if first.Load() != before {
@@ -295,20 +295,20 @@ func testLeadIsTakenOverWhenItsReplicaStops(t *testing.T, r *rig) {
 	z := start(c, &third)
 	time.Sleep(10 * time.Millisecond)
 	if third.Load() != 1 {
-		t.Error("the lead was not given back")
+		t.Error("Close did not release the leader lease")
 	}
 	z.Close()
 }
 
-func testWhatIsPastRetentionIsRemovedInBatches(t *testing.T, r *rig) {
+func testPurgeInBatches(t *testing.T, r *fixture) {
 	g := r.gate()
 	for i := range 25 {
-		r.run(g, ask(string(rune('a'+i)))).Settle(done(""))
+		r.run(g, request(string(rune('a'+i)))).Settle(done(""))
 	}
-	r.run(g, ask("unknown")).Settle(broken)
+	r.run(g, request("unknown")).Settle(broken)
 	time.Sleep(time.Hour)
-	r.run(g, ask("young")).Settle(done(""))
-	held := r.run(g, ask("running"))
+	r.run(g, request("young")).Settle(done(""))
+	held := r.run(g, request("running"))
 	b := lock.StartBackground(g, r.store, lock.BackgroundOptions{Namespace: "shop", PurgeBatch: 10})
 	time.Sleep(time.Second)
 	b.Close()
@@ -327,16 +327,16 @@ func testWhatIsPastRetentionIsRemovedInBatches(t *testing.T, r *rig) {
 	held.Settle(done(""))
 }
 
-func testFiguresHowManyAndWhichAreUnfinished(t *testing.T, r *rig) {
+func testStatsCountUnfinished(t *testing.T, r *fixture) {
 	g := r.gate()
-	r.run(g, ask("evt_1")).Settle(broken)
-	r.run(g, ask("evt_2")).Settle(released)
+	r.run(g, request("evt_1")).Settle(broken)
+	r.run(g, request("evt_2")).Settle(released)
 	time.Sleep(30 * time.Minute)
-	r.run(g, ask("evt_3")).Settle(released)
-	r.run(g, ask("evt_4")).Settle(done(""))
-	var got *lock.Figures
+	r.run(g, request("evt_3")).Settle(released)
+	r.run(g, request("evt_4")).Settle(done(""))
+	var got *lock.Stats
 	b := lock.StartBackground(g, r.store, lock.BackgroundOptions{
-		Namespace: "shop", RetryWindows: map[string]time.Duration{"stripe": 20 * time.Minute}, Figures: func(f *lock.Figures) { got = f },
+		Namespace: "shop", RetryWindows: map[string]time.Duration{"stripe": 20 * time.Minute}, Stats: func(f *lock.Stats) { got = f },
 	})
 	time.Sleep(time.Second)
 	b.Close()
@@ -345,39 +345,39 @@ func testFiguresHowManyAndWhichAreUnfinished(t *testing.T, r *rig) {
 	}
 }
 
-func testSweepAsksWitness(t *testing.T, r *rig) {
-	g, w := r.gate(), &teller{says: []lock.WitnessResult{lock.WitnessNo}}
+func testSweepAsksWitness(t *testing.T, r *fixture) {
+	g, w := r.gate(), &fakeWitness{results: []lock.WitnessResult{lock.WitnessNo}}
 	a := witnessed(w, func(_ *lock.Request, p *lock.Policy) { p.AppLimit = 20 * time.Second })
 	r.run(g, a).Settle(broken)
 	b := lock.StartBackground(g, r.store, lock.BackgroundOptions{Namespace: "shop", Lease: 3 * time.Second, Policies: map[string]*lock.Policy{"stripe": a.Policy}})
 	time.Sleep(19 * time.Second)
 	if w.times() != 0 {
-		t.Error("asked although a no would not count")
+		t.Error("the witness was asked before the app limit")
 	}
 	time.Sleep(3 * time.Second)
 	if rec := r.record("evt_1"); rec.State != lock.StateReleased || rec.Mark&lock.MarkWitness == 0 || w.times() != 2 || rec.Request == nil {
-		t.Errorf("stands as %s, asked %d times", rec.State, w.times())
+		t.Errorf("unexpected state %s, asked %d times", rec.State, w.times())
 	}
 	b.Close()
 }
 
-func testWhatFailsIsReported(t *testing.T, r *rig) {
+func testBackgroundFailureIsReported(t *testing.T, r *fixture) {
 	f := &faultyStore{Store: r.store.Sibling()}
-	f.set(out)
+	f.set(failWrites)
 	g := r.gate(f)
 	b := lock.StartBackground(g, r.store, lock.BackgroundOptions{Namespace: "shop", Lease: 3 * time.Second})
 	time.Sleep(10 * time.Second)
 	if r.count(lock.EventBackgroundErr) == 0 {
-		t.Error("nobody was told")
+		t.Error("the failure was not reported")
 	}
 	f.set(nil)
 	dead := r.frozen()
-	r.run(dead.gate, ask("evt_1"))
+	r.run(dead.gate, request("evt_1"))
 	dead.freeze()
 	defer dead.thaw()
 	time.Sleep(10 * time.Second)
 	if rec := r.record("evt_1"); rec.State != lock.StateUnknown {
-		t.Errorf("stands as %s", rec.State)
+		t.Errorf("unexpected state %s", rec.State)
 	}
 	b.Close()
 }

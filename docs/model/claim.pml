@@ -1,45 +1,43 @@
 /*
- * The claim protocol of package lock: one event, its record in the store, two
- * sidecars with a journal each, the sweep, the app, a sender that sends until it
- * is acknowledged, and, under HOLD, an operator.
+ * The claim protocol of package lock, for one event. The model has a store, two
+ * sidecars with a journal each, the sweep, the app, an operator, and a sender that
+ * retries until it is acknowledged.
  *
- * What can go wrong, MISHAPS times in all:
+ * Up to FAULTS of these faults can occur:
  *
- *   a write to the store gets lost, its reply does, or it comes late
- *   a sidecar is killed, wherever it is, and starts again
- *   the connection to the app breaks, and the app works on
- *   the app fails: with or without an effect
- *   an operator cuts an attempt (release)
- *   a sidecar stands still, before it sent, until its lease is over
- *   the store is away, for all and for any time
+ *   a write or its reply is lost, or the write arrives late
+ *   a sidecar is killed at any point and restarts
+ *   the connection to the app breaks while the app keeps working
+ *   the app fails, with or without an effect
+ *   an operator aborts an attempt
+ *   a sidecar pauses before sending until its lease has expired
+ *   the store is down for all processes, for any length of time
  *
- * Other pauses are free: any process may stand still while time passes.
+ * Any other pause of any process is allowed and does not count as a fault.
  *
- * Time is counted in ticks. What counts down is what is left: of the record's
- * lease and of its runs-until by the store's clock, of the holder's lease by its
- * own, of the app limit. A tick waits for an app that is at its limit.
+ * Time passes in ticks. Each tick decreases the record's lease and RunsUntil, the
+ * holder's local view of its lease, and the app's remaining time. The clock waits for
+ * an app that has reached its limit, which models that the app obeys that limit.
  *
- * What is checked:
+ * The checked properties are:
  *
- *   one     never two runs while one may still be running
- *   told    under RETRY a run after an effect is announced (doubt)
- *   once    under HOLD and WITNESS never two effects
- *   proof   never a 2xx without an effect
- *   begun   under HOLD no attempt follows an unknown one
- *   known   under RETRY nobody runs the event again while a journal holds its 2xx,
- *           unless a cut, a lost write, or who has it and stands still, has kept that
- *           from the store:
- *           an outage, however long, is no such reason
- *   undone  a begin that was given up never stands once its undo is flushed
- *   settles (LTL) the event comes to rest as done, and its sender knows it
+ *   exclusive  the app never works on two attempts at once
+ *   reported   under RETRY, a run after an effect is marked as a possible second run
+ *   once       under HOLD and WITNESS, the event never takes effect twice
+ *   effective  the sender never receives a 2xx without an effect
+ *   held       under HOLD, no attempt starts on an unknown or running claim
+ *   journaled  under RETRY, the event does not run again while a journal has its 2xx,
+ *              however long an outage lasts. The exceptions are an aborted attempt,
+ *              a network fault during a write, and a paused holder.
+ *   undone     an abandoned begin is never applied after its undo was flushed
+ *   settles    (LTL) the event ends up done and its sender is acknowledged
  *
- * One of RETRY, HOLD and WITNESS is the policy. BUG_... seeds a bug. Versions and
- * tokens are used again when nobody has them any more, so that the states are
- * finite.
+ * Define RETRY, HOLD or WITNESS to select the policy, and a BUG_ macro to seed a bug.
+ * Unused versions and tokens are recycled to keep the state space finite.
  */
 
-#ifndef MISHAPS
-#define MISHAPS 2
+#ifndef FAULTS
+#define FAULTS 2
 #endif
 #ifndef LEASE
 #define LEASE 1
@@ -48,13 +46,13 @@
 #define APP 2
 #endif
 
-/* A flusher has flushed, if it can, when the store was there for PROMPT ticks, and a lapse
- * gives its holder one tick more. */
+/* A flusher that is not paused finishes within PROMPT ticks of the store being up.
+ * The grace period is one tick longer. */
 #define PROMPT 1
-#ifdef BUG_NOGRACE /* a lapse that is found after the app limit is taken at once */
+#ifdef BUG_NOGRACE /* an expired lease gets no grace period */
 #define GRACE 0
 #define STEADY 0
-#elif defined(BUG_DARK) /* a grace runs on while the store is away once more */
+#elif defined(BUG_OUTAGE) /* the grace period passes during a second outage */
 #define GRACE (PROMPT + 1)
 #define STEADY 0
 #else
@@ -70,7 +68,7 @@
 #endif
 
 mtype = { none, running, done, released, unknown };
-mtype = { ok2xx, failed, refused };
+mtype = { ok2xx, failed, rejected };
 
 typedef Rec {
 	unsigned st : 4 = none;
@@ -78,11 +76,11 @@ typedef Rec {
 	unsigned tok : 4;
 	unsigned lease : 2;
 	unsigned runs : 3;
-	unsigned doubt : 1;
-	unsigned words : 3 /* how often an operator has spoken */
+	unsigned uncertain : 1;
+	unsigned decisions : 3 /* number of operators' decisions */
 };
 
-/* Side is what a process knows: what it read last, its attempt, its next write. */
+/* Side is a process's local state: its last read, its attempt and its next write. */
 typedef Side {
 	Rec x;
 	unsigned tok : 4;
@@ -91,12 +89,12 @@ typedef Side {
 	unsigned exp : 5;
 	unsigned st : 4;
 	unsigned runs : 3;
-	unsigned doubt : 1;
+	unsigned uncertain : 1;
 	unsigned replied : 1;
-	unsigned words : 3
+	unsigned decisions : 3
 };
 
-/* Pending is a write that the store has yet to take. It outlives its sidecar. */
+/* Pending is a journaled write. It survives a crash of its sidecar. */
 typedef Pending {
 	unsigned set : 1;
 	unsigned undo : 1;
@@ -105,13 +103,13 @@ typedef Pending {
 	unsigned exp : 5;
 	unsigned ver : 5;
 	unsigned tok : 4;
-	unsigned stood : 4; /* of an undo: the token of what stood before */
+	unsigned prevTok : 4; /* for an undo, the token of the previous record */
 	unsigned runs : 3;
-	unsigned doubt : 1;
-	unsigned words : 3
+	unsigned uncertain : 1;
+	unsigned decisions : 3
 };
 
-/* Late is a change that is still under way. Barred says that it must not come to stand. */
+/* Late is a write that is delayed in the network. If barred is set, it must not be applied. */
 typedef Late {
 	unsigned set : 1;
 	unsigned barred : 1;
@@ -122,50 +120,50 @@ typedef Late {
 	unsigned tok : 4;
 	unsigned lease : 2;
 	unsigned runs : 3;
-	unsigned doubt : 1;
-	unsigned words : 3
+	unsigned uncertain : 1;
+	unsigned decisions : 3
 };
 
 #define SWEEP 4
 #define OPERATOR 5
 
-Rec R;          /* what stands in the store */
+Rec R;          /* the stored record */
 Side S[6];      /* two sidecars, two flushers, the sweep, the operator */
 Pending D[2];      /* the journals */
 Late L;
 byte hl[2];     /* the holder's own lease, per sidecar */
 bool unsent[2]; /* has begun, and sent nothing yet */
 
-bool busy;      /* the app is at work */
-byte left;      /* of its limit */
-byte worker;    /* the token it works for */
-bit caller;     /* and the sidecar that has it */
-mtype ans[2];   /* its answer on the way to a sidecar; 0: none */
+bool busy;      /* the app is working */
+byte left;      /* ticks until its limit */
+byte worker;    /* the token of the attempt that it works on */
+bit caller;     /* the sidecar that sent that attempt */
+mtype resp[2];   /* the response on its way to each sidecar, or 0 */
 
-bool away;      /* the store */
-byte up = STEADY; /* for so many ticks it has been there, as far as it matters */
+bool storeDown;      /* the store is down */
+byte up = STEADY; /* ticks since the last outage, up to STEADY */
 byte idle_[2];  /* ticks in which a flusher could have flushed */
-bool excused;   /* from "known" */
+bool excused;   /* an exception to the "journaled" property applies */
 
-/* What a sidecar does next. Between two steps it may stand still, or be killed. */
-mtype = { idle, lapse, witnessing, begin, first, waits, settle };
+/* Each sidecar's next step. It may pause or be killed between steps. */
+mtype = { idle, expiring, witnessing, begin, first, waits, settle };
 mtype pc[2] = idle;
 
 byte effects;
 bool acked;
-byte mishaps = MISHAPS; /* that may still happen */
+byte faults = FAULTS; /* the remaining fault budget */
 
 #define hasVer(k, v) (S[k].x.ver == v || S[k].ver == v || S[k].next == v || S[k].exp == v)
 #define usedVer(v) (R.ver == v || D[0].exp == v || D[0].ver == v || D[1].exp == v || D[1].ver == v || \
 	(L.set && (L.exp == v || L.ver == v)) || \
 	hasVer(0, v) || hasVer(1, v) || hasVer(2, v) || hasVer(3, v) || hasVer(4, v) || hasVer(5, v))
 #define hasTok(k, t) (S[k].x.tok == t || S[k].tok == t)
-#define usedTok(t) (R.tok == t || D[0].tok == t || D[1].tok == t || D[0].stood == t || D[1].stood == t || (L.set && (L.tok == t || L.etok == t)) || worker == t || \
+#define usedTok(t) (R.tok == t || D[0].tok == t || D[1].tok == t || D[0].prevTok == t || D[1].prevTok == t || (L.set && (L.tok == t || L.etok == t)) || worker == t || \
 	hasTok(0, t) || hasTok(1, t) || hasTok(2, t) || hasTok(3, t) || hasTok(4, t) || hasTok(5, t))
 
 byte fresh = 1;
 
-/* fresh gives a version, or a token, that nobody has. */
+/* freshVer and freshTok pick an unused version or token. */
 inline freshVer(theVer) {
 	do
 	:: usedVer(fresh) -> fresh++
@@ -180,7 +178,7 @@ inline freshTok(theTok) {
 	od;
 	theTok = fresh; fresh = 1
 }
-#ifdef BUG_TOKEN /* a change compares the token alone */
+#ifdef BUG_TOKEN /* a change compares only the token */
 #define EXPECTED(e, t) ((e) == 0 -> R.ver == 0 : R.tok == (t))
 #else
 #define EXPECTED(e, t) (R.ver == (e))
@@ -188,73 +186,73 @@ inline freshTok(theTok) {
 
 inline look(me) {
 	S[me].x.st = R.st; S[me].x.ver = R.ver; S[me].x.tok = R.tok; S[me].x.lease = R.lease; S[me].x.runs = R.runs;
-	S[me].x.doubt = R.doubt; S[me].x.words = R.words
+	S[me].x.uncertain = R.uncertain; S[me].x.decisions = R.decisions
 }
 
 inline forget(me) {
 	S[me].x.st = none; S[me].x.ver = 0; S[me].x.tok = 0; S[me].x.lease = 0; S[me].x.runs = 0;
-	S[me].x.doubt = false; S[me].x.words = 0; S[me].next = 0; S[me].replied = false
+	S[me].x.uncertain = false; S[me].x.decisions = 0; S[me].next = 0; S[me].replied = false
 }
 
 inline clean(me) {
 	forget(me); S[me].tok = 0; S[me].ver = 0; S[me].exp = 0; S[me].st = 0; S[me].runs = 0;
-	S[me].doubt = false; S[me].words = 0
+	S[me].uncertain = false; S[me].decisions = 0
 }
 
 /* apply is the store's compare-and-set. */
-inline apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aDoubt, aWords) {
+inline apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDecisions) {
 	if
 	:: R.ver != aVer && EXPECTED(aExp, aExpTok) ->
-		R.st = aSt; R.ver = aVer; R.tok = aTok; R.lease = aLease; R.runs = aRuns; R.doubt = aDoubt; R.words = aWords
+		R.st = aSt; R.ver = aVer; R.tok = aTok; R.lease = aLease; R.runs = aRuns; R.uncertain = aUncertain; R.decisions = aDecisions
 	:: else
 	fi
 }
 
-/* write is a change by a bad network. Where the reply comes, S[me].x is what
- * stands. */
-inline write(me, aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aDoubt, aWords) {
+/* write sends a change over an unreliable network. If the reply arrives, S[me].x is
+ * the current record. */
+inline write(me, aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDecisions) {
 	{
 		if
-		:: away -> S[me].replied = false
-		:: !away -> apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aDoubt, aWords); look(me); S[me].replied = true
-		:: !away && mishaps > 0 -> mishaps--; excused = true; S[me].replied = false
-		:: !away && mishaps > 0 -> mishaps--; excused = true; apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aDoubt, aWords); S[me].replied = false
-		:: !away && mishaps > 0 && !L.set -> mishaps--; excused = true; S[me].replied = false;
+		:: storeDown -> S[me].replied = false
+		:: !storeDown -> apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDecisions); look(me); S[me].replied = true
+		:: !storeDown && faults > 0 -> faults--; excused = true; S[me].replied = false
+		:: !storeDown && faults > 0 -> faults--; excused = true; apply(aExp, aExpTok, aSt, aVer, aTok, aLease, aRuns, aUncertain, aDecisions); S[me].replied = false
+		:: !storeDown && faults > 0 && !L.set -> faults--; excused = true; S[me].replied = false;
 			L.set = true; L.barred = false; L.exp = aExp; L.etok = aExpTok; L.st = aSt; L.ver = aVer; L.tok = aTok;
-			L.lease = aLease; L.runs = aRuns; L.doubt = aDoubt; L.words = aWords
+			L.lease = aLease; L.runs = aRuns; L.uncertain = aUncertain; L.decisions = aDecisions
 		fi
 	}
 }
 
-#define PROOF(j) (D[j].set && !D[j].undo && D[j].st == done)
+#define PENDING_DONE(j) (D[j].set && !D[j].undo && D[j].st == done)
 #define HELD(me, t) (S[me].x.tok == (t) && (S[me].x.st == running || S[me].x.st == unknown))
 #define MINE(me) (S[me].x.ver == S[me].next)
 
 /* pend puts a settle into the journal. */
 inline pend(me, oSt, oRuns) {
 	D[me].set = true; D[me].undo = false; D[me].late = false; D[me].st = oSt; D[me].exp = S[me].ver; D[me].ver = S[me].next;
-	D[me].tok = S[me].tok; D[me].runs = oRuns; D[me].doubt = S[me].doubt; D[me].words = S[me].words
+	D[me].tok = S[me].tok; D[me].runs = oRuns; D[me].uncertain = S[me].uncertain; D[me].decisions = S[me].decisions
 }
 
 inline flushed(me) {
 	idle_[me] = 0;
 	D[me].set = false; D[me].undo = false; D[me].late = false; D[me].st = 0; D[me].exp = 0; D[me].ver = 0;
-	D[me].tok = 0; D[me].stood = 0; D[me].runs = 0; D[me].doubt = false; D[me].words = 0
+	D[me].tok = 0; D[me].prevTok = 0; D[me].runs = 0; D[me].uncertain = false; D[me].decisions = 0
 }
 
-/* After its undo is flushed, or given up on, a begin that is under way is barred. */
+/* bar marks a delayed begin as one that must no longer be applied. */
 inline bar(theTok) { if :: L.set && L.st == running && L.tok == theTok -> L.barred = true :: else fi }
 
 active proctype Network() {
 end:
 	do
-	:: atomic { L.set && !away ->
+	:: atomic { L.set && !storeDown ->
 		if
 		:: L.barred && R.ver != L.ver && EXPECTED(L.exp, L.etok) -> assert(false) /* undone */
 		:: else
 		fi;
-		apply(L.exp, L.etok, L.st, L.ver, L.tok, L.lease, L.runs, L.doubt, L.words);
-		L.set = false; L.barred = false; L.exp = 0; L.etok = 0; L.st = 0; L.ver = 0; L.tok = 0; L.lease = 0; L.runs = 0; L.doubt = false; L.words = 0
+		apply(L.exp, L.etok, L.st, L.ver, L.tok, L.lease, L.runs, L.uncertain, L.decisions);
+		L.set = false; L.barred = false; L.exp = 0; L.etok = 0; L.st = 0; L.ver = 0; L.tok = 0; L.lease = 0; L.runs = 0; L.uncertain = false; L.decisions = 0
 	}
 	od
 }
@@ -263,31 +261,31 @@ end:
 
 #define IDLES(j) \
 	if \
-	:: D[j].set && !away && idle_[j] < PROMPT -> idle_[j]++ \
-	:: D[j].set && !away && idle_[j] == PROMPT -> excused = true \
-	:: !D[j].set && (pc[j] == settle || ans[j] != 0) -> excused = true \
+	:: D[j].set && !storeDown && idle_[j] < PROMPT -> idle_[j]++ \
+	:: D[j].set && !storeDown && idle_[j] == PROMPT -> excused = true \
+	:: !D[j].set && (pc[j] == settle || resp[j] != 0) -> excused = true \
 	:: else \
 	fi
 
-/* The store goes away and comes back. */
+/* Outage takes the store down and brings it back. */
 active proctype Outage() {
 end:
 	do
-	:: atomic { !away && mishaps > 0 -> mishaps--; away = true; up = 0 }
-	:: atomic { away -> away = false }
+	:: atomic { !storeDown && faults > 0 -> faults--; storeDown = true; up = 0 }
+	:: atomic { storeDown -> storeDown = false }
 	od
 }
 
-/* A tick that ends the lease of a sidecar which has sent nothing. */
+/* STILL is true if the next tick expires the lease of a sidecar that has not sent yet. */
 #define STILL (unsent[0] && hl[0] == 1 || unsent[1] && hl[1] == 1)
 
 active proctype Clock() {
 end:
 	do
 	:: d_step {
-		!(busy && left == 1) && !(STILL && mishaps == 0) && (R.lease > 0 || R.runs > 0 || hl[0] > 0 || hl[1] > 0 || busy) ->
-		if :: STILL -> mishaps-- :: else fi;
-		if :: !away && up < STEADY -> up++ :: else fi;
+		!(busy && left == 1) && !(STILL && faults == 0) && (R.lease > 0 || R.runs > 0 || hl[0] > 0 || hl[1] > 0 || busy) ->
+		if :: STILL -> faults-- :: else fi;
+		if :: !storeDown && up < STEADY -> up++ :: else fi;
 		IDLES(0); IDLES(1);
 		COUNT(R.lease); COUNT(R.runs); COUNT(hl[0]); COUNT(hl[1]);
 		if :: busy -> left-- :: else fi
@@ -302,7 +300,7 @@ end:
 	:: atomic { busy ->
 		if
 		:: effects++; effect = true
-		:: mishaps > 0 -> mishaps--; effect = false
+		:: faults > 0 -> faults--; effect = false
 		fi;
 #ifndef RETRY
 		assert(effects <= 1) /* once */
@@ -313,10 +311,10 @@ end:
 		:: S[caller].tok != worker || S[caller].st != 0 /* the connection is gone */
 		:: S[caller].tok == worker && S[caller].st == 0 ->
 			if
-			:: effect -> ans[caller] = ok2xx
-			:: effect && mishaps > 0 -> mishaps--; ans[caller] = failed
-			:: !effect -> ans[caller] = failed
-			:: !effect -> ans[caller] = refused
+			:: effect -> resp[caller] = ok2xx
+			:: effect && faults > 0 -> faults--; resp[caller] = failed
+			:: !effect -> resp[caller] = failed
+			:: !effect -> resp[caller] = rejected
 			fi
 		fi;
 		busy = false; worker = 0; caller = 0; left = 0; effect = false
@@ -326,22 +324,22 @@ end:
 
 
 
-inline rest(me) { pc[me] = idle; hl[me] = 0; unsent[me] = false; ans[me] = 0; clean(me) }
+inline rest(me) { pc[me] = idle; hl[me] = 0; unsent[me] = false; resp[me] = 0; clean(me) }
 
 /* acknowledge is a 2xx to the sender. */
-inline acknowledge() { assert(effects > 0); acked = true } /* proof */
+inline acknowledge() { assert(effects > 0); acked = true } /* effective */
 
-/* decide says what the record means that was read last. */
+/* decide chooses the next step from the record that was read last. */
 inline decide(me) {
 	if
 	:: S[me].x.st == done -> acknowledge(); rest(me)
 	:: S[me].x.st == running && S[me].x.lease > 0 -> rest(me)
-#ifdef BUG_BLIND /* a lease that is over is taken straight */
+#ifdef BUG_BLIND /* an expired lease is treated as free */
 	:: S[me].x.st == running && S[me].x.lease == 0 -> pc[me] = begin
-#elif defined(BUG_NOLAPSE) /* nobody says that a lease is over */
+#elif defined(BUG_NOEXPIRY) /* expired leases are never detected */
 	:: S[me].x.st == running && S[me].x.lease == 0 -> rest(me)
 #else
-	:: S[me].x.st == running && S[me].x.lease == 0 -> pc[me] = lapse
+	:: S[me].x.st == running && S[me].x.lease == 0 -> pc[me] = expiring
 #endif
 	:: S[me].x.st == none || S[me].x.st == released -> pc[me] = begin
 	:: S[me].x.st == unknown ->
@@ -359,30 +357,30 @@ inline decide(me) {
 
 inline beginIt(me) {
 #ifdef HOLD
-	assert(S[me].x.st != unknown && S[me].x.st != running); /* begun */
+	assert(S[me].x.st != unknown && S[me].x.st != running); /* held */
 #endif
 	freshTok(S[me].tok); freshVer(S[me].next); hl[me] = LEASE; unsent[me] = true;
-	S[me].doubt = S[me].x.doubt; S[me].words = S[me].x.words; S[me].exp = S[me].x.ver;
-	write(me, S[me].exp, S[me].x.tok, running, S[me].next, S[me].tok, LEASE, RUNS, S[me].doubt, S[me].words);
+	S[me].uncertain = S[me].x.uncertain; S[me].decisions = S[me].x.decisions; S[me].exp = S[me].x.ver;
+	write(me, S[me].exp, S[me].x.tok, running, S[me].next, S[me].tok, LEASE, RUNS, S[me].uncertain, S[me].decisions);
 	if
 	:: !S[me].replied ->
-#ifdef BUG_NOUNDO /* a begin that was given up is not undone */
+#ifdef BUG_NOUNDO /* an abandoned begin is not undone */
 		bar(S[me].tok);
 #else
 		D[me].set = true; D[me].undo = true; D[me].exp = S[me].exp; D[me].tok = S[me].tok;
-		/* What stood is to stand again; where nothing did, that it was released. */
+		/* Restore the previous record, or write a released one if there was none. */
 		if
-		:: S[me].exp == 0 -> D[me].st = released; D[me].stood = S[me].tok
-		:: else -> D[me].st = S[me].x.st; D[me].stood = S[me].x.tok
+		:: S[me].exp == 0 -> D[me].st = released; D[me].prevTok = S[me].tok
+		:: else -> D[me].st = S[me].x.st; D[me].prevTok = S[me].x.tok
 		fi;
-		D[me].doubt = S[me].doubt; D[me].words = S[me].words;
+		D[me].uncertain = S[me].uncertain; D[me].decisions = S[me].decisions;
 #endif
 		rest(me)
 	:: S[me].replied && !MINE(me) ->
-		hl[me] = 0; unsent[me] = false; S[me].tok = 0; S[me].exp = 0; S[me].doubt = false; S[me].words = 0; S[me].next = 0; decide(me)
+		hl[me] = 0; unsent[me] = false; S[me].tok = 0; S[me].exp = 0; S[me].uncertain = false; S[me].decisions = 0; S[me].next = 0; decide(me)
 	:: S[me].replied && MINE(me) ->
 #ifdef RETRY
-		assert(excused || !(PROOF(0) || PROOF(1))); /* known */
+		assert(excused || !(PENDING_DONE(0) || PENDING_DONE(1))); /* journaled */
 #endif
 		S[me].ver = S[me].next; forget(me); S[me].exp = 0; pc[me] = first
 	fi
@@ -390,7 +388,7 @@ inline beginIt(me) {
 
 inline renewIt(me) {
 	freshVer(S[me].next); hl[me] = LEASE;
-	write(me, S[me].ver, S[me].tok, running, S[me].next, S[me].tok, LEASE, LEASE + APP, S[me].doubt, S[me].words);
+	write(me, S[me].ver, S[me].tok, running, S[me].next, S[me].tok, LEASE, LEASE + APP, S[me].uncertain, S[me].decisions);
 	if
 	:: !S[me].replied -> freshVer(S[me].next); pend(me, released, 0); rest(me)
 	:: S[me].replied && MINE(me) -> S[me].ver = S[me].next; forget(me)
@@ -399,20 +397,20 @@ inline renewIt(me) {
 	fi
 }
 
-/* ended answers the sender, when the settle stands or is kept. */
+/* ended responds to the sender once the outcome is in the store or the journal. */
 inline ended(me) {
 	if :: S[me].st == done -> acknowledge() :: else fi;
 	rest(me)
 }
 
 inline settleIt(me) {
-	write(me, S[me].ver, S[me].tok, S[me].st, S[me].next, S[me].tok, 0, S[me].runs, S[me].doubt, S[me].words);
+	write(me, S[me].ver, S[me].tok, S[me].st, S[me].next, S[me].tok, 0, S[me].runs, S[me].uncertain, S[me].decisions);
 	if
 	:: !S[me].replied -> pend(me, S[me].st, S[me].runs); ended(me)
 	:: S[me].replied && MINE(me) -> ended(me)
 	:: S[me].replied && !MINE(me) && HELD(me, S[me].tok) -> S[me].ver = S[me].x.ver; forget(me); freshVer(S[me].next)
 	:: S[me].replied && !MINE(me) && !HELD(me, S[me].tok) ->
-		/* Fenced. A 2xx is kept: the flusher finds out what stands. */
+		/* The attempt is fenced. A 2xx is left to the flusher, which may still save it. */
 		if :: S[me].st == done -> pend(me, done, 0) :: else fi;
 		ended(me)
 	fi
@@ -422,55 +420,55 @@ inline settleIt(me) {
 proctype Sidecar(byte me) {
 end:
 	do
-	:: atomic { mishaps > 0 && pc[me] != idle && !acked -> mishaps--; rest(me) } /* it is killed */
-	:: atomic { pc[me] == idle && !acked && !D[me].set && !away -> look(me); decide(me) } /* what is pending comes first */
-	:: atomic { pc[me] == lapse -> freshVer(S[me].next); GIVE_GRACE(S[me].x);
-		write(me, S[me].x.ver, S[me].x.tok, unknown, S[me].next, S[me].x.tok, 0, S[me].x.runs, true, S[me].x.words);
+	:: atomic { faults > 0 && pc[me] != idle && !acked -> faults--; rest(me) } /* killed */
+	:: atomic { pc[me] == idle && !acked && !D[me].set && !storeDown -> look(me); decide(me) } /* only without a pending write */
+	:: atomic { pc[me] == expiring -> freshVer(S[me].next); GIVE_GRACE(S[me].x);
+		write(me, S[me].x.ver, S[me].x.tok, unknown, S[me].next, S[me].x.tok, 0, S[me].x.runs, true, S[me].x.decisions);
 		if :: S[me].replied -> S[me].next = 0; decide(me) :: else -> rest(me) fi }
 #ifdef WITNESS
-	:: atomic { pc[me] == witnessing && S[me].st == 0 -> /* it is asked */
+	:: atomic { pc[me] == witnessing && S[me].st == 0 -> /* ask the witness */
 		S[me].st = (effects > 0 -> done : released);
 #ifndef BUG_EARLY /* a witness's no counts before the app limit */
 		if :: S[me].st == released && S[me].x.runs > 0 -> rest(me) :: else fi
 #endif
 		}
-	:: atomic { pc[me] == witnessing && S[me].st != 0 -> freshVer(S[me].next); /* what it said is written */
+	:: atomic { pc[me] == witnessing && S[me].st != 0 -> freshVer(S[me].next); /* save its result */
 #ifdef BUG_OLDNO /* a no counts for any version */
 		look(me);
 #endif
-		write(me, S[me].x.ver, S[me].x.tok, S[me].st, S[me].next, S[me].x.tok, 0, 0, S[me].x.doubt, S[me].x.words);
+		write(me, S[me].x.ver, S[me].x.tok, S[me].st, S[me].next, S[me].x.tok, 0, 0, S[me].x.uncertain, S[me].x.decisions);
 		S[me].st = 0;
 		if :: S[me].replied -> S[me].next = 0; decide(me) :: else -> rest(me) fi }
 #endif
 	:: atomic { pc[me] == begin -> beginIt(me) }
-#ifdef BUG_SENDLATE /* the first byte is sent on any lease */
+#ifdef BUG_SENDLATE /* the request is sent without checking the lease */
 	:: atomic { pc[me] == first ->
 #else
 	:: atomic { pc[me] == first && hl[me] == 0 -> renewIt(me) }
-	:: atomic { pc[me] == first && hl[me] > 0 -> /* this look and the first byte are one step */
+	:: atomic { pc[me] == first && hl[me] > 0 -> /* checking the lease and sending are one step */
 #endif
-		assert(!busy); /* one */
+		assert(!busy); /* exclusive */
 #ifdef RETRY
-		assert(effects == 0 || S[me].doubt); /* told */
+		assert(effects == 0 || S[me].uncertain); /* reported */
 #endif
 		busy = true; left = APP; worker = S[me].tok; caller = me; unsent[me] = false; hl[me] = 0; pc[me] = waits }
-	:: atomic { pc[me] == waits && ans[me] != 0 ->
+	:: atomic { pc[me] == waits && resp[me] != 0 ->
 		if
-		:: ans[me] == ok2xx -> S[me].st = done
-		:: ans[me] == failed -> S[me].st = unknown; S[me].doubt = true
-		:: ans[me] == refused -> S[me].st = released
+		:: resp[me] == ok2xx -> S[me].st = done
+		:: resp[me] == failed -> S[me].st = unknown; S[me].uncertain = true
+		:: resp[me] == rejected -> S[me].st = released
 		fi;
-		ans[me] = 0; freshVer(S[me].next); pc[me] = settle }
-	:: atomic { pc[me] == waits && ans[me] == 0 && mishaps > 0 -> /* the connection breaks */
-		mishaps--; S[me].st = unknown; S[me].doubt = true;
+		resp[me] = 0; freshVer(S[me].next); pc[me] = settle }
+	:: atomic { pc[me] == waits && resp[me] == 0 && faults > 0 -> /* the connection breaks */
+		faults--; S[me].st = unknown; S[me].uncertain = true;
 		S[me].runs = (busy && worker == S[me].tok -> left : 0); freshVer(S[me].next); pc[me] = settle }
 	:: atomic { pc[me] == settle -> settleIt(me) }
 	od
 }
 
-inline payIt(j) {
+inline flushIt(j) {
 	S[j + 2].next = D[j].ver;
-	write(j + 2, D[j].exp, D[j].tok, D[j].st, D[j].ver, D[j].tok, 0, D[j].runs, D[j].doubt, D[j].words);
+	write(j + 2, D[j].exp, D[j].tok, D[j].st, D[j].ver, D[j].tok, 0, D[j].runs, D[j].uncertain, D[j].decisions);
 	if
 	:: !S[j + 2].replied
 	:: S[j + 2].replied && MINE(j + 2) -> flushed(j)
@@ -478,70 +476,70 @@ inline payIt(j) {
 	:: S[j + 2].replied && !MINE(j + 2) && !(HELD(j + 2, D[j].tok) && !D[j].late) ->
 		if
 		:: D[j].st != done -> flushed(j)
-		:: D[j].st == done && S[j + 2].x.words != D[j].words -> flushed(j)
-		:: D[j].st == done && S[j + 2].x.words == D[j].words && (S[j + 2].x.st == unknown || S[j + 2].x.st == released) ->
-			D[j].exp = S[j + 2].x.ver; freshVer(D[j].ver); D[j].late = true; D[j].doubt = S[j + 2].x.doubt
-		:: D[j].st == done && S[j + 2].x.words == D[j].words && S[j + 2].x.st == running /* it waits */
-		:: D[j].st == done && S[j + 2].x.words == D[j].words && (S[j + 2].x.st == done || S[j + 2].x.st == none) -> flushed(j)
+		:: D[j].st == done && S[j + 2].x.decisions != D[j].decisions -> flushed(j)
+		:: D[j].st == done && S[j + 2].x.decisions == D[j].decisions && (S[j + 2].x.st == unknown || S[j + 2].x.st == released) ->
+			D[j].exp = S[j + 2].x.ver; freshVer(D[j].ver); D[j].late = true; D[j].uncertain = S[j + 2].x.uncertain
+		:: D[j].st == done && S[j + 2].x.decisions == D[j].decisions && S[j + 2].x.st == running /* wait for that attempt */
+		:: D[j].st == done && S[j + 2].x.decisions == D[j].decisions && (S[j + 2].x.st == done || S[j + 2].x.st == none) -> flushed(j)
 		fi
 	fi;
 	clean(j + 2)
 }
 
-/* Flusher writes what a journal holds. It outlives crashes, as the journal does: to
- * it they are no more than a pause. */
+/* Flusher sends a journal's pending write. The journal survives a crash, so for the
+ * flusher a crash is the same as a pause. */
 proctype Flusher(byte j) {
 #define p (j + 2)
 end:
 	do
-	:: atomic { D[j].set && D[j].undo && S[p].next == 0 && !away -> look(p); freshVer(S[p].next) }
+	:: atomic { D[j].set && D[j].undo && S[p].next == 0 && !storeDown -> look(p); freshVer(S[p].next) }
 	:: atomic { D[j].set && D[j].undo && S[p].next != 0 ->
 		if
 		:: (S[p].x.st == none && D[j].exp == 0) || HELD(p, D[j].tok) ->
-			write(p, S[p].x.ver, S[p].x.tok, D[j].st, S[p].next, D[j].stood, 0, 0, D[j].doubt, D[j].words)
+			write(p, S[p].x.ver, S[p].x.tok, D[j].st, S[p].next, D[j].prevTok, 0, 0, D[j].uncertain, D[j].decisions)
 		:: !((S[p].x.st == none && D[j].exp == 0) || HELD(p, D[j].tok)) && S[p].x.ver == D[j].exp && S[p].x.ver != 0 ->
-			write(p, S[p].x.ver, S[p].x.tok, S[p].x.st, S[p].next, S[p].x.tok, S[p].x.lease, S[p].x.runs, S[p].x.doubt, S[p].x.words)
-		:: else -> S[p].replied = true; S[p].next = S[p].x.ver /* it can't stand any more */
+			write(p, S[p].x.ver, S[p].x.tok, S[p].x.st, S[p].next, S[p].x.tok, S[p].x.lease, S[p].x.runs, S[p].x.uncertain, S[p].x.decisions)
+		:: else -> S[p].replied = true; S[p].next = S[p].x.ver /* the begin can no longer be applied */
 		fi;
 		if
 		:: S[p].replied && MINE(p) -> bar(D[j].tok); flushed(j)
 		:: else
 		fi;
 		clean(p) }
-	:: atomic { D[j].set && !D[j].undo -> payIt(j) }
+	:: atomic { D[j].set && !D[j].undo -> flushIt(j) }
 	od
 #undef p
 }
 
-/* Sweep writes unknown where nobody asks. */
+/* Sweep marks a claim with an expired lease as unknown, without a delivery. */
 active proctype Sweep() {
 end:
 	do
-#ifndef BUG_NOLAPSE
-	:: atomic { R.st == running && R.lease == 0 && S[SWEEP].next == 0 && !away -> look(SWEEP); freshVer(S[SWEEP].next) }
+#ifndef BUG_NOEXPIRY
+	:: atomic { R.st == running && R.lease == 0 && S[SWEEP].next == 0 && !storeDown -> look(SWEEP); freshVer(S[SWEEP].next) }
 #endif
 	:: atomic { S[SWEEP].next != 0 -> GIVE_GRACE(S[SWEEP].x);
-		write(SWEEP, S[SWEEP].x.ver, S[SWEEP].x.tok, unknown, S[SWEEP].next, S[SWEEP].x.tok, 0, S[SWEEP].x.runs, true, S[SWEEP].x.words);
+		write(SWEEP, S[SWEEP].x.ver, S[SWEEP].x.tok, unknown, S[SWEEP].next, S[SWEEP].x.tok, 0, S[SWEEP].x.runs, true, S[SWEEP].x.decisions);
 		clean(SWEEP) }
 	od
 }
 
-/* An operator may cut an attempt that seems to hang, whatever the policy: that
- * fences its holder, and says nothing of the effect. Under HOLD one looks into
- * the books before deciding, and decides when the app can't be working any more. */
+/* Under any policy, an operator may abort a running attempt. That fences the holder but
+ * does not decide the outcome. Under HOLD, the operator also resolves an unknown claim
+ * correctly once the app can no longer be working. */
 active proctype Operator() {
 	byte v, t;
 end:
 	do
-	:: atomic { mishaps > 0 && R.st == running && !away -> mishaps--; excused = true;
-		freshVer(v); freshTok(t); R.st = unknown; R.ver = v; R.tok = t; R.lease = 0; GIVE_GRACE(R); R.doubt = true; v = 0; t = 0 }
+	:: atomic { faults > 0 && R.st == running && !storeDown -> faults--; excused = true;
+		freshVer(v); freshTok(t); R.st = unknown; R.ver = v; R.tok = t; R.lease = 0; GIVE_GRACE(R); R.uncertain = true; v = 0; t = 0 }
 #ifdef HOLD
-	:: atomic { R.st == unknown && R.runs == 0 && S[OPERATOR].next == 0 && !away ->
+	:: atomic { R.st == unknown && R.runs == 0 && S[OPERATOR].next == 0 && !storeDown ->
 		look(OPERATOR); freshVer(S[OPERATOR].next); freshTok(S[OPERATOR].tok);
 		S[OPERATOR].st = (effects > 0 -> done : released) }
 	:: atomic { S[OPERATOR].next != 0 ->
 		write(OPERATOR, S[OPERATOR].x.ver, S[OPERATOR].x.tok, S[OPERATOR].st, S[OPERATOR].next, S[OPERATOR].tok, 0, 0,
-			S[OPERATOR].x.doubt, S[OPERATOR].x.words + 1);
+			S[OPERATOR].x.uncertain, S[OPERATOR].x.decisions + 1);
 		clean(OPERATOR) }
 #endif
 	od

@@ -1,30 +1,33 @@
 /*
- * The inbox of package lock: senders who are acknowledged, the workers of two
- * replicas, and an operator. With ORDER there are two events of one object, and its
- * queue. Without it there is one event, and a replica that still runs it for a sender
- * who waits. HOLD is the policy; without it, retry. ALONE leaves one worker.
+ * The inbox of package lock, with senders, the workers of two replicas and an operator.
  *
- * What can go wrong, MISHAPS times in all:
+ * With ORDER there are two events in one object's queue. Without it there is one event,
+ * and a replica that has no inbox and forwards the event directly. HOLD selects the hold
+ * policy instead of retry. ALONE runs only one worker.
  *
- *   whoever accepts or works is killed between two steps, or loses a reply
- *   an event comes again while its first accept is under way, which may land any time
- *   the app fails, with or without an effect, perhaps for the last time
- *   a lease lapses although its holder lives
+ * Up to FAULTS of these faults can occur:
  *
- * There is no clock. That nobody begins while the app may still be working is what
- * claim.pml shows, and is taken for granted; a head that has failed may be found stuck
- * at any time. A version is modelled by who has read it: a write makes all others stale.
+ *   a process is killed between two steps, or loses a reply
+ *   a duplicate arrives while the first accept is still in progress
+ *   the app fails, with or without an effect, possibly on the last try
+ *   a lease expires although its holder is alive
  *
- * What is checked:
+ * There is no clock. The model assumes that no attempt starts while the app may still be
+ * working, which claim.pml verifies. A failed head may be considered stuck at any time.
+ * A version is modelled as the set of processes that have read it. A write clears the set.
  *
- *   kept     an event whose sender had a 2xx is done, or the inbox's and not released
- *   once     never two runs at a time; under HOLD never two effects; else announced
- *   proven   a 2xx of the app's is written, however late
- *   ordered  what came after another's 2xx begins when that is done, or is marked
- *   caused   nothing is marked unless a head was stuck
- *   rests    when nothing can happen any more, each event is done, dead or held
+ * The checked properties are:
  *
- * BUG_... seeds a bug.
+ *   kept      an acknowledged event is done or in the inbox, and never released
+ *   once      runs never overlap, and a run after an effect is marked as a possible
+ *             second run (under HOLD, it never happens)
+ *   proven    a 2xx from the app is saved, however late it arrives
+ *   ordered   an event that arrived after another was acknowledged starts only when
+ *             that one is done, or is marked as out of order
+ *   caused    no event is marked as out of order unless a head was stuck
+ *   finished  in every final state, each acknowledged event is done, dead or held
+ *
+ * Define a BUG_ macro to seed a bug.
  */
 
 #define NOBODY 9
@@ -33,31 +36,31 @@ mtype = { absent, tombstone, released, accepted, running, unknown, dead, done };
 
 /* The events' records. */
 mtype st[2] = absent;
-bit ack[2], doubt[2], failed[2];
-bit due[2];              /* else it waits behind another */
+bit ack[2], uncertain[2], failed[2];
+bit due[2];              /* 0 while the event waits behind another */
 byte holder[2] = NOBODY; /* the token */
-byte readers[2];         /* a bit for each who knows the version that stands */
+byte readers[2];         /* one bit for each process that knows the current version */
 
 /* The queue's record. */
 byte head = NOBODY, next = NOBODY, overtaken = NOBODY, queueReaders;
 
-/* What is true, whatever is stored. */
-bit answered[2], busy[2], effect[2];
-bit follows; /* event 1 came after event 0 was answered */
+/* What really happened, independent of the store. */
+bit responded[2], busy[2], effect[2];
+bit follows; /* event 1 arrived after event 0 was acknowledged */
 bit stuck, progress;
-byte mishaps = MISHAPS;
+byte faults = FAULTS;
 
-/* Assertions are named by these. */
-hidden byte kept, once, proven, ordered, caused, rests;
+/* These variables give the assertions readable names in Spin's output. */
+hidden byte kept, once, proven, ordered, caused, finished;
 
 #define me         (1 << _pid)
 #define read(e)    readers[e] = readers[e] | me
 #define forget(e)  readers[e] = readers[e] & ~me
 #define current(e) (readers[e] & me)
-#define mishap     mishaps > 0 -> mishaps--
+#define fault     faults > 0 -> faults--
 
 inline check(e) {
-	kept = !answered[e] || st[e] == done || ack[e] && st[e] != released;
+	kept = !responded[e] || st[e] == done || ack[e] && st[e] != released;
 	assert(kept)
 }
 
@@ -65,19 +68,19 @@ inline check(e) {
 inline write(e, state) {
 	st[e] = state; readers[e] = 0; progress = 1;
 	if
-	:: st[e] == done -> ack[e] = 0; due[e] = 0; failed[e] = 0; doubt[e] = 0; holder[e] = NOBODY
+	:: st[e] == done -> ack[e] = 0; due[e] = 0; failed[e] = 0; uncertain[e] = 0; holder[e] = NOBODY
 #ifndef BUG_RELEASE
 	:: st[e] == released && ack[e] -> st[e] = accepted
 #endif
-	:: st[e] == unknown -> doubt[e] = 1; failed[e] = ack[e]
+	:: st[e] == unknown -> uncertain[e] = 1; failed[e] = ack[e]
 	:: else
 	fi;
 	check(e)
 }
 
-inline answer(e) { answered[e] = 1; check(e) }
+inline respond(e) { responded[e] = 1; check(e) }
 
-/* enqueue tries until its write stands, so it is one step. */
+/* enqueue retries until it succeeds, so it is modelled as one step. */
 inline enqueue(e) {
 	if
 	:: head == NOBODY -> head = e; queueReaders = 0
@@ -96,8 +99,8 @@ proctype Sender(byte e; bit twin) {
 	bit first = 1;
 end:	atomic {
 		if
-		:: twin && !answered[e] && mishap
-		:: !twin -> follows = follows || e == 1 && answered[0]
+		:: twin && !responded[e] && fault
+		:: !twin -> follows = follows || e == 1 && responded[0]
 		fi
 	}
 again:	atomic {
@@ -114,7 +117,7 @@ again:	atomic {
 #endif
 	atomic {
 		if
-		:: mishap; forget(e); first = 1; goto later
+		:: fault; forget(e); first = 1; goto later
 		:: !current(e) -> first = 1; goto again
 		:: current(e) ->
 #ifndef BUG_TOKEN
@@ -130,10 +133,10 @@ again:	atomic {
 		fi
 	}
 #ifdef BUG_UNDO
-	atomic { if :: st[e] == accepted && mishap; ack[e] = 0; write(e, released) :: goto ok fi }
+	atomic { if :: st[e] == accepted && fault; ack[e] = 0; write(e, released) :: goto ok fi }
 #endif
 later:	if :: goto again :: goto gone fi;
-ok:	atomic { answer(e) }
+ok:	atomic { respond(e) }
 #ifdef BUG_UNLISTED
 	atomic { enqueue(e) }
 #endif
@@ -144,32 +147,32 @@ inline begin(e) {
 #ifdef HOLD
 	once = !busy[e] && !effect[e];
 #else
-	once = !busy[e] && (!effect[e] || doubt[e]);
+	once = !busy[e] && (!effect[e] || uncertain[e]);
 #endif
 	assert(once);
 	busy[e] = 1; holder[e] = _pid;
 	write(e, running)
 }
 
-/* The app works, and Attempt.Settle writes the record as its holder knows it. */
+/* The app runs, and Attempt.Settle writes the holder's copy of the record. */
 inline attempt(e, acknowledged) {
 	atomic {
 		busy[e] = 0;
 		if
-		:: effect[e] = 1; ending = done
-		:: mishap; ending = released
-		:: mishap; ending = unknown; if :: effect[e] = 1 :: skip fi
+		:: effect[e] = 1; outcome = done
+		:: fault; outcome = released
+		:: fault; outcome = unknown; if :: effect[e] = 1 :: skip fi
 		fi
 	}
 	atomic {
 		if
-		:: holder[e] == _pid && mishap; holder[e] = NOBODY; write(e, unknown) /* killed, and swept */
+		:: holder[e] == _pid && fault; holder[e] = NOBODY; write(e, unknown) /* killed, and swept */
 		:: holder[e] == _pid ->
 			ack[e] = acknowledged; failed[e] = acknowledged; holder[e] = NOBODY;
-			write(e, ending);
+			write(e, outcome);
 			if :: st[e] == accepted -> write(e, dead) :: skip fi
-		:: holder[e] != _pid && ending != done
-		:: holder[e] != _pid && ending == done && st[e] != running ->
+		:: holder[e] != _pid && outcome != done
+		:: holder[e] != _pid && outcome == done && st[e] != running ->
 			if
 #ifdef BUG_LATE
 			:: st[e] == unknown || st[e] == released -> write(e, done)
@@ -181,12 +184,12 @@ inline attempt(e, acknowledged) {
 			proven = st[e] == done;
 			assert(proven)
 		fi;
-		ending = 0
+		outcome = 0
 	}
 }
 
-/* Gate.advance: it leaves in h and n the queue as it was read, and in marked whether an
- * overtaken event is not done. It strikes one at a time, where the code may strike several. */
+/* Gate.advance. It sets h and n to the first two entries of the queue, and sets marked if
+ * an overtaken event is not done. It removes one entry per write; the code may remove several. */
 inline advance() {
 	do
 	:: atomic { queueReaders = queueReaders | me; h = head; n = next; x = overtaken }
@@ -203,7 +206,7 @@ inline advance() {
 		:: else -> x = 0; queueReaders = queueReaders & ~me; break
 		fi
 	   }
-	   atomic { /* bar */
+	   atomic { /* Gate.fenceAccept */
 		if
 #ifndef BUG_BAR
 		:: x != NOBODY && st[x] != done && current(x) -> write(x, tombstone)
@@ -238,7 +241,7 @@ inline advance() {
 proctype Worker() {
 	byte e, h, n, x;
 	bit marked;
-	mtype ending;
+	mtype outcome;
 end:	atomic {
 		if :: candidate(0) -> e = 0 :: candidate(1) -> e = 1 fi;
 		read(e)
@@ -251,7 +254,7 @@ end:	atomic {
 #ifdef ORDER
 		:: n == e ->
 			if :: current(e) -> due[e] = 0; readers[e] = 0 :: else fi;
-			goto hasten
+			goto wakeFront
 #endif
 		:: else
 		fi;
@@ -259,7 +262,7 @@ end:	atomic {
 #ifdef BUG_TAKE
 		:: true
 #else
-		:: candidate(e) /* a begin that finds another version goes on while that is due */
+		:: candidate(e) /* a begin continues after a conflict only if the event is still due */
 #endif
 		:: else -> goto idle
 		fi;
@@ -273,7 +276,7 @@ end:	atomic {
 	}
 	attempt(e, 1);
 #ifdef ORDER
-hasten:	atomic { forget(e); e = 0; h = 0; n = 0; marked = 0; if :: mishap; goto end :: skip fi }
+wakeFront:	atomic { forget(e); e = 0; h = 0; n = 0; marked = 0; if :: fault; goto end :: skip fi }
 	advance();
 	atomic { if :: h != NOBODY && ack[h] && !due[h] -> due[h] = 1; readers[h] = 0 :: else fi; goto idle }
 #endif
@@ -282,15 +285,15 @@ idle:	atomic { forget(e); e = 0; h = 0; n = 0; marked = 0; goto end }
 
 /* A replica on which the route is not an inbox. */
 proctype Synchronous() {
-	mtype ending;
+	mtype outcome;
 end:	atomic { st[0] == absent -> begin(0) }
 	attempt(0, 0)
 }
 
-/* What befalls a record. The operator says what is true, or does nothing for ever. */
+/* Lease expiry and the operator, who either decides correctly or never decides. */
 proctype Others(byte e) {
 end:	do
-	:: atomic { st[e] == running && mishap; write(e, unknown) }
+	:: atomic { st[e] == running && fault; write(e, unknown) }
 	:: atomic { st[e] == unknown && ack[e] && effect[e] && !busy[e] -> if :: write(e, done) :: break fi }
 	:: atomic {
 		st[e] == dead || st[e] == unknown && ack[e] && !effect[e] && !busy[e] ->
@@ -300,9 +303,9 @@ end:	do
 }
 
 #ifdef HOLD
-#define resting(e) (!answered[e] || st[e] == done && effect[e] || st[e] == dead || st[e] == unknown)
+#define isFinished(e) (!responded[e] || st[e] == done && effect[e] || st[e] == dead || st[e] == unknown)
 #else
-#define resting(e) (!answered[e] || st[e] == done && effect[e] || st[e] == dead)
+#define isFinished(e) (!responded[e] || st[e] == done && effect[e] || st[e] == dead)
 #endif
 
 init {
@@ -322,9 +325,9 @@ init {
 	:: atomic {
 		timeout && progress -> progress = 0;
 #ifndef BUG_RECHECK
-		due[0] = ack[0]; due[1] = ack[1] /* who waits behind another looks for itself, in time */
+		due[0] = ack[0]; due[1] = ack[1] /* waiting events eventually recheck the queue */
 #endif
 	   }
-	:: atomic { timeout && !progress -> rests = resting(0) && resting(1); assert(rests); break }
+	:: atomic { timeout && !progress -> finished = isFinished(0) && isFinished(1); assert(finished); break }
 	od
 }

@@ -1,5 +1,7 @@
-// Package model_test checks the model of the claim protocol with Debian's spin,
-// and holds it to find seeded bugs.
+//go:build integration
+
+// Package model_test checks the protocol models with Spin, and verifies that Spin finds
+// deliberately seeded bugs. It needs spin and gcc.
 package model_test
 
 import (
@@ -13,22 +15,22 @@ import (
 	"testing"
 )
 
-// whole is for make model: twenty minutes on one core, and 8 GB of memory.
-var whole = flag.Bool("whole", false, "check two mishaps for safety and one for liveness, and not one and none")
+// whole is set by make model. It needs about twenty minutes and 8 GB of memory.
+var whole = flag.Bool("whole", false, "allow one more fault in each search")
 
-// A search is one run of the checker, through all that the model can do.
+// A search is one exhaustive run of the model checker.
 type search struct {
-	file    string // empty: claim.pml
+	file    string // defaults to claim.pml
 	defines []string
-	// liveness looks for histories that never come to rest, under weak fairness;
-	// else it is assertions that are looked for.
+	// liveness checks that every execution finishes, under weak fairness. Otherwise the
+	// search checks assertions.
 	liveness bool
-	// large builds a checker that takes longer to build, and less room for a state.
-	// It keeps states whole, as hashes don't: with those it missed one in a hundred.
+	// large builds an optimized checker with lossless state compression. Hash compaction is
+	// not used because it missed about 1% of the states.
 	large bool
 }
 
-// run returns what the checker found: nothing, or the first violation.
+// run returns the first violation that the checker finds, or "" if there is none.
 func (s search) run(t *testing.T) (violation string) {
 	t.Helper()
 	model, err := filepath.Abs(cmp.Or(s.file, "claim.pml"))
@@ -72,9 +74,9 @@ func (s search) run(t *testing.T) (violation string) {
 }
 
 func TestModel(t *testing.T) {
-	safety, liveness := "MISHAPS=1", "MISHAPS=0"
+	safety, liveness := "FAULTS=1", "FAULTS=0"
 	if *whole {
-		safety, liveness = "MISHAPS=2", "MISHAPS=1"
+		safety, liveness = "FAULTS=2", "FAULTS=1"
 	}
 	for _, policy := range []string{"RETRY", "HOLD", "WITNESS"} {
 		t.Run(policy, func(t *testing.T) {
@@ -93,26 +95,26 @@ func TestSeededBugs(t *testing.T) {
 		name, policy, define string
 		finds                string
 		liveness             bool
-		mishaps              int
+		faults               int
 	}{
-		{"a change compares the token alone", "HOLD", "BUG_TOKEN", "busy", false, 1},
-		{"C03 a lapse that is found after an outage is taken at once", "RETRY", "BUG_NOGRACE", "excused", false, 1},
-		{"C03 a grace runs on while the store is away once more", "RETRY", "BUG_DARK", "excused", false, 2},
-		{"a lease that is over is taken straight", "HOLD", "BUG_BLIND", "st!=", false, 1},
-		{"a lease that is over is taken straight, and nobody is told", "RETRY", "BUG_BLIND", "doubt", false, 1},
+		{"a change compares only the token", "HOLD", "BUG_TOKEN", "busy", false, 1},
+		{"an expired lease gets no grace period", "RETRY", "BUG_NOGRACE", "excused", false, 1},
+		{"the grace period passes during a second outage", "RETRY", "BUG_OUTAGE", "excused", false, 2},
+		{"an expired lease is treated as free under hold", "HOLD", "BUG_BLIND", "st!=", false, 1},
+		{"an expired lease is treated as free, which hides a second run", "RETRY", "BUG_BLIND", "uncertain", false, 1},
 		{"a takeover does not wait for the app", "RETRY", "BUG_NOWAIT", "busy", false, 1},
-		{"begin leaves out the app limit, which is longer than lease and grace", "RETRY", "BUG_LIMIT APP=4", "busy", false, 1},
+		{"a begin omits a long app limit", "RETRY", "BUG_LIMIT APP=4", "busy", false, 1},
 		{"a witness is asked before the app limit", "WITNESS", "BUG_EARLY", "busy", false, 1},
 		{"a witness's no counts for any version", "WITNESS", "BUG_OLDNO", "busy", false, 1},
-		{"an attempt is sent after its lease", "RETRY", "BUG_SENDLATE", "busy", false, 1},
-		{"a given-up begin is not undone", "RETRY", "BUG_NOUNDO", "violated 0", false, 1},
-		{"nobody says that a lease is over", "RETRY", "BUG_NOLAPSE", "acceptance cycle", true, 1},
+		{"an attempt is sent after its lease expired", "RETRY", "BUG_SENDLATE", "busy", false, 1},
+		{"an abandoned begin is not undone", "RETRY", "BUG_NOUNDO", "violated 0", false, 1},
+		{"expired leases are never detected", "RETRY", "BUG_NOEXPIRY", "acceptance cycle", true, 1},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			s := search{defines: append(strings.Fields(bug.define), bug.policy, fmt.Sprint("MISHAPS=", bug.mishaps)), liveness: bug.liveness}
+			s := search{defines: append(strings.Fields(bug.define), bug.policy, fmt.Sprint("FAULTS=", bug.faults)), liveness: bug.liveness}
 			if v := s.run(t); !strings.Contains(v, bug.finds) {
-				t.Errorf("found %q", v)
+				t.Errorf("the checker found %q instead of the seeded bug", v)
 			}
 		})
 	}

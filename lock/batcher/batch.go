@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// A round trip carries at most this many changes or keys of several callers, or this
-	// many of one, and about as many bytes.
+	// A round trip contains at most maxBatchItems changes or keys if it combines several
+	// calls, or maxCallItems from a single call. Its size is limited to about maxBatchBytes.
 	maxBatchItems = 256
 	maxCallItems  = 1024
 	maxBatchBytes = 4 << 20
 )
 
-// A batch is what one round trip carries. Its memory serves the next one.
+// A batch contains the calls of one round trip. Its buffers are reused for the next.
 type batch[Q, A any] struct {
 	calls     []*call[Q, A]
-	requested []Q // a copy of theirs: a caller may go at any time
+	requested []Q // copied, because a caller may return at any time
 	replies   []reply[A]
 	bytes     int
 	keys      map[lock.Key]bool
@@ -28,8 +28,8 @@ type batch[Q, A any] struct {
 	cancel context.CancelFunc
 }
 
-// contextUntil returns the context of a round trip. Callers who come within a moment have the
-// same deadline, so one often serves several round trips.
+// contextUntil returns a context with the given deadline. Concurrent callers often share a
+// deadline, so the previous context is reused when possible.
 func (b *batch[Q, A]) contextUntil(until time.Time) context.Context {
 	if !until.Equal(b.until) {
 		if b.cancel != nil {
@@ -41,7 +41,8 @@ func (b *batch[Q, A]) contextUntil(until time.Time) context.Context {
 	return b.ctx
 }
 
-// add adds a call, and reports whether it fits. Key is nil where keys may occur twice.
+// add adds c to the batch if it fits, and reports whether it did. key is nil if duplicate
+// keys are allowed.
 func (b *batch[Q, A]) add(c *call[Q, A], key func(*Q) *lock.Key) bool {
 	full := len(b.calls) > 0 && (len(b.requested)+len(c.requested) > maxBatchItems || b.bytes+c.bytes > maxBatchBytes)
 	if full || key != nil && b.clash(c.requested, key) {
@@ -51,7 +52,8 @@ func (b *batch[Q, A]) add(c *call[Q, A], key func(*Q) *lock.Key) bool {
 	return true
 }
 
-// clash reports whether a key of requested is taken, and takes all of them if not.
+// clash reports whether any key in requested is already in the batch. If not, it reserves
+// all of them.
 func (b *batch[Q, A]) clash(requested []Q, key func(*Q) *lock.Key) bool {
 	for i := range requested {
 		if b.keys[*key(&requested[i])] {
@@ -75,8 +77,8 @@ func (b *batch[Q, A]) reset() {
 	b.calls, b.requested, b.replies, b.bytes = b.calls[:0], b.requested[:0], b.replies[:0], 0
 }
 
-// fitting is how many of the first of requested fit one round trip, one at least, and
-// their size.
+// fitting returns the number and total size of the leading items that fit in one round trip.
+// The first item always fits.
 func fitting[Q any](requested []Q, size func(*Q) int) (n, bytes int) {
 	for ; n < min(len(requested), maxCallItems); n++ {
 		more := size(&requested[n])
@@ -88,7 +90,8 @@ func fitting[Q any](requested []Q, size func(*Q) int) (n, bytes int) {
 	return n, bytes
 }
 
-// Fitting is how many of the first of a batch's changes fit one round trip: one at least.
+// Fitting returns how many leading changes of batch fit in one round trip. The first change
+// always fits.
 func Fitting(batch []lock.Change) int {
 	n, _ := fitting(batch, (*lock.Change).Size)
 	return n

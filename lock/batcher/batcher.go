@@ -1,5 +1,4 @@
-// Package batcher lets one round trip to a store of claims carry what many callers ask
-// at the same time.
+// Package batcher combines concurrent calls to a lock.Store into shared round trips.
 package batcher
 
 import (
@@ -9,31 +8,26 @@ import (
 	"oncegate/lock"
 )
 
-// New returns a store that gathers: while one round trip is under way, what
-// others ask in the meantime waits and goes together in the next one, so
-// that many settles share one commit. An idle store is called at once, by the
-// caller itself, and so is one that is mostly idle, by up to three writers at a time.
-// Where batches are mostly large, a small one first lets others run, who may be about to ask.
-// Reads and writes have a queue each, and among writes those that change a record go before
-// those that make one: so neither who waits nor who begins holds up those who renew and settle.
-// What is too much for one round trip, such as the claims of a large batch, makes several, one
-// after the other.
+// New returns a store that batches calls to store. Calls that arrive during a round trip are
+// sent together in the next one, so that they share a commit. An idle store is called
+// immediately, and under light load up to three writes run in parallel. A call that is too
+// large for one round trip is split into several.
 //
-// A call ends with context.DeadlineExceeded after timeout, or at its context's deadline if
-// that is sooner, whether or not the context is ever done: callers need no timers.
+// Reads and writes have separate queues, and updates go before inserts. Polling duplicates
+// and new events therefore cannot delay renewals and settles.
 //
-// A round trip runs on a context of its own: a caller that goes
-// away neither breaks a connection nor fails the others. Where the store
-// refuses a round trip of several callers, each is tried alone: one's bad change is
-// not the others' failure. So too where it panics: see PanicError.
+// A call fails with context.DeadlineExceeded after timeout, or at its context's deadline if
+// that is earlier. Canceling a call does not cancel its round trip, so it neither breaks a
+// connection nor affects other callers. If the store rejects a combined round trip or
+// panics, each call is retried separately.
 //
-// It is a lock.Reporter, and a lock.Watcher where the store is one.
+// The result implements lock.Reporter, and lock.Watcher if store does.
 func New(store lock.Store, timeout time.Duration) lock.Store {
 	return newBatcher(store, timeout, maxOvertaking)
 }
 
-// NewSerial is New for a store with one writer, where a write that overtook would wait all the
-// same, and share no commit.
+// NewSerial is like New, but never runs writes in parallel. Use it for a store with a single
+// writer, where parallel writes would wait anyway and could not share a commit.
 func NewSerial(store lock.Store, timeout time.Duration) lock.Store {
 	return newBatcher(store, timeout, 0)
 }
@@ -60,7 +54,6 @@ func newBatcher(store lock.Store, timeout time.Duration, overtakers int) lock.St
 	return g
 }
 
-// A batcher is a Store that gathers what its callers ask.
 type batcher struct {
 	store  lock.Store
 	writes batchQueue[lock.Change, lock.Result]
@@ -68,7 +61,7 @@ type batcher struct {
 	report func(lock.RoundTrip)
 }
 
-// A watchingBatcher is a batcher on a store that tells of others' changes.
+// A watchingBatcher is a batcher whose store implements lock.Watcher.
 type watchingBatcher struct {
 	*batcher
 	lock.Watcher
@@ -87,5 +80,5 @@ func (g *batcher) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, err
 	return g.reads.do(ctx, keys)
 }
 
-// Close implements lock.Store: it closes the store below.
+// Close closes the underlying store.
 func (g *batcher) Close() error { return g.store.Close() }

@@ -15,12 +15,12 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// A rig is a store, in a bubble of fake time.
-type rig struct{ store lock.Store }
+// A fixture is an in-memory store for a test that runs in fake time.
+type fixture struct{ store lock.Store }
 
-func bubble(t *testing.T, name string, f func(t *testing.T, r *rig)) {
+func runInFakeTime(t *testing.T, name string, f func(t *testing.T, r *fixture)) {
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { f(t, &rig{memlock.New()}) })
+		synctest.Test(t, func(t *testing.T) { f(t, &fixture{memlock.New()}) })
 	})
 }
 
@@ -28,17 +28,17 @@ func item(id string) lock.Item {
 	return lock.Item{Key: lock.KeyOf("shop", "stripe", id), Text: id}
 }
 
-// A slowStore takes its time for a round trip, and writes down what was in it.
+// A slowStore delays each round trip and records the event keys of each write.
 type slowStore struct {
 	lock.Store
-	takes      time.Duration
-	refuse     string // a text that no round trip may contain
+	latency    time.Duration
+	reject     string // writes that contain this event key fail
 	mu         sync.Mutex
 	roundTrips [][]string
-	cut        int // round trips that were cut short
+	canceled   int // number of canceled round trips
 }
 
-var errRefused = errors.New("refused by the server")
+var errRejected = errors.New("rejected by the server")
 
 func (s *slowStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
 	var texts []string
@@ -49,25 +49,25 @@ func (s *slowStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Resu
 	s.roundTrips = append(s.roundTrips, texts)
 	s.mu.Unlock()
 	select {
-	case <-time.After(s.takes):
+	case <-time.After(s.latency):
 	case <-ctx.Done():
 		s.mu.Lock()
-		s.cut++
+		s.canceled++
 		s.mu.Unlock()
 		return nil, ctx.Err()
 	}
-	if s.refuse != "" && slices.Contains(texts, s.refuse) {
-		return nil, errRefused
+	if s.reject != "" && slices.Contains(texts, s.reject) {
+		return nil, errRejected
 	}
 	return s.Store.Apply(ctx, batch)
 }
 
 func (s *slowStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
-	time.Sleep(s.takes)
+	time.Sleep(s.latency)
 	return s.Store.Read(ctx, keys)
 }
 
-// beginOf is a change that makes a record; settleOf one that changes it.
+// beginOf returns a change that inserts a running record.
 func beginOf(id string) lock.Change {
 	i := item(id)
 	return lock.Change{Next: lock.Record{Key: i.Key, Text: id, State: lock.StateRunning, Attempt: 1, Version: lock.NewVersion(), Lease: time.Minute}}
@@ -80,19 +80,19 @@ func settleOf(r *lock.Record) lock.Change {
 }
 
 func TestBatcher(t *testing.T) {
-	group := func(r *rig, s *slowStore) lock.Store {
+	group := func(r *fixture, s *slowStore) lock.Store {
 		s.Store = r.store
 		return batcher.New(s, 2*time.Second)
 	}
 
-	bubble(t, "an idle store is asked at once, and what comes meanwhile shares the next trip", func(t *testing.T, r *rig) { testIdleStore(t, r, group) })
+	runInFakeTime(t, "the first call is sent immediately and later calls share a round trip", func(t *testing.T, r *fixture) { testIdleStore(t, r, group) })
 
-	bubble(t, "a key never travels twice in a trip, and its changes are all made", func(t *testing.T, r *rig) { testKeyOncePerBatch(t, r, group) })
+	runInFakeTime(t, "changes to the same key go in separate round trips", func(t *testing.T, r *fixture) { testKeyOncePerBatch(t, r, group) })
 
-	bubble(t, "B57 those who settle do not wait for those who begin", func(t *testing.T, r *rig) { testThoseWhoSettleDoNotWaitForThoseWhoBegin(t, r, group) })
+	runInFakeTime(t, "updates go before inserts", func(t *testing.T, r *fixture) { testUpdatesGoFirst(t, r, group) })
 
-	bubble(t, "B57 those who write do not wait for those who read", func(t *testing.T, r *rig) {
-		s := &slowStore{takes: time.Second}
+	runInFakeTime(t, "writes do not wait for reads", func(t *testing.T, r *fixture) {
+		s := &slowStore{latency: time.Second}
 		g := group(r, s)
 		var all sync.WaitGroup
 		for i := range 1000 {
@@ -104,15 +104,15 @@ func TestBatcher(t *testing.T) {
 			t.Fatal(err)
 		}
 		if took := time.Since(start); took > time.Second {
-			t.Errorf("written after %v", took)
+			t.Errorf("write took %v, want at most 1s", took)
 		}
 		all.Wait()
 	})
 
-	bubble(t, "a caller that goes while it waits is not in the trip, and one that leads makes it", func(t *testing.T, r *rig) { testCallerThatGoesWhileItWaitsIsNotInBatch(t, r, group) })
+	runInFakeTime(t, "a call that times out is dropped from the queue but does not cancel a round trip", func(t *testing.T, r *fixture) { testCallerTimesOut(t, r, group) })
 
-	bubble(t, "one caller's bad change is not the others' failure", func(t *testing.T, r *rig) {
-		s := &slowStore{takes: 10 * time.Millisecond, refuse: "evt_3"}
+	runInFakeTime(t, "a rejected change does not fail other calls", func(t *testing.T, r *fixture) {
+		s := &slowStore{latency: 10 * time.Millisecond, reject: "evt_3"}
 		g := group(r, s)
 		var all sync.WaitGroup
 		for i := range 10 {
@@ -127,11 +127,11 @@ func TestBatcher(t *testing.T) {
 		all.Wait()
 	})
 
-	bubble(t, "B13 what is too much for one trip makes several", func(t *testing.T, r *rig) { testWhatIsTooMuchForOneBatchMakesSeveral(t, r, group) })
+	runInFakeTime(t, "a large call is split into several round trips", func(t *testing.T, r *fixture) { testLargeCallIsSplit(t, r, group) })
 }
 
-func testIdleStore(t *testing.T, r *rig, group func(r *rig, s *slowStore) lock.Store) {
-	s := &slowStore{takes: 100 * time.Millisecond}
+func testIdleStore(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+	s := &slowStore{latency: 100 * time.Millisecond}
 	g := group(r, s)
 	var all sync.WaitGroup
 	for i := range 51 {
@@ -149,12 +149,12 @@ func testIdleStore(t *testing.T, r *rig, group func(r *rig, s *slowStore) lock.S
 	start := time.Now()
 	all.Wait()
 	if len(s.roundTrips) != 2 || len(s.roundTrips[0]) != 1 || len(s.roundTrips[1]) != 50 || time.Since(start) > 200*time.Millisecond {
-		t.Errorf("%d trips in %v", len(s.roundTrips), time.Since(start))
+		t.Errorf("got %d round trips in %v, want 2 in 200ms", len(s.roundTrips), time.Since(start))
 	}
 }
 
-func testKeyOncePerBatch(t *testing.T, r *rig, group func(r *rig, s *slowStore) lock.Store) {
-	s := &slowStore{takes: 10 * time.Millisecond}
+func testKeyOncePerBatch(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+	s := &slowStore{latency: 10 * time.Millisecond}
 	g := group(r, s)
 	var all sync.WaitGroup
 	var applied int
@@ -173,18 +173,18 @@ func testKeyOncePerBatch(t *testing.T, r *rig, group func(r *rig, s *slowStore) 
 		})
 	}
 	all.Wait()
-	for _, roundTripCtx := range s.roundTrips {
-		if len(roundTripCtx) != 1 {
-			t.Errorf("a trip of %v", roundTripCtx)
+	for _, keys := range s.roundTrips {
+		if len(keys) != 1 {
+			t.Errorf("round trip contains %v, want one change", keys)
 		}
 	}
 	if applied != 1 {
-		t.Errorf("%d began", applied)
+		t.Errorf("%d begins were applied, want 1", applied)
 	}
 }
 
-func testThoseWhoSettleDoNotWaitForThoseWhoBegin(t *testing.T, r *rig, group func(r *rig, s *slowStore) lock.Store) {
-	s := &slowStore{takes: 10 * time.Millisecond}
+func testUpdatesGoFirst(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+	s := &slowStore{latency: 10 * time.Millisecond}
 	g := group(r, s)
 	mine := beginOf("mine")
 	held, err := g.Apply(context.Background(), []lock.Change{mine})
@@ -201,22 +201,22 @@ func testThoseWhoSettleDoNotWaitForThoseWhoBegin(t *testing.T, r *rig, group fun
 	}
 	synctest.Wait()
 	start := time.Now()
-	if _, err := g.Apply(context.Background(), []lock.Change{settleOf(&held[0].Standing)}); err != nil {
+	if _, err := g.Apply(context.Background(), []lock.Change{settleOf(&held[0].Current)}); err != nil {
 		t.Fatal(err)
 	}
 	if took := time.Since(start); took > 25*time.Millisecond {
-		t.Errorf("settled after %v", took)
+		t.Errorf("settle took %v, want at most 25ms", took)
 	}
 	all.Wait()
-	for _, roundTripCtx := range s.roundTrips {
-		if len(roundTripCtx) > 256 {
-			t.Errorf("a trip of %d", len(roundTripCtx))
+	for _, keys := range s.roundTrips {
+		if len(keys) > 256 {
+			t.Errorf("round trip has %d changes, want at most 256", len(keys))
 		}
 	}
 }
 
-func testCallerThatGoesWhileItWaitsIsNotInBatch(t *testing.T, r *rig, group func(r *rig, s *slowStore) lock.Store) {
-	s := &slowStore{takes: 900 * time.Millisecond}
+func testCallerTimesOut(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
+	s := &slowStore{latency: 900 * time.Millisecond}
 	g := group(r, s)
 	var all sync.WaitGroup
 	apply := func(id string, timeout time.Duration, want error) {
@@ -234,15 +234,15 @@ func testCallerThatGoesWhileItWaitsIsNotInBatch(t *testing.T, r *rig, group func
 	apply("going", 1500*time.Millisecond, context.DeadlineExceeded)
 	apply("stays", time.Minute, nil)
 	all.Wait()
-	if s.cut != 0 || !slices.Equal(s.roundTrips[1], []string{"going", "stays"}) {
-		t.Errorf("%d trips cut short, %v", s.cut, s.roundTrips)
+	if s.canceled != 0 || !slices.Equal(s.roundTrips[1], []string{"going", "stays"}) {
+		t.Errorf("%d round trips were canceled, want 0; round trips: %v", s.canceled, s.roundTrips)
 	}
 }
 
-func testWhatIsTooMuchForOneBatchMakesSeveral(t *testing.T, r *rig, group func(r *rig, s *slowStore) lock.Store) {
+func testLargeCallIsSplit(t *testing.T, r *fixture, group func(r *fixture, s *slowStore) lock.Store) {
 	const mib = 1 << 20
 	for _, c := range []struct{ changes, request, roundTrips int }{{1024, 0, 1}, {1025, 0, 2}, {10_000, 0, 10}, {10, mib, 4}, {3, 5 * mib, 3}} {
-		s := &slowStore{takes: 10 * time.Millisecond}
+		s := &slowStore{latency: 10 * time.Millisecond}
 		g := group(r, s)
 		batch := make([]lock.Change, c.changes)
 		for i := range batch {
@@ -257,11 +257,11 @@ func testWhatIsTooMuchForOneBatchMakesSeveral(t *testing.T, r *rig, group func(r
 		for i := range results {
 			keys[i] = batch[i].Next.Key
 			if !results[i].Applied(batch[i]) {
-				t.Errorf("%d of %+v was not made", i, c)
+				t.Errorf("change %d of %+v was not applied", i, c)
 			}
 		}
 		if len(s.roundTrips) != c.roundTrips {
-			t.Errorf("%+v: %d trips", c, len(s.roundTrips))
+			t.Errorf("%+v: got %d round trips", c, len(s.roundTrips))
 		}
 		records, err := g.Read(context.Background(), keys)
 		if err != nil || len(records) != len(keys) || records[len(keys)-1].Version != batch[len(keys)-1].Next.Version {

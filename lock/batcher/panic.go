@@ -2,16 +2,16 @@ package batcher
 
 import "oncegate/lock"
 
-// A PanicError says that the store panicked in a round trip, whose changes may have been
-// applied or not. What the panic said is left out, since it may hold what was sent.
+// A PanicError means that the store panicked during a round trip. The changes may or may not
+// have been applied. The panic value is omitted because it may contain request data.
 type PanicError struct {
 	Stack string // for the log
 }
 
 func (*PanicError) Error() string {
-	return "a programming error of oncegate's cut a round trip to the store off; the log has its stack"
+	return "a store call panicked; this is a bug in oncegate, and the log contains the stack trace"
 }
 
-// Unwrap returns lock.ErrUnfit: each caller is tried alone, and nothing is taken off a change
-// for having been refused.
-func (*PanicError) Unwrap() error { return lock.ErrUnfit }
+// Unwrap returns lock.ErrUnusable. This makes the batcher retry each call separately, and
+// prevents the Gate from dropping bodies as it does for a rejected write.
+func (*PanicError) Unwrap() error { return lock.ErrUnusable }

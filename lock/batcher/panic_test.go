@@ -27,9 +27,9 @@ func (s *panickingStore) Apply(ctx context.Context, batch []lock.Change) ([]lock
 }
 
 func TestPanicFailsOneCall(t *testing.T) {
-	for name, c := range map[string]struct{ calm, at int }{"it leads": {0, 0}, "it shares a round trip": {0, 2}, "it overtakes": {100, 1}} {
-		bubble(t, name, func(t *testing.T, r *rig) {
-			g := batcher.New(&panickingStore{slowStore{Store: r.store, takes: time.Second}}, time.Minute)
+	for name, c := range map[string]struct{ calm, at int }{"leading call": {0, 0}, "call in a shared round trip": {0, 2}, "parallel call": {100, 1}} {
+		runInFakeTime(t, name, func(t *testing.T, r *fixture) {
+			g := batcher.New(&panickingStore{slowStore{Store: r.store, latency: time.Second}}, time.Minute)
 			for range c.calm {
 				burst(t, g, 1)
 			}
@@ -44,7 +44,7 @@ func TestPanicFailsOneCall(t *testing.T) {
 					}
 					_, err := g.Apply(t.Context(), []lock.Change{beginOf("secret")})
 					p, ok := errors.AsType[*batcher.PanicError](err)
-					if !ok || !errors.Is(err, lock.ErrUnfit) || !strings.Contains(p.Stack, "panickingStore") || strings.Contains(err.Error()+p.Stack, "secret") {
+					if !ok || !errors.Is(err, lock.ErrUnusable) || !strings.Contains(p.Stack, "panickingStore") || strings.Contains(err.Error()+p.Stack, "secret") {
 						t.Errorf("%#v", err)
 					}
 				})

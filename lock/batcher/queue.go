@@ -12,28 +12,28 @@ import (
 	"oncegate/lock"
 )
 
-// A batchQueue carries calls of one kind, one round trip at a time (but see mayOvertake). It
-// has no goroutine: each round trip is made by one of its callers, the leader.
+// A batchQueue batches either reads or writes, one round trip at a time (but see
+// mayOvertake). It has no goroutine. One of the callers, the leader, runs each round trip.
 type batchQueue[Q, A any] struct {
 	roundTrip func(context.Context, []Q) ([]A, error)
-	key       func(*Q) *lock.Key // where a key may not occur twice in a round trip
-	urgent    func(*Q) bool      // those that go first
+	key       func(*Q) *lock.Key // set if keys must be unique within a round trip
+	urgent    func(*Q) bool      // reports whether an item has priority
 	size      func(*Q) int
 	timeout   time.Duration
 	report    func(lock.RoundTrip)
 	writes    bool
 
-	mu      sync.Mutex  // guards what follows, and every call
-	leader  *call[Q, A] // nil: the queue is idle
-	batch   batch[Q, A] // the leader's, which reads it without mu
+	mu      sync.Mutex  // guards the fields below and all calls
+	leader  *call[Q, A] // nil if the queue is idle
+	batch   batch[Q, A] // the current round trip; the leader reads it without mu
 	waiting []*call[Q, A]
-	free    []*call[Q, A] // to be used again
-	timer   *time.Timer   // ends the calls whose time is over
-	alarm   time.Time     // when it does so next; zero: never
+	free    []*call[Q, A] // finished calls for reuse
+	timer   *time.Timer   // runs expire
+	alarm   time.Time     // when timer fires next, or zero
 
-	idleShare  float64 // of the last calls, those that found no leader
-	meanCalls  float64 // of the last round trips
-	overtakers int     // how many more round trips may be under way beside the leader's
+	idleShare  float64 // moving average of the share of calls that found the queue idle
+	meanCalls  float64 // moving average of calls per round trip
+	overtakers int     // free slots for parallel round trips
 }
 
 // A call is one caller's part of a round trip.
@@ -41,18 +41,19 @@ type call[Q, A any] struct {
 	requested []Q
 	bytes     int
 	urgent    bool
-	until     time.Time // when the caller goes
+	until     time.Time // the caller's deadline
 	ended     bool
 	reply[A]
-	wake chan struct{} // holds one: the call has ended, or is the leader
+	wake chan struct{} // signaled when the call ends or becomes the leader
 }
 
 type reply[A any] struct {
-	answers []A
+	results []A
 	err     error
 }
 
-// end gives a call its reply, unless it has one. The caller holds mu.
+// end completes c with r, unless it has already ended. The caller must hold the queue's
+// mutex.
 func (c *call[Q, A]) end(r reply[A]) {
 	if !c.ended {
 		c.ended, c.reply = true, r
@@ -60,20 +61,20 @@ func (c *call[Q, A]) end(r reply[A]) {
 	}
 }
 
-// do gets the answers, in as many round trips as that takes.
-func (l *batchQueue[Q, A]) do(ctx context.Context, requested []Q) (answers []A, err error) {
+// do returns the results for requested, using as many round trips as necessary.
+func (l *batchQueue[Q, A]) do(ctx context.Context, requested []Q) (results []A, err error) {
 	for len(requested) > 0 {
 		n, bytes := fitting(requested, l.size)
 		r := l.join(ctx, requested[:n], bytes)
 		if r.err != nil {
 			return nil, r.err
 		}
-		if answers == nil && n == len(requested) {
-			return r.answers, nil
+		if results == nil && n == len(requested) {
+			return r.results, nil
 		}
-		answers, requested = append(answers, r.answers...), requested[n:]
+		results, requested = append(results, r.results...), requested[n:]
 	}
-	return answers, nil
+	return results, nil
 }
 
 // join makes a round trip, or takes part in one.
@@ -98,11 +99,12 @@ func (l *batchQueue[Q, A]) join(ctx context.Context, requested []Q, bytes int) r
 	} else {
 		l.wait(ctx, c)
 	}
-	if l.leader == c { // even if ctx is over: others count on it
+	// Lead even if ctx has ended, because other calls depend on this round trip.
+	if l.leader == c {
 		l.flush(c)
 	}
 	r := c.reply
-	// One that failed may have left a round trip that is still under way.
+	// Do not reuse a failed call. A running round trip may still refer to it.
 	if r.err == nil && len(l.free) < maxBatchItems {
 		*c = call[Q, A]{wake: c.wake}
 		l.free = append(l.free, c)
@@ -119,7 +121,7 @@ func (l *batchQueue[Q, A]) newCall() (c *call[Q, A]) {
 	return c
 }
 
-// wait lets go of mu until c has ended or is the leader.
+// wait unlocks l.mu until c has ended or has become the leader.
 func (l *batchQueue[Q, A]) wait(ctx context.Context, c *call[Q, A]) {
 	l.expireAt(c.until)
 	l.mu.Unlock()
@@ -140,8 +142,8 @@ func (l *batchQueue[Q, A]) dropEnded() {
 	l.waiting = slices.DeleteFunc(l.waiting, func(c *call[Q, A]) bool { return c.ended })
 }
 
-// expireAt has expire called no later than at. Calls come with ever later deadlines, so
-// the timer is set about once in each timeout.
+// expireAt schedules expire to run no later than at. Newer calls usually have later
+// deadlines, so the timer is rarely reset.
 func (l *batchQueue[Q, A]) expireAt(at time.Time) {
 	if !l.alarm.IsZero() && !at.Before(l.alarm) {
 		return
@@ -154,7 +156,8 @@ func (l *batchQueue[Q, A]) expireAt(at time.Time) {
 	}
 }
 
-// expire ends the calls whose time is over. The leader's ends with its round trip.
+// expire fails the calls whose deadline has passed. The leader's call ends with its round
+// trip instead.
 func (l *batchQueue[Q, A]) expire() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,9 +175,10 @@ func (l *batchQueue[Q, A]) expire() {
 	l.dropEnded()
 }
 
-// flush makes the leader's round trip, for which it lets go of mu, and starts the next.
+// flush runs the leader's round trip, with l.mu unlocked, and then wakes the next leader.
 func (l *batchQueue[Q, A]) flush(leader *call[Q, A]) {
-	// Who came while the leader woke goes along, if that costs little of their time.
+	// Add calls that arrived while the leader was waking up, unless using the leader's
+	// deadline would shorten theirs by much.
 	l.gather(leader.until.Add(l.timeout / 16))
 	l.mu.Unlock()
 	l.exchange(&l.batch, leader.until)
@@ -183,44 +187,47 @@ func (l *batchQueue[Q, A]) flush(leader *call[Q, A]) {
 		c.end(l.batch.replies[i])
 	}
 	<-leader.wake
-	l.meanCalls += (float64(len(l.batch.calls)) - l.meanCalls) / memory
+	l.meanCalls += (float64(len(l.batch.calls)) - l.meanCalls) / averageWindow
 	l.batch.reset()
 	l.startNext()
-	if l.leader != nil && !l.wantsCompany() {
-		l.yield() // else the store would idle until this leader's caller waits for something
+	if l.leader != nil && !l.wantsMoreCalls() {
+		// Let the next leader run now, or the store would be idle until this goroutine blocks.
+		l.yield()
 	}
 }
 
 const (
-	// enoughCalls is from how many on a round trip's own cost, sync and all, is no more than theirs.
+	// enoughCalls is the batch size at which the fixed cost of a round trip, including its
+	// fsync, no longer dominates.
 	enoughCalls = 8
-	// mostGathering is after how long nobody is waited for: the processor is others'.
-	mostGathering = time.Millisecond
-	// memory is of about how many calls, or round trips, a queue's averages are.
-	memory = 32
+	// maxGatherTime limits how long gather waits for more calls on a busy CPU.
+	maxGatherTime = time.Millisecond
+	// averageWindow is the approximate number of samples in the moving averages.
+	averageWindow = 32
 )
 
-// wantsCompany reports whether the batch is a small one among large ones. Where most are small,
-// the processor has time for their round trips, and waiting would only add to each call's.
-func (l *batchQueue[Q, A]) wantsCompany() bool {
+// wantsMoreCalls reports whether the batch is small although recent batches were large. If
+// most batches are small, the load is light and waiting would only add latency.
+func (l *batchQueue[Q, A]) wantsMoreCalls() bool {
 	return len(l.batch.calls) < enoughCalls && l.meanCalls >= enoughCalls
 }
 
-// gather fills the batch. One that wants company lets other goroutines run first, as long as
-// that brings calls: those that the last round trip has woken are about to make their next.
+// gather fills the batch. If it is unusually small, gather yields to other goroutines for as
+// long as that adds calls, since the callers of the previous round trip are probably about
+// to call again.
 func (l *batchQueue[Q, A]) gather(until time.Time) {
 	l.fill(until)
-	for start := time.Now(); l.wantsCompany() && len(l.waiting) == 0; { // else it is full
+	for start := time.Now(); l.wantsMoreCalls() && len(l.waiting) == 0; { // waiting calls mean that the batch is full
 		had := len(l.batch.calls)
 		l.yield()
 		l.fill(until)
-		if len(l.batch.calls) == had || time.Since(start) > mostGathering {
+		if len(l.batch.calls) == had || time.Since(start) > maxGatherTime {
 			return
 		}
 	}
 }
 
-// yield lets go of mu while other goroutines run.
+// yield unlocks l.mu and lets other goroutines run.
 func (l *batchQueue[Q, A]) yield() {
 	l.mu.Unlock()
 	defer l.mu.Lock()
@@ -230,26 +237,28 @@ func (l *batchQueue[Q, A]) yield() {
 // exchange gets a reply for each call of a batch.
 func (l *batchQueue[Q, A]) exchange(b *batch[Q, A], until time.Time) {
 	ctx := b.contextUntil(until)
-	answers, err := l.send(ctx, b.requested)
+	results, err := l.send(ctx, b.requested)
 	alone := err != nil && len(b.calls) > 1 && !errors.Is(err, lock.ErrUnavailable) && ctx.Err() == nil
 	from := 0
 	for _, c := range b.calls {
 		r, to := reply[A]{err: err}, from+len(c.requested)
 		switch {
 		case alone:
-			r.answers, r.err = l.send(ctx, b.requested[from:to])
+			r.results, r.err = l.send(ctx, b.requested[from:to])
 		case err == nil:
-			r.answers = answers[from:to:to]
+			r.results = results[from:to:to]
 		}
 		b.replies, from = append(b.replies, r), to
 	}
 }
 
 // send makes one round trip and reports it.
-func (l *batchQueue[Q, A]) send(ctx context.Context, requested []Q) (answers []A, err error) {
+func (l *batchQueue[Q, A]) send(ctx context.Context, requested []Q) (results []A, err error) {
 	start := time.Now()
 	defer func() {
-		if recover() != nil { // others wait for this caller, which may be no request's
+		// Recover here, because other calls wait for this goroutine and it may have no HTTP
+		// handler above it to recover.
+		if recover() != nil {
 			err = &PanicError{Stack: string(debug.Stack())}
 		}
 		l.report(lock.RoundTrip{Writes: l.writes, N: len(requested), Took: time.Since(start), Err: err})
@@ -257,8 +266,8 @@ func (l *batchQueue[Q, A]) send(ctx context.Context, requested []Q) (answers []A
 	return l.roundTrip(ctx, requested)
 }
 
-// startNext wakes the leader of the next round trip: who stays longest, so that nobody's
-// going ends it for the others.
+// startNext fills the next batch and wakes its leader. It picks the call with the latest
+// deadline, so that the round trip does not time out early for the others.
 func (l *batchQueue[Q, A]) startNext() {
 	if len(l.waiting) == 0 {
 		l.leader = nil
@@ -275,8 +284,8 @@ func (l *batchQueue[Q, A]) startNext() {
 	leader.wake <- struct{}{}
 }
 
-// fill moves into the batch as many as fit of those who wait no longer than until, the
-// urgent ones first.
+// fill moves waiting calls with a deadline up to until into the batch, urgent calls first,
+// as long as they fit.
 func (l *batchQueue[Q, A]) fill(until time.Time) {
 	for _, urgent := range [2]bool{true, false} {
 		l.waiting = slices.DeleteFunc(l.waiting, func(c *call[Q, A]) bool {

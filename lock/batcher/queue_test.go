@@ -16,11 +16,11 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// Calls whose contexts never end are over after the timeout, whether they lead, wait, or
-// are part of another's round trip.
+// The timeout applies without a context deadline, whether a call leads a round trip, takes
+// part in one or is still queued.
 func TestTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := batcher.New(&slowStore{Store: memlock.New(), takes: time.Hour}, 2*time.Second)
+		g := batcher.New(&slowStore{Store: memlock.New(), latency: time.Hour}, 2*time.Second)
 		var all sync.WaitGroup
 		for i := range 20 {
 			all.Go(func() {
@@ -36,8 +36,9 @@ func TestTimeout(t *testing.T) {
 	})
 }
 
-// Calls are used again, and callers leave at any moment: each gets its own answer or none.
-func TestCallersGetTheirOwn(t *testing.T) {
+// Call structs are reused and callers can time out at any moment. A caller must never
+// receive another caller's result.
+func TestCallersGetTheirOwnResults(t *testing.T) {
 	g := batcher.New(&slowStore{Store: memlock.New()}, time.Minute)
 	var all sync.WaitGroup
 	for caller := range 32 {
@@ -62,13 +63,14 @@ func TestCallersGetTheirOwn(t *testing.T) {
 	all.Wait()
 }
 
-// Where many ask at a time, the first waits for the others. Of few the first goes at once.
-func TestWhoIsAboutToAskIsWaitedFor(t *testing.T) {
+// Under heavy load the first caller waits for the others. Under light load it is sent
+// immediately.
+func TestLeaderWaitsOnlyUnderLoad(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const times = 200
 	for callers, waits := range map[int]bool{6: false, 24: true} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &slowStore{Store: memlock.New(), takes: time.Second}
+			s := &slowStore{Store: memlock.New(), latency: time.Second}
 			g := batcher.NewSerial(s, time.Minute)
 			for i := range times {
 				var all sync.WaitGroup
@@ -83,7 +85,7 @@ func TestWhoIsAboutToAskIsWaitedFor(t *testing.T) {
 			}
 			alone := len(slices.DeleteFunc(s.roundTrips, func(keys []string) bool { return len(keys) > 1 }))
 			if waited := alone < times/2; waited != waits {
-				t.Errorf("%d callers asked %d times, and %d times one went alone", callers, times, alone)
+				t.Errorf("with %d callers and %d rounds, %d round trips had a single call", callers, times, alone)
 			}
 		})
 	}

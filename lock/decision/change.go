@@ -12,17 +12,18 @@ import (
 	"oncegate/lock"
 )
 
-// cutGrace is how long the holder of a claim that is cut has to be heard: a grace at
-// the default store timeout, for an operator's process need not be a Gate's.
-const cutGrace = 8 * time.Second
+// abortGrace is how long the holder of an aborted attempt has to save its outcome. It equals
+// the Gate's grace period at the default store timeout. It is a constant because the
+// operator's process may have no Gate.
+const abortGrace = 8 * time.Second
 
-// maxReason bounds a record's reason, in bytes.
+// maxReason is the maximum length of a record's reason, in bytes.
 const maxReason = 250
 
-// change returns the record that the decision makes of r.
+// change validates the decision and returns r with the decision applied.
 func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 	if blank(d.Who) || blank(d.Why) {
-		return next, fmt.Errorf("%s: %w: say who decides and why", d.Verb, ErrRefused)
+		return next, fmt.Errorf("%s: %w: the operator's name and a reason are required", d.Verb, ErrRejected)
 	}
 	if !r.Exists() {
 		return next, fmt.Errorf("%s: %w", d.Verb, ErrNoClaim)
@@ -30,29 +31,29 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 	if r.Version != d.Version {
 		return next, fmt.Errorf("%s: %w", d.Verb, ErrStale)
 	}
-	if err := d.Verb.Fits(r, d.Now); err != nil {
-		return next, fmt.Errorf("%s: %w: %w", d.Verb, ErrRefused, err)
+	if err := d.Verb.Check(r, d.Force); err != nil {
+		return next, fmt.Errorf("%s: %w: %w", d.Verb, ErrRejected, err)
 	}
 	next = r.Decided(d.reason(), d.Retention)
 	switch d.Verb {
 	case Done, Discard:
 		next.State, next.RunsUntil, next.Request = lock.StateDone, 0, nil
-		answer := d.Answer
-		if answer == nil {
-			answer = &lock.Answer{Status: 200}
+		response := d.Response
+		if response == nil {
+			response = &lock.Response{Status: 200}
 		}
-		answer.Put(&next)
+		response.Put(&next)
 	case Reopen, Rerun:
 		if r.State == lock.StateDone {
-			next.Mark |= lock.MarkDoubt // what runs now has had an effect already
+			next.Mark |= lock.MarkUncertain // the event has already taken effect
 		}
 		next.State, next.RunsUntil = lock.StateReleased, 0
-		next.AnswerStatus, next.AnswerHeader, next.AnswerBody = 0, nil, nil
+		next.ResponseStatus, next.ResponseHeader, next.ResponseBody = 0, nil, nil
 		if r.Acknowledged() {
 			next.Reschedule()
 		}
 	case Due:
-		next = *r // which says nothing of the effect, and fences nobody
+		next = *r // keep the token and marks, since only the schedule changes
 		next.Version, next.Due, next.ReadyAt = lock.NewVersion(), lock.DueNow, 0
 	case Drop:
 		next.State, next.Mark = lock.StateDead, next.Mark.DecidedAs(r.Mark)
@@ -60,12 +61,14 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 		next = erased(r)
 	case Release:
 		next.State, next.Retain = lock.StateUnknown, 0
-		next.RunsUntil = max(r.RunsUntil, r.Lease, cutGrace)     // until then its holder hears of it, if it lives
-		next.Mark = next.Mark.DecidedAs(r.Mark) | lock.MarkDoubt // nothing on the effect
-		next.Unanswered++
+		// Give a live holder time to notice that it was fenced.
+		next.RunsUntil = max(r.RunsUntil, r.Lease, abortGrace)
+		// Aborting does not decide whether the event took effect.
+		next.Mark = next.Mark.DecidedAs(r.Mark) | lock.MarkUncertain
+		next.NoResponses++
 	case Forget:
 		next = lock.Record{
-			Key: r.Key, Role: r.Role, State: lock.StateTombstone, Mark: next.Mark &^ lock.MarkDoubt, Reason: next.Reason,
+			Key: r.Key, Role: r.Role, State: lock.StateTombstone, Mark: next.Mark &^ lock.MarkUncertain, Reason: next.Reason,
 			Attempt: r.Attempt, Deliveries: r.Deliveries, Token: next.Token, Version: next.Version, Retain: next.Retain,
 		}
 	}
@@ -77,37 +80,38 @@ func (d *Decision) change(r *lock.Record) (next lock.Record, err error) {
 func erased(r *lock.Record) lock.Record {
 	next := *r
 	next.Version, next.Request = lock.NewVersion(), nil
-	if r.AnswerBody != nil {
-		(&lock.Answer{Status: r.AnswerStatus, Stub: true}).Put(&next)
+	if r.ResponseBody != nil {
+		(&lock.Response{Status: r.ResponseStatus, Stub: true}).Put(&next)
 	}
 	return next
 }
 
-// Fits says why the verb can't be said of r, if it can't. Now is Decision.Now.
-func (v Verb) Fits(r *lock.Record, now bool) error {
+// Check returns an error if the verb cannot be applied to r. For force, see Decision.Force.
+func (v Verb) Check(r *lock.Record, force bool) error {
 	if r.Newer() {
-		return errors.New("a newer release of oncegate has written it; decide with that")
+		return errors.New("the event was written by a newer version of oncegate; use that version to change it")
 	}
 	if r.Role != lock.RoleEvent {
-		return errors.New("the record is no event's claim")
+		return errors.New("the record is not an event")
 	}
 	states := v.states(r)
 	switch {
 	case v == Erase && r.Acknowledged():
-		return errors.New("its request is the only copy of an event that is not done; deliver or discard it first")
+		return errors.New("the stored request is the only copy of this unfinished event; deliver or discard the event first")
 	case v == Discard && !r.Acknowledged():
-		return errors.New("it is not in the inbox")
+		return errors.New("the event is not in the inbox")
 	case !slices.Contains(states, r.State):
-		return fmt.Errorf("the claim is %s; it must be %s", r.State, orList(states))
+		return fmt.Errorf("the event is %s, but must be %s", r.State, orList(states))
 	case v == Rerun && r.Request == nil:
-		return errors.New("its request was not kept; reopen it, and have its sender send it again")
-	case (v == Reopen || v == Rerun) && r.RunsUntil > 0 && !now:
-		return fmt.Errorf("for another %s the app may be working on it, or who forwarded it may come to say how it ended; wait, or insist: --now (in the API: now)", r.RunsUntil.Round(time.Second))
+		return errors.New("the event has no stored request; allow a retry and ask the provider to send it again")
+	case (v == Reopen || v == Rerun) && r.RunsUntil > 0 && !force:
+		return fmt.Errorf("the previous attempt may still be running or saving its result for another "+
+			"%s; wait, or override with --force (in the API: force)", r.RunsUntil.Round(time.Second))
 	}
 	return nil
 }
 
-// states are those in which the verb can be said of r.
+// states returns the states in which the verb can be applied to r.
 func (v Verb) states(r *lock.Record) []lock.State {
 	switch acknowledged := r.Acknowledged(); {
 	case v == Due && r.Scheduled(), v == Drop && acknowledged:
@@ -140,42 +144,42 @@ func orList(states []lock.State) string {
 	return strings.Join(names, " or ")
 }
 
-// reason is the record's reason for what an operator wrote.
+// reason formats the decision for Record.Reason. Author parses this format.
 func (d *Decision) reason() string {
 	who := strings.ReplaceAll(oneLine(d.Who, 64), ": ", " ")
 	return oneLine(lock.ReasonOperator+": "+d.Verb.String()+" by "+who+": "+d.Why, maxReason)
 }
 
-// Author returns who wrote a record's state, and why; nothing where no operator did.
+// Author returns the name and comment of the operator who set r's state, or empty strings if
+// no operator did.
 func Author(r *lock.Record) (who, why string) {
-	if r.Why() == lock.ReasonOperator {
+	if r.ReasonCode() == lock.ReasonOperator {
 		_, rest, _ := strings.Cut(r.Reason, " by ")
 		who, why, _ = strings.Cut(rest, ": ")
 	}
 	return who, why
 }
 
-// Discarded reports whether an operator has ended an event without its effect.
+// Discarded reports whether an operator discarded the event.
 func Discarded(r *lock.Record) bool {
 	return r.State == lock.StateDone && strings.HasPrefix(r.Reason, lock.ReasonOperator+": "+Discard.String()+" by ")
 }
 
 func blank(s string) bool { return strings.TrimSpace(s) == "" }
 
-// oneLine makes of s valid text without control characters, of at most so many
-// bytes.
-func oneLine(s string, most int) string {
+// oneLine returns s as valid UTF-8 without control characters, truncated to limit bytes.
+func oneLine(s string, limit int) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return ' '
 		}
 		return r
 	}, strings.ToValidUTF8(s, "?"))
-	if len(s) <= most {
+	if len(s) <= limit {
 		return s
 	}
-	for most > 0 && !utf8.RuneStart(s[most]) {
-		most--
+	for limit > 0 && !utf8.RuneStart(s[limit]) {
+		limit--
 	}
-	return s[:most]
+	return s[:limit]
 }

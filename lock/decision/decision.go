@@ -1,10 +1,6 @@
-// Package decision is what an operator can decide about claims: each decision is one
-// change of a record, on the version that the operator was shown. Like every other
-// change it may be sent again, and one that comes late finds its version gone; so
-// operators and running processes need know nothing of each other.
-//
-//	decision.go   Decide: from decisions to what came of them
-//	change.go     what a decision makes of a record, and which record it fits
+// Package decision applies operators' decisions to claims. Each decision is one
+// compare-and-set against the version that the operator saw. It is safe to resend and fails
+// if the claim has changed, so operators need no other coordination with running replicas.
 package decision
 
 import (
@@ -17,127 +13,127 @@ import (
 	"oncegate/lock/batcher"
 )
 
-// A Verb is what an operator can decide about a claim.
+// A Verb is an action that an operator can apply to a claim.
 type Verb uint8
 
 const (
-	// Done says that the event has had its effect: unknown, released, accepted, dead → done.
+	// Done records that the event took effect: unknown, released, accepted, dead → done.
 	Done Verb = iota
-	// Reopen lets the next delivery run: unknown, released, done → released. What is
-	// acknowledged, a dead event too, becomes accepted instead, and has all its tries again.
+	// Reopen lets the next delivery run: unknown, released, done → released. An unknown or
+	// dead inbox event becomes accepted instead, and its retry count is reset.
 	Reopen
-	// Rerun is Reopen for a claim whose request was kept, which the
-	// caller then forwards; unless it has become accepted.
+	// Rerun is like Reopen, but requires a stored request. The caller then forwards that
+	// request, unless the event is in the inbox.
 	Rerun
-	// Release cuts a hung attempt: running → unknown, under a new token, so
-	// that its holder is fenced. The app is given its time all the same. It says
-	// nothing of the effect: a 2xx that the attempt gets after all is proof, as
-	// that of any fenced attempt, until an operator says more.
+	// Release aborts a hung attempt and fences its holder: running → unknown. The app limit
+	// still applies. If the attempt later receives a 2xx, the event is marked done unless an
+	// operator has decided otherwise by then.
 	Release
-	// Forget removes all but digest and attempt number: released, done →
+	// Forget deletes the event's data except for its digest and counters: released, done →
 	// tombstone.
 	Forget
-	// Discard ends an acknowledged event without its effect: accepted, dead, unknown → done.
+	// Discard finishes an inbox event without delivering it: accepted, dead, unknown → done.
 	Discard
-	// Due has a worker come at once to an event that waits for its next try. It stays behind
-	// those of its object, and the app is given its time.
+	// Due makes a scheduled inbox event due immediately. Its object's queue and the app
+	// limit still apply.
 	Due
-	// Drop gives an acknowledged event up: accepted, unknown → dead. A doubt stays.
+	// Drop stops retrying an inbox event: accepted, unknown → dead. MarkUncertain is
+	// preserved.
 	Drop
-	// Erase removes the request and the answer's body, and keeps the claim as it is. What is
-	// acknowledged must be discarded first: its request is the event.
+	// Erase deletes the stored request and response body without changing the state. An
+	// inbox event must be discarded first, because the request is its only copy.
 	Erase
 )
 
-// Verbs returns those that operators can say.
+// Verbs returns the verbs that are available to operators.
 func Verbs() []Verb { return []Verb{Done, Reopen, Rerun, Release, Forget, Discard, Due, Erase} }
 
-// String returns the verb as operators type it.
+// String returns the verb's name in lower case.
 func (v Verb) String() string {
 	return [...]string{"done", "reopen", "rerun", "release", "forget", "discard", "due", "drop", "erase"}[v]
 }
 
-// A Decision is what an operator decides about one claim: a change on the version that
-// the operator was shown.
+// A Decision applies a verb to one claim, if the claim still has the given Version.
 type Decision struct {
 	Verb    Verb
 	Key     lock.Key
 	Version lock.Version
-	// Who decided, and why. Both are required. Of Who 64 bytes are kept, and of both
-	// together about 200.
+	// Who and Why are the operator's name and reason. Both are required. Who is truncated to
+	// 64 bytes, and both together to about 200.
 	Who, Why string
-	// Answer is what later deliveries get, for Done. Nil: 200 and no body.
-	Answer *lock.Answer
-	// Now lets the event run again although the app may still be working on it.
-	Now bool
-	// Retention is how long the record is kept where it can expire; zero: for ever.
+	// Response is replayed to later deliveries after Done or Discard. If it is nil, an empty
+	// 200 response is used.
+	Response *lock.Response
+	// Force lets the event run again although the app may still be working on it.
+	Force bool
+	// Retention is how long the record is kept if its new state can expire. Zero means
+	// forever.
 	Retention time.Duration
 }
 
-// A Result is what came of a Decision.
+// A Result is the result of one Decision.
 type Result struct {
-	// Record is what stands; zero where that is not known.
+	// Record is the current record, or zero if it is not known.
 	Record lock.Record
-	// Err is nil where the decision stands and no process answers by its memory
-	// of what stood before; else it wraps one of this package's errors,
-	// lock.ErrSealed where a kept request can't be read, or the store's.
+	// Err is nil if the decision was saved and no replica still caches the old record.
+	// Otherwise it wraps one of this package's errors, lock.ErrUnreadable or a store error.
 	Err error
 
-	// unremembered: no process can remember the claim as done, and a rerun need not wait.
-	unremembered bool
+	// uncached is true if no replica can have cached the claim, so Decide need not wait.
+	uncached bool
 }
 
 var (
-	// ErrStale says that the claim has changed since it was shown; nothing was
-	// changed.
-	ErrStale = errors.New("the claim has changed since it was shown")
-	// ErrNoClaim says that there is no such claim.
-	ErrNoClaim = errors.New("no such claim")
-	// ErrRefused says that the verb does not fit the claim's state.
-	ErrRefused = errors.New("refused")
-	// ErrNotYet says that the decision stands, but that some process may answer
-	// as before for two seconds.
-	ErrNotYet = errors.New("decided, but not yet known everywhere")
+	// ErrStale means that the decision was not applied because the claim has a different
+	// version.
+	ErrStale = errors.New("the event has changed since it was shown; check it and try again")
+	// ErrNoClaim means that the claim does not exist.
+	ErrNoClaim = errors.New("no such event")
+	// ErrRejected means that the decision is incomplete or not allowed in the claim's state.
+	ErrRejected = errors.New("not allowed")
+	// ErrStillCached means that the decision was saved, but replicas may replay the old
+	// response for up to lock.CacheTTL.
+	ErrStillCached = errors.New("the decision was saved, but may take two seconds to reach all replicas")
 )
 
-// mostRead bounds the records that are read in one round trip.
-const mostRead = 256
+// maxReadBatch limits the number of records read in one round trip.
+const maxReadBatch = 256
 
-// Decide writes what an operator has decided, and returns what came of each
-// one, in their order; of two about one claim the second is stale. Each decision is
-// one change; there is no transaction. Decide returns when no process remembers
-// a claim as done that the operator has opened: two seconds after the last
-// write; where ctx is over earlier, ErrNotYet says so. It keeps neither slice nor answer,
-// and may be called concurrently.
+// Decide applies decisions and returns one Result for each, in order. They are not applied
+// in a transaction. A second decision about the same claim fails with ErrStale.
+//
+// If a replica may have cached one of the claims, Decide waits for lock.CacheTTL after the
+// last write. If ctx ends during that wait, the results have ErrStillCached. Decide does not
+// retain its arguments and may be called concurrently.
 func Decide(ctx context.Context, store lock.Store, decisions []Decision) []Result {
 	results := make([]Result, len(decisions))
-	for i := 0; i < len(decisions); i += mostRead {
-		end := min(i+mostRead, len(decisions))
-		decideSome(ctx, store, decisions[i:end], results[i:end])
+	for i := 0; i < len(decisions); i += maxReadBatch {
+		end := min(i+maxReadBatch, len(decisions))
+		decideBatch(ctx, store, decisions[i:end], results[i:end])
 	}
 	changed := false
 	for i := range results {
-		changed = changed || results[i].Err == nil && !results[i].unremembered
+		changed = changed || results[i].Err == nil && !results[i].uncached
 	}
 	if !changed {
 		return results
 	}
-	timer := time.NewTimer(lock.MemoryTTL)
+	timer := time.NewTimer(lock.CacheTTL)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 	case <-ctx.Done():
 		for i := range results {
 			if results[i].Err == nil {
-				results[i].Err = fmt.Errorf("%w: %w", ErrNotYet, ctx.Err())
+				results[i].Err = fmt.Errorf("%w: %w", ErrStillCached, ctx.Err())
 			}
 		}
 	}
 	return results
 }
 
-// decideSome writes as many decisions as are read in one round trip.
-func decideSome(ctx context.Context, store lock.Store, decisions []Decision, results []Result) {
+// decideBatch applies up to maxReadBatch decisions and fills in results.
+func decideBatch(ctx context.Context, store lock.Store, decisions []Decision, results []Result) {
 	records, err := readAll(ctx, store, decisions)
 	if err != nil {
 		for i := range results {
@@ -146,7 +142,7 @@ func decideSome(ctx context.Context, store lock.Store, decisions []Decision, res
 		return
 	}
 	var batch []lock.Change
-	var of []int // whose decision each change is
+	var of []int // the decision index of each change
 	decided := make(map[lock.Key]bool, len(decisions))
 	for i := range decisions {
 		d, r := &decisions[i], &results[i]
@@ -160,10 +156,10 @@ func decideSome(ctx context.Context, store lock.Store, decisions []Decision, res
 			continue
 		}
 		decided[d.Key] = true
-		r.unremembered = records[i].Acknowledged()
+		r.uncached = records[i].Acknowledged()
 		if d.Verb == Rerun && !next.Acknowledged() {
 			was := &records[i]
-			r.unremembered = was.State != lock.StateDone && (was.Mark&lock.MarkOperator == 0 || was.Written > lock.MemoryTTL)
+			r.uncached = was.State != lock.StateDone && (was.Mark&lock.MarkOperator == 0 || was.Written > lock.CacheTTL)
 			_, r.Err = lock.Unseal(records[i].Request)
 			if r.Err != nil {
 				continue
@@ -172,58 +168,57 @@ func decideSome(ctx context.Context, store lock.Store, decisions []Decision, res
 		scrub := d.Verb == Forget || d.Verb == Erase
 		batch, of = append(batch, lock.Change{Expect: d.Version, Next: next, Scrub: scrub}), append(of, i)
 	}
-	// Dead here, or anywhere in what follows: each change was made or was not, and what
-	// stands says which.
-	stand, err := applyAll(ctx, store, batch)
+	// Each change is atomic, so after a crash the records show which decisions were applied.
+	applied, err := applyAll(ctx, store, batch)
 	for i, at := range of {
 		r := &results[at]
 		switch {
 		case err != nil:
-			*r = Result{Err: fmt.Errorf("not known whether it was written, look again: %w", err)}
-		case stand[i].Applied(batch[i]):
-			r.Record = stand[i].Standing
+			*r = Result{Err: fmt.Errorf("the decision may or may not have been saved; check the event's status: %w", err)}
+		case applied[i].Applied(batch[i]):
+			r.Record = applied[i].Current
 		default:
-			*r = Result{Record: stand[i].Standing, Err: ErrStale}
+			*r = Result{Record: applied[i].Current, Err: ErrStale}
 		}
 	}
 	advanceQueues(ctx, store, records, results)
 }
 
-// advanceQueues lets the objects go on in whose queues events were ended.
-func advanceQueues(ctx context.Context, store lock.Store, were []lock.Record, results []Result) {
+// advanceQueues advances each object queue in which a decision has finished an event.
+func advanceQueues(ctx context.Context, store lock.Store, previous []lock.Record, results []Result) {
 	advanced := map[string]bool{}
-	for i := range were {
-		if r := &were[i]; r.Queued() && results[i].Record.State == lock.StateDone && !advanced[r.Group] {
-			// The decisions stand all the same, and what waits looks for itself in the end.
+	for i := range previous {
+		if r := &previous[i]; r.Queued() && results[i].Record.State == lock.StateDone && !advanced[r.Group] {
+			// An error is not fatal, because waiting events eventually recheck the queue
+			// themselves.
 			advanced[r.Group] = lock.AdvanceQueue(ctx, store, r.Namespace, r.Group) == nil
 		}
 	}
 }
 
-// readAll reads the claims that are decided about, until that succeeds or ctx is over.
+// readAll reads the decisions' claims, and retries until ctx ends.
 func readAll(ctx context.Context, store lock.Store, decisions []Decision) (records []lock.Record, err error) {
 	keys := make([]lock.Key, len(decisions))
 	for i := range decisions {
 		keys[i] = decisions[i].Key
 	}
-	err = lock.Persist(ctx, func() error {
+	err = lock.Retry(ctx, func() error {
 		records, err = store.Read(ctx, keys)
 		return err
 	})
 	return records, err
 }
 
-// applyAll makes a batch's changes, until they are made or ctx is over: each is safe to
-// send again.
+// applyAll sends batch, and retries until ctx ends.
 func applyAll(ctx context.Context, store lock.Store, batch []lock.Change) (results []lock.Result, err error) {
-	err = lock.Persist(ctx, func() error {
+	err = lock.Retry(ctx, func() error {
 		results, err = apply(ctx, store, batch)
 		return err
 	})
 	return results, err
 }
 
-// apply sends a batch's changes once, in as many round trips as their kept requests take.
+// apply sends batch once. It uses several round trips if the stored requests are large.
 func apply(ctx context.Context, store lock.Store, batch []lock.Change) (results []lock.Result, err error) {
 	for len(batch) > 0 {
 		n := batcher.Fitting(batch)

@@ -15,35 +15,35 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// A rig is a store, in a bubble of fake time.
-type rig struct {
+// A fixture is an in-memory store for a test that runs in fake time.
+type fixture struct {
 	t     *testing.T
 	store *memlock.Store
 }
 
-func bubble(t *testing.T, name string, f func(t *testing.T, r *rig)) {
+func runInFakeTime(t *testing.T, name string, f func(t *testing.T, r *fixture)) {
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { f(t, &rig{t, memlock.New()}) })
+		synctest.Test(t, func(t *testing.T) { f(t, &fixture{t, memlock.New()}) })
 	})
 }
 
 func key(id string) lock.Key { return lock.KeyOf("shop", "stripe", id) }
 
-// put makes a claim that stands as told.
-func (r *rig) put(id string, stands lock.Record) {
+// put stores a claim for the event id.
+func (r *fixture) put(id string, current lock.Record) {
 	r.t.Helper()
-	stands.Key, stands.Attempt, stands.Token, stands.Version = key(id), 1, lock.NewToken(), lock.NewVersion()
-	if stands.State != lock.StateTombstone {
-		stands.Text, stands.Tags = id, []string{"order=1"}
+	current.Key, current.Attempt, current.Token, current.Version = key(id), 1, lock.NewToken(), lock.NewVersion()
+	if current.State != lock.StateTombstone {
+		current.Text, current.Tags = id, []string{"order=1"}
 	}
-	c := lock.Change{Next: stands}
+	c := lock.Change{Next: current}
 	results, err := r.store.Apply(context.Background(), []lock.Change{c})
 	if err != nil || !results[0].Applied(c) {
 		r.t.Fatal(err, results)
 	}
 }
 
-func (r *rig) record(id string) lock.Record {
+func (r *fixture) record(id string) lock.Record {
 	r.t.Helper()
 	records, err := r.store.Read(context.Background(), []lock.Key{key(id)})
 	if err != nil {
@@ -52,8 +52,8 @@ func (r *rig) record(id string) lock.Record {
 	return records[0]
 }
 
-// say lets an operator decide about an event as it stands.
-func (r *rig) say(id string, verb decision.Verb, changes ...func(*decision.Decision)) decision.Result {
+// decide applies verb to the event's current version.
+func (r *fixture) decide(id string, verb decision.Verb, changes ...func(*decision.Decision)) decision.Result {
 	r.t.Helper()
 	d := decision.Decision{Verb: verb, Key: key(id), Version: r.record(id).Version, Who: "alice", Why: "looked into the books", Retention: time.Hour}
 	for _, change := range changes {
@@ -62,31 +62,31 @@ func (r *rig) say(id string, verb decision.Verb, changes ...func(*decision.Decis
 	return decision.Decide(context.Background(), r.store, []decision.Decision{d})[0]
 }
 
-// A readOnlyStore can be read, and takes no change.
+// A readOnlyStore fails all writes.
 type readOnlyStore struct{ lock.Store }
 
 func (readOnlyStore) Apply(context.Context, []lock.Change) ([]lock.Result, error) {
 	return nil, lock.ErrUnavailable
 }
 
-// What a claim may stand as.
+// claims contains the starting records for the tests.
 var claims = map[string]lock.Record{
 	"running":                             {State: lock.StateRunning, Lease: 2 * time.Second, RunsUntil: 2 * time.Second},
-	"done":                                {State: lock.StateDone, Retain: time.Hour, AnswerStatus: 200, AnswerBody: lock.Seal([]byte("app"))},
+	"done":                                {State: lock.StateDone, Retain: time.Hour, ResponseStatus: 200, ResponseBody: lock.Seal([]byte("app"))},
 	"released":                            {State: lock.StateReleased, Retain: time.Hour},
 	"unknown":                             {State: lock.StateUnknown, Request: lock.Seal([]byte("kept"))},
 	"unknown, and the app may be running": {State: lock.StateUnknown, RunsUntil: time.Minute},
 	"tombstone":                           {State: lock.StateTombstone, Retain: time.Hour},
 }
 
-func now(d *decision.Decision) { d.Now = true }
+func force(d *decision.Decision) { d.Force = true }
 
-// transitions say what each verb makes of each state.
+// transitions lists the expected result of each verb in each state.
 var transitions = []struct {
 	from   string
 	verb   decision.Verb
 	change func(*decision.Decision)
-	want   lock.State // StateNone: refused
+	want   lock.State // StateNone if the decision is rejected
 }{
 	{"running", decision.Done, nil, lock.StateNone},
 	{"done", decision.Done, nil, lock.StateNone},
@@ -94,19 +94,19 @@ var transitions = []struct {
 	{"unknown", decision.Done, nil, lock.StateDone},
 	{"unknown, and the app may be running", decision.Done, nil, lock.StateDone},
 	{"tombstone", decision.Done, nil, lock.StateNone},
-	{"running", decision.Reopen, now, lock.StateNone},
+	{"running", decision.Reopen, force, lock.StateNone},
 	{"done", decision.Reopen, nil, lock.StateReleased},
 	{"released", decision.Reopen, nil, lock.StateReleased},
 	{"unknown", decision.Reopen, nil, lock.StateReleased},
 	{"unknown, and the app may be running", decision.Reopen, nil, lock.StateNone},
-	{"unknown, and the app may be running", decision.Reopen, now, lock.StateReleased},
+	{"unknown, and the app may be running", decision.Reopen, force, lock.StateReleased},
 	{"unknown", decision.Rerun, nil, lock.StateReleased},
-	{"released", decision.Rerun, nil, lock.StateNone}, // no request was kept
+	{"released", decision.Rerun, nil, lock.StateNone}, // no stored request
 	{"done", decision.Rerun, nil, lock.StateNone},
 	{"running", decision.Release, nil, lock.StateUnknown},
 	{"unknown", decision.Release, nil, lock.StateNone},
 	{"done", decision.Release, nil, lock.StateNone},
-	{"running", decision.Forget, nil, lock.StateNone}, // B72
+	{"running", decision.Forget, nil, lock.StateNone},
 	{"unknown", decision.Forget, nil, lock.StateNone},
 	{"done", decision.Forget, nil, lock.StateTombstone},
 	{"released", decision.Forget, nil, lock.StateTombstone},
@@ -115,9 +115,9 @@ var transitions = []struct {
 
 func TestDecide(t *testing.T) {
 	for _, c := range transitions {
-		bubble(t, c.verb.String()+" on "+c.from, func(t *testing.T, r *rig) {
-			if stands, ok := claims[c.from]; ok {
-				r.put("evt_1", stands)
+		runInFakeTime(t, c.verb.String()+" on "+c.from, func(t *testing.T, r *fixture) {
+			if current, ok := claims[c.from]; ok {
+				r.put("evt_1", current)
 			}
 			before := r.record("evt_1")
 			change := c.change
@@ -125,61 +125,61 @@ func TestDecide(t *testing.T) {
 				change = func(*decision.Decision) {}
 			}
 			start := time.Now()
-			reported := r.say("evt_1", c.verb, change)
+			result := r.decide("evt_1", c.verb, change)
 			after := r.record("evt_1")
 			if c.want == lock.StateNone {
-				if !errors.Is(reported.Err, decision.ErrRefused) && !errors.Is(reported.Err, decision.ErrNoClaim) {
-					t.Errorf("told %v", reported.Err)
+				if !errors.Is(result.Err, decision.ErrRejected) && !errors.Is(result.Err, decision.ErrNoClaim) {
+					t.Errorf("error = %v, want ErrRejected or ErrNoClaim", result.Err)
 				}
 				if after.Version != before.Version {
-					t.Error("the record was changed all the same")
+					t.Error("a rejected decision changed the record")
 				}
 				return
 			}
-			if reported.Err != nil || after.State != c.want || after.Version != reported.Record.Version {
-				t.Fatalf("%v: stands as %s", reported.Err, after.State)
+			if result.Err != nil || after.State != c.want || after.Version != result.Record.Version {
+				t.Fatalf("unexpected result: error %v, state %s", result.Err, after.State)
 			}
-			if waited := time.Since(start) >= lock.MemoryTTL; waited != (c.verb != decision.Rerun || before.State == lock.StateDone) {
-				t.Errorf("waited for the last process to forget: %v", waited)
+			if waited := time.Since(start) >= lock.CacheTTL; waited != (c.verb != decision.Rerun || before.State == lock.StateDone) {
+				t.Errorf("waited for caches to expire = %v, want the opposite", waited)
 			}
 			if after.Token == before.Token {
-				t.Error("the holder would still be the holder")
+				t.Error("the token is unchanged, so the holder was not fenced")
 			}
 			if after.Mark&lock.MarkOperator == 0 || !strings.Contains(after.Reason, "alice") || !strings.Contains(after.Reason, "books") {
-				t.Errorf("who and why are lost: %q", after.Reason)
+				t.Errorf("operator's mark, name or comment is missing; reason = %q", after.Reason)
 			}
 			if after.Attempt != before.Attempt {
-				t.Error("the attempt's number is lost")
+				t.Error("the attempt number changed")
 			}
 			if kept, err := lock.Unseal(after.Request); c.verb == decision.Rerun && string(kept) != "kept" {
 				t.Errorf("request %q, %v", kept, err)
 			}
-			if c.verb == decision.Forget && (after.Text != "" || after.AnswerBody != nil || after.Tags != nil) {
-				t.Error("a tombstone remembers")
+			if c.verb == decision.Forget && (after.Text != "" || after.ResponseBody != nil || after.Tags != nil) {
+				t.Error("the tombstone still contains event data")
 			}
 		})
 	}
 
-	bubble(t, "a decision on what is no longer so changes nothing", testDecisionOnWhatIsNoLongerSoChangesNothing)
-	bubble(t, "many at once: each its own result, one wait", testManyAtOnce)
-	bubble(t, "a decision whose write fails is not known, and told so", testDecisionWhoseWriteFailsIsNotKnown)
-	bubble(t, "who doesn't wait is told that it is not yet known everywhere", testWithoutWaiting)
-	bubble(t, "a decision without a name or a reason is none", testDecisionWithoutNameOrReasonIsNone)
-	bubble(t, "reasons are one line, bounded and valid", testReasonsAreOneLine)
+	runInFakeTime(t, "a stale decision changes nothing", testStaleDecision)
+	runInFakeTime(t, "many decisions get separate results and share one wait", testManyAtOnce)
+	runInFakeTime(t, "a failed write returns an error and no record", testFailedWrite)
+	runInFakeTime(t, "a short deadline returns ErrStillCached", testWithoutWaiting)
+	runInFakeTime(t, "a name and a reason are required", testNameAndReasonRequired)
+	runInFakeTime(t, "reasons are one line, bounded and valid", testReasonsAreOneLine)
 }
 
-func testDecisionOnWhatIsNoLongerSoChangesNothing(t *testing.T, r *rig) {
+func testStaleDecision(t *testing.T, r *fixture) {
 	r.put("evt_1", claims["unknown"])
 	shown := r.record("evt_1").Version
-	r.say("evt_1", decision.Reopen)
-	stands := r.record("evt_1").Version
-	reported := r.say("evt_1", decision.Done, func(d *decision.Decision) { d.Version = shown })
-	if !errors.Is(reported.Err, decision.ErrStale) || reported.Record.Version != stands || r.record("evt_1").Version != stands {
-		t.Errorf("told %v", reported.Err)
+	r.decide("evt_1", decision.Reopen)
+	current := r.record("evt_1").Version
+	result := r.decide("evt_1", decision.Done, func(d *decision.Decision) { d.Version = shown })
+	if !errors.Is(result.Err, decision.ErrStale) || result.Record.Version != current || r.record("evt_1").Version != current {
+		t.Errorf("error = %v, want ErrStale and an unchanged record", result.Err)
 	}
 }
 
-func testManyAtOnce(t *testing.T, r *rig) {
+func testManyAtOnce(t *testing.T, r *fixture) {
 	var decisions []decision.Decision
 	for i := range 300 {
 		id := fmt.Sprint("evt_", i)
@@ -188,55 +188,55 @@ func testManyAtOnce(t *testing.T, r *rig) {
 	}
 	decisions = append(decisions, decisions[0], decision.Decision{Verb: decision.Done, Key: key("none"), Who: "a", Why: "b"})
 	start := time.Now()
-	reported := decision.Decide(context.Background(), r.store, decisions)
+	result := decision.Decide(context.Background(), r.store, decisions)
 	if took := time.Since(start); took > 2500*time.Millisecond {
 		t.Errorf("took %v", took)
 	}
 	for i := range 300 {
-		if reported[i].Err != nil || reported[i].Record.State != lock.StateDone {
-			t.Errorf("%d: %v", i, reported[i].Err)
+		if result[i].Err != nil || result[i].Record.State != lock.StateDone {
+			t.Errorf("%d: %v", i, result[i].Err)
 		}
 	}
-	if !errors.Is(reported[300].Err, decision.ErrStale) || !errors.Is(reported[301].Err, decision.ErrNoClaim) {
-		t.Errorf("%v, %v", reported[300].Err, reported[301].Err)
+	if !errors.Is(result[300].Err, decision.ErrStale) || !errors.Is(result[301].Err, decision.ErrNoClaim) {
+		t.Errorf("%v, %v", result[300].Err, result[301].Err)
 	}
 }
 
-func testDecisionWhoseWriteFailsIsNotKnown(t *testing.T, r *rig) {
+func testFailedWrite(t *testing.T, r *fixture) {
 	r.put("evt_1", claims["unknown"])
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	d := decision.Decision{Verb: decision.Done, Key: key("evt_1"), Version: r.record("evt_1").Version, Who: "a", Why: "b", Retention: time.Hour}
-	if reported := decision.Decide(ctx, readOnlyStore{r.store}, []decision.Decision{d})[0]; !errors.Is(reported.Err, lock.ErrUnavailable) || reported.Record.Exists() {
-		t.Errorf("%v", reported.Err)
+	if result := decision.Decide(ctx, readOnlyStore{r.store}, []decision.Decision{d})[0]; !errors.Is(result.Err, lock.ErrUnavailable) || result.Record.Exists() {
+		t.Errorf("%v", result.Err)
 	}
 }
 
-func testWithoutWaiting(t *testing.T, r *rig) {
+func testWithoutWaiting(t *testing.T, r *fixture) {
 	r.put("evt_1", claims["unknown"])
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	d := decision.Decision{Verb: decision.Done, Key: key("evt_1"), Version: r.record("evt_1").Version, Who: "a", Why: "b", Retention: time.Hour}
-	if reported := decision.Decide(ctx, r.store, []decision.Decision{d})[0]; !errors.Is(reported.Err, decision.ErrNotYet) || reported.Record.State != lock.StateDone {
-		t.Errorf("%v", reported.Err)
+	if result := decision.Decide(ctx, r.store, []decision.Decision{d})[0]; !errors.Is(result.Err, decision.ErrStillCached) || result.Record.State != lock.StateDone {
+		t.Errorf("%v", result.Err)
 	}
 }
 
-func testDecisionWithoutNameOrReasonIsNone(t *testing.T, r *rig) {
+func testNameAndReasonRequired(t *testing.T, r *fixture) {
 	r.put("evt_1", claims["unknown"])
 	for _, change := range []func(*decision.Decision){func(d *decision.Decision) { d.Who = " " }, func(d *decision.Decision) { d.Why = "" }} {
-		if reported := r.say("evt_1", decision.Done, change); !errors.Is(reported.Err, decision.ErrRefused) {
-			t.Errorf("told %v", reported.Err)
+		if result := r.decide("evt_1", decision.Done, change); !errors.Is(result.Err, decision.ErrRejected) {
+			t.Errorf("error = %v, want ErrRejected", result.Err)
 		}
 	}
 }
 
-func testReasonsAreOneLine(t *testing.T, r *rig) {
+func testReasonsAreOneLine(t *testing.T, r *fixture) {
 	r.put("evt_1", claims["unknown"])
-	reported := r.say("evt_1", decision.Done, func(d *decision.Decision) {
+	result := r.decide("evt_1", decision.Done, func(d *decision.Decision) {
 		d.Who, d.Why = strings.Repeat("é", 100), "a\nb\xff"+strings.Repeat("ü", 4000)
 	})
-	if got := reported.Record.Reason; len(got) > 250 || !utf8.ValidString(got) || strings.Contains(got, "\n") || !strings.Contains(got, "a b?") {
+	if got := result.Record.Reason; len(got) > 250 || !utf8.ValidString(got) || strings.Contains(got, "\n") || !strings.Contains(got, "a b?") {
 		t.Errorf("%d bytes: %q", len(got), got)
 	}
 }

@@ -1,31 +1,34 @@
-// Package encryption encrypts what a store keeps of requests and answers, and what
-// evidence says.
+// Package encryption encrypts stored requests, stored responses and the details of delivery
+// log entries.
 //
 //	ring, err := encryption.NewKeyring([]encryption.Key{{ID: "k2", Secret: k2}, {ID: "k1", Secret: k1}})
 //	store := encryption.Wrap(backend, ring)
 //
-// The first key encrypts; all of them decrypt, so that a new one can be put in
-// front and the old ones be left for as long as what they encrypted is kept.
+// The first key encrypts, and all keys decrypt. To rotate keys, add a new key at the front
+// and keep the old ones until their data has expired.
 //
-// # A blob
+// # Format
 //
-// Package lock seals a blob with a format byte and the length and text of a key
-// id, which it leaves empty. Here the id is filled in, and what follows becomes
+// lock.Seal prefixes a blob with a format byte and an empty key ID. This package fills in
+// the key ID and replaces the content with
 //
 //	salt (16 random bytes), AES-256-GCM of the content
 //
-// under a key derived (HKDF-SHA256) from the named one and the salt. So each
-// blob has a key of its own, and no count of blobs wears a key out. Namespace,
-// scope, digest and column, and of evidence the entry's ID, are authenticated with
-// it: a blob that is moved to another claim, column or entry can't be read.
+// The AES key is derived from the named key and the salt with HKDF-SHA256. Each blob thus
+// has its own key, so GCM's limit on messages per key does not apply. The namespace, scope,
+// digest, column and log entry ID are authenticated, so a blob cannot be moved to another
+// claim, column or entry.
+//
+// A blob whose key is missing is returned unchanged, and lock.Unseal then fails with
+// lock.ErrUnreadable.
 //
 // # What is not encrypted
 //
-// Event keys and tags of claims, which one searches by; their reasons, with an
-// operator's name and words; the keys and stamps of objects; of evidence the columns
-// that one selects and counts by; and what was stored before there was a key,
-// which stays readable. A blob whose key is missing stays as it is, and
-// lock.Unseal says lock.ErrSealed.
+//   - Event keys and tags, which must be searchable.
+//   - Reasons, including operators' names and comments.
+//   - The keys and ordering stamps of objects.
+//   - The delivery log columns that are used to filter and count.
+//   - Data that was stored before encryption was enabled. It remains readable.
 package encryption
 
 import (
@@ -40,28 +43,28 @@ import (
 	"oncegate/lock"
 )
 
-// A Key is one of a ring.
+// A Key is a named encryption key.
 type Key struct {
-	ID     string // 1 to 255 bytes; it never changes
+	ID     string // 1 to 255 bytes; stored with each blob, so it must not change
 	Secret [32]byte
 }
 
-// A Keyring encrypts under its first key and decrypts under all. It does not
-// change.
+// A Keyring encrypts with its first key and decrypts with any of its keys. It is safe for
+// concurrent use.
 type Keyring struct {
 	first   string
 	secrets map[string][]byte
 }
 
-// NewKeyring returns a ring of at least one key.
+// NewKeyring returns a Keyring for keys, which must not be empty and must have distinct IDs.
 func NewKeyring(keys []Key) (*Keyring, error) {
 	if len(keys) == 0 {
-		return nil, errors.New("encryption: no key")
+		return nil, errors.New("encryption: at least one key is required")
 	}
 	r := &Keyring{first: keys[0].ID, secrets: map[string][]byte{}}
 	for _, k := range keys {
 		if k.ID == "" || len(k.ID) > 255 || r.secrets[k.ID] != nil {
-			return nil, errors.New("encryption: an id is empty, too long, or given twice")
+			return nil, errors.New("encryption: key IDs must be unique and 1 to 255 bytes long")
 		}
 		r.secrets[k.ID] = k.Secret[:]
 	}
@@ -69,41 +72,43 @@ func NewKeyring(keys []Key) (*Keyring, error) {
 }
 
 const (
-	format   = 1 // of package lock's blobs
+	format   = 1 // the format byte that lock.Seal writes
 	saltSize = 16
 )
 
-// A column is the part of a record that a blob is.
+// A column identifies the field that a blob belongs to.
 type column byte
 
 const (
-	answerHeader column = 'h'
-	answerBody   column = 'b'
-	request      column = 'r'
-	facts        column = 'e'
+	responseHeader column = 'h'
+	responseBody   column = 'b'
+	request        column = 'r'
+	facts          column = 'e'
 )
 
-// about is what is authenticated with a blob. Namespace and scope hold no NUL.
-func about(k *lock.Key, c column) []byte {
+// associatedData returns the data that is authenticated with a blob. NUL is a safe separator
+// because namespaces and scopes cannot contain it.
+func associatedData(k *lock.Key, c column) []byte {
 	b := append([]byte(k.Namespace), 0)
 	b = append(append(b, k.Scope...), 0, byte(c))
 	return append(b, k.Digest[:]...)
 }
 
-// SealFacts encrypts what an entry of evidence says, which package lock has
-// sealed. Key is the entry's, id its own.
+// SealFacts encrypts the details of a delivery log entry. blob must come from lock.Seal. key
+// and id identify the entry.
 func (r *Keyring) SealFacts(blob []byte, key *lock.Key, id [16]byte) ([]byte, error) {
-	return r.seal(blob, append(about(key, facts), id[:]...))
+	return r.seal(blob, append(associatedData(key, facts), id[:]...))
 }
 
-// OpenFacts decrypts it. What is not encrypted, or not readable, stays as it is.
+// OpenFacts reverses SealFacts. It returns blob unchanged if that is not encrypted or cannot
+// be decrypted.
 func (r *Keyring) OpenFacts(blob []byte, key *lock.Key, id [16]byte) []byte {
-	return r.open(blob, append(about(key, facts), id[:]...))
+	return r.open(blob, append(associatedData(key, facts), id[:]...))
 }
 
-// seal encrypts a blob that package lock has sealed. Others, and those that are
-// encrypted already, stay as they are.
-func (r *Keyring) seal(blob, about []byte) ([]byte, error) {
+// seal encrypts a blob from lock.Seal. It returns any other blob, including an encrypted
+// one, unchanged.
+func (r *Keyring) seal(blob, associated []byte) ([]byte, error) {
 	if len(blob) < 2 || blob[0] != format || blob[1] != 0 {
 		return blob, nil
 	}
@@ -112,16 +117,16 @@ func (r *Keyring) seal(blob, about []byte) ([]byte, error) {
 	copy(out, head)
 	salt := out[len(head):]
 	rand.Read(salt)
-	aead, err := derived(r.secrets[r.first], salt)
+	aead, err := deriveCipher(r.secrets[r.first], salt)
 	if err != nil {
 		return nil, err
 	}
-	return aead.Seal(out, make([]byte, aead.NonceSize()), blob[2:], about), nil
+	return aead.Seal(out, make([]byte, aead.NonceSize()), blob[2:], associated), nil
 }
 
-// open decrypts a blob. One that is not encrypted, or not readable, stays as it
-// is.
-func (r *Keyring) open(blob, about []byte) []byte {
+// open decrypts blob. It returns blob unchanged if that is not encrypted or cannot be
+// decrypted.
+func (r *Keyring) open(blob, associated []byte) []byte {
 	if len(blob) < 2 || blob[0] != format || blob[1] == 0 {
 		return blob
 	}
@@ -134,20 +139,20 @@ func (r *Keyring) open(blob, about []byte) []byte {
 	if secret == nil {
 		return blob
 	}
-	aead, err := derived(secret, rest[n:n+saltSize])
+	aead, err := deriveCipher(secret, rest[n:n+saltSize])
 	if err != nil {
 		return blob
 	}
-	content, err := aead.Open([]byte{format, 0}, make([]byte, aead.NonceSize()), rest[n+saltSize:], about)
+	content, err := aead.Open([]byte{format, 0}, make([]byte, aead.NonceSize()), rest[n+saltSize:], associated)
 	if err != nil {
 		return blob
 	}
 	return content
 }
 
-// derived returns the cipher of one blob. Its nonce may be fixed, since no two
-// blobs have one salt.
-func derived(secret, salt []byte) (cipher.AEAD, error) {
+// deriveCipher returns the cipher for one blob. A fixed nonce is safe because every blob has
+// a different salt, and so a different key.
+func deriveCipher(secret, salt []byte) (cipher.AEAD, error) {
 	key, err := hkdf.Key(sha256.New, secret, salt, "oncegate blob 1", 32)
 	if err != nil {
 		return nil, fmt.Errorf("encryption: %w", err)

@@ -31,7 +31,7 @@ func ring(t testing.TB, ids ...string) *Keyring {
 	return r
 }
 
-// A store that encrypts passes what every store passes.
+// An encrypting store must pass the conformance suite.
 func TestStore(t *testing.T) {
 	r := ring(t, "k1")
 	locktest.Run(t, func(testing.TB) locktest.Place {
@@ -45,7 +45,8 @@ func TestStore(t *testing.T) {
 	})
 }
 
-// storedBody returns the body of a record's answer, if that and its request can be read.
+// storedBody returns a record's response body. It returns an error if the request or the
+// response is unreadable.
 func storedBody(t *testing.T, s lock.Store, key lock.Key) ([]byte, error) {
 	t.Helper()
 	records, err := s.Read(t.Context(), []lock.Key{key})
@@ -55,11 +56,11 @@ func storedBody(t *testing.T, s lock.Store, key lock.Key) ([]byte, error) {
 	if _, err := lock.Unseal(records[0].Request); err != nil {
 		return nil, err
 	}
-	answer, err := records[0].StoredAnswer()
+	response, err := records[0].StoredResponse()
 	if err != nil {
 		return nil, err
 	}
-	return answer.Body, nil
+	return response.Body, nil
 }
 
 func TestRotation(t *testing.T) {
@@ -70,15 +71,15 @@ func TestRotation(t *testing.T) {
 		t.Helper()
 		next := lock.Record{
 			Key: key, Text: "evt_1", State: lock.StateDone, Attempt: 1, Version: lock.NewVersion(), Retain: time.Hour,
-			AnswerStatus: 200, AnswerHeader: lock.Seal([]byte{0}), AnswerBody: lock.Seal(secret), Request: lock.Seal(secret),
+			ResponseStatus: 200, ResponseHeader: lock.Seal([]byte{0}), ResponseBody: lock.Seal(secret), Request: lock.Seal(secret),
 		}
 		change := lock.Change{Expect: expect, Next: next}
 		results, err := s.Apply(t.Context(), []lock.Change{change})
-		if err != nil || !results[0].Applied(change) || !bytes.Equal(results[0].Standing.AnswerBody, next.AnswerBody) {
+		if err != nil || !results[0].Applied(change) || !bytes.Equal(results[0].Current.ResponseBody, next.ResponseBody) {
 			t.Fatalf("%+v, %v", results, err)
 		}
 		if !bytes.Equal(change.Next.Request, lock.Seal(secret)) {
-			t.Error("the caller's change was changed")
+			t.Error("Apply modified the caller's change")
 		}
 		return next.Version
 	}
@@ -88,47 +89,47 @@ func TestRotation(t *testing.T) {
 		if want && (err != nil || !bytes.Equal(got, secret)) {
 			t.Errorf("read %q, %v", got, err)
 		}
-		if !want && !errors.Is(err, lock.ErrSealed) {
-			t.Errorf("read %q, %v; want ErrSealed", got, err)
+		if !want && !errors.Is(err, lock.ErrUnreadable) {
+			t.Errorf("read %q, %v; want ErrUnreadable", got, err)
 		}
 	}
 	bare, one, both, two := backend{inner.Sibling()}, Wrap(backend{inner.Sibling()}, ring(t, "k1")), Wrap(backend{inner.Sibling()}, ring(t, "k2", "k1")), Wrap(backend{inner.Sibling()}, ring(t, "k2"))
 
 	version := write(bare, lock.None)
-	readable(one, true) // from before there was a key
+	readable(one, true) // written before encryption was enabled
 	version = write(one, version)
 	readable(one, true)
 	readable(both, true)
 	readable(two, false)
 	readable(bare, false)
 	raw, err := bare.Read(t.Context(), []lock.Key{key})
-	if err != nil || bytes.Contains(raw[0].AnswerBody, secret) || bytes.Contains(raw[0].Request, secret) {
-		t.Errorf("stored in clear: %q, %v", raw[0].AnswerBody, err)
+	if err != nil || bytes.Contains(raw[0].ResponseBody, secret) || bytes.Contains(raw[0].Request, secret) {
+		t.Errorf("stored as plaintext: %q, %v", raw[0].ResponseBody, err)
 	}
 	write(both, version)
 	readable(both, true)
 	readable(two, true)
 	readable(one, false)
 
-	t.Run("a blob that was moved or changed can't be read", func(t *testing.T) { testBlobThatWasMovedOrChangedCantBeRead(t, bare, key, both) })
+	t.Run("a blob that was moved or changed can't be read", func(t *testing.T) { testTamperedBlob(t, bare, key, both) })
 }
 
-func testBlobThatWasMovedOrChangedCantBeRead(t *testing.T, bare backend, key lock.Key, both *Store) {
+func testTamperedBlob(t *testing.T, bare backend, key lock.Key, both *Store) {
 	raw, err := bare.Read(t.Context(), []lock.Key{key})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*lock.Record){
-		"to another column": func(r *lock.Record) { r.AnswerBody = r.Request },
-		"to another claim":  func(r *lock.Record) { r.Key = lock.KeyOf("shop", "stripe", "evt_2") },
-		"one bit":           func(r *lock.Record) { r.AnswerBody[len(r.AnswerBody)-1] ^= 1 },
-		"cut":               func(r *lock.Record) { r.AnswerBody = r.AnswerBody[:10] },
+		"moved to another column": func(r *lock.Record) { r.ResponseBody = r.Request },
+		"moved to another claim":  func(r *lock.Record) { r.Key = lock.KeyOf("shop", "stripe", "evt_2") },
+		"one bit flipped":         func(r *lock.Record) { r.ResponseBody[len(r.ResponseBody)-1] ^= 1 },
+		"truncated":               func(r *lock.Record) { r.ResponseBody = r.ResponseBody[:10] },
 	} {
 		r := raw[0]
-		r.AnswerBody = bytes.Clone(r.AnswerBody)
+		r.ResponseBody = bytes.Clone(r.ResponseBody)
 		change(&r)
 		both.open(&r)
-		if _, err := r.StoredAnswer(); !errors.Is(err, lock.ErrSealed) {
+		if _, err := r.StoredResponse(); !errors.Is(err, lock.ErrUnreadable) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"oncegate/lock"
 )
 
-// A Backend is a store with all its sides.
+// A Backend is a complete store driver.
 type Backend interface {
 	lock.Store
 	lock.Catalog
@@ -15,14 +15,13 @@ type Backend interface {
 	Migrate(ctx context.Context) error
 }
 
-// A Store encrypts what goes into a Backend, and decrypts what comes out.
+// A Store encrypts the records written to a Backend and decrypts those read from it.
 type Store struct {
 	Backend
 	ring *Keyring
 }
 
-// Wrap returns a Store on b, which stays the caller's to close by closing the
-// Store.
+// Wrap returns a Store that encrypts with ring. Closing the Store closes b.
 func Wrap(b Backend, ring *Keyring) *Store { return &Store{b, ring} }
 
 // Apply implements lock.Store.
@@ -35,7 +34,7 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	}
 	results, err := s.Backend.Apply(ctx, sealed)
 	for i := range results {
-		s.open(&results[i].Standing)
+		s.open(&results[i].Current)
 	}
 	return results, err
 }
@@ -67,28 +66,26 @@ func (s *Store) Due(ctx context.Context, namespace, scope string, limit int) ([]
 	return records, err
 }
 
-// Watch implements lock.Watcher, if the Backend does. Else there is nothing to
-// tell until ctx is over.
-func (s *Store) Watch(ctx context.Context, rested func(lock.Digest)) error {
+// Watch implements lock.Watcher. If the Backend is not a Watcher, it blocks until ctx ends.
+func (s *Store) Watch(ctx context.Context, settled func(lock.Digest)) error {
 	if w, ok := s.Backend.(lock.Watcher); ok {
-		return w.Watch(ctx, rested)
+		return w.Watch(ctx, settled)
 	}
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-// OnConnect implements lock.ConnectNotifier, if the Backend does. Else there is nothing to
-// tell.
-func (s *Store) OnConnect(reported func()) {
+// OnConnect implements lock.ConnectNotifier. It does nothing if the Backend is not one.
+func (s *Store) OnConnect(notify func()) {
 	if c, ok := s.Backend.(lock.ConnectNotifier); ok {
-		c.OnConnect(reported)
+		c.OnConnect(notify)
 	}
 }
 
-// SealRecord encrypts the blobs of a record, but for those that are encrypted.
+// SealRecord encrypts the record's request and response, unless they are already encrypted.
 func (r *Keyring) SealRecord(record *lock.Record) (err error) {
 	for c, blob := range blobs(record) {
-		if *blob, err = r.seal(*blob, about(&record.Key, c)); err != nil {
+		if *blob, err = r.seal(*blob, associatedData(&record.Key, c)); err != nil {
 			return err
 		}
 	}
@@ -97,14 +94,14 @@ func (r *Keyring) SealRecord(record *lock.Record) (err error) {
 
 func (s *Store) open(r *lock.Record) {
 	for c, blob := range blobs(r) {
-		*blob = s.ring.open(*blob, about(&r.Key, c))
+		*blob = s.ring.open(*blob, associatedData(&r.Key, c))
 	}
 }
 
 // blobs yields the columns of a record that are encrypted.
 func blobs(r *lock.Record) func(yield func(column, *[]byte) bool) {
 	return func(yield func(column, *[]byte) bool) {
-		_ = yield(answerHeader, &r.AnswerHeader) && yield(answerBody, &r.AnswerBody) && yield(request, &r.Request)
+		_ = yield(responseHeader, &r.ResponseHeader) && yield(responseBody, &r.ResponseBody) && yield(request, &r.Request)
 	}
 }
 

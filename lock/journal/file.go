@@ -12,10 +12,10 @@ import (
 	"oncegate/lock"
 )
 
-// The first byte of a payload. After it comes the number, and then, of a write, its
-// text.
+// A payload starts with one of these types and the write's number as a varint. A
+// payloadWrite continues with the write's text.
 const (
-	payloadStrike byte = 1
+	payloadRemove byte = 1
 	payloadWrite  byte = 2
 )
 
@@ -44,14 +44,15 @@ func (j *Journal) Write(writes []lock.SavedWrite) error {
 	return errors.Join(first, j.sync(mine))
 }
 
-// append writes one write behind the others. The caller holds mu.
+// append adds w to the file, compacting the file first if necessary. The caller must hold
+// j.mu.
 func (j *Journal) append(w lock.SavedWrite) error {
 	b := frame(nil, append(binary.AppendUvarint([]byte{payloadWrite}, w.Number), w.Text...))
 	n := int64(len(b))
-	if int64(len(magic))+j.bytes+n > j.most {
+	if int64(len(magic))+j.bytes+n > j.maxSize {
 		return ErrFull
 	}
-	if j.size+n > j.most {
+	if j.size+n > j.maxSize {
 		if err := j.rewrite(); err != nil {
 			return err
 		}
@@ -64,21 +65,21 @@ func (j *Journal) append(w lock.SavedWrite) error {
 	return nil
 }
 
-// put writes b at the end. The caller holds mu.
+// put writes b at the end of the file. The caller must hold j.mu.
 func (j *Journal) put(b []byte) error {
-	// Dead in this write, or before the next sync: the file ends in a torn record, which
-	// scan cuts off; whoever waits for sync was not told that it is kept.
+	// A crash before the next sync can leave a partial record, which is truncated on
+	// recovery. Write has not returned yet, so no caller relies on that record.
 	if _, err := j.file.WriteAt(b, j.size); err != nil {
-		// What was written of it lies behind the end, and the next write over it.
-		return fmt.Errorf("settle journal: %w", err)
+		// j.size is unchanged, so the next write overwrites any partial data.
+		return fmt.Errorf("journal: %w", err)
 	}
 	j.size += int64(len(b))
 	j.written++
 	return nil
 }
 
-// sync returns when the first n writes are on disk. Those who come while it is
-// under way share the next.
+// sync waits until the first n writes are on disk. Callers that arrive during an fsync share
+// the next one.
 func (j *Journal) sync(n int64) error {
 	j.syncing.Lock()
 	defer j.syncing.Unlock()
@@ -92,9 +93,10 @@ func (j *Journal) sync(n int64) error {
 	j.mu.Lock()
 	now := j.file
 	j.mu.Unlock()
-	// Where the file was rewritten in the meantime, so were all pending writes.
+	// Ignore the error if the file was replaced in the meantime. The new file contains all
+	// pending writes and was already synced.
 	if err != nil && now == file {
-		return fmt.Errorf("settle journal: %w", err)
+		return fmt.Errorf("journal: %w", err)
 	}
 	if now != j.named {
 		if err := syncDir(filepath.Dir(j.path)); err != nil {
@@ -106,8 +108,8 @@ func (j *Journal) sync(n int64) error {
 	return nil
 }
 
-// Strike implements lock.Journal.
-func (j *Journal) Strike(numbers []uint64) {
+// Remove implements lock.Journal.
+func (j *Journal) Remove(numbers []uint64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	var b []byte
@@ -121,41 +123,40 @@ func (j *Journal) Strike(numbers []uint64) {
 		}
 		delete(j.live, n)
 		j.bytes -= s.size
-		b = frame(b, binary.AppendUvarint([]byte{payloadStrike}, n))
+		b = frame(b, binary.AppendUvarint([]byte{payloadRemove}, n))
 	}
 	if len(b) > 0 {
-		// Where this fails, they are written again after a restart.
+		// If this fails, the writes are resent after a restart, which is harmless.
 		_ = j.put(b)
 	}
-	if j.size > idleSize && j.bytes < j.size/2 || len(j.live) == 0 {
+	if j.size > minCompactSize && j.bytes < j.size/2 || len(j.live) == 0 {
 		_ = j.rewrite()
 	}
 }
 
-// rewrite makes the file anew with what is still pending. Where it fails, the old
-// file stays. The caller holds mu.
+// rewrite compacts the file so that it contains only pending writes. If the copy fails, the
+// old file remains in use. The caller must hold j.mu.
 func (j *Journal) rewrite() error {
 	if len(j.live) == 0 {
 		if err := j.file.Truncate(int64(len(magic))); err != nil {
-			return fmt.Errorf("settle journal: %w", err)
+			return fmt.Errorf("journal: %w", err)
 		}
 		j.size, j.bytes = int64(len(magic)), 0
 		return nil
 	}
 	next, live, size, err := j.copyLive()
 	if err != nil {
-		return fmt.Errorf("rewrite settle journal: %w", err)
+		return fmt.Errorf("rewrite journal: %w", err)
 	}
 	old := j.file
 	j.file, j.live, j.size, j.bytes = next, live, size, size-int64(len(magic))
 	if err := old.Close(); err != nil {
-		return fmt.Errorf("rewrite settle journal: %w", err)
+		return fmt.Errorf("rewrite journal: %w", err)
 	}
 	return nil
 }
 
-// copyLive writes what is pending to a new file, which it puts in the place of the
-// old one.
+// copyLive copies the pending writes to a new file and renames it over the old one.
 func (j *Journal) copyLive() (_ *os.File, live map[uint64]span, size int64, err error) {
 	path := j.path + ".new"
 	next, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -185,7 +186,7 @@ func (j *Journal) copyLive() (_ *os.File, live map[uint64]span, size int64, err 
 		}
 		live[n] = span{size + int64(len(b)), s.size}
 		b = append(b, record...)
-		if len(b) >= idleSize {
+		if len(b) >= minCompactSize {
 			if _, err := next.WriteAt(b, size); err != nil {
 				return nil, nil, 0, err
 			}
@@ -199,23 +200,23 @@ func (j *Journal) copyLive() (_ *os.File, live map[uint64]span, size int64, err 
 	if err := next.Sync(); err != nil {
 		return nil, nil, 0, err
 	}
-	// Dead before the rename: the old file has all of it, and the new one is written over
-	// by the next rewrite. Dead after it: the new one has all that is pending, and is
-	// synced; its name is made durable by sync, before a write counts on it.
+	// If we crash before the rename, the old file is intact, and the next rewrite overwrites
+	// the temporary file. If we crash after it, the new file is complete and synced. sync
+	// makes the rename durable before any later Write returns.
 	if err := os.Rename(path, j.path); err != nil {
 		return nil, nil, 0, err
 	}
 	return next, live, size, nil
 }
 
-// syncDir makes the names in a folder durable.
+// syncDir makes a directory's entries durable.
 func syncDir(path string) error {
 	dir, err := os.Open(path)
 	if err != nil {
-		return fmt.Errorf("settle journal: %w", err)
+		return fmt.Errorf("journal: %w", err)
 	}
 	if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
-		return fmt.Errorf("settle journal: %w", err)
+		return fmt.Errorf("journal: %w", err)
 	}
 	return nil
 }

@@ -4,9 +4,8 @@ package journal
 
 import "os"
 
-// filesLock says that a file of another process's that lives is known as such.
+// canLockFiles reports whether lockFile can detect that another process is using a file.
 const filesLock = false
 
-// lockFile does nothing where files can't be locked: one process has the folder
-// for itself.
+// lockFile does nothing on this platform, so processes must not share a journal directory.
 func lockFile(*os.File) error { return nil }

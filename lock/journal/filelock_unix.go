@@ -8,10 +8,11 @@ import (
 	"syscall"
 )
 
-// filesLock says that a file of another process's that lives is known as such.
-const filesLock = true
+// canLockFiles reports whether lockFile can detect that another process is using a file.
+const canLockFiles = true
 
-// lockFile makes the file this process's own until it is closed.
+// lockFile locks f exclusively until it is closed. It returns ErrBusy if f is already
+// locked.
 func lockFile(f *os.File) error {
 	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {

@@ -1,8 +1,8 @@
-// Package journal keeps on disk, across restarts, the writes that the store of claims
-// did not take in time: it is a lock.Journal.
+// Package journal implements lock.Journal. It keeps writes that have not reached the store
+// on disk, so that they survive a restart.
 //
-// It is a plain file and no SQLite database, because pods may keep their journals on a
-// shared network volume, where SQLite in WAL mode is not safe.
+// It uses a plain file instead of SQLite because journals may be on a shared network volume,
+// where SQLite's WAL mode is not safe.
 package journal
 
 import (
@@ -20,88 +20,86 @@ import (
 )
 
 const (
-	// DefaultSize bounds a journal's file, in bytes, where nothing else is said.
+	// DefaultSize is the default size limit of a journal file, in bytes.
 	DefaultSize = 256 << 20
-	// A file this small is not worth rewriting.
-	idleSize = 1 << 20
-	// So many processes can keep a journal in one folder.
-	mostJournals = 64
+	// A file smaller than minCompactSize is not worth compacting.
+	minCompactSize = 1 << 20
+	// maxJournals is the number of processes that can share a directory.
+	maxJournals = 64
 
 	magic = "oncegate journal 1\n"
-	// Before each payload: its length and its CRC-32C, little endian.
-	headSize = 8
+	// Each payload is preceded by its length and its CRC-32C, both little-endian.
+	headerSize = 8
 )
 
-// ErrFull says that a journal has reached its bound.
-var ErrFull = errors.New("the settle journal is full")
+// ErrFull means that the journal has reached its size limit.
+var ErrFull = errors.New("the journal is full")
 
-// ErrBusy says that every journal of a folder is another process's.
-var ErrBusy = errors.New("all settle journals are in use")
+// ErrBusy means that every journal file in the directory is locked by another process.
+var ErrBusy = errors.New("all journal files are in use by other processes")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// A Journal is a file of checked records that only grows, until nothing in it
-// is pending any more; then it begins anew. What it holds may be given out twice,
-// which the versions of claims make harmless. It contains answers of the app and,
-// where they are kept, requests: nobody but its user can read it, and where they are
-// encrypted in the store they are here.
+// A Journal is an append-only file of checksummed records, which is compacted as writes
+// complete. It contains responses and stored requests, so only its owner can read it. These
+// are encrypted if the store's are.
 //
 // It is safe for concurrent use.
 type Journal struct {
-	path string
-	most int64
-	// Found says what the files held when they were opened.
+	path    string
+	maxSize int64
+	// Found describes the data recovered from existing files.
 	Found Recovery
 
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex // guards the fields below
 	file  *os.File
-	size  int64           // up to where the file is sound
+	size  int64           // length of the valid part of the file
 	live  map[uint64]span // pending writes, by number
-	bytes int64           // of the pending writes
-	last  uint64          // the last number given
-	// writing holds the numbers given to what is not written yet, and whether
-	// that was flushed in the meantime.
+	bytes int64           // total size of the pending writes
+	last  uint64          // the last number issued
+	// writing contains the numbers that were issued but not yet written. The value is true
+	// if Remove has already been called for the number.
 	writing map[uint64]bool
-	found   []lock.SavedWrite // until they are taken
-	written int64             // counts writes
+	found   []lock.SavedWrite // recovered writes that Take has not returned yet
+	written int64             // number of appends so far
 
-	syncing sync.Mutex // held through an fsync; taken before mu
+	syncing sync.Mutex // held during an fsync; lock it before mu
 	synced  int64      // writes that are on disk; guarded by syncing
-	named   *os.File   // the file whose name is on disk; guarded by syncing
+	named   *os.File   // the file whose directory entry is durable; guarded by syncing
 }
 
-// A Recovery says what was found in the files of a journal.
+// A Recovery summarizes the contents of recovered journal files.
 type Recovery struct {
 	Pending int   // pending writes
-	Torn    int64 // bytes cut off at the end of a file: a write that a crash broke off
-	Damaged int   // records that could not be read, and are lost; neighbours may count as one
-	Skipped error // why files were left as they are, with what they hold
+	Torn    int64 // bytes of partial writes that were truncated
+	Damaged int   // corrupt records that were lost; adjacent ones may count as one
+	Skipped error // errors for files that could not be recovered and were left in place
 }
 
-// A span is where a record lies in the file, head included.
+// A span is the position of a record in the file, including its header.
 type span struct{ at, size int64 }
 
-// Open opens a journal in a folder, and takes over what other journals
-// there still hold whose process has ended; one that it can't is left, and named in
-// Found. Most bounds its file, in bytes; zero means [DefaultSize]. Where the file system
-// can't lock files, one process has the folder for itself.
-func Open(dir string, most int64) (*Journal, error) {
-	if most == 0 {
-		most = DefaultSize
+// Open opens a journal in dir and takes over the journals that exited processes left there.
+// Files that cannot be recovered are left in place and reported in Found. maxSize limits the
+// file's size in bytes; zero means [DefaultSize]. On platforms without file locking,
+// processes must not share dir.
+func Open(dir string, maxSize int64) (*Journal, error) {
+	if maxSize == 0 {
+		maxSize = DefaultSize
 	}
 	var j *Journal
 	var skipped error
-	for i := range mostJournals {
+	for i := range maxJournals {
 		path := filepath.Join(dir, fmt.Sprintf("settles-%d.journal", i))
 		_, missing := os.Stat(path)
 		if j != nil && errors.Is(missing, os.ErrNotExist) {
 			continue
 		}
-		next, err := open(path, most)
+		next, err := open(path, maxSize)
 		switch {
 		case errors.Is(err, ErrBusy):
 			continue
-		case err != nil && j == nil && missing != nil: // the folder is at fault, not a file
+		case err != nil && j == nil && missing != nil: // the directory itself is unusable
 			return nil, errors.Join(skipped, err)
 		case err == nil && j == nil:
 			j = next
@@ -111,25 +109,24 @@ func Open(dir string, most int64) (*Journal, error) {
 		skipped = errors.Join(skipped, err)
 	}
 	if j == nil {
-		return nil, fmt.Errorf("open a settle journal in %s: %w", dir, cmp.Or(skipped, ErrBusy))
+		return nil, fmt.Errorf("open a journal in %s: %w", dir, cmp.Or(skipped, ErrBusy))
 	}
 	j.Found.Skipped = skipped
 	return j, nil
 }
 
-// Adopt implements lock.Journal. Who dies between the copy and the removal has it written twice,
-// which changes nothing.
+// Adopt implements lock.Journal.
 func (j *Journal) Adopt() ([]lock.SavedWrite, error) {
-	if !filesLock {
+	if !canLockFiles {
 		return nil, nil
 	}
 	var errs []error
-	for i := range mostJournals {
+	for i := range maxJournals {
 		path := filepath.Join(filepath.Dir(j.path), fmt.Sprintf("settles-%d.journal", i))
 		if _, err := os.Stat(path); path == j.path || errors.Is(err, os.ErrNotExist) {
 			continue
 		}
-		next, err := open(path, j.most)
+		next, err := open(path, j.maxSize)
 		if errors.Is(err, ErrBusy) {
 			continue
 		}
@@ -137,40 +134,40 @@ func (j *Journal) Adopt() ([]lock.SavedWrite, error) {
 			err = j.adopt(next)
 		}
 		if err == nil && next.Found.Damaged > 0 {
-			err = fmt.Errorf("%d records of %s could not be read; the claims they settle will be found lapsed", next.Found.Damaged, path)
+			err = fmt.Errorf("%d records in %s are corrupt; their events will become unknown when their leases expire", next.Found.Damaged, path)
 		}
 		errs = append(errs, err)
 	}
 	return j.Take(), errors.Join(errs...)
 }
 
-// openLocked opens and locks the file at path. Whoever had the lock before may have
-// removed the file, or put another in its place, since it was opened: a lock on a file
-// without a name is worth nothing, so then it is tried again.
+// openLocked opens and locks the file at path. The previous lock holder may remove or
+// replace the file between our open and our lock. We would then write to an unlinked file,
+// so in that case openLocked tries again.
 func openLocked(path string) (*os.File, error) {
 	for {
 		file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 		if err != nil {
-			return nil, fmt.Errorf("open settle journal: %w", err)
+			return nil, fmt.Errorf("open journal: %w", err)
 		}
 		if err := lockFile(file); err != nil {
-			return nil, errors.Join(fmt.Errorf("lock settle journal %s: %w", path, err), file.Close())
+			return nil, errors.Join(fmt.Errorf("lock journal %s: %w", path, err), file.Close())
 		}
 		mine, err := file.Stat()
 		if err != nil {
-			return nil, errors.Join(fmt.Errorf("settle journal: %w", err), file.Close())
+			return nil, errors.Join(fmt.Errorf("journal: %w", err), file.Close())
 		}
 		if named, err := os.Stat(path); err == nil && os.SameFile(mine, named) {
 			return file, nil
 		}
 		if err := file.Close(); err != nil {
-			return nil, fmt.Errorf("settle journal: %w", err)
+			return nil, fmt.Errorf("journal: %w", err)
 		}
 	}
 }
 
 // open opens, locks and reads one file.
-func open(path string, most int64) (j *Journal, err error) {
+func open(path string, maxSize int64) (j *Journal, err error) {
 	file, err := openLocked(path)
 	if err != nil {
 		return nil, err
@@ -181,18 +178,18 @@ func open(path string, most int64) (j *Journal, err error) {
 		}
 	}()
 	if err := file.Chmod(0o600); err != nil {
-		return nil, fmt.Errorf("settle journal: %w", err)
+		return nil, fmt.Errorf("journal: %w", err)
 	}
-	j = &Journal{path: path, most: most, file: file, live: map[uint64]span{}, writing: map[uint64]bool{}}
+	j = &Journal{path: path, maxSize: maxSize, file: file, live: map[uint64]span{}, writing: map[uint64]bool{}}
 	data, err := io.ReadAll(file)
 	if err != nil {
-		return nil, fmt.Errorf("read settle journal: %w", err)
+		return nil, fmt.Errorf("read journal: %w", err)
 	}
 	if err := j.scan(data); err != nil {
-		return nil, fmt.Errorf("settle journal %s: %w", path, err)
+		return nil, fmt.Errorf("journal %s: %w", path, err)
 	}
 	if err := j.file.Truncate(j.size); err != nil {
-		return nil, fmt.Errorf("settle journal: %w", err)
+		return nil, fmt.Errorf("journal: %w", err)
 	}
 	if j.size == 0 {
 		if err := j.begin(); err != nil {
@@ -202,14 +199,14 @@ func open(path string, most int64) (j *Journal, err error) {
 	return j, nil
 }
 
-// begin writes the head of an empty file, and makes its name durable.
+// begin writes the header of a new file and makes the file durable.
 func (j *Journal) begin() error {
 	if _, err := j.file.WriteAt([]byte(magic), 0); err != nil {
-		return fmt.Errorf("settle journal: %w", err)
+		return fmt.Errorf("journal: %w", err)
 	}
 	j.size = int64(len(magic))
 	if err := j.file.Sync(); err != nil {
-		return fmt.Errorf("settle journal: %w", err)
+		return fmt.Errorf("journal: %w", err)
 	}
 	return syncDir(filepath.Dir(j.path))
 }
@@ -225,18 +222,18 @@ func (j *Journal) adopt(o *Journal) (err error) {
 	}
 	if len(o.found) > 0 {
 		if err := j.Write(o.found); err != nil {
-			j.Strike(numbers) // nobody would send these copies, nor take them off
+			j.Remove(numbers) // discard partial copies, which would never be sent or removed
 			return fmt.Errorf("take over %s: %w", o.path, err)
 		}
 	}
-	// Dead before the other file is removed: both have its writes, and both are sent;
-	// the second finds the first's made.
+	// If we crash before removing the other file, both files contain the writes. Sending
+	// them twice is harmless.
 	j.found = append(j.found, o.found...)
 	j.Found.Pending += o.Found.Pending
 	j.Found.Torn += o.Found.Torn
 	j.Found.Damaged += o.Found.Damaged
 	if err := os.Remove(o.path); err != nil {
-		return fmt.Errorf("settle journal: %w", err)
+		return fmt.Errorf("journal: %w", err)
 	}
 	return nil
 }
@@ -248,7 +245,7 @@ func (j *Journal) Close() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err := j.file.Close(); err != nil {
-		return fmt.Errorf("settle journal: %w", err)
+		return fmt.Errorf("journal: %w", err)
 	}
 	return nil
 }
@@ -270,7 +267,7 @@ func (j *Journal) Has(number uint64) bool {
 	return ok
 }
 
-// frame appends a payload with its head.
+// frame appends payload to b, preceded by its length and checksum.
 func frame(b, payload []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(payload)))
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(payload, castagnoli))

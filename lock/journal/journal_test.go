@@ -21,8 +21,7 @@ import (
 	"oncegate/lock/memlock"
 )
 
-// write makes n pending writes as a Gate saves them, writes them, and returns their
-// numbers.
+// write adds n pending writes in the Gate's format and returns their numbers.
 func write(j *journal.Journal, n int) (numbers []uint64, err error) {
 	writes := make([]lock.SavedWrite, n)
 	for i := range writes {
@@ -30,8 +29,8 @@ func write(j *journal.Journal, n int) (numbers []uint64, err error) {
 			Key: lock.Key{Namespace: "shop", Scope: "stripe", Digest: lock.Digest{byte(i)}}, Text: "evt", State: lock.StateDone,
 			Attempt: 1, Token: lock.NewToken(), Version: lock.NewVersion(), Retain: time.Hour,
 		}
-		answer := lock.Answer{Status: 200, Body: make([]byte, 300)}
-		answer.Put(&next)
+		response := lock.Response{Status: 200, Body: make([]byte, 300)}
+		response.Put(&next)
 		text, err := json.Marshal(map[string]any{"Token": next.Token, "Change": map[string]any{"Expect": lock.NewVersion(), "Next": next.Encode(nil)}})
 		if err != nil {
 			return nil, err
@@ -43,25 +42,25 @@ func write(j *journal.Journal, n int) (numbers []uint64, err error) {
 }
 
 func TestFile(t *testing.T) {
-	t.Run("nobody else reads it", testNobodyElseReadsIt)
-	t.Run("every process has its own, and the next takes over what one left", testEveryProcessHasItsOwn)
-	t.Run("a torn end is cut off, wherever it is", testTornEndIsCutOff)
-	t.Run("a damaged record in the middle costs itself alone", testDamagedRecordInMiddleCostsItselfAlone)
-	t.Run("a file of another kind is left alone", testFileOfAnotherKindIsLeftAlone)
-	t.Run("one that can't be read keeps no other from being sent", testUnreadableBesideSound)
-	t.Run("one that does not fit is taken over when it does", testAdoptedWhenItFits)
-	t.Run("one that is full is not copied in vain", testFullIsNotCopied)
-	t.Run("no folder", func(t *testing.T) {
+	t.Run("only the owner can read the file", testFilePermissions)
+	t.Run("each process has its own file, and the next process merges them", testOneFilePerProcess)
+	t.Run("a partial last record is truncated", testPartialRecordIsTruncated)
+	t.Run("a corrupt record does not affect other records", testCorruptRecordIsSkipped)
+	t.Run("an unrecognized file is not modified", testFileOfAnotherKindIsLeftAlone)
+	t.Run("an unreadable file does not block recovery of the others", testUnreadableFileIsSkipped)
+	t.Run("a journal is adopted once there is space for it", testAdoptedWhenItFits)
+	t.Run("a full journal is not rewritten", testFullIsNotCopied)
+	t.Run("missing directory", func(t *testing.T) {
 		if _, err := journal.Open(filepath.Join(t.TempDir(), "none"), 0); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%v", err)
 		}
 	})
 
-	t.Run("it does not grow by what is flushed", testItDoesNotGrowByWhatIsFlushed)
-	t.Run("many at once share the disk's time, and none is lost", testManyAtOnceShareDisksTime)
+	t.Run("removed writes free their space", testCompaction)
+	t.Run("concurrent writes are all saved", testConcurrentWrites)
 }
 
-func testNobodyElseReadsIt(t *testing.T) {
+func testFilePermissions(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "settles-0.journal")
 	if err := os.WriteFile(path, nil, 0o644); err != nil {
@@ -78,7 +77,7 @@ func testNobodyElseReadsIt(t *testing.T) {
 	}
 }
 
-func testEveryProcessHasItsOwn(t *testing.T) {
+func testOneFilePerProcess(t *testing.T) {
 	dir := t.TempDir()
 	a, err := journal.Open(dir, 0)
 	if err != nil {
@@ -93,7 +92,7 @@ func testEveryProcessHasItsOwn(t *testing.T) {
 	if err := errors.Join(a.Close(), b.Close()); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // it is in one file afterwards
+	for range 2 { // the second Open reads the merged file
 		c, err := journal.Open(dir, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -111,7 +110,7 @@ func testEveryProcessHasItsOwn(t *testing.T) {
 	}
 }
 
-func testTornEndIsCutOff(t *testing.T) {
+func testPartialRecordIsTruncated(t *testing.T) {
 	whole := journalOf(t, 3)
 	for n := 0; n < len(whole); n += 41 {
 		dir := t.TempDir()
@@ -125,7 +124,7 @@ func testTornEndIsCutOff(t *testing.T) {
 		if want := j.Found.Pending == 3; want || j.Found.Damaged != 0 {
 			t.Errorf("%d bytes: %+v", n, j.Found)
 		}
-		keepPending(t, j, 1) // it goes on behind what is sound
+		keepPending(t, j, 1) // appended after the last valid record
 		pending := j.Found.Pending + 1
 		if err := j.Close(); err != nil {
 			t.Fatal(err)
@@ -139,19 +138,19 @@ func testTornEndIsCutOff(t *testing.T) {
 	}
 }
 
-func testDamagedRecordInMiddleCostsItselfAlone(t *testing.T) {
+func testCorruptRecordIsSkipped(t *testing.T) {
 	whole := journalOf(t, 3)
 	first := bytes.IndexByte(whole, '\n') + 1
 	second := first + 8 + int(binary.LittleEndian.Uint32(whole[first:]))
 	third := second + 8 + int(binary.LittleEndian.Uint32(whole[second:]))
 	for name, damage := range map[string]func(b []byte){
-		// Inside a text, so that it is the checksum alone that knows.
-		"an answer's body":     func(b []byte) { b[bytes.Index(b, []byte(`"Next":"`))+300] = 'z' },
-		"a length, by little":  func(b []byte) { b[first] ^= 1 },
-		"a length, by much":    func(b []byte) { b[second+3] ^= 0x40 },
-		"a length, to another": func(b []byte) { binary.LittleEndian.PutUint32(b[first:], uint32(third-first-8)) },
-		"a block of zeros":     func(b []byte) { clear(b[second:third]) },
-		"the last, which is whole and of no use": func(b []byte) {
+		// Only the checksum can detect a change inside the text.
+		"response body changed":          func(b []byte) { b[bytes.Index(b, []byte(`"Next":"`))+300] = 'z' },
+		"length off by one":              func(b []byte) { b[first] ^= 1 },
+		"length far too large":           func(b []byte) { b[second+3] ^= 0x40 },
+		"length that covers two records": func(b []byte) { binary.LittleEndian.PutUint32(b[first:], uint32(third-first-8)) },
+		"a block of zeros":               func(b []byte) { clear(b[second:third]) },
+		"last record has a valid checksum but invalid content": func(b []byte) {
 			b[third+bytes.Index(b[third:], []byte("Change"))] = 'X'
 			binary.LittleEndian.PutUint32(b[third+4:], crc32.Checksum(b[third+8:], crc32.MakeTable(crc32.Castagnoli)))
 		},
@@ -173,7 +172,7 @@ func testDamagedRecordInMiddleCostsItselfAlone(t *testing.T) {
 	}
 }
 
-// leave puts a file in a folder as the journal of a process that has ended.
+// leave creates a journal file as if an exited process had left it.
 func leave(t *testing.T, dir string, n int, data []byte) (path string) {
 	t.Helper()
 	path = filepath.Join(dir, fmt.Sprintf("settles-%d.journal", n))
@@ -183,9 +182,9 @@ func leave(t *testing.T, dir string, n int, data []byte) (path string) {
 	return path
 }
 
-func opened(t *testing.T, dir string, most int) *journal.Journal {
+func opened(t *testing.T, dir string, maxSize int) *journal.Journal {
 	t.Helper()
-	j, err := journal.Open(dir, int64(most))
+	j, err := journal.Open(dir, int64(maxSize))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,15 +198,15 @@ func testFileOfAnotherKindIsLeftAlone(t *testing.T) {
 	path := leave(t, dir, 0, []byte(text))
 	j := opened(t, dir, 0)
 	if err := j.Found.Skipped; err == nil || !strings.Contains(err.Error(), path) {
-		t.Errorf("said: %v", err)
+		t.Errorf("Skipped = %v, want an error that names the file", err)
 	}
 	keepPending(t, j, 1)
 	if got, err := os.ReadFile(path); err != nil || string(got) != text {
-		t.Errorf("changed: %v", err)
+		t.Errorf("the file was modified (read error: %v)", err)
 	}
 }
 
-func testUnreadableBesideSound(t *testing.T) {
+func testUnreadableFileIsSkipped(t *testing.T) {
 	dir := t.TempDir()
 	leave(t, dir, 0, journalOf(t, 1))
 	leave(t, dir, 1, []byte("oncegate journal 2\n"))
@@ -230,9 +229,9 @@ func testAdoptedWhenItFits(t *testing.T) {
 	if found, err := j.Adopt(); len(found) != 0 || !errors.Is(err, journal.ErrFull) {
 		t.Errorf("adopted %d, %v", len(found), err)
 	}
-	j.Strike(own)
+	j.Remove(own)
 	if found, err := j.Adopt(); len(found) != 3 || err != nil {
-		t.Errorf("with room, adopted %d, %v", len(found), err)
+		t.Errorf("after freeing space, Adopt returned %d writes and %v, want 3", len(found), err)
 	}
 }
 
@@ -245,16 +244,16 @@ func testFullIsNotCopied(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := write(j, 1); !errors.Is(err, journal.ErrFull) {
-		t.Errorf("a fourth: %v", err)
+		t.Errorf("fourth write returned %v, want ErrFull", err)
 	}
 	if after, err := os.Stat(path); err != nil || !os.SameFile(before, after) {
-		t.Errorf("it is another file: %v", err)
+		t.Errorf("the file was replaced (stat error: %v)", err)
 	}
-	j.Strike([]uint64{j.Take()[0].Number})
+	j.Remove([]uint64{j.Take()[0].Number})
 	keepPending(t, j, 1)
 }
 
-func testItDoesNotGrowByWhatIsFlushed(t *testing.T) {
+func testCompaction(t *testing.T) {
 	dir := t.TempDir()
 	j, err := journal.Open(dir, 1<<20)
 	if err != nil {
@@ -263,19 +262,19 @@ func testItDoesNotGrowByWhatIsFlushed(t *testing.T) {
 	defer j.Close()
 	stay := keepPending(t, j, 5)
 	for range 300 {
-		j.Strike(keepPending(t, j, 10))
+		j.Remove(keepPending(t, j, 10))
 	}
 	info, err := os.Stat(filepath.Join(dir, "settles-0.journal"))
 	if err != nil || info.Size() > 1<<20 {
 		t.Errorf("%d bytes", info.Size())
 	}
-	j.Strike(stay)
+	j.Remove(stay)
 	if info, err = os.Stat(filepath.Join(dir, "settles-0.journal")); err != nil || info.Size() > 100 {
-		t.Errorf("%d bytes when all is flushed", info.Size())
+		t.Errorf("the empty journal has %d bytes, want at most 100", info.Size())
 	}
 }
 
-func testManyAtOnceShareDisksTime(t *testing.T) {
+func testConcurrentWrites(t *testing.T) {
 	dir := t.TempDir()
 	j, err := journal.Open(dir, 0)
 	if err != nil {
@@ -332,8 +331,8 @@ func journalOf(t testing.TB, n int) []byte {
 	return data
 }
 
-// FuzzJournal opens any bytes as a journal: it never panics, what it found it
-// finds again, and a Gate can flush it.
+// FuzzJournal checks that Open never panics, that reopening recovers the same writes, and
+// that a Gate can flush them.
 func FuzzJournal(f *testing.F) {
 	whole := journalOf(f, 2)
 	f.Add(whole)

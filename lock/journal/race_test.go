@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// C14: processes that start at once in a folder, where one of them takes over and
-// removes what the last ones left, each end with a journal that has a name.
-func TestJournalKeepsItsName(t *testing.T) {
+// When processes start concurrently, one may remove an old journal file that another has
+// just opened. No process may end up using an unlinked file.
+func TestConcurrentOpenNeverUsesUnlinkedFile(t *testing.T) {
 	dir := t.TempDir()
 	named := func(j *Journal) bool {
 		mine, err := j.file.Stat()
@@ -22,7 +22,7 @@ func TestJournalKeepsItsName(t *testing.T) {
 		return err == nil && os.SameFile(mine, there)
 	}
 	for round := range 100 {
-		for i := range 4 { // what four processes have left
+		for i := range 4 { // files left by four exited processes
 			if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("settles-%d.journal", i)), []byte(magic), 0o600); err != nil {
 				t.Fatal(err)
 			}

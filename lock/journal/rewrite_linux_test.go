@@ -10,7 +10,7 @@ import (
 	"oncegate/lock/journal"
 )
 
-// toRewrite returns a journal of two writes, whose next one has it rewritten.
+// toRewrite returns a journal with two pending writes. The next write triggers a rewrite.
 func toRewrite(t *testing.T, dir string) (j *journal.Journal, path string) {
 	t.Helper()
 	three := journalOf(t, 3)
@@ -18,14 +18,15 @@ func toRewrite(t *testing.T, dir string) (j *journal.Journal, path string) {
 	j = opened(t, dir, len(three)*3/2)
 	keepPending(t, j, 1)
 	found := j.Take()
-	j.Strike([]uint64{found[0].Number, found[1].Number})
+	j.Remove([]uint64{found[0].Number, found[1].Number})
 	return j, path
 }
 
 func TestRewriteWhoseFolderIsNotSynced(t *testing.T) {
 	dir := t.TempDir()
 	j, _ := toRewrite(t, dir)
-	// One descriptor is left: for the new file, and none for the folder beside it.
+	// Allow one more file descriptor: enough for the new file, but not for also opening its
+	// directory.
 	free, err := syscall.Open(dir, syscall.O_RDONLY, 0)
 	var limit syscall.Rlimit
 	if err := errors.Join(err, syscall.Close(free), syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit)); err != nil {
@@ -39,14 +40,14 @@ func TestRewriteWhoseFolderIsNotSynced(t *testing.T) {
 		t.Fatal(err)
 	}
 	for n := range numbers[0] {
-		j.Strike([]uint64{n + 1})
+		j.Remove([]uint64{n + 1})
 	}
 	keepPending(t, j, 1)
 	if err := j.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if found := opened(t, dir, 0).Found; found.Pending != 1 {
-		t.Errorf("found %+v, want the last write alone", found)
+		t.Errorf("found %+v, want only the last write", found)
 	}
 }
 

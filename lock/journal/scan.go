@@ -11,25 +11,27 @@ import (
 	"oncegate/lock"
 )
 
-// scan reads a file's records. Size is then up to where it is sound.
+// scan loads the records in data and sets j.size to the end of the last valid one.
 func (j *Journal) scan(data []byte) error {
 	if len(data) < len(magic) {
 		j.Found.Torn = int64(len(data))
 		return nil
 	}
 	if string(data[:len(magic)]) != magic {
-		return errors.New("is no settle journal of this version; move it away")
+		return errors.New("not a journal file that this version can read; move it out of the directory")
 	}
 	writes := map[uint64]lock.SavedWrite{}
 	j.size = int64(len(magic))
 	for at := len(magic); at < len(data); {
 		payload := unframe(data[at:])
 		if payload == nil {
-			at++ // its length may be what is wrong
+			at++ // the length may be corrupt, so search byte by byte
 			continue
 		}
-		s := span{int64(at), int64(headSize + len(payload))}
-		if s.at > j.size { // what is sound behind it shows that the bad was no torn end
+		s := span{int64(at), int64(headerSize + len(payload))}
+		// A valid record follows the skipped bytes, so they were corrupt and not a partial
+		// last write.
+		if s.at > j.size {
 			j.Found.Damaged++
 		}
 		if !j.record(payload, s, writes) {
@@ -48,7 +50,7 @@ func (j *Journal) scan(data []byte) error {
 	return nil
 }
 
-// record takes one payload in, and reports whether it could be read.
+// record applies one payload to writes and reports whether it was valid.
 func (j *Journal) record(payload []byte, s span, writes map[uint64]lock.SavedWrite) bool {
 	number, size := binary.Uvarint(payload[1:])
 	if size <= 0 || number == 0 {
@@ -57,7 +59,7 @@ func (j *Journal) record(payload []byte, s span, writes map[uint64]lock.SavedWri
 	j.last = max(j.last, number)
 	text := payload[1+size:]
 	switch {
-	case payload[0] == payloadStrike && len(text) == 0:
+	case payload[0] == payloadRemove && len(text) == 0:
 		delete(writes, number)
 		delete(j.live, number)
 	case payload[0] == payloadWrite && lock.CanRead(text):
@@ -68,24 +70,24 @@ func (j *Journal) record(payload []byte, s span, writes map[uint64]lock.SavedWri
 	return true
 }
 
-// unframe returns the payload of the record that b begins with; nil where there is no
-// sound one.
+// unframe returns the payload of the record at the start of b, or nil if there is no valid
+// record.
 //
-// Behind damage it is tried at each byte. No sender can have put a record into a text: that
-// is JSON, which has no byte as small as a payload's first, or a length's last. And so
-// little else looks like a payload that next to no checksum is computed in vain.
+// After corrupt data, scan calls it at every offset. A sender cannot embed a fake record in
+// a write, because JSON text cannot contain the control bytes that a record needs. The cheap
+// format checks avoid computing a checksum at most offsets.
 func unframe(b []byte) []byte {
-	if len(b) < headSize {
+	if len(b) < headerSize {
 		return nil
 	}
 	n := binary.LittleEndian.Uint32(b)
-	if n == 0 || uint64(n) > uint64(len(b)-headSize) {
+	if n == 0 || uint64(n) > uint64(len(b)-headerSize) {
 		return nil
 	}
-	payload := b[headSize : headSize+int(n)]
-	strike := payload[0] == payloadStrike && n <= 1+binary.MaxVarintLen64
+	payload := b[headerSize : headerSize+int(n)]
+	remove := payload[0] == payloadRemove && n <= 1+binary.MaxVarintLen64
 	write := payload[0] == payloadWrite && bytes.Contains(payload[:min(n, 3+binary.MaxVarintLen64)], []byte(`{"`)) && payload[n-1] == '}'
-	if !strike && !write {
+	if !remove && !write {
 		return nil
 	}
 	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(b[4:]) {

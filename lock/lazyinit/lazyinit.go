@@ -1,4 +1,4 @@
-// Package lazyinit lets the first call of a store see to its tables.
+// Package lazyinit runs a store's setup, such as creating tables, on first use.
 package lazyinit
 
 import (
@@ -9,17 +9,18 @@ import (
 	"oncegate/lock"
 )
 
-// A Setup is work that must have been done once. Unlike sync.Once it is tried
-// again after a failure, and nobody waits for longer than their context.
+// A Setup runs work until it has succeeded once. Unlike sync.Once, it retries after a
+// failure, and waiting can be canceled. It is safe for concurrent use.
 type Setup struct {
 	done atomic.Bool
-	busy chan struct{} // holds one while somebody is at work
+	busy chan struct{} // semaphore held while the work runs
 }
 
-// New returns work that has not been done.
+// New returns a Setup that has not run yet.
 func New() *Setup { return &Setup{busy: make(chan struct{}, 1)} }
 
-// Do does the work, unless it has been done; if somebody is at it, it waits.
+// Do calls work unless an earlier call succeeded. If another call is running, Do first waits
+// for it or for ctx to end.
 func (r *Setup) Do(ctx context.Context, work func() error) error {
 	if r.done.Load() {
 		return nil
@@ -40,5 +41,5 @@ func (r *Setup) Do(ctx context.Context, work func() error) error {
 	return nil
 }
 
-// Forget has the work done again by the next call: what it made is gone.
+// Forget makes the next Do run its work again, for example after the tables were dropped.
 func (r *Setup) Forget() { r.done.Store(false) }

@@ -40,7 +40,7 @@ func TestReady(t *testing.T) {
 		}
 		wg.Wait()
 		if tries != 2 {
-			t.Errorf("done %d times", tries)
+			t.Errorf("work ran %d times, want 2", tries)
 		}
 	})
 }

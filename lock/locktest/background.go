@@ -12,25 +12,24 @@ import (
 	"oncegate/lock"
 )
 
-// A BackgroundPlace is an empty place for records, for Background.
+// A BackgroundPlace is an empty test database for Background.
 type BackgroundPlace struct {
-	// Open opens the place, as another process would each time.
+	// Open returns a new, independent client of the database.
 	Open func(t testing.TB) Store
-	// Expire makes n records out of the one done record that is there, in its
-	// namespace, all past retention.
+	// Expire adds n expired copies of the only done record, in the same namespace.
 	Expire func(t testing.TB, n int)
-	// Stored counts the records that take up room.
+	// Stored counts the stored records, including expired ones.
 	Stored func(t testing.TB) int
-	// N is how many expired records there are to be.
+	// N is the number of expired records to create.
 	N int
 }
 
-// Background shows that the purge of a large backlog is done by one of two
-// replicas, in steps that are short enough for whatever limit the place's server
-// sets to a statement, while claims are made; and that it removes nothing else.
+// Background tests purging a large backlog while new claims are being made. Only one of two
+// replicas may purge, each step must finish within the server's statement timeout, and only
+// expired records may be deleted.
 func Background(t *testing.T, f BackgroundPlace) {
-	at := &rig{TB: t, s: open(t, Place{Open: f.Open})}
-	at.applied(done(at.applied(begin("model")), "answer"))
+	at := &fixture{TB: t, s: open(t, Place{Open: f.Open})}
+	at.applied(done(at.applied(begin("model")), "response"))
 	f.Expire(t, f.N)
 	live := at.applied(begin("live"))
 	alone := claims(t, at.s, "alone", 100, nil)
@@ -62,7 +61,7 @@ func Background(t *testing.T, f BackgroundPlace) {
 	}
 	started, looked := time.Now(), time.Now()
 	begun := 0
-	// The model, the live one, the leader lease, and what was claimed meanwhile.
+	// Exclude the template record, the running claim, the leader lease and the new claims.
 	left := func() int { return f.Stored(t) - 3 - len(alone) - begun }
 	beside := claims(t, at.s, "beside", 0, func() bool {
 		if time.Since(looked) > 500*time.Millisecond {
@@ -78,7 +77,7 @@ func Background(t *testing.T, f BackgroundPlace) {
 	for _, end := range ends {
 		end()
 	}
-	t.Logf("%d records were removed in %v; begin and done took %v (p50) and %v (p99) meanwhile, %v and %v before",
+	t.Logf("purged %d records in %v; begin and settle took %v (p50) and %v (p99) during the purge, and %v and %v before it",
 		sum(), took.Round(time.Millisecond), quantile(beside, 0.5), quantile(beside, 0.99), quantile(alone, 0.5), quantile(alone, 0.99))
 
 	if len(errs) > 0 {
@@ -88,26 +87,26 @@ func Background(t *testing.T, f BackgroundPlace) {
 		t.Error("both replicas purged")
 	}
 	if n := left(); n != 0 {
-		t.Errorf("%d records are stored that should not be", n)
+		t.Errorf("%d unexpected records remain", n)
 	}
-	// What a purge removed that was cut off is removed, and counted by nobody.
+	// A canceled purge step may delete records without reporting them.
 	if n := sum(); n > f.N || n < f.N*9/10 {
-		t.Errorf("%d of %d are said to be removed", n, f.N)
+		t.Errorf("the purge reported %d deleted records, want about %d", n, f.N)
 	}
 	if got := at.read(live.Key); got.Version != live.Version {
-		t.Error("the claim that runs is gone")
+		t.Error("the purge deleted a running claim")
 	}
 }
 
-// claims begins and settles n events, or as many as come until over, a hundred a
-// second at the most, and says how long each took.
-func claims(t *testing.T, s Store, name string, n int, over func() bool) (took []time.Duration) {
-	at := &rig{TB: t, s: s}
+// claims begins and settles at least n events, and continues until stop, if not nil, returns
+// true. It runs at most 100 per second and returns the duration of each.
+func claims(t *testing.T, s Store, name string, n int, stop func() bool) (took []time.Duration) {
+	at := &fixture{TB: t, s: s}
 	pace := time.Tick(10 * time.Millisecond)
-	for i := 0; i < n || over != nil && !over(); i++ {
+	for i := 0; i < n || stop != nil && !stop(); i++ {
 		<-pace
 		start := time.Now()
-		at.applied(done(at.applied(begin(fmt.Sprint(name, i))), "answer"))
+		at.applied(done(at.applied(begin(fmt.Sprint(name, i))), "response"))
 		took = append(took, time.Since(start))
 	}
 	return took

@@ -9,9 +9,9 @@ import (
 	"oncegate/lock"
 )
 
-// Benchmark measures the two writes of a fresh event, in batches as they gather under
-// load: the begins of some events with the settles of as many. An operation is one event.
-// Meter, called where a measurement starts, returns what is called where it ends.
+// Benchmark measures the begin and settle of a new event. Each batch contains equal numbers
+// of begins and settles, as it would under load. One operation is one event. meter is called
+// at the start of a measurement and returns a function to call at its end.
 func Benchmark(b *testing.B, open func(b *testing.B) lock.Store, meter func(b *testing.B) func()) {
 	for _, size := range []int{1, 2, 4, 8, 64} {
 		b.Run(fmt.Sprintf("events=%d", size), func(b *testing.B) {
@@ -37,7 +37,7 @@ func Benchmark(b *testing.B, open func(b *testing.B) lock.Store, meter func(b *t
 				for i, begun := range batch[len(batch)-size:] {
 					batch[i] = Settle(begun)
 					r := &batch[i].Next
-					r.AnswerHeader, r.AnswerBody = r.AnswerHeader[:33], r.AnswerBody[:19] // a type, and {"received":true}
+					r.ResponseHeader, r.ResponseBody = r.ResponseHeader[:33], r.ResponseBody[:19] // the sizes of a Content-Type header and {"received":true}
 				}
 				batch = batch[:size]
 			}

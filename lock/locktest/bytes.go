@@ -12,17 +12,17 @@ import (
 )
 
 var byteCases = []testCase{
-	{"B06 key texts of every length", func(p *rig) {
+	{"long event keys are preserved", func(p *fixture) {
 		noise := visible(rand.New(rand.NewPCG(6, 6)), lock.MaxKeyText)
 		for _, text := range []string{noise[:2700], strings.Repeat("x", 8000), noise} {
 			b := begin(text)
 			p.same(p.applied(b), b.Next)
 			r := p.read(b.Next.Key)
 			p.same(r, b.Next)
-			p.refused(begin(text), r)
+			p.rejected(begin(text), r)
 		}
 	}},
-	{"B11 keys that differ in one byte are different", func(p *rig) {
+	{"keys that differ in one byte are different", func(p *fixture) {
 		d := sha256.Sum256(nil)
 		last, zero, full := d, lock.Digest{}, lock.Digest{}
 		last[31]++
@@ -52,14 +52,14 @@ var byteCases = []testCase{
 		}
 		for i, r := range p.sendAll(batch...) {
 			if !r.Applied(batch[i]) {
-				p.Fatalf("%v is taken for another", batch[i].Next.Key)
+				p.Fatalf("key %v collides with another key", batch[i].Next.Key)
 			}
 		}
 		for _, c := range batch {
 			p.same(p.read(c.Next.Key), c.Next)
 		}
 	}},
-	{"B39 blobs come back byte for byte", func(p *rig) {
+	{"bodies are preserved byte for byte", func(p *fixture) {
 		random := rand.New(rand.NewPCG(39, 39))
 		big := make([]byte, 1<<20)
 		for i := range big {
@@ -73,20 +73,20 @@ var byteCases = []testCase{
 			b.Next.Request = blob
 			r := p.applied(b)
 			c := done(r, "")
-			c.Next.AnswerHeader, c.Next.AnswerBody = blob, blob
+			c.Next.ResponseHeader, c.Next.ResponseBody = blob, blob
 			p.applied(c)
 			p.same(p.read(r.Key), c.Next)
 			c.Next.FirstSeen = 0
-			p.refused(begin(fmt.Sprint(i)), c.Next)
+			p.rejected(begin(fmt.Sprint(i)), c.Next)
 		}
 	}},
-	{"tags come back byte for byte", func(p *rig) {
+	{"tags are preserved byte for byte", func(p *fixture) {
 		b := begin("e")
 		b.Next.Tags = []string{"", "a=", "a=1", "a=2,b=3", "é=ü", "q='\"\\", "zero=\x00", strings.Repeat("t", 300), string(allBytes())}
 		p.applied(b)
 		p.same(p.read(b.Next.Key), b.Next)
 	}},
-	{"a record of every kind comes back", func(p *rig) {
+	{"random records are preserved", func(p *fixture) {
 		random := rand.New(rand.NewPCG(1, 2))
 		for i := range 60 {
 			c := lock.Change{Seen: i%2 == 0, Next: anyRecord(random, i)}
@@ -103,7 +103,7 @@ var byteCases = []testCase{
 // anyRecord returns a record with random values in every field that a change
 // may set.
 func anyRecord(r *rand.Rand, i int) lock.Record {
-	length := func(most int) int { return r.IntN(most + 1) }
+	length := func(limit int) int { return r.IntN(limit + 1) }
 	blob := func() []byte {
 		b := make([]byte, length(3000))
 		for i := range b {
@@ -114,30 +114,30 @@ func anyRecord(r *rand.Rand, i int) lock.Record {
 	span := func() time.Duration { return time.Hour + time.Duration(r.Int64N(int64(1000*time.Hour))) }
 	text := visible(r, 1+length(500))
 	n := lock.Record{
-		Key:          lock.KeyOf("suite", fmt.Sprint("scope-", i), text),
-		Text:         text,
-		Role:         lock.Role(r.IntN(4)),
-		State:        lock.State(r.IntN(6)),
-		Mark:         lock.Mark(r.IntN(32)),
-		Reason:       []string{"", lock.ReasonGivenUp, lock.ReasonTimeout}[r.IntN(3)],
-		Attempt:      r.IntN(1 << 30),
-		Unanswered:   r.IntN(1 << 30),
-		Token:        lock.NewToken(),
-		Version:      lock.NewVersion(),
-		Lease:        span(),
-		RunsUntil:    span(),
-		Retain:       span(),
-		Due:          span(),
-		Group:        visible(r, length(300)),
-		Deliveries:   r.IntN(1 << 30),
-		AnswerStatus: r.IntN(1000),
-		AnswerHeader: blob(),
-		AnswerBody:   blob(),
-		Request:      blob(),
-		Payload:      sha256.Sum256(blob()),
+		Key:            lock.KeyOf("suite", fmt.Sprint("scope-", i), text),
+		Text:           text,
+		Role:           lock.Role(r.IntN(4)),
+		State:          lock.State(r.IntN(6)),
+		Mark:           lock.Mark(r.IntN(32)),
+		Reason:         []string{"", lock.ReasonUndone, lock.ReasonTimeout}[r.IntN(3)],
+		Attempt:        r.IntN(1 << 30),
+		NoResponses:    r.IntN(1 << 30),
+		Token:          lock.NewToken(),
+		Version:        lock.NewVersion(),
+		Lease:          span(),
+		RunsUntil:      span(),
+		Retain:         span(),
+		Due:            span(),
+		Group:          visible(r, length(300)),
+		Deliveries:     r.IntN(1 << 30),
+		ResponseStatus: r.IntN(1000),
+		ResponseHeader: blob(),
+		ResponseBody:   blob(),
+		Request:        blob(),
+		Payload:        sha256.Sum256(blob()),
 	}
 	if n.Role == lock.RoleAlias {
-		n.State, n.Names = lock.StateNone, sha256.Sum256(blob())
+		n.State, n.AliasOf = lock.StateNone, sha256.Sum256(blob())
 	}
 	for range r.IntN(4) {
 		n.Tags = append(n.Tags, visible(r, length(100)))

@@ -7,10 +7,10 @@ import (
 )
 
 var changeCases = []testCase{
-	{"nothing stands under a new key", func(p *rig) {
+	{"a new key has no record", func(p *fixture) {
 		p.same(p.read(key("e")), lock.Record{})
 	}},
-	{"begin, renew, done", func(p *rig) {
+	{"begin, renew, done", func(p *fixture) {
 		b := begin("e")
 		r := p.applied(b)
 		p.same(r, b.Next)
@@ -27,48 +27,48 @@ var changeCases = []testCase{
 		p.same(r, want)
 		p.same(p.read(r.Key), want)
 	}},
-	{"none is refused over every state", func(p *rig) {
+	{"an insert fails if a record exists in any state", func(p *fixture) {
 		r := p.applied(begin("e"))
-		p.refused(begin("e"), r)
+		p.rejected(begin("e"), r)
 		r = p.applied(unknown(r))
-		p.refused(begin("e"), r)
+		p.rejected(begin("e"), r)
 		r = p.applied(released(r))
-		p.refused(begin("e"), r)
+		p.rejected(begin("e"), r)
 		r = p.applied(done(r, "x"))
-		p.refused(begin("e"), r)
+		p.rejected(begin("e"), r)
 		r = p.applied(tombstone(r))
-		p.refused(begin("e"), r)
+		p.rejected(begin("e"), r)
 		r = p.applied(alias("a", "e"))
-		p.refused(alias("a", "other"), r)
+		p.rejected(alias("a", "other"), r)
 	}},
-	{"a version is refused where there is no record", func(p *rig) {
+	{"an update fails if there is no record", func(p *fixture) {
 		c := renewed(begin("e").Next)
-		p.refused(c, lock.Record{})
+		p.rejected(c, lock.Record{})
 	}},
-	{"B26 the late owner changes nothing of its successor's", func(p *rig) {
+	{"a previous holder cannot overwrite its successor", func(p *fixture) {
 		a := p.applied(begin("e"))
 		p.pass(time.Hour)
 		b := p.applied(takeover(p.applied(unknown(a))))
 		for _, late := range []lock.Change{renewed(a), done(a, "A"), released(a), unknown(a)} {
-			p.refused(late, b)
+			p.rejected(late, b)
 		}
 		b = p.applied(done(b, "B"))
 		for _, late := range []lock.Change{renewed(a), done(a, "A"), released(a), unknown(a)} {
-			p.refused(late, b)
+			p.rejected(late, b)
 		}
 	}},
-	{"a late renewal does not turn done back into running", func(p *rig) {
+	{"a late renewal does not turn done back into running", func(p *fixture) {
 		r := p.applied(begin("e"))
 		late := renewed(r)
-		p.refused(late, p.applied(done(r, "x")))
+		p.rejected(late, p.applied(done(r, "x")))
 	}},
-	{"of two changes from one version only the first is applied", func(p *rig) {
+	{"only the first of two changes from the same version is applied", func(p *fixture) {
 		r := p.applied(begin("e"))
 		one, two := done(r, "one"), done(r, "two")
-		stands := p.applied(two)
-		p.refused(one, stands)
+		current := p.applied(two)
+		p.rejected(one, current)
 	}},
-	{"B24 a lapsed claim is still there, and is taken over", func(p *rig) {
+	{"a claim with an expired lease remains and can be taken over", func(p *fixture) {
 		r := p.applied(begin("e"))
 		p.pass(90 * 24 * time.Hour)
 		r = p.read(r.Key)
@@ -76,44 +76,44 @@ var changeCases = []testCase{
 			p.Fatalf("got %s with lease %v", brief(r), r.Lease)
 		}
 		r = p.applied(takeover(p.applied(unknown(r))))
-		if r.Attempt != 2 || r.Unanswered != 1 || r.Mark&lock.MarkDoubt == 0 {
+		if r.Attempt != 2 || r.NoResponses != 1 || r.Mark&lock.MarkUncertain == 0 {
 			p.Fatalf("got %+v", r)
 		}
 	}},
-	{"a tombstone is begun over by its version", func(p *rig) {
+	{"a begin can replace a tombstone", func(p *fixture) {
 		r := p.applied(begin("e"))
 		r = p.applied(takeover(p.applied(unknown(r))))
 		r = p.applied(tombstone(p.applied(done(r, "x"))))
-		if r.Text != "" || r.Payload != (lock.Digest{}) || len(r.AnswerBody) != 0 || len(r.Tags) != 0 {
-			p.Fatalf("the tombstone keeps more than it was given: %+v", r)
+		if r.Text != "" || r.Payload != (lock.Digest{}) || len(r.ResponseBody) != 0 || len(r.Tags) != 0 {
+			p.Fatalf("the tombstone still contains event data: %+v", r)
 		}
 		r = p.applied(takeover(r))
 		if r.Attempt != 3 {
-			p.Fatalf("attempt %d after a tombstone of 2", r.Attempt)
+			p.Fatalf("attempt = %d after the tombstone, want 3", r.Attempt)
 		}
 	}},
-	{"B16 the payload's digest stands whatever another delivery brings", func(p *rig) {
+	{"a failed insert does not change the payload digest", func(p *fixture) {
 		r := p.applied(begin("e"))
 		other := begin("e")
 		other.Next.Payload = lock.Digest{1}
-		p.refused(other, r)
-		p.refused(other, p.applied(done(r, "x")))
+		p.rejected(other, r)
+		p.rejected(other, p.applied(done(r, "x")))
 	}},
-	{"a change takes every field anew", func(p *rig) {
+	{"a change replaces every field", func(p *fixture) {
 		r := p.applied(begin("e"))
 		r = p.applied(next(r, func(n *lock.Record) {
 			n.Request, n.Group, n.Due = []byte("request"), "object-1", time.Hour
-			n.AnswerHeader, n.AnswerBody = []byte("h"), []byte("b")
+			n.ResponseHeader, n.ResponseBody = []byte("h"), []byte("b")
 		}))
 		c := next(r, func(n *lock.Record) {
 			n.Request, n.Group, n.Due, n.Tags = nil, "", 0, nil
-			n.AnswerHeader, n.AnswerBody = nil, nil
+			n.ResponseHeader, n.ResponseBody = nil, nil
 		})
 		p.same(p.applied(c), c.Next)
 		got := p.read(r.Key)
 		p.same(got, c.Next)
 		if got.Request != nil {
-			p.Fatal("no request reads as an empty one")
+			p.Fatal("a missing request was read as empty, want nil")
 		}
 	}},
 }

@@ -36,7 +36,7 @@ func begin(text string) lock.Change {
 	}
 }
 
-// next returns the change that makes edit's record of r.
+// next returns a change that applies edit to r.
 func next(r lock.Record, edit func(*lock.Record)) lock.Change {
 	n := r
 	n.Version = lock.NewVersion()
@@ -48,12 +48,12 @@ func renewed(r lock.Record) lock.Change {
 	return next(r, func(n *lock.Record) { n.Lease, n.RunsUntil = lease, lease+appLimit })
 }
 
-// done settles an attempt that was answered with body.
+// done returns a change that marks r done with the given response body.
 func done(r lock.Record, body string) lock.Change {
 	return next(r, func(n *lock.Record) {
-		n.State, n.Reason = lock.StateDone, lock.ReasonAnswered
+		n.State, n.Reason = lock.StateDone, lock.ReasonResponded
 		n.Lease, n.RunsUntil, n.Retain = 0, 0, retain
-		n.AnswerStatus, n.AnswerHeader, n.AnswerBody = 200, []byte("h"), []byte(body)
+		n.ResponseStatus, n.ResponseHeader, n.ResponseBody = 200, []byte("h"), []byte(body)
 	})
 }
 
@@ -64,16 +64,16 @@ func released(r lock.Record) lock.Change {
 	})
 }
 
-// unknown settles an attempt whose outcome nobody knows.
+// unknown returns a change that marks r unknown.
 func unknown(r lock.Record) lock.Change {
 	return next(r, func(n *lock.Record) {
-		n.State, n.Reason = lock.StateUnknown, lock.ReasonLapsed
-		n.Mark |= lock.MarkDoubt
-		n.Unanswered++
+		n.State, n.Reason = lock.StateUnknown, lock.ReasonExpired
+		n.Mark |= lock.MarkUncertain
+		n.NoResponses++
 	})
 }
 
-// tombstone forgets a record that is at rest.
+// tombstone returns a change that replaces r with a tombstone.
 func tombstone(r lock.Record) lock.Change {
 	return next(r, func(n *lock.Record) {
 		*n = lock.Record{
@@ -83,7 +83,7 @@ func tombstone(r lock.Record) lock.Change {
 	})
 }
 
-// takeover begins the attempt after r's.
+// takeover returns a change that begins the next attempt after r.
 func takeover(r lock.Record) lock.Change {
 	c := next(r, func(n *lock.Record) {
 		n.State, n.Reason = lock.StateRunning, ""
@@ -101,7 +101,7 @@ func alias(text, event string) lock.Change {
 	return lock.Change{
 		Seen: true,
 		Next: lock.Record{
-			Key: key(text), Text: text, Role: lock.RoleAlias, Names: key(event).Digest,
+			Key: key(text), Text: text, Role: lock.RoleAlias, AliasOf: key(event).Digest,
 			Version: lock.NewVersion(), Retain: retain, Deliveries: 1,
 		},
 	}

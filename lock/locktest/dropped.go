@@ -9,8 +9,8 @@ import (
 	"oncegate/lock"
 )
 
-// Dropped checks that a store whose tables are dropped while it is used says that it is
-// unfit, once or a few times, and then has made them anew. It is given how to drop them.
+// Dropped calls drop to delete the store's tables, and checks that the store returns
+// lock.ErrUnusable at least once and then recreates them.
 func Dropped(t *testing.T, s lock.Store, drop func()) {
 	t.Helper()
 	MustApply(t, s, Begin("before"))
@@ -26,13 +26,13 @@ func Dropped(t *testing.T, s lock.Store, drop func()) {
 		if err == nil && results[0].Applied(c) {
 			break
 		}
-		reported = reported || errors.Is(err, lock.ErrUnfit)
+		reported = reported || errors.Is(err, lock.ErrUnusable)
 		if ctx.Err() != nil {
-			t.Fatalf("it is not made again: %v", err)
+			t.Fatalf("the tables were not recreated: %v", err)
 		}
 	}
 	if !reported {
-		t.Error("nobody was told")
+		t.Error("the store never returned ErrUnusable")
 	}
 	for text, want := range map[string]bool{"before": false, "after": true} {
 		records, err := s.Read(ctx, []lock.Key{Begin(text).Next.Key})

@@ -10,55 +10,54 @@ import (
 	"oncegate/lock"
 )
 
-// A Fault is what befalls one call of a FlakyStore.
+// A Fault is a failure that a FlakyStore injects into one call.
 type Fault uint8
 
 const (
 	// NoFault lets the call through.
 	NoFault Fault = iota
-	// Before fails the call; nothing took effect, and nothing will.
+	// Before fails the call without applying it.
 	Before
-	// After fails the call; all of it took effect. The reply was lost.
+	// After applies the call and then fails it, like a lost reply.
 	After
-	// Late fails the call; it takes effect right before the next call that
-	// is let through, or at Flush.
+	// Late fails the call, but applies it just before the next NoFault call or at Flush.
 	Late
-	// Partly lets the call take effect, and loses the result of every second
-	// change, from the first. For a read it is After.
+	// Partly applies the call, but returns an error for the changes at even indexes. For a
+	// read it is the same as After.
 	Partly
 )
 
-// ErrFault is what a call fails with; it is an lock.ErrUnavailable.
-var ErrFault = fmt.Errorf("made to fail: %w", lock.ErrUnavailable)
+// ErrFault is the error of an injected fault. It wraps lock.ErrUnavailable.
+var ErrFault = fmt.Errorf("injected fault: %w", lock.ErrUnavailable)
 
-// A Call tells a plan which call is being made.
+// A Call describes a store call to a fault plan.
 type Call struct {
 	// N counts the calls from 0.
 	N int
-	// Batch is what is to be applied; nil for a read.
+	// Batch contains the changes of a write, and is nil for a read.
 	Batch []lock.Change
-	// Keys are what is to be read; nil for a change.
+	// Keys contains the keys of a read, and is nil for a write.
 	Keys []lock.Key
 }
 
-// A FlakyStore is a store whose calls fail by plan. Calls one at a time ask the
-// plan; what they do then may happen at the same time.
+// A FlakyStore injects faults into the calls of a store. It is safe for concurrent use, and
+// never calls its plan concurrently.
 type FlakyStore struct {
 	store lock.Store
 
-	mu   sync.Mutex // guards all below
+	mu   sync.Mutex // guards the fields below
 	plan func(Call) Fault
 	n    int
 	late [][]lock.Change
 }
 
-// NewFlaky returns a store that fails as plan says. Close leaves store open.
+// NewFlaky returns a store that calls plan to choose the fault for each call.
 func NewFlaky(store lock.Store, plan func(Call) Fault) *FlakyStore {
 	return &FlakyStore{store: store, plan: plan}
 }
 
-// Each is a plan: the first call meets the first fault, and so on; calls after
-// the last are let through.
+// Each returns a plan that injects faults into the first calls, in order. Later calls
+// succeed.
 func Each(faults ...Fault) func(Call) Fault {
 	return func(c Call) Fault {
 		if c.N < len(faults) {
@@ -68,7 +67,7 @@ func Each(faults ...Fault) func(Call) Fault {
 	}
 }
 
-// Seeded is a plan: a call meets a random fault with the given probability.
+// Seeded returns a plan that injects a random fault with the given probability.
 func Seeded(seed uint64, probability float64) func(Call) Fault {
 	random := rand.New(rand.NewPCG(seed, seed))
 	return func(Call) Fault {
@@ -113,7 +112,7 @@ func (f *FlakyStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, 
 	return f.store.Read(ctx, keys)
 }
 
-// Flush lets what is late take effect.
+// Flush applies the writes that Late has delayed.
 func (f *FlakyStore) Flush(ctx context.Context) error {
 	f.mu.Lock()
 	late := f.late
@@ -122,7 +121,7 @@ func (f *FlakyStore) Flush(ctx context.Context) error {
 	return f.send(ctx, late)
 }
 
-// Close drops what is late. The store below stays open.
+// Close discards delayed writes. It does not close the underlying store.
 func (f *FlakyStore) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -130,7 +129,8 @@ func (f *FlakyStore) Close() error {
 	return nil
 }
 
-// next asks the plan, and takes what is late where the call is let through.
+// next returns the fault for c. For NoFault it also returns the delayed writes to apply
+// first.
 func (f *FlakyStore) next(c Call) (fault Fault, late [][]lock.Change) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -146,7 +146,7 @@ func (f *FlakyStore) next(c Call) (fault Fault, late [][]lock.Change) {
 	return fault, late
 }
 
-// send applies batches whose replies nobody waits for.
+// send applies batches and discards their results.
 func (f *FlakyStore) send(ctx context.Context, batches [][]lock.Change) error {
 	var errs []error
 	for _, b := range batches {

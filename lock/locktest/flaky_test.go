@@ -19,8 +19,8 @@ func change(text string) lock.Change {
 func TestFlaky(t *testing.T) {
 	for _, c := range []struct {
 		fault            locktest.Fault
-		applied, flushed bool // at once, and after Flush
-		failed, second   bool // the call, and all but its second result
+		applied, flushed bool // whether the batch is stored before and after Flush
+		failed, second   bool // whether the call fails, and whether only its second result succeeds
 		readFails        bool
 	}{
 		{fault: locktest.NoFault, applied: true, flushed: true},
@@ -39,17 +39,17 @@ func TestFlaky(t *testing.T) {
 		if c.second && (results[0].Err == nil || !results[1].Applied(batch[1])) {
 			t.Errorf("%v: results are %v", c.fault, results)
 		}
-		stands := func() bool {
+		current := func() bool {
 			records, err := below.Read(t.Context(), []lock.Key{batch[0].Next.Key, batch[1].Next.Key})
 			return err == nil && records[0].Exists() && records[1].Exists()
 		}
-		if stands() != c.applied {
+		if current() != c.applied {
 			t.Errorf("%v: applied is %v", c.fault, !c.applied)
 		}
 		if _, err := f.Read(t.Context(), nil); (err != nil) != c.readFails {
 			t.Errorf("%v: read: %v", c.fault, err)
 		}
-		if err := f.Flush(t.Context()); err != nil || stands() != c.flushed {
+		if err := f.Flush(t.Context()); err != nil || current() != c.flushed {
 			t.Errorf("%v: after flush, applied is %v; %v", c.fault, !c.flushed, err)
 		}
 	}

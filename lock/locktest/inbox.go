@@ -23,29 +23,29 @@ func dead(r lock.Record) lock.Change {
 	return next(r, func(n *lock.Record) { n.State = lock.StateDead })
 }
 
-// normal is a change as a Gate sends it.
+// normal normalizes c as a Gate would.
 func normal(c lock.Change) lock.Change {
 	c.Next.Normalize()
 	return c
 }
 
 // due checks which events are due, and in which order.
-func (p *rig) due(limit int, texts ...string) {
+func (p *fixture) due(limit int, texts ...string) {
 	p.Helper()
 	got, err := p.s.Due(p.Context(), "suite", "orders", limit)
 	if err != nil || !slices.EqualFunc(got, texts, func(r lock.Record, text string) bool { return r.Key == key(text) }) {
-		p.Fatalf("%d are due, %v; want %v", len(got), err, texts)
+		p.Fatalf("Due returned %d records and %v, want %v", len(got), err, texts)
 	}
 	for _, r := range got {
 		if len(r.Request) > lock.MaxDueRequest {
-			p.Errorf("a request of %d bytes was read", len(r.Request))
+			p.Errorf("Due returned a request of %d bytes, which exceeds MaxDueRequest", len(r.Request))
 		} else if r.Request != nil {
 			p.same(r, p.read(r.Key))
 		}
 	}
 }
 
-func (p *rig) backlogs() lock.Backlogs {
+func (p *fixture) backlogs() lock.Backlogs {
 	p.Helper()
 	all, err := p.s.Backlogs(p.Context(), "suite")
 	if err != nil {
@@ -55,7 +55,7 @@ func (p *rig) backlogs() lock.Backlogs {
 }
 
 var inboxCases = []testCase{
-	{"what is due comes earliest first, of its scope and namespace alone", func(p *rig) {
+	{"Due returns the events of one scope and namespace, earliest first", func(p *fixture) {
 		scope, namespace := accept("x", -time.Hour), accept("x", -time.Hour)
 		scope.Next.Scope, namespace.Next.Namespace = "a:b%", "other"
 		large := accept("now", lock.DueNow)
@@ -71,12 +71,12 @@ var inboxCases = []testCase{
 			p.Errorf("got %+v", all)
 		}
 	}},
-	{"an acknowledged event is counted and listed in every state, until it is done", func(p *rig) {
+	{"an acknowledged event is counted and listed in every state, until it is done", func(p *fixture) {
 		r := p.applied(accept("e", lock.DueNow))
 		for _, step := range []func(lock.Record) lock.Change{takeover, renewed, unknown, released, takeover, dead} {
 			c := normal(step(r))
 			r = p.applied(c)
-			p.applied(c) // its reply was lost
+			p.applied(c) // resent, as after a lost reply
 			p.due(10)
 			got, want := p.backlogs()["orders"], lock.Backlogs{}
 			want.Add("orders", r.State, 1, got.Bytes, 0)
@@ -85,7 +85,7 @@ var inboxCases = []testCase{
 			}
 			for state := lock.StateRunning; state <= lock.LastState; state++ {
 				if got := p.list(lock.Filter{Namespace: "suite", State: state}, lock.Cursor{}, 10); (len(got) == 1) != (state == r.State) {
-					p.Errorf("it is %s, and %d are listed as %s", r.State, len(got), state)
+					p.Errorf("the record is %s, but List returned %d records for state %s", r.State, len(got), state)
 				}
 			}
 		}
@@ -94,7 +94,7 @@ var inboxCases = []testCase{
 			p.Errorf("done: got %+v", all)
 		}
 	}},
-	{"a request that is said to be the same stays, beside one that is replaced and one that goes", func(p *rig) {
+	{"one batch can keep, replace and delete requests", func(p *fixture) {
 		same, other := normal(takeover(p.applied(accept("same", lock.DueNow)))), normal(takeover(p.applied(accept("other", lock.DueNow))))
 		same.SameRequest, other.Next.Request = true, []byte("another")
 		batch := []lock.Change{same, other, normal(done(p.applied(accept("gone", lock.DueNow)), "x"))}
@@ -104,7 +104,7 @@ var inboxCases = []testCase{
 			}
 		}
 	}},
-	{"accepted and dead outlive every retention, whole", func(p *rig) {
+	{"accepted and dead records never expire", func(p *fixture) {
 		c := accept("accepted", time.Hour)
 		c.Next.Retain, c.Next.Group, c.Next.Tries, c.Next.ReadyAt, c.Next.FailedAt = retain, "order:\x00\xff", 3, 4, 5
 		c.Expect = p.applied(released(p.applied(begin("accepted")))).Version

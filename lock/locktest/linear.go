@@ -14,8 +14,8 @@ import (
 )
 
 var linearCases = []testCase{
-	{"random histories", func(p *rig) { p.histories(nil) }},
-	{"random histories with lost replies and late writes", func(p *rig) {
+	{"random histories", func(p *fixture) { p.histories(nil) }},
+	{"random histories with lost replies and late writes", func(p *fixture) {
 		p.histories(func(s Store, seed uint64) lock.Store { return NewFlaky(s, Seeded(seed, 0.2)) })
 	}},
 }
@@ -27,15 +27,14 @@ type request struct {
 	expect, next lock.Version
 }
 
-// A response is what came of it: what stands, unless nobody knows.
+// A response is the version that an operation returned. unknown is true if the call failed.
 type response struct {
 	unknown bool
-	stands  lock.Version
+	current lock.Version
 }
 
-// register is the model: one version per key. An operation whose outcome is
-// unknown fits at any moment from its call on, the end of time included, which
-// is as good as never.
+// register models the store as one version per key. A failed write may take effect at any
+// time after its call. Ordering it last is equivalent to never applying it.
 var register = porcupine.Model{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		parts := map[int][]porcupine.Operation{}
@@ -51,22 +50,22 @@ var register = porcupine.Model{
 	},
 	Init: func() any { return lock.None },
 	Step: func(state, input, output any) (bool, any) {
-		stands, in, out := state.(lock.Version), input.(request), output.(response)
-		if in.change && stands == in.expect {
-			stands = in.next
+		current, in, out := state.(lock.Version), input.(request), output.(response)
+		if in.change && current == in.expect {
+			current = in.next
 		}
-		return out.unknown || out.stands == stands, stands
+		return out.unknown || out.current == current, current
 	},
 	Equal: func(a, b any) bool { return a == b },
 	DescribeOperation: func(input, output any) string {
 		in, out := input.(request), output.(response)
-		return fmt.Sprintf("key %d: %x to %x, now %x (unknown %v)", in.key, in.expect[:2], in.next[:2], out.stands[:2], out.unknown)
+		return fmt.Sprintf("key %d: %x to %x, now %x (unknown %v)", in.key, in.expect[:2], in.next[:2], out.current[:2], out.unknown)
 	},
 }
 
-// histories runs clients against two openings of the place, each through wrap,
-// and checks that what they were told fits one order.
-func (p *rig) histories(wrap func(Store, uint64) lock.Store) {
+// histories runs random concurrent operations through two store clients, and checks that the
+// results are linearizable. wrap, if not nil, wraps each client.
+func (p *fixture) histories(wrap func(Store, uint64) lock.Store) {
 	stores := []lock.Store{p.s, p.another().s}
 	if wrap != nil {
 		for i, s := range stores {
@@ -82,14 +81,14 @@ func (p *rig) histories(wrap func(Store, uint64) lock.Store) {
 		wg.Wait()
 		switch porcupine.CheckOperationsTimeout(register, h.relevant(), time.Minute) {
 		case porcupine.Illegal:
-			p.Fatalf("no order of %d operations explains what was told", len(h.ops))
+			p.Fatalf("the history of %d operations is not linearizable", len(h.ops))
 		case porcupine.Unknown:
 			p.Fatalf("%d operations could not be checked in time", len(h.ops))
 		}
 	}
 }
 
-// A history gathers what clients asked and were told.
+// A history records the clients' operations and results.
 type history struct {
 	start time.Time
 	round int
@@ -97,21 +96,21 @@ type history struct {
 	ops   []porcupine.Operation
 }
 
-// relevant leaves out the changes of unknown outcome whose version nobody ever saw. They fit at
-// the end of any order, and each would double the checker's search.
+// relevant returns the operations without failed writes whose version was never observed.
+// Those can always be ordered last, and each would double the checker's search space.
 func (h *history) relevant() []porcupine.Operation {
 	seen := map[lock.Version]bool{}
 	for _, op := range h.ops {
-		seen[op.Output.(response).stands] = true
+		seen[op.Output.(response).current] = true
 	}
 	return slices.DeleteFunc(slices.Clone(h.ops), func(op porcupine.Operation) bool {
 		return op.Output.(response).unknown && !seen[op.Input.(request).next]
 	})
 }
 
-// client asks at random: about few keys, from what it saw last, sometimes
-// sending an old change again, sometimes several in one batch.
-func (h *history) client(p *rig, s lock.Store, seed uint64) {
+// client reads and writes three keys at random, expecting the versions that it last saw. It
+// sometimes resends an old change or batches two changes.
+func (h *history) client(p *fixture, s lock.Store, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, seed))
 	seen := map[int]lock.Version{}
 	var old []lock.Change
@@ -146,18 +145,18 @@ func (h *history) change(k int, expect lock.Version) lock.Change {
 	return c
 }
 
-func (h *history) read(p *rig, s lock.Store, k, client int) lock.Version {
+func (h *history) read(p *fixture, s lock.Store, k, client int) lock.Version {
 	called := time.Since(h.start)
 	records, err := s.Read(p.Context(), []lock.Key{h.key(k)})
 	if err != nil {
-		return lock.None // a read without an answer says nothing
+		return lock.None // a failed read adds nothing to the history
 	}
-	h.add(client, request{key: k}, response{stands: records[0].Version}, called)
+	h.add(client, request{key: k}, response{current: records[0].Version}, called)
 	return records[0].Version
 }
 
-// apply sends the batch and returns what it learned.
-func (h *history) apply(p *rig, s lock.Store, batch []lock.Change, client int) map[int]lock.Version {
+// apply sends batch and returns the resulting version of each key.
+func (h *history) apply(p *fixture, s lock.Store, batch []lock.Change, client int) map[int]lock.Version {
 	called := time.Since(h.start)
 	results, err := s.Apply(p.Context(), batch)
 	learned := map[int]lock.Version{}
@@ -167,8 +166,8 @@ func (h *history) apply(p *rig, s lock.Store, batch []lock.Change, client int) m
 		}
 		out := response{unknown: true}
 		if err == nil && results[i].Err == nil {
-			out = response{stands: results[i].Standing.Version}
-			learned[in.key] = out.stands
+			out = response{current: results[i].Current.Version}
+			learned[in.key] = out.current
 		}
 		h.add(client, in, out, called)
 	}
@@ -180,7 +179,7 @@ func (h *history) add(client int, in request, out response, called time.Duration
 	defer h.mu.Unlock()
 	op := porcupine.Operation{ClientId: client, Input: in, Output: out, Call: int64(called), Return: int64(time.Since(h.start))}
 	if out.unknown {
-		op.ClientId, op.Return = 1000+len(h.ops), math.MaxInt64 // its client goes on meanwhile
+		op.ClientId, op.Return = 1000+len(h.ops), math.MaxInt64 // a new ID, because the client continues while this write is open
 	}
 	h.ops = append(h.ops, op)
 }

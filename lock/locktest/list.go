@@ -11,7 +11,7 @@ import (
 )
 
 var listCases = []testCase{
-	{"a listing is in order, whole, and in pages", func(p *rig) {
+	{"pages contain all records in order", func(p *fixture) {
 		var want []lock.Key
 		for i := range 25 {
 			c := begin(fmt.Sprint("e", i))
@@ -38,19 +38,19 @@ var listCases = []testCase{
 				after = lock.Cursor{Scope: last.Scope, Digest: last.Digest}
 			}
 			if !slices.Equal(got, want) {
-				p.Fatalf("in pages of %d: %d records, not %d, or another order", limit, len(got), len(want))
+				p.Fatalf("page size %d: got %d records, want %d in key order", limit, len(got), len(want))
 			}
 		}
 	}},
-	{"each filter selects", func(p *rig) {
+	{"each filter selects the matching records", func(p *fixture) {
 		p.applied(begin("running"))
 		p.applied(done(p.applied(begin("done")), "x"))
 		p.applied(released(p.applied(begin("released"))))
 		p.applied(unknown(p.applied(begin("unknown"))))
 		p.applied(alias("alias", "done"))
-		turn := begin("turn")
-		turn.Next.Role = lock.RoleTurn
-		p.applied(turn)
+		object := begin("the_lock")
+		object.Next.Role = lock.RoleObject
+		p.applied(object)
 		p.pass(90 * time.Minute)
 		scope := begin("scope")
 		scope.Next.Scope, scope.Next.Reason = "Orders", lock.ReasonOperator+": done by me: it operated"
@@ -64,25 +64,25 @@ var listCases = []testCase{
 			f    lock.Filter
 			want string
 		}{
-			{"all", lock.Filter{}, `alias done odd_100%\'text released running scope turn unknown`},
+			{"all", lock.Filter{}, `alias done odd_100%\'text released running scope the_lock unknown`},
 			{"scope", lock.Filter{Scope: "Orders"}, "scope"},
 			{"state", lock.Filter{State: lock.StateDone}, "done"},
 			{"role", lock.Filter{Role: lock.RoleAlias}, "alias"},
-			{"another role", lock.Filter{Role: lock.RoleTurn}, "turn"},
-			{"part of the text", lock.Filter{TextPart: "un"}, "running unknown"},
-			{"part of the text is no pattern", lock.Filter{TextPart: `d_100%\'t`}, `odd_100%\'text`},
-			{"no text matches", lock.Filter{TextPart: "RUN"}, ""},
+			{"another role", lock.Filter{Role: lock.RoleObject}, "the_lock"},
+			{"part of the text", lock.Filter{TextContains: "un"}, "running unknown"},
+			{"text search has no wildcards", lock.Filter{TextContains: `d_100%\'t`}, `odd_100%\'text`},
+			{"no text matches", lock.Filter{TextContains: "RUN"}, ""},
 			{"tag", lock.Filter{Tag: "order=done"}, "done"},
 			{"tag with odd bytes", lock.Filter{Tag: `note=50%_'\ "x"`}, `odd_100%\'text`},
 			{"not part of a tag", lock.Filter{Tag: "order=don"}, ""},
 			{"not the end of a tag", lock.Filter{Tag: "rder=done"}, ""},
-			{"lease over", lock.Filter{LeaseOver: true}, "running turn"},
-			{"runs over", lock.Filter{RunsOver: true, State: lock.StateRunning}, "running turn"},
+			{"lease expired", lock.Filter{LeaseExpired: true}, "running the_lock"},
+			{"app finished", lock.Filter{AppFinished: true, State: lock.StateRunning}, "running the_lock"},
 			{"seen within", lock.Filter{SeenWithin: time.Hour}, `odd_100%\'text scope unknown`},
-			{"not seen for", lock.Filter{NotSeenFor: time.Hour}, "alias done released running turn"},
-			{"reason", lock.Filter{Why: lock.ReasonUnsent}, "released"},
-			{"reason with words beside it", lock.Filter{Why: lock.ReasonOperator}, "scope"},
-			{"two at once", lock.Filter{NotSeenFor: time.Hour, State: lock.StateRunning, TextPart: "tu"}, "turn"},
+			{"not seen for", lock.Filter{NotSeenFor: time.Hour}, "alias done released running the_lock"},
+			{"reason", lock.Filter{Reason: lock.ReasonUnsent}, "released"},
+			{"reason with a comment", lock.Filter{Reason: lock.ReasonOperator}, "scope"},
+			{"combined filters", lock.Filter{NotSeenFor: time.Hour, State: lock.StateRunning, TextContains: "_lock"}, "the_lock"},
 		} {
 			c.f.Namespace = "suite"
 			var got []string
@@ -91,11 +91,11 @@ var listCases = []testCase{
 			}
 			slices.Sort(got)
 			if strings.Join(got, " ") != c.want {
-				p.Errorf("%s: got %q, not %q", c.name, got, c.want)
+				p.Errorf("%s: got %q, want %q", c.name, got, c.want)
 			}
 		}
 	}},
-	{"U07 the newest come first, however they are spread", func(p *rig) {
+	{"Newest sorts by last write across scopes and states", func(p *fixture) {
 		var want []string
 		for i := range 12 {
 			c := begin(fmt.Sprint("e", i))
@@ -115,15 +115,15 @@ var listCases = []testCase{
 				got = append(got, r.Text)
 			}
 			if !slices.Equal(got, want[:min(limit, len(want))]) {
-				p.Errorf("of %d: %v, not %v", limit, got, want)
+				p.Errorf("limit %d: got %v, want %v", limit, got, want)
 			}
 		}
 		open := p.list(lock.Filter{Namespace: "suite", Newest: true, State: lock.StateRunning}, lock.Cursor{}, 2)
 		if len(open) != 2 || open[0].Text != "e11" || open[1].Text != "e10" {
-			p.Errorf("of what is running: %v", open)
+			p.Errorf("newest running records = %v, want e11 and e10", open)
 		}
 	}},
-	{"a filter and pages go together", func(p *rig) {
+	{"the filter is applied before the limit", func(p *fixture) {
 		for i := range 30 {
 			r := p.applied(begin(fmt.Sprint("e", i)))
 			if i%3 == 0 {
@@ -139,35 +139,35 @@ var listCases = []testCase{
 			p.Errorf("got %d records", len(got))
 		}
 	}},
-	{"a claim is listed under its state, from one to the next", func(p *rig) {
+	{"a claim is listed only under its current state", func(p *fixture) {
 		r := p.applied(begin("e"))
 		for _, step := range []func(lock.Record) lock.Change{renewed, unknown, released, takeover, released, unknown, takeover, unknown, tombstone} {
 			r = p.applied(step(r))
 			for state := lock.StateRunning; state <= lock.LastState; state++ {
 				if got := p.list(lock.Filter{Namespace: "suite", State: state}, lock.Cursor{}, 10); (len(got) == 1) != (state == r.State) {
-					p.Errorf("it is %s, and %d are listed as %s", r.State, len(got), state)
+					p.Errorf("the record is %s, but List returned %d records for state %s", r.State, len(got), state)
 				}
 			}
 		}
 	}},
-	{"the clock less an age is the same in every listing", func(p *rig) {
+	{"Clock minus an age is the same in every listing", func(p *fixture) {
 		p.applied(unknown(p.applied(begin("e"))))
 		a, b := p.list(lock.Filter{Namespace: "suite"}, lock.Cursor{}, 1)[0], p.list(lock.Filter{Namespace: "suite"}, lock.Cursor{}, 1)[0]
 		if a.Clock == 0 || a.Clock-a.Written != b.Clock-b.Written || a.Clock-a.FirstSeen != b.Clock-b.FirstSeen {
-			p.Errorf("written at %v, and at %v", a.Clock-a.Written, b.Clock-b.Written)
+			p.Errorf("two listings give the write times %v and %v", a.Clock-a.Written, b.Clock-b.Written)
 		}
 	}},
-	{"what is listed is what stands", func(p *rig) {
+	{"a listed record matches the stored record", func(p *fixture) {
 		c := done(p.applied(begin("e")), "body")
 		want := p.applied(c)
 		got := p.list(lock.Filter{Namespace: "suite"}, lock.Cursor{}, 10)
 		if len(got) != 1 {
 			p.Fatalf("got %d records", len(got))
 		}
-		got[0].AnswerBody, got[0].Request = want.AnswerBody, want.Request
+		got[0].ResponseBody, got[0].Request = want.ResponseBody, want.Request
 		p.same(got[0], want)
 	}},
-	{"C14 a listing tells whether a request is kept", func(p *rig) {
+	{"a listing shows whether a request is stored", func(p *fixture) {
 		for text, request := range map[string][]byte{"kept": lock.Seal([]byte("request")), "none": nil} {
 			b := begin(text)
 			b.Next.Request = request
@@ -182,8 +182,8 @@ var listCases = []testCase{
 			}
 		}
 	}},
-	{"what is past retention is neither listed nor counted", func(p *rig) {
-		for _, k := range atRest {
+	{"expired records are not listed or counted as claims", func(p *fixture) {
+		for _, k := range expiringKinds {
 			k.make(p, k.name)
 		}
 		p.pass(2 * retain)
@@ -193,23 +193,23 @@ var listCases = []testCase{
 		}
 		p.counts(map[lock.ScopeState]int{{Scope: "orders", State: lock.StateRunning}: 1})
 	}},
-	{"B59 what is past retention and still there is counted apart", func(p *rig) {
-		for _, k := range atRest {
+	{"expired records are counted separately until they are purged", func(p *fixture) {
+		for _, k := range expiringKinds {
 			k.make(p, k.name)
 		}
-		if n := p.over(); n != 0 {
-			p.Errorf("%d are past retention, before any is", n)
+		if n := p.countExpired(); n != 0 {
+			p.Errorf("got %d expired records, want 0", n)
 		}
 		p.pass(2 * retain)
-		over := p.over()
+		over := p.countExpired()
 		if n := p.purge("suite", 100); n != over {
-			p.Errorf("%d were past retention, and %d were removed", over, n)
+			p.Errorf("%d records were expired, but %d were purged", over, n)
 		}
-		if n := p.over(); n != 0 {
-			p.Errorf("%d are left", n)
+		if n := p.countExpired(); n != 0 {
+			p.Errorf("%d expired records remain after the purge", n)
 		}
 	}},
-	{"counts are by scope and state", func(p *rig) {
+	{"counts are by scope and state", func(p *fixture) {
 		p.counts(map[lock.ScopeState]int{})
 		want := map[lock.ScopeState]int{}
 		for i := range 12 {
@@ -228,7 +228,7 @@ var listCases = []testCase{
 	}},
 }
 
-func (p *rig) list(f lock.Filter, after lock.Cursor, limit int) []lock.Record {
+func (p *fixture) list(f lock.Filter, after lock.Cursor, limit int) []lock.Record {
 	p.Helper()
 	records, err := p.s.List(p.Context(), f, after, limit)
 	if err != nil {
@@ -240,23 +240,23 @@ func (p *rig) list(f lock.Filter, after lock.Cursor, limit int) []lock.Record {
 	return records
 }
 
-func (p *rig) counts(want map[lock.ScopeState]int) {
+func (p *fixture) counts(want map[lock.ScopeState]int) {
 	p.Helper()
 	got, err := p.s.Count(p.Context(), "suite")
 	if err != nil {
 		p.Fatalf("count: %v", err)
 	}
 	if !maps.Equal(got.Claims, want) {
-		p.Fatalf("counts are %v, not %v", got, want)
+		p.Fatalf("counts are %v, want %v", got, want)
 	}
 }
 
-// over is how many records are counted as past their retention.
-func (p *rig) over() int {
+// countExpired returns Counts.Expired for the suite's namespace.
+func (p *fixture) countExpired() int {
 	p.Helper()
 	got, err := p.s.Count(p.Context(), "suite")
 	if err != nil {
 		p.Fatalf("count: %v", err)
 	}
-	return got.Over
+	return got.Expired
 }

@@ -1,9 +1,8 @@
-// Package locktest is the conformance suite that every store passes.
+// Package locktest is the conformance suite for store drivers.
 //
-// # Use
+// # Usage
 //
-// A store's test says how to make an empty place for records, how to open it,
-// and how to let time pass for what lies there:
+// A driver's test provides a function that creates an empty database:
 //
 //	func TestStore(t *testing.T) {
 //		locktest.Run(t, func(t testing.TB) locktest.Place {
@@ -16,21 +15,19 @@
 //		})
 //	}
 //
-// The suite never asks which store it is: what one must do, all must.
+// The suite has no special cases for individual stores.
 //
 // # Time
 //
-// Time passes by moving the records into the past, not by moving a clock: so a
-// lease lapses, and a retention runs out, on any server. Durations in the
-// suite are minutes and more, and are compared with some slack, so that a slow
-// machine fails nothing.
+// The suite simulates time by moving the records' timestamps into the past, which works
+// without control over the server's clock. It uses durations of minutes or more and compares
+// them with a tolerance, so that it passes on slow machines.
 //
 // # Faults
 //
-// [FlakyStore] wraps a store and fails calls before or after their effect, or lets
-// the effect come later, as a network does. It is meant for the tests of
-// whatever stands on a store, and the suite's own check of linearizability
-// uses it.
+// [FlakyStore] simulates network faults: it fails calls before or after they are applied, or
+// applies them late. The suite uses it to check linearizability, and other tests can use it
+// too.
 package locktest
 
 import (
@@ -40,28 +37,27 @@ import (
 	"oncegate/lock"
 )
 
-// A Store is both halves of one.
+// A Store combines the interfaces that the suite tests.
 type Store interface {
 	lock.Store
 	lock.Catalog
 }
 
-// A Place is somewhere to keep records, empty at first.
+// A Place is an initially empty test database.
 type Place struct {
-	// Open opens the place, as another process would each time. The suite
-	// closes what it opened; what was written stays.
+	// Open returns a new, independent client of the database. The suite closes it. Closing
+	// it must not delete any records.
 	Open func(t testing.TB) Store
-	// Pass lets d pass for all records that are there now: it moves every
-	// moment of theirs into the past by d.
+	// Pass simulates the passing of d by subtracting it from every stored timestamp.
 	Pass func(t testing.TB, d time.Duration)
-	// Stored counts the records that take up room, past retention or not.
+	// Stored counts the stored records, including expired ones.
 	Stored func(t testing.TB) int
-	// Rewrite sets role, state or mark of all records that are there now to a number,
-	// as a newer release might. Without it nothing is asked of such records.
+	// Rewrite sets the "role", "state" or "mark" column of all records to n, to simulate a
+	// newer release. If it is nil, those tests are skipped.
 	Rewrite func(t testing.TB, column string, n int)
 }
 
-// Run runs the suite. It asks for a new place for each case.
+// Run runs the suite. It calls newPlace for each test case.
 func Run(t *testing.T, newPlace func(t testing.TB) Place) {
 	groups := []struct {
 		name  string
@@ -74,7 +70,7 @@ func Run(t *testing.T, newPlace func(t testing.TB) Place) {
 		{"retention", retentionCases},
 		{"bytes", byteCases},
 		{"race", raceCases},
-		{"life", lifetimeCases},
+		{"lifetime", lifetimeCases},
 		{"list", listCases},
 		{"purge", purgeCases},
 		{"inbox", inboxCases},
@@ -87,9 +83,9 @@ func Run(t *testing.T, newPlace func(t testing.TB) Place) {
 				t.Run(c.name, func(t *testing.T) {
 					f := newPlace(t)
 					if g.name == "newer" && f.Rewrite == nil {
-						t.Skip("the place rewrites nothing")
+						t.Skip("Place.Rewrite is not set")
 					}
-					c.run(&rig{TB: t, f: f, s: open(t, f)})
+					c.run(&fixture{TB: t, f: f, s: open(t, f)})
 				})
 			}
 		})
@@ -98,10 +94,10 @@ func Run(t *testing.T, newPlace func(t testing.TB) Place) {
 
 type testCase struct {
 	name string
-	run  func(*rig)
+	run  func(*fixture)
 }
 
-// open opens the place and closes it when the test is over.
+// open returns a client that is closed when the test ends.
 func open(t testing.TB, f Place) Store {
 	t.Helper()
 	s := f.Open(t)

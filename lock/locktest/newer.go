@@ -6,8 +6,7 @@ import (
 	"oncegate/lock"
 )
 
-// newerCases are about records that a newer release has written: this one knows
-// their role, state or mark not.
+// newerCases test records with a role, state or mark that only a newer release understands.
 var newerCases = func() (cases []testCase) {
 	for _, c := range []struct {
 		column string
@@ -17,17 +16,17 @@ var newerCases = func() (cases []testCase) {
 		{"role", int(lock.LastRole) + 1}, {"role", 200},
 		{"mark", int(lock.KnownMarks) + 1}, {"mark", int(lock.KnownMarks) + 1 + int(lock.MarkOperator)},
 	} {
-		name := fmt.Sprintf("C04 with %s %d", c.column, c.n)
+		name := fmt.Sprintf("a record with %s %d", c.column, c.n)
 		cases = append(cases,
-			testCase{name + " is there past its retention", func(p *rig) { p.newerAtRest(c.column, c.n) }},
-			testCase{name + " is told as that", func(p *rig) { p.newerReported(c.column, c.n) }})
+			testCase{name + " never expires", func(p *fixture) { p.newerNeverExpires(c.column, c.n) }},
+			testCase{name + " is reported as newer", func(p *fixture) { p.newerReported(c.column, c.n) }})
 	}
 	return cases
 }()
 
-// newerAtRest looks at records that would be removed if they were known.
-func (p *rig) newerAtRest(column string, n int) {
-	for _, k := range atRest[:3] {
+// newerNeverExpires checks records that would expire if this release understood them.
+func (p *fixture) newerNeverExpires(column string, n int) {
+	for _, k := range expiringKinds[:3] {
 		k.make(p, k.name)
 	}
 	p.f.Rewrite(p.TB, column, n)
@@ -35,26 +34,26 @@ func (p *rig) newerAtRest(column string, n int) {
 	if removed := p.purge("suite", 100); removed != 0 {
 		p.Errorf("%d records were removed", removed)
 	}
-	if over := p.over(); over != 0 {
-		p.Errorf("%d are counted as past their retention", over)
+	if over := p.countExpired(); over != 0 {
+		p.Errorf("got %d expired records, want 0", over)
 	}
 	if stored := p.f.Stored(p.TB); stored != 3 {
 		p.Errorf("%d records are stored", stored)
 	}
-	for _, k := range atRest[:3] {
-		stood := p.read(key(k.name))
-		if !stood.Exists() || !stood.Newer() {
-			p.Fatalf("%s: got %s", k.name, brief(stood))
+	for _, k := range expiringKinds[:3] {
+		previous := p.read(key(k.name))
+		if !previous.Exists() || !previous.Newer() {
+			p.Fatalf("%s: got %s", k.name, brief(previous))
 		}
-		p.refused(begin(k.name), stood)
+		p.rejected(begin(k.name), previous)
 	}
 	if got := p.list(lock.Filter{Namespace: "suite", Newer: true}, lock.Cursor{}, 100); len(got) != 3 {
 		p.Errorf("%d records are listed", len(got))
 	}
 }
 
-// newerReported looks at what is listed and counted.
-func (p *rig) newerReported(column string, n int) {
+// newerReported checks how a newer release's records are listed, counted and read.
+func (p *fixture) newerReported(column string, n int) {
 	p.applied(begin("running"))
 	p.applied(unknown(p.applied(begin("unknown"))))
 	p.applied(done(p.applied(begin("done")), "x"))
@@ -70,7 +69,7 @@ func (p *rig) newerReported(column string, n int) {
 			}
 		}
 		if newer != 3 || f.Newer && len(listed) != 3 || !f.Newer && len(listed) != 4 {
-			p.Errorf("%d of %d that are listed are a newer release's", newer, len(listed))
+			p.Errorf("%d of %d listed records are newer, want 3", newer, len(listed))
 		}
 	}
 	counted, err := p.s.Count(p.Context(), "suite")
@@ -78,13 +77,13 @@ func (p *rig) newerReported(column string, n int) {
 		p.Fatal(err)
 	}
 	if got := counted.Claims[lock.ScopeState{Scope: "orders", State: lock.StateNewer}]; column == "state" && n != 0 && got != 3 {
-		p.Errorf("%d are counted as a newer release's: %v", got, counted.Claims)
+		p.Errorf("%d records are counted as newer, want 3: %v", got, counted.Claims)
 	}
 	for _, text := range []string{"running", "unknown", "done"} {
-		stood := p.read(key(text))
-		if !stood.Newer() {
-			p.Errorf("%s: got %s", text, brief(stood))
+		previous := p.read(key(text))
+		if !previous.Newer() {
+			p.Errorf("%s: got %s", text, brief(previous))
 		}
-		p.refused(begin(text), stood)
+		p.rejected(begin(text), previous)
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// A Proxy stands between a store and its server, and loses replies: the server
-// has done what it was asked, and nobody hears of it.
+// A Proxy is a TCP proxy between a driver and its server that can drop or delay replies. The
+// server still executes every request.
 type Proxy struct {
-	// Addr is where it listens.
+	// Addr is the proxy's listening address.
 	Addr string
 
 	server   string
@@ -20,11 +20,11 @@ type Proxy struct {
 	lost     atomic.Int32
 	running  sync.WaitGroup
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	conns   map[net.Conn]bool
-	holding bool          // replies are held that come now
-	held    int           // connections on which one is
-	release chan struct{} // closed when they are let go
+	holding bool          // new replies are delayed
+	held    int           // number of connections with a delayed reply
+	release chan struct{} // closed to deliver the delayed replies
 }
 
 // NewProxy starts a proxy to the server at addr. It ends with the test.
@@ -40,35 +40,34 @@ func NewProxy(t testing.TB, addr string) *Proxy {
 	return p
 }
 
-// Lose has the proxy take in the next n replies that come, on whatever
-// connections, and close those instead of passing them on.
+// Lose drops the next n replies and closes their connections.
 func (p *Proxy) Lose(n int) { p.lose.Add(int32(n)) }
 
-// Lost says how many replies were lost.
+// Lost returns the number of dropped replies.
 func (p *Proxy) Lost() int { return int(p.lost.Load()) }
 
-// Hold has the proxy keep back all replies, until Pass.
+// Hold starts delaying all replies.
 func (p *Proxy) Hold() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.holding, p.release = true, make(chan struct{})
 }
 
-// Held says on how many connections a reply is kept back.
+// Held returns the number of connections with a delayed reply.
 func (p *Proxy) Held() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.held
 }
 
-// Pass lets replies through again on all connections where none is kept back.
+// Pass stops delaying new replies. Replies that are already delayed wait for Release.
 func (p *Proxy) Pass() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.holding = false
 }
 
-// Release lets through what was kept back.
+// Release delivers all delayed replies and stops delaying new ones.
 func (p *Proxy) Release() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -79,7 +78,7 @@ func (p *Proxy) Release() {
 	}
 }
 
-// wait keeps back a reply, where that is asked for.
+// wait blocks until Release if replies are being delayed.
 func (p *Proxy) wait() {
 	p.mu.Lock()
 	release := p.release
@@ -117,7 +116,7 @@ func (p *Proxy) accept() {
 	}
 }
 
-// reply passes on what the server says, until a reply is to be lost.
+// reply copies the server's data to the client until a reply must be dropped.
 func (p *Proxy) reply(client, server net.Conn) {
 	buffer := make([]byte, 64<<10)
 	for {

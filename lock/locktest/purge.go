@@ -8,8 +8,8 @@ import (
 )
 
 var purgeCases = []testCase{
-	{"B59 what is past retention goes, and nothing else", func(p *rig) {
-		for _, k := range atRest {
+	{"a purge deletes only expired records", func(p *fixture) {
+		for _, k := range expiringKinds {
 			k.make(p, "old-"+k.name)
 		}
 		other := begin("old-done")
@@ -23,11 +23,11 @@ var purgeCases = []testCase{
 		forever.Next.Retain = 0
 		keep = append(keep, p.applied(forever))
 		p.pass(2 * retain)
-		for _, k := range atRest {
+		for _, k := range expiringKinds {
 			keep = append(keep, k.make(p, "young-"+k.name))
 		}
-		if n := p.purge("suite", 100); n > len(atRest) {
-			p.Errorf("%d records were removed, not %d", n, len(atRest))
+		if n := p.purge("suite", 100); n > len(expiringKinds) {
+			p.Errorf("%d records were removed, want %d", n, len(expiringKinds))
 		}
 		for _, r := range keep {
 			if got := p.read(r.Key); got.Version != r.Version {
@@ -39,10 +39,10 @@ var purgeCases = []testCase{
 		}
 		p.same(p.read(elsewhere.Key), lock.Record{})
 		if n := p.f.Stored(p.TB); n != len(keep) {
-			p.Errorf("%d records are stored, not %d", n, len(keep))
+			p.Errorf("%d records are stored, want %d", n, len(keep))
 		}
 	}},
-	{"a purge keeps to its limit", func(p *rig) {
+	{"a purge respects its limit", func(p *fixture) {
 		for i := range 25 {
 			p.applied(done(p.applied(begin(fmt.Sprint("old", i))), "x"))
 		}
@@ -57,7 +57,7 @@ var purgeCases = []testCase{
 			}
 			after := p.f.Stored(p.TB)
 			if n := step.Removed; n > 10 || before-after > 10 || n != before-after {
-				p.Fatalf("a purge of 10 says %d, and there are %d records less", n, before-after)
+				p.Fatalf("Purge with limit 10 reported %d records and deleted %d", n, before-after)
 			}
 			before = after
 			if !step.More {
@@ -69,20 +69,20 @@ var purgeCases = []testCase{
 		}
 		p.counts(map[lock.ScopeState]int{{Scope: "orders", State: lock.StateRunning}: 25})
 	}},
-	{"two purges and those who begin anew don't disturb each other", func(p *rig) {
+	{"concurrent purges do not delete new claims on expired keys", func(p *fixture) {
 		const n = 60
 		for i := range n {
 			p.applied(done(p.applied(begin(fmt.Sprint("e", i))), "x"))
 		}
 		p.pass(2 * retain)
-		rigs := []*rig{p, p.another()}
+		clients := []*fixture{p, p.another()}
 		begun := make([]lock.Result, n)
 		changes := make([]lock.Change, n)
 		var wg sync.WaitGroup
 		for i := range 2 {
 			wg.Go(func() {
 				for {
-					step, err := rigs[i].s.Purge(p.Context(), "suite", 5)
+					step, err := clients[i].s.Purge(p.Context(), "suite", 5)
 					if err != nil {
 						p.Errorf("purge: %v", err)
 					}
@@ -94,24 +94,24 @@ var purgeCases = []testCase{
 			wg.Go(func() {
 				for k := i; k < n; k += 2 {
 					changes[k] = begin(fmt.Sprint("e", k))
-					begun[k] = trySend(rigs[i], changes[k])
+					begun[k] = trySend(clients[i], changes[k])
 				}
 			})
 		}
 		wg.Wait()
 		for k, r := range begun {
 			if r.Err != nil || !r.Applied(changes[k]) {
-				p.Fatalf("begin beside a purge: %s, %v", brief(r.Standing), r.Err)
+				p.Fatalf("begin during a purge was not applied: %s, %v", brief(r.Current), r.Err)
 			}
 			if p.read(changes[k].Next.Key).Version != changes[k].Next.Version {
-				p.Fatal("a purge removed what was begun anew")
+				p.Fatal("a purge deleted a new claim")
 			}
 		}
 	}},
 }
 
-// purge removes all that is past retention, and returns how much that was.
-func (p *rig) purge(namespace string, step int) (sum int) {
+// purge deletes all expired records and returns their number.
+func (p *fixture) purge(namespace string, step int) (sum int) {
 	p.Helper()
 	for more := true; more; {
 		purged, err := p.s.Purge(p.Context(), namespace, step)

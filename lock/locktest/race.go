@@ -11,8 +11,8 @@ import (
 )
 
 var raceCases = []testCase{
-	{"of many who begin one event, one does", func(p *rig) {
-		rigs := []*rig{p, p.another()}
+	{"exactly one concurrent begin wins", func(p *fixture) {
+		clients := []*fixture{p, p.another()}
 		for round := range 20 {
 			text := fmt.Sprint("e", round)
 			changes := make([]lock.Change, 16)
@@ -20,10 +20,10 @@ var raceCases = []testCase{
 			var wg sync.WaitGroup
 			for i := range changes {
 				changes[i] = begin(text)
-				wg.Go(func() { results[i] = trySend(rigs[i%2], changes[i]) })
+				wg.Go(func() { results[i] = trySend(clients[i%2], changes[i]) })
 			}
 			wg.Wait()
-			stands := p.read(key(text))
+			current := p.read(key(text))
 			winners := 0
 			for i, r := range results {
 				if r.Err != nil {
@@ -32,17 +32,17 @@ var raceCases = []testCase{
 				if r.Applied(changes[i]) {
 					winners++
 				}
-				if r.Standing.Version != stands.Version {
-					p.Fatalf("told %s, and there is %s", brief(r.Standing), brief(stands))
+				if r.Current.Version != current.Version {
+					p.Fatalf("Apply returned %s, but the store has %s", brief(r.Current), brief(current))
 				}
 			}
 			if winners != 1 {
-				p.Fatalf("%d began", winners)
+				p.Fatalf("%d begins were applied, want 1", winners)
 			}
 		}
 	}},
-	{"of many who begin over an expired record, one does", func(p *rig) {
-		rigs := []*rig{p, p.another()}
+	{"exactly one concurrent begin replaces an expired record", func(p *fixture) {
+		clients := []*fixture{p, p.another()}
 		p.applied(done(p.applied(begin("e")), "old"))
 		p.pass(2 * retain)
 		var winners atomic.Int32
@@ -50,31 +50,31 @@ var raceCases = []testCase{
 		for i := range 16 {
 			wg.Go(func() {
 				c := begin("e")
-				r := trySend(rigs[i%2], c)
+				r := trySend(clients[i%2], c)
 				switch {
 				case r.Err != nil:
 					p.Error(r.Err)
 				case r.Applied(c):
 					winners.Add(1)
-				case r.Standing.State != lock.StateRunning:
-					p.Errorf("refused over %s", brief(r.Standing))
+				case r.Current.State != lock.StateRunning:
+					p.Errorf("a losing begin returned %s, want the running record", brief(r.Current))
 				}
 			})
 		}
 		wg.Wait()
 		if n := winners.Load(); n != 1 {
-			p.Fatalf("%d began", n)
+			p.Fatalf("%d begins were applied, want 1", n)
 		}
 	}},
-	{"no change is lost among many writers", func(p *rig) {
-		rigs := []*rig{p, p.another()}
+	{"no change is lost among many writers", func(p *fixture) {
+		clients := []*fixture{p, p.another()}
 		p.applied(begin("e"))
 		const writers, writes = 8, 10
 		var wg sync.WaitGroup
 		for i := range writers {
 			wg.Go(func() {
 				for range writes {
-					if err := addDelivery(rigs[i%2], key("e")); err != nil {
+					if err := addDelivery(clients[i%2], key("e")); err != nil {
 						p.Error(err)
 						return
 					}
@@ -83,11 +83,11 @@ var raceCases = []testCase{
 		}
 		wg.Wait()
 		if r := p.read(key("e")); r.Deliveries != 1+writers*writes {
-			p.Fatalf("%d of %d writes stand", r.Deliveries-1, writers*writes)
+			p.Fatalf("only %d of %d writes were saved", r.Deliveries-1, writers*writes)
 		}
 	}},
-	{"batches over the same keys in any order don't block each other", func(p *rig) {
-		rigs := []*rig{p, p.another()}
+	{"batches with the same keys in different orders do not deadlock", func(p *fixture) {
+		clients := []*fixture{p, p.another()}
 		var wg sync.WaitGroup
 		for i := range 8 {
 			wg.Go(func() {
@@ -99,14 +99,14 @@ var raceCases = []testCase{
 					if i%2 == 1 {
 						slices.Reverse(batch)
 					}
-					results, err := rigs[i%2].s.Apply(p.Context(), batch)
+					results, err := clients[i%2].s.Apply(p.Context(), batch)
 					if err != nil {
 						p.Error(err)
 						return
 					}
 					for _, r := range results {
-						if r.Err != nil || !r.Standing.Exists() {
-							p.Errorf("result %s, %v", brief(r.Standing), r.Err)
+						if r.Err != nil || !r.Current.Exists() {
+							p.Errorf("result %s, %v", brief(r.Current), r.Err)
 						}
 					}
 				}
@@ -114,7 +114,7 @@ var raceCases = []testCase{
 		}
 		wg.Wait()
 	}},
-	{"a read sees what was applied elsewhere", func(p *rig) {
+	{"a read sees another client's writes", func(p *fixture) {
 		other := p.another()
 		r := p.applied(begin("e"))
 		for i := range 50 {
@@ -126,7 +126,7 @@ var raceCases = []testCase{
 }
 
 // trySend applies one change; it may be called from any goroutine.
-func trySend(p *rig, c lock.Change) lock.Result {
+func trySend(p *fixture, c lock.Change) lock.Result {
 	results, err := p.s.Apply(p.Context(), []lock.Change{c})
 	if err != nil {
 		return lock.Result{Err: err}
@@ -134,9 +134,8 @@ func trySend(p *rig, c lock.Change) lock.Result {
 	return results[0]
 }
 
-// addDelivery counts one delivery more, over as many refusals as others can
-// cause and some to spare.
-func addDelivery(p *rig, k lock.Key) error {
+// addDelivery increments a record's delivery count, and retries after conflicts.
+func addDelivery(p *fixture, k lock.Key) error {
 	for range 5000 {
 		records, err := p.s.Read(p.Context(), []lock.Key{k})
 		if err != nil {
@@ -148,5 +147,5 @@ func addDelivery(p *rig, k lock.Key) error {
 			return r.Err
 		}
 	}
-	return errors.New("refused again and again, though what is read is what is expected")
+	return errors.New("5000 writes failed although each expected the version that was just read")
 }

@@ -7,7 +7,7 @@ import (
 )
 
 var resendCases = []testCase{
-	{"B64 a change sent again finds itself applied", func(p *rig) {
+	{"a resent change is reported as applied", func(p *fixture) {
 		b := begin("e")
 		p.applied(b)
 		p.same(p.applied(b), b.Next)
@@ -16,19 +16,19 @@ var resendCases = []testCase{
 		p.applied(d)
 		p.same(p.applied(d), d.Next)
 	}},
-	{"a change that only names what stands is found applied, and never writes", func(p *rig) {
+	{"a change that confirms the current version never writes", func(p *fixture) {
 		b := begin("e")
 		confirm := lock.Change{Expect: lock.NewVersion(), Next: lock.Record{Key: b.Next.Key, Version: b.Next.Version}}
-		p.refused(confirm, lock.Record{})
+		p.rejected(confirm, lock.Record{})
 		r := p.applied(b)
 		p.same(p.applied(confirm), b.Next)
 		p.same(p.read(r.Key), b.Next)
-		p.refused(confirm, p.applied(done(r, "x")))
+		p.rejected(confirm, p.applied(done(r, "x")))
 		p.pass(2 * retain)
-		p.refused(confirm, lock.Record{})
+		p.rejected(confirm, lock.Record{})
 		p.same(p.read(r.Key), lock.Record{})
 	}},
-	{"a change sent again moves no moment", func(p *rig) {
+	{"a resent change does not update timestamps", func(p *fixture) {
 		b := begin("e")
 		p.applied(b)
 		p.pass(7 * time.Minute)
@@ -39,49 +39,49 @@ var resendCases = []testCase{
 		p.same(p.applied(b), want)
 		p.same(p.read(b.Next.Key), want)
 	}},
-	{"a change sent again after others' writes is refused", func(p *rig) {
+	{"a change resent after other writes is not applied", func(p *fixture) {
 		b := begin("e")
 		r := p.applied(b)
 		un := unknown(r)
 		u := p.applied(un)
-		p.refused(b, u)
+		p.rejected(b, u)
 		to := takeover(u)
 		r = p.applied(to)
-		p.refused(b, r)
-		p.refused(un, r)
+		p.rejected(b, r)
+		p.rejected(un, r)
 		r = p.applied(done(r, "x"))
-		p.refused(b, r)
-		p.refused(un, r)
-		p.refused(to, r)
+		p.rejected(b, r)
+		p.rejected(un, r)
+		p.rejected(to, r)
 	}},
-	{"a begin that was undone is refused when it arrives after all", func(p *rig) {
+	{"a begin that arrives after its undo is not applied", func(p *fixture) {
 		b := begin("e")
 		undo := b
 		undo.Seen = false
-		undo.Next.State, undo.Next.Reason = lock.StateReleased, lock.ReasonGivenUp
+		undo.Next.State, undo.Next.Reason = lock.StateReleased, lock.ReasonUndone
 		undo.Next.Version, undo.Next.Retain = lock.NewVersion(), retain
 		r := p.applied(undo)
-		p.refused(b, r)
+		p.rejected(b, r)
 	}},
-	{"a change sent again past retention writes nothing", func(p *rig) {
+	{"a change resent after its retention writes nothing", func(p *fixture) {
 		r := p.applied(begin("e"))
 		d := done(r, "x")
 		p.applied(d)
 		p.pass(2 * retain)
-		// It finds itself until it is purged, and nothing then.
+		// The store may report it as applied until the record is purged.
 		if got := p.send(d); !got.Applied(d) {
-			p.same(got.Standing, lock.Record{})
+			p.same(got.Current, lock.Record{})
 		}
 		p.same(p.read(r.Key), lock.Record{})
 	}},
-	{"a batch sent again finds each change as it is", func(p *rig) {
+	{"a resent batch reports each change separately", func(p *fixture) {
 		one, two, three := begin("1"), begin("2"), begin("3")
 		p.sendAll(one, two, three)
 		r2 := p.applied(done(two.Next, "x"))
 		results := p.sendAll(three, two, one)
 		if !results[0].Applied(three) || results[1].Applied(two) || !results[2].Applied(one) {
-			p.Fatal("wrong results")
+			p.Fatal("want only the unchanged records 1 and 3 to be reported as applied")
 		}
-		p.same(results[1].Standing, r2)
+		p.same(results[1].Current, r2)
 	}},
 }

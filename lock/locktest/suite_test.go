@@ -18,7 +18,7 @@ import (
 
 const flawVariable = "LOCKTEST_FLAW"
 
-// A flawedStore makes one mistake that stores have made.
+// A flawedStore has one deliberate bug.
 type flawedStore struct {
 	*memlock.Store
 	flaw string
@@ -28,9 +28,9 @@ type flawedStore struct {
 }
 
 var flaws = []string{
-	"compares the token alone", "does not know its own change again", "answers in another order",
-	"answers as if all were applied", "reads from a cache", "loses what follows a zero byte", "lists what is expired",
-	"purges nothing", "removes what it does not know",
+	"compares only the token", "does not recognize a resent change", "returns results out of order",
+	"reports every change as applied", "reads from a cache", "truncates bodies at a zero byte", "lists expired records",
+	"purges nothing", "purges records of a newer release",
 }
 
 func (f *flawedStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
@@ -38,32 +38,32 @@ func (f *flawedStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Re
 	for i := range batch {
 		c := &batch[i]
 		switch f.flaw {
-		case "compares the token alone":
-			if stands := f.stands(c.Next.Key); c.Expect != lock.None && stands.Token == c.Next.Token {
-				c.Expect = stands.Version
+		case "compares only the token":
+			if current := f.current(c.Next.Key); c.Expect != lock.None && current.Token == c.Next.Token {
+				c.Expect = current.Version
 			}
-		case "does not know its own change again":
-			if f.stands(c.Next.Key).Version == c.Next.Version {
+		case "does not recognize a resent change":
+			if f.current(c.Next.Key).Version == c.Next.Version {
 				return []lock.Result{{}}, nil
 			}
-		case "loses what follows a zero byte":
-			text, _, _ := strings.Cut(string(c.Next.AnswerBody), "\x00")
-			c.Next.AnswerBody = []byte(text)
+		case "truncates bodies at a zero byte":
+			text, _, _ := strings.Cut(string(c.Next.ResponseBody), "\x00")
+			c.Next.ResponseBody = []byte(text)
 		}
 	}
 	results, err := f.Store.Apply(ctx, batch)
 	switch f.flaw {
-	case "answers in another order":
+	case "returns results out of order":
 		slices.Reverse(results)
-	case "answers as if all were applied":
+	case "reports every change as applied":
 		for i := range results {
-			results[i].Standing = batch[i].Next
+			results[i].Current = batch[i].Next
 		}
 	}
 	return results, err
 }
 
-func (f *flawedStore) stands(k lock.Key) lock.Record {
+func (f *flawedStore) current(k lock.Key) lock.Record {
 	records, err := f.Store.Read(context.Background(), []lock.Key{k})
 	if err != nil {
 		return lock.Record{}
@@ -90,7 +90,7 @@ func (f *flawedStore) Read(ctx context.Context, keys []lock.Key) ([]lock.Record,
 
 func (f *flawedStore) List(ctx context.Context, q lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	records, err := f.Store.List(ctx, q, after, limit)
-	if f.flaw == "lists what is expired" && len(records) < limit {
+	if f.flaw == "lists expired records" && len(records) < limit {
 		records = append(records, change("expired").Next)
 	}
 	return records, err
@@ -100,7 +100,7 @@ func (f *flawedStore) Purge(ctx context.Context, namespace string, limit int) (l
 	if f.flaw == "purges nothing" {
 		return lock.PurgeResult{}, nil
 	}
-	if f.flaw == "removes what it does not know" {
+	if f.flaw == "purges records of a newer release" {
 		f.Rewrite("state", int(lock.StateDone))
 	}
 	return f.Store.Purge(ctx, namespace, limit)
@@ -121,8 +121,8 @@ func TestSuiteFindsFlaws(t *testing.T) {
 	}
 }
 
-// TestFlawedStore runs the suite on the store with the flaw that the
-// environment names; with none, on one that has no flaw.
+// TestFlawedStore runs the suite with the flaw named in LOCKTEST_FLAW. If that is unset, the
+// store is correct.
 func TestFlawedStore(t *testing.T) {
 	locktest.Run(t, func(testing.TB) locktest.Place {
 		s := memlock.New()

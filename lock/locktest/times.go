@@ -7,7 +7,7 @@ import (
 )
 
 var timeCases = []testCase{
-	{"what is left shrinks, and turns into how long it has been over", func(p *rig) {
+	{"remaining durations decrease and become negative", func(p *fixture) {
 		b := begin("e")
 		b.Next.Due = 15 * time.Minute
 		b.Next.Group = "object-1"
@@ -25,7 +25,7 @@ var timeCases = []testCase{
 			p.same(p.read(b.Next.Key), want)
 		}
 	}},
-	{"first seen is kept until a record is begun anew", func(p *rig) {
+	{"FirstSeen is preserved until the record is recreated", func(p *fixture) {
 		r := p.applied(begin("e"))
 		p.pass(time.Hour)
 		r = p.applied(unknown(r))
@@ -38,10 +38,10 @@ var timeCases = []testCase{
 		p.pass(2 * retain)
 		r = p.applied(begin("e"))
 		if r.FirstSeen > slack || r.LastSeen > slack {
-			p.Fatalf("begun anew, and first seen %v, last seen %v ago", r.FirstSeen, r.LastSeen)
+			p.Fatalf("recreated record has FirstSeen %v and LastSeen %v, want about 0", r.FirstSeen, r.LastSeen)
 		}
 	}},
-	{"last seen moves with deliveries alone, written with every change", func(p *rig) {
+	{"only deliveries update LastSeen, but every change updates Written", func(p *fixture) {
 		r := p.applied(begin("e"))
 		p.pass(time.Hour)
 		r = p.applied(unknown(r))
@@ -59,7 +59,7 @@ var timeCases = []testCase{
 			p.Fatalf("last seen %v, written %v ago", r.LastSeen, r.Written)
 		}
 	}},
-	{"a record begun without a delivery has all its times", func(p *rig) {
+	{"an insert without Seen sets all ages", func(p *fixture) {
 		b := begin("e")
 		b.Seen = false
 		p.applied(b)
@@ -71,7 +71,7 @@ var timeCases = []testCase{
 			}
 		}
 	}},
-	{"what the change says of the past is ignored", func(p *rig) {
+	{"ages in a change are ignored", func(p *fixture) {
 		b := begin("e")
 		b.Next.FirstSeen, b.Next.LastSeen, b.Next.Written = time.Hour, time.Hour, time.Hour
 		r := p.applied(b)
@@ -79,7 +79,7 @@ var timeCases = []testCase{
 			p.Fatalf("first seen %v, last seen %v, written %v ago", r.FirstSeen, r.LastSeen, r.Written)
 		}
 	}},
-	{"a lease may be given that is over", func(p *rig) {
+	{"a lease can be negative", func(p *fixture) {
 		b := begin("e")
 		b.Next.Lease, b.Next.RunsUntil = -time.Hour, 0
 		p.same(p.applied(b), b.Next)
@@ -87,14 +87,14 @@ var timeCases = []testCase{
 			p.Fatalf("lease %v, runs until %v", r.Lease, r.RunsUntil)
 		}
 	}},
-	{"no due time stays none", func(p *rig) {
+	{"a zero due time stays zero", func(p *fixture) {
 		p.applied(begin("e"))
 		p.pass(time.Hour)
 		if r := p.read(key("e")); r.Due != 0 {
 			p.Fatalf("due in %v", r.Due)
 		}
 	}},
-	{"a due time that has come is not none", func(p *rig) {
+	{"DueNow is not rounded to zero", func(p *fixture) {
 		b := begin("e")
 		b.Next.Due = time.Nanosecond
 		p.applied(b)
@@ -102,7 +102,7 @@ var timeCases = []testCase{
 			p.Fatalf("due in %v", r.Due)
 		}
 	}},
-	{"the longest duration fits", func(p *rig) {
+	{"a duration of 100 years is preserved", func(p *fixture) {
 		b := begin("e")
 		b.Next.Lease, b.Next.RunsUntil = 100*365*24*time.Hour, 100*365*24*time.Hour
 		p.same(p.applied(b), b.Next)
@@ -110,34 +110,34 @@ var timeCases = []testCase{
 	}},
 }
 
-// atRest makes the records that retention may remove, each from nothing.
-var atRest = []struct {
+// expiringKinds creates each kind of record that can expire.
+var expiringKinds = []struct {
 	name string
-	make func(*rig, string) lock.Record
+	make func(*fixture, string) lock.Record
 }{
-	{"done", func(p *rig, text string) lock.Record { return p.applied(done(p.applied(begin(text)), "old")) }},
-	{"released", func(p *rig, text string) lock.Record { return p.applied(released(p.applied(begin(text)))) }},
-	{"tombstone", func(p *rig, text string) lock.Record {
+	{"done", func(p *fixture, text string) lock.Record { return p.applied(done(p.applied(begin(text)), "old")) }},
+	{"released", func(p *fixture, text string) lock.Record { return p.applied(released(p.applied(begin(text)))) }},
+	{"tombstone", func(p *fixture, text string) lock.Record {
 		return p.applied(tombstone(p.applied(released(p.applied(begin(text))))))
 	}},
-	{"alias", func(p *rig, text string) lock.Record { return p.applied(alias(text, "other")) }},
+	{"alias", func(p *fixture, text string) lock.Record { return p.applied(alias(text, "other")) }},
 }
 
 var retentionCases = []testCase{
-	{"a record past its retention is not there", func(p *rig) {
-		for _, k := range atRest {
+	{"an expired record is treated as absent", func(p *fixture) {
+		for _, k := range expiringKinds {
 			r := k.make(p, k.name)
 			p.pass(retain - time.Hour)
 			if got := p.read(r.Key); !got.Exists() {
-				p.Fatalf("%s is gone before its time", k.name)
+				p.Fatalf("%s expired too early", k.name)
 			}
 			p.pass(2 * time.Hour)
 			p.same(p.read(r.Key), lock.Record{})
-			p.refused(takeover(r), lock.Record{})
+			p.rejected(takeover(r), lock.Record{})
 		}
 	}},
-	{"none holds over it, and nothing of it is left", func(p *rig) {
-		for _, k := range atRest {
+	{"an insert completely replaces an expired record", func(p *fixture) {
+		for _, k := range expiringKinds {
 			r := k.make(p, k.name)
 			p.pass(2 * retain)
 			b := begin(k.name)
@@ -146,12 +146,12 @@ var retentionCases = []testCase{
 			p.same(p.read(r.Key), b.Next)
 		}
 	}},
-	{"running and unknown are kept for ever", func(p *rig) {
+	{"running and unknown records never expire", func(p *fixture) {
 		b := begin("e")
 		b.Next.Retain = time.Minute
 		r := p.applied(b)
 		p.pass(1000 * retain)
-		p.refused(begin("e"), p.read(r.Key))
+		p.rejected(begin("e"), p.read(r.Key))
 		r = p.applied(next(r, func(n *lock.Record) { n.State, n.Retain = lock.StateUnknown, time.Minute }))
 		if r.Retain != 0 {
 			p.Fatalf("unknown is retained for %v", r.Retain)
@@ -161,9 +161,9 @@ var retentionCases = []testCase{
 		if r.State != lock.StateUnknown || r.Retain != 0 {
 			p.Fatalf("got %s, retained for %v", brief(r), r.Retain)
 		}
-		p.refused(begin("e"), r)
+		p.rejected(begin("e"), r)
 	}},
-	{"no retention is for ever", func(p *rig) {
+	{"zero retention means forever", func(p *fixture) {
 		d := done(p.applied(begin("e")), "x")
 		d.Next.Retain = 0
 		p.applied(d)
@@ -172,9 +172,9 @@ var retentionCases = []testCase{
 		if r.State != lock.StateDone || r.Retain != 0 {
 			p.Fatalf("got %s, retained for %v", brief(r), r.Retain)
 		}
-		p.refused(begin("e"), r)
+		p.rejected(begin("e"), r)
 	}},
-	{"retention counts from the last write", func(p *rig) {
+	{"retention counts from the last write", func(p *fixture) {
 		r := p.applied(released(p.applied(begin("e"))))
 		p.pass(retain - time.Hour)
 		r = p.applied(next(r, func(n *lock.Record) { n.Retain = retain }))
@@ -184,9 +184,9 @@ var retentionCases = []testCase{
 			p.Fatalf("retained for %v", r.Retain)
 		}
 	}},
-	{"a new attempt ends the retention of the one before", func(p *rig) {
+	{"a new attempt cancels the previous expiry", func(p *fixture) {
 		r := p.applied(takeover(p.applied(released(p.applied(begin("e"))))))
 		p.pass(2 * retain)
-		p.refused(begin("e"), p.read(r.Key))
+		p.rejected(begin("e"), p.read(r.Key))
 	}},
 }

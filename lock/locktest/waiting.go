@@ -7,10 +7,10 @@ import (
 	"oncegate/lock"
 )
 
-// Crowd is how many done claims FillCrowd makes.
+// Crowd is the number of done claims that FillCrowd creates.
 const Crowd = 2000
 
-// FillCrowd begins and settles many events, 16 at a time. One ends unknown and one released.
+// FillCrowd stores Crowd done claims, one unknown claim and one released claim.
 func FillCrowd(t testing.TB, s lock.Store) {
 	t.Helper()
 	for n := 0; n < Crowd; n += 16 {
@@ -30,12 +30,13 @@ func FillCrowd(t testing.TB, s lock.Store) {
 	MustApply(t, s, released(b.Next))
 }
 
-// ListWaiting finds those two in the crowd, in each way. What that has cost is for the
-// store's test to ask its server.
+// ListWaiting lists FillCrowd's unknown and released claims with several filters. The
+// driver's test can then check the server's statistics to verify that no done claims were
+// scanned.
 func ListWaiting(t testing.TB, c lock.Catalog) {
 	t.Helper()
 	for _, state := range []lock.State{lock.StateUnknown, lock.StateReleased} {
-		for _, f := range []lock.Filter{{}, {Scope: "stripe"}, {Newest: true}, {TextPart: state.String()}} {
+		for _, f := range []lock.Filter{{}, {Scope: "stripe"}, {Newest: true}, {TextContains: state.String()}} {
 			f.Namespace, f.State = "shop", state
 			if found, err := c.List(t.Context(), f, lock.Cursor{}, 10); err != nil || len(found) != 1 || found[0].Text != state.String() {
 				t.Errorf("%+v: %d records, %v", f, len(found), err)

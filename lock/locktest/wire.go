@@ -7,13 +7,12 @@ import (
 	"oncegate/lock"
 )
 
-// LostReplies shows that a store takes a lost reply for what it is. The store
-// is reached through the proxy, and its connections are warm. B64: a begin
-// whose reply is lost finds its own version and is told to be applied, and so
-// is every later change; it never takes its own claim for another's.
+// LostReplies checks that a change whose reply is lost is retried and reported as applied.
+// The store must not mistake its own write for a conflict. s must connect through p and have
+// open connections.
 func LostReplies(t *testing.T, s Store, p *Proxy) {
-	t.Run("B64 replies are lost", func(t *testing.T) {
-		at := &rig{TB: t, s: s}
+	t.Run("replies are lost", func(t *testing.T) {
+		at := &fixture{TB: t, s: s}
 		at.read(key("warm"))
 		for _, text := range []string{"one", "two", "three", "four", "five"} {
 			before := p.Lost()
@@ -32,12 +31,11 @@ func LostReplies(t *testing.T, s Store, p *Proxy) {
 	})
 }
 
-// ReadsDoNotStarveWrites shows that those who read, be they ever so many and ever
-// so slow, leave a connection to those who renew and settle. The store, whose pool
-// lets that many reads go on at a time, is reached through the proxy.
+// ReadsDoNotStarveWrites checks that any number of hanging reads leave a connection free for
+// renewals and settles. s must connect through p. reads is its limit on concurrent reads.
 func ReadsDoNotStarveWrites(t *testing.T, s Store, p *Proxy, reads int) {
-	t.Run("B57 reads that hang leave a connection to those who write", func(t *testing.T) {
-		at := &rig{TB: t, s: s}
+	t.Run("hanging reads leave a connection for writes", func(t *testing.T) {
+		at := &fixture{TB: t, s: s}
 		running := at.applied(begin("running"))
 		p.Hold()
 		defer p.Release()
@@ -51,11 +49,11 @@ func ReadsDoNotStarveWrites(t *testing.T, s Store, p *Proxy, reads int) {
 		}
 		for start := time.Now(); p.Held() < reads; time.Sleep(time.Millisecond) {
 			if time.Since(start) > time.Minute {
-				t.Fatalf("%d reads are under way, not %d", p.Held(), reads)
+				t.Fatalf("%d reads are in progress, want %d", p.Held(), reads)
 			}
 		}
 		p.Pass()
-		at.applied(done(at.applied(renewed(running)), "answer"))
+		at.applied(done(at.applied(renewed(running)), "response"))
 		p.Release()
 		for range readers {
 			if err := <-ended; err != nil {

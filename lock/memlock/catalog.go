@@ -26,7 +26,7 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 		if len(records) == limit && !f.Newest {
 			break
 		}
-		if e.over(now) || after != (lock.Cursor{}) && compare(e.record.Key, start) <= 0 {
+		if e.expired(now) || after != (lock.Cursor{}) && compare(e.record.Key, start) <= 0 {
 			continue
 		}
 		if r := e.publish(now); matches(&r, &f) {
@@ -40,20 +40,20 @@ func (s *Store) List(ctx context.Context, f lock.Filter, after lock.Cursor, limi
 	return records, nil
 }
 
-// matches reports whether the filter selects r, whose times are told.
+// matches reports whether f selects r. r must come from entry.publish.
 func matches(r *lock.Record, f *lock.Filter) bool {
 	switch {
 	case f.Scope != "" && f.Scope != r.Scope,
 		f.State != lock.StateNone && f.State != r.State,
 		f.Role != lock.RoleEvent && f.Role != r.Role,
-		!strings.Contains(r.Text, f.TextPart),
+		!strings.Contains(r.Text, f.TextContains),
 		f.Tag != "" && !slices.Contains(r.Tags, f.Tag),
 		f.Newer && !r.Newer(),
-		f.LeaseOver && (r.State != lock.StateRunning || r.Lease > 0),
-		f.RunsOver && r.RunsUntil > 0,
+		f.LeaseExpired && (r.State != lock.StateRunning || r.Lease > 0),
+		f.AppFinished && r.RunsUntil > 0,
 		f.SeenWithin > 0 && r.LastSeen > f.SeenWithin,
 		f.NotSeenFor > 0 && r.LastSeen < f.NotSeenFor,
-		f.Why != "" && f.Why != r.Why():
+		f.Reason != "" && f.Reason != r.ReasonCode():
 		return false
 	}
 	return true
@@ -70,7 +70,7 @@ func (s *Store) Count(ctx context.Context, namespace string) (lock.Counts, error
 	counts := lock.Counts{Claims: map[lock.ScopeState]int{}}
 	for _, e := range entries {
 		at := lock.ScopeState{Scope: e.record.Scope, State: e.record.State}
-		if e.over(now) {
+		if e.expired(now) {
 			counts.Add(at, 0, 1)
 		} else {
 			counts.Add(at, 1, 0)
@@ -94,7 +94,7 @@ func (s *Store) Purge(ctx context.Context, namespace string, limit int) (p lock.
 		if p.More {
 			break
 		}
-		if k.Namespace == namespace && e.over(now) {
+		if k.Namespace == namespace && e.expired(now) {
 			delete(s.data.records, k)
 			p.Removed++
 		}

@@ -1,16 +1,9 @@
-// Package memlock is a store in the memory of this process.
+// Package memlock is an in-memory store for tests and demonstrations. It provides every
+// guarantee of lock.Store except durability.
 //
-// It keeps every promise of lock.Store but durability, so it serves tests and
-// demonstrations. Time can be made to pass:
-//
-//	s := memlock.New()
-//	... // begin something with a lease of 30 s
-//	s.Advance(time.Minute)
-//	... // now the lease is over
-//
-// Several stores can share what they keep, as processes share a database:
-//
-//	other := s.Sibling()
+// [Store.Advance] moves its clock forward, for example to expire a lease. [Store.Sibling]
+// returns a second store with the same records, like another process that uses the same
+// database.
 package memlock
 
 import (
@@ -32,14 +25,14 @@ type Store struct {
 	calls callguard.Calls
 }
 
-// data is what siblings share.
+// data is the state shared by sibling stores.
 type data struct {
-	mu      sync.Mutex // guards all below
+	mu      sync.Mutex // guards the fields below
 	records map[lock.Key]entry
-	ahead   time.Duration // of the host's clock
+	ahead   time.Duration // offset from the host's clock
 }
 
-// An entry is one record. The durations in its record mean nothing.
+// An entry is a stored record. Its times are in at, and the durations in record are ignored.
 type entry struct {
 	record lock.Record
 	at     timestamps.Moments
@@ -50,17 +43,17 @@ func New() *Store {
 	return &Store{data: &data{records: map[lock.Key]entry{}}}
 }
 
-// Sibling returns another store with the same records, which outlive either.
+// Sibling returns a store that shares s's records but is closed separately.
 func (s *Store) Sibling() *Store { return &Store{data: s.data} }
 
-// Advance lets d pass by the clock of the store and its siblings.
+// Advance moves the clock of the store and its siblings forward by d.
 func (s *Store) Advance(d time.Duration) {
 	s.data.mu.Lock()
 	defer s.data.mu.Unlock()
 	s.data.ahead += d
 }
 
-// Len returns how many records are kept, past retention or not.
+// Len returns the number of stored records, including expired ones.
 func (s *Store) Len() int {
 	s.data.mu.Lock()
 	defer s.data.mu.Unlock()
@@ -82,24 +75,24 @@ func (s *Store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, 
 	now := s.data.now()
 	results := make([]lock.Result, len(batch))
 	for i := range batch {
-		results[i].Standing = s.data.apply(&batch[i], now)
+		results[i].Current = s.data.apply(&batch[i], now)
 	}
 	return results, nil
 }
 
-// apply makes one change and returns what stands then.
+// apply applies c if its version matches, and returns the resulting record.
 func (d *data) apply(c *lock.Change, now int64) lock.Record {
 	old := d.records[c.Next.Key]
 	if old.record.Version == c.Next.Version {
 		return old.publish(now)
 	}
-	if old.over(now) {
+	if old.expired(now) {
 		old = entry{}
 	}
 	if old.record.Version != c.Expect {
 		return old.publish(now)
 	}
-	e := entry{record: own(c.Next), at: timestamps.Of(c, old.at, now)}
+	e := entry{record: clone(c.Next), at: timestamps.Of(c, old.at, now)}
 	d.records[c.Next.Key] = e
 	return e.publish(now)
 }
@@ -116,14 +109,14 @@ func (s *Store) Read(ctx context.Context, keys []lock.Key) ([]lock.Record, error
 	now := s.data.now()
 	records := make([]lock.Record, len(keys))
 	for i, k := range keys {
-		if e := s.data.records[k]; !e.over(now) {
+		if e := s.data.records[k]; !e.expired(now) {
 			records[i] = e.publish(now)
 		}
 	}
 	return records, nil
 }
 
-// Close implements lock.Store. The records stay with the siblings.
+// Close implements lock.Store. It does not affect siblings.
 func (s *Store) Close() error {
 	s.calls.Close()
 	return nil
@@ -136,18 +129,18 @@ func (s *Store) begin(ctx context.Context) (done func(), err error) {
 	return s.calls.Begin()
 }
 
-// over reports whether the record is past its retention.
-func (e entry) over(now int64) bool { return e.at.Over(now) && !e.record.Newer() }
+// expired reports whether the record is past its retention.
+func (e entry) expired(now int64) bool { return e.at.Expired(now) && !e.record.Newer() }
 
-// Remove takes a record away, as somebody might who has the database.
+// Remove deletes a record, to simulate data loss.
 func (s *Store) Remove(k lock.Key) {
 	s.data.mu.Lock()
 	defer s.data.mu.Unlock()
 	delete(s.data.records, k)
 }
 
-// Rewrite sets role, state or mark of all records to a number, as a newer release
-// might.
+// Rewrite sets the "role", "state" or "mark" of all records to n, to simulate a newer
+// release.
 func (s *Store) Rewrite(column string, n int) {
 	s.data.mu.Lock()
 	defer s.data.mu.Unlock()
@@ -165,20 +158,20 @@ func (s *Store) Rewrite(column string, n int) {
 	}
 }
 
-// publish returns the record as a caller may have it.
+// publish returns a copy of the record with its durations relative to now.
 func (e entry) publish(now int64) lock.Record {
 	if !e.record.Exists() {
 		return lock.Record{}
 	}
-	r := own(e.record)
+	r := clone(e.record)
 	e.at.Publish(&r, now)
 	return r
 }
 
-// own returns a copy of r that shares no slice with it.
-func own(r lock.Record) lock.Record {
-	r.AnswerHeader = slices.Clone(r.AnswerHeader)
-	r.AnswerBody = slices.Clone(r.AnswerBody)
+// clone returns a deep copy of r.
+func clone(r lock.Record) lock.Record {
+	r.ResponseHeader = slices.Clone(r.ResponseHeader)
+	r.ResponseBody = slices.Clone(r.ResponseBody)
 	r.Request = slices.Clone(r.Request)
 	r.Tags = slices.Clone(r.Tags)
 	return r

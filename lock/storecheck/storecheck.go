@@ -1,31 +1,22 @@
-// Package storecheck lets oncegate start, and traffic pass, while its store is
-// out of reach.
+// Package storecheck verifies that a store is safely configured before claims are kept in
+// it. It also lets oncegate start, and pass other traffic through, while the store is down.
 //
 //	store, err := storecheck.Open(ctx, backend, storecheck.Options{Accept: accepted, Log: log})
-//	if err != nil { ... } // the store answers, and is unfit: don't start
+//	if err != nil { ... } // the store is reachable but unusable
 //	defer store.Close()
 //
-// # Examined before it is used
+// # At startup
 //
-// Open examines the backend once. A backend that answers and would break its
-// promise is an error, unless the weakness is accepted by name. One that does
-// not answer is an outage: the Store answers every call with
-// lock.ErrUnavailable, examines the backend again and again in the background,
-// and lets calls through once it was found fit. So a claim is never kept in a
-// store that nobody has looked at, however late the store comes.
+// Open checks the backend once. An unsafe setting is an error unless it is listed in
+// Options.Accept. An unreachable backend is not an error: every call returns
+// lock.ErrUnavailable until a background check passes.
 //
-// # Examined again and again
+// # While running
 //
-// Settings change, and after a failover another server answers. So the backend is
-// examined every ten minutes, whenever it has made a new connection or says that it
-// is unfit, and, once it was out of reach, before anything new is claimed in it. Once it is found
-// unfit nothing new is claimed in it, until it was put right; what was begun goes
-// on, since to leave it unwritten would make it worse.
-//
-// # What is known without asking
-//
-// State tells how the last call went, for probes and metrics that must not ask
-// the store themselves.
+// Settings can change, and a failover can switch to another server. The check is therefore
+// repeated every ten minutes, after a new connection, after lock.ErrUnusable, and before the
+// first new claim after an outage. While the backend is unusable, new claims are rejected.
+// Running attempts can still save their outcomes, since losing those would be worse.
 package storecheck
 
 import (
@@ -41,119 +32,117 @@ import (
 	"oncegate/lock"
 )
 
-// A Backend is a store with all its sides.
+// A Backend is a store that can be checked.
 type Backend interface {
 	lock.Store
 	lock.Catalog
 	lock.Checker
 }
 
-// Options say what Open needs.
+// Options configures Open.
 type Options struct {
-	// Accept names weaknesses that don't keep the store from being used.
+	// Accept lists the names of weaknesses to tolerate.
 	Accept []string
-	// Local says that the store is on this host's own disk: where it can't be
-	// opened, that is no outage that passes by itself, and Open's error.
+	// Local is true for a store on this host's disk. Open then fails if the store is
+	// unavailable, because that is unlikely to be temporary.
 	Local bool
-	// Timeout bounds the first examination, since traffic waits for it. Zero:
-	// 5 s. The later ones have a minute: tables may have to be changed. So has
-	// the first of a local store, which gets no second.
+	// Timeout limits the first check, which delays startup. The default is five seconds.
+	// Later checks, and the first check of a local store, get at least a minute because they
+	// may migrate tables.
 	Timeout time.Duration
-	// Log is told what the background finds; required.
+	// Log is required.
 	Log *slog.Logger
 }
 
-// Pauses between two examinations of a store that is out of reach.
+// Backoff and timeout for checking a store that has never passed a check.
 const (
 	firstPause = 200 * time.Millisecond
-	mostPause  = 5 * time.Second
+	maxPause   = 5 * time.Second
 
 	laterTimeout = time.Minute
 )
 
-// Pauses between two examinations of a store that is used: the second where the
-// last one did not find it fit.
+// Intervals between checks of a store that is in use.
 const (
-	lookEvery = 10 * time.Minute
-	lookAgain = 30 * time.Second
-	// Unfit may be no more than a moment of a failover, so the pauses begin short.
-	firstAgain = 250 * time.Millisecond
-	// However many connections are made, it is not examined more often.
-	lookSoon = time.Second
+	checkInterval = 10 * time.Minute
+	recheckLimit  = 30 * time.Second
+	// After a failed check, back off from firstRecheck to half of recheckLimit. The first
+	// delay is short because the cause may be a brief failover.
+	firstRecheck = 250 * time.Millisecond
+	// minCheckInterval limits the rate of checks triggered by new connections and errors.
+	minCheckInterval = time.Second
 )
 
-// A Store is a Backend that is used only once it was found fit. Its methods may
-// be called concurrently.
+// A Store passes calls to a Backend once that has passed a check. It is safe for concurrent
+// use.
 type Store struct {
 	backend Backend
 	o       Options
-	fit     chan struct{} // closed once the backend was found fit
+	usable  chan struct{} // closed when the backend first passes a check
 	stop    context.CancelFunc
 	wg      sync.WaitGroup
 	state   atomic.Int32
-	// unwritable says that the last write failed, by the store's fault.
+	// unwritable is true if the last write found the store unavailable or unusable.
 	unwritable atomic.Bool
-	// refusing says why nothing new is claimed; nil: it is.
-	refusing atomic.Pointer[error]
-	unknown  atomic.Int64
-	// failures counts the calls that failed, after each of which another server may answer.
-	// Of these, examined were before an examination that has come to a result.
-	failures, examined atomic.Uint64
-	// complained says that a call's own word for unfit was logged since the store was
-	// last found fit.
-	complained atomic.Bool
-	notified   chan struct{} // holds one where there is reason to examine it
-	shutdown   context.Context
+	// rejecting is the reason why new claims are rejected, or nil.
+	rejecting atomic.Pointer[error]
+	unknown   atomic.Int64
+	// failures counts failed calls, each of which may indicate a failover. checkedFailures
+	// is its value at the start of the last conclusive check.
+	failures, checkedFailures atomic.Uint64
+	// loggedUnusable is true if a call's ErrUnusable was logged since the last successful
+	// check.
+	loggedUnusable atomic.Bool
+	notified       chan struct{} // signaled to request a check
+	shutdown       context.Context
 
-	examining sync.Mutex // held through an examination; guards what follows
-	stated    string     // what was logged of the last one
-	looked    time.Time  // when that began
+	checking  sync.Mutex // held during a check; guards the next two fields
+	logged    string     // the weaknesses that were last logged
+	lastCheck time.Time  // when the last check started
 
-	mu    sync.Mutex // guards proof
-	proof *proof     // the examination that those who claim wait for
+	mu          sync.Mutex   // guards sharedCheck
+	sharedCheck *sharedCheck // the running check that new claims wait for, or nil
 }
 
-// A proof is an examination of a store that has come back.
-type proof struct {
+// A sharedCheck is a check after an outage that several callers can wait for.
+type sharedCheck struct {
 	done chan struct{} // closed when err is set
 	err  error
 }
 
-// A State says how the last call of the store went.
+// A State reports whether the last call reached the store.
 type State int32
 
-// The states.
+// Values of State.
 const (
-	Unasked State = iota
+	Unchecked State = iota
 	Reachable
 	Unreachable
 )
 
-// A WeakError says in which ways a store's server would break its promise. It
-// is a lock.ErrUnfit.
+// A WeakError lists a store's unsafe settings. It wraps lock.ErrUnusable.
 type WeakError []lock.Weakness
 
-// Error names each weakness, says what to change, and how to accept it.
+// Error describes each weakness and how to fix or accept it.
 func (e WeakError) Error() string {
-	text := "the store would not keep what it promises"
+	text := "the store's settings could cause data loss"
 	for _, w := range e {
-		text += fmt.Sprintf("; %s: %s (or accept it: store.accept_weak: [%s])", w.Name, w.Detail, w.Name)
+		text += fmt.Sprintf("; %s: %s (or accept it: store.accept_risks: [%s])", w.Name, w.Detail, w.Name)
 	}
 	return text
 }
 
-// Unwrap returns lock.ErrUnfit.
-func (e WeakError) Unwrap() error { return lock.ErrUnfit }
+// Unwrap returns lock.ErrUnusable.
+func (e WeakError) Unwrap() error { return lock.ErrUnusable }
 
-// Open examines the backend, and takes it over if it returns no error. Its error
-// is a lock.ErrUnfit: a WeakError, or what the backend itself said. A backend
-// that is out of reach is no error, unless it is local; see the package comment. Where ctx ends
-// before the backend has answered, that is the same as no answer.
+// Open checks backend and, on success, takes ownership of it. If the backend is unusable,
+// the error wraps lock.ErrUnusable and may be a WeakError. An unreachable backend is only an
+// error with Options.Local. If ctx ends first, checking continues in the background.
 func Open(ctx context.Context, backend Backend, o Options) (*Store, error) {
 	if o.Timeout == 0 {
 		o.Timeout = 5 * time.Second
 	}
-	s := &Store{backend: backend, o: o, fit: make(chan struct{}), notified: make(chan struct{}, 1)}
+	s := &Store{backend: backend, o: o, usable: make(chan struct{}), notified: make(chan struct{}, 1)}
 	shutdown, stop := context.WithCancel(context.Background())
 	s.shutdown, s.stop = shutdown, stop
 	if c, ok := backend.(lock.ConnectNotifier); ok {
@@ -163,66 +152,65 @@ func Open(ctx context.Context, backend Backend, o Options) (*Store, error) {
 	if o.Local {
 		first = max(first, laterTimeout)
 	}
-	err := s.examine(ctx, first)
+	err := s.runCheck(ctx, first)
 	switch {
 	case err == nil:
-		close(s.fit)
-	case errors.Is(err, lock.ErrUnfit), o.Local && ctx.Err() == nil:
+		close(s.usable)
+	case errors.Is(err, lock.ErrUnusable), o.Local && ctx.Err() == nil:
 		stop()
 		return nil, err
 	default:
-		o.Log.Error("the store is out of reach; what needs no claim passes, and the store is tried again until it answers", "error", err)
+		o.Log.Error("store is unavailable; starting without it and retrying in the background", "error", err)
 	}
 	s.wg.Go(func() {
 		if s.ready() || s.keepTrying(shutdown) {
-			s.keepLooking(shutdown)
+			s.keepChecking(shutdown)
 		}
 	})
 	return s, nil
 }
 
-// keepTrying examines the backend until it is fit, and reports whether it is, or
-// the Store is closed. Unfit is not the end here: traffic is passing already, and an
-// operator may put it right.
+// keepTrying repeats the first check until it passes, and returns false if the Store is
+// closed first. An unusable backend is not fatal here, because oncegate is already serving
+// traffic and an operator may fix the store.
 func (s *Store) keepTrying(shutdown context.Context) bool {
-	for pause := firstPause; ; pause = min(2*pause, mostPause) {
+	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		if !sleep(shutdown, pause) {
 			return false
 		}
-		err := s.examine(shutdown, max(s.o.Timeout, laterTimeout))
+		err := s.runCheck(shutdown, max(s.o.Timeout, laterTimeout))
 		switch {
 		case err == nil:
-			close(s.fit)
-			s.o.Log.Info("the store answers and is fit; deliveries are claimed from now on")
+			close(s.usable)
+			s.o.Log.Info("store is available and passed its checks")
 			return true
 		case shutdown.Err() != nil:
 			return false
-		case errors.Is(err, lock.ErrUnfit):
-			s.o.Log.Error("the store answers, and is not used: it is unfit", "error", err)
+		case errors.Is(err, lock.ErrUnusable):
+			s.o.Log.Error("store is reachable but failed its checks, so it is not used", "error", err)
 		default:
-			s.o.Log.Warn("the store is still out of reach", "error", err)
+			s.o.Log.Warn("store is still unavailable", "error", err)
 		}
 	}
 }
 
-// keepLooking examines the backend from time to time, and where there is reason to,
-// until the Store is closed.
-func (s *Store) keepLooking(shutdown context.Context) {
-	again := firstAgain
-	for pause := lookEvery; s.rest(shutdown, pause); {
-		err := s.look(shutdown)
+// keepChecking checks the backend periodically and on request until the Store is closed.
+func (s *Store) keepChecking(shutdown context.Context) {
+	again := firstRecheck
+	for pause := checkInterval; s.waitForNextCheck(shutdown, pause); {
+		err := s.recheck(shutdown)
 		switch {
 		case err == nil:
-			pause, again = lookEvery, firstAgain
+			pause, again = checkInterval, firstRecheck
 		default:
-			pause, again = again, min(2*again, lookAgain/2)
+			pause, again = again, min(2*again, recheckLimit/2)
 		}
 	}
 }
 
-// rest waits for the pause to pass, or for a reason to examine the backend, but not
-// too soon after the last time. It reports whether the Store is still open.
-func (s *Store) rest(shutdown context.Context, pause time.Duration) bool {
+// waitForNextCheck waits until pause has passed or a check is requested. It returns false if
+// the Store was closed.
+func (s *Store) waitForNextCheck(shutdown context.Context, pause time.Duration) bool {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
@@ -232,13 +220,13 @@ func (s *Store) rest(shutdown context.Context, pause time.Duration) bool {
 		return false
 	case <-s.notified:
 	}
-	s.examining.Lock()
-	soon := time.Until(s.looked.Add(lookSoon))
-	s.examining.Unlock()
+	s.checking.Lock()
+	soon := time.Until(s.lastCheck.Add(minCheckInterval))
+	s.checking.Unlock()
 	return sleep(shutdown, max(soon, 0))
 }
 
-// notify says that there is reason to examine the backend.
+// notify requests a check.
 func (s *Store) notify() {
 	select {
 	case s.notified <- struct{}{}:
@@ -246,43 +234,44 @@ func (s *Store) notify() {
 	}
 }
 
-// look examines the backend, and does what follows for new claims.
-func (s *Store) look(shutdown context.Context) error {
+// recheck checks the backend and starts or stops rejecting new claims accordingly.
+func (s *Store) recheck(shutdown context.Context) error {
 	failures := s.failures.Load()
-	err := s.examine(shutdown, max(s.o.Timeout, laterTimeout))
+	err := s.runCheck(shutdown, max(s.o.Timeout, laterTimeout))
 	switch {
 	case err == nil:
-		s.complained.Store(false)
-		if s.refusing.Swap(nil) != nil {
-			s.o.Log.Info("the store is fit again; deliveries are claimed from now on")
+		s.loggedUnusable.Store(false)
+		if s.rejecting.Swap(nil) != nil {
+			s.o.Log.Info("store passed its checks again; accepting new events")
 		}
-	case errors.Is(err, lock.ErrUnfit):
-		if s.refusing.Swap(&err) == nil {
-			s.o.Log.Error("the store has become unfit: nothing new is claimed until it is put right", "error", err)
-			s.notify() // it is looked at again soon
+	case errors.Is(err, lock.ErrUnusable):
+		if s.rejecting.Swap(&err) == nil {
+			s.o.Log.Error("store failed its checks; not claiming new events until it is fixed", "error", err)
+			s.notify() // check again soon
 		}
-	default: // it is still out of reach, which its calls say themselves
+	default: // still unreachable, so calls fail anyway
 		return err
 	}
-	s.examined.Store(failures) // not sooner: others would claim meanwhile
+	// Update this last, or new claims could pass before rejecting is set.
+	s.checkedFailures.Store(failures)
 	return err
 }
 
-// doubtful reports whether a call has failed since the backend was examined.
-func (s *Store) doubtful() bool { return s.failures.Load() != s.examined.Load() }
+// needsCheck reports whether a call has failed since the last check.
+func (s *Store) needsCheck() bool { return s.failures.Load() != s.checkedFailures.Load() }
 
-// prove waits until the backend was examined, where that must be before anything new
-// is claimed in it. Its error is an ErrUnavailable; whether it is fit, refusing says.
-func (s *Store) prove(ctx context.Context) error {
+// awaitCheck starts or joins a check and waits for it. It returns an error only if the check
+// did not complete. The check's result is in s.rejecting.
+func (s *Store) awaitCheck(ctx context.Context) error {
 	s.mu.Lock()
-	p := s.proof
+	p := s.sharedCheck
 	if p == nil {
-		p = &proof{done: make(chan struct{})}
-		s.proof = p
+		p = &sharedCheck{done: make(chan struct{})}
+		s.sharedCheck = p
 		s.wg.Go(func() {
-			p.err = s.look(s.shutdown)
+			p.err = s.recheck(s.shutdown)
 			s.mu.Lock()
-			s.proof = nil
+			s.sharedCheck = nil
 			s.mu.Unlock()
 			close(p.done)
 		})
@@ -290,16 +279,16 @@ func (s *Store) prove(ctx context.Context) error {
 	s.mu.Unlock()
 	select {
 	case <-p.done:
-		if errors.Is(p.err, lock.ErrUnfit) {
+		if errors.Is(p.err, lock.ErrUnusable) {
 			return nil
 		}
 		return p.err
 	case <-ctx.Done():
-		return fmt.Errorf("the store was out of reach, and is being examined: %w: %w", lock.ErrUnavailable, ctx.Err())
+		return fmt.Errorf("the store is being checked after an outage: %w: %w", lock.ErrUnavailable, ctx.Err())
 	}
 }
 
-// sleep reports whether d has passed before life was over.
+// sleep waits for d. It returns false if shutdown ends first.
 func sleep(shutdown context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -311,11 +300,12 @@ func sleep(shutdown context.Context, d time.Duration) bool {
 	}
 }
 
-// examine asks the backend for its weaknesses, and notes what can't be learned.
-func (s *Store) examine(ctx context.Context, limit time.Duration) error {
-	s.examining.Lock()
-	defer s.examining.Unlock()
-	s.looked = time.Now()
+// runCheck checks the backend and returns a WeakError for weaknesses that are confirmed and
+// not accepted.
+func (s *Store) runCheck(ctx context.Context, limit time.Duration) error {
+	s.checking.Lock()
+	defer s.checking.Unlock()
+	s.lastCheck = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	found, err := s.backend.Check(ctx)
@@ -336,35 +326,35 @@ func (s *Store) examine(ctx context.Context, limit time.Duration) error {
 		}
 	}
 	s.unknown.Store(int64(len(unknown)))
-	s.say(accepted, unknown)
+	s.logTolerated(accepted, unknown)
 	if weak != nil {
 		return weak
 	}
 	return nil
 }
 
-// say logs what is let pass, where that has changed.
-func (s *Store) say(accepted, unknown []lock.Weakness) {
+// logTolerated logs the accepted and unverifiable weaknesses if they have changed.
+func (s *Store) logTolerated(accepted, unknown []lock.Weakness) {
 	now := fmt.Sprint(accepted, unknown)
-	if now == s.stated {
+	if now == s.logged {
 		return
 	}
-	s.stated = now
+	s.logged = now
 	for _, w := range accepted {
-		s.o.Log.Warn("a weakness of the store is accepted by configuration", "weakness", w.Name, "detail", w.Detail)
+		s.o.Log.Warn("store has an unsafe setting that store.accept_risks allows", "weakness", w.Name, "detail", w.Detail)
 	}
 	for _, w := range unknown {
-		s.o.Log.Warn("the store could not be asked about a weakness", "weakness", w.Name, "detail", w.Detail)
+		s.o.Log.Warn("could not check a store setting", "weakness", w.Name, "detail", w.Detail)
 	}
 }
 
-// note keeps how a call went.
+// note records the result of a call and requests a check if necessary.
 func (s *Store) note(err error) {
 	back := s.reached(err)
 	switch {
-	case errors.Is(err, lock.ErrUnfit) && s.refusing.Load() == nil:
-		if s.complained.CompareAndSwap(false, true) {
-			s.o.Log.Error("the store answers, and is unfit; it is examined", "error", err)
+	case errors.Is(err, lock.ErrUnusable) && s.rejecting.Load() == nil:
+		if s.loggedUnusable.CompareAndSwap(false, true) {
+			s.o.Log.Error("a call found the store unusable; checking it", "error", err)
 		}
 		s.notify()
 	case back:
@@ -374,12 +364,11 @@ func (s *Store) note(err error) {
 	}
 }
 
-// reached keeps whether the backend answered, and reports whether it did so for the
-// first time after it had not. What the caller's own context cut short says nothing of
-// it, unless it says so itself.
+// reached updates the State from err and reports whether the store has just become reachable
+// again. Other errors, such as a plain context.Canceled, leave the State unchanged.
 func (s *Store) reached(err error) (back bool) {
 	switch {
-	case err == nil || errors.Is(err, lock.ErrUnfit):
+	case err == nil || errors.Is(err, lock.ErrUnusable):
 		return State(s.state.Swap(int32(Reachable))) == Unreachable
 	case errors.Is(err, lock.ErrUnavailable):
 		s.state.Store(int32(Unreachable))
@@ -387,35 +376,34 @@ func (s *Store) reached(err error) (back bool) {
 	return false
 }
 
-// State tells how the last call of the store went. It does not ask it.
+// State reports whether the last call reached the store. It does not contact the store.
 func (s *Store) State() State { return State(s.state.Load()) }
 
-// Up reports whether the store answered the last call, and did not fail the last write:
-// one whose disk is full is still read. It does not ask it.
+// Up reports whether the last call reached the store and the store accepts writes. A store
+// with a full disk is reachable but not up. Up does not contact the store.
 func (s *Store) Up() bool { return s.State() == Reachable && !s.unwritable.Load() }
 
-// Unknown is how many weaknesses the backend could not be asked about when it was
-// last examined, those left out that are accepted.
+// Unknown returns the number of weaknesses that the last check could not verify, excluding
+// accepted ones.
 func (s *Store) Unknown() int { return int(s.unknown.Load()) }
 
-// Fit reports whether the backend is used for new claims: it was found fit, and
-// has not become unfit since.
-func (s *Store) Fit() bool { return s.ready() && s.refusing.Load() == nil }
+// Usable reports whether the backend passed its last conclusive check, so that it accepts
+// new claims.
+func (s *Store) Usable() bool { return s.ready() && s.rejecting.Load() == nil }
 
-// Reached reports whether the backend was ever found fit.
+// Reached reports whether the backend has ever passed a check.
 func (s *Store) Reached() bool { return s.ready() }
 
-// ready reports whether the backend was ever found fit.
 func (s *Store) ready() bool {
 	select {
-	case <-s.fit:
+	case <-s.usable:
 		return true
 	default:
 		return false
 	}
 }
 
-// unready is the error of every call before the backend was found fit.
-func unready(doing string) error {
-	return fmt.Errorf("%s: %w: it has not been found fit yet", doing, lock.ErrUnavailable)
+// unready returns the error for calls before the backend has passed a check.
+func unready(op string) error {
+	return fmt.Errorf("%s: %w: it has not passed its startup check yet", op, lock.ErrUnavailable)
 }

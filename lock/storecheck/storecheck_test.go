@@ -15,15 +15,15 @@ import (
 	"oncegate/lock"
 )
 
-// A backend answers Check as a test says, and counts what reaches it.
+// A backend is a fake store with a configurable Check that records its calls.
 type backend struct {
-	lock.Catalog // of which the inbox's part is not called
+	lock.Catalog // nil, because Due and Backlogs are not called
 
 	mu    sync.Mutex
 	check func(ctx context.Context) ([]lock.Weakness, error)
 	reads int
 	wrote []lock.Change
-	err   error // of calls
+	err   error // returned by store calls
 	shut  bool
 }
 
@@ -51,7 +51,7 @@ func (b *backend) Apply(_ context.Context, batch []lock.Change) ([]lock.Result, 
 	b.wrote = append(b.wrote, batch...)
 	results := make([]lock.Result, len(batch))
 	for i := range batch {
-		results[i].Standing = batch[i].Next
+		results[i].Current = batch[i].Next
 	}
 	return results, b.err
 }
@@ -63,7 +63,7 @@ func (b *backend) Purge(context.Context, string, int) (lock.PurgeResult, error) 
 	return lock.PurgeResult{}, b.err
 }
 
-func fit(context.Context) ([]lock.Weakness, error) { return nil, nil }
+func usable(context.Context) ([]lock.Weakness, error) { return nil, nil }
 
 func out(context.Context) ([]lock.Weakness, error) {
 	return nil, fmt.Errorf("dial: %w", lock.ErrUnavailable)
@@ -86,23 +86,23 @@ func weak(names ...string) func(context.Context) ([]lock.Weakness, error) {
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 func TestOpen(t *testing.T) {
-	unfit := fmt.Errorf("no table: %w", lock.ErrUnfit)
+	unusable := fmt.Errorf("no table: %w", lock.ErrUnusable)
 	for _, c := range []struct {
 		name   string
 		check  func(context.Context) ([]lock.Weakness, error)
 		accept []string
 		err    error
-		fit    bool
+		usable bool
 		state  State
 	}{
-		{name: "fit", check: fit, fit: true, state: Reachable},
-		{name: "out of reach is no error", check: out, state: Unreachable},
-		{name: "no answer is no error", check: hangs, state: Unreachable},
-		{name: "unfit", check: func(context.Context) ([]lock.Weakness, error) { return nil, unfit }, err: unfit},
-		{name: "weak", check: weak("eviction"), err: lock.ErrUnfit},
-		{name: "accepted by name", check: weak("eviction"), accept: []string{"eviction"}, fit: true, state: Reachable},
-		{name: "one of two accepted", check: weak("eviction", "fsync"), accept: []string{"eviction"}, err: lock.ErrUnfit},
-		{name: "could not be asked", fit: true, state: Reachable, check: func(context.Context) ([]lock.Weakness, error) {
+		{name: "usable", check: usable, usable: true, state: Reachable},
+		{name: "an unreachable store is not an error", check: out, state: Unreachable},
+		{name: "a hanging store is not an error", check: hangs, state: Unreachable},
+		{name: "unusable", check: func(context.Context) ([]lock.Weakness, error) { return nil, unusable }, err: unusable},
+		{name: "weak", check: weak("eviction"), err: lock.ErrUnusable},
+		{name: "accepted by name", check: weak("eviction"), accept: []string{"eviction"}, usable: true, state: Reachable},
+		{name: "one of two accepted", check: weak("eviction", "fsync"), accept: []string{"eviction"}, err: lock.ErrUnusable},
+		{name: "a setting cannot be checked", usable: true, state: Reachable, check: func(context.Context) ([]lock.Weakness, error) {
 			return []lock.Weakness{{Name: "fsync", Unknown: true}}, nil
 		}},
 	} {
@@ -116,12 +116,12 @@ func TestOpen(t *testing.T) {
 				if err != nil {
 					return
 				}
-				if s.Fit() != c.fit || s.State() != c.state {
-					t.Errorf("fit %v, state %v", s.Fit(), s.State())
+				if s.Usable() != c.usable || s.State() != c.state {
+					t.Errorf("unexpected Usable() = %v, State() = %v", s.Usable(), s.State())
 				}
 				_, err = s.Read(t.Context(), nil)
-				if c.fit != (err == nil) || !c.fit && !errors.Is(err, lock.ErrUnavailable) || (b.reads == 1) != c.fit {
-					t.Errorf("read: %v, the backend was asked %d times", err, b.reads)
+				if c.usable != (err == nil) || !c.usable && !errors.Is(err, lock.ErrUnavailable) || (b.reads == 1) != c.usable {
+					t.Errorf("Read returned %v after %d backend reads", err, b.reads)
 				}
 				if err := s.Close(); err != nil || !b.shut {
 					t.Errorf("close: %v, backend closed: %v", err, b.shut)
@@ -139,11 +139,11 @@ func TestLocalStore(t *testing.T) {
 	o := Options{Local: true, Timeout: time.Second, Log: quiet()}
 	synctest.Test(t, func(t *testing.T) {
 		if _, err := Open(t.Context(), &backend{check: hangs}, o); !errors.Is(err, lock.ErrUnavailable) {
-			t.Errorf("U09 one that can't be opened: %v", err)
+			t.Errorf("Open of a hanging local store returned %v, want ErrUnavailable", err)
 		}
 		s, err := Open(t.Context(), &backend{check: slow}, o)
 		if err != nil {
-			t.Fatalf("U09 a slow disk ends the start: %v", err)
+			t.Fatalf("Open of a slow local store failed: %v", err)
 		}
 		s.Close()
 	})
@@ -151,16 +151,16 @@ func TestLocalStore(t *testing.T) {
 
 func TestWeakErrorSaysWhatToDo(t *testing.T) {
 	_, err := Open(t.Context(), &backend{check: weak("eviction", "fsync")}, Options{Log: quiet()})
-	want := "the store would not keep what it promises; " +
-		"eviction: change eviction (or accept it: store.accept_weak: [eviction]); " +
-		"fsync: change fsync (or accept it: store.accept_weak: [fsync])"
+	want := "the store's settings could cause data loss; " +
+		"eviction: change eviction (or accept it: store.accept_risks: [eviction]); " +
+		"fsync: change fsync (or accept it: store.accept_risks: [fsync])"
 	if err == nil || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
 }
 
-// A store that comes late is used from when it was found fit, and not before.
-func TestComesLate(t *testing.T) {
+// A store that is down at startup is used only after it passes a check.
+func TestStoreDownAtStartup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &backend{check: out}
 		s, err := Open(t.Context(), b, Options{Log: quiet()})
@@ -172,19 +172,19 @@ func TestComesLate(t *testing.T) {
 		go func() { watched <- s.Watch(watching, func(lock.Digest) {}) }()
 
 		time.Sleep(time.Minute)
-		if s.Fit() || s.State() != Unreachable {
-			t.Error("used while it is out")
+		if s.Usable() || s.State() != Unreachable {
+			t.Error("an unreachable store is reported as usable or reachable")
 		}
 		b.become(weak("eviction"))
 		time.Sleep(time.Minute)
-		if s.Fit() {
-			t.Error("used while it is unfit")
+		if s.Usable() {
+			t.Error("an unsafe store is reported as usable")
 		}
-		b.become(fit)
-		time.Sleep(mostPause)
+		b.become(usable)
+		time.Sleep(maxPause)
 		synctest.Wait()
 		if _, err := s.Read(t.Context(), nil); err != nil || s.State() != Reachable {
-			t.Errorf("not used: %v, state %v", err, s.State())
+			t.Errorf("Read after a successful check returned %v, state %v", err, s.State())
 		}
 		stop()
 		if err := <-watched; !errors.Is(err, context.Canceled) {
@@ -196,8 +196,8 @@ func TestComesLate(t *testing.T) {
 	})
 }
 
-// Making tables may take longer than a delivery can wait for the store.
-func TestSlowExaminationIsLetFinish(t *testing.T) {
+// Creating tables may take longer than the startup timeout.
+func TestSlowCheckFinishesInBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := func(ctx context.Context) ([]lock.Weakness, error) {
 			select {
@@ -212,13 +212,13 @@ func TestSlowExaminationIsLetFinish(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(began); took != 2*time.Second || s.Fit() {
-			t.Errorf("the start waited %v, fit %v", took, s.Fit())
+		if took := time.Since(began); took != 2*time.Second || s.Usable() {
+			t.Errorf("Open took %v and Usable() = %v, want 2s and false", took, s.Usable())
 		}
 		time.Sleep(firstPause + 20*time.Second)
 		synctest.Wait()
-		if !s.Fit() {
-			t.Error("never found fit")
+		if !s.Usable() {
+			t.Error("the store never became usable")
 		}
 		if err := s.Close(); err != nil {
 			t.Error(err)
@@ -226,11 +226,11 @@ func TestSlowExaminationIsLetFinish(t *testing.T) {
 	})
 }
 
-// B62: a setting is changed while oncegate runs. Within ten minutes nothing new is
-// claimed; what was begun is settled; and when it is put right all goes on.
-func TestBecomesUnfit(t *testing.T) {
+// If a setting becomes unsafe, new claims are rejected within ten minutes while running
+// attempts continue. New claims resume once the setting is fixed.
+func TestBecomesUnusable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &backend{check: fit}
+		b := &backend{check: usable}
 		s, err := Open(t.Context(), b, Options{Log: quiet()})
 		if err != nil {
 			t.Fatal(err)
@@ -244,32 +244,32 @@ func TestBecomesUnfit(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if refused := results[0].Err; refused != nil && !errors.Is(refused, lock.ErrUnfit) {
-				t.Errorf("refused with %v", refused)
+			if rejected := results[0].Err; rejected != nil && !errors.Is(rejected, lock.ErrUnusable) {
+				t.Errorf("begin failed with %v, want ErrUnusable", rejected)
 			}
 			return results[0].Applied(begin), results[1].Applied(renew)
 		}
-		changesTo := func(check func(context.Context) ([]lock.Weakness, error), wait time.Duration, wantFit bool) {
+		changesTo := func(check func(context.Context) ([]lock.Weakness, error), wait time.Duration, wantUsable bool) {
 			t.Helper()
 			b.become(check)
 			time.Sleep(wait)
 			synctest.Wait()
 			one, two := applied()
-			if s.Fit() != wantFit || one != wantFit || !two || len(b.wrote) == 2 != wantFit {
-				t.Errorf("fit %v; begun %v, renewed %v", s.Fit(), one, two)
+			if s.Usable() != wantUsable || one != wantUsable || !two || len(b.wrote) == 2 != wantUsable {
+				t.Errorf("unexpected Usable() = %v, begin applied = %v, renewal applied = %v", s.Usable(), one, two)
 			}
 			if _, err := s.Read(t.Context(), nil); err != nil {
 				t.Errorf("read: %v", err)
 			}
 		}
-		changesTo(fit, lookEvery, true)
-		changesTo(weak("eviction"), lookEvery, false)
-		changesTo(out, lookAgain, false) // nobody says that it was put right
-		changesTo(fit, lookAgain, true)
-		changesTo(out, lookEvery, true)
-		changesTo(weak("eviction"), lookAgain, false) // another server came
+		changesTo(usable, checkInterval, true)
+		changesTo(weak("eviction"), checkInterval, false)
+		changesTo(out, recheckLimit, false) // an outage does not clear the failed check
+		changesTo(usable, recheckLimit, true)
+		changesTo(out, checkInterval, true)
+		changesTo(weak("eviction"), recheckLimit, false) // failover to an unsafe server
 		if _, err := s.Apply(t.Context(), []lock.Change{begin}); err != nil || len(b.wrote) != 1 {
-			t.Errorf("a begin alone: %v, %d written", err, len(b.wrote))
+			t.Errorf("Apply of only a begin returned %v; the backend has %d writes, want 1", err, len(b.wrote))
 		}
 		if err := s.Close(); err != nil {
 			t.Error(err)
@@ -277,10 +277,10 @@ func TestBecomesUnfit(t *testing.T) {
 	})
 }
 
-// A store whose disk is full is read and examined as ever.
-func TestTakesNoWrites(t *testing.T) {
+// A store with a full disk is not up, although reads and checks succeed.
+func TestFailedWriteMeansNotUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &backend{check: fit}
+		b := &backend{check: usable}
 		s, err := Open(t.Context(), b, Options{Log: quiet()})
 		if err != nil {
 			t.Fatal(err)
@@ -289,7 +289,7 @@ func TestTakesNoWrites(t *testing.T) {
 		for _, c := range []struct {
 			write error
 			up    bool
-		}{{lock.ErrUnavailable, false}, {nil, true}, {lock.ErrUnfit, false}, {nil, true}, {lock.ErrTooLarge, true}} {
+		}{{lock.ErrUnavailable, false}, {nil, true}, {lock.ErrUnusable, false}, {nil, true}, {lock.ErrTooLarge, true}} {
 			b.err = c.write
 			_, wrote := s.Apply(t.Context(), make([]lock.Change, 1))
 			b.err = nil
@@ -302,7 +302,7 @@ func TestTakesNoWrites(t *testing.T) {
 	})
 }
 
-// What can't be asked is said once, until it changes, and counted all the time.
+// Settings that cannot be checked are always counted, but only logged when they change.
 func TestUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
@@ -319,19 +319,19 @@ func TestUnknown(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		stated := func(unknown, lines int) {
+		wantLogged := func(unknown, lines int) {
 			t.Helper()
-			time.Sleep(3 * lookEvery)
+			time.Sleep(3 * checkInterval)
 			synctest.Wait()
-			if n := strings.Count(log.String(), "could not be asked"); s.Unknown() != unknown || n != lines {
-				t.Errorf("%d unknown, said %d times", s.Unknown(), n)
+			if n := strings.Count(log.String(), "could not check a store setting"); s.Unknown() != unknown || n != lines {
+				t.Errorf("unexpected Unknown() = %d with %d log lines", s.Unknown(), n)
 			}
 		}
-		stated(1, 1)
+		wantLogged(1, 1)
 		b.become(requested("fsync", "persistence"))
-		stated(2, 3)
-		b.become(fit)
-		stated(0, 3)
+		wantLogged(2, 3)
+		b.become(usable)
+		wantLogged(0, 3)
 		if err := s.Close(); err != nil {
 			t.Error(err)
 		}
@@ -344,7 +344,7 @@ func TestCloseEndsTheBackground(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(firstPause + time.Second) // an examination is under way
+		time.Sleep(firstPause + time.Second) // a check is now running
 		if err := s.Close(); err != nil {
 			t.Error(err)
 		}
@@ -352,7 +352,7 @@ func TestCloseEndsTheBackground(t *testing.T) {
 }
 
 func TestStateFollowsCalls(t *testing.T) {
-	b := &backend{check: fit}
+	b := &backend{check: usable}
 	s, err := Open(t.Context(), b, Options{Log: quiet()})
 	if err != nil {
 		t.Fatal(err)
@@ -363,7 +363,7 @@ func TestStateFollowsCalls(t *testing.T) {
 		want State
 	}{
 		{lock.ErrUnavailable, Unreachable},
-		{context.Canceled, Unreachable}, // a caller that went away says nothing
+		{context.Canceled, Unreachable}, // cancellation does not change the state
 		{nil, Reachable},
 		{context.Canceled, Reachable},
 	} {
@@ -374,7 +374,7 @@ func TestStateFollowsCalls(t *testing.T) {
 	}
 }
 
-// A connectingBackend tells of its connections.
+// A connectingBackend implements lock.ConnectNotifier.
 type connectingBackend struct {
 	*backend
 	connected func()
@@ -387,10 +387,10 @@ var (
 	renew = lock.Change{Expect: begin.Next.Version, Next: lock.Record{Version: lock.NewVersion(), State: lock.StateRunning}}
 )
 
-// returns calls f with a store that was found fit a minute ago.
-func returns(t *testing.T, f func(t *testing.T, s *Store, b *connectingBackend)) {
+// withCheckedStore calls f with a store that passed its check a minute ago.
+func withCheckedStore(t *testing.T, f func(t *testing.T, s *Store, b *connectingBackend)) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &connectingBackend{backend: &backend{check: fit}}
+		b := &connectingBackend{backend: &backend{check: usable}}
 		s, err := Open(t.Context(), b, Options{Log: quiet()})
 		if err != nil {
 			t.Fatal(err)
@@ -403,13 +403,13 @@ func returns(t *testing.T, f func(t *testing.T, s *Store, b *connectingBackend))
 	})
 }
 
-// C11: a store that was fit goes away, and what comes back is not.
-func TestReturnsUnfit(t *testing.T) {
-	t.Run("C11 the first begin after an outage waits for the examination", func(t *testing.T) {
-		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
+// A store may have unsafe settings when it returns from an outage.
+func TestUnusableAfterOutage(t *testing.T) {
+	t.Run("the first begin after an outage waits for a check", func(t *testing.T) {
+		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {
 			b.err = fmt.Errorf("dial: %w", lock.ErrUnavailable)
 			if _, err := s.Apply(t.Context(), []lock.Change{begin}); !errors.Is(err, lock.ErrUnavailable) {
-				t.Errorf("while it is out: %v", err)
+				t.Errorf("Apply during the outage returned %v, want ErrUnavailable", err)
 			}
 			b.err, b.wrote = nil, nil
 			b.become(func(context.Context) ([]lock.Weakness, error) {
@@ -417,18 +417,18 @@ func TestReturnsUnfit(t *testing.T) {
 				return []lock.Weakness{{Name: "persistence"}}, nil
 			})
 			results, err := s.Apply(t.Context(), []lock.Change{begin, renew})
-			if err != nil || !errors.Is(results[0].Err, lock.ErrUnfit) || !results[1].Applied(renew) || len(b.wrote) != 1 || s.Fit() {
+			if err != nil || !errors.Is(results[0].Err, lock.ErrUnusable) || !results[1].Applied(renew) || len(b.wrote) != 1 || s.Usable() {
 				t.Errorf("%+v, %v; %d written", results, err, len(b.wrote))
 			}
-			b.become(fit) // within moments it is used again
-			time.Sleep(2 * lookSoon)
+			b.become(usable)
+			time.Sleep(2 * minCheckInterval)
 			if results, err := s.Apply(t.Context(), []lock.Change{begin}); err != nil || !results[0].Applied(begin) {
 				t.Errorf("%+v, %v", results, err)
 			}
 		})
 	})
-	t.Run("C11 nothing is claimed while it can't be examined after an outage", func(t *testing.T) {
-		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
+	t.Run("new claims fail while the check hangs", func(t *testing.T) {
+		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {
 			b.err = fmt.Errorf("dial: %w", lock.ErrUnavailable)
 			_, _ = s.Read(t.Context(), nil)
 			b.err, b.wrote = nil, nil
@@ -439,17 +439,17 @@ func TestReturnsUnfit(t *testing.T) {
 				t.Errorf("%v, %d written", err, len(b.wrote))
 			}
 			if results, err := s.Apply(t.Context(), []lock.Change{renew}); err != nil || !results[0].Applied(renew) {
-				t.Errorf("what was begun: %+v, %v", results, err)
+				t.Errorf("renewal was not applied: %+v, %v", results, err)
 			}
 		})
 	})
-	t.Run("C11 nor by those who come during the examination", func(t *testing.T) {
-		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
+	t.Run("claims that arrive during the check also wait", func(t *testing.T) {
+		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {
 			b.err = fmt.Errorf("dial: %w", lock.ErrUnavailable)
 			_, _ = s.Read(t.Context(), nil)
 			b.err, b.wrote = nil, nil
 			b.become(hangs)
-			for range 2 { // the first has begun it, and gone
+			for range 2 { // the first call starts the check and times out
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				if _, err := s.Apply(ctx, []lock.Change{begin}); !errors.Is(err, lock.ErrUnavailable) || len(b.wrote) != 0 {
 					t.Errorf("%v, %d written", err, len(b.wrote))
@@ -460,47 +460,49 @@ func TestReturnsUnfit(t *testing.T) {
 	})
 }
 
-func TestReturnsUnfitToAReader(t *testing.T) {
-	t.Run("C11 a read that is answered again is enough of a reason", func(t *testing.T) {
-		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
+func TestReadAfterOutageTriggersCheck(t *testing.T) {
+	t.Run("the first successful read triggers a check", func(t *testing.T) {
+		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {
 			b.err = fmt.Errorf("dial: %w", lock.ErrUnavailable)
 			_, _ = s.Read(t.Context(), nil)
 			b.err = nil
 			b.become(weak("eviction"))
 			_, _ = s.Read(t.Context(), nil)
-			time.Sleep(2 * lookSoon)
-			if s.Fit() {
-				t.Error("it is not known yet")
+			time.Sleep(2 * minCheckInterval)
+			if s.Usable() {
+				t.Error("the unsafe store is still reported as usable")
 			}
 		})
 	})
 }
 
-// The same without an outage that was noticed.
-func TestFoundUnfit(t *testing.T) {
-	t.Run("C11 a new connection, without any outage", func(t *testing.T) {
-		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
+// A store can also become unusable without a visible outage.
+func TestCheckTriggers(t *testing.T) {
+	t.Run("a new connection triggers a check", func(t *testing.T) {
+		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {
 			b.become(weak("eviction"))
 			b.connected()
-			time.Sleep(2 * lookSoon)
-			if s.Fit() {
-				t.Error("it is not known yet")
+			time.Sleep(2 * minCheckInterval)
+			if s.Usable() {
+				t.Error("the unsafe store is still reported as usable")
 			}
 		})
 	})
-	t.Run("C12 a call that says so", func(t *testing.T) {
-		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
-			b.err = fmt.Errorf("no table: %w", lock.ErrUnfit)
-			b.become(func(context.Context) ([]lock.Weakness, error) { return nil, fmt.Errorf("no table: %w", lock.ErrUnfit) })
+	t.Run("ErrUnusable triggers a check", func(t *testing.T) {
+		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {
+			b.err = fmt.Errorf("no table: %w", lock.ErrUnusable)
+			b.become(func(context.Context) ([]lock.Weakness, error) {
+				return nil, fmt.Errorf("no table: %w", lock.ErrUnusable)
+			})
 			_, _ = s.Read(t.Context(), nil)
-			time.Sleep(2 * lookSoon)
-			if s.Fit() {
-				t.Error("it is not known yet")
+			time.Sleep(2 * minCheckInterval)
+			if s.Usable() {
+				t.Error("the broken store is still reported as usable")
 			}
 		})
 	})
-	t.Run("C11 however many connections are made, it is not asked all the time", func(t *testing.T) {
-		returns(t, func(t *testing.T, s *Store, b *connectingBackend) {
+	t.Run("checks for new connections are rate limited", func(t *testing.T) {
+		withCheckedStore(t, func(t *testing.T, s *Store, b *connectingBackend) {
 			var requested atomic.Int64
 			b.become(func(context.Context) ([]lock.Weakness, error) { requested.Add(1); return nil, nil })
 			for range 1000 {
@@ -508,7 +510,7 @@ func TestFoundUnfit(t *testing.T) {
 				time.Sleep(10 * time.Millisecond)
 			}
 			if requested.Load() > 12 {
-				t.Errorf("asked %d times in ten seconds", requested.Load())
+				t.Errorf("got %d checks in ten seconds, want at most 12", requested.Load())
 			}
 		})
 	})

@@ -1,6 +1,6 @@
-// Package callguard is what each call of a store on a server goes through: Close waits for
-// it, its tables are there, reads and writes leave each other room, and a connection that turns
-// out to be lost costs it no more than a second try.
+// Package callguard provides the logic that store drivers share around each call. It makes
+// Close wait for running calls, creates tables on first use, reserves connections for reads
+// and for writes, and retries once after a lost connection.
 package callguard
 
 import (
@@ -12,78 +12,79 @@ import (
 	"oncegate/lock/lazyinit"
 )
 
-// ErrClosed is what a call after Close returns. It is an ErrUnavailable.
+// ErrClosed is returned by calls after Close. It wraps lock.ErrUnavailable.
 var ErrClosed = fmt.Errorf("the store was closed: %w", lock.ErrUnavailable)
 
-// Calls counts the calls under way. The zero value is ready; it is safe for
+// Calls tracks the calls in progress. The zero value is ready to use. It is safe for
 // concurrent use.
 type Calls struct {
-	mu     sync.Mutex // guards closed, and orders under.Add before under.Wait
+	mu     sync.Mutex // guards closed, and orders active.Add before active.Wait
 	closed bool
-	under  sync.WaitGroup
+	active sync.WaitGroup
 }
 
-// Begin announces a call; its end calls done. It fails after Close.
+// Begin registers a call, which must call done when it finishes. It returns ErrClosed after
+// Close.
 func (c *Calls) Begin() (done func(), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return nil, ErrClosed
 	}
-	c.under.Add(1)
-	return c.under.Done, nil
+	c.active.Add(1)
+	return c.active.Done, nil
 }
 
-// Close lets no further call begin, waits for those under way, and reports
-// whether it was the first to close.
+// Close rejects new calls and waits for running ones. It reports whether this was the first
+// Close.
 func (c *Calls) Close() (first bool) {
 	c.mu.Lock()
 	first = !c.closed
 	c.closed = true
 	c.mu.Unlock()
-	c.under.Wait()
+	c.active.Wait()
 	return first
 }
 
-// A Wrapper is Calls of a store with a pool of connections. Its fields do not change
-// once it is used; its methods are safe for concurrent use.
+// A Wrapper extends Calls for a store with a connection pool. Its fields must not change
+// after first use. Its methods are safe for concurrent use.
 type Wrapper struct {
 	Calls
-	// Failed makes the store's error of its library's, and says what was being done.
-	Failed func(doing string, err error) error
-	// Prepare sees to the tables before the first call, and again after one whose
-	// error is one of Gone: they are not there any more. Nil: there are none.
+	// Failed converts a driver error from the operation op to a store error.
+	Failed func(op string, err error) error
+	// Prepare, if not nil, creates or checks the tables before the first call. It runs again
+	// after an error for which Gone reports that the tables are missing.
 	Prepare func(ctx context.Context) error
 	Gone    func(error) bool
 
 	ready         *lazyinit.Setup
-	reads, writes chan struct{} // as many as may go on at a time
+	reads, writes chan struct{} // semaphores that limit concurrent calls
 }
 
-// Pool says how many connections there are: a quarter of them, and at least one,
-// are not for reads, and one is not for writes. To be called before all others.
+// Pool sets the number of connections, and must be called first. A quarter of them, but at
+// least one, are reserved for writes. One is reserved for reads.
 func (w *Wrapper) Pool(connections int) {
 	w.reads, w.writes = make(chan struct{}, connections-max(1, connections/4)), make(chan struct{}, connections-1)
 	w.ready = lazyinit.New()
 }
 
-// Write makes a call. Where f says that its connection was lost it is called once
-// more, so it must be safe to repeat.
-func (w *Wrapper) Write(ctx context.Context, doing string, f func() (lost bool, err error)) error {
-	return w.call(ctx, w.writes, doing, f)
+// Write runs f when a connection is available for writing. If f reports a lost connection,
+// it is called once more, so it must be idempotent.
+func (w *Wrapper) Write(ctx context.Context, op string, f func() (lost bool, err error)) error {
+	return w.call(ctx, w.writes, op, f)
 }
 
-// Read is Write on a connection that is not reserved for writing.
-func (w *Wrapper) Read(ctx context.Context, doing string, f func() (lost bool, err error)) error {
-	return w.call(ctx, w.reads, doing, f)
+// Read is like Write, but does not use the connections reserved for writes.
+func (w *Wrapper) Read(ctx context.Context, op string, f func() (lost bool, err error)) error {
+	return w.call(ctx, w.reads, op, f)
 }
 
-func (w *Wrapper) call(ctx context.Context, room chan struct{}, doing string, f func() (lost bool, err error)) error {
+func (w *Wrapper) call(ctx context.Context, slots chan struct{}, op string, f func() (lost bool, err error)) error {
 	select {
-	case room <- struct{}{}:
-		defer func() { <-room }()
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
 	case <-ctx.Done():
-		return w.Failed(doing, ctx.Err())
+		return w.Failed(op, ctx.Err())
 	}
 	done, err := w.Begin()
 	if err != nil {
@@ -95,27 +96,28 @@ func (w *Wrapper) call(ctx context.Context, room chan struct{}, doing string, f 
 			return err
 		}
 	}
-	err = w.Twice(ctx, doing, f)
+	err = w.Twice(ctx, op, f)
 	if err != nil && w.Prepare != nil && w.Gone(err) {
 		w.ready.Forget()
 	}
 	return err
 }
 
-// Twice is Write without what goes before it.
-func (w *Wrapper) Twice(ctx context.Context, doing string, f func() (lost bool, err error)) error {
+// Twice calls f with the same retry as Write, but skips the connection limit, Begin and
+// Prepare.
+func (w *Wrapper) Twice(ctx context.Context, op string, f func() (lost bool, err error)) error {
 	if err := ctx.Err(); err != nil {
-		return w.Failed(doing, err)
+		return w.Failed(op, err)
 	}
 	lost, err := f()
 	if err != nil && lost && ctx.Err() == nil {
 		_, err = f()
 	}
 	if err != nil {
-		return w.Failed(doing, err)
+		return w.Failed(op, err)
 	}
 	return nil
 }
 
-// Forget has the tables seen to again by the next call.
+// Forget makes the next call run Prepare again.
 func (w *Wrapper) Forget() { w.ready.Forget() }

@@ -7,12 +7,13 @@ import (
 	"oncegate/lock"
 )
 
-// Backlog begins a query for ScanBacklog; the microseconds by which the earliest is overdue
-// follow it. It is grouped by scope alone, which is an index's order.
+// Backlog is the start of a query for ScanBacklog. The driver appends how long the earliest
+// event is overdue, in microseconds. The query groups only by scope, so that it can use an
+// index.
 const Backlog = `SELECT scope, count(*), count(CASE state WHEN 6 THEN 1 END), count(CASE state WHEN 4 THEN 1 END),
 	count(CASE state WHEN 7 THEN 1 END), coalesce(sum(length(request)), 0), `
 
-// ScanBacklog adds a row of such a query.
+// ScanBacklog scans one row of a Backlog query into to.
 func ScanBacklog(from interface{ Scan(...any) error }, to lock.Backlogs) error {
 	var scope string
 	var b lock.Backlog
@@ -25,5 +26,5 @@ func ScanBacklog(from interface{ Scan(...any) error }, to lock.Backlogs) error {
 	return nil
 }
 
-// Due takes the place of Plain where what is due is read.
-var Due = Key + `, version, ` + small + `, answer_body, CASE WHEN length(request) <= ` + strconv.Itoa(lock.MaxDueRequest) + ` THEN request END`
+// Due replaces Plain in the query for Catalog.Due. It omits large requests.
+var Due = Key + `, version, ` + small + `, response_body, CASE WHEN length(request) <= ` + strconv.Itoa(lock.MaxDueRequest) + ` THEN request END`

@@ -12,11 +12,12 @@ type Query struct {
 	text strings.Builder
 	// Args are the values, in the order of the parameters.
 	Args []any
-	// Number writes the parameter of the n-th value, from 1 on. Nil: as ?.
+	// Number returns the placeholder for the nth value, starting at 1. If it is nil, the
+	// placeholder is "?".
 	Number func(n int, value any) string
 }
 
-// Add adds text, in which each ? stands for the next of args.
+// Add appends text, in which each "?" is a placeholder for one of args.
 func (q *Query) Add(text string, args ...any) {
 	for _, a := range args {
 		q.Args = append(q.Args, a)
@@ -31,25 +32,25 @@ func (q *Query) Add(text string, args ...any) {
 	q.text.WriteString(text)
 }
 
-// Text is what was added.
+// Text returns the statement.
 func (q *Query) Text() string { return q.text.String() }
 
-// A Dialect is how a database says what a filter asks.
+// A Dialect provides the SQL fragments that differ between databases.
 type Dialect struct {
-	// Text is a text as the value of a parameter. Nil: as it is.
+	// Text, if not nil, converts a string to a parameter value.
 	Text func(string) any
-	// After compares scope and digest with those of a cursor.
+	// After returns the condition for rows that sort after a cursor.
 	After func(lock.Cursor) (text string, args []any)
-	// Contains says that a column contains the value of a parameter.
+	// Contains returns the condition that column contains the value of one parameter.
 	Contains func(column string) string
-	// Ago is the moment so long ago by the store's clock.
+	// Ago returns an expression for the store's current time minus a duration.
 	Ago func(time.Duration) (text string, args []any)
-	// Why says that a reason's first part, up to ": ", is a text.
-	Why func(why string) (text string, args []any)
+	// Reason returns the condition that the reason column, up to ": ", equals code.
+	Reason func(code string) (text string, args []any)
 }
 
-// Select adds the conditions of what f selects, behind others: but for its namespace,
-// what is after the cursor.
+// Select appends an AND condition to q for the cursor and for each field of f except the
+// namespace.
 func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 	and := func(text string, args ...any) { q.Add(" AND "+text, args...) }
 	since := func(compared string, ago time.Duration) {
@@ -66,10 +67,10 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 	if f.Newer {
 		and(`NOT ` + Known(""))
 	}
-	if f.LeaseOver {
+	if f.LeaseExpired {
 		since(`state = 1 AND lease_until <= `, 0)
 	}
-	if f.RunsOver {
+	if f.AppFinished {
 		since(`runs_until <= `, 0)
 	}
 	if f.State != lock.StateNone {
@@ -78,8 +79,8 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 	if f.Role != lock.RoleEvent {
 		and(`role = ?`, int64(f.Role))
 	}
-	if f.TextPart != "" {
-		and(d.Contains("key_text"), d.text(f.TextPart))
+	if f.TextContains != "" {
+		and(d.Contains("key_text"), d.text(f.TextContains))
 	}
 	if f.Tag != "" {
 		and(d.Contains("tags"), Tag(f.Tag))
@@ -90,18 +91,18 @@ func (d *Dialect) Select(q *Query, f *lock.Filter, after lock.Cursor) {
 	if f.NotSeenFor > 0 {
 		since(`last_seen <= `, f.NotSeenFor)
 	}
-	if f.Why != "" {
-		text, args := d.Why(f.Why)
+	if f.Reason != "" {
+		text, args := d.Reason(f.Reason)
 		and(text, args...)
 	}
 }
 
-// Open reports whether f selects only among what is running, waiting or accepted.
+// Open reports whether f selects only running, waiting or accepted records.
 func Open(f *lock.Filter) bool {
-	return f.LeaseOver || f.State == lock.StateRunning || f.State.Waiting() || f.State == lock.StateAccepted
+	return f.LeaseExpired || f.State == lock.StateRunning || f.State.Waiting() || f.State == lock.StateAccepted
 }
 
-// Order adds the order in which f lists, and how many.
+// Order appends the ORDER BY and LIMIT clauses.
 func (q *Query) Order(f *lock.Filter, limit int) {
 	order := `scope, digest`
 	if f.Newest {
@@ -117,7 +118,8 @@ func (d *Dialect) text(s string) any {
 	return d.Text(s)
 }
 
-// AfterRow is After where rows of values can be compared, by an index too.
+// AfterRow implements Dialect.After for databases that can use an index for row value
+// comparisons.
 func AfterRow(c lock.Cursor) (text string, args []any) {
 	return `(scope, digest) > (?, ?)`, []any{c.Scope, c.Digest[:]}
 }

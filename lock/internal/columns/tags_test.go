@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// FuzzTags: decode of encode is the identity, and a search finds a tag exactly
-// where it is one.
+// FuzzTags checks that tags survive a round trip, and that a search matches only whole tags.
 func FuzzTags(f *testing.F) {
 	f.Add("a=1|b=2", "a=1")
 	f.Add("", "")
@@ -27,8 +26,8 @@ func FuzzTags(f *testing.F) {
 	})
 }
 
-// FuzzParseTags: whatever lies in the column, there is no panic, and what is
-// accepted comes back.
+// FuzzParseTags checks that ParseTags never panics, and that its result survives a round
+// trip.
 func FuzzParseTags(f *testing.F) {
 	f.Add([]byte(nil))
 	f.Add([]byte("\x00"))

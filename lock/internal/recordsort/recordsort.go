@@ -1,6 +1,5 @@
-// Package recordsort puts the changes of a batch in the one order in which all
-// transactions lock their rows, so that none wait for each other; and records in
-// the order in which they were written.
+// Package recordsort sorts changes and records for store drivers. All transactions must lock
+// rows in the same key order to avoid deadlocks.
 package recordsort
 
 import (
@@ -11,20 +10,20 @@ import (
 	"oncegate/lock"
 )
 
-// Of returns the places of a batch in the order of their keys.
+// Of returns the indexes of batch, sorted by key.
 func Of(batch []lock.Change) []int {
-	places := make([]int, len(batch))
-	for i := range places {
-		places[i] = i
+	indexes := make([]int, len(batch))
+	for i := range indexes {
+		indexes[i] = i
 	}
-	slices.SortFunc(places, func(a, b int) int { return compare(&batch[a].Next.Key, &batch[b].Next.Key) })
-	return places
+	slices.SortFunc(indexes, func(a, b int) int { return compare(&batch[a].Next.Key, &batch[b].Next.Key) })
+	return indexes
 }
 
-// Keys returns the keys at some places of a batch.
-func Keys(batch []lock.Change, places []int) []lock.Key {
-	keys := make([]lock.Key, len(places))
-	for n, i := range places {
+// Keys returns the keys of the changes at the given indexes.
+func Keys(batch []lock.Change, indexes []int) []lock.Key {
+	keys := make([]lock.Key, len(indexes))
+	for n, i := range indexes {
 		keys[n] = batch[i].Next.Key
 	}
 	return keys
@@ -34,8 +33,8 @@ func compare(a, b *lock.Key) int {
 	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Scope, b.Scope), bytes.Compare(a.Digest[:], b.Digest[:]))
 }
 
-// Newest returns the last of the records that were written, at most limit, the
-// latest first. It reorders what it is given.
+// Newest sorts records in place, most recently written first, and returns at most limit of
+// them.
 func Newest(records []lock.Record, limit int) []lock.Record {
 	slices.SortFunc(records, func(a, b lock.Record) int {
 		return cmp.Or(cmp.Compare(a.Written, b.Written), compare(&a.Key, &b.Key))

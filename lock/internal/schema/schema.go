@@ -9,29 +9,29 @@ import (
 	"oncegate/lock"
 )
 
-// A Database has a schema with a number.
+// A Database has a versioned schema.
 type Database interface {
-	// Version returns the number of the last migration that was made. 0: none was,
-	// or somebody has dropped what it made.
+	// Version returns the number of the last applied migration, or 0 if the tables do not
+	// exist.
 	Version(ctx context.Context) (int, error)
-	// Apply makes migration n, and marks it as made. Of several processes that come
-	// to it at once one makes it.
+	// Apply runs migration n and records it. If several processes call it concurrently, only
+	// one runs the script.
 	Apply(ctx context.Context, n int, script string) error
 }
 
 // First is the number of the initial migration, which creates the claims table.
 const First = 1
 
-// Migrate makes the migrations up to the newest, which lie in migrations/, in their
-// order. A schema of a newer release is left as it is. Where allowed is false and one
-// is missing the error says so, and is an ErrUnfit.
+// Migrate applies the missing scripts migrations/N.sql in order, up to newest. It does not
+// change a newer schema. If a migration is needed and allowed is false, the error wraps
+// lock.ErrUnusable.
 func Migrate(ctx context.Context, d Database, scripts embed.FS, newest int, allowed bool) error {
 	version, err := d.Version(ctx)
 	if err != nil || version >= newest {
 		return err
 	}
 	if !allowed {
-		return fmt.Errorf("the tables are at %d and must be at %d: run `oncegate migrate`: %w", version, newest, lock.ErrUnfit)
+		return fmt.Errorf("the schema is at version %d but must be at %d; run `oncegate store migrate`: %w", version, newest, lock.ErrUnusable)
 	}
 	for n := version + 1; n <= newest; n++ {
 		script, err := scripts.ReadFile(fmt.Sprintf("migrations/%d.sql", n))

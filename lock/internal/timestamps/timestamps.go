@@ -1,5 +1,5 @@
-// Package timestamps turns the durations that cross a store's interface into readings of
-// the store's clock, and back.
+// Package timestamps converts between the durations in a lock.Record and absolute times on
+// the store's clock.
 package timestamps
 
 import (
@@ -16,8 +16,8 @@ type Moments struct {
 	First, Last, Written int64
 }
 
-// Of returns the times of the record that c writes at now over one with the old ones.
-// These are not looked at where c expects that there is no record.
+// Of returns the times to store when c is applied at now. old contains the previous record's
+// times, and is ignored if c expects no record.
 func Of(c *lock.Change, old Moments, now int64) Moments {
 	n := &c.Next
 	m := Moments{Lease: now + n.Lease.Microseconds(), Runs: now + n.RunsUntil.Microseconds(), First: now, Last: now, Written: now}
@@ -36,18 +36,18 @@ func Of(c *lock.Change, old Moments, now int64) Moments {
 	return m
 }
 
-// Over reports whether the record's retention has run out.
-func (m Moments) Over(now int64) bool { return m.Expires != 0 && m.Expires <= now }
+// Expired reports whether the record's retention has ended.
+func (m Moments) Expired(now int64) bool { return m.Expires != 0 && m.Expires <= now }
 
-// Publish sets the durations of r to what is left, or how long ago, at now.
+// Publish sets r's remaining durations and ages relative to now.
 func (m Moments) Publish(r *lock.Record, now int64) {
 	r.Lease, r.RunsUntil = micros(m.Lease-now), micros(m.Runs-now)
 	r.Due, r.Retain = left(m.Due, now), left(m.Expires, now)
 	r.FirstSeen, r.LastSeen, r.Written = micros(now-m.First), micros(now-m.Last), micros(now-m.Written)
 }
 
-// Applied returns what stands right after c was applied: what it asked, with the ages
-// that the store keeps. Only First, Last and Written count.
+// Applied returns the record just after c was applied: c.Next with the ages from m. It only
+// uses m.First, m.Last and m.Written.
 func (m Moments) Applied(c *lock.Change) lock.Record {
 	r := c.Next
 	r.FirstSeen, r.LastSeen, r.Written = micros(m.Written-m.First), micros(m.Written-m.Last), 0
@@ -57,8 +57,8 @@ func (m Moments) Applied(c *lock.Change) lock.Record {
 	return r
 }
 
-// left returns what is left until a moment that may be none. Only none is zero: a moment
-// that is just now is one microsecond ago.
+// left returns the time until moment, or zero if moment is unset. To keep zero unambiguous,
+// a moment equal to now is reported as one microsecond ago.
 func left(moment, now int64) time.Duration {
 	switch moment {
 	case 0:

@@ -10,10 +10,9 @@ import (
 	"oncegate/lock"
 )
 
-// What follows serves the tests of one store that the suite can't have: of its
-// server, its settings and its connections.
+// This file contains helpers for driver-specific tests of servers, settings and connections.
 
-// Begin is the begin of an event, in a namespace that is not the suite's.
+// Begin returns a change that begins an event, outside the suite's namespace.
 func Begin(text string) lock.Change {
 	return lock.Change{Seen: true, Next: lock.Record{
 		Key: lock.KeyOf("shop", "stripe", text), Text: text, State: lock.StateRunning, Attempt: 1,
@@ -21,16 +20,16 @@ func Begin(text string) lock.Change {
 	}}
 }
 
-// Settle is the change to done of what c began, with an answer of some hundred bytes.
+// Settle returns a change that marks the event begun by c as done, with a 400-byte response.
 func Settle(c lock.Change) lock.Change {
 	c.Expect, c.Next.Version, c.Seen = c.Next.Version, lock.NewVersion(), false
-	c.Next.State, c.Next.Reason = lock.StateDone, lock.ReasonAnswered
+	c.Next.State, c.Next.Reason = lock.StateDone, lock.ReasonResponded
 	c.Next.Lease, c.Next.RunsUntil, c.Next.Retain = 0, 0, 35*24*time.Hour
-	c.Next.AnswerStatus, c.Next.AnswerHeader, c.Next.AnswerBody = 200, make([]byte, 100), make([]byte, 300)
+	c.Next.ResponseStatus, c.Next.ResponseHeader, c.Next.ResponseBody = 200, make([]byte, 100), make([]byte, 300)
 	return c
 }
 
-// MustApply makes a batch, all of it.
+// MustApply fails the test unless every change in batch is applied.
 func MustApply(t testing.TB, s lock.Store, batch ...lock.Change) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -41,12 +40,13 @@ func MustApply(t testing.TB, s lock.Store, batch ...lock.Change) {
 	}
 	for i, r := range results {
 		if !r.Applied(batch[i]) {
-			t.Fatal("refused")
+			t.Fatal("a change was not applied")
 		}
 	}
 }
 
-// Weaknesses returns the names of what a check finds, a ? after each that is unknown.
+// Weaknesses returns the space-separated names from s.Check. A "?" follows each name that
+// could not be checked.
 func Weaknesses(t testing.TB, s lock.Checker) string {
 	t.Helper()
 	found, err := s.Check(t.Context())
@@ -63,7 +63,7 @@ func Weaknesses(t testing.TB, s lock.Checker) string {
 	return strings.Join(all, " ")
 }
 
-// A Server goes away and comes back.
+// A Server is a database server that a test can stop and start.
 type Server interface {
 	Start(t testing.TB)
 	Kill(t testing.TB)
@@ -71,9 +71,8 @@ type Server interface {
 	Resume(t testing.TB)
 }
 
-// Outage shows that a store whose server is away says so, in time, and goes on when it
-// is back; and that what it was told is there then. The server is stopped at first, as
-// it was when the store was opened.
+// Outage checks that s promptly returns ErrUnavailable while its server is killed or paused,
+// and recovers without data loss. s must have been opened with the server stopped.
 func Outage(t *testing.T, s lock.Store, server Server) {
 	out := func() {
 		t.Helper()
@@ -87,7 +86,7 @@ func Outage(t *testing.T, s lock.Store, server Server) {
 			t.Fatalf("read: %v", err)
 		}
 		if waited := time.Since(start); waited > 10*time.Second {
-			t.Errorf("two calls of 1s in all took %v", waited)
+			t.Errorf("two calls with a shared 1s deadline took %v", waited)
 		}
 	}
 	out()
@@ -104,14 +103,14 @@ func Outage(t *testing.T, s lock.Store, server Server) {
 	MustApply(t, s, Begin("after"))
 }
 
-// Gate returns a Gate on a store, which is closed with the test.
+// Gate returns a Gate for s that is closed when the test ends.
 func Gate(t testing.TB, s lock.Store, timeout time.Duration) *lock.Gate {
 	g := lock.NewGate(s, lock.Options{StoreTimeout: timeout})
-	t.Cleanup(func() { _ = g.Close(t.Context()) }) // a test may leave the store out of reach
+	t.Cleanup(func() { _ = g.Close(t.Context()) }) // the store may still be down
 	return g
 }
 
-// Delivery is one of the event that Begin begins.
+// Delivery returns a request for the same event as Begin(text).
 func Delivery(text string) *lock.Request {
 	return &lock.Request{
 		Items:   []lock.Item{{Key: Begin(text).Next.Key, Text: text}},
@@ -120,30 +119,33 @@ func Delivery(text string) *lock.Request {
 	}
 }
 
-// Uncopied shows that an inbox acknowledges no event that stands on its server alone, however
-// often the sender comes. The server's copies are away, and the store waits for them.
-func Uncopied(t *testing.T, s lock.Store) {
+// Unreplicated checks that the inbox never acknowledges an event that exists only on the
+// primary, however often the sender retries. s must require replication, and its standbys
+// must be down.
+func Unreplicated(t *testing.T, s lock.Store) {
 	g, req := Gate(t, s, 500*time.Millisecond), Delivery("uncopied")
-	refused := func(o lock.AcceptOptions) (known bool) {
+	rejected := func(o lock.AcceptOptions) (known bool) {
 		d := g.Accept(t.Context(), req, o)
 		if d.Verdict != lock.Unavailable {
 			t.Errorf("%+v: verdict %d", o, d.Verdict)
 		}
 		return d.Record.Exists()
 	}
-	for stands := false; !stands; {
-		refused(lock.AcceptOptions{})
+	for current := false; !current; {
+		rejected(lock.AcceptOptions{})
 		got, err := s.Read(t.Context(), []lock.Key{req.Items[0].Key})
 		if err != nil {
 			t.Fatal(err)
 		}
-		stands = got[0].Exists()
+		current = got[0].Exists()
 	}
-	refused(lock.AcceptOptions{}) // its blind write may wait for the copies too, and so learn nothing
+	// This path writes without reading first, so it may time out without seeing the
+	// record.
+	rejected(lock.AcceptOptions{})
 	for _, o := range []lock.AcceptOptions{{Object: "order:7"}, {Full: true}} {
-		for try := 1; !refused(o); try++ { // on a busy machine even the read may take too long
+		for try := 1; !rejected(o); try++ { // on a busy machine even the read may take too long
 			if try == 10 {
-				t.Errorf("%+v: the refusal does not say that the event is stored", o)
+				t.Errorf("%+v: the Unavailable decision does not include the stored record", o)
 				break
 			}
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 var lifetimeCases = []testCase{
-	{"what was applied is there when the store is opened again", func(p *rig) {
+	{"records survive reopening the store", func(p *fixture) {
 		var want []lock.Record
 		for i := range 20 {
 			r := p.applied(begin(fmt.Sprint("e", i)))
@@ -29,7 +29,7 @@ var lifetimeCases = []testCase{
 			p.same(again.read(r.Key), r)
 		}
 	}},
-	{"a context that is over changes nothing", func(p *rig) {
+	{"a call with a canceled context changes nothing", func(p *fixture) {
 		ctx, cancel := context.WithCancel(p.Context())
 		cancel()
 		if _, err := p.s.Apply(ctx, []lock.Change{begin("e")}); !errors.Is(err, lock.ErrUnavailable) {
@@ -40,12 +40,12 @@ var lifetimeCases = []testCase{
 		}
 		p.same(p.read(key("e")), lock.Record{})
 	}},
-	{"B34 calls that are cut off break nothing", func(p *rig) {
+	{"the store keeps working after calls time out", func(p *fixture) {
 		var wg sync.WaitGroup
 		for i := range 4 {
 			wg.Go(func() {
 				for j := range 25 {
-					p.cutOff(fmt.Sprint(i, "-", j), time.Duration(j)*30*time.Microsecond)
+					p.beginWithTimeout(fmt.Sprint(i, "-", j), time.Duration(j)*30*time.Microsecond)
 				}
 			})
 		}
@@ -55,29 +55,29 @@ var lifetimeCases = []testCase{
 			p.applied(done(r, "x"))
 		}
 	}},
-	{"close waits for the calls under way and refuses those that come later", func(p *rig) {
+	{"Close waits for running calls and rejects later ones", func(p *fixture) {
 		s := p.f.Open(p.TB)
 		changes := make([]lock.Change, 20)
 		results := make([]lock.Result, len(changes))
 		var wg sync.WaitGroup
 		for i := range changes {
 			changes[i] = begin(fmt.Sprint("e", i))
-			wg.Go(func() { results[i] = trySend(&rig{TB: p.TB, s: s}, changes[i]) })
+			wg.Go(func() { results[i] = trySend(&fixture{TB: p.TB, s: s}, changes[i]) })
 		}
 		if err := s.Close(); err != nil {
 			p.Fatal(err)
 		}
 		wg.Wait()
 		for i, r := range results {
-			stands := p.read(changes[i].Next.Key)
+			current := p.read(changes[i].Next.Key)
 			switch {
-			case r.Err == nil && stands.Version != changes[i].Next.Version:
-				p.Fatal("a change was applied and is gone")
+			case r.Err == nil && current.Version != changes[i].Next.Version:
+				p.Fatal("an applied change was lost")
 			case r.Err != nil && !errors.Is(r.Err, lock.ErrUnavailable):
-				p.Fatalf("a call beside close: %v", r.Err)
+				p.Fatalf("call during Close returned %v, want ErrUnavailable", r.Err)
 			}
 		}
-		if r := trySend(&rig{TB: p.TB, s: s}, begin("late")); !errors.Is(r.Err, lock.ErrUnavailable) {
+		if r := trySend(&fixture{TB: p.TB, s: s}, begin("late")); !errors.Is(r.Err, lock.ErrUnavailable) {
 			p.Fatalf("apply after close: %v", r.Err)
 		}
 		if _, err := s.Read(p.Context(), []lock.Key{key("late")}); !errors.Is(err, lock.ErrUnavailable) {
@@ -89,23 +89,23 @@ var lifetimeCases = []testCase{
 	}},
 }
 
-// cutOff begins an event with hardly any time for it, and checks that what the
-// store says is so, and that the same change can be sent again.
-func (p *rig) cutOff(text string, after time.Duration) {
+// beginWithTimeout begins an event with a very short timeout. It checks that the call
+// succeeds or returns ErrUnavailable, and that the change can be resent.
+func (p *fixture) beginWithTimeout(text string, after time.Duration) {
 	ctx, cancel := context.WithTimeout(p.Context(), after)
 	defer cancel()
 	c := begin(text)
 	results, err := p.s.Apply(ctx, []lock.Change{c})
 	if err != nil && !errors.Is(err, lock.ErrUnavailable) {
-		p.Errorf("a call that was cut off: %v", err)
+		p.Errorf("Apply returned %v after a timeout, want ErrUnavailable", err)
 	}
 	if err == nil && results[0].Err == nil && !results[0].Applied(c) {
-		p.Errorf("%q refused: %s", text, brief(results[0].Standing))
+		p.Errorf("begin of %q was not applied: %s", text, brief(results[0].Current))
 	}
 	if _, err := p.s.Read(ctx, []lock.Key{c.Next.Key}); err != nil && !errors.Is(err, lock.ErrUnavailable) {
-		p.Errorf("a read that was cut off: %v", err)
+		p.Errorf("Read returned %v after a timeout, want ErrUnavailable", err)
 	}
 	if r := trySend(p, c); r.Err != nil || !r.Applied(c) {
-		p.Errorf("sent again: %s, %v", brief(r.Standing), r.Err)
+		p.Errorf("resent change was not applied: %s, %v", brief(r.Current), r.Err)
 	}
 }

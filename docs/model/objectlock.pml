@@ -1,27 +1,26 @@
 /*
- * Turns of package lock, under on_timeout: reject. Two deliveries on two replicas each
- * need the same two objects. A turn's record is retained for lease and app limit, and
- * then gone.
+ * The object locks of package lock, with on_timeout: reject. Two deliveries on two
+ * replicas need the same two objects. A lock expires after the lease plus the app limit.
  *
- * Anybody may stand still for any time, but not between the last look at its turns and
- * the first byte. A holder may die, and an exchange end without an answer while the app
- * works on. Time is in ticks, and the app ends by its limit.
+ * A process may pause for any time, except between checking its locks and sending the
+ * first byte. A holder may crash, and a request may end without a response while the app
+ * keeps working. Time passes in ticks, and the app obeys its limit.
  *
- * What is checked:
+ * The checked properties are:
  *
- *   alone    the app never works on both deliveries at a time
- *   acyclic  they never wait for each other
+ *   alone    the app never works on both deliveries at once
+ *   acyclic  the deliveries never wait for each other
  *
- * BUG_... seeds a bug.
+ * Define a BUG_ macro to seed a bug.
  */
 
 #define LEASE  2
 #define APP    2
 #define NOBODY 9
 
-byte owner[2] = NOBODY, retained[2]; /* by turn */
+byte owner[2] = NOBODY, retained[2]; /* by lock */
 byte appLeft[2], waitsFor[2] = NOBODY; /* by delivery */
-byte leaseLeft[4]; /* by delivery and turn, on the delivery's own clock */
+byte leaseLeft[4]; /* by delivery and lock, on the delivery's own clock */
 hidden byte alone, acyclic;
 
 #define lease(t) leaseLeft[2 * _pid + t]
@@ -63,7 +62,7 @@ inline await(t) {
 
 active [2] proctype Delivery() {
 	bit held[2];
-	/* With the claim all are asked for, in a batch that is no transaction. */
+	/* All locks are requested with the claim, in a batch that is not atomic. */
 	atomic { if :: owner[0] == NOBODY -> take(0) :: else fi }
 	atomic { if :: owner[1] == NOBODY -> take(1) :: else fi }
 	if
@@ -86,7 +85,7 @@ active [2] proctype Delivery() {
 		assert(alone);
 		appLeft[_pid] = APP
 	   }
-	   if :: appLeft[_pid] = 0 /* the answer */ :: skip /* none */ :: goto dead fi;
+	   if :: appLeft[_pid] = 0 /* a response */ :: skip /* no response */ :: goto dead fi;
 	   break
 	od;
 	release(0);

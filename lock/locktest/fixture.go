@@ -10,32 +10,31 @@ import (
 	"oncegate/lock"
 )
 
-// A rig is one case's place, opened once, with short verbs that fail the
-// test on any error.
-type rig struct {
+// A fixture is one client of a test database. Its methods fail the test on any error.
+type fixture struct {
 	testing.TB
 	f Place
 	s Store
 }
 
-// another opens the place once more, as another process would.
-func (p *rig) another() *rig {
+// another returns a second client of the same database.
+func (p *fixture) another() *fixture {
 	p.Helper()
-	return &rig{TB: p.TB, f: p.f, s: open(p.TB, p.f)}
+	return &fixture{TB: p.TB, f: p.f, s: open(p.TB, p.f)}
 }
 
-func (p *rig) pass(d time.Duration) {
+func (p *fixture) pass(d time.Duration) {
 	p.Helper()
 	p.f.Pass(p.TB, d)
 }
 
-// send applies one change and returns what stands.
-func (p *rig) send(c lock.Change) lock.Result {
+// send applies one change and returns its result.
+func (p *fixture) send(c lock.Change) lock.Result {
 	p.Helper()
 	return p.sendAll(c)[0]
 }
 
-func (p *rig) sendAll(batch ...lock.Change) []lock.Result {
+func (p *fixture) sendAll(batch ...lock.Change) []lock.Result {
 	p.Helper()
 	results, err := p.s.Apply(p.Context(), batch)
 	if err != nil {
@@ -48,41 +47,40 @@ func (p *rig) sendAll(batch ...lock.Change) []lock.Result {
 		if r.Err != nil {
 			p.Fatalf("apply: change %d: %v", i, r.Err)
 		}
-		if r.Standing.Exists() && r.Standing.Key != batch[i].Next.Key {
-			p.Fatalf("apply: result %d stands under another key", i)
+		if r.Current.Exists() && r.Current.Key != batch[i].Next.Key {
+			p.Fatalf("apply: result %d has the wrong key", i)
 		}
 	}
 	return results
 }
 
-// applied sends a change that must be applied, and returns what stands.
-func (p *rig) applied(c lock.Change) lock.Record {
+// applied checks that c is applied and returns the new record.
+func (p *fixture) applied(c lock.Change) lock.Record {
 	p.Helper()
 	r := p.send(c)
 	if !r.Applied(c) {
-		p.Fatalf("change refused; what stands: %s", brief(r.Standing))
+		p.Fatalf("change was not applied; current record: %s", brief(r.Current))
 	}
-	return r.Standing
+	return r.Current
 }
 
-// refused sends a change that must not be applied, and checks that what stands
-// is what stood.
-func (p *rig) refused(c lock.Change, stood lock.Record) {
+// rejected checks that c is not applied and that the record still equals previous.
+func (p *fixture) rejected(c lock.Change, previous lock.Record) {
 	p.Helper()
 	r := p.send(c)
 	if r.Applied(c) {
-		p.Fatalf("change applied over %s", brief(stood))
+		p.Fatalf("change unexpectedly replaced %s", brief(previous))
 	}
-	p.same(r.Standing, stood)
-	p.same(p.read(c.Next.Key), stood)
+	p.same(r.Current, previous)
+	p.same(p.read(c.Next.Key), previous)
 }
 
-func (p *rig) read(k lock.Key) lock.Record {
+func (p *fixture) read(k lock.Key) lock.Record {
 	p.Helper()
 	return p.readAll(k)[0]
 }
 
-func (p *rig) readAll(keys ...lock.Key) []lock.Record {
+func (p *fixture) readAll(keys ...lock.Key) []lock.Record {
 	p.Helper()
 	records, err := p.s.Read(p.Context(), keys)
 	if err != nil {
@@ -94,8 +92,8 @@ func (p *rig) readAll(keys ...lock.Key) []lock.Record {
 	return records
 }
 
-// same checks that two records are equal: durations nearly, all else exactly.
-func (p *rig) same(got, want lock.Record) {
+// same checks that two records are equal. Durations may differ by up to slack.
+func (p *fixture) same(got, want lock.Record) {
 	p.Helper()
 	if d := diff(got, want); d != "" {
 		p.Fatalf("record differs: %s", d)
@@ -119,7 +117,7 @@ func diff(got, want lock.Record) string {
 		{"written", got.Written, want.Written},
 	} {
 		if (d.got - d.want).Abs() > slack {
-			return fmt.Sprintf("%s is %v, not %v", d.name, d.got, d.want)
+			return fmt.Sprintf("%s is %v, want %v", d.name, d.got, d.want)
 		}
 	}
 	for _, d := range []struct {
@@ -129,37 +127,37 @@ func diff(got, want lock.Record) string {
 		{"key", got.Key, want.Key},
 		{"text", got.Text, want.Text},
 		{"role", got.Role, want.Role},
-		{"names", got.Names, want.Names},
+		{"alias of", got.AliasOf, want.AliasOf},
 		{"state", got.State, want.State},
 		{"mark", got.Mark, want.Mark},
 		{"reason", got.Reason, want.Reason},
 		{"attempt", got.Attempt, want.Attempt},
-		{"unanswered", got.Unanswered, want.Unanswered},
+		{"attempts without a response", got.NoResponses, want.NoResponses},
 		{"token", got.Token, want.Token},
 		{"version", got.Version, want.Version},
 		{"group", got.Group, want.Group},
 		{"deliveries", got.Deliveries, want.Deliveries},
-		{"answer status", got.AnswerStatus, want.AnswerStatus},
+		{"response status", got.ResponseStatus, want.ResponseStatus},
 		{"payload", got.Payload, want.Payload},
 	} {
 		if d.got != d.want {
-			return fmt.Sprintf("%s is %.80v, not %.80v", d.name, d.got, d.want)
+			return fmt.Sprintf("%s is %.80v, want %.80v", d.name, d.got, d.want)
 		}
 	}
 	for _, d := range []struct {
 		name      string
 		got, want []byte
 	}{
-		{"answer header", got.AnswerHeader, want.AnswerHeader},
-		{"answer body", got.AnswerBody, want.AnswerBody},
+		{"response header", got.ResponseHeader, want.ResponseHeader},
+		{"response body", got.ResponseBody, want.ResponseBody},
 		{"request", got.Request, want.Request},
 	} {
 		if !bytes.Equal(d.got, d.want) {
-			return fmt.Sprintf("%s has %d bytes that differ from %d", d.name, len(d.got), len(d.want))
+			return fmt.Sprintf("%s differs: got %d bytes, want %d", d.name, len(d.got), len(d.want))
 		}
 	}
 	if !slices.Equal(got.Tags, want.Tags) {
-		return fmt.Sprintf("tags are %q, not %q", got.Tags, want.Tags)
+		return fmt.Sprintf("tags are %q, want %q", got.Tags, want.Tags)
 	}
 	return ""
 }
