@@ -9,7 +9,7 @@ import (
 	"oncegate/keyextract"
 )
 
-// stripeBody is about 4 KiB in the shape of a Stripe event.
+// stripeBody returns a Stripe-like event of about 4 KiB.
 func stripeBody() []byte {
 	var lines strings.Builder
 	for i := range 6 {
@@ -36,8 +36,7 @@ var stripeSpec = keyextract.Spec{
 	Named: map[string]keyextract.Selector{"invoice": {JSON: "/data/object/id"}},
 }
 
-// BenchmarkExtract shows that more pointers cost next to nothing: the body is
-// read once.
+// BenchmarkExtract measures the cost of extra selectors, which share one parse of the body.
 func BenchmarkExtract(b *testing.B) {
 	d := &delivery.Delivery{Body: stripeBody()}
 	for _, c := range []struct {
@@ -85,12 +84,11 @@ func TestBodyIsReadOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The index makes one allocation as large as a quarter of the body; later
-	// questions must not pay it again.
+	// A second extraction must reuse the token index instead of allocating it again.
 	again := testing.AllocsPerRun(100, func() { rules.Extract(doc) })
 	whole := testing.AllocsPerRun(100, func() { rules.Extract(keyextract.Parse(d)) })
 	if again > whole-3 { // document, tree and index
-		t.Errorf("asking again costs %v allocations, asking first %v", again, whole)
+		t.Errorf("second extraction made %v allocations and the first %v; want at least 3 fewer", again, whole)
 	}
 	if first.Keys[0] != "evt_1NxV5y2eZvKYlo2C8wT9pQ4Z" || len(first.Tags) != 2 {
 		t.Errorf("got %+v", first)

@@ -66,18 +66,18 @@ func TestBounds(t *testing.T) {
 		body string
 		want string
 	}{
-		{"B06 2700 bytes that do not compress", byID, "", `{"id":"` + base64.StdEncoding.EncodeToString(random) + `"}`, "key"},
-		{"B06 8000 x", byID, "", `{"id":"` + strings.Repeat("x", 8000) + `"}`, "key"},
-		{"B06 the longest key", byID, "", `{"id":"` + strings.Repeat("x", 16<<10) + `"}`, "key"},
-		{"B06 one byte over", byID, "", `{"id":"` + strings.Repeat("x", 16<<10+1) + `"}`, "malformed"},
-		{"B06 64 KiB", byID, "", `{"id":"` + strings.Repeat("x", 64<<10) + `"}`, "malformed"},
-		{"B06 a number of 64 KiB", byID, "", `{"id":1` + strings.Repeat("0", 64<<10) + `}`, "malformed"},
-		{"B53 JSON and 2 MiB of spaces", byID, "", `{"id":1}` + strings.Repeat(" ", 2<<20), "key"},
-		{"nested as deep as PHP reads", byID, "", nested(512), "key"},
-		{"nested deeper", byID, "", nested(513), "malformed"},
-		{"nested without end", byID, "", strings.Repeat("[", 1<<20), "malformed"},
-		{"B13 10000 items", each, "", batch(10_000), "key"},
-		{"B13 10001 items", each, "", batch(10_001), "malformed"},
+		{"2700 bytes that do not compress", byID, "", `{"id":"` + base64.StdEncoding.EncodeToString(random) + `"}`, "key"},
+		{"8000-byte key", byID, "", `{"id":"` + strings.Repeat("x", 8000) + `"}`, "key"},
+		{"the longest key", byID, "", `{"id":"` + strings.Repeat("x", 16<<10) + `"}`, "key"},
+		{"one byte over", byID, "", `{"id":"` + strings.Repeat("x", 16<<10+1) + `"}`, "malformed"},
+		{"64 KiB", byID, "", `{"id":"` + strings.Repeat("x", 64<<10) + `"}`, "malformed"},
+		{"a number of 64 KiB", byID, "", `{"id":1` + strings.Repeat("0", 64<<10) + `}`, "malformed"},
+		{"JSON and 2 MiB of spaces", byID, "", `{"id":1}` + strings.Repeat(" ", 2<<20), "key"},
+		{"at PHP's nesting limit", byID, "", nested(512), "key"},
+		{"over PHP's nesting limit", byID, "", nested(513), "malformed"},
+		{"unterminated nesting", byID, "", strings.Repeat("[", 1<<20), "malformed"},
+		{"10000 items", each, "", batch(10_000), "key"},
+		{"10001 items", each, "", batch(10_001), "malformed"},
 		{"1000 fields", formID, "application/x-www-form-urlencoded", "id=1" + strings.Repeat("&x", 999), "key"},
 		{"1001 fields", formID, "application/x-www-form-urlencoded", strings.Repeat("x&", 1000) + "id=1", "malformed"},
 		{"1001 parts", formID, "multipart/form-data; boundary=X", strings.Repeat(part, 1001) + "--X--", "malformed"},
@@ -122,16 +122,16 @@ func TestContentCoding(t *testing.T) {
 		{"gzip", []string{"gzip"}, gz.Bytes(), "key"},
 		{"x-gzip in capitals", []string{" X-GZIP "}, gz.Bytes(), "key"},
 		{"deflate", []string{"deflate"}, zl.Bytes(), "key"},
-		{"deflate without its frame", []string{"deflate"}, fl.Bytes(), "key"},
-		{"no coding at all", []string{"UTF-8, identity"}, []byte(body), "key"},
-		{"not what it says", []string{"gzip"}, []byte(body), "malformed"},
-		{"not said", nil, gz.Bytes(), "malformed"},
+		{"deflate without the zlib wrapper", []string{"deflate"}, fl.Bytes(), "key"},
+		{"no compression", []string{"UTF-8, identity"}, []byte(body), "key"},
+		{"plain body labelled as gzip", []string{"gzip"}, []byte(body), "malformed"},
+		{"gzip without Content-Encoding", nil, gz.Bytes(), "malformed"},
 		{"cut off", []string{"gzip"}, gz.Bytes()[:gz.Len()-4], "malformed"},
 		{"twice", []string{"gzip", "gzip"}, twice.Bytes(), "malformed"},
-		{"up to 1 MiB of anything", []string{"gzip"}, big.Bytes(), "key"},
-		{"a bomb", []string{"gzip"}, bomb.Bytes(), "malformed"},
-		{"B09 empty", []string{"gzip"}, nil, "missing"},
-		{"B09 empty in an unknown coding", []string{"br"}, nil, "missing"},
+		{"any ratio up to 1 MiB", []string{"gzip"}, big.Bytes(), "key"},
+		{"decompression bomb", []string{"gzip"}, bomb.Bytes(), "malformed"},
+		{"empty", []string{"gzip"}, nil, "missing"},
+		{"empty in an unknown coding", []string{"br"}, nil, "missing"},
 		{"br", []string{"br"}, []byte(body), "malformed"},
 		{"zstd within gzip", []string{"zstd, gzip"}, gz.Bytes(), "malformed"},
 		{"x-compress in capitals", []string{"X-Compress"}, []byte(body), "malformed"},
@@ -147,9 +147,8 @@ func TestContentCoding(t *testing.T) {
 	}
 }
 
-// TestCodingThatNobodyUndoes: a body that can't be read says so, whatever part is
-// asked for. As a form it would only seem to lack the field.
-func TestCodingThatNobodyUndoes(t *testing.T) {
+// An unsupported Content-Encoding must be reported as malformed, not as a missing field.
+func TestUnsupportedEncodingIsMalformed(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind string
 		part keyextract.Selector
@@ -159,17 +158,17 @@ func TestCodingThatNobodyUndoes(t *testing.T) {
 		"multipart": {"multipart/form-data; boundary=X", keyextract.Selector{Form: "id"}},
 		"xml":       {"text/xml", keyextract.Selector{XML: "/a/id"}},
 	} {
-		t.Run("B14 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			_, err := extract(t, keyextract.Spec{Key: []keyextract.Selector{c.part}}, &delivery.Delivery{
 				Header: http.Header{"Content-Type": {c.kind}, "Content-Encoding": {"br"}},
 				Body:   []byte("\x0b\x06\x80{\"id\":\"evt_1\"}\x03"),
 			})
-			if outcome(err) != "malformed" || !strings.Contains(err.Error(), "Content-Encoding is br") {
-				t.Errorf("%v", err)
+			if outcome(err) != "malformed" || !strings.Contains(err.Error(), "unsupported Content-Encoding br") {
+				t.Errorf("unexpected result: error = %v", err)
 			}
 		})
 	}
-	t.Run("a header is read all the same", func(t *testing.T) {
+	t.Run("headers are still readable", func(t *testing.T) {
 		v, err := extract(t, keyextract.Spec{Key: []keyextract.Selector{{Header: "X-Id"}}}, &delivery.Delivery{
 			Header: http.Header{"Content-Encoding": {"zstd"}, "X-Id": {"evt_1"}}, Body: []byte("\x28\xb5\x2f\xfd"),
 		})
@@ -179,7 +178,7 @@ func TestCodingThatNobodyUndoes(t *testing.T) {
 	})
 }
 
-func TestB03AndB13KeysDiffer(t *testing.T) {
+func TestSimilarNumbersHaveDistinctKeys(t *testing.T) {
 	ids := []string{"9007199254740992", "9007199254740993", "616581622363398142", "616581622363398100",
 		"1e21", "1000000000000000000000", "1", "1.0", `"1"`, `"#1"`, `"1.0"`, `"%231"`}
 	v, err := extract(t, keyextract.Spec{Each: "#", Key: byID.Key},
@@ -189,8 +188,8 @@ func TestB03AndB13KeysDiffer(t *testing.T) {
 	}
 }
 
-func TestKeyFitsAStore(t *testing.T) {
+func TestMaxKeyLengthMatchesStore(t *testing.T) {
 	if keyextract.MaxKeyText != lock.MaxKeyText {
-		t.Errorf("keys of up to %d bytes are made, and up to %d stored", keyextract.MaxKeyText, lock.MaxKeyText)
+		t.Errorf("keyextract.MaxKeyText = %d, want lock.MaxKeyText (%d)", keyextract.MaxKeyText, lock.MaxKeyText)
 	}
 }

@@ -24,14 +24,14 @@ const (
 type Rules struct {
 	key []*selector
 	// Either each or eachXML is set if deliveries are batches.
-	each    [][]string
-	eachXML []string
-	inForm  *selector // form field that contains the batch, or nil for the body
-	label   string    // describes Spec.Each in errors; empty if deliveries are not batches
-	single  bool      // one object is a batch of one
-	guard   []*selector
-	tags    []namedSelector
-	named   []namedSelector
+	each         [][]string
+	eachXML      []string
+	inForm       *selector // form field that contains the batch, or nil for the body
+	label        string    // describes Spec.Each in errors; empty if deliveries are not batches
+	single       bool      // one object is a batch of one
+	secondaryKey []*selector
+	tags         []namedSelector
+	named        []namedSelector
 }
 
 type namedSelector struct {
@@ -63,7 +63,7 @@ func Compile(s Spec) (*Rules, error) {
 	} else if s.Single {
 		c.errorf("allow_single_event", `requires each: "#"`)
 	}
-	if len(s.Key) == 0 && len(s.Guard) > 0 {
+	if len(s.Key) == 0 && len(s.SecondaryKey) > 0 {
 		c.errorf("secondary_key", "requires key to be set as well")
 	}
 	if len(s.Key) == 0 && len(s.Tags) == 0 && len(s.Named) == 0 {
@@ -76,8 +76,8 @@ func Compile(s Spec) (*Rules, error) {
 	}
 	c.requireVarying("key", r.key)
 	c.batch = false
-	r.guard = c.selectors("secondary_key", s.Guard, true)
-	c.requireVarying("secondary_key", r.guard)
+	r.secondaryKey = c.selectors("secondary_key", s.SecondaryKey, true)
+	c.requireVarying("secondary_key", r.secondaryKey)
 	if len(s.Tags) > maxTags {
 		c.errorf("tags", "at most %d tags are allowed", maxTags)
 	}

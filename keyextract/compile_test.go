@@ -10,7 +10,7 @@ import (
 	"oncegate/keyextract"
 )
 
-func TestCompileReportsAllFaults(t *testing.T) {
+func TestCompileReportsAllErrors(t *testing.T) {
 	many := map[string]keyextract.Selector{}
 	for i := range 17 {
 		many[fmt.Sprint("t", i)] = keyextract.Selector{Const: "x"}
@@ -20,31 +20,31 @@ func TestCompileReportsAllFaults(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		spec keyextract.Spec
-		want []string // the fields at fault, in order
+		want []string // the invalid fields, in order
 	}{
 		{"nothing", keyextract.Spec{}, []string{"key"}},
-		{"B01 the same for every event", keyextract.Spec{
-			Key:   parts{{Const: "a"}, {Method: true}, {Path: "^(.*)$"}},
-			Guard: parts{{First: parts{{JSON: "/id"}, {Const: "none"}}}},
+		{"constant key", keyextract.Spec{
+			Key:          parts{{Const: "a"}, {Method: true}, {Path: "^(.*)$"}},
+			SecondaryKey: parts{{First: parts{{JSON: "/id"}, {Const: "none"}}}},
 		}, []string{"key", "secondary_key"}},
-		{"no place", keyextract.Spec{Key: parts{{}}}, []string{"key[0]"}},
-		{"two places", keyextract.Spec{Key: parts{{JSON: "/a", Header: "X"}}}, []string{"key[0]"}},
+		{"no source", keyextract.Spec{Key: parts{{}}}, []string{"key[0]"}},
+		{"two sources", keyextract.Spec{Key: parts{{JSON: "/a", Header: "X"}}}, []string{"key[0]"}},
 		{"form with header", keyextract.Spec{Key: parts{{Form: "a", Header: "X"}}}, []string{"key[0]"}},
-		{"each kind", keyextract.Spec{Key: parts{
+		{"invalid value for each source", keyextract.Spec{Key: parts{
 			{JSON: "id"}, {JSON: "/a~2"}, {JSON: "/\xff"}, {JSON: strings.Repeat("/a", 33)},
 			{Header: "X Y"}, {Query: "[a]"}, {Form: " "}, {Form: "p", JSON: "x"}, {XML: "a/b"}, {XML: "/s:a"}, {XML: "/a//b"},
 			{Path: "("}, {Path: "^/a$"}, {Path: "(a)(b)"}, {Const: " \t"}, {Digest: "item"}, {First: parts{{JSON: "/a"}, {}}},
 		}}, []string{"key[0].json", "key[1].json", "key[2].json", "key[3].json", "key[4].header", "key[5].query",
 			"key[6].form", "key[7].json", "key[8].xml", "key[9].xml", "key[10].xml", "key[11].path", "key[12].path",
 			"key[13].path", "key[14].const", "key[15].digest", "key[16].first[1]"}},
-		{"refinements out of place", keyextract.Spec{
+		{"options in the wrong context", keyextract.Spec{
 			Key:  parts{{JSON: "/a", Root: true}, {JSON: "/a", As: "sf-string"}, {JSON: "/a", As: "int"}, {First: parts{{JSON: "/a", Optional: true}}}},
 			Tags: byName{"a": {JSON: "/a", Optional: true}},
 		}, []string{"key[0].root", "key[1].as", "key[2].as", "key[3].first[0].optional", "tags.a.optional"}},
 		{"batch", keyextract.Spec{Each: "items", Key: parts{{Header: "X-Id"}, {JSON: "/a", Root: true}}}, []string{"each", "key"}},
 		{"XML batch", keyextract.Spec{Each: "xml:items", Key: parts{{JSON: "/a"}}}, []string{"each", "key[0].json"}},
 		{"batch without a key", keyextract.Spec{Each: "/items", Tags: byName{"a": {JSON: "/a"}}}, []string{"each"}},
-		{"guard without a key", keyextract.Spec{Guard: parts{{Digest: "body"}}}, []string{"secondary_key", "key"}},
+		{"secondary key without a key", keyextract.Spec{SecondaryKey: parts{{Digest: "body"}}}, []string{"secondary_key", "key"}},
 		{"tags", keyextract.Spec{Key: parts{{JSON: "/a"}}, Tags: many}, []string{"tags"}},
 		{"names", keyextract.Spec{Tags: byName{"a=b": {JSON: "/a"}}, Named: byName{"": {JSON: "x"}}}, []string{"tags.a=b", "named.", "named..json"}},
 	} {
@@ -59,7 +59,7 @@ func TestCompileReportsAllFaults(t *testing.T) {
 				got = append(got, f.Field)
 			}
 			if fmt.Sprint(got) != fmt.Sprint(c.want) {
-				t.Errorf("faults at %q, want %q\n%v", got, c.want, err)
+				t.Errorf("errors at %q, want %q\n%v", got, c.want, err)
 			}
 		})
 	}
@@ -92,12 +92,12 @@ func TestConditions(t *testing.T) {
 		{"absent, empty body", cond{JSON: "/a", Present: &no}, ``, "true"},
 		{"absent, but there", cond{JSON: "/a", Present: &no}, `{"a":"x"}`, "false"},
 		{"present and in", cond{Query: "q", Present: &yes, In: []string{"v"}}, `{}`, "true"},
-		{"B75 a handshake", cond{All: []cond{{JSON: "/type", Equals: &text}, {JSON: "/challenge", Present: &yes}, {JSON: "/event_id", Present: &no}}},
+		{"a handshake", cond{All: []cond{{JSON: "/type", Equals: &text}, {JSON: "/challenge", Present: &yes}, {JSON: "/event_id", Present: &no}}},
 			`{"type":"url_verification","challenge":"c1"}`, "true"},
-		{"B75 not quite", cond{All: []cond{{JSON: "/type", Equals: &text}, {JSON: "/challenge", Present: &yes}, {JSON: "/event_id", Present: &no}}},
+		{"handshake with an event ID", cond{All: []cond{{JSON: "/type", Equals: &text}, {JSON: "/challenge", Present: &yes}, {JSON: "/event_id", Present: &no}}},
 			`{"type":"url_verification","challenge":"c1","event_id":"Ev1"}`, "false"},
-		{"B04 twice", cond{JSON: "/type", Equals: &text}, `{"type":"url_verification","type":"event"}`, "malformed"},
-		{"B53 cut off", cond{JSON: "/type", Present: &no}, `{"type":`, "malformed"},
+		{"twice", cond{JSON: "/type", Equals: &text}, `{"type":"url_verification","type":"event"}`, "malformed"},
+		{"cut off", cond{JSON: "/type", Present: &no}, `{"type":`, "malformed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m, err := keyextract.CompileCondition(c.cond)
@@ -116,7 +116,7 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-func TestCompileConditionReportsAllFaults(t *testing.T) {
+func TestCompileConditionReportsAllErrors(t *testing.T) {
 	no, x := false, "x"
 	type cond = keyextract.Condition
 	deep := cond{JSON: "/a", Equals: &x}
@@ -128,14 +128,14 @@ func TestCompileConditionReportsAllFaults(t *testing.T) {
 		cond cond
 		want string
 	}{
-		{"nothing", cond{}, "in: say what is asked of the value: in, equals, matches or present\n" +
-			"say where the value stands: one of json, header, cookie, query, form, xml, path, method, const, digest, first"},
-		{"contradiction", cond{JSON: "/a", Present: &no, Equals: &x}, "present: what is not present can't equal anything"},
-		{"all beside a place", cond{JSON: "/a", All: []cond{{JSON: "/a", Equals: &x}}}, "all: stands alone, without a place"},
-		{"inside all", cond{All: []cond{{JSON: "a", Equals: &x}}}, `all[0].json: a JSON pointer begins with "/", as in /data/id ("#" is the whole document)`},
-		{"no pattern", cond{JSON: "/a", Matches: "[z-a]"}, "matches: error parsing regexp: invalid character class range: `z-a`"},
-		{"alone in no form", cond{JSON: "/a", Equals: &x, OnlyField: true}, "alone: is for a field of a form"},
-		{"too deep", deep, strings.Repeat("all[0].", 8) + "all: nested too deep"},
+		{"empty", cond{}, "in: the condition has no test; set in, equals, matches or present\n" +
+			"the selector has no source; set one of json, header, cookie, query, form, xml, path, method, const, digest, first"},
+		{"contradiction", cond{JSON: "/a", Present: &no, Equals: &x}, "present: cannot be false when in or equals is set"},
+		{"all with a source", cond{JSON: "/a", All: []cond{{JSON: "/a", Equals: &x}}}, "all: cannot be combined with other settings; move them into the list"},
+		{"inside all", cond{All: []cond{{JSON: "a", Equals: &x}}}, `all[0].json: a JSON pointer must begin with "/", as in /data/id, or be "#" for the whole document`},
+		{"invalid pattern", cond{JSON: "/a", Matches: "[z-a]"}, "matches: error parsing regexp: invalid character class range: `z-a`"},
+		{"only_field without form", cond{JSON: "/a", Equals: &x, OnlyField: true}, "only_field: can only be used with form"},
+		{"too deep", deep, strings.Repeat("all[0].", 8) + "all: is nested too deeply"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if _, err := keyextract.CompileCondition(c.cond); err == nil || err.Error() != c.want {

@@ -31,5 +31,5 @@ func Example() {
 	// [acct_1/evt_1] [] <nil>
 	// [#17] [] <nil>
 	// [] [] json /id: no usable value: absent, null or blank
-	// [] [] json /id: malformed: an object on the way has the member "id" twice
+	// [] [] json /id: malformed: duplicate JSON member "id"
 }

@@ -14,7 +14,7 @@ type Explanation struct {
 
 // A Finding is the result of one selector.
 type Finding struct {
-	// Of is "key", "guard" or "tag NAME".
+	// Of is "key", "secondary_key" or "tag NAME".
 	Of string
 	// Item is the 1-based number of the batch item, or 0 for the whole delivery.
 	Item int
@@ -50,7 +50,7 @@ func (r *Rules) Explain(doc *Document, limit int) Explanation {
 	} else {
 		r.explainItems(&e, doc, limit)
 	}
-	for _, p := range r.guard {
+	for _, p := range r.secondaryKey {
 		e.Found = append(e.Found, p.explain("secondary_key", doc, item{}))
 	}
 	for _, tag := range r.tags {

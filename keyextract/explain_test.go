@@ -16,8 +16,8 @@ func TestExplain(t *testing.T) {
 			{JSON: "/account", Optional: true},
 			{First: []keyextract.Selector{{Header: "X-Id"}, {JSON: "/id"}}},
 		},
-		Guard: []keyextract.Selector{{Header: "X-Guard"}},
-		Tags:  map[string]keyextract.Selector{"order": {JSON: "/order"}},
+		SecondaryKey: []keyextract.Selector{{Header: "X-Guard"}},
+		Tags:         map[string]keyextract.Selector{"order": {JSON: "/order"}},
 	}
 	batch := keyextract.Spec{Each: "/events", Key: []keyextract.Selector{{JSON: "/tenant", Root: true}, {JSON: "/id"}}}
 	for _, c := range []struct {
@@ -25,17 +25,17 @@ func TestExplain(t *testing.T) {
 		spec       keyextract.Spec
 		want       []string
 	}{
-		{"where it was found", `{"id":"evt_1","order":7}`, one, []string{
-			"key json /account: absent, null or blank", "key json /id = evt_1", "guard header X-Guard: absent, null or blank", "tag order json /order = 7"}},
-		{"nowhere", `{"order":{}}`, one, []string{
-			"key json /account: absent, null or blank", "key header X-Id or json /id: absent, null or blank", "guard header X-Guard: absent, null or blank", "tag order json /order: an object or array"}},
-		{"not to be read", `{"id":1,"id":2}`, one, []string{
-			"key json /account: absent, null or blank", `key json /id: malformed: an object on the way has the member "id" twice`, "guard header X-Guard: absent, null or blank", "tag order json /order: absent, null or blank"}},
-		{"B13 each item", `{"tenant":"t","events":[{"id":"a"},{"id":"b"}]}`, batch, []string{
+		{"key found", `{"id":"evt_1","order":7}`, one, []string{
+			"key json /account: absent, null or blank", "key json /id = evt_1", "secondary_key header X-Guard: absent, null or blank", "tag order json /order = 7"}},
+		{"key missing", `{"order":{}}`, one, []string{
+			"key json /account: absent, null or blank", "key header X-Id or json /id: absent, null or blank", "secondary_key header X-Guard: absent, null or blank", "tag order json /order: an object or array"}},
+		{"malformed body", `{"id":1,"id":2}`, one, []string{
+			"key json /account: absent, null or blank", `key json /id: malformed: duplicate JSON member "id"`, "secondary_key header X-Guard: absent, null or blank", "tag order json /order: absent, null or blank"}},
+		{"each item", `{"tenant":"t","events":[{"id":"a"},{"id":"b"}]}`, batch, []string{
 			"1 key json /tenant = t", "1 key json /id = a", "2 key json /tenant = t", "2 key json /id = b"}},
-		{"B13 the first items of many", `{"tenant":"t","events":[{"id":"a"},{"id":7},{"id":"c"}]}`, batch, []string{
+		{"the first items of many", `{"tenant":"t","events":[{"id":"a"},{"id":7},{"id":"c"}]}`, batch, []string{
 			"1 key json /tenant = t", "1 key json /id = a", "2 key json /tenant = t", "2 key json /id = 7"}},
-		{"B13 no item", `{"events":[]}`, batch, []string{"key each /events: no usable value: no array with items"}},
+		{"no item", `{"events":[]}`, batch, []string{"key each /events: no usable value: expected a non-empty array"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := &delivery.Delivery{Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte(c.body)}

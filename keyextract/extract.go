@@ -2,7 +2,7 @@ package keyextract
 
 import "fmt"
 
-// Extract applies the rules to doc. It returns an *Error if a key or the guard cannot be
+// Extract applies the rules to doc. It returns an *Error if a key or the secondary key cannot be
 // read. Tags and named values that cannot be read are omitted.
 func (r *Rules) Extract(doc *Document) (Values, error) {
 	var v Values
@@ -15,7 +15,7 @@ func (r *Rules) Extract(doc *Document) (Values, error) {
 	if err != nil {
 		return Values{}, err
 	}
-	if v.Guard, err = r.guardText(doc); err != nil {
+	if v.SecondaryKey, err = r.secondaryKeyText(doc); err != nil {
 		return Values{}, err
 	}
 	for _, tag := range r.tags {
@@ -51,8 +51,8 @@ func (r *Rules) keys(doc *Document) ([]string, *Error) {
 	return []string{key}, nil
 }
 
-func (r *Rules) guardText(doc *Document) (string, *Error) {
-	return keyText(doc, item{}, r.guard, nil)
+func (r *Rules) secondaryKeyText(doc *Document) (string, *Error) {
+	return keyText(doc, item{}, r.secondaryKey, nil)
 }
 
 // batchKeys stores the distinct keys of a batch in v. It fails if any item has no key.

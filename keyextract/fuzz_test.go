@@ -14,8 +14,8 @@ import (
 	"oncegate/keyextract"
 )
 
-// everything asks for every place at once.
-func everything(t testing.TB) []*keyextract.Rules {
+// sampleRules returns rules that read from many different sources.
+func sampleRules(t testing.TB) []*keyextract.Rules {
 	t.Helper()
 	var all []*keyextract.Rules
 	for _, spec := range []keyextract.Spec{
@@ -32,10 +32,10 @@ func everything(t testing.TB) []*keyextract.Rules {
 		{Key: []keyextract.Selector{{Path: "^/([^/]*)/"}, {Header: "X-Id"}}},
 		{Key: []keyextract.Selector{{Header: "X-Id", As: "sf-string"}}},
 		{
-			Key:   []keyextract.Selector{{First: []keyextract.Selector{{Header: "X-Id"}, {Digest: "body"}}}},
-			Guard: []keyextract.Selector{{JSON: "/id", Optional: true}},
-			Tags:  map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {XML: "/a/id"}},
-			Named: map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {Form: "id"}},
+			Key:          []keyextract.Selector{{First: []keyextract.Selector{{Header: "X-Id"}, {Digest: "body"}}}},
+			SecondaryKey: []keyextract.Selector{{JSON: "/id", Optional: true}},
+			Tags:         map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {XML: "/a/id"}},
+			Named:        map[string]keyextract.Selector{"x": {JSON: "/id"}, "y": {Form: "id"}},
 		},
 	} {
 		rules, err := keyextract.Compile(spec)
@@ -47,8 +47,7 @@ func everything(t testing.TB) []*keyextract.Rules {
 	return all
 }
 
-// FuzzExtract: whatever comes, there are keys and each is fit to be stored, or
-// there is an *Error.
+// FuzzExtract checks that any request yields either valid keys or an *Error.
 func FuzzExtract(f *testing.F) {
 	f.Add("/hook/a?id=1", "application/json", "", "x", []byte(`{"id":"evt_1","a":[{"b":[{"id":1}]}],"t":"t"}`))
 	f.Add("/h/%2F", "application/json", "gzip", `"x"`, []byte("\x1f\x8b\x08\x00"))
@@ -58,7 +57,7 @@ func FuzzExtract(f *testing.F) {
 	f.Add("/", "text/xml", "", "", []byte("<a>\n <b>\n  <id>1</id>\n </b>\n</a>"))
 	f.Add("/", "", "", "", []byte(`[{"id":1},{"\u0069d":"x"}]`))
 	f.Add("/", "application/x-www-form-urlencoded", "utf-8, br", "", []byte("\x0b\x02\x80id=1\x03"))
-	rules := everything(f)
+	rules := sampleRules(f)
 	f.Fuzz(func(t *testing.T, target, contentType, coding, id string, body []byte) {
 		before := bytes.Clone(body)
 		doc := keyextract.Parse(&delivery.Delivery{
@@ -69,7 +68,7 @@ func FuzzExtract(f *testing.F) {
 			v, err := r.Extract(doc)
 			again, errAgain := r.Extract(doc)
 			if show(v, err) != show(again, errAgain) {
-				t.Fatalf("two answers: %q and %q", show(v, err), show(again, errAgain))
+				t.Fatalf("Extract returned different results: %q and %q", show(v, err), show(again, errAgain))
 			}
 			if err != nil {
 				checkError(t, err)
@@ -78,7 +77,7 @@ func FuzzExtract(f *testing.F) {
 			if len(v.Keys) == 0 {
 				t.Fatal("no error and no key")
 			}
-			for _, key := range append(v.Keys, v.Guard+"x") {
+			for _, key := range append(v.Keys, v.SecondaryKey+"x") {
 				checkKey(t, key)
 			}
 			for _, tag := range v.Tags {
@@ -100,7 +99,7 @@ func checkError(t *testing.T, err error) {
 		t.Fatalf("error %#v", err)
 	}
 	if errors.Is(err, keyextract.ErrMissing) == errors.Is(err, keyextract.ErrMalformed) {
-		t.Fatalf("%v is both or neither", err)
+		t.Fatalf("%v must match exactly one of ErrMissing and ErrMalformed", err)
 	}
 }
 
@@ -112,8 +111,8 @@ func checkKey(t *testing.T, key string) {
 	}
 }
 
-// FuzzJSONAgainstStdlib: on valid UTF-8 without repeated members, encoding/json
-// and a dumb walk find the same value.
+// FuzzJSONAgainstStdlib compares pointer lookups with encoding/json, for valid UTF-8 without
+// duplicate members.
 func FuzzJSONAgainstStdlib(f *testing.F) {
 	for _, seed := range []string{
 		`{"id":"evt_1"}`, `{"a":{"id":1e3}}`, `{"a":["x",{"id":-0.5}]}`, `{"\u0069d":"\u00e9\/\n"}`,
@@ -155,7 +154,8 @@ func FuzzJSONAgainstStdlib(f *testing.F) {
 	})
 }
 
-// decodeStrict reads what both implementations must agree on.
+// decodeStrict decodes body with encoding/json. ok is false for input on which the two
+// parsers may legitimately differ.
 func decodeStrict(body []byte) (root any, ok bool) {
 	if !json.Valid(body) || !utf8.Valid(body) || bytes.Contains(bytes.ToLower(body), []byte(`\ud`)) ||
 		bytes.Count(body, []byte("["))+bytes.Count(body, []byte("{")) > 500 {
@@ -163,7 +163,7 @@ func decodeStrict(body []byte) (root any, ok bool) {
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.UseNumber()
-	if allowRepeat(dec) {
+	if hasDuplicateMember(dec) {
 		return nil, false
 	}
 	dec = json.NewDecoder(bytes.NewReader(body))
@@ -171,8 +171,8 @@ func decodeStrict(body []byte) (root any, ok bool) {
 	return root, dec.Decode(&root) == nil
 }
 
-// allowRepeat reads one value and reports whether an object in it has a member twice.
-func allowRepeat(dec *json.Decoder) bool {
+// hasDuplicateMember reads one value and reports whether any object in it repeats a name.
+func hasDuplicateMember(dec *json.Decoder) bool {
 	tok, err := dec.Token()
 	if errors.Is(err, io.EOF) {
 		return false
@@ -184,12 +184,12 @@ func allowRepeat(dec *json.Decoder) bool {
 			name, _ := dec.Token()
 			found = found || names[name.(string)]
 			names[name.(string)] = true
-			found = allowRepeat(dec) || found
+			found = hasDuplicateMember(dec) || found
 		}
 		dec.Token()
 	case json.Delim('['):
 		for dec.More() {
-			found = allowRepeat(dec) || found
+			found = hasDuplicateMember(dec) || found
 		}
 		dec.Token()
 	}

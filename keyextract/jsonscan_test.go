@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// FuzzScan: what is JSON here is JSON to the standard library, and the other way round.
+// FuzzScan checks that the scanner accepts the same input as json.Valid.
 func FuzzScan(f *testing.F) {
 	for _, text := range []string{
 		` {"a" : [1, -0.5e+3, true, false, null, {}, [ ]], "a":"\"\\\u00e9\ud800"} `, "\"\xff\"", `0`,
@@ -18,10 +18,10 @@ func FuzzScan(f *testing.F) {
 		tree := &jsonTree{src: src}
 		err := tree.scan()
 		if valid := json.Valid(src); valid != (err == nil) && len(tree.tape) < maxDepth {
-			t.Fatalf("%q: valid is %v, and here: %v", src, valid, err)
+			t.Fatalf("%q: json.Valid = %v, but scan returned %v", src, valid, err)
 		}
 		if len(tree.tape) > estimateTokens(src) || err == nil && tree.next(0) != len(tree.tape) {
-			t.Fatalf("%q: the tape is %v", src, tree.tape)
+			t.Fatalf("%q: inconsistent token index %v", src, tree.tape)
 		}
 	})
 }

@@ -22,10 +22,9 @@ import (
 	"oncegate/keyextract"
 )
 
-// TestScripts runs the files in testdata. Each holds a section "spec" and, for
-// each case, a section "<name>: request" and one "<name>: want". A request is
-// written as on the wire, but for its line ends; where it has the line
-// "Body: quoted", the body is a Go string literal.
+// TestScripts runs the archives in testdata. Each has a "spec" section, then "NAME: request"
+// and "NAME: want" sections for each case. Requests use HTTP syntax with LF line endings.
+// With the header "Body: quoted", the body is a Go string literal.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -106,7 +105,7 @@ func readDelivery(t *testing.T, text []byte) *delivery.Delivery {
 	return &delivery.Delivery{Method: method, Target: target, Header: map[string][]string(h), Body: body}
 }
 
-// show writes what came out of an extraction, one thing a line.
+// show formats an extraction result with one value per line.
 func show(v keyextract.Values, err error) string {
 	var b strings.Builder
 	if err != nil {
@@ -126,8 +125,8 @@ func show(v keyextract.Values, err error) string {
 	for _, key := range v.Keys {
 		fmt.Fprintf(&b, "key %s\n", key)
 	}
-	if v.Guard != "" {
-		fmt.Fprintf(&b, "guard %s\n", v.Guard)
+	if v.SecondaryKey != "" {
+		fmt.Fprintf(&b, "secondary_key %s\n", v.SecondaryKey)
 	}
 	for _, tag := range v.Tags {
 		fmt.Fprintf(&b, "tag %s\n", tag)

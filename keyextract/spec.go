@@ -124,9 +124,9 @@ type Spec struct {
 	Each string `yaml:"each"`
 	// Single treats a body that is a single object as a batch of one. Each must be "#".
 	Single bool `yaml:"allow_single_event"`
-	// Guard is a second key for the whole delivery. If it cannot be read, extraction fails,
+	// SecondaryKey is a second key for the whole delivery. If it cannot be read, extraction fails,
 	// unless its selectors are optional.
-	Guard []Selector `yaml:"secondary_key"`
+	SecondaryKey []Selector `yaml:"secondary_key"`
 	// Tags are named values that operators can search for.
 	Tags map[string]Selector `yaml:"tags"`
 	// Named are values for other components, such as the parameters of a witness query.

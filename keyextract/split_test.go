@@ -18,15 +18,15 @@ func TestOnly(t *testing.T) {
 	for _, c := range []struct{ name, each, body, keep, want string }{
 		{"the first", "#", `[{"id":"a"},{"id":"b"}]`, "a", `[{"id":"a"}]`},
 		{"the last", "#", `[{"id":"a"},{"id":"b"}]`, "b", `[{"id":"b"}]`},
-		{"the ends", "#", `[{"id":"a"} , {"id":"b"},` + "\n" + `{"id":"c"}]`, "a c", `[{"id":"a"},{"id":"c"}]`},
+		{"first and last", "#", `[{"id":"a"} , {"id":"b"},` + "\n" + `{"id":"c"}]`, "a c", `[{"id":"a"},{"id":"c"}]`},
 		{"a repeat", "#", `[{"id":"a","n":1},{"id":"b"},{"id":"a", "n":1}]`, "a b", `[{"id":"a","n":1},{"id":"b"}]`},
-		{"C01 one key, other items", "#", `[{"id":"a","n":1},{"id":"b"},{"id":"a","n":2}]`, "a", `[{"id":"a","n":1},{"id":"a","n":2}]`},
+		{"different items with the same key", "#", `[{"id":"a","n":1},{"id":"b"},{"id":"a","n":2}]`, "a", `[{"id":"a","n":1},{"id":"a","n":2}]`},
 		{"all", "#", `[{"id":"a"},{"id":"b"}]`, "b a", ""},
-		{"what stands around", "/events", ` {"n":2, "events" : [ {"id":"a"}, {"id":"b"} ] ,"z":[]} `, "b", ` {"n":2, "events" : [{"id":"b"}] ,"z":[]} `},
+		{"surrounding text is preserved", "/events", ` {"n":2, "events" : [ {"id":"a"}, {"id":"b"} ] ,"z":[]} `, "b", ` {"n":2, "events" : [{"id":"b"}] ,"z":[]} `},
 		{"numbers, escapes and order", "/events", `{"events":[{"id":"a"},{"x":1.0e+2,"b":"\u00e9\/]}\"","id":"b","y":9007199254740993}]}`, "b", `{"events":[{"x":1.0e+2,"b":"\u00e9\/]}\"","id":"b","y":9007199254740993}]}`},
-		{"broken text elsewhere", "#", "[{\"id\":\"a\"},{\"id\":\"b\",\"x\":\"\xff\"}]", "b", "[{\"id\":\"b\",\"x\":\"\xff\"}]"},
+		{"invalid UTF-8 outside the key", "#", "[{\"id\":\"a\"},{\"id\":\"b\",\"x\":\"\xff\"}]", "b", "[{\"id\":\"b\",\"x\":\"\xff\"}]"},
 	} {
-		t.Run("B13 "+c.name, func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			r := compile(t, keyextract.Spec{Each: c.each, Key: []keyextract.Selector{{JSON: "/id"}}})
 			left, err := r.Only(keyextract.Parse(&delivery.Delivery{Body: []byte(c.body)}), strings.Fields(c.keep))
 			if err != nil || string(left.Body) != c.want || left.Cut != (c.want != "") {
@@ -34,7 +34,7 @@ func TestOnly(t *testing.T) {
 			}
 		})
 	}
-	t.Run("a coded body comes out plain", func(t *testing.T) {
+	t.Run("a compressed body is decompressed", func(t *testing.T) {
 		var coded bytes.Buffer
 		w := gzip.NewWriter(&coded)
 		fmt.Fprint(w, `[{"id":"a"},{"id":"b"}]`)
@@ -49,12 +49,12 @@ func TestOnly(t *testing.T) {
 	})
 	for _, c := range []struct{ name, kind, body, want string }{
 		{"urlencoded", "application/x-www-form-urlencoded", `a=%5b1%5D&&events=[{"id":"a"},+{"id":"b%26%3D%2B+%25","x":"é"}]&b`, `a=%5b1%5D&&events=%5B%7B%22id%22%3A%22b%26%3D%2B+%25%22%2C%22x%22%3A%22%C3%A9%22%7D%5D&b`},
-		{"in another spelling", "application/x-www-form-urlencoded", `%65vents=[{"id":"a"},{"id":"b%26%3D%2B+%25"}]`, `%65vents=%5B%7B%22id%22%3A%22b%26%3D%2B+%25%22%7D%5D`},
+		{"percent-encoded name", "application/x-www-form-urlencoded", `%65vents=[{"id":"a"},{"id":"b%26%3D%2B+%25"}]`, `%65vents=%5B%7B%22id%22%3A%22b%26%3D%2B+%25%22%7D%5D`},
 		{"multipart", "multipart/form-data; boundary=xx",
 			"--xx\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n1\r\n--xx\r\nContent-Disposition: form-data; name=\"events\"\r\n\r\n[{\"id\":\"a\"}, {\"id\":\"b&=+ %\"}]\r\n--xx--\r\n",
 			"--xx\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n1\r\n--xx\r\nContent-Disposition: form-data; name=\"events\"\r\n\r\n[{\"id\":\"b&=+ %\"}]\r\n--xx--\r\n"},
 	} {
-		t.Run("N09 a field of a form, "+c.name, func(t *testing.T) {
+		t.Run("a field of a form, "+c.name, func(t *testing.T) {
 			r := compile(t, keyextract.Spec{Each: "form:events", Key: []keyextract.Selector{{JSON: "/id"}}})
 			parse := func(body string) *keyextract.Document {
 				return keyextract.Parse(&delivery.Delivery{Header: http.Header{"Content-Type": {c.kind}}, Body: []byte(body)})
@@ -64,24 +64,24 @@ func TestOnly(t *testing.T) {
 				t.Fatalf("got %q %v, want %q", left.Body, err, c.want)
 			}
 			if again, err := r.Extract(parse(string(left.Body))); err != nil || !slices.Equal(again.Keys, left.Keys) {
-				t.Errorf("what is left has the keys %q, %v", again.Keys, err)
+				t.Errorf("filtered batch has keys %q, error %v", again.Keys, err)
 			}
 		})
 	}
 }
 
-func TestWhatCannotBeSplit(t *testing.T) {
+func TestUnsplittableBatches(t *testing.T) {
 	for name, spec := range map[string]keyextract.Spec{
-		"no batch":         {Key: []keyextract.Selector{{JSON: "/id"}}},
-		"several arrays":   {Each: "/entry/*/changes", Key: []keyextract.Selector{{JSON: "/id"}}},
-		"a form's several": {Each: "form:a:/entry/*/changes", Key: []keyextract.Selector{{JSON: "/id"}}},
-		"XML":              {Each: "xml:/a/b", Key: []keyextract.Selector{{XML: "/id"}}},
-		"the body's hash":  {Each: "#", Key: []keyextract.Selector{{JSON: "/id"}, {First: []keyextract.Selector{{Digest: "body"}}}}},
+		"no batch":                {Key: []keyextract.Selector{{JSON: "/id"}}},
+		"several arrays":          {Each: "/entry/*/changes", Key: []keyextract.Selector{{JSON: "/id"}}},
+		"nested arrays in a form": {Each: "form:a:/entry/*/changes", Key: []keyextract.Selector{{JSON: "/id"}}},
+		"XML":                     {Each: "xml:/a/b", Key: []keyextract.Selector{{XML: "/id"}}},
+		"the body's hash":         {Each: "#", Key: []keyextract.Selector{{JSON: "/id"}, {First: []keyextract.Selector{{Digest: "body"}}}}},
 	} {
 		t.Run("can't be split: "+name, func(t *testing.T) {
 			r := compile(t, spec)
 			if _, err := r.Only(keyextract.Parse(&delivery.Delivery{Body: []byte("[]")}), nil); err == nil || r.CanSplit() == nil {
-				t.Error("it is split")
+				t.Error("splitting succeeded, want an error")
 			}
 		})
 	}
@@ -96,8 +96,8 @@ func compile(t testing.TB, spec keyextract.Spec) *keyextract.Rules {
 	return r
 }
 
-// FuzzOnly: what is left holds the wanted keys, in their order, each once, and
-// around them what was there.
+// FuzzOnly checks that a filtered batch is valid JSON with exactly the wanted keys, in
+// order.
 func FuzzOnly(f *testing.F) {
 	for _, seed := range []string{
 		`[{"id":"a"},{"id":1},{"id":"a"}]`, ` [ {"id":"a","x":[1,{"y":"]"}]} , {"id":"b"} ] `, `[{"id":"\u0061"},{"id":"b"}]`, `[[],{"id":1}]`,
@@ -111,7 +111,7 @@ func FuzzOnly(f *testing.F) {
 		all, err := r.Extract(parse(text))
 		if err != nil {
 			if _, again := r.Only(parse(text), nil); again == nil || again.Error() != err.Error() {
-				t.Fatalf("Extract says %v, Only %v", err, again)
+				t.Fatalf("Extract returned %v, but Only returned %v", err, again)
 			}
 			return
 		}
@@ -123,7 +123,7 @@ func FuzzOnly(f *testing.F) {
 		}
 		portion, err := r.Only(parse(text), wanted)
 		if err != nil || !bytes.Equal(before, text) {
-			t.Fatal("failed, or changed its source: ", err)
+			t.Fatal("Only failed or modified its input: ", err)
 		}
 		body := portion.Body
 		if !portion.Cut || len(wanted) == 0 {
@@ -135,20 +135,20 @@ func FuzzOnly(f *testing.F) {
 		}
 		for i, at := range left.Items {
 			if left.Keys[at] != portion.Keys[i] {
-				t.Fatalf("%q: item %d is said to be %q", body, i, portion.Keys[i])
+				t.Fatalf("%q: item %d has the wrong key %q", body, i, portion.Keys[i])
 			}
 		}
 		if again, err := r.Only(parse(body), wanted); again.Cut || err != nil {
-			t.Fatalf("%q: there is more to cut away (%v)", body, err)
+			t.Fatalf("%q: filtering again removed more items (%v)", body, err)
 		}
 		if json.Valid(text) && !json.Valid(body) {
-			t.Fatalf("%q is no JSON", body)
+			t.Fatalf("%q is not valid JSON", body)
 		}
 	})
 }
 
-// FuzzOnlyForm: of a form all but the batch's field stays what it was, and that holds
-// the wanted keys.
+// FuzzOnlyForm checks that filtering a batch in a form keeps the wanted keys and changes no
+// other field.
 func FuzzOnlyForm(f *testing.F) {
 	for _, seed := range []string{
 		`a=1&events=[{"id":"a"},{"id":"b"}]&c`, `%65vents=[{"id":"%26"},+{"id":1},{"id":"a"}]`, `events=[[],{"id":"é"}]&events[]`, `&&events=%5b{"id":"a"}%5D&a=%zz`, `events[=[{"id":"a"},{"id":"b"}]`,

@@ -53,33 +53,33 @@ func TestSubmission(t *testing.T) {
 		a, b   *delivery.Delivery
 		same   bool
 	}{
-		"another value":          {all, form("a=1"), form("a=2"), false},
-		"another caller":         {all, form("a=1"), with("Cookie", "sid=bob"), false},
-		"another tracker":        {all, form("a=1"), with("Cookie", "_ga=2; sid=ann"), true},
-		"only to be validated":   {all, form("a=1"), with("Precognition", "true"), false},
-		"another query":          {all, form("a=1"), edited(func(d *delivery.Delivery) { d.Target += "?x" }), false},
-		"another tenant":         {all, form("a=1"), edited(func(d *delivery.Delivery) { d.Host = "b.shop.example" }), false},
-		"another method":         {all, form("a=1"), edited(func(d *delivery.Delivery) { d.Method = "PUT" }), false},
-		"another boundary":       {all, uploaded("AA", "1", "a", "x"), uploaded("BB", "1", "a", "x"), true},
-		"Chrome's and Safari's":  {all, uploaded("----WebKitFormBoundaryAA", "1", "a", "x"), uploaded("----WebKitFormBoundaryBB", "1", "a", "x"), true},
-		"Firefox's":              {all, uploaded("----geckoformboundary0a", "1", "a", "x"), uploaded("----geckoformboundary0b", "1", "a", "x"), true},
-		"another file":           {all, uploaded("AA", "1", "a", "x"), uploaded("AA", "1", "a", "y"), false},
-		"another file name":      {all, uploaded("AA", "1", "a", "x"), uploaded("AA", "1", "b", "x"), false},
-		"a token left out":       {except, form("t=1&a=1"), form("a=1&t%5Bx%5D=2"), true},
-		"the same of multipart":  {except, uploaded("AA", "1", "a", "x"), uploaded("BB", "2", "a", "x"), true},
-		"the same of JSON":       {except, object(`{"t":1,"a":[1]}`), object(`{"t":2,"a":[1]}`), true},
-		"beside the token":       {except, form("t=1&tt=1"), form("t=1&tt=2"), false},
-		"deeper in JSON":         {except, object(`{"a":{"t":1}}`), object(`{"a":{"t":2}}`), false},
-		"a moved border":         {except, form("a=bc"), form("ab=c"), false},
-		"beyond what is read":    {except, form(many + "a=1"), form(many + "a=2"), false},
-		"after the object":       {except, object(`{}1`), object(`{}2`), false},
-		"one cart":               {only, form("cart=1&a=1"), form("cart=1&a=2"), true},
-		"another cart":           {only, form("cart[id]=1"), form("cart[id]=2"), false},
-		"no cart":                {only, form("cart=&a=1"), form("cart=&a=2"), false},
-		"a method that is posed": {only, form("cart=1"), form("cart=1&_method=DELETE"), false},
+		"another value":            {all, form("a=1"), form("a=2"), false},
+		"another caller":           {all, form("a=1"), with("Cookie", "sid=bob"), false},
+		"unrelated cookie":         {all, form("a=1"), with("Cookie", "_ga=2; sid=ann"), true},
+		"validation-only request":  {all, form("a=1"), with("Precognition", "true"), false},
+		"another query":            {all, form("a=1"), edited(func(d *delivery.Delivery) { d.Target += "?x" }), false},
+		"another tenant":           {all, form("a=1"), edited(func(d *delivery.Delivery) { d.Host = "b.shop.example" }), false},
+		"another method":           {all, form("a=1"), edited(func(d *delivery.Delivery) { d.Method = "PUT" }), false},
+		"another boundary":         {all, uploaded("AA", "1", "a", "x"), uploaded("BB", "1", "a", "x"), true},
+		"WebKit boundaries":        {all, uploaded("----WebKitFormBoundaryAA", "1", "a", "x"), uploaded("----WebKitFormBoundaryBB", "1", "a", "x"), true},
+		"Firefox boundaries":       {all, uploaded("----geckoformboundary0a", "1", "a", "x"), uploaded("----geckoformboundary0b", "1", "a", "x"), true},
+		"another file":             {all, uploaded("AA", "1", "a", "x"), uploaded("AA", "1", "a", "y"), false},
+		"another file name":        {all, uploaded("AA", "1", "a", "x"), uploaded("AA", "1", "b", "x"), false},
+		"excluded field":           {except, form("t=1&a=1"), form("a=1&t%5Bx%5D=2"), true},
+		"excluded multipart field": {except, uploaded("AA", "1", "a", "x"), uploaded("BB", "2", "a", "x"), true},
+		"excluded JSON member":     {except, object(`{"t":1,"a":[1]}`), object(`{"t":2,"a":[1]}`), true},
+		"similar field name":       {except, form("t=1&tt=1"), form("t=1&tt=2"), false},
+		"deeper in JSON":           {except, object(`{"a":{"t":1}}`), object(`{"a":{"t":2}}`), false},
+		"shifted field boundary":   {except, form("a=bc"), form("ab=c"), false},
+		"over the field limit":     {except, form(many + "a=1"), form(many + "a=2"), false},
+		"after the object":         {except, object(`{}1`), object(`{}2`), false},
+		"one cart":                 {only, form("cart=1&a=1"), form("cart=1&a=2"), true},
+		"another cart":             {only, form("cart[id]=1"), form("cart[id]=2"), false},
+		"no cart":                  {only, form("cart=&a=1"), form("cart=&a=2"), false},
+		"method override":          {only, form("cart=1"), form("cart=1&_method=DELETE"), false},
 	} {
 		if same := submissionKey(t, c.fields, c.a) == submissionKey(t, c.fields, c.b); same != c.same {
-			t.Errorf("%s: one submission: %t, want %t", name, same, c.same)
+			t.Errorf("%s: same key = %t, want %t", name, same, c.same)
 		}
 	}
 }
@@ -98,7 +98,8 @@ func TestCookie(t *testing.T) {
 	}
 }
 
-// FuzzSubmission: every body has a key, and it is the caller's own.
+// FuzzSubmission checks that every body yields a key and that different callers never share
+// one.
 func FuzzSubmission(f *testing.F) {
 	f.Add(urlEncoded, []byte("t=1&&=&a[=2"))
 	f.Add("application/json", []byte(`{"t":1,"":{}}`))

@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// MaxKeyText is the maximum length of an event key or guard, in bytes.
+// MaxKeyText is the maximum length of an event key or secondary key, in bytes.
 const MaxKeyText = 16 << 10
 
 // absent encodes an absent value that is not at the start of a key. It cannot collide with a

@@ -10,8 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// decodeKey is the dumb inverse of joinKey: what it returns for a key's text is
-// the one list of n values that gives this text.
+// decodeKey is a simple inverse of joinKey for a key of n values.
 func decodeKey(text string, n int) []Value {
 	var values []Value
 	for piece := range strings.SplitSeq(text, "/") {
@@ -57,7 +56,7 @@ func FuzzKeyText(f *testing.F) {
 		text := joinKey(values)
 		if !present {
 			if text != "" {
-				t.Fatalf("nothing present gives %q", text)
+				t.Fatalf("joinKey of absent values = %q, want an empty string", text)
 			}
 			return
 		}
@@ -65,7 +64,7 @@ func FuzzKeyText(f *testing.F) {
 			t.Fatalf("%q is not visible ASCII", text)
 		}
 		if got := decodeKey(text, len(values)); !slices.Equal(got, values) {
-			t.Fatalf("%q stands for %q and for %q", text, values, got)
+			t.Fatalf("key %q was built from %q but decodes to %q", text, values, got)
 		}
 	})
 }

@@ -33,9 +33,9 @@ type Values struct {
 	// Items maps each batch item to the index of its key in Keys. It is nil if the delivery
 	// is not a batch.
 	Items []int
-	// Guard is the second key. It is empty if none is configured or all of its values are
+	// SecondaryKey is the second key. It is empty if none is configured or all of its values are
 	// optional and absent.
-	Guard string
+	SecondaryKey string
 	// Tags are sorted "name=value" strings; those that had no value are left
 	// out.
 	Tags []string

@@ -14,18 +14,18 @@ import (
 	"oncegate/keyextract"
 )
 
-// A leaf is a part of a key that stands somewhere in the sample.
+// A leaf is a key selector that has a value in the preset's sample.
 type leaf struct {
 	keyextract.Selector
 	optional bool
 }
 
-// leaves are the key's parts as the sample has them: of a part that names several
-// places, those where there is something.
-func (b *rig) leaves(t *testing.T) (all [][]leaf) {
+// leaves returns, for each selector of the key, the alternatives that have a value in the
+// sample.
+func (b *fixture) leaves(t *testing.T) (all [][]leaf) {
 	t.Helper()
 	if strings.HasPrefix(b.Each, "form:") {
-		return nil // alter does not reach into these
+		return nil // alter cannot edit a batch inside a form
 	}
 	for _, p := range b.Key {
 		options := p.First
@@ -34,12 +34,12 @@ func (b *rig) leaves(t *testing.T) (all [][]leaf) {
 		}
 		var found []leaf
 		for _, one := range options {
-			if one.Method || one.Path != "" || one.Const != "" { // always there, and alone no key
+			if one.Method || one.Path != "" || one.Const != "" { // always present, and not a valid key alone
 				found = append(found, leaf{one, p.Optional})
 				continue
 			}
 			spec := keyextract.Spec{Key: []keyextract.Selector{one}, Each: b.Each}
-			if one.Root { // alone it would be every item's
+			if one.Root { // not a valid batch key alone, so compile it without Each
 				alone := one
 				alone.Root = false
 				spec = keyextract.Spec{Key: []keyextract.Selector{alone}}
@@ -57,15 +57,15 @@ func (b *rig) leaves(t *testing.T) (all [][]leaf) {
 	return all
 }
 
-// settable reports whether alter can put something else there.
+// settable reports whether alter can change the leaf's value.
 func (l leaf) settable() bool { return l.JSON != "" || l.Form != "" || l.Header != "" }
 
-// absent, as a value, takes the place itself away.
+// absent is a special value that makes alter remove the field.
 var absent = json.RawMessage("absent")
 
-// alter puts a JSON value at the leaf's place, in the first item of a batch. A
-// header or a field of a form gets its text.
-func (b *rig) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.RawMessage) *delivery.Delivery {
+// alter returns a copy of d with the leaf set to a JSON value. In a batch, it changes the
+// first item. Headers and form fields get the unquoted text.
+func (b *fixture) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.RawMessage) *delivery.Delivery {
 	t.Helper()
 	c := *d
 	c.Header = d.Header.Clone()
@@ -92,8 +92,8 @@ func (b *rig) alter(t *testing.T, d *delivery.Delivery, l leaf, value json.RawMe
 	return &c
 }
 
-// pointer is the leaf's place in the whole body.
-func (b *rig) pointer(l leaf) string {
+// pointer returns the leaf's JSON pointer from the root of the body.
+func (b *fixture) pointer(l leaf) string {
 	switch {
 	case b.Each == "" || l.Root:
 		return l.JSON
@@ -103,7 +103,7 @@ func (b *rig) pointer(l leaf) string {
 	return b.Each + "/0" + l.JSON
 }
 
-// text is what a JSON value is where there is no JSON.
+// text returns a JSON value as plain text, without quotes.
 func text(value json.RawMessage) string {
 	var s string
 	if json.Unmarshal(value, &s) == nil {
@@ -121,8 +121,7 @@ func parseFields(t *testing.T, d *delivery.Delivery) url.Values {
 	return fields
 }
 
-// setJSON puts a value at a pointer, which leads through objects and arrays that
-// are there.
+// setJSON sets the value at pointer. Its parent must exist.
 func setJSON(t *testing.T, body []byte, pointer string, value json.RawMessage) []byte {
 	t.Helper()
 	steps := strings.Split(pointer, "/")[1:]
@@ -183,7 +182,7 @@ func joined(open byte, items []json.RawMessage, end byte) []byte {
 	return append(out, end)
 }
 
-// getJSON returns what stands at a pointer.
+// getJSON returns the value at pointer.
 func getJSON(t *testing.T, body []byte, pointer string) json.RawMessage {
 	t.Helper()
 	for _, step := range strings.Split(pointer, "/")[1:] {
@@ -201,7 +200,7 @@ func getJSON(t *testing.T, body []byte, pointer string) json.RawMessage {
 	return body
 }
 
-// asMultipart is the same form in the other dress.
+// asMultipart converts a URL-encoded form to a multipart form.
 func asMultipart(t *testing.T, d *delivery.Delivery) *delivery.Delivery {
 	t.Helper()
 	var body bytes.Buffer
@@ -222,9 +221,8 @@ func asMultipart(t *testing.T, d *delivery.Delivery) *delivery.Delivery {
 	return &c
 }
 
-// twice makes the place ambiguous: a member or field that stands twice, or a header
-// of two lines.
-func (b *rig) twice(t *testing.T, d *delivery.Delivery, l leaf) *delivery.Delivery {
+// twice returns a copy of d in which the leaf is repeated with a different value.
+func (b *fixture) twice(t *testing.T, d *delivery.Delivery, l leaf) *delivery.Delivery {
 	t.Helper()
 	c := *d
 	c.Header = d.Header.Clone()

@@ -13,30 +13,29 @@ import (
 	"oncegate/verify"
 )
 
-func get(t *testing.T, name string) *rig {
+func get(t *testing.T, name string) *fixture {
 	t.Helper()
 	p, err := Get(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newRig(t, p)
+	return newFixture(t, p)
 }
 
-// TestSaysWhatItIs: what a preset claims about itself fits together.
-func TestSaysWhatItIs(t *testing.T) {
+func TestPresetSettingsAreConsistent(t *testing.T) {
 	for _, p := range all(t) {
 		t.Run(p.Name, func(t *testing.T) {
 			observed, unverified := p.Mode == "observe", verify.Unverified(p.Verify)
 			for what, wrong := range map[string]bool{
-				"is lenient, and does not say why, or the other way round": (p.Mode != "enforce") != (p.ModeReason != ""),
-				"is enforced without a key":                                !observed && len(p.Key)+len(p.Object) == 0,
-				"is enforced without verification":                         !observed && unverified && !p.CallerRequired && (p.Run != "latest" || p.State),
-				"has a signed key and no signature":                        unverified && p.KeySigned,
-				"retries never, and for a while":                           p.Retries.Never && p.Retries.For > 0,
-				"never retries, and refuses in an outage":                  p.Retries.Never && (p.OnStoreOutage != "forward" || p.OnOverload != "forward"),
-				"has no method":                                            len(p.Methods) == 0 || !slices.Contains(p.Methods, p.Sample.Method),
-				"is known for sure, and says what isn't":                   p.Confidence == "low" && len(p.Unconfirmed) == 0,
-				"has a fixed key in the sample and none in the rule":       p.Sample.Key != "" && len(p.Key) == 0,
+				"mode_reason must be set if and only if mode is not enforce":       (p.Mode != "enforce") != (p.ModeReason != ""),
+				"is enforced without a key":                                        !observed && len(p.Key)+len(p.Object) == 0,
+				"is enforced without verification":                                 !observed && unverified && !p.CallerRequired && (p.Run != "latest" || p.FullState),
+				"has a signed key and no signature":                                unverified && p.KeySigned,
+				"sets both retries.never and retries.for":                          p.Retries.Never && p.Retries.For > 0,
+				"never retries, but does not forward during an outage or overload": p.Retries.Never && (p.OnStoreOutage != "forward" || p.OnOverload != "forward"),
+				"methods does not include the sample's method":                     len(p.Methods) == 0 || !slices.Contains(p.Methods, p.Sample.Method),
+				"has low confidence but lists nothing as unconfirmed":              p.Confidence == "low" && len(p.Unconfirmed) == 0,
+				"sets sample.key but has no key rule":                              p.Sample.Key != "" && len(p.Key) == 0,
 			} {
 				if wrong {
 					t.Error(what)
@@ -59,7 +58,7 @@ func form(pairs ...string) string {
 	return values.Encode()
 }
 
-// handshakes returns an example of each, by preset and name.
+// handshakes returns an example request for each handshake, keyed by "preset/name".
 func handshakes() map[string]*delivery.Delivery {
 	const formType = "application/x-www-form-urlencoded"
 	return map[string]*delivery.Delivery{
@@ -104,38 +103,39 @@ func handshakes() map[string]*delivery.Delivery {
 	}
 }
 
-// TestHandshakes: each handshake is recognised by its shape, and no event is.
+// TestHandshakes checks that each handshake condition matches its example but not the sample
+// event.
 func TestHandshakes(t *testing.T) {
-	shapes := handshakes()
+	examples := handshakes()
 	for _, p := range all(t) {
 		for _, h := range p.Handshakes {
 			name := p.Name + "/" + h.Name
-			t.Run("B75 "+name, func(t *testing.T) {
+			t.Run(name, func(t *testing.T) {
 				match, err := keyextract.CompileCondition(h.When)
 				if err != nil {
 					t.Fatal(err)
 				}
-				shape := shapes[name]
-				delete(shapes, name)
-				if shape == nil {
-					t.Fatal("nothing shows its shape")
+				example := examples[name]
+				delete(examples, name)
+				if example == nil {
+					t.Fatal("no example request; add one to handshakes()")
 				}
-				if shape.Header == nil {
-					shape.Header = http.Header{}
+				if example.Header == nil {
+					example.Header = http.Header{}
 				}
-				if holds, err := match.Matches(keyextract.Parse(shape)); !holds || err != nil {
+				if ok, err := match.Matches(keyextract.Parse(example)); !ok || err != nil {
 					t.Errorf("not recognised: %v", err)
 				}
-				if holds, err := match.Matches(keyextract.Parse(p.Delivery("/x"))); holds || err != nil {
-					t.Errorf("the event in the sample is taken for one: %v", err)
+				if ok, err := match.Matches(keyextract.Parse(p.Delivery("/x"))); ok || err != nil {
+					t.Errorf("the sample event matches the handshake (error: %v)", err)
 				}
-				if b := newRig(t, p); b.verifier != nil && !h.Unsigned && b.verifier.Verify(context.Background(), shape) == nil {
+				if b := newFixture(t, p); b.verifier != nil && !h.Unsigned && b.verifier.Verify(context.Background(), example) == nil {
 					t.Error("passes without a signature")
 				}
 			})
 		}
 	}
-	for name := range shapes {
+	for name := range examples {
 		t.Errorf("%s: no such handshake", name)
 	}
 }
@@ -143,30 +143,30 @@ func TestHandshakes(t *testing.T) {
 func TestGitHub(t *testing.T) {
 	b := get(t, "github")
 	d1 := b.sign(t, b.sample(""), now)
-	t.Run("B08 new ID, same body", func(t *testing.T) {
+	t.Run("new ID, same body", func(t *testing.T) {
 		d2 := *d1
 		d2.Header = d1.Header.Clone()
 		d2.Header.Set("X-GitHub-Delivery", "D2")
 		if err := b.verifier.Verify(context.Background(), &d2); err != nil || b.key(&d2) == b.key(d1) {
-			t.Errorf("the ID is outside the signature: %v", err)
+			t.Errorf("changing the ID should change the key and keep the signature valid (error: %v)", err)
 		}
 		if b.KeySigned || b.OnMismatch != "reject" {
-			t.Error("the preset doesn't say so, or doesn't refuse another body under the same ID")
+			t.Error("want key_signed: false and on_mismatch: reject")
 		}
 		d2.Header.Del("X-GitHub-Delivery")
 		if b.key(&d2) != "" {
 			t.Error("there is a key without an ID")
 		}
 	})
-	t.Run("B11 two hooks, one event", func(t *testing.T) {
+	t.Run("two hooks, one event", func(t *testing.T) {
 		other := *d1
 		other.Header = d1.Header.Clone()
 		other.Header.Set("X-GitHub-Hook-ID", "2")
 		if b.key(&other) == b.key(d1) {
-			t.Error("one key")
+			t.Error("two hooks have the same key")
 		}
 	})
-	t.Run("B14 form", func(t *testing.T) {
+	t.Run("form", func(t *testing.T) {
 		for _, body := range []string{form("payload", `{"id":"a b"}`), "payload=%7B%22id%22%3A%22a%20b%22%7D"} {
 			d := b.sample(body)
 			d.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -187,20 +187,20 @@ func TestStripeKey(t *testing.T) {
 		}
 		return b.key(b.sample(body))
 	}
-	t.Run("B10 two events of one request", func(t *testing.T) {
+	t.Run("two events of one request", func(t *testing.T) {
 		if event("", "evt_1") != "evt_1" || event("", "evt_2") != "evt_2" {
 			t.Error("the key is not the event's ID")
 		}
 	})
-	t.Run("B11 two accounts", func(t *testing.T) {
+	t.Run("two accounts", func(t *testing.T) {
 		if a, c := event("acct_1", "evt_1"), event("acct_2", "evt_1"); a != "acct_1/evt_1" || c != "acct_2/evt_1" {
 			t.Errorf("%q, %q", a, c)
 		}
 	})
 }
 
-// TestObviousIDs: events that share the obvious ID have keys of their own.
-func TestObviousIDs(t *testing.T) {
+// Different events about the same object must have different keys.
+func TestEventsForOneObjectHaveDistinctKeys(t *testing.T) {
 	for name, bodies := range map[string][2]string{
 		"twilio":       {"MessageSid=SM1&MessageStatus=sent", "MessageSid=SM1&MessageStatus=delivered"},
 		"adyen":        {`{"notificationItems":[{"NotificationRequestItem":{"merchantAccountCode":"S","pspReference":"1","eventCode":"AUTHORISATION","success":"true"}}]}`, `{"notificationItems":[{"NotificationRequestItem":{"merchantAccountCode":"S","pspReference":"1","eventCode":"CAPTURE","success":"true"}}]}`},
@@ -216,7 +216,7 @@ func TestObviousIDs(t *testing.T) {
 		"dropbox-sign": {form("json", `{"event":{"event_type":"template_created","event_time":"1669926463"},"template":{"template_id":"a"}}`), form("json", `{"event":{"event_type":"template_created","event_time":"1669926463"},"template":{"template_id":"b"}}`)},
 		"calendly":     {`{"event":"invitee.created","created_at":"a","payload":{"uri":"u"}}`, `{"event":"invitee.canceled","created_at":"a","payload":{"uri":"u"}}`},
 	} {
-		t.Run("B10 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			b := get(t, name)
 			first, second := b.key(b.sample(bodies[0])), b.key(b.sample(bodies[1]))
 			if first == "" || second == "" || first == second {
@@ -240,7 +240,7 @@ func TestBatches(t *testing.T) {
 		"line":       {`{"events":[{"webhookEventId":"a"},{"webhookEventId":"b"}]}`, `{"events":[{"webhookEventId":"b"},{"webhookEventId":"a"}]}`},
 		"quickbooks": {`[{"source":"s","id":"a"},{"source":"s","id":"b"}]`, `[{"source":"s","id":"b"},{"source":"s","id":"a"}]`},
 	} {
-		t.Run("B13 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			b := get(t, name)
 			one, two := strings.Fields(b.key(b.sample(c.one))), strings.Fields(b.key(b.sample(c.two)))
 			slices.Sort(one)
@@ -255,8 +255,7 @@ func TestBatches(t *testing.T) {
 	}
 }
 
-// TestSvixID: where senders use one pair of names, the other must not slip in
-// an unsigned ID.
+// A delivery signed with webhook-* headers must not be able to add an unsigned svix-id.
 func TestSvixID(t *testing.T) {
 	b := get(t, "svix")
 	d := b.sample("")
@@ -268,17 +267,17 @@ func TestSvixID(t *testing.T) {
 	}
 	d.Header.Set("svix-id", "msg_3")
 	if b.verifier.Verify(context.Background(), d) == nil {
-		t.Error("B08 accepted with an unsigned svix-id")
+		t.Error("accepted with an unsigned svix-id")
 	}
 }
 
-// TestForms: what is not an event as in the sample still has its key, or none.
+// TestForms checks the keys of form deliveries whose format differs from the sample's.
 func TestForms(t *testing.T) {
 	const urlencoded = "application/x-www-form-urlencoded"
 	for name, c := range map[string]struct{ preset, kind, body, want string }{
-		"B14 Slack's command":   {"slack", urlencoded, "command=%2Forder&trigger_id=13345224609.738474920.8088930838d88f008e0", "13345224609.738474920.8088930838d88f008e0"},
-		"B14 Slack's button":    {"slack", urlencoded, form("payload", `{"type":"block_actions","trigger_id":"12321423423.333649436676.d8c1bb837935619ccad0f624c448ffb3"}`), "12321423423.333649436676.d8c1bb837935619ccad0f624c448ffb3"},
-		"B14 a multipart event": {"dropbox-sign", "multipart/form-data; boundary=b", "--b\r\nContent-Disposition: form-data; name=\"json\"\r\n\r\n" + `{"event":{"event_type":"t","event_time":"1"},"template":{"template_id":"a"}}` + "\r\n--b--\r\n", "t/1/%-/a"},
+		"Slack's command":   {"slack", urlencoded, "command=%2Forder&trigger_id=13345224609.738474920.8088930838d88f008e0", "13345224609.738474920.8088930838d88f008e0"},
+		"Slack's button":    {"slack", urlencoded, form("payload", `{"type":"block_actions","trigger_id":"12321423423.333649436676.d8c1bb837935619ccad0f624c448ffb3"}`), "12321423423.333649436676.d8c1bb837935619ccad0f624c448ffb3"},
+		"a multipart event": {"dropbox-sign", "multipart/form-data; boundary=b", "--b\r\nContent-Disposition: form-data; name=\"json\"\r\n\r\n" + `{"event":{"event_type":"t","event_time":"1"},"template":{"template_id":"a"}}` + "\r\n--b--\r\n", "t/1/%-/a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := get(t, c.preset)

@@ -14,13 +14,13 @@ import (
 	"oncegate/verify/signing"
 )
 
-// whole reports whether every byte of the body is signed by what verifies it.
-func whole(specs []verify.Spec) bool {
+// signsWholeBody reports whether the signature covers every byte of the body.
+func signsWholeBody(specs []verify.Spec) bool {
 	for _, s := range specs {
 		switch {
 		case len(s.Any) > 0:
 			for _, alt := range s.Any {
-				if !whole([]verify.Spec{alt}) {
+				if !signsWholeBody([]verify.Spec{alt}) {
 					return false
 				}
 			}
@@ -43,31 +43,31 @@ func all(t *testing.T) []*Preset {
 	return presets
 }
 
-// TestCatalogue holds every preset against what it says of itself.
+// TestCatalogue tests each preset's key rule and signature scheme on its sample.
 func TestCatalogue(t *testing.T) {
 	presets := all(t)
 	if len(presets) < 140 {
-		t.Errorf("%d presets", len(presets))
+		t.Errorf("got %d presets, want at least 140", len(presets))
 	}
 	for _, p := range presets {
 		t.Run(p.Name, func(t *testing.T) {
 			t.Parallel()
-			b := newRig(t, p)
+			b := newFixture(t, p)
 			t.Run("key", b.testKey)
 			if b.verifier == nil {
 				return
 			}
 			t.Run("signs and verifies", b.testSigns)
-			t.Run("B18 fails closed", b.testFailsClosed)
-			t.Run("B19 both secrets", b.testRotation)
-			t.Run("B20 out of time", b.testTime)
+			t.Run("fails closed", b.testFailsClosed)
+			t.Run("secret rotation", b.testRotation)
+			t.Run("stale timestamp", b.testTime)
 			t.Run("mutated body", b.testMutatedBody)
 			t.Run("mutated headers", b.testMutatedHeaders)
 		})
 	}
 }
 
-func (b *rig) testKey(t *testing.T) {
+func (b *fixture) testKey(t *testing.T) {
 	d := b.sample("")
 	key := b.key(d)
 	if b.Sample.Key != "" && key != b.Sample.Key {
@@ -80,7 +80,7 @@ func (b *rig) testKey(t *testing.T) {
 	if b.Sample.Retry != "" && b.key(b.sample(b.Sample.Retry)) != key {
 		t.Error("the retry has another key")
 	}
-	t.Run("B01 nothing to find", func(t *testing.T) {
+	t.Run("empty requests have no key", func(t *testing.T) {
 		for _, body := range []string{"{}", "[]", "", `[{}]`, `{"id":null}`} {
 			empty := b.sample("")
 			empty.Target, empty.Body = "/", []byte(body)
@@ -92,15 +92,15 @@ func (b *rig) testKey(t *testing.T) {
 	})
 }
 
-func (b *rig) testSigns(t *testing.T) {
+func (b *fixture) testSigns(t *testing.T) {
 	first := b.sign(t, b.sample(""), now)
 	if err := b.verifier.Verify(context.Background(), first); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.verifier.Precheck(first.Header); err != nil {
-		t.Errorf("Plausible: %v", err)
+		t.Errorf("Precheck: %v", err)
 	}
-	// A retry is signed anew, an hour later, and is the same event.
+	// A retry that is re-signed an hour later must have the same key.
 	again := b.sign(t, b.sample(b.Sample.Retry), now.Add(time.Hour))
 	if err := b.verifier.Verify(context.Background(), again); err != nil {
 		t.Errorf("an hour later: %v", err)
@@ -119,7 +119,7 @@ func (b *rig) testSigns(t *testing.T) {
 	})
 }
 
-func (b *rig) testFailsClosed(t *testing.T) {
+func (b *fixture) testFailsClosed(t *testing.T) {
 	unsigned := b.sample("")
 	unsigned.Arrived = now
 	if err := b.verifier.Verify(context.Background(), unsigned); err == nil {
@@ -144,7 +144,7 @@ func (b *rig) testFailsClosed(t *testing.T) {
 	}
 }
 
-func (b *rig) testRotation(t *testing.T) {
+func (b *fixture) testRotation(t *testing.T) {
 	if b.secret == "api-secret" {
 		return
 	}
@@ -167,7 +167,7 @@ func (b *rig) testRotation(t *testing.T) {
 	}
 }
 
-func (b *rig) testTime(t *testing.T) {
+func (b *fixture) testTime(t *testing.T) {
 	if !b.verifier.ChecksTimestamp() || b.scheme().Token {
 		return
 	}
@@ -177,16 +177,16 @@ func (b *rig) testTime(t *testing.T) {
 		c.Arrived = now.Add(late)
 		err := b.verifier.Verify(context.Background(), &c)
 		if e, ok := errors.AsType[*verify.Error](err); b.Verify[0].JWT != "" && late < 0 && b.Verify[0].Claims.MaxAge == 0 {
-			continue // a token is bounded by its end alone
+			continue // without max_age, only the token's expiry is checked
 		} else if !ok || e.Kind != verify.Stale {
 			t.Errorf("%s off: %v", late, err)
 		}
 	}
 }
 
-// testMutatedBody changes a bit of every byte. What is accepted all the same was
-// not signed, and must not be the key where the preset says that the key is signed.
-func (b *rig) testMutatedBody(t *testing.T) {
+// testMutatedBody flips one bit in each byte of the body. Verification may succeed only for
+// unsigned bytes, and a signed key must then stay the same.
+func (b *fixture) testMutatedBody(t *testing.T) {
 	d := b.sign(t, b.sample(""), now)
 	key := b.key(d)
 	for n := 0; n < len(d.Body); n += b.stride() {
@@ -197,7 +197,7 @@ func (b *rig) testMutatedBody(t *testing.T) {
 		if b.verifier.Verify(context.Background(), &c) != nil {
 			continue
 		}
-		if whole(b.Verify) {
+		if signsWholeBody(b.Verify) {
 			t.Fatalf("bit %d of byte %d (%q): accepted", i%8, i/8, d.Body[i/8])
 		}
 		if got := b.key(&c); b.KeySigned && got != key && got != "" {
@@ -206,16 +206,17 @@ func (b *rig) testMutatedBody(t *testing.T) {
 	}
 }
 
-// stride is how far apart the bytes are that are changed: P-521 takes milliseconds.
-func (b *rig) stride() int {
+// stride returns the distance between mutated bytes. It skips most bytes for P-521, which is
+// slow.
+func (b *fixture) stride() int {
 	if b.scheme().ECDSA == "sha512" {
 		return 17
 	}
 	return 1
 }
 
-// testMutatedHeaders does the same with the headers.
-func (b *rig) testMutatedHeaders(t *testing.T) {
+// testMutatedHeaders is like testMutatedBody, for header values.
+func (b *fixture) testMutatedHeaders(t *testing.T) {
 	d := b.sign(t, b.sample(""), now)
 	key := b.key(d)
 	for name, values := range d.Header {
@@ -229,8 +230,10 @@ func (b *rig) testMutatedHeaders(t *testing.T) {
 			if b.verifier.Verify(context.Background(), &c) != nil {
 				continue
 			}
-			free := strings.HasPrefix(b.scheme().Format, "{any}") && i/8 < len("oncegate")              // as the signer writes it
-			free = free || b.scheme().Envelope != nil && b.scheme().Envelope.Kind != verify.EnvelopeJWS // within, hex has either case and a test key any ID
+			// The signer writes "oncegate" for {any}, which is not signed.
+			free := strings.HasPrefix(b.scheme().Format, "{any}") && i/8 < len("oncegate")
+			// Inside an envelope, the case of hex digits and a test key's ID do not matter.
+			free = free || b.scheme().Envelope != nil && b.scheme().Envelope.Kind != verify.EnvelopeJWS
 			if !free && signature(b.Verify, name) && !strings.EqualFold(string(text), values[0]) {
 				t.Fatalf("%s with %q: accepted", name, text)
 			}

@@ -11,12 +11,12 @@ import (
 	"oncegate/keyextract"
 )
 
-// TestBodyOfTwoReaders: a genuine form behind a compressed one is read by the app
-// as it stands, and must not be verified so and then be read decompressed for its
-// key: a captured delivery could come again under any key.
-func TestBodyOfTwoReaders(t *testing.T) {
+// An attacker can prepend a compressed forgery to a captured form. If verification read the
+// raw form and key extraction read the decompressed one, the delivery could be resent under
+// any key.
+func TestCompressedPrefixIsRejected(t *testing.T) {
 	for _, coding := range []string{"deflate", "Deflate", "br, deflate", "identity, deflate"} {
-		t.Run("B08 "+coding, func(t *testing.T) {
+		t.Run(coding, func(t *testing.T) {
 			b := get(t, "braintree")
 			d := b.sign(t, b.sample(""), now)
 			if err := b.verifier.Verify(context.Background(), d); err != nil {
@@ -25,13 +25,13 @@ func TestBodyOfTwoReaders(t *testing.T) {
 			genuine := d.Body
 			d.Body = append(append(deflated(t), '&'), genuine...)
 			if err := b.verifier.Verify(context.Background(), d); err != nil {
-				t.Fatalf("without a coding it is a form: %v", err)
+				t.Fatalf("Verify without Content-Encoding: %v", err)
 			}
 			d.Header.Set("Content-Encoding", coding)
 			if err := b.verifier.Verify(context.Background(), d); err == nil {
 				t.Errorf("verified, with the key %q", b.key(d))
 			}
-			d.Header.Set("Content-Encoding", "UTF-8") // which is none
+			d.Header.Set("Content-Encoding", "UTF-8") // not a compression format
 			if err := b.verifier.Verify(context.Background(), d); err != nil {
 				t.Error(err)
 			}
@@ -39,17 +39,17 @@ func TestBodyOfTwoReaders(t *testing.T) {
 	}
 }
 
-// TestUnsignedBesideSigned: what is added to a body of which only values are signed must not make
-// the app read other values, or run another handler.
-func TestUnsignedBesideSigned(t *testing.T) {
+// If only some values are signed, unsigned additions must not make the app read different
+// values or run a different handler.
+func TestUnsignedAdditionsAreRejected(t *testing.T) {
 	for name, c := range map[string]struct{ preset, contentType, added string }{
-		"JSON that is a form too":      {"adyen", "application/x-www-form-urlencoded", `"x":"&notificationItems[0][a]=b&",`},
-		"a method in JSON":             {"adyen", "application/json", `"\u005fmethod":"OPTIONS",`},
-		"a method in a form":           {"braintree", "application/x-www-form-urlencoded", "&.method=OPTIONS"},
-		"a form, JSON to Laravel":      {"payu-india", "application/x-www-form-urlencoded; a=/json", ""},
-		"the same, all signed":         {"twilio", "application/x-www-form-urlencoded; a=+json", ""},
-		"a blank behind the signature": {"ozow", "application/x-www-form-urlencoded", "+"},
-		"a tab behind the signature":   {"peach-checkout", "application/x-www-form-urlencoded", "%09"},
+		"JSON that is a form too":         {"adyen", "application/x-www-form-urlencoded", `"x":"&notificationItems[0][a]=b&",`},
+		"a method in JSON":                {"adyen", "application/json", `"\u005fmethod":"OPTIONS",`},
+		"a method in a form":              {"braintree", "application/x-www-form-urlencoded", "&.method=OPTIONS"},
+		"form that Laravel reads as JSON": {"payu-india", "application/x-www-form-urlencoded; a=/json", ""},
+		"fully signed form read as JSON":  {"twilio", "application/x-www-form-urlencoded; a=+json", ""},
+		"space after the signature":       {"ozow", "application/x-www-form-urlencoded", "+"},
+		"tab after the signature":         {"peach-checkout", "application/x-www-form-urlencoded", "%09"},
 	} {
 		b := get(t, c.preset)
 		d := b.sign(t, b.sample(""), now)
@@ -60,15 +60,16 @@ func TestUnsignedBesideSigned(t *testing.T) {
 		}
 		d.Header.Set("Content-Type", c.contentType)
 		if b.verifier.Verify(t.Context(), d) == nil {
-			t.Errorf("B08 %s: verified", name)
+			t.Errorf("%s: Verify succeeded, want an error", name)
 		}
 	}
 }
 
-// TestFormInDisguise: a genuine form is wrapped in what the app reads in its place.
+// TestFormInDisguise combines a signed form with unsigned content that the app would read
+// instead.
 func TestFormInDisguise(t *testing.T) {
 	inJSON := func(_ *testing.T, d *delivery.Delivery) {
-		d.Body = fmt.Appendf(nil, `{"status":"success","z":TRUE,"x":"&%s&"}`, d.Body) // TRUE is JSON to PHP alone
+		d.Body = fmt.Appendf(nil, `{"status":"success","z":TRUE,"x":"&%s&"}`, d.Body) // only PHP accepts TRUE in JSON
 	}
 	withFile := func(name string) func(*testing.T, *delivery.Delivery) {
 		return func(t *testing.T, d *delivery.Delivery) {
@@ -91,13 +92,13 @@ func TestFormInDisguise(t *testing.T) {
 		b := get(t, c.preset)
 		d := b.sign(t, b.sample(""), now)
 		c.change(t, d)
-		if b.genuine(d) != c.genuine {
-			t.Errorf("B08 %s: genuine: %t", name, !c.genuine)
+		if b.verifies(d) != c.genuine {
+			t.Errorf("%s: verified = %t", name, !c.genuine)
 		}
 	}
 }
 
-// deflated returns a form, compressed, that is itself one odd field of a form.
+// deflated returns a compressed form whose raw bytes also parse as a single form field.
 func deflated(t *testing.T) []byte {
 	t.Helper()
 	for n := range 1000 {
@@ -113,17 +114,16 @@ func deflated(t *testing.T) []byte {
 			return out.Bytes()
 		}
 	}
-	t.Fatal("none without signs of a form's own")
+	t.Fatal("every compressed candidate contains a form delimiter")
 	return nil
 }
 
-// TestSlackAsForm: Slack signs the body and not its Content-Type, and everybody
-// in a workspace writes into the body: sent once more as a form, an event is the
-// same event, or refused; no handshake and no other.
+// Slack does not sign Content-Type, and any workspace member can put text in the body. An
+// event that is resent as a form must not become a different event or a handshake.
 func TestSlackAsForm(t *testing.T) {
 	b := get(t, "slack")
 	for _, text := range []string{"&trigger_id=2&", "&ssl_check=1&", "&payload=%7B%7D&", `&payload=%7B%22trigger_id%22:%222%22%7D&`, "plain"} {
-		t.Run("B08 "+text, func(t *testing.T) {
+		t.Run(text, func(t *testing.T) {
 			d := b.sample(`{"type":"event_callback","event_id":"Ev1","event":{"type":"message","text":"` + text + `"}}`)
 			d = b.sign(t, d, now)
 			d.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -131,15 +131,15 @@ func TestSlackAsForm(t *testing.T) {
 				t.Fatal(err)
 			}
 			if key := b.key(d); key != "" && key != "Ev1" {
-				t.Errorf("it is %q now", key)
+				t.Errorf("got key %q, want Ev1 or none", key)
 			}
 			for _, h := range b.Handshakes {
 				match, err := keyextract.CompileCondition(h.When)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if holds, _ := match.Matches(keyextract.Parse(d)); holds {
-					t.Errorf("it is the handshake %s", h.Name)
+				if ok, _ := match.Matches(keyextract.Parse(d)); ok {
+					t.Errorf("the event matches handshake %s", h.Name)
 				}
 			}
 		})

@@ -21,7 +21,7 @@ import (
 // Decode decodes and validates the root node of a provider file. The preset is called name
 // unless the file sets its own. Decode returns every error with its line and field. If there
 // are any, the preset must not be used.
-func Decode(root *yaml.Node, name string) (*Preset, strictyaml.Faults) {
+func Decode(root *yaml.Node, name string) (*Preset, strictyaml.Errors) {
 	p := &Preset{Name: name, Methods: []string{"POST"}, Mode: "enforce", StableRetries: "unknown", StableResend: "unknown"}
 	if errs := strictyaml.Decode(root, p, strictyaml.Options{}); errs != nil {
 		return p, errs
@@ -47,13 +47,13 @@ func ConfigurableResults() []string {
 // A checker collects the validation errors of a decoded preset.
 type checker struct {
 	root *yaml.Node
-	errs strictyaml.Faults
+	errs strictyaml.Errors
 }
 
 // require records an error for field if the condition is false.
-func (c *checker) require(holds bool, field, msg string) {
-	if !holds {
-		c.errs = append(c.errs, strictyaml.Fault{Line: strictyaml.Line(c.root, field), Field: field, Msg: msg})
+func (c *checker) require(ok bool, field, msg string) {
+	if !ok {
+		c.errs = append(c.errs, strictyaml.FieldError{Line: strictyaml.Line(c.root, field), Field: field, Msg: msg})
 	}
 }
 

@@ -13,10 +13,9 @@ import (
 	"oncegate/delivery"
 )
 
-// identified are presets whose key has an ID that the provider makes for each
-// event, so that whatever else differs, two of one ID are one event. The key of
-// every other preset is put together, and must tell apart whatever differs.
-var identified = []string{
+// hasEventID lists the presets whose key includes a unique event ID from the provider. Other
+// presets combine several fields, so TestNoWrongKey checks that they combine enough.
+var hasEventID = []string{
 	"adobe-sign", "aftership", "airwallex", "amazon-sns", "apple-app-store-v2", "asaas", "attio", "auth0-logs", "authorize-net",
 	"azure-event-grid", "bigcommerce", "bitbucket", "box", "btcpay", "chargebee", "checkout-com", "circleci", "clerk", "cloudevents",
 	"coinbase-business", "coinbase-commerce", "contentful", "dapr-pubsub", "discord-interactions", "dodo", "easypost", "eb-sqsd",
@@ -30,25 +29,25 @@ var identified = []string{
 	"worldline-direct", "worldpay-access", "yoco", "zendesk",
 }
 
-// alike are places at which two deliveries of one event may differ, or that say
-// nothing that its key does not say already, by preset: a part of the place is
-// enough. Headers that no preset keys by are not signed or say how to read.
-var alike = map[string][]string{
+// ignoredFields lists, by preset, fields that need not affect the key because they change on
+// retries or are implied by the key. Entries match as substrings. The entry for "" applies
+// to all presets.
+var ignoredFields = map[string][]string{
 	"":               {"Content-Type", "/live", "environment", "domain", "currency", "amount", "Amount"},
 	"adyen":          {"hmacSignature", "eventDate", "merchantReference", "reason"},
-	"adyen-platform": {"status"}, // the sequence number is another one then
+	"adyen-platform": {"status"}, // a new status also has a new sequence number
 	"braintree":      {"bt_signature"},
 	"calendly":       {"created_by", "email"},
-	"discord-events": {"X-Signature-Timestamp"}, // of the try
+	"discord-events": {"X-Signature-Timestamp"}, // changes on each retry
 	"docusign":       {"apiVersion", "retryCount", "accountId"},
-	"flutterwave":    {"tx_ref"}, // the same payment's
+	"flutterwave":    {"tx_ref"}, // implied by the payment ID
 	"lemonsqueezy":   {"X-Event-Name", "custom_data", "status"},
 	"midtrans":       {"transaction_time", "signature_key", "payment_type", "order_id", "merchant_id"},
 	"mpesa-daraja":   {"MerchantRequestID", "ResultDesc"},
 	"netlify":        {"site_id"},
 	"ozow":           {"SiteCode", "TransactionReference", "IsTest", "StatusMessage", "Hash", "CurrencyCode"},
 	"payfast":        {"m_payment_id", "item_name", "item_description", "signature"},
-	"paystack":       {"reference"}, // of the ID
+	"paystack":       {"reference"}, // implied by the ID
 	"peach-checkout": {"merchantTransactionId", "signature"},
 	"postmark":       {"Details"},
 	"twilio":         {"From", "To"},
@@ -57,9 +56,9 @@ var alike = map[string][]string{
 	"xero":           {"resourceUrl", "tenantType", "EventSequence", "entropy"},
 }
 
-// described are further such places, separated by blanks: what a sample tells of the
-// thing whose change its key names.
-var described = map[string]string{
+// descriptiveFields lists more fields that need not affect the key, separated by spaces.
+// They only describe the object that the key identifies.
+var descriptiveFields = map[string]string{
 	"adyen":            "additionalData operations paymentMethod",
 	"adyen-platform":   "accountHolder /balance category creationDate direction /events/ reason reference /data/type",
 	"brevo":            "/id ts_event subject",
@@ -105,15 +104,15 @@ var described = map[string]string{
 	"xendit":           "reference_id payment_request_id customer_id country capture channel_code metadata",
 }
 
-// TestNoWrongKey alters each sample at one place at a time. Two deliveries that
-// differ there are two events, unless it is said above that they may be one.
+// TestNoWrongKey changes one field of each sample at a time. The key must change unless the
+// field is listed above.
 func TestNoWrongKey(t *testing.T) {
 	used := map[string]bool{}
 	for _, p := range all(t) {
-		if len(p.Key) == 0 || slices.Contains(identified, p.Name) {
+		if len(p.Key) == 0 || slices.Contains(hasEventID, p.Name) {
 			continue
 		}
-		t.Run("P08 "+p.Name, func(t *testing.T) {
+		t.Run(p.Name, func(t *testing.T) {
 			b := get(t, p.Name)
 			for _, body := range []string{p.Sample.Body, p.Sample.Retry, p.Probe.Body} {
 				if body == "" {
@@ -126,26 +125,25 @@ func TestNoWrongKey(t *testing.T) {
 						continue
 					}
 					excused := func(s string) bool { return strings.Contains(place, s) }
-					if i := slices.IndexFunc(alike[p.Name], excused); i >= 0 {
-						used[p.Name+" "+alike[p.Name][i]] = true
-					} else if !slices.ContainsFunc(slices.Concat(alike[""], strings.Fields(described[p.Name])), excused) {
-						t.Errorf("with another %s it has the same key %q: an event may be lost", place, key)
+					if i := slices.IndexFunc(ignoredFields[p.Name], excused); i >= 0 {
+						used[p.Name+" "+ignoredFields[p.Name][i]] = true
+					} else if !slices.ContainsFunc(slices.Concat(ignoredFields[""], strings.Fields(descriptiveFields[p.Name])), excused) {
+						t.Errorf("changing %s leaves the key at %q, so an event could be lost", place, key)
 					}
 				}
 			}
 		})
 	}
-	for name, places := range alike {
+	for name, places := range ignoredFields {
 		for _, place := range places {
 			if name != "" && !used[name+" "+place] {
-				t.Errorf("%s: %s is excused, and nothing needs it", name, place)
+				t.Errorf("%s: the entry %s in ignoredFields is unused", name, place)
 			}
 		}
 	}
 }
 
-// altered are a delivery's variants: each leaf of its JSON, each field of its form
-// and each header, one at a time.
+// altered returns variants of d that each change one JSON value, form field or header.
 func altered(t *testing.T, d *delivery.Delivery) map[string]*delivery.Delivery {
 	t.Helper()
 	all := map[string]*delivery.Delivery{}
@@ -196,7 +194,7 @@ func leavesOf(v any, at string) (pointers []string) {
 	return pointers
 }
 
-// otherThan is another value of the kind that stands at a pointer.
+// otherThan returns a different JSON value of the same type as the one at pointer.
 func otherThan(doc any, pointer string) string {
 	for _, step := range strings.Split(pointer, "/")[1:] {
 		switch v := doc.(type) {

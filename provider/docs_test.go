@@ -9,12 +9,13 @@ import (
 	"testing"
 )
 
-// TestPage holds the list in docs/reference/providers.md to the presets.
+// TestPage checks that the tables in docs/reference/providers.md match the presets. With
+// -update, it regenerates them.
 func TestPage(t *testing.T) {
-	holdPage(t, "../docs/reference/providers.md", list(all(t)))
+	checkPage(t, "../docs/reference/providers.md", list(all(t)))
 }
 
-func holdPage(t *testing.T, page, want string) {
+func checkPage(t *testing.T, page, want string) {
 	t.Helper()
 	data, err := os.ReadFile(page)
 	if err != nil {
@@ -24,7 +25,7 @@ func holdPage(t *testing.T, page, want string) {
 	before, rest, found := strings.Cut(string(data), begin)
 	old, after, closed := strings.Cut(rest, end)
 	if !found || !closed {
-		t.Fatalf("%s has no place for the list", page)
+		t.Fatalf("%s has no markers for the generated tables", page)
 	}
 	if *update {
 		if err := os.WriteFile(page, []byte(before+begin+want+end+after), 0o644); err != nil {
@@ -37,10 +38,10 @@ func holdPage(t *testing.T, page, want string) {
 
 func list(presets []*Preset) string {
 	proven := slices.DeleteFunc(slices.Clone(presets), func(p *Preset) bool { return p.TestedAgainst == "" || strings.HasPrefix(p.TestedAgainst, "like ") })
-	return fmt.Sprintf("%d presets, %d of them proven against somebody else's signer, SDK or published signature.\n", len(presets), len(proven)) +
-		table("Keys and proofs", "provider | payments | key | same on retries, resends | proven against | looked at", presets, keyCells) +
-		table("Retries", "retry window | sender timeout | takes as accepted | gives up after | disables the endpoint", presets, retryCells) +
-		table("Secrets", "signed by | secret | where it is found", presets, secretCells)
+	return fmt.Sprintf("There are %d presets. The signature schemes of %d were tested against an external SDK or a published signature.\n", len(presets), len(proven)) +
+		table("Event keys", "provider | payments | key | stable on retry, resend | tested against | last checked", presets, keyCells) +
+		table("Retries", "retry window | response timeout | success statuses | does not retry after | disables the endpoint", presets, retryCells) +
+		table("Secrets", "signature scheme | secret | where to find it", presets, secretCells)
 }
 
 func table(title, columns string, presets []*Preset, cells func(*Preset) []string) string {
@@ -62,7 +63,7 @@ func keyCells(p *Preset) []string {
 		key += " (unsigned)"
 	}
 	if p.Run == "latest" {
-		key = "none: [`run: latest`](run-latest.md)"
+		key = "none: [`run: latest`](../guides/ordering.md)"
 	}
 	title := fmt.Sprintf("[%s](%s)", p.Title, p.Docs)
 	if p.Mode != "enforce" {
@@ -84,7 +85,7 @@ func secretCells(p *Preset) []string {
 	return []string{marked(p, "signature", p.SignedBy()), p.Secret.What, marked(p, "secret", p.Secret.Where)}
 }
 
-// marked is a text with a dagger where its fact was not looked up.
+// marked appends a dagger to text if the fact was not checked against a source.
 func marked(p *Preset, fact, text string) string {
 	if text == "" || text == "unknown" || slices.Contains(p.Checked.Read, fact) {
 		return text
@@ -92,7 +93,7 @@ func marked(p *Preset, fact, text string) string {
 	return text + " †"
 }
 
-// keyParts are the places of the key's parts, as code.
+// keyParts formats the key's selectors as Markdown code.
 func keyParts(p *Preset) string {
 	parts := p.KeyLabels()
 	for i := range parts {

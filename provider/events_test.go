@@ -12,16 +12,16 @@ import (
 	"oncegate/verify"
 )
 
-// of is a delivery of that body, which is JSON or a form.
-func (b *rig) of(body string) *delivery.Delivery {
+// withBody returns a delivery with the given JSON or form body.
+func (b *fixture) withBody(body string) *delivery.Delivery {
 	if strings.ContainsAny(body[:1], "{[") {
-		return b.by(body, nil)
+		return b.request(body, nil)
 	}
-	return b.by(body, map[string]string{"Content-Type": "application/x-www-form-urlencoded"})
+	return b.request(body, map[string]string{"Content-Type": "application/x-www-form-urlencoded"})
 }
 
-// siblings are pairs of events that a careless key would merge: the body with 1 and with
-// 2 for its $.
+// siblings lists pairs of similar events that must have different keys. Each pair is made by
+// replacing $ in the body with 1 and 2.
 var siblings = [][3]string{
 	{"cashfree", "two refunds", `{"type":"REFUND_STATUS_WEBHOOK","data":{"refund":{"cf_refund_id":$,"cf_payment_id":7,"refund_status":"SUCCESS"}}}`},
 	{"cashfree", "two updates of a dispute", `{"type":"DISPUTE_UPDATED","event_time":"$","data":{"dispute":{"dispute_id":"7"}}}`},
@@ -59,22 +59,22 @@ var siblings = [][3]string{
 	{"postmark", "two reactivations", `{"RecordType":"SubscriptionChange","MessageID":null,"Recipient":"a@example.com","ChangedAt":"$"}`},
 }
 
-func TestSiblings(t *testing.T) {
+func TestSimilarEventsHaveDistinctKeys(t *testing.T) {
 	for _, c := range siblings {
-		t.Run("P15 "+c[0]+" "+c[1], func(t *testing.T) {
+		t.Run(c[0]+" "+c[1], func(t *testing.T) {
 			b := get(t, c[0])
-			one, err := b.rules.Extract(keyextract.Parse(b.of(strings.ReplaceAll(c[2], "$", "1"))))
-			other, otherErr := b.rules.Extract(keyextract.Parse(b.of(strings.ReplaceAll(c[2], "$", "2"))))
-			if err != nil || otherErr != nil || slices.Equal(one.Keys, other.Keys) || one.Guard != "" && one.Guard == other.Guard {
+			one, err := b.rules.Extract(keyextract.Parse(b.withBody(strings.ReplaceAll(c[2], "$", "1"))))
+			other, otherErr := b.rules.Extract(keyextract.Parse(b.withBody(strings.ReplaceAll(c[2], "$", "2"))))
+			if err != nil || otherErr != nil || slices.Equal(one.Keys, other.Keys) || one.SecondaryKey != "" && one.SecondaryKey == other.SecondaryKey {
 				t.Errorf("%v (%v) and %v (%v)", one, err, other, otherErr)
 			}
 		})
 	}
 }
 
-// TestKeptKeys: claims outlive an upgrade, so a part that tells some kinds of event
-// apart leaves the keys of their neighbours as they are.
-func TestKeptKeys(t *testing.T) {
+// Stored claims survive upgrades, so adding a selector for one event type must not change
+// the keys of other types.
+func TestKeysAreStableAcrossVersions(t *testing.T) {
 	for _, c := range [][3]string{
 		{"midtrans", "refund/200/%-/5/T", `{"transaction_status":"refund","status_code":"200","refund_amount":"5","transaction_id":"T","refunds":[{"refund_key":"R"}]}`},
 		{"adyen", "M/REFUND/true/R", `{"notificationItems":[{"NotificationRequestItem":{"merchantAccountCode":"M","eventCode":"REFUND","success":"true","pspReference":"R","originalReference":"P"}}]}`},
@@ -83,15 +83,15 @@ func TestKeptKeys(t *testing.T) {
 		{"mercado-pago", "create/7/7", `{"type":"topic_merchant_order_wh","action":"create","id":"7","version":0}`},
 		{"mercado-pago", "card.updated/N/N", `{"type":"automatic-payments","action":"card.updated","id":"N","version":1}`},
 	} {
-		if b := get(t, c[0]); b.key(b.of(c[2])) != c[1] {
-			t.Errorf("%s: the key is %q, want %q", c[0], b.key(b.of(c[2])), c[1])
+		if b := get(t, c[0]); b.key(b.withBody(c[2])) != c[1] {
+			t.Errorf("%s: the key is %q, want %q", c[0], b.key(b.withBody(c[2])), c[1])
 		}
 	}
 }
 
-// TestRepeatable: what can truly happen twice in the same bytes has no key, and reaches
-// the app.
-func TestRepeatable(t *testing.T) {
+// Events that can legitimately repeat with identical bodies must have no key and be
+// forwarded.
+func TestRepeatableEventsAreForwarded(t *testing.T) {
 	for name, body := range map[string]string{
 		"revolut-merchant": `{"event":"ORDER_PAYMENT_DECLINED","order_id":"O"}`,
 		"sumup":            `{"event_type":"CHECKOUT_STATUS_CHANGED","id":"C"}`,
@@ -102,13 +102,13 @@ func TestRepeatable(t *testing.T) {
 		"webflow":          `{"triggerType":"ecomm_inventory_changed","payload":{"id":"I","quantity":3}}`,
 		"vonage":           `{"uuid":"C","dtmf":{"digits":"1"}}`,
 	} {
-		if b := get(t, name); b.key(b.of(body)) != "" || b.OnMissingKey != "forward" {
-			t.Errorf("P15 %s: the key %q, on_missing_key %q", name, b.key(b.of(body)), b.OnMissingKey)
+		if b := get(t, name); b.key(b.withBody(body)) != "" || b.OnMissingKey != "forward" {
+			t.Errorf("%s: the key %q, on_missing_key %q", name, b.key(b.withBody(body)), b.OnMissingKey)
 		}
 	}
 }
 
-// TestSignedTexts writes out by hand what is signed of other events than the sample.
+// TestSignedTexts checks the signed text of event types that the samples do not cover.
 func TestSignedTexts(t *testing.T) {
 	for _, c := range []struct{ preset, body, text string }{
 		{"tap", `{"object":"refund","id":"re_1","amount":2,"currency":"SAR","status":"REFUNDED","created":"7","reference":{"payment":"P"}}`,
@@ -122,20 +122,20 @@ func TestSignedTexts(t *testing.T) {
 		{"gitea-forgejo", `payload=%7B%7D`, "{}"},
 	} {
 		b := get(t, c.preset)
-		d, sig := b.of(c.body), hmacHex(b.secret, strings.Replace(c.text, "$", b.secret, 1))
+		d, sig := b.withBody(c.body), hmacHex(b.secret, strings.Replace(c.text, "$", b.secret, 1))
 		if raw, err := hex.DecodeString(sig); err == nil && b.scheme().Format == "{base64}" {
 			sig = base64.StdEncoding.EncodeToString(raw)
 		}
 		d.Header.Set(b.scheme().Header[0], sig)
-		if !b.genuine(d) {
-			t.Errorf("P15 %s: %s: %v", c.preset, c.body, b.verifier.Verify(t.Context(), d))
+		if !b.verifies(d) {
+			t.Errorf("%s: %s: %v", c.preset, c.body, b.verifier.Verify(t.Context(), d))
 		}
 	}
 }
 
-// TestRespelled: where a signature holds over another spelling, the event is the same,
-// by its key or by its guard.
-func TestRespelled(t *testing.T) {
+// If a modified body still has a valid signature, it must have the same key or the same
+// secondary key.
+func TestEquivalentBodiesAreDuplicates(t *testing.T) {
 	for name, change := range map[string]*strings.Replacer{
 		"nowpayments": strings.NewReplacer("5077125051", "5077125051.0", "155.38559757", "1.5538559757e2"),
 		"iyzico":      strings.NewReplacer("28157797", "281577975", `"5d1c0b7e`, `"d1c0b7e`),
@@ -147,32 +147,32 @@ func TestRespelled(t *testing.T) {
 		other.Body = []byte(change.Replace(string(d.Body)))
 		want, _ := b.rules.Extract(keyextract.Parse(d))
 		got, err := b.rules.Extract(keyextract.Parse(&other))
-		if err != nil || slices.Equal(d.Body, other.Body) || !b.genuine(&other) {
-			t.Fatalf("%s: that is no other spelling (%v)", name, err)
+		if err != nil || slices.Equal(d.Body, other.Body) || !b.verifies(&other) {
+			t.Fatalf("%s: the test needs a changed body that still verifies (error: %v)", name, err)
 		}
-		if !slices.Equal(got.Keys, want.Keys) && (got.Guard == "" || got.Guard != want.Guard) {
-			t.Errorf("S05 %s: runs again as %v", name, got.Keys)
+		if !slices.Equal(got.Keys, want.Keys) && (got.SecondaryKey == "" || got.SecondaryKey != want.SecondaryKey) {
+			t.Errorf("%s: runs again as %v", name, got.Keys)
 		}
 	}
 }
 
-func TestGuardTellsMerchantsApart(t *testing.T) {
+func TestSecondaryKeyTellsMerchantsApart(t *testing.T) {
 	b := get(t, "payu-india")
-	guard := func(merchant string) string {
-		values, err := b.rules.Extract(keyextract.Parse(b.of("status=success&txnid=1001&mihpayid=1&key=" + merchant)))
+	secondaryKey := func(merchant string) string {
+		values, err := b.rules.Extract(keyextract.Parse(b.withBody("status=success&txnid=1001&mihpayid=1&key=" + merchant)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		return values.Guard
+		return values.SecondaryKey
 	}
-	if guard("test") == guard("live") {
-		t.Error("a payment is taken for another account's of the same order number")
+	if secondaryKey("test") == secondaryKey("live") {
+		t.Error("two merchants with the same order number have the same secondary key")
 	}
 }
 
-// TestDisguised: a signature of one kind of event vouches for no body that passes for
-// another kind, and holds what that kind leaves unsigned.
-func TestDisguised(t *testing.T) {
+// A signature for one event type must not verify a body of another type, in which different
+// fields are unsigned.
+func TestSignatureIsBoundToEventType(t *testing.T) {
 	for name, disguise := range map[string]func(body, signed string) string{
 		"paymob": func(_, signed string) string {
 			return `{"type":"TOKEN","obj":{"success":true,"card_subtype":"` + signed + `","created_at":"","id":"","masked_pan":"","merchant_id":"","order_id":"","token":""}}`
@@ -189,10 +189,10 @@ func TestDisguised(t *testing.T) {
 		if err := b.verifier.Watch(t.Context(), d, func(c verify.Comparison) { c.Message.Write(&signed, nil) }); err != nil {
 			t.Fatal(err)
 		}
-		forged := b.of(disguise(string(d.Body), signed.String()))
+		forged := b.withBody(disguise(string(d.Body), signed.String()))
 		d.Body, d.Header["Content-Type"] = forged.Body, forged.Header["Content-Type"]
-		if b.genuine(d) {
-			t.Errorf("S05 %s: %s is accepted", name, d.Body)
+		if b.verifies(d) {
+			t.Errorf("%s: %s is accepted", name, d.Body)
 		}
 	}
 }

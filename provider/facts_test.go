@@ -10,21 +10,22 @@ import (
 	"oncegate/verify"
 )
 
-// TestDescribe: of each built-in preset it is said what one needs to set it up.
+// TestDescribe checks that each preset's description has the information needed to set it
+// up.
 func TestDescribe(t *testing.T) {
 	for _, p := range all(t) {
-		t.Run("P09 "+p.Name, func(t *testing.T) {
-			labels := []string{"set at the provider", "what goes wrong", "what is signed", "last looked at", "sources"}
+		t.Run(p.Name, func(t *testing.T) {
+			labels := []string{"setup", "notes", "signed content", "last checked", "sources"}
 			if !verify.Unverified(p.Verify) {
 				labels = append(labels, "secret", "signature")
 				if !strings.HasPrefix(p.Secret.What, "none") {
-					labels = append(labels, "secret is found")
+					labels = append(labels, "secret location")
 				}
 			}
 			lines := p.Describe()
 			for _, label := range labels {
 				if !slices.ContainsFunc(lines, func(l Line) bool { return l.Label == label }) {
-					t.Errorf("nothing under %q", label)
+					t.Errorf("the description has no %q line", label)
 				}
 			}
 			if verify.Unverified(p.Verify) != strings.Contains(p.SignedBy(), "nothing") {
@@ -34,27 +35,26 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-// TestWhatCannotBeMendedIsStated: where a provider has a trap, its description names it.
-func TestWhatCannotBeMendedIsStated(t *testing.T) {
-	for _, c := range [][3]string{
-		{"P11", "coinbase-commerce", "X-Hook0-Signature"},
-		{"P12", "paypal", "repeats its events' IDs"},
-		{"P12", "wise", "{retries for 370h}"},
-		{"P12", "wise", "{takes as accepted 200}"},
-		{"P12", "bigcommerce", "before 2025 may sign nothing"},
-		{"P14", "idempotency-key", "Follows draft-07"},
+func TestKnownPitfallsAreDocumented(t *testing.T) {
+	for _, c := range []struct{ preset, want string }{
+		{"coinbase-commerce", "X-Hook0-Signature"},
+		{"paypal", "repeats its events' IDs"},
+		{"wise", "{retries for 370h}"},
+		{"wise", "{success statuses 200}"},
+		{"bigcommerce", "before 2025 may sign nothing"},
+		{"idempotency-key", "Follows draft-07"},
 	} {
-		t.Run(c[0]+" "+c[1], func(t *testing.T) {
-			p, err := Get(c[1])
-			if err != nil || !strings.Contains(fmt.Sprint(p.Describe()), c[2]) {
-				t.Errorf("no word of %q: %v", c[2], err)
+		t.Run(c.preset, func(t *testing.T) {
+			p, err := Get(c.preset)
+			if err != nil || !strings.Contains(fmt.Sprint(p.Describe()), c.want) {
+				t.Errorf("the description does not mention %q (error: %v)", c.want, err)
 			}
 		})
 	}
 }
 
-// TestSamplesAreFull: what handlers commonly read is there.
-func TestSamplesAreFull(t *testing.T) {
+// The samples of popular providers must include the fields that handlers commonly read.
+func TestSamplesHaveCommonFields(t *testing.T) {
 	for name, pointers := range map[string]string{
 		"stripe":       "/api_version /data/object/customer /data/object/amount_paid /data/object/lines/data/0/period/end",
 		"paypal":       "/resource/amount/total /resource/billing_agreement_id /resource/custom",
@@ -68,7 +68,7 @@ func TestSamplesAreFull(t *testing.T) {
 		"github":       "/head_commit/id /commits/0/author/email /repository/owner/login /sender/login",
 		"clerk":        "/data/email_addresses/0/email_address /data/primary_email_address_id",
 	} {
-		t.Run("P13 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			p, err := Get(name)
 			if err != nil {
 				t.Fatal(err)
@@ -76,7 +76,7 @@ func TestSamplesAreFull(t *testing.T) {
 			have := fields.Of(p.Delivery("/"))
 			for pointer := range strings.FieldsSeq(pointers) {
 				if !slices.ContainsFunc(have, func(f fields.Field) bool { return f.Selector.JSON == pointer && f.Value != "" }) {
-					t.Errorf("no %s", pointer)
+					t.Errorf("the sample has no value at %s", pointer)
 				}
 			}
 		})

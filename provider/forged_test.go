@@ -12,16 +12,15 @@ import (
 	"oncegate/verify/signing"
 )
 
-// TestForgedKey changes each part of each preset's key in a signed sample: where the
-// signature still holds, the preset must not say that the key is signed, and what
-// its guard holds must be the same.
+// TestForgedKey changes each value of the key in a signed sample. If the signature is still
+// valid, the preset must not set key_signed, and the secondary key must not change.
 func TestForgedKey(t *testing.T) {
 	for _, p := range all(t) {
 		if len(p.Key) == 0 || p.Verify == nil {
 			continue
 		}
-		t.Run("S07 "+p.Name, func(t *testing.T) {
-			b := newRig(t, p)
+		t.Run(p.Name, func(t *testing.T) {
+			b := newFixture(t, p)
 			if b.verifier == nil || b.sign == nil {
 				return
 			}
@@ -32,7 +31,7 @@ func TestForgedKey(t *testing.T) {
 			}
 			for _, part := range b.leaves(t) {
 				for _, l := range part {
-					if !l.settable() || l.JWS != "" { // within a token: see testMutatedBody
+					if !l.settable() || l.JWS != "" { // values inside a JWS are covered by testMutatedBody
 						continue
 					}
 					other := b.alter(t, d, l, json.RawMessage(`"90000001"`))
@@ -45,10 +44,10 @@ func TestForgedKey(t *testing.T) {
 						continue
 					}
 					if p.KeySigned {
-						t.Errorf("the signature holds over another key: %s", got.Keys[0])
+						t.Errorf("key_signed is true, but the signature is valid for the changed key %s", got.Keys[0])
 					}
-					if got.Guard != want.Guard {
-						t.Errorf("the guard is another too: %s", got.Guard)
+					if got.SecondaryKey != want.SecondaryKey {
+						t.Errorf("the secondary key also changed, to %s", got.SecondaryKey)
 					}
 				}
 			}
@@ -56,14 +55,14 @@ func TestForgedKey(t *testing.T) {
 	}
 }
 
-// TestRetypedKey: a signature over members does not tell 1 from "1", so the key must
-// not either.
+// If JSON values are signed individually, 1 and "1" have the same signature, so they must
+// also have the same key.
 func TestRetypedKey(t *testing.T) {
 	for _, p := range all(t) {
-		if len(p.Key) == 0 || p.Verify == nil || p.Name == "paymob" { // whose keys hold numbers, and what is not signed
+		if len(p.Key) == 0 || p.Verify == nil || p.Name == "paymob" { // Paymob's key already includes numbers and an unsigned field
 			continue
 		}
-		b := newRig(t, p)
+		b := newFixture(t, p)
 		if b.verifier == nil || !signsMembers(p.Verify) {
 			continue
 		}
@@ -72,12 +71,12 @@ func TestRetypedKey(t *testing.T) {
 				continue
 			}
 			d, err := signing.Complete(b.verifier, b.alter(t, b.sample(""), l, json.RawMessage(`"200"`)), now)
-			if err != nil || !b.genuine(d) || b.genuine(b.alter(t, d, l, json.RawMessage(`"201"`))) {
-				continue // it can't be a number, or is not signed
+			if err != nil || !b.verifies(d) || b.verifies(b.alter(t, d, l, json.RawMessage(`"201"`))) {
+				continue // the value cannot be a number, or is not signed
 			}
 			other := b.alter(t, d, l, json.RawMessage(`200`))
-			if b.genuine(other) && b.key(other) != b.key(d) && len(p.Guard) == 0 {
-				t.Errorf("S05 %s: %s runs again as %s", p.Name, b.key(d), b.key(other))
+			if b.verifies(other) && b.key(other) != b.key(d) && len(p.SecondaryKey) == 0 {
+				t.Errorf("%s: %s runs again as %s", p.Name, b.key(d), b.key(other))
 			}
 		}
 	}

@@ -8,33 +8,33 @@ import (
 	"oncegate/keyextract"
 )
 
-// TestHandshakeHeaders: a header that is not signed makes no handshake of an
-// event, or whoever holds a genuine delivery could have it run again.
+// Adding an unsigned header must not turn an event into a handshake. Otherwise anyone who
+// captures a delivery could run it again.
 func TestHandshakeHeaders(t *testing.T) {
 	for _, p := range all(t) {
 		for _, h := range p.Handshakes {
 			if h.Unsigned {
 				continue
 			}
-			t.Run("B08 "+p.Name+"/"+h.Name, func(t *testing.T) {
+			t.Run(p.Name+"/"+h.Name, func(t *testing.T) {
 				d := p.Delivery("/x")
-				claim(d, h.When)
+				setMatchingHeaders(d, h.When)
 				match, err := keyextract.CompileCondition(h.When)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if holds, _ := match.Matches(keyextract.Parse(d)); holds {
-					t.Error("the event in the sample is one, with that header")
+				if ok, _ := match.Matches(keyextract.Parse(d)); ok {
+					t.Error("the sample event matches the handshake after adding its headers")
 				}
 			})
 		}
 	}
 }
 
-// claim gives a delivery the headers that a condition asks for.
-func claim(d *delivery.Delivery, when keyextract.Condition) {
+// setMatchingHeaders changes d's headers to satisfy the condition.
+func setMatchingHeaders(d *delivery.Delivery, when keyextract.Condition) {
 	for _, each := range when.All {
-		claim(d, each)
+		setMatchingHeaders(d, each)
 	}
 	switch {
 	case when.Header == "":

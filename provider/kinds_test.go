@@ -14,8 +14,8 @@ import (
 	"oncegate/verify"
 )
 
-// by is a delivery of a body and headers of one's own, beside none of the sample's.
-func (b *rig) by(body string, header map[string]string) *delivery.Delivery {
+// request returns a delivery with the given body and headers instead of the sample's.
+func (b *fixture) request(body string, header map[string]string) *delivery.Delivery {
 	d := b.sample(body)
 	d.Header = http.Header{"Content-Type": {"application/json"}}
 	for name, value := range header {
@@ -24,7 +24,7 @@ func (b *rig) by(body string, header map[string]string) *delivery.Delivery {
 	return d
 }
 
-func (b *rig) genuine(d *delivery.Delivery) bool {
+func (b *fixture) verifies(d *delivery.Delivery) bool {
 	d.Arrived = now
 	return b.verifier.Verify(context.Background(), d) == nil
 }
@@ -39,35 +39,35 @@ var kinds = []struct {
 	name, preset string
 	one, other   string // bodies of two different events
 	header       map[string]string
-	want         string // the first one's key; "" is none
+	want         string // key of the first event, or "" for none
 }{
-	{"P01 an order", "mercado-pago",
+	{"an order", "mercado-pago",
 		`{"action":"order.processed","api_version":"v1","application_id":"1","date_created":"2026-06-01T10:00:00Z","data":{"id":"ORD01JQ4S4KY8HWQ6NA5PXB65B3D3","status":"processed","version":3},"live_mode":true,"type":"order","user_id":"1"}`,
 		`{"action":"order.processed","api_version":"v1","application_id":"1","date_created":"2026-06-01T10:00:00Z","data":{"id":"ORD01JQ4S4KY8HWQ6NA5PXB65B3D3","status":"processed","version":4},"live_mode":true,"type":"order","user_id":"1"}`,
 		nil, "order.processed/ORD01JQ4S4KY8HWQ6NA5PXB65B3D3/#3"},
-	{"P01 an order in another action", "mercado-pago", `{"action":"order.processed","data":{"id":"ORD1","version":3}}`, `{"action":"order.refunded","data":{"id":"ORD1","version":3}}`, nil, "order.processed/ORD1/#3"},
-	{"P01 a card, with an ID and no data.id", "mercado-pago", `{"action":"card.updated","data":{"new_card_id":50000102202},"id":"a47fc06844bf4e418a03aeab1479c496","version":1}`, `{"action":"card.updated","data":{"new_card_id":50000102202},"id":"b47fc06844bf4e418a03aeab1479c496","version":1}`, nil, "card.updated/a47fc06844bf4e418a03aeab1479c496/a47fc06844bf4e418a03aeab1479c496"},
-	{"P01 neither ID nor version", "mercado-pago", `{"action":"payment.updated","data":{"id":"1"}}`, "", nil, ""},
-	{"P03 a refund", "paystack",
+	{"an order in another action", "mercado-pago", `{"action":"order.processed","data":{"id":"ORD1","version":3}}`, `{"action":"order.refunded","data":{"id":"ORD1","version":3}}`, nil, "order.processed/ORD1/#3"},
+	{"a card, with an ID and no data.id", "mercado-pago", `{"action":"card.updated","data":{"new_card_id":50000102202},"id":"a47fc06844bf4e418a03aeab1479c496","version":1}`, `{"action":"card.updated","data":{"new_card_id":50000102202},"id":"b47fc06844bf4e418a03aeab1479c496","version":1}`, nil, "card.updated/a47fc06844bf4e418a03aeab1479c496/a47fc06844bf4e418a03aeab1479c496"},
+	{"neither ID nor version", "mercado-pago", `{"action":"payment.updated","data":{"id":"1"}}`, "", nil, ""},
+	{"a refund", "paystack",
 		`{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"132013318360","amount":"10000","currency":"NGN"}}`,
 		`{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"132013318361","amount":"10000","currency":"NGN"}}`,
 		nil, "tx_1/refund.processed/processed/%-/132013318360"},
-	{"P03 a refund of another payment", "paystack", `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"1"}}`, `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_2","refund_reference":"1"}}`, nil, "tx_1/refund.processed/processed/%-/1"},
-	{"P03 a refund that failed", "paystack", `{"event":"refund.failed","data":{"status":"failed","transaction_reference":"tx_1","refund_reference":"1"}}`, `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"1"}}`, nil, "tx_1/refund.failed/failed/%-/1"},
-	{"P03 a pending refund of another amount", "paystack", `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"10000"}}`, `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"20000"}}`, nil, "tx_1/refund.pending/pending/%-/sha256-9d2fb5eb4c13ee1f97fd5fbfbb7b5cf6"},
-	{"P03 no event", "paystack", `{"data":{"id":1}}`, "", nil, ""},
-	{"P04 an invoice", "xendit", `{"id":"62f00ac4","status":"PAID","created":"2022-08-07T18:56:04.761Z","updated":"2022-08-07T18:58:35.843Z"}`, `{"id":"62f00ac4","status":"EXPIRED","created":"2022-08-07T18:56:04.761Z","updated":"2022-08-07T18:58:35.843Z"}`, nil, "PAID/2022-08-07T18:58:35.843Z/62f00ac4"},
-	{"P04 a payment's capture and another", "xendit", `{"event":"payment.capture","created":"2021-12-02T14:52:21.566Z","data":{"payment_id":"py-1","status":"SUCCEEDED","updated":"2021-12-02T14:52:21.566Z"}}`, `{"event":"payment.capture","created":"2021-12-02T14:52:22.566Z","data":{"payment_id":"py-1","status":"SUCCEEDED","updated":"2021-12-02T14:52:22.566Z"}}`, nil, "payment.capture/SUCCEEDED/2021-12-02T14:52:21.566Z/py-1"},
-	{"P04 two refunds of one payment", "xendit", `{"event":"refund.succeeded","data":{"id":"rfd-1","payment_id":"py-1","status":"SUCCEEDED"}}`, `{"event":"refund.succeeded","data":{"id":"rfd-2","payment_id":"py-1","status":"SUCCEEDED"}}`, nil, "refund.succeeded/SUCCEEDED/%-/rfd-1"},
-	{"P04 a bill payment", "xendit", `{"event":"bill_payment.succeeded","created":"a","data":{"data":{"payment_id":"3dd4","status":"SUCCEEDDED","updated_at":"b"}}}`, `{"event":"bill_payment.succeeded","created":"a","data":{"data":{"payment_id":"3dd5","status":"SUCCEEDDED","updated_at":"b"}}}`, nil, "bill_payment.succeeded/SUCCEEDDED/b/3dd4"},
-	{"P04 nothing but the header", "xendit", `{"event":"x"}`, "", map[string]string{"webhook-id": "u-1"}, "x/%-/%-/u-1"},
-	{"P04 nothing", "xendit", `{"event":"x"}`, "", nil, ""},
-	{"P04 tried at another time", "xendit", `{"event":"x","created":"later","data":{"id":"1","updated":"u"}}`, "", nil, "x/%-/u/1"},
-	{"P04 no time but the delivery's", "xendit", `{"event":"x","created":"a","data":{"id":"1","created":"c"}}`, `{"event":"x","created":"b","data":{"id":"1","created":"c"}}`, nil, "x/%-/a/1"},
-	{"P06 a custom action", "hubspot", `{"callbackId":"ap-1-2-3","origin":{"portalId":1},"object":{"objectId":4}}`, `{"callbackId":"ap-1-2-4","origin":{"portalId":1},"object":{"objectId":4}}`, nil, "ap-1-2-3/%-/ap-1-2-3"},
-	{"P06 a workflow's contact", "hubspot", `{"vid":1,"portal-id":2,"properties":{}}`, "", nil, ""},
-	{"P07 before 17.4", "gitlab", `{"object_kind":"push"}`, "", map[string]string{"X-Gitlab-Event": "Push Hook", "X-Gitlab-Event-UUID": "u"}, ""},
-	{"one CloudEvent, in no array", "azure-event-grid", `{"specversion":"1.0","source":"s","id":"1"}`, `{"specversion":"1.0","source":"s","id":"2"}`, nil, "s/1"},
+	{"a refund of another payment", "paystack", `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"1"}}`, `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_2","refund_reference":"1"}}`, nil, "tx_1/refund.processed/processed/%-/1"},
+	{"a refund that failed", "paystack", `{"event":"refund.failed","data":{"status":"failed","transaction_reference":"tx_1","refund_reference":"1"}}`, `{"event":"refund.processed","data":{"status":"processed","transaction_reference":"tx_1","refund_reference":"1"}}`, nil, "tx_1/refund.failed/failed/%-/1"},
+	{"a pending refund of another amount", "paystack", `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"10000"}}`, `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"20000"}}`, nil, "tx_1/refund.pending/pending/%-/sha256-9d2fb5eb4c13ee1f97fd5fbfbb7b5cf6"},
+	{"no event", "paystack", `{"data":{"id":1}}`, "", nil, ""},
+	{"an invoice", "xendit", `{"id":"62f00ac4","status":"PAID","created":"2022-08-07T18:56:04.761Z","updated":"2022-08-07T18:58:35.843Z"}`, `{"id":"62f00ac4","status":"EXPIRED","created":"2022-08-07T18:56:04.761Z","updated":"2022-08-07T18:58:35.843Z"}`, nil, "PAID/2022-08-07T18:58:35.843Z/62f00ac4"},
+	{"a payment's capture and another", "xendit", `{"event":"payment.capture","created":"2021-12-02T14:52:21.566Z","data":{"payment_id":"py-1","status":"SUCCEEDED","updated":"2021-12-02T14:52:21.566Z"}}`, `{"event":"payment.capture","created":"2021-12-02T14:52:22.566Z","data":{"payment_id":"py-1","status":"SUCCEEDED","updated":"2021-12-02T14:52:22.566Z"}}`, nil, "payment.capture/SUCCEEDED/2021-12-02T14:52:21.566Z/py-1"},
+	{"two refunds of one payment", "xendit", `{"event":"refund.succeeded","data":{"id":"rfd-1","payment_id":"py-1","status":"SUCCEEDED"}}`, `{"event":"refund.succeeded","data":{"id":"rfd-2","payment_id":"py-1","status":"SUCCEEDED"}}`, nil, "refund.succeeded/SUCCEEDED/%-/rfd-1"},
+	{"a bill payment", "xendit", `{"event":"bill_payment.succeeded","created":"a","data":{"data":{"payment_id":"3dd4","status":"SUCCEEDDED","updated_at":"b"}}}`, `{"event":"bill_payment.succeeded","created":"a","data":{"data":{"payment_id":"3dd5","status":"SUCCEEDDED","updated_at":"b"}}}`, nil, "bill_payment.succeeded/SUCCEEDDED/b/3dd4"},
+	{"ID only in the header", "xendit", `{"event":"x"}`, "", map[string]string{"webhook-id": "u-1"}, "x/%-/%-/u-1"},
+	{"no ID", "xendit", `{"event":"x"}`, "", nil, ""},
+	{"retry with a later creation time", "xendit", `{"event":"x","created":"later","data":{"id":"1","updated":"u"}}`, "", nil, "x/%-/u/1"},
+	{"no update time", "xendit", `{"event":"x","created":"a","data":{"id":"1","created":"c"}}`, `{"event":"x","created":"b","data":{"id":"1","created":"c"}}`, nil, "x/%-/a/1"},
+	{"a custom action", "hubspot", `{"callbackId":"ap-1-2-3","origin":{"portalId":1},"object":{"objectId":4}}`, `{"callbackId":"ap-1-2-4","origin":{"portalId":1},"object":{"objectId":4}}`, nil, "ap-1-2-3/%-/ap-1-2-3"},
+	{"a workflow's contact", "hubspot", `{"vid":1,"portal-id":2,"properties":{}}`, "", nil, ""},
+	{"before 17.4", "gitlab", `{"object_kind":"push"}`, "", map[string]string{"X-Gitlab-Event": "Push Hook", "X-Gitlab-Event-UUID": "u"}, ""},
+	{"a single CloudEvent", "azure-event-grid", `{"specversion":"1.0","source":"s","id":"1"}`, `{"specversion":"1.0","source":"s","id":"2"}`, nil, "s/1"},
 	{"a template", "docusign", `{"event":"template-created","generatedDateTime":"t","data":{"templateId":"1"}}`, `{"event":"template-created","generatedDateTime":"t","data":{"templateId":"2"}}`, nil, "template-created/%-/t/1"},
 	{"seats that change within a second", "lemonsqueezy",
 		`{"meta":{"event_name":"subscription_updated"},"data":{"type":"subscriptions","id":"1","attributes":{"updated_at":"t","status":"active","variant_id":7,"first_subscription_item":{"quantity":1}}}}`,
@@ -79,33 +79,32 @@ var kinds = []struct {
 	{"an unsubscribe without an ID", "sendgrid", `[{"event":"group_unsubscribe","email":"a@x"}]`, `[{"event":"group_unsubscribe","email":"b@x"}]`, nil, "item-8d52405f4362ec56e9460e63b190e6a36b89926a9b1aa1bd6538b3ed78a75ed2"},
 }
 
-// TestKinds: what a provider sends beside its best known event has its own key, or
-// none; and what differs is not taken for one.
+// TestKinds checks the keys of less common event types.
 func TestKinds(t *testing.T) {
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
 			b := get(t, k.preset)
-			key := b.key(b.by(k.one, k.header))
+			key := b.key(b.request(k.one, k.header))
 			if key != k.want && !(k.want != "" && strings.Contains(k.want, "sha256-") && strings.HasPrefix(key, strings.Split(k.want, "sha256-")[0]+"sha256-")) {
 				t.Errorf("key %q, want %q", key, k.want)
 			}
-			if other := b.key(b.by(k.other, k.header)); k.other != "" && (other == key || other == "") {
-				t.Errorf("another event has the key %q too", other)
+			if other := b.key(b.request(k.other, k.header)); k.other != "" && (other == key || other == "") {
+				t.Errorf("the second event has key %q, want a distinct non-empty key", other)
 			}
-			if again := b.key(b.by(k.one, k.header)); again != key {
-				t.Errorf("the same again has the key %q", again)
+			if again := b.key(b.request(k.one, k.header)); again != key {
+				t.Errorf("a duplicate has the different key %q", again)
 			}
 		})
 	}
-	t.Run("P03 two equal pending refunds of one payment can't be told apart", func(t *testing.T) {
+	t.Run("two equal pending refunds of one payment can't be told apart", func(t *testing.T) {
 		b := get(t, "paystack")
 		body := `{"event":"refund.pending","data":{"status":"pending","transaction_reference":"tx_1","refund_reference":null,"amount":"10000"}}`
-		first, second := b.key(b.by(body, nil)), b.key(b.by(body, nil)) // of two refunds, to the byte
-		if first != second || !strings.Contains(strings.Join(b.Notes, " "), "two equal ones of one payment are then the same bytes") {
-			t.Error("the preset does not say so")
+		first, second := b.key(b.request(body, nil)), b.key(b.request(body, nil)) // the two refunds have identical bodies
+		if first != second || !strings.Contains(strings.Join(b.Notes, " "), "Two pending refunds of the same amount and payment then count as one event") {
+			t.Error("want equal keys, and a note in the preset about this limit")
 		}
 	})
-	t.Run("P07 what has no ID is forwarded, never refused", testWithoutIDIsForwarded)
+	t.Run("deliveries without an ID are forwarded", testWithoutIDIsForwarded)
 }
 
 func testWithoutIDIsForwarded(t *testing.T) {
@@ -115,48 +114,49 @@ func testWithoutIDIsForwarded(t *testing.T) {
 		}
 	}
 	b := get(t, "gitlab")
-	if !b.genuine(b.by(`{"object_kind":"push"}`, map[string]string{"X-Gitlab-Token": b.secret})) || b.genuine(b.by(`{}`, map[string]string{"X-Gitlab-Token": "other"})) {
-		t.Error("is not verified")
+	if !b.verifies(b.request(`{"object_kind":"push"}`, map[string]string{"X-Gitlab-Token": b.secret})) || b.verifies(b.request(`{}`, map[string]string{"X-Gitlab-Token": "other"})) {
+		t.Error("want the correct GitLab token accepted and a wrong one rejected")
 	}
-	if !b.genuine(b.by(`{}`, map[string]string{"X-Gitlab-Token": b.secret, "webhook-id": "u", "webhook-timestamp": "1"})) {
-		t.Error("a secret token is refused beside the ID that GitLab 19 gives every delivery")
+	if !b.verifies(b.request(`{}`, map[string]string{"X-Gitlab-Token": b.secret, "webhook-id": "u", "webhook-timestamp": "1"})) {
+		t.Error("a secret token was rejected when sent with GitLab 19's webhook-id header")
 	}
 }
 
-// TestSentryRepeats: one issue that is resolved twice sends the same bytes twice.
+// Sentry sends identical bodies when an issue is resolved twice, so the key must use
+// headers.
 func TestSentryRepeats(t *testing.T) {
 	b := get(t, "sentry")
 	body := `{"action":"resolved","data":{"issue":{"id":"1"}}}`
 	head := func(id, at string) map[string]string {
 		return map[string]string{"Sentry-Hook-Resource": "issue", "Request-ID": id, "Sentry-Hook-Timestamp": at}
 	}
-	first := b.key(b.by(body, head("a", "1")))
+	first := b.key(b.request(body, head("a", "1")))
 	for name, c := range map[string]struct {
 		key  string
 		same bool
 	}{
-		"the same delivery":   {b.key(b.by(body, head("a", "1"))), true},
-		"resolved once more":  {b.key(b.by(body, head("b", "2"))), false},
-		"in the same second":  {b.key(b.by(body, head("b", "1"))), false},
-		"of another resource": {b.key(b.by(body, map[string]string{"Sentry-Hook-Resource": "error", "Request-ID": "a"})), false},
-		"without its ID":      {b.key(b.by(body, head("", "2"))), false},
+		"the same delivery":   {b.key(b.request(body, head("a", "1"))), true},
+		"resolved once more":  {b.key(b.request(body, head("b", "2"))), false},
+		"in the same second":  {b.key(b.request(body, head("b", "1"))), false},
+		"of another resource": {b.key(b.request(body, map[string]string{"Sentry-Hook-Resource": "error", "Request-ID": "a"})), false},
+		"without its ID":      {b.key(b.request(body, head("", "2"))), false},
 	} {
-		t.Run("P08 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			if c.key == "" || (c.key == first) != c.same {
-				t.Errorf("key %q, of the first one %q", c.key, first)
+				t.Errorf("got key %q; the first delivery has %q", c.key, first)
 			}
 		})
 	}
-	if key := b.key(b.by(body, nil)); key != "" {
-		t.Errorf("P08 without ID and time: %q", key)
+	if key := b.key(b.request(body, nil)); key != "" {
+		t.Errorf("without ID and time: %q", key)
 	}
 }
 
-// TestMercadoPagoSigns: data.id is signed as received, or in lower case.
+// Mercado Pago signs data.id either as sent or in lowercase.
 func TestMercadoPagoSigns(t *testing.T) {
 	b := get(t, "mercado-pago")
 	send := func(id, signedAs, request string) *delivery.Delivery {
-		d := b.by(`{"action":"order.processed","data":{"id":"ORD1","version":1}}`, map[string]string{
+		d := b.request(`{"action":"order.processed","data":{"id":"ORD1","version":1}}`, map[string]string{
 			"x-request-id": request, "x-signature": "ts=1767225600000,v1=" + hmacHex(b.secret, "id:"+signedAs+";request-id:r-1;ts:1767225600000;"),
 		})
 		d.Target = "/mercado-pago?data.id=" + id + "&type=order"
@@ -166,49 +166,49 @@ func TestMercadoPagoSigns(t *testing.T) {
 		d    *delivery.Delivery
 		want bool
 	}{
-		"as received":             {send("ORD1", "ORD1", "r-1"), true},
-		"in lower case":           {send("ORD1", "ord1", "r-1"), true},
-		"of another order":        {send("ORD2", "ORD1", "r-1"), false},
-		"of another request":      {send("ORD1", "ORD1", "r-2"), false},
-		"in a case of one's own":  {send("ord1", "ORD1", "r-1"), false},
-		"without what was signed": {send("", "ORD1", "r-1"), false},
+		"as received":                {send("ORD1", "ORD1", "r-1"), true},
+		"in lower case":              {send("ORD1", "ord1", "r-1"), true},
+		"of another order":           {send("ORD2", "ORD1", "r-1"), false},
+		"of another request":         {send("ORD1", "ORD1", "r-2"), false},
+		"case changed after signing": {send("ord1", "ORD1", "r-1"), false},
+		"signed ID removed":          {send("", "ORD1", "r-1"), false},
 	} {
-		t.Run("P02 "+name, func(t *testing.T) {
-			if b.genuine(c.d) != c.want {
-				t.Errorf("genuine: %t", !c.want)
+		t.Run(name, func(t *testing.T) {
+			if b.verifies(c.d) != c.want {
+				t.Errorf("verified = %t", !c.want)
 			}
 		})
 	}
-	t.Run("P02 one captured request has one guard, whatever is unsigned", func(t *testing.T) {
-		guard := func(d *delivery.Delivery) string {
+	t.Run("unsigned changes keep the secondary key", func(t *testing.T) {
+		secondaryKey := func(d *delivery.Delivery) string {
 			v, err := b.rules.Extract(keyextract.Parse(d))
 			if err != nil {
 				t.Fatal(err)
 			}
-			return v.Guard
+			return v.SecondaryKey
 		}
 		one := send("ORD1", "ord1", "r-1")
 		forged := send("OrD1", "ord1", "r-1")
 		forged.Body = []byte(`{"id":77,"action":"payment.updated","data":{"id":"ORD1"}}`)
-		if !b.genuine(forged) || b.key(forged) == b.key(one) {
-			t.Fatal("is no forgery")
+		if !b.verifies(forged) || b.key(forged) == b.key(one) {
+			t.Fatal("the test needs a forgery that verifies and has a different key")
 		}
-		if guard(one) == "" || guard(one) != guard(forged) {
-			t.Errorf("%q and %q", guard(one), guard(forged))
+		if secondaryKey(one) == "" || secondaryKey(one) != secondaryKey(forged) {
+			t.Errorf("%q and %q", secondaryKey(one), secondaryKey(forged))
 		}
-		if other := send("ORD1", "ord1", "r-2"); guard(other) == guard(one) {
-			t.Error("another notification has the same guard")
+		if other := send("ORD1", "ord1", "r-2"); secondaryKey(other) == secondaryKey(one) {
+			t.Error("a different notification has the same secondary key")
 		}
 	})
 }
 
-// TestHubSpotSigns: HubSpot signs in three ways; workflows send one object.
+// TestHubSpotSigns checks HubSpot's signature versions 1 and 2.
 func TestHubSpotSigns(t *testing.T) {
 	b := get(t, "hubspot")
 	hash := func(text string) string { sum := sha256.Sum256([]byte(text)); return hex.EncodeToString(sum[:]) }
 	body := `{"callbackId":"ap-1","object":{"objectId":4}}`
 	send := func(signature string) *delivery.Delivery {
-		d := b.by(body, map[string]string{"X-HubSpot-Signature": signature, "X-HubSpot-Signature-Version": "v2"})
+		d := b.request(body, map[string]string{"X-HubSpot-Signature": signature, "X-HubSpot-Signature-Version": "v2"})
 		d.Target = "/hubspot?a=b"
 		return d
 	}
@@ -216,20 +216,20 @@ func TestHubSpotSigns(t *testing.T) {
 		d    *delivery.Delivery
 		want bool
 	}{
-		"version 2":              {send(hash(b.secret + "POST" + "https://shop.example/hubspot?a=b" + body)), true},
-		"version 2 of elsewhere": {send(hash(b.secret + "POST" + "https://shop.example/other" + body)), false},
-		"version 2 by another":   {send(hash("other" + "POST" + "https://shop.example/hubspot?a=b" + body)), false},
-		"version 1":              {send(hash(b.secret + body)), true},
+		"version 2":               {send(hash(b.secret + "POST" + "https://shop.example/hubspot?a=b" + body)), true},
+		"version 2, wrong URL":    {send(hash(b.secret + "POST" + "https://shop.example/other" + body)), false},
+		"version 2, wrong secret": {send(hash("other" + "POST" + "https://shop.example/hubspot?a=b" + body)), false},
+		"version 1":               {send(hash(b.secret + body)), true},
 	} {
-		t.Run("P06 "+name, func(t *testing.T) {
-			if b.genuine(c.d) != c.want {
-				t.Errorf("genuine: %t", !c.want)
+		t.Run(name, func(t *testing.T) {
+			if b.verifies(c.d) != c.want {
+				t.Errorf("verified = %t", !c.want)
 			}
 		})
 	}
 }
 
-// TestMailgunForms: what routes forward, and older webhooks, are forms.
+// Mailgun sends forwarded messages and older webhooks as forms.
 func TestMailgunForms(t *testing.T) {
 	b := get(t, "mailgun")
 	signed := func(token string) (string, string) {
@@ -252,21 +252,21 @@ func TestMailgunForms(t *testing.T) {
 		"another token":    {strings.Replace(fields, "t-1", "t-2", 1), "application/x-www-form-urlencoded", false, "1767225600/t-2"},
 		"another time":     {strings.Replace(multipart, at, "1767225601", 1), "multipart/form-data; boundary=b", false, "1767225601/t-1"},
 		"no signature":     {strings.Replace(fields, "&signature=", "&x=", 1), "application/x-www-form-urlencoded", false, "1767225600/t-1"},
-		"as JSON it is no": {fields, "application/json", false, ""},
+		"labelled as JSON": {fields, "application/json", false, ""},
 	} {
-		t.Run("N03 "+name, func(t *testing.T) {
-			d := b.by(c.body, map[string]string{"Content-Type": c.kind})
+		t.Run(name, func(t *testing.T) {
+			d := b.request(c.body, map[string]string{"Content-Type": c.kind})
 			if err := b.verifier.Precheck(d.Header); err != nil {
-				t.Errorf("Plausible: %v", err)
+				t.Errorf("Precheck: %v", err)
 			}
-			if b.genuine(d) != c.genuine || b.key(d) != c.key {
-				t.Errorf("genuine %t, key %q; %v", b.genuine(d), b.key(d), b.verifier.Verify(context.Background(), d))
+			if b.verifies(d) != c.genuine || b.key(d) != c.key {
+				t.Errorf("genuine %t, key %q; %v", b.verifies(d), b.key(d), b.verifier.Verify(context.Background(), d))
 			}
 		})
 	}
 }
 
-// TestWiseSubscription: Wise signs for all its customers with one key.
+// Wise signs with one key for all customers, so the subscription ID must be checked.
 func TestWiseSubscription(t *testing.T) {
 	const own, other = "01234567-89ab-cdef-0123-456789abcdef", "90aa8e14-4ef1-4a56-861c-f3c9cde097ea"
 	b := get(t, "wise")
@@ -277,19 +277,20 @@ func TestWiseSubscription(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := v.Verify(t.Context(), d); (err == nil) != want {
-			t.Errorf("B11 for %q: %v", ids, err)
+			t.Errorf("for %q: %v", ids, err)
 		}
 	}
 }
 
-// TestTwilioConversation: all events of a conversation's message have its ID. Nor may they be
-// forwarded for want of a key: such an ID can be planted in the text of an SMS.
+// Conversation events (IM...) must be rejected. They would all share the message's ID as
+// their key. Forwarding them without a key is unsafe too, because an attacker can plant such
+// an ID in the text of an SMS.
 func TestTwilioConversation(t *testing.T) {
 	b := get(t, "twilio")
 	for sid, want := range map[string]bool{"SM": true, "MM": true, "IM": false} {
 		d := b.sign(t, b.sample("EventType=onDeliveryUpdated&MessageSid="+sid+strings.Repeat("b", 32)), now)
-		if b.genuine(d) != want {
-			t.Errorf("%s: genuine: %t", sid, !want)
+		if b.verifies(d) != want {
+			t.Errorf("%s: verified = %t", sid, !want)
 		}
 	}
 }

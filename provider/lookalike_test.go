@@ -10,8 +10,8 @@ import (
 	"oncegate/keyextract"
 )
 
-// TestSNSHosts: certificates come from Amazon SNS in any region, and from nobody
-// whose bucket or host has a name like it.
+// Certificates may come from any SNS region, but not from S3 buckets or other hosts with
+// similar names.
 func TestSNSHosts(t *testing.T) {
 	for host, want := range map[string]bool{
 		"sns.us-east-1.amazonaws.com": true, "sns.eu-central-2.amazonaws.com": true, "sns.us-gov-west-1.amazonaws.com": true,
@@ -19,10 +19,11 @@ func TestSNSHosts(t *testing.T) {
 		"sns.s3.amazonaws.com": false, "sns.s3-us-west-2.amazonaws.com": false, "sns.s3-accelerate.amazonaws.com": false,
 		"sns.s3.amazonaws.com.cn": false, "sns.us-east-1.amazonaws.com.evil.example": false, "sns.us-east-1.evil.amazonaws.com": false,
 	} {
-		t.Run("B18 "+host, func(t *testing.T) {
+		t.Run(host, func(t *testing.T) {
 			b := get(t, "amazon-sns")
 			d := b.sample(strings.Replace(b.Sample.Body, "sns.us-west-2.amazonaws.com", host, 1))
-			// The certificate is there, and the signature fits, wherever it is looked for.
+			// The fake key server serves a valid certificate for every host, so only the
+			// allowlist can reject it.
 			if got := b.verifier.Verify(context.Background(), b.sign(t, d, now)) == nil; got != want {
 				t.Errorf("verified: %t", got)
 			}
@@ -30,10 +31,10 @@ func TestSNSHosts(t *testing.T) {
 	}
 }
 
-// TestUnsignedQuery: what may not stand in the body of an unsigned handshake may
-// not stand in its query either, where Laravel finds it just as well.
+// A field that is forbidden in the body of an unsigned handshake must also be forbidden in
+// the query, because Laravel merges the two.
 func TestUnsignedQuery(t *testing.T) {
-	t.Run("B75 asana", func(t *testing.T) {
+	t.Run("asana", func(t *testing.T) {
 		p, err := Get("asana")
 		if err != nil {
 			t.Fatal(err)
@@ -44,8 +45,8 @@ func TestUnsignedQuery(t *testing.T) {
 		}
 		for target, want := range map[string]bool{"/asana": true, "/asana?project=7": true, "/asana?events=1": false, "/asana?events[0][action]=deleted": false} {
 			d := &delivery.Delivery{Method: "POST", Target: target, Header: http.Header{"X-Hook-Secret": {"s"}}, Body: []byte(`{}`)}
-			if holds, _ := match.Matches(keyextract.Parse(d)); holds != want {
-				t.Errorf("%s: a handshake: %t", target, holds)
+			if ok, _ := match.Matches(keyextract.Parse(d)); ok != want {
+				t.Errorf("%s: a handshake: %t", target, ok)
 			}
 		}
 	})

@@ -76,7 +76,7 @@ type Preset struct {
 	Single bool `yaml:"allow_single_event"`
 	// A second key that detects a captured delivery resent under a new ID. Use it if the
 	// event key is not signed. Default: none. Example: `{digest: body}`.
-	Guard []keyextract.Selector `yaml:"secondary_key"`
+	SecondaryKey []keyextract.Selector `yaml:"secondary_key"`
 	// Named values that operators can search for. Default: none. Example: `tags: {order:
 	// {json: /order_id}}`.
 	Tags map[string]keyextract.Selector `yaml:"tags"`
@@ -90,7 +90,7 @@ type Preset struct {
 	Object []keyextract.Selector `yaml:"object"`
 	// With `run: latest`, set to `true` if the body contains the object's full state.
 	// Default: `false`.
-	State bool `yaml:"full_state"`
+	FullState bool `yaml:"full_state"`
 	// Whether the signature covers the whole event key. Default: inferred from `verify` for
 	// custom providers. Example: `key_signed: true`.
 	KeySigned bool `yaml:"key_signed"`
@@ -111,7 +111,7 @@ type Preset struct {
 	Window time.Duration `yaml:"window"`
 	// Set to `true` to include the method and URL when comparing the payloads of two
 	// deliveries. Default: `false`.
-	DigestTarget bool `yaml:"compare_method_and_url"`
+	CompareMethodAndURL bool `yaml:"compare_method_and_url"`
 
 	// Requests that are not events, such as URL verification. Default: none. Example:
 	// `handshakes: [{name: ping, when: {json: /type, equals: ping}}]`.
@@ -166,10 +166,10 @@ type Preset struct {
 	TimeInBody bool `yaml:"time_in_body"`
 	// The response that an inbox sends after storing an event. Default: status 200 with an
 	// empty body. Example: `{body: "[accepted]"}`.
-	Accept *InboxResponse `yaml:"inbox_response"`
+	InboxResponse *InboxResponse `yaml:"inbox_response"`
 	// Set to `true` to send rejections without a body, for a provider that allows none.
 	// Default: `false`.
-	Bare bool `yaml:"empty_error_body"`
+	EmptyErrorBody bool `yaml:"empty_error_body"`
 	// Common problems, with the most frequent first. Optional. Example: `notes: [The sandbox
 	// has its own secret.]`.
 	Notes []string `yaml:"notes"`

@@ -10,28 +10,25 @@ import (
 	"oncegate/keyextract"
 )
 
-// pings are the probes that are the provider's own pings: they bear no type that
-// it doesn't have. Where a probe is of no type at all, bare says why that is
-// nothing to act on.
 var (
+	// pings identifies the probes that use the provider's own ping instead of an invented type.
 	pings = map[string]string{"github": "ping", "intercom": "ping", "pagerduty": "pagey.ping", "discord-interactions": `"type":1,`, "braintree": "bt_payload=PG5vdGlmaWNhdGlvbj48a2luZD5jaGVjazwva2luZD4"}
-	// frame are values that say what kind of envelope it is, and ask for nothing.
-	frame = []string{
+	// envelopeValues are generic values that any probe may share with its sample.
+	envelopeValues = []string{
 		"notification_event", "webhook_event", "event_callback", "com.okta.event_hook", "Notification", "event", "webhook", "application",
 		"@signature@", "@time@", "true", "false", "test", "SHA256withRSA", "HmacSHA256", "1700000000",
 	}
-	// same are values of the business-like sample that a probe may share, by preset.
-	same = map[string][]string{
-		"amazon-sns": {"arn:aws:sns:us-west-2:123456789012:MyTopic", "https://sns.us-west-2.amazonaws.com/SimpleNotificationService-oncegate.pem"}, // the route's own topic, or it is refused
+	// sharedValues lists other values that a probe may share with its sample, by preset.
+	sharedValues = map[string][]string{
+		"amazon-sns": {"arn:aws:sns:us-west-2:123456789012:MyTopic", "https://sns.us-west-2.amazonaws.com/SimpleNotificationService-oncegate.pem"}, // required for verification
 		"contentful": {"x-contentful-signed-headers,x-contentful-timestamp"},
-		"paypal":     {"https://api.paypal.com/v1/notifications/certs/CERT-360caa42-fca2a594-oncegate", "2016-02-18T20:01:35Z"}, // signed with, not acted on
+		"paypal":     {"https://api.paypal.com/v1/notifications/certs/CERT-360caa42-fca2a594-oncegate", "2016-02-18T20:01:35Z"}, // used only for verification
 	}
 	content = regexp.MustCompile(`>[^<>]+<`)
 	random  = regexp.MustCompile(`[0-9a-f-]{15,}$`)
 )
 
-// values are what stands in a delivery: the leaves of JSON, the fields of a form,
-// the headers. Names are left out.
+// values returns the JSON, form, XML and header values of s, without their names.
 func values(s Sample) (all []string) {
 	var walk func(v any)
 	walk = func(v any) {
@@ -76,30 +73,30 @@ func values(s Sample) (all []string) {
 	return all
 }
 
-// TestProbes holds the samples that are sent unasked to what they promise: an app
-// that works for real does nothing about them.
+// TestProbes checks that probes, which oncegate send uses by default, cannot be mistaken for
+// real events.
 func TestProbes(t *testing.T) {
 	for _, p := range all(t) {
-		t.Run("U01 "+p.Name, func(t *testing.T) {
+		t.Run(p.Name, func(t *testing.T) {
 			probe := p.ProbeSample()
 			whole := strings.Join(append(values(probe), probe.Body, probe.Target), "\n")
 			switch {
 			case p.Probe.Description == "" || probe.Body == "" || probe.EventID == "":
-				t.Fatal("says too little")
+				t.Fatal("the probe must set description, body and event_id")
 			case pings[p.Name] != "" && !strings.Contains(whole, pings[p.Name]):
 				t.Errorf("is not the provider's ping %q", pings[p.Name])
 			case pings[p.Name] == "" && !strings.Contains(strings.ToLower(strings.ReplaceAll(whole, probe.EventID, probe.EventID[:strings.LastIndexByte(probe.EventID, '_')+1])), "oncegate"):
-				t.Error("nothing but its ID says whose it is")
+				t.Error("the probe must contain the word oncegate outside the random part of its ID")
 			case p.Name != "braintree" && !random.MatchString(probe.EventID):
-				t.Errorf("the ID %q is so short that somebody may have what is made of it", probe.EventID)
+				t.Errorf("the ID %q is too short; generated IDs could collide with real ones", probe.EventID)
 			}
-			// Nothing that the business-like sample says stands in the probe.
+			// The probe must not reuse values from the realistic sample.
 			for _, value := range values(p.Sample) {
-				if len(value) < 4 || slices.Contains(frame, value) || slices.Contains(same[p.Name], value) || plainVersion.MatchString(value) {
+				if len(value) < 4 || slices.Contains(envelopeValues, value) || slices.Contains(sharedValues[p.Name], value) || plainVersion.MatchString(value) {
 					continue
 				}
 				if slices.Contains(values(probe), value) {
-					t.Errorf("holds %q of the sample that looks like business", value)
+					t.Errorf("the probe reuses the sample's value %q", value)
 				}
 			}
 			if p.Mode == "enforce" && p.Run != "latest" {
@@ -115,5 +112,5 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// plainVersion is a version, a currency or a code that says how to read the rest.
+// plainVersion matches version numbers and currency codes, which are harmless to share.
 var plainVersion = regexp.MustCompile(`^v?[0-9]{1,4}([.-][0-9]{1,2}){0,2}$|^[A-Z]{3}$`)

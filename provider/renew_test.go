@@ -16,7 +16,7 @@ import (
 	"oncegate/verify/signing"
 )
 
-func sure[V any](v V, err error) V {
+func mustValue[V any](v V, err error) V {
 	if err != nil {
 		panic(err)
 	}
@@ -31,8 +31,9 @@ func verifierOf(p *Preset, specs []verify.Spec, texts ...string) (*verify.Verifi
 	return verify.Compile(specs, o)
 }
 
-// The app knows one of a preset's alternatives, and the second of the route's secrets.
-func TestRenewedSignatureIsTheSenders(t *testing.T) {
+// Re-signing must use the sender's scheme and secret. Here the app knows only one
+// alternative and the route's second secret.
+func TestResignUsesOriginalSecret(t *testing.T) {
 	later, tried := now.Add(48*time.Hour), 0
 	for _, p := range all(t) {
 		if verify.Unverified(p.Verify) {
@@ -47,13 +48,13 @@ func TestRenewedSignatureIsTheSenders(t *testing.T) {
 				continue
 			}
 			one := []verify.Spec{spec}
-			first, second := sure(signing.NewSecret(one)), sure(signing.NewSecret(one))
-			app, route := sure(verifierOf(p, one, second)), sure(verifierOf(p, p.Verify, first, second))
+			first, second := mustValue(signing.NewSecret(one)), mustValue(signing.NewSecret(one))
+			app, route := mustValue(verifierOf(p, one, second)), mustValue(verifierOf(p, p.Verify, first, second))
 			d, err := signing.Complete(app, p.Delivery("/hook"), now)
 			if err != nil || route.Verify(t.Context(), d) != nil {
-				continue // the sample is another alternative's
+				continue // the sample belongs to another alternative
 			}
-			maps.Copy(d.Header, sure(signing.Sign(route, d, later)))
+			maps.Copy(d.Header, mustValue(signing.Sign(route, d, later)))
 			tried, d.Arrived = tried+1, later
 			if err := app.Verify(t.Context(), d); err != nil {
 				t.Errorf("%s, alternative %d: %v", p.Name, i, err)
@@ -61,7 +62,7 @@ func TestRenewedSignatureIsTheSenders(t *testing.T) {
 		}
 	}
 	if tried < 100 {
-		t.Errorf("only %d were tried", tried)
+		t.Errorf("tested %d schemes, want at least 100", tried)
 	}
 }
 
@@ -71,15 +72,16 @@ func keyedSum(secret, text string) []byte {
 	return h.Sum(nil)
 }
 
-// renewed returns a header line as it is sent an hour later by a route with two secrets.
+// renewed returns a signature header after a route with two secrets re-signs it an hour
+// later.
 func renewed(spec verify.Spec, line string) string {
 	spec.Header = []string{"Sig"}
-	v := sure(verify.Compile([]verify.Spec{spec}, verify.Options{Secrets: secrets("new", "old")}))
+	v := mustValue(verify.Compile([]verify.Spec{spec}, verify.Options{Secrets: secrets("new", "old")}))
 	d := &delivery.Delivery{Header: http.Header{"Sig": {line}}, Body: []byte("{}")}
-	return sure(signing.Sign(v, d, now.Add(time.Hour))).Get("Sig")
+	return mustValue(signing.Sign(v, d, now.Add(time.Hour))).Get("Sig")
 }
 
-func TestRenewedLineKeepsItsShape(t *testing.T) {
+func TestResignPreservesHeaderLayout(t *testing.T) {
 	line := func(at time.Time) string {
 		text := fmt.Sprint(at.Unix(), ".{}")
 		return fmt.Sprintf("t=%d,te=,v1=%x,v1=%x", at.Unix(), keyedSum("old", text), keyedSum("new", text))
@@ -96,7 +98,7 @@ func TestRenewedTokenKeepsItsClaims(t *testing.T) {
 	signed := text.EncodeToString([]byte(`{"alg":"HS256"}`)) + "." + text.EncodeToString([]byte("{"+claim+"}"))
 	spec := verify.Spec{JWT: "HS256", Format: "Bearer {jwt}", Claims: &verify.Claims{Issuer: []string{"acme"}}}
 	token := renewed(spec, "Bearer "+signed+"."+text.EncodeToString(keyedSum("old", signed)))
-	if claims := sure(text.DecodeString(strings.Split(token, ".")[1])); !strings.Contains(string(claims), claim) {
-		t.Errorf("the app reads %s", claims)
+	if claims := mustValue(text.DecodeString(strings.Split(token, ".")[1])); !strings.Contains(string(claims), claim) {
+		t.Errorf("the re-signed token lost the account claim: %s", claims)
 	}
 }

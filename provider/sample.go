@@ -23,7 +23,7 @@ func (p *Preset) ExampleParams() map[string]string {
 
 // KeySpec returns the preset's key rule.
 func (p *Preset) KeySpec() keyextract.Spec {
-	return keyextract.Spec{Key: p.Key, Each: p.Each, Single: p.Single, Guard: p.Guard, Tags: p.Tags}
+	return keyextract.Spec{Key: p.Key, Each: p.Each, Single: p.Single, SecondaryKey: p.SecondaryKey, Tags: p.Tags}
 }
 
 // ProbeSample returns the preset's probe as a Sample.

@@ -6,19 +6,19 @@ import (
 	"oncegate/verify"
 )
 
-// payPalKey is the modulus of the key that PayPal's sandbox signed with until 2016,
-// in base64. The certificate isn't to be had any more; of two signatures s over
-// texts m, the modulus is the greatest common divisor of s^65537-m.
+// payPalKey is the base64 modulus of the key that PayPal's sandbox used until 2016. The
+// certificate is no longer available, so the modulus was recovered from two signatures s of
+// messages m as the greatest common divisor of s^65537-m.
 const payPalKey = "yF4MCY9RPrzzizQO3t5xbEaUKuxtQhXKAjXkYBSBkX3eIrbdowUT3x139Xnlzg0OlcEzD+q1WKyNxwULuUmUWSjt4ACz4gVk3M+RYVaL2A8/3fw7WrAOS+5dcZkTPhhjxHvw9xEz3sspuhkwLiM0dY7tQbkkJVZyK3CCwx6xWaNEcqhR9XjS96GH4M/mQr/lh+ua4UutFaMIiwG9pbAEXJCdj/MCiKbN2FMQKlRuUifR+PbngQyNNcBMxP/ufSfLPRk4ZmzE6j+seDJ3gHBjdUz4phnfcGZW8MKwmA7QqKhQ3MTFYLw/N7j6yIpxcEyDl8Ot0Er/P/gDbmsAXDSQ6w=="
 
-// A vector is a delivery that others signed and published.
+// A vector is a published delivery that was signed by someone other than oncegate.
 type vector struct {
 	preset, from, secret string
 	header, params       map[string]string
 	target, body         string
 	at                   time.Time
-	key                  string             // of the certificate that is fetched
-	change               func(*verify.Spec) // what the vector writes otherwise than the provider
+	key                  string             // RSA modulus of the certificate to serve
+	change               func(*verify.Spec) // adapts the scheme if the vector differs from real deliveries
 }
 
 var vectors = []vector{

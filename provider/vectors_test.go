@@ -19,8 +19,7 @@ import (
 	"oncegate/verify"
 )
 
-// TestVectors holds presets against signatures that others made and published.
-// Where they come from stands with each.
+// TestVectors verifies published signatures with the presets.
 func TestVectors(t *testing.T) {
 	for _, v := range vectors {
 		t.Run(v.preset, func(t *testing.T) {
@@ -28,33 +27,33 @@ func TestVectors(t *testing.T) {
 			if err := verifier.Verify(context.Background(), d); err != nil {
 				t.Fatalf("%s: %v", v.from, err)
 			}
-			// Each byte of the body, unless the provider doesn't sign them all.
-			refused := 0
+			// Changing any byte must fail verification, unless the provider signs only some
+			// fields.
+			rejected := 0
 			for i := range d.Body {
 				c := *d
 				c.Body = append([]byte(nil), d.Body...)
 				c.Body[i] ^= 1
 				if verifier.Verify(context.Background(), &c) != nil {
-					refused++
+					rejected++
 				}
 			}
-			if p := v.preset; refused < len(d.Body) && p != "midtrans" && p != "paymob" || refused == 0 {
-				t.Errorf("of %d changed bodies %d are refused", len(d.Body), refused)
+			if p := v.preset; rejected < len(d.Body) && p != "midtrans" && p != "paymob" || rejected == 0 {
+				t.Errorf("changed %d bodies, but only %d were rejected", len(d.Body), rejected)
 			}
 		})
 	}
 }
 
-// TestVectorsAreNamed: a preset says that it was held against a published
-// signature where there is one here, and nowhere else.
+// A preset's tested_against must mention a vector if and only if the tests have one.
 func TestVectorsAreNamed(t *testing.T) {
 	for _, p := range all(t) {
 		here := slices.ContainsFunc(vectors, func(v vector) bool { return v.preset == p.Name })
-		if p.Name == "payfast" { // package verify has the vector, which is of the fields alone
+		if p.Name == "payfast" { // its vector is in package verify
 			here = true
 		}
-		if says := strings.Contains(p.TestedAgainst, "vector"); says != here {
-			t.Errorf("%s: the preset says %q, and there is a vector: %v", p.Name, p.TestedAgainst, here)
+		if mentioned := strings.Contains(p.TestedAgainst, "vector"); mentioned != here {
+			t.Errorf("%s: tested_against = %q, but has vector = %v", p.Name, p.TestedAgainst, here)
 		}
 	}
 }
@@ -82,7 +81,8 @@ func (v *vector) verifier(t *testing.T) *verify.Verifier {
 	return verifier
 }
 
-// certificate makes one for the vector's key, which somebody else signs.
+// certificate returns a PEM certificate for the vector's public key, issued by a throwaway
+// key.
 func (v *vector) certificate(t *testing.T) []byte {
 	t.Helper()
 	modulus, err := base64.StdEncoding.DecodeString(v.key)

@@ -20,7 +20,7 @@ import (
 	"oncegate/verify"
 )
 
-// must is for what fails only where the test itself is wrong.
+// must panics on an error in test setup.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -28,14 +28,15 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// A holder has a certificate and its key.
-type holder struct {
+// An identity is a certificate with its private key.
+type identity struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-// issue makes a certificate with the extension 1.2.3.purpose; of a nil holder, a root.
-func (h *holder) issue(name string, authority bool, purpose int) *holder {
+// issue creates a certificate with the extension 1.2.3.purpose. If h is nil, the certificate
+// is self-signed.
+func (h *identity) issue(name string, authority bool, purpose int) *identity {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, NotBefore: arrived.Add(-time.Hour), NotAfter: arrived.Add(time.Hour),
@@ -43,13 +44,13 @@ func (h *holder) issue(name string, authority bool, purpose int) *holder {
 		ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{1, 2, 3, purpose}, Value: asn1.NullBytes}},
 	}
 	if h == nil {
-		h = &holder{template, key}
+		h = &identity{template, key}
 	}
-	return &holder{must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, h.cert, key.Public(), h.key)))), key}
+	return &identity{must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, h.cert, key.Public(), h.key)))), key}
 }
 
-// body signs a payload, and sends these certificates along.
-func (h *holder) body(payload string, chain ...*holder) string {
+// body returns a JSON body with a token that signs payload and includes chain.
+func (h *identity) body(payload string, chain ...*identity) string {
 	x5c := [][]byte{}
 	for _, link := range chain {
 		x5c = append(x5c, link.cert.Raw)
@@ -58,13 +59,13 @@ func (h *holder) body(payload string, chain ...*holder) string {
 	return `{"token":"` + must(must(signer.Sign([]byte(payload))).CompactSerialize()) + `"}`
 }
 
-func hierarchy() (leaf, issuer, root *holder) {
+func hierarchy() (leaf, issuer, root *identity) {
 	root = root.issue("root", true, 0)
 	issuer = root.issue("issuer", true, 1)
 	return issuer.issue("leaf", false, 2), issuer, root
 }
 
-func chained(root *holder) verify.Spec {
+func chained(root *identity) verify.Spec {
 	return verify.Spec{
 		JWT: "ES256", JSON: "/token",
 		Keys:   &verify.Keys{Roots: []string{fmt.Sprintf("%x", sha256.Sum256(root.cert.Raw))}, IssuerOID: "1.2.3.1", LeafOID: "1.2.3.2"},
@@ -72,40 +73,40 @@ func chained(root *holder) verify.Spec {
 	}
 }
 
-const ofMyApp = `{"data":{"app":"mine"}}`
+const validPayload = `{"data":{"app":"mine"}}`
 
 func TestChain(t *testing.T) {
 	leaf, issuer, root := hierarchy()
 	fakeLeaf, fakeIssuer, fakeRoot := hierarchy()
 	customer, otherIssuer, noAuthority := issuer.issue("leaf", false, 9), root.issue("other", true, 9), root.issue("end", false, 1)
 	cousin, usurper := otherIssuer.issue("leaf", false, 2), noAuthority.issue("leaf", false, 2)
-	saying := func(payload string) string { return leaf.body(payload, leaf, issuer, root) }
+	withPayload := func(payload string) string { return leaf.body(payload, leaf, issuer, root) }
 	v := mustCompile(t, chained(root), verify.Options{})
 	for _, c := range []struct{ name, body, want string }{
-		{"genuine", saying(ofMyApp), "ok"},
-		{"another member and value", saying(`{"summary":{"app":"also-mine","stage":"live"}}`), "ok"},
-		{"another's app", saying(`{"data":{"app":"theirs"}}`), "mismatch"},
-		{"another's app beside mine", saying(`{"data":{"app":"theirs"},"more":{"app":"mine"}}`), "mismatch"},
-		{"no app", saying(`{"data":{}}`), "mismatch"},
-		{"another stage", saying(`{"data":{"app":"mine","stage":"test"}}`), "mismatch"},
-		{"a root of the same name", fakeLeaf.body(ofMyApp, fakeLeaf, fakeIssuer, fakeRoot), "mismatch"},
-		{"the pinned root behind others", fakeLeaf.body(ofMyApp, fakeLeaf, fakeIssuer, root), "mismatch"},
-		{"a borrowed chain", fakeLeaf.body(ofMyApp, leaf, issuer, root), "mismatch"},
-		{"a leaf for another purpose", customer.body(ofMyApp, customer, issuer, root), "mismatch"},
-		{"the right issuer, beside the path", cousin.body(ofMyApp, cousin, issuer, otherIssuer, root), "mismatch"},
-		{"an issuer that is no authority", usurper.body(ofMyApp, usurper, noAuthority, root), "mismatch"},
-		{"no chain", leaf.body(ofMyApp), "malformed"},
-		{"a chain too long", leaf.body(ofMyApp, leaf, issuer, root, root, root), "malformed"},
-		{"a token too long", saying(ofMyApp + strings.Repeat(" ", 200<<10)), "malformed"},
-		{"a line end within", strings.Replace(saying(ofMyApp), ".", `.\n`, 1), "malformed"},
-		{"the bare payload", `{"token":` + ofMyApp + `}`, "malformed"},
+		{"genuine", withPayload(validPayload), "ok"},
+		{"another member and value", withPayload(`{"summary":{"app":"also-mine","stage":"live"}}`), "ok"},
+		{"another app", withPayload(`{"data":{"app":"theirs"}}`), "mismatch"},
+		{"another app and the allowed app", withPayload(`{"data":{"app":"theirs"},"more":{"app":"mine"}}`), "mismatch"},
+		{"no app", withPayload(`{"data":{}}`), "mismatch"},
+		{"another stage", withPayload(`{"data":{"app":"mine","stage":"test"}}`), "mismatch"},
+		{"a root of the same name", fakeLeaf.body(validPayload, fakeLeaf, fakeIssuer, fakeRoot), "mismatch"},
+		{"pinned root appended to a forged chain", fakeLeaf.body(validPayload, fakeLeaf, fakeIssuer, root), "mismatch"},
+		{"a borrowed chain", fakeLeaf.body(validPayload, leaf, issuer, root), "mismatch"},
+		{"a leaf for another purpose", customer.body(validPayload, customer, issuer, root), "mismatch"},
+		{"valid issuer outside the signing path", cousin.body(validPayload, cousin, issuer, otherIssuer, root), "mismatch"},
+		{"issuer is not a CA", usurper.body(validPayload, usurper, noAuthority, root), "mismatch"},
+		{"no chain", leaf.body(validPayload), "malformed"},
+		{"a chain too long", leaf.body(validPayload, leaf, issuer, root, root, root), "malformed"},
+		{"a token too long", withPayload(validPayload + strings.Repeat(" ", 200<<10)), "malformed"},
+		{"newline in the token", strings.Replace(withPayload(validPayload), ".", `.\n`, 1), "malformed"},
+		{"the bare payload", `{"token":` + validPayload + `}`, "malformed"},
 		{"no token", `{}`, "missing"},
 	} {
 		if err := v.Verify(t.Context(), post(c.body)); outcome(t, err) != c.want {
-			t.Errorf("P15 %s: %v, want %s", c.name, err, c.want)
+			t.Errorf("%s: %v, want %s", c.name, err, c.want)
 		}
 	}
-	late := post(saying(ofMyApp))
+	late := post(withPayload(validPayload))
 	late.Arrived = arrived.Add(2 * time.Hour)
 	if v.Verify(t.Context(), late) == nil {
 		t.Error("expired certificates are accepted")
@@ -117,24 +118,24 @@ func TestChainUnderTestRoot(t *testing.T) {
 	testLeaf, testIssuer, testRoot := hierarchy()
 	specs, _ := verify.WithTestKey([]verify.Spec{chained(root)}, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: testRoot.cert.Raw})))
 	v := mustCompile(t, specs[0], verify.Options{})
-	if err := v.Verify(t.Context(), post(testLeaf.body(ofMyApp, testLeaf, testIssuer))); err != nil {
+	if err := v.Verify(t.Context(), post(testLeaf.body(validPayload, testLeaf, testIssuer))); err != nil {
 		t.Error(err)
 	}
-	if v.Verify(t.Context(), post(leaf.body(ofMyApp, leaf, issuer, root))) == nil {
-		t.Error("the root that was replaced still vouches")
+	if v.Verify(t.Context(), post(leaf.body(validPayload, leaf, issuer, root))) == nil {
+		t.Error("the replaced root is still trusted")
 	}
 }
 
-// FuzzChain: whatever certificate stands before a genuine issuer and root, and whatever
-// the header says besides, nothing panics and a stranger's token is refused.
+// FuzzChain checks that a token signed with an untrusted key is rejected, whatever its leaf
+// certificate and header.
 func FuzzChain(f *testing.F) {
 	leaf, issuer, root := hierarchy()
-	stranger, _, _ := hierarchy()
+	attacker, _, _ := hierarchy()
 	v := must(verify.Compile([]verify.Spec{chained(root)}, verify.Options{}))
 	f.Add(leaf.cert.Raw, `{"alg":"none"}`)
-	f.Add(stranger.cert.Raw, `{"alg":"ES256","x5c":[null,""]}`)
+	f.Add(attacker.cert.Raw, `{"alg":"ES256","x5c":[null,""]}`)
 	f.Fuzz(func(t *testing.T, der []byte, header string) {
-		body := stranger.body(ofMyApp, &holder{cert: &x509.Certificate{Raw: der}}, issuer, root)
+		body := attacker.body(validPayload, &identity{cert: &x509.Certificate{Raw: der}}, issuer, root)
 		other := `{"token":"` + base64.RawURLEncoding.EncodeToString([]byte(header)) + body[strings.IndexByte(body, '.'):]
 		for _, body := range []string{body, other} {
 			if outcome(t, v.Verify(t.Context(), post(body))) == "ok" {

@@ -20,14 +20,14 @@ func TestCredentials(t *testing.T) {
 		"signature": {hub(), nil},
 		"jwt":       {verify.Spec{JWT: "HS256", Header: []string{"X-Token"}, Claims: &verify.Claims{NoExpiry: true}}, []string{"X-Token"}},
 	} {
-		t.Run("B38 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			v := mustCompile(t, c.spec, verify.Options{Secrets: secrets("s3cret-of-some-length-for-hs256-keys")})
 			if got := v.Credentials(); !slices.Equal(got, c.want) {
-				t.Errorf("%q, want %q", got, c.want)
+				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
 	}
 	if (*verify.Verifier)(nil).Credentials() != nil {
-		t.Error("a route that isn't verified has some")
+		t.Error("a nil Verifier returned credential headers")
 	}
 }

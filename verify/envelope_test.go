@@ -19,7 +19,7 @@ func wrapped() verify.Spec {
 	return verify.Spec{HMAC: "sha256", Header: []string{"Sig"}, Envelope: &verify.Envelope{Kind: "base64"}, Format: "{time}:{hex}", Signed: "{time}:{body}", Time: &verify.Time{}}
 }
 
-func naming() verify.Spec {
+func headerListSpec() verify.Spec {
 	return verify.Spec{
 		HMAC: "sha256", Header: []string{"Sig"}, List: ",", Format: "h={names},v1={hex}", Signed: "{names}.{headers}.{body}",
 		Headers: &verify.Headers{Separator: " ", Item: "{value}", Join: ".", Covered: []string{"Event-Id"}},
@@ -35,7 +35,7 @@ func detached() verify.Spec {
 	}
 }
 
-func TestWrappedAndNaming(t *testing.T) {
+func TestEnvelopesAndHeaderLists(t *testing.T) {
 	now := fmt.Sprint(arrived.Unix())
 	timed := fmt.Sprintf("%s:%x", now, mac("key", now+":{}"))
 	named := func(names, values string) string {
@@ -50,27 +50,27 @@ func TestWrappedAndNaming(t *testing.T) {
 	}{
 		{"in base64", wrapped(), inBase64(timed), "ok"},
 		{"not in base64", wrapped(), timed, "malformed"},
-		{"two pairs of one time", pairs, fmt.Sprintf("%s:%064d %s", now, 0, timed), "ok"},
-		{"two pairs of two times", pairs, fmt.Sprintf("1:%064d %s", 0, timed), "malformed"},
-		{"named headers", naming(), named("kind event-id", "paid.7"), "ok"},
-		{"of another ID", naming(), named("kind event-id", "paid.8"), "mismatch"},
-		{"the ID is not named", naming(), named("kind", "paid"), "malformed"},
-		{"one that is not there", naming(), named("event-id stranger", "7."), "malformed"},
-		{"two lists", naming(), "h=kind," + named("event-id", "7"), "malformed"},
-		{"too many", naming(), named(strings.Repeat("kind ", 32)+"event-id", strings.Repeat("paid.", 32)+"7"), "malformed"},
+		{"two signatures with the same timestamp", pairs, fmt.Sprintf("%s:%064d %s", now, 0, timed), "ok"},
+		{"two signatures with different timestamps", pairs, fmt.Sprintf("1:%064d %s", 0, timed), "malformed"},
+		{"named headers", headerListSpec(), named("kind event-id", "paid.7"), "ok"},
+		{"of another ID", headerListSpec(), named("kind event-id", "paid.8"), "mismatch"},
+		{"the ID is not named", headerListSpec(), named("kind", "paid"), "malformed"},
+		{"listed header is missing", headerListSpec(), named("event-id canary", "7."), "malformed"},
+		{"two lists", headerListSpec(), "h=kind," + named("event-id", "7"), "malformed"},
+		{"too many", headerListSpec(), named(strings.Repeat("kind ", 32)+"event-id", strings.Repeat("paid.", 32)+"7"), "malformed"},
 	} {
 		v := mustCompile(t, c.spec, verify.Options{Secrets: secrets("key")})
 		err := v.Verify(t.Context(), post("{}", "Sig", c.header, "Event-Id", "7", "Kind", "paid"))
-		if outcome(t, err) != c.want || strings.Contains(strings.ToLower(fmt.Sprint(err)), "stranger") {
-			t.Errorf("P15 %s: %v, want %s", c.name, err, c.want)
+		if outcome(t, err) != c.want || strings.Contains(strings.ToLower(fmt.Sprint(err)), "canary") {
+			t.Errorf("%s: %v, want %s", c.name, err, c.want)
 		}
 	}
 }
 
-// TestDetached verifies what go-jose signs.
+// TestDetached verifies detached JWS signatures created by go-jose.
 func TestDetached(t *testing.T) {
 	owner, _, _ := hierarchy()
-	web := &verify.Web{Pages: map[string]string{
+	web := &verify.FakeWeb{Pages: map[string]string{
 		"https://keys.example/set": fmt.Sprintf(`{"keys":[%s]}`, must(jose.JSONWebKey{Key: owner.key.Public(), KeyID: "k1"}.MarshalJSON())),
 	}}
 	v := mustCompile(t, detached(), verify.Options{Transport: web})
@@ -86,7 +86,7 @@ func TestDetached(t *testing.T) {
 		signer := must(jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: owner.key}, options))
 		sig := must(must(signer.Sign([]byte("EVENT-ID: 7\n{}"))).DetachedCompactSerialize())
 		if err := v.Verify(t.Context(), post("{}", "Sig", sig, "Event-Id", "7")); outcome(t, err) != c.want {
-			t.Errorf("P15 %s %v: %v, want %s", c.member, c.value, err, c.want)
+			t.Errorf("%s %v: %v, want %s", c.member, c.value, err, c.want)
 		}
 	}
 	if strings.Contains(fmt.Sprint(web.Requested), "evil") {
@@ -114,28 +114,28 @@ func TestTokenBindings(t *testing.T) {
 		signer := must(jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: []byte(key)}, nil))
 		token := must(must(signer.Sign(fmt.Appendf(nil, `{"sub":%q,"u":%q%s}`, c.sub, digest(c.hashed), c.more))).CompactSerialize())
 		if err := v.Verify(t.Context(), post(c.body, "Sig", token)); outcome(t, err) != c.want {
-			t.Errorf("P15 %s: %v, want %s", c.name, err, c.want)
+			t.Errorf("%s: %v, want %s", c.name, err, c.want)
 		}
 	}
 }
 
-// TestPartsThatNeedOthers: what would verify less than it seems to does not compile.
-func TestPartsThatNeedOthers(t *testing.T) {
+// Compile must reject incomplete settings that would verify less than they appear to.
+func TestIncompleteSpecsAreRejected(t *testing.T) {
 	_, _, root := hierarchy()
 	for _, c := range []struct {
 		spec   verify.Spec
 		change func(*verify.Spec)
 		want   string
 	}{
-		{naming(), func(s *verify.Spec) { s.Signed = "{body}" }, "need each other"},
-		{naming(), func(s *verify.Spec) { s.Headers = nil }, "need each other"},
-		{naming(), func(s *verify.Spec) { s.Signed = "{headers}{body}" }, "names are not signed"},
-		{wrapped(), func(s *verify.Spec) { s.Envelope.Kind = "jws" }, "needs ecdsa or rsa"},
-		{detached(), func(s *verify.Spec) { s.Envelope = nil }, "names the key"},
-		{chained(root), func(s *verify.Spec) { s.Claims.Payload = nil }, "whose events"},
+		{headerListSpec(), func(s *verify.Spec) { s.Signed = "{body}" }, "must be used together"},
+		{headerListSpec(), func(s *verify.Spec) { s.Headers = nil }, "must be used together"},
+		{headerListSpec(), func(s *verify.Spec) { s.Signed = "{headers}{body}" }, "names are not signed"},
+		{wrapped(), func(s *verify.Spec) { s.Envelope.Kind = "jws" }, "requires ecdsa or rsa"},
+		{detached(), func(s *verify.Spec) { s.Envelope = nil }, "envelope with the key ID"},
+		{chained(root), func(s *verify.Spec) { s.Claims.Payload = nil }, "identify your account"},
 		{chained(root), func(s *verify.Spec) { s.Claims.Payload["/x"] = "{param:x}" }, "not set"},
 		{chained(root), func(s *verify.Spec) { s.Keys.Roots[0] = "abcd" }, "roots[0]"},
-		{byAPI(), func(s *verify.Spec) { s.Keys.OAuth.URL = "https://evil.example/token" }, "may not come from"},
+		{byAPI(), func(s *verify.Spec) { s.Keys.OAuth.URL = "https://evil.example/token" }, "not in keys.hosts"},
 	} {
 		c.change(&c.spec)
 		if _, err := verify.Compile([]verify.Spec{c.spec}, verify.Options{Secrets: secrets("key")}); !strings.Contains(fmt.Sprint(err), c.want) {
@@ -144,11 +144,10 @@ func TestPartsThatNeedOthers(t *testing.T) {
 	}
 }
 
-// FuzzEnvelope: whatever is wrapped in whichever way, nothing panics, nothing is
-// accepted, and the error is ours.
+// FuzzEnvelope checks that arbitrary envelopes are rejected with an *Error.
 func FuzzEnvelope(f *testing.F) {
 	var all []*verify.Verifier
-	for _, spec := range []verify.Spec{wrapped(), naming(), detached(), byAPI()} {
+	for _, spec := range []verify.Spec{wrapped(), headerListSpec(), detached(), byAPI()} {
 		specs, _ := verify.WithTestKey([]verify.Spec{spec}, must(signing.NewTestKey([]verify.Spec{detached()})))
 		all = append(all, must(verify.Compile(specs, verify.Options{Secrets: secrets("key")})))
 	}

@@ -9,18 +9,18 @@ import (
 	"oncegate/delivery"
 )
 
-// Nobody answers no request.
-type Nobody = offlineTransport
+// OfflineTransport fails every request.
+type OfflineTransport = offlineTransport
 
-// A Web answers for hosts that don't exist here.
-type Web struct {
+// A FakeWeb is an http.RoundTripper that serves fixed pages and records the requests.
+type FakeWeb struct {
 	Pages     map[string]string // by URL; a missing one is 404
 	Err       error
 	Requested []string
 	Posts     []string
 }
 
-func (w *Web) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w *FakeWeb) RoundTrip(r *http.Request) (*http.Response, error) {
 	w.Requested = append(w.Requested, r.URL.String())
 	if r.Method == http.MethodPost {
 		b, err := io.ReadAll(r.Body)
@@ -44,20 +44,19 @@ func (w *Web) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Header: header, Body: io.NopCloser(strings.NewReader(body)), Request: r}, nil
 }
 
-// A RoundTrip answers requests with a function.
+// RoundTrip adapts a function to http.RoundTripper.
 type RoundTrip func(*http.Request) (*http.Response, error)
 
 func (f RoundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// SignedText is the text that fields of a delivery's form make.
+// SignedText returns the text of the {fields} placeholder for d.
 func SignedText(f *Fields, d *delivery.Delivery) (string, error) {
 	var b strings.Builder
 	err := f.write(&b, &request{Delivery: d})
 	return b.String(), err
 }
 
-// TextAt is what a pointer finds in a delivery's body, and whether it finds any.
-// An error is the body's.
+// TextAt returns the value at pointer in d's JSON body and reports whether it exists.
 func TextAt(d *delivery.Delivery, pointer string) (text string, found bool, err error) {
 	r := &request{Delivery: d}
 	doc, err := r.json("")
@@ -76,7 +75,7 @@ const (
 	MaxKeyBytes = maxKeyBytes
 )
 
-// URLsOf are the URLs that a sender may have signed for a request target.
+// URLsOf returns the URLs that a sender may have signed for a request target.
 func URLsOf(public, port, decode, target string) ([]string, error) {
 	u, err := compileURL(public, port, decode)
 	if err != nil {

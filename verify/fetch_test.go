@@ -36,30 +36,30 @@ func TestPrivateAddresses(t *testing.T) {
 func TestFetcherCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := fetchRequest{url: "https://keys.example/set"}
-		w := &Web{Pages: map[string]string{q.url: "one"}}
+		w := &FakeWeb{Pages: map[string]string{q.url: "one"}}
 		f := newFetcher(w)
 		get := func(refresh bool, want string, requested int) {
 			t.Helper()
 			body, err := f.get(context.Background(), q, refresh, netip.Addr{})
 			if string(body) != want || (err == nil) != (want != "") || len(w.Requested) != requested {
-				t.Errorf("got %q, %v after %d questions; want %q after %d", body, err, len(w.Requested), want, requested)
+				t.Errorf("got %q, %v after %d requests; want %q after %d", body, err, len(w.Requested), want, requested)
 			}
 		}
 		get(false, "one", 1)
-		get(true, "one", 1) // not anew within a minute
+		get(true, "one", 1) // at most one refresh per minute
 		time.Sleep(refreshAtLeast)
 		w.Pages[q.url] = "two"
 		get(false, "one", 1)
 		get(true, "two", 2)
 		w.Err = errors.New("down")
 		time.Sleep(freshFor)
-		get(false, "two", 3) // an outage doesn't take away a key that was good
+		get(false, "two", 3) // the stale key is used during an outage
 		get(false, "two", 3)
 		time.Sleep(failedFor)
 		get(false, "two", 4)
 		time.Sleep(staleFor)
 		get(false, "", 5)
-		get(false, "", 5) // a failure is remembered for a moment
+		get(false, "", 5) // the failure is cached briefly
 		time.Sleep(failedFor)
 		w.Err = nil
 		get(false, "two", 6)
@@ -87,18 +87,18 @@ func TestFetcherFetchesOnce(t *testing.T) {
 			}
 		}
 		if requested.Load() != 1 {
-			t.Errorf("asked %d times", requested.Load())
+			t.Errorf("made %d requests, want 1", requested.Load())
 		}
 	})
 }
 
-// A slowWeb answers after three seconds.
-type slowWeb struct{ Web }
+// A slowWeb responds after three seconds.
+type slowWeb struct{ FakeWeb }
 
 func (w *slowWeb) RoundTrip(req *http.Request) (*http.Response, error) {
 	select {
 	case <-time.After(3 * time.Second):
-		return w.Web.RoundTrip(req)
+		return w.FakeWeb.RoundTrip(req)
 	case <-req.Context().Done():
 		return nil, req.Context().Err()
 	}
@@ -107,7 +107,7 @@ func (w *slowWeb) RoundTrip(req *http.Request) (*http.Response, error) {
 func TestFetcherWaitsNoLongerThanItsDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := fetchRequest{url: "https://keys.example/set"}
-		f := newFetcher(&slowWeb{Web{Pages: map[string]string{q.url: "one"}}})
+		f := newFetcher(&slowWeb{FakeWeb{Pages: map[string]string{q.url: "one"}}})
 		other := make(chan error, 1)
 		dropped, drop := context.WithCancel(t.Context())
 		go func() {
@@ -119,20 +119,20 @@ func TestFetcherWaitsNoLongerThanItsDelivery(t *testing.T) {
 		start := time.Now()
 		body, err := f.get(t.Context(), q, false, netip.Addr{})
 		if string(body) != "one" || err != nil {
-			t.Errorf("who waits on gets %q, %v", body, err)
+			t.Errorf("the remaining caller got %q, %v; want the key", body, err)
 		}
 		if took := time.Since(start); took != 3*time.Second {
-			t.Errorf("after %v", took)
+			t.Errorf("the fetch took %v, want 3s", took)
 		}
 		if err := <-other; !errors.Is(err, context.Canceled) {
-			t.Errorf("the one that was dropped gets %v", err)
+			t.Errorf("the cancelled caller got %v, want context.Canceled", err)
 		}
 	})
 }
 
-func TestFetcherIsNoHammer(t *testing.T) {
+func TestFetcherRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &Web{Pages: map[string]string{"https://keys.example/good": "key"}}
+		w := &FakeWeb{Pages: map[string]string{"https://keys.example/good": "key"}}
 		f := newFetcher(w)
 		good := fetchRequest{url: "https://keys.example/good"}
 		if _, err := f.get(context.Background(), good, false, netip.Addr{}); err != nil {
@@ -140,102 +140,102 @@ func TestFetcherIsNoHammer(t *testing.T) {
 		}
 		for i := range 1000 {
 			if _, err := f.get(context.Background(), fetchRequest{url: fmt.Sprintf("https://keys.example/%d", i)}, false, netip.Addr{}); err == nil {
-				t.Fatal("found what is not there")
+				t.Fatal("fetching a nonexistent key succeeded")
 			}
 		}
-		if len(w.Requested) != 2+fetchBurst { // the good one, the first that is not, and the allowance of who makes things up
-			t.Errorf("asked %d times", len(w.Requested))
+		if len(w.Requested) != 2+fetchBurst { // the valid key, the first miss, and the suspects' burst
+			t.Errorf("made %d requests, want 2+fetchBurst", len(w.Requested))
 		}
 		if _, err := f.get(context.Background(), good, false, netip.Addr{}); err != nil {
 			t.Errorf("a known key is lost: %v", err)
 		}
 		time.Sleep(fetchEvery)
 		if _, err := f.get(context.Background(), fetchRequest{url: "https://keys.example/new"}, false, netip.Addr{}); errors.Is(err, errTooOften) {
-			t.Error("nothing is asked any more")
+			t.Error("the rate limit did not recover")
 		}
 	})
 }
 
 const keyHost = "https://keys.example/"
 
-var here, there = netip.MustParseAddr("192.0.2.7"), netip.MustParseAddr("203.0.113.9")
+var providerAddr, attackerAddr = netip.MustParseAddr("192.0.2.7"), netip.MustParseAddr("203.0.113.9")
 
 var goodKey = fetchRequest{url: keyHost + "good"}
 
-// gets wants the good key to be given to a sender.
-func gets(t *testing.T, f *fetcher, from netip.Addr) {
+// wantKey checks that a client at the given address gets the valid key.
+func wantKey(t *testing.T, f *fetcher, from netip.Addr) {
 	t.Helper()
 	if body, err := f.get(context.Background(), goodKey, false, from); err != nil || string(body) != "key" {
 		t.Errorf("%q, %v", body, err)
 	}
 }
 
-func newWeb() (*Web, *fetcher) {
-	w := &Web{Pages: map[string]string{goodKey.url: "key"}}
+func newWeb() (*FakeWeb, *fetcher) {
+	w := &FakeWeb{Pages: map[string]string{goodKey.url: "key"}}
 	return w, newFetcher(w)
 }
 
-// TestStrangersAskForKeys: what they make up spends nothing that a provider needs.
-func TestStrangersAskForKeys(t *testing.T) {
+// Requests for invented keys must not stop the provider's key from being fetched.
+func TestKeyFloodDoesNotBlockProvider(t *testing.T) {
 	n := 0
 	flood := func(f *fetcher, requests int, every time.Duration) {
 		for range requests {
 			n++
-			_, _ = f.get(context.Background(), fetchRequest{url: fmt.Sprintf("%smade-up-%d", keyHost, n)}, false, there)
+			_, _ = f.get(context.Background(), fetchRequest{url: fmt.Sprintf("%smade-up-%d", keyHost, n)}, false, attackerAddr)
 			time.Sleep(every)
 		}
 	}
-	t.Run("S06 a key that is known", func(t *testing.T) {
+	t.Run("a key that is known", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w, f := newWeb()
-			gets(t, f, here)
-			for range 30 { // beyond freshFor and staleFor, when it is asked for again
+			wantKey(t, f, providerAddr)
+			for range 30 { // long enough for the cached key to expire and be fetched again
 				flood(f, 200, 0)
-				gets(t, f, there)
+				wantKey(t, f, attackerAddr)
 				time.Sleep(time.Hour)
 			}
 			flood(f, 200, 0)
 			w.Err = errors.New("down")
 			time.Sleep(freshFor)
 			flood(f, 200, 0)
-			gets(t, f, here)
+			wantKey(t, f, providerAddr)
 			time.Sleep(staleFor)
 			w.Err = nil
 			flood(f, 1000, 0)
-			gets(t, f, here)
+			wantKey(t, f, providerAddr)
 		})
 	})
-	t.Run("S06 a cold start beside a flood", func(t *testing.T) { testColdStartBesideFlood(t, flood) })
-	t.Run("S06 a cold start, two a second, and one address for all", func(t *testing.T) { testColdStart(t, flood) })
-	t.Run("S06 many that are there", func(t *testing.T) {
+	t.Run("cold start during a flood", func(t *testing.T) { testColdStartBesideFlood(t, flood) })
+	t.Run("cold start during a slow flood from the same address", func(t *testing.T) { testColdStart(t, flood) })
+	t.Run("many existing keys", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w, f := newWeb()
-			gets(t, f, here)
+			wantKey(t, f, providerAddr)
 			f.markVerified(goodKey)
 			for i := range 3 * maxCached {
 				q := fetchRequest{url: fmt.Sprintf("%sanother-region-%d", keyHost, i)}
 				w.Pages[q.url] = "another"
-				_, _ = f.get(context.Background(), q, false, there)
+				_, _ = f.get(context.Background(), q, false, attackerAddr)
 				flood(f, 1, time.Second)
 			}
 			requested := len(w.Requested)
-			gets(t, f, here)
+			wantKey(t, f, providerAddr)
 			if len(w.Requested) != requested {
-				t.Error("a key that had proved deliveries was forgotten")
+				t.Error("a key that had verified a signature was evicted")
 			}
 			if len(f.cache) > maxCached {
-				t.Errorf("%d are kept", len(f.cache))
+				t.Errorf("the cache has %d entries, want at most maxCached", len(f.cache))
 			}
 		})
 	})
-	t.Run("S06 over a reload", testOverReload)
+	t.Run("cache survives a reload", testOverReload)
 }
 
 func testColdStartBesideFlood(t *testing.T, flood func(f *fetcher, requests int, every time.Duration)) {
 	synctest.Test(t, func(t *testing.T) {
 		_, f := newWeb()
 		flood(f, 2000, 0)
-		gets(t, f, here)
+		wantKey(t, f, providerAddr)
 	})
 }
 
@@ -243,22 +243,22 @@ func testColdStart(t *testing.T, flood func(f *fetcher, requests int, every time
 	synctest.Test(t, func(t *testing.T) {
 		_, f := newWeb()
 		flood(f, 600, time.Second/2)
-		gets(t, f, there)
+		wantKey(t, f, attackerAddr)
 	})
 }
 
 func testOverReload(t *testing.T) {
 	w, _ := newWeb()
 	keys := NewKeyCache()
-	gets(t, keys.forRoute("sns", w), here)
+	wantKey(t, keys.forRoute("sns", w), providerAddr)
 	w.Err = errors.New("down")
-	gets(t, keys.forRoute("sns", w), here)
+	wantKey(t, keys.forRoute("sns", w), providerAddr)
 	if keys.forRoute("paypal", w) == keys.forRoute("sns", w) {
 		t.Error("two routes share a budget")
 	}
 }
 
-// Each spelling would be fetched, and kept in the place of the key that is good.
+// Variants of a key URL must be normalized or rejected, so that they cannot fill the cache.
 func TestKeyHasOneURL(t *testing.T) {
 	p, err := compileAllowlist(&Keys{Hosts: []string{"api.example.com"}, Prefix: "/certs/"})
 	if err != nil {

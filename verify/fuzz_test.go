@@ -11,8 +11,8 @@ import (
 	"oncegate/verify"
 )
 
-// FuzzVerifyHeader: whatever stands in the headers that carry a signature and
-// its time, nothing panics, nothing is accepted, and the error is ours.
+// FuzzVerifyHeader checks that arbitrary signature and timestamp headers are rejected with
+// an *Error.
 func FuzzVerifyHeader(f *testing.F) {
 	var all []*verify.Verifier
 	names := []string{"Stripe-Signature", "webhook-signature", "X-Hub-Signature-256", "X-Numbered-1"}
@@ -44,13 +44,13 @@ func FuzzVerifyHeader(f *testing.F) {
 			}
 			outcome(t, err)
 			if precheck != nil && outcome(t, precheck) != outcome(t, err) {
-				t.Errorf("Plausible: %v; Verify: %v", precheck, err)
+				t.Errorf("Precheck: %v; Verify: %v", precheck, err)
 			}
 		}
 	})
 }
 
-// FuzzDocument: what a pointer finds is what another parser finds there.
+// FuzzDocument compares JSON pointer lookups with encoding/json.
 func FuzzDocument(f *testing.F) {
 	for _, seed := range []string{`{"a":"x"}`, `{"a":{"b":[1,2.50,"\u00e9"]}}`, `[1e21]`, `{"a":1,"a":2}`, `{"a~/b":null}`, "\xef\xbb\xbf{}", `{"a":"\ud800"}`} {
 		f.Add([]byte(seed), "/a")
@@ -72,15 +72,16 @@ func FuzzDocument(f *testing.F) {
 		decoder.UseNumber()
 		var value any
 		if err := decoder.Decode(&value); err != nil {
-			t.Fatalf("another parser refuses it: %v", err)
+			t.Fatalf("encoding/json rejects the body: %v", err)
 		}
 		if want := walk(value, strings.Split(pointer, "/")[1:]); got != want {
-			t.Errorf("%q, another parser has %q", got, want)
+			t.Errorf("got %q, but encoding/json finds %q", got, want)
 		}
 	})
 }
 
-// walk follows a pointer through a decoded value; "?" is no text.
+// walk resolves a pointer in a decoded value. It returns "?" if there is no scalar at that
+// pointer.
 func walk(value any, steps []string) string {
 	for _, step := range steps {
 		step = strings.NewReplacer("~1", "/", "~0", "~").Replace(step)

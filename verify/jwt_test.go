@@ -48,7 +48,7 @@ func TestToken(t *testing.T) {
 		Keys:   &verify.Keys{URL: url, Hosts: []string{"www.googleapis.com"}},
 		Claims: &verify.Claims{Issuer: []string{"https://accounts.google.com"}, Audience: []string{"{param:audience}"}, Equals: map[string]string{"email": "{param:email}", "email_verified": "true"}}}
 	params := map[string]string{"audience": "shop", "email": "push@example.test"}
-	v := mustCompile(t, spec, verify.Options{Transport: &verify.Web{Pages: map[string]string{url: string(set)}}, Params: params})
+	v := mustCompile(t, spec, verify.Options{Transport: &verify.FakeWeb{Pages: map[string]string{url: string(set)}}, Params: params})
 	good := func(change func(map[string]any)) map[string]any {
 		c := map[string]any{"iss": "https://accounts.google.com", "aud": "shop", "email": "push@example.test", "email_verified": true, "iat": arrived.Unix(), "exp": arrived.Add(time.Hour).Unix()}
 		if change != nil {
@@ -62,7 +62,7 @@ func TestToken(t *testing.T) {
 		{"another sender", "Bearer " + makeToken(t, "RS256", key, "k1", good(func(c map[string]any) { c["email"] = "x" })), "mismatch"},
 		{"another issuer", "Bearer " + makeToken(t, "RS256", key, "k1", good(func(c map[string]any) { c["iss"] = "x" })), "mismatch"},
 		{"expired", "Bearer " + makeToken(t, "RS256", key, "k1", good(func(c map[string]any) { c["exp"] = arrived.Add(-time.Hour).Unix() })), "stale"},
-		{"without end", "Bearer " + makeToken(t, "RS256", key, "k1", good(func(c map[string]any) { delete(c, "exp") })), "stale"},
+		{"no expiry", "Bearer " + makeToken(t, "RS256", key, "k1", good(func(c map[string]any) { delete(c, "exp") })), "stale"},
 		{"unknown key", "Bearer " + makeToken(t, "RS256", key, "k2", good(nil)), "mismatch"},
 		{"public key as a secret", "Bearer " + makeToken(t, "HS256", publicDER(t, key), "k1", good(nil)), "malformed"},
 		{"no algorithm", "Bearer eyJhbGciOiJub25lIn0.e30.", "malformed"},
@@ -72,7 +72,7 @@ func TestToken(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got := outcome(t, v.Verify(context.Background(), post("{}", "Authorization", c.header))); got != c.want {
-				t.Errorf("%s, want %s", got, c.want)
+				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
 	}
@@ -80,7 +80,7 @@ func TestToken(t *testing.T) {
 		s := spec
 		s.Claims = &verify.Claims{Issuer: []string{"x"}}
 		if _, err := verify.Compile([]verify.Spec{s}, verify.Options{}); err == nil {
-			t.Error("compiled")
+			t.Error("Compile succeeded, want an error")
 		}
 	})
 }
@@ -97,11 +97,11 @@ func TestTokenOverBody(t *testing.T) {
 	}
 	d.Body = []byte("{ }")
 	if got := outcome(t, v.Verify(context.Background(), d)); got != "mismatch" {
-		t.Error(got)
+		t.Errorf("unexpected verification result %q", got)
 	}
 }
 
-// People choose short secrets, and providers sign with them.
+// Short HMAC secrets must work, because providers let users choose them.
 func TestTokenOfShortSecret(t *testing.T) {
 	encode := base64.RawURLEncoding.EncodeToString
 	sum := sha256.Sum256([]byte("{}"))
@@ -113,15 +113,15 @@ func TestTokenOfShortSecret(t *testing.T) {
 	for secret, want := range map[string]string{"hunter2": "ok", "hunter": "mismatch", "hunter22": "mismatch"} {
 		v := mustCompile(t, spec, verify.Options{Secrets: secrets(secret)})
 		if got := outcome(t, v.Verify(context.Background(), post("{}", "X-Webhook-Signature", text))); got != want {
-			t.Errorf("B18 with the secret %q: %s", secret, got)
+			t.Errorf("with the secret %q: %s", secret, got)
 		}
 		if d, err := signing.Complete(v, post("{}"), arrived); err != nil || v.Verify(context.Background(), d) != nil {
-			t.Errorf("what %q signs is not accepted: %v", secret, err)
+			t.Errorf("a token signed with %q was not accepted: %v", secret, err)
 		}
 	}
 	for _, secret := range []string{"", " "} {
 		if _, err := verify.Compile([]verify.Spec{spec}, verify.Options{Secrets: secrets(secret)}); err == nil {
-			t.Errorf("B18 a blank secret %q", secret)
+			t.Errorf("Compile accepted the blank secret %q", secret)
 		}
 	}
 }
@@ -136,7 +136,7 @@ func TestKeyFromAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	const url = "https://production.plaid.com/webhook_verification_key/get"
-	w := &verify.Web{Pages: map[string]string{url: string(response)}}
+	w := &verify.FakeWeb{Pages: map[string]string{url: string(response)}}
 	spec := verify.Spec{JWT: "ES256", Header: []string{"Plaid-Verification"}, Claims: &verify.Claims{BodySHA256: "request_body_sha256", MaxAge: 5 * time.Minute},
 		Keys: &verify.Keys{URL: url, Hosts: []string{"production.plaid.com"}, Post: map[string]string{"client_id": "{param:client_id}", "secret": "{secret}", "key_id": "{kid}"}}}
 	v := mustCompile(t, spec, verify.Options{Transport: w, Params: map[string]string{"client_id": "c1"}, Secrets: secrets("api-secret")})
@@ -148,11 +148,11 @@ func TestKeyFromAPI(t *testing.T) {
 		}
 	}
 	if len(w.Posts) != 1 || w.Posts[0] != `{"client_id":"c1","key_id":"k1","secret":"api-secret"}` {
-		t.Errorf("asked %q", w.Posts)
+		t.Errorf("unexpected key API requests: %q", w.Posts)
 	}
 	d := post("{}", "Plaid-Verification", text)
 	d.Arrived = arrived.Add(6 * time.Minute)
 	if got := outcome(t, v.Verify(context.Background(), d)); got != "stale" {
-		t.Error(got)
+		t.Errorf("unexpected verification result %q", got)
 	}
 }

@@ -29,15 +29,15 @@ func byAPI() verify.Spec {
 	}
 }
 
-func namingKey(kid string, sig []byte) *delivery.Delivery {
+func withKeyID(kid string, sig []byte) *delivery.Delivery {
 	return post("{}", "Sig", inBase64(string(must(json.Marshal(map[string]any{"kid": kid, "sig": sig})))))
 }
 
-// A keyAPI gives out the key k1, to who has an access token.
+// A keyAPI is a fake API that returns the key k1 to clients with an access token.
 type keyAPI struct {
-	token, key string // its answers
+	token, key string // response bodies
 	grants     int
-	strayed    []string // what was requested beside tokens and keys
+	strayed    []string // requests outside the token and key endpoints
 }
 
 func (a *keyAPI) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -70,29 +70,29 @@ func TestKeyAPI(t *testing.T) {
 		api := &keyAPI{token: granted, key: key}
 		v := mustCompile(t, byAPI(), verify.Options{Secrets: secrets("hunter2"), Transport: api})
 		for i := range 20 {
-			if got := outcome(t, v.Verify(t.Context(), namingKey(fmt.Sprint("made-up-", i), sig))); got != "unavailable" {
+			if got := outcome(t, v.Verify(t.Context(), withKeyID(fmt.Sprint("made-up-", i), sig))); got != "unavailable" {
 				t.Errorf("a made-up key: %s", got)
 			}
 		}
-		if err := v.Verify(t.Context(), namingKey("k1", sig)); err != nil || api.grants != 1 {
-			t.Errorf("P15: %v after %d grants, want one", err, api.grants)
+		if err := v.Verify(t.Context(), withKeyID("k1", sig)); err != nil || api.grants != 1 {
+			t.Errorf("%v after %d grants, want one", err, api.grants)
 		}
 		time.Sleep(7 * time.Hour)
-		if err := v.Verify(t.Context(), namingKey("k1", sig)); err != nil || api.grants != 2 {
+		if err := v.Verify(t.Context(), withKeyID("k1", sig)); err != nil || api.grants != 2 {
 			t.Errorf("when the token has expired: %v after %d grants, want two", err, api.grants)
 		}
 		v = mustCompile(t, byAPI(), verify.Options{Secrets: secrets("hunter3"), Transport: api})
 		for _, kid := range []string{"k1", "k2"} {
-			text := fmt.Sprint(v.Verify(t.Context(), namingKey(kid, sig)))
-			if !strings.Contains(text, "no access token") || !strings.Contains(text, "401") || strings.Contains(text, "hunter") || api.grants != 3 {
+			text := fmt.Sprint(v.Verify(t.Context(), withKeyID(kid, sig)))
+			if !strings.Contains(text, "could not get an access token") || !strings.Contains(text, "401") || strings.Contains(text, "hunter") || api.grants != 3 {
 				t.Errorf("with a wrong secret: %s after %d grants, want three", text, api.grants)
 			}
 		}
 	})
 }
 
-// FuzzKeyAPI: no key's ID leads the access token elsewhere, and no answer makes a
-// signature of nothing.
+// FuzzKeyAPI checks that no key ID sends the access token to another URL, and that no API
+// response makes an invalid signature pass.
 func FuzzKeyAPI(f *testing.F) {
 	for _, kid := range []string{"k1", "..", "a/../../orders", "k1?x=1", "%2e%2e"} {
 		f.Add(kid, granted, `{"key":{"kty":"oct","k":"AA"}}`)
@@ -101,7 +101,7 @@ func FuzzKeyAPI(f *testing.F) {
 	f.Fuzz(func(t *testing.T, kid, token, key string) {
 		api := &keyAPI{token: token, key: key}
 		v := mustCompile(t, byAPI(), verify.Options{Secrets: secrets("hunter2"), Transport: api})
-		if got := outcome(t, v.Verify(t.Context(), namingKey(kid, []byte{0}))); got == "ok" || len(api.strayed) > 0 {
+		if got := outcome(t, v.Verify(t.Context(), withKeyID(kid, []byte{0}))); got == "ok" || len(api.strayed) > 0 {
 			t.Errorf("%s, and requested %q", got, api.strayed)
 		}
 	})

@@ -106,7 +106,7 @@ func TestPublicKeys(t *testing.T) {
 		s := base
 		s.Ed25519 = true
 		if _, err := verify.Compile([]verify.Spec{s}, verify.Options{Secrets: secrets(privatePEM(t, rs))}); err == nil {
-			t.Error("compiled")
+			t.Error("Compile succeeded, want an error")
 		}
 	})
 	t.Run("weak key", func(t *testing.T) { testWeakKey(t, base) })
@@ -121,7 +121,7 @@ func testWeakKey(t *testing.T, base verify.Spec) {
 		t.Fatal(err)
 	}
 	if _, err := verify.Compile([]verify.Spec{s}, verify.Options{Secrets: secrets(pemOf(t, "PUBLIC KEY", der, nil))}); err == nil {
-		t.Error("compiled")
+		t.Error("Compile succeeded, want an error")
 	}
 }
 
@@ -149,7 +149,7 @@ func TestCertificate(t *testing.T) {
 		}
 		return string(b)
 	}
-	w := &verify.Web{Pages: map[string]string{url: certificate(t, key)}}
+	w := &verify.FakeWeb{Pages: map[string]string{url: certificate(t, key)}}
 	v := mustCompile(t, sns(), verify.Options{Transport: w})
 	for range 3 {
 		if err := v.Verify(context.Background(), post(body(url, "hello\nworld"))); err != nil {
@@ -160,20 +160,20 @@ func TestCertificate(t *testing.T) {
 		t.Errorf("fetched %d times, want once", len(w.Requested))
 	}
 	t.Run("changed", func(t *testing.T) { testChanged(t, body, v, url) })
-	t.Run("an absent member that appears", func(t *testing.T) {
+	t.Run("optional member added after signing", func(t *testing.T) {
 		changed := strings.Replace(body(url, "hello"), `{`, `{"Subject":"x",`, 1)
 		if got := outcome(t, v.Verify(context.Background(), post(changed))); got != "mismatch" {
-			t.Error(got)
+			t.Errorf("unexpected verification result %q", got)
 		}
 	})
-	t.Run("B04 a member that stands twice", func(t *testing.T) {
+	t.Run("duplicate member", func(t *testing.T) {
 		changed := strings.Replace(body(url, "hello"), `{`, `{"Message":"x",`, 1)
 		if got := outcome(t, v.Verify(context.Background(), post(changed))); got != "malformed" {
-			t.Error(got)
+			t.Errorf("unexpected verification result %q", got)
 		}
 	})
 	t.Run("certificate out of date", func(t *testing.T) { testCertificateOutOfDate(t, body, v, url) })
-	// Nothing is fetched from where it shouldn't be, whoever asks.
+	// None of these URLs may be fetched.
 	for _, bad := range []string{
 		"http://sns.eu-west-1.amazonaws.com/cert.pem", "https://evil.example/cert.pem",
 		"https://sns.eu-west-1.amazonaws.com.evil.example/cert.pem", "https://sns.eu-west-1.amazonaws.com@evil.example/cert.pem",
@@ -193,7 +193,7 @@ func TestCertificate(t *testing.T) {
 func testChanged(t *testing.T, body func(url string, message string) string, v *verify.Verifier, url string) {
 	changed := strings.Replace(body(url, "hello"), "hello", "hullo", 1)
 	if got := outcome(t, v.Verify(context.Background(), post(changed))); got != "mismatch" {
-		t.Error(got)
+		t.Errorf("unexpected verification result %q", got)
 	}
 }
 
@@ -201,36 +201,36 @@ func testCertificateOutOfDate(t *testing.T, body func(url string, message string
 	d := post(body(url, "hello"))
 	d.Arrived = arrived.Add(2 * time.Hour)
 	if got := outcome(t, v.Verify(context.Background(), d)); got != "mismatch" {
-		t.Error(got)
+		t.Errorf("unexpected verification result %q", got)
 	}
 }
 
-func testNotFetched(t *testing.T, w *verify.Web, v *verify.Verifier, body func(url string, message string) string, bad string) {
+func testNotFetched(t *testing.T, w *verify.FakeWeb, v *verify.Verifier, body func(url string, message string) string, bad string) {
 	before := len(w.Requested)
 	if got := outcome(t, v.Verify(context.Background(), post(body(bad, "hello")))); got != "malformed" {
-		t.Errorf("%s, want malformed", got)
+		t.Errorf("got %s, want malformed", got)
 	}
 	if len(w.Requested) != before {
-		t.Errorf("asked %v", w.Requested[before:])
+		t.Errorf("unexpected requests: %v", w.Requested[before:])
 	}
 }
 
-func testNoRedirectIsFollowed(t *testing.T, w *verify.Web, v *verify.Verifier, body func(url string, message string) string, url string) {
+func testNoRedirectIsFollowed(t *testing.T, w *verify.FakeWeb, v *verify.Verifier, body func(url string, message string) string, url string) {
 	const moved = "https://sns.us-east-1.amazonaws.com/c/moved.pem"
 	w.Pages[moved] = "redirect:" + url
 	before := len(w.Requested)
 	if got := outcome(t, v.Verify(context.Background(), post(body(moved, "hello")))); got != "unavailable" {
-		t.Error(got)
+		t.Errorf("unexpected verification result %q", got)
 	}
 	if len(w.Requested) != before+1 {
-		t.Errorf("asked %v", w.Requested[before:])
+		t.Errorf("got requests %v, want exactly one", w.Requested[before:])
 	}
 }
 
-func testNoMoreThan256KiB(t *testing.T, w *verify.Web, v *verify.Verifier, body func(url string, message string) string) {
+func testNoMoreThan256KiB(t *testing.T, w *verify.FakeWeb, v *verify.Verifier, body func(url string, message string) string) {
 	const huge = "https://sns.us-east-1.amazonaws.com/c/huge.pem"
 	w.Pages[huge] = strings.Repeat("x", verify.MaxKeyBytes+1)
 	if got := outcome(t, v.Verify(context.Background(), post(body(huge, "hello")))); got != "unavailable" {
-		t.Error(got)
+		t.Errorf("unexpected verification result %q", got)
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// oddSet has a key of no known kind, and one whose x is a byte short.
+// oddSet returns a key set with one key of an unknown type and one whose x coordinate lacks
+// its leading zero.
 func oddSet() []byte {
 	curve, encode := elliptic.P521().Params(), base64.RawURLEncoding.EncodeToString
 	return fmt.Appendf(nil, `{"keys":[{"kid":"k","kty":"new"},{"kid":"k","kty":"EC","crv":"P-521","x":%q,"y":%q}]}`, encode(curve.Gx.Bytes()), encode(curve.Gy.Bytes()))
@@ -15,11 +16,11 @@ func oddSet() []byte {
 
 func TestOddSet(t *testing.T) {
 	if keys, err := keysInSet(oddSet(), "k"); len(keys) != 1 {
-		t.Errorf("P15: %d keys, %v", len(keys), err)
+		t.Errorf("%d keys, %v", len(keys), err)
 	}
 }
 
-// FuzzKeySet: nothing panics, and no shared or weak key comes out of a set.
+// FuzzKeySet checks that a key set never yields a symmetric or weak key.
 func FuzzKeySet(f *testing.F) {
 	f.Add(oddSet())
 	f.Add([]byte(`{"keys":[null,{"kid":{}},{"kid":"k","kty":"oct","k":"AA"}]}`))
@@ -27,7 +28,7 @@ func FuzzKeySet(f *testing.F) {
 		keys, _ := keysInSet(body, "k")
 		for _, key := range keys {
 			if kindOf(key) == "" {
-				t.Errorf("a %T", key)
+				t.Errorf("got an unusable key of type %T", key)
 			}
 		}
 	})

@@ -8,8 +8,8 @@ import (
 	"oncegate/verify"
 )
 
-// TestFieldsVector is the notification of PayFast's PHP SDK, whose signature was
-// made without a passphrase: the hash of the fields alone.
+// TestFieldsVector uses a notification from PayFast's PHP SDK. It was signed without a
+// passphrase, so the signature is a hash of the fields alone.
 func TestFieldsVector(t *testing.T) {
 	const body = "m_payment_id=000000020&pf_payment_id=1579137&payment_status=COMPLETE&item_name=Order+%23000000020&item_description=" +
 		"&amount_gross=15.00&amount_fee=-2.30&amount_net=12.70&custom_str1=&custom_str2=&custom_str3=&custom_str4=&custom_str5=" +

@@ -9,8 +9,7 @@ import (
 	"oncegate/verify"
 )
 
-// TestSameName: what PHP takes for the signed value is what was signed, or the
-// delivery is refused.
+// A delivery must be rejected if an unsigned field could overwrite a signed one in PHP.
 func TestSameName(t *testing.T) {
 	const urlencoded = "application/x-www-form-urlencoded"
 	signature := func(text string) string { return hex.EncodeToString(mac("k", text)) }
@@ -20,7 +19,7 @@ func TestSameName(t *testing.T) {
 	for _, c := range []struct {
 		name, signed, text string
 		target, body       string
-		extra              string // a header beside the signed one
+		extra              string // an additional, unsigned header
 		want               string
 	}{
 		{"query", "{query:data.id}", "1", "/?data.id=1&x=2", "", "", "ok"},
@@ -35,7 +34,7 @@ func TestSameName(t *testing.T) {
 		{"header", "{header:X-Id}", "1", "/", "", "X-Ids", "ok"},
 		{"header folded", "{header:X-Id}", "1", "/", "", "X_Id", "malformed"},
 	} {
-		t.Run("B04 "+c.name, func(t *testing.T) {
+		t.Run(c.name, func(t *testing.T) {
 			d := post(c.body, "X-Sig", signature(c.text))
 			d.Target = c.target
 			d.Header.Set("Content-Type", urlencoded)
@@ -45,24 +44,24 @@ func TestSameName(t *testing.T) {
 			}
 			v := mustCompile(t, hmac(c.signed), verify.Options{Secrets: secrets("k")})
 			if got := outcome(t, v.Verify(context.Background(), d)); got != c.want {
-				t.Errorf("%s, want %s", got, c.want)
+				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
 	}
 }
 
-// TestFormType: a form is what PHP takes for one, whatever follows the type.
+// TestFormType checks that form content types are recognized as in PHP, ignoring parameters.
 func TestFormType(t *testing.T) {
 	v := mustCompile(t, verify.Spec{HMAC: "sha256", Header: []string{"X-Sig"}, Signed: "{form:id}"}, verify.Options{Secrets: secrets("k")})
 	for kind, want := range map[string]string{
 		"application/x-www-form-urlencoded": "ok", "Application/X-WWW-Form-Urlencoded; UTF-8": "ok", "application/x-www-form-urlencoded; charset=": "ok",
 		"application/x-www-form-urlencodedx": "malformed", "text/plain; application/x-www-form-urlencoded": "malformed", "": "malformed",
 	} {
-		t.Run("B14 "+kind, func(t *testing.T) {
+		t.Run(kind, func(t *testing.T) {
 			d := post("id=1", "X-Sig", hex.EncodeToString(mac("k", "1")))
 			d.Header.Set("Content-Type", kind)
 			if got := outcome(t, v.Verify(context.Background(), d)); got != want {
-				t.Errorf("%s, want %s", got, want)
+				t.Errorf("got %s, want %s", got, want)
 			}
 		})
 	}

@@ -30,7 +30,7 @@ func TestShared(t *testing.T) {
 		{"second token", bearer, "/", "Bearer other", "ok", true},
 		{"wrong token", bearer, "/", "Bearer s3cres", "mismatch", false},
 		{"no prefix", bearer, "/", "s3cret", "malformed", false},
-		{"beside what must be absent", verify.Spec{Token: true, Header: []string{"Authorization"}, ForbiddenHeaders: []string{"Authorization"}}, "/", "s3cret", "malformed", false},
+		{"forbidden header", verify.Spec{Token: true, Header: []string{"Authorization"}, ForbiddenHeaders: []string{"Authorization"}}, "/", "s3cret", "malformed", false},
 		{"empty token", bearer, "/", "Bearer ", "mismatch", false},
 		{"nothing", bearer, "/", "", "missing", false},
 		{"basic", verify.Spec{Basic: true, Secrets: []string{"user:pass:word"}}, "/", "Basic dXNlcjpwYXNzOndvcmQ=", "ok", true},
@@ -45,25 +45,25 @@ func TestShared(t *testing.T) {
 			d := post("{}", "Authorization", c.header)
 			d.Target = c.target
 			if got := outcome(t, v.Verify(context.Background(), d)); got != c.want {
-				t.Errorf("%s, want %s", got, c.want)
+				t.Errorf("got %s, want %s", got, c.want)
 			}
 			if got := v.Precheck(d.Header); (got == nil) != c.precheck {
-				t.Errorf("Plausible: %v", got)
+				t.Errorf("Precheck: %v", got)
 			}
 			h, err := signing.Sign(v, d, arrived)
-			if err != nil || c.spec.Query == "" && (h.Get("Authorization") == "") != (c.want == "ok") { // a right one stays
+			if err != nil || c.spec.Query == "" && (h.Get("Authorization") == "") != (c.want == "ok") { // Sign leaves a valid token unchanged
 				t.Errorf("Sign: %v, %v", h, err)
 			}
 		})
 	}
 }
 
-func TestForward(t *testing.T) {
+func TestExternalVerifier(t *testing.T) {
 	status := 204
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil || string(body) != "{}" || r.Header.Get("X-Sig") != "abc" || r.Header.Get("Oncegate-Target") != "/hook" || r.Header.Get("Oncegate-Method") != "POST" {
-			t.Errorf("asked with %q, %v, %v", body, r.Header, err)
+			t.Errorf("the verifier received body %q, headers %v, error %v", body, r.Header, err)
 		}
 		w.Header().Set("Location", "/elsewhere")
 		w.WriteHeader(status)
@@ -82,21 +82,22 @@ func TestForward(t *testing.T) {
 	}
 }
 
-// A verifier that is a Laravel route answers 200 to what it takes for an OPTIONS.
-func TestForwardStaysAPOST(t *testing.T) {
+// The sender must not be able to override the method, because a Laravel verifier responds to
+// OPTIONS with 200.
+func TestExternalVerifierIgnoresMethodOverride(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if posed := phpvars.HeaderLines(r.Header, "X-Http-Method-Override"); slices.Equal(posed, []string{"POST"}) {
-			w.WriteHeader(http.StatusUnauthorized) // else the body's field counts, or the sender's header
+		if override := phpvars.HeaderLines(r.Header, "X-Http-Method-Override"); slices.Equal(override, []string{"POST"}) {
+			w.WriteHeader(http.StatusUnauthorized) // otherwise respond with 200, as Laravel would for OPTIONS
 		}
 	}))
 	defer server.Close()
 	v := mustCompile(t, verify.Spec{HTTP: server.URL}, verify.Options{})
 	if got := outcome(t, v.Verify(t.Context(), post(`{"_method":"OPTIONS"}`, "X_http_method_override", "OPTIONS"))); got != "mismatch" {
-		t.Error(got)
+		t.Errorf("unexpected verification result %q", got)
 	}
 }
 
-func TestAbsent(t *testing.T) {
+func TestForbiddenHeaders(t *testing.T) {
 	second := hub()
 	second.ForbiddenHeaders = []string{"svix-id"}
 	v := mustCompile(t, verify.Spec{Any: []verify.Spec{standard(), second}}, verify.Options{Secrets: secrets("whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3")})
@@ -105,7 +106,7 @@ func TestAbsent(t *testing.T) {
 		t.Error(err)
 	}
 	if v.Verify(context.Background(), post("{}", "X-Hub-Signature-256", sig, "svix-id", "forged")) == nil {
-		t.Error("B08 an unsigned ID beside another alternative's signature was let through")
+		t.Error("a delivery with a forbidden header was accepted")
 	}
 }
 
@@ -128,7 +129,7 @@ func TestFields(t *testing.T) {
 			}
 		})
 	}
-	t.Run("fields behind the signature", func(t *testing.T) {
+	t.Run("fields after the signature", func(t *testing.T) {
 		d := post("a=1&signature=s&amount=0", "Content-Type", form)
 		if _, err := verify.SignedText(&verify.Fields{Until: "signature"}, d); outcome(t, err) != "malformed" {
 			t.Error(err)
@@ -181,10 +182,10 @@ func TestItems(t *testing.T) {
 			t.Errorf("%s for %s: accepted", to, from)
 		}
 	}
-	t.Run("B13 10001 items", func(t *testing.T) {
+	t.Run("10001 items", func(t *testing.T) {
 		body := `{"items":[` + strings.Repeat(`{"sig":"x"},`, verify.MaxItems) + `{"sig":"x"}]}`
 		if got := outcome(t, v.Verify(context.Background(), post(body))); got != "malformed" {
-			t.Error(got)
+			t.Errorf("unexpected verification result %q", got)
 		}
 	})
 }

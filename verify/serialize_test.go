@@ -14,7 +14,7 @@ import (
 	"oncegate/verify"
 )
 
-func over(signed string, fields *verify.Fields) *verify.Verifier {
+func hmacVerifier(signed string, fields *verify.Fields) *verify.Verifier {
 	spec := verify.Spec{HMAC: "sha256", Header: []string{"Sig"}, Signed: signed, Fields: fields}
 	return must(verify.Compile([]verify.Spec{spec}, verify.Options{Secrets: secrets("key")}))
 }
@@ -23,7 +23,7 @@ func formPost(body string) *delivery.Delivery {
 	return post(body, "Content-Type", "application/x-www-form-urlencoded")
 }
 
-// rendered is the text that a verifier takes for signed.
+// rendered returns the signed text that v builds for d.
 func rendered(v *verify.Verifier, d *delivery.Delivery) (string, error) {
 	var text strings.Builder
 	err := must(v.Schemes()[0].Messages(d, ""))[0].Write(&text, nil)
@@ -31,29 +31,29 @@ func rendered(v *verify.Verifier, d *delivery.Delivery) (string, error) {
 }
 
 func TestSerialized(t *testing.T) {
-	sorted, amount := over("{sorted_json}", nil), over("{amount:/a,/c}", nil)
-	php := over("{fields}", &verify.Fields{Order: "sorted", Encode: "php", Except: []string{"sig"}})
-	members := over("{fields}", &verify.Fields{JSON: "/d", Order: "sorted-ignore-case", Pair: "=", Join: ","})
+	sorted, amount := hmacVerifier("{sorted_json}", nil), hmacVerifier("{amount:/a,/c}", nil)
+	php := hmacVerifier("{fields}", &verify.Fields{Order: "sorted", Encode: "php", Except: []string{"sig"}})
+	members := hmacVerifier("{fields}", &verify.Fields{JSON: "/d", Order: "sorted-ignore-case", Pair: "=", Join: ","})
 	for _, c := range []struct {
 		name       string
 		v          *verify.Verifier
-		body, text string // no text: it is malformed
+		body, text string // an empty text means that the body is malformed
 	}{
 		{"sorted in depth", sorted, `{"b": [{"y":1,"x":null}], "a":"\u00e9\/"}`, `{"a":"é/","b":[{"x":null,"y":1}]}`},
-		{"numbers as JavaScript has them", sorted, `[1.0,0.10,0.0000001,1E3]`, `[1,0.1,1e-7,1000]`},
+		{"JavaScript number format", sorted, `[1.0,0.10,0.0000001,1E3]`, `[1,0.1,1e-7,1000]`},
 		{"a name twice", sorted, `{"a":1,"a":2}`, ""},
 		{"too deep to sort", sorted, strings.Repeat("[", 33) + strings.Repeat("]", 33), ""},
 		{"too long to sort", sorted, `"` + strings.Repeat("a", 1<<20) + `"`, ""},
 		{"PHP counts bytes", php, `b=%C3%A9%22&sig=x&a=`, `a:2:{s:1:"a";s:0:"";s:1:"b";s:3:"é"";}`},
 		{"members", members, `{"d":{"B":1.50,"a":null,"c":"x"}}`, "a=,B=1.50,c=x"},
-		{"a member that is no plain value", members, `{"d":{"a":{}}}`, ""},
-		{"a member's name that holds two", members, `{"d":{"a=1,b":2}}`, ""},
+		{"non-scalar member", members, `{"d":{"a":{}}}`, ""},
+		{"separators in a member name", members, `{"d":{"a=1,b":2}}`, ""},
 		{"dinars", amount, `{"a":1.5,"c":"KWD"}`, "1.500"},
 		{"riyals", amount, `{"a":10.000,"c":"SAR"}`, "10.00"},
 		{"yen", amount, `{"a":100,"c":"JPY"}`, "100"},
 		{"a digit that would not be signed", amount, `{"a":1.004,"c":"USD"}`, ""},
 		{"an exponent", amount, `{"a":1.0e10,"c":"KWD"}`, ""},
-		{"the secret, in an HMAC", over("{secret}{body}", nil), "x", "keyx"},
+		{"the secret, in an HMAC", hmacVerifier("{secret}{body}", nil), "x", "keyx"},
 	} {
 		d, want := formPost(c.body), "ok"
 		d.Header.Set("Sig", hex.EncodeToString(mac("key", c.text)))
@@ -61,14 +61,14 @@ func TestSerialized(t *testing.T) {
 			want = "malformed"
 		}
 		if err := c.v.Verify(t.Context(), d); outcome(t, err) != want {
-			t.Errorf("P15 %s: %v, want %s", c.name, err, want)
+			t.Errorf("%s: %v, want %s", c.name, err, want)
 		}
 	}
 }
 
-// FuzzSortedJSON: to another reader, what is signed says what the body says.
+// FuzzSortedJSON checks that {sorted_json} decodes to the same value as the body.
 func FuzzSortedJSON(f *testing.F) {
-	v, members := over("{sorted_json}", nil), over("{fields}", &verify.Fields{JSON: "#", Order: "sorted-ignore-case"})
+	v, members := hmacVerifier("{sorted_json}", nil), hmacVerifier("{fields}", &verify.Fields{JSON: "#", Order: "sorted-ignore-case"})
 	f.Add(`{"b":[1.0,{"z":"\ud83d\ude00","a":-0}],"a":1e21}`)
 	f.Add(`{"b":null,"A":true}`)
 	f.Fuzz(func(t *testing.T, body string) {
@@ -85,9 +85,10 @@ func FuzzSortedJSON(f *testing.F) {
 	})
 }
 
-// FuzzPHPFields: the signed text reads back, by its lengths, as the field that was sent.
+// FuzzPHPFields checks that PHP-serialized fields can be parsed back using their length
+// prefixes.
 func FuzzPHPFields(f *testing.F) {
-	v := over("{fields}", &verify.Fields{Encode: "php"})
+	v := hmacVerifier("{fields}", &verify.Fields{Encode: "php"})
 	f.Add("a", `";s:1:"b";s:1:"é`)
 	f.Fuzz(func(t *testing.T, name, value string) {
 		text, err := rendered(v, formPost(url.Values{name: {value}}.Encode()))
@@ -99,7 +100,7 @@ func FuzzPHPFields(f *testing.F) {
 			length, after, _ := strings.Cut(strings.TrimPrefix(rest, "s:"), `:"`)
 			n := must(strconv.Atoi(length))
 			if after[:n] != want {
-				t.Fatalf("%q holds %q, want %q", text, after[:n], want)
+				t.Fatalf("%q contains %q, want %q", text, after[:n], want)
 			}
 			rest = strings.TrimPrefix(after[n:], `";`)
 		}
@@ -109,9 +110,9 @@ func FuzzPHPFields(f *testing.F) {
 	})
 }
 
-// FuzzAmount: the amount that is signed is the one that was sent.
+// FuzzAmount checks that the signed amount equals the amount that was sent.
 func FuzzAmount(f *testing.F) {
-	v := over("{amount:/a,/c}", nil)
+	v := hmacVerifier("{amount:/a,/c}", nil)
 	f.Add("10.50", "KWD")
 	f.Fuzz(func(t *testing.T, number, currency string) {
 		text, err := rendered(v, post(string(must(json.Marshal(map[string]string{"a": number, "c": currency})))))

@@ -13,7 +13,7 @@ import (
 	"oncegate/verify/signing"
 )
 
-// publicPEM is the public part of a private key in PEM.
+// publicPEM returns the PEM public key for a PEM private key.
 func publicPEM(t *testing.T, key string) string {
 	t.Helper()
 	block, _ := pem.Decode([]byte(key))
@@ -55,31 +55,31 @@ func TestTestKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stranger, _ := verify.WithTestKey(fetched, other)
+	attacker, _ := verify.WithTestKey(fetched, other)
 	for name, c := range map[string]struct {
 		specs []verify.Spec
 		want  bool
-	}{"the private key": {with, true}, "its public part": {public, true}, "another key": {stranger, false}, "the provider's own": {fetched, false}} {
+	}{"the private key": {with, true}, "its public part": {public, true}, "another key": {attacker, false}, "the provider's own": {fetched, false}} {
 		t.Run(name, func(t *testing.T) {
-			v, err := verify.Compile(c.specs, verify.Options{Transport: verify.Nobody{}})
+			v, err := verify.Compile(c.specs, verify.Options{Transport: verify.OfflineTransport{}})
 			if err != nil {
 				t.Fatal(err)
 			}
 			if err := v.Verify(context.Background(), d); (err == nil) != c.want {
-				t.Errorf("%v", err)
+				t.Errorf("unexpected result: error = %v", err)
 			}
 		})
 	}
-	t.Run("the public part can't sign, and with the private one it can", func(t *testing.T) { testPublicPartCantSign(t, public, key) })
-	t.Run("none is used where none is fetched", func(t *testing.T) {
+	t.Run("only the private key can sign", func(t *testing.T) { testPublicPartCantSign(t, public, key) })
+	t.Run("unused if the scheme fetches no keys", func(t *testing.T) {
 		if _, used := verify.WithTestKey([]verify.Spec{hub()}, key); used {
-			t.Error("used")
+			t.Error("WithTestKey changed an HMAC scheme")
 		}
 		if _, err := signing.NewTestKey([]verify.Spec{hub()}); !errors.Is(err, signing.ErrCannotSign) {
-			t.Errorf("%v", err)
+			t.Errorf("unexpected result: error = %v", err)
 		}
 	})
-	t.Run("B18 what is no key compiles to nothing", func(t *testing.T) {
+	t.Run("invalid keys are rejected", func(t *testing.T) {
 		for _, text := range []string{"", "secret", strings.Replace(key, "PRIVATE", "PUBLIC", 2)} {
 			with, _ := verify.WithTestKey(fetched, text)
 			if _, err := verify.Compile(with, verify.Options{}); err == nil {
@@ -95,7 +95,7 @@ func testPublicPartCantSign(t *testing.T, public []verify.Spec, key string) {
 		t.Fatal(err)
 	}
 	if _, err := signing.Complete(v, post("{}"), arrived); !errors.Is(err, signing.ErrCannotSign) {
-		t.Errorf("%v", err)
+		t.Errorf("unexpected result: error = %v", err)
 	}
 	signer, err := signing.WithKey(v, key)
 	if err != nil {

@@ -79,53 +79,53 @@ func TestTimedList(t *testing.T) {
 	good, bad := sig("new", now), strings.Repeat("00", 32)
 	for _, c := range []struct{ name, header, want string }{
 		{"plain", fmt.Sprintf("t=%d,v1=%s", now, good), "ok"},
-		{"B19 bad then good", fmt.Sprintf("t=%d,v1=%s,v1=%s", now, bad, good), "ok"},
-		{"B19 good then bad", fmt.Sprintf("t=%d,v1=%s,v1=%s", now, good, bad), "ok"},
-		{"B19 old secret", fmt.Sprintf("t=%d,v1=%s", now, sig("old", now)), "ok"},
-		{"B19 only v0", fmt.Sprintf("t=%d,v0=%s", now, good), "malformed"},
-		{"B19 undecodable ignored", fmt.Sprintf("t=%d,v1=zz,v1=%s", now, good), "ok"},
-		{"B19 64 signatures", fmt.Sprintf("t=%d%s,v1=%s", now, strings.Repeat(",v1=00", 62), good), "ok"},
-		{"B19 65 signatures", fmt.Sprintf("t=%d%s,v1=%s", now, strings.Repeat(",v1=00", 63), good), "malformed"},
-		{"B19 10000 signatures", fmt.Sprintf("t=%d%s,v1=%s", now, strings.Repeat(",v1="+bad, 10000), good), "malformed"},
+		{"bad then good", fmt.Sprintf("t=%d,v1=%s,v1=%s", now, bad, good), "ok"},
+		{"good then bad", fmt.Sprintf("t=%d,v1=%s,v1=%s", now, good, bad), "ok"},
+		{"old secret", fmt.Sprintf("t=%d,v1=%s", now, sig("old", now)), "ok"},
+		{"only v0", fmt.Sprintf("t=%d,v0=%s", now, good), "malformed"},
+		{"undecodable ignored", fmt.Sprintf("t=%d,v1=zz,v1=%s", now, good), "ok"},
+		{"64 signatures", fmt.Sprintf("t=%d%s,v1=%s", now, strings.Repeat(",v1=00", 62), good), "ok"},
+		{"65 signatures", fmt.Sprintf("t=%d%s,v1=%s", now, strings.Repeat(",v1=00", 63), good), "malformed"},
+		{"10000 signatures", fmt.Sprintf("t=%d%s,v1=%s", now, strings.Repeat(",v1="+bad, 10000), good), "malformed"},
 		{"blank after comma", fmt.Sprintf("t=%d, v1=%s", now, good), "ok"},
 		{"upper case hex", fmt.Sprintf("t=%d,v1=%s", now, strings.ToUpper(good)), "ok"},
 		{"unknown items ignored", fmt.Sprintf("t=%d,x,v9=1,v1=%s,=", now, good), "ok"},
 		{"wrong secret", fmt.Sprintf("t=%d,v1=%s", now, sig("other", now)), "mismatch"},
-		{"B18 truncated digest", fmt.Sprintf("t=%d,v1=%s", now, good[:62]), "malformed"},
-		{"B18 digest of the empty key", fmt.Sprintf("t=%d,v1=%s", now, sig("", now)), "mismatch"},
-		{"B20 300 s before", fmt.Sprintf("t=%d,v1=%s", now-300, sig("new", now-300)), "ok"},
-		{"B20 301 s before", fmt.Sprintf("t=%d,v1=%s", now-301, sig("new", now-301)), "stale"},
-		{"B20 300 s after", fmt.Sprintf("t=%d,v1=%s", now+300, sig("new", now+300)), "ok"},
-		{"B20 301 s after", fmt.Sprintf("t=%d,v1=%s", now+301, sig("new", now+301)), "stale"},
-		{"B20 letters", "t=abc,v1=" + sig("new", "abc"), "malformed"},
-		{"B20 exponent", "t=1e3,v1=" + sig("new", "1e3"), "malformed"},
-		{"B20 empty", "t=,v1=" + sig("new", ""), "malformed"},
-		{"B20 none", "v1=" + good, "malformed"},
-		{"B20 two times", fmt.Sprintf("t=%d,t=%d,v1=%s", now, now, good), "malformed"},
-		{"B20 negative", fmt.Sprintf("t=-%d,v1=%s", now, sig("new", -now)), "malformed"},
-		{"B20 plus sign", fmt.Sprintf("t=+%d,v1=%s", now, sig("new", fmt.Sprintf("+%d", now))), "malformed"},
-		{"B20 2^63", "t=9223372036854775808,v1=" + sig("new", "9223372036854775808"), "malformed"},
-		{"B20 leading zero", fmt.Sprintf("t=0%d,v1=%s", now, sig("new", fmt.Sprintf("0%d", now))), "malformed"},
-		{"B18 empty header", "", "missing"},
-		{"B18 2 MiB header", "t=1,v1=" + strings.Repeat("0", 2<<20), "malformed"},
+		{"truncated digest", fmt.Sprintf("t=%d,v1=%s", now, good[:62]), "malformed"},
+		{"digest of the empty key", fmt.Sprintf("t=%d,v1=%s", now, sig("", now)), "mismatch"},
+		{"300 s before", fmt.Sprintf("t=%d,v1=%s", now-300, sig("new", now-300)), "ok"},
+		{"301 s before", fmt.Sprintf("t=%d,v1=%s", now-301, sig("new", now-301)), "stale"},
+		{"300 s after", fmt.Sprintf("t=%d,v1=%s", now+300, sig("new", now+300)), "ok"},
+		{"301 s after", fmt.Sprintf("t=%d,v1=%s", now+301, sig("new", now+301)), "stale"},
+		{"letters", "t=abc,v1=" + sig("new", "abc"), "malformed"},
+		{"exponent", "t=1e3,v1=" + sig("new", "1e3"), "malformed"},
+		{"empty", "t=,v1=" + sig("new", ""), "malformed"},
+		{"none", "v1=" + good, "malformed"},
+		{"two times", fmt.Sprintf("t=%d,t=%d,v1=%s", now, now, good), "malformed"},
+		{"negative", fmt.Sprintf("t=-%d,v1=%s", now, sig("new", -now)), "malformed"},
+		{"plus sign", fmt.Sprintf("t=+%d,v1=%s", now, sig("new", fmt.Sprintf("+%d", now))), "malformed"},
+		{"2^63", "t=9223372036854775808,v1=" + sig("new", "9223372036854775808"), "malformed"},
+		{"leading zero", fmt.Sprintf("t=0%d,v1=%s", now, sig("new", fmt.Sprintf("0%d", now))), "malformed"},
+		{"empty header", "", "missing"},
+		{"2 MiB header", "t=1,v1=" + strings.Repeat("0", 2<<20), "malformed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := post(body, "Stripe-Signature", c.header)
 			wantVerdicts(t, v, d, c.want)
 		})
 	}
-	t.Run("B18 header missing", func(t *testing.T) {
+	t.Run("header missing", func(t *testing.T) {
 		if got := outcome(t, v.Verify(context.Background(), post(body))); got != "missing" {
-			t.Errorf("%s, want missing", got)
+			t.Errorf("got %s, want missing", got)
 		}
 	})
-	t.Run("B19 two header lines", func(t *testing.T) {
+	t.Run("two header lines", func(t *testing.T) {
 		d := post(body, "Stripe-Signature", fmt.Sprintf("t=%d,v1=%s", now, bad), "Stripe-Signature", "v1="+good)
 		if err := v.Verify(context.Background(), d); err != nil {
 			t.Error(err)
 		}
 	})
-	t.Run("B20 judged at arrival", func(t *testing.T) { testJudgedAtArrival(t, now, sig, v, body) })
+	t.Run("timestamp is compared with the arrival time", func(t *testing.T) { testUsesArrivalTime(t, now, sig, v, body) })
 }
 
 func wantVerdicts(t *testing.T, v *verify.Verifier, d *delivery.Delivery, want string) {
@@ -133,17 +133,17 @@ func wantVerdicts(t *testing.T, v *verify.Verifier, d *delivery.Delivery, want s
 	if got := outcome(t, v.Verify(context.Background(), d)); got != want {
 		t.Errorf("Verify: %s, want %s", got, want)
 	}
-	// What the headers alone give away is refused before the body.
+	// Precheck detects missing and malformed headers, but not wrong or stale signatures.
 	if want == "mismatch" || want == "stale" {
 		want = "ok"
 	}
 	if got := outcome(t, v.Precheck(d.Header)); got != want {
-		t.Errorf("Plausible: %s, want %s", got, want)
+		t.Errorf("Precheck: %s, want %s", got, want)
 	}
 }
 
-func testJudgedAtArrival(t *testing.T, now int64, sig func(key string, at any) string, v *verify.Verifier, body string) {
-	// However late Verify is called, Arrived decides.
+func testUsesArrivalTime(t *testing.T, now int64, sig func(key string, at any) string, v *verify.Verifier, body string) {
+	// Arrived is far from the current time, so this passes only if Verify uses Arrived.
 	d := post(body, "Stripe-Signature", fmt.Sprintf("t=%d,v1=%s", now-299, sig("new", now-299)))
 	if err := v.Verify(context.Background(), d); err != nil {
 		t.Error(err)
@@ -159,29 +159,29 @@ func TestSpaceList(t *testing.T) {
 	v := mustCompile(t, standard(), verify.Options{Secrets: secrets("whsec_" + base64.StdEncoding.EncodeToString(key))})
 	for _, c := range []struct{ name, header, want string }{
 		{"plain", good, "ok"},
-		{"B19 bad then good", bad + " " + good, "ok"},
-		{"B19 other version first", "v1a,AAAA " + good, "ok"},
+		{"bad then good", bad + " " + good, "ok"},
+		{"other version first", "v1a,AAAA " + good, "ok"},
 		{"comma and blank between", good + ", " + bad, "ok"},
-		{"B19 prefix is compared too", strings.Replace(good, "v1,", "v2,", 1), "malformed"},
+		{"prefix is compared too", strings.Replace(good, "v1,", "v2,", 1), "malformed"},
 		{"not canonical base64", strings.TrimRight(good, "="), "malformed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := post(body, "webhook-id", id, "webhook-timestamp", fmt.Sprint(arrived.Unix()), "webhook-signature", c.header)
 			if got := outcome(t, v.Verify(context.Background(), d)); got != c.want {
-				t.Errorf("%s, want %s", got, c.want)
+				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
 	}
 	t.Run("two IDs", func(t *testing.T) {
 		d := post(body, "webhook-id", id, "webhook-id", "msg_2", "webhook-timestamp", fmt.Sprint(arrived.Unix()), "webhook-signature", good)
 		if got := outcome(t, v.Verify(context.Background(), d)); got != "malformed" {
-			t.Errorf("%s, want malformed", got)
+			t.Errorf("got %s, want malformed", got)
 		}
 	})
 	t.Run("no ID", func(t *testing.T) {
 		d := post(body, "webhook-timestamp", fmt.Sprint(arrived.Unix()), "webhook-signature", good)
 		if got := outcome(t, v.Verify(context.Background(), d)); got != "missing" {
-			t.Errorf("%s, want missing", got)
+			t.Errorf("got %s, want missing", got)
 		}
 	})
 }
@@ -199,7 +199,7 @@ func TestRawBytes(t *testing.T) {
 		"newline at the end": "{}\n", "CRLF": "{\r\n}", "byte order mark": "\xef\xbb\xbf{}", "tabs": "{\t}",
 		"escapes": `{"a":"\/\u00e9"}`, "latin-1": "{\"a\":\"\xe9\"}", "empty": "",
 	} {
-		t.Run("B17 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			d := post(body, "X-Hub-Signature-256", "sha256="+hex.EncodeToString(mac("It's a Secret to Everybody", body)), "Content-Type", "application/json; charset=iso-8859-1")
 			if err := v.Verify(context.Background(), d); err != nil {
 				t.Error(err)
@@ -207,9 +207,9 @@ func TestRawBytes(t *testing.T) {
 		})
 	}
 	for _, header := range []string{"sha256=", "sha1=757107ea", "757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17"} {
-		t.Run("B18 "+header, func(t *testing.T) {
+		t.Run(header, func(t *testing.T) {
 			if got := outcome(t, v.Precheck(http.Header{"X-Hub-Signature-256": {header}})); got != "malformed" {
-				t.Errorf("%s, want malformed", got)
+				t.Errorf("got %s, want malformed", got)
 			}
 		})
 	}
@@ -230,19 +230,20 @@ func TestBadSecrets(t *testing.T) {
 		"basic blank":  {verify.Spec{Basic: true}, []string{" : "}},
 		"no key":       {verify.Spec{Ed25519: true, Header: []string{"H"}, Encoding: "hex"}, []string{"s3cret"}},
 	} {
-		t.Run("B18 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			v, err := verify.Compile([]verify.Spec{c.spec}, verify.Options{Secrets: secrets(c.raw...)})
 			if err == nil || v != nil {
-				t.Fatalf("compiled: %v", err)
+				t.Fatalf("Compile accepted an invalid secret (error: %v)", err)
 			}
 			for _, raw := range c.raw {
 				if text := strings.TrimSpace(raw); len(text) > 5 && strings.Contains(err.Error(), text) {
-					t.Errorf("the error holds the secret: %v", err)
+					t.Errorf("the error contains the secret: %v", err)
 				}
 			}
 		})
 	}
-	// Points of small order, whose signatures anybody can make: every spelling.
+	// Every encoding of a small-order point must be rejected, because anyone can forge its
+	// signatures.
 	for _, y := range []string{
 		"0000000000000000000000000000000000000000000000000000000000000000",
 		"0100000000000000000000000000000000000000000000000000000000000000",
@@ -259,19 +260,19 @@ func TestBadSecrets(t *testing.T) {
 			}
 			raw[31] |= sign
 			text := hex.EncodeToString(raw)
-			t.Run("B18 ed25519 "+text, func(t *testing.T) {
+			t.Run("ed25519 "+text, func(t *testing.T) {
 				spec := verify.Spec{Ed25519: true, Header: []string{"H"}, Encoding: "hex"}
 				if v, err := verify.Compile([]verify.Spec{spec}, verify.Options{Secrets: secrets(text)}); err == nil || v != nil {
-					t.Fatalf("compiled: %v", err)
+					t.Fatalf("Compile accepted an invalid secret (error: %v)", err)
 				}
 			})
 		}
 	}
-	t.Run("nil refuses", testNilRefuses)
+	t.Run("nil Verifier rejects", testNilRejects)
 	t.Run("secret goes bad later", testSecretGoesBadLater)
 }
 
-func testNilRefuses(t *testing.T) {
+func testNilRejects(t *testing.T) {
 	v, err := verify.Compile([]verify.Spec{{None: true}}, verify.Options{})
 	if v != nil || err != nil {
 		t.Fatal(v, err)
@@ -287,31 +288,31 @@ func testSecretGoesBadLater(t *testing.T) {
 	raw = []string{""}
 	d := post("{}", "X-Hub-Signature-256", "sha256="+hex.EncodeToString(mac("", "{}")))
 	if got := outcome(t, v.Verify(context.Background(), d)); got != "unavailable" {
-		t.Errorf("%s, want unavailable", got)
+		t.Errorf("got %s, want unavailable", got)
 	}
 }
 
-func TestSpecFaults(t *testing.T) {
+func TestSpecErrors(t *testing.T) {
 	for name, s := range map[string]verify.Spec{
-		"nothing":                    {},
-		"two schemes":                {HMAC: "sha256", Token: true, Header: []string{"H"}},
-		"unknown hash":               {HMAC: "crc", Header: []string{"H"}},
-		"no place":                   {HMAC: "sha256"},
-		"two places":                 {HMAC: "sha256", Header: []string{"H"}, Form: "f"},
-		"no signature":               {HMAC: "sha256", Header: []string{"H"}, Format: "v1="},
-		"unknown placeholder":        {HMAC: "sha256", Header: []string{"H"}, Signed: "{bdy}"},
-		"time from nowhere":          {HMAC: "sha256", Header: []string{"H"}, Signed: "{time}.{body}"},
-		"url unknown":                {HMAC: "sha256", Header: []string{"H"}, Signed: "{url}"},
-		"param unset":                {HMAC: "sha256", Header: []string{"H"}, Signed: "{param:x}"},
-		"secret beside a public key": {Ed25519: true, Header: []string{"H"}, Signed: "{secret}"},
-		"hash without secret":        {Hash: "md5", Header: []string{"H"}, Signed: "{body}"},
-		"open bracket":               {HMAC: "sha256", Header: []string{"H"}, Signed: "[{body}"},
-		"claims without jwt":         {HMAC: "sha256", Header: []string{"H"}, Claims: &verify.Claims{Issuer: []string{"x"}}},
-		"signed with token":          {Token: true, Header: []string{"H"}, Signed: "{body}"},
-		"fields unused":              {HMAC: "sha256", Header: []string{"H"}, Fields: &verify.Fields{}},
-		"port without url":           {HMAC: "sha256", Header: []string{"H"}, Port: "either"},
-		"header with any":            {Any: []verify.Spec{hub()}, Header: []string{"H"}},
-		"none in a list":             {Any: []verify.Spec{{None: true}, hub()}},
+		"nothing":                              {},
+		"two schemes":                          {HMAC: "sha256", Token: true, Header: []string{"H"}},
+		"unknown hash":                         {HMAC: "crc", Header: []string{"H"}},
+		"no location":                          {HMAC: "sha256"},
+		"two locations":                        {HMAC: "sha256", Header: []string{"H"}, Form: "f"},
+		"no signature":                         {HMAC: "sha256", Header: []string{"H"}, Format: "v1="},
+		"unknown placeholder":                  {HMAC: "sha256", Header: []string{"H"}, Signed: "{bdy}"},
+		"time placeholder without time":        {HMAC: "sha256", Header: []string{"H"}, Signed: "{time}.{body}"},
+		"url unknown":                          {HMAC: "sha256", Header: []string{"H"}, Signed: "{url}"},
+		"param unset":                          {HMAC: "sha256", Header: []string{"H"}, Signed: "{param:x}"},
+		"secret placeholder with a public key": {Ed25519: true, Header: []string{"H"}, Signed: "{secret}"},
+		"hash without secret":                  {Hash: "md5", Header: []string{"H"}, Signed: "{body}"},
+		"open bracket":                         {HMAC: "sha256", Header: []string{"H"}, Signed: "[{body}"},
+		"claims without jwt":                   {HMAC: "sha256", Header: []string{"H"}, Claims: &verify.Claims{Issuer: []string{"x"}}},
+		"signed with token":                    {Token: true, Header: []string{"H"}, Signed: "{body}"},
+		"fields unused":                        {HMAC: "sha256", Header: []string{"H"}, Fields: &verify.Fields{}},
+		"port without url":                     {HMAC: "sha256", Header: []string{"H"}, Port: "either"},
+		"header with any":                      {Any: []verify.Spec{hub()}, Header: []string{"H"}},
+		"none in a list":                       {Any: []verify.Spec{{None: true}, hub()}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v, err := verify.Compile([]verify.Spec{s}, verify.Options{Secrets: secrets("s3cret")})
@@ -320,10 +321,10 @@ func TestSpecFaults(t *testing.T) {
 			}
 		})
 	}
-	t.Run("all faults at once", func(t *testing.T) {
+	t.Run("reports all errors", func(t *testing.T) {
 		_, err := verify.Compile([]verify.Spec{{HMAC: "crc", Header: []string{"H"}}, {None: true}, {}}, verify.Options{Secrets: secrets("s")})
 		if errs, _ := errors.AsType[verify.SpecErrors](err); len(errs) != 3 {
-			t.Errorf("%d faults: %v", len(errs), err)
+			t.Errorf("got %d errors, want 3: %v", len(errs), err)
 		}
 	})
 }
@@ -349,15 +350,15 @@ func TestSignThenVerify(t *testing.T) {
 				t.Error(err)
 			}
 			if name != "hub" && !v.ChecksTimestamp() {
-				t.Error("a time is judged")
+				t.Error("ChecksTimestamp = false, want true")
 			}
 		})
 	}
 }
 
-// A sample holds the headers of every alternative; the one that signs it leaves out
-// those that may not stand beside it.
-func TestCompleteLeavesOut(t *testing.T) {
+// A sample has the headers of every alternative. Complete must remove those that the chosen
+// alternative forbids.
+func TestCompleteRemovesForbiddenHeaders(t *testing.T) {
 	token := verify.Spec{Token: true, Header: []string{"X-Token"}, ForbiddenHeaders: []string{"webhook-id"}}
 	hmac := verify.Spec{HMAC: "sha1", Header: []string{"X-Hub-Signature"}, ForbiddenHeaders: []string{"webhook-id"}}
 	for name, s := range map[string]verify.Spec{"token": token, "signature": hmac} {
@@ -370,7 +371,7 @@ func TestCompleteLeavesOut(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if h, err := signing.Sign(v, post("{}", "webhook-id", "msg_1"), arrived); err != nil || len(h) != 1 {
-			t.Errorf("%s: what came keeps its headers: %v, %v", name, h, err)
+			t.Errorf("%s: Sign = %v, %v; want exactly one header", name, h, err)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestEdits(t *testing.T) {
 	}
 }
 
-// FuzzOf: each edit changes the body, and JSON stays JSON.
+// FuzzOf checks that every edit changes the body and keeps valid JSON valid.
 func FuzzOf(f *testing.F) {
 	f.Add("", `{"a":[-0.5e3,{"b":"\u00e9"}],"":false}`)
 	f.Add(form, "a=%7B%22b%22%3A1%7D&c")

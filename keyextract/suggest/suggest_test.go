@@ -12,19 +12,20 @@ import (
 	"oncegate/keyextract"
 )
 
-// Each line is a capture: a body, then headers and "event: NAME", behind " | ".
+// In captures, each line has a body, optional headers and an optional "event: NAME",
+// separated by " | ".
 var proposals = []struct{ name, captures, events, rule string }{
-	{"an event's ID beside a thing's", `
+	{"event ID and object ID", `
 		{"id":"e1","type":"paid","pending_webhooks":2,"data":{"id":"o1"}} | X-Signature: a
 		{"id":"e1","type":"paid","pending_webhooks":1,"data":{"id":"o1"}} | X-Signature: b
 		{"id":"e2","type":"sent","pending_webhooks":1,"data":{"id":"o2"}} | X-Signature: c`,
 		"[[1 2] [3]]", "key: - {json: /id}"},
-	{"the outer ID is the delivery's", `
+	{"top-level ID identifies the delivery", `
 		{"id":1,"attempt":1,"event":{"id":"a"}}
 		{"id":2,"attempt":2,"event":{"id":"a"}}
 		{"id":3,"attempt":1,"event":{"id":"b"}}`,
 		"[[1 2] [3]]", "key: - {json: /event/id}"},
-	{"one call of an API makes two events", `
+	{"nested idempotency key is ignored", `
 		{"id":"e1","type":"paid","request":{"idempotency_key":"a"}}
 		{"id":"e2","type":"paid","request":{"idempotency_key":"b"}}`,
 		"[[1] [2]]", "key: - {json: /id}"},
@@ -43,26 +44,26 @@ var proposals = []struct{ name, captures, events, rule string }{
 		order_id=1&status=refunded&amount=3&timestamp=3
 		order_id=2&status=paid&amount=7&timestamp=4`,
 		"[[1 2] [3] [4]]", "key: - {form: status} - {form: order_id}"},
-	{"a thing's ID that fits by chance", `
+	{"object ID that is unique by chance", `
 		{"orderId":1,"status":"paid"}
 		{"orderId":2,"status":"paid"}`,
 		"[[1] [2]]", "key: - {json: /status} - {json: /orderId}"},
-	{"an endpoint's ID names no event", `
+	{"endpoint ID is ignored", `
 		{"order_id":1,"updated_at":1} | X-Webhook-Id: w
 		{"order_id":1,"updated_at":2} | X-Webhook-Id: w
 		{"order_id":2,"updated_at":3} | X-Webhook-Id: w`,
 		"[[1] [2] [3]]", "key: - {json: /order_id} - {json: /updated_at}"},
-	{"equal bodies under IDs in a header", `
+	{"identical bodies with IDs in a header", `
 		{"a":1} | X-Event-Id: a | X-Request-Id: 1 | Authorization: x
 		{"a":1} | X-Event-Id: a | X-Request-Id: 2 | Authorization: x
 		{"a":1} | X-Event-Id: b | X-Request-Id: 3 | Authorization: y`,
 		"[[1 2] [3]]", "key: - {header: X-Event-Id}"},
-	{"names that say nothing, and events that are known", `
+	{"unrecognized names with labelled events", `
 		{"id":1,"beleg nr":"a"} | event: x
 		{"id":2,"beleg nr":"a"} | event: x
 		{"id":3,"beleg nr":"b"} | event: y`,
 		"[[1 2] [3]]", `key: - {json: "/beleg nr"}`},
-	{"batches that are cut anew", `
+	{"regrouped batches", `
 		{"events":[{"id":"a"},{"id":"b"}]}
 		{"events":[{"id":"b"}]}`,
 		"[[1 item 1] [1 item 2 2 item 1]]", "each: /events key: - {json: /id}"},
@@ -71,7 +72,7 @@ var proposals = []struct{ name, captures, events, rule string }{
 		<n><EventId>1</EventId><Try>2</Try></n> | Content-Type: text/xml
 		<n><EventId>2</EventId><Try>1</Try></n> | Content-Type: text/xml`,
 		"[[1 2] [3]]", "key: - {xml: /n/EventId}"},
-	{"nothing tells two events apart", `
+	{"indistinguishable events", `
 		id=tr_1 | event: paid
 		id=tr_1 | event: refunded`,
 		"[[1] [2]]", "key:"},
@@ -100,26 +101,26 @@ func TestPropose(t *testing.T) {
 			}
 			if p.Key != nil {
 				if keys := keysBy(t, p.Rule(), captures(c.captures)); len(keys) != len(p.Events) {
-					t.Errorf("a route finds the keys %v", keys)
+					t.Errorf("the proposed rule yields keys %v, want one per event", keys)
 				}
 			}
 		})
 	}
 }
 
-func TestDoubtOfAnotherID(t *testing.T) {
-	for text, doubted := range map[string]bool{
+func TestWarnsAboutDifferingID(t *testing.T) {
+	for text, wantWarning := range map[string]bool{
 		`{"id":1,"event_id":"a"}` + "\n" + `{"id":2,"event_id":"a"}`:         true,
 		`{"id":1,"event":{"id":"a"}}` + "\n" + `{"id":2,"event":{"id":"a"}}`: true,
 		`{"id":1,"event_id":"a"}` + "\n" + `{"id":1,"event_id":"a"}`:         false,
 	} {
-		if all := fmt.Sprint(Propose(captures(text)).Warnings); strings.Contains(all, "1 and 2 differ in json /id") != doubted {
+		if all := fmt.Sprint(Propose(captures(text)).Warnings); strings.Contains(all, "1 and 2 differ in json /id") != wantWarning {
 			t.Errorf("%s: %s", text, all)
 		}
 	}
 }
 
-// keysBy returns the keys that a route with this rule finds.
+// keysBy returns the keys that the YAML rule extracts from the captures.
 func keysBy(t *testing.T, rule string, all []Capture) map[string]bool {
 	t.Helper()
 	var spec keyextract.Spec
@@ -145,7 +146,7 @@ func keysBy(t *testing.T, rule string, all []Capture) map[string]bool {
 	return keys
 }
 
-// FuzzPropose: no field that changes within an event is proposed.
+// FuzzPropose checks that a field that changes within an event is never proposed.
 func FuzzPropose(f *testing.F) {
 	for _, c := range proposals {
 		f.Add(c.captures)

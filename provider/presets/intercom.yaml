@@ -10,7 +10,7 @@ checked:
   read: [signature]
 unconfirmed:
   - whether the ID stays the same on a retry
-  - how long Intercom waits and how often it tries
+  - how long Intercom waits and how often it retries
 
 verify:
   hmac: sha1

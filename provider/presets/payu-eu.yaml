@@ -11,7 +11,7 @@ checked:
   date: "2026-12"
   read: [signature, key]
 unconfirmed:
-  - the last five tries of the schedule
+  - the last five retries of the schedule
 
 verify:
   any:

@@ -11,7 +11,7 @@ checked:
   date: "2026-12-24"
   read: [signature, key, retries, timeout, statuses]
 unconfirmed:
-  - how many tries follow a status other than 408, 423, 429 and 503
+  - how many retries follow a status other than 408, 423, 429 and 503
 
 verify:
   hmac: sha256

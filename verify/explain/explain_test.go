@@ -26,7 +26,7 @@ func TestExplainTime(t *testing.T) {
 		t.Fatalf("%v", trace.Err)
 	}
 	if len(trace.Checks) != 1 || !trace.Checks[0].Matches || !trace.Checks[0].At.Equal(arrived.Truncate(time.Second)) || len(trace.Checks[0].Computed[0]) != 8 {
-		t.Errorf("%+v", trace.Checks)
+		t.Errorf("unexpected result: %+v", trace.Checks)
 	}
 }
 
@@ -47,15 +47,15 @@ func TestOffline(t *testing.T) {
 			d.Header.Set("X-Cert", "https://keys.example.com/a.pem")
 			trace := explain.Verify(context.Background(), v, d)
 			if e, ok := errors.AsType[*verify.Error](trace.Err); !ok || e.Kind != verify.Unavailable || !errors.Is(trace.Err, verify.ErrOffline) {
-				t.Errorf("%v", trace.Err)
+				t.Errorf("unexpected result: error = %v", trace.Err)
 			}
 			if name == "a certificate" && (len(trace.Checks) != 1 || !trace.Checks[0].Skipped || string(trace.Checks[0].Signed) != "{}") {
-				t.Errorf("%+v", trace.Checks)
+				t.Errorf("unexpected result: %+v", trace.Checks)
 			}
 		})
 	}
 	if asks > 0 {
-		t.Errorf("somebody was asked %d times", asks)
+		t.Errorf("made %d network requests, want none", asks)
 	}
 }
 
@@ -71,9 +71,9 @@ func TestExplain(t *testing.T) {
 	}
 	check := trace.Checks[0]
 	if string(check.Signed) != check.Time+`.{"id":1}` || len(check.Given) != 1 || len(check.Computed) != 2 || len(check.Computed[0]) != 8 || check.Matches {
-		t.Errorf("%+v", check)
+		t.Errorf("unexpected result: %+v", check)
 	}
-	t.Run("no secret in it", func(t *testing.T) {
+	t.Run("the trace hides the secret", func(t *testing.T) {
 		plain := verify.Spec{Hash: "sha512", Header: []string{"H"}, Signed: "{body}{secret}"}
 		v := mustCompile(t, plain, verify.Options{Secrets: secrets("s3cret")})
 		d, err := signing.Complete(v, post("x"), arrived)
@@ -81,7 +81,7 @@ func TestExplain(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := explain.Verify(context.Background(), v, d); string(got.Checks[0].Signed) != "x***" || !got.Checks[0].Matches || got.Err != nil {
-			t.Errorf("%+v", got)
+			t.Errorf("unexpected result: %+v", got)
 		}
 	})
 }

@@ -34,7 +34,7 @@ func hub() verify.Spec {
 	return verify.Spec{HMAC: "sha256", Header: []string{"X-Hub-Signature-256"}, Format: "sha256={hex}"}
 }
 
-// A roundTrip answers requests with a function.
+// roundTrip adapts a function to http.RoundTripper.
 type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }

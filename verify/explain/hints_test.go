@@ -29,12 +29,12 @@ func TestHints(t *testing.T) {
 		{"newline added", hub(), hub(), at("", "k"), at("", "k"), "{}", "{}\n", "without the newline"},
 		{"newline lost", hub(), hub(), at("", "k"), at("", "k"), "{}\n", "{}", "with a newline"},
 		{"CRLF lost", hub(), hub(), at("", "k"), at("", "k"), "{\r\n}", "{\n}", "CRLF"},
-		{"written anew", hub(), hub(), at("", "k"), at("", "k"), `{"a":1,"b":"\/"}`, "{\n  \"a\": 1,\n  \"b\": \"\\/\"\n}", "no white space"},
+		{"reformatted JSON", hub(), hub(), at("", "k"), at("", "k"), `{"a":1,"b":"\/"}`, "{\n  \"a\": 1,\n  \"b\": \"\\/\"\n}", "no white space"},
 		{"secret is hex", hex, hub(), at("", key), at("", key), "{}", "{}", "read as hex"},
-		{"blanks around the secret", hub(), hub(), at("", "k"), at("", " k "), "{}", "{}", "blanks"},
+		{"whitespace around the secret", hub(), hub(), at("", "k"), at("", " k "), "{}", "{}", "whitespace"},
 		{"another scheme", square, square, at("http://shop.example", "k"), at("https://shop.example", "k"), "{}", "{}", "http://shop.example"},
 		{"another host", square, square, at("https://shop.example", "k"), at("https://internal", "k"), "{}", "{}", "https://shop.example"},
-		{"line ends of Windows", hub(), hub(), at("", "k"), at("", "k"), "{\n}", "{\r\n}", "LF line ends"},
+		{"Windows line endings", hub(), hub(), at("", "k"), at("", "k"), "{\n}", "{\r\n}", "with LF line endings"},
 		{"byte order mark", hub(), hub(), at("", "k"), at("", "k"), "{}", "\xef\xbb\xbf{}", "byte order mark"},
 		{"PHP's escapes lost", hub(), hub(), at("", "k"), at("", "k"), `{"u":"https:\/\/a\/\u00fc \ud83d\ude00"}`, `{"u": "https://a/ü 😀"}`, "as PHP writes it"},
 		{"PHP's escapes added", hub(), hub(), at("", "k"), at("", "k"), `{"u":"https://a/ü","n":1.50}`, `{"u":"https:\/\/a\/\u00fc","n":1.50}`, "as JavaScript writes it"},
@@ -59,21 +59,20 @@ func TestHints(t *testing.T) {
 			d.Body = []byte(c.arrives)
 			hints := explain.Hints(context.Background(), mustCompile(t, c.route, c.checks), d)
 			if c.want == "" && len(hints) > 0 || c.want != "" && (len(hints) == 0 || !strings.Contains(hints[0], c.want)) {
-				t.Errorf("%q, want the first to say %q", hints, c.want)
+				t.Errorf("hints = %q, want the first to contain %q", hints, c.want)
 			}
 		})
 	}
 }
 
-// TestHintsOnTheURL: the sender was told another path than arrives.
 func TestHintsOnTheURL(t *testing.T) {
 	spec := verify.Spec{HMAC: "sha256", Header: []string{"X-Sig"}, Format: "{base64}", Signed: "{url}{body}"}
 	v := mustCompile(t, spec, verify.Options{Secrets: secrets("k"), PublicURL: "https://shop.example"})
 	for _, c := range []struct{ reported, arrives, want string }{
-		{"/hook/", "/hook", "with a slash"},
-		{"/hook", "/hook/", "without the slash"},
+		{"/hook/", "/hook", "with a trailing slash"},
+		{"/hook", "/hook/", "without the trailing slash"},
 		{"/hook", "/hook?utm=1", "without the query"},
-		{"/hook/?a=1", "/hook?a=1", "with a slash"},
+		{"/hook/?a=1", "/hook?a=1", "with a trailing slash"},
 		{"/other", "/hook", ""},
 	} {
 		t.Run(c.reported+" as "+c.arrives, func(t *testing.T) {
@@ -86,7 +85,7 @@ func TestHintsOnTheURL(t *testing.T) {
 			d.Target = c.arrives
 			hints := explain.Hints(context.Background(), v, d)
 			if c.want == "" && len(hints) > 0 || c.want != "" && (len(hints) == 0 || !strings.Contains(hints[0], c.want)) {
-				t.Errorf("%q, want the first to say %q", hints, c.want)
+				t.Errorf("hints = %q, want the first to contain %q", hints, c.want)
 			}
 		})
 	}

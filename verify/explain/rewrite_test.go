@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// FuzzRewrite: JSON that is written in another style means the same, and what is
-// written in a style stays as it is in that style.
+// FuzzRewrite checks that reformatting JSON preserves its value and is idempotent.
 func FuzzRewrite(f *testing.F) {
 	for _, seed := range []string{`{"a":[1,2.50,"\u00e9\/ü😀<&>\n\u001f"],"":null}`, `"\ud83d\ude00"`, `[]`, `{`, `"\ud800"`, " 1 "} {
 		f.Add([]byte(seed))

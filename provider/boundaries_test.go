@@ -13,17 +13,16 @@ import (
 	"oncegate/verify"
 )
 
-// TestBorders moves the borders between the fields of signed forms, and between the
-// members of signed JSON: where the signature still holds, the event must be the
-// same one, or none that runs.
-func TestBorders(t *testing.T) {
-	more := map[string]string{"twilio": "&ErrorCode=30008&SmsSid=SM1"} // optional parts, which the sample lacks
+// TestShiftedFormBoundaries moves characters between the fields of a signed form. If the
+// signature is still valid, the result must not run as a new event.
+func TestShiftedFormBoundaries(t *testing.T) {
+	more := map[string]string{"twilio": "&ErrorCode=30008&SmsSid=SM1"} // optional fields that the sample lacks
 	for _, p := range all(t) {
 		if !joins(p.Verify) {
 			continue
 		}
-		t.Run("S05 "+p.Name, func(t *testing.T) {
-			b := newRig(t, p)
+		t.Run(p.Name, func(t *testing.T) {
+			b := newFixture(t, p)
 			sample := b.sample("")
 			sample.Body = append(sample.Body, more[p.Name]...)
 			now := time.Now()
@@ -32,31 +31,31 @@ func TestBorders(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			held, tried := 0, 0
-			for _, other := range moved(t, d) {
+			verified, tried := 0, 0
+			for _, other := range shiftedForms(t, d) {
 				tried++
 				other.Arrived = now
 				if b.verifier.Verify(t.Context(), other) != nil {
 					continue
 				}
-				held++
+				verified++
 				got, err := b.rules.Extract(keyextract.Parse(other))
-				if err == nil && !slices.Equal(got.Keys, want.Keys) && (want.Guard == "" || got.Guard != want.Guard) {
-					t.Errorf("runs again as %v, guard %q:\n%s", got.Keys, got.Guard, other.Body)
+				if err == nil && !slices.Equal(got.Keys, want.Keys) && (want.SecondaryKey == "" || got.SecondaryKey != want.SecondaryKey) {
+					t.Errorf("modified form would run again with keys %v, secondary key %q:\n%s", got.Keys, got.SecondaryKey, other.Body)
 				}
 				if err != nil && p.OnMissingKey == "forward" {
-					t.Errorf("is forwarded without a claim (%v):\n%s", err, other.Body)
+					t.Errorf("modified form would be forwarded without a claim (%v):\n%s", err, other.Body)
 				}
 			}
 			if tried < 100 {
 				t.Errorf("only %d mutations were tried", tried)
 			}
-			t.Logf("%d of %d still verify", held, tried)
+			t.Logf("%d of %d still verify", verified, tried)
 		})
 	}
 }
 
-// joins reports whether a scheme joins fields of a form, without their lengths.
+// joins reports whether a scheme concatenates form fields without length prefixes.
 func joins(specs []verify.Spec) bool {
 	return slices.ContainsFunc(specs, func(s verify.Spec) bool {
 		return s.Fields != nil && s.Fields.JSON == "" && s.Fields.Encode != "php" && !s.Fields.ValuesOnly || strings.Count(s.Signed, "{form:") > 1 || joins(s.Any)
@@ -65,11 +64,11 @@ func joins(specs []verify.Spec) bool {
 
 type pair struct{ name, value string }
 
-// moved are the deliveries whose form has the same text, and other fields.
-func moved(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
+// shiftedForms returns variants of d with the same characters divided into different fields.
+func shiftedForms(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
 	t.Helper()
 	fields := formFields(t, d)
-	describe := func(fields []pair) {
+	add := func(fields []pair) {
 		var texts []string
 		for _, f := range fields {
 			texts = append(texts, url.QueryEscape(f.name)+"="+url.QueryEscape(f.value))
@@ -78,13 +77,13 @@ func moved(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
 		c.Header, c.Body = d.Header.Clone(), []byte(strings.Join(texts, "&"))
 		all = append(all, &c)
 	}
-	with := func(i, n int, put ...pair) { describe(slices.Replace(slices.Clone(fields), i, i+n, put...)) }
+	with := func(i, n int, put ...pair) { add(slices.Replace(slices.Clone(fields), i, i+n, put...)) }
 	sorted := slices.Clone(fields)
 	slices.SortStableFunc(sorted, func(a, b pair) int { return strings.Compare(a.name, b.name) })
 	for _, fields = range [][]pair{fields, sorted} {
 		for i := range fields {
 			f := fields[i]
-			// One field less: it stands in the value or the name of the one before it.
+			// Merge the field into the value or name of the previous field.
 			if i > 0 {
 				before := fields[i-1]
 				for _, joint := range []string{"", "&", "%26", "\n"} {
@@ -93,7 +92,7 @@ func moved(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
 						with(i-1, 2, pair{before.name + sign + before.value + joint + f.name, f.value})
 					}
 				}
-				// The border moves between two fields.
+				// Move the boundary between two fields.
 				for n := range len(f.name) {
 					with(i-1, 2, pair{before.name, before.value + f.name[:n]}, pair{f.name[n:], f.value})
 				}
@@ -101,7 +100,7 @@ func moved(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
 					with(i-1, 2, pair{before.name, before.value[:n]}, pair{before.value[n:] + f.name, f.value})
 				}
 			}
-			// The border moves between name and value; or it is two fields.
+			// Move the boundary between name and value, or split the field in two.
 			text := f.name + f.value
 			for n := range len(text) + 1 {
 				with(i, 1, pair{text[:n], text[n:]})
@@ -109,12 +108,12 @@ func moved(t *testing.T, d *delivery.Delivery) (all []*delivery.Delivery) {
 					with(i, 1, pair{text[:n], text[n:m]}, pair{text[m:], ""})
 				}
 			}
-			// Nameless, in the first place of all.
+			// Put the text in a field with an empty name, which sorts first.
 			var rest string
 			for _, f := range sorted[:min(i+1, len(sorted))] {
 				rest += f.name + f.value
 			}
-			describe(append([]pair{{"", rest}}, sorted[min(i+1, len(sorted)):]...))
+			add(append([]pair{{"", rest}}, sorted[min(i+1, len(sorted)):]...))
 			with(i, 1, pair{"", f.name + "=" + f.value}, pair{f.name + " ", f.value})
 			with(i, 0, pair{"", ""})
 		}
@@ -137,10 +136,10 @@ func formFields(t *testing.T, d *delivery.Delivery) []pair {
 	return fields
 }
 
-// TestMovedLines moves borders in texts that JSON's members are joined into.
-func TestMovedLines(t *testing.T) {
-	t.Run("S05 amazon-sns", func(t *testing.T) {
-		b := newRig(t, must(t, "amazon-sns"))
+// TestShiftedValueBoundaries moves characters between signed JSON, query and header values.
+func TestShiftedValueBoundaries(t *testing.T) {
+	t.Run("amazon-sns", func(t *testing.T) {
+		b := newFixture(t, mustPreset(t, "amazon-sns"))
 		d := b.sample("")
 		d.Body = setJSON(t, d.Body, "/Subject", []byte(`"S"`))
 		d = b.sign(t, d, time.Now())
@@ -148,12 +147,12 @@ func TestMovedLines(t *testing.T) {
 		c := *d
 		c.Body = setJSON(t, setJSON(t, d.Body, "/Subject", absent), "/MessageId", []byte(fmt.Sprintf("%q", id+"\nSubject\nS")))
 		if b.verifier.Verify(t.Context(), d) != nil || b.verifier.Verify(t.Context(), &c) == nil {
-			t.Error("an ID that holds the subject was taken")
+			t.Error("want the original accepted, and rejected once Subject is moved into MessageId")
 		}
 	})
-	t.Run("S05 adyen", func(t *testing.T) {
+	t.Run("adyen", func(t *testing.T) {
 		const item = "/notificationItems/0/NotificationRequestItem/"
-		b := newRig(t, must(t, "adyen"))
+		b := newFixture(t, mustPreset(t, "adyen"))
 		d := b.sample("")
 		d.Body = setJSON(t, d.Body, item+"merchantReference", []byte(`"a:b"`))
 		d = b.sign(t, d, time.Now())
@@ -161,10 +160,10 @@ func TestMovedLines(t *testing.T) {
 		c := *d
 		c.Body = setJSON(t, setJSON(t, d.Body, item+"merchantReference", []byte(`"b"`)), item+"merchantAccountCode", []byte(fmt.Sprintf("%q", account+":a")))
 		if b.verifier.Verify(t.Context(), d) != nil || b.verifier.Verify(t.Context(), &c) == nil {
-			t.Error("an account that holds half of the reference was taken")
+			t.Error("want the original accepted, and rejected once part of the reference is moved into the account")
 		}
 	})
-	t.Run("S05 midtrans", func(t *testing.T) {
+	t.Run("midtrans", func(t *testing.T) {
 		b := get(t, "midtrans")
 		for _, change := range []*strings.Replacer{
 			strings.NewReplacer(`8851"`, `885"`, `"200"`, `"1200"`),
@@ -172,23 +171,23 @@ func TestMovedLines(t *testing.T) {
 		} {
 			d := b.sign(t, b.sample(""), now)
 			d.Body = []byte(change.Replace(string(d.Body)))
-			if b.genuine(d) {
-				t.Errorf("another order was taken: %s", d.Body)
+			if b.verifies(d) {
+				t.Errorf("accepted a body with a shifted order ID: %s", d.Body)
 			}
 		}
 	})
-	t.Run("S05 mercado-pago", func(t *testing.T) {
+	t.Run("mercado-pago", func(t *testing.T) {
 		b := get(t, "mercado-pago")
 		d := b.sign(t, b.sample(""), now)
 		d.Target = "/mercado-pago?data.id=20359978%3Brequest-id:" + d.Header.Get("X-Request-Id")
 		d.Header.Del("X-Request-Id")
-		if b.genuine(d) {
-			t.Error("an ID that holds the request's was taken, and has no guard")
+		if b.verifies(d) {
+			t.Error("accepted a request whose request ID was moved into data.id")
 		}
 	})
 }
 
-func must(t *testing.T, name string) *Preset {
+func mustPreset(t *testing.T, name string) *Preset {
 	t.Helper()
 	p, err := Get(name)
 	if err != nil {

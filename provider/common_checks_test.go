@@ -14,9 +14,9 @@ import (
 	"oncegate/verify/signing"
 )
 
-// testNothing takes each part of the key away in every way. What is no value is no
-// key, unless the part may be absent; it never leaves the key as it was.
-func (b *rig) testNothing(t *testing.T) {
+// testMissingValues replaces each value of the key with unusable values. The result must be
+// no key or, for an optional selector, a different key.
+func (b *fixture) testMissingValues(t *testing.T) {
 	key := b.key(b.sample(""))
 	for _, part := range b.leaves(t) {
 		for _, value := range []json.RawMessage{absent, json.RawMessage("null"), json.RawMessage(`""`), json.RawMessage(`" \t"`), json.RawMessage("true"), json.RawMessage("{}"), json.RawMessage("[1]")} {
@@ -29,7 +29,7 @@ func (b *rig) testNothing(t *testing.T) {
 				d = b.alter(t, d, l, value)
 			}
 			if !inJSON && strings.Trim(text(value), " \t") != "" && string(value) != string(absent) {
-				continue // "true" is a text there
+				continue // outside JSON, "true" is an ordinary string
 			}
 			got := b.key(d)
 			if len(part) > 0 && (got == key || got != "" && !part[0].optional) {
@@ -39,10 +39,10 @@ func (b *rig) testNothing(t *testing.T) {
 	}
 }
 
-// testNumbers: two numbers that a float can't tell apart are two keys.
-func (b *rig) testNumbers(t *testing.T) {
+// testNumbers checks that numbers that are equal as floats still yield different keys.
+func (b *fixture) testNumbers(t *testing.T) {
 	for _, part := range b.leaves(t) {
-		if len(part) == 0 || part[0].JSON == "" || selects(b.Key, part[0]) || part[0].As == "float" { // a float's signature does not tell them apart
+		if len(part) == 0 || part[0].JSON == "" || selects(b.Key, part[0]) || part[0].As == "float" { // "as: float" merges them on purpose
 			continue
 		}
 		seen := map[string]string{}
@@ -56,29 +56,29 @@ func (b *rig) testNumbers(t *testing.T) {
 	}
 }
 
-// testTwice: what PHP and others could read in two ways has no key.
-func (b *rig) testTwice(t *testing.T) {
+// testTwice checks that a repeated, and therefore ambiguous, field yields no key.
+func (b *fixture) testTwice(t *testing.T) {
 	for _, part := range b.leaves(t) {
 		for _, l := range part {
 			if !l.settable() {
 				continue
 			}
 			if key := b.key(b.twice(t, b.sample(""), l)); key != "" && !(len(part) > 1) {
-				t.Errorf("%+v stands twice, and the key is %q", l, key)
+				t.Errorf("%+v is repeated: got key %q, want none", l, key)
 			}
 		}
 	}
 }
 
-// testOtherID: a signed delivery under another ID is refused where the preset says
-// that the key is signed. Where it isn't the preset decides what becomes of another
-// body under a known ID, and never refuses what the provider itself changes.
-func (b *rig) testOtherID(t *testing.T) {
+// testOtherID checks that changing a signed key invalidates the signature. If the key is
+// unsigned, the preset must set an on_mismatch policy that accepts the provider's own
+// retries.
+func (b *fixture) testOtherID(t *testing.T) {
 	if b.KeySigned {
 		d := b.sign(t, b.sample(""), now)
 		for _, part := range b.leaves(t) {
 			for _, l := range part {
-				if !l.settable() || l.JWS != "" { // within a token: see testMutatedBody
+				if !l.settable() || l.JWS != "" { // values inside a JWS are covered by testMutatedBody
 					continue
 				}
 				c := b.alter(t, d, l, json.RawMessage(`"other"`))
@@ -90,41 +90,41 @@ func (b *rig) testOtherID(t *testing.T) {
 		return
 	}
 	if b.Mode == "observe" || b.Run == "latest" || b.Each != "" {
-		return // claims nothing, or is never refused for its body
+		return // on_mismatch does not apply
 	}
 	changes := b.Sample.Retry != "" || slices.ContainsFunc(b.ChangesOnRetry, func(s string) bool { return strings.Contains(s, "body") })
 	switch {
 	case b.OnMismatch == "":
-		t.Error("the key isn't signed, and the preset doesn't say on_mismatch")
+		t.Error("the key is unsigned, but on_mismatch is not set")
 	case b.OnMismatch == "reject" && changes:
-		t.Error("refuses another body, and the provider's own retries have one: the event would be lost")
-	case b.OnMismatch == "reject" && !whole(b.Verify) && !b.CallerRequired:
-		t.Error("refuses another body, and whoever passes may write any")
+		t.Error("on_mismatch is reject, but the provider changes the body on retries")
+	case b.OnMismatch == "reject" && !signsWholeBody(b.Verify) && !b.CallerRequired:
+		t.Error("on_mismatch is reject, which adds no security because the body is unsigned")
 	}
 }
 
-// testParts: two events that differ in one part are two events.
-func (b *rig) testParts(t *testing.T) {
+// testEachSelector checks that changing any selected value changes the key.
+func (b *fixture) testEachSelector(t *testing.T) {
 	key := b.key(b.sample(""))
 	for _, part := range b.leaves(t) {
 		if len(part) == 0 || !part[0].settable() {
 			continue
 		}
 		if got := b.key(b.alter(t, b.sample(""), part[0], json.RawMessage(`"another-1"`))); got == key || got == "" && !selects(b.Key, part[0]) {
-			t.Errorf("%+v: another value there has the key %q, before %q", part[0], got, key)
+			t.Errorf("%+v: got key %q after changing the value, want a key other than %q", part[0], got, key)
 		}
 	}
 }
 
-// selects reports whether other parts of a key count only for some values of this one.
+// selects reports whether a "when" condition in key depends on l.
 func selects(key []keyextract.Selector, l leaf) bool {
 	return slices.ContainsFunc(key, func(p keyextract.Selector) bool {
 		return p.When != nil && p.When.JSON == l.JSON || selects(p.First, l)
 	})
 }
 
-// testBatch: one key an item, whatever their order and number.
-func (b *rig) testBatch(t *testing.T) {
+// testBatch checks that each item yields one key, regardless of order and duplicates.
+func (b *fixture) testBatch(t *testing.T) {
 	d := b.sample("")
 	pointer := strings.TrimPrefix(b.Each, "#")
 	items := func(all ...json.RawMessage) string {
@@ -149,15 +149,15 @@ func (b *rig) testBatch(t *testing.T) {
 			t.Errorf("%s: keys %q, want %q", what, got, both)
 		}
 	}
-	for what, got := range map[string]string{"empty": items(), "with an item of no kind": items(one, json.RawMessage("7")), "with an empty item": items(one, json.RawMessage("{}"))} {
+	for what, got := range map[string]string{"empty": items(), "with a non-object item": items(one, json.RawMessage("7")), "with an empty item": items(one, json.RawMessage("{}"))} {
 		if got != "" {
 			t.Errorf("%s: keys %q", what, got)
 		}
 	}
 }
 
-// testForm: a form has the same key in its other dress, and none under another type.
-func (b *rig) testForm(t *testing.T) {
+// testForm checks that a form has the same key as multipart, and no key as text/plain.
+func (b *fixture) testForm(t *testing.T) {
 	d := b.sample("")
 	if got := b.key(asMultipart(t, d)); got != b.key(d) {
 		t.Errorf("multipart: key %q, urlencoded %q", got, b.key(d))
@@ -170,11 +170,11 @@ func (b *rig) testForm(t *testing.T) {
 	}
 }
 
-// testBytes adds what no parser would mind.
-func (b *rig) testBytes(t *testing.T) {
+// testBytes checks that even changes that parsers ignore invalidate the signature.
+func (b *fixture) testBytes(t *testing.T) {
 	d := b.sign(t, b.sample(""), now)
 	for what, body := range map[string]string{
-		"a newline behind": string(d.Body) + "\n", "a blank before": " " + string(d.Body), "a byte order mark": "\xef\xbb\xbf" + string(d.Body),
+		"trailing newline": string(d.Body) + "\n", "leading space": " " + string(d.Body), "a byte order mark": "\xef\xbb\xbf" + string(d.Body),
 		"one byte less": string(d.Body[:len(d.Body)-1]), "nothing": "", "the body twice": string(d.Body) + string(d.Body),
 	} {
 		c := *d
@@ -185,24 +185,23 @@ func (b *rig) testBytes(t *testing.T) {
 	}
 }
 
-// testSeveral: one right signature among several is enough, on one line where
-// the scheme has a list, or on several lines.
-func (b *rig) testSeveral(t *testing.T) {
+// testMultipleSignatures checks that one valid signature among several is enough.
+func (b *fixture) testMultipleSignatures(t *testing.T) {
 	other, err := signing.NewSecret(b.Verify)
 	if err != nil {
 		t.Fatal(err)
 	}
-	stranger, err := verify.Compile(b.Verify, verify.Options{PublicURL: "https://shop.example", Params: b.ExampleParams(), Secrets: secrets(other)})
+	otherSigner, err := verify.Compile(b.Verify, verify.Options{PublicURL: "https://shop.example", Params: b.ExampleParams(), Secrets: secrets(other)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	right := b.sign(t, b.sample(""), now)
-	wrong, err := signing.Complete(stranger, b.sample(""), now)
+	wrong, err := signing.Complete(otherSigner, b.sample(""), now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if b.verifier.Verify(context.Background(), wrong) == nil {
-		t.Fatal("another's signature is accepted")
+		t.Fatal("a signature made with another secret was accepted")
 	}
 	s, name := b.scheme(), ""
 	for have := range right.Header {
@@ -213,8 +212,8 @@ func (b *rig) testSeveral(t *testing.T) {
 	lines := [][]string{{wrong.Header.Get(name), right.Header.Get(name)}, {right.Header.Get(name), wrong.Header.Get(name)}}
 	if s.List != "" {
 		given := strings.Split(right.Header.Get(name), s.List)
-		strange := slices.DeleteFunc(strings.Split(wrong.Header.Get(name), s.List), func(item string) bool { return slices.Contains(given, item) })
-		lines = [][]string{{strings.Join(append(slices.Clone(strange), given...), s.List)}, {strings.Join(append(slices.Clone(given), strange...), s.List)}}
+		invalid := slices.DeleteFunc(strings.Split(wrong.Header.Get(name), s.List), func(item string) bool { return slices.Contains(given, item) })
+		lines = [][]string{{strings.Join(append(slices.Clone(invalid), given...), s.List)}, {strings.Join(append(slices.Clone(given), invalid...), s.List)}}
 	}
 	for _, l := range lines {
 		c := *right
@@ -226,20 +225,19 @@ func (b *rig) testSeveral(t *testing.T) {
 	}
 }
 
-// testNoTime: a time that is no plain number (or no RFC 3339) is refused before
-// anything is compared.
-func (b *rig) testNoTime(t *testing.T) {
+// testInvalidTimestamp checks that Precheck and Verify reject malformed timestamps.
+func (b *fixture) testInvalidTimestamp(t *testing.T) {
 	s := b.scheme()
 	d := b.sign(t, b.sample(""), now)
 	if s.Time.Header == "" {
-		return // in the signature or the body: mutated with these
+		return // covered by the body and header mutation tests
 	}
 	for _, text := range []string{"", "now", "-1772600767", "+1772600767", "1772600767.5", "1.7e9", "0x69a7c4bf", " 1772600767x", "٠١٢", strings.Repeat("9", 40)} {
 		c := *d
 		c.Header = d.Header.Clone()
 		c.Header.Set(s.Time.Header, text)
 		if err := b.verifier.Precheck(c.Header); err == nil && len(b.Verify) == 1 && len(b.Verify[0].Any) == 0 {
-			t.Errorf("%q is plausible", text)
+			t.Errorf("Precheck accepted timestamp %q", text)
 		}
 		if b.verifier.Verify(context.Background(), &c) == nil {
 			t.Errorf("%q is accepted", text)
@@ -247,9 +245,9 @@ func (b *rig) testNoTime(t *testing.T) {
 	}
 }
 
-// testAgain: the same event again, as it was, as the provider changes it, and sent
-// by hand a day later, is the same event.
-func (b *rig) testAgain(t *testing.T) {
+// testRedelivery checks that a duplicate, a retry and a manual resend all have the original
+// key.
+func (b *fixture) testRedelivery(t *testing.T) {
 	send := func(body string, at time.Time) *delivery.Delivery {
 		d := b.sample(body)
 		if b.sign != nil {
@@ -274,6 +272,6 @@ func (b *rig) testAgain(t *testing.T) {
 		extra.Header.Set(name, value)
 	}
 	if b.key(&extra) != b.key(first) {
-		t.Errorf("headers that say which try it is give the key %q", b.key(&extra))
+		t.Errorf("retry headers changed the key to %q", b.key(&extra))
 	}
 }

@@ -32,23 +32,23 @@ import (
 
 var now = time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
 
-// rsaKey is that of every host that keys are fetched from: making one takes long.
+// rsaKey is shared by all fake key servers, because generating a key is slow.
 var rsaKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
-// A rig is one preset, compiled, with a signer for it.
-type rig struct {
+// A fixture is a compiled preset with a signer.
+type fixture struct {
 	*Preset
 	verifier *verify.Verifier
 	rules    *keyextract.Rules
 	secret   string
-	// sign completes the delivery as the provider would at that moment.
+	// sign signs d as the provider would at the given time.
 	sign func(t *testing.T, d *delivery.Delivery, at time.Time) *delivery.Delivery
 }
 
-// newRig compiles a preset as a route would.
-func newRig(t *testing.T, p *Preset) *rig {
+// newFixture compiles a preset as a route would.
+func newFixture(t *testing.T, p *Preset) *fixture {
 	t.Helper()
-	b := &rig{Preset: p}
+	b := &fixture{Preset: p}
 	var err error
 	if len(p.Key)+len(p.Tags) > 0 {
 		if b.rules, err = keyextract.Compile(p.KeySpec()); err != nil {
@@ -66,7 +66,7 @@ func newRig(t *testing.T, p *Preset) *rig {
 	o.Transport = keys
 	specs := p.Verify
 	b.secret, err = signing.NewSecret(specs)
-	if s := specs[0]; s.Keys != nil && (s.Envelope != nil || s.Keys.Roots != nil) { // package verify tries how these keys are got
+	if s := specs[0]; s.Keys != nil && (s.Envelope != nil || s.Keys.Roots != nil) { // fetching these keys is tested in package verify
 		var key string
 		key, err = signing.NewTestKey(specs)
 		specs, _ = verify.WithTestKey(specs, key)
@@ -96,7 +96,7 @@ func newRig(t *testing.T, p *Preset) *rig {
 
 func secrets(texts ...string) verify.Secrets { return func() ([]string, error) { return texts, nil } }
 
-func (b *rig) sample(body string) *delivery.Delivery {
+func (b *fixture) sample(body string) *delivery.Delivery {
 	d := b.Delivery("/" + b.Name)
 	if body != "" {
 		d.Body = []byte(body)
@@ -104,8 +104,8 @@ func (b *rig) sample(body string) *delivery.Delivery {
 	return d
 }
 
-// key is the event's key, or "" where there is none.
-func (b *rig) key(d *delivery.Delivery) string {
+// key returns d's event keys separated by spaces, or "" if it has none.
+func (b *fixture) key(d *delivery.Delivery) string {
 	if len(b.Key) == 0 {
 		return ""
 	}
@@ -116,8 +116,7 @@ func (b *rig) key(d *delivery.Delivery) string {
 	return strings.Join(values.Keys, " ")
 }
 
-// keyServer stands in for the hosts that keys are fetched from, and signs with
-// the keys it gives out.
+// A keyServer is a fake key host that can also sign with the key it serves.
 type keyServer struct{ page []byte }
 
 func (k *keyServer) RoundTrip(r *http.Request) (*http.Response, error) {
