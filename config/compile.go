@@ -104,7 +104,7 @@ func (l *loader) stateDir() string {
 	case filepath.IsAbs(env["XDG_STATE_HOME"]):
 		dir = filepath.Join(env["XDG_STATE_HOME"], "oncegate")
 	case env["HOME"] != "":
-		dir = filepath.Join(env["HOME"], ".local", "full_state", "oncegate")
+		dir = filepath.Join(env["HOME"], ".local", "state", "oncegate")
 	default:
 		l.errorf("state_dir", "is required because STATE_DIRECTORY, XDG_STATE_HOME and HOME are not set; choose a directory that survives deploys")
 		return ""

@@ -16,12 +16,12 @@ import (
 	"oncegate/transport/routing"
 )
 
-var update = flag.Bool("update", false, "write what the scripts and docs/reference/configuration.md should hold")
+var update = flag.Bool("update", false, "rewrite the expected output in testdata, the reference and the JSON Schema")
 
-// TestScripts loads each configuration in testdata. An archive holds the files
-// of one folder ($DIR in all of them), and optionally "env" (one NAME=value a
-// line), "flags" (one flag a line) and ".env". Its last file, "want", holds the
-// faults, or the configuration and its warnings.
+// TestScripts loads the configuration in each testdata archive. The files are extracted to a
+// directory whose path replaces $DIR. The optional files "env" and "flags" list one variable
+// or flag per line. The last file, "want", contains the expected errors, or the expected
+// configuration and warnings.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -91,7 +91,7 @@ func parseFlags(t *testing.T, text string) (f Flags) {
 		case "--mode":
 			f.Mode = value
 		default:
-			t.Fatalf("no flag %q", name)
+			t.Fatalf("unsupported flag %q", name)
 		}
 	}
 	return f
@@ -133,7 +133,7 @@ func describeFields(b *strings.Builder, indent string, v reflect.Value) {
 			case name == "Rules" || name == "Preset" || name == "Verifier":
 				fmt.Fprintf(b, "%s%s: yes\n", indent, name)
 			case name == "Store":
-				fmt.Fprintf(b, "%s%s: %s url=%s %+v\n", indent, name, value, f.FieldByName("URL"), f.FieldByName("AcceptWeak"))
+				fmt.Fprintf(b, "%s%s: %s url=%s %+v\n", indent, name, value, f.FieldByName("URL"), f.FieldByName("AcceptRisks"))
 			default:
 				fmt.Fprintf(b, "%s%s: %v\n", indent, name, value)
 			}
@@ -141,13 +141,13 @@ func describeFields(b *strings.Builder, indent string, v reflect.Value) {
 	}
 }
 
-// describe is the faults, or every field of the configuration that is not zero.
+// describe returns the errors, or the configuration's non-zero fields and its warnings.
 func describe(t *testing.T, c *Config, err error) string {
 	var b strings.Builder
 	if err != nil {
 		var errs strictyaml.Errors
 		if !errors.As(err, &errs) || c != nil {
-			t.Fatalf("the error is no Faults, or stands beside a config: %T", err)
+			t.Fatalf("got an error of type %T, want strictyaml.Errors and a nil Config", err)
 		}
 		return err.Error() + "\n"
 	}

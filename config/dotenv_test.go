@@ -9,32 +9,32 @@ import (
 	"testing"
 )
 
-// dotenvCases hold what Laravel's env() returns for a file; "error: n" is a file
-// that phpdotenv refuses, with the line that is named. They were compared
-// with vlucas/phpdotenv 5.4 and Laravel 8.
+// dotenvCases returns .env files with the values that Laravel's env() reads from them.
+// "error: n" means that phpdotenv rejects line n. The cases were checked against
+// vlucas/phpdotenv 5.4 and Laravel 8.
 func dotenvCases() []struct{ name, text, want string } {
 	return []struct{ name, text, want string }{
 		{"plain", "A=1\nB=two", `A="1" B="two"`},
 		{"line ends", "A=1\r\nB=2\rC=3\n", `A="1" B="2" C="3"`},
 		{"byte order mark", "\ufeffA=1", `A="1"`},
-		{"blanks around", "  A  =  1  \n\tB\t=\t2\t", `A="1" B="2"`},
+		{"surrounding whitespace", "  A  =  1  \n\tB\t=\t2\t", `A="1" B="2"`},
 		{"comments", "# A=1\n   # B=2\nC=3 # not this\nD=4#nor this\nE=#nothing", `C="3" D="4" E=""`},
 		{"export", "export AB=1\nexport\tBC=2\nexport  CD = 3", `AB="1" BC="2" CD="3"`},
-		{"export before a name of one letter is refused", "export A=1", `error: 1`},
+		{"export with a one-letter name is rejected", "export A=1", `error: 1`},
 		{"export alone is a name", "export =1", `export="1"`},
 		{"quoted names", "'A'=1\n\"B\"=2", `A="1" B="2"`},
 		{"names with dots and digits", "a.b=1\n1A=2", `1A="2" a.b="1"`},
 		{"bad name", "A=1\nB-C=2", `error: 2`},
 		{"no name", "=1", `error: 1`},
-		{"no equals sign takes it away", "A=1\nA", ``},
+		{"name without an equals sign unsets the variable", "A=1\nA", ``},
 		{"the last wins", "A=1\nA=2", `A="2"`},
 		{"empty", "A=\nB=\"\"\nC=''\nD=empty\nE=(empty)", `A="" B="" C="" D="" E=""`},
 		{"null", "A=null\nB=(null)\nC=NULL\nD=\"null\"\nE=nullable", `A=null B=null C=null D=null E="nullable"`},
 		{"booleans", "A=true\nB=(false)", `A="true" B="false"`},
-		{"single quotes take everything", `A='a # b \n ${B} "c"'`, `A="a # b \\n ${B} \"c\""`},
+		{"single quotes are literal", `A='a # b \n ${B} "c"'`, `A="a # b \\n ${B} \"c\""`},
 		{"double quotes", `A="a # b 'c'"`, `A="a # b 'c'"`},
 		{"escapes in double quotes", `A="\"\\\$\n\t\r\v\f"`, `A="\"\\$\n\t\r\v\f"`},
-		{"an escape that is none", `A="\a"`, `error: 1`},
+		{"invalid escape", `A="\a"`, `error: 1`},
 		{"no escapes without quotes", `A=a\nb\\c`, `A="a\\nb\\\\c"`},
 		{"quotes within a bare value", `A=it's"so"`, `A="it's\"so\""`},
 		{"two words need quotes", "\n\nA=two words", `error: 3`},
@@ -44,15 +44,15 @@ func dotenvCases() []struct{ name, text, want string } {
 		{"a quote that is not closed", `A='a`, `error: 1`},
 		{"several lines", "A=\"one\ntwo # no comment\nthree\"\nB=2", `A="one\ntwo # no comment\nthree" B="2"`},
 		{"several lines with an escaped quote", "A=\"one\\\"\ntwo\"\nB=2", `A="one\"\ntwo" B="2"`},
-		{"several lines, never closed, take the rest with them", "A=1\nB=\"two\nC=3", `A="1"`},
+		{"unclosed double quote consumes the rest of the file", "A=1\nB=\"two\nC=3", `A="1"`},
 		{"a comment that opens a quote", "# B=\"two\nA=1\nC=\"3\"\nD=4", `D="4"`},
 		{"nested", "A=1\nB=${A}\nC=\"x${A}y${B}\"\nD=$A", `A="1" B="1" C="x1y1" D="$A"`},
-		{"nested, not known yet", "B=${A}\nA=1", `A="1" B="${A}"`},
+		{"reference to a later variable", "B=${A}\nA=1", `A="1" B="${A}"`},
 		{"nested, escaped", "A=1\nB=\"\\${A}\"\nC='${A}'", `A="1" B="${A}" C="${A}"`},
-		{"nested, of the environment", "B=${EXT}\nEXT=other", `B="outside"`},
-		{"nested, name made of another", "N=X\nA_X=deep\nB=${A_${N}}", `A_X="deep" B="deep" N="X"`},
-		{"nested, not read twice", "A='${B}'\nB=1\nC=${A}", `A="${B}" B="1" C="${B}"`},
-		{"env() takes off quotes that are still there", `A='"a"'`, `A="a"`},
+		{"reference to the environment", "B=${EXT}\nEXT=other", `B="outside"`},
+		{"reference inside a variable name", "N=X\nA_X=deep\nB=${A_${N}}", `A_X="deep" B="deep" N="X"`},
+		{"references are expanded only once", "A='${B}'\nB=1\nC=${A}", `A="${B}" B="1" C="${B}"`},
+		{"env() strips remaining quotes", `A='"a"'`, `A="a"`},
 		{"password", `A="p@ss/w#rd?%&=:$"`, `A="p@ss/w#rd?%&=:$"`},
 		{"equals signs in the value", "A=b=c==", `A="b=c=="`},
 		{"not ASCII", "A=Grüße\nB=\"日本 語\"", `A="Grüße" B="日本 語"`},
@@ -80,8 +80,8 @@ func TestDotenv(t *testing.T) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			if c.name == "nested, of the environment" {
-				text = strings.TrimSuffix(text, ` EXT="other"`) // the environment's stands before it
+			if c.name == "reference to the environment" {
+				text = strings.TrimSuffix(text, ` EXT="other"`) // the environment overrides this value
 			}
 			if text != c.want {
 				t.Errorf("got  %s\nwant %s", text, c.want)
@@ -92,8 +92,8 @@ func TestDotenv(t *testing.T) {
 
 func TestDotenvBounds(t *testing.T) {
 	for name, text := range map[string]string{
-		"too large": strings.Repeat("#", maxDotenv+1),
-		"no UTF-8":  "A=\xff",
+		"too large":     strings.Repeat("#", maxDotenv+1),
+		"invalid UTF-8": "A=\xff",
 	} {
 		if _, err := parseDotenv([]byte(text), nil); err == nil {
 			t.Errorf("%s: no error", name)
@@ -101,7 +101,7 @@ func TestDotenvBounds(t *testing.T) {
 	}
 }
 
-// FuzzDotenv: whatever the file, there is no panic, and an error quotes nothing.
+// parseDotenv must never panic or quote the file in an error.
 func FuzzDotenv(f *testing.F) {
 	for _, c := range dotenvCases() {
 		f.Add(c.text)
@@ -114,9 +114,9 @@ func FuzzDotenv(f *testing.F) {
 	})
 }
 
-func TestDotenvThatDoubles(t *testing.T) {
+func TestDotenvLimitsExpansion(t *testing.T) {
 	_, err := parseDotenv([]byte("A=x\n"+strings.Repeat("A=${A}${A}\n", 22)), nil)
-	if err == nil || !strings.Contains(err.Error(), "line 21: its variables come to more") {
-		t.Errorf("got %v", err)
+	if err == nil || !strings.Contains(err.Error(), "line 21: variables expand to more") {
+		t.Errorf("got error %v, want the expansion limit to be reached on line 21", err)
 	}
 }

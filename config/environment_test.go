@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// A password is taken as it is, but for the newline that a Secret made by echo ends in.
+// Only a trailing newline is removed from the password. Secrets created with echo end in
+// one.
 func TestPasswordFromEnvironment(t *testing.T) {
 	for password, want := range map[string]string{
 		" p@ss/w#rd ": "postgres://u:%20p%40ss%2Fw%23rd%20@127.0.0.1:1/db",
@@ -27,12 +28,12 @@ func TestPasswordFromEnvironment(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c.Store.URL != want {
-			t.Errorf("%q: %s", password, c.Store.URL)
+			t.Errorf("password %q: URL = %s, want %s", password, c.Store.URL, want)
 		}
 	}
 }
 
-// A sidecar has its store's URL from a Secret, and the rest from its file.
+// A sidecar gets the store's URL from a Secret and its other store settings from the file.
 func TestStoreWithoutURL(t *testing.T) {
 	const text = `version: 1
 upstream: http://127.0.0.1:8000
@@ -50,11 +51,11 @@ routes: {stripe: {path: /stripe/webhook, provider: stripe, secrets: s3cret-of-te
 		t.Fatal(err)
 	}
 	if s := c.Store; s.Kind != "redis" || s.Replicas != 1 || s.Pool != 2 {
-		t.Errorf("%s with %d replicas and a pool of %d", s.Kind, s.Replicas, s.Pool)
+		t.Errorf("got %s with %d replicas and a pool of %d, want redis, 1 and 2", s.Kind, s.Replicas, s.Pool)
 	}
 }
 
-func TestFieldsInTheEnvFile(t *testing.T) {
+func TestWarnsAboutSettingsInEnvFile(t *testing.T) {
 	o := writeConfig(t, fmt.Sprintf(routeWith, "stripe", `"${ONCEGATE_SIGNING}"`))
 	o.EnvFile, o.Env = filepath.Join(t.TempDir(), "env"), append(o.Env, "ONCEGATE_LEASE=40s")
 	const text = "ONCEGATE_STORE=postgres://app:s3cret@db/shop\nONCEGATE_ON_UNKNOWN=hold\n" +
@@ -67,7 +68,7 @@ func TestFieldsInTheEnvFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := fmt.Sprint(c.Warnings)
-	if names := regexp.MustCompile(`(\w+) does nothing`).FindAllString(got, -1); fmt.Sprint(names) != "[ONCEGATE_ON_UNKNOWN does nothing ONCEGATE_STORE does nothing]" || strings.Contains(got, "s3cret") {
-		t.Errorf("warned %s", got)
+	if names := regexp.MustCompile(`(\w+) is ignored`).FindAllString(got, -1); fmt.Sprint(names) != "[ONCEGATE_ON_UNKNOWN is ignored ONCEGATE_STORE is ignored]" || strings.Contains(got, "s3cret") {
+		t.Errorf("got warnings %s, want two ignored variables and no password", got)
 	}
 }

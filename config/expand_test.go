@@ -26,17 +26,17 @@ func TestExpand(t *testing.T) {
 		{text: "fcgi+unix:${SOCKET}?root=${NAME}", want: "fcgi+unix:%2Frun%2Fdb.sock?root=shop%2Feu"},
 		{text: "file:${SOCKET}", want: "file:/run/db.sock"},
 		{text: "see ${NAME}, http://x/${NAME}", want: "see shop/eu, http://x/shop/eu"},
-		{text: "mysql://${PASS}/x", problem: "variable PASS stands for the host or port of a URL and holds neither"},
-		{text: "mysql://h:${SOCKET}/x", problem: "variable SOCKET stands for the host or port of a URL and holds neither"},
-		{text: "${PASS}://h", problem: "variable PASS stands for a URL's scheme and holds none"},
-		{text: "${NONE}", problem: "variable NONE is set neither in the environment nor in .env"},
+		{text: "mysql://${PASS}/x", problem: "variable PASS is not a valid host or port"},
+		{text: "mysql://h:${SOCKET}/x", problem: "variable SOCKET is not a valid host or port"},
+		{text: "${PASS}://h", problem: "variable PASS is not a valid URL scheme"},
+		{text: "${NONE}", problem: "variable NONE is not set in the environment or in .env"},
 		{text: "${EMPTY}", problem: "variable EMPTY is empty in the environment; give it a value"},
 		{text: "${NULL}", problem: "variable NULL is null in .env; give it a value"},
-		{text: "${NONE}${EMPTY}", problem: "variable NONE is set neither in the environment nor in .env; variable EMPTY is empty in the environment; give it a value"},
+		{text: "${NONE}${EMPTY}", problem: "variable NONE is not set in the environment or in .env; variable EMPTY is empty in the environment; give it a value"},
 		{text: "${HOST", problem: badVariable},
 		{text: "${HOST:-x}", problem: badVariable},
 		{text: "${}", problem: badVariable},
-		{text: "\x00${HOST}", problem: "holds a NUL byte"},
+		{text: "\x00${HOST}", problem: "contains a NUL byte"},
 	} {
 		got, err := vars.expand(c.text)
 		problem := ""
@@ -49,4 +49,4 @@ func TestExpand(t *testing.T) {
 	}
 }
 
-const badVariable = "holds a ${ that begins no variable: write ${NAME}, without defaults or spaces, or $${ for the two characters themselves"
+const badVariable = "contains an invalid variable reference; write ${NAME} without a default or spaces, or $${ for a literal ${"

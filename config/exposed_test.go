@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestExposed: settings that let strangers in are warned of.
-func TestExposed(t *testing.T) {
+func TestWarnsAboutExposedAdminAndBroadProxies(t *testing.T) {
 	for text, warned := range map[string]bool{
 		"admin: 0.0.0.0:9181":                                   true,
 		"admin: :9181":                                          true,
@@ -35,7 +34,7 @@ func TestExposed(t *testing.T) {
 		"trusted_proxies: [173.245.48.0/20, 103.21.244.0/22, 104.16.0.0/13, 35.191.0.0/16]":      false,
 		"trusted_proxies: [10.0.0.0/8, 10.0.0.0/8, 10.1.0.0/16]":                                 false,
 	} {
-		t.Run("S16 "+text, func(t *testing.T) {
+		t.Run(text, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "oncegate.yaml")
 			whole := fmt.Sprintf("version: 1\nupstream: http://127.0.0.1:1\nstate_dir: %s\n%s\nroutes:\n  github: {path: /g, provider: github, secrets: \"a long enough secret of mine\"}\n", t.TempDir(), text)
 			if err := os.WriteFile(file, []byte(whole), 0o600); err != nil {

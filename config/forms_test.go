@@ -37,13 +37,13 @@ func TestUpstream(t *testing.T) {
 		got := l.upstream("upstream", text)
 		if want.Scheme == "" {
 			if len(l.errs) != 1 {
-				t.Errorf("%q is taken for %+v", text, got)
+				t.Errorf("%q was parsed as %+v, want one error", text, got)
 			}
 			continue
 		}
 		want.IdleTimeout = 4 * time.Second
 		if want.Scheme == "fcgi" {
-			want.IdleTimeout = 0 // N33
+			want.IdleTimeout = 0 // FastCGI connections are never reused
 		}
 		if len(l.errs) > 0 || got != want {
 			t.Errorf("%q: got %+v (%v), want %+v", text, got, l.errs, want)
@@ -81,18 +81,18 @@ func TestStore(t *testing.T) {
 		{name: "empty password", spec: storeSpec{URL: text("mysql://h/d"), User: text("u"), Password: text(" ")}},
 		{name: "sqlite with a password", spec: storeSpec{URL: text("sqlite"), Password: text("s3cret")}},
 		{name: "sqlite, relative", spec: storeSpec{URL: text("sqlite:claims.db")}},
-		{name: "a schema of redis", spec: storeSpec{URL: text("redis://h"), Schema: text("once")}},
-		{name: "a schema to inject", spec: storeSpec{URL: text("postgres://h/d"), Schema: text("a; drop")}},
-		{name: "an exec mode that is none", spec: storeSpec{URL: text("postgres://h/d"), ExecMode: text("fast")}},
-		{name: "replicas of postgres", spec: storeSpec{URL: text("postgres://h/d"), Replicas: new(int)}},
-		{name: "a weakness that is no name", spec: storeSpec{URL: text("sqlite"), AcceptRisks: []string{"every thing"}}},
+		{name: "schema with Redis", spec: storeSpec{URL: text("redis://h"), Schema: text("once")}},
+		{name: "SQL injection in schema", spec: storeSpec{URL: text("postgres://h/d"), Schema: text("a; drop")}},
+		{name: "invalid exec_mode", spec: storeSpec{URL: text("postgres://h/d"), ExecMode: text("fast")}},
+		{name: "replicas with PostgreSQL", spec: storeSpec{URL: text("postgres://h/d"), Replicas: new(int)}},
+		{name: "unknown risk", spec: storeSpec{URL: text("sqlite"), AcceptRisks: []string{"every thing"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := &loader{store: c.spec, vars: &variables{}}
 			got := l.compileStore("/state")
 			if c.want.Kind == "" {
 				if len(l.errs) != 1 {
-					t.Errorf("got %+v, %v; want one fault", got.String(), l.errs)
+					t.Errorf("got %+v, %v; want one error", got.String(), l.errs)
 				}
 				return
 			}
@@ -109,14 +109,14 @@ func TestStore(t *testing.T) {
 	}
 }
 
-func TestPlainPath(t *testing.T) {
+func TestIsCanonicalPath(t *testing.T) {
 	for path, want := range map[string]bool{
 		"/stripe/webhook": true, "/": true, "/a;b=c": true, "/caf\u00e9": true, "/a b": true, "/.well-known/hook": true,
 		"": false, "stripe": false, "/stripe/": false, "/stripe//webhook": false, "/a/../b": false, "/a/.": false, "/stripe%2Fwebhook": false,
 		"/a?b": false, "/a#b": false, "/a\x00": false, "/a\nb": false, "/index.php": false, "/index.php/a": false, "/index.phpa": false, "http://h/a": false,
 	} {
 		if got := isCanonicalPath(path); got != want {
-			t.Errorf("plainPath(%q) = %v", path, got)
+			t.Errorf("isCanonicalPath(%q) = %v, want %v", path, got, want)
 		}
 	}
 }

@@ -17,47 +17,46 @@ func loadInbox(t *testing.T, top, route string) (*Config, error) {
 		top+"\nroutes:\n  a: {path: /a, "+route+"}\n"))
 }
 
-func TestInboxRefusals(t *testing.T) {
+func TestInboxValidation(t *testing.T) {
 	const discord = "provider: discord-events, secrets: d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"
 	const ordered = "order: arrival, lock: {key: {json: /id}}"
-	for _, c := range []struct{ top, route, problem string }{
+	for _, c := range []struct{ top, route, wantErr string }{
 		{"", ordered, ""},
-		{"", "order: arrival", "needs to know an event's object"},
-		{"", ordered + ", mode: enforce", "needs mode: inbox"},
-		{"", ordered + ", provider: gocardless", "can't stand beside each"},
+		{"", "order: arrival", "requires a lock rule"},
+		{"", ordered + ", mode: enforce", "requires mode: inbox"},
+		{"", ordered + ", provider: gocardless", "cannot be combined with each"},
 		{"store: redis+cluster://cache", ordered, "Redis Cluster"},
 		{"store: redis+cluster://cache", "rate: 5", ""},
 		{"store: {url: 'redis://cache', accept_risks: [fsync]}", "rate: 5", "add acknowledged"},
 		{"store: {url: 'redis://cache', accept_risks: [fsync, acknowledged]}", "rate: 5", ""},
-		{"", "provider: twilio", "acts on the answer"},
+		{"", "provider: twilio", "uses the app's response"},
 		{"", "provider: twilio, inbox_response: {body: '<Response/>'}", ""},
 		{"", discord, "app_checks_time: false"},
 		{"", discord + ", app_checks_time: false", ""},
 		{"", "provider: mailgun", "app_checks_time: false"},
 		{"", "provider: linear", "app_checks_time: false"},
 		{"", "inbox_response: {status: 302}", "between 200 and 299"},
-		{"", "inbox_response: {header: {Set-Cookie: a}}", "no cookies"},
-		{"", "rate: 0/s", "as in 10/s"},
-		{"", "schedule: []", "1 to 64 pauses"},
-		{"", "schedule: {first: 0s}", "must be between"},
-		{"", "schedule: {factor: 1}", "above 1"},
+		{"", "inbox_response: {header: {Set-Cookie: a}}", "cookies and connection headers are not allowed"},
+		{"", "rate: 0/s", "such as 10/s"},
+		{"", "schedule: []", "1 to 64 delays"},
+		{"", "schedule: [0s]", "must be between"},
 		{"", "give_up_after: {try: 3}", "try"},
 	} {
 		loaded, err := loadInbox(t, c.top, c.route)
-		if (err == nil) != (c.problem == "") || !strings.Contains(fmt.Sprint(err), c.problem) {
-			t.Errorf("%s %s: %v", c.top, c.route, err)
+		if (err == nil) != (c.wantErr == "") || !strings.Contains(fmt.Sprint(err), c.wantErr) {
+			t.Errorf("%s %s: got error %v, want %q", c.top, c.route, err, c.wantErr)
 		}
 		if err == nil && !strings.Contains(fmt.Sprint(loaded.Warnings), "unencrypted") {
-			t.Errorf("%s: warnings %v", c.route, loaded.Warnings)
+			t.Errorf("%s: got warnings %v, want one about encryption", c.route, loaded.Warnings)
 		}
 	}
 }
 
-func TestInboxWarnsOfWhatGoesRoundIt(t *testing.T) {
+func TestWarnsWhenOverloadBypassesInbox(t *testing.T) {
 	for route, warned := range map[string]bool{"provider: github": true, "provider: github, on_overload: reject": false} {
 		c, err := loadInbox(t, "", route)
-		if err != nil || strings.Contains(fmt.Sprint(c.Warnings), "past the inbox") != warned {
-			t.Errorf("%s: %v, %v", route, c.Warnings, err)
+		if err != nil || strings.Contains(fmt.Sprint(c.Warnings), "bypasses the inbox") != warned {
+			t.Errorf("%s: got warnings %v and error %v; want a bypass warning: %v", route, value(c).Warnings, err, warned)
 		}
 	}
 }
@@ -65,8 +64,8 @@ func TestInboxWarnsOfWhatGoesRoundIt(t *testing.T) {
 func TestInboxSettings(t *testing.T) {
 	for route, want := range map[string]string{
 		"concurrency: 2": "{[10s 30s 2m0s 10m0s 30m0s 1h0m0s] 0 72h0m0s 1h0m0s} 0s false false",
-		"rate: 30/m, schedule: 5s, give_up_after: 2h, give_up_on: 410":                           "{[5s] 0 2h0m0s 1h0m0s} 2s true false",
-		"schedule: {first: 1s, factor: 3, max: 10s}, give_up_after: {tries: 7}, retry_on: [5xx]": "{[1s 3s 9s 10s] 7 72h0m0s 1h0m0s} 0s true false",
+		"rate: 30/m, schedule: 5s, give_up_after: 2h, give_up_on: 410":                   "{[5s] 0 2h0m0s 1h0m0s} 2s true false",
+		"schedule: [1s, 3s, 9s, 10s], give_up_after: {tries: 7}, give_up_on: [3xx, 4xx]": "{[1s 3s 9s 10s] 7 72h0m0s 1h0m0s} 0s true false",
 	} {
 		c, err := loadInbox(t, "", route)
 		if err != nil {
@@ -74,7 +73,7 @@ func TestInboxSettings(t *testing.T) {
 		}
 		in := &c.Routes[0].Inbox
 		if got := fmt.Sprint(in.Schedule, in.Interval, in.GiveUpOn.Has(410), in.GiveUpOn.Has(500)); got != want {
-			t.Errorf("%s: %s", route, got)
+			t.Errorf("%s: got %s, want %s", route, got, want)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func TestKeySigned(t *testing.T) {
 			t.Fatal(errs)
 		}
 		if got := keySigned(into.Verify, keyextract.Spec{Key: into.Key}); got != c.want {
-			t.Errorf("%s signs %s: %v", c.scheme, c.key, got)
+			t.Errorf("keySigned(%s, %s) = %v, want %v", c.scheme, c.key, got, c.want)
 		}
 	}
 }
@@ -60,13 +60,13 @@ func TestStateDir(t *testing.T) {
 		name  string
 		given *string
 		env   map[string]string
-		want  string // empty: a fault
+		want  string // empty if an error is expected
 	}{
-		{"said", text("/srv/x"), map[string]string{"STATE_DIRECTORY": "/var/lib/oncegate"}, "/srv/x"},
+		{"explicit", text("/srv/x"), map[string]string{"STATE_DIRECTORY": "/var/lib/oncegate"}, "/srv/x"},
 		{"systemd", nil, map[string]string{"STATE_DIRECTORY": "/var/lib/oncegate", "HOME": "/root"}, "/var/lib/oncegate"},
 		{"systemd, several", nil, map[string]string{"STATE_DIRECTORY": "/var/lib/a:/var/lib/b"}, "/var/lib/a"},
 		{"XDG", nil, map[string]string{"XDG_STATE_HOME": "/x", "HOME": "/root"}, "/x/oncegate"},
-		{"XDG, relative, which its specification ignores", nil, map[string]string{"XDG_STATE_HOME": "x", "HOME": "/root"}, "/root/.local/state/oncegate"},
+		{"relative XDG path is ignored", nil, map[string]string{"XDG_STATE_HOME": "x", "HOME": "/root"}, "/root/.local/state/oncegate"},
 		{"home", nil, map[string]string{"HOME": "/root"}, "/root/.local/state/oncegate"},
 		{"nothing", nil, nil, ""},
 		{"empty", text(""), map[string]string{"HOME": "/root"}, ""},

@@ -30,7 +30,7 @@ func TestBudgetFollowsMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got.MaxInFlightBytes != c.want {
-			t.Errorf("S02 %d MiB of memory, %q: %d bytes in flight, want %d", c.memory/mib, c.explicit, got.MaxInFlightBytes, c.want)
+			t.Errorf("%d MiB of memory, %q: %d bytes in flight, want %d", c.memory/mib, c.explicit, got.MaxInFlightBytes, c.want)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestKeyOfAThing(t *testing.T) {
+func TestWarnsAboutObjectIDAsKey(t *testing.T) {
 	const route = "version: 1\nupstream: http://127.0.0.1:1\nstate_dir: /tmp\nroutes:\n" +
 		"  a: {path: /a, secrets: secret-of-a-route, verify: {hmac: sha256, header: X, format: \"{hex}\"}, key: %s}\n"
 	for key, warns := range map[string]bool{
@@ -15,13 +15,13 @@ func TestKeyOfAThing(t *testing.T) {
 		"{json: /id}": false, "{json: /event_id}": false, "{header: X-Delivery}": false, "{json: /data/id}": false, "{json: /border_id}": false,
 		"[{json: /order_id}, {json: /type}]": false, "{json: /order_id}, on_mismatch: run": false, "{header: Webhook-Id}": false,
 	} {
-		t.Run("C01 "+key, func(t *testing.T) {
+		t.Run(key, func(t *testing.T) {
 			c, err := Load(writeConfig(t, fmt.Sprintf(route, key)))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if explicit := fmt.Sprint(c.Warnings); strings.Contains(explicit, "routes.a.key: looks like") != warns {
-				t.Errorf("said %s", explicit)
+			if messages := fmt.Sprint(c.Warnings); strings.Contains(messages, "routes.a.key: looks like") != warns {
+				t.Errorf("got warnings %s; want one about the key: %v", messages, warns)
 			}
 		})
 	}

@@ -26,48 +26,48 @@ func loadOrder(t *testing.T, top, route string) (*Config, error) {
 
 func TestOrderErrors(t *testing.T) {
 	const newest = "newest_by: {value: {json: /t}"
-	for _, c := range []struct{ top, route, prefix string }{
+	for _, c := range []struct{ top, route, message string }{
 		{"", orderStripe + "lock: {object: o}", "lock[0].key: is missing"},
-		{"", orderStripe + "lock: {object: 'a:b', key: {json: /o}}", "lock[0].object: must name"},
-		{"objects: {o: {on_timeout: drop}}", orderStripe + orderLock, "must be forward or refuse"},
-		{rejecting, orderSecret + orderLock + "provider: github", "loses the event where the sender never retries"},
+		{"", orderStripe + "lock: {object: 'a:b', key: {json: /o}}", "lock[0].object: must be a name"},
+		{"objects: {o: {on_timeout: drop}}", orderStripe + orderLock, "must be forward or reject"},
+		{rejecting, orderSecret + orderLock + "provider: github", "loses events because this provider never retries"},
 		{"", orderStripe + "delay: {for: 5m}", "use mode: inbox"},
 		{"", orderStripe + newest + "}", "lock: is missing"},
 		{"", orderStripe + orderLock + newest + "}", "on_timeout: reject"},
 		{rejecting, orderStripe + orderLock + newest + ", on_older: discard}", "types: [orders/updated]"},
 		{rejecting, orderStripe + orderLock + newest + ", timezone: Local}", "timezone: must be UTC"},
-		{rejecting, orderStripe + orderLock + newest + ", object: other}", "newest_by.object: is named by no rule"},
-		{rejecting, orderStripe + orderLock + newest + "}, each: /events", "can't stand beside each"},
+		{rejecting, orderStripe + orderLock + newest + ", object: other}", "newest_by.object: does not appear"},
+		{rejecting, orderStripe + orderLock + newest + "}, each: /events", "cannot be combined with each"},
 		{rejecting, "verify: none, key: {json: /id}, " + orderLock + newest + "}", "newest_by.type: is missing"},
-		{rejecting, "verify: none, key: {json: /id}, " + orderLock + newest + ", type: {const: all}, on_older: hold}", "dated ahead"},
-		{rejecting + orderPage, orderStripe + orderLock + newest + "}", "is compared by the newest_by"},
-		{orderPage, orderStripe, "is named by no route's turn"},
-		{"pages: {p: {path: /thanks, lock: {object: o, key: {form: o}}}}", orderStripe + orderLock, "reads the body"},
-		{"", orderStripe + orderLock + "run: latest", "say full_state: true"},
+		{rejecting, "verify: none, key: {json: /id}, " + orderLock + newest + ", type: {const: all}, on_older: hold}", "future date"},
+		{rejecting + orderPage, orderStripe + orderLock + newest + "}", "is also used by newest_by"},
+		{orderPage, orderStripe, "is not locked by any route"},
+		{"pages: {p: {path: /thanks, lock: {object: o, key: {form: o}}}}", orderStripe + orderLock, "cannot read the body"},
+		{"", orderStripe + orderLock + "run: latest", "set full_state: true"},
 		{"", "verify: none, run: latest", "lock: is missing"},
-		{"", "provider: mollie-classic, run: latest, key: {form: id}", "can't stand beside key"},
+		{"", "provider: mollie-classic, run: latest, key: {form: id}", "cannot be combined with key"},
 		{"", "provider: mollie-classic, run: each", "key: is missing"},
-		{"", "provider: mollie-classic, full_state: true", "a stranger's request"},
-		{"", orderSecret + "provider: woocommerce, full_state: true, lock: {key: {const: all}}", "one object for all"},
+		{"", "provider: mollie-classic, full_state: true", "a forged request"},
+		{"", orderSecret + "provider: woocommerce, full_state: true, lock: {key: {const: all}}", "the lock key is constant"},
 	} {
-		if _, err := loadOrder(t, c.top, c.route); err == nil || !strings.Contains(err.Error(), c.prefix) || strings.Contains(err.Error(), "\n") {
-			t.Errorf("%s%s: %v; want one fault: %q", c.top, c.route, err, c.prefix)
+		if _, err := loadOrder(t, c.top, c.route); err == nil || !strings.Contains(err.Error(), c.message) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("%s%s: %v; want one error: %q", c.top, c.route, err, c.message)
 		}
 	}
 }
 
 func TestOrderWarnings(t *testing.T) {
-	for _, c := range []struct{ top, route, prefix string }{
+	for _, c := range []struct{ top, route, message string }{
 		{orderPage, orderStripe + orderLock, "[]"},
 		{"", "provider: mollie-classic", "[]"},
 		{rejecting, orderStripe, "has no effect"},
-		{"objects: {o: {wait: 1m}}", orderStripe + orderLock, "its sender gives up"},
-		{rejecting, orderSecret + orderLock + "provider: paystack", "comes again only after 3m"},
-		{"", orderSecret + "provider: woocommerce", "a run that fails is not made again"},
+		{"objects: {o: {wait: 1m}}", orderStripe + orderLock, "the provider times out"},
+		{rejecting, orderSecret + orderLock + "provider: paystack", "retries only after 3m"},
+		{"", orderSecret + "provider: woocommerce", "failed runs are not repeated"},
 		{"", orderStripe + orderLock + "mode: inbox, order: arrival, delay: {for: 1h}, newest_by: {value: {json: /t}}", ""},
 	} {
-		if loaded, err := loadOrder(t, c.top, c.route); err != nil || !strings.Contains(fmt.Sprint(loaded.Warnings), c.prefix) {
-			t.Errorf("%s%s: %v, %v; want %q", c.top, c.route, err, value(loaded).Warnings, c.prefix)
+		if loaded, err := loadOrder(t, c.top, c.route); err != nil || !strings.Contains(fmt.Sprint(loaded.Warnings), c.message) {
+			t.Errorf("%s%s: %v, %v; want %q", c.top, c.route, err, value(loaded).Warnings, c.message)
 		}
 	}
 }
@@ -105,13 +105,13 @@ func TestObjectsOfADelivery(t *testing.T) {
 	}
 }
 
-func TestOrderPagesLoad(t *testing.T) {
+func TestOrderingGuideExamplesLoad(t *testing.T) {
 	for _, name := range []string{"guides/ordering.md"} {
-		t.Run(name, func(t *testing.T) { loadOrderPage(t, name) })
+		t.Run(name, func(t *testing.T) { loadGuideExamples(t, name) })
 	}
 }
 
-func loadOrderPage(t *testing.T, name string) {
+func loadGuideExamples(t *testing.T, name string) {
 	page, err := os.ReadFile("../docs/" + name)
 	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(page, -1)
 	if len(blocks) == 0 {
@@ -121,7 +121,7 @@ func loadOrderPage(t *testing.T, name string) {
 		o := writeConfig(t, "upstream: http://127.0.0.1:1\nstate_dir: /tmp\non_unknown: hold\n"+string(block[1]))
 		o.Env = []string{"STRIPE_WEBHOOK_SECRET=whsec_5d41402abc4b2a76b9719d911017c592", "SHOPIFY_SECRET=5d41402abc4b2a76b9719d911017c592"}
 		if c, err := Load(o); err != nil || len(c.Warnings) > 0 {
-			t.Errorf("%s%v %q", block[1], err, value(c).Warnings)
+			t.Errorf("example:\n%sgot error %v and warnings %q, want neither", block[1], err, value(c).Warnings)
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"oncegate/provider"
 )
 
-// presetRoute is a file with one route of a preset, which has all that the
-// preset asks for but a secret of the right form.
+// presetRoute returns a configuration with one route for the preset. Its secret may not have
+// the format that the preset requires.
 func presetRoute(p *provider.Preset, more string) string {
 	text := "state_dir: /srv\nupstream: http://127.0.0.1:8000\npublic_url: https://shop.example\nroutes:\n  shop:\n    path: /hook\n    provider: " + p.Name + "\n" + more
 	if needsSecret(p.Verify) {
@@ -31,7 +31,7 @@ func presetRoute(p *provider.Preset, more string) string {
 	return text
 }
 
-// Every preset makes a route. What is wrong with the test's secret is not asked.
+// Every preset must compile to a route. Errors about the dummy secret are ignored.
 func TestEveryPreset(t *testing.T) {
 	presets, err := provider.All()
 	if err != nil {
@@ -52,10 +52,10 @@ func TestEveryPreset(t *testing.T) {
 			}
 			r := c.Routes[0]
 			if r.ModeName() != p.Mode || len(r.Handshakes) != len(p.Handshakes) || !slices.Equal(r.Methods, p.Methods) || r.NeverRetries != p.Retries.Never {
-				t.Errorf("the route is not what the preset says: %+v", *r)
+				t.Errorf("the route's settings differ from the preset's: %+v", *r)
 			}
-			if p.Mode == "observe" && !strings.Contains(strings.Join(c.Warnings, "\n"), "is observed and not enforced") {
-				t.Errorf("nobody is told that the route is only observed: %q", c.Warnings)
+			if p.Mode == "observe" && !strings.Contains(strings.Join(c.Warnings, "\n"), "defaults to mode: observe") {
+				t.Errorf("got warnings %q, want one about observe mode", c.Warnings)
 			}
 		})
 	}
@@ -79,8 +79,8 @@ func TestObservedPreset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(strings.Join(c.Warnings, "\n"), "nothing is verified") {
-		t.Errorf("nobody is told that everyone is let in: %q", c.Warnings)
+	if !strings.Contains(strings.Join(c.Warnings, "\n"), "deliveries are not verified") {
+		t.Errorf("got warnings %q, want one about missing verification", c.Warnings)
 	}
 }
 
@@ -102,7 +102,7 @@ func TestParams(t *testing.T) {
 		{provider.Param{Type: "uuid"}, "123e4567", false},
 	} {
 		if got := validParam(c.param, c.text); got != c.want {
-			t.Errorf("%+v fits %q: %v", c.param, c.text, got)
+			t.Errorf("validParam(%+v, %q) = %v", c.param, c.text, got)
 		}
 	}
 	preset := &provider.Preset{Params: map[string]provider.Param{
@@ -111,11 +111,11 @@ func TestParams(t *testing.T) {
 	l := &loader{}
 	got := l.params("r", routeSpec{Params: map[string]string{"shaped": "x", "other": "y"}}, preset)
 	if got["chosen"] != "usual" || len(got) != 3 {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want the two given parameters and the default for chosen", got)
 	}
-	want := "r.params.other: is no parameter of this provider; there are chosen, free, needed, shaped\n" +
-		"r.params.shaped: is not what it must be: digits\nr.params.needed: is missing: what is needed"
+	want := "r.params.other: is not a parameter of this provider; its parameters are chosen, free, needed, shaped\n" +
+		"r.params.shaped: has an invalid value; expected: digits\nr.params.needed: is missing: what is needed"
 	if l.errs.Error() != want {
-		t.Errorf("got %s", l.errs)
+		t.Errorf("got:\n%s\nwant:\n%s", l.errs, want)
 	}
 }

@@ -17,7 +17,7 @@ const (
 	acmeRoute = "upstream: http://127.0.0.1:1\nproviders_dir: own\nroutes:\n  a: {path: /a, provider: acme, secrets: 5d41402abc4b2a76b9719d911017c592}\n"
 )
 
-// withProviders writes a configuration, and files in its folder of providers.
+// withProviders writes a configuration and the files in its providers_dir.
 func withProviders(t *testing.T, text string, files map[string]string) Options {
 	t.Helper()
 	o := writeConfig(t, text)
@@ -30,73 +30,73 @@ func withProviders(t *testing.T, text string, files map[string]string) Options {
 }
 
 func TestProviderFileErrors(t *testing.T) {
-	for line, prefix := range map[string]string{
-		"sender_timout: 1s":                     "sender_timout: is no field here; did you mean sender_timeout?",
+	for line, message := range map[string]string{
+		"sender_timout: 1s":                     "sender_timout: unknown setting; did you mean sender_timeout?",
 		"statuses: {busy: 200}":                 "statuses.busy: must be between 400 and 599",
-		"on_overload: foward":                   "on_overload: must be one of refuse, forward", //nolint:misspell // on purpose
+		"on_overload: foward":                   "on_overload: must be one of reject, forward", //nolint:misspell // on purpose
 		"mode: off":                             "mode: must be one of",
-		"mode: when-verified\npayments: true":   "mode: when-verified lets a stranger in",
+		"mode: when-verified\npayments: true":   "mode: when-verified forwards unsigned requests",
 		"secondary_key: {json: id}":             "secondary_key[0].json: ",
 		"handshakes: {name: a, unsigned: true}": "handshakes[0].when: is missing",
-		"methods: [post]":                       "methods[0]: must be a method in capitals",
+		"methods: [post]":                       "methods[0]: must be an uppercase HTTP method",
 		"name: ../a":                            "name: must be",
 	} {
-		t.Run("P10 "+line, func(t *testing.T) {
+		t.Run(line, func(t *testing.T) {
 			_, err := Load(withProviders(t, acmeRoute, map[string]string{"acme.yaml": acmeFile, "unused.yaml": acmeFile + line}))
-			if !strings.Contains(fmt.Sprint(err), "own/unused.yaml:3: "+prefix) {
-				t.Errorf("in the folder: %v", err)
+			if !strings.Contains(fmt.Sprint(err), "own/unused.yaml:3: "+message) {
+				t.Errorf("unexpected error for a file in providers_dir: %v", err)
 			}
 			_, err = Load(withProviders(t, acmeRoute+"presets:\n  acme:"+strings.ReplaceAll("\n"+acmeFile+line, "\n", "\n    "), nil))
-			if !strings.Contains(fmt.Sprint(err), "oncegate.yaml:9: presets.acme."+prefix) {
-				t.Errorf("within the configuration: %v", err)
+			if !strings.Contains(fmt.Sprint(err), "oncegate.yaml:9: presets.acme."+message) {
+				t.Errorf("unexpected error for an inline preset: %v", err)
 			}
 		})
 	}
 }
 
 func TestProviderFiles(t *testing.T) {
-	for name, c := range map[string]struct{ more, file, text, prefix string }{
-		"one name twice":               {"", "b.yml", "name: acme\n" + acmeFile, "acme is described twice"},
-		"the name of a built-in one":   {"", "stripe.yaml", acmeFile, "takes the place of the built-in preset"},
-		"the ID of a thing":            {"", "acme.yaml", strings.Replace(acmeFile, "/id", "/order_id", 1), "looks like the ID of a thing"},
-		"no scheme":                    {"", "acme.yaml", "key: {json: /id}", "verify: nothing is verified"},
+	for name, c := range map[string]struct{ more, file, text, message string }{
+		"duplicate name":               {"", "b.yml", "name: acme\n" + acmeFile, "acme is defined twice"},
+		"name of a built-in preset":    {"", "stripe.yaml", acmeFile, "overrides the built-in preset"},
+		"object ID as key":             {"", "acme.yaml", strings.Replace(acmeFile, "/id", "/order_id", 1), "looks like the ID of an object"},
+		"no scheme":                    {"", "acme.yaml", "key: {json: /id}", "verify: no signature scheme is set"},
 		"anchors in the configuration": {"presets: {b: &b {}}", "README", "", "anchors (&name) are not supported"},
 		"an editor's file":             {"", ".acme.yaml", "{", "[] key signed: true"},
 	} {
-		t.Run("P10 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			files := map[string]string{"acme.yaml": acmeFile}
 			files[c.file] = c.text
 			loaded, err := Load(withProviders(t, acmeRoute+c.more, files))
-			prefix := fmt.Sprint(err)
+			message := fmt.Sprint(err)
 			if err == nil {
-				prefix = fmt.Sprint(loaded.Warnings, " key signed: ", loaded.Routes[0].KeySigned)
+				message = fmt.Sprint(loaded.Warnings, " key signed: ", loaded.Routes[0].KeySigned)
 			}
-			if !strings.Contains(prefix, c.prefix) {
-				t.Error(prefix)
+			if !strings.Contains(message, c.message) {
+				t.Error(message)
 			}
 		})
 	}
 }
 
-// TestProviderFilesAreWatched: one that changes, and one that comes after its route.
+// Both creating a missing provider file and editing an existing one must count as changes.
 func TestProviderFilesAreWatched(t *testing.T) {
 	o := withProviders(t, acmeRoute, nil)
 	for _, text := range []string{acmeFile, acmeFile + "empty_error_body: true\n"} {
 		_, sources, _ := load(o)
 		if anyChanged(sources) {
-			t.Fatal("changed by itself")
+			t.Fatal("a change was reported before the file was written")
 		}
 		if err := os.WriteFile(filepath.Join(filepath.Dir(o.Path), "own/acme.yaml"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if !anyChanged(sources) {
-			t.Errorf("not noticed: %q", text)
+			t.Errorf("writing %q was not detected as a change", text)
 		}
 	}
 }
 
-func TestWhatAPresetCanSayARouteCanSay(t *testing.T) {
-	// These are read by people and by the proof, and change nothing that a route does.
+func TestEveryPresetSettingExistsOnRoutes(t *testing.T) {
+	// These preset settings are documentation or test data. They do not affect a route.
 	prose := strings.Fields("name title docs confidence sources unconfirmed checked tested_against mode_reason secret setup stable_retries stable_resend success changes_on_retry response notes vectors")
 	onRoute := strings.NewReplacer("object", "lock", "retries", "retry_window", "caller_required", "caller", "needs_app_response", "inbox_response",
 		"time_in_body", "app_checks_time")
@@ -104,7 +104,7 @@ func TestWhatAPresetCanSayARouteCanSay(t *testing.T) {
 		name := f.Tag.Get("yaml")
 		same := func(f reflect.StructField) bool { return f.Tag.Get("yaml") == onRoute.Replace(name) }
 		if name != "" && !slices.Contains(prose, name) && !slices.ContainsFunc(reflect.VisibleFields(reflect.TypeFor[routeSpec]()), same) {
-			t.Errorf("a route can't say %s", name)
+			t.Errorf("preset setting %s has no equivalent on a route", name)
 		}
 	}
 	c, err := Load(writeConfig(t, `

@@ -13,13 +13,13 @@ func TestNeedsRestart(t *testing.T) {
 	same := c
 	same.LogLevel, same.Routes = "debug", []*Route{{Name: "new"}}
 	if got := c.NeedsRestart(&same); got != nil {
-		t.Errorf("got %v for what can be changed", got)
+		t.Errorf("NeedsRestart = %v for reloadable settings, want nil", got)
 	}
 	other := Config{}
 	if got, want := c.NeedsRestart(&other), []string{"listen", "http_server", "health", "admin", "state_dir", "store", "store_timeout", "namespace", "encryption_keys", "delivery_log_retention"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	// Every field of the store counts, those that are added later too.
+	// Use reflection so that fields added to Store later are covered too.
 	for i := range reflect.TypeFor[Store]().NumField() {
 		var changed Store
 		switch f := reflect.ValueOf(&changed).Elem().Field(i); f.Kind() {
@@ -31,7 +31,7 @@ func TestNeedsRestart(t *testing.T) {
 			f.Set(reflect.ValueOf([]string{"x"}))
 		}
 		if changed.equal(Store{}) {
-			t.Errorf("a change of Store.%s is not seen", reflect.TypeFor[Store]().Field(i).Name)
+			t.Errorf("Store.equal ignores the field %s", reflect.TypeFor[Store]().Field(i).Name)
 		}
 	}
 }

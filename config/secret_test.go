@@ -14,7 +14,7 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// canary stands wherever a secret may stand; nothing that is printed may hold it.
+// canary is used as every secret. It must never appear in any output.
 const canary = "CANARY-s3cret-7"
 
 func writeConfig(t testing.TB, text string) Options {
@@ -29,7 +29,7 @@ func writeConfig(t testing.TB, text string) Options {
 
 const routeWith = "upstream: http://127.0.0.1:8000\nroutes: {shop: {path: /hook, provider: %s, secrets: %s}}\n"
 
-func TestBadSecretsRejectToStart(t *testing.T) {
+func TestRejectsMissingOrInvalidSecrets(t *testing.T) {
 	newline := filepath.Join(t.TempDir(), "newline")
 	if err := os.WriteFile(newline, []byte("\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -38,13 +38,13 @@ func TestBadSecretsRejectToStart(t *testing.T) {
 		"empty": `""`, "blank": `"   "`, "unset": `"${NO_SUCH}"`, "undecodable": `"whsec_!!!!"`, "a file with only a newline": "file:" + newline,
 		"no file": "file:/nonexistent", "null": "", "an empty list": "[]", "one of two": `[good, ""]`,
 	} {
-		t.Run("B18 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			c, err := Load(writeConfig(t, fmt.Sprintf(routeWith, "standard-webhooks", text)))
 			if err == nil || c != nil {
-				t.Fatal("it would start")
+				t.Fatal("Load accepted the invalid secret")
 			}
 			if msg := err.Error(); !strings.Contains(msg, "routes.shop.secrets") || strings.Contains(msg, "whsec_") {
-				t.Errorf("must name route and field and not the value: %s", msg)
+				t.Errorf("the error must name the setting but not its value: %s", msg)
 			}
 		})
 	}
@@ -75,7 +75,7 @@ routes: {shop: {path: /hook, provider: stripe, secrets: "${SECRET}"}}
 		t.Fatal(err)
 	}
 	if !strings.Contains(c.Store.URL, canary) {
-		t.Fatal("the canary is not where it should be, so this test shows nothing")
+		t.Fatal("test setup is broken: the store URL does not contain the canary")
 	}
 	var log bytes.Buffer
 	slog.New(slog.NewJSONHandler(&log, nil)).Info("config", "config", c, "store", c.Store, "route", c.Routes[0])
@@ -92,8 +92,9 @@ routes: {shop: {path: /hook, provider: stripe, secrets: "${SECRET}"}}
 	}
 }
 
-// A / ? or # that is not escaped ends the host early, and the password is read as what follows.
-func TestPasswordBehindTheHost(t *testing.T) {
+// An unescaped /, ? or # in a password makes the rest of it parse as the path, query or
+// fragment.
+func TestRejectsUnescapedPasswordInURL(t *testing.T) {
 	const head = "upstream: http://127.0.0.1:8000\nnamespace: shop\n"
 	const route = "routes: {shop: {path: /hook, provider: stripe, secrets: s3cret-of-tests"
 	for field, form := range map[string]string{
@@ -108,14 +109,14 @@ func TestPasswordBehindTheHost(t *testing.T) {
 		} {
 			_, err := Load(writeConfig(t, head+fmt.Sprintf(form, rest)))
 			if got := fmt.Sprint(err); (err != nil) != rejected || rejected && !strings.Contains(got, field+": has an @") || strings.Contains(got, "Xy9") {
-				t.Errorf("%s %s: %v", field, rest, err)
+				t.Errorf("%s %s: got error %v; want a rejection that hides the password: %v", field, rest, err, rejected)
 			}
 		}
 	}
 }
 
-// FuzzConfig: whatever the file, there is no panic, any error is Faults of one
-// line each, and nothing that stands in a variable is part of it.
+// Load must never panic. Each error must be one line and must not contain a variable's
+// value.
 func FuzzConfig(f *testing.F) {
 	for _, provider := range []string{"stripe", "standard-webhooks", "idempotency-key", "x"} {
 		f.Add(fmt.Sprintf(routeWith, provider, `"${SECRET}"`))
@@ -138,11 +139,11 @@ func FuzzConfig(f *testing.F) {
 		}
 		var errs strictyaml.Errors
 		if !errors.As(err, &errs) || len(errs) == 0 {
-			t.Fatalf("the error is no Faults: %T", err)
+			t.Fatalf("got an error of type %T, want strictyaml.Errors", err)
 		}
 		for _, problem := range errs {
 			if s := problem.String(); strings.Contains(s, canary) || strings.ContainsAny(s, "\r\n") {
-				t.Fatalf("a fault holds a secret or several lines: %q", s)
+				t.Fatalf("an error contains a secret or a line break: %q", s)
 			}
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestShopExample: the whole example of docs/reference/providers.md has no fault, and is
-// what its comments say.
+// The full example in docs/reference/providers.md must load and behave as its comments
+// describe.
 func TestShopExample(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/providers.md")
 	if err != nil {
@@ -31,17 +31,17 @@ func TestShopExample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "routes.paypal.provider: the event's ID lies outside what PayPal signs") {
-		t.Errorf("warnings: %q", c.Warnings)
+	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "routes.paypal.provider: PayPal does not sign the event ID") {
+		t.Errorf("got warnings %q, want only the one about PayPal's event ID", c.Warnings)
 	}
 	if len(c.Routes) != 7 {
-		t.Fatalf("%d routes", len(c.Routes))
+		t.Fatalf("got %d routes, want 7", len(c.Routes))
 	}
 	for _, r := range c.Routes {
 		if r.Mode != ModeEnforce || r.Verifier == nil || r.Rules == nil || r.SenderTimeout == 0 {
 			t.Errorf("%s: %s, sender_timeout %s: %+v", r.Name, r.Mode, r.SenderTimeout, r)
 		}
-		if forwards := r.OnStoreOutage == "forward"; forwards != (r.Name == "github" || r.Name == "twilio") { // neither sends again what was answered
+		if forwards := r.OnStoreOutage == "forward"; forwards != (r.Name == "github" || r.Name == "twilio") { // these two do not retry after an error response
 			t.Errorf("%s: on_store_outage %s", r.Name, r.OnStoreOutage)
 		}
 		if r.Batches != (r.Name == "adyen") || r.SplitBatches != r.Batches {

@@ -12,9 +12,8 @@ import (
 	"oncegate/verify/signing"
 )
 
-// TestUnsignedPayments asks of each preset that takes payments whether somebody who
-// holds one delivery could make another event of it; then there is a guard, or a
-// warning.
+// If a payment provider does not sign its event ID, a captured delivery can be resent as a
+// new event. Each such preset must have a secondary key or cause a warning.
 func TestUnsignedPayments(t *testing.T) {
 	all, err := provider.All()
 	if err != nil {
@@ -24,7 +23,7 @@ func TestUnsignedPayments(t *testing.T) {
 		if !p.Payments || p.Mode != "enforce" || p.Run == "latest" {
 			continue
 		}
-		t.Run("S07 "+p.Name, func(t *testing.T) {
+		t.Run(p.Name, func(t *testing.T) {
 			text := "version: 1\nupstream: http://127.0.0.1:1\nstate_dir: /tmp\npublic_url: https://shop.example\nroutes:\n  a:\n    path: /a\n    provider: " + p.Name + "\n"
 			if key, err := signing.NewSecret(p.Verify); err == nil {
 				text += fmt.Sprintf("    secrets: %q\n", key)
@@ -43,14 +42,14 @@ func TestUnsignedPayments(t *testing.T) {
 			}
 			signed := keySigned(p.Verify, p.KeySpec())
 			if p.KeySigned && usesCRC(p.Verify) {
-				t.Error("a CRC-32 signs nothing, and the preset says that the key is signed")
+				t.Error("the preset sets key_signed, but a CRC-32 does not protect the key")
 			}
-			warns := strings.Contains(fmt.Sprint(c.Warnings), "routes.a.provider: the event's ID lies outside")
+			warns := strings.Contains(fmt.Sprint(c.Warnings), "does not sign the event ID")
 			if open := !p.KeySigned && len(p.SecondaryKey) == 0; warns != open {
-				t.Errorf("warns %t; key signed %t (by its scheme %t), %d parts of a guard", warns, p.KeySigned, signed, len(p.SecondaryKey))
+				t.Errorf("warning = %t, but key_signed = %t (from the scheme: %t) and secondary_key has %d selectors", warns, p.KeySigned, signed, len(p.SecondaryKey))
 			}
 			if !p.KeySigned && len(p.SecondaryKey) == 0 && bodySigned(p.Verify) {
-				t.Error("the whole body is signed and the ID is not: the body's digest must be the guard")
+				t.Error("the body is signed but the ID is not, so the preset needs secondary_key: {digest: body}")
 			}
 		})
 	}
@@ -60,7 +59,8 @@ func usesCRC(specs []verify.Spec) bool {
 	return slices.ContainsFunc(specs, func(s verify.Spec) bool { return strings.Contains(s.Signed, "{crc32}") || usesCRC(s.Any) })
 }
 
-// bodySigned reports whether every way to pass signs the whole body.
+// bodySigned reports whether every request that passes verification has its whole body
+// signed.
 func bodySigned(specs []verify.Spec) bool {
 	return slices.ContainsFunc(specs, func(s verify.Spec) bool {
 		if len(s.Any) > 0 {

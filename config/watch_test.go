@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A watched configuration in a temporary folder. What Changed was called with
-// is a lease ("11s"), which tells one configuration from another, or "faults".
+// A watchFixture watches a configuration in a temporary directory. After each reload,
+// results receives the new lease (such as "11s") to identify the configuration, or "errors".
 type watchFixture struct {
 	t       *testing.T
 	dir     string
@@ -61,11 +61,11 @@ func (w *watchFixture) want(result string) {
 			w.t.Fatalf("got %s, want %s", got, result)
 		}
 	case <-time.After(20 * time.Second):
-		w.t.Fatalf("nothing came; want %s", result)
+		w.t.Fatalf("timed out waiting for a reload with result %s", result)
 	}
 }
 
-// watchedFile is a configuration whose lease is n seconds.
+// watchedFile returns a configuration whose lease is n seconds.
 func watchedFile(n int, secret string) string {
 	return fmt.Sprintf("state_dir: /srv\nlease: %ds\nupstream: http://127.0.0.1:8000\nroutes: {shop: {path: /hook, provider: stripe, secrets: %q}}\n", n, secret)
 }
@@ -86,10 +86,10 @@ func startWatch(t *testing.T, dir, file string) *watchFixture {
 		Degraded: func(err error) { t.Errorf("degraded: %v", err) },
 		Changed: func(c *Config, err error) {
 			if (c == nil) == (err == nil) {
-				t.Error("must be called with a configuration or with faults")
+				t.Error("Changed must receive either a configuration or an error")
 			}
 			if err != nil {
-				w.results <- "faults"
+				w.results <- "errors"
 			} else {
 				w.results <- c.Routes[0].Lease.String()
 			}
@@ -100,7 +100,8 @@ func startWatch(t *testing.T, dir, file string) *watchFixture {
 		watcher.Run(ctx)
 	}()
 	t.Cleanup(func() { cancel(); <-done })
-	// A forced load says that the loop runs, so that what follows is a change.
+	// Force one reload to make sure that the watcher is running before the test changes
+	// files.
 	w.force <- syscall.SIGHUP
 	<-w.results
 	return w
@@ -112,7 +113,7 @@ func TestWatchFile(t *testing.T) {
 	w.write("oncegate.yaml", watchedFile(10, "s3cret-of-tests"))
 	w = startWatch(t, dir, w.path("oncegate.yaml"))
 	w.write("unrelated", "x")
-	// Written in place, it may be seen half written before.
+	// The watcher may see an in-place write half finished, so skip intermediate results.
 	w.write("oncegate.yaml", watchedFile(11, "s3cret-of-tests"))
 	for got := ""; got != "11s"; {
 		select {
@@ -123,11 +124,11 @@ func TestWatchFile(t *testing.T) {
 	}
 	w.replace("oncegate.yaml", watchedFile(12, "s3cret-of-tests"))
 	w.want("12s")
-	w.replace("oncegate.yaml", watchedFile(12, "s3cret-of-tests")) // the same again: nothing is loaded
+	w.replace("oncegate.yaml", watchedFile(12, "s3cret-of-tests")) // identical content causes no reload
 	w.replace("oncegate.yaml", "lease: [")
-	w.want("faults")
+	w.want("errors")
 	w.must(os.Remove(w.path("oncegate.yaml")))
-	w.want("faults")
+	w.want("errors")
 	w.replace("oncegate.yaml", watchedFile(13, "s3cret-of-tests"))
 	w.want("13s")
 	w.force <- syscall.SIGHUP
@@ -145,7 +146,7 @@ func TestWatchSecretFile(t *testing.T) {
 	w.replace("secrets/stripe", "second-one\n")
 	w.want("10s")
 	w.replace("secrets/stripe", "\n")
-	w.want("faults")
+	w.want("errors")
 	// A secret that is new in the configuration is watched too.
 	w.write("others/stripe", "third-one\n")
 	w.replace("oncegate.yaml", watchedFile(11, "file:"+w.path("others/stripe")))
@@ -154,7 +155,7 @@ func TestWatchSecretFile(t *testing.T) {
 	w.want("11s")
 }
 
-// A ConfigMap is mounted as links through ..data, which alone is swapped.
+// Kubernetes updates a mounted ConfigMap by replacing only its ..data link.
 func TestWatchConfigMap(t *testing.T) {
 	dir := t.TempDir()
 	w := &watchFixture{t: t, dir: dir}
@@ -173,7 +174,7 @@ func TestWatchConfigMap(t *testing.T) {
 	}
 }
 
-// A deploy without downtime makes a new folder and swaps the link to it.
+// A zero-downtime deploy creates a release directory and points a link at it.
 func TestWatchDeploy(t *testing.T) {
 	dir := t.TempDir()
 	w := &watchFixture{t: t, dir: dir}
@@ -189,7 +190,7 @@ func TestWatchDeploy(t *testing.T) {
 	w.write("releases/2/oncegate.yaml", watchedFile(12, "file:"+w.path("current/stripe")))
 	w.link("releases/2", "current")
 	w.want("12s")
-	w.replace("shared/stripe", "second-one") // behind a link of the new release
+	w.replace("shared/stripe", "second-one") // the target of a link in the new release
 	w.want("12s")
 	w.replace("releases/2/oncegate.yaml", watchedFile(13, "file:"+w.path("current/stripe")))
 	w.want("13s")
@@ -244,6 +245,6 @@ func TestPointsOf(t *testing.T) {
 		}
 	}
 	if n := len(pointsOf(w.path("loop"))); n != maxLinks+1 {
-		t.Errorf("a loop has %d points", n)
+		t.Errorf("a link loop gave %d points, want maxLinks+1", n)
 	}
 }

@@ -14,21 +14,33 @@ const DefaultTimeout = 2 * time.Second
 
 // A Spec is one witness rule. It must set exactly one of SQL, HTTP and Otherwise.
 type Spec struct {
-	// When selects the events that the rule applies to. If it is omitted, the rule applies
-	// to all events.
+	// Limits the rule to matching events.
+	//
+	// Default: all events
+	// Example: {json: /type, equals: invoice.paid}
 	When *keyextract.Condition `yaml:"when"`
-	// With maps names to the request values that the query uses. A name starts with a letter
-	// and contains lowercase letters, digits and underscores. The query must use every name.
+	// The request values that the query uses, by name. A name starts with a letter and
+	// contains lowercase letters, digits and underscores. The query must use every name.
 	// If a value is missing from the request, the outcome stays unknown.
+	//
+	// Example: {invoice: {json: /data/object/id}}
 	With map[string]keyextract.Selector `yaml:"with"`
-	// SQL is one SELECT statement, with a :name placeholder for each value. A row means that
+	// One SELECT statement, with a `:name` placeholder for each value. A row means that
 	// the event took effect.
+	//
+	// Example: SELECT 1 FROM payments WHERE invoice = :invoice
 	SQL string `yaml:"sql"`
-	// HTTP is a URL to GET, with a {name} placeholder in its path or query for each value. A
+	// A URL to GET, with a `{name}` placeholder in its path or query for each value. A
 	// 2xx response means that the event took effect, and 404 means that it did not.
+	//
+	// Example: http://127.0.0.1:8000/internal/payments/{invoice}
 	HTTP string `yaml:"http"`
-	// Otherwise is the policy for events that match no other rule: retry or hold. It must be
-	// the only setting of the last rule.
+	// What to do with events that match no other rule. It must be the only setting of
+	// the last rule.
+	//   - retry: Run the event again.
+	//   - hold: Hold the event until an operator decides.
+	//
+	// Default: `hold`
 	Otherwise string `yaml:"otherwise"`
 }
 

@@ -19,23 +19,23 @@ func TestParseStamp(t *testing.T) {
 		}
 	}
 	if got := fmt.Sprint(parseStamp("2026-01-01T14:00:00", time.FixedZone("", 2*3600))); got != noon {
-		t.Errorf("in a zone: %s", got)
+		t.Errorf("with a default time zone: got %s, want noon UTC", got)
 	}
 }
 
-func TestHourThatComesTwice(t *testing.T) {
+func TestAmbiguousLocalTimeIsNotParsed(t *testing.T) {
 	zone, err := time.LoadLocation("Europe/Amsterdam")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for clock, read := range map[string]bool{"01:59:59": true, "02:00:00": false, "02:59:59": false, "03:00:00": true} {
 		if got := parseStamp("2026-10-25 "+clock, zone); (got != nil) != read {
-			t.Errorf("%s: %v", clock, got)
+			t.Errorf("%s: got %v; want a stamp: %v", clock, got, read)
 		}
 	}
 }
 
-// A stamp that is written as a number is read as itself.
+// Formatting a stamp as a number and parsing it again must give the same stamp.
 func FuzzParseStamp(f *testing.F) {
 	f.Add("2026-01-01T12:00:00.25Z")
 	f.Add("12.0000000019")
@@ -45,7 +45,7 @@ func FuzzParseStamp(f *testing.F) {
 			return
 		}
 		if again := parseStamp(fmt.Sprintf("%d.%09d", s.Whole, s.Nanos), nil); again == nil || *again != *s {
-			t.Errorf("%v, then %v", s, again)
+			t.Errorf("round trip changed %v to %v", s, again)
 		}
 	})
 }
@@ -53,9 +53,9 @@ func FuzzParseStamp(f *testing.F) {
 func TestSeries(t *testing.T) {
 	each, among := &Comparison{}, &Comparison{Types: []string{"created", "updated"}}
 	if each.series("paid") == "" || each.series("paid") == each.series("refunded") || each.series("") != "" {
-		t.Error("a type is not compared with itself alone")
+		t.Error("without types, each event type should have its own series")
 	}
 	if among.series("created") == "" || among.series("created") != among.series("updated") || among.series("paid") != "" {
-		t.Error("the listed types are not compared with each other alone")
+		t.Error("the listed types should share a series, and other types should have none")
 	}
 }

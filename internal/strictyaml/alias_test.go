@@ -30,9 +30,9 @@ func TestAliasesAreBounded(t *testing.T) {
 	for name, c := range map[string]struct{ text, wantErr string }{
 		"many values":       {laughs, "larger than"},
 		"a long text":       {"a: &a " + strings.Repeat("x", 2000) + "\nb: [" + strings.Repeat("*a,", 1000) + "]", "larger than"},
-		"a cycle":           {"a: &a [*a]", "alias of itself"},
-		"a cycle of merges": {"a: &a {<<: *a}", "alias of itself"},
-		"a merge of a text": {"a: {<<: x}", "takes mappings"},
+		"a cycle":           {"a: &a [*a]", "recursive alias"},
+		"a cycle of merges": {"a: &a {<<: *a}", "recursive alias"},
+		"merge of a string": {"a: {<<: x}", "must refer to a mapping"},
 		"a tag":             {"a: &a !x y\nb: *a", "tags"},
 	} {
 		if _, errs := ParseAliased([]byte(c.text)); !strings.Contains(errs.Error(), c.wantErr) {
@@ -54,7 +54,7 @@ func FuzzParseAliased(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		if root, errs := ParseAliased([]byte(text)); errs == nil && size(root) > MaxBytes {
-			t.Errorf("%d bytes", size(root))
+			t.Errorf("the expanded tree has %d bytes, more than MaxBytes", size(root))
 		}
 	})
 }

@@ -50,7 +50,7 @@ func decode(text string, o Options) (document, Errors) {
 	return got, errs
 }
 
-func TestDecodeFills(t *testing.T) {
+func TestDecodeAllTypes(t *testing.T) {
 	text := `
 name: 0123
 mode: off
@@ -91,43 +91,43 @@ wait: 250ms
 
 func TestErrors(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
-		{"unknown key, near", "nam: x", `line 1: nam: is no field here; did you mean name?`},
-		{"unknown key, dash", "max-body: 1", `line 1: max-body: is no field here; did you mean max_body?`},
-		{"unknown key, inner", "inner:\n  jsn: /x", `line 2: inner.jsn: is no field here; did you mean json?`},
-		{"unknown key, far", "inner: {zzzzzzzz: 1}", `line 1: inner.zzzzzzzz: is no field here; known here: json, optional`},
-		{"unknown key that may be a secret", "inner: {json:s3cr3t}", `line 1: inner: has an unknown key (not shown: it looks like no name); known here: json, optional`},
-		{"duplicate key", "name: a\nflag: true\nname: b", `line 3: name: is given twice, first on line 1; remove one`},
-		{"duplicate map key", "tags:\n  a: {json: /x}\n  a: {json: /y}", `line 3: tags.a: is given twice, first on line 2; remove one`},
+		{"unknown key, near", "nam: x", `line 1: nam: unknown setting; did you mean name?`},
+		{"unknown key, dash", "max-body: 1", `line 1: max-body: unknown setting; did you mean max_body?`},
+		{"unknown key, inner", "inner:\n  jsn: /x", `line 2: inner.jsn: unknown setting; did you mean json?`},
+		{"unknown key, far", "inner: {zzzzzzzz: 1}", `line 1: inner.zzzzzzzz: unknown setting; valid settings here are: json, optional`},
+		{"unknown key that may be a secret", "inner: {json:s3cr3t}", `line 1: inner: has an unknown key (hidden because it may be a secret); valid settings here are: json, optional`},
+		{"duplicate key", "name: a\nflag: true\nname: b", `line 3: name: is already set on line 1; remove one of the two`},
+		{"duplicate map key", "tags:\n  a: {json: /x}\n  a: {json: /y}", `line 3: tags.a: is already set on line 2; remove one of the two`},
 		{"no value", "name:", `line 1: name: has no value; give it one, or remove the line`},
 		{"no value in a list", "secrets: [a, ]\nkey: [~]", `line 2: key[0]: has no value; give it one, or remove the line`},
 		{"list for text", "name: [a]", `line 1: name: must be a single value, but is a list`},
 		{"mapping for text in a list", "secrets: [a, {b: c}]", `line 1: secrets[1]: must be a single value, but is a mapping`},
-		{"text for mapping", "inner: x", `line 1: inner: must be a mapping (name: value), but is text`},
+		{"text for mapping", "inner: x", `line 1: inner: must be a mapping (name: value), but is a string`},
 		{"number for mapping", "inner: 5", `line 1: inner: must be a mapping (name: value), but is a number`},
-		{"true for text", "name: true", `line 1: name: must be text, but is true or false; write it in quotes if it is meant`},
+		{"true for text", "name: true", `line 1: name: must be a string, not a boolean; add quotes if you mean the word`},
 		{"text for bool", "flag: yes", `line 1: flag: must be true or false`},
-		{"number", "count: 0x10", `line 1: count: must be a whole number, without sign of thousands or leading zeros`},
-		{"leading zero", "count: 010", `line 1: count: must be a whole number, without sign of thousands or leading zeros`},
+		{"number", "count: 0x10", `line 1: count: must be a whole number, without separators or leading zeros`},
+		{"leading zero", "count: 010", `line 1: count: must be a whole number, without separators or leading zeros`},
 		{"range", "small: 128", `line 1: small: is a number out of range`},
 		{"float", "rate: .nan", `line 1: rate: must be a number`},
 		{"duration", "lease: 30", `line 1: lease: must be a duration such as 250ms, 30s, 1h30m or 35d`},
 		{"size", "max_body: 5mb", `line 1: max_body: must be a size such as 256KiB, 5MiB, 25MB or a number of bytes`},
-		{"key is a list", "? [a]\n: b", `line 1: has a key that is no name`},
-		{"merge", "<<: {name: a}", `line 1: merge keys (<<) are not supported; write the fields out`},
-		{"alias", "name: &a x\npointer: *a", "line 1: anchors (&name) are not supported; write the value out, or quote it if it begins with &\n" +
-			"line 2: aliases (*name) are not supported; write the value out, or quote it if it begins with *"},
-		{"unknown alias is not named", "name: *s3cret", `is not YAML near here: unknown anchor '...' referenced`},
+		{"key is a list", "? [a]\n: b", `line 1: has a key that is not a string`},
+		{"merge", "<<: {name: a}", `line 1: merge keys (<<) are not supported; repeat the settings instead`},
+		{"alias", "name: &a x\npointer: *a", "line 1: anchors (&name) are not supported; remove the anchor, or quote the value if it begins with &\n" +
+			"line 2: aliases (*name) are not supported; repeat the value, or quote it if it begins with *"},
+		{"unknown alias is not named", "name: *s3cret", `invalid YAML near this line: unknown anchor '...' referenced`},
 		{"tag", "name: !secret x", `line 1: tags (!name) are not supported; quote the value if it begins with !`},
-		{"syntax", "name: a\ninner: b: c", `line 2: is not YAML near here: mapping values are not allowed in this context`},
-		{"syntax with marks", "name: [a }", `is not YAML near here: did not find expected ',' or ']'`},
-		{"syntax in a list", "name: a\nflag: true\nsecrets: [a, ${B}]", `line 3: is not YAML near here: did not find expected ',' or ']'`},
-		{"a list that goes on", "name: a\nsecrets:\n  - a\n b: c", `line 4: is not YAML near here: did not find expected key`},
-		{"tab", "name: a\ninner:\n\tjson: b", `line 3: is not YAML near here: found character that cannot start any token; line 3 is indented with a tab, and YAML takes blanks only`},
-		{"tab after blanks", "name: a\ninner:\n  json: b\n \toptional: true", `line 3: is not YAML near here: found a tab character that violates indentation; line 4 is indented with a tab, and YAML takes blanks only`},
-		{"two documents", "name: a\n---\nname: b", `line 2: a second document begins here; only one is read`},
+		{"syntax", "name: a\ninner: b: c", `line 2: invalid YAML near this line: mapping values are not allowed in this context`},
+		{"syntax with marks", "name: [a }", `invalid YAML near this line: did not find expected ',' or ']'`},
+		{"syntax in a list", "name: a\nflag: true\nsecrets: [a, ${B}]", `line 3: invalid YAML near this line: did not find expected ',' or ']'`},
+		{"bad indentation after a list", "name: a\nsecrets:\n  - a\n b: c", `line 4: invalid YAML near this line: did not find expected key`},
+		{"tab", "name: a\ninner:\n\tjson: b", `line 3: invalid YAML near this line: found character that cannot start any token; line 3 is indented with a tab, but YAML requires spaces`},
+		{"tab after spaces", "name: a\ninner:\n  json: b\n \toptional: true", `line 3: invalid YAML near this line: found a tab character that violates indentation; line 4 is indented with a tab, but YAML requires spaces`},
+		{"two documents", "name: a\n---\nname: b", `line 2: a second document begins here, but only one is allowed`},
 		{"empty", "# nothing\n", `is empty`},
 		{"all at once", "lease: x\nnam: y\ncount: z", "line 1: lease: " + errDuration.Error() +
-			"\nline 2: nam: is no field here; did you mean name?\nline 3: count: " + errNumber.Error()},
+			"\nline 2: nam: unknown setting; did you mean name?\nline 3: count: " + errNumber.Error()},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, errs := decode(c.text, Options{})
@@ -138,7 +138,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-func TestBounds(t *testing.T) {
+func TestSizeAndDepthLimits(t *testing.T) {
 	laughs := "a: &a [x,x,x,x,x,x,x,x,x]\n"
 	for i := 'b'; i < 'k'; i++ {
 		laughs += fmt.Sprintf("%c: &%c [%s]\n", i, i, strings.TrimSuffix(strings.Repeat("*"+string(i-1)+",", 9), ","))
@@ -146,7 +146,7 @@ func TestBounds(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"a billion laughs", laughs, "anchors (&name) are not supported"},
 		{"too deep", strings.Repeat("[", MaxDepth+1) + strings.Repeat("]", MaxDepth+1), "levels deep"},
-		{"far too deep", strings.Repeat("[", 100_000), "is not YAML"},
+		{"far too deep", strings.Repeat("[", 100_000), "invalid YAML"},
 		{"too large", "name: " + strings.Repeat("x", MaxBytes), "is larger than"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -156,10 +156,10 @@ func TestBounds(t *testing.T) {
 			}
 		})
 	}
-	t.Run("many faults are counted, not listed", func(t *testing.T) {
+	t.Run("many errors are counted, not listed", func(t *testing.T) {
 		_, errs := decode(strings.Repeat("x: 1\n", 500), Options{})
 		if lines := strings.Split(errs.Error(), "\n"); len(lines) != maxReported+1 || !strings.HasPrefix(lines[maxReported], "and ") {
-			t.Errorf("%d lines, the last %q", len(lines), lines[len(lines)-1])
+			t.Errorf("got %d lines ending in %q, want a truncated list", len(lines), lines[len(lines)-1])
 		}
 	})
 }
@@ -231,7 +231,7 @@ func TestLineAndKeys(t *testing.T) {
 		t.Errorf("Keys = %q", got)
 	}
 	if Line(nil, "x") != 0 || Keys(nil, "") != nil || Keys(root, "name") != nil || Keys(root, "none.x") != nil {
-		t.Error("what is not there has no line and no keys")
+		t.Error("Line and Keys should return zero values for a missing document or mapping")
 	}
 }
 
@@ -242,12 +242,11 @@ func TestErrorText(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if Errors(nil).Err() != nil || fs.Err() == nil {
-		t.Error("Err must be nil for no faults, and only for those")
+		t.Error("Err must return nil if and only if the list is empty")
 	}
 }
 
-// FuzzDecode: whatever the text, there is no panic and no fault that quotes a
-// value, and decoding costs no more than the text is long.
+// Decoding must never panic. Each error must be one line and must not quote a value.
 func FuzzDecode(f *testing.F) {
 	f.Add("name: CANARY7\nlease: CANARY7")
 	f.Add("inner: {json:CANARY7}\nsecrets: {CANARY7: }")
@@ -256,12 +255,12 @@ func FuzzDecode(f *testing.F) {
 	f.Add("tags: {? [CANARY7] : 1}\n%CANARY7")
 	f.Fuzz(func(t *testing.T, text string) {
 		_, errs := decode(text, Options{})
-		for _, error := range errs {
-			if strings.Contains(error.Msg, "CANARY7") {
-				t.Fatalf("a fault quotes the document: %s", error.Msg)
+		for _, fieldErr := range errs {
+			if strings.Contains(fieldErr.Msg, "CANARY7") {
+				t.Fatalf("an error quotes the document: %s", fieldErr.Msg)
 			}
-			if strings.ContainsAny(error.String(), "\r\n") {
-				t.Fatalf("a fault of several lines: %q", error.String())
+			if strings.ContainsAny(fieldErr.String(), "\r\n") {
+				t.Fatalf("an error contains a line break: %q", fieldErr.String())
 			}
 		}
 	})

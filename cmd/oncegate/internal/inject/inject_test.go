@@ -38,7 +38,7 @@ spec: {selector: {part: redis}, ports: [{port: 6379}, {port: 8080}]}
 
 func web() Options { return Options{Image: "oncegate:1", Workloads: []string{"web"}, AppPort: 8080} }
 
-// U05: a Service is turned only where it leads to the app, in pods with the sidecar.
+// Run redirects only the Service ports that target the app in pods with the sidecar.
 func TestRun(t *testing.T) {
 	var once, twice strings.Builder
 	if err := Run(strings.NewReader(release), &once, web()); err != nil {
@@ -50,18 +50,18 @@ func TestRun(t *testing.T) {
 		"selector: {part: web, oncegate: sidecar}", "selector: {part: redis}",
 	} {
 		if strings.Count(once.String(), want) != 1 {
-			t.Errorf("%s does not stand once in:\n%s", want, &once)
+			t.Errorf("want exactly one %s in:\n%s", want, &once)
 		}
 	}
 	newer := web()
 	newer.Image = "oncegate:2"
 	err := Run(strings.NewReader(once.String()), &twice, newer)
 	if err != nil || strings.Count(twice.String(), "image:") != 1 || !strings.Contains(twice.String(), "image: oncegate:2") {
-		t.Errorf("a second time: %v\n%s", err, &twice)
+		t.Errorf("the second run should only update the image; got error %v and:\n%s", err, &twice)
 	}
 }
 
-func TestNoWayRound(t *testing.T) {
+func TestRedirectsEveryAppService(t *testing.T) {
 	for name, service := range map[string]string{
 		"in a List": "{kind: List, items: [{kind: Service, spec: {selector: {part: web}, ports: [{port: 8080}]}}]}",
 		"headless":  "{kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {clusterIP: None, selector: {part: web}, ports: [{port: 8080}]}}",
@@ -69,16 +69,16 @@ func TestNoWayRound(t *testing.T) {
 		var out strings.Builder
 		err := Run(strings.NewReader(release+"---\n"+service), &out, web())
 		if err != nil || strings.Count(out.String(), "targetPort: 9179") != 2 {
-			t.Errorf("%s: %v\n%s", name, err, &out)
+			t.Errorf("%s: want two redirected Services; got error %v and:\n%s", name, err, &out)
 		}
 	}
 }
 
-func TestHeadlessAlone(t *testing.T) {
+func TestRedirectsLabelledHeadlessService(t *testing.T) {
 	in := strings.Replace(release, "{name: web}\nspec: {", "{name: web, labels: {oncegate: sidecar}}\nspec: {clusterIP: None, ", 1)
 	var out strings.Builder
 	if err := Run(strings.NewReader(in), &out, web()); err != nil || !strings.Contains(out.String(), "targetPort: 9179") {
-		t.Errorf("%v\n%s", err, &out)
+		t.Errorf("want a redirected Service; got error %v and:\n%s", err, &out)
 	}
 }
 
@@ -90,44 +90,44 @@ func TestServicesLeftAlone(t *testing.T) {
 	for name, spec := range map[string]string{
 		"peers":                   "{clusterIP: None, selector: {part: web}, ports: [{port: 8080}, {port: 7946}]}",
 		"peers without a sidecar": "{clusterIP: None, selector: {app: shop}, ports: [{port: 8080}, {port: 7946}]}",
-		"the operators' page":     "{selector: {oncegate: sidecar}, ports: [{name: http, port: 9181, targetPort: 9181}]}",
+		"the dashboard":           "{selector: {oncegate: sidecar}, ports: [{name: http, port: 9181, targetPort: 9181}]}",
 		"oncegate's metrics":      "{selector: {part: worker}, ports: [{port: 80, targetPort: oncegate-health}]}",
 		"the worker's metrics":    "{selector: {part: worker}, ports: [{port: 9113}]}",
 	} {
 		service := "{kind: Service, spec: " + spec + "}\n"
 		var out strings.Builder
 		if err := Run(strings.NewReader(release+worker+service), &out, web()); err != nil || !strings.HasSuffix(out.String(), service) {
-			t.Errorf("%s: %v\n%s", name, err, &out)
+			t.Errorf("%s: want an unchanged Service; got error %v and:\n%s", name, err, &out)
 		}
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestRejectsUnsafeManifests(t *testing.T) {
 	for want, edit := range map[string][2]string{
-		`also selects the pods of StatefulSet "redis"`: {"selector: {part: web}", "selector: {app: shop}"},
-		"no Service leads to port 8080":                {"containerPort: 8080", "containerPort: 80"},
-		"a headless one needs the label":               {"{selector: {part: web}", "{clusterIP: None, selector: {part: web}"},
-		`is called "web"`:                              {"{name: web}", "{name: www}"},
-		`no Service of StatefulSet "api" leads to port 8080`: {"# nothing", `
+		`also selects the pods of StatefulSet "redis"`:          {"selector: {part: web}", "selector: {app: shop}"},
+		"no Service targets port 8080":                          {"containerPort: 8080", "containerPort: 80"},
+		"add the label oncegate: sidecar to a headless Service": {"{selector: {part: web}", "{clusterIP: None, selector: {part: web}"},
+		`is called "web"`:                                       {"{name: web}", "{name: www}"},
+		`no Service of StatefulSet "api" targets port 8080`: {"# nothing", `
 {kind: StatefulSet, metadata: {name: api, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: api}}, spec: {containers: [{name: api}]}}}}
 ---
 {kind: Service, metadata: {labels: {oncegate: sidecar}}, spec: {selector: {part: api}, ports: [{port: 3000}]}}`},
-		`Job "migrate", in which its port http is not the app's`: {"# nothing", `
+		`Job "migrate", where port http is not the app's`: {"# nothing", `
 {kind: Job, metadata: {name: migrate, labels: {oncegate: sidecar}}, spec: {template: {metadata: {labels: {part: web}}, spec: {containers: [{name: php}]}}}}`},
 	} {
 		var out strings.Builder
 		err := Run(strings.NewReader(strings.Replace(release, edit[0], edit[1], 1)), &out, web())
 		if err == nil || !strings.Contains(err.Error(), want) || out.Len() > 0 {
-			t.Errorf("%v, and %d bytes; want %s", err, out.Len(), want)
+			t.Errorf("got error %v and %d bytes of output, want error %s and no output", err, out.Len(), want)
 		}
 	}
 }
 
-func TestOneSidecarEverywhere(t *testing.T) {
+func TestSidecarCopiesMatch(t *testing.T) {
 	for _, file := range []string{"deploy/k8s/sidecar/pods/sidecar.yaml", "deploy/helm/oncegate/templates/_sidecar.tpl"} {
 		text, err := os.ReadFile("../../../../" + file)
 		if err != nil || !bytes.HasSuffix(bytes.TrimSuffix(text, []byte("{{- end }}\n")), sidecarPatch) {
-			t.Errorf("%s does not hold cmd/oncegate/internal/inject/sidecar.yaml: change all three alike (%v)", file, err)
+			t.Errorf("%s differs from cmd/oncegate/internal/inject/sidecar.yaml; update all three copies (read error: %v)", file, err)
 		}
 	}
 }
@@ -139,14 +139,14 @@ func FuzzRun(f *testing.F) {
 		var out strings.Builder
 		if Run(strings.NewReader(text), &out, web()) == nil {
 			if err := Run(strings.NewReader(out.String()), io.Discard, web()); err != nil {
-				t.Errorf("its own output: %v", err)
+				t.Errorf("Run rejected its own output: %v", err)
 			}
 		}
 	})
 }
 
-// FuzzOthersStay: a manifest that is none of ours says afterwards what it said.
-func FuzzOthersStay(f *testing.F) {
+// Run must not change the values in manifests that it does not edit.
+func FuzzOtherManifestsUnchanged(f *testing.F) {
 	for _, text := range []string{">\n  a\n    b\n  c\n", ">-\n  a\n\n  b\n   c\n", ">+\n  a\n\n", "|\n\n  a\n", ">\n\n  a\n", "\n- |2\n    a\n  b\n", "|2\n  \ta\n  b\n"} {
 		f.Add(text)
 	}
@@ -159,7 +159,7 @@ func FuzzOthersStay(f *testing.F) {
 		}
 		err := yaml.Unmarshal([]byte(out.String()), &after)
 		if was, is := fmt.Sprintf("%#v", before), fmt.Sprintf("%#v", after); err != nil || was != is {
-			t.Errorf("%s has become %s (%v)", was, is, err)
+			t.Errorf("value changed from %s to %s (error: %v)", was, is, err)
 		}
 	})
 }

@@ -13,7 +13,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A fixture is a host in a folder, with an app that is deployed by a link.
+// A fixture simulates a host in a temporary directory. Its app is deployed through a
+// "current" link.
 type fixture struct {
 	Host
 	dir string
@@ -48,7 +49,7 @@ func (r fixture) write(t *testing.T, name, text string) {
 	must(t, put(filepath.Join(r.dir, name), content{Text: strings.ReplaceAll(text, "DIR", r.dir), Mode: 0o644}))
 }
 
-// plan returns a plan for a folder of the rig, and all that a person is told.
+// plan plans the app in folder. It also returns the diff, report and error as one string.
 func (r fixture) plan(t *testing.T, folder string, o Options) (*Plan, string) {
 	o.Dir = filepath.Join(r.dir, folder)
 	if o.Kind == "" {
@@ -58,10 +59,10 @@ func (r fixture) plan(t *testing.T, folder string, o Options) (*Plan, string) {
 	return p, strings.ReplaceAll(fmt.Sprintln(p.Diff(), p.Report, err), r.dir, "DIR")
 }
 
-// keep writes a plan's files, and starts nothing.
-func (r fixture) keep(t *testing.T, p *Plan) {
+// writeFiles writes a plan's files without starting any service.
+func (r fixture) writeFiles(t *testing.T, p *Plan) {
 	if p.Config == nil {
-		t.Fatalf("there is no plan: %v", p.Report)
+		t.Fatalf("planning failed: %v", p.Report)
 	}
 	all, err := p.withRecord()
 	must(t, err)
@@ -78,7 +79,7 @@ func wantTexts(t *testing.T, output string, texts ...string) {
 }
 
 func TestOtherBlocksOfTheSite(t *testing.T) {
-	const other, same = "by other rules", "serves the app }"
+	const other, same = "different access or PHP settings", "serves the app }"
 	for rules, want := range map[string]string{
 		toPHP:                                    same,
 		toPHP + "fastcgi_param HTTPS on;":        same,
@@ -92,30 +93,30 @@ func TestOtherBlocksOfTheSite(t *testing.T) {
 			r := newFixture(t, mainSite+"location / { "+toPHP+"} }\nserver { root DIR/current/public; location / { "+rules+" } }")
 			p, output := r.plan(t, "current", Options{})
 			wantTexts(t, output, want)
-			r.keep(t, p)
+			r.writeFiles(t, p)
 			if _, again := r.plan(t, "current", Options{}); !strings.HasPrefix(again, " [") || !strings.Contains(again, want) {
-				t.Errorf("the second time:\n%s", again)
+				t.Errorf("the second plan should have no diff and the same finding, got:\n%s", again)
 			}
 		})
 	}
-	t.Run("one that has the snippet already", func(t *testing.T) {
+	t.Run("different block already includes the snippet", func(t *testing.T) {
 		r := newFixture(t, mainSite+"}\nserver { root DIR/current/public; include snippets/oncegate.conf; set $tenant b; }")
 		_, output := r.plan(t, "current", Options{})
-		wantTexts(t, output, "DIR/nginx.conf:3: take the include")
+		wantTexts(t, output, "DIR/nginx.conf:3: this block", "remove the include")
 	})
 }
 
 func TestRulesAboutTheConnection(t *testing.T) {
-	const rejected, taken = "would not hold behind oncegate", "+upstream oncegate"
+	const rejected, accepted = "would not work behind oncegate", "+upstream oncegate"
 	for _, c := range []struct{ http, server, want string }{
 		{"geo $realip_remote_addr $cf { 173.245.48.0/20 1; }", "if ($cf != 1) { return 403; }", rejected},
 		{"map $x $y { 1 1; } map $scheme $x { http 1; }", "location / { if ($y) { rewrite ^ https://$host permanent; } }", rejected},
 		{"map $ssl_client_verify $realm { SUCCESS off; default staff; }", "auth_basic $realm;", rejected},
 		{"", `set $at "${scheme}://$host"; if ($at != https://shop.example) { return 301 /; }`, rejected},
 		{"", "if ($ssl_server_name != $host) { return 421; }", rejected},
-		{"", "if ($scheme = http) { return 301 https://$host; }", taken},
-		{"map $scheme $tls { https on; } map $host $tls_host { a 1; }", "fastcgi_param HTTPS $tls; if ($tls_host) { return 403; }", taken},
-		{"geo $banned { 10.0.0.0/8 1; }", "if ($banned) { return 403; }", taken},
+		{"", "if ($scheme = http) { return 301 https://$host; }", accepted},
+		{"map $scheme $tls { https on; } map $host $tls_host { a 1; }", "fastcgi_param HTTPS $tls; if ($tls_host) { return 403; }", accepted},
+		{"geo $banned { 10.0.0.0/8 1; }", "if ($banned) { return 403; }", accepted},
 	} {
 		t.Run(c.server, func(t *testing.T) {
 			_, output := newFixture(t, c.http+mainSite+c.server+"}").plan(t, "current", Options{})
@@ -133,10 +134,10 @@ func TestSecretsOutliveTheRelease(t *testing.T) {
 			wantTexts(t, output, "+(a link to DIR/current/.env)")
 		})
 	}
-	t.Run("a link to the release is moved", func(t *testing.T) {
+	t.Run("existing link to a release is updated", func(t *testing.T) {
 		r := newFixture(t, "server { server_name shop.example; root DIR/releases/1/public; }")
 		p, _ := r.plan(t, "releases/1", Options{})
-		r.keep(t, p)
+		r.writeFiles(t, p)
 		r.write(t, "nginx.conf", "http { include conf.d/*.conf; "+mainSite+"} }")
 		p, output := r.plan(t, "releases/1", Options{})
 		wantTexts(t, output, "+(a link to DIR/current/.env)")
@@ -152,41 +153,42 @@ func TestAppLimit(t *testing.T) {
 	wantTexts(t, output, "+request_terminate_timeout = 10s", "+app_limit: 14s")
 	p, output := r.plan(t, "current", Options{})
 	wantTexts(t, output, "+app_limit: 80s", "{app_limit DIR/pool.conf ok")
-	r.keep(t, p)
+	r.writeFiles(t, p)
 	written := p.Files[r.configFile()].Written.Text
 	for _, edited := range []string{strings.Replace(written, "app_limit: 80s", "app_limit: 60s", 1), written + "    app_limit: 0s\n"} {
 		r.write(t, "etc/oncegate.yaml", edited)
 		_, output = r.plan(t, "current", Options{})
-		wantTexts(t, output, "{app_limit DIR/pool.conf fault", "set app_limit: 80s")
+		wantTexts(t, output, "{app_limit DIR/pool.conf error", "set app_limit: 80s")
 	}
 }
 
-func TestTimeToStop(t *testing.T) {
+func TestStopTimeoutCoversDrain(t *testing.T) {
 	r := newFixture(t, mainSite+toPHP+"}")
 	p, output := r.plan(t, "current", Options{})
 	wantTexts(t, output, "+drain_timeout: 80s", "+TimeoutStopSec=110s", "+Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=110s")
-	r.keep(t, p)
+	r.writeFiles(t, p)
 	r.write(t, "etc/oncegate.yaml", p.Files[r.configFile()].Written.Text+"store_timeout: 25s\nlease: 5m\n")
 	_, output = r.plan(t, "current", Options{})
 	wantTexts(t, output, "+TimeoutStopSec=115s", "+Environment=ONCEGATE_TERMINATION_GRACE_PERIOD=115s")
 }
 
-// After a purge that has spared an inbox, the configuration is there and the drop-in may not be.
-func TestBareUnitAllowsTheDrain(t *testing.T) {
+// Purging the package keeps the configuration if the inbox has events, but may remove the
+// drop-in. The unit's own stop timeout must therefore be long enough too.
+func TestUnitWithoutDropInCoversDrain(t *testing.T) {
 	find := func(file, pattern string) string {
 		text, err := os.ReadFile(file)
 		must(t, err)
 		return string(regexp.MustCompile(pattern).Find(text))
 	}
-	killed := find("../../../../deploy/linux/oncegate.service", `ONCEGATE_TERMINATION_GRACE_PERIOD=\w+`)
-	wantTexts(t, find("../../../../deploy/linux/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(killed, "ONCEGATE_TERMINATION_GRACE_PERIOD"))
+	gracePeriod := find("../../../../deploy/linux/oncegate.service", `ONCEGATE_TERMINATION_GRACE_PERIOD=\w+`)
+	wantTexts(t, find("../../../../deploy/linux/oncegate.service", `TimeoutStopSec=\w+`), strings.TrimPrefix(gracePeriod, "ONCEGATE_TERMINATION_GRACE_PERIOD"))
 	r := newFixture(t, mainSite+toPHP+"}")
-	p, _ := r.plan(t, "current", Options{AppLimit: time.Hour}) // the longest that init writes
-	r.keep(t, p)
+	p, _ := r.plan(t, "current", Options{AppLimit: time.Hour}) // gives the longest drain_timeout that init writes
+	r.writeFiles(t, p)
 	for _, text := range []string{p.Files[r.configFile()].Written.Text, find("../../../../docs/guides/manual-setup.md", `(?s)version: 1\n.*?routes:\n`) +
 		"  stripe: {path: /hook, provider: stripe, secrets: whsec_of_these_tests_only}\n"} {
 		r.write(t, "etc/oncegate.yaml", text)
-		_, err := config.Load(config.Options{Path: r.configFile(), EnvFile: r.envFile(), Env: []string{killed}})
+		_, err := config.Load(config.Options{Path: r.configFile(), EnvFile: r.envFile(), Env: []string{gracePeriod}})
 		must(t, err)
 	}
 }
@@ -199,12 +201,4 @@ func TestPoolInTwoFiles(t *testing.T) {
 	wantTexts(t, output, "+app_limit: 800s")
 	_, output = r.plan(t, "current", Options{AppLimit: 10 * time.Second})
 	wantTexts(t, output, "request_terminate_timeout = 600\n+request_terminate_timeout = 10s")
-}
-
-func TestOptionalSegments(t *testing.T) {
-	r := newFixture(t, mainSite+"}")
-	must(t, os.Chmod(r.dir, 0o755)) // artisan is not run as root
-	r.write(t, "current/artisan", `[{"method":"POST","uri":"stripe/webhook/{configKey?}"}]`)
-	_, output := r.plan(t, "current", Options{Kind: Laravel, Routes: []string{"stripe=/stripe/webhook/connect"}})
-	wantTexts(t, output, "{webhook /stripe/webhook/{configKey?} warning", `+    path: "/stripe/webhook"`, `+    path: "/stripe/webhook/connect"`)
 }

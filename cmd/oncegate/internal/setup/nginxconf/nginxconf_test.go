@@ -22,16 +22,17 @@ func TestParse(t *testing.T) {
 }
 `
 	if err != nil || b.Format("") != want || b[0].Block.Named("set")[0].Where() != "site:4" {
-		t.Errorf("%v\n%s", err, b.Format(""))
+		t.Errorf("got error %v and unexpected directives:\n%s", err, b.Format(""))
 	}
 	for _, wrong := range []string{"a {", "}", "a", `a "b;`, ";"} {
 		if _, err := Parse("site", wrong); err == nil {
-			t.Errorf("%q is taken", wrong)
+			t.Errorf("Parse(%q) succeeded, want an error", wrong)
 		}
 	}
 }
 
-// What was written reads the same, and a block opens where it is said to.
+// Formatted output must parse to the same directives, and Open must point just after a
+// brace.
 func FuzzParse(f *testing.F) {
 	f.Add(tricky)
 	f.Fuzz(func(t *testing.T, text string) {
@@ -41,11 +42,11 @@ func FuzzParse(f *testing.F) {
 		}
 		for _, d := range b.All() {
 			if d.Open > 0 && text[d.Open-1] != '{' {
-				t.Errorf("%s opens at %d", d.Name, d.Open)
+				t.Errorf("%s: Open = %d, which is not after a brace", d.Name, d.Open)
 			}
 		}
 		if again, err := Parse("", b.Format("")); err != nil || again.Format("") != b.Format("") {
-			t.Errorf("%q reads as %q: %v", b.Format(""), again.Format(""), err)
+			t.Errorf("round trip changed %q to %q (error: %v)", b.Format(""), again.Format(""), err)
 		}
 	})
 }

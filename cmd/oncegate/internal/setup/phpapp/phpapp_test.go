@@ -74,7 +74,7 @@ func TestWebhooks(t *testing.T) {
 
 	failure = errors.New("exit status 255")
 	if hooks, err = app.Webhooks(t.Context(), presets); !errors.Is(err, failure) {
-		t.Errorf("artisan failed: %v", err)
+		t.Errorf("got error %v, want artisan's error", err)
 	}
 	wantHooks(t, hooks, "stripe=/stripe/webhook")
 	wantHooks(t, WordPress(dir), "stripe=/wc-api/wc_stripe")
@@ -99,12 +99,12 @@ func TestSecretVariables(t *testing.T) {
 	}
 }
 
-func TestLockIsNoFile(t *testing.T) {
+func TestComposerLockMustBeRegularFile(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Symlink(os.DevNull, dir+"/composer.lock"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := installed(dir); err == nil || !strings.Contains(err.Error(), "not a regular file") {
-		t.Errorf("a device was read: %v", err)
+		t.Errorf("got error %v, want a device file to be rejected", err)
 	}
 }

@@ -1,0 +1,160 @@
+// Package schematest generates JSON Schemas for the structs that package strictyaml
+// decodes. Tests use it to keep the published schema files up to date.
+package schematest
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"go.yaml.in/yaml/v3"
+
+	"oncegate/internal/strictyaml"
+)
+
+// A Schema is a JSON Schema object.
+type Schema = map[string]any
+
+// A Builder converts Go types to schemas. It is not safe for concurrent use.
+type Builder struct {
+	// Field returns the schema for a field of the struct type owner. It typically
+	// calls Type and adds constraints. It must not be nil.
+	Field func(owner reflect.Type, field reflect.StructField) Schema
+	// Required lists the required keys of each struct, by names such as "provider.Preset".
+	Required map[string][]string
+	// Lenient also accepts ${NAME} variables, numbers in string fields, and empty lists.
+	Lenient bool
+
+	definitions Schema
+}
+
+// Document returns a complete schema for files that decode into the struct type root.
+// It uses draft 7, which editors support best.
+func (b *Builder) Document(title string, root reflect.Type) Schema {
+	b.definitions = Schema{}
+	document := b.object(root)
+	document["$schema"] = "http://json-schema.org/draft-07/schema#"
+	document["title"] = title
+	document["definitions"] = b.definitions
+	return document
+}
+
+// Type returns a new schema for values of type t. Call it only from Field.
+func (b *Builder) Type(t reflect.Type) Schema {
+	switch t {
+	case reflect.TypeFor[time.Duration]():
+		return b.Scalar(Schema{"type": "string", "pattern": `^(0|([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h|d))+)$`}, Schema{"const": 0})
+	case reflect.TypeFor[strictyaml.Size]():
+		return b.Scalar(Schema{"type": []string{"string", "integer"}, "pattern": `^[0-9]+(([KMG]i?)?B)?$`, "minimum": 0})
+	}
+	switch t.Kind() {
+	case reflect.Pointer:
+		return b.Type(t.Elem())
+	case reflect.String:
+		if b.Lenient {
+			return Schema{"type": []string{"string", "number"}}
+		}
+		return Schema{"type": "string"}
+	case reflect.Bool:
+		return b.Scalar(Schema{"type": "boolean"})
+	case reflect.Int, reflect.Int64:
+		return b.Scalar(Schema{"type": "integer"})
+	case reflect.Slice:
+		item := b.Type(t.Elem())
+		list := Schema{"type": "array", "items": item}
+		if !b.Lenient {
+			list["minItems"] = 1
+		}
+		return AnyOf(list, item)
+	case reflect.Map:
+		return Schema{"type": "object", "additionalProperties": b.Type(t.Elem())}
+	}
+	name := t.String()
+	if _, ok := b.definitions[name]; !ok {
+		b.definitions[name] = nil // stops the recursion if t contains itself
+		b.definitions[name] = b.object(t)
+	}
+	// Draft 7 ignores keywords next to $ref, so leave callers a place to add theirs.
+	return Schema{"allOf": []Schema{{"$ref": "#/definitions/" + name}}}
+}
+
+func (b *Builder) object(t reflect.Type) Schema {
+	properties := Schema{}
+	b.addProperties(properties, t)
+	object := Schema{"type": "object", "additionalProperties": false, "properties": properties}
+	if required := b.Required[t.String()]; required != nil {
+		object["required"] = required
+	}
+	return object
+}
+
+func (b *Builder) addProperties(properties Schema, t reflect.Type) {
+	for field := range t.Fields() {
+		switch name := field.Tag.Get("yaml"); name {
+		case "", "-":
+		case ",inline":
+			b.addProperties(properties, field.Type)
+		default:
+			properties[name] = b.Field(t, field)
+		}
+	}
+}
+
+// Scalar is like AnyOf, but also accepts a ${NAME} variable if b is lenient.
+func (b *Builder) Scalar(forms ...Schema) Schema {
+	if b.Lenient {
+		forms = append(forms, Schema{"type": "string", "pattern": `\$\{[A-Za-z0-9_.]+\}`})
+	}
+	return AnyOf(forms...)
+}
+
+// AnyOf returns a schema that accepts each of the forms.
+func AnyOf(forms ...Schema) Schema {
+	if len(forms) == 1 {
+		return forms[0]
+	}
+	return Schema{"anyOf": forms}
+}
+
+// CheckFile fails the test unless file contains the schema want, and returns the
+// compiled schema. If update is true, it writes the file first.
+func CheckFile(t *testing.T, file string, want Schema, update bool) *jsonschema.Schema {
+	t.Helper()
+	text, err := json.MarshalIndent(want, "", "  ")
+	must(t, err)
+	text = append(text, '\n')
+	if update {
+		must(t, os.WriteFile(file, text, 0o644))
+	}
+	got, err := os.ReadFile(file)
+	must(t, err)
+	if !bytes.Equal(got, text) {
+		t.Fatalf("%s is out of date; run go test -run %s -update in this package", file, t.Name())
+	}
+	compiled, err := jsonschema.NewCompiler().Compile(file)
+	must(t, err)
+	return compiled
+}
+
+// FromYAML parses a YAML document into the JSON values that a compiled schema validates.
+func FromYAML(t *testing.T, data []byte) any {
+	t.Helper()
+	var value any
+	must(t, yaml.Unmarshal(data, &value))
+	text, err := json.Marshal(value)
+	must(t, err)
+	value, err = jsonschema.UnmarshalJSON(bytes.NewReader(text))
+	must(t, err)
+	return value
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
