@@ -1,8 +1,9 @@
-// Package mutation holds deliberate mistakes in the claim protocol, as edits of its
-// source, and builds them in by go build's -overlay: the product's own files know
-// nothing of them. By the [Protections] package lock's tests are tried, one mutation
-// after the other; with the [Sabotages] e2e/faults builds one binary, and shows by
-// it that what it judges can fail.
+// Package mutation lists deliberate bugs, which show that the tests can fail. Each bug is a
+// source edit that is applied with the go command's -overlay flag, so the product's files
+// contain no test hooks.
+//
+// "make mutations" applies [Protections] and [Regressions] one at a time. The fault tests in
+// e2e/faults use [Sabotages] to test their checker.
 package mutation
 
 import (
@@ -13,25 +14,24 @@ import (
 	"strings"
 )
 
-// A Mutation is one mistake.
+// A Mutation is one deliberate bug. Its name describes the resulting wrong behaviour.
 type Mutation struct {
 	Name  string
 	Edits []Edit
 }
 
-// A Mend is a Mutation with a package, as go test names it, and what there is to be run
-// of its tests.
-type Mend struct {
+// A Regression is a Mutation together with the package and the -run pattern of the tests
+// that must detect it.
+type Regression struct {
 	Package, Run string
 	Mutation
 }
 
-// An Edit puts New in the place of the one Old in a file, which is named from the
-// module's root.
+// An Edit replaces Old with New in File, whose path is relative to the module's root.
 type Edit struct{ File, Old, New string }
 
-// Overlay writes the mutated files to dir, and returns the path of a file there for
-// go's -overlay. It fails where an Old is not there exactly once. Dir should be empty.
+// Overlay writes the mutated files to the empty directory dir, and returns the path to pass
+// to -overlay. It returns an error unless each Old text occurs exactly once.
 func Overlay(root, dir string, mutations ...Mutation) (string, error) {
 	texts := map[string]string{}
 	for _, m := range mutations {
@@ -44,7 +44,7 @@ func Overlay(root, dir string, mutations ...Mutation) (string, error) {
 				texts[e.File] = string(b)
 			}
 			if n := strings.Count(texts[e.File], e.Old); n != 1 {
-				return "", fmt.Errorf("mutation %s: %s has %q %d times, not once", m.Name, e.File, e.Old, n)
+				return "", fmt.Errorf("mutation %q: %s contains %q %d times, want once; update the mutation", m.Name, e.File, e.Old, n)
 			}
 			texts[e.File] = strings.Replace(texts[e.File], e.Old, e.New, 1)
 		}

@@ -10,15 +10,15 @@ import (
 
 const root = "../.."
 
-// TestOverlays holds every mutation to the lines that it is about, and the sabotages,
-// all together, to be a program.
+// TestOverlays checks that every mutation still matches the source, and that the sabotages
+// compile together.
 func TestOverlays(t *testing.T) {
 	for _, m := range mutation.Protections {
 		if _, err := mutation.Overlay(root, t.TempDir(), m); err != nil {
 			t.Error(err)
 		}
 	}
-	for _, m := range mutation.Mends {
+	for _, m := range mutation.Regressions {
 		if _, err := mutation.Overlay(root, t.TempDir(), m.Mutation); err != nil {
 			t.Error(err)
 		}

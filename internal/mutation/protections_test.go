@@ -10,8 +10,7 @@ import (
 	"oncegate/internal/mutation"
 )
 
-// TestProtections takes away one protection at a time, and holds the tests of
-// package lock to notice it. See make mutations.
+// TestProtections checks that the tests of package lock detect each removed safeguard.
 func TestProtections(t *testing.T) {
 	for _, m := range mutation.Protections {
 		t.Run(m.Name, func(t *testing.T) {
@@ -19,38 +18,33 @@ func TestProtections(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			try(t, overlay, "./lock", "", "-timeout", "60s", "-histories", "400", "-failfast")
+			wantDetected(t, overlay, "./lock", "-timeout", "60s", "-histories", "400", "-failfast")
 		})
 	}
 }
 
-// TestMends does the same for what the other packages keep out.
-func TestMends(t *testing.T) {
-	for _, m := range mutation.Mends {
+// TestRegressions checks that each bug is detected by the tests listed with it.
+func TestRegressions(t *testing.T) {
+	for _, m := range mutation.Regressions {
 		t.Run(m.Name, func(t *testing.T) {
 			overlay, err := mutation.Overlay(root, t.TempDir(), m.Mutation)
 			if err != nil {
 				t.Fatal(err)
 			}
-			run, entry := m.Run, ""
-			if strings.HasPrefix(run, "/") { // in whatever test of the package
-				run, entry = "."+run, run
-			}
-			try(t, overlay, m.Package, entry, "-timeout", "3m", "-run", run)
+			wantDetected(t, overlay, m.Package, "-tags", "integration", "-timeout", "3m", "-run", m.Run)
 		})
 	}
 }
 
-// try wants the mutated program to be one, and a test of the package's to fail that has
-// this in its name.
-func try(t *testing.T, overlay, pkg, named string, args ...string) {
+// wantDetected checks that the mutated package compiles and that one of its tests fails.
+func wantDetected(t *testing.T, overlay, pkg string, args ...string) {
 	t.Helper()
 	if out, err := goTest(overlay, pkg, "-run", "^$"); err != nil {
-		t.Fatalf("does not build: %s", out)
+		t.Fatalf("the mutation does not compile: %s", out)
 	}
 	out, err := goTest(overlay, pkg, args...)
-	if failed := noticed(out); err == nil || !strings.Contains(failed, named) {
-		t.Errorf("no test of %q notices: %s", named, failed)
+	if failed := failures(out); err == nil || failed == "" {
+		t.Errorf("no test detects the mutation: %s", out)
 	} else {
 		t.Log(failed)
 	}
@@ -63,8 +57,8 @@ func goTest(overlay, pkg string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// noticed returns which test failed, and how; or which went on without an end.
-func noticed(out string) string {
+// failures returns the lines of go test's output that name a failed or hanging test.
+func failures(out string) string {
 	var lines []string
 	running := false
 	for l := range strings.Lines(out) {

@@ -1,10 +1,9 @@
 package mutation
 
-// Variable names, in the environment of a binary that has the [Sabotages] built in,
-// the one mistake that it makes.
+// Variable is the environment variable that selects which of the [Sabotages] is active.
 const Variable = "ONCEGATE_SABOTAGE"
 
-// What an overlay adds, for edits that make their mistake only when it is asked for.
+// Every overlay adds this file, which lets an edit check whether it is active.
 const (
 	switchFile = "lock/sabotaged.go"
 	switchText = `package lock
@@ -19,121 +18,71 @@ var _ = sabotaged
 `
 )
 
-// The names of the Sabotages, and what each makes go wrong.
+// These are the names of the [Sabotages].
 const (
-	// UnknownIsDone settles an attempt without a known outcome as done: events
-	// are acknowledged that had no effect.
+	// UnknownIsDone marks an unknown outcome as done, so events are acknowledged without an
+	// effect.
 	UnknownIsDone = "unknown-is-done"
-	// NeverAgain holds what is unknown although the policy is retry: events are
-	// lost.
+	// NeverAgain holds unknown events even under the retry policy.
 	NeverAgain = "never-again"
-	// HoldRuns runs what is on hold.
+	// HoldRuns runs held events.
 	HoldRuns = "hold-runs"
 	// EarlyNo believes a witness's "no" while the app may still be working.
 	EarlyNo = "early-no"
-	// LateRenewal lets an attempt renew its claim after it was settled, which
-	// turns done back into running: what comparing only the token leads to.
-	// Events are lost.
+	// LateRenewal keeps renewing a settled claim, which turns it from done back into
+	// running.
 	LateRenewal = "late-renewal"
-	// DoneAgain runs what is done.
+	// DoneAgain runs events that are already done.
 	DoneAgain = "done-again"
-	// SameNumber gives a later attempt the number of the one before.
+	// SameNumber gives a retry the same number as the previous attempt.
 	SameNumber = "same-number"
-	// Uncounted counts no possible second run.
+	// Uncounted omits possible second runs from the metric.
 	Uncounted = "uncounted"
 	// BlindTakeover takes an unknown claim over although the app may still be
 	// working on it.
 	BlindTakeover = "blind-takeover"
-	// NoGrace takes a claim over as soon as it is found lapsed and the app can't be
-	// working on it, and lets who has a pending write sleep on when the store is back:
-	// after an outage events run again before those who know how they ended have said it.
+	// NoGrace removes the grace period and delays pending writes. After a store outage,
+	// events then run again before their saved outcomes reach the store.
 	NoGrace = "no-grace"
 	// EmptyReplay replays the status without the body.
 	EmptyReplay = "empty-replay"
-	// AcceptUnstored acknowledges an event that the store has not taken.
+	// AcceptUnstored acknowledges an event that was not stored.
 	AcceptUnstored = "accept-unstored"
-	// NoQueue runs an event whatever is before it in its object's queue.
+	// NoQueue runs an event before earlier events for the same object.
 	NoQueue = "no-queue"
 )
 
-// Sabotages are mistakes that can all be built into one binary, which makes the one
-// that Variable names.
+// Sabotages lists bugs that can all be built into one binary. [Variable] selects one at run
+// time.
 var Sabotages = []Mutation{
 	{UnknownIsDone, []Edit{{"lock/attempt_settle.go",
-		`	a.stop()
-`, `	if sabotaged("unknown-is-done") && e.State == StateUnknown {
-		e.State, e.Answer = StateDone, &Answer{Status: 200}
-	}
-	a.stop()
-`}}},
+		"\ta.stop()\n", "\tif sabotaged(\"unknown-is-done\") && e.State == StateUnknown {\n\t\te.State, e.Response = StateDone, &Response{Status: 200}\n\t}\n\ta.stop()\n"}}},
 	{NeverAgain, []Edit{{"lock/claim_decide.go",
 		`if p.holds(r) {`, `if sabotaged("never-again") || p.holds(r) {`}}},
 	{HoldRuns, []Edit{{"lock/claim_decide.go",
-		`		if p.OnUnknown == WitnessUnknown {`, `		if p.OnUnknown == HoldUnknown && sabotaged("hold-runs") {
-			return meansBegin, 0
-		}
-		if p.OnUnknown == WitnessUnknown {`}}},
+		`		if p.OnUnknown == WitnessUnknown {`, "\t\tif p.OnUnknown == HoldUnknown && sabotaged(\"hold-runs\") {\n\t\t\treturn meansBegin, 0\n\t\t}\n\t\tif p.OnUnknown == WitnessUnknown {"}}},
 	{EarlyNo, []Edit{{"lock/witness.go",
 		`if r.RunsUntil > 0 {`, `if r.RunsUntil > 0 && !sabotaged("early-no") {`}}},
 	{LateRenewal, []Edit{{"lock/attempt.go",
-		`	a.endRenews()
-`, `	if sabotaged("late-renewal") {
-		a.mu.lock()
-		return
-	}
-	a.endRenews()
-`}}},
+		"\ta.endRenews()\n", "\tif sabotaged(\"late-renewal\") {\n\t\ta.mu.lock()\n\t\treturn\n\t}\n\ta.endRenews()\n"}}},
 	{DoneAgain, []Edit{{"lock/claim_decide.go",
-		`		return meansReplay, 0`, `		if sabotaged("done-again") {
-			return meansBegin, 0
-		}
-		return meansReplay, 0`}}},
+		`		return meansReplay, 0`, "\t\tif sabotaged(\"done-again\") {\n\t\t\treturn meansBegin, 0\n\t\t}\n\t\treturn meansReplay, 0"}}},
 	{SameNumber, []Edit{{"lock/claim_decide.go",
-		`	next.Mark = r.Mark & markDecisions
-`, `	if sabotaged("same-number") {
-		next.Attempt = max(1, r.Attempt)
-	}
-	next.Mark = r.Mark & markDecisions
-`}}},
+		"\tnext.Mark = r.Mark & markDecisions\n", "\tif sabotaged(\"same-number\") {\n\t\tnext.Attempt = max(1, r.Attempt)\n\t}\n\tnext.Mark = r.Mark & markDecisions\n"}}},
 	{Uncounted, []Edit{{"lock/attempt.go",
 		`	if a.SecondRun() {`, `	if a.SecondRun() && !sabotaged("uncounted") {`}}},
 	{BlindTakeover, []Edit{{"lock/claim_decide.go",
 		"return meansHeld, 0\n\t\t}\n\t\tif r.RunsUntil > 0 {", "return meansHeld, 0\n\t\t}\n\t\tif r.RunsUntil > 0 && !sabotaged(\"blind-takeover\") {"}}},
-	{NoGrace, []Edit{
-		{"lock/claim.go", `&& !holderSilent(&c.rec) {`, `&& !holderSilent(&c.rec) || sabotaged("no-grace") {`},
-		{"lock/claim_decide.go", `	next.RunsUntil = max(next.RunsUntil, grace)
-`, `	if !sabotaged("no-grace") {
-		next.RunsUntil = max(next.RunsUntil, grace)
-	}
-`},
-		{"lock/pending_loop.go", `			o.proofsFirst()
-		case <-o.ctx.Done():`, `			if sabotaged("no-grace") {
-				continue
-			}
-			o.proofsFirst()
-		case <-o.ctx.Done():`},
-		{"lock/pending_loop.go", `			pause = min(pause*2, mostFlushPause)
-`, `			pause = min(pause*2, mostFlushPause)
-			if sabotaged("no-grace") {
-				pause = 20 * mostFlushPause
-			}
-`},
-	}},
+	{NoGrace, []Edit{{"lock/claim.go",
+		`&& !holderSilent(&c.rec) {`, `&& !holderSilent(&c.rec) || sabotaged("no-grace") {`}, {"lock/claim_decide.go",
+		"\tnext.RunsUntil = max(next.RunsUntil, grace)\n", "\tif !sabotaged(\"no-grace\") {\n\t\tnext.RunsUntil = max(next.RunsUntil, grace)\n\t}\n"}, {"lock/pending_loop.go",
+		"\t\t\to.doneFirst()\n\t\tcase <-o.ctx.Done():", "\t\t\tif sabotaged(\"no-grace\") {\n\t\t\t\tcontinue\n\t\t\t}\n\t\t\to.doneFirst()\n\t\tcase <-o.ctx.Done():"}, {"lock/pending_loop.go",
+		"\t\t\tpause = min(pause*2, maxFlushPause)\n", "\t\t\tpause = min(pause*2, maxFlushPause)\n\t\t\tif sabotaged(\"no-grace\") {\n\t\t\t\tpause = 20 * maxFlushPause\n\t\t\t}\n"}}},
 	{AcceptUnstored, []Edit{{"lock/inbox_accept.go",
-		`			d = unavailable(err)
-`, `			if d = unavailable(err); sabotaged("accept-unstored") {
-				d = Decision{Verdict: Accepted}
-			}
-`}}},
-	{NoQueue, []Edit{
-		{"lock/inbox_arrival.go", `if applied && position > 0 {`, `if applied && position > 0 && !sabotaged("no-queue") {`},
-		{"lock/inbox_arrival.go", `if position <= 0 {`, `if position <= 0 || sabotaged("no-queue") {`},
-	}},
+		"\t\t\td = unavailable(err)\n", "\t\t\tif d = unavailable(err); sabotaged(\"accept-unstored\") {\n\t\t\t\td = Decision{Verdict: Accepted}\n\t\t\t}\n"}}},
+	{NoQueue, []Edit{{"lock/inbox_arrival.go",
+		`if applied && position > 0 {`, `if applied && position > 0 && !sabotaged("no-queue") {`}, {"lock/inbox_arrival.go",
+		`if position <= 0 {`, `if position <= 0 || sabotaged("no-queue") {`}}},
 	{EmptyReplay, []Edit{{"lock/record_response.go",
-		`Body: body}
-`, `Body: body}
-	if sabotaged("empty-replay") {
-		a.Body = nil
-	}
-`}}},
+		"Body: body}\n", "Body: body}\n\tif sabotaged(\"empty-replay\") {\n\t\ta.Body = nil\n\t}\n"}}},
 }
