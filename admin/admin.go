@@ -2,20 +2,19 @@
 // line, the HTTP API (package api), the web interface (package dashboard) and the health
 // checks (package doctor) all use a [Service] for them.
 //
-//	service := &admin.Service{Store: store, Catalog: store, Evidence: evidence, Namespace: "shop", Scopes: scopes}
-//	page, err := service.Find(ctx, admin.Query{Tag: "order=4471"})
-//	history, err := service.Show(ctx, page.Claims[0].Scope, page.Claims[0].Digest, false)
+//	service := &admin.Service{Store: store, Catalog: store, Namespace: "shop", Scopes: scopes}
+//	page, err := service.Find(ctx, admin.Query{Tag: "order=4471", Limit: 10})
+//	history, err := service.Show(ctx, page.Events[0].Scope, page.Events[0].Digest, false)
 //
-// Everything that goes in and out is a plain value with JSON names: the same in
-// the API, with --json, and in this package. Moments are counted back by this
-// host's clock from the ages that the store's clock gave. The comments on their fields are
-// the descriptions in the API's openapi.json.
+// The API and the --json flag encode this package's types directly, and the comments on
+// their fields become the descriptions in openapi.json. The store reports ages instead of
+// timestamps, so each timestamp is the local time minus an age.
 //
-// # Deciding
+// # Decisions
 //
-// A decision names, for each claim, the version that was shown. If the claim has
-// changed since, nothing is changed, and that is told. Who decided and why is
-// kept in the claim, in its evidence, and in the log.
+// A [Decision] applies an [Action] to events. It includes the version of each event that the
+// operator saw, and an event that has changed since then is skipped. The operator's name and
+// reason are saved in the event's claim and in the audit log.
 package admin
 
 import (
@@ -25,84 +24,86 @@ import (
 
 	"oncegate/config"
 	"oncegate/lock"
-	"oncegate/lock/decision"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/fleet"
 )
 
-// A Service serves operators' requests. Its fields do not change; its methods may be called
-// concurrently.
+// A Service handles operators' requests. It is safe for concurrent use. Its fields must not
+// be changed after first use.
 type Service struct {
-	Store    lock.Store
-	Catalog  lock.Catalog
-	Evidence deliverylog.Store // nil: none is kept
-	// Namespace is the one that all this is about.
+	Store       lock.Store
+	Catalog     lock.Catalog
+	DeliveryLog deliverylog.Store // nil if the delivery log is disabled
+	// Namespace limits all queries and decisions to one namespace of the store.
 	Namespace string
-	// Scopes returns the scopes there are.
+	// Scopes returns the configured scopes.
 	Scopes func() []Scope
-	// Config returns the configuration that stands. Nil: there are no routes.
+	// Config returns the current configuration. If it is nil, there are no routes.
 	Config func() *config.Config
-	// Self describes this replica, and Fit says whether it uses its store. Both are nil
-	// where the service is a command's.
-	Self func() fleet.Replica
-	Fit  func() bool
-	// Hours, if not nil, reads the fleet's counts with this replica's latest.
+	// Self describes this replica, and StoreSafe reports whether the store passed its safety
+	// checks. Both are nil when a command opens the store directly.
+	Self      func() fleet.Replica
+	StoreSafe func() bool
+	// Hours, if set, returns the hourly delivery counts of all replicas, including counts
+	// that this replica has not saved yet.
 	Hours func(ctx context.Context, from, to time.Time) ([]fleet.Hour, error)
-	// Counted, if not nil, returns the inbox's last count, from memory.
-	Counted func() lock.Backlogs
-	// Rerun forwards a kept request as the scope's next attempt. Nil where nobody
-	// here can; then VerbRerun is refused.
-	Rerun func(ctx context.Context, scope string, request []byte) (Run, error)
-	// Forwardable returns the events that a request carries, or says why Rerun could
-	// not forward it as the one with this key.
+	// CachedBacklogs, if set, returns the latest inbox sizes without querying the store.
+	CachedBacklogs func() lock.Backlogs
+	// Resend sends a stored request to the app as a new attempt. If it is nil, a retry that
+	// needs it fails with ErrNoForwarding.
+	Resend func(ctx context.Context, scope string, request []byte) (Run, error)
+	// Forwardable returns the keys of all events in a stored request. It returns an error if
+	// Resend could not send the request as the event with the given key.
 	Forwardable func(key lock.Key, request []byte) ([]lock.Key, error)
-	// Decided, if not nil, is told of each decision that was written.
-	Decided func(decision.Verb, Decision, Outcome)
-	// Controlled, if not nil, is told of each Control that was written.
-	Controlled func(scope string, c Control, evidenceErr error)
-	// Switched, if not nil, is told of each switch that was written, and why evidence of it
-	// was not, if so.
-	Switched func(ctx context.Context, route, who string, s Switch, evidenceErr error)
+	// Decided, if set, is called for each event to which a decision was applied.
+	Decided func(Decision, Outcome)
+	// Controlled, if set, is called after a Control is saved. auditErr is the error, if any,
+	// from writing the audit log.
+	Controlled func(scope string, c Control, auditErr error)
+	// Switched, if set, is called after a Switch is saved. auditErr is the error, if any,
+	// from writing the audit log.
+	Switched func(ctx context.Context, route, who string, s Switch, auditErr error)
 }
 
-// A Scope is what claims are kept under.
+// A Scope describes a group of events whose keys are unique among each other. By default,
+// each route has its own scope.
 type Scope struct {
 	Name string
-	// Retention is how long a settled claim is kept, RetryWindow how long its sender
-	// goes on sending.
+	// Retention is how long a settled claim is kept. RetryWindow is how long the sender
+	// keeps retrying an event.
 	Retention, RetryWindow time.Duration
-	// Guarded: its events may have second keys.
+	// Guarded is true if events may have a second key, which is stored as an alias record.
 	Guarded bool
-	// Tags are the names of its events' tags.
+	// Tags are the names of the tags that the scope's routes extract.
 	Tags []string
-	// OnUnknown and Attempts are its policy; see lock.Policy.
+	// OnUnknown and Attempts have the same meaning as in lock.Policy.
 	OnUnknown lock.UnknownPolicy
 	Attempts  int
 
-	// orphaned: the configuration has it no more, and nothing comes to its claims.
+	// orphaned is true if the scope is no longer configured, so it receives no deliveries.
 	orphaned bool
 }
 
-// A Run is how a rerun went.
+// A Run is the result of sending a stored request to the app.
 type Run struct {
-	Result  string `json:"result"`  // the result word
-	Attempt int    `json:"attempt"` // the attempt's number
-	Status  int    `json:"status"`  // what a sender would have been answered
+	Result  string `json:"result"`  // the Oncegate-Result value
+	Attempt int    `json:"attempt"` // the attempt number
+	Status  int    `json:"status"`  // the HTTP status that a sender would have received
 }
 
 var (
-	// ErrQuery says that a question or a decision is not well formed.
-	ErrQuery = errors.New("not well formed")
-	// ErrNotFound says that there is no such claim.
-	ErrNotFound = errors.New("no such claim")
-	// ErrNoRequest says that a claim has no request that can be shown.
-	ErrNoRequest = errors.New("the request can't be shown")
-	// ErrNoForwarding says that only a running oncegate can forward a request.
-	ErrNoForwarding = errors.New("only a running oncegate can forward a request; give --admin URL")
+	// ErrQuery means that a query or decision is invalid.
+	ErrQuery = errors.New("invalid")
+	// ErrNotFound means that the event does not exist.
+	ErrNotFound = errors.New("no such event")
+	// ErrNoRequest means that the event has no readable stored request.
+	ErrNoRequest = errors.New("the request is not available")
+	// ErrNoForwarding means that a retry needs to send a request, but Service.Resend is nil.
+	ErrNoForwarding = errors.New("only a running oncegate can send a stored request; connect to one with --admin URL")
 )
 
-// scope returns the scope called name; a zero one where the configuration knows
-// none, whose claims can still be decided on.
+// scope returns the named scope. If it is not configured, scope returns an orphaned one, so
+// that operators can still act on its events.
 func (svc *Service) scope(name string) Scope {
 	for _, s := range svc.Scopes() {
 		if s.Name == name {
@@ -112,7 +113,7 @@ func (svc *Service) scope(name string) Scope {
 	return Scope{Name: name, orphaned: true}
 }
 
-// read reads the claims that an operator names.
+// read reads the records that an operator asked for. It hides oncegate's internal records.
 func (svc *Service) read(ctx context.Context, keys []lock.Key) ([]lock.Record, error) {
 	for _, key := range keys {
 		if lock.Internal(key.Scope) || !plainText(key.Scope) {

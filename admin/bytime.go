@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// sortByTime marks the positions of a search by time, which are those of entries.
+	// sortByTime marks cursors that point into the delivery log instead of the claims.
 	sortByTime = "by_time"
-	// A page of it looks at so many steps of entries. A step is more than share one moment,
-	// as the events of a batch do.
+	// One page of results scans at most stepsPerPage × stepEntries log entries. A step must
+	// be larger than a batch, because all entries of a batch share one timestamp.
 	stepsPerPage, stepEntries = 10, 2000
 )
 
-// window asks evidence for the last entries within the query's times, which its index of
-// times answers alone.
+// window returns a query for the latest log entries in the requested time range. It has no
+// other filters, so the time index alone can serve it.
 func (s *selection) window(limit int) deliverylog.Query {
 	q := deliverylog.Query{Namespace: s.service.Namespace, Limit: limit}
 	if s.q.SeenWithin > 0 {
@@ -37,12 +37,13 @@ func entryPosition(e *deliverylog.Entry) position {
 
 func (p position) moment() time.Time { return time.Unix(0, -int64(p.Rank)).UTC() }
 
-// byTime is the search for what no index has. It moves s.after on as it goes.
+// byTime scans the delivery log backwards, for filters that no index supports. It advances
+// s.after as it goes.
 func (s *selection) byTime(ctx context.Context) (Page, error) {
-	if s.service.Evidence == nil {
-		return Page{}, malformed("the search", "no evidence is kept here; `oncegate claims ls` goes through the claims themselves")
+	if s.service.DeliveryLog == nil {
+		return Page{}, malformed("the search", "the delivery log is disabled; use `oncegate events list`, which searches the store")
 	}
-	page := Page{Claims: []Claim{}}
+	page := Page{Events: []Event{}}
 	for range stepsPerPage {
 		entries, more, err := s.step(ctx)
 		if err == nil && len(entries) > 0 {
@@ -51,7 +52,7 @@ func (s *selection) byTime(ctx context.Context) (Page, error) {
 		if err != nil || len(entries) == 0 || !more && s.passed(entries[len(entries)-1]) {
 			return page, err
 		}
-		if len(page.Claims) == s.q.Limit {
+		if len(page.Events) == s.q.Limit {
 			break
 		}
 	}
@@ -61,17 +62,18 @@ func (s *selection) byTime(ctx context.Context) (Page, error) {
 
 func (s *selection) passed(e deliverylog.Entry) bool { return !s.ahead(entryPosition(&e)) }
 
-// step returns the next entries in the order of their positions.
+// step returns the next log entries after the cursor, newest first.
 func (s *selection) step(ctx context.Context) (entries []deliverylog.Entry, more bool, err error) {
 	q := s.window(stepEntries)
 	if s.after != nil {
 		q.Until = s.after.moment()
 	}
-	entries, err = s.service.Evidence.Find(ctx, q)
+	entries, err = s.service.DeliveryLog.Find(ctx, q)
 	slices.SortFunc(entries, func(a, b deliverylog.Entry) int { return entryPosition(&a).compare(entryPosition(&b)) })
 	more = len(entries) == stepEntries
 	if more {
-		// The oldest moment may have more entries than came: the next step gets it whole.
+		// The limit may have cut off entries with the oldest timestamp. Leave all entries
+		// with that timestamp to the next step.
 		oldest := entries[stepEntries-1].Last
 		if i := slices.IndexFunc(entries, func(e deliverylog.Entry) bool { return e.Last.Equal(oldest) }); i > 0 && !s.passed(entries[i-1]) {
 			entries = entries[:i]
@@ -80,38 +82,38 @@ func (s *selection) step(ctx context.Context) (entries []deliverylog.Entry, more
 	return slices.DeleteFunc(entries, s.passed), more, err
 }
 
-// standsForEvent reports whether an event is listed at this entry: at its first delivery,
-// or at those with the result that is asked for.
-func (s *selection) standsForEvent(e *deliverylog.Entry) bool {
+// representsEvent reports whether the log entry should add its event to the results. That is
+// the event's first delivery or, with a Result filter, a delivery with that result.
+func (s *selection) representsEvent(e *deliverylog.Entry) bool {
 	if s.q.Scope != "" && e.Key.Scope != s.q.Scope {
 		return false
 	}
 	return e.Result == s.q.Result || s.q.Result == "" && e.Kind == deliverylog.KindDelivery && !e.Duplicate
 }
 
-// fill adds the selected claims that entries stand for, until the page is full.
+// fill adds the entries' events to the page if they match the query, until the page is full.
 func (s *selection) fill(ctx context.Context, page *Page, entries []deliverylog.Entry) error {
 	end := entryPosition(&entries[len(entries)-1])
-	entries = slices.DeleteFunc(slices.Clone(entries), func(e deliverylog.Entry) bool { return !s.standsForEvent(&e) })
-	for some := range slices.Chunk(entries, 64) {
-		keys := make([]lock.Key, len(some))
-		for i := range some {
-			keys[i] = some[i].Key
+	entries = slices.DeleteFunc(slices.Clone(entries), func(e deliverylog.Entry) bool { return !s.representsEvent(&e) })
+	for chunk := range slices.Chunk(entries, 64) {
+		keys := make([]lock.Key, len(chunk))
+		for i := range chunk {
+			keys[i] = chunk[i].Key
 		}
 		records, err := s.service.Store.Read(ctx, keys)
 		if err != nil {
 			return err
 		}
 		for i, r := range records {
-			known := r.Exists() || some[i].Result == string(outcome.Observed)
+			known := r.Exists() || chunk[i].Result == string(outcome.Observed)
 			if !r.Exists() {
-				r = absent(keys[i], some[i:i+1])
+				r = absent(keys[i], chunk[i:i+1])
 			}
-			if known && s.selects(&r) && !slices.ContainsFunc(page.Claims, func(c Claim) bool { return c.Digest == r.Digest && c.Scope == r.Scope }) {
-				page.Claims = append(page.Claims, s.service.claim(&r, time.Now()))
+			if known && s.selects(&r) && !slices.ContainsFunc(page.Events, func(c Event) bool { return c.Digest == r.Digest && c.Scope == r.Scope }) {
+				page.Events = append(page.Events, s.service.event(&r, time.Now()))
 			}
-			if len(page.Claims) == s.q.Limit {
-				s.after = new(entryPosition(&some[i]))
+			if len(page.Events) == s.q.Limit {
+				s.after = new(entryPosition(&chunk[i]))
 				return nil
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// timeIndex is evidence, the newest first, of more entries than SQLite takes in a moment.
+// timeIndex is an in-memory delivery log, newest first. SQLite would be too slow to fill.
 type timeIndex struct {
 	deliverylog.Store
 	entries []deliverylog.Entry
@@ -29,11 +29,12 @@ func (x *timeIndex) Find(_ context.Context, q deliverylog.Query) ([]deliverylog.
 	return found, nil
 }
 
-// Batches of 70 share a moment, so steps and pages end within one.
+// Each batch of 70 entries shares a timestamp, so steps and pages end in the middle of a
+// batch.
 func TestSearchByTimeIsBoundedAndMissesNothing(t *testing.T) {
-	d, _, put := newDesk(t)
+	d, _, put := newService(t)
 	index, now := &timeIndex{}, time.Now()
-	d.Evidence = index
+	d.DeliveryLog = index
 	var want, got []string
 	for i := range 25_000 {
 		text, wanted := fmt.Sprint("evt_", i), i >= 1950 && i < 2050 || i == 24_999
@@ -58,15 +59,15 @@ func TestSearchByTimeIsBoundedAndMissesNothing(t *testing.T) {
 	}
 }
 
-func TestQuickSearchFindsAnyTagOfWhatIsLongDone(t *testing.T) {
-	d, _, put := newDesk(t)
+func TestQuickSearchFindsOldEventByTag(t *testing.T) {
+	d, _, put := newService(t)
 	tags, old := []string{"customer=cus_1"}, time.Now().Add(-100*time.Hour)
 	put("stripe", "evt_1", lock.StateDone, func(r *lock.Record) { r.Tags = tags })
 	entries := []deliverylog.Entry{{Key: lock.KeyOf("shop", "stripe", "evt_1"), First: old, Last: old, Tags: tags}}
 	for range 300 {
-		entries = append(entries, deliverylog.Decided(deliverylog.Entry{Key: lock.KeyOf("shop", "stripe", "later")}))
+		entries = append(entries, deliverylog.NewDecision(deliverylog.Entry{Key: lock.KeyOf("shop", "stripe", "later")}))
 	}
-	if err := d.Evidence.Write(t.Context(), entries); err != nil {
+	if err := d.DeliveryLog.Write(t.Context(), entries); err != nil {
 		t.Fatal(err)
 	}
 	if got := keys(find(t, d, admin.Query{Text: tags[0], Quick: true, Limit: 9})); len(got) != 1 {

@@ -9,23 +9,23 @@ import (
 	"oncegate/queue/inbox"
 )
 
-// A Control is what an operator says to all replicas of an inbox or a queue.
+// A Control changes how all replicas process an inbox or a queue.
 type Control struct {
-	Name string `json:"name"` // a route's, a queue's or a scope's
-	// pause: nothing is delivered, and an inbox goes on storing. drain: an inbox stores no
-	// more, and delivers what it has. Each ends the other, and resume ends both. try: an open
-	// breaker tries an event at once.
-	Verb   string `json:"verb"`
-	Who    string `json:"who,omitempty"`    // who says it; the API puts the token's name before it
-	Reason string `json:"reason,omitempty"` // why; required for pause and drain
+	Name string `json:"name"` // the name of a route, queue or scope
+	// With pause, nothing is delivered, but an inbox still stores events. With drain, an
+	// inbox delivers its events and stores no new ones. Each cancels the other, and resume
+	// cancels both. With probe, an open circuit breaker sends one event now to test the app.
+	Action string `json:"action"`
+	Who    string `json:"who,omitempty"`    // the operator; the API prefixes the token's name
+	Reason string `json:"reason,omitempty"` // required for pause and drain
 }
 
-// The verbs of a Control.
+// Values of Control.Action.
 const (
-	VerbPause  = "pause"
-	VerbResume = "resume"
-	VerbDrain  = "drain"
-	VerbTry    = "try"
+	ControlPause  = "pause"
+	ControlResume = "resume"
+	ControlDrain  = "drain"
+	ControlProbe  = "probe"
 )
 
 type setting struct {
@@ -33,27 +33,27 @@ type setting struct {
 	on bool
 }
 
-// switches are those that a verb sets, in order. A paused inbox that drained would send new
-// events straight to an app that is to be left alone, so the two never stand together.
+// switches returns the switches to set for the action, in order. Pause and drain must never
+// both be on, because draining sends new events straight to the app.
 func (c *Control) switches() []setting {
 	return map[string][]setting{
-		VerbPause:  {{inbox.Drain, false}, {inbox.Pause, true}},
-		VerbDrain:  {{inbox.Pause, false}, {inbox.Drain, true}},
-		VerbResume: {{inbox.Drain, false}, {inbox.Pause, false}},
-		VerbTry:    {{inbox.TryNow, true}},
-	}[c.Verb]
+		ControlPause:  {{inbox.Drain, false}, {inbox.Pause, true}},
+		ControlDrain:  {{inbox.Pause, false}, {inbox.Drain, true}},
+		ControlResume: {{inbox.Drain, false}, {inbox.Pause, false}},
+		ControlProbe:  {{inbox.TryNow, true}},
+	}[c.Action]
 }
 
-// Control writes it, and returns the scope that it is about. Replicas follow within
-// inbox.SwitchDelay, and after a restart. Its error is ErrQuery or the store's.
+// Control saves c and returns the affected scope. Replicas apply it within
+// inbox.SwitchDelay, and it survives restarts. Control returns ErrQuery or a store error.
 func (svc *Service) Control(ctx context.Context, c Control) (scope string, err error) {
-	switch lasts := c.Verb == VerbPause || c.Verb == VerbDrain; {
+	switch lasts := c.Action == ControlPause || c.Action == ControlDrain; {
 	case c.switches() == nil:
-		return "", malformed("the verb", "it must be pause, resume, drain or try")
-	case c.Who == "", lasts && strings.TrimSpace(c.Reason) == "", len(c.Who)+len(c.Reason) > mostReason:
-		return "", malformed("the reason", "say why, in at most %d bytes", mostReason)
+		return "", malformed("the action", "it must be pause, resume, drain or probe")
+	case c.Who == "", lasts && strings.TrimSpace(c.Reason) == "", len(c.Who)+len(c.Reason) > maxReason:
+		return "", malformed("the reason", "give a name and a reason of at most %d bytes together", maxReason)
 	}
-	if scope, err = svc.controlled(ctx, &c); err != nil {
+	if scope, err = svc.controlScope(ctx, &c); err != nil {
 		return "", err
 	}
 	for _, s := range c.switches() {
@@ -61,33 +61,33 @@ func (svc *Service) Control(ctx context.Context, c Control) (scope string, err e
 			return "", err
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterwards)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
 	defer cancel()
-	if err := svc.logSwitch(ctx, scope, c.Name, c.Verb, c.Who, c.Reason); svc.Controlled != nil {
+	if err := svc.logSwitch(ctx, scope, c.Name, c.Action, c.Who, c.Reason); svc.Controlled != nil {
 		svc.Controlled(scope, c, err)
 	}
 	return scope, nil
 }
 
-// controlled returns the scope of a name. A pause that would hold nothing back is refused:
-// somebody would rely on it.
-func (svc *Service) controlled(ctx context.Context, c *Control) (string, error) {
+// controlScope returns the scope that c applies to. It rejects a pause that would have no
+// effect, because the operator would wrongly assume that deliveries have stopped.
+func (svc *Service) controlScope(ctx context.Context, c *Control) (string, error) {
 	scope := svc.scopeOf(c.Name)
 	routes := svc.routesOf(scope)
 	queue := slices.ContainsFunc(svc.Settings().Queues, func(q *config.Queue) bool { return q.Scope == scope })
 	switch {
 	case len(routes) == 0:
-		return "", malformed("the name", "no route or queue has it; `oncegate inbox` lists those there are")
-	case queue && c.Verb == VerbDrain:
-		return "", malformed("the verb", "a queue keeps its messages by itself: pause it")
-	case c.Verb == VerbDrain && svc.drainLoses(scope):
-		return "", malformed("the drain", "it may refuse events, and their sender never retries; once the inbox is empty, give the route mode: enforce")
-	case queue, c.Verb != VerbPause, slices.ContainsFunc(routes, func(r *config.Route) bool { return r.Inbox.On }):
+		return "", malformed("the name", "no route or queue has this name; run `oncegate inbox` to list them")
+	case queue && c.Action == ControlDrain:
+		return "", malformed("the action", "a queue cannot be drained because the broker stores its messages; pause it instead")
+	case c.Action == ControlDrain && svc.drainLoses(scope):
+		return "", malformed("the drain", "draining may reject events, and this sender never retries; wait until the inbox is empty, then set mode: enforce")
+	case queue, c.Action != ControlPause, slices.ContainsFunc(routes, func(r *config.Route) bool { return r.Inbox.On }):
 		return scope, nil
 	}
 	inboxes, err := svc.Inboxes(ctx)
 	if err == nil && !slices.ContainsFunc(inboxes, func(in Inbox) bool { return in.Scope == scope && in.Events > 0 }) {
-		err = malformed("the pause", "that route is not of mode: inbox, so its deliveries would reach the app all the same")
+		err = malformed("the pause", "the route does not use mode: inbox, so its deliveries would still reach the app")
 	}
 	return scope, err
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,128 +14,130 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// A Decision is what an operator says about claims, each as it was shown.
+// A Decision applies an operator's action to a list of events.
 type Decision struct {
-	Verb   string  `json:"verb"`             // what is decided
-	Who    string  `json:"who,omitempty"`    // who decides; the API puts the token's name before it
-	Reason string  `json:"reason"`           // why; it is kept with the claim
-	Now    bool    `json:"now,omitempty"`    // lets an event run again although the app may still be working on it
-	Rate   float64 `json:"rate,omitempty"`   // for rerun: at most so many a second; always one after the other, until three have failed
-	Status int     `json:"status,omitempty"` // for done: the 2xx that later deliveries get; 200 without it
-	Body   []byte  `json:"body,omitempty"`   // for done: the body that they get
-	Claims []Ref   `json:"claims"`           // one to a thousand claims
+	Action         Action  `json:"action"`                    // the action to apply
+	Who            string  `json:"who,omitempty"`             // the operator; the API prefixes the token's name
+	Reason         string  `json:"reason"`                    // the operator's reason, which is saved with each event
+	Force          bool    `json:"force,omitempty"`           // retry even if the app may still be running the last attempt
+	NextDelivery   bool    `json:"next_delivery,omitempty"`   // for retry, allow the next delivery instead of sending the stored request; ignored in the inbox
+	Rate           float64 `json:"rate,omitempty"`            // for retry, the maximum number of stored requests to send per second
+	ResponseStatus int     `json:"response_status,omitempty"` // for mark-done, the 2xx status that later deliveries receive; the default is 200
+	ResponseBody   []byte  `json:"response_body,omitempty"`   // for mark-done, the body that later deliveries receive
+	Events         []Ref   `json:"events"`                    // 1 to 1,000 events
 }
 
-// An Outcome is what came of a decision about one claim.
+// An Outcome is the result of a decision for one event.
 type Outcome struct {
-	Scope  string      `json:"scope"`           // the claim's scope
-	Digest lock.Digest `json:"digest"`          // its digest
-	Key    string      `json:"key,omitempty"`   // its event key
-	Verb   string      `json:"verb,omitempty"`  // what was decided
-	State  string      `json:"state,omitempty"` // what the decision made of it, or found
-	Run    *Run        `json:"run,omitempty"`   // how the forwarding went, for rerun
-	// Absent where the decision stands. With not_yet it stands too, and some process may
-	// answer as before for two seconds.
+	Scope       string      `json:"scope"`                  // the event's scope
+	Digest      lock.Digest `json:"digest"`                 // the SHA-256 of the event key
+	Key         string      `json:"key,omitempty"`          // the event key
+	Action      Action      `json:"action,omitempty"`       // the requested action
+	Status      EventStatus `json:"status,omitempty"`       // the event's status afterwards
+	RetryMethod RetryMethod `json:"retry_method,omitempty"` // how the event was retried
+	Run         *Run        `json:"run,omitempty"`          // the result of sending the stored request
+	// The error code, omitted on success. With not_yet, the decision was applied, but
+	// replicas may use their cached response for two more seconds.
 	Code  string `json:"code,omitempty"`
-	Error string `json:"error,omitempty"` // the same in words
+	Error string `json:"error,omitempty"` // the error message
 }
 
-// Stands reports whether the decision was written.
-func (o *Outcome) Stands() bool { return o.Code == "" || o.Code == codeNotYet }
+// Applied reports whether the decision was written to the store.
+func (o *Outcome) Applied() bool { return o.Code == "" || o.Code == codeNotYet }
 
 const codeNotYet = "not_yet"
 
-// MostDecided bounds the claims of one decision.
-const MostDecided = 1000
+// MaxDecisionEvents is the maximum number of events in one decision.
+const MaxDecisionEvents = 1000
 
-// afterwards bounds the writing of evidence when a decision stands.
-const afterwards = 10 * time.Second
+// followUpTimeout limits the audit log write that follows a decision.
+const followUpTimeout = 10 * time.Second
 
-// Decide writes a decision, and says what came of it for each claim, in their
-// order. With an error, ErrQuery, ErrNoForwarding or the store's, nothing was written.
+// Decide applies a decision and returns one outcome per event, in order. If it returns an
+// error (ErrQuery, ErrNoForwarding or a store error), nothing was changed.
 func (svc *Service) Decide(ctx context.Context, req Decision) ([]Outcome, error) {
-	verb, err := svc.check(&req)
+	if err := svc.check(&req); err != nil {
+		return nil, err
+	}
+	decisions := make([]decision.Decision, len(req.Events))
+	for i, ref := range req.Events {
+		decisions[i] = decision.Decision{
+			Verb: actionRules[req.Action].verb, Key: lock.Key{Namespace: svc.Namespace, Scope: ref.Scope, Digest: ref.Digest}, Version: ref.Version,
+			Who: req.Who, Why: req.Reason, Force: req.Force, Retention: svc.retention(ref.Scope),
+		}
+		if req.Action == ActionMarkDone {
+			decisions[i].Response = &lock.Response{Status: req.ResponseStatus, Body: req.ResponseBody}
+		}
+	}
+	if req.Action == ActionRetry {
+		return svc.retry(ctx, &req, decisions)
+	}
+	return svc.apply(ctx, &req, decisions)
+}
+
+// apply writes decisions that do not send a request to the app.
+func (svc *Service) apply(ctx context.Context, req *Decision, decisions []decision.Decision) ([]Outcome, error) {
+	texts, err := svc.guardedKeys(ctx, decisions)
 	if err != nil {
 		return nil, err
 	}
-	words := make([]decision.Decision, len(req.Claims))
-	for i, ref := range req.Claims {
-		words[i] = decision.Decision{
-			Verb: verb, Key: lock.Key{Namespace: svc.Namespace, Scope: ref.Scope, Digest: ref.Digest}, Version: ref.Version,
-			Who: req.Who, Why: req.Reason, Now: req.Now, Retention: svc.retention(ref.Scope),
+	outcomes := make([]Outcome, len(decisions))
+	for i, result := range decision.Decide(ctx, svc.Store, decisions) {
+		d, o := &decisions[i], &outcomes[i]
+		*o = svc.outcomeOf(req, d, &result)
+		if o.Applied() {
+			svc.followUp(ctx, req, d, o)
 		}
-		if verb == decision.Done {
-			words[i].Answer = &lock.Answer{Status: req.Status, Body: req.Body}
-		}
-	}
-	if verb == decision.Rerun {
-		return svc.rerunEach(ctx, &req, words), nil
-	}
-	texts, err := svc.texts(ctx, words)
-	if err != nil {
-		return nil, err
-	}
-	outcomes := make([]Outcome, len(words))
-	for i, result := range decision.Decide(ctx, svc.Store, words) {
-		o := &outcomes[i]
-		*o = outcomeOf(&words[i], &result)
-		if o.Stands() {
-			svc.followUp(ctx, &req, &words[i], o)
-		}
-		if text := texts[words[i].Key]; text != "" && o.Stands() {
-			if err := svc.forgetGuards(context.WithoutCancel(ctx), words[i].Key, text); err != nil {
-				o.Error = strings.TrimPrefix(o.Error+"; forgotten, but its guard could not be removed: "+err.Error(), "; ")
+		if text := texts[d.Key]; text != "" && o.Applied() {
+			if err := svc.forgetGuards(context.WithoutCancel(ctx), d.Key, text); err != nil {
+				o.Error = strings.TrimPrefix(o.Error+"; the event was forgotten, but its secondary key could not be removed: "+err.Error(), "; ")
 			}
 		}
 	}
 	return outcomes, nil
 }
 
-// check completes a decision, and finds what is wrong with it.
-func (svc *Service) check(req *Decision) (decision.Verb, error) {
-	verbs := decision.Verbs()
-	i := slices.IndexFunc(verbs, func(v decision.Verb) bool { return v.String() == req.Verb })
+// check validates a decision and fills in its defaults.
+func (svc *Service) check(req *Decision) error {
 	wrong := func(what string) error { return fmt.Errorf("the decision is %w: %s", ErrQuery, what) }
-	if i < 0 {
-		return 0, wrong("the verb must be done, reopen, rerun, release, forget, discard, due or erase")
+	if !slices.Contains(Actions(), req.Action) {
+		return wrong("the action must be retry, mark-done, discard, abandon, erase or forget")
 	}
-	if req.Status == 0 {
-		req.Status = 200
+	if req.ResponseStatus == 0 {
+		req.ResponseStatus = 200
 	}
 	seen := map[Ref]bool{}
-	for _, ref := range req.Claims {
+	for _, ref := range req.Events {
 		ref.Version = lock.None
 		if seen[ref] {
-			return 0, wrong("a claim is named twice")
+			return wrong("an event is listed twice")
 		}
 		if !plainText(ref.Scope) {
-			return 0, wrong("a scope must be text")
+			return wrong("a scope must be UTF-8 text without NUL bytes")
 		}
 		seen[ref] = true
 	}
 	switch {
 	case strings.TrimSpace(req.Who) == "" || strings.TrimSpace(req.Reason) == "":
-		return 0, wrong("say who decides, and why")
-	case len(req.Claims) == 0 || len(req.Claims) > MostDecided:
-		return 0, wrong(fmt.Sprintf("it must be about 1 to %d claims", MostDecided))
-	case req.Status < 200 || req.Status > 299:
-		return 0, wrong("the status must be between 200 and 299: done is a success")
-	case verbs[i] != decision.Done && (req.Status != 200 || req.Body != nil):
-		return 0, wrong("an answer can be given with done only")
-	case len(req.Who)+len(req.Reason) > mostReason:
-		return 0, wrong(fmt.Sprintf("who and why must fit in %d bytes", mostReason))
-	case req.Rate != 0 && (verbs[i] != decision.Rerun || !(req.Rate >= 0.01)):
-		return 0, wrong("a rate is for rerun only, and at least 0.01")
-	case req.Now && verbs[i] != decision.Reopen && verbs[i] != decision.Rerun:
-		return 0, wrong("now is for reopen and rerun only")
-	case verbs[i] == decision.Rerun && svc.Rerun == nil:
-		return 0, ErrNoForwarding
+		return wrong("the operator's name and a reason are required")
+	case len(req.Events) == 0 || len(req.Events) > MaxDecisionEvents:
+		return wrong(fmt.Sprintf("it must list 1 to %d events", MaxDecisionEvents))
+	case req.ResponseStatus < 200 || req.ResponseStatus > 299:
+		return wrong("the response status must be between 200 and 299")
+	case req.Action != ActionMarkDone && (req.ResponseStatus != 200 || req.ResponseBody != nil):
+		return wrong("only mark-done accepts a response")
+	case len(req.Who)+len(req.Reason) > maxReason:
+		return wrong(fmt.Sprintf("the name and reason must not exceed %d bytes together", maxReason))
+	case req.Rate != 0 && (req.Action != ActionRetry || !(req.Rate >= 0.01)):
+		return wrong("only retry accepts a rate, and it must be at least 0.01")
+	case (req.Force || req.NextDelivery) && req.Action != ActionRetry:
+		return wrong("only retry accepts force and next_delivery")
 	}
-	return verbs[i], nil
+	return nil
 }
 
-// retention is the scope's; of one that the configuration does not know, long
-// enough for every sender.
+// retention returns the scope's retention. For a scope that is no longer configured, it
+// returns a period that exceeds every provider's retry window.
 func (svc *Service) retention(scope string) time.Duration {
 	if s := svc.scope(scope); s.Retention > 0 {
 		return s.Retention
@@ -142,68 +145,82 @@ func (svc *Service) retention(scope string) time.Duration {
 	return 35 * 24 * time.Hour
 }
 
-// outcomeOf says what came of one decision.
-func outcomeOf(w *decision.Decision, t *decision.Result) Outcome {
-	o := Outcome{Scope: w.Key.Scope, Digest: w.Key.Digest, Key: t.Record.Text, Verb: w.Verb.String()}
-	if t.Record.Exists() {
-		o.State = stateOf(&t.Record)
+// outcomeOf converts the result of one decision to an Outcome.
+func (svc *Service) outcomeOf(req *Decision, d *decision.Decision, result *decision.Result) Outcome {
+	r, scope := &result.Record, svc.scope(d.Key.Scope)
+	o := Outcome{Scope: d.Key.Scope, Digest: d.Key.Digest, Key: r.Text, Action: req.Action}
+	if r.Exists() {
+		o.Status = scope.status(r)
 	}
-	// What is forgotten already is as it should be. But another replica may have
-	// evidence of its own.
-	again := w.Verb == decision.Forget && t.Record.State == lock.StateTombstone && errors.Is(t.Err, decision.ErrRefused)
-	if t.Err != nil && !again {
-		o.Code, o.Error = codeOf(t.Err), t.Err.Error()
+	switch err := result.Err; {
+	case errors.Is(err, decision.ErrRejected) && req.Action == ActionForget && o.Status == StatusForgotten:
+	// Forgetting an event twice succeeds. With Redis, each replica has its own delivery
+	// log, so the operator has to repeat the action on each of them.
+	case errors.Is(err, decision.ErrRejected):
+		o.Code, o.Error = codeOf(err), "rejected: "+cmp.Or(svc.checkAction(r, req), err).Error()
+	case err != nil:
+		o.Code, o.Error = codeOf(err), strings.TrimPrefix(err.Error(), d.Verb.String()+": ")
+	}
+	switch {
+	case req.Action != ActionRetry || !o.Applied():
+	case r.Acknowledged():
+		o.RetryMethod = RetrySchedule
+	case d.Verb == decision.Rerun:
+		o.RetryMethod = RetrySend
+	default:
+		o.RetryMethod = RetryNextDelivery
 	}
 	return o
 }
 
-// followUp does what is owed where a decision stands, whether or not the operator still waits.
+// followUp updates the delivery log and the audit log after a decision was applied. It
+// continues if the operator disconnects.
 func (svc *Service) followUp(ctx context.Context, req *Decision, w *decision.Decision, o *Outcome) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterwards)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
 	defer cancel()
 	if w.Verb == decision.Erase {
-		if err := svc.eraseEvidence(ctx, w.Key); err != nil {
-			o.Code, o.Error = codeOf(err), "the claim's bodies are erased, but not the app's answers in evidence; say it again: "+err.Error()
+		if err := svc.eraseDeliveryLog(ctx, w.Key); err != nil {
+			o.Code, o.Error = codeOf(err), "the stored bodies were erased, but the responses in the delivery log were not; run erase again: "+err.Error()
 		}
 	}
-	if err := svc.keep(ctx, w.Verb, req, w.Key, o); err != nil {
-		o.Error = strings.TrimPrefix(o.Error+"; decided, but its evidence could not be written: "+err.Error(), "; ")
+	if err := svc.writeAuditLog(ctx, req, w.Key, o); err != nil {
+		o.Error = strings.TrimPrefix(o.Error+"; the action succeeded, but the audit log could not be written: "+err.Error(), "; ")
 	}
 	if svc.Decided != nil {
-		svc.Decided(w.Verb, *req, *o)
+		svc.Decided(*req, *o)
 	}
 }
 
-// keep writes the decision's evidence. What is forgotten leaves no more than
-// that it was.
-func (svc *Service) keep(ctx context.Context, verb decision.Verb, req *Decision, key lock.Key, o *Outcome) error {
-	if svc.Evidence == nil {
+// writeAuditLog records a decision. For forget, it first deletes the event's log entries,
+// and it omits the event key.
+func (svc *Service) writeAuditLog(ctx context.Context, req *Decision, key lock.Key, o *Outcome) error {
+	if svc.DeliveryLog == nil {
 		return nil
 	}
 	text := o.Key
-	if verb == decision.Forget {
+	if req.Action == ActionForget {
 		text = ""
-		if err := svc.Evidence.Forget(ctx, key); err != nil {
+		if err := svc.DeliveryLog.Forget(ctx, key); err != nil {
 			return err
 		}
 	}
-	return svc.Evidence.Write(ctx, []deliverylog.Entry{deliverylog.Decided(deliverylog.Entry{
-		Key: key, Route: key.Scope, Result: verb.String(),
-		Facts: deliverylog.Facts{Text: text, Who: req.Who, Why: req.Reason, State: o.State},
+	return svc.DeliveryLog.Write(ctx, []deliverylog.Entry{deliverylog.NewDecision(deliverylog.Entry{
+		Key: key, Route: key.Scope, Result: string(req.Action),
+		Details: deliverylog.Details{Text: text, Who: req.Who, Why: req.Reason, State: string(o.Status)},
 	})})
 }
 
 func codeOf(err error) string {
 	switch {
-	case errors.Is(err, decision.ErrNotYet):
+	case errors.Is(err, decision.ErrStillCached):
 		return codeNotYet
 	case errors.Is(err, decision.ErrStale):
 		return "stale"
-	case errors.Is(err, decision.ErrRefused):
-		return "refused"
+	case errors.Is(err, decision.ErrRejected):
+		return "rejected"
 	case errors.Is(err, decision.ErrNoClaim):
 		return "not_found"
-	case errors.Is(err, lock.ErrUnavailable), errors.Is(err, lock.ErrUnfit):
+	case errors.Is(err, lock.ErrUnavailable), errors.Is(err, lock.ErrUnusable):
 		return "unavailable"
 	}
 	return "failed"

@@ -14,36 +14,38 @@ import (
 )
 
 const (
-	// excerptLength is how many characters of an answer a claim shows.
+	// excerptLength is the maximum length of Event.AppResponse, in characters.
 	excerptLength = 300
-	// evidenceTime bounds one question to evidence, which a listing can do without.
-	evidenceTime = 3 * time.Second
-	// TakenFor is how long an operator's mark on an event lasts.
-	TakenFor = time.Hour
+	// deliveryLogTimeout limits each delivery log query, so that a slow log cannot block a
+	// listing.
+	deliveryLogTimeout = 3 * time.Second
+	// AssignmentTTL is how long an event stays assigned to an operator.
+	AssignmentTTL = time.Hour
 )
 
 func (svc *Service) entries(ctx context.Context, scope string, digest lock.Digest) ([]deliverylog.Entry, error) {
-	return svc.Evidence.Find(ctx, deliverylog.Query{Namespace: svc.Namespace, Scope: scope, Digest: digest, Limit: MostTimeline})
+	return svc.DeliveryLog.Find(ctx, deliverylog.Query{Namespace: svc.Namespace, Scope: scope, Digest: digest, Limit: MaxTimeline})
 }
 
-// addEvidence adds what only evidence knows, until that fails.
-func (svc *Service) addEvidence(ctx context.Context, claims []Claim, body bool) error {
-	if svc.Evidence == nil {
+// addDeliveryLog adds details from the delivery log to each event. It stops at the first
+// error.
+func (svc *Service) addDeliveryLog(ctx context.Context, events []Event, body bool) error {
+	if svc.DeliveryLog == nil {
 		return nil
 	}
-	for i := range claims {
-		one, cancel := context.WithTimeout(ctx, evidenceTime)
-		entries, err := svc.entries(one, claims[i].Scope, claims[i].Digest)
+	for i := range events {
+		one, cancel := context.WithTimeout(ctx, deliveryLogTimeout)
+		entries, err := svc.entries(one, events[i].Scope, events[i].Digest)
 		cancel()
 		if err != nil {
 			return err
 		}
-		claims[i].learn(entries, body)
+		events[i].addLogEntries(entries, body)
 	}
 	return nil
 }
 
-func (c *Claim) learn(entries []deliverylog.Entry, body bool) {
+func (c *Event) addLogEntries(entries []deliverylog.Entry, body bool) {
 	deliveries := 0
 	for i := range entries {
 		e := &entries[i]
@@ -55,27 +57,29 @@ func (c *Claim) learn(entries []deliverylog.Entry, body bool) {
 		}
 		if e.AppStatus != 0 && e.Attempt == c.Attempt {
 			c.AppStatus = e.AppStatus
-			if body && e.Answer != nil {
-				c.AppAnswer = excerpt(string(e.Answer.Body))
+			if body && e.Response != nil {
+				c.AppResponse = excerpt(string(e.Response.Body))
 			}
 		}
 	}
 	c.Deliveries = max(c.Deliveries, deliveries)
 }
 
-// markup is what an error page has around its words; it may be cut off anywhere. Comments
-// are no part of it: Laravel's debug page begins with its exception in one.
+// markup matches HTML tags, scripts and styles, even in a truncated page. The text of HTML
+// comments is kept, because Laravel's debug page starts with the exception in a comment.
 var markup = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?is)<!--|-->|<(style|script).*?(</(style|script)>|$)|<[^>]*>?`)
 })
 
-// excerpt is the beginning of what an answer says. It is as hostile as the answer.
+// excerpt returns the start of a response's text. The result is untrusted and must be
+// escaped.
 func excerpt(body string) string {
 	if strings.HasPrefix(strings.TrimSpace(body), "<") {
 		body = markup().ReplaceAllString(body, " ")
 	}
 	words := strings.Fields(body)
-	for n := min(len(words)/2, 8); n > 1; n-- { // an error page's title, and the same as its heading
+	// Error pages often repeat their title as a heading. Show it only once.
+	for n := min(len(words)/2, 8); n > 1; n-- {
 		if slices.Equal(words[:n], words[n:2*n]) {
 			words = words[n:]
 			break
@@ -85,37 +89,37 @@ func excerpt(body string) string {
 	return string(text[:min(len(text), excerptLength)])
 }
 
-// Shared is where the replicas of the service's namespace meet.
+// Shared returns the registry through which the namespace's replicas share their status.
 func (svc *Service) Shared() fleet.Registry {
 	return fleet.Registry{Store: svc.Store, Namespace: svc.Namespace}
 }
 
 func subject(scope string, digest lock.Digest) string { return scope + "/" + digest.String() }
 
-// addTaken adds who is looking into the claims that are not at rest.
-func (svc *Service) addTaken(ctx context.Context, claims []Claim) error {
+// addAssignees sets the assignee of each unfinished event.
+func (svc *Service) addAssignees(ctx context.Context, events []Event) error {
 	var subjects []string
-	for i := range claims {
-		if c := &claims[i]; c.WaitingFor != "" {
+	for i := range events {
+		if c := &events[i]; c.WaitingFor != "" {
 			subjects = append(subjects, subject(c.Scope, c.Digest))
 		}
 	}
-	notes, err := svc.Shared().Notes(ctx, fleet.Taken, subjects)
-	for i := range claims {
-		claims[i].Taken = notes[subject(claims[i].Scope, claims[i].Digest)]
+	notes, err := svc.Shared().Notes(ctx, fleet.Assigned, subjects)
+	for i := range events {
+		events[i].Assignee = notes[subject(events[i].Scope, events[i].Digest)]
 	}
 	return err
 }
 
-// Take marks an event as one that somebody is looking into, or takes the mark away. It is a
-// courtesy among operators, changes no claim, and keeps nobody from deciding.
-func (svc *Service) Take(ctx context.Context, scope string, digest lock.Digest, who string, taken bool) error {
+// Assign records that an operator is investigating an event, or clears the assignment. It is
+// only a hint to other operators, who can still act on the event.
+func (svc *Service) Assign(ctx context.Context, scope string, digest lock.Digest, who string, taken bool) error {
 	if _, err := svc.Show(ctx, scope, digest, false); err != nil {
 		return err
 	}
-	lasts := TakenFor
+	lasts := AssignmentTTL
 	if !taken {
 		lasts = 0
 	}
-	return svc.Shared().SetNote(ctx, fleet.Taken, subject(scope, digest), who, "", lasts)
+	return svc.Shared().SetNote(ctx, fleet.Assigned, subject(scope, digest), who, "", lasts)
 }

@@ -8,27 +8,27 @@ import (
 	"oncegate/lock"
 )
 
-// A Failure is how the API and the page answer one of a Service's errors.
+// A Failure maps a Service error to an HTTP status and an API error code.
 type Failure struct {
 	Err    error
 	Status int
 	Code   string
 }
 
-// Failures returns the table of them.
+// Failures returns all known mappings.
 func Failures() []Failure {
 	return []Failure{
 		{ErrQuery, http.StatusBadRequest, "malformed"},
 		{ErrNotFound, http.StatusNotFound, "not_found"},
 		{ErrNoRequest, http.StatusNotFound, "no_request"},
 		{ErrNoForwarding, http.StatusConflict, "no_forwarding"},
-		{lock.ErrUnfit, http.StatusServiceUnavailable, "unfit"},
+		{lock.ErrUnusable, http.StatusServiceUnavailable, "unfit"},
 		{lock.ErrUnavailable, http.StatusServiceUnavailable, "unavailable"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout"},
 	}
 }
 
-// FailureOf returns an error's row.
+// FailureOf returns the mapping for err. Unknown errors map to status 500.
 func FailureOf(err error) Failure {
 	for _, f := range Failures() {
 		if errors.Is(err, f.Err) {

@@ -11,39 +11,41 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A Page is what was found.
+// A Page is one page of search results.
 type Page struct {
-	Claims []Claim `json:"claims"`         // in the order that was asked for
-	More   bool    `json:"more,omitempty"` // the page was cut at its limit
-	// What `after` has to be to go on. Claims that come or go meanwhile make none of the
-	// others appear twice or not at all. A search by key, result or quick has no next page.
+	Events []Event `json:"events"`         // the events, in the requested order
+	More   bool    `json:"more,omitempty"` // there may be more results
+	// The value to pass as `after` for the next page. Adding or removing events between
+	// requests does not cause others to be repeated or skipped. Searches with key, result or
+	// quick have no next page.
 	Next    string     `json:"next,omitempty"`
-	Reached *time.Time `json:"reached,omitempty"` // how far back a search by time has come, where it has a next page
-	// Of all pages together. They are there where they were asked for, and where nothing that
-	// is done is selected; but not of a long backlog, nor after the first page without a sort.
-	Totals        *Totals `json:"totals,omitempty"`
-	EvidenceError string  `json:"evidence_error,omitempty"` // why the claims lack what evidence knows
+	Reached *time.Time `json:"reached,omitempty"` // how far back a by_time search has scanned, if it has a next page
+	// Totals across all pages. They are included on request, and automatically if the query
+	// selects only unfinished events, except for a large inbox or later pages of an unsorted
+	// list.
+	Totals           *Totals `json:"totals,omitempty"`
+	DeliveryLogError string  `json:"delivery_log_error,omitempty"` // why details from the delivery log are missing
 }
 
 const (
-	// listPage is how many records are asked for at a time.
+	// listPage is the number of records to fetch from the store at a time.
 	listPage = 2000
-	// mostNewest bounds how far back the newest of all claims are paged.
-	mostNewest = 50_000
-	// recentEntries is how many of the last entries of evidence a quick search looks at.
+	// maxNewest limits how deep a listing that is sorted by newest can be paged.
+	maxNewest = 50_000
+	// recentEntries is the number of delivery log entries that a quick search scans.
 	recentEntries = 300
 )
 
-// Find returns the claims that a query selects. Its error is ErrQuery, which also
-// says that a scope or a tag is none that there is, or the store's.
+// Find returns the events that match q. It returns ErrQuery if q is invalid, or if nothing
+// matches and q names an unknown scope or tag. Other errors come from the store.
 func (svc *Service) Find(ctx context.Context, q Query) (Page, error) {
 	page, err := svc.find(ctx, q)
-	if err == nil && len(page.Claims) == 0 && q.Tag != "" && !q.ByTime {
-		q.Tag = respelled(q.Tag)
+	if err == nil && len(page.Events) == 0 && q.Tag != "" && !q.ByTime {
+		q.Tag = toggleHash(q.Tag)
 		page, err = svc.find(ctx, q)
 	}
-	if err == nil && len(page.Claims) == 0 && q.After == "" {
-		err = svc.nothing(&q)
+	if err == nil && len(page.Events) == 0 && q.After == "" {
+		err = svc.checkFilterNames(&q)
 	}
 	return page, err
 }
@@ -61,13 +63,14 @@ func (svc *Service) find(ctx context.Context, q Query) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	if err := svc.addEvidence(ctx, page.Claims, q.Body); err != nil { // the claims are what counts
-		page.EvidenceError = err.Error()
+	// The events are still useful without details from the delivery log.
+	if err := svc.addDeliveryLog(ctx, page.Events, q.Body); err != nil {
+		page.DeliveryLogError = err.Error()
 	}
-	return page, svc.addTaken(ctx, page.Claims)
+	return page, svc.addAssignees(ctx, page.Events)
 }
 
-// gather makes a page by the shortest way to what is asked for.
+// gather builds a page, using the cheapest lookup that the query allows.
 func (s *selection) gather(ctx context.Context) (_ Page, err error) {
 	switch {
 	case s.q.Result != "":
@@ -75,52 +78,54 @@ func (s *selection) gather(ctx context.Context) (_ Page, err error) {
 	case s.q.Key != "":
 		err = s.byKey(ctx)
 	case !s.paged:
-		err = s.quickly(ctx)
+		err = s.quickSearch(ctx)
 	default:
 		err = s.byListing(ctx)
 	}
 	return s.page(), err
 }
 
-// byKey reads the claims that a whole key may stand for, which is quick however many there
-// are, and finds what was forgotten too.
+// byKey looks events up by the digest of their key. This is fast in a store of any size, and
+// also finds forgotten events.
 func (s *selection) byKey(ctx context.Context) error {
 	err := s.read(ctx, s.service.keys(s.q.Scope, s.q.Key), nil)
 	exact := func(c candidate) bool { return c.record.Digest == lock.KeyOf("", "", s.q.Key).Digest }
-	if slices.ContainsFunc(s.kept, exact) { // then a number's is another event
-		s.kept = slices.DeleteFunc(s.kept, func(c candidate) bool { return !exact(c) })
+	// Prefer an exact match to the numeric form of the key, which is a different event.
+	if slices.ContainsFunc(s.candidates, exact) {
+		s.candidates = slices.DeleteFunc(s.candidates, func(c candidate) bool { return !exact(c) })
 	}
 	return err
 }
 
 func (s *selection) byResult(ctx context.Context) error {
-	if s.service.Evidence == nil {
-		return malformed("result", "no evidence is kept here")
+	if s.service.DeliveryLog == nil {
+		return malformed("result", "the delivery log is disabled")
 	}
-	q := deliverylog.Query{Scope: s.q.Scope, Result: s.q.Result, Limit: MostListed}
+	q := deliverylog.Query{Scope: s.q.Scope, Result: s.q.Result, Limit: MaxLimit}
 	if s.q.SeenWithin > 0 {
 		q.Since = time.Now().Add(-s.q.SeenWithin)
 	}
-	return s.byEvidence(ctx, q)
+	return s.byDeliveryLog(ctx, q)
 }
 
-// quickly looks wherever an index leads.
-func (s *selection) quickly(ctx context.Context) error {
+// quickSearch uses indexed lookups only. See Query.Quick.
+func (s *selection) quickSearch(ctx context.Context) error {
 	queries := []deliverylog.Query{s.window(recentEntries)}
 	if text := s.q.Text; text != "" {
 		keys := s.service.keys(s.q.Scope, text)
 		if err := s.read(ctx, keys, nil); err != nil {
 			return err
 		}
-		tagged := s.window(MostTimeline)
+		tagged := s.window(MaxTimeline)
 		tagged.TagValue = text[strings.Index(text, "=")+1:]
 		queries = append(queries, tagged)
-		for _, key := range keys { // for an event that was only observed
-			queries = append(queries, deliverylog.Query{Scope: key.Scope, Digest: key.Digest, Limit: MostTimeline})
+		// An event that was only observed has log entries but no claim.
+		for _, key := range keys {
+			queries = append(queries, deliverylog.Query{Scope: key.Scope, Digest: key.Digest, Limit: MaxTimeline})
 		}
 	}
 	for _, q := range queries {
-		if err := s.byEvidence(ctx, q); err != nil {
+		if err := s.byDeliveryLog(ctx, q); err != nil {
 			return err
 		}
 	}
@@ -132,13 +137,13 @@ func (s *selection) quickly(ctx context.Context) error {
 	return nil
 }
 
-// byEvidence reads the claims that entries name, the newest first.
-func (s *selection) byEvidence(ctx context.Context, q deliverylog.Query) error {
-	if s.service.Evidence == nil {
+// byDeliveryLog reads the events of the log entries that match q, newest first.
+func (s *selection) byDeliveryLog(ctx context.Context, q deliverylog.Query) error {
+	if s.service.DeliveryLog == nil {
 		return nil
 	}
 	q.Namespace = s.service.Namespace
-	entries, err := s.service.Evidence.Find(ctx, q)
+	entries, err := s.service.DeliveryLog.Find(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -153,24 +158,24 @@ func (s *selection) byEvidence(ctx context.Context, q deliverylog.Query) error {
 	return s.read(ctx, keys, known)
 }
 
-// read offers the claims with these keys until a page is full. An event that was only
-// observed has none, and is offered as absent.
+// read adds the matching events among keys until the page is full. An event that was only
+// observed has no claim, so it is built from its log entries in known.
 func (s *selection) read(ctx context.Context, keys []lock.Key, known map[lock.Key][]deliverylog.Entry) error {
 	observed := func(e deliverylog.Entry) bool { return e.Result == string(outcome.Observed) }
 	taken := 0
-	for some := range slices.Chunk(keys, 64) {
-		records, err := s.service.Store.Read(ctx, some)
+	for chunk := range slices.Chunk(keys, 64) {
+		records, err := s.service.Store.Read(ctx, chunk)
 		if err != nil {
 			return err
 		}
 		for i, r := range records {
 			if !r.Exists() {
-				if !slices.ContainsFunc(known[some[i]], observed) {
+				if !slices.ContainsFunc(known[chunk[i]], observed) {
 					continue
 				}
-				r = absent(some[i], known[some[i]])
+				r = absent(chunk[i], known[chunk[i]])
 			}
-			if s.selects(&r) && s.take(&r) {
+			if s.selects(&r) && s.add(&r) {
 				taken++
 			}
 		}
@@ -181,7 +186,7 @@ func (s *selection) read(ctx context.Context, keys []lock.Key, known map[lock.Ke
 	return nil
 }
 
-// byListing asks the catalog, state by state.
+// byListing lists the store's records, one state at a time.
 func (s *selection) byListing(ctx context.Context) error {
 	list := s.walk
 	if s.q.Sort == SortNewest && s.totals == nil {
@@ -201,7 +206,7 @@ func (s *selection) byListing(ctx context.Context) error {
 	return nil
 }
 
-// A listing is what the catalog is asked, and which of the records that come count.
+// A listing is a filter for the store, plus a predicate for the records that it returns.
 type listing struct {
 	lock.Filter
 	counts func(*lock.Record) bool
@@ -210,7 +215,7 @@ type listing struct {
 func (s *selection) filter(state lock.State) listing {
 	q := &s.q
 	f := lock.Filter{
-		Namespace: s.service.Namespace, Scope: q.Scope, State: state, TextPart: q.Part, Tag: q.Tag, Why: q.Why,
+		Namespace: s.service.Namespace, Scope: q.Scope, State: state, TextContains: q.KeyContains, Tag: q.Tag, Reason: q.Cause,
 		SeenWithin: q.SeenWithin, NotSeenFor: q.NotSeenFor, Recent: q.Quick,
 	}
 	if state == lock.StateNewer {
@@ -219,8 +224,8 @@ func (s *selection) filter(state lock.State) listing {
 	return listing{f, s.selects}
 }
 
-// byText leaves the search for Text among all claims to the store, which is asked for the
-// key and for each tag apart. A record that several listings have counts in the first.
+// byText pushes the Text filter down to the store, as one listing for the key and one for
+// each tag. A record that matches several listings counts only in the first.
 func (s *selection) byText(l listing) []listing {
 	if s.q.Text == "" || slices.Contains(openStates, l.State) {
 		return []listing{l}
@@ -229,7 +234,7 @@ func (s *selection) byText(l listing) []listing {
 	for i := range 1 + len(s.textTags) {
 		f := l.Filter
 		if i == 0 {
-			f.TextPart = s.q.Text
+			f.TextContains = s.q.Text
 		} else {
 			f.Tag = s.textTags[i-1]
 		}
@@ -238,8 +243,8 @@ func (s *selection) byText(l listing) []listing {
 	return listings
 }
 
-// walk goes through a listing in the store's order: all of it, unless that is the page's
-// order too and nothing is summed up.
+// walk reads a listing in the store's order. It can stop after a full page only if the query
+// needs neither sorting nor totals.
 func (s *selection) walk(ctx context.Context, l listing) error {
 	short := s.q.Sort == "" && s.totals == nil
 	after, taken := lock.Cursor{}, 0
@@ -254,7 +259,7 @@ func (s *selection) walk(ctx context.Context, l listing) error {
 		for i := range found {
 			r := &found[i]
 			after = (lock.Cursor{Scope: r.Scope, Digest: r.Digest})
-			if l.counts(r) && s.take(r) {
+			if l.counts(r) && s.add(r) {
 				taken++
 			}
 		}
@@ -264,11 +269,11 @@ func (s *selection) walk(ctx context.Context, l listing) error {
 	}
 }
 
-// newest lets the store sort. It has no cursor for that order, and is asked for more until
-// what it returns reaches past the page.
+// newest lets the store sort by last change. The store has no cursor for that order, so
+// newest repeats the query with a growing limit until the results fill the page.
 func (s *selection) newest(ctx context.Context, l listing) error {
 	l.Newest = true
-	for limit := s.q.Limit + 256; ; limit = min(4*limit, mostNewest) {
+	for limit := s.q.Limit + 256; ; limit = min(4*limit, maxNewest) {
 		found, err := s.service.Catalog.List(ctx, l.Filter, lock.Cursor{}, limit)
 		if err != nil {
 			return err
@@ -277,12 +282,12 @@ func (s *selection) newest(ctx context.Context, l listing) error {
 		found = slices.DeleteFunc(found, func(r lock.Record) bool { return !l.counts(&r) || !s.ahead(s.position(&r)) })
 		if ended || len(found) > s.q.Limit {
 			for i := range found {
-				s.take(&found[i])
+				s.add(&found[i])
 			}
 			return nil
 		}
-		if limit == mostNewest {
-			return malformed("after", "the newest are paged %d claims deep; a time narrows them, and other sorts have no end", mostNewest)
+		if limit == maxNewest {
+			return malformed("after", "sorting by newest is limited to %d events; add a time filter or choose another sort order", maxNewest)
 		}
 	}
 }

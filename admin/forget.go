@@ -10,12 +10,12 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// texts are the event keys of the claims that words are about, as they are before
-// a decision takes them away. Without guards nothing else holds them.
-func (svc *Service) texts(ctx context.Context, words []decision.Decision) (map[lock.Key]string, error) {
+// guardedKeys returns the key text of the events in guarded scopes that are about to be
+// forgotten. Forgetting erases that text, but forgetGuards needs it to find their aliases.
+func (svc *Service) guardedKeys(ctx context.Context, decisions []decision.Decision) (map[lock.Key]string, error) {
 	var keys []lock.Key
-	for i := range words {
-		if w := &words[i]; w.Verb == decision.Forget && svc.scope(w.Key.Scope).Guarded {
+	for i := range decisions {
+		if w := &decisions[i]; w.Verb == decision.Forget && svc.scope(w.Key.Scope).Guarded {
 			keys = append(keys, w.Key)
 		}
 	}
@@ -35,37 +35,36 @@ func (svc *Service) texts(ctx context.Context, words []decision.Decision) (map[l
 	return texts, nil
 }
 
-// eraseEvidence removes the app's answers from an event's entries, and all that can't be read.
-func (svc *Service) eraseEvidence(ctx context.Context, key lock.Key) error {
-	if svc.Evidence == nil {
+// eraseDeliveryLog removes the app's responses from an event's log entries. It also
+// overwrites entries that cannot be decrypted, because they may contain a response.
+func (svc *Service) eraseDeliveryLog(ctx context.Context, key lock.Key) error {
+	if svc.DeliveryLog == nil {
 		return nil
 	}
-	entries, err := svc.Evidence.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: MostListed})
+	entries, err := svc.DeliveryLog.Find(ctx, deliverylog.Query{Namespace: key.Namespace, Scope: key.Scope, Digest: key.Digest, Limit: MaxLimit})
 	if err != nil {
 		return err
 	}
-	entries = slices.DeleteFunc(entries, func(e deliverylog.Entry) bool { return e.Answer == nil && !e.Sealed })
+	entries = slices.DeleteFunc(entries, func(e deliverylog.Entry) bool { return e.Response == nil && !e.Unreadable })
 	for i := range entries {
-		if a := entries[i].Answer; a != nil {
-			*a = deliverylog.Answer{Size: a.Size}
+		if a := entries[i].Response; a != nil {
+			*a = deliverylog.Response{Size: a.Size}
 		}
 	}
-	if err := svc.Evidence.Write(ctx, entries); err != nil {
+	if err := svc.DeliveryLog.Write(ctx, entries); err != nil {
 		return err
 	}
-	return svc.Evidence.Scrub(ctx)
+	return svc.DeliveryLog.Scrub(ctx)
 }
 
-// guardTime bounds the search for an event's second keys, for which a store may have
-// to look through the whole scope.
-const guardTime = time.Minute
+// guardTimeout limits the search for an event's aliases, which may scan the whole scope.
+const guardTimeout = time.Minute
 
-// forgetGuards removes the second keys of an event that was forgotten, which hold
-// its event key.
+// forgetGuards removes a forgotten event's alias records, because they contain its key.
 func (svc *Service) forgetGuards(ctx context.Context, key lock.Key, text string) error {
-	ctx, cancel := context.WithTimeout(ctx, guardTime)
+	ctx, cancel := context.WithTimeout(ctx, guardTimeout)
 	defer cancel()
-	filter := lock.Filter{Namespace: key.Namespace, Scope: key.Scope, TextPart: text}
+	filter := lock.Filter{Namespace: key.Namespace, Scope: key.Scope, TextContains: text}
 	for after := (lock.Cursor{}); ; {
 		found, err := svc.Catalog.List(ctx, filter, after, listPage)
 		if err != nil {
@@ -74,10 +73,10 @@ func (svc *Service) forgetGuards(ctx context.Context, key lock.Key, text string)
 		for i := range found {
 			r := &found[i]
 			after = lock.Cursor{Scope: r.Scope, Digest: r.Digest}
-			if r.Role != lock.RoleAlias || r.Names != key.Digest || r.Newer() {
+			if r.Role != lock.RoleAlias || r.AliasOf != key.Digest || r.Newer() {
 				continue
 			}
-			// A store removes what its retention is over for.
+			// The store has no delete operation, so make the record expire immediately.
 			next := *r
 			next.Version, next.Text, next.Retain = lock.NewVersion(), "", time.Millisecond
 			results, err := svc.Store.Apply(ctx, []lock.Change{{Expect: r.Version, Next: next, Scrub: true}})

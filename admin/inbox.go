@@ -11,39 +11,39 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// An Inbox is what one scope has acknowledged and not done, and how its delivery goes.
+// An Inbox describes the stored, unfinished events of one scope.
 type Inbox struct {
-	Scope  string   `json:"scope"`            // what its events are kept under
-	Routes []string `json:"routes,omitempty"` // the routes that have the scope, or the queue; without one nothing is delivered
+	Scope  string   `json:"scope"`            // the scope's name
+	Routes []string `json:"routes,omitempty"` // the routes and queues that use the scope; if there are none, nothing is delivered
 
-	Events    int64   `json:"events"`    // all that it holds; above 10,000 a running oncegate tells its last count
-	Accepted  int64   `json:"accepted"`  // those that are stored, and wait for their next attempt
-	Running   int64   `json:"running"`   // those of which an attempt is under way
-	Unknown   int64   `json:"unknown"`   // those whose last attempt may have taken effect
-	Dead      int64   `json:"dead"`      // those that are given up
-	Bytes     int64   `json:"bytes"`     // about what their requests take
-	Overdue   float64 `json:"overdue"`   // for how many seconds the earliest has been due
-	Unreached float64 `json:"unreached"` // for how many seconds one has waited whose last attempt did not reach the app; by a sample
+	Events    int64   `json:"events"`    // the total number of events; above 10,000, a cached count
+	Pending   int64   `json:"pending"`   // events that are waiting for their next attempt
+	Running   int64   `json:"running"`   // events that are being delivered
+	Unknown   int64   `json:"unknown"`   // events whose last outcome is unknown, including held events
+	Dead      int64   `json:"dead"`      // dead letters
+	Bytes     int64   `json:"bytes"`     // the approximate size of the stored requests
+	Overdue   float64 `json:"overdue"`   // seconds since the most overdue event became due
+	Unreached float64 `json:"unreached"` // the longest wait in seconds among a sample of events that could not reach the app
 
-	MaxEvents int64 `json:"max_events"` // from how many on deliveries are refused
-	MaxBytes  int64 `json:"max_bytes"`  // from how many bytes on they are
-	Full      int64 `json:"full"`       // per cent of the nearer of these limits
+	MaxEvents int64 `json:"max_events"` // the number of events at which new deliveries are rejected
+	MaxBytes  int64 `json:"max_bytes"`  // the size at which new deliveries are rejected
+	Full      int64 `json:"full"`       // usage as a percentage of the nearer limit
 
-	Paused      *fleet.Note `json:"paused,omitempty"`       // events are stored, and none is delivered
-	Draining    *fleet.Note `json:"draining,omitempty"`     // no more are stored, and what is there is delivered
-	Replicas    int         `json:"replicas"`               // how many that are up have workers for it
-	BreakerOpen []string    `json:"breaker_open,omitempty"` // the hosts of those at which everything fails, so that they try one event at a time
+	Paused      *fleet.Note `json:"paused,omitempty"`       // set if events are stored but not delivered
+	Draining    *fleet.Note `json:"draining,omitempty"`     // set if stored events are delivered but new ones are not stored
+	Replicas    int         `json:"replicas"`               // the number of live replicas that deliver this inbox
+	BreakerOpen []string    `json:"breaker_open,omitempty"` // the hosts whose circuit breaker is open
 }
 
-// longBacklog is from how many events on an operator's question does not read them all.
+// longBacklog is the inbox size above which queries avoid reading every event.
 const longBacklog = 10_000
 
-// longBacklogs returns the last count, where that is known to be long.
+// longBacklogs returns the cached inbox sizes if their sum exceeds longBacklog, or else nil.
 func (svc *Service) longBacklogs() lock.Backlogs {
-	if svc.Counted == nil {
+	if svc.CachedBacklogs == nil {
 		return nil
 	}
-	counted, sum := svc.Counted(), int64(0)
+	counted, sum := svc.CachedBacklogs(), int64(0)
 	for _, b := range counted {
 		sum += b.Events
 		if sum > longBacklog {
@@ -53,7 +53,8 @@ func (svc *Service) longBacklogs() lock.Backlogs {
 	return nil
 }
 
-// Inboxes returns, by name, the scopes that are inboxes or hold events. Its error is the store's.
+// Inboxes returns each scope that uses inbox mode or still has stored events, sorted by
+// name. Errors come from the store.
 func (svc *Service) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 	backlogs := svc.longBacklogs()
 	if backlogs == nil {
@@ -79,10 +80,12 @@ func (svc *Service) Inboxes(ctx context.Context) (_ []Inbox, err error) {
 		}
 		in := svc.inboxOf(scope, backlogs[scope], replicas)
 		in.Paused = on[inbox.Pause]
-		if !svc.drainLoses(scope) { // else it is older than the route's settings, and ignored
+		// A drain is ignored if the route has since been changed so that draining would lose
+		// events.
+		if !svc.drainLoses(scope) {
 			in.Draining = on[inbox.Drain]
 		}
-		if in.Accepted > 0 && in.Events <= longBacklog {
+		if in.Pending > 0 && in.Events <= longBacklog {
 			if in.Unreached, err = svc.unreached(ctx, scope); err != nil {
 				return nil, err
 			}
@@ -96,10 +99,10 @@ func (svc *Service) drainLoses(scope string) bool {
 	return slices.ContainsFunc(svc.routesOf(scope), (*config.Route).DrainLoses)
 }
 
-// unreached finds an app that is gone behind a quiet inbox: a few events open no breaker, are
-// never overdue, and spend no try.
+// unreached computes Inbox.Unreached. This detects an app that is down when traffic is low:
+// a few events do not open the circuit breaker, become overdue or use up their attempts.
 func (svc *Service) unreached(ctx context.Context, scope string) (longest float64, _ error) {
-	records, err := svc.Catalog.List(ctx, lock.Filter{Namespace: svc.Namespace, Scope: scope, State: lock.StateAccepted, Why: lock.ReasonUnsent}, lock.Cursor{}, 64)
+	records, err := svc.Catalog.List(ctx, lock.Filter{Namespace: svc.Namespace, Scope: scope, State: lock.StateAccepted, Reason: lock.ReasonUnsent}, lock.Cursor{}, 64)
 	for i := range records {
 		longest = max(longest, *seconds(records[i].FirstSeen - records[i].ReadyAt))
 	}
@@ -108,12 +111,12 @@ func (svc *Service) unreached(ctx context.Context, scope string) (longest float6
 
 func (svc *Service) inboxOf(scope string, b lock.Backlog, replicas []fleet.Replica) Inbox {
 	in := Inbox{
-		Scope: scope, Events: b.Events, Accepted: b.Accepted, Running: b.Events - b.Accepted - b.Unknown - b.Dead,
+		Scope: scope, Events: b.Events, Pending: b.Accepted, Running: b.Events - b.Accepted - b.Unknown - b.Dead,
 		Unknown: b.Unknown, Dead: b.Dead, Bytes: b.Bytes, Overdue: *seconds(b.Overdue),
 	}
 	for i, r := range svc.routesOf(scope) {
 		in.Routes = append(in.Routes, r.Name)
-		if i == 0 { // as the workers have it
+		if i == 0 { // the workers also use the first route's limits
 			in.MaxEvents, in.MaxBytes = r.Inbox.MaxEvents, r.Inbox.MaxBytes
 			in.Full = max(100*b.Events/max(1, in.MaxEvents), 100*b.Bytes/max(1, in.MaxBytes))
 		}

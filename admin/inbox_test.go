@@ -21,90 +21,93 @@ func acknowledged(r *lock.Record) {
 	r.Normalize()
 }
 
-func inDoubt(r *lock.Record) { r.Mark |= lock.MarkDoubt }
+func uncertain(r *lock.Record) { r.Mark |= lock.MarkUncertain }
 
-// say decides about one event as it stands.
-func say(t *testing.T, d *admin.Service, verb, key string) (admin.Outcome, admin.Claim) {
+// act applies an action to an event, and returns the outcome and the updated event.
+func act(t *testing.T, d *admin.Service, verb admin.Action, key string) (admin.Outcome, admin.Event) {
 	t.Helper()
 	q := admin.Query{Key: key, Limit: 1, Body: true}
-	outcomes, err := d.Decide(t.Context(), admin.Decision{Verb: verb, Who: "alice", Reason: "r", Claims: []admin.Ref{find(t, d, q).Claims[0].Ref()}})
+	outcomes, err := d.Decide(t.Context(), admin.Decision{Action: verb, Who: "alice", Reason: "r", Events: []admin.Ref{find(t, d, q).Events[0].Ref()}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return outcomes[0], find(t, d, q).Claims[0]
+	return outcomes[0], find(t, d, q).Events[0]
 }
 
-func TestWhatOfTheInboxWaitsForAPerson(t *testing.T) {
-	d, store, put := newDesk(t)
+func TestInboxEventsThatNeedAttention(t *testing.T) {
+	d, store, put := newService(t)
 	put("stripe", "stored", lock.StateAccepted, acknowledged)
 	put("stripe", "retried", lock.StateUnknown, acknowledged)
 	put("stripe", "held", lock.StateUnknown, func(r *lock.Record) { r.Due = lock.Never }, acknowledged)
 	put("stripe", "dead", lock.StateDead, acknowledged)
-	put("stripe", "dead in doubt", lock.StateDead, inDoubt, acknowledged)
-	store.Advance(100 * time.Hour) // which no sender's window has to do with
-	for _, q := range []admin.Query{{Held: true, Limit: 9}, {Unfinished: true, Limit: 9}} {
+	put("stripe", "dead uncertain", lock.StateDead, uncertain, acknowledged)
+	store.Advance(100 * time.Hour) // the sender's retry window does not apply to the inbox
+	for _, q := range []admin.Query{{NeedsAttention: true, Limit: 9}, {Unfinished: true, Limit: 9}} {
 		page := find(t, d, q)
-		if sum := page.Totals; !slices.Equal(keys(page), []string{"stripe:dead", "stripe:dead in doubt", "stripe:held"}) || len(sum.Groups) != 3 || sum.GivenUp != 0 {
+		if sum := page.Totals; !slices.Equal(keys(page), []string{"stripe:dead", "stripe:dead uncertain", "stripe:held"}) || len(sum.Groups) != 3 || sum.GivenUp != 0 {
 			t.Errorf("%v: %+v", keys(page), sum)
 		}
 	}
-	if got := keys(find(t, d, admin.Query{State: "dead", Doubt: "no", Limit: 9})); !slices.Equal(got, []string{"stripe:dead"}) {
+	if got := keys(find(t, d, admin.Query{Status: "dead", MayHaveEffect: "no", Limit: 9})); !slices.Equal(got, []string{"stripe:dead"}) {
 		t.Error(got)
 	}
 }
 
-func TestVerbsOfTheInbox(t *testing.T) {
-	d, _, put := newDesk(t)
-	d.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, errors.New("nothing to workers") }
-	d.Rerun = func(context.Context, string, []byte) (admin.Run, error) {
-		return admin.Run{}, errors.New("that is for workers")
+func TestInboxActions(t *testing.T) {
+	d, _, put := newService(t)
+	d.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) {
+		return nil, errors.New("Forwardable was called for an inbox event")
 	}
-	for state, becomes := range map[lock.State]map[string]string{
-		lock.StateAccepted: {"done": "done", "discard": "done", "due": "accepted", "reopen": "", "forget": "", "erase": ""},
-		lock.StateDead:     {"done": "done", "discard": "done", "reopen": "accepted", "rerun": "accepted", "due": "", "forget": "", "erase": ""},
+	d.Resend = func(context.Context, string, []byte) (admin.Run, error) {
+		return admin.Run{}, errors.New("Resend was called for an inbox event")
+	}
+	// An empty status means that the action must be rejected.
+	for state, becomes := range map[lock.State]map[admin.Action]admin.EventStatus{
+		lock.StateAccepted: {"mark-done": "done", "discard": "discarded", "retry": "pending", "abandon": "", "forget": "", "erase": ""},
+		lock.StateDead:     {"mark-done": "done", "discard": "discarded", "retry": "pending", "abandon": "", "forget": "", "erase": ""},
 	} {
 		for verb, want := range becomes {
-			key := verb + " " + state.String()
+			key := string(verb) + " " + state.String()
 			put("stripe", key, state, func(r *lock.Record) { r.Due = time.Hour }, acknowledged)
-			switch o, c := say(t, d, verb, key); {
-			case want == "" && (o.Code != "refused" || !c.RequestKept),
-				want != "" && (o.Code != "" || c.State != want || c.Discarded != (verb == "discard")),
-				want == "accepted" && time.Until(*c.DueAt) > time.Minute:
-				t.Errorf("%s: %+v, %+v", key, o, c)
+			switch o, c := act(t, d, verb, key); {
+			case want == "" && (o.Code != "rejected" || !c.RequestStored),
+				want != "" && (o.Code != "" || c.Status != want),
+				want == "pending" && time.Until(*c.DueAt) > time.Minute:
+				t.Errorf("%s: outcome %+v, event %+v; want status %q", key, o, c, want)
 			}
 		}
 	}
 }
 
-func TestEraseKeepsTheClaimAndNoBody(t *testing.T) {
+func TestEraseRemovesOnlyBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, _, put := newDesk(t)
+		d, _, put := newService(t)
 		personal, key := []byte("alice@example.org"), lock.KeyOf("shop", "stripe", "evt_1")
-		put("stripe", "evt_1", lock.StateDone, (&lock.Answer{Status: 200, Body: personal}).Put, func(r *lock.Record) { r.Request = lock.Seal(personal) })
-		facts := deliverylog.Facts{Attempt: 1, AppStatus: 200, Answer: &deliverylog.Answer{Body: personal}}
-		if err := d.Evidence.Write(t.Context(), []deliverylog.Entry{{Key: key, Count: 3, Facts: facts}}); err != nil {
+		put("stripe", "evt_1", lock.StateDone, (&lock.Response{Status: 200, Body: personal}).Put, func(r *lock.Record) { r.Request = lock.Seal(personal) })
+		facts := deliverylog.Details{Attempt: 1, AppStatus: 200, Response: &deliverylog.Response{Body: personal}}
+		if err := d.DeliveryLog.Write(t.Context(), []deliverylog.Entry{{Key: key, Count: 3, Details: facts}}); err != nil {
 			t.Fatal(err)
 		}
-		o, c := say(t, d, "erase", "evt_1")
+		o, c := act(t, d, "erase", "evt_1")
 		h, err := d.Show(t.Context(), "stripe", key.Digest, true)
-		if err != nil || o.Code != "" || c.State != "done" || c.Deliveries != 3 || c.RequestKept || c.AppAnswer != "" || len(h.Answer.Body) > 0 {
+		if err != nil || o.Code != "" || c.Status != "done" || c.Deliveries != 3 || c.RequestStored || c.AppResponse != "" || len(h.Response.Body) > 0 {
 			t.Errorf("%+v, %+v, %v", o, h, err)
 		}
 	})
 }
 
 func TestControl(t *testing.T) {
-	d, _, _ := newDesk(t)
+	d, _, _ := newService(t)
 	settings := &config.Config{Routes: []*config.Route{{Name: "pay", Scope: "stripe", Inbox: config.Inbox{On: true}}, {Name: "github", Scope: "github"}}}
 	d.Config = func() *config.Config { return settings }
 	for _, verb := range []string{"pause", "drain", "pause", "resume", "drain", "resume"} {
-		_, err := d.Control(t.Context(), admin.Control{Name: "pay", Verb: verb, Who: "alice", Reason: "r"})
+		_, err := d.Control(t.Context(), admin.Control{Name: "pay", Action: verb, Who: "alice", Reason: "r"})
 		all, _ := d.Inboxes(t.Context())
 		if err != nil || len(all) != 1 || (all[0].Paused != nil) != (verb == "pause") || (all[0].Draining != nil) != (verb == "drain") {
 			t.Fatalf("%s: %+v, %v", verb, all, err)
 		}
 	}
-	for _, c := range []admin.Control{{Name: "github", Verb: "pause", Reason: "r"}, {Name: "none", Verb: "try"}, {Name: "pay", Verb: "pause"}, {Name: "pay", Verb: "stop"}} {
+	for _, c := range []admin.Control{{Name: "github", Action: "pause", Reason: "r"}, {Name: "none", Action: "probe"}, {Name: "pay", Action: "pause"}, {Name: "pay", Action: "stop"}} {
 		c.Who = "alice"
 		if _, err := d.Control(t.Context(), c); !errors.Is(err, admin.ErrQuery) {
 			t.Errorf("%+v: %v", c, err)
@@ -112,22 +115,22 @@ func TestControl(t *testing.T) {
 	}
 }
 
-func TestOneEventBeforeAnAppThatIsGoneWakesSomebody(t *testing.T) {
-	d, store, put := newDesk(t)
+func TestUnreachableAppAlertsWithOneEvent(t *testing.T) {
+	d, store, put := newService(t)
 	d.Config = func() *config.Config {
 		return &config.Config{Routes: []*config.Route{{Name: "stripe", Scope: "stripe", Inbox: config.Inbox{MaxEvents: 99, MaxBytes: 999}}}}
 	}
 	put("stripe", "evt_1", lock.StateAccepted, func(r *lock.Record) { r.Reason, r.Due = lock.ReasonUnsent, time.Hour }, acknowledged)
-	for _, wakes := range []bool{false, true} {
+	for _, wantAlert := range []bool{false, true} {
 		store.Advance(10 * time.Minute)
 		all, err := d.Inboxes(t.Context())
-		if text := display.Attention(&admin.Totals{}, display.Troubles(all, nil), ""); err != nil || strings.Contains(text, "does not reach the app") != wakes {
+		if text := display.Attention(&admin.Totals{}, display.Problems(all, nil), ""); err != nil || strings.Contains(text, "cannot reach the app") != wantAlert {
 			t.Errorf("%q, %v", text, err)
 		}
 	}
 }
 
-// endlessBacklog fails whoever reads on, sorts or counts.
+// endlessBacklog simulates a huge inbox. It fails any query that pages, sorts or counts.
 type endlessBacklog struct{ lock.Catalog }
 
 func (endlessBacklog) List(_ context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
@@ -135,15 +138,15 @@ func (endlessBacklog) List(_ context.Context, f lock.Filter, after lock.Cursor, 
 		return nil, nil
 	}
 	if f.Newest || after != (lock.Cursor{}) {
-		return nil, errors.New("the backlog is read")
+		return nil, errors.New("tried to read the whole inbox")
 	}
 	return slices.Repeat([]lock.Record{{Key: lock.KeyOf("shop", "stripe", "evt"), State: f.State}}, limit), nil
 }
 
 func TestLongBacklogIsNotRead(t *testing.T) {
-	d, _, _ := newDesk(t)
-	d.Catalog, d.Counted = endlessBacklog{}, func() lock.Backlogs { return lock.Backlogs{"stripe": {Events: 1e6}} }
-	for _, q := range []admin.Query{{}, {Held: true}, {State: "accepted", Sort: admin.SortOldest}, {State: "dead,accepted", Sort: admin.SortNewest}} {
+	d, _, _ := newService(t)
+	d.Catalog, d.CachedBacklogs = endlessBacklog{}, func() lock.Backlogs { return lock.Backlogs{"stripe": {Events: 1e6}} }
+	for _, q := range []admin.Query{{}, {NeedsAttention: true}, {Status: "pending", Sort: admin.SortOldest}, {Status: "dead,pending", Sort: admin.SortNewest}} {
 		q.Quick, q.Limit = true, 50
 		find(t, d, q)
 	}

@@ -9,21 +9,21 @@ import (
 	"oncegate/lock"
 )
 
-// An Object is one whose events wait in the inbox under order: arrival.
+// An Object is something, such as an order, whose inbox events run in order of arrival.
 type Object struct {
-	Name   string  `json:"name"`            // as kind:key
-	Events int     `json:"events"`          // how many are listed for it; some may be done by now
-	First  []Claim `json:"first,omitempty"` // the earliest that are not done, in the order in which they run
+	Name   string  `json:"name"`            // the object's name, as kind:key
+	Events int     `json:"events"`          // the length of the object's queue, which may include events that are already done
+	First  []Event `json:"first,omitempty"` // the first unfinished events, in the order in which they will run
 }
 
 const (
-	mostObjects = 20
-	// How many events are read of each of many objects, and of one that is named.
+	maxObjects = 20
+	// The number of events to read per object when listing objects, and when showing one.
 	headOfEach, headOfOne = 3, 64
 )
 
-// Objects returns the object with a name or, without one, those for which most events wait;
-// in a long backlog by a sample. Its error is the store's.
+// Objects returns the named object. If name is empty, it returns the objects with the most
+// pending events, estimated from a sample if the inbox is large. Errors come from the store.
 func (svc *Service) Objects(ctx context.Context, name string) (_ []Object, err error) {
 	names, head, all := []string{name}, headOfOne, []Object{}
 	if name == "" {
@@ -41,13 +41,13 @@ func (svc *Service) Objects(ctx context.Context, name string) (_ []Object, err e
 		for _, k := range keys[:min(len(keys), head)] {
 			refs = append(refs, Ref{Scope: k.Scope, Digest: k.Digest})
 		}
-		claims, err := svc.Claims(ctx, refs)
+		events, err := svc.Events(ctx, refs)
 		if err != nil {
 			return nil, err
 		}
-		claims = slices.DeleteFunc(claims, func(c Claim) bool { return !c.InInbox })
-		if len(claims) > 0 || len(keys) > head {
-			all = append(all, Object{name, len(keys), claims})
+		events = slices.DeleteFunc(events, func(c Event) bool { return !c.InInbox })
+		if len(events) > 0 || len(keys) > head {
+			all = append(all, Object{name, len(keys), events})
 		}
 	}
 	return all, nil
@@ -61,5 +61,5 @@ func (svc *Service) busiestObjects(ctx context.Context) ([]string, error) {
 	}
 	delete(events, "")
 	names := slices.SortedFunc(maps.Keys(events), func(a, b string) int { return cmp.Or(events[b]-events[a], cmp.Compare(a, b)) })
-	return names[:min(len(names), mostObjects)], err
+	return names[:min(len(names), maxObjects)], err
 }

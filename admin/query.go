@@ -10,70 +10,58 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A Query selects claims; zero fields select all.
+// A Query selects events. A field with its zero value does not filter. Limit is required.
 type Query struct {
-	// Route stands for its scope.
+	// Scope selects one scope. Route selects the scope of the named route.
 	Scope, Route string
-	// State is one state, or several with commas between.
-	State string
-	// Key is a whole event key, Part a part of one.
-	Key, Part string
+	// Status is a comma-separated list of values from Statuses.
+	Status string
+	// Key matches a whole event key, and KeyContains matches a substring.
+	Key, KeyContains string
 	// Tag is name=value.
 	Tag string
-	// Text is a part of an event key, or a tag's whole value, with or without its name.
+	// Text matches a substring of the key, a tag's whole value, or a tag as name=value.
 	Text string
-	// Result selects the claims of deliveries that ended with this word, as far as
-	// evidence knows.
+	// Result selects events that have a delivery with this result in the delivery log.
 	Result string
-	// Why selects those with this reason for their state.
-	Why string
-	// Doubt is yes or no: an attempt may have taken effect. Or it is answered: the claim is
-	// unknown, and the app has answered each of its attempts. A worker's report of any ending
-	// is an answer, also that its job was killed.
-	Doubt string
-	// Unfinished selects those that are not done and whose sender has given up.
+	// Cause matches Event.Cause.
+	Cause string
+	// MayHaveEffect is "yes" or "no" to match Event.MayHaveEffect. The value "responded"
+	// selects events with an unknown outcome for which the app responded to every attempt.
+	// Any report from a job worker counts as a response, even that the job was killed.
+	MayHaveEffect string
+	// Unfinished selects events that are not done and whose sender has stopped retrying.
 	Unfinished bool
-	// Held selects those of which nothing becomes until a person decides.
-	Held bool
-	// SeenWithin and NotSeenFor bound the age of the last delivery that changed
-	// something; of the last one at all, with Result. ChangedWithin bounds the age of
-	// the last change, whoever made it.
+	// NeedsAttention selects held and dead events, which wait for an operator.
+	NeedsAttention bool
+	// SeenWithin and NotSeenFor limit the age of the last delivery that changed the claim.
+	// With Result, SeenWithin applies to the matching delivery instead. ChangedWithin limits
+	// the age of the last change of any kind.
 	SeenWithin, NotSeenFor, ChangedWithin time.Duration
-	// Quick looks only where an index leads: at all that is not done, at the last
-	// deliveries, and at the events whose key or tag Text is.
+	// Quick uses indexed lookups only. It covers unfinished events that are not pending,
+	// recent deliveries, and events whose whole key or tag equals Text.
 	Quick bool
-	// ByTime goes back through evidence, a bounded number of deliveries for each page, which
-	// may so be empty and have a next one.
+	// ByTime scans the delivery log backwards. Each page scans a limited number of entries,
+	// so an empty page may still have a next page.
 	ByTime bool
-	// Sort is one of Sorts. Empty: by scope and digest; what is held, by its deadline.
+	// Sort is one of Sorts. The default is by scope and digest, or SortDeadline with
+	// NeedsAttention.
 	Sort string
-	// Totals wants all that is selected summed up, even if the whole store is read for it.
+	// Totals requests Page.Totals, even if that requires reading the whole store.
 	Totals bool
-	// Body wants the beginning of each claim's last answer.
+	// Body requests Event.AppResponse.
 	Body bool
-	// Limit is how many are returned at most; After goes on after a Page.
+	// Limit is the page size. After is the previous page's Next.
 	Limit int
 	After string
 }
 
-// MostListed bounds a Query's Limit.
-const MostListed = 10_000
+// MaxLimit is the largest valid Query.Limit.
+const MaxLimit = 10_000
 
-// openStates are those that every store lists by an index, and that are few enough to be
-// read whole. What is accepted has an index too, and may be millions.
+// openStates are the states that every store indexes and that have few enough records to
+// read in full. StateAccepted is indexed too, but may have millions of records.
 var openStates = []lock.State{lock.StateUnknown, lock.StateReleased, lock.StateDead, lock.StateRunning}
-
-var allStates = []lock.State{
-	lock.StateRunning, lock.StateDone, lock.StateReleased, lock.StateUnknown, lock.StateAccepted, lock.StateDead, lock.StateTombstone, lock.StateNewer,
-}
-
-// States returns the words that a Query's State is made of.
-func States() (words []string) {
-	for _, s := range allStates {
-		words = append(words, s.String())
-	}
-	return words
-}
 
 func malformed(what, must string, args ...any) error {
 	return fmt.Errorf("%s is %w: %s", what, ErrQuery, fmt.Sprintf(must, args...))
@@ -81,93 +69,94 @@ func malformed(what, must string, args ...any) error {
 
 func (q *Query) check() error {
 	switch {
-	case q.Limit < 1 || q.Limit > MostListed:
-		return malformed("limit", "it must be between 1 and %d", MostListed)
+	case q.Limit < 1 || q.Limit > MaxLimit:
+		return malformed("limit", "it must be between 1 and %d", MaxLimit)
 	case q.Tag != "" && !strings.Contains(q.Tag, "="):
 		return malformed("tag", "it must be name=value, as in order=4471")
-	case q.Key != "" && q.Part != "":
-		return malformed("part", "it can't stand beside key")
+	case q.Key != "" && q.KeyContains != "":
+		return malformed("key_contains", "it cannot be combined with key")
 	case q.Route != "" && q.Scope != "":
-		return malformed("route", "it can't stand beside scope")
+		return malformed("route", "it cannot be combined with scope")
 	case q.Result != "" && !slices.Contains(outcome.Results(), outcome.Result(q.Result)):
-		return malformed("result", "it must be one of Oncegate-Result's words, as in fresh")
-	case q.Why != "" && !slices.Contains(lock.Reasons(), q.Why):
-		return malformed("why", "it must be one of %s", strings.Join(lock.Reasons(), ", "))
+		return malformed("result", "it must be an Oncegate-Result value, such as fresh")
+	case q.Cause != "" && !slices.Contains(lock.Reasons(), q.Cause):
+		return malformed("cause", "it must be one of %s", strings.Join(lock.Reasons(), ", "))
 	case q.Sort != "" && !slices.Contains(Sorts(), q.Sort):
 		return malformed("sort", "it must be one of %s", strings.Join(Sorts(), ", "))
-	case q.Doubt != "" && q.Doubt != "yes" && q.Doubt != "no" && q.Doubt != "answered":
-		return malformed("doubt", "it must be yes, no or answered")
-	case q.Held && q.Unfinished:
-		return malformed("held", "it can't be said of unfinished claims, which are part of it")
-	case q.Unfinished && q.State != "":
-		return malformed("state", "it can't be said of unfinished claims")
+	case q.MayHaveEffect != "" && q.MayHaveEffect != "yes" && q.MayHaveEffect != "no" && q.MayHaveEffect != "responded":
+		return malformed("may_have_effect", "it must be yes, no or responded")
+	case q.NeedsAttention && q.Unfinished:
+		return malformed("needs_attention", "it cannot be combined with unfinished, which it already includes")
+	case q.Unfinished && q.Status != "":
+		return malformed("status", "it cannot be combined with unfinished")
 	case q.SeenWithin < 0 || q.NotSeenFor < 0 || q.ChangedWithin < 0:
-		return malformed("an age", "it can't be negative")
-	case !plainText(strings.Join([]string{q.Scope, q.Part, q.Tag, q.Text}, " ")):
-		return malformed("a filter", "it must be text")
+		return malformed("an age", "it must not be negative")
+	case !plainText(strings.Join([]string{q.Scope, q.KeyContains, q.Tag, q.Text}, " ")):
+		return malformed("a filter", "it must be UTF-8 text without NUL bytes")
 	}
 	return nil
 }
 
-// plainText reports whether every database takes a text for one.
+// plainText reports whether s is valid UTF-8 without NUL bytes, which all databases accept.
 func plainText(s string) bool {
 	return !strings.ContainsAny(s, "\x00") && strings.ToValidUTF8(s, "") == s
 }
 
-// states are those that a query can select; none: any.
+// states returns the claim states that matching events can have, or nil for any state.
 func (q *Query) states() (states []lock.State, err error) {
-	if q.State == "" {
+	if q.Status == "" {
 		switch {
-		case q.Held:
+		case q.NeedsAttention:
 			return []lock.State{lock.StateUnknown, lock.StateReleased, lock.StateDead}, nil
 		case q.Unfinished:
 			return openStates, nil
 		}
 		return nil, nil
 	}
-	for word := range strings.SplitSeq(q.State, ",") {
-		i := slices.Index(States(), word)
+	for word := range strings.SplitSeq(q.Status, ",") {
+		i := slices.Index(Statuses(), word)
 		if i < 0 {
-			return nil, malformed("state", "it must be one or several of %s", strings.Join(States(), ", "))
+			return nil, malformed("status", "it must be one or several of %s", strings.Join(Statuses(), ", "))
 		}
-		states = append(states, allStates[i])
+		states = append(states, statusStates[i].states...)
 	}
 	slices.Sort(states)
 	return slices.Compact(states), nil
 }
 
-// matches says of a record all that a query asks, but for its state and Text.
+// matches reports whether r passes all filters except Text.
 func (q *Query) matches(r *lock.Record, s *Scope) bool {
 	switch {
 	case lock.Internal(r.Scope),
+		q.Status != "" && !slices.Contains(strings.Split(q.Status, ","), string(s.status(r))),
 		q.Scope != "" && r.Scope != q.Scope,
-		q.Why != "" && r.Why() != q.Why,
-		q.Doubt != "" && !hasDoubt(r, q.Doubt),
-		q.Key != "" && !has(r, q.Key),
-		!strings.Contains(r.Text, q.Part),
+		q.Cause != "" && r.ReasonCode() != q.Cause,
+		q.MayHaveEffect != "" && !matchesEffectFilter(r, q.MayHaveEffect),
+		q.Key != "" && !hasKey(r, q.Key),
+		!strings.Contains(r.Text, q.KeyContains),
 		q.Tag != "" && !slices.Contains(r.Tags, q.Tag),
 		q.SeenWithin > 0 && q.Result == "" && r.LastSeen > q.SeenWithin,
 		q.NotSeenFor > 0 && r.LastSeen < q.NotSeenFor,
 		q.ChangedWithin > 0 && r.Written > q.ChangedWithin,
-		(q.Held || q.Unfinished && r.Acknowledged()) && s.waitingFor(r) != WaitsForOperator,
+		(q.NeedsAttention || q.Unfinished && r.Acknowledged()) && s.waitingFor(r) != WaitsForOperator,
 		q.Unfinished && !r.Acknowledged() && (s.RetryWindow == 0 || r.LastSeen < s.RetryWindow):
 		return false
 	}
 	return true
 }
 
-func hasDoubt(r *lock.Record, doubt string) bool {
-	if doubt == "answered" {
-		return r.State == lock.StateUnknown && r.Why() == lock.ReasonAnswered && r.Unanswered == 0
+func matchesEffectFilter(r *lock.Record, doubt string) bool {
+	if doubt == "responded" {
+		return r.State == lock.StateUnknown && r.ReasonCode() == lock.ReasonResponded && r.NoResponses == 0
 	}
-	return doubtOf(r) == doubt
+	return effectFilterValue(r) == doubt
 }
 
-// has reports whether a record is a key's, by its digest: what was forgotten has no
-// text.
-func has(r *lock.Record, key string) bool {
+// hasKey reports whether r has the given event key. It compares digests, because a forgotten
+// event has no key text.
+func hasKey(r *lock.Record, key string) bool {
 	alone, _ := strings.CutPrefix(key, r.Scope+":")
-	for _, text := range []string{key, alone, numbered(key), numbered(alone)} {
+	for _, text := range []string{key, alone, numericKey(key), numericKey(alone)} {
 		if r.Digest == lock.KeyOf(r.Namespace, r.Scope, text).Digest {
 			return true
 		}
@@ -175,7 +164,7 @@ func has(r *lock.Record, key string) bool {
 	return false
 }
 
-// tagNames are those that the routes of a scope make, or of all.
+// tagNames returns the names of a scope's tags, or of all tags if scope is empty.
 func (svc *Service) tagNames(scope string) (names []string) {
 	for _, s := range svc.Scopes() {
 		if scope == "" || scope == s.Name {
@@ -186,23 +175,23 @@ func (svc *Service) tagNames(scope string) (names []string) {
 	return slices.Compact(names)
 }
 
-// textTags are the tags that a query's Text may stand for.
+// textTags returns the name=value tags that q.Text could refer to.
 func (svc *Service) textTags(q *Query) (tags []string) {
 	if strings.Contains(q.Text, "=") {
-		return []string{q.Text, respelled(q.Text)}
+		return []string{q.Text, toggleHash(q.Text)}
 	}
 	for _, name := range svc.tagNames(q.Scope) {
 		tags = append(tags, name+"="+q.Text)
 		if name == outcome.TagOrder {
-			tags = append(tags, respelled(name+"="+q.Text))
+			tags = append(tags, toggleHash(name+"="+q.Text))
 		}
 	}
 	return tags
 }
 
-// respelled returns a tag with its value spelled the other way: a number sign before it,
-// or none. Shops write orders in both.
-func respelled(tag string) string {
+// toggleHash adds or removes a leading "#" in a tag's value. Shops write order numbers both
+// ways.
+func toggleHash(tag string) string {
 	name, value, _ := strings.Cut(tag, "=")
 	if bare, marked := strings.CutPrefix(value, "#"); marked {
 		return name + "=" + bare
@@ -210,31 +199,27 @@ func respelled(tag string) string {
 	return name + "=#" + value
 }
 
-// nothing says why a query that selects nothing can't select anything: it names
-// a scope or a tag that no route has. What an earlier configuration had is found
-// all the same, where it is still there.
-func (svc *Service) nothing(q *Query) error {
+// checkFilterNames returns an error if q names a scope or tag that is not configured. Call
+// it only after an empty search, so that events from an earlier configuration can be found.
+func (svc *Service) checkFilterNames(q *Query) error {
 	var names []string
 	for _, s := range svc.Scopes() {
 		names = append(names, s.Name)
 	}
 	if q.Scope != "" && !slices.Contains(names, q.Scope) {
-		return malformed("scope", "no route has that one, and no claim is kept under it; there %s", are(names))
+		return malformed("scope", "no route or matching event has this scope (known scopes: %s)", listNames(names))
 	}
 	tags := svc.tagNames(q.Scope)
 	if name, _, _ := strings.Cut(q.Tag, "="); q.Tag != "" && !slices.Contains(tags, name) {
-		return malformed("tag", "no route makes one of that name, and no claim has it; there %s; the setting tags of a route adds one", are(tags))
+		return malformed("tag", "no route or matching event has this tag (known tags: %s); add it to the route's tags setting", listNames(tags))
 	}
 	return nil
 }
 
-// are says which names there are.
-func are(names []string) string {
-	switch len(names) {
-	case 0:
-		return "are none"
-	case 1:
-		return "is " + names[0]
+// listNames formats names for an error message.
+func listNames(names []string) string {
+	if len(names) == 0 {
+		return "none"
 	}
-	return "are " + strings.Join(names, ", ")
+	return strings.Join(names, ", ")
 }

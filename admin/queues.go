@@ -7,22 +7,23 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// A QueueStatus is a configured queue, over all replicas.
+// A QueueStatus describes a configured queue across all replicas.
 type QueueStatus struct {
-	Name      string      `json:"name"`                // its name
-	Scope     string      `json:"scope"`               // what its claims and its parked messages are kept under
-	Paused    *fleet.Note `json:"paused,omitempty"`    // an operator has paused it
-	Lag       int64       `json:"lag"`                 // messages that wait at the broker; -1: not known
-	Consumers []Consumer  `json:"consumers,omitempty"` // one for each replica that is up and consumes it
+	Name      string      `json:"name"`                // the queue's name
+	Scope     string      `json:"scope"`               // the scope of the queue's events
+	Paused    *fleet.Note `json:"paused,omitempty"`    // set if an operator has paused the queue
+	Lag       int64       `json:"lag"`                 // the number of messages waiting at the broker, or -1 if unknown
+	Consumers []Consumer  `json:"consumers,omitempty"` // one entry per live replica that consumes the queue
 }
 
-// A Consumer is one replica's, of one queue.
+// A Consumer describes how one replica is consuming a queue.
 type Consumer struct {
-	Host string `json:"host"` // the replica's
+	Host string `json:"host"` // the replica's host name
 	fleet.Queue
 }
 
-// Queues returns them in the configuration's order. Its error is the store's.
+// Queues returns the status of each queue, in configuration order. Errors come from the
+// store.
 func (svc *Service) Queues(ctx context.Context) ([]QueueStatus, error) {
 	all, configured := []QueueStatus{}, svc.Settings().Queues
 	if len(configured) == 0 {

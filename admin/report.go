@@ -10,59 +10,60 @@ import (
 	"oncegate/telemetry/money"
 )
 
-// A Report says what came of all replicas' deliveries in a time. It counts as the metrics
-// do; for other replicas than the one that is asked, it is a few seconds behind them.
+// A Report summarizes the deliveries of all replicas over a period. It counts in the same
+// way as the metrics. Counts from other replicas are a few seconds behind.
 type Report struct {
-	Namespace string        `json:"namespace"` // whose deliveries these are
-	From      time.Time     `json:"from"`      // the beginning of the first hour that is counted
+	Namespace string        `json:"namespace"` // the store namespace
+	From      time.Time     `json:"from"`      // the start of the first hour included
 	To        time.Time     `json:"to"`        // when the report was made
-	Total     Figures       `json:"total"`     // of all routes together
-	Routes    []RouteReport `json:"routes"`    // by name: those that are configured, and those that had deliveries
+	Total     Figures       `json:"total"`     // the totals of all routes
+	Routes    []RouteReport `json:"routes"`    // each route that is configured or had deliveries, sorted by name
 }
 
 // A RouteReport is one route's part of a report.
 type RouteReport struct {
 	Route string `json:"route"` // the route's name
 	Figures
-	Buckets []Bucket `json:"buckets,omitempty"` // the same over time, where that was asked for
+	Buckets []Bucket `json:"buckets,omitempty"` // the counts over time, if requested
 }
 
-// A Bucket holds the deliveries of some hours.
+// A Bucket counts the deliveries of one or more hours.
 type Bucket struct {
-	Start   time.Time        `json:"start"`             // when it begins
-	Results map[string]int64 `json:"results,omitempty"` // deliveries by result word
+	Start   time.Time        `json:"start"`             // the start of the period
+	Results map[string]int64 `json:"results,omitempty"` // deliveries by result
 }
 
-// Figures count deliveries. A batch is one.
+// Figures are delivery counts. A batch counts as one delivery.
 type Figures struct {
-	Deliveries  int64            `json:"deliveries"`               // all of them
-	Results     map[string]int64 `json:"results,omitempty"`        // the same by result word
-	Duplicates  int64            `json:"duplicates"`               // of events that had been seen before
+	Deliveries  int64            `json:"deliveries"`               // all deliveries
+	Results     map[string]int64 `json:"results,omitempty"`        // deliveries by result
+	Duplicates  int64            `json:"duplicates"`               // deliveries of events that had been seen before
 	Late        int64            `json:"late_duplicates"`          // duplicates that came more than five minutes after the first delivery
-	Refused     int64            `json:"refused"`                  // unverified, unkeyed, malformed, mismatch, unavailable, overload and unread
-	Stored      int64            `json:"stored"`                   // were new to the inbox and acknowledged, which does not say that they are done
-	Attempts    map[string]int64 `json:"inbox_attempts,omitempty"` // the inbox's attempts by result word, fresh for those that the app took; they are no deliveries
-	Stopped     Figure           `json:"duplicates_stopped"`       // were answered without the app, as their event was done (replay, waited) or in the inbox (accepted)
-	Avoided     Figure           `json:"second_runs_avoided"`      // were put off while an attempt ran or may have taken effect: busy, settling and held
-	Possible    Figure           `json:"possible_second_runs"`     // ran after an attempt that may have taken effect
-	WouldStop   Figure           `json:"would_stop"`               // were observed, and reached an app that had answered their event 2xx already
-	WouldRefuse map[string]int64 `json:"would_refuse,omitempty"`   // were observed, by the result word that enforcing would have refused them with
+	Rejected    int64            `json:"rejected"`                 // deliveries that were unverified, unkeyed, malformed, mismatch, unavailable, overload or unread
+	Stored      int64            `json:"stored"`                   // deliveries that added an event to the inbox
+	Attempts    map[string]int64 `json:"inbox_attempts,omitempty"` // the inbox's attempts by result; they do not count as deliveries
+	Stopped     Figure           `json:"duplicates_stopped"`       // duplicates that were not forwarded because the event was done or in the inbox
+	Avoided     Figure           `json:"second_runs_avoided"`      // duplicates that were postponed because an attempt was running or may have taken effect
+	Possible    Figure           `json:"possible_second_runs"`     // attempts that followed one that may have taken effect
+	WouldStop   Figure           `json:"would_stop"`               // observed duplicates of events for which the app had already returned a 2xx
+	WouldReject map[string]int64 `json:"would_reject,omitempty"`   // observed deliveries that enforce mode would have rejected, by result
 }
 
-// A Figure is a number of deliveries and the money in them.
+// A Figure is a number of deliveries and the sum of their amounts.
 type Figure struct {
-	Count int64      `json:"count"`           // how many deliveries
-	Money money.Sums `json:"money,omitempty"` // their amounts by currency, in thousandths of its major unit
+	Count int64      `json:"count"`           // the number of deliveries
+	Money money.Sums `json:"money,omitempty"` // the total per currency, in thousandths of the major unit
 }
 
-// Report reports on the last while, from the full hour before; in buckets of so many hours,
-// unless that is 0. It reads one record an hour. Its error is ErrQuery or the store's.
+// Report summarizes the period within, extended back to a full hour. If bucket is not zero,
+// it also splits the counts into periods of that length. It reads one record per hour, and
+// returns ErrQuery or a store error.
 func (svc *Service) Report(ctx context.Context, within, bucket time.Duration) (*Report, error) {
 	switch {
 	case within <= 0 || within > fleet.Retention:
-		return nil, malformed("within", "it must be a time of up to 35d, which is how long counts are kept")
+		return nil, malformed("within", "it must be a positive duration of at most 35d, because older counts are deleted")
 	case bucket < 0 || bucket%time.Hour != 0:
-		return nil, malformed("bucket", "it must be whole hours")
+		return nil, malformed("bucket", "it must be a whole number of hours")
 	}
 	now := time.Now().UTC()
 	read := svc.Shared().Hours
@@ -107,13 +108,13 @@ func sumHours(hours []fleet.Hour, route string) *fleet.Counts {
 func figuresOf(c *fleet.Counts) Figures {
 	of := func(e fleet.Effect) Figure { return Figure{c.Effects[e], c.Money[e]} }
 	f := Figures{
-		Results: c.Results, Duplicates: c.Duplicates, Late: c.Late, WouldRefuse: c.WouldRefuse, Stored: c.Stored, Attempts: c.Attempts,
+		Results: c.Results, Duplicates: c.Duplicates, Late: c.Late, WouldReject: c.WouldReject, Stored: c.Stored, Attempts: c.Attempts,
 		Stopped: of(fleet.Stopped), Avoided: of(fleet.Avoided), Possible: of(fleet.SecondRun), WouldStop: of(fleet.WouldStop),
 	}
 	for word, n := range c.Results {
 		f.Deliveries += n
-		if IsRefusal(word) {
-			f.Refused += n
+		if IsRejection(word) {
+			f.Rejected += n
 		}
 	}
 	return f

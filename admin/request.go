@@ -10,28 +10,27 @@ import (
 	"oncegate/lock"
 )
 
-// A Request is a kept request without its credentials and signatures.
+// A Request is a stored request with credentials and signatures removed.
 type Request struct {
-	Method string      `json:"method"`         // its method
-	Target string      `json:"target"`         // its path and query
-	Host   string      `json:"host"`           // its Host header
-	Header []HeaderRow `json:"header"`         // its other header lines, by name
-	Body   []byte      `json:"body,omitempty"` // its body, unless the route keeps headers alone
+	Method string      `json:"method"`         // the HTTP method
+	Target string      `json:"target"`         // the path and query
+	Host   string      `json:"host"`           // the Host header
+	Header []HeaderRow `json:"header"`         // the other headers, sorted by name
+	Body   []byte      `json:"body,omitempty"` // the body, unless the route stores only headers
 }
 
-// Request returns the request that an event's claim keeps. Its error is ErrNoRequest, with
-// the reason, or the store's.
+// Request returns an event's stored request. It returns ErrNoRequest or a store error.
 func (svc *Service) Request(ctx context.Context, scope string, digest lock.Digest) (*Request, error) {
 	records, err := svc.read(ctx, []lock.Key{{Namespace: svc.Namespace, Scope: scope, Digest: digest}})
 	if err != nil {
 		return nil, err
 	}
 	if records[0].Request == nil {
-		return nil, fmt.Errorf("%w: it was not kept, or was erased; record: full on the route keeps every request", ErrNoRequest)
+		return nil, fmt.Errorf("%w: it was not stored or has been erased; set store_requests: full on the route to store every request", ErrNoRequest)
 	}
 	kept, err := lock.Unseal(records[0].Request)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the encryption key that it was stored under is missing", ErrNoRequest)
+		return nil, fmt.Errorf("%w: the key that encrypted it is missing from encryption_keys", ErrNoRequest)
 	}
 	shown, err := storedrequest.Redacted(svc.routesOf(scope), kept)
 	if err != nil {

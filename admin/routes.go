@@ -16,23 +16,23 @@ import (
 
 // A Route is a configured route, without its secrets.
 type Route struct {
-	Name          string               `json:"name"`               // its name
-	Path          string               `json:"path"`               // where its deliveries arrive
-	Provider      string               `json:"provider,omitempty"` // its preset
-	Scope         string               `json:"scope"`              // what its claims are kept under
-	Mode          string               `json:"mode"`               // enforce, inbox, when-verified, observe or off, as configured
-	Off           *fleet.Note          `json:"off,omitempty"`      // an operator has switched it off, whatever mode says
-	Verified      bool                 `json:"verified"`           // it checks who sends
+	Name          string               `json:"name"`               // the route's name
+	Path          string               `json:"path"`               // the URL path that receives deliveries
+	Provider      string               `json:"provider,omitempty"` // the provider preset
+	Scope         string               `json:"scope"`              // the scope of the route's events
+	Mode          string               `json:"mode"`               // the configured mode
+	Off           *fleet.Note          `json:"off,omitempty"`      // set if an operator has switched the route off, which overrides the mode
+	Verified      bool                 `json:"verified"`           // whether the route verifies the sender
 	OnUnknown     config.UnknownPolicy `json:"on_unknown"`         // retry, hold or witness
-	OnStoreOutage config.Fallback      `json:"on_store_outage"`    // refuse or forward
-	Record        config.RecordPolicy  `json:"record"`             // what is kept of requests: none, unsettled, headers or full
+	OnStoreOutage config.Fallback      `json:"on_store_outage"`    // how deliveries are handled while the store is down
+	Record        config.RecordPolicy  `json:"store_requests"`     // which requests are stored
 	AppLimit      float64              `json:"app_limit"`          // the longest the app can work on a request, in seconds
-	RetryWindow   float64              `json:"retry_window"`       // how long its sender goes on sending an event, in seconds
+	RetryWindow   float64              `json:"retry_window"`       // how long the sender retries an event, in seconds
 	Retention     float64              `json:"retention"`          // how long a settled claim is kept, in seconds
-	Tags          []string             `json:"tags,omitempty"`     // the names of its events' tags
+	Tags          []string             `json:"tags,omitempty"`     // the names of the tags that the route extracts
 }
 
-// Settings returns the configuration that stands.
+// Settings returns the current configuration. It never returns nil.
 func (svc *Service) Settings() *config.Config {
 	if svc.Config == nil {
 		return &config.Config{}
@@ -40,8 +40,8 @@ func (svc *Service) Settings() *config.Config {
 	return svc.Config()
 }
 
-// PageURL is where people open the page.
-func (svc *Service) PageURL(context.Context) (string, error) {
+// DashboardURL returns admin_url if it is set, or else the admin listener's local URL.
+func (svc *Service) DashboardURL(context.Context) (string, error) {
 	c := svc.Settings()
 	if c.AdminURL != nil {
 		return c.AdminURL.String(), nil
@@ -49,7 +49,7 @@ func (svc *Service) PageURL(context.Context) (string, error) {
 	return LocalURL(c.Admin), nil
 }
 
-// LocalURL is how a listener is reached from its own host.
+// LocalURL returns the URL at which a listen address can be reached from the same host.
 func LocalURL(address string) string {
 	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
 		address = net.JoinHostPort("127.0.0.1", port)
@@ -70,10 +70,10 @@ func (svc *Service) route(name string) (*config.Route, error) {
 	if i := slices.IndexFunc(routes, func(r *config.Route) bool { return r.Name == name }); i >= 0 {
 		return routes[i], nil
 	}
-	return nil, malformed("route", "none has that name; there %s", are(svc.RouteNames()))
+	return nil, malformed("route", "no route has this name (known routes: %s)", listNames(svc.RouteNames()))
 }
 
-// scopeOf returns the scope of the route or the queue with a name; else the name.
+// scopeOf returns the scope of the named route or queue. If there is none, it returns name.
 func (svc *Service) scopeOf(name string) string {
 	for _, r := range svc.Settings().RoutesAndQueues() {
 		if r.Name == name {
@@ -92,8 +92,8 @@ func (svc *Service) routesOf(scope string) (routes []*config.Route) {
 	return routes
 }
 
-// Routes returns the routes there are. Its error is the store's, which knows what is
-// switched off.
+// Routes returns the configured routes. It asks the store which of them are switched off,
+// and returns the store's error.
 func (svc *Service) Routes(ctx context.Context) ([]Route, error) {
 	off, err := svc.Shared().Notes(ctx, fleet.Off, svc.RouteNames())
 	if err != nil {
@@ -103,7 +103,7 @@ func (svc *Service) Routes(ctx context.Context) ([]Route, error) {
 	for _, r := range svc.Settings().Routes {
 		routes = append(routes, Route{
 			Name: r.Name, Path: r.Path, Provider: r.Provider, Scope: r.Scope, Mode: r.ModeName(), Off: off[r.Name],
-			Verified: r.Verifier != nil, OnUnknown: r.OnUnknown, OnStoreOutage: r.OnStoreOutage, Record: r.Record,
+			Verified: r.Verifier != nil, OnUnknown: r.OnUnknown, OnStoreOutage: r.OnStoreOutage, Record: r.StoreRequests,
 			AppLimit: r.AppLimit.Seconds(), RetryWindow: r.RetryWindow().Seconds(), Retention: r.Retention.Seconds(), Tags: svc.tagNames(r.Scope),
 		})
 	}
@@ -112,14 +112,14 @@ func (svc *Service) Routes(ctx context.Context) ([]Route, error) {
 
 // A JobScope is a scope of the claims API.
 type JobScope struct {
-	Name      string               `json:"name"`       // its name, under which reports have it as they do a route
+	Name      string               `json:"name"`       // the scope's name, which reports list like a route
 	OnUnknown config.UnknownPolicy `json:"on_unknown"` // retry, hold or witness
 	AppLimit  float64              `json:"app_limit"`  // the longest that a job may run, in seconds
 	Retention float64              `json:"retention"`  // how long a settled claim is kept, in seconds
-	Paused    bool                 `json:"paused"`     // claims_paused is set: no job begins
+	Paused    bool                 `json:"paused"`     // claims_paused is set, so no job can start
 }
 
-// JobScopes returns those there are.
+// JobScopes returns the configured scopes of the claims API.
 func (svc *Service) JobScopes() (scopes []JobScope) {
 	claims := &svc.Settings().Claims
 	for _, s := range claims.Scopes {
@@ -128,34 +128,34 @@ func (svc *Service) JobScopes() (scopes []JobScope) {
 	return scopes
 }
 
-// A Switch takes oncegate out of the way of one route for a time, or puts it back.
+// A Switch temporarily turns off oncegate's handling of a route, or turns it back on.
 type Switch struct {
-	OffFor float64 `json:"off_for"` // for how many seconds, a day at most; 0 puts it back now
-	Reason string  `json:"reason"`  // why; required
+	OffFor float64 `json:"off_for"` // seconds to stay off, at most one day; 0 switches the route back on
+	Reason string  `json:"reason"`  // the operator's reason; required
 }
 
 const (
-	mostOff = 24 * time.Hour
-	// mostReason bounds what an operator says, in bytes.
-	mostReason = 1000
+	maxOff = 24 * time.Hour
+	// maxReason limits the length of an operator's reason, in bytes.
+	maxReason = 1000
 )
 
-// Switch makes all replicas treat a route as if its mode were off, or no longer: this one
-// at once, the others within fleet.Interval. Its error is ErrQuery or the store's.
+// Switch switches a route off or back on. This replica applies the change immediately, and
+// the others within fleet.Interval. Switch returns ErrQuery or a store error.
 func (svc *Service) Switch(ctx context.Context, name, who string, s Switch) error {
 	route, err := svc.route(name)
 	switch {
 	case err != nil:
 		return err
-	case strings.TrimSpace(s.Reason) == "" || len(s.Reason) > mostReason:
-		return malformed("the switch", "say why, in at most %d bytes", mostReason)
-	case s.OffFor != 0 && !(s.OffFor >= 1 && s.OffFor <= mostOff.Seconds()):
-		return malformed("the switch", "a route is switched off for a second to a day; for longer, say mode: off in the configuration")
+	case strings.TrimSpace(s.Reason) == "" || len(s.Reason) > maxReason:
+		return malformed("the switch", "give a reason of at most %d bytes", maxReason)
+	case s.OffFor != 0 && !(s.OffFor >= 1 && s.OffFor <= maxOff.Seconds()):
+		return malformed("the switch", "the duration must be between one second and one day; for longer, set mode: off in the configuration")
 	}
 	if err := svc.Shared().SetNote(ctx, fleet.Off, name, who, s.Reason, Seconds(s.OffFor)); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterwards)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
 	defer cancel()
 	verb := "on"
 	if s.OffFor > 0 {
@@ -168,21 +168,22 @@ func (svc *Service) Switch(ctx context.Context, name, who string, s Switch) erro
 	return nil
 }
 
-// logSwitch keeps a decision that is about no one event.
+// logSwitch adds an action on a route, inbox or queue to the audit log.
 func (svc *Service) logSwitch(ctx context.Context, scope, name, verb, who, reason string) error {
-	if svc.Evidence == nil {
+	if svc.DeliveryLog == nil {
 		return nil
 	}
-	return svc.Evidence.Write(ctx, []deliverylog.Entry{deliverylog.Decided(deliverylog.Entry{
-		Key: lock.Key{Namespace: svc.Namespace, Scope: scope}, Route: name, Result: verb, Facts: deliverylog.Facts{Who: who, Why: reason},
+	return svc.DeliveryLog.Write(ctx, []deliverylog.Entry{deliverylog.NewDecision(deliverylog.Entry{
+		Key: lock.Key{Namespace: svc.Namespace, Scope: scope}, Route: name, Result: verb, Details: deliverylog.Details{Who: who, Why: reason},
 	})})
 }
 
-// Seconds returns the duration that the API writes as a number.
+// Seconds converts a number of seconds, as used in the API, to a duration.
 func Seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// dashboardURL fills a route's dashboard_url in; empty where the claim lacks a part of it.
-func dashboardURL(pattern string, c *Claim) string {
+// providerURL fills the event's key and tags into a link template. It returns "" if a
+// placeholder has no value.
+func providerURL(pattern string, c *Event) string {
 	var pairs []string
 	for _, tag := range append([]string{"key=" + c.Key}, c.Tags...) {
 		if name, value, _ := strings.Cut(tag, "="); strings.Trim(value, ".") != "" {
@@ -195,8 +196,9 @@ func dashboardURL(pattern string, c *Claim) string {
 	return ""
 }
 
-// witnessQuestions are a route's, as configured; of a URL without what may be a credential.
-func witnessQuestions(r *config.Route) (questions []string) {
+// witnessQueries returns the SQL queries and URLs of a route's witness. It omits each URL's
+// user and query string, which may contain credentials.
+func witnessQueries(r *config.Route) (questions []string) {
 	if r.Witness == nil {
 		return nil
 	}

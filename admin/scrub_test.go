@@ -18,47 +18,47 @@ import (
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
-func TestBodiesLeaveSQLitesFiles(t *testing.T) {
+func TestBodiesAreScrubbedFromSQLiteFiles(t *testing.T) {
 	t.Parallel()
 	for _, verb := range []string{"erase", "forget"} {
-		t.Run(verb, func(t *testing.T) { testBodiesLeave(t, verb) })
+		t.Run(verb, func(t *testing.T) { testScrub(t, verb) })
 	}
 }
 
-func testBodiesLeave(t *testing.T, verb string) {
+func testScrub(t *testing.T, verb string) {
 	t.Parallel()
 	dir, personal := t.TempDir(), []byte("alice@example.org")
 	store := sqlitelock.Open(dir+"/claims.db", sqlitelock.Options{})
-	ev, evErr := sqllog.SQLite(dir+"/evidence.db", sqllog.Options{})
-	server, err := sql.Open("sqlite", dir+"/claims.db") // keeps the log when the command has ended
+	ev, evErr := sqllog.SQLite(dir+"/deliveries.db", sqllog.Options{})
+	server, err := sql.Open("sqlite", dir+"/claims.db") // like a running server, this keeps the WAL file open
 	if err := errors.Join(evErr, err); err != nil {
 		t.Fatal(err)
 	}
 	defer ev.Close()
 	defer server.Close()
-	d, _, _ := newDesk(t)
-	d.Store, d.Catalog, d.Evidence = store, store, ev
+	d, _, _ := newService(t)
+	d.Store, d.Catalog, d.DeliveryLog = store, store, ev
 	locktest.MustApply(t, store, locktest.Begin("evt_0"))
-	testenv.Eventually(t, "the log was emptied after the start", func() bool {
+	testenv.Eventually(t, "the initial WAL checkpoint", func() bool {
 		info, err := os.Stat(dir + "/claims.db-wal")
 		return err == nil && info.Size() == 0
 	})
 
 	done := locktest.Begin("evt_1")
 	done.Next.Key, done.Next.State, done.Next.Request = lock.KeyOf("shop", "stripe", "evt_1"), lock.StateDone, lock.Seal(personal)
-	(&lock.Answer{Status: 200, Body: personal}).Put(&done.Next)
+	(&lock.Response{Status: 200, Body: personal}).Put(&done.Next)
 	locktest.MustApply(t, store, done)
 	_, err = server.Exec("SELECT count(*) FROM claims")
-	entry := deliverylog.Entry{Key: done.Next.Key, Count: 1, Facts: deliverylog.Facts{Answer: &deliverylog.Answer{Body: personal}}}
+	entry := deliverylog.Entry{Key: done.Next.Key, Count: 1, Details: deliverylog.Details{Response: &deliverylog.Response{Body: personal}}}
 	if err := errors.Join(err, ev.Write(t.Context(), []deliverylog.Entry{entry})); err != nil {
 		t.Fatal(err)
 	}
-	if len(filesWith(t, dir+"/evidence*", personal)) == 0 {
-		t.Fatal("the body never was in a file: this shows nothing")
+	if len(filesWith(t, dir+"/deliveries*", personal)) == 0 {
+		t.Fatal("setup failed: the body was never written to a file")
 	}
 
-	claim := find(t, d, admin.Query{Key: "evt_1", Limit: 1}).Claims[0]
-	outcomes, err := d.Decide(t.Context(), admin.Decision{Verb: verb, Who: "bob", Reason: "asked", Claims: []admin.Ref{claim.Ref()}})
+	claim := find(t, d, admin.Query{Key: "evt_1", Limit: 1}).Events[0]
+	outcomes, err := d.Decide(t.Context(), admin.Decision{Action: admin.Action(verb), Who: "bob", Reason: "asked", Events: []admin.Ref{claim.Ref()}})
 	if err := errors.Join(err, store.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,8 @@ func testBodiesLeave(t *testing.T, verb string) {
 	}
 }
 
-// filesWith finds a text also as evidence has it, in JSON.
+// filesWith returns the files that contain text, either raw or as base64 like the delivery
+// log.
 func filesWith(t *testing.T, pattern string, text []byte) (names []string) {
 	t.Helper()
 	paths, _ := filepath.Glob(pattern)

@@ -13,18 +13,18 @@ import (
 	"oncegate/lock"
 )
 
-// Orders of a listing.
+// Values of Query.Sort.
 const (
-	SortDeadline = "deadline" // first what its sender gives up first
-	SortNewest   = "newest"   // the last change first
-	SortOldest   = "oldest"   // by the first delivery
+	SortDeadline = "deadline" // by the time at which the sender stops retrying
+	SortNewest   = "newest"   // most recently changed first
+	SortOldest   = "oldest"   // by the time of the first delivery
 )
 
-// Sorts returns the orders there are.
+// Sorts returns the valid values of Query.Sort.
 func Sorts() []string { return []string{SortDeadline, SortNewest, SortOldest} }
 
-// A position is a record's place in an order. It is made of the store's own moments, so
-// that it is the same whenever and by whichever replica the record is listed.
+// A position is a record's place in a sort order, and serves as the page cursor. It is based
+// on the store's clock, so every replica computes the same position at any time.
 type position struct {
 	Sort string
 	Rank time.Duration
@@ -46,19 +46,19 @@ type candidate struct {
 	read   time.Time
 }
 
-// A selection makes one page of any number of records, which come in any order. It holds
-// two pages' worth at most.
+// A selection builds one sorted page from any number of unsorted records. It keeps only
+// about two pages in memory.
 type selection struct {
 	service  *Service
 	q        Query
 	states   []lock.State
 	textTags []string
 	scopes   map[string]*Scope
-	// paged says that all records come from listings, which alone have positions that last.
-	paged  bool
-	after  *position // nil on the first page
-	kept   []candidate
-	totals *Totals // nil: nothing is summed up
+	// paged is true if all records come from Catalog.List. Only those have stable positions.
+	paged      bool
+	after      *position // nil on the first page
+	candidates []candidate
+	totals     *Totals // nil if totals are not computed
 }
 
 func (svc *Service) newSelection(q Query) (s *selection, err error) {
@@ -66,7 +66,8 @@ func (svc *Service) newSelection(q Query) (s *selection, err error) {
 		return nil, err
 	}
 	if q.Route != "" {
-		// Metrics name queues, and scopes of the claims API, as they do routes.
+		// Links from alerts may name a queue or a claims API scope here, because the metrics
+		// label those as routes.
 		q.Scope = svc.scopeOf(q.Route)
 		if _, err := svc.route(q.Route); err != nil && svc.scope(q.Scope).orphaned {
 			return nil, err
@@ -79,16 +80,16 @@ func (svc *Service) newSelection(q Query) (s *selection, err error) {
 	indexed := s.states != nil && !slices.ContainsFunc(s.states, func(state lock.State) bool {
 		return state != lock.StateAccepted && !slices.Contains(openStates, state)
 	})
-	many := slices.Contains(s.states, lock.StateAccepted) && !q.Held && svc.longBacklogs() != nil
+	many := slices.Contains(s.states, lock.StateAccepted) && !q.NeedsAttention && svc.longBacklogs() != nil
 	s.paged = q.Result == "" && q.Key == "" && !q.ByTime && (indexed || !q.Quick)
 	switch {
 	case q.ByTime && !q.Totals:
 		s.q.Sort = sortByTime
 	case !s.paged && (q.After != "" || q.Totals):
-		return nil, malformed("the question", "with key, result or quick there are neither totals nor a next page, and by_time has no totals")
+		return nil, malformed("the query", "key, result and quick support neither totals nor paging, and by_time does not support totals")
 	case !s.paged:
 		s.q.Sort = cmp.Or(q.Sort, SortNewest)
-	case q.Held:
+	case q.NeedsAttention:
 		s.q.Sort = cmp.Or(q.Sort, SortDeadline)
 	case many && q.Quick:
 		s.q.Sort = ""
@@ -100,7 +101,7 @@ func (svc *Service) newSelection(q Query) (s *selection, err error) {
 		s.after = &position{}
 		text, err := base64.RawURLEncoding.DecodeString(q.After)
 		if err != nil || json.Unmarshal(text, s.after) != nil || s.after.Scope == "" || !plainText(s.after.Scope) || s.after.Sort != s.q.Sort {
-			return nil, malformed("after", "it must be the next of an earlier page in the same order")
+			return nil, malformed("after", "it must be the next value from an earlier page with the same sort order")
 		}
 	}
 	return s, nil
@@ -118,10 +119,10 @@ func (s *selection) selects(r *lock.Record) bool {
 	return inState && s.q.matches(r, s.scope(r.Scope)) && s.textHit(r) >= 0
 }
 
-// textHit says where a record has the query's Text first: 0 in its key, from 1 on as one of
-// textTags; -1: nowhere.
+// textHit returns where the query's Text first matches r: 0 for the key, i+1 for
+// textTags[i], or -1 if it does not match.
 func (s *selection) textHit(r *lock.Record) int {
-	if strings.Contains(r.Text, s.q.Text) || !s.paged && has(r, s.q.Text) {
+	if strings.Contains(r.Text, s.q.Text) || !s.paged && hasKey(r, s.q.Text) {
 		return 0
 	}
 	for i, tag := range s.textTags {
@@ -136,7 +137,7 @@ func (s *selection) position(r *lock.Record) position {
 	p := position{Sort: s.q.Sort, Cursor: lock.Cursor{Scope: r.Scope, Digest: r.Digest}}
 	clock := r.Clock
 	if !s.paged {
-		clock = 0 // what was read has none
+		clock = 0 // Store.Read does not report the clock
 	}
 	switch scope := s.scope(r.Scope); {
 	case p.Sort == SortNewest:
@@ -145,7 +146,8 @@ func (s *selection) position(r *lock.Record) position {
 		p.Rank = clock - r.FirstSeen
 	case p.Sort == SortDeadline && scope.hasDeadline(r):
 		p.Rank = clock - r.FirstSeen + scope.RetryWindow
-	case p.Sort == SortDeadline: // behind all deadlines, the newest first
+		// Events without a deadline come last, newest first.
+	case p.Sort == SortDeadline:
 		p.Rank = math.MaxInt64/4*3 + r.Written - clock
 	}
 	return p
@@ -153,8 +155,8 @@ func (s *selection) position(r *lock.Record) position {
 
 func (s *selection) ahead(p position) bool { return s.after == nil || p.compare(*s.after) > 0 }
 
-// take takes in a record that is selected, and reports whether it lies after the cursor.
-func (s *selection) take(r *lock.Record) bool {
+// add adds a matching record, and reports whether it comes after the cursor.
+func (s *selection) add(r *lock.Record) bool {
 	now, at := time.Now(), s.position(r)
 	if s.totals != nil {
 		s.totals.add(r, s.scope(r.Scope), now)
@@ -163,23 +165,23 @@ func (s *selection) take(r *lock.Record) bool {
 		return false
 	}
 	light := *r
-	light.AnswerBody = nil
+	light.ResponseBody = nil
 	if r.Request != nil {
 		light.Request = []byte{0}
 	}
-	s.kept = append(s.kept, candidate{at, &light, now})
-	if len(s.kept) > 2*s.q.Limit+64 {
+	s.candidates = append(s.candidates, candidate{at, &light, now})
+	if len(s.candidates) > 2*s.q.Limit+64 {
 		s.trim()
 	}
 	return true
 }
 
-// trim keeps a page and one more. A record may have come twice: by two indexes, or in two
-// states.
+// trim sorts the candidates and keeps one more than a page. It also removes duplicates,
+// because a record can be found through two indexes or change state during the search.
 func (s *selection) trim() {
-	slices.SortFunc(s.kept, func(a, b candidate) int { return a.at.compare(b.at) })
-	seen := make(map[lock.Cursor]bool, len(s.kept))
-	s.kept = slices.DeleteFunc(s.kept, func(c candidate) bool {
+	slices.SortFunc(s.candidates, func(a, b candidate) int { return a.at.compare(b.at) })
+	seen := make(map[lock.Cursor]bool, len(s.candidates))
+	s.candidates = slices.DeleteFunc(s.candidates, func(c candidate) bool {
 		if seen[c.at.Cursor] || len(seen) > s.q.Limit {
 			return true
 		}
@@ -190,12 +192,12 @@ func (s *selection) trim() {
 
 func (s *selection) page() Page {
 	s.trim()
-	page := Page{Claims: []Claim{}, More: len(s.kept) > s.q.Limit, Totals: s.totals}
-	for _, c := range s.kept[:min(len(s.kept), s.q.Limit)] {
-		page.Claims = append(page.Claims, s.service.claim(c.record, c.read))
+	page := Page{Events: []Event{}, More: len(s.candidates) > s.q.Limit, Totals: s.totals}
+	for _, c := range s.candidates[:min(len(s.candidates), s.q.Limit)] {
+		page.Events = append(page.Events, s.service.event(c.record, c.read))
 	}
 	if page.More && s.paged {
-		page.Next = s.kept[s.q.Limit-1].at.encode()
+		page.Next = s.candidates[s.q.Limit-1].at.encode()
 	}
 	return page
 }

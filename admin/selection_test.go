@@ -24,23 +24,23 @@ func find(t *testing.T, d *admin.Service, q admin.Query) admin.Page {
 
 func tagged(tags ...string) func(*lock.Record) { return func(r *lock.Record) { r.Tags = tags } }
 
-func TestPagingHoldsWhileEventsCome(t *testing.T) {
+func TestPagingIsStableWhileEventsArrive(t *testing.T) {
 	for _, sort := range append(admin.Sorts(), "") {
-		for _, state := range []string{"", "unknown,released"} {
-			t.Run("U11 "+sort+" "+state, func(t *testing.T) {
-				d, store, put := newDesk(t)
-				d.Evidence = nil
+		for _, state := range []string{"", "unknown,failed"} {
+			t.Run(sort+" "+state, func(t *testing.T) {
+				d, store, put := newService(t)
+				d.DeliveryLog = nil
 				const n = 400
 				for i := range n {
 					put([]string{"stripe", "github"}[i%2], fmt.Sprint("evt_", i), []lock.State{lock.StateUnknown, lock.StateReleased}[i/2%2])
 				}
 				seen := map[string]int{}
-				for q := (admin.Query{Sort: sort, State: state, Limit: 90}); len(seen) == 0 || q.After != ""; {
+				for q := (admin.Query{Sort: sort, Status: state, Limit: 90}); len(seen) == 0 || q.After != ""; {
 					page := find(t, d, q)
-					for _, c := range page.Claims {
+					for _, c := range page.Events {
 						seen[c.Key]++
 						if seen[c.Key] > 1 {
-							t.Fatalf("%s twice", c.Key)
+							t.Fatalf("%s was returned twice", c.Key)
 						}
 					}
 					q.After = page.Next
@@ -58,7 +58,7 @@ func TestPagingHoldsWhileEventsCome(t *testing.T) {
 }
 
 func TestTextAndTotals(t *testing.T) {
-	d, store, put := newDesk(t)
+	d, store, put := newService(t)
 	d.Scopes = func() []admin.Scope {
 		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, Tags: []string{"order", "customer"}}}
 	}
@@ -69,61 +69,61 @@ func TestTextAndTotals(t *testing.T) {
 	put("stripe", "evt_open", lock.StateUnknown, tagged("amount=5", "currency=jpy", "customer=4471"))
 	old := time.Now().Add(-time.Hour)
 	entries := []deliverylog.Entry{{Key: lock.KeyOf("shop", "stripe", "evt_order"), Tags: []string{"order=#4471"}, First: old, Last: old, Count: 7}}
-	for i := range 300 { // so that it is not among the latest
+	for i := range 300 { // push the first entry out of the recent entries
 		entries = append(entries, deliverylog.Entry{ID: deliverylog.ID{1, byte(i), byte(i >> 8)}, Key: lock.KeyOf("shop", "stripe", "x"), First: time.Now(), Last: time.Now()})
 	}
-	if err := d.Evidence.Write(t.Context(), entries); err != nil {
+	if err := d.DeliveryLog.Write(t.Context(), entries); err != nil {
 		t.Fatal(err)
 	}
 	if got := find(t, d, admin.Query{Text: "4471", Totals: true, Limit: 1}).Totals; got.Count != 3 || len(got.Groups) != 2 || got.Money.String() != "3.30 + 5 JPY" {
 		t.Errorf("%+v", got)
 	}
 	quick := find(t, d, admin.Query{Text: "4471", Quick: true, Limit: 9})
-	if got := inOrder(quick); !slices.Equal(got, []string{"evt_open", "evt_order"}) || quick.Claims[1].Deliveries != 7 {
-		t.Errorf("by indexes: %+v", quick.Claims)
+	if got := inOrder(quick); !slices.Equal(got, []string{"evt_open", "evt_order"}) || quick.Events[1].Deliveries != 7 {
+		t.Errorf("quick search returned %+v", quick.Events)
 	}
 	if got := inOrder(find(t, d, admin.Query{ChangedWithin: time.Minute, Sort: admin.SortNewest, Limit: 9})); !slices.Equal(got, []string{"evt_open"}) {
 		t.Errorf("changed: %v", got)
 	}
 }
 
-// U03 Whatever nothing else will move waits for a person.
-func TestNobodyElseWill(t *testing.T) {
-	d, store, put := newDesk(t)
+// An event is held if its witness has timed out or its route was removed.
+func TestStuckEventsAreHeld(t *testing.T) {
+	d, store, put := newService(t)
 	d.Scopes = func() []admin.Scope {
 		return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.WitnessUnknown}}
 	}
 	put("stripe", "the witness can't tell", lock.StateUnknown)
 	store.Advance(11 * time.Minute)
-	put("stripe", "the witness may yet", lock.StateUnknown)
+	put("stripe", "the witness still has time", lock.StateUnknown)
 	put("renamed", "no route", lock.StateUnknown)
-	if got := inOrder(find(t, d, admin.Query{Held: true, Limit: 9})); !slices.Equal(got, []string{"the witness can't tell", "no route"}) {
+	if got := inOrder(find(t, d, admin.Query{NeedsAttention: true, Limit: 9})); !slices.Equal(got, []string{"the witness can't tell", "no route"}) {
 		t.Errorf("held: %v", got)
 	}
 }
 
-func TestRerunKeepsItsRateAndStopsAtThreeFailures(t *testing.T) {
+func TestRetryRateAndFailureLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, _, put := newDesk(t)
-		d.Evidence, d.Forwardable = nil, func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
+		d, _, put := newService(t)
+		d.DeliveryLog, d.Forwardable = nil, func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
 		runs := 0
-		d.Rerun = func(context.Context, string, []byte) (admin.Run, error) {
+		d.Resend = func(context.Context, string, []byte) (admin.Run, error) {
 			runs++
 			return admin.Run{Result: []string{"fresh", "failed"}[runs%2]}, nil
 		}
 		for i := range 9 {
 			put("stripe", fmt.Sprint(i), lock.StateUnknown, func(r *lock.Record) { r.Request = lock.Seal([]byte("POST")) })
 		}
-		decision, unknown := admin.Decision{Verb: "rerun", Who: "alice", Reason: "db: back", Rate: 2}, admin.Query{State: "unknown", Limit: 9}
-		for _, c := range find(t, d, unknown).Claims {
-			decision.Claims = append(decision.Claims, c.Ref())
+		decision, unknown := admin.Decision{Action: "retry", Who: "alice", Reason: "db: back", Rate: 2}, admin.Query{Status: "unknown", Limit: 9}
+		for _, c := range find(t, d, unknown).Events {
+			decision.Events = append(decision.Events, c.Ref())
 		}
 		began := time.Now()
 		outcomes, err := d.Decide(t.Context(), decision)
 		if err != nil || runs != 5 || time.Since(began) != 2*time.Second || outcomes[5].Code != "skipped" || find(t, d, unknown).Totals.Count != 4 {
 			t.Errorf("%d runs in %v: %+v, %v", runs, time.Since(began), outcomes, err)
 		}
-		if c := find(t, d, admin.Query{State: "released", Limit: 1}).Claims[0]; c.Why != "operator" || c.Operator != "alice" || c.OperatorReason != "db: back" {
+		if c := find(t, d, admin.Query{Status: "failed", Limit: 1}).Events[0]; c.Cause != "operator" || c.Operator != "alice" || c.OperatorReason != "db: back" {
 			t.Errorf("%+v", c)
 		}
 	})

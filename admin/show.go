@@ -9,38 +9,38 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// A History is all that is known of one event. Its claim is absent where evidence
-// alone knows it: its route observes, or the claim is past its retention.
+// A History contains everything that is known about an event. The status is StatusAbsent if
+// the event appears only in the delivery log.
 type History struct {
-	Claim         Claim    `json:"claim"`                       // its claim
-	Answer        *Answer  `json:"answer,omitempty"`            // the stored answer, which duplicates get
-	Timeline      []Moment `json:"timeline"`                    // what happened, in the order in which it began; the last thousand
-	Changes       []Change `json:"changes,omitempty"`           // what happened to replicas around that time
-	Questions     []string `json:"witness_questions,omitempty"` // what its route's witness is asked
-	Evidence      bool     `json:"evidence"`                    // false where none is kept or could be read: the timeline says nothing then
-	EvidenceError string   `json:"evidence_error,omitempty"`    // why it could not be read
+	Event            Event           `json:"event"`                        // the event
+	Response         *Response       `json:"response,omitempty"`           // the stored response that duplicates receive
+	Timeline         []TimelineEntry `json:"timeline"`                     // the last 1,000 log entries, oldest first
+	Changes          []ReplicaChange `json:"changes,omitempty"`            // replica starts, stops and reloads around the time of the event
+	WitnessQueries   []string        `json:"witness_queries,omitempty"`    // the queries of the route's witness
+	DeliveryLog      bool            `json:"delivery_log"`                 // false if the delivery log is disabled or unreadable, which leaves the timeline empty
+	DeliveryLogError string          `json:"delivery_log_error,omitempty"` // why the delivery log could not be read
 }
 
-// A Moment is one delivery of an event, several that are alike, an operator's decision or
-// a witness's answer.
-type Moment struct {
-	At        time.Time `json:"at"`                  // when the first of them came
-	Last      time.Time `json:"last"`                // when the last one did
-	Count     int       `json:"count"`               // how many it stands for
-	Kind      string    `json:"kind"`                // delivery; attempt, by the inbox; decision; or witness
-	Route     string    `json:"route,omitempty"`     // the route that it came on
-	Result    string    `json:"result"`              // the result word, the operator's verb, or the witness's answer
-	Status    int       `json:"status,omitempty"`    // what the sender was answered
+// A TimelineEntry is a group of similar deliveries, an inbox attempt, an operator's decision
+// or a witness's result.
+type TimelineEntry struct {
+	At        time.Time `json:"at"`                  // the time of the first occurrence
+	Last      time.Time `json:"last"`                // the time of the last occurrence
+	Count     int       `json:"count"`               // the number of occurrences
+	Kind      string    `json:"kind"`                // delivery, attempt (by the inbox), decision or witness
+	Route     string    `json:"route,omitempty"`     // the route that received the delivery
+	Result    string    `json:"result"`              // the Oncegate-Result value, the operator's action or the witness's result
+	Status    int       `json:"status,omitempty"`    // the HTTP status returned to the sender
 	Duplicate bool      `json:"duplicate,omitempty"` // the event had been seen before
-	Late      bool      `json:"late,omitempty"`      // that was more than five minutes before
-	deliverylog.Facts
+	Late      bool      `json:"late,omitempty"`      // the event was first seen more than five minutes earlier
+	deliverylog.Details
 }
 
-// MostTimeline bounds a timeline.
-const MostTimeline = 1000
+// MaxTimeline is the maximum number of entries in a timeline.
+const MaxTimeline = 1000
 
-// Show returns what is known of an event, its bodies where body says so. Its error
-// is ErrNotFound or the store's.
+// Show returns an event's history, with response bodies if body is true. It returns
+// ErrNotFound or a store error.
 func (svc *Service) Show(ctx context.Context, scope string, digest lock.Digest, body bool) (*History, error) {
 	histories, err := svc.histories(ctx, []lock.Key{{Namespace: svc.Namespace, Scope: scope, Digest: digest}}, body)
 	if err != nil {
@@ -49,8 +49,8 @@ func (svc *Service) Show(ctx context.Context, scope string, digest lock.Digest, 
 	return histories[0], nil
 }
 
-// ShowKey is Show for an event key, which each scope may know; and for
-// scope:key, as Oncegate-Event and the logs write it.
+// ShowKey is like Show, but looks up an event key in one scope, or in all if scope is empty.
+// It also accepts scope:key, the format of the Oncegate-Event header.
 func (svc *Service) ShowKey(ctx context.Context, scope, text string, body bool) ([]*History, error) {
 	keys := svc.keys(scope, text)
 	if len(keys) == 0 {
@@ -59,13 +59,13 @@ func (svc *Service) ShowKey(ctx context.Context, scope, text string, body bool) 
 	return svc.histories(ctx, keys, body)
 }
 
-// keys are those that an event key may stand for: one in each scope, or in the one
-// that is named, and that of a number beside it.
+// keys returns the store keys that text could refer to in the given scope, or in all scopes.
+// If text is a number, its numeric form is included.
 func (svc *Service) keys(scope, text string) (keys []lock.Key) {
 	for _, s := range svc.Scopes() {
 		if scope == "" || s.Name == scope {
 			keys = append(keys, lock.KeyOf(svc.Namespace, s.Name, text))
-			if number := numbered(text); number != text {
+			if number := numericKey(text); number != text {
 				keys = append(keys, lock.KeyOf(svc.Namespace, s.Name, number))
 			}
 		}
@@ -80,15 +80,16 @@ func (svc *Service) keys(scope, text string) (keys []lock.Key) {
 	return keys
 }
 
-// numbered is the key of a number, which a provider's ID may be; see keyextract.
-func numbered(text string) string {
+// numericKey returns the key that keyextract would produce if text were a JSON number. Other
+// text is returned unchanged.
+func numericKey(text string) string {
 	if text == "" || strings.Trim(text, "0123456789") != "" {
 		return text
 	}
 	return "#" + text
 }
 
-// histories returns what is known of the events with these keys, at least one.
+// histories returns the histories of the given events, or ErrNotFound if none exists.
 func (svc *Service) histories(ctx context.Context, keys []lock.Key, body bool) (histories []*History, err error) {
 	records, err := svc.read(ctx, keys)
 	if err != nil {
@@ -99,7 +100,7 @@ func (svc *Service) histories(ctx context.Context, keys []lock.Key, body bool) (
 		if err != nil {
 			return nil, err
 		}
-		if history.Claim.State != Absent || len(history.Timeline) > 0 {
+		if history.Event.Status != StatusAbsent || len(history.Timeline) > 0 {
 			histories = append(histories, history)
 		}
 	}
@@ -108,47 +109,46 @@ func (svc *Service) histories(ctx context.Context, keys []lock.Key, body bool) (
 	}
 	replicas := svc.Status(ctx).Replicas
 	for _, h := range histories {
-		h.Changes = changes(replicas, &h.Claim)
+		h.Changes = changes(replicas, &h.Event)
 	}
 	return histories, nil
 }
 
-// history puts together what claim and evidence say of an event, either of which may
-// be missing.
+// history combines an event's claim and log entries. Either may be missing.
 func (svc *Service) history(ctx context.Context, key lock.Key, r *lock.Record, body bool) (*History, error) {
-	answer, err := answerOf(r, body)
+	response, err := responseOf(r, body)
 	if err != nil {
 		return nil, err
 	}
-	history := &History{Answer: answer, Timeline: []Moment{}}
+	history := &History{Response: response, Timeline: []TimelineEntry{}}
 	var entries []deliverylog.Entry
-	if svc.Evidence != nil {
+	if svc.DeliveryLog != nil {
 		entries, err = svc.entries(ctx, key.Scope, key.Digest)
-		history.Evidence = err == nil
-		if err != nil { // without it the claim still is what counts
-			history.EvidenceError = err.Error()
+		history.DeliveryLog = err == nil
+		if err != nil { // the claim is still worth showing
+			history.DeliveryLogError = err.Error()
 		}
 	}
 	for i := range entries {
-		history.Timeline = append(history.Timeline, momentOf(&entries[i], body))
+		history.Timeline = append(history.Timeline, timelineEntry(&entries[i], body))
 	}
 	if !r.Exists() {
 		*r = absent(key, entries)
 	}
 	for _, route := range svc.routesOf(key.Scope) {
-		history.Questions = append(history.Questions, witnessQuestions(route)...)
+		history.WitnessQueries = append(history.WitnessQueries, witnessQueries(route)...)
 	}
-	claims := []Claim{svc.claim(r, time.Now())}
-	claims[0].learn(entries, body)
-	err = svc.addTaken(ctx, claims)
-	history.Claim = claims[0]
+	events := []Event{svc.event(r, time.Now())}
+	events[0].addLogEntries(entries, body)
+	err = svc.addAssignees(ctx, events)
+	history.Event = events[0]
 	return history, err
 }
 
-func momentOf(e *deliverylog.Entry, body bool) Moment {
-	m := Moment{
+func timelineEntry(e *deliverylog.Entry, body bool) TimelineEntry {
+	m := TimelineEntry{
 		At: e.First, Last: e.Last, Count: e.Count, Kind: "delivery", Route: e.Route, Result: e.Result, Status: e.Status,
-		Duplicate: e.Duplicate, Late: e.Late, Facts: e.Facts,
+		Duplicate: e.Duplicate, Late: e.Late, Details: e.Details,
 	}
 	switch e.Kind {
 	case deliverylog.KindDecision:
@@ -158,11 +158,11 @@ func momentOf(e *deliverylog.Entry, body bool) Moment {
 	case deliverylog.KindWitness:
 		m.Kind = "witness"
 	}
-	m.Text = "" // the claim says it
-	if m.Answer != nil && !body {
-		bare := *m.Answer
+	m.Text = "" // already in Event.Key
+	if m.Response != nil && !body {
+		bare := *m.Response
 		bare.Body = nil
-		m.Answer = &bare
+		m.Response = &bare
 	}
 	return m
 }

@@ -7,45 +7,48 @@ import (
 	"oncegate/lock"
 )
 
-// Stats are figures of deliveries and of claims.
+// Stats are counts of deliveries and events.
 type Stats struct {
-	Since         *time.Time                `json:"since,omitempty"`          // from when deliveries are counted; without it, as far back as evidence goes
-	Routes        []RouteFigure             `json:"routes"`                   // deliveries, by route and provider
-	Evidence      bool                      `json:"evidence"`                 // false where none is kept or could be read: there are no routes then
-	EvidenceError string                    `json:"evidence_error,omitempty"` // why it could not be read
-	Claims        map[string]map[string]int `json:"claims"`                   // how many, by scope and then by state
+	Since            *time.Time                     `json:"since,omitempty"`              // the start of the period; if omitted, the whole delivery log is counted
+	Routes           []RouteStats                   `json:"routes"`                       // deliveries, by route and provider
+	DeliveryLog      bool                           `json:"delivery_log"`                 // false if the delivery log is disabled or unreadable, which leaves routes empty
+	DeliveryLogError string                         `json:"delivery_log_error,omitempty"` // why the delivery log could not be read
+	Events           map[string]map[EventStatus]int `json:"events"`                       // events by scope and status; discarded events count as done
 }
 
-// A RouteFigure counts the deliveries of a route that had an event key. Those of
-// a batch count once for each of its events.
-type RouteFigure struct {
+// RouteStats counts a route's deliveries that had an event key. A batch counts once for each
+// of its events.
+type RouteStats struct {
 	Route      string         `json:"route"`              // the route's name
-	Provider   string         `json:"provider,omitempty"` // its preset
-	Deliveries int            `json:"deliveries"`         // first ones and duplicates
-	First      int            `json:"first"`              // of events not seen before
-	Duplicates int            `json:"duplicates"`         // of events seen before
+	Provider   string         `json:"provider,omitempty"` // the route's provider
+	Deliveries int            `json:"deliveries"`         // all deliveries, including duplicates
+	First      int            `json:"first"`              // deliveries of new events
+	Duplicates int            `json:"duplicates"`         // deliveries of events seen before
 	Late       int            `json:"late_duplicates"`    // duplicates that came more than five minutes after the first
-	Results    map[string]int `json:"results"`            // deliveries by result word
+	Results    map[string]int `json:"results"`            // deliveries by result
 }
 
-// Stats returns figures of the deliveries that came within the last while; all
-// that evidence has, where within is 0.
+// Stats counts all events in the store, and the deliveries that are newer than within. If
+// within is zero, it counts the whole delivery log.
 func (svc *Service) Stats(ctx context.Context, within time.Duration) (*Stats, error) {
 	counts, err := svc.Catalog.Count(ctx, svc.Namespace)
 	if err != nil {
 		return nil, err
 	}
-	s := &Stats{Routes: []RouteFigure{}, Claims: map[string]map[string]int{}}
+	s := &Stats{Routes: []RouteStats{}, Events: map[string]map[EventStatus]int{}}
 	for at, n := range counts.Claims {
 		if at.Scope == lock.LeaderScope || at.State == lock.StateNone {
 			continue
 		}
-		if s.Claims[at.Scope] == nil {
-			s.Claims[at.Scope] = map[string]int{}
+		if s.Events[at.Scope] == nil {
+			s.Events[at.Scope] = map[EventStatus]int{}
 		}
-		s.Claims[at.Scope][at.State.String()] = n
+		s.Events[at.Scope][defaultStatus(at.State)] = n
 	}
-	if svc.Evidence == nil {
+	if err := svc.countHeld(ctx, s); err != nil {
+		return nil, err
+	}
+	if svc.DeliveryLog == nil {
 		return s, nil
 	}
 	since := time.UnixMicro(0)
@@ -53,15 +56,15 @@ func (svc *Service) Stats(ctx context.Context, within time.Duration) (*Stats, er
 		since = time.Now().Add(-within).UTC()
 		s.Since = &since
 	}
-	figures, err := svc.Evidence.Figures(ctx, svc.Namespace, since)
-	s.Evidence = err == nil
-	if err != nil { // the claims can be counted all the same
-		s.EvidenceError = err.Error()
+	figures, err := svc.DeliveryLog.Figures(ctx, svc.Namespace, since)
+	s.DeliveryLog = err == nil
+	if err != nil { // the event counts are still valid
+		s.DeliveryLogError = err.Error()
 	}
 	for _, f := range figures { // ordered by route and provider
 		last := len(s.Routes) - 1
 		if last < 0 || s.Routes[last].Route != f.Route || s.Routes[last].Provider != f.Provider {
-			s.Routes = append(s.Routes, RouteFigure{Route: f.Route, Provider: f.Provider, Results: map[string]int{}})
+			s.Routes = append(s.Routes, RouteStats{Route: f.Route, Provider: f.Provider, Results: map[string]int{}})
 			last++
 		}
 		r := &s.Routes[last]
@@ -72,4 +75,24 @@ func (svc *Service) Stats(ctx context.Context, within time.Duration) (*Stats, er
 		r.Results[f.Result] += f.Deliveries
 	}
 	return s, nil
+}
+
+// countHeld moves held events out of the unknown and failed counts. The store cannot count
+// them separately, because it does not know the routes' policies.
+func (svc *Service) countHeld(ctx context.Context, s *Stats) error {
+	page, err := svc.find(ctx, Query{Status: "failed,unknown,held", Totals: true, Limit: 1})
+	if err != nil {
+		return err
+	}
+	for _, counts := range s.Events {
+		delete(counts, StatusFailed)
+		delete(counts, StatusUnknown)
+	}
+	for _, g := range page.Totals.Groups {
+		if s.Events[g.Scope] == nil {
+			s.Events[g.Scope] = map[EventStatus]int{}
+		}
+		s.Events[g.Scope][g.Status] += g.Count
+	}
+	return nil
 }

@@ -8,53 +8,53 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// A Status says how the store and the replicas are.
+// A Status describes the health of the store and the replicas.
 type Status struct {
-	Namespace    string          `json:"namespace"`               // which apps share these claims
-	Store        string          `json:"store"`                   // sqlite, postgres, mysql or redis
-	StoreError   string          `json:"store_error,omitempty"`   // why the store can't be used; absent where it can
-	RoundTrip    float64         `json:"round_trip"`              // how long the store took to list the replicas, in seconds
-	AcceptedWeak []string        `json:"accepted_weak,omitempty"` // weaknesses of the store that the configuration accepts
-	Evidence     string          `json:"evidence"`                // shared by all replicas; local: each has its own; or none
-	Replica      string          `json:"replica,omitempty"`       // the ID of the one that answers
-	Replicas     []fleet.Replica `json:"replicas"`                // those of the last three days, the youngest first; without a store, this one alone
+	Namespace     string          `json:"namespace"`                // the store namespace
+	Store         string          `json:"store"`                    // sqlite, postgres, mysql or redis
+	StoreError    string          `json:"store_error,omitempty"`    // why the store cannot be used; omitted if it is healthy
+	RoundTrip     float64         `json:"round_trip"`               // how long the store took to list the replicas, in seconds
+	AcceptedRisks []string        `json:"accepted_risks,omitempty"` // unsafe store settings that the configuration allows
+	DeliveryLog   string          `json:"delivery_log"`             // where the delivery log is kept: shared, local (per replica) or none
+	Replica       string          `json:"replica,omitempty"`        // the ID of the responding replica
+	Replicas      []fleet.Replica `json:"replicas"`                 // replicas seen in the last three days, newest first; only this one if the store is down
 }
 
-// Where evidence is kept.
+// Locations of the delivery log.
 const (
-	EvidenceShared = "shared"
-	EvidenceLocal  = "local"
-	EvidenceNone   = "none"
+	DeliveryLogShared = "shared"
+	DeliveryLogLocal  = "local"
+	DeliveryLogNone   = "none"
 )
 
-// EvidencePlace says whose deliveries and decisions this service's evidence knows.
-func (svc *Service) EvidencePlace() string {
+// DeliveryLogLocation reports whether the delivery log is shared, local or disabled.
+func (svc *Service) DeliveryLogLocation() string {
 	switch {
-	case svc.Evidence == nil:
-		return EvidenceNone
+	case svc.DeliveryLog == nil:
+		return DeliveryLogNone
 	case svc.Settings().Store.Kind == "redis":
-		return EvidenceLocal
+		return DeliveryLogLocal
 	}
-	return EvidenceShared
+	return DeliveryLogShared
 }
 
-// statusTime is how long the store has to answer before it counts as away.
-const statusTime = 5 * time.Second
+// statusTimeout is how long Status waits before it reports the store as unavailable.
+const statusTimeout = 5 * time.Second
 
-// Status says how things are, also while the store is away.
+// Status returns the current health. It works even when the store is down.
 func (svc *Service) Status(ctx context.Context) *Status {
-	ctx, cancel := context.WithTimeout(ctx, statusTime)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	store, start := svc.Settings().Store, time.Now()
 	replicas, err := svc.Shared().Replicas(ctx)
 	s := &Status{
-		Namespace: svc.Namespace, Store: store.Kind, AcceptedWeak: store.AcceptWeak, Evidence: svc.EvidencePlace(),
+		Namespace: svc.Namespace, Store: store.Kind, AcceptedRisks: store.AcceptRisks, DeliveryLog: svc.DeliveryLogLocation(),
 		RoundTrip: time.Since(start).Seconds(), Replicas: append([]fleet.Replica{}, replicas...),
 	}
 	if err != nil {
 		s.StoreError = err.Error()
-	} else if svc.Fit != nil && !svc.Fit() {
-		s.StoreError = "the store answers, and would not keep what it promises; `oncegate doctor` says why"
+	} else if svc.StoreSafe != nil && !svc.StoreSafe() {
+		s.StoreError = "the store is reachable but failed its safety checks; run `oncegate doctor` for details"
 	}
 	if svc.Self != nil {
 		self := svc.Self()
@@ -68,29 +68,29 @@ func (svc *Service) Status(ctx context.Context) *Status {
 	return s
 }
 
-// Up returns the replicas that are.
+// Up returns the replicas that are running.
 func (s *Status) Up() []fleet.Replica {
 	return slices.DeleteFunc(slices.Clone(s.Replicas), func(r fleet.Replica) bool { return r.State != fleet.ReplicaUp })
 }
 
-// A Change is something that happened to a replica.
-type Change struct {
-	At      time.Time `json:"at"`      // when; of one that went missing, when it was last seen
+// A ReplicaChange records that a replica started, reloaded, stopped or went missing.
+type ReplicaChange struct {
+	At      time.Time `json:"at"`      // the time of the change; for a missing replica, when it was last seen
 	What    string    `json:"what"`    // started, reloaded, stopped or missing
 	Host    string    `json:"host"`    // the replica's host
-	Version string    `json:"version"` // its version of oncegate
+	Version string    `json:"version"` // the replica's oncegate version
 }
 
-// mostChanges bounds the changes beside one event.
-const mostChanges = 20
+// maxChanges limits History.Changes.
+const maxChanges = 20
 
-// changes are the last of what happened to replicas from five minutes before an event's
-// first delivery until its claim last changed.
-func changes(replicas []fleet.Replica, c *Claim) (all []Change) {
+// changes returns the latest replica changes between five minutes before the event's first
+// delivery and its last change.
+func changes(replicas []fleet.Replica, c *Event) (all []ReplicaChange) {
 	for _, r := range replicas {
 		add := func(at time.Time, what string) {
 			if at.After(c.FirstSeen.Add(-5*time.Minute)) && at.Before(c.Changed.Add(fleet.Interval)) {
-				all = append(all, Change{at, what, r.Host, r.Version})
+				all = append(all, ReplicaChange{at, what, r.Host, r.Version})
 			}
 		}
 		add(r.Started, "started")
@@ -101,6 +101,6 @@ func changes(replicas []fleet.Replica, c *Claim) (all []Change) {
 			add(r.LastSeen, r.State)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Change) int { return a.At.Compare(b.At) })
-	return all[max(0, len(all)-mostChanges):]
+	slices.SortStableFunc(all, func(a, b ReplicaChange) int { return a.At.Compare(b.At) })
+	return all[max(0, len(all)-maxChanges):]
 }

@@ -9,38 +9,39 @@ import (
 	"oncegate/telemetry/money"
 )
 
-// Totals sum up all claims that a query selects.
+// Totals summarize all events that match a query.
 type Totals struct {
 	Sum
-	Groups []Group `json:"groups"` // the same claims by scope, state and why
+	Groups []Group `json:"groups"` // the same events grouped by scope, status and cause
 }
 
-// A Group are claims that stand alike, so that one decision may fit them all.
+// A Group summarizes similar events, to which an operator is likely to apply the same
+// action.
 type Group struct {
-	Scope string `json:"scope"`           // their scope
-	State string `json:"state"`           // their state
-	Why   string `json:"why,omitempty"`   // the reason for it
-	Doubt string `json:"doubt,omitempty"` // of dead ones, yes or no: an attempt may have taken effect
+	Scope         string      `json:"scope"`                     // the events' scope
+	Status        EventStatus `json:"status"`                    // the events' status
+	Cause         string      `json:"cause,omitempty"`           // the cause of the status
+	MayHaveEffect string      `json:"may_have_effect,omitempty"` // for held and dead events, whether an attempt may have taken effect: yes or no
 	Sum
 }
 
-// A Sum is what claims come to.
+// A Sum aggregates a set of events.
 type Sum struct {
-	Count        int        `json:"count"`                   // how many claims
-	Since        *time.Time `json:"since,omitempty"`         // the earliest of their first deliveries
-	NextDeadline *time.Time `json:"next_deadline,omitempty"` // when the next of their senders gives up
-	GivenUp      int        `json:"given_up"`                // how many of them their senders no longer send
-	InInbox      int        `json:"in_inbox"`                // how many the inbox keeps, without a deadline
-	Money        money.Sums `json:"money,omitempty"`         // their amounts by currency, in thousandths of its major unit
+	Count        int        `json:"count"`                   // the number of events
+	Since        *time.Time `json:"since,omitempty"`         // the time of the earliest delivery
+	NextDeadline *time.Time `json:"next_deadline,omitempty"` // the next time at which a sender stops retrying one of the events
+	GivenUp      int        `json:"given_up"`                // the number of events that senders no longer retry
+	InInbox      int        `json:"in_inbox"`                // the number of events in the inbox, which have no deadline
+	Money        money.Sums `json:"money,omitempty"`         // the total per currency, in thousandths of the major unit
 }
 
 func (t *Totals) add(r *lock.Record, s *Scope, now time.Time) {
-	g := Group{Scope: r.Scope, State: stateOf(r), Why: r.Why()}
-	if r.State == lock.StateDead {
-		g.Doubt = doubtOf(r)
+	g := Group{Scope: r.Scope, Status: s.status(r), Cause: r.ReasonCode()}
+	if g.Status == StatusDead || g.Status == StatusHeld {
+		g.MayHaveEffect = effectFilterValue(r)
 	}
 	i, found := slices.BinarySearchFunc(t.Groups, g, func(a, b Group) int {
-		return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.State, b.State), cmp.Compare(a.Why, b.Why), cmp.Compare(a.Doubt, b.Doubt))
+		return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Status, b.Status), cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.MayHaveEffect, b.MayHaveEffect))
 	})
 	if !found {
 		t.Groups = slices.Insert(t.Groups, i, g)
@@ -50,7 +51,7 @@ func (t *Totals) add(r *lock.Record, s *Scope, now time.Time) {
 }
 
 func (sum *Sum) add(r *lock.Record, s *Scope, now time.Time) {
-	first := moment(now, r.FirstSeen)
+	first := timeAgo(now, r.FirstSeen)
 	sum.Count++
 	sum.Since = earlier(sum.Since, first)
 	switch {

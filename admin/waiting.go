@@ -7,27 +7,27 @@ import (
 	"oncegate/lock"
 )
 
-// What a claim that is not done waits for.
+// Values of Event.WaitingFor.
 const (
-	WaitsForApp      = "app"      // an attempt runs, or the app may still be working on the last one
-	WaitsForLapse    = "lapse"    // the lease is over; the next look finds that out
-	WaitsForDelivery = "delivery" // the next delivery makes another attempt
-	WaitsForWorker   = "worker"   // the inbox delivers it when it is due
-	WaitsForObject   = "object"   // in the inbox, an earlier event of its object goes first
-	WaitsForWitness  = "witness"  // the witness is asked whether the effect exists
-	WaitsForOperator = "operator" // nothing happens until a person decides
+	WaitsForApp      = "app"      // the app is running an attempt, or may still be
+	WaitsForExpiry   = "expiry"   // the lease has expired, but no replica has recorded that yet
+	WaitsForDelivery = "delivery" // the next delivery will start another attempt
+	WaitsForWorker   = "worker"   // the inbox will deliver the event when it is due
+	WaitsForObject   = "object"   // an earlier inbox event for the same object must finish first
+	WaitsForWitness  = "witness"  // the witness is checking whether the event took effect
+	WaitsForOperator = "operator" // nothing happens until an operator acts
 )
 
-// witnessTime is how long a witness has to settle a claim once the app has ended. It is
-// asked many times in that; one that still can't tell needs a person.
-const witnessTime = 10 * time.Minute
+// witnessTimeout is how long a witness gets to settle a claim after the app has finished. It
+// is queried many times in that period. After that, the event is shown as held.
+const witnessTimeout = 10 * time.Minute
 
-// waitingFor says what a record waits for; "" where it is at rest.
+// waitingFor returns what the event is waiting for, or "" if it is finished.
 func (s *Scope) waitingFor(r *lock.Record) string {
 	gaveUp := s.orphaned || s.gaveUp(r)
 	switch {
 	case r.Newer():
-		return WaitsForOperator // with the release that wrote it
+		return WaitsForOperator // who must use the newer release
 	case r.Role != lock.RoleEvent, !r.Exists():
 		return ""
 	case r.State == lock.StateDone, r.State == lock.StateTombstone:
@@ -35,18 +35,18 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 	case r.State == lock.StateRunning && r.Lease > 0:
 		return WaitsForApp
 	case r.State == lock.StateRunning:
-		return WaitsForLapse
+		return WaitsForExpiry
 	case r.State == lock.StateAccepted && !gaveUp && r.Queued():
 		return WaitsForObject
 	case r.State == lock.StateAccepted && !gaveUp:
 		return WaitsForWorker
 	case r.State == lock.StateReleased && !gaveUp && r.Reason != lock.ReasonOlder:
 		return WaitsForDelivery
-	case r.State != lock.StateUnknown: // dead; or nothing comes to it
+	case r.State != lock.StateUnknown: // dead, or no delivery will run it
 		return WaitsForOperator
-	case s.OnUnknown == lock.WitnessUnknown && min(r.Written, -r.RunsUntil) < witnessTime:
+	case s.OnUnknown == lock.WitnessUnknown && min(r.Written, -r.RunsUntil) < witnessTimeout:
 		return WaitsForWitness
-	case s.OnUnknown != lock.RetryUnknown, s.Attempts > 0 && r.Unanswered >= s.Attempts, r.Acknowledged() && !r.Scheduled():
+	case s.OnUnknown != lock.RetryUnknown, s.Attempts > 0 && r.NoResponses >= s.Attempts, r.Acknowledged() && !r.Scheduled():
 		return WaitsForOperator
 	case r.RunsUntil > 0:
 		return WaitsForApp
@@ -58,7 +58,8 @@ func (s *Scope) waitingFor(r *lock.Record) string {
 	return WaitsForDelivery
 }
 
-// gaveUp reports whether the sender's last try has come, counted from its first.
+// gaveUp reports whether the sender's retry window, counted from the first delivery, has
+// passed.
 func (s *Scope) gaveUp(r *lock.Record) bool {
 	return !r.Acknowledged() && s.RetryWindow > 0 && r.FirstSeen > s.RetryWindow
 }

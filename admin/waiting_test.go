@@ -12,14 +12,14 @@ import (
 )
 
 func inOrder(page admin.Page) (keys []string) {
-	for _, c := range page.Claims {
+	for _, c := range page.Events {
 		keys = append(keys, c.Key)
 	}
 	return keys
 }
 
-func TestOrder(t *testing.T) {
-	d, store, put := newDesk(t)
+func TestSortAndFilter(t *testing.T) {
+	d, store, put := newService(t)
 	d.Scopes = func() []admin.Scope {
 		return []admin.Scope{
 			{Name: "github", Retention: time.Hour, RetryWindow: time.Minute, Tags: []string{"repo"}},
@@ -31,18 +31,18 @@ func TestOrder(t *testing.T) {
 	why := func(reason string, tags ...string) func(*lock.Record) {
 		return func(r *lock.Record) { r.Reason, r.Tags = reason, tags }
 	}
-	put("stripe", "evt_1", lock.StateUnknown, why(lock.ReasonAnswered, "order=#4471"))
+	put("stripe", "evt_1", lock.StateUnknown, why(lock.ReasonResponded, "order=#4471"))
 	store.Advance(time.Minute)
 	put("paddle", "evt_2", lock.StateUnknown, why(lock.ReasonTimeout, "order=4472"))
-	put("paddle", "evt_3", lock.StateUnknown, why(lock.ReasonTimeout), func(r *lock.Record) { r.Unanswered, r.RunsUntil = 1, time.Hour })
-	put("paddle", "evt_4", lock.StateUnknown, why(lock.ReasonTimeout), func(r *lock.Record) { r.Unanswered = 2 })
+	put("paddle", "evt_3", lock.StateUnknown, why(lock.ReasonTimeout), func(r *lock.Record) { r.NoResponses, r.RunsUntil = 1, time.Hour })
+	put("paddle", "evt_4", lock.StateUnknown, why(lock.ReasonTimeout), func(r *lock.Record) { r.NoResponses = 2 })
 	put("asked", "evt_5", lock.StateUnknown, why(lock.ReasonBroken))
-	put("github", "evt_6", lock.StateReleased, why(lock.ReasonAnswered))
+	put("github", "evt_6", lock.StateReleased, why(lock.ReasonResponded))
 	store.Advance(2 * time.Minute)
 	put("github", "evt_7", lock.StateReleased, why(lock.ReasonUnsent))
 	put("stripe", "#77", lock.StateRunning)
 	store.Advance(time.Second)
-	put("stripe", "evt_9", lock.StateDone, why(lock.ReasonAnswered))
+	put("stripe", "evt_9", lock.StateDone, why(lock.ReasonResponded))
 
 	find := func(q admin.Query) admin.Page {
 		t.Helper()
@@ -55,21 +55,21 @@ func TestOrder(t *testing.T) {
 		}
 		return page
 	}
-	t.Run("U07 the newest first", func(t *testing.T) { testNewestFirst(t, find) })
-	t.Run("U07 first what is given up first", func(t *testing.T) { testFirstWhatIsGivenUpFirst(t, find) })
-	t.Run("U07 by the reason", func(t *testing.T) {
-		if got := keys(find(admin.Query{State: "unknown", Why: lock.ReasonTimeout})); !slices.Equal(got, []string{"paddle:evt_2", "paddle:evt_3", "paddle:evt_4"}) {
+	t.Run("sort by newest", func(t *testing.T) { testNewestFirst(t, find) })
+	t.Run("sort by deadline", func(t *testing.T) { testSortByDeadline(t, find) })
+	t.Run("filter by cause", func(t *testing.T) {
+		if got := keys(find(admin.Query{Status: "unknown,held", Cause: lock.ReasonTimeout})); !slices.Equal(got, []string{"paddle:evt_2", "paddle:evt_3", "paddle:evt_4"}) {
 			t.Errorf("got %v", got)
 		}
-		if _, err := d.Find(t.Context(), admin.Query{Why: "bored", Limit: 1}); !errors.Is(err, admin.ErrQuery) || !strings.Contains(err.Error(), "timeout") {
-			t.Errorf("said %v", err)
+		if _, err := d.Find(t.Context(), admin.Query{Cause: "bored", Limit: 1}); !errors.Is(err, admin.ErrQuery) || !strings.Contains(err.Error(), "timeout") {
+			t.Errorf("err = %v, want ErrQuery that lists the valid causes", err)
 		}
 	})
-	t.Run("U07 what waits for a person, and for what else", func(t *testing.T) { testWhatWaitsForPerson(t, find) })
-	t.Run("U06 a number is found with its sign and without", func(t *testing.T) { testNumberIsFoundWithItsSignAndWithout(t, find, put) })
-	t.Run("U06 what there is not is said", func(t *testing.T) { testUnknownTagOrScope(t, d, find) })
-	t.Run("U06 what an earlier configuration had is found", func(t *testing.T) {
-		put("gone", "evt_10", lock.StateDone, why(lock.ReasonAnswered, "colour=red"))
+	t.Run("waiting for", func(t *testing.T) { testWaitingFor(t, find) })
+	t.Run("numbers match with and without #", func(t *testing.T) { testHashPrefixIsOptional(t, find, put) })
+	t.Run("unknown tag or scope is reported", func(t *testing.T) { testUnknownTagOrScope(t, d, find) })
+	t.Run("removed scope is still searchable", func(t *testing.T) {
+		put("gone", "evt_10", lock.StateDone, why(lock.ReasonResponded, "colour=red"))
 		if got := keys(find(admin.Query{Scope: "gone", Tag: "colour=red"})); !slices.Equal(got, []string{"gone:evt_10"}) {
 			t.Errorf("got %v", got)
 		}
@@ -81,54 +81,54 @@ func testNewestFirst(t *testing.T, find func(q admin.Query) admin.Page) {
 	if got := inOrder(page); !slices.Equal(got, []string{"evt_9", "#77"}) && !slices.Equal(got, []string{"evt_9", "evt_7"}) || !page.More {
 		t.Errorf("got %v, more: %v", got, page.More)
 	}
-	if page := find(admin.Query{Sort: admin.SortNewest}); page.More || len(page.Claims) != 9 {
+	if page := find(admin.Query{Sort: admin.SortNewest}); page.More || len(page.Events) != 9 {
 		t.Errorf("got %v, more: %v", inOrder(page), page.More)
 	}
 }
 
-func testFirstWhatIsGivenUpFirst(t *testing.T, find func(q admin.Query) admin.Page) {
-	page := find(admin.Query{Sort: admin.SortDeadline, State: "unknown"})
-	if got := inOrder(page); len(got) != 5 || got[4] != "evt_1" {
-		t.Errorf("got %v; the one with three days must be last", got)
+func testSortByDeadline(t *testing.T, find func(q admin.Query) admin.Page) {
+	page := find(admin.Query{Sort: admin.SortDeadline, Status: "unknown,held"})
+	if got := inOrder(page); len(got) != 6 || got[5] != "evt_1" {
+		t.Errorf("got %v, want evt_1 last because it has the longest retry window", got)
 	}
-	if page := find(admin.Query{Sort: admin.SortDeadline, State: "unknown", Limit: 4}); !page.More || slices.Contains(inOrder(page), "evt_1") {
+	if page := find(admin.Query{Sort: admin.SortDeadline, Status: "unknown,held", Limit: 4}); !page.More || slices.Contains(inOrder(page), "evt_1") {
 		t.Errorf("got %v, more: %v", inOrder(page), page.More)
 	}
 }
 
-func testWhatWaitsForPerson(t *testing.T, find func(q admin.Query) admin.Page) {
-	if got := keys(find(admin.Query{Held: true})); !slices.Equal(got, []string{"github:evt_6", "paddle:evt_4", "stripe:evt_1"}) {
+func testWaitingFor(t *testing.T, find func(q admin.Query) admin.Page) {
+	if got := keys(find(admin.Query{NeedsAttention: true})); !slices.Equal(got, []string{"github:evt_6", "paddle:evt_4", "stripe:evt_1"}) {
 		t.Errorf("held: %v", got)
 	}
-	if got := keys(find(admin.Query{Held: true, Scope: "paddle"})); !slices.Equal(got, []string{"paddle:evt_4"}) {
-		t.Errorf("held of one scope: %v", got)
+	if got := keys(find(admin.Query{NeedsAttention: true, Scope: "paddle"})); !slices.Equal(got, []string{"paddle:evt_4"}) {
+		t.Errorf("held in scope paddle: %v", got)
 	}
 	want := map[string]string{
 		"evt_1": admin.WaitsForOperator, "evt_2": admin.WaitsForDelivery, "evt_3": admin.WaitsForApp, "evt_4": admin.WaitsForOperator,
 		"evt_5": admin.WaitsForWitness, "evt_6": admin.WaitsForOperator, "evt_7": admin.WaitsForDelivery, "#77": admin.WaitsForApp, "evt_9": "",
 	}
-	for _, c := range find(admin.Query{}).Claims {
+	for _, c := range find(admin.Query{}).Events {
 		if c.WaitingFor != want[c.Key] || (c.GivesUpAt == nil) != (c.WaitingFor == "") {
-			t.Errorf("%s waits for %q, not %q; given up at %v", c.Key, c.WaitingFor, want[c.Key], c.GivesUpAt)
+			t.Errorf("%s: WaitingFor = %q, want %q; GivesUpAt = %v", c.Key, c.WaitingFor, want[c.Key], c.GivesUpAt)
 		}
 	}
 }
 
-func testNumberIsFoundWithItsSignAndWithout(t *testing.T, find func(q admin.Query) admin.Page, put func(scope string, text string, s lock.State, more ...func(*lock.Record))) {
+func testHashPrefixIsOptional(t *testing.T, find func(q admin.Query) admin.Page, put func(scope string, text string, s lock.State, more ...func(*lock.Record))) {
 	for _, tag := range []string{"order=4471", "order=#4471"} {
 		if got := keys(find(admin.Query{Tag: tag})); !slices.Equal(got, []string{"stripe:evt_1"}) {
 			t.Errorf("%s: %v", tag, got)
 		}
 	}
 	if got := keys(find(admin.Query{Tag: "order=#4472"})); !slices.Equal(got, []string{"paddle:evt_2"}) {
-		t.Errorf("a sign too many: %v", got)
+		t.Errorf("tag with an extra #: got %v", got)
 	}
 	if got := keys(find(admin.Query{Key: "77"})); !slices.Equal(got, []string{"stripe:#77"}) {
-		t.Errorf("a key: %v", got)
+		t.Errorf("numeric key: got %v", got)
 	}
 	put("stripe", "77", lock.StateDone)
 	if got := keys(find(admin.Query{Key: "77"})); !slices.Equal(got, []string{"stripe:77"}) {
-		t.Errorf("a key that is a text, beside the number's: %v", got)
+		t.Errorf("got %v, want the string key to take precedence over the numeric one", got)
 	}
 }
 
@@ -138,9 +138,9 @@ func testUnknownTagOrScope(t *testing.T, d *admin.Service, find func(q admin.Que
 		want string
 	}{
 		{admin.Query{Tag: "ordre=1"}, "customer, order, repo"},
-		{admin.Query{Tag: "order=1", Scope: "github"}, "there is repo"},
+		{admin.Query{Tag: "order=1", Scope: "github"}, "known tags: repo"},
 		{admin.Query{Scope: "strip"}, "github, stripe, paddle, asked"},
-		{admin.Query{Scope: "strip", Held: true}, "github, stripe, paddle, asked"},
+		{admin.Query{Scope: "strip", NeedsAttention: true}, "github, stripe, paddle, asked"},
 		{admin.Query{Tag: "ordre=1", Sort: admin.SortNewest}, "customer, order, repo"},
 	} {
 		c.q.Limit = 10
@@ -148,7 +148,7 @@ func testUnknownTagOrScope(t *testing.T, d *admin.Service, find func(q admin.Que
 			t.Errorf("%+v: %v", c.q, err)
 		}
 	}
-	if page := find(admin.Query{Tag: "order=none"}); len(page.Claims) != 0 {
+	if page := find(admin.Query{Tag: "order=none"}); len(page.Events) != 0 {
 		t.Errorf("got %v", inOrder(page))
 	}
 }

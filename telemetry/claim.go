@@ -8,11 +8,10 @@ import (
 	"go.opentelemetry.io/otel/metric"
 
 	"oncegate/lock"
-	"oncegate/lock/decision"
 )
 
-// Claim counts what the claim protocol did beside the answer to a delivery. It
-// is what a gate's observer is set to; it returns at once.
+// Claim updates the metrics for an event from the claim protocol. It is used as the observer
+// of a lock.Gate, and does not block.
 func (t *Telemetry) Claim(e lock.Event) {
 	ctx := context.Background()
 	l := t.labels.Load()
@@ -22,14 +21,14 @@ func (t *Telemetry) Claim(e lock.Event) {
 		t.renewals.Add(ctx, 1, scope().add...)
 	case lock.EventFenced:
 		t.fenced.Add(ctx, 1, scope().add...)
-	case lock.EventLapsed:
-		t.lapses.Add(ctx, 1, scope().add...)
+	case lock.EventLeaseExpired:
+		t.expiredLeases.Add(ctx, 1, scope().add...)
 	case lock.EventGrace:
-		t.graces.Add(ctx, 1, scope().add...)
-	case lock.EventForgotten:
-		t.forgotten.Add(ctx, 1)
-	case lock.EventLightened:
-		t.lightened.Add(ctx, 1, scope().add...)
+		t.gracePeriods.Add(ctx, 1, scope().add...)
+	case lock.EventRecordLost:
+		t.lostRecords.Add(ctx, 1)
+	case lock.EventBodyDropped:
+		t.truncated.Add(ctx, 1, scope().add...)
 	case lock.EventSecondRun:
 		t.secondRuns.Add(ctx, 1, scope().add...)
 	case lock.EventLate:
@@ -38,8 +37,8 @@ func (t *Telemetry) Claim(e lock.Event) {
 		t.pending.Add(ctx, 1)
 	case lock.EventFlushed:
 		t.flushed.Add(ctx, 1)
-	case lock.EventMemoryHit:
-		t.memoryHits.Add(ctx, 1)
+	case lock.EventCacheHit:
+		t.cacheHits.Add(ctx, 1)
 	case lock.EventSwept:
 		t.swept.Add(ctx, int64(e.N))
 	case lock.EventPurged:
@@ -47,18 +46,18 @@ func (t *Telemetry) Claim(e lock.Event) {
 		if e.Err == nil {
 			t.lastPurge.Store(time.Now().UnixNano())
 		}
-	case lock.EventOtherLeads:
+	case lock.EventNotLeader:
 		t.lastPurge.Store(0)
 	case lock.EventBackgroundErr:
 		t.backgroundErrors.Add(ctx, 1)
 	case lock.EventJournalError:
 		t.journalErrors.Add(ctx, int64(e.N))
 	case lock.EventWitness:
-		t.witnessAnswers.Add(ctx, 1, l.witness.get(witnessKey{l.scopeName(e.Scope), e.WitnessResult}).add...)
-	case lock.EventTurn:
-		t.turn(ctx, "delivery", e)
-	case lock.EventPageTurn:
-		t.turn(ctx, "page", e)
+		t.witnessQueries.Add(ctx, 1, l.witness.get(witnessKey{l.scopeName(e.Scope), e.WitnessResult}).add...)
+	case lock.EventObjectLock:
+		t.countObjectLock(ctx, "delivery", e)
+	case lock.EventPageLock:
+		t.countObjectLock(ctx, "page", e)
 	case lock.EventStoreError:
 		t.storeErrors.Add(ctx, 1)
 	case lock.EventWriteRoundTrip:
@@ -73,7 +72,8 @@ func (t *Telemetry) roundTrip(ctx context.Context, op options, e lock.Event) {
 	t.roundTripRecords.Record(ctx, int64(e.N), op.record...)
 }
 
-// purgedAt is when a purge last did what it had to; zero: never, or another replica purges.
+// purgedAt returns the time of the last successful purge. It is zero if there was none, or
+// if another replica is the leader.
 func (t *Telemetry) purgedAt() time.Time {
 	if at := t.lastPurge.Load(); at != 0 {
 		return time.Unix(0, at)
@@ -81,9 +81,9 @@ func (t *Telemetry) purgedAt() time.Time {
 	return time.Time{}
 }
 
-var witnessResults = []lock.WitnessResult{lock.WitnessNothing, lock.WitnessYes, lock.WitnessNo, lock.WitnessRetry, lock.WitnessHold}
+var witnessResults = []lock.WitnessResult{lock.WitnessInconclusive, lock.WitnessYes, lock.WitnessNo, lock.WitnessRetry, lock.WitnessHold}
 
-// Reloaded counts a configuration that was taken over while running, or refused.
+// Reloaded counts a successful or failed configuration reload.
 func (t *Telemetry) Reloaded(ok bool) { t.reloads.Add(context.Background(), 1, reloadResult(ok)) }
 
 func reloadResult(ok bool) metric.MeasurementOption {
@@ -94,9 +94,11 @@ func reloadResult(ok bool) metric.MeasurementOption {
 	return metric.WithAttributes(attribute.String("result", word))
 }
 
-// Decided counts an operator's decision that was written.
-func (t *Telemetry) Decided(v decision.Verb) { t.decisions.Add(context.Background(), 1, verbLabel(v)) }
+// Decided counts an operator's action on an event.
+func (t *Telemetry) Decided(action string) {
+	t.decisions.Add(context.Background(), 1, actionLabel(action))
+}
 
-func verbLabel(v decision.Verb) metric.MeasurementOption {
-	return metric.WithAttributes(attribute.String("verb", v.String()))
+func actionLabel(action string) metric.MeasurementOption {
+	return metric.WithAttributes(attribute.String("action", action))
 }

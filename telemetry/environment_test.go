@@ -9,8 +9,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 )
 
-// Variables that were set for a whole pod end no process and take no core of
-// it, whatever they say.
+// Invalid OTEL_BSP_* values must not cause a panic or a busy loop.
 func TestBatching(t *testing.T) {
 	usual := sdktrace.BatchSpanProcessorOptions{MaxQueueSize: 2048, MaxExportBatchSize: 512, BatchTimeout: 5 * time.Second, ExportTimeout: 30 * time.Second}
 	with := func(change func(*sdktrace.BatchSpanProcessorOptions)) sdktrace.BatchSpanProcessorOptions {
@@ -19,18 +18,18 @@ func TestBatching(t *testing.T) {
 		return o
 	}
 	for _, c := range []struct {
-		env    map[string]string
-		want   sdktrace.BatchSpanProcessorOptions
-		result bool
+		env         map[string]string
+		want        sdktrace.BatchSpanProcessorOptions
+		wantWarning bool
 	}{
 		{env: nil, want: usual},
-		{env: map[string]string{"OTEL_BSP_MAX_QUEUE_SIZE": "-1"}, want: usual, result: true},
-		{env: map[string]string{"OTEL_BSP_MAX_QUEUE_SIZE": "99999999999"}, want: usual, result: true},
-		{env: map[string]string{"OTEL_BSP_MAX_QUEUE_SIZE": "many"}, want: usual, result: true},
-		{env: map[string]string{"OTEL_BSP_MAX_EXPORT_BATCH_SIZE": "-1"}, want: usual, result: true},
-		{env: map[string]string{"OTEL_BSP_SCHEDULE_DELAY": "0"}, want: usual, result: true},
-		{env: map[string]string{"OTEL_BSP_SCHEDULE_DELAY": "-5"}, want: usual, result: true},
-		{env: map[string]string{"OTEL_BSP_EXPORT_TIMEOUT": "0"}, want: usual, result: true},
+		{env: map[string]string{"OTEL_BSP_MAX_QUEUE_SIZE": "-1"}, want: usual, wantWarning: true},
+		{env: map[string]string{"OTEL_BSP_MAX_QUEUE_SIZE": "99999999999"}, want: usual, wantWarning: true},
+		{env: map[string]string{"OTEL_BSP_MAX_QUEUE_SIZE": "many"}, want: usual, wantWarning: true},
+		{env: map[string]string{"OTEL_BSP_MAX_EXPORT_BATCH_SIZE": "-1"}, want: usual, wantWarning: true},
+		{env: map[string]string{"OTEL_BSP_SCHEDULE_DELAY": "0"}, want: usual, wantWarning: true},
+		{env: map[string]string{"OTEL_BSP_SCHEDULE_DELAY": "-5"}, want: usual, wantWarning: true},
+		{env: map[string]string{"OTEL_BSP_EXPORT_TIMEOUT": "0"}, want: usual, wantWarning: true},
 		{env: map[string]string{"OTEL_BSP_SCHEDULE_DELAY": " 100 "}, want: with(func(o *sdktrace.BatchSpanProcessorOptions) { o.BatchTimeout = 100 * time.Millisecond })},
 		{env: map[string]string{"OTEL_BSP_MAX_QUEUE_SIZE": "7"}, want: with(func(o *sdktrace.BatchSpanProcessorOptions) { o.MaxQueueSize, o.MaxExportBatchSize = 7, 7 })},
 	} {
@@ -46,8 +45,8 @@ func TestBatching(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%v: %+v, want %+v", c.env, got, c.want)
 		}
-		if stated := strings.Contains(log.String(), "is not followed: set it to a whole number"); stated != c.result {
-			t.Errorf("%v: said: %s", c.env, log.String())
+		if warned := strings.Contains(log.String(), "ignoring invalid environment variable"); warned != c.wantWarning {
+			t.Errorf("%v: unexpected log: %s", c.env, log.String())
 		}
 		for name := range c.env {
 			t.Setenv(name, "")
@@ -55,19 +54,18 @@ func TestBatching(t *testing.T) {
 	}
 }
 
-// What the SDK can't read of the environment is said without its text, which may
-// hold credentials.
+// The warning about an invalid variable must omit its value, which may contain credentials.
 func TestUnreadableHeaders(t *testing.T) {
 	const canary = "CANARY"
 	for _, headers := range []string{"Authorization: Bearer " + canary, "api-key=" + canary + "%zz"} {
 		t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:1")
 		t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", headers)
 		tel, log := start(t)
-		if text := log.String(); !strings.Contains(text, "an OTEL_* variable can't be used") || strings.Contains(text, canary) {
+		if text := log.String(); !strings.Contains(text, "invalid OTEL_* variable") || strings.Contains(text, canary) {
 			t.Errorf("%s: %s", headers, text)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		_ = tel.Shutdown(ctx) // nobody listens there
+		_ = tel.Shutdown(ctx) // there is no collector
 	}
 }

@@ -20,10 +20,9 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// wanted reports whether the environment asks for a signal (TRACES, METRICS) to
-// be exported. The specification's own default is to export to localhost always;
-// a proxy that nobody asked to export does not.
-func wanted(signal string) bool {
+// exportEnabled reports whether the environment enables exporting of "TRACES" or "METRICS".
+// The specification exports to localhost by default, but oncegate exports only on request.
+func exportEnabled(signal string) bool {
 	if strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") {
 		return false
 	}
@@ -33,40 +32,41 @@ func wanted(signal string) bool {
 	return os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT") != "" || os.Getenv("OTEL_EXPORTER_OTLP_"+signal+"_ENDPOINT") != ""
 }
 
-// spanExporter returns the exporter that the environment asks for; nil for none.
+// spanExporter returns the configured trace exporter, or nil.
 func (t *Telemetry) spanExporter(ctx context.Context) sdktrace.SpanExporter {
-	if !wanted("TRACES") {
+	if !exportEnabled("TRACES") {
 		return nil
 	}
 	e, err := newSpanExporter(ctx)
 	if err != nil {
-		t.log.Warn("traces are not exported: set OTEL_TRACES_EXPORTER and OTEL_EXPORTER_OTLP_* to what is supported", "error", outcome.Cut(err.Error()))
+		t.log.Warn("cannot export traces; check OTEL_TRACES_EXPORTER and OTEL_EXPORTER_OTLP_*", "error", outcome.Cut(err.Error()))
 		return nil
 	}
 	return e
 }
 
-// metricReader returns the reader that the environment asks for; nil for none.
+// metricReader returns a reader for the configured metrics exporter, or nil.
 func (t *Telemetry) metricReader(ctx context.Context) sdkmetric.Reader {
-	if !wanted("METRICS") {
+	if !exportEnabled("METRICS") {
 		return nil
 	}
 	e, err := newMetricExporter(ctx)
 	if err != nil {
-		t.log.Warn("metrics are not exported: set OTEL_METRICS_EXPORTER and OTEL_EXPORTER_OTLP_* to what is supported", "error", outcome.Cut(err.Error()))
+		t.log.Warn("cannot export metrics; check OTEL_METRICS_EXPORTER and OTEL_EXPORTER_OTLP_*", "error", outcome.Cut(err.Error()))
 		return nil
 	}
 	return sdkmetric.NewPeriodicReader(e)
 }
 
-// newTracerProvider sends spans in the background: a full queue drops spans, and
-// nothing waits. Sampler, queue and limits follow OTEL_*.
+// newTracerProvider returns a provider that exports in the background and drops spans when
+// its queue is full.
 func (t *Telemetry) newTracerProvider(e sdktrace.SpanExporter, res *resource.Resource) *sdktrace.TracerProvider {
 	return sdktrace.NewTracerProvider(sdktrace.WithBatcher(e, batching(t.log)...), sdktrace.WithResource(res))
 }
 
-// newResource says who exports. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES
-// win. The instance is random, so that replicas don't overwrite each other.
+// newResource describes this process. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take
+// precedence. The instance ID is random, so that replicas do not overwrite each other's
+// data.
 func newResource(ctx context.Context, version string) *resource.Resource {
 	own := []resource.Option{
 		resource.WithTelemetrySDK(),
@@ -78,14 +78,13 @@ func newResource(ctx context.Context, version string) *resource.Resource {
 	}
 	res, err := resource.New(ctx, append(own, resource.WithFromEnv())...)
 	if err != nil {
-		// What the environment says can't be read in whole. The rest stands.
+		// Some attributes in the environment were invalid. Use the others.
 		otel.Handle(err)
 	}
 	return res
 }
 
-// handleErrors makes OpenTelemetry's background errors log lines, one a minute,
-// and what it can't read of the environment as well.
+// handleErrors sends OpenTelemetry's errors to the log, at most once per minute.
 func (t *Telemetry) handleErrors() {
 	h := &errorHandler{log: t.log}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(h.handle))
@@ -95,20 +94,20 @@ func (t *Telemetry) handleErrors() {
 type errorHandler struct {
 	log *slog.Logger
 
-	mu     sync.Mutex // guards what follows
-	last   time.Time
-	unsaid int
+	mu         sync.Mutex // guards the fields below
+	last       time.Time
+	suppressed int
 }
 
 func (h *errorHandler) handle(err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.last.IsZero() && time.Since(h.last) < time.Minute {
-		h.unsaid++
+		h.suppressed++
 		return
 	}
-	h.log.Warn("telemetry export", "error", outcome.Cut(err.Error()), "unsaid", h.unsaid)
-	h.last, h.unsaid = time.Now(), 0
+	h.log.Warn("telemetry export failed", "error", outcome.Cut(err.Error()), "suppressed", h.suppressed)
+	h.last, h.suppressed = time.Now(), 0
 }
 
 func errorText(v []any) string {

@@ -22,7 +22,7 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A sink is an OTLP collector that keeps what it is sent, by path.
+// A sink is an OTLP collector that records request bodies by path.
 type sink struct {
 	*httptest.Server
 	mu  sync.Mutex
@@ -63,8 +63,8 @@ func (s *sink) all(path string) string {
 	return all.String()
 }
 
-// quiet clears what the machine that tests may have set.
-func quiet(t *testing.T) {
+// clearOTELEnv clears the exporter variables of the test machine.
+func clearOTELEnv(t *testing.T) {
 	for _, name := range []string{
 		"OTEL_SDK_DISABLED", "OTEL_TRACES_EXPORTER", "OTEL_METRICS_EXPORTER", "OTEL_EXPORTER_OTLP_ENDPOINT",
 		"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT", "OTEL_EXPORTER_OTLP_PROTOCOL",
@@ -82,7 +82,7 @@ func deliver(tel *Telemetry, r *http.Request, o outcome.Outcome) {
 	server.End(ctx, o.Status, outcome.ErrorNone)
 }
 
-func TestWhatTheEnvironmentAsksFor(t *testing.T) {
+func TestExportersFollowEnvironment(t *testing.T) {
 	for _, c := range []struct {
 		name            string
 		env             map[string]string
@@ -97,7 +97,7 @@ func TestWhatTheEnvironmentAsksFor(t *testing.T) {
 		{"a protocol that we do not have", map[string]string{"OTEL_EXPORTER_OTLP_ENDPOINT": "URL", "OTEL_EXPORTER_OTLP_PROTOCOL": "http/json"}, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			quiet(t)
+			clearOTELEnv(t)
 			s := newSink(t)
 			for name, value := range c.env {
 				t.Setenv(name, strings.Replace(value, "URL", s.URL, 1))
@@ -116,15 +116,15 @@ func TestWhatTheEnvironmentAsksFor(t *testing.T) {
 			if c.traces && !strings.Contains(log.String(), `"trace_id":"`) {
 				t.Error("the log line does not name the trace")
 			}
-			if wrong := strings.Contains(c.name, "we do not have"); wrong != strings.Contains(log.String(), "not exported: set OTEL_") {
-				t.Errorf("warned: %s", log.String())
+			if wrong := strings.Contains(c.name, "we do not have"); wrong != strings.Contains(log.String(), "; check OTEL_") {
+				t.Errorf("unexpected log: %s", log.String())
 			}
 		})
 	}
 }
 
 func TestDeltaTemporality(t *testing.T) {
-	quiet(t)
+	clearOTELEnv(t)
 	s := newSink(t)
 	t.Setenv("OTEL_EXPORTER_OTLP_METRICS_ENDPOINT", s.URL+"/v1/metrics")
 	t.Setenv("OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE", "delta")
@@ -153,7 +153,7 @@ func TestDeltaTemporality(t *testing.T) {
 	t.Error("oncegate.deliveries was not exported")
 }
 
-// A collector that takes connections and never answers.
+// blackHole returns the URL of a collector that accepts connections but never responds.
 func blackHole(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -164,7 +164,7 @@ func blackHole(t *testing.T) string {
 }
 
 func TestExporterDelaysNothing(t *testing.T) {
-	// Far more than the queue of spans holds.
+	// Create more spans than the export queue can hold.
 	storm := func(tel *Telemetry) time.Duration {
 		began := time.Now()
 		for range 3_000 {
@@ -173,21 +173,21 @@ func TestExporterDelaysNothing(t *testing.T) {
 		return time.Since(began)
 	}
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", newSink(t).URL)
-	well, _ := start(t)
-	asEver := storm(well)
+	healthy, _ := start(t)
+	baseline := storm(healthy)
 	for name, endpoint := range map[string]func() string{
 		"down": func() string { return "http://127.0.0.1:1" },
 		"slow": func() string { return blackHole(t) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			quiet(t)
+			clearOTELEnv(t)
 			t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint())
 			t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "1")
 			t.Setenv("OTEL_METRIC_EXPORT_INTERVAL", "5")
 			tel, _ := start(t)
-			// One that waited for the exporter would take hours.
-			if took := storm(tel); took > 20*asEver+10*time.Second {
-				t.Errorf("3000 deliveries took %v, and %v while the exporter works", took, asEver)
+			// If deliveries waited for the exporter, this would take hours.
+			if took := storm(tel); took > 20*baseline+10*time.Second {
+				t.Errorf("3000 deliveries took %v, compared with %v for a healthy exporter", took, baseline)
 			}
 			if lines := scrape(t, tel); len(lines) == 0 {
 				t.Error("no metrics while the exporter hangs")
@@ -196,9 +196,9 @@ func TestExporterDelaysNothing(t *testing.T) {
 			defer cancel()
 			began := time.Now()
 			if err := tel.Shutdown(ctx); err == nil {
-				t.Error("nobody was told that telemetry was lost")
+				t.Error("Shutdown returned nil although telemetry was lost")
 			}
-			if took := time.Since(began); took > 8*time.Second { // the exporter gives up after ten
+			if took := time.Since(began); took > 8*time.Second { // the exporter's own timeout is ten seconds
 				t.Errorf("shutdown took %v", took)
 			}
 		})
@@ -214,20 +214,20 @@ func TestExportErrorsAreLoggedOnceAMinute(t *testing.T) {
 	if n := strings.Count(log.String(), "\n"); n != 1 || len(log.String()) > 1000 {
 		t.Errorf("%d lines, %d bytes", n, len(log.String()))
 	}
-	if h.unsaid != 999 {
-		t.Errorf("unsaid %d", h.unsaid)
+	if h.suppressed != 999 {
+		t.Errorf("suppressed = %d, want 999", h.suppressed)
 	}
 	_, log = start(t)
 	otel.Handle(errors.New("collector down"))
-	// An exporter of an earlier test, which still tries, may have been first.
+	// Match only the message, because an earlier test's exporter may have logged first.
 	if !strings.Contains(log.String(), "telemetry export") {
 		t.Error("the SDK's errors do not reach the log")
 	}
 }
 
-// Nothing that a request holds, but for its event key, comes out anywhere.
+// No request data except the event key may appear in logs, metrics or spans.
 func TestCanaries(t *testing.T) {
-	quiet(t)
+	clearOTELEnv(t)
 	s := newSink(t)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", s.URL)
 	tel, log := start(t)
@@ -239,7 +239,7 @@ func TestCanaries(t *testing.T) {
 	} {
 		header.Set(name, canary)
 	}
-	header.Set("Traceparent", "00-"+strangersTrace+"-"+strangersSpan+"-01")
+	header.Set("Traceparent", "00-"+senderTrace+"-"+senderSpan+"-01")
 	header.Set("Tracestate", "canary="+canary)
 	for _, route := range []string{"stripe", "", "CANARY"} {
 		for _, method := range []string{"POST", "GET", canary} {
@@ -263,10 +263,10 @@ func TestCanaries(t *testing.T) {
 		"spans": s.all("/v1/traces"), "exported metrics": s.all("/v1/metrics"), "scraped metrics": lines, "log": log.String(),
 	} {
 		if !strings.Contains(text, "stripe") {
-			t.Errorf("%s: nothing came out at all", name)
+			t.Errorf("%s: no output", name)
 		}
 		if i := strings.Index(strings.ToUpper(text), canary); i >= 0 {
-			t.Errorf("%s: %q", name, text[max(0, i-60):min(len(text), i+60)])
+			t.Errorf("%s leaks request data: %q", name, text[max(0, i-60):min(len(text), i+60)])
 		}
 	}
 }

@@ -11,35 +11,34 @@ import (
 	"oncegate/lock"
 )
 
-// Gauges are what can be looked at but does not happen. Each function is called
-// at every scrape and export, concurrently with anything; it answers at once,
-// from memory, and never asks the store. Nil: there is no such figure.
+// Gauges supply current values for metrics. Each function is called on every scrape and
+// export. It must be safe for concurrent use and must not block or query the store. If a
+// function is nil, its metric is omitted.
 type Gauges struct {
-	// InFlight is how many deliveries are in flight; InFlightBytes is what their
-	// bodies and answers hold.
+	// InFlight is the number of deliveries in progress. InFlightBytes is the memory used by
+	// their bodies and responses.
 	InFlight, InFlightBytes func() int64
-	// Unread is how many of these are still being read and verified; UnreadBytes is
-	// what they hold.
+	// Unread and UnreadBytes cover only the deliveries that are still being read and
+	// verified.
 	Unread, UnreadBytes func() int64
-	// Pending is how many settles and undos are kept in the journal.
+	// Pending is the number of writes waiting in the journal.
 	Pending func() int64
-	// StoreUp reports whether the store answered when it was last asked, and took the last write.
+	// StoreUp reports whether the last request and the last write to the store succeeded.
 	StoreUp func() bool
-	// StoreFit reports whether new claims are made in the store: it was found
-	// fit when it was last examined.
-	StoreFit func() bool
-	// StoreUnknown is how many weaknesses the store could not be asked about.
+	// StoreUsable reports whether the store passed its last safety check.
+	StoreUsable func() bool
+	// StoreUnknown is the number of safety checks that the store did not allow.
 	StoreUnknown func() int64
-	// Figures are those of the store, as last taken; nil where another replica
-	// takes them, so that a sum over replicas is right.
-	Figures func() *lock.Figures
-	// Dropped is how much evidence was not written, since the start.
+	// StoreStats returns the latest claim counts. It returns nil except on the leader, so
+	// that a sum over all replicas is correct.
+	StoreStats func() *lock.Stats
+	// Dropped is the total number of deliveries missing from the delivery log.
 	Dropped func() int64
-	// LogLost is how many lines of the log were lost, since the start.
+	// LogLost is the total number of dropped log lines.
 	LogLost func() int64
-	// EvidencePurged is when evidence past its retention was last removed, or there
-	// was none; before that, the start. Zero: none is kept.
-	EvidencePurged func() time.Time
+	// DeliveryLogPurged is the time of the last successful purge of the delivery log, or the
+	// start time before the first purge. It is zero if the log is disabled.
+	DeliveryLogPurged func() time.Time
 }
 
 // Observe starts to report g. Call it once.
@@ -49,21 +48,21 @@ func (t *Telemetry) Observe(g Gauges) error {
 		t.gauge("oncegate.in_flight.size", "By", "Bytes held for deliveries in flight.", g.InFlightBytes),
 		t.gauge("oncegate.in_flight.unread", "{delivery}", "Deliveries in flight that are still being read and verified.", g.Unread),
 		t.gauge("oncegate.in_flight.unread.size", "By", "Bytes held for deliveries that are still being read and verified.", g.UnreadBytes),
-		t.gauge("oncegate.journal.depth", "{write}", "Settles and undos that wait in the journal.", g.Pending),
-		t.gauge("oncegate.store.up", "", "1 where the store answered when it was last asked, and took the last write.", truth(g.StoreUp)),
-		t.gauge("oncegate.store.fit", "", "1 where the store was found fit to be claimed in, when it was last examined.", truth(g.StoreFit)),
-		t.gauge("oncegate.store.unknown_checks", "{check}", "What the store could not be asked about, of what its promise hangs on.", g.StoreUnknown),
-		t.claimGauge(g.Figures),
-		t.scopeGauge(g.Figures),
-		t.overGauge(g.Figures),
-		t.moment("oncegate.purge.last_success.timestamp", "When what is past its retention was last removed from the store, or there was nothing to remove; from the replica that removes.", t.purgedAt),
-		t.moment("oncegate.evidence.purge.last_success.timestamp", "When evidence past its retention was last removed, or there was none; before that, the start.", g.EvidencePurged),
-		t.total("oncegate.evidence.dropped", "{delivery}", "Deliveries whose evidence was not written: more came than fits, or its store was out.", g.Dropped),
-		t.total("oncegate.log.lost", "{line}", "Lines of the log that were lost: its reader was too slow, or took none.", g.LogLost),
+		t.gauge("oncegate.journal.depth", "{write}", "Writes waiting in the journal for the store.", g.Pending),
+		t.gauge("oncegate.store.up", "", "1 if the last request and the last write to the store succeeded.", boolToInt(g.StoreUp)),
+		t.gauge("oncegate.store.usable", "", "1 if the store passed its last safety check.", boolToInt(g.StoreUsable)),
+		t.gauge("oncegate.store.unknown_checks", "{check}", "Safety checks that the store did not allow oncegate to run.", g.StoreUnknown),
+		t.claimGauge(g.StoreStats),
+		t.scopeGauge(g.StoreStats),
+		t.expiredGauge(g.StoreStats),
+		t.timestamp("oncegate.purge.last_success.timestamp", "Time of the last successful purge of expired records. Reported by the leader.", t.purgedAt),
+		t.timestamp("oncegate.delivery_log.purge.last_success.timestamp", "Time of the last successful purge of the delivery log, or the start time before the first purge.", g.DeliveryLogPurged),
+		t.total("oncegate.delivery_log.dropped", "{delivery}", "Deliveries missing from the delivery log because its buffer was full or its database was down.", g.Dropped),
+		t.total("oncegate.log.lost", "{line}", "Log lines dropped because the output was blocked or too slow.", g.LogLost),
 	)
 }
 
-func truth(f func() bool) func() int64 {
+func boolToInt(f func() bool) func() int64 {
 	if f == nil {
 		return nil
 	}
@@ -75,11 +74,11 @@ func truth(f func() bool) func() int64 {
 	}
 }
 
-func (t *Telemetry) gauge(name, unit, about string, f func() int64) error {
+func (t *Telemetry) gauge(name, unit, description string, f func() int64) error {
 	if f == nil {
 		return nil
 	}
-	_, err := t.meter.Int64ObservableGauge(name, metric.WithUnit(unit), metric.WithDescription(about),
+	_, err := t.meter.Int64ObservableGauge(name, metric.WithUnit(unit), metric.WithDescription(description),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
 			o.Observe(f())
 			return nil
@@ -87,12 +86,12 @@ func (t *Telemetry) gauge(name, unit, about string, f func() int64) error {
 	return err
 }
 
-// total reports a figure that only grows.
-func (t *Telemetry) total(name, unit, about string, f func() int64) error {
+// total registers a counter whose value comes from f.
+func (t *Telemetry) total(name, unit, description string, f func() int64) error {
 	if f == nil {
 		return nil
 	}
-	_, err := t.meter.Int64ObservableCounter(name, metric.WithUnit(unit), metric.WithDescription(about),
+	_, err := t.meter.Int64ObservableCounter(name, metric.WithUnit(unit), metric.WithDescription(description),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
 			o.Observe(f())
 			return nil
@@ -100,13 +99,12 @@ func (t *Telemetry) total(name, unit, about string, f func() int64) error {
 	return err
 }
 
-// moment reports when something last happened, in seconds since 1970; nothing
-// where it never did.
-func (t *Telemetry) moment(name, about string, f func() time.Time) error {
+// timestamp registers a gauge that reports a time in Unix seconds. A zero time is omitted.
+func (t *Telemetry) timestamp(name, description string, f func() time.Time) error {
 	if f == nil {
 		return nil
 	}
-	_, err := t.meter.Float64ObservableGauge(name, metric.WithUnit("s"), metric.WithDescription(about),
+	_, err := t.meter.Float64ObservableGauge(name, metric.WithUnit("s"), metric.WithDescription(description),
 		metric.WithFloat64Callback(func(_ context.Context, o metric.Float64Observer) error {
 			if at := f(); !at.IsZero() {
 				o.Observe(float64(at.UnixMilli()) / 1000)
@@ -116,50 +114,50 @@ func (t *Telemetry) moment(name, about string, f func() time.Time) error {
 	return err
 }
 
-// overGauge reports what is left of what is past its retention.
-func (t *Telemetry) overGauge(f func() *lock.Figures) error {
+// expiredGauge registers the count of expired records that are not yet purged.
+func (t *Telemetry) expiredGauge(f func() *lock.Stats) error {
 	if f == nil {
 		return nil
 	}
 	_, err := t.meter.Int64ObservableGauge("oncegate.records_past_retention", metric.WithUnit("{record}"),
-		metric.WithDescription("Records past their retention that are still in the store, as last counted; from the replica that counts."),
+		metric.WithDescription("Expired records that are not yet purged. Reported by the leader."),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
-			if figures := f(); figures != nil && figures.Surveyed {
-				o.Observe(int64(figures.Over))
+			if stats := f(); stats != nil && stats.Surveyed {
+				o.Observe(int64(stats.Expired))
 			}
 			return nil
 		}))
 	return err
 }
 
-// claimGauge reports every state of every scope, those at zero too; what only a
-// survey knows, when there was one. Scopes that no route has any more are one,
-// _OTHER: what is unknown there would be forgotten.
-func (t *Telemetry) claimGauge(f func() *lock.Figures) error {
+// claimGauge registers the claim counts by scope and state. States other than running and
+// unknown are reported only after a full count. Scopes that are no longer configured are
+// summed as _OTHER, so that their unknown claims still trigger alerts.
+func (t *Telemetry) claimGauge(f func() *lock.Stats) error {
 	if f == nil {
 		return nil
 	}
 	states := []lock.State{lock.StateRunning, lock.StateDone, lock.StateReleased, lock.StateUnknown, lock.StateTombstone, lock.StateNewer}
 	_, err := t.meter.Int64ObservableGauge("oncegate.claims", metric.WithUnit("{claim}"),
-		metric.WithDescription("Claims in the store, by state, as last counted; from the replica that counts."),
+		metric.WithDescription("Claims in the store, by state. Reported by the leader."),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
-			figures := f()
-			if figures == nil {
+			stats := f()
+			if stats == nil {
 				return nil
 			}
 			scopes := t.labels.Load().scopes
 			for _, state := range states {
-				if !figures.Surveyed && state != lock.StateRunning && state != lock.StateUnknown {
+				if !stats.Surveyed && state != lock.StateRunning && state != lock.StateUnknown {
 					continue
 				}
 				observe := func(scope string, n int) {
 					o.Observe(int64(n), metric.WithAttributes(attribute.String("scope", scope), attribute.String("state", state.String())))
 				}
 				for scope := range scopes {
-					observe(scope, figures.Claims[lock.ScopeState{Scope: scope, State: state}])
+					observe(scope, stats.Claims[lock.ScopeState{Scope: scope, State: state}])
 				}
 				rest := 0
-				for at, n := range figures.Claims {
+				for at, n := range stats.Claims {
 					if at.State == state && !scopes[at.Scope] {
 						rest += n
 					}
@@ -171,27 +169,27 @@ func (t *Telemetry) claimGauge(f func() *lock.Figures) error {
 	return err
 }
 
-// scopeGauge reports what waits for somebody, by scope.
-func (t *Telemetry) scopeGauge(f func() *lock.Figures) error {
+// scopeGauge registers the per-scope gauges for claims that may need an operator.
+func (t *Telemetry) scopeGauge(f func() *lock.Stats) error {
 	if f == nil {
 		return nil
 	}
 	unfinished, err := t.meter.Int64ObservableGauge("oncegate.unfinished_claims", metric.WithUnit("{claim}"),
-		metric.WithDescription("Claims that are not done and whose sender has given up; from the replica that counts."))
+		metric.WithDescription("Claims that are not done and whose sender has stopped retrying. Reported by the leader."))
 	oldest, err2 := t.meter.Float64ObservableGauge("oncegate.unknown.oldest", metric.WithUnit("s"),
-		metric.WithDescription("How long ago the claim that is unknown the longest became so; 0 where none is."))
+		metric.WithDescription("Longest time for which a current claim has been unknown, or 0 if there is none."))
 	if err := errors.Join(err, err2); err != nil {
 		return err
 	}
 	_, err = t.meter.RegisterCallback(func(_ context.Context, o metric.Observer) error {
-		figures := f()
-		if figures == nil {
+		stats := f()
+		if stats == nil {
 			return nil
 		}
 		for scope := range t.labels.Load().scopes {
 			at := metric.WithAttributes(attribute.String("scope", scope))
-			o.ObserveInt64(unfinished, int64(figures.Unfinished[scope]), at)
-			o.ObserveFloat64(oldest, figures.Unknown[scope].Seconds(), at)
+			o.ObserveInt64(unfinished, int64(stats.Unfinished[scope]), at)
+			o.ObserveFloat64(oldest, stats.Unknown[scope].Seconds(), at)
 		}
 		return nil
 	}, unfinished, oldest)

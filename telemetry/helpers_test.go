@@ -43,14 +43,14 @@ func start(t testing.TB) (*Telemetry, *buffer) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		// What a test leaves unexported is not its concern.
+		// Export errors during cleanup do not matter.
 		_ = tel.Shutdown(context.Background())
 	})
 	tel.SetRoutes(Upstream{"http", "127.0.0.1:8000"}, shop)
 	return tel, log
 }
 
-// scrape returns oncegate's own lines of /metrics and those by the conventions.
+// scrape returns the oncegate_ and http_ lines of /metrics.
 func scrape(t testing.TB, tel *Telemetry) []string {
 	t.Helper()
 	w := httptest.NewRecorder()
@@ -68,7 +68,7 @@ func scrape(t testing.TB, tel *Telemetry) []string {
 	return lines
 }
 
-// has fails the test unless each want is a line.
+// has fails the test unless lines contains each wanted line.
 func has(t *testing.T, lines []string, want ...string) {
 	t.Helper()
 	for _, w := range want {
@@ -84,7 +84,7 @@ func has(t *testing.T, lines []string, want ...string) {
 					near = append(near, l)
 				}
 			}
-			t.Errorf("no line %s\nbut\n%s", w, strings.Join(near, "\n"))
+			t.Errorf("missing line %s\nsimilar lines:\n%s", w, strings.Join(near, "\n"))
 		}
 	}
 }

@@ -10,20 +10,20 @@ import (
 	"oncegate/lock"
 )
 
-// An Inbox is one scope's, as this replica sees it.
+// An Inbox is this replica's view of one scope's inbox.
 type Inbox struct {
-	// Backlog is the store's, as last counted: every replica tells the same.
+	// Backlog is the latest count from the store, so all replicas report the same values.
 	lock.Backlog
-	// Routed says that a route has the scope. Without one all that follows is zero.
+	// Routed is true if a route uses the scope. Otherwise the fields below are zero.
 	Routed                        bool
 	MaxEvents, MaxBytes           int64
 	Paused, Draining, BreakerOpen bool
-	Workers                       int64 // at work
-	OutOfOrder                    int64 // attempts, since the start
+	Workers                       int64 // busy workers
+	OutOfOrder                    int64 // total attempts made out of order
 }
 
-// ObserveInbox starts to report the inboxes, by scope. status is called as the functions of
-// [Gauges] are. Call it once.
+// ObserveInbox registers the inbox metrics. status returns the inboxes by scope and must
+// follow the rules of [Gauges]. Call ObserveInbox once.
 func (t *Telemetry) ObserveInbox(status func() map[string]Inbox) error {
 	var errs []error
 	each := func(observe func(o metric.Int64Observer, in *Inbox, scope attribute.KeyValue)) metric.Int64ObservableOption {
@@ -42,26 +42,26 @@ func (t *Telemetry) ObserveInbox(status func() map[string]Inbox) error {
 		})
 	}
 	flag := func(is func(*Inbox) bool) metric.Int64ObservableOption {
-		return one(func(in *Inbox) int64 { return truth(func() bool { return is(in) })() })
+		return one(func(in *Inbox) int64 { return boolToInt(func() bool { return is(in) })() })
 	}
-	gauge := func(name, unit, about string, callback metric.Int64ObservableOption) {
-		_, err := t.meter.Int64ObservableGauge(name, metric.WithUnit(unit), metric.WithDescription(about), callback)
+	gauge := func(name, unit, description string, callback metric.Int64ObservableOption) {
+		_, err := t.meter.Int64ObservableGauge(name, metric.WithUnit(unit), metric.WithDescription(description), callback)
 		errs = append(errs, err)
 	}
-	gauge("oncegate.inbox.events", "{event}", "Events that are acknowledged and not done, by state; the same from every replica.", each(observeStates))
-	gauge("oncegate.inbox.events.limit", "{event}", "How many there may be.", one(func(in *Inbox) int64 { return in.MaxEvents }))
-	gauge("oncegate.inbox.size", "By", "What their requests take.", one(func(in *Inbox) int64 { return in.Bytes }))
-	gauge("oncegate.inbox.size.limit", "By", "How much that may be.", one(func(in *Inbox) int64 { return in.MaxBytes }))
-	gauge("oncegate.inbox.overdue", "s", "For how long the earliest of them has been due.", one(func(in *Inbox) int64 { return int64(in.Overdue.Seconds()) }))
-	gauge("oncegate.inbox.workers", "{worker}", "Workers that are at work.", one(func(in *Inbox) int64 { return in.Workers }))
-	gauge("oncegate.inbox.paused", "", "1 where an operator has paused the inbox.", flag(func(in *Inbox) bool { return in.Paused }))
-	gauge("oncegate.inbox.draining", "", "1 where an operator drains it.", flag(func(in *Inbox) bool { return in.Draining }))
-	gauge("oncegate.inbox.breaker.open", "", "1 where this replica only probes the app.", flag(func(in *Inbox) bool { return in.BreakerOpen }))
+	gauge("oncegate.inbox.events", "{event}", "Events in the inbox, by state. All replicas report the same value.", each(observeStates))
+	gauge("oncegate.inbox.events.limit", "{event}", "Maximum number of events in the inbox.", one(func(in *Inbox) int64 { return in.MaxEvents }))
+	gauge("oncegate.inbox.size", "By", "Size of the requests in the inbox.", one(func(in *Inbox) int64 { return in.Bytes }))
+	gauge("oncegate.inbox.size.limit", "By", "Maximum size of the requests in the inbox.", one(func(in *Inbox) int64 { return in.MaxBytes }))
+	gauge("oncegate.inbox.overdue", "s", "Time since the most overdue event became due.", one(func(in *Inbox) int64 { return int64(in.Overdue.Seconds()) }))
+	gauge("oncegate.inbox.workers", "{worker}", "Busy inbox workers.", one(func(in *Inbox) int64 { return in.Workers }))
+	gauge("oncegate.inbox.paused", "", "1 if the inbox is paused.", flag(func(in *Inbox) bool { return in.Paused }))
+	gauge("oncegate.inbox.draining", "", "1 if the inbox is draining.", flag(func(in *Inbox) bool { return in.Draining }))
+	gauge("oncegate.inbox.breaker.open", "", "1 if this replica's circuit breaker is open.", flag(func(in *Inbox) bool { return in.BreakerOpen }))
 	_, err := t.meter.Int64ObservableCounter("oncegate.inbox.out_of_order", metric.WithUnit("{attempt}"),
-		metric.WithDescription("Attempts at events that have overtaken a stuck one of their object, or were overtaken."),
+		metric.WithDescription("Attempts made out of order because an event for the same object was stuck."),
 		one(func(in *Inbox) int64 { return in.OutOfOrder }))
 	return errors.Join(append(errs, err, t.gauge("oncegate.inbox.unrouted", "{event}",
-		"Acknowledged events, dead ones aside, in scopes that no route has.", func() int64 { return unrouted(status()) }))...)
+		"Inbox events in scopes that have no route, excluding dead letters.", func() int64 { return unrouted(status()) }))...)
 }
 
 func observeStates(o metric.Int64Observer, in *Inbox, scope attribute.KeyValue) {

@@ -14,11 +14,11 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A Route is what telemetry knows of a configured route. Labels are taken from
-// here and never from a request.
+// A Route supplies the label values for a configured route, so that they never come from a
+// request.
 type Route struct {
 	Name, Provider string
-	// Scope is the route's scope; empty: its name.
+	// Scope defaults to Name.
 	Scope string
 	// Path is the configured path.
 	Path string
@@ -26,23 +26,23 @@ type Route struct {
 	Upstream Upstream
 }
 
-// An Upstream says where the app is.
+// An Upstream is the app's address.
 type Upstream struct {
 	Scheme string // http, https, unix, fcgi
 	// Address is host:port, or a socket's path.
 	Address string
 }
 
-// labels holds the closed sets, and for each combination of labels that was met
-// its attributes, made once. It is replaced whole when the configuration is.
+// labels holds the allowed label values and caches the attributes for each combination. It
+// is replaced when the configuration is reloaded.
 type labels struct {
 	routes   map[string]Route
 	scopes   map[string]bool
 	results  map[outcome.Result]bool
-	upstream Upstream // of what passes through
+	upstream Upstream // for pass-through requests
 
 	outcome, fromInbox series[outcomeKey]
-	// of what is forwarded without a claim
+	// for deliveries forwarded without a claim
 	forwarded series[forwardedKey]
 	route     series[string]
 	scope     series[string]
@@ -68,9 +68,9 @@ type witnessKey struct {
 	result lock.WitnessResult
 }
 
-// A requestKey holds bounded values only: see bound.
+// A requestKey holds the labels of an HTTP request. Pass it through labels.bound before use.
 type requestKey struct {
-	route  string // empty: passing through
+	route  string // empty for pass-through requests
 	method string
 	scheme string
 	status int
@@ -136,7 +136,7 @@ func (l *labels) resultWord(r outcome.Result) outcome.Result {
 	return other
 }
 
-// bound brings each value of a request into its closed set.
+// bound replaces label values that are not in the allowed sets.
 func (l *labels) bound(k requestKey) requestKey {
 	if k.route != "" {
 		k.route = l.routeName(k.route)
@@ -152,8 +152,8 @@ func (l *labels) bound(k requestKey) requestKey {
 	return k
 }
 
-// boundMethod returns the method where it is one of RFC 9110 or RFC 5789, as
-// the semantic conventions want it. Methods are case-sensitive.
+// boundMethod returns m if RFC 9110 or RFC 5789 defines it, or else _OTHER, as the semantic
+// conventions require. Methods are case-sensitive.
 func boundMethod(m string) string {
 	switch m {
 	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch,
@@ -168,16 +168,16 @@ func (l *labels) serverAttrs(k requestKey) []attribute.KeyValue {
 	if r, ok := l.routes[k.route]; ok {
 		attrs = append(attrs, semconv.HTTPRoute(r.Path))
 	}
-	return append(attrs, ending(k, 500)...)
+	return append(attrs, resultAttrs(k, 500)...)
 }
 
 func (l *labels) clientAttrs(k requestKey) []attribute.KeyValue {
 	attrs := []attribute.KeyValue{semconv.HTTPRequestMethodKey.String(k.method)}
 	attrs = append(attrs, l.upstreamOf(k.route).attributes()...)
-	return append(attrs, ending(k, 400)...)
+	return append(attrs, resultAttrs(k, 400)...)
 }
 
-// upstreamOf returns where a route's requests go, or those that pass through.
+// upstreamOf returns the route's upstream, or the default one.
 func (l *labels) upstreamOf(route string) Upstream {
 	if r, ok := l.routes[route]; ok && r.Upstream.Address != "" {
 		return r.Upstream
@@ -185,7 +185,7 @@ func (l *labels) upstreamOf(route string) Upstream {
 	return l.upstream
 }
 
-// attributes returns where the app is, as the semantic conventions want it.
+// attributes returns the standard attributes for the app's address.
 func (u Upstream) attributes() []attribute.KeyValue {
 	host, port, err := net.SplitHostPort(u.Address)
 	if err != nil {
@@ -198,9 +198,9 @@ func (u Upstream) attributes() []attribute.KeyValue {
 	return []attribute.KeyValue{semconv.ServerAddress(host), semconv.ServerPort(number), semconv.URLScheme(u.Scheme)}
 }
 
-// ending returns how a request ended. A status from failure on is an error by
-// the conventions: 500 for a server, 400 for a client.
-func ending(k requestKey, failure int) []attribute.KeyValue {
+// resultAttrs returns a request's status and error attributes. failure is the lowest status
+// that counts as an error: 500 for a server and 400 for a client.
+func resultAttrs(k requestKey, failure int) []attribute.KeyValue {
 	var attrs []attribute.KeyValue
 	if k.status != 0 {
 		attrs = append(attrs, semconv.HTTPResponseStatusCode(k.status))
@@ -214,15 +214,15 @@ func ending(k requestKey, failure int) []attribute.KeyValue {
 	return attrs
 }
 
-// A series keeps, for each combination of labels, the options that carry them.
-// Its keys are bounded by the caller.
+// A series caches the measurement options for each combination of labels. The caller must
+// limit the number of keys.
 type series[K comparable] struct {
 	attrs func(K) []attribute.KeyValue
 	mu    sync.RWMutex // guards known
 	known map[K]options
 }
 
-// options are the same attributes twice, as counters and as histograms take them.
+// options holds one attribute set in the forms that counters and histograms accept.
 type options struct {
 	add    []metric.AddOption
 	record []metric.RecordOption

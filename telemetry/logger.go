@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// ErrLevel says that a log level is not one of debug, info, warn and error.
-var ErrLevel = errors.New("not a log level")
+// ErrLevel means that a log level is not debug, info, warn or error.
+var ErrLevel = errors.New("invalid log level")
 
-// ParseLevel returns the level of that name; empty is info.
+// ParseLevel returns the named level. An empty name means info.
 func ParseLevel(name string) (slog.Level, error) {
 	switch name {
 	case "debug":
@@ -26,8 +26,8 @@ func ParseLevel(name string) (slog.Level, error) {
 	return 0, fmt.Errorf("%w: %q; use debug, info, warn or error", ErrLevel, name)
 }
 
-// NewTextLogger returns a logger that writes lines for people to w, each in one
-// write: what is not printable is quoted, as in JSON.
+// NewTextLogger returns a logger that writes human-readable lines to w, one per Write call.
+// Unprintable characters are escaped.
 func NewTextLogger(w io.Writer, level slog.Leveler) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
 		if len(groups) == 0 && a.Key == slog.TimeKey {
@@ -37,7 +37,7 @@ func NewTextLogger(w io.Writer, level slog.Leveler) *slog.Logger {
 	}}))
 }
 
-// NewLogger returns a logger that writes lines of JSON to w, each in one write.
+// NewLogger returns a logger that writes JSON lines to w, one per Write call.
 func NewLogger(w io.Writer, level slog.Leveler) *slog.Logger {
 	return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level}))
 }

@@ -8,39 +8,36 @@ import (
 	"time"
 )
 
-// A LogWriter takes a log's lines and writes them a moment later, so that nobody
-// who logs waits for whoever reads the log: a terminal that is held, a pipe whose
-// reader has stopped, a full disk. Lines that don't fit in memory meanwhile are
-// lost, counted, and told of once lines are taken again.
-//
-// Its methods may be called concurrently.
+// A LogWriter writes log lines in the background, so that a blocked terminal, pipe or disk
+// cannot block requests. If its buffer is full, it drops lines and later logs how many. It
+// is safe for concurrent use.
 type LogWriter struct {
 	to     io.Writer
 	lines  chan []byte
-	size   atomic.Int64 // bytes of lines that are not written yet
+	size   atomic.Int64 // buffered bytes
 	lost   atomic.Int64
 	end    chan struct{}
 	ended  chan struct{}
 	closed atomic.Bool
 }
 
-// What is kept of a log that nobody reads.
+// Limits of the buffer.
 const (
-	mostLines    = 8192
-	mostLogBytes = 4 << 20
+	maxLines    = 8192
+	maxLogBytes = 4 << 20
 )
 
-// NewLogWriter returns a writer of lines to to. Close ends it.
+// NewLogWriter returns a LogWriter for the given destination. The caller must close it.
 func NewLogWriter(to io.Writer) *LogWriter {
-	w := &LogWriter{to: to, lines: make(chan []byte, mostLines), end: make(chan struct{}), ended: make(chan struct{})}
+	w := &LogWriter{to: to, lines: make(chan []byte, maxLines), end: make(chan struct{}), ended: make(chan struct{})}
 	go w.run()
 	return w
 }
 
-// Write takes one line, or loses it. It never waits and never fails.
+// Write buffers one line, or drops it if the buffer is full. It never blocks or fails.
 func (w *LogWriter) Write(line []byte) (int, error) {
 	n := int64(len(line))
-	if w.size.Add(n) <= mostLogBytes {
+	if w.size.Add(n) <= maxLogBytes {
 		select {
 		case w.lines <- bytes.Clone(line):
 			return len(line), nil
@@ -52,11 +49,11 @@ func (w *LogWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Lost is how many lines were lost.
+// Lost returns the number of dropped lines.
 func (w *LogWriter) Lost() int64 { return w.lost.Load() }
 
-// Close writes what is left, for as long as limit. What is not taken by then is
-// given up, with the goroutine that waits for its reader.
+// Close waits up to limit for the buffered lines to be written. After that, it abandons them
+// and the blocked goroutine.
 func (w *LogWriter) Close(limit time.Duration) {
 	if w.closed.CompareAndSwap(false, true) {
 		close(w.end)
@@ -88,8 +85,8 @@ func (w *LogWriter) run() {
 	}
 }
 
-// write writes a line, and tells what was lost before it. A line that is not taken
-// is lost: there is nobody to tell of the error.
+// write writes a line, followed by a warning if lines were dropped. A write error cannot be
+// logged, so it only counts as a dropped line.
 func (w *LogWriter) write(line []byte, reported *int64) {
 	_, err := w.to.Write(line)
 	w.size.Add(-int64(len(line)))
@@ -97,10 +94,10 @@ func (w *LogWriter) write(line []byte, reported *int64) {
 		w.lost.Add(1)
 		return
 	}
-	if lost := w.lost.Load(); lost > *reported && w.size.Load() < mostLogBytes/2 {
+	if lost := w.lost.Load(); lost > *reported && w.size.Load() < maxLogBytes/2 {
 		notice, err := json.Marshal(map[string]any{
 			"time": time.Now().Format(time.RFC3339Nano), "level": "WARN",
-			"msg": "lines of this log were lost: its reader was too slow, or took none", "lines": lost - *reported,
+			"msg": "dropped log lines because the output was blocked", "lines": lost - *reported,
 		})
 		if err == nil {
 			_, _ = w.to.Write(append(notice, '\n'))

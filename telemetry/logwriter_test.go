@@ -11,36 +11,36 @@ import (
 	"time"
 )
 
-// A heldReader takes nothing until it is let go.
-type heldReader struct {
+// A blockedWriter blocks all writes until held is closed.
+type blockedWriter struct {
 	held chan struct{}
 	mu   sync.Mutex // guards b
 	b    bytes.Buffer
 }
 
-func (h *heldReader) Write(p []byte) (int, error) {
+func (h *blockedWriter) Write(p []byte) (int, error) {
 	<-h.held
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.b.Write(p)
 }
 
-// Whoever logs does not wait for the log's reader. What does not fit is counted and
-// told of, and the rest comes in order.
+// Logging does not block when the output does. Dropped lines are counted and reported, and
+// the others stay in order.
 func TestLogReaderStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		reader := &heldReader{held: make(chan struct{})}
+		reader := &blockedWriter{held: make(chan struct{})}
 		w := NewLogWriter(reader)
 		log := NewLogger(w, slog.LevelInfo)
 		began := time.Now()
-		for i := range mostLines + 1000 {
+		for i := range maxLines + 1000 {
 			log.Info("delivery", "n", i)
 		}
 		if took := time.Since(began); took != 0 {
 			t.Errorf("logging took %s", took)
 		}
 		if lost := w.Lost(); lost < 900 || lost > 1000 {
-			t.Errorf("%d lines are lost", lost)
+			t.Errorf("Lost() = %d, want 900 to 1000", lost)
 		}
 		close(reader.held)
 		synctest.Wait()
@@ -48,20 +48,20 @@ func TestLogReaderStalls(t *testing.T) {
 		w.Close(time.Second)
 		lines := strings.Split(strings.TrimSpace(reader.b.String()), "\n")
 		if !strings.Contains(lines[0], `"n":0}`) || !strings.Contains(lines[len(lines)-1], "after") {
-			t.Errorf("from %s to %s", lines[0], lines[len(lines)-1])
+			t.Errorf("first line %s, last line %s", lines[0], lines[len(lines)-1])
 		}
-		if got := strings.Count(reader.b.String(), "lines of this log were lost"); got != 1 {
-			t.Errorf("told %d times that lines were lost", got)
+		if got := strings.Count(reader.b.String(), "dropped log lines"); got != 1 {
+			t.Errorf("got %d warnings about dropped lines, want 1", got)
 		}
-		if want := mostLines + 1000 - int(w.Lost()) + 2; len(lines) != want {
-			t.Errorf("%d lines, not %d", len(lines), want)
+		if want := maxLines + 1000 - int(w.Lost()) + 2; len(lines) != want {
+			t.Errorf("got %d lines, want %d", len(lines), want)
 		}
 	})
 }
 
-// Large lines are bounded by their bytes.
+// The buffer is also limited in bytes.
 func TestLogOfLargeLines(t *testing.T) {
-	reader := &heldReader{held: make(chan struct{})}
+	reader := &blockedWriter{held: make(chan struct{})}
 	w := NewLogWriter(reader)
 	line := bytes.Repeat([]byte("x"), 1<<20)
 	for range 10 {
@@ -70,29 +70,29 @@ func TestLogOfLargeLines(t *testing.T) {
 		}
 	}
 	if lost := w.Lost(); lost != 6 {
-		t.Errorf("%d lines are lost", lost)
+		t.Errorf("Lost() = %d, want 6", lost)
 	}
 	close(reader.held)
 	w.Close(time.Minute)
 	if reader.b.Len() < 4<<20 {
-		t.Errorf("%d bytes are written", reader.b.Len())
+		t.Errorf("wrote %d bytes, want at least 4 MiB", reader.b.Len())
 	}
 }
 
-// A fullDisk takes nothing until there is room.
+// A fullDisk fails all writes until hasSpace is set.
 type fullDisk struct {
-	room bool
-	b    bytes.Buffer
+	hasSpace bool
+	b        bytes.Buffer
 }
 
 func (d *fullDisk) Write(p []byte) (int, error) {
-	if !d.room {
+	if !d.hasSpace {
 		return 0, syscall.ENOSPC
 	}
 	return d.b.Write(p)
 }
 
-// What a full disk did not take is counted and told of, too.
+// Lines that fail to be written are counted and reported as dropped.
 func TestLogOnFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &fullDisk{}
@@ -101,7 +101,7 @@ func TestLogOnFullDisk(t *testing.T) {
 			_, _ = w.Write([]byte("lost\n"))
 		}
 		synctest.Wait()
-		disk.room = true
+		disk.hasSpace = true
 		_, _ = w.Write([]byte("kept\n"))
 		w.Close(time.Second)
 		if text := disk.b.String(); w.Lost() != 3 || !strings.HasPrefix(text, "kept\n{") || !strings.Contains(text, `"lines":3`) {
@@ -110,9 +110,9 @@ func TestLogOnFullDisk(t *testing.T) {
 	})
 }
 
-// The end does not wait for a reader that takes nothing.
+// Close returns even if the output is blocked.
 func TestLogClosesWithoutReader(t *testing.T) {
-	reader := &heldReader{held: make(chan struct{})}
+	reader := &blockedWriter{held: make(chan struct{})}
 	w := NewLogWriter(reader)
 	_, _ = w.Write([]byte("line\n"))
 	w.Close(time.Millisecond)

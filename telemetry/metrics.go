@@ -6,17 +6,16 @@ import (
 
 	"go.opentelemetry.io/otel/metric"
 
-	"oncegate/lock/decision"
 	"oncegate/telemetry/outcome"
 )
 
-// instruments are what is counted and timed. Names are OpenTelemetry's; the
-// scraped ones follow from them (oncegate.deliveries is
-// oncegate_deliveries_total, a duration in "s" ends in _seconds).
+// instruments holds the counters and histograms. Prometheus names are derived from the
+// OpenTelemetry names: oncegate.deliveries becomes oncegate_deliveries_total, and the unit
+// "s" adds _seconds.
 type instruments struct {
 	deliveries   metric.Int64Counter
 	duplicates   metric.Int64Counter
-	refusals     metric.Int64Counter
+	rejections   metric.Int64Counter
 	differing    metric.Int64Counter
 	mismatches   metric.Int64Counter
 	unclaimed    metric.Int64Counter
@@ -30,55 +29,55 @@ type instruments struct {
 
 	renewals         metric.Int64Counter
 	fenced           metric.Int64Counter
-	lapses           metric.Int64Counter
-	graces           metric.Int64Counter
-	lightened        metric.Int64Counter
-	forgotten        metric.Int64Counter
+	expiredLeases    metric.Int64Counter
+	gracePeriods     metric.Int64Counter
+	truncated        metric.Int64Counter
+	lostRecords      metric.Int64Counter
 	secondRuns       metric.Int64Counter
 	late             metric.Int64Counter
 	pending          metric.Int64Counter
 	flushed          metric.Int64Counter
-	memoryHits       metric.Int64Counter
+	cacheHits        metric.Int64Counter
 	swept            metric.Int64Counter
 	purged           metric.Int64Counter
 	backgroundErrors metric.Int64Counter
 	storeErrors      metric.Int64Counter
 	journalErrors    metric.Int64Counter
-	witnessAnswers   metric.Int64Counter
+	witnessQueries   metric.Int64Counter
 	reloads          metric.Int64Counter
 	decisions        metric.Int64Counter
 	roundTrips       metric.Float64Histogram
 	roundTripRecords metric.Int64Histogram
 
-	turns     metric.Int64Counter
-	turnWaits metric.Float64Histogram
-	ordered   metric.Int64Counter
+	objectLocks     metric.Int64Counter
+	objectLockWaits metric.Float64Histogram
+	ordered         metric.Int64Counter
 
 	server metric.Float64Histogram
 	client metric.Float64Histogram
 }
 
-// A maker makes instruments and keeps what went wrong.
-type maker struct {
+// An instrumentBuilder creates instruments and collects their errors.
+type instrumentBuilder struct {
 	meter metric.Meter
 	errs  []error
 }
 
-func (m *maker) counter(name, unit, about string) metric.Int64Counter {
-	c, err := m.meter.Int64Counter(name, metric.WithUnit(unit), metric.WithDescription(about))
+func (m *instrumentBuilder) counter(name, unit, description string) metric.Int64Counter {
+	c, err := m.meter.Int64Counter(name, metric.WithUnit(unit), metric.WithDescription(description))
 	m.errs = append(m.errs, err)
 	return c
 }
 
-func (m *maker) seconds(name string, bounds []float64, about string) metric.Float64Histogram {
-	h, err := m.meter.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(about),
+func (m *instrumentBuilder) seconds(name string, bounds []float64, description string) metric.Float64Histogram {
+	h, err := m.meter.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(description),
 		metric.WithExplicitBucketBoundaries(bounds...))
 	m.errs = append(m.errs, err)
 	return h
 }
 
 func newInstruments(meter metric.Meter) (instruments, error) {
-	// Bucket bounds, in seconds but for batch.
+	// Histogram bucket boundaries. All except batch are in seconds.
 	var (
 		store   = []float64{0.0002, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5}
 		app     = []float64{0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120}
@@ -87,46 +86,46 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 		batch   = []float64{1, 2, 4, 8, 16, 32, 64, 128, 256}
 		request = []float64{0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10} // as the conventions recommend
 	)
-	m := &maker{meter: meter}
+	m := &instrumentBuilder{meter: meter}
 	i := instruments{
-		deliveries:   m.counter("oncegate.deliveries", "{delivery}", "Deliveries on a route, by the result word they ended with. Those with by=inbox are its own attempts, and no sender's."),
+		deliveries:   m.counter("oncegate.deliveries", "{delivery}", "Deliveries by route and result. Series with by=inbox count the inbox's own attempts."),
 		duplicates:   m.counter("oncegate.duplicates", "{delivery}", "Deliveries of an event that had been seen before."),
-		refusals:     m.counter("oncegate.observed_refusals", "{delivery}", "Observed deliveries that enforcing would have refused, by the result word they would have got."),
-		differing:    m.counter("oncegate.differing_payloads", "{delivery}", "Deliveries whose payload was another than the one the claim was begun with."),
-		mismatches:   m.counter("oncegate.payload_mismatches", "{delivery}", "Deliveries with a known key and another payload, refused or not, where neither the route nor its preset says that this may be."),
-		unclaimed:    m.counter("oncegate.forwarded_unclaimed", "{delivery}", "Deliveries that reached the app without a claim, by the result word they ended with, and whether their signature was found right."),
-		repeats:      m.counter("oncegate.batch.repeats", "{event}", "Events of batches that were done and reached the app again, beside new ones."),
-		slow:         m.counter("oncegate.slow_answers", "{answer}", "Answers to attempts that came when the sender had stopped waiting, so that a duplicate is to be expected."),
+		rejections:   m.counter("oncegate.observed_rejections", "{delivery}", "Observed deliveries that enforce mode would have rejected, by result."),
+		differing:    m.counter("oncegate.differing_payloads", "{delivery}", "Duplicates whose payload differed from the original delivery."),
+		mismatches:   m.counter("oncegate.payload_mismatches", "{delivery}", "Duplicates with a different payload, on routes that do not expect payloads to change."),
+		unclaimed:    m.counter("oncegate.forwarded_unclaimed", "{delivery}", "Deliveries forwarded without a claim, by result and whether they were verified."),
+		repeats:      m.counter("oncegate.batch.repeats", "{event}", "Events that were already done but reached the app again in a batch with new events."),
+		slow:         m.counter("oncegate.slow_responses", "{response}", "App responses that arrived after the sender's timeout, which usually causes a duplicate."),
 		duplicateAge: m.seconds("oncegate.duplicate.age", age, "Time from the first delivery of an event to a duplicate of it."),
-		waits:        m.seconds("oncegate.wait.duration", wait, "Time a delivery waited for another's attempt, by the result word it ended with."),
+		waits:        m.seconds("oncegate.wait.duration", wait, "Time a duplicate waited for a running attempt, by result."),
 		claims:       m.seconds("oncegate.claim.duration", store, "Time to begin or read a claim."),
-		upstream:     m.seconds("oncegate.upstream.duration", app, "Time from sending an attempt to the end of the app's answer."),
+		upstream:     m.seconds("oncegate.upstream.duration", app, "Time from sending an attempt to the end of the app's response."),
 		settles:      m.seconds("oncegate.settle.duration", store, "Time to settle an attempt."),
 
 		renewals:         m.counter("oncegate.renewals", "{write}", "Leases renewed."),
-		fenced:           m.counter("oncegate.fenced_writes", "{write}", "Writes of an attempt that found another's claim, and changed nothing."),
-		lapses:           m.counter("oncegate.lapses", "{claim}", "Running claims found without a lease."),
-		graces:           m.counter("oncegate.graces", "{claim}", "Lapses found when the app's time was over, or nearly: nobody took over until who knows how the attempt ended had time to say it."),
-		secondRuns:       m.counter("oncegate.possible_second_runs", "{attempt}", "Attempts begun after an earlier one of the same claim ended unknown."),
-		late:             m.counter("oncegate.late_answers", "{answer}", "2xx answers written as done after their attempt was fenced."),
-		pending:          m.counter("oncegate.pending_writes", "{write}", "Settles and undos that could not be written in time."),
-		flushed:          m.counter("oncegate.flushed_writes", "{write}", "Pending settles and undos that were written or settled otherwise."),
-		memoryHits:       m.counter("oncegate.memory_hits", "{delivery}", "Replays that needed no store."),
-		swept:            m.counter("oncegate.swept", "{claim}", "Lapsed claims that the sweep wrote as unknown."),
+		fenced:           m.counter("oncegate.fenced_writes", "{write}", "Writes rejected because the attempt no longer held its claim."),
+		expiredLeases:    m.counter("oncegate.expired_leases", "{claim}", "Running claims whose lease expired."),
+		gracePeriods:     m.counter("oncegate.grace_periods", "{claim}", "Expired leases whose holder was given extra time to report the outcome."),
+		secondRuns:       m.counter("oncegate.possible_second_runs", "{attempt}", "Attempts started after an earlier attempt had an unknown outcome."),
+		late:             m.counter("oncegate.late_responses", "{response}", "2xx responses saved after the attempt had lost its claim."),
+		pending:          m.counter("oncegate.pending_writes", "{write}", "Writes queued for later because the store did not accept them in time."),
+		flushed:          m.counter("oncegate.flushed_writes", "{write}", "Queued writes that were completed or became unnecessary."),
+		cacheHits:        m.counter("oncegate.cache_hits", "{delivery}", "Stored responses replayed from memory without querying the store."),
+		swept:            m.counter("oncegate.swept_claims", "{claim}", "Claims with expired leases that the background sweep marked as unknown."),
 		purged:           m.counter("oncegate.purged", "{record}", "Records removed at the end of their retention."),
 		backgroundErrors: m.counter("oncegate.background_errors", "{error}", "Sweeps and purges that failed."),
 		storeErrors:      m.counter("oncegate.store.errors", "{error}", "Round trips to the store that failed."),
-		forgotten:        m.counter("oncegate.forgotten_records", "{record}", "Records found missing that the store had taken, and that no retention removes: it was emptied, or is another one."),
-		lightened:        m.counter("oncegate.lightened_claims", "{claim}", "Claims written without their kept request, or as done without their answer's body: the store takes nothing so large."),
-		journalErrors:    m.counter("oncegate.journal.errors", "{write}", "Pending writes that could not be kept on disk: memory alone has them."),
-		witnessAnswers:   m.counter("oncegate.witness.answers", "{answer}", "Answers of witnesses: yes, no, and those that settle nothing."),
-		reloads:          m.counter("oncegate.config.reloads", "{reload}", "Configurations that were taken over while running, or refused."),
-		decisions:        m.counter("oncegate.operator.decisions", "{decision}", "Operators' decisions that were written, by verb; through the API of this process."),
+		lostRecords:      m.counter("oncegate.lost_records", "{record}", "Records that disappeared unexpectedly, which means that the store was emptied or replaced."),
+		truncated:        m.counter("oncegate.truncated_claims", "{claim}", "Claims saved without their request or response body because they were too large for the store."),
+		journalErrors:    m.counter("oncegate.journal.errors", "{write}", "Queued writes that could not be saved to disk and exist only in memory."),
+		witnessQueries:   m.counter("oncegate.witness.results", "{query}", "Witness queries, by result."),
+		reloads:          m.counter("oncegate.config.reloads", "{reload}", "Configuration reloads, by result."),
+		decisions:        m.counter("oncegate.operator.decisions", "{decision}", "Actions on events made through this replica's API or dashboard."),
 		roundTrips:       m.seconds("oncegate.store.round_trip.duration", store, "Time of one round trip to the store."),
 
-		turns:     m.counter("oncegate.turns", "{turn}", "Turns that deliveries and pages asked for, by kind of object and what came of it."),
-		turnWaits: m.seconds("oncegate.turn.wait.duration", wait, "Time until a turn was had that another had."),
-		ordered:   m.counter("oncegate.order.exceptions", "{delivery}", "Deliveries that had no object or no stamp, were older than another, or were merged into a later one."),
+		objectLocks:     m.counter("oncegate.object_locks", "{lock}", "Object lock requests, by kind of object, holder and result."),
+		objectLockWaits: m.seconds("oncegate.object_lock.wait.duration", wait, "Time spent waiting for an object lock."),
+		ordered:         m.counter("oncegate.order.exceptions", "{delivery}", "Deliveries that lacked an object or timestamp, were outdated, or were merged into a later one."),
 
 		server: m.seconds("http.server.request.duration", request, "Duration of HTTP server requests."),
 		client: m.seconds("http.client.request.duration", request, "Duration of HTTP client requests."),
@@ -138,12 +137,10 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 	return i, errors.Join(append(m.errs, err)...)
 }
 
-// SetRoutes tells which routes there are, and where what passes through goes.
-// Until then every route counts as "_OTHER". It may be called again when the
-// configuration changes; what was counted stays.
+// SetRoutes sets the configured routes and the upstream for pass-through requests. Unknown
+// routes are labelled "_OTHER". Calling it again after a reload keeps the existing counts.
 //
-// Counters of a route and a scope appear at once, as zero, so that an alert sees
-// their first increase.
+// It initializes each route's counters to zero, so that alerts can see their first increase.
 func (t *Telemetry) SetRoutes(passing Upstream, routes []Route) {
 	l := newLabels(passing, routes)
 	ctx := context.Background()
@@ -159,7 +156,7 @@ func (t *Telemetry) SetRoutes(passing Upstream, routes []Route) {
 			}
 		}
 		for _, word := range []outcome.Result{outcome.Unverified, outcome.Unkeyed, outcome.Malformed} {
-			t.refusals.Add(ctx, 0, l.outcome.get(outcomeKey{name, word}).add...)
+			t.rejections.Add(ctx, 0, l.outcome.get(outcomeKey{name, word}).add...)
 		}
 		for _, c := range []metric.Int64Counter{t.duplicates, t.differing, t.mismatches, t.repeats, t.slow} {
 			c.Add(ctx, 0, l.route.get(name).add...)
@@ -167,24 +164,24 @@ func (t *Telemetry) SetRoutes(passing Upstream, routes []Route) {
 	}
 	for name := range l.scopes {
 		for _, stated := range witnessResults {
-			t.witnessAnswers.Add(ctx, 0, l.witness.get(witnessKey{name, stated}).add...)
+			t.witnessQueries.Add(ctx, 0, l.witness.get(witnessKey{name, stated}).add...)
 		}
-		for _, c := range []metric.Int64Counter{t.renewals, t.fenced, t.lapses, t.graces, t.lightened, t.secondRuns, t.late} {
+		for _, c := range []metric.Int64Counter{t.renewals, t.fenced, t.expiredLeases, t.gracePeriods, t.truncated, t.secondRuns, t.late} {
 			c.Add(ctx, 0, l.scope.get(name).add...)
 		}
 	}
 	t.labels.Store(l)
 }
 
-// zero makes the counters without labels appear.
+// zero initializes the counters that do not depend on the configuration.
 func (i *instruments) zero(ctx context.Context) {
-	for _, c := range []metric.Int64Counter{i.pending, i.flushed, i.memoryHits, i.swept, i.purged, i.backgroundErrors, i.forgotten, i.storeErrors, i.journalErrors} {
+	for _, c := range []metric.Int64Counter{i.pending, i.flushed, i.cacheHits, i.swept, i.purged, i.backgroundErrors, i.lostRecords, i.storeErrors, i.journalErrors} {
 		c.Add(ctx, 0)
 	}
 	for _, ok := range []bool{true, false} {
 		i.reloads.Add(ctx, 0, reloadResult(ok))
 	}
-	for _, verb := range decision.Verbs() {
-		i.decisions.Add(ctx, 0, verbLabel(verb))
+	for _, action := range []string{"retry", "mark-done", "discard", "abandon", "erase", "forget"} {
+		i.decisions.Add(ctx, 0, actionLabel(action))
 	}
 }

@@ -20,11 +20,11 @@ func TestRecordCounts(t *testing.T) {
 	tel, _ := start(t)
 	ctx := context.Background()
 	has(t, scrape(t, tel),
-		// Before anything has happened, so that an alert sees the first increase.
+		// Counters start at zero, so that alerts see their first increase.
 		`oncegate_deliveries_total{result="unknown",route="github"} 0`,
 		`oncegate_possible_second_runs_total{scope="code"} 0`,
 		`oncegate_store_errors_total 0`,
-		`oncegate_operator_decisions_total{verb="discard"} 0`,
+		`oncegate_operator_decisions_total{action="discard"} 0`,
 		`oncegate_build_info{version="1.2.3"} 1`,
 	)
 	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Claim: time.Millisecond, Upstream: 200 * time.Millisecond, Settle: time.Millisecond})
@@ -43,7 +43,7 @@ func TestRecordCounts(t *testing.T) {
 		`oncegate_upstream_duration_seconds_sum{route="stripe"} 0.2`,
 		`oncegate_settle_duration_seconds_count{route="stripe"} 1`,
 		`oncegate_wait_duration_seconds_count{result="waited",route="stripe"} 1`,
-		`oncegate_possible_second_runs_total{scope="stripe"} 0`, // the claim's event counts it
+		`oncegate_possible_second_runs_total{scope="stripe"} 0`, // counted by Telemetry.Claim instead
 	)
 }
 
@@ -51,20 +51,20 @@ func TestClaimEvents(t *testing.T) {
 	for kind, want := range map[lock.EventKind]string{
 		lock.EventRenewed:        `oncegate_renewals_total{scope="code"} 1`,
 		lock.EventFenced:         `oncegate_fenced_writes_total{scope="code"} 1`,
-		lock.EventLapsed:         `oncegate_lapses_total{scope="code"} 1`,
-		lock.EventGrace:          `oncegate_graces_total{scope="code"} 1`,
+		lock.EventLeaseExpired:   `oncegate_expired_leases_total{scope="code"} 1`,
+		lock.EventGrace:          `oncegate_grace_periods_total{scope="code"} 1`,
 		lock.EventSecondRun:      `oncegate_possible_second_runs_total{scope="code"} 1`,
-		lock.EventLate:           `oncegate_late_answers_total{scope="code"} 1`,
+		lock.EventLate:           `oncegate_late_responses_total{scope="code"} 1`,
 		lock.EventPending:        `oncegate_pending_writes_total 1`,
 		lock.EventFlushed:        `oncegate_flushed_writes_total 1`,
-		lock.EventMemoryHit:      `oncegate_memory_hits_total 1`,
-		lock.EventSwept:          `oncegate_swept_total 7`,
+		lock.EventCacheHit:       `oncegate_cache_hits_total 1`,
+		lock.EventSwept:          `oncegate_swept_claims_total 7`,
 		lock.EventPurged:         `oncegate_purged_total 7`,
 		lock.EventBackgroundErr:  `oncegate_background_errors_total 1`,
-		lock.EventForgotten:      `oncegate_forgotten_records_total 1`,
-		lock.EventLightened:      `oncegate_lightened_claims_total{scope="code"} 1`,
+		lock.EventRecordLost:     `oncegate_lost_records_total 1`,
+		lock.EventBodyDropped:    `oncegate_truncated_claims_total{scope="code"} 1`,
 		lock.EventJournalError:   `oncegate_journal_errors_total 7`,
-		lock.EventWitness:        `oncegate_witness_answers_total{result="nothing",scope="code"} 1`,
+		lock.EventWitness:        `oncegate_witness_results_total{result="inconclusive",scope="code"} 1`,
 		lock.EventStoreError:     `oncegate_store_errors_total 1`,
 		lock.EventWriteRoundTrip: `oncegate_store_round_trip_records_sum{op="write"} 7`,
 		lock.EventReadRoundTrip:  `oncegate_store_round_trip_duration_seconds_sum{op="read"} 0.5`,
@@ -78,7 +78,7 @@ func TestClaimEvents(t *testing.T) {
 func TestGauges(t *testing.T) {
 	tel, _ := start(t)
 	up := true
-	figures := &lock.Figures{
+	stats := &lock.Stats{
 		Claims:     map[lock.ScopeState]int{{Scope: "stripe", State: lock.StateUnknown}: 5, {Scope: "gone", State: lock.StateUnknown}: 9, {Scope: "renamed", State: lock.StateUnknown}: 1},
 		Unfinished: map[string]int{"stripe": 2, "gone": 1},
 		Unknown:    map[string]time.Duration{"stripe": 90 * time.Second},
@@ -88,50 +88,50 @@ func TestGauges(t *testing.T) {
 		InFlightBytes: func() int64 { return 4096 },
 		Pending:       func() int64 { return 2 },
 		StoreUp:       func() bool { return up },
-		StoreFit:      func() bool { return !up },
+		StoreUsable:   func() bool { return !up },
 		StoreUnknown:  func() int64 { return 4 },
-		Figures:       func() *lock.Figures { return figures },
+		StoreStats:    func() *lock.Stats { return stats },
 		Dropped:       func() int64 { return 17 },
 
-		EvidencePurged: func() time.Time { return time.Unix(1_800_000_000, 0) },
+		DeliveryLogPurged: func() time.Time { return time.Unix(1_800_000_000, 0) },
 	}); err != nil {
 		t.Fatal(err)
 	}
 	lines := scrape(t, tel)
 	has(t, lines,
-		"oncegate_in_flight 3", "oncegate_in_flight_size_bytes 4096", "oncegate_journal_depth 2", "oncegate_store_up 1", "oncegate_store_fit 0", "oncegate_store_unknown_checks 4",
+		"oncegate_in_flight 3", "oncegate_in_flight_size_bytes 4096", "oncegate_journal_depth 2", "oncegate_store_up 1", "oncegate_store_usable 0", "oncegate_store_unknown_checks 4",
 		`oncegate_claims{scope="stripe",state="unknown"} 5`, `oncegate_claims{scope="code",state="unknown"} 0`, `oncegate_claims{scope="_OTHER",state="unknown"} 10`,
 		`oncegate_unfinished_claims{scope="stripe"} 2`, `oncegate_unfinished_claims{scope="code"} 0`,
-		`oncegate_unknown_oldest_seconds{scope="stripe"} 90`, "oncegate_evidence_dropped_total 17",
+		`oncegate_unknown_oldest_seconds{scope="stripe"} 90`, "oncegate_delivery_log_dropped_total 17",
 	)
 	if strings.Contains(strings.Join(lines, "\n"), "gone") {
 		t.Error("a scope that is not configured has a series")
 	}
-	t.Run("what only a survey knows is said when there was one", func(t *testing.T) {
+	t.Run("some gauges appear only after a full count", func(t *testing.T) {
 		for _, early := range []string{`state="done"`, "past_retention"} {
 			if strings.Contains(strings.Join(lines, "\n"), early) {
-				t.Errorf("%s is said before anybody has counted", early)
+				t.Errorf("%s was reported before the first full count", early)
 			}
 		}
-		figures.Surveyed, figures.Over = true, 12
+		stats.Surveyed, stats.Expired = true, 12
 		has(t, scrape(t, tel), `oncegate_claims{scope="code",state="done"} 0`, "oncegate_records_past_retention 12")
 	})
-	t.Run("B59 when a purge last succeeded", func(t *testing.T) { testWhenPurgeLastSucceeded(t, lines, tel) })
-	t.Run("who does not count says nothing", func(t *testing.T) {
-		figures = nil
+	t.Run("last purge time", func(t *testing.T) { testWhenPurgeLastSucceeded(t, lines, tel) })
+	t.Run("only the leader reports claim counts", func(t *testing.T) {
+		stats = nil
 		if strings.Contains(strings.Join(scrape(t, tel), "\n"), "oncegate_claims{") {
-			t.Error("figures that another replica takes are reported here too")
+			t.Error("a replica that is not the leader reported claim counts")
 		}
 	})
 	up = false
-	t.Run("B69 a store outage is a metric", func(t *testing.T) {
+	t.Run("store outage", func(t *testing.T) {
 		has(t, scrape(t, tel), "oncegate_store_up 0")
 	})
 }
 
 func testWhenPurgeLastSucceeded(t *testing.T, lines []string, tel *Telemetry) {
 	const name = "oncegate_purge_last_success_timestamp_seconds"
-	has(t, lines, "oncegate_evidence_purge_last_success_timestamp_seconds 1.8e+09")
+	has(t, lines, "oncegate_delivery_log_purge_last_success_timestamp_seconds 1.8e+09")
 	tel.Claim(lock.Event{Kind: lock.EventPurged, N: 500, Err: errors.New("cut off")})
 	if strings.Contains(strings.Join(scrape(t, tel), "\n"), name) {
 		t.Error("a purge that failed counts as a success")
@@ -145,22 +145,22 @@ func testWhenPurgeLastSucceeded(t *testing.T, lines []string, tel *Telemetry) {
 		}
 	}
 	if at < float64(before.Unix()) || at > float64(time.Now().Unix()+1) {
-		t.Errorf("it succeeded at %v", at)
+		t.Errorf("last purge time = %v, want now", at)
 	}
-	tel.Claim(lock.Event{Kind: lock.EventOtherLeads})
+	tel.Claim(lock.Event{Kind: lock.EventNotLeader})
 	if strings.Contains(strings.Join(scrape(t, tel), "\n"), name) {
-		t.Error("a former leader tells of its last purge, which grows old")
+		t.Error("a former leader still reports its last purge time")
 	}
 }
 
-// The names that dashboards and alerts are built on.
+// Dashboards and alerts depend on these names.
 func TestMetricNames(t *testing.T) {
 	tel, _ := start(t)
 	if err := tel.Observe(Gauges{
 		InFlight: func() int64 { return 0 }, Unread: func() int64 { return 0 }, UnreadBytes: func() int64 { return 0 }, InFlightBytes: func() int64 { return 0 }, Pending: func() int64 { return 0 },
-		StoreUp: func() bool { return true }, StoreFit: func() bool { return true }, StoreUnknown: func() int64 { return 0 },
-		Figures: func() *lock.Figures { return &lock.Figures{Surveyed: true} }, Dropped: func() int64 { return 0 },
-		EvidencePurged: time.Now,
+		StoreUp: func() bool { return true }, StoreUsable: func() bool { return true }, StoreUnknown: func() int64 { return 0 },
+		StoreStats: func() *lock.Stats { return &lock.Stats{Surveyed: true} }, Dropped: func() int64 { return 0 },
+		DeliveryLogPurged: time.Now,
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -190,32 +190,31 @@ var metricNames = strings.Fields(`
 oncegate_background_errors_total
 oncegate_batch_repeats_total{route=}
 oncegate_build_info{version=}
+oncegate_cache_hits_total
 oncegate_claim_duration_seconds_count{route=}
 oncegate_claims{scope=,state=}
 oncegate_config_reloads_total{result=}
 oncegate_deliveries_total{result=,route=}
+oncegate_delivery_log_dropped_total
+oncegate_delivery_log_purge_last_success_timestamp_seconds
 oncegate_differing_payloads_total{route=}
 oncegate_duplicate_age_seconds_count{route=}
 oncegate_duplicates_total{route=}
-oncegate_evidence_dropped_total
-oncegate_evidence_purge_last_success_timestamp_seconds
+oncegate_expired_leases_total{scope=}
 oncegate_fenced_writes_total{scope=}
 oncegate_flushed_writes_total
-oncegate_forgotten_records_total
 oncegate_forwarded_unclaimed_total{result=,route=,verified=}
-oncegate_graces_total{scope=}
+oncegate_grace_periods_total{scope=}
 oncegate_in_flight
 oncegate_in_flight_size_bytes
 oncegate_in_flight_unread
 oncegate_in_flight_unread_size_bytes
 oncegate_journal_depth
 oncegate_journal_errors_total
-oncegate_lapses_total{scope=}
-oncegate_late_answers_total{scope=}
-oncegate_lightened_claims_total{scope=}
-oncegate_memory_hits_total
-oncegate_observed_refusals_total{result=,route=}
-oncegate_operator_decisions_total{verb=}
+oncegate_late_responses_total{scope=}
+oncegate_lost_records_total
+oncegate_observed_rejections_total{result=,route=}
+oncegate_operator_decisions_total{action=}
 oncegate_payload_mismatches_total{route=}
 oncegate_pending_writes_total
 oncegate_possible_second_runs_total{scope=}
@@ -224,22 +223,23 @@ oncegate_purged_total
 oncegate_records_past_retention
 oncegate_renewals_total{scope=}
 oncegate_settle_duration_seconds_count{route=}
-oncegate_slow_answers_total{route=}
+oncegate_slow_responses_total{route=}
 oncegate_store_errors_total
-oncegate_store_fit
 oncegate_store_round_trip_duration_seconds_count{op=}
 oncegate_store_round_trip_records_count{op=}
 oncegate_store_unknown_checks
 oncegate_store_up
-oncegate_swept_total
+oncegate_store_usable
+oncegate_swept_claims_total
+oncegate_truncated_claims_total{scope=}
 oncegate_unfinished_claims{scope=}
 oncegate_unknown_oldest_seconds{scope=}
 oncegate_upstream_duration_seconds_count{route=}
 oncegate_wait_duration_seconds_count{result=,route=}
-oncegate_witness_answers_total{result=,scope=}
+oncegate_witness_results_total{result=,scope=}
 `)
 
-// hostile records what a stranger could send, and what a faulty caller could pass.
+// hostile records random label values, as an attacker or a buggy caller could supply them.
 func hostile(tel *Telemetry, random *rand.Rand) {
 	ctx := context.Background()
 	junk := func() string { return fmt.Sprintf("x%d\xff\n\"%d", random.Uint64(), random.Uint64()) }
@@ -268,7 +268,7 @@ func TestSeriesDoNotGrow(t *testing.T) {
 		hostile(tel, random)
 	}
 	if after := len(scrape(t, tel)); after != before {
-		t.Errorf("%d lines became %d", before, after)
+		t.Errorf("the number of series grew from %d to %d", before, after)
 	}
 	has(t, scrape(t, tel), `oncegate_deliveries_total{result="_OTHER",route="_OTHER"} 1001`)
 }

@@ -9,28 +9,26 @@ import (
 	"oncegate/lock"
 )
 
-// An OrderResult says what a route's settings about order made of a delivery, where that was
-// not just to run it in its turn.
+// An OrderResult is a special case that occurred while applying a route's ordering rules.
 type OrderResult string
 
-// What an OrderResult can be.
+// Values of OrderResult.
 const (
-	OrderUnnamed        OrderResult = "unnamed"          // no rule names an object
-	OrderTooMany        OrderResult = "too_many_objects" // it has turns on the first ones only
-	OrderUnstamped      OrderResult = "unstamped"        // how new it is can't be read
+	OrderUnnamed        OrderResult = "unnamed"          // no rule matched an object
+	OrderTooMany        OrderResult = "too_many_objects" // only the first objects were locked
+	OrderUnstamped      OrderResult = "unstamped"        // the event's timestamp or version could not be read
 	OrderOlderForwarded OrderResult = "older_forwarded"
 	OrderOlderHeld      OrderResult = "older_held"
 	OrderOlderDiscarded OrderResult = "older_discarded"
-	OrderMerged         OrderResult = "merged" // a later notification was sent for it
+	OrderMerged         OrderResult = "merged" // a later notification was sent instead
 )
 
-// Ordered counts a delivery on a configured route.
+// Ordered counts an OrderResult. The route must be a configured one.
 func (t *Telemetry) Ordered(route string, result OrderResult) {
 	t.ordered.Add(context.Background(), 1, orderLabels(route, result))
 }
 
-// SetOrder makes the counters of routes that name objects, and of kinds of object, appear as
-// zero.
+// SetOrder initializes the ordering counters of the given routes and object kinds to zero.
 func (t *Telemetry) SetOrder(routes, kinds []string) {
 	ctx := context.Background()
 	for _, route := range routes {
@@ -39,18 +37,19 @@ func (t *Telemetry) SetOrder(routes, kinds []string) {
 		}
 	}
 	for _, kind := range kinds {
-		for _, result := range []lock.TurnResult{lock.TurnTaken, lock.TurnWaited, lock.TurnOvertook, lock.TurnRefused, lock.TurnPostponed, lock.TurnLost} {
-			t.turns.Add(ctx, 0, turnLabels(kind, "delivery", result))
+		for _, result := range []lock.ObjectLockResult{lock.ObjectLockTaken, lock.ObjectLockWaited, lock.ObjectLockBypassed, lock.ObjectLockRejected, lock.ObjectLockPostponed, lock.ObjectLockLost} {
+			t.objectLocks.Add(ctx, 0, objectLockLabels(kind, "delivery", result))
 		}
 	}
 }
 
-// turn counts one. Its kind of object is one that a configuration has named.
-func (t *Telemetry) turn(ctx context.Context, holder string, e lock.Event) {
-	labels := turnLabels(e.Scope, holder, e.TurnResult)
-	t.turns.Add(ctx, 1, labels)
-	if e.TurnResult == lock.TurnWaited {
-		t.turnWaits.Record(ctx, e.Took.Seconds(), labels)
+// countObjectLock counts a lock request. The object kind is a safe label, because it comes
+// from the configuration.
+func (t *Telemetry) countObjectLock(ctx context.Context, holder string, e lock.Event) {
+	labels := objectLockLabels(e.Scope, holder, e.ObjectLockResult)
+	t.objectLocks.Add(ctx, 1, labels)
+	if e.ObjectLockResult == lock.ObjectLockWaited {
+		t.objectLockWaits.Record(ctx, e.Took.Seconds(), labels)
 	}
 }
 
@@ -58,6 +57,6 @@ func orderLabels(route string, result OrderResult) metric.MeasurementOption {
 	return metric.WithAttributes(attribute.String("route", route), attribute.String("result", string(result)))
 }
 
-func turnLabels(kind, holder string, result lock.TurnResult) metric.MeasurementOption {
+func objectLockLabels(kind, holder string, result lock.ObjectLockResult) metric.MeasurementOption {
 	return metric.WithAttributes(attribute.String("object", kind), attribute.String("holder", holder), attribute.String("result", string(result)))
 }

@@ -16,10 +16,11 @@ import (
 
 const overHTTP, overGRPC = "http/protobuf", "grpc"
 
-var errExporter = errors.New("the one exporter is otlp, with the protocols " + overHTTP + " and " + overGRPC)
+var errExporter = errors.New("only the otlp exporter is supported, with the protocols " + overHTTP + " and " + overGRPC)
 
-// otlpProtocol returns what the environment names for a signal; nothing where it names another
-// exporter. The exporters read the rest themselves: https://opentelemetry.io/docs/specs/otel/protocol/exporter/.
+// otlpProtocol returns the OTLP protocol configured for a signal, or "" if another exporter
+// is configured. The exporters read the other variables themselves. See
+// https://opentelemetry.io/docs/specs/otel/protocol/exporter/.
 func otlpProtocol(signal string) string {
 	if cmp.Or(os.Getenv("OTEL_"+signal+"_EXPORTER"), "otlp") != "otlp" {
 		return ""

@@ -12,9 +12,9 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// Record is the one sink: from o it makes the attributes of the span in ctx, the
-// metrics, the log line and the evidence. It waits for no exporter. Evidence keeps o's
-// tags and the app's answer, which are not to be changed afterwards.
+// Record reports a delivery to the metrics, the span in ctx, the log and the delivery log.
+// It does not wait for exporters. The delivery log retains o's tags and response, so the
+// caller must not modify them afterwards.
 func (t *Telemetry) Record(ctx context.Context, o *outcome.Outcome) {
 	t.count(ctx, o)
 	span := trace.SpanFromContext(ctx)
@@ -22,12 +22,12 @@ func (t *Telemetry) Record(ctx context.Context, o *outcome.Outcome) {
 		span.SetAttributes(attributes(o)...)
 	}
 	t.print(ctx, o, span.SpanContext())
-	if t.evidence != nil {
-		t.evidence(o)
+	if t.onOutcome != nil {
+		t.onOutcome(o)
 	}
 }
 
-// count makes the metrics.
+// count updates the metrics.
 func (t *Telemetry) count(ctx context.Context, o *outcome.Outcome) {
 	l := t.labels.Load()
 	route := l.routeName(o.Route)
@@ -41,8 +41,8 @@ func (t *Telemetry) count(ctx context.Context, o *outcome.Outcome) {
 	if o.Result.ReachedUnclaimed() {
 		t.unclaimed.Add(ctx, 1, l.forwarded.get(forwardedKey{route, l.resultWord(o.Result), o.Verified}).add...)
 	}
-	if o.Refusal != "" {
-		t.refusals.Add(ctx, 1, l.outcome.get(outcomeKey{route, l.resultWord(o.Refusal)}).add...)
+	if o.Rejection != "" {
+		t.rejections.Add(ctx, 1, l.outcome.get(outcomeKey{route, l.resultWord(o.Rejection)}).add...)
 	}
 	if o.Duplicate {
 		t.duplicates.Add(ctx, 1, one.add...)
@@ -76,7 +76,7 @@ func (t *Telemetry) count(ctx context.Context, o *outcome.Outcome) {
 	}
 }
 
-// attributes returns what the span of the delivery carries.
+// attributes returns the attributes for a delivery's span.
 func attributes(o *outcome.Outcome) []attribute.KeyValue {
 	attrs := []attribute.KeyValue{
 		attribute.String("oncegate.route", o.Route),
@@ -112,8 +112,8 @@ func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.Sp
 	if !t.log.Enabled(ctx, level) {
 		return
 	}
-	var room [24]slog.Attr
-	attrs := append(room[:0], slog.String("route", o.Route), slog.String("result", string(o.Result)))
+	var buf [24]slog.Attr
+	attrs := append(buf[:0], slog.String("route", o.Route), slog.String("result", string(o.Result)))
 	text := func(name, value string) {
 		if value != "" {
 			attrs = append(attrs, slog.String(name, value))
@@ -129,7 +129,7 @@ func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.Sp
 			attrs = append(attrs, slog.Int(name, value))
 		}
 	}
-	// Whole microseconds: a fraction costs the JSON handler an allocation each.
+	// Log whole microseconds, because the JSON handler allocates for each float.
 	took := func(name string, d time.Duration) {
 		if d > 0 {
 			attrs = append(attrs, slog.Int64(name, d.Microseconds()))
@@ -164,7 +164,7 @@ func (t *Telemetry) print(ctx context.Context, o *outcome.Outcome, span trace.Sp
 	if o.Result.ReachedUnclaimed() {
 		attrs = append(attrs, slog.Bool("verified", o.Verified))
 	}
-	text("refusal", string(o.Refusal))
+	text("would_reject", string(o.Rejection))
 	text("error", string(o.Error))
 	text("detail", outcome.Cut(o.Detail))
 	if span.IsValid() {

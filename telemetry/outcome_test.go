@@ -20,7 +20,7 @@ func TestLogLine(t *testing.T) {
 		want map[string]any
 	}{
 		{
-			"everything",
+			"all fields",
 			outcome.Outcome{
 				Route: "stripe", Provider: "stripe", Scope: "money", Key: "evt_1", Result: outcome.Waited, Status: 200,
 				Attempt: 2, SecondRun: true, Duplicate: true, Age: 90 * time.Second, Differs: true, Stub: true,
@@ -35,17 +35,17 @@ func TestLogLine(t *testing.T) {
 			},
 		},
 		{
-			"what does not apply is left out",
+			"zero fields are omitted",
 			outcome.Outcome{Route: "stripe", Scope: "stripe", Result: outcome.Unverified, Status: 401},
 			map[string]any{"level": "INFO", "msg": "delivery", "route": "stripe", "result": "unverified", "status": 401.0},
 		},
 		{
-			"a result that asks for a person is a warning",
+			"held is a warning",
 			outcome.Outcome{Route: "stripe", Result: outcome.Held, Status: 503},
 			map[string]any{"level": "WARN", "msg": "delivery", "route": "stripe", "result": "held", "status": 503.0},
 		},
 		{
-			"long texts are cut",
+			"long values are truncated",
 			outcome.Outcome{Route: "stripe", Result: outcome.Fresh, Key: strings.Repeat("k", 16<<10), Detail: strings.Repeat("é", 1000)},
 			map[string]any{
 				"level": "INFO", "msg": "delivery", "route": "stripe", "result": "fresh",

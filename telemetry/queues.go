@@ -11,25 +11,25 @@ import (
 // A Queue is one queue's consumer in this replica.
 type Queue struct {
 	Name     string
-	States   map[string]int64 // each that there is; 1: the consumer is in it
-	Ended    map[string]int64 // messages since the start, by what became of them
-	Lag      int64            // -1: not known
+	States   map[string]int64 // 1 for the current state and 0 for all others
+	Ended    map[string]int64 // total finished messages, by outcome
+	Lag      int64            // -1 if unknown
 	InFlight int64
 	Oldest   float64 // seconds
 
 	Redeliveries int64
 }
 
-// ObserveQueues starts to report the queues. status is called as the functions of [Gauges]
-// are. Call it once.
+// ObserveQueues registers the queue metrics. status must follow the rules of [Gauges]. Call
+// ObserveQueues once.
 func (t *Telemetry) ObserveQueues(status func() []Queue) error {
-	messages, about := metric.WithUnit("{message}"), metric.WithDescription
-	state, err1 := t.meter.Int64ObservableGauge("oncegate.queue.state", about("1 for the state that a queue's consumer is in."))
-	lag, err2 := t.meter.Int64ObservableGauge("oncegate.queue.lag", messages, about("Messages that wait at the broker; every replica tells the same, or -1 where it does not know."))
-	inFlight, err3 := t.meter.Int64ObservableGauge("oncegate.queue.in_flight", messages, about("Messages that are received and not finished."))
-	oldest, err4 := t.meter.Float64ObservableGauge("oncegate.queue.oldest", metric.WithUnit("s"), about("How long ago the oldest message in flight was received."))
-	ended, err5 := t.meter.Int64ObservableCounter("oncegate.queue.messages", messages, about("Messages that are finished, by what became of them."))
-	again, err6 := t.meter.Int64ObservableCounter("oncegate.queue.redeliveries", messages, about("Tries after a message's first, by the broker or in the process."))
+	messages, description := metric.WithUnit("{message}"), metric.WithDescription
+	state, err1 := t.meter.Int64ObservableGauge("oncegate.queue.state", description("1 for the state that a queue's consumer is in."))
+	lag, err2 := t.meter.Int64ObservableGauge("oncegate.queue.lag", messages, description("Messages waiting at the broker, or -1 if unknown. All replicas report the same value."))
+	inFlight, err3 := t.meter.Int64ObservableGauge("oncegate.queue.in_flight", messages, description("Messages that are received and not finished."))
+	oldest, err4 := t.meter.Float64ObservableGauge("oncegate.queue.oldest", metric.WithUnit("s"), description("How long ago the oldest message in flight was received."))
+	ended, err5 := t.meter.Int64ObservableCounter("oncegate.queue.messages", messages, description("Finished messages, by outcome."))
+	again, err6 := t.meter.Int64ObservableCounter("oncegate.queue.redeliveries", messages, description("Message retries by the broker or by the consumer."))
 	if err := errors.Join(err1, err2, err3, err4, err5, err6); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (t *Telemetry) ObserveQueues(status func() []Queue) error {
 				o.ObserveInt64(state, is, metric.WithAttributes(name, attribute.String("state", word)))
 			}
 			for word, n := range q.Ended {
-				o.ObserveInt64(ended, n, metric.WithAttributes(name, attribute.String("ending", word)))
+				o.ObserveInt64(ended, n, metric.WithAttributes(name, attribute.String("outcome", word)))
 			}
 		}
 		return nil

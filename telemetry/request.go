@@ -16,21 +16,19 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A Request is one HTTP request under way, towards us or towards the app. End
-// it once.
+// A Request measures an incoming or outgoing HTTP request. Call End exactly once.
 type Request struct {
 	t     *Telemetry
-	span  trace.Span // nil: tracing is off
+	span  trace.Span // nil if tracing is off
 	key   requestKey
 	start time.Time
 	into  metric.Float64Histogram
 	kind  trace.SpanKind
 }
 
-// StartServer notes that a request arrived: on a route, or, where route is
-// empty, to be passed through. With tracing on, the returned context carries its
-// span, the root of a trace of our own; a traceparent that r brought is linked.
-// r is only read.
+// StartServer starts measuring an incoming request. route is empty for pass-through
+// requests. If tracing is on, the returned context contains a new root span that links to
+// the sender's traceparent. r is not modified.
 func (t *Telemetry) StartServer(ctx context.Context, r *http.Request, route string) (context.Context, Request) {
 	scheme := "http"
 	if r.TLS != nil {
@@ -55,13 +53,13 @@ func (t *Telemetry) StartServer(ctx context.Context, r *http.Request, route stri
 	}
 	ctx, q.span = t.tracer.Start(ctx, name,
 		trace.WithNewRoot(), trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(attrs...),
-		trace.WithLinks(stranger(r.Header)...))
+		trace.WithLinks(senderLinks(r.Header)...))
 	return ctx, q
 }
 
-// stranger returns a link to the trace that a sender says it is in. Its
-// tracestate is left out: it is free text of the sender's.
-func stranger(h http.Header) []trace.Link {
+// senderLinks returns a link to the sender's trace. It drops the tracestate, which is
+// untrusted free text.
+func senderLinks(h http.Header) []trace.Link {
 	ctx := propagation.TraceContext{}.Extract(context.Background(), propagation.HeaderCarrier(h))
 	sc := trace.SpanContextFromContext(ctx)
 	if !sc.IsValid() {
@@ -70,8 +68,8 @@ func stranger(h http.Header) []trace.Link {
 	return []trace.Link{{SpanContext: sc.WithTraceState(trace.TraceState{})}}
 }
 
-// StartClient notes that a request is sent to the app; attempt is 0 for one
-// without a claim. With tracing on, the returned context carries its span.
+// StartClient starts measuring a request to the app. attempt is 0 if there is no claim. If
+// tracing is on, the returned context contains the client span.
 func (t *Telemetry) StartClient(ctx context.Context, route, method string, attempt int) (context.Context, Request) {
 	l := t.labels.Load()
 	q := Request{
@@ -90,9 +88,8 @@ func (t *Telemetry) StartClient(ctx context.Context, route, method string, attem
 	return ctx, q
 }
 
-// Inject makes the app's request part of our trace: traceparent becomes q's,
-// and a tracestate, which belonged to the sender's, goes. With tracing off it
-// does nothing.
+// Inject sets the traceparent header to q's span and removes the sender's tracestate. It
+// does nothing if tracing is off.
 func (q Request) Inject(h http.Header) {
 	if q.span == nil {
 		return
@@ -102,8 +99,8 @@ func (q Request) Inject(h http.Header) {
 	propagation.TraceContext{}.Inject(ctx, propagation.HeaderCarrier(h))
 }
 
-// End times the request and ends its span. Status is 0 where there was no
-// answer.
+// End records the request's duration and ends its span. status is 0 if there was no
+// response.
 func (q Request) End(ctx context.Context, status int, class outcome.ErrorClass) {
 	l := q.t.labels.Load()
 	q.key.status, q.key.err = status, class
@@ -116,14 +113,15 @@ func (q Request) End(ctx context.Context, status int, class outcome.ErrorClass) 
 	if q.span == nil {
 		return
 	}
-	q.span.SetAttributes(ending(q.key, failure)...)
+	q.span.SetAttributes(resultAttrs(q.key, failure)...)
 	if class != outcome.ErrorNone || status >= failure {
 		q.span.SetStatus(codes.Error, string(q.key.err))
 	}
 	q.span.End()
 }
 
-// spanName is HTTP for a method outside the closed set, as the conventions say.
+// spanName returns the method, or "HTTP" for an unknown one, as the semantic conventions
+// require.
 func spanName(method string) string {
 	if method == other {
 		return "HTTP"
@@ -131,7 +129,7 @@ func spanName(method string) string {
 	return method
 }
 
-// protocol returns the version of HTTP, without a minor where that is 0.
+// protocol returns the HTTP version, such as "1.1" or "2".
 func protocol(r *http.Request) string {
 	if r.ProtoMinor == 0 && r.ProtoMajor > 1 {
 		return strconv.Itoa(r.ProtoMajor)
@@ -139,7 +137,7 @@ func protocol(r *http.Request) string {
 	return strconv.Itoa(r.ProtoMajor) + "." + strconv.Itoa(r.ProtoMinor)
 }
 
-// WithSpanOf returns ctx with the span of another context, where that has one.
+// WithSpanOf returns ctx with the span from other, if it has one.
 func WithSpanOf(ctx, other context.Context) context.Context {
 	if span := trace.SpanFromContext(other); span.SpanContext().IsValid() {
 		return trace.ContextWithSpan(ctx, span)

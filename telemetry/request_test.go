@@ -16,7 +16,7 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// traced returns a Telemetry with tracing on, and the spans that ended.
+// traced returns a Telemetry with tracing on, and its span recorder.
 func traced(t *testing.T) (*Telemetry, *tracetest.SpanRecorder) {
 	t.Helper()
 	tel, _ := start(t)
@@ -26,13 +26,13 @@ func traced(t *testing.T) (*Telemetry, *tracetest.SpanRecorder) {
 }
 
 const (
-	strangersTrace = "0af7651916cd43dd8448eb211c80319c"
-	strangersSpan  = "b7ad6b7169203331"
+	senderTrace = "0af7651916cd43dd8448eb211c80319c"
+	senderSpan  = "b7ad6b7169203331"
 )
 
 func webhook() *http.Request {
 	r := httptest.NewRequest("POST", "/stripe/webhook?token=s3cret", nil)
-	r.Header.Set("Traceparent", "00-"+strangersTrace+"-"+strangersSpan+"-01")
+	r.Header.Set("Traceparent", "00-"+senderTrace+"-"+senderSpan+"-01")
 	r.Header.Set("Tracestate", "vendor=free-text")
 	return r
 }
@@ -50,7 +50,7 @@ func TestSpans(t *testing.T) {
 	tel, spans := traced(t)
 	r := webhook()
 	ctx, server := tel.StartServer(context.Background(), r, "stripe")
-	// The attempt outlives its sender.
+	// An attempt continues after its sender disconnects.
 	cctx, client := tel.StartClient(context.WithoutCancel(ctx), "stripe", "POST", 2)
 	toApp := r.Header.Clone()
 	client.Inject(toApp)
@@ -89,14 +89,14 @@ func TestSpans(t *testing.T) {
 		t.Errorf("server span's status: %v", s.Status())
 	}
 
-	t.Run("a stranger's trace is linked and not believed", func(t *testing.T) { testStrangersTraceIsLinked(t, s) })
+	t.Run("the sender's trace is a link, not a parent", func(t *testing.T) { testSenderTraceIsLinked(t, s) })
 	t.Run("the app gets our traceparent", func(t *testing.T) {
 		want := "00-" + s.SpanContext().TraceID().String() + "-" + c.SpanContext().SpanID().String() + "-01"
 		if got := toApp.Values("Traceparent"); len(got) != 1 || got[0] != want {
 			t.Errorf("%q, want %s", got, want)
 		}
 		if got := toApp.Get("Tracestate"); got != "" {
-			t.Errorf("the sender's tracestate goes with our traceparent: %s", got)
+			t.Errorf("the sender's tracestate was forwarded: %s", got)
 		}
 		if r.Header.Get("Traceparent") == want {
 			t.Error("the delivery itself was changed")
@@ -104,11 +104,11 @@ func TestSpans(t *testing.T) {
 	})
 }
 
-func testStrangersTraceIsLinked(t *testing.T, s sdktrace.ReadOnlySpan) {
-	if got := s.SpanContext().TraceID().String(); got == strangersTrace {
-		t.Error("the sender chose our trace")
+func testSenderTraceIsLinked(t *testing.T, s sdktrace.ReadOnlySpan) {
+	if got := s.SpanContext().TraceID().String(); got == senderTrace {
+		t.Error("the span uses the sender's trace ID")
 	}
-	if len(s.Links()) != 1 || s.Links()[0].SpanContext.SpanID().String() != strangersSpan {
+	if len(s.Links()) != 1 || s.Links()[0].SpanContext.SpanID().String() != senderSpan {
 		t.Fatalf("links: %v", s.Links())
 	}
 	if state := s.Links()[0].SpanContext.TraceState().String(); state != "" {
@@ -128,7 +128,7 @@ func TestPassingThrough(t *testing.T) {
 	}
 	for _, kv := range s.Attributes() {
 		if kv.Value.Type() == attribute.STRING && strings.Contains(kv.Value.String(), "t0ken") {
-			t.Errorf("a path that passes through is in the span: %v", kv)
+			t.Errorf("the span contains a pass-through path: %v", kv)
 		}
 	}
 	has(t, scrape(t, tel), `http_server_request_duration_seconds_count{http_request_method="_OTHER",http_response_status_code="418",url_scheme="http"} 1`)
@@ -137,7 +137,7 @@ func TestPassingThrough(t *testing.T) {
 func TestTracingOffAddsNothing(t *testing.T) {
 	tel, log := start(t)
 	if tel.Tracing() {
-		t.Fatal("tracing is on without being asked for")
+		t.Fatal("tracing is on by default")
 	}
 	r := webhook()
 	ctx, server := tel.StartServer(r.Context(), r, "stripe")
@@ -154,7 +154,7 @@ func TestTracingOffAddsNothing(t *testing.T) {
 	server.End(ctx, 200, outcome.ErrorNone)
 	tel.Record(ctx, &outcome.Outcome{Route: "stripe", Result: outcome.Fresh})
 	if strings.Contains(log.String(), "trace_id") {
-		t.Error("a trace is named that does not exist")
+		t.Error("the log contains a trace_id although tracing is off")
 	}
 }
 

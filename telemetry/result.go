@@ -6,8 +6,8 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// levelOf is the log level of a delivery that ended so: a warning where a person
-// may have to do something, or would want to know.
+// levelOf returns the log level for a result. Results that may need an operator are
+// warnings.
 func levelOf(r outcome.Result) slog.Level {
 	switch r {
 	case outcome.Held, outcome.Unreached, outcome.Unknown, outcome.Mismatch, outcome.Unavailable, outcome.Overload, outcome.Unread:
@@ -16,11 +16,10 @@ func levelOf(r outcome.Result) slog.Level {
 	return slog.LevelInfo
 }
 
-// other stands for every value outside a closed set, as in OpenTelemetry's
-// semantic conventions.
+// other replaces unknown label values, as in OpenTelemetry's semantic conventions.
 const other = "_OTHER"
 
-// bounded returns e, or _OTHER where e is no known class.
+// bounded returns e if it is a known class, or else _OTHER.
 func bounded(e outcome.ErrorClass) outcome.ErrorClass {
 	switch e {
 	case outcome.ErrorNone, outcome.ErrorRefused, outcome.ErrorDNS, outcome.ErrorTLS, outcome.ErrorTimeout, outcome.ErrorBroken,

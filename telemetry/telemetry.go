@@ -22,45 +22,42 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// maxSeries bounds the series of one instrument, should the closed sets of
-// labels fail to: beyond it the SDK counts under otel_metric_overflow.
+// maxSeries is a last-resort limit on the series per instrument. The SDK counts further
+// series under otel_metric_overflow.
 const maxSeries = 20_000
 
-// A Telemetry is where everything that is said about deliveries and requests
-// goes. Its methods may be called concurrently.
+// A Telemetry records logs, metrics and traces. It is safe for concurrent use.
 type Telemetry struct {
 	instruments
-	log      *slog.Logger
-	meter    metric.Meter
-	tracer   trace.Tracer // nil: tracing is off
-	labels   atomic.Pointer[labels]
-	registry *prometheus.Registry
-	evidence func(*outcome.Outcome)
-	// lastPurge is when a purge last succeeded, in Unix nanoseconds; 0: never, or another replica purges.
+	log       *slog.Logger
+	meter     metric.Meter
+	tracer    trace.Tracer // nil if tracing is off
+	labels    atomic.Pointer[labels]
+	registry  *prometheus.Registry
+	onOutcome func(*outcome.Outcome)
+	// lastPurge is the value of purgedAt, in Unix nanoseconds.
 	lastPurge atomic.Int64
 	closers   []func(context.Context) error
 }
 
-// Options say what New needs.
+// Options configure a Telemetry.
 type Options struct {
-	// Log is where lines go; required.
+	// Log is required.
 	Log *slog.Logger
-	// Version is oncegate's, for build_info and the exported resource.
+	// Version is the oncegate version, for build_info and the exported resource.
 	Version string
-	// Evidence gets every outcome; it must not block, nor keep or change it. Nil:
-	// nobody does.
-	Evidence func(*outcome.Outcome)
+	// OnOutcome, if set, is called with every outcome. It must not block, or retain or
+	// modify the outcome.
+	OnOutcome func(*outcome.Outcome)
 }
 
-// New returns a Telemetry that exports what the standard OTEL_* variables ask
-// for. An exporter that can't be made is left out, with a warning in the log:
-// such variables are often set for a whole pod, and no telemetry is worth a
-// webhook. The caller shuts it down.
+// New returns a Telemetry that is configured by the standard OTEL_* variables. The caller
+// must call Shutdown. An invalid exporter configuration only logs a warning, because these
+// variables are often set for a whole pod and must not stop webhooks.
 //
-// OpenTelemetry has one error handler and one logger for a process; New sets them
-// to the log, at most one line a minute.
+// New replaces OpenTelemetry's global error handler and logger.
 func New(ctx context.Context, o Options) (*Telemetry, error) {
-	t := &Telemetry{log: o.Log, evidence: o.Evidence, registry: prometheus.NewRegistry()}
+	t := &Telemetry{log: o.Log, onOutcome: o.OnOutcome, registry: prometheus.NewRegistry()}
 	t.labels.Store(newLabels(Upstream{}, nil))
 	t.handleErrors()
 	scrape, err := otelprom.New(
@@ -75,7 +72,7 @@ func New(ctx context.Context, o Options) (*Telemetry, error) {
 	providers := []sdkmetric.Option{
 		sdkmetric.WithReader(scrape), sdkmetric.WithResource(res), sdkmetric.WithCardinalityLimit(maxSeries),
 	}
-	if !wanted("TRACES") { // else each measurement looks for a span
+	if !exportEnabled("TRACES") { // avoid looking up a span for every measurement
 		providers = append(providers, sdkmetric.WithExemplarFilter(exemplar.AlwaysOffFilter))
 	}
 	if reader := t.metricReader(ctx); reader != nil {
@@ -96,7 +93,7 @@ func New(ctx context.Context, o Options) (*Telemetry, error) {
 	return t, t.registerProcess(o.Version)
 }
 
-// registerProcess adds the figures of the process itself.
+// registerProcess registers the build, Go runtime and process metrics.
 func (t *Telemetry) registerProcess(version string) error {
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name:        "oncegate_build_info",
@@ -111,7 +108,7 @@ func (t *Telemetry) registerProcess(version string) error {
 	)
 }
 
-// Tracing reports whether spans are made.
+// Tracing reports whether tracing is on.
 func (t *Telemetry) Tracing() bool { return t.tracer != nil }
 
 // Metrics serves the metrics in Prometheus's format.
@@ -125,16 +122,15 @@ func (t *Telemetry) Metrics() http.Handler {
 	})
 }
 
-// scrapeErrors puts what went wrong in a scrape into the log.
+// scrapeErrors logs errors that occur during a scrape.
 type scrapeErrors struct{ log *slog.Logger }
 
 func (s scrapeErrors) Println(v ...any) {
 	s.log.Warn("metrics could not be gathered", "error", outcome.Cut(errorText(v)))
 }
 
-// Shutdown exports what is left, all signals at once so that a collector that
-// hangs for one takes no time from the others, and ends the background work. It
-// returns when ctx is over at the latest. Nothing is counted afterwards.
+// Shutdown flushes and stops the exporters, waiting until ctx is done at most. It flushes
+// traces and metrics concurrently, so that one blocked exporter does not delay the other.
 func (t *Telemetry) Shutdown(ctx context.Context) error {
 	errs := make([]error, len(t.closers))
 	var wg sync.WaitGroup

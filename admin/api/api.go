@@ -1,28 +1,18 @@
-// Package api is the operators' listener: the API under /v1, and package page's
-// screens at all other paths. It has the API's client too.
+// Package api implements the admin listener, which serves the JSON API under /v1 and the
+// dashboard at all other paths. It also contains the API's [Client].
 //
-//	tokens, err := admin.OwnToken("/var/lib/oncegate")
-//	server := api.New(api.Options{Service: service, Tokens: tokens, Hosts: hosts, Log: log})
-//	err = server.Serve(listener)
+//	server := api.New(api.Options{Service: service, Tokens: tokens, Rejected: samples, Log: log})
+//	err := server.Serve(listener)
 //
-// # What it takes
+// GET /v1/openapi.json describes all endpoints. Errors are RFC 9457 problem documents.
 //
-// JSON under /v1; GET /v1/openapi.json says all of it, and a test holds the
-// server to it. Each request needs a token (Authorization: Bearer ...), which
-// says who acts and may be allowed to look only. A refusal is a problem document
-// (RFC 9457) with a code.
+// # Security
 //
-// # Who is kept out
+// Every API request needs a bearer token, which identifies the operator and may be
+// read-only. The API does not accept cookies or cross-origin requests. To prevent DNS
+// rebinding, the Host header must be an IP address, localhost or a configured name.
 //
-// A browser that a page leads here (DNS rebinding): the Host header must name an
-// address, localhost, or the configured host, and a request that a page of
-// another origin makes is refused. The API takes no cookie, and has no CORS. All tokens
-// are compared, each in constant time.
-//
-// # Bounds
-//
-// Requests at once, their heads, bodies and times, and what one may list are
-// bounded. The listener shares nothing with traffic but the store.
+// The number, size and duration of requests are limited, independently of webhook traffic.
 package api
 
 import (
@@ -49,52 +39,52 @@ import (
 //go:embed openapi.json
 var openAPI []byte
 
-// Options say what New needs.
+// Options configure a Server.
 type Options struct {
 	Service *admin.Service
-	// Tokens returns the tokens that stand now.
+	// Tokens returns the currently valid tokens.
 	Tokens func() []Token
-	// Refused returns samples of what was refused.
-	Refused func() []deliverylog.RefusalSample
-	// Hosts are names by which the listener may be called, beside addresses and
+	// Rejected returns samples of the deliveries that this replica rejected.
+	Rejected func() []deliverylog.RejectionSample
+	// Hosts are the names allowed in the Host header, in addition to IP addresses and
 	// localhost.
 	Hosts []string
 	Log   *slog.Logger
 }
 
-// A Server answers operators. Its methods may be called concurrently.
+// A Server serves the admin API and the dashboard. It is safe for concurrent use.
 type Server struct {
-	o    Options
-	http http.Server
-	mux  http.ServeMux
-	room chan struct{}
-	// wrong is when a wrong token was last logged, in Unix seconds.
-	wrong atomic.Int64
+	o     Options
+	http  http.Server
+	mux   http.ServeMux
+	slots chan struct{}
+	// lastTokenWarning is when an invalid token was last logged, in Unix seconds.
+	lastTokenWarning atomic.Int64
 }
 
 const (
-	mostConnections = 64
-	mostAtOnce      = 16
-	mostBody        = 1 << 20
-	answerTime      = time.Minute
-	// A rerun takes as long as the app.
-	decisionTime = 30 * time.Minute
+	maxConnections = 64
+	maxConcurrent  = 16
+	maxBody        = 1 << 20
+	queryTimeout   = time.Minute
+	// A retry waits for the app's responses, so decisions get a long timeout.
+	decisionTimeout = 30 * time.Minute
 )
 
-// apiHeader stands on every answer, so that a client that was led elsewhere, to
-// an app behind the public address, does not take its answer for one of ours.
+// apiHeader is set on every response. It lets a Client detect that it was given the address
+// of another server, such as the app.
 const apiHeader = "Oncegate-Api"
 
 // New returns a server.
 func New(o Options) *Server {
-	s := &Server{o: o, room: make(chan struct{}, mostAtOnce)}
+	s := &Server{o: o, slots: make(chan struct{}, maxConcurrent)}
 	mux := &s.mux
 	for i, e := range s.endpoints(&input{}) {
 		mux.HandleFunc(e.method+" "+e.path, func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, i) })
 	}
 	mux.HandleFunc("/v1/", func(w http.ResponseWriter, r *http.Request) {
-		if _, ok := s.admit(w, r); ok {
-			problem(w, http.StatusNotFound, "not_found", "There is nothing here; /v1/openapi.json says what there is.")
+		if _, ok := s.authenticate(w, r); ok {
+			problem(w, http.StatusNotFound, "not_found", "No such endpoint. See /v1/openapi.json for the list of endpoints.")
 		}
 	})
 	mux.Handle("/", dashboard.New(dashboard.Options{Service: o.Service, Tokens: o.Tokens, WrongToken: s.wrongToken, Log: o.Log}))
@@ -109,15 +99,15 @@ func New(o Options) *Server {
 	return s
 }
 
-// Serve answers on l until Shutdown, and then returns nil.
+// Serve accepts connections on l. It returns nil after Shutdown.
 func (s *Server) Serve(l net.Listener) error {
-	if err := connlimit.Serve(&s.http, l, connlimit.Options{Max: mostConnections}); !errors.Is(err, http.ErrServerClosed) {
+	if err := connlimit.Serve(&s.http, l, connlimit.Options{Max: maxConnections}); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
 }
 
-// Shutdown lets what is under way finish until ctx is over, then cuts it.
+// Shutdown waits for active requests until ctx is done, and then closes their connections.
 func (s *Server) Shutdown(ctx context.Context) error {
 	err := s.http.Shutdown(ctx)
 	if err != nil {
@@ -126,44 +116,44 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// ServeHTTP answers a request that names this listener.
+// ServeHTTP checks the Host header and routes the request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set(apiHeader, "v1")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	if !s.named(r.Host) {
-		problem(w, http.StatusMisdirectedRequest, "host", "The Host header names neither an address nor this listener; admin_url gives it a name.")
+	if !s.allowedHost(r.Host) {
+		problem(w, http.StatusMisdirectedRequest, "host", "The Host header is not an IP address or a known name. Set admin_url to allow this name.")
 		return
 	}
 	s.mux.ServeHTTP(w, r)
 }
 
-// serve lets those through who may ask the i-th endpoint, as far as there is room.
+// serve authorizes a request and calls the i-th endpoint.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, i int) {
-	who, ok := s.admit(w, r)
+	who, ok := s.authenticate(w, r)
 	if !ok {
 		return
 	}
 	in := &input{token: who}
 	e := s.endpoints(in)[i]
-	if e.decides && who.ReadOnly {
-		s.o.Log.Warn("an operator's token that may only look was used to decide", "token", who.Name)
-		problem(w, http.StatusForbidden, "read_only", "This token may look, and decide nothing.")
+	if e.writes && who.ReadOnly {
+		s.o.Log.Warn("rejected a change from a read-only token", "token", who.Name)
+		problem(w, http.StatusForbidden, "read_only", "This token is read-only.")
 		return
 	}
 	select {
-	case s.room <- struct{}{}:
-		defer func() { <-s.room }()
+	case s.slots <- struct{}{}:
+		defer func() { <-s.slots }()
 	default:
 		w.Header().Set("Retry-After", "1")
-		problem(w, http.StatusServiceUnavailable, "overload", "Too much is asked at once.")
+		problem(w, http.StatusServiceUnavailable, "overload", "Too many concurrent requests. Try again shortly.")
 		return
 	}
-	limit := answerTime
-	if e.decides {
-		limit = decisionTime
+	limit := queryTimeout
+	if e.writes {
+		limit = decisionTimeout
 	}
-	// An error says that this connection has no deadlines.
+	// This fails only if the connection does not support deadlines.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit))
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
@@ -179,38 +169,39 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, i int) {
 		s.fail(w, err)
 		return
 	}
-	answer(w, http.StatusOK, "application/json", result)
+	writeJSON(w, http.StatusOK, "application/json", result)
 }
 
-// admit checks where a request to the API comes from, and whose it is.
-func (s *Server) admit(w http.ResponseWriter, r *http.Request) (Token, bool) {
+// authenticate checks a request's origin and token. If it returns false, it has written an
+// error response.
+func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (Token, bool) {
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "none" && site != "same-origin" {
-		problem(w, http.StatusForbidden, "origin", "A page of another origin may ask nothing here.")
+		problem(w, http.StatusForbidden, "origin", "Cross-origin requests are not allowed.")
 		return Token{}, false
 	}
 	scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	who, ok := session.Whose(s.o.Tokens(), secret)
+	who, ok := session.Lookup(s.o.Tokens(), secret)
 	if !strings.EqualFold(scheme, "Bearer") || !ok {
 		if secret != "" {
 			s.wrongToken(r.RemoteAddr)
 		}
 		w.Header().Set("WWW-Authenticate", `Bearer realm="oncegate"`)
-		problem(w, http.StatusUnauthorized, "token", "This needs a token: Authorization: Bearer ...; the first one is in admin.token in the state folder.")
+		problem(w, http.StatusUnauthorized, "token", "Send a valid token as Authorization: Bearer TOKEN. The default token is in admin.token in the state directory.")
 		return Token{}, false
 	}
 	return who, true
 }
 
-// wrongToken logs that a token was wrong, once a second at most.
+// wrongToken logs an invalid token, at most once per second.
 func (s *Server) wrongToken(remote string) {
 	now := time.Now().Unix()
-	if last := s.wrong.Load(); last != now && s.wrong.CompareAndSwap(last, now) {
-		s.o.Log.Warn("an operator's token was wrong", "remote", remote)
+	if last := s.lastTokenWarning.Load(); last != now && s.lastTokenWarning.CompareAndSwap(last, now) {
+		s.o.Log.Warn("invalid admin token", "remote", remote)
 	}
 }
 
-// named reports whether a Host header is one by which this listener is called.
-func (s *Server) named(host string) bool {
+// allowedHost reports whether a Host header refers to this listener.
+func (s *Server) allowedHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
@@ -225,22 +216,22 @@ func (s *Server) named(host string) bool {
 	return err == nil
 }
 
-// fail answers with what went wrong.
+// fail writes err as a problem document.
 func (s *Server) fail(w http.ResponseWriter, err error) {
 	f := admin.FailureOf(err)
 	if f.Status >= http.StatusInternalServerError {
-		s.o.Log.Warn("an operator's question was not answered", "error", err)
+		s.o.Log.Warn("admin request failed", "error", err)
 	}
 	problem(w, f.Status, f.Code, err.Error())
 }
 
 func problem(w http.ResponseWriter, status int, code, detail string) {
-	answer(w, status, "application/problem+json", Problem{"about:blank", http.StatusText(status), status, detail, code})
+	writeJSON(w, status, "application/problem+json", Problem{"about:blank", http.StatusText(status), status, detail, code})
 }
 
-func answer(w http.ResponseWriter, status int, kind string, body any) {
+func writeJSON(w http.ResponseWriter, status int, kind string, body any) {
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
-	// Who asked may be gone; there is nobody else to tell.
+	// An error means that the client has disconnected.
 	_ = json.NewEncoder(w).Encode(body)
 }

@@ -22,60 +22,59 @@ import (
 	"oncegate/admin"
 	"oncegate/config"
 	"oncegate/lock"
-	"oncegate/lock/decision"
 	"oncegate/lock/memlock"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/deliverylog/sqllog"
 )
 
 const (
-	adminToken = "0123456789abcdef0123456789abcdef"
-	lookToken  = "fedcba9876543210fedcba9876543210"
+	adminToken    = "0123456789abcdef0123456789abcdef"
+	readOnlyToken = "fedcba9876543210fedcba9876543210"
 )
 
-// A rig is an API over a store with a done, an unknown and a released claim.
-type rig struct {
+// A fixture is an API server with one done, one unknown and one failed event.
+type fixture struct {
 	*httptest.Server
 	service *admin.Service
 	log     *bytes.Buffer
 	keys    map[string]lock.Key
 	mu      sync.Mutex
-	stated  []string // verbs that were decided
+	applied []string // the actions that were applied
 }
 
-func newRig(t *testing.T) *rig {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	store := memlock.New()
-	ev, err := sqllog.SQLite(filepath.Join(t.TempDir(), "evidence.db"), sqllog.Options{})
+	ev, err := sqllog.SQLite(filepath.Join(t.TempDir(), "deliveries.db"), sqllog.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ev.Close() })
-	r := &rig{log: &bytes.Buffer{}, keys: map[string]lock.Key{}}
+	r := &fixture{log: &bytes.Buffer{}, keys: map[string]lock.Key{}}
 	settings := &config.Config{
 		Routes:   []*config.Route{{Name: "stripe", Scope: "stripe", Mode: config.ModeEnforce}},
 		AdminURL: &url.URL{Scheme: "https", Host: "page.example"},
 	}
 	r.service = &admin.Service{
-		Store: store, Catalog: store, Evidence: ev, Namespace: "shop",
+		Store: store, Catalog: store, DeliveryLog: ev, Namespace: "shop",
 		Config: func() *config.Config { return settings },
 		Scopes: func() []admin.Scope {
 			return []admin.Scope{{Name: "stripe", Retention: time.Hour, RetryWindow: time.Minute}}
 		},
-		Decided: func(v decision.Verb, _ admin.Decision, _ admin.Outcome) {
+		Decided: func(d admin.Decision, _ admin.Outcome) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.stated = append(r.stated, v.String())
+			r.applied = append(r.applied, string(d.Action))
 		},
 	}
 	r.fill(t, store, ev)
 	s := New(Options{
 		Service: r.service, Hosts: []string{"ops.example"}, Log: slog.New(slog.NewTextHandler(r.log, nil)),
 		Tokens: func() []Token {
-			return []Token{{Name: "admin", Secret: adminToken}, {Name: "eye", Secret: lookToken, ReadOnly: true}}
+			return []Token{{Name: "admin", Secret: adminToken}, {Name: "eye", Secret: readOnlyToken, ReadOnly: true}}
 		},
-		Refused: func() []deliverylog.RefusalSample {
-			return []deliverylog.RefusalSample{{At: time.Now().UTC(), Route: "stripe", Result: "unverified", Status: 401}}
+		Rejected: func() []deliverylog.RejectionSample {
+			return []deliverylog.RejectionSample{{At: time.Now().UTC(), Route: "stripe", Result: "unverified", Status: 401}}
 		},
 	})
 	r.Server = httptest.NewServer(s.http.Handler)
@@ -83,18 +82,18 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// fill writes the three claims and their evidence.
-func (r *rig) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
+// fill writes the three claims and their log entries.
+func (r *fixture) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
 	for text, state := range map[string]lock.State{"evt_done": lock.StateDone, "evt_unknown": lock.StateUnknown, "evt_released": lock.StateReleased} {
 		rec := lock.Record{
 			Key: lock.KeyOf("shop", "stripe", text), Text: text, State: state, Attempt: 1, Version: lock.NewVersion(), Token: lock.NewToken(),
-			Retain: time.Hour, Tags: []string{"order=" + text}, Reason: lock.ReasonAnswered, Deliveries: 1,
+			Retain: time.Hour, Tags: []string{"order=" + text}, Reason: lock.ReasonResponded, Deliveries: 1,
 		}
 		if state == lock.StateUnknown {
 			rec.Retain, rec.Request = 0, lock.Seal([]byte(`{"method":"POST","target":"/"}`+"\nbody"))
 		}
 		if state == lock.StateDone {
-			rec.AnswerStatus, rec.AnswerHeader, rec.AnswerBody = 200, []byte{1, 0, 0}, lock.Seal([]byte("thanks"))
+			rec.ResponseStatus, rec.ResponseHeader, rec.ResponseBody = 200, []byte{1, 0, 0}, lock.Seal([]byte("thanks"))
 		}
 		if _, err := store.Apply(t.Context(), []lock.Change{{Next: rec, Seen: true}}); err != nil {
 			t.Fatal(err)
@@ -102,13 +101,13 @@ func (r *rig) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
 		r.keys[text] = rec.Key
 		err := ev.Write(t.Context(), []deliverylog.Entry{{
 			ID: deliverylog.ID([]byte(fmt.Sprintf("%-16.16s", text))), Key: rec.Key, First: time.Now(), Last: time.Now(), Count: 1, Route: "stripe", Provider: "stripe",
-			Result: "fresh", Status: 200, Facts: deliverylog.Facts{
+			Result: "fresh", Status: 200, Details: deliverylog.Details{
 				Text: text, Attempt: 1, Remote: "192.0.2.1", AppStatus: 200,
-				Answer: &deliverylog.Answer{Header: []deliverylog.Line{{Name: "Content-Type", Value: "text/plain"}}, Size: 6, Kept: 6, Body: []byte("thanks")},
+				Response: &deliverylog.Response{Header: []deliverylog.HeaderLine{{Name: "Content-Type", Value: "text/plain"}}, Size: 6, Stored: 6, Body: []byte("thanks")},
 			},
 		}, {
 			ID: deliverylog.ID([]byte(fmt.Sprintf("seen%-12.12s", text))), Key: lock.KeyOf("shop", "stripe", "seen"), First: time.Now(), Last: time.Now(), Count: 1,
-			Route: "watched", Result: "observed", Status: 200, Facts: deliverylog.Facts{Text: "seen"},
+			Route: "watched", Result: "observed", Status: 200, Details: deliverylog.Details{Text: "seen"},
 		}})
 		if err != nil {
 			t.Fatal(err)
@@ -116,7 +115,7 @@ func (r *rig) fill(t *testing.T, store lock.Store, ev *sqllog.Store) {
 	}
 }
 
-func (r *rig) client(t *testing.T) *Client {
+func (r *fixture) client(t *testing.T) *Client {
 	t.Helper()
 	u, err := url.Parse(r.URL)
 	if err != nil {
@@ -125,8 +124,8 @@ func (r *rig) client(t *testing.T) *Client {
 	return &Client{URL: u, Token: adminToken, HTTP: r.Client()}
 }
 
-// request asks with headers given as name, value, ...
-func (r *rig) request(t *testing.T, method, path, body string, header ...string) (int, string) {
+// request sends a request. header contains alternating names and values.
+func (r *fixture) request(t *testing.T, method, path, body string, header ...string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequest(method, r.URL+path, strings.NewReader(body))
 	if err != nil {
@@ -151,41 +150,41 @@ func (r *rig) request(t *testing.T, method, path, body string, header ...string)
 	return resp.StatusCode, string(text)
 }
 
-func TestWhoIsLetIn(t *testing.T) {
-	r := newRig(t)
-	good, eye := "Bearer "+adminToken, "Bearer "+lookToken
-	decision := fmt.Sprintf(`{"verb":"done","reason":"r","claims":[{"scope":"stripe","digest":"%s","version":"%032d"}]}`, r.keys["evt_unknown"].Digest, 1)
+func TestAuthorizationAndValidation(t *testing.T) {
+	r := newFixture(t)
+	good, readOnly := "Bearer "+adminToken, "Bearer "+readOnlyToken
+	decision := fmt.Sprintf(`{"action":"mark-done","reason":"r","events":[{"scope":"stripe","digest":"%s","version":"%032d"}]}`, r.keys["evt_unknown"].Digest, 1)
 	for _, c := range []struct {
 		name, method, path, body string
 		want                     int
 		header                   []string
 	}{
-		{"no token", "GET", "/v1/claims", "", 401, nil},
-		{"a wrong token", "GET", "/v1/claims", "", 401, []string{"Authorization", "Bearer " + strings.ToUpper(adminToken)}},
-		{"a part of a token", "GET", "/v1/claims", "", 401, []string{"Authorization", "Bearer " + adminToken[:31]}},
-		{"an empty token", "GET", "/v1/claims", "", 401, []string{"Authorization", "Bearer "}},
-		{"another scheme", "GET", "/v1/claims", "", 401, []string{"Authorization", "Basic " + adminToken}},
-		{"no path without a token", "GET", "/v1/nothing", "", 401, nil},
-		{"a token", "GET", "/v1/claims", "", 200, []string{"Authorization", good}},
-		{"localhost", "GET", "/v1/claims", "", 200, []string{"Authorization", good, "Host", "localhost:9181"}},
-		{"an IPv6 address", "GET", "/v1/claims", "", 200, []string{"Authorization", good, "Host", "[::1]:9181"}},
-		{"the configured host", "GET", "/v1/claims", "", 200, []string{"Authorization", good, "Host", "ops.example"}},
-		{"the page's name", "GET", "/v1/claims", "", 200, []string{"Authorization", good, "Host", "page.example"}},
-		{"DNS rebinding, of the page", "GET", "/login", "", 421, []string{"Host", "attacker.example"}},
-		{"a token that may look, switching", "POST", "/v1/routes/stripe/switch", `{"off_for":60,"reason":"r"}`, 403, []string{"Authorization", eye}},
-		{"DNS rebinding", "GET", "/v1/claims", "", 421, []string{"Authorization", good, "Host", "attacker.example"}},
-		{"a page of another origin", "GET", "/v1/claims", "", 403, []string{"Authorization", good, "Sec-Fetch-Site", "cross-site"}},
-		{"a token that may look", "GET", "/v1/stats", "", 200, []string{"Authorization", eye}},
-		{"a token that may look, deciding", "POST", "/v1/decisions", decision, 403, []string{"Authorization", eye}},
-		{"an unknown parameter", "GET", "/v1/claims?colour=red", "", 400, []string{"Authorization", good}},
-		{"a parameter twice", "GET", "/v1/claims?scope=a&scope=b", "", 400, []string{"Authorization", good}},
-		{"a limit beyond bounds", "GET", "/v1/claims?limit=100000", "", 400, []string{"Authorization", good}},
-		{"a forged cursor", "GET", "/v1/claims?after=e30x", "", 400, []string{"Authorization", good}},
-		{"a digest that is none", "GET", "/v1/claims/stripe/xyz", "", 400, []string{"Authorization", good}},
-		{"an unknown field", "POST", "/v1/decisions", `{"verb":"done","colour":1}`, 400, []string{"Authorization", good}},
+		{"no token", "GET", "/v1/events", "", 401, nil},
+		{"a wrong token", "GET", "/v1/events", "", 401, []string{"Authorization", "Bearer " + strings.ToUpper(adminToken)}},
+		{"a part of a token", "GET", "/v1/events", "", 401, []string{"Authorization", "Bearer " + adminToken[:31]}},
+		{"an empty token", "GET", "/v1/events", "", 401, []string{"Authorization", "Bearer "}},
+		{"another scheme", "GET", "/v1/events", "", 401, []string{"Authorization", "Basic " + adminToken}},
+		{"an unknown path without a token", "GET", "/v1/nothing", "", 401, nil},
+		{"a token", "GET", "/v1/events", "", 200, []string{"Authorization", good}},
+		{"localhost", "GET", "/v1/events", "", 200, []string{"Authorization", good, "Host", "localhost:9181"}},
+		{"an IPv6 address", "GET", "/v1/events", "", 200, []string{"Authorization", good, "Host", "[::1]:9181"}},
+		{"the configured host", "GET", "/v1/events", "", 200, []string{"Authorization", good, "Host", "ops.example"}},
+		{"the host of admin_url", "GET", "/v1/events", "", 200, []string{"Authorization", good, "Host", "page.example"}},
+		{"DNS rebinding of the dashboard", "GET", "/login", "", 421, []string{"Host", "attacker.example"}},
+		{"a read-only token switches a route", "POST", "/v1/routes/stripe/switch", `{"off_for":60,"reason":"r"}`, 403, []string{"Authorization", readOnly}},
+		{"DNS rebinding", "GET", "/v1/events", "", 421, []string{"Authorization", good, "Host", "attacker.example"}},
+		{"a cross-origin request", "GET", "/v1/events", "", 403, []string{"Authorization", good, "Sec-Fetch-Site", "cross-site"}},
+		{"a read-only token reads", "GET", "/v1/stats", "", 200, []string{"Authorization", readOnly}},
+		{"a read-only token changes an event", "POST", "/v1/decisions", decision, 403, []string{"Authorization", readOnly}},
+		{"an unknown parameter", "GET", "/v1/events?colour=red", "", 400, []string{"Authorization", good}},
+		{"a parameter twice", "GET", "/v1/events?scope=a&scope=b", "", 400, []string{"Authorization", good}},
+		{"a limit that is too high", "GET", "/v1/events?limit=100000", "", 400, []string{"Authorization", good}},
+		{"a forged cursor", "GET", "/v1/events?after=e30x", "", 400, []string{"Authorization", good}},
+		{"an invalid digest", "GET", "/v1/events/stripe/xyz", "", 400, []string{"Authorization", good}},
+		{"an unknown field", "POST", "/v1/decisions", `{"action":"mark-done","colour":1}`, 400, []string{"Authorization", good}},
 		{"no reason", "POST", "/v1/decisions", strings.Replace(decision, `"r"`, `" "`, 1), 400, []string{"Authorization", good}},
 		{"an unknown path", "GET", "/v1/nothing", "", 404, []string{"Authorization", good}},
-		{"an event that is not known", "GET", "/v1/events?key=evt_none", "", 404, []string{"Authorization", good}},
+		{"an event that is not known", "GET", "/v1/history?key=evt_none", "", 404, []string{"Authorization", good}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			status, body := r.request(t, c.method, c.path, c.body, c.header...)
@@ -197,12 +196,12 @@ func TestWhoIsLetIn(t *testing.T) {
 	if strings.Contains(r.log.String(), adminToken[:31]) {
 		t.Error("a token is in the log")
 	}
-	if len(r.stated) != 0 {
-		t.Errorf("decided: %v", r.stated)
+	if len(r.applied) != 0 {
+		t.Errorf("rejected requests applied these actions: %v", r.applied)
 	}
 }
 
-// conforms holds a JSON text to a schema within openapi.json.
+// conforms validates JSON text against a schema in openapi.json.
 func conforms(t *testing.T, what string, schema json.RawMessage, text string) {
 	t.Helper()
 	compiler := jsonschema.NewCompiler()
@@ -235,35 +234,35 @@ func conforms(t *testing.T, what string, schema json.RawMessage, text string) {
 	}
 }
 
-// A client gets what the service says, values and errors.
+// The client returns the same values and errors as the service.
 func TestClient(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	c := r.client(t)
 	page, err := c.Find(t.Context(), admin.Query{Tag: "order=evt_unknown", Limit: 10})
-	if err != nil || len(page.Claims) != 1 || page.Claims[0].Key != "evt_unknown" {
+	if err != nil || len(page.Events) != 1 || page.Events[0].Key != "evt_unknown" {
 		t.Fatalf("found %+v, %v", page, err)
 	}
-	ref := page.Claims[0].Ref()
-	outcomes, err := c.Decide(t.Context(), admin.Decision{Verb: "done", Who: "alice", Reason: "order 4471 is paid", Claims: []admin.Ref{ref}})
-	if err != nil || outcomes[0].Code != "" || outcomes[0].State != "done" {
+	ref := page.Events[0].Ref()
+	outcomes, err := c.Decide(t.Context(), admin.Decision{Action: "mark-done", Who: "alice", Reason: "order 4471 is paid", Events: []admin.Ref{ref}})
+	if err != nil || outcomes[0].Code != "" || outcomes[0].Status != "done" {
 		t.Fatalf("decided %+v, %v", outcomes, err)
 	}
-	outcomes, err = c.Decide(t.Context(), admin.Decision{Verb: "done", Reason: "again", Claims: []admin.Ref{ref}})
+	outcomes, err = c.Decide(t.Context(), admin.Decision{Action: "mark-done", Reason: "again", Events: []admin.Ref{ref}})
 	if err != nil || outcomes[0].Code != "stale" {
-		t.Errorf("the same again: %+v, %v", outcomes, err)
+		t.Errorf("repeated decision = %+v, %v; want stale", outcomes, err)
 	}
 	history, err := c.Show(t.Context(), ref.Scope, ref.Digest, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	last := history.Timeline[len(history.Timeline)-1]
-	if last.Kind != "decision" || last.Who != "admin for alice" || last.Why != "order 4471 is paid" || last.Result != "done" {
-		t.Errorf("the decision's evidence is %+v", last)
+	if last.Kind != "decision" || last.Who != "admin for alice" || last.Why != "order 4471 is paid" || last.Result != "mark-done" {
+		t.Errorf("audit log entry = %+v", last)
 	}
-	if _, err := c.ShowKey(t.Context(), "", "evt_none", false); !isNotFound(err) {
+	if _, err := c.ShowKey(t.Context(), "", "evt_none", false); !errors.Is(err, admin.ErrNotFound) {
 		t.Errorf("an unknown event: %v", err)
 	}
-	outcomes, err = c.Decide(t.Context(), admin.Decision{Verb: "forget", Reason: "asked to", Claims: []admin.Ref{history.Claim.Ref()}})
+	outcomes, err = c.Decide(t.Context(), admin.Decision{Action: "forget", Reason: "asked to", Events: []admin.Ref{history.Event.Ref()}})
 	if err != nil || outcomes[0].Code != "" {
 		t.Fatalf("forget: %+v, %v", outcomes, err)
 	}
@@ -274,26 +273,35 @@ func TestClient(t *testing.T) {
 	text, _ := json.Marshal(history)
 	for _, gone := range []string{"evt_unknown", "order 4471", "192.0.2.1", "alice"} {
 		if bytes.Contains(text, []byte(gone)) {
-			t.Errorf("forgotten, and %s is still known: %s", gone, text)
+			t.Errorf("the forgotten event still contains %s: %s", gone, text)
 		}
 	}
-	if s, err := c.Stats(t.Context(), 0); err != nil || s.Routes[0].Deliveries != 2 || s.Claims["stripe"]["tombstone"] != 1 {
+	if s, err := c.Stats(t.Context(), 0); err != nil || s.Routes[0].Deliveries != 2 || s.Events["stripe"]["forgotten"] != 1 {
 		t.Errorf("stats %+v, %v", s, err)
 	}
-	if _, err := c.Decide(t.Context(), admin.Decision{Verb: "rerun", Reason: "r", Claims: []admin.Ref{ref}}); err == nil {
-		t.Error("a rerun where nobody forwards")
+}
+
+func TestClientRetryWithoutForwarding(t *testing.T) {
+	c := newFixture(t).client(t)
+	histories, err := c.ShowKey(t.Context(), "stripe", "evt_unknown", false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	retry := admin.Decision{Action: admin.ActionRetry, Reason: "r", Events: []admin.Ref{histories[0].Event.Ref()}}
+	if _, err := c.Decide(t.Context(), retry); !errors.Is(err, admin.ErrNoForwarding) {
+		t.Errorf("err = %v, want ErrNoForwarding", err)
 	}
 }
 
 func TestClientPages(t *testing.T) {
-	c := newRig(t).client(t)
+	c := newFixture(t).client(t)
 	var all []string
 	for q := (admin.Query{Limit: 1}); ; {
 		page, err := c.Find(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, claim := range page.Claims {
+		for _, claim := range page.Events {
 			all = append(all, claim.Key)
 		}
 		q.After = page.Next
@@ -302,13 +310,13 @@ func TestClientPages(t *testing.T) {
 		}
 	}
 	if len(all) != 3 {
-		t.Errorf("page by page there are %v", all)
+		t.Errorf("paging returned %v, want 3 events", all)
 	}
 }
 
-// What answers in the API's place, such as an app behind the public address, is
-// not believed: no claims there are not no claims.
-func TestClientLedElsewhere(t *testing.T) {
+// If the client is pointed at the app by mistake, it must not treat the app's JSON as an
+// empty result.
+func TestClientDetectsOtherServer(t *testing.T) {
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, `{"received":true}`)
@@ -320,30 +328,30 @@ func TestClientLedElsewhere(t *testing.T) {
 	}
 	c := &Client{URL: at, Token: adminToken, HTTP: http.DefaultClient}
 	if page, err := c.Find(t.Context(), admin.Query{Limit: 1}); !errors.Is(err, ErrAPI) {
-		t.Errorf("an app's answer was taken for %+v, %v", page, err)
+		t.Errorf("Find = %+v, %v; want ErrAPI", page, err)
 	}
-	if outcomes, err := c.Decide(t.Context(), admin.Decision{Verb: "done", Reason: "r"}); !errors.Is(err, ErrAPI) {
-		t.Errorf("an app's answer was taken for the decision %+v, %v", outcomes, err)
+	if outcomes, err := c.Decide(t.Context(), admin.Decision{Action: "mark-done", Reason: "r"}); !errors.Is(err, ErrAPI) {
+		t.Errorf("Decide = %+v, %v; want ErrAPI", outcomes, err)
 	}
 }
 
-// What is wrong with a question is said, and what was given is not.
-func TestWhatIsWrong(t *testing.T) {
-	r := newRig(t)
+// Errors explain the problem without repeating the invalid value.
+func TestErrorMessages(t *testing.T) {
+	r := newFixture(t)
 	for path, want := range map[string]string{
-		"/v1/claims?limit=CANARY7":         "limit is not well formed: it must be a whole number",
-		"/v1/claims?unfinished=CANARY7":    "unfinished is not well formed: it must be true or false",
-		"/v1/claims?scope=a&scope=CANARY7": "scope is not well formed: it must be given once",
-		"/v1/claims?CANARY7=1":             "holds a parameter that is not known",
-		"/v1/claims?a=%zz":                 "the query is not well formed: it must be percent-encoded",
-		"/v1/claims/stripe/CANARY7":        "must be a claim's digest",
-		"/v1/claims?scope=stripe&key=":     "key is not well formed: it must not be empty",
-		"/v1/claims?seen_within=0s":        "seen_within is not well formed: it must be longer",
-		"/v1/claims?from=CANARY7":          "from is not well formed: it must be a moment",
-		"/v1/claims?route=CANARY7":         "none has that name; there is stripe",
-		"/v1/report?bucket=90m":            "whole hours",
-		"/v1/events":                       "key is not well formed: it must be given",
-		"/v1/stats?within=CANARY7":         "within is not well formed: it must be a duration such as",
+		"/v1/events?limit=CANARY7":         "limit is invalid: it must be a whole number",
+		"/v1/events?unfinished=CANARY7":    "unfinished is invalid: it must be true or false",
+		"/v1/events?scope=a&scope=CANARY7": "scope is invalid: it must be given once",
+		"/v1/events?CANARY7=1":             "contains an unknown parameter",
+		"/v1/events?a=%zz":                 "the query is invalid: it must be percent-encoded",
+		"/v1/events/stripe/CANARY7":        "must be an event's digest",
+		"/v1/events?scope=stripe&key=":     "key is invalid: it must not be empty",
+		"/v1/events?seen_within=0s":        "seen_within is invalid: it must be greater than zero",
+		"/v1/events?from=CANARY7":          "from is invalid: it must be a timestamp",
+		"/v1/events?route=CANARY7":         "no route has this name (known routes: stripe)",
+		"/v1/report?bucket=90m":            "whole number of hours",
+		"/v1/history":                      "key is invalid: it is required",
+		"/v1/stats?within=CANARY7":         "within is invalid: it must be a duration such as",
 	} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, r.URL+path, nil)
 		if err != nil {
@@ -363,10 +371,6 @@ func TestWhatIsWrong(t *testing.T) {
 	}
 }
 
-func isNotFound(err error) bool {
-	return err != nil && (&APIError{Code: "not_found"}).Is(admin.ErrNotFound)
-}
-
 func TestOwnToken(t *testing.T) {
 	dir := t.TempDir()
 	var wg sync.WaitGroup
@@ -382,7 +386,7 @@ func TestOwnToken(t *testing.T) {
 	wg.Wait()
 	for _, token := range got {
 		if len(token) != 64 || token != got[0] {
-			t.Fatalf("several processes have %q", got)
+			t.Fatalf("concurrent calls returned %q, want one token", got)
 		}
 	}
 	info, err := os.Stat(filepath.Join(dir, TokenFile))
@@ -390,6 +394,6 @@ func TestOwnToken(t *testing.T) {
 		t.Errorf("%v, %v", info.Mode(), err)
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) != 1 {
-		t.Errorf("left behind: %v", left)
+		t.Errorf("files = %v, want only the token", left)
 	}
 }

@@ -17,35 +17,37 @@ import (
 	"oncegate/lock"
 )
 
-// A Client asks a running oncegate what a Service is asked. Its methods may be
-// called concurrently.
+// A Client calls the admin API of a running oncegate. Its methods mirror those of
+// admin.Service. It is safe for concurrent use.
 type Client struct {
-	// URL is the listener's, such as http://127.0.0.1:9181.
+	// URL is the admin listener's address, such as http://127.0.0.1:9181.
 	URL   *url.URL
 	Token string
 	HTTP  *http.Client
 }
 
-// An APIError is a refusal by the API.
+// An APIError is an error response from the API.
 type APIError struct {
 	Status       int
 	Code, Detail string
 }
 
-func (e *APIError) Error() string { return fmt.Sprintf("the API answered %d: %s", e.Status, e.Detail) }
+func (e *APIError) Error() string {
+	return fmt.Sprintf("the admin API responded with %d: %s", e.Status, e.Detail)
+}
 
-// Is lets callers ask what they would ask of a Service's error.
+// Is lets errors.Is match the admin.Service error that caused the response.
 func (e *APIError) Is(target error) bool {
 	return e.Code != "failed" && e.Code == admin.FailureOf(target).Code
 }
 
-// ErrAPI says that there is no API at the URL, or that it is out of reach.
-var ErrAPI = errors.New("the API is out of reach")
+// ErrAPI means that the client got no valid response from the admin API.
+var ErrAPI = errors.New("cannot reach the admin API")
 
-// mostAnswer bounds what is read of an answer.
-const mostAnswer = 256 << 20
+// maxResponse limits the size of a response, in bytes.
+const maxResponse = 256 << 20
 
-// call asks once, and reads the answer into result.
+// call sends one request and decodes the response into result.
 func (c *Client) call(ctx context.Context, method, path string, query url.Values, body, result any) error {
 	at := c.URL.JoinPath(path)
 	at.RawQuery = query.Encode()
@@ -67,84 +69,83 @@ func (c *Client) call(ctx context.Context, method, path string, query url.Values
 	}
 	resp, err := c.HTTP.Do(r)
 	if err != nil {
-		return fmt.Errorf("%w: %w; does oncegate run, and is this its admin address?", ErrAPI, err)
+		return fmt.Errorf("%w: %w; check that oncegate is running and that this is its admin address", ErrAPI, err)
 	}
 	defer resp.Body.Close()
 	if resp.Header.Get(apiHeader) == "" {
-		return fmt.Errorf("%w: something else answered, with status %d, or an oncegate older than this command; is this the admin address?", ErrAPI, resp.StatusCode)
+		return fmt.Errorf("%w: another server or an older oncegate responded with status %d; check that this is the admin address", ErrAPI, resp.StatusCode)
 	}
-	decoder := json.NewDecoder(io.LimitReader(resp.Body, mostAnswer))
+	decoder := json.NewDecoder(io.LimitReader(resp.Body, maxResponse))
 	if resp.StatusCode != http.StatusOK {
 		var p Problem
 		if decoder.Decode(&p) != nil || p.Code == "" {
-			return fmt.Errorf("%w: status %d and no problem document", ErrAPI, resp.StatusCode)
+			return fmt.Errorf("%w: got status %d without a problem document", ErrAPI, resp.StatusCode)
 		}
 		return &APIError{resp.StatusCode, p.Code, p.Detail}
 	}
 	if err := decoder.Decode(result); err != nil {
-		return fmt.Errorf("%w: the answer can't be read: %w", ErrAPI, err)
+		return fmt.Errorf("%w: cannot decode the response: %w", ErrAPI, err)
 	}
 	return nil
 }
 
-// ask gets one value.
-func ask[T any](ctx context.Context, c *Client, path string, parameters ...parameter) (result T, err error) {
+func getJSON[T any](ctx context.Context, c *Client, path string, parameters ...parameter) (result T, err error) {
 	err = c.call(ctx, http.MethodGet, path, encode(parameters...), nil, &result)
 	return result, err
 }
 
 func pathOf(scope string, digest lock.Digest) string {
-	return "/v1/claims/" + url.PathEscape(scope) + "/" + digest.String()
+	return "/v1/events/" + url.PathEscape(scope) + "/" + digest.String()
 }
 
-// Find is Service.Find.
+// Find calls [admin.Service.Find] on the server.
 func (c *Client) Find(ctx context.Context, q admin.Query) (admin.Page, error) {
-	return ask[admin.Page](ctx, c, "/v1/claims", (&input{Query: q}).claimParameters()...)
+	return getJSON[admin.Page](ctx, c, "/v1/events", (&input{Query: q}).listParameters()...)
 }
 
-// Show is Service.Show.
+// Show calls [admin.Service.Show] on the server.
 func (c *Client) Show(ctx context.Context, scope string, digest lock.Digest, body bool) (*admin.History, error) {
-	return ask[*admin.History](ctx, c, pathOf(scope, digest), parameter{name: "body", value: &body})
+	return getJSON[*admin.History](ctx, c, pathOf(scope, digest), parameter{name: "body", value: &body})
 }
 
-// ShowKey is Service.ShowKey.
+// ShowKey calls [admin.Service.ShowKey] on the server.
 func (c *Client) ShowKey(ctx context.Context, scope, key string, body bool) ([]*admin.History, error) {
-	events, err := ask[Events](ctx, c, "/v1/events",
+	events, err := getJSON[Histories](ctx, c, "/v1/history",
 		parameter{name: "scope", value: &scope}, parameter{name: "key", value: &key}, parameter{name: "body", value: &body})
-	return events.Events, err
+	return events.Histories, err
 }
 
-// Request is Service.Request.
+// Request calls [admin.Service.Request] on the server.
 func (c *Client) Request(ctx context.Context, scope string, digest lock.Digest) (*admin.Request, error) {
-	return ask[*admin.Request](ctx, c, pathOf(scope, digest)+"/request")
+	return getJSON[*admin.Request](ctx, c, pathOf(scope, digest)+"/request")
 }
 
-// Stats is Service.Stats.
+// Stats calls [admin.Service.Stats] on the server.
 func (c *Client) Stats(ctx context.Context, within time.Duration) (*admin.Stats, error) {
-	return ask[*admin.Stats](ctx, c, "/v1/stats", parameter{name: "within", value: &within})
+	return getJSON[*admin.Stats](ctx, c, "/v1/stats", parameter{name: "within", value: &within})
 }
 
-// Report is Service.Report.
+// Report calls [admin.Service.Report] on the server.
 func (c *Client) Report(ctx context.Context, within, bucket time.Duration) (*admin.Report, error) {
-	return ask[*admin.Report](ctx, c, "/v1/report", parameter{name: "within", value: &within}, parameter{name: "bucket", value: &bucket})
+	return getJSON[*admin.Report](ctx, c, "/v1/report", parameter{name: "within", value: &within}, parameter{name: "bucket", value: &bucket})
 }
 
-// PageURL is Service.PageURL. Where none is configured it is the client's own.
-func (c *Client) PageURL(ctx context.Context) (string, error) {
-	identity, err := ask[Identity](ctx, c, "/v1/whoami")
-	return cmp.Or(identity.PageURL, c.origin()), err
+// DashboardURL returns the server's admin_url, or the client's URL if that is not set.
+func (c *Client) DashboardURL(ctx context.Context) (string, error) {
+	identity, err := getJSON[Identity](ctx, c, "/v1/whoami")
+	return cmp.Or(identity.DashboardURL, c.origin()), err
 }
 
 func (c *Client) origin() string { return c.URL.Scheme + "://" + c.URL.Host }
 
-// Decide is Service.Decide.
+// Decide calls [admin.Service.Decide] on the server.
 func (c *Client) Decide(ctx context.Context, d admin.Decision) ([]admin.Outcome, error) {
 	var outcomes Outcomes
 	err := c.call(ctx, http.MethodPost, "/v1/decisions", nil, d, &outcomes)
 	return outcomes.Outcomes, err
 }
 
-// Login returns a URL that leads a person into the page, once.
+// Login returns a single-use URL that logs the named operator in to the dashboard.
 func (c *Client) Login(ctx context.Context, who string) (string, error) {
 	var login Login
 	err := c.call(ctx, http.MethodPost, "/v1/logins", nil, LoginRequest{who}, &login)

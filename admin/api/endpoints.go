@@ -11,13 +11,13 @@ import (
 	"oncegate/admin/session"
 )
 
-// An endpoint is one thing that can be asked.
+// An endpoint describes one API operation, for both the server and openapi.json.
 type endpoint struct {
 	method, path, summary string
 	parameters            []parameter
-	body                  any  // what a request's body is read into; nil: it has none
-	result                any  // a value of the answer's type
-	decides               bool // a token that may only look is refused
+	body                  any  // where to decode the request body, or nil
+	result                any  // a zero value of the response type
+	writes                bool // read-only tokens are rejected
 	do                    func(context.Context) (any, error)
 }
 
@@ -36,62 +36,63 @@ func post[B, R any](path, summary string, do func(context.Context, B) (R, error)
 	}
 }
 
-// endpoints returns all of them, bound to the input of one request.
+// endpoints returns all endpoints, bound to one request's input.
 func (s *Server) endpoints(in *input) []endpoint {
-	deciding := s.deciding(in)
+	deciding := s.writeEndpoints(in)
 	for i := range deciding {
-		deciding[i].decides = true
+		deciding[i].writes = true
 	}
-	return slices.Concat(s.aboutEvents(in), s.aboutTurns(in), s.aboutTraffic(in), s.aboutInbox(in), s.aboutItself(in), deciding)
+	return slices.Concat(s.eventEndpoints(in), s.objectLockEndpoints(in), s.trafficEndpoints(in), s.inboxEndpoints(in), s.serverEndpoints(in), deciding)
 }
 
-const claimPath = "/v1/claims/{scope}/{digest}"
+const eventPath = "/v1/events/{scope}/{digest}"
 
-func (s *Server) aboutEvents(in *input) []endpoint {
+func (s *Server) eventEndpoints(in *input) []endpoint {
 	service := s.o.Service
 	return []endpoint{
-		get("/v1/claims", "Find claims.", func(ctx context.Context) (admin.Page, error) {
+		get("/v1/events", "List events.", func(ctx context.Context) (admin.Page, error) {
 			return service.Find(ctx, in.Query)
-		}, in.claimParameters()...),
-		get(claimPath, "All that is known of one event.", func(ctx context.Context) (*admin.History, error) {
+		}, in.listParameters()...),
+		get(eventPath, "Get an event's history.", func(ctx context.Context) (*admin.History, error) {
 			return service.Show(ctx, in.Scope, in.digest, in.Body)
 		}, in.bodyParameter()),
-		get(claimPath+"/request", "An event's kept request, redacted.", func(ctx context.Context) (*admin.Request, error) {
+		get(eventPath+"/request", "Get an event's stored request, with secrets removed.", func(ctx context.Context) (*admin.Request, error) {
 			return service.Request(ctx, in.Scope, in.digest)
 		}),
-		get("/v1/events", "All that is known of the events with one key.", func(ctx context.Context) (Events, error) {
+		get("/v1/history", "Get the history of every event that has a given key.", func(ctx context.Context) (Histories, error) {
 			if in.Key == "" {
-				return Events{}, wrong("key", "must be given: the event's key")
+				return Histories{}, invalid("key", "is required")
 			}
 			histories, err := service.ShowKey(ctx, in.Scope, in.Key, in.Body)
-			return Events{histories}, err
+			return Histories{histories}, err
 		}, parameter{"key", &in.Key, "The event key, or scope:key. Required."}, parameter{"scope", &in.Scope, "Only in this scope."}, in.bodyParameter()),
-		get("/v1/decisions", "Who decided what, and why.", func(ctx context.Context) (Decisions, error) {
+		get("/v1/decisions", "List the audit log.", func(ctx context.Context) (Decisions, error) {
 			log, err := service.Decisions(ctx, in.within, in.Limit)
 			return Decisions{log}, err
-		}, in.withinParameter("all that evidence has"), in.limitParameter()),
+		}, in.withinParameter("the whole log"), in.limitParameter()),
 	}
 }
 
-func (s *Server) aboutTraffic(in *input) []endpoint {
+func (s *Server) trafficEndpoints(in *input) []endpoint {
 	service := s.o.Service
 	return []endpoint{
-		get("/v1/routes", "The routes, their modes and policies.", s.routes),
-		get("/v1/report", "Deliveries of all replicas by route, in sum and over time.", func(ctx context.Context) (*admin.Report, error) {
+		get("/v1/routes", "List routes with their modes and policies.", s.routes),
+		get("/v1/report", "Count the deliveries of all replicas by route.", func(ctx context.Context) (*admin.Report, error) {
 			return service.Report(ctx, cmp.Or(in.within, 24*time.Hour), in.bucket)
-		}, in.withinParameter("24h"), parameter{"bucket", &in.bucket, "Also in buckets of so many hours, as in 1h or 1d."}),
-		get("/v1/stats", "Count evidence and claims. It reads the whole store; /v1/report does not.", func(ctx context.Context) (*admin.Stats, error) {
+		}, in.withinParameter("24h"), parameter{"bucket", &in.bucket, "Also split the counts into periods of this length, such as 1h or 1d."}),
+		get("/v1/stats", "Count deliveries and events. Unlike /v1/report, this reads the whole store.", func(ctx context.Context) (*admin.Stats, error) {
 			return service.Stats(ctx, in.within)
-		}, in.withinParameter("all that evidence has")),
-		get("/v1/refused", "What was refused, and what enforcing would have refused.", func(ctx context.Context) (r Refusals, _ error) {
-			groups, err := service.Refusals(ctx)
-			if err != nil { // then this replica's samples are wanted all the more
+		}, in.withinParameter("the whole log")),
+		get("/v1/rejections", "List rejected deliveries, including those that enforce mode would have rejected.", func(ctx context.Context) (r Rejections, _ error) {
+			groups, err := service.Rejections(ctx)
+			// The local samples are most useful when the store is down, so return them anyway.
+			if err != nil {
 				r.StoreError = err.Error()
 			}
-			r.Groups, r.Refused = append([]admin.Refusal{}, groups...), s.o.Refused()
+			r.Groups, r.Rejected = append([]admin.Rejection{}, groups...), s.o.Rejected()
 			return r, nil
 		}),
-		post("/v1/routes/{route}/explain", "What a route would make of a request. Nothing is forwarded.", func(ctx context.Context, c Capture) (*admin.Explanation, error) {
+		post("/v1/routes/{route}/explain", "Explain how a route would handle a request, without forwarding it.", func(ctx context.Context, c Capture) (*admin.Explanation, error) {
 			return service.Explain(ctx, in.route, []byte(c.Request))
 		}),
 	}
@@ -102,41 +103,41 @@ func (s *Server) routes(ctx context.Context) (Routes, error) {
 	return Routes{routes, s.o.Service.JobScopes()}, err
 }
 
-func (s *Server) aboutItself(in *input) []endpoint {
+func (s *Server) serverEndpoints(in *input) []endpoint {
 	return []endpoint{
-		get("/v1/status", "The store and the replicas. It answers while the store is away.", func(ctx context.Context) (*admin.Status, error) {
+		get("/v1/status", "Get the health of the store and the replicas. This works while the store is down.", func(ctx context.Context) (*admin.Status, error) {
 			return s.o.Service.Status(ctx), nil
 		}),
-		get("/v1/whoami", "Whose the token is.", func(context.Context) (Identity, error) {
+		get("/v1/whoami", "Describe the caller's token.", func(context.Context) (Identity, error) {
 			identity := Identity{Name: in.token.Name, ReadOnly: in.token.ReadOnly, Namespace: s.o.Service.Namespace}
 			if u := s.o.Service.Settings().AdminURL; u != nil {
-				identity.PageURL = u.String()
+				identity.DashboardURL = u.String()
 			}
 			return identity, nil
 		}),
-		post("/v1/logins", "A link into the page.", func(_ context.Context, l LoginRequest) (Login, error) {
+		post("/v1/logins", "Create a single-use login link for the dashboard.", func(_ context.Context, l LoginRequest) (Login, error) {
 			return Login{"/login?ticket=" + session.Ticket(in.token, l.Who), time.Now().Add(session.TicketTime).UTC()}, nil
 		}),
-		get("/v1/openapi.json", "This description.", func(context.Context) (json.RawMessage, error) { return openAPI, nil }),
+		get("/v1/openapi.json", "Get this OpenAPI document.", func(context.Context) (json.RawMessage, error) { return openAPI, nil }),
 	}
 }
 
-func (s *Server) deciding(in *input) []endpoint {
+func (s *Server) writeEndpoints(in *input) []endpoint {
 	service := s.o.Service
 	return []endpoint{
-		post("/v1/decisions", "Decide about claims, each as it was shown.", func(ctx context.Context, d admin.Decision) (Outcomes, error) {
+		post("/v1/decisions", "Apply an action to events. Events that no longer have the given version are skipped.", func(ctx context.Context, d admin.Decision) (Outcomes, error) {
 			d.Who = in.token.Who(d.Who)
 			outcomes, err := service.Decide(ctx, d)
 			return Outcomes{outcomes}, err
 		}),
-		post(claimPath+"/taken", "Tell the others, for an hour, who is looking into an event.", func(ctx context.Context, m Mark) (Mark, error) {
+		post(eventPath+"/assignee", "Assign an event to the caller for one hour.", func(ctx context.Context, m Assignment) (Assignment, error) {
 			if len(m.Who) > 64 {
-				return m, wrong("who", "must fit in 64 bytes")
+				return m, invalid("who", "must fit in 64 bytes")
 			}
 			m.Who = in.token.Who(m.Who)
-			return m, service.Take(ctx, in.Scope, in.digest, m.Who, m.Taken)
+			return m, service.Assign(ctx, in.Scope, in.digest, m.Who, m.Assigned)
 		}),
-		post("/v1/routes/{route}/switch", "Switch a route off for a time, on all replicas, or on again.", func(ctx context.Context, to admin.Switch) (Routes, error) {
+		post("/v1/routes/{route}/switch", "Switch a route off temporarily on all replicas, or back on.", func(ctx context.Context, to admin.Switch) (Routes, error) {
 			if err := service.Switch(ctx, in.route, in.token.Name, to); err != nil {
 				return Routes{}, err
 			}

@@ -13,23 +13,23 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// Whatever the holder of a token asks, the answer is JSON, no failure of ours,
-// and what is refused has a code of the file's.
+// No request may cause an internal error, and every error must be a problem document with a
+// code.
 func FuzzAPI(f *testing.F) {
 	store := memlock.New()
 	service := &admin.Service{Store: store, Catalog: store, Namespace: "shop", Scopes: func() []admin.Scope { return nil }}
 	s := New(Options{
-		Service: service, Log: slog.New(slog.DiscardHandler), Refused: func() []deliverylog.RefusalSample { return nil },
+		Service: service, Log: slog.New(slog.DiscardHandler), Rejected: func() []deliverylog.RejectionSample { return nil },
 		Tokens: func() []Token { return []Token{{Name: "admin", Secret: adminToken}} },
 	})
 	for _, seed := range [][3]string{
-		{"claims?tag=a%3Db&limit=5&after=eyJGaWx0ZXIiOjB9", "", "localhost"},
-		{"claims/stripe/" + strings.Repeat("0", 64) + "?body=true", "", "[::1]:9"},
-		{"claims/..%2F/x", "", "127.0.0.1"},
-		{"events?key=a:b&scope=%00", "", "localhost"},
+		{"events?tag=a%3Db&limit=5&after=eyJGaWx0ZXIiOjB9", "", "localhost"},
+		{"events/stripe/" + strings.Repeat("0", 64) + "?body=true", "", "[::1]:9"},
+		{"events/..%2F/x", "", "127.0.0.1"},
+		{"history?key=a:b&scope=%00", "", "localhost"},
 		{"stats?within=9999999d", "", "localhost"},
-		{"", `{"verb":"done","reason":"r","claims":[{"scope":"s","digest":"` + strings.Repeat("0", 64) + `","version":"` + strings.Repeat("0", 32) + `"}]}`, "localhost"},
-		{"", `{"verb":"forget","reason":"r","now":true,"claims":[{}]}`, "localhost"},
+		{"", `{"action":"mark-done","reason":"r","events":[{"scope":"s","digest":"` + strings.Repeat("0", 64) + `","version":"` + strings.Repeat("0", 32) + `"}]}`, "localhost"},
+		{"", `{"action":"forget","reason":"r","force":true,"events":[{}]}`, "localhost"},
 		{"", `[`, "evil.example"},
 	} {
 		f.Add(seed[0], seed[1], seed[2])
@@ -41,7 +41,7 @@ func FuzzAPI(f *testing.F) {
 		}
 		r, err := http.NewRequest(method, "http://localhost/v1/"+path, strings.NewReader(body))
 		if err != nil {
-			return // no request
+			return // not a valid URL
 		}
 		r.Host = host
 		r.Header.Set("Authorization", "Bearer "+adminToken)

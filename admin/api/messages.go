@@ -7,69 +7,69 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// Events is what is known of the events that a key stands for.
-type Events struct {
-	Events []*admin.History `json:"events"` // one for each scope that knows the key
+// Histories is the response to GET /v1/history.
+type Histories struct {
+	Histories []*admin.History `json:"histories"` // one history for each scope that has the key
 }
 
-// Refusals are the deliveries that were turned away, or would have been.
-type Refusals struct {
-	Groups     []admin.Refusal             `json:"groups"`                // those of the last day on all replicas, the commonest first
-	StoreError string                      `json:"store_error,omitempty"` // why there are no groups
-	Refused    []deliverylog.RefusalSample `json:"refused"`               // this replica's last 256 that left no evidence, the newest first
+// Rejections is the response to GET /v1/rejections.
+type Rejections struct {
+	Groups     []admin.Rejection             `json:"groups"`                // the last 24 hours on all replicas, most frequent first
+	StoreError string                        `json:"store_error,omitempty"` // why the groups could not be read
+	Rejected   []deliverylog.RejectionSample `json:"rejected"`              // this replica's last 256 rejections that are not in the delivery log, newest first
 }
 
-// Outcomes are what came of a decision.
+// Outcomes is the response to POST /v1/decisions.
 type Outcomes struct {
-	Outcomes []admin.Outcome `json:"outcomes"` // for each claim, in the decision's order
+	Outcomes []admin.Outcome `json:"outcomes"` // one outcome per event, in request order
 }
 
-// Decisions are what operators have decided.
+// Decisions is the response to GET /v1/decisions.
 type Decisions struct {
-	Decisions []admin.LogEntry `json:"decisions"` // the newest first
+	Decisions []admin.LogEntry `json:"decisions"` // audit log entries, newest first
 }
 
-// Routes are the routes there are.
+// Routes is the response to GET /v1/routes.
 type Routes struct {
-	Routes []admin.Route    `json:"routes"`           // in the configuration's order
-	Scopes []admin.JobScope `json:"scopes,omitempty"` // those of the claims API
+	Routes []admin.Route    `json:"routes"`           // the routes, in configuration order
+	Scopes []admin.JobScope `json:"scopes,omitempty"` // the scopes of the claims API
 }
 
-// An Identity says whose a token is.
+// An Identity describes a token.
 type Identity struct {
-	Name      string `json:"name"`               // the token's name, which stands beside its decisions
-	ReadOnly  bool   `json:"read_only"`          // it may look, and decide nothing
-	Namespace string `json:"namespace"`          // whose claims it sees
-	PageURL   string `json:"page_url,omitempty"` // where people open the page, if admin_url says
+	Name         string `json:"name"`                    // the token's name, which appears in the audit log
+	ReadOnly     bool   `json:"read_only"`               // whether the token is read-only
+	Namespace    string `json:"namespace"`               // the namespace that the token gives access to
+	DashboardURL string `json:"dashboard_url,omitempty"` // the value of admin_url, if it is set
 }
 
-// A Mark says that somebody is looking into an event, or no longer.
-type Mark struct {
-	Taken bool   `json:"taken"`         // false takes the mark away
-	Who   string `json:"who,omitempty"` // a name to stand beside the token's
+// An Assignment records whether the caller is investigating an event.
+type Assignment struct {
+	Assigned bool   `json:"assigned"`      // false clears the assignment
+	Who      string `json:"who,omitempty"` // the operator's name, shown after the token's name
 }
 
-// A Capture is a request that somebody has kept.
+// A Capture is a recorded request to explain.
 type Capture struct {
 	Request string `json:"request"` // as raw HTTP, a curl command or a HAR file
 }
 
-// A LoginRequest asks for a way into the page.
+// A LoginRequest asks for a dashboard login link.
 type LoginRequest struct {
-	Who string `json:"who,omitempty"` // a name to stand beside the token's
+	Who string `json:"who,omitempty"` // the operator's name, shown after the token's name
 }
 
-// A Login leads into the page, once, with the rights of the token that asked for it.
+// A Login is a single-use dashboard link. It grants the rights of the token that created it.
 type Login struct {
-	Path    string    `json:"path"`    // what a browser has to open on this listener
-	Expires time.Time `json:"expires"` // until when it can
+	Path    string    `json:"path"`    // the path to open on the admin listener
+	Expires time.Time `json:"expires"` // when the link expires
 }
 
-// A Problem is a refusal (RFC 9457).
+// A Problem is an error response (RFC 9457).
 type Problem struct {
 	Type   string `json:"type"`   // always about:blank
-	Title  string `json:"title"`  // the status in words
+	Title  string `json:"title"`  // the HTTP status text
 	Status int    `json:"status"` // the HTTP status
-	Detail string `json:"detail"` // what happened, for a person
-	Code   string `json:"code"`   // the same for a program
+	Detail string `json:"detail"` // a human-readable explanation
+	Code   string `json:"code"`   // a machine-readable error code
 }

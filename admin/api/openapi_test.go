@@ -21,13 +21,13 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-var update = flag.Bool("update", false, "write openapi.json anew")
+var update = flag.Bool("update", false, "regenerate openapi.json")
 
 type object = map[string]any
 
-// openapi.json is made of the server's table of endpoints, the types that they take and
-// return, and the comments on those. U11: a field without a comment fails the test.
-func TestOpenAPIIsTheCode(t *testing.T) {
+// openapi.json is generated from the endpoint table, the request and response types, and the
+// comments on their fields. Every field must have a comment.
+func TestOpenAPIIsUpToDate(t *testing.T) {
 	g := newGenerator(t)
 	paths := map[string]object{}
 	for _, e := range (&Server{}).endpoints(&input{}) {
@@ -38,9 +38,9 @@ func TestOpenAPIIsTheCode(t *testing.T) {
 	}
 	text, err := json.MarshalIndent(object{
 		"openapi": "3.1.0", "paths": paths, "security": []object{{"token": []string{}}},
-		"info": object{"title": "oncegate: the operators' API", "version": "1", "description": "Find what became of an event, and decide. Every request needs a token."},
+		"info": object{"title": "oncegate admin API", "version": "1", "description": "Inspect and resolve events. Every request needs a token."},
 		"components": object{"schemas": g.schemas, "securitySchemes": object{"token": object{
-			"type": "http", "scheme": "bearer", "description": "The one in admin.token in the state folder, or one of admin_tokens.",
+			"type": "http", "scheme": "bearer", "description": "The token in admin.token in the state directory, or one of admin_tokens.",
 		}}},
 	}, "", "  ")
 	text = append(text, '\n')
@@ -48,37 +48,38 @@ func TestOpenAPIIsTheCode(t *testing.T) {
 		openAPI, err = text, os.WriteFile("openapi.json", text, 0o644)
 	}
 	if err != nil || !bytes.Equal(text, openAPI) {
-		t.Errorf("openapi.json is not what the code says (%v): go test ./admin/api -update", err)
+		t.Errorf("openapi.json is out of date (%v); run: go test ./admin/api -update", err)
 	}
 }
 
-// Each endpoint answers 200, and as the file says; and refuses as the file says.
+// Successful responses and errors must match the schemas in openapi.json.
 func TestOpenAPI(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	ref := func(key string) string {
 		h, err := r.service.ShowKey(t.Context(), "stripe", key, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, _ := json.Marshal(h[0].Claim.Ref())
+		text, _ := json.Marshal(h[0].Event.Ref())
 		return string(text)
 	}
-	decision := `{"verb":"done","reason":"seen in the books","claims":[` + ref("evt_released") + `]}`
+	decision := `{"action":"mark-done","reason":"seen in the books","events":[` + ref("evt_released") + `]}`
 	inputs := map[string][]string{ // queries, or bodies
-		"GET /v1/claims": {
-			"", "?limit=1&sort=newest&totals=true", "?state=unknown,released&route=stripe&body=true", "?result=observed", "?held=true",
+		"GET /v1/events": {
+			"", "?limit=1&sort=newest&totals=true", "?status=unknown,failed&route=stripe&body=true", "?result=observed", "?needs_attention=true",
 			"?text=evt&quick=true", "?from=2020-01-01T00:00:00Z&to=2200-01-01T00:00:00Z&changed_since=2020-01-01T00:00:00Z",
 		},
-		"GET /v1/events": {"?key=stripe:evt_unknown", "?key=evt_done&body=true", "?key=seen", "?key=evt_released"},
-		"GET /v1/report": {"", "?within=7d&bucket=1d"}, "POST /v1/decisions": {decision, decision},
-		"POST /v1/inbox":      {`{"name":"stripe","verb":"drain","reason":"r"}`},
-		"POST /v1/turns/free": {`{"of":"order","key":"7","version":"00000000000000000000000000000001","reason":"r"}`},
-		"POST /v1/logins":     {`{}`}, "POST " + claimPath + "/taken": {`{"taken":true}`},
+		"GET /v1/history": {"?key=stripe:evt_unknown", "?key=evt_done&body=true", "?key=seen", "?key=evt_released"},
+		"GET /v1/report":  {"", "?within=7d&bucket=1d"}, "POST /v1/decisions": {decision, decision},
+		"POST /v1/inbox":         {`{"name":"stripe","action":"drain","reason":"r"}`},
+		"POST /v1/locks/release": {`{"kind":"order","key":"7","version":"00000000000000000000000000000001","reason":"r"}`},
+		"POST /v1/logins":        {`{}`}, "POST " + eventPath + "/assignee": {`{"assigned":true}`},
 		"POST /v1/routes/{route}/switch":  {`{"off_for":60,"reason":"r"}`},
 		"POST /v1/routes/{route}/explain": {`{"request":"GET / HTTP/1.1\nHost: a\n\n"}`},
 	}
 	fill := strings.NewReplacer("{scope}", "stripe", "{route}", "stripe", "{digest}", r.keys["evt_unknown"].Digest.String())
-	for _, e := range slices.Backward((&Server{}).endpoints(&input{})) { // what decides first, so that there is more to see
+	// Call the write endpoints first, so that the others have more data to return.
+	for _, e := range slices.Backward((&Server{}).endpoints(&input{})) {
 		given := inputs[e.method+" "+e.path]
 		if given == nil {
 			given = []string{""}
@@ -89,15 +90,15 @@ func TestOpenAPI(t *testing.T) {
 			if e.body != nil {
 				path, body = fill.Replace(e.path), text
 			}
-			status, answer := r.request(t, e.method, path, body, "Authorization", "Bearer "+adminToken)
+			status, response := r.request(t, e.method, path, body, "Authorization", "Bearer "+adminToken)
 			if status != 200 {
-				t.Fatalf("%s: %d %s", path, status, answer)
+				t.Fatalf("%s: %d %s", path, status, response)
 			}
-			conforms(t, path, schema, answer)
+			conforms(t, path, schema, response)
 		}
 	}
-	_, answer := r.request(t, "GET", "/v1/claims?state=no", "", "Authorization", "Bearer "+adminToken)
-	conforms(t, "a refusal", []byte(`{"$ref":"#/components/schemas/Problem"}`), answer)
+	_, response := r.request(t, "GET", "/v1/events?status=no", "", "Authorization", "Bearer "+adminToken)
+	conforms(t, "error response", []byte(`{"$ref":"#/components/schemas/Problem"}`), response)
 }
 
 type generator struct {
@@ -109,12 +110,14 @@ type generator struct {
 
 func newGenerator(t *testing.T) *generator {
 	g := &generator{t: t, comments: map[string]string{}, schemas: object{}, enums: map[string][]string{
-		"Claim.State": append(admin.States(), admin.Alias, admin.Absent), "Claim.Why": lock.Reasons(),
-		"Claim.WaitingFor": {admin.WaitsForApp, admin.WaitsForLapse, admin.WaitsForDelivery, admin.WaitsForWorker, admin.WaitsForObject, admin.WaitsForWitness, admin.WaitsForOperator},
-		"Decision.Verb":    {"done", "reopen", "rerun", "release", "forget", "discard", "due", "erase"},
-		"Control.Verb":     {admin.VerbPause, admin.VerbResume, admin.VerbDrain, admin.VerbTry},
-		"Outcome.Code":     {"stale", "refused", "not_found", "not_yet", "unavailable", "failed", "skipped"},
-		"Problem.Code":     {"failed", "read_only", "overload", "host", "origin", "token"},
+		"Event.Status": append(admin.Statuses(), string(admin.StatusAlias), string(admin.StatusAbsent)), "Event.Cause": lock.Reasons(),
+		"Event.WaitingFor":    {admin.WaitsForApp, admin.WaitsForExpiry, admin.WaitsForDelivery, admin.WaitsForWorker, admin.WaitsForObject, admin.WaitsForWitness, admin.WaitsForOperator},
+		"Decision.Action":     {"retry", "mark-done", "discard", "abandon", "erase", "forget"},
+		"Event.RetryMethod":   {"send", "schedule", "next-delivery"},
+		"Outcome.RetryMethod": {"send", "schedule", "next-delivery"},
+		"Control.Action":      {admin.ControlPause, admin.ControlResume, admin.ControlDrain, admin.ControlProbe},
+		"Outcome.Code":        {"stale", "rejected", "not_found", "not_yet", "unavailable", "failed", "skipped"},
+		"Problem.Code":        {"failed", "read_only", "overload", "host", "origin", "token"},
 	}}
 	for _, f := range admin.Failures() {
 		g.enums["Problem.Code"] = append(g.enums["Problem.Code"], f.Code)
@@ -151,17 +154,17 @@ func (g *generator) readComments(file *ast.File) {
 func (g *generator) operation(e *endpoint) object {
 	content := func(kind string, of any) object { return object{kind: object{"schema": g.schema(reflect.TypeOf(of))}} }
 	parameters := []object{}
-	for _, p := range [][2]string{{"scope", "The claim's scope."}, {"digest", "The SHA-256 of its event key, in hex."}, {"route", "The route's name."}} {
+	for _, p := range [][2]string{{"scope", "The event's scope."}, {"digest", "The SHA-256 of the event key, in hex."}, {"route", "The route's name."}} {
 		if strings.Contains(e.path, "{"+p[0]+"}") {
 			parameters = append(parameters, object{"name": p[0], "in": "path", "required": true, "description": p[1], "schema": object{"type": "string"}})
 		}
 	}
 	for _, p := range e.parameters {
-		parameters = append(parameters, object{"name": p.name, "in": "query", "description": p.about, "schema": g.schema(reflect.TypeOf(p.value))})
+		parameters = append(parameters, object{"name": p.name, "in": "query", "description": p.description, "schema": g.schema(reflect.TypeOf(p.value))})
 	}
 	o := object{"summary": e.summary, "parameters": parameters, "responses": object{
-		"200":     object{"description": "The answer.", "content": content("application/json", e.result)},
-		"default": object{"description": "A refusal.", "content": content("application/problem+json", Problem{})},
+		"200":     object{"description": "Success.", "content": content("application/json", e.result)},
+		"default": object{"description": "An error.", "content": content("application/problem+json", Problem{})},
 	}}
 	if e.body != nil {
 		o["requestBody"] = object{"required": true, "content": content("application/json", e.body)}
@@ -175,15 +178,15 @@ func reference(t reflect.Type) object {
 		return reference(t.Elem())
 	case t.Kind() != reflect.Struct:
 		return object{}
-	case t == reflect.TypeFor[deliverylog.Answer]():
-		return object{"$ref": "#/components/schemas/AppAnswer"}
+	case t == reflect.TypeFor[deliverylog.Response]():
+		return object{"$ref": "#/components/schemas/AppResponse"}
 	}
 	return object{"$ref": "#/components/schemas/" + t.Name()}
 }
 
 func (g *generator) schema(t reflect.Type) object {
 	switch reflect.Zero(t).Interface().(type) {
-	case time.Time, moment:
+	case time.Time, timestamp:
 		return object{"type": "string", "format": "date-time"}
 	case time.Duration:
 		return object{"type": "string"}
@@ -217,7 +220,7 @@ func (g *generator) schema(t reflect.Type) object {
 	return ref
 }
 
-// fields adds a struct's to properties, and returns the names of those that are always there.
+// fields adds a struct's fields to properties, and returns the names of the required ones.
 func (g *generator) fields(t reflect.Type, properties object) []string {
 	required := []string{}
 	for f := range t.Fields() {
@@ -230,7 +233,7 @@ func (g *generator) fields(t reflect.Type, properties object) []string {
 		}
 		schema, comment := g.schema(f.Type), g.comments[t.String()+"."+f.Name]
 		if comment == "" {
-			g.t.Errorf("%s.%s has no comment to describe it by", t, f.Name)
+			g.t.Errorf("%s.%s needs a comment, which becomes its description", t, f.Name)
 		}
 		schema["description"] = comment
 		if words := g.enums[t.Name()+"."+f.Name]; words != nil {

@@ -6,5 +6,5 @@ import "os"
 
 const dontFollow = 0
 
-// ownAlone can't tell here whose a file is.
-func ownAlone(*os.File, string) error { return nil }
+// checkOwner accepts every file, because this platform has no Unix file ownership.
+func checkOwner(*os.File, string) error { return nil }

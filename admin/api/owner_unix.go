@@ -9,13 +9,14 @@ import (
 	"syscall"
 )
 
-// dontFollow keeps a link that somebody put there from leading elsewhere, and a
-// pipe from keeping whoever opens it.
+// dontFollow stops open from following a symbolic link or blocking on a named pipe that an
+// attacker has planted.
 const dontFollow = syscall.O_NOFOLLOW | syscall.O_NONBLOCK
 
-// ownAlone refuses a file that is neither this user's nor root's nor the folder's
-// owner's (root looks at others' folders too), and one that all can read or change.
-func ownAlone(f *os.File, dir string) error {
+// checkOwner rejects a file that is world-readable or world-writable, or that has an
+// untrusted owner. It trusts the current user, root, and the directory's owner unless the
+// directory is world-writable. The last case lets root read the service's token.
+func checkOwner(f *os.File, dir string) error {
 	info, err := f.Stat()
 	if err != nil {
 		return err
@@ -29,9 +30,9 @@ func ownAlone(f *os.File, dir string) error {
 	open := folder.Mode().Perm()&0o002 != 0
 	switch {
 	case !ok1 || !ok2:
-		return errors.New("can't be looked at")
+		return errors.New("has no owner information")
 	case !info.Mode().IsRegular():
-		return errors.New("is no regular file")
+		return errors.New("is not a regular file")
 	case mine.Uid != uint32(os.Geteuid()) && mine.Uid != 0 && (mine.Uid != theirs.Uid || open):
 		return fmt.Errorf("belongs to another user (%d)", mine.Uid)
 	case info.Mode().Perm()&0o006 != 0:

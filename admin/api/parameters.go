@@ -16,18 +16,18 @@ import (
 	"oncegate/lock"
 )
 
-// A parameter is one field of a query string. Server, client and openapi.json go by the
-// same lists of them.
+// A parameter is a query parameter. The server, the client and openapi.json share the same
+// parameter lists.
 type parameter struct {
-	name  string
-	value any // *string, *bool, *int, *time.Duration or moment
-	about string
+	name        string
+	value       any // *string, *bool, *int, *time.Duration or timestamp
+	description string
 }
 
-// A moment is given in RFC 3339, and kept as how long ago that was.
-type moment struct{ age *time.Duration }
+// A timestamp parameter is an RFC 3339 time that is converted to an age.
+type timestamp struct{ age *time.Duration }
 
-// An input is what a request says; each endpoint uses a part of it.
+// An input holds a request's parsed parameters. Each endpoint uses some of the fields.
 type input struct {
 	admin.Query
 	digest         lock.Digest
@@ -36,84 +36,89 @@ type input struct {
 	token          Token
 }
 
-// defaultLimit is how many things a listing has where nothing is said.
+// defaultLimit is the page size if the request has no limit parameter.
 const defaultLimit = 50
 
 func (in *input) limitParameter() parameter {
-	return parameter{"limit", &in.Limit, "How many at most: 1 to 10000, and 50 without it."}
+	return parameter{"limit", &in.Limit, "The page size, from 1 to 10000. The default is 50."}
 }
 
 func (in *input) bodyParameter() parameter {
-	return parameter{"body", &in.Body, "With the bodies of answers, as far as they are kept."}
+	return parameter{"body", &in.Body, "Include stored response bodies."}
 }
 
 func (in *input) withinParameter(otherwise string) parameter {
-	return parameter{"within", &in.within, "Only of this last while, as in 2h or 7d. Without it, " + otherwise + "."}
+	return parameter{"within", &in.within, "How far back to look, such as 2h or 7d. The default is " + otherwise + "."}
 }
 
-func (in *input) claimParameters() []parameter {
+func (in *input) listParameters() []parameter {
 	return []parameter{
 		{"scope", &in.Scope, "Only this scope."},
 		{"route", &in.Route, "Only this route's scope."},
-		{"state", &in.State, "Only these states, with commas between: running, done, released, unknown, accepted, dead, tombstone, newer. All but done, tombstone and newer are found by an index."},
-		{"held", &in.Held, "Only what waits for a person. It is found by an index."},
-		{"unfinished", &in.Unfinished, "Only what is not done, and had no delivery for as long as its sender retries."},
-		{"why", &in.Why, "Only this reason for the state; see Claim.why."},
-		{"doubt", &in.Doubt, "yes or no; see Claim.may_have_effect. Or answered: unknown, and the app answered every attempt."},
+		{"status", &in.Status, "Only these statuses, separated by commas: pending, running, done, failed, " +
+			"unknown, held, dead, discarded, forgotten or newer."},
+		{"needs_attention", &in.NeedsAttention, "Only held and dead events, which wait for an operator."},
+		{"unfinished", &in.Unfinished, "Only events that are not done and whose sender has stopped retrying."},
+		{"cause", &in.Cause, "Only events with this cause. See Event.cause."},
+		{"may_have_effect", &in.MayHaveEffect, "Use yes or no to filter by Event.may_have_effect. Use responded for unknown " +
+			"outcomes where the app responded to every attempt."},
 		{"key", &in.Key, "Only this event key."},
-		{"part", &in.Part, "Only keys that hold this text."},
-		{"tag", &in.Tag, "Only claims with this tag, as name=value."},
-		{"text", &in.Text, "Only keys that hold this text, and tags whose whole value it is."},
-		{"result", &in.Result, "Only events of which a delivery ended with this result word, as far as evidence knows."},
-		{"seen_within", &in.SeenWithin, "Only what a delivery changed within this time, as in 2h."},
-		{"not_seen_for", &in.NotSeenFor, "Only what no delivery changed for this time."},
-		{"changed_within", &in.ChangedWithin, "Only what anybody changed within this time."},
-		{"from", moment{&in.SeenWithin}, "seen_within, as a moment."},
-		{"to", moment{&in.NotSeenFor}, "not_seen_for, as a moment."},
-		{"changed_since", moment{&in.ChangedWithin}, "changed_within, as a moment. To follow changes, overlap by as long as a request may take, and tell them apart by version."},
-		{"quick", &in.Quick, "Look only where an index leads: at all that is running, released, unknown or dead, the last 300 entries of evidence, and the events whose key or tag text is."},
-		{"by_time", &in.ByTime, "Go back through evidence, the newest first, by up to 20,000 entries a page. A page may be empty and have a next one."},
-		{"sort", &in.Sort, "deadline, newest or oldest. Without it by scope and digest; what is held, by deadline."},
-		{"totals", &in.Totals, "Sum up all that is selected, even if the whole store is read for it."},
-		{"after", &in.After, "The next of the page before."},
+		{"key_contains", &in.KeyContains, "Only keys that contain this text."},
+		{"tag", &in.Tag, "Only events with this tag, given as name=value."},
+		{"text", &in.Text, "Only events whose key contains this text or that have a tag with this value."},
+		{"result", &in.Result, "Only events that have a delivery with this result in the delivery log."},
+		{"seen_within", &in.SeenWithin, "Only events that a delivery changed within this period, such as 2h."},
+		{"not_seen_for", &in.NotSeenFor, "Only events that no delivery has changed within this period."},
+		{"changed_within", &in.ChangedWithin, "Only events that changed for any reason within this period."},
+		{"from", timestamp{&in.SeenWithin}, "Like seen_within, but as a timestamp."},
+		{"to", timestamp{&in.NotSeenFor}, "Like not_seen_for, but as a timestamp."},
+		{"changed_since", timestamp{&in.ChangedWithin}, "Like changed_within, but as a timestamp. When polling, overlap the periods by the " +
+			"duration of a request and remove duplicates by version."},
+		{"quick", &in.Quick, "Use indexes only. This covers running, failed, unknown, held and dead events, the " +
+			"last 300 log entries, and events whose key or tag equals text."},
+		{"by_time", &in.ByTime, "Scan the delivery log backwards, up to 20,000 entries per page. An empty page may still have a next page."},
+		{"sort", &in.Sort, "One of deadline, newest or oldest. The default is by scope and digest, or by deadline with needs_attention."},
+		{"totals", &in.Totals, "Include totals, even if that requires reading the whole store."},
+		{"after", &in.After, "The next value from the previous page."},
 		in.limitParameter(), in.bodyParameter(),
 	}
 }
 
-// wrong never says what was given.
-func wrong(what, must string) error {
+// invalid returns an ErrQuery. Callers must not include the given value, which could be a
+// secret.
+func invalid(what, must string) error {
 	return fmt.Errorf("%s is %w: it %s", what, admin.ErrQuery, must)
 }
 
-// read takes in a request's path and query, and refuses parameters that there are not.
+// read parses a request's path and query. It rejects unknown parameters.
 func (in *input) read(r *http.Request, parameters []parameter) error {
 	in.Limit, in.Scope, in.route = defaultLimit, r.PathValue("scope"), r.PathValue("route")
 	if text := r.PathValue("digest"); text != "" && in.digest.UnmarshalText([]byte(text)) != nil {
-		return wrong("the digest", "must be a claim's digest, as a listing shows it")
+		return invalid("the digest", "must be an event's digest, as 64 hexadecimal digits")
 	}
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return wrong("the query", "must be percent-encoded")
+		return invalid("the query", "must be percent-encoded")
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		i := slices.IndexFunc(parameters, func(p parameter) bool { return p.name == name })
 		switch given := values[name]; {
 		case i < 0:
-			return wrong("the query", "holds a parameter that is not known; /v1/openapi.json says which there are")
+			return invalid("the query", "contains an unknown parameter; see /v1/openapi.json")
 		case len(given) > 1:
-			return wrong(name, "must be given once")
-		case given[0] == "" && name != "after": // as a filter it would select everything
-			return wrong(name, "must not be empty; leave it out")
+			return invalid(name, "must be given once")
+		case given[0] == "" && name != "after": // an empty filter would select every event
+			return invalid(name, "must not be empty; leave it out")
 		default:
 			if must := parameters[i].set(given[0]); must != "" {
-				return wrong(name, must)
+				return invalid(name, must)
 			}
 		}
 	}
 	return nil
 }
 
-// set takes in a value, or says what it must be.
+// set parses a value. If the value is invalid, it returns the requirement that was not met.
 func (p parameter) set(text string) (must string) {
 	var err error
 	switch to := p.value.(type) {
@@ -134,10 +139,10 @@ func (p parameter) set(text string) (must string) {
 			return err.Error()
 		}
 		return setAge(to, age)
-	case moment:
+	case timestamp:
 		at, err := time.Parse(time.RFC3339, text)
 		if err != nil {
-			return "must be a moment such as 2026-01-31T14:05:00Z"
+			return "must be a timestamp such as 2026-01-31T14:05:00Z"
 		}
 		return setAge(to.age, max(time.Since(at), time.Nanosecond))
 	}
@@ -147,15 +152,15 @@ func (p parameter) set(text string) (must string) {
 func setAge(to *time.Duration, age time.Duration) (must string) {
 	switch {
 	case age == 0:
-		return "must be longer than that; leave it out"
+		return "must be greater than zero"
 	case *to != 0:
-		return "must be said once: as a moment or as an age"
+		return "must be given as either a timestamp or a duration, not both"
 	}
 	*to = age
 	return ""
 }
 
-// encode is read's opposite, for the parameters that are not zero.
+// encode builds a query string from the parameters that are set.
 func encode(parameters ...parameter) url.Values {
 	values := url.Values{}
 	for _, p := range parameters {
@@ -180,10 +185,10 @@ func setUnlessZero[T comparable](values url.Values, name string, value T) {
 }
 
 func readBody(r *http.Request, into any) error {
-	decoder := json.NewDecoder(io.LimitReader(r.Body, mostBody))
+	decoder := json.NewDecoder(io.LimitReader(r.Body, maxBody))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(into); err != nil || decoder.More() {
-		return wrong("the body", "must be one JSON object as /v1/openapi.json has it; a claim with scope, digest and version as a listing shows them")
+		return invalid("the body", "must be one JSON object as described in /v1/openapi.json; each event needs its scope, digest and version")
 	}
 	return nil
 }

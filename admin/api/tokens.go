@@ -14,40 +14,40 @@ import (
 	"oncegate/admin/session"
 )
 
-// A Token lets its holder ask, and decide where it is not read-only.
+// A Token authenticates an operator.
 type Token = session.Token
 
-// TokenFile is the name of the file in the state folder that holds its token.
+// TokenFile is the name of the default token's file in the state directory.
 const TokenFile = "admin.token"
 
-// maxToken bounds the file that holds one.
+// maxToken limits the size of the token file, in bytes.
 const maxToken = 4 << 10
 
-// ReadToken returns the token of a state folder. One that another user of the
-// machine may have put there, or may read, is refused: he would be let in by it.
+// ReadToken returns the token in a state directory. It rejects a file that another local
+// user could have written or read, because that user would gain admin access.
 func ReadToken(dir string) (string, error) {
 	name := filepath.Join(dir, TokenFile)
 	f, err := os.OpenFile(name, os.O_RDONLY|dontFollow, 0)
 	if err != nil {
-		return "", fmt.Errorf("operators' token: %w", err)
+		return "", fmt.Errorf("admin token: %w", err)
 	}
 	defer f.Close()
-	if err := ownAlone(f, dir); err != nil {
-		return "", fmt.Errorf("operators' token: %s %w; remove it, and serve makes another", name, err)
+	if err := checkOwner(f, dir); err != nil {
+		return "", fmt.Errorf("admin token: %s %w; delete it and restart oncegate to create a new one", name, err)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxToken))
 	if err != nil {
-		return "", fmt.Errorf("operators' token: %w", err)
+		return "", fmt.Errorf("admin token: %w", err)
 	}
 	secret := strings.TrimSpace(string(text))
 	if len(secret) < 20 {
-		return "", fmt.Errorf("operators' token: %s holds none; remove it, and serve makes another", filepath.Join(dir, TokenFile))
+		return "", fmt.Errorf("admin token: %s does not contain a valid token; delete it and restart oncegate to create a new one", filepath.Join(dir, TokenFile))
 	}
 	return secret, nil
 }
 
-// OwnToken returns the token of a state folder, and makes it where there is
-// none, readable by its owner alone. Of several processes one does.
+// OwnToken returns the token in a state directory, creating it with mode 0600 if needed.
+// Processes that call it concurrently get the same token.
 func OwnToken(dir string) (string, error) {
 	secret, err := ReadToken(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -57,18 +57,19 @@ func OwnToken(dir string) (string, error) {
 	rand.Read(raw[:])
 	f, err := os.CreateTemp(dir, TokenFile+".*")
 	if err != nil {
-		return "", fmt.Errorf("operators' token: %w", err)
+		return "", fmt.Errorf("admin token: %w", err)
 	}
-	_, err = f.WriteString(hex.EncodeToString(raw[:]) + "\n") // CreateTemp's files are their owner's alone
+	_, err = f.WriteString(hex.EncodeToString(raw[:]) + "\n") // CreateTemp uses mode 0600
 	err = errors.Join(err, f.Sync(), f.Close())
 	if err == nil {
-		// A link, unlike a rename, leaves another's alone.
+		// Unlike Rename, Link does not replace a token that another process has just
+		// created.
 		if err = os.Link(f.Name(), filepath.Join(dir, TokenFile)); errors.Is(err, fs.ErrExist) {
 			err = nil
 		}
 	}
 	if err := errors.Join(err, os.Remove(f.Name())); err != nil {
-		return "", fmt.Errorf("operators' token: %w", err)
+		return "", fmt.Errorf("admin token: %w", err)
 	}
 	return ReadToken(dir)
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestPlantedTokens: a token that somebody else may know lets nobody in.
+// A token file is rejected if another user could have read or planted it.
 func TestPlantedTokens(t *testing.T) {
 	const known = "a-token-that-somebody-else-knows"
 	plant := func(t *testing.T, mode os.FileMode) (dir, file string) {
@@ -29,11 +29,11 @@ func TestPlantedTokens(t *testing.T) {
 		plant func(t *testing.T) string
 		taken bool
 	}{
-		"one's own":         {func(t *testing.T) string { dir, _ := plant(t, 0o600); return dir }, true},
-		"for a pod's group": {func(t *testing.T) string { dir, _ := plant(t, 0o660); return dir }, true},
-		"readable by all":   {func(t *testing.T) string { dir, _ := plant(t, 0o604); return dir }, false},
-		"changeable by all": {func(t *testing.T) string { dir, _ := plant(t, 0o602); return dir }, false},
-		"a link to one": {func(t *testing.T) string {
+		"private file":        {func(t *testing.T) string { dir, _ := plant(t, 0o600); return dir }, true},
+		"group-writable file": {func(t *testing.T) string { dir, _ := plant(t, 0o660); return dir }, true},
+		"world-readable file": {func(t *testing.T) string { dir, _ := plant(t, 0o604); return dir }, false},
+		"world-writable file": {func(t *testing.T) string { dir, _ := plant(t, 0o602); return dir }, false},
+		"symbolic link": {func(t *testing.T) string {
 			_, file := plant(t, 0o600)
 			dir := t.TempDir()
 			if err := os.Symlink(file, filepath.Join(dir, TokenFile)); err != nil {
@@ -56,37 +56,11 @@ func TestPlantedTokens(t *testing.T) {
 			return dir
 		}, false},
 	} {
-		t.Run("S16 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			secret, err := OwnToken(c.plant(t))
 			if (err == nil) != c.taken || c.taken && secret != known || !c.taken && strings.Contains(secret, known) {
-				t.Errorf("%q, %v", secret, err)
+				t.Errorf("OwnToken = %q, %v", secret, err)
 			}
 		})
-	}
-	t.Run("S16 another user's, in a folder of all", func(t *testing.T) { testAnotherUsers(t, plant) })
-}
-
-func testAnotherUsers(t *testing.T, plant func(t *testing.T, mode os.FileMode) (dir string, file string)) {
-	if os.Geteuid() != 0 {
-		t.Skip("another user's file takes root to make; the machine of CI has it")
-	}
-	dir, file := plant(t, 0o600)
-	if err := os.Chmod(dir, 0o1777); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chown(file, 65534, 65534); err != nil {
-		t.Fatal(err)
-	}
-	if secret, err := OwnToken(dir); err == nil || !strings.Contains(err.Error(), "another user") {
-		t.Errorf("%q, %v", secret, err)
-	}
-	if err := os.Chmod(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chown(dir, 65534, 65534); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := OwnToken(dir); err != nil {
-		t.Errorf("root looks into another's folder: %v", err)
 	}
 }

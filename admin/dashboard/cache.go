@@ -8,20 +8,21 @@ import (
 )
 
 const (
-	// shownHeader comes with a live update, and says as of when the screen is that it has.
+	// shownHeader is sent with a live update request. It contains the time of the view that
+	// the browser is showing.
 	shownHeader = "Oncegate-Shown"
 	maxCached   = 32
 )
 
-// A viewCache lets screens that show the same thing share the work: a live update takes
-// another's view where that is newer than its own. Whoever opens a screen gets a new one.
-// Views are the same for all sessions until they are rendered.
+// A viewCache lets browsers that show the same screen share one store query. A live update
+// reuses a cached view if it is newer than the browser's. Opening a screen always queries
+// the store. Views contain no session data until they are rendered.
 type viewCache struct {
 	mu    sync.Mutex       // guards views
-	views map[string]*view // by target, for one refresh interval
+	views map[string]*view // by request URI, kept for one refresh interval
 }
 
-// through returns a view of the caller's own.
+// through returns the screen's view, from the cache if possible. The caller may modify it.
 func (c *viewCache) through(ctx context.Context, v *visit, s screen) (*view, error) {
 	target := v.URL.RequestURI()
 	if v.Method == http.MethodPost {
@@ -35,9 +36,9 @@ func (c *viewCache) through(ctx context.Context, v *visit, s screen) (*view, err
 	if err != nil || shown == nil || !shown.Live || shown.Status != 0 {
 		return shown, err
 	}
-	lasts := max(minRefresh, refreshFactor*time.Since(v.began))
-	shown.AsOf, shown.RefreshMillis = v.began.Truncate(time.Millisecond), lasts.Milliseconds()
-	c.put(target, new(*shown), lasts)
+	ttl := max(minRefresh, refreshFactor*time.Since(v.began))
+	shown.AsOf, shown.RefreshMillis = v.began.Truncate(time.Millisecond), ttl.Milliseconds()
+	c.put(target, new(*shown), ttl)
 	return shown, nil
 }
 
@@ -53,15 +54,15 @@ func (c *viewCache) clear() {
 	clear(c.views)
 }
 
-func (c *viewCache) put(target string, shown *view, lasts time.Duration) {
+func (c *viewCache) put(target string, shown *view, ttl time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.views == nil || len(c.views) == maxCached {
 		c.views = map[string]*view{}
 	}
 	c.views[target] = shown
-	asOf := shown.AsOf // the timer is not to keep the view
-	time.AfterFunc(lasts, func() {
+	asOf := shown.AsOf // copied so that the timer does not keep the view in memory
+	time.AfterFunc(ttl, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if cached := c.views[target]; cached != nil && cached.AsOf.Equal(asOf) {

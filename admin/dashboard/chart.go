@@ -8,12 +8,12 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A chart is deliveries by the hour, as stacked bars. Widths are in per cent and heights in
-// pixels, so that it fills any window and its words keep their size.
+// A chart shows deliveries per hour as stacked bars. Widths are percentages and heights are
+// pixels, so the chart fits any window without scaling its text.
 type chart struct {
-	Top    int64 // what the upper line stands for
+	Top    int64 // the value at the top of the y axis
 	Series [seriesCount]series
-	Bars   []bar // those that are not empty
+	Bars   []bar // empty bars are omitted
 }
 
 type series struct {
@@ -34,12 +34,12 @@ type part struct {
 
 const (
 	seriesCount = 6
-	// Of the drawing in parts.html.
+	// These coordinates must match the SVG in parts.html.
 	baseline, plotHeight = 124, 100
-	minHeight            = 3 // one failure among thousands is still seen
+	minHeight            = 3 // keeps one failure among thousands visible
 )
 
-// seriesOf sorts the result words into as few kinds as an eye tells apart.
+// seriesOf returns the index of the series that shows a result.
 func seriesOf(word string) int {
 	switch result := outcome.Result(word); {
 	case result == outcome.Fresh:
@@ -48,7 +48,7 @@ func seriesOf(word string) int {
 		return 1
 	case result.ReachedUnclaimed():
 		return 2
-	case admin.IsRefusal(word):
+	case admin.IsRejection(word):
 		return 4
 	case result == outcome.Accepted:
 		return 5
@@ -56,13 +56,13 @@ func seriesOf(word string) int {
 	return 3
 }
 
-// newChart draws routes together; nil where nothing came.
+// newChart returns a combined chart of the routes, or nil if they had no deliveries.
 func newChart(routes ...admin.RouteReport) *chart {
 	if len(routes) == 0 {
 		return nil
 	}
 	c := &chart{Series: [...]series{
-		{"ran", "ran", 0}, {"stopped", "stopped", 0}, {"passed", "passed on", 0}, {"failed", "failed or put off", 0}, {"refused", "refused", 0},
+		{"ran", "ran", 0}, {"stopped", "stopped", 0}, {"passed", "passed through", 0}, {"failed", "failed or postponed", 0}, {"rejected", "rejected", 0},
 		{"stored", "stored", 0},
 	}}
 	step := 100 / float64(len(routes[0].Buckets))
@@ -99,7 +99,7 @@ func (b *bar) stack(top int64) {
 	}
 }
 
-// roundUp returns the next number that is one digit and zeros.
+// roundUp rounds n up to one significant digit.
 func roundUp(n int64) int64 {
 	if n <= 10 {
 		return n

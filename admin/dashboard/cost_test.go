@@ -23,9 +23,9 @@ func (c *countingCatalog) List(ctx context.Context, f lock.Filter, after lock.Cu
 	return c.Catalog.List(ctx, f, after, limit)
 }
 
-func TestTenScreensCostTheStoreWhatOneDoes(t *testing.T) {
+func TestLiveUpdatesShareQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, asOf := newRig(t), regexp.MustCompile(`as-of" datetime="(.*?)"`)
+		r, asOf := newFixture(t), regexp.MustCompile(`as-of" datetime="(.*?)"`)
 		catalog := &countingCatalog{Catalog: r.service.Catalog}
 		r.service.Catalog, r.replica = catalog, r.start()
 		var shown [10]string
@@ -33,25 +33,25 @@ func TestTenScreensCostTheStoreWhatOneDoes(t *testing.T) {
 			catalog.lists = 0
 			for i := range shown {
 				time.Sleep(minRefresh / 10)
-				token := []session.Token{operator, looker}[i%2]
+				token := []session.Token{operator, viewer}[i%2]
 				last = r.send(session.New(token, "", time.Hour).Cookie(), "/waiting", nil, shownHeader, shown[i]).Body.String()
 				shown[i] = asOf.FindStringSubmatch(last)[1]
 				if strings.Contains(last, "(read-only)") != token.ReadOnly {
-					t.Errorf("%s got another's screen", token.Name)
+					t.Errorf("%s got a screen rendered for another session", token.Name)
 				}
 			}
 			return catalog.lists, last
 		}
 		opening, _ := round()
 		r.put("evt_1", lock.Record{State: lock.StateUnknown})
-		if updating, last := round(); updating != opening/10 || !strings.Contains(last, "1 event waits") {
-			t.Errorf("%d listings to open them, %d to update them: %s", opening, updating, last)
+		if updating, last := round(); updating != opening/10 || !strings.Contains(last, "1 event needs") {
+			t.Errorf("%d store queries to open ten screens and %d to refresh them, want a tenth as many: %s", opening, updating, last)
 		}
 	})
 }
 
 func TestLogoutsDoNotFillTheStore(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.replica = r.start()
 	logout := func(token session.Token) *session.Session {
 		s := session.New(token, "", time.Hour)
@@ -59,12 +59,12 @@ func TestLogoutsDoNotFillTheStore(t *testing.T) {
 		return s
 	}
 	for range 520 {
-		logout(looker)
+		logout(viewer)
 	}
 	if kept, err := r.service.Catalog.List(t.Context(), lock.Filter{Namespace: "shop"}, lock.Cursor{}, 1000); err != nil || len(kept) != 512 {
-		t.Errorf("%d records, %v", len(kept), err)
+		t.Errorf("got %d records, %v; want 512", len(kept), err)
 	}
 	if w := r.send(logout(operator).Cookie(), "/", nil); w.Code != 401 {
-		t.Errorf("another token's session goes on: %d", w.Code)
+		t.Errorf("status after another token's logout = %d, want 401", w.Code)
 	}
 }

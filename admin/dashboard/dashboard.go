@@ -1,26 +1,23 @@
-// Package dashboard is the operators' page: what waits for a person, what happened, and what
-// would happen. It shows what an admin.Service says, in package wording's sentences.
-//
-//	handler := dashboard.New(dashboard.Options{Service: service, Tokens: tokens, WrongToken: note, Log: log})
+// Package dashboard implements the web interface for operators. It gets its data from an
+// admin.Service and most of its wording from package display.
 //
 // # Screens
 //
-// A screen is a function that returns a view, and a template of the same name. All are
-// rendered here, and work without JavaScript; one small script adds local times, live
-// updates and ticking. Nothing is loaded from elsewhere.
+// A screen consists of a function that returns a view, and a template. Screens are rendered
+// on the server and work without JavaScript. A small script adds local times, live updates
+// and a "select all" checkbox. No external resources are loaded.
 //
-// # Who is kept out
+// # Security
 //
-// A token begins a session, which lies in an HttpOnly SameSite cookie. Whatever changes
-// something is a POST that carries the session's CSRF token and comes from this origin.
-// Keys, tags, bodies and reasons are hostile: templates escape them, characters that hide or
-// turn text are replaced, and the content security policy allows nothing inline.
+// Logging in with a token creates a session in an HttpOnly, SameSite cookie. Every change is
+// a same-origin POST with a CSRF token. Keys, tags, bodies and reasons are untrusted.
+// Templates escape them, invisible and bidirectional control characters are replaced, and
+// the content security policy forbids inline scripts and styles.
 //
-// # Cost
+// # Load on the store
 //
-// Screens read by key or by an index; a search for what has none goes back in bounded steps.
-// A screen tells its script when to ask again, and one that took long is asked for rarely.
-// Screens that show the same thing share one look at the store.
+// Screens use indexed queries, and other searches scan a limited number of entries per page.
+// Slow screens refresh less often, and browsers that show the same screen share one query.
 package dashboard
 
 import (
@@ -35,12 +32,12 @@ import (
 	"oncegate/admin/session"
 )
 
-// Options say what New needs. All are required.
+// Options configure the dashboard. All fields are required.
 type Options struct {
 	Service *admin.Service
-	// Tokens returns the tokens that stand now.
+	// Tokens returns the currently valid tokens.
 	Tokens func() []session.Token
-	// WrongToken is told from where a login with a wrong token came.
+	// WrongToken is called with the client's address after a login with an invalid token.
 	WrongToken func(remote string)
 	Log        *slog.Logger
 }
@@ -48,30 +45,30 @@ type Options struct {
 type handler struct {
 	Options
 	sessions *session.Manager
-	// Reruns take long, and must leave room for those who look.
-	lookRoom, decisionRoom chan struct{}
-	cache                  viewCache
+	// Reads and writes have separate limits, so that slow retries cannot block viewing.
+	readSlots, writeSlots chan struct{}
+	cache                 viewCache
 }
 
 const (
-	maxAtOnce = 8
-	maxForm   = 1 << 20
-	lookTime  = time.Minute
-	// A rerun takes as long as the app.
-	decisionTime = 30 * time.Minute
+	maxConcurrent = 8
+	maxForm       = 1 << 20
+	readTimeout   = time.Minute
+	// A retry waits for the app's responses, so decisions get a long timeout.
+	decisionTimeout = 30 * time.Minute
 
 	securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 )
 
-// An access says what a screen requires.
+// An access is the set of requirements for a screen.
 type access int
 
 const (
-	anybody  access = iota
-	loggedIn        // and it works while the store is away
-	looking         // a session, and a store
-	deciding        // and a token that is not read-only
+	public      access = iota
+	loggedIn           // a session; works while the store is down
+	readAccess         // a session and a working store
+	writeAccess        // also a token that is not read-only
 )
 
 // A visit is one request for a screen.
@@ -84,43 +81,43 @@ type visit struct {
 
 func (v *visit) who() string { return v.session.Token.Who(v.session.Person) }
 
-// A screen returns what is to be shown; nil where it has answered by itself.
+// A screen returns the view to render, or nil if it has written the response itself.
 type screen func(context.Context, *visit) (*view, error)
 
-// New returns the page. Its templates are parsed when they are first needed.
+// New returns the dashboard's handler.
 func New(o Options) http.Handler {
 	h := &handler{
-		Options: o, lookRoom: make(chan struct{}, maxAtOnce), decisionRoom: make(chan struct{}, maxAtOnce),
-		sessions: &session.Manager{Tokens: o.Tokens, Shared: o.Service.Shared(), Longest: func() time.Duration { return o.Service.Settings().AdminSession }},
+		Options: o, readSlots: make(chan struct{}, maxConcurrent), writeSlots: make(chan struct{}, maxConcurrent),
+		sessions: &session.Manager{Tokens: o.Tokens, Shared: o.Service.Shared(), Longest: func() time.Duration { return o.Service.Settings().DashboardSessionLifetime }},
 	}
 	mux := http.NewServeMux()
 	on := func(pattern string, a access, s screen) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { h.serve(w, r, a, s) })
 	}
-	on("GET /login", anybody, h.loginForm)
-	on("POST /login", anybody, h.login)
+	on("GET /login", public, h.loginForm)
+	on("POST /login", public, h.login)
 	on("POST /logout", loggedIn, h.logout)
 	on("GET /status", loggedIn, h.status)
-	on("GET /{$}", looking, h.now)
-	on("GET /waiting", looking, h.waiting)
-	on("GET /search", looking, h.search)
-	on("GET /event", looking, h.event)
-	on("GET /routes", looking, h.routes)
-	on("GET /inbox", looking, h.inbox)
-	on("GET /objects", looking, h.objects)
-	on("GET /queues", looking, h.queues)
-	on("GET /refused", looking, h.refused)
-	on("POST /explain", looking, h.explain)
-	on("GET /decisions", looking, h.decisions)
-	on("GET /report", looking, h.report)
-	on("POST /preview", deciding, h.preview)
-	on("POST /decide", deciding, h.decide)
-	on("POST /take", deciding, h.take)
-	on("POST /control", deciding, h.control)
-	on("POST /free", deciding, h.freeTurn)
-	on("POST /switch", deciding, h.switchRoute)
+	on("GET /{$}", readAccess, h.now)
+	on("GET /waiting", readAccess, h.waiting)
+	on("GET /search", readAccess, h.search)
+	on("GET /event", readAccess, h.event)
+	on("GET /routes", readAccess, h.routes)
+	on("GET /inbox", readAccess, h.inbox)
+	on("GET /objects", readAccess, h.objects)
+	on("GET /queues", readAccess, h.queues)
+	on("GET /rejected", readAccess, h.rejected)
+	on("POST /explain", readAccess, h.explain)
+	on("GET /decisions", readAccess, h.decisions)
+	on("GET /report", readAccess, h.report)
+	on("POST /preview", writeAccess, h.preview)
+	on("POST /decide", writeAccess, h.decide)
+	on("POST /assign", writeAccess, h.assign)
+	on("POST /control", writeAccess, h.control)
+	on("POST /unlock", writeAccess, h.unlock)
+	on("POST /switch", writeAccess, h.switchRoute)
 	on("/", loggedIn, func(context.Context, *visit) (*view, error) {
-		return notice(http.StatusNotFound, "There is nothing here", "The links above lead to all there is."), nil
+		return notice(http.StatusNotFound, "Page not found", "Use the links above to open another screen."), nil
 	})
 	mux.HandleFunc("GET /assets/{name}", serveAsset)
 	return http.NewCrossOriginProtection().Handler(mux)
@@ -131,18 +128,18 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s scre
 	w.Header().Set("Referrer-Policy", "same-origin")
 	w.Header().Set("Cross-Origin-Opener-Policy", "same-origin")
 	w.Header().Set("Cache-Control", "no-store")
-	limit, room := lookTime, h.lookRoom
-	if a == deciding {
-		limit, room = decisionTime, h.decisionRoom
+	limit, slots := readTimeout, h.readSlots
+	if a == writeAccess {
+		limit, slots = decisionTimeout, h.writeSlots
 	}
-	// An error says that this connection has no deadlines.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit + lookTime))
+	// This fails only if the connection does not support deadlines.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit + readTimeout))
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
 	v := &visit{Request: r, w: w, began: time.Now()}
 	shown, err := h.admit(ctx, v, a)
 	if shown == nil && err == nil {
-		shown, err = h.cache.through(ctx, v, s.within(room))
+		shown, err = h.cache.through(ctx, v, s.within(slots))
 	}
 	if err != nil {
 		shown = h.failed(v, err)
@@ -152,12 +149,12 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request, a access, s scre
 	}
 }
 
-// within returns the screen, waiting for room first.
-func (s screen) within(room chan struct{}) screen {
+// within wraps the screen so that it first waits for a free slot.
+func (s screen) within(slots chan struct{}) screen {
 	return func(ctx context.Context, v *visit) (*view, error) {
 		select {
-		case room <- struct{}{}:
-			defer func() { <-room }()
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
 			return s(ctx, v)
 		case <-ctx.Done():
 			return nil, ctx.Err()
@@ -167,17 +164,17 @@ func (s screen) within(room chan struct{}) screen {
 
 func (h *handler) failed(v *visit, err error) *view {
 	switch f := admin.FailureOf(err); {
-	case time.Since(v.began) >= lookTime: // the store did answer for the session
-		return notice(http.StatusServiceUnavailable, "That took too long", "The store was not done in a minute. A route, a state or a time narrows a search.")
+	case time.Since(v.began) >= readTimeout: // the session check succeeded, so the store is up but slow
+		return notice(http.StatusServiceUnavailable, "The query timed out", "The store did not finish within a minute. Narrow the search by route, status or time.")
 	case f.Status == http.StatusServiceUnavailable:
-		return &view{Template: "away", Title: "The store is away", Status: f.Status, Live: v.Method == http.MethodGet, Data: err.Error()}
+		return &view{Template: "unavailable", Title: "The store is unavailable", Status: f.Status, Live: v.Method == http.MethodGet, Data: err.Error()}
 	case errors.Is(err, admin.ErrNotFound):
-		return notice(f.Status, "No such event", "Neither a claim nor evidence knows it. It may be past its retention.")
+		return notice(f.Status, "No such event", "The event is not in the store or the delivery log. It may have expired.")
 	case f.Status == http.StatusInternalServerError && v.Context().Err() == nil:
-		h.Log.Warn("an operator's question was not answered", "error", err)
+		h.Log.Warn("dashboard request failed", "error", err)
 		fallthrough
 	default:
-		return notice(f.Status, "That can't be done", err.Error())
+		return notice(f.Status, "The request failed", err.Error())
 	}
 }
 
@@ -191,10 +188,10 @@ func (v *visit) redirect(to string) (*view, error) {
 	return nil, nil
 }
 
-// link returns a path with those of the given names and values whose value is not empty.
+// link builds a URL from a path and name-value pairs. It omits empty values.
 func link(path string, pairs ...string) string { return relink(path, url.Values{}, pairs...) }
 
-// relink is link over the values of a form.
+// relink is like link, but starts from the values in form.
 func relink(path string, form url.Values, pairs ...string) string {
 	values := url.Values{}
 	set := func(name, value string) {

@@ -22,25 +22,25 @@ import (
 	"oncegate/witness"
 )
 
-// What a browser makes of the page is tested in e2e/dashboard. Here is what no browser would send.
+// These tests send HTTP requests directly. The browser tests are in e2e/dashboard.
 
 var (
 	operator = session.Token{Name: "ops", Secret: "0123456789abcdef0123456789abcdef"}
-	looker   = session.Token{Name: "eye", Secret: "fedcba9876543210fedcba9876543210", ReadOnly: true}
+	viewer   = session.Token{Name: "eye", Secret: "fedcba9876543210fedcba9876543210", ReadOnly: true}
 )
 
-type rig struct {
+type fixture struct {
 	testing.TB
 	service *admin.Service
-	replica http.Handler // nil: each request gets one that has just started
+	replica http.Handler // if nil, each request goes to a new replica
 }
 
-func newRig(t testing.TB) *rig {
+func newFixture(t testing.TB) *fixture {
 	store := memlock.New()
-	settings := &config.Config{AdminSession: time.Hour, Routes: []*config.Route{{
+	settings := &config.Config{DashboardSessionLifetime: time.Hour, Routes: []*config.Route{{
 		Name: "stripe", Scope: "stripe", Witness: &config.RouteWitness{Rules: []witness.Spec{{SQL: "SELECT 1 FROM paid"}, {HTTP: "http://u:HIDDEN@app/paid?k=HIDDEN"}}},
 	}}}
-	return &rig{TB: t, service: &admin.Service{
+	return &fixture{TB: t, service: &admin.Service{
 		Store: store, Catalog: store, Namespace: "shop", Config: func() *config.Config { return settings },
 		Scopes: func() []admin.Scope {
 			return []admin.Scope{{Name: "stripe", RetryWindow: time.Hour, OnUnknown: lock.HoldUnknown}}
@@ -48,8 +48,8 @@ func newRig(t testing.TB) *rig {
 	}}
 }
 
-// put writes a claim over what stands, and returns it as forms name it.
-func (r *rig) put(key string, record lock.Record) string {
+// put creates or overwrites a claim, and returns its form reference.
+func (r *fixture) put(key string, record lock.Record) string {
 	record.Key, record.Text, record.Version = lock.KeyOf("shop", "stripe", key), key, lock.NewVersion()
 	if _, err := r.service.Store.Apply(r.Context(), []lock.Change{{Expect: r.claim(key).Version, Next: record}}); err != nil {
 		r.Fatal(err)
@@ -57,16 +57,16 @@ func (r *rig) put(key string, record lock.Record) string {
 	return refOf(r.claim(key))
 }
 
-func (r *rig) claim(key string) *admin.Claim {
-	claims, err := r.service.Claims(r.Context(), []admin.Ref{{Scope: "stripe", Digest: lock.KeyOf("", "", key).Digest}})
+func (r *fixture) claim(key string) *admin.Event {
+	events, err := r.service.Events(r.Context(), []admin.Ref{{Scope: "stripe", Digest: lock.KeyOf("", "", key).Digest}})
 	if err != nil {
 		r.Fatal(err)
 	}
-	return &claims[0]
+	return &events[0]
 }
 
-// send asks a replica: a POST where there is a form.
-func (r *rig) send(cookie, target string, form url.Values, header ...string) *httptest.ResponseRecorder {
+// send sends a GET request, or a POST if form is not nil.
+func (r *fixture) send(cookie, target string, form url.Values, header ...string) *httptest.ResponseRecorder {
 	req := httptest.NewRequest(http.MethodGet, target, strings.NewReader(form.Encode()))
 	if form != nil {
 		req.Method = http.MethodPost
@@ -83,38 +83,38 @@ func (r *rig) send(cookie, target string, form url.Values, header ...string) *ht
 	return w
 }
 
-func (r *rig) start() http.Handler {
+func (r *fixture) start() http.Handler {
 	return New(Options{
 		Service: r.service, WrongToken: func(string) {}, Log: slog.New(slog.DiscardHandler),
-		Tokens: func() []session.Token { return []session.Token{{Name: "admin"}, operator, looker} },
+		Tokens: func() []session.Token { return []session.Token{{Name: "admin"}, operator, viewer} },
 	})
 }
 
-func TestWhoMayChangeAnything(t *testing.T) {
-	r := newRig(t)
+func TestChangesRequireAuthorization(t *testing.T) {
+	r := newFixture(t)
 	ref := r.put("evt_1", lock.Record{State: lock.StateUnknown})
-	own, eye, left := session.New(operator, "", time.Hour), session.New(looker, "", time.Hour), session.New(operator, "", time.Hour)
+	own, readOnly, left := session.New(operator, "", time.Hour), session.New(viewer, "", time.Hour), session.New(operator, "", time.Hour)
 	r.send(left.Cookie(), "/logout", url.Values{"csrf": {left.CSRF()}})
 	for name, c := range map[string]struct {
 		cookie, csrf, site string
 		want               int
 	}{
-		"no session":                {"", own.CSRF(), "", 401},
-		"expired":                   {session.New(operator, "", -time.Second).Cookie(), "", "", 401},
-		"logged out elsewhere":      {left.Cookie(), left.CSRF(), "", 401},
-		"a token that was changed":  {session.New(session.Token{Name: "ops", Secret: "before"}, "", time.Hour).Cookie(), "", "", 401},
-		"a token without a secret":  {session.New(session.Token{Name: "admin"}, "", time.Hour).Cookie(), "", "", 401},
-		"a ticket for a cookie":     {session.Ticket(operator, ""), "", "", 401},
-		"signed for a year":         {session.New(operator, "", 365*day).Cookie(), "", "", 401},
-		"signed with a long ID":     {(&session.Session{Token: looker, ID: strings.Repeat("i", 99), Expires: own.Expires}).Cookie(), "", "", 401},
-		"no CSRF token":             {own.Cookie(), "", "", 403},
-		"another session's":         {own.Cookie(), left.CSRF(), "", 403},
-		"another port of this host": {own.Cookie(), own.CSRF(), "same-site", 403},
-		"read-only":                 {eye.Cookie(), eye.CSRF(), "", 403},
+		"no session":                   {"", own.CSRF(), "", 401},
+		"expired":                      {session.New(operator, "", -time.Second).Cookie(), "", "", 401},
+		"logged out elsewhere":         {left.Cookie(), left.CSRF(), "", 401},
+		"a token that was changed":     {session.New(session.Token{Name: "ops", Secret: "before"}, "", time.Hour).Cookie(), "", "", 401},
+		"a token without a secret":     {session.New(session.Token{Name: "admin"}, "", time.Hour).Cookie(), "", "", 401},
+		"a ticket used as a cookie":    {session.Ticket(operator, ""), "", "", 401},
+		"signed for a year":            {session.New(operator, "", 365*day).Cookie(), "", "", 401},
+		"signed with a long ID":        {(&session.Session{Token: viewer, ID: strings.Repeat("i", 99), Expires: own.Expires}).Cookie(), "", "", 401},
+		"no CSRF token":                {own.Cookie(), "", "", 403},
+		"another session's CSRF token": {own.Cookie(), left.CSRF(), "", 403},
+		"another port of this host":    {own.Cookie(), own.CSRF(), "same-site", 403},
+		"read-only":                    {readOnly.Cookie(), readOnly.CSRF(), "", 403},
 	} {
-		for _, path := range []string{"/decide", "/preview", "/switch", "/take", "/control", "/free"} {
-			form := url.Values{"csrf": {c.csrf}, "claim": {ref}, "verb": {"done"}, "reason": {"r"}}
-			if w := r.send(c.cookie, path, form, "Sec-Fetch-Site", c.site); w.Code != c.want || r.claim("evt_1").State != "unknown" {
+		for _, path := range []string{"/decide", "/preview", "/switch", "/assign", "/control", "/unlock"} {
+			form := url.Values{"csrf": {c.csrf}, "event": {ref}, "action": {"mark-done"}, "reason": {"r"}}
+			if w := r.send(c.cookie, path, form, "Sec-Fetch-Site", c.site); w.Code != c.want || r.claim("evt_1").Status != "held" {
 				t.Errorf("%s, %s: %d", name, path, w.Code)
 			}
 		}
@@ -122,8 +122,8 @@ func TestWhoMayChangeAnything(t *testing.T) {
 }
 
 func TestLogin(t *testing.T) {
-	r := newRig(t)
-	for next, want := range map[string]string{"/waiting?why=timeout": "/waiting?why=timeout", "//evil": "/", `/\evil`: "/", "/\t/evil": "/", "https://evil": "/"} {
+	r := newFixture(t)
+	for next, want := range map[string]string{"/waiting?cause=timeout": "/waiting?cause=timeout", "//evil": "/", `/\evil`: "/", "/\t/evil": "/", "https://evil": "/"} {
 		w := r.send("", "/login", url.Values{"token": {operator.Secret}, "next": {next}}, "X-Forwarded-Proto", "https")
 		cookie := w.Header().Get("Set-Cookie")
 		if w.Header().Get("Location") != want || !strings.HasSuffix(cookie, "HttpOnly; Secure; SameSite=Lax") || strings.Contains(cookie, operator.Secret) {
@@ -133,69 +133,69 @@ func TestLogin(t *testing.T) {
 	if w := r.send("", "/login", url.Values{"token": {""}}); w.Code != 401 {
 		t.Errorf("no token: %d", w.Code)
 	}
-	ticket := "/login?ticket=" + session.Ticket(looker, "")
+	ticket := "/login?ticket=" + session.Ticket(viewer, "")
 	if first, second := r.send("", ticket, nil), r.send("", ticket, nil); first.Code != 303 || second.Code != 401 {
-		t.Errorf("a ticket: %d, and on another replica %d", first.Code, second.Code)
+		t.Errorf("ticket login = %d, then %d on another replica; want 303, then 401", first.Code, second.Code)
 	}
 }
 
-func TestAllThatWereShown(t *testing.T) {
+func TestPreviewOmitsLaterEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, s := newRig(t), session.New(operator, "", time.Hour)
-		r.put("looked into", lock.Record{State: lock.StateUnknown})
+		r, s := newFixture(t), session.New(operator, "", time.Hour)
+		r.put("already listed", lock.Record{State: lock.StateUnknown})
 		list := r.send(s.Cookie(), "/waiting", nil).Body.String()
 		shown := regexp.MustCompile(`name="shown" value="(.*?)"`).FindStringSubmatch(list)
 		if shown == nil {
 			t.Fatal(list)
 		}
 		time.Sleep(time.Minute)
-		r.put("came since", lock.Record{State: lock.StateUnknown})
+		r.put("arrived later", lock.Record{State: lock.StateUnknown})
 		w := r.send(s.Cookie(), "/preview", url.Values{"csrf": {s.CSRF()}, "matching": {"/waiting"}, "shown": shown[1:]})
-		if !strings.Contains(w.Body.String(), "Decide on 1 event") {
+		if !strings.Contains(w.Body.String(), "Resolve 1 event") {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}
 	})
 }
 
-func TestDecisionsThatNeedAnotherWord(t *testing.T) {
+func TestRiskyDecisionsNeedConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, s := newRig(t), session.New(operator, "", time.Hour)
+		r, s := newFixture(t), session.New(operator, "", time.Hour)
 		decide := func(want int, verb, also string, refs ...string) {
 			t.Helper()
-			w := r.send(s.Cookie(), "/decide", url.Values{"csrf": {s.CSRF()}, "claim": refs, "verb": {verb}, "reason": {"r"}, also: {"/waiting"}})
+			w := r.send(s.Cookie(), "/decide", url.Values{"csrf": {s.CSRF()}, "event": refs, "action": {verb}, "reason": {"r"}, also: {"/waiting"}})
 			if w.Code != want || want == 200 && !strings.Contains(w.Body.String(), "card good") {
 				t.Errorf("%s with %q: %d %s", verb, also, w.Code, w.Body)
 			}
 		}
-		failed := r.put("500", lock.Record{State: lock.StateUnknown, Reason: lock.ReasonAnswered})
+		failed := r.put("500", lock.Record{State: lock.StateUnknown, Reason: lock.ReasonResponded})
 		killed := r.put("502", lock.Record{State: lock.StateUnknown, Reason: lock.ReasonBroken})
-		decide(400, "done", "matching")
-		decide(422, "done", "", failed, killed)
-		decide(422, "done", "", failed, r.put("504, then 500", lock.Record{State: lock.StateUnknown, Reason: lock.ReasonAnswered, Unanswered: 1}))
-		decide(200, "done", "mixed", failed, killed)
-		decide(409, "reopen", "", failed)
+		decide(400, "mark-done", "matching")
+		decide(422, "mark-done", "", failed, killed)
+		decide(422, "mark-done", "", failed, r.put("504, then 500", lock.Record{State: lock.StateUnknown, Reason: lock.ReasonResponded, NoResponses: 1}))
+		decide(200, "mark-done", "mixed", failed, killed)
+		decide(409, "retry", "", failed)
 
 		early := r.put("504", lock.Record{State: lock.StateUnknown, RunsUntil: time.Hour})
-		decide(422, "reopen", "", early)
-		decide(200, "reopen", "now", early)
+		decide(422, "retry", "", early)
+		decide(200, "retry", "force", early)
 
 		first := r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 1})
 		second := r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 2})
 		r.put("hangs", lock.Record{State: lock.StateRunning, Attempt: 2}) // a renewal
-		decide(409, "release", "", first)
-		decide(200, "release", "", second)
+		decide(409, "abandon", "", first)
+		decide(200, "abandon", "", second)
 
 		stored := lock.Record{State: lock.StateAccepted, Mark: lock.MarkAcknowledged, Due: time.Second, Request: []byte{1}}
 		untried := r.put("stored", stored)
 		stored.Tries++
 		tried := r.put("stored", stored)
-		r.put("stored", stored) // put off
+		r.put("stored", stored) // a worker postpones the event
 		decide(409, "discard", "", untried)
 		decide(200, "discard", "", tried)
 	})
 }
 
-// indexesOnly fails a test that asks for what a store would have to read all of its table for.
+// indexesOnly fails the test on any query that would scan the whole table.
 type indexesOnly struct {
 	lock.Catalog
 	t *testing.T
@@ -203,23 +203,23 @@ type indexesOnly struct {
 
 func (c indexesOnly) List(ctx context.Context, f lock.Filter, after lock.Cursor, limit int) ([]lock.Record, error) {
 	if !slices.Contains([]lock.State{lock.StateUnknown, lock.StateReleased, lock.StateRunning, lock.StateAccepted, lock.StateDead}, f.State) || f.State == lock.StateRunning && !f.Recent {
-		c.t.Errorf("listed %+v", f)
+		c.t.Errorf("unindexed query: %+v", f)
 	}
 	return c.Catalog.List(ctx, f, after, limit)
 }
 
 func (c indexesOnly) Count(context.Context, string) (lock.Counts, error) {
-	c.t.Error("counted everything")
+	c.t.Error("Count scans the whole store")
 	return lock.Counts{}, nil
 }
 
-var screens = []string{"/", "/waiting", "/search", "/event", "/routes", "/inbox", "/objects", "/queues", "/refused", "/decisions", "/report", "/status"}
+var screens = []string{"/", "/waiting", "/search", "/event", "/routes", "/inbox", "/objects", "/queues", "/rejected", "/decisions", "/report", "/status"}
 
 func TestNoScreenReadsTheWholeStore(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	r.put("evt_1", lock.Record{State: lock.StateUnknown})
 	r.service.Catalog = indexesOnly{r.service.Catalog, t}
-	for _, query := range []string{"all=1", "by_time=1", "state=done", "state=newer&sort=oldest", "result=fresh", "from=9d&why=answered"} {
+	for _, query := range []string{"all=1", "by_time=1", "status=done", "status=newer&sort=oldest", "result=fresh", "from=9d&cause=responded"} {
 		r.send(session.New(operator, "", time.Hour).Cookie(), "/search?"+query, nil)
 		r.send(session.New(operator, "", time.Hour).Cookie(), "/waiting?"+query, nil)
 	}
@@ -231,8 +231,8 @@ func TestNoScreenReadsTheWholeStore(t *testing.T) {
 	}
 }
 
-func TestWitnessStandsBesideTheButtons(t *testing.T) {
-	r := newRig(t)
+func TestEventShowsWitnessQueries(t *testing.T) {
+	r := newFixture(t)
 	r.put("evt_1", lock.Record{State: lock.StateUnknown})
 	body := r.send(session.New(operator, "", time.Hour).Cookie(), eventURL("/event", "stripe", r.claim("evt_1").Digest), nil).Body.String()
 	if !strings.Contains(body, "SELECT 1 FROM paid") || !strings.Contains(body, "GET http://app/paid") || strings.Contains(body, "HIDDEN") {
@@ -240,15 +240,15 @@ func TestWitnessStandsBesideTheButtons(t *testing.T) {
 	}
 }
 
-func TestScopesOfTheClaimsAPIStandBesideRoutes(t *testing.T) {
-	r := newRig(t)
-	claims := &r.service.Settings().Claims
-	claims.Scopes, claims.Paused = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "witness"}}, true
+func TestRoutesScreenListsJobScopes(t *testing.T) {
+	r := newFixture(t)
+	events := &r.service.Settings().Claims
+	events.Scopes, events.Paused = []config.Scope{{Name: `jobs/App\Enrol`, OnUnknown: "witness"}}, true
 	r.shows("/routes", `jobs/App\Enrol`, "on_unknown: <b>witness", "/search?scope=jobs%2FApp%5CEnrol")
-	r.shows("/", "No job begins")
+	r.shows("/", "Jobs cannot start")
 }
 
-func (r *rig) shows(target string, phrases ...string) {
+func (r *fixture) shows(target string, phrases ...string) {
 	r.Helper()
 	body := r.send(session.New(operator, "", time.Hour).Cookie(), target, nil).Body.String()
 	for _, phrase := range phrases {
@@ -258,35 +258,35 @@ func (r *rig) shows(target string, phrases ...string) {
 	}
 }
 
-func TestFilterByDoubt(t *testing.T) {
-	r := newRig(t)
-	claims := map[string]lock.Record{
-		"evt_refused":   {State: lock.StateReleased, Retain: time.Hour},
-		"evt_failed":    {State: lock.StateUnknown, Mark: lock.MarkDoubt},
-		"evt_timed_out": {State: lock.StateUnknown, Mark: lock.MarkDoubt, Unanswered: 1},
+func TestFilterByPossibleEffect(t *testing.T) {
+	r := newFixture(t)
+	events := map[string]lock.Record{
+		"evt_rejected":  {State: lock.StateReleased, Retain: time.Hour},
+		"evt_failed":    {State: lock.StateUnknown, Mark: lock.MarkUncertain},
+		"evt_timed_out": {State: lock.StateUnknown, Mark: lock.MarkUncertain, NoResponses: 1},
 	}
-	for key, record := range claims {
-		record.Reason = lock.ReasonAnswered
+	for key, record := range events {
+		record.Reason = lock.ReasonResponded
 		r.put(key, record)
 	}
-	for doubt, want := range map[string]string{"no": "evt_refused", "answered": "evt_failed", "yes": "evt_failed evt_timed_out"} {
-		body := r.send(session.New(looker, "", time.Hour).Cookie(), link("/search", "scope", "stripe", "doubt", doubt), nil).Body.String()
-		for key := range claims {
+	for note, want := range map[string]string{"no": "evt_rejected", "responded": "evt_failed", "yes": "evt_failed evt_timed_out"} {
+		body := r.send(session.New(viewer, "", time.Hour).Cookie(), link("/search", "scope", "stripe", "may_have_effect", note), nil).Body.String()
+		for key := range events {
 			if listed := strings.Contains(body, key); listed != strings.Contains(want, key) {
-				t.Errorf("doubt=%s lists %s: %v", doubt, key, listed)
+				t.Errorf("may_have_effect=%s lists %s: %v", note, key, listed)
 			}
 		}
 	}
 }
 
-// Whatever a link says, it is no failure of ours, and nothing of it becomes markup.
+// No query parameter may cause a server error or inject markup.
 func FuzzScreens(f *testing.F) {
-	r := newRig(f)
+	r := newFixture(f)
 	r.put("<xss>", lock.Record{State: lock.StateUnknown, Tags: []string{"order=<xss>"}})
-	for _, name := range strings.Fields("q scope route state why sort after from within digest name doubt") {
+	for _, name := range strings.Fields("q scope route status cause sort after from within digest name may_have_effect") {
 		f.Add(name, `"><xss>`)
 	}
-	f.Add("state", "done")
+	f.Add("status", "done")
 	f.Fuzz(func(t *testing.T, name, value string) {
 		for _, path := range screens {
 			w := r.send(session.New(operator, value, time.Hour).Cookie(), link(path, name, value), nil)
@@ -299,14 +299,14 @@ func FuzzScreens(f *testing.F) {
 
 func TestAlertsLeadToScreens(t *testing.T) {
 	rules, err := os.ReadFile("../../deploy/prometheus/oncegate.rules.yml")
-	links := regexp.MustCompile(`page_url: '{{.*?}}([^#']*)`).FindAllSubmatch(rules, -1)
+	links := regexp.MustCompile(`dashboard_url: '{{.*?}}([^#']*)`).FindAllSubmatch(rules, -1)
 	if len(links) == 0 {
 		t.Fatal("no links: ", err)
 	}
-	r := newRig(t)
+	r := newFixture(t)
 	for _, found := range links {
 		target := regexp.MustCompile(`{{.*?}}`).ReplaceAllString(string(found[1]), "stripe")
-		if w := r.send(session.New(looker, "", time.Hour).Cookie(), target, nil); w.Code != 200 {
+		if w := r.send(session.New(viewer, "", time.Hour).Cookie(), target, nil); w.Code != 200 {
 			t.Errorf("%s: %d", target, w.Code)
 		}
 	}

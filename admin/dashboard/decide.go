@@ -13,31 +13,30 @@ import (
 
 	"oncegate/admin"
 	"oncegate/admin/display"
-	"oncegate/lock"
 	"oncegate/telemetry/money"
 )
 
-// A choice is a verb, and how many of some claims it fits.
+// A choice is an action, with the number of selected events that allow it.
 type choice struct {
-	display.Verb
-	Fits, Early int    // Early: only if one insists
-	WhyNot      string // of one that it does not fit
+	display.ActionLabel
+	Fits, Early int    // Early counts events that need force
+	WhyNot      string // why one of the events does not allow the action
 }
 
-func allInInbox(claims []admin.Claim) bool {
-	return !slices.ContainsFunc(claims, func(c admin.Claim) bool { return !c.InInbox })
+func allInInbox(events []admin.Event) bool {
+	return !slices.ContainsFunc(events, func(c admin.Event) bool { return !c.InInbox })
 }
 
-func choices(claims ...admin.Claim) (all []choice) {
-	for _, verb := range display.Verbs(allInInbox(claims)) {
-		ch := choice{Verb: verb}
-		for i := range claims {
-			switch c := &claims[i]; {
+func choices(events ...admin.Event) (all []choice) {
+	for _, verb := range display.ActionLabels(allInInbox(events)) {
+		ch := choice{ActionLabel: verb}
+		for i := range events {
+			switch c := &events[i]; {
 			case slices.Contains(c.Allowed, verb.Name):
 				ch.Fits++
-			case slices.Contains(c.AllowedNow, verb.Name):
+			case slices.Contains(c.AllowedWithForce, verb.Name):
 				ch.Early++
-				ch.WhyNot = "the app may be working on it for another " + display.Span(display.MayRunFor(c))
+				ch.WhyNot = "the app may still be running the attempt for another " + display.Span(display.MayRunFor(c))
 			default:
 				ch.WhyNot = c.NotAllowed[verb.Name]
 			}
@@ -47,67 +46,74 @@ func choices(claims ...admin.Claim) (all []choice) {
 	return all
 }
 
-// refOf names a claim in a form, as it was shown. A running one has a new version with each
-// renewal, faster than a reason is typed: it is the same for as long as its attempt is. So is
-// an accepted one, which workers put off again and again, until the app has seen it anew.
-func refOf(c *admin.Claim) string {
-	if c.State == lock.StateRunning.String() {
+// refOf identifies an event in a form, as the operator saw it. It normally includes the
+// version. Running and pending events get new versions faster than a person can type a
+// reason, so they are identified by their progress instead.
+func refOf(c *admin.Event) string {
+	if c.Status == admin.StatusRunning {
 		return fmt.Sprintf("%s running-%d %s", c.Digest, c.Attempt, c.Scope)
 	}
-	if c.State == lock.StateAccepted.String() {
+	if c.Status == admin.StatusPending {
 		return fmt.Sprintf("%s accepted-%d-%t %s", c.Digest, c.Failures, c.MayHaveEffect, c.Scope)
 	}
 	return fmt.Sprintf("%s %x %s", c.Digest, c.Version[:], c.Scope)
 }
 
-// A proposal is the claims that are about to be decided on.
+// A proposal describes the events that an operator is about to act on.
 type proposal struct {
-	Claims  []admin.Claim
-	Changed []admin.Claim // since they were shown; these are left out
-	More    bool          // than one decision takes
+	Events  []admin.Event
+	Changed []admin.Event // events that changed after they were shown, which are skipped
+	More    bool          // more events match than one decision allows
 	Form    url.Values
 	Problem string
 
-	Choices              []choice
-	Kinds, Answers       map[string]int
-	Money                money.Sums
-	Early, Done, GivenUp int
-	InInbox              bool
+	Choices                []choice
+	Kinds, Responses       map[string]int
+	Money                  money.Sums
+	Early, Done, GivenUp   int
+	MayDuplicate, Sendable int
+	InInbox                bool
 }
 
-// propose reads the claims that a form has ticked, or that its filters select.
+// propose reads the events that the form selects, by checkbox or by filter.
 func (h *handler) propose(ctx context.Context, form url.Values) (p *proposal, err error) {
-	p = &proposal{Form: form, Kinds: map[string]int{}, Answers: map[string]int{}}
+	p = &proposal{Form: form, Kinds: map[string]int{}, Responses: map[string]int{}}
 	if form.Has("matching") {
 		err = p.find(ctx, h.Service, form.Get("matching"))
 		if shown, err := time.Parse(time.RFC3339, form.Get("shown")); err == nil {
 			p.leaveOutSince(shown)
 		}
 	} else {
-		err = p.read(ctx, h.Service, form["claim"])
+		err = p.read(ctx, h.Service, form["event"])
 	}
-	p.Choices, p.InInbox = choices(p.Claims...), allInInbox(p.Claims)
-	for i := range p.Claims {
-		c := &p.Claims[i]
-		kind := strings.TrimSuffix(c.State+": "+display.Cause(c.State, c.Why), ": ")
-		if doubt := display.Doubt(c); doubt != "" {
-			kind += ", and " + doubt
+	p.Choices, p.InInbox = choices(p.Events...), allInInbox(p.Events)
+	for i := range p.Events {
+		c := &p.Events[i]
+		kind := strings.TrimSuffix(string(c.Status)+": "+display.Cause(c.Status, c.Cause), ": ")
+		if note := display.EffectNote(c); note != "" {
+			kind += ", and " + note
 		}
 		if c.InInbox {
 			kind += " (in the inbox)"
 		}
 		p.Kinds[kind]++
 		if c.AppStatus != 0 {
-			p.Answers[fmt.Sprint(c.AppStatus, " ", strings.TrimPrefix(c.AppAnswer, fmt.Sprint(c.AppStatus, " ")))]++
+			p.Responses[fmt.Sprint(c.AppStatus, " ", strings.TrimPrefix(c.AppResponse, fmt.Sprint(c.AppStatus, " ")))]++
 		}
 		if amount, ok := money.Of(c.Tags); ok {
 			p.Money.Add(amount.Code(), amount.Thousandths)
 		}
-		if len(c.AllowedNow) > 0 {
+		if len(c.AllowedWithForce) > 0 {
 			p.Early++
 		}
-		if c.State == lock.StateDone.String() {
+		if c.Status == admin.StatusDone {
 			p.Done++
+		}
+		if c.RetryMayDuplicate {
+			p.MayDuplicate++
+		}
+		if c.RetryMethod == admin.RetrySend {
+			p.Sendable++
 		}
 		if display.GivenUp(c) {
 			p.GivenUp++
@@ -125,18 +131,18 @@ func (p *proposal) find(ctx context.Context, service *admin.Service, listURL str
 	if err != nil {
 		return err
 	}
-	q.Limit, q.After = admin.MostDecided, ""
+	q.Limit, q.After = admin.MaxDecisionEvents, ""
 	page, err := service.Find(ctx, q)
-	p.Claims, p.More = page.Claims, page.More
+	p.Events, p.More = page.Events, page.More
 	return err
 }
 
-// leaveOutSince keeps of the claims those that a list of that moment showed as they are. A
-// claim's times come from ages, and are late by up to a round trip to the store.
+// leaveOutSince moves events that changed after the list was shown to p.Changed. It allows
+// one second of tolerance, because event times are late by up to one store round trip.
 func (p *proposal) leaveOutSince(shown time.Time) {
-	p.Claims = slices.DeleteFunc(p.Claims, func(c admin.Claim) bool {
+	p.Events = slices.DeleteFunc(p.Events, func(c admin.Event) bool {
 		since := c.Changed
-		if c.State == lock.StateRunning.String() || c.State == lock.StateAccepted.String() { // see refOf
+		if c.Status == admin.StatusRunning || c.Status == admin.StatusPending { // see refOf
 			since = c.FirstSeen
 		}
 		if since.Sub(shown) <= time.Second {
@@ -152,28 +158,28 @@ func (p *proposal) read(ctx context.Context, service *admin.Service, shown []str
 	for i, text := range shown {
 		fields := strings.Fields(text)
 		if len(fields) != 3 || refs[i].Digest.UnmarshalText([]byte(fields[0])) != nil {
-			return fmt.Errorf("a ticked event is %w", admin.ErrQuery)
+			return fmt.Errorf("a selected event is %w", admin.ErrQuery)
 		}
 		refs[i].Scope = fields[2]
 	}
-	claims, err := service.Claims(ctx, refs)
-	for i := range claims {
-		if refOf(&claims[i]) == shown[i] {
-			p.Claims = append(p.Claims, claims[i])
+	events, err := service.Events(ctx, refs)
+	for i := range events {
+		if refOf(&events[i]) == shown[i] {
+			p.Events = append(p.Events, events[i])
 		} else {
-			p.Changed = append(p.Changed, claims[i])
+			p.Changed = append(p.Changed, events[i])
 		}
 	}
 	return err
 }
 
 func (p *proposal) view() *view {
-	shown := &view{Template: "preview", Title: "Decide on " + display.Count(len(p.Claims), "event", "events"), Data: p}
+	shown := &view{Template: "preview", Title: "Resolve " + display.Count(len(p.Events), "event", "events"), Data: p}
 	switch {
-	case len(p.Claims)+len(p.Changed) == 0:
-		return notice(http.StatusBadRequest, "No event is selected", "Go back, and tick at least one.")
-	case len(p.Claims) == 0:
-		shown.Title, shown.Status = "Nothing was decided", http.StatusConflict
+	case len(p.Events)+len(p.Changed) == 0:
+		return notice(http.StatusBadRequest, "No event is selected", "Go back and select at least one event.")
+	case len(p.Events) == 0:
+		shown.Title, shown.Status = "Nothing was changed", http.StatusConflict
 	case p.Problem != "":
 		shown.Status = http.StatusUnprocessableEntity
 	}
@@ -185,32 +191,34 @@ func (h *handler) preview(ctx context.Context, v *visit) (*view, error) {
 	return p.view(), err
 }
 
-// decision returns what the form says of the claims, or what is missing for that.
+// decision builds a Decision from the form, or returns a message about missing input.
 func (p *proposal) decision(who string) (d admin.Decision, problem string) {
-	d = admin.Decision{Verb: p.Form.Get("verb"), Who: who, Reason: strings.TrimSpace(p.Form.Get("reason"))}
-	runsAgain := d.Verb == "rerun" || d.Verb == "reopen"
-	d.Now = runsAgain && p.Form.Has("now")
+	d = admin.Decision{Action: admin.Action(p.Form.Get("action")), Who: who, Reason: strings.TrimSpace(p.Form.Get("reason"))}
+	retry := d.Action == admin.ActionRetry
+	d.Force = retry && p.Form.Has("force")
+	d.NextDelivery = retry && p.Form.Has("next_delivery")
 	rate, err := strconv.ParseFloat(cmp.Or(p.Form.Get("rate"), "1"), 64)
 	switch {
-	case d.Verb == "" || d.Reason == "" || err != nil:
-		return d, "Choose what is to happen, and say why."
+	case d.Action == "" || d.Reason == "" || err != nil:
+		return d, "Choose an action and give a reason."
 	case len(p.Kinds) > 1 && !p.Form.Has("mixed"):
-		return d, "These events ended in different ways. Decide on one kind at a time, or confirm that one decision fits all."
-	case runsAgain && p.Early > 0 && !d.Now:
-		return d, "The app may still be working. Wait for that to pass, or confirm that it has ended."
-	case d.Verb == "rerun":
+		return d, "These events ended in different ways. Resolve one group at a time, or " +
+			"confirm that the same action is right for all of them."
+	case retry && p.Early > 0 && !d.Force:
+		return d, "The app may still be running the last attempt. Wait, or confirm that it has stopped."
+	case retry:
 		d.Rate = rate
 	}
-	for i := range p.Claims {
-		d.Claims = append(d.Claims, p.Claims[i].Ref())
+	for i := range p.Events {
+		d.Events = append(d.Events, p.Events[i].Ref())
 	}
 	return d, ""
 }
 
 func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
-	v.PostForm.Del("matching") // only what a preview has shown is decided on
+	v.PostForm.Del("matching") // act only on the events that the preview listed
 	p, err := h.propose(ctx, v.PostForm)
-	if err != nil || len(p.Claims) == 0 {
+	if err != nil || len(p.Events) == 0 {
 		return p.view(), err
 	}
 	var d admin.Decision
@@ -224,7 +232,7 @@ func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 	}
 	var good, bad []admin.Outcome
 	for i, o := range outcomes {
-		o.Key = p.Claims[i].Key
+		o.Key = p.Events[i].Key
 		if o.Succeeded() {
 			good = append(good, o)
 		} else {
@@ -232,9 +240,9 @@ func (h *handler) decide(ctx context.Context, v *visit) (*view, error) {
 		}
 	}
 	all := len(outcomes) + len(p.Changed)
-	return &view{Template: "decided", Title: fmt.Sprintf("%s: %d of %d succeeded", display.Capital(d.Verb), len(good), all), Data: struct {
+	return &view{Template: "decided", Title: fmt.Sprintf("%s: %d of %d succeeded", display.Capital(string(d.Action)), len(good), all), Data: struct {
 		Outcomes []admin.Outcome
-		Changed  []admin.Claim
+		Changed  []admin.Event
 		All      bool
 	}{append(bad, good...), p.Changed, len(good) == all}}, nil
 }

@@ -9,13 +9,14 @@ import (
 	"oncegate/lock"
 )
 
-// eventURL has the scope in its query, where any text is safe: a path may be cleaned.
+// eventURL returns a link to an event. The scope goes in the query, because browsers and
+// routers may normalize a path.
 func eventURL(path, scope string, digest lock.Digest) string {
 	return link(path, "scope", scope, "digest", digest.String())
 }
 
-// claim is the one that eventURL named.
-func (v *visit) claim() (scope string, digest lock.Digest, err error) {
+// eventID returns the event that a link from eventURL refers to.
+func (v *visit) eventID() (scope string, digest lock.Digest, err error) {
 	if digest.UnmarshalText([]byte(v.Form.Get("digest"))) != nil {
 		err = admin.ErrNotFound
 	}
@@ -24,15 +25,15 @@ func (v *visit) claim() (scope string, digest lock.Digest, err error) {
 
 type event struct {
 	*admin.History
-	Choices    []choice
-	Request    *admin.Request
-	NoRequest  string
-	LastAnswer *admin.Moment // the app's, where the claim stores none
-	Place      string        // of evidence
+	Choices      []choice
+	Request      *admin.Request
+	NoRequest    string
+	LastResponse *admin.TimelineEntry // the app's last logged response, shown if the claim has none
+	Place        string               // where the delivery log is kept
 }
 
 func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
-	scope, digest, err := v.claim()
+	scope, digest, err := v.eventID()
 	if err != nil {
 		return nil, err
 	}
@@ -40,24 +41,24 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &event{History: history, Choices: choices(history.Claim), Place: h.Service.EvidencePlace()}
+	e := &event{History: history, Choices: choices(history.Event), Place: h.Service.DeliveryLogLocation()}
 	if e.Request, err = h.Service.Request(ctx, scope, digest); errors.Is(err, admin.ErrNoRequest) {
 		e.NoRequest = err.Error()
 	} else if err != nil {
 		return nil, err
 	}
 	for i := range history.Timeline {
-		if m := &history.Timeline[i]; m.Answer != nil {
-			e.LastAnswer = m
+		if m := &history.Timeline[i]; m.Response != nil {
+			e.LastResponse = m
 		}
 	}
-	return &view{Template: "event", Title: "Event " + display.RowOf(&history.Claim).Key, Live: true, Revision: revision(history.Claim), Data: e}, nil
+	return &view{Template: "event", Title: "Event " + display.RowOf(&history.Event).Key, Live: true, Revision: revision(history.Event), Data: e}, nil
 }
 
-func (h *handler) take(ctx context.Context, v *visit) (*view, error) {
-	scope, digest, err := v.claim()
+func (h *handler) assign(ctx context.Context, v *visit) (*view, error) {
+	scope, digest, err := v.eventID()
 	if err == nil {
-		err = h.Service.Take(ctx, scope, digest, v.who(), v.PostForm.Has("taken"))
+		err = h.Service.Assign(ctx, scope, digest, v.who(), v.PostForm.Has("assigned"))
 	}
 	if err != nil {
 		return nil, err

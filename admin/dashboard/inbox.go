@@ -9,10 +9,10 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// screens are those that the header links to: not those of what is not in use.
+// screens returns the navigation links, omitting features that are not in use.
 func (h *handler) screens() []string {
 	c, names := h.Service.Settings(), []string{"now", "waiting", "search", "routes"}
-	if slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Inbox.On }) || h.Service.Counted != nil && len(h.Service.Counted()) > 0 {
+	if slices.ContainsFunc(c.Routes, func(r *config.Route) bool { return r.Inbox.On }) || h.Service.CachedBacklogs != nil && len(h.Service.CachedBacklogs()) > 0 {
 		names = append(names, "inbox")
 	}
 	if len(c.Objects) > 0 {
@@ -21,7 +21,7 @@ func (h *handler) screens() []string {
 	if len(c.Queues) > 0 {
 		names = append(names, "queues")
 	}
-	return append(names, "refused", "decisions", "report", "status")
+	return append(names, "rejected", "decisions", "report", "status")
 }
 
 // controls are the buttons of an inbox or a queue.
@@ -52,7 +52,7 @@ func (h *handler) queues(ctx context.Context, _ *visit) (*view, error) {
 
 func (h *handler) control(ctx context.Context, v *visit) (*view, error) {
 	form := v.PostForm
-	if _, err := h.Service.Control(ctx, admin.Control{Name: form.Get("name"), Verb: form.Get("verb"), Who: v.who(), Reason: form.Get("reason")}); err != nil {
+	if _, err := h.Service.Control(ctx, admin.Control{Name: form.Get("name"), Action: form.Get("action"), Who: v.who(), Reason: form.Get("reason")}); err != nil {
 		return nil, err
 	}
 	return v.redirect(localPath(form.Get("back")))

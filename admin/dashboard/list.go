@@ -17,7 +17,7 @@ import (
 
 const pageSize = 50
 
-// A list is claims under the form that selected them.
+// A list is a page of events with the filter form that selected them.
 type list struct {
 	admin.Page
 	Path                string
@@ -26,7 +26,7 @@ type list struct {
 	Held, Narrow, Quick bool
 }
 
-// A menu is a filter with a few choices.
+// A menu is a drop-down filter.
 type menu struct {
 	Name, Label string
 	Options     []string
@@ -35,14 +35,14 @@ type menu struct {
 // queryOf reads the filters of /waiting or /search.
 func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	q = admin.Query{
-		Text: strings.TrimSpace(form.Get("q")), Scope: form.Get("scope"), Route: form.Get("route"), State: form.Get("state"),
-		Why: form.Get("why"), Doubt: form.Get("doubt"), Result: form.Get("result"), Sort: form.Get("sort"), After: form.Get("after"),
-		Held: path == "/waiting", Quick: true, ByTime: form.Has("by_time") || form.Get("result") != "", Body: true, Limit: pageSize,
+		Text: strings.TrimSpace(form.Get("q")), Scope: form.Get("scope"), Route: form.Get("route"), Status: form.Get("status"),
+		Cause: form.Get("cause"), MayHaveEffect: form.Get("may_have_effect"), Result: form.Get("result"), Sort: form.Get("sort"), After: form.Get("after"),
+		NeedsAttention: path == "/waiting", Quick: true, ByTime: form.Has("by_time") || form.Get("result") != "", Body: true, Limit: pageSize,
 	}
-	if q.Scope == "_OTHER" { // what alerts call the scopes that no route has
+	if q.Scope == "_OTHER" { // alerts use this label for all scopes that are not configured
 		q.Scope = ""
 	}
-	if !q.Held {
+	if !q.NeedsAttention {
 		q.Sort = cmp.Or(q.Sort, admin.SortNewest)
 	}
 	if q.SeenWithin, err = ageOf(form.Get("from")); err == nil {
@@ -51,14 +51,14 @@ func queryOf(path string, form url.Values) (q admin.Query, err error) {
 	return q, err
 }
 
-// ageOf reads a moment in UTC as a browser's date field writes it, or an age as links do.
+// ageOf parses a duration, or a UTC time from a datetime-local input, as an age.
 func ageOf(text string) (time.Duration, error) {
 	if at, err := time.Parse("2006-01-02T15:04", text); err == nil {
 		return max(time.Since(at), time.Nanosecond), nil
 	}
 	age, err := strictyaml.ParseDuration(cmp.Or(text, "0s"))
 	if err != nil {
-		return 0, fmt.Errorf("a time is %w: it must be such as 2026-01-31T14:05, or 2h", admin.ErrQuery)
+		return 0, fmt.Errorf("the time is %w: use a time such as 2026-01-31T14:05 or a duration such as 2h", admin.ErrQuery)
 	}
 	return age, nil
 }
@@ -74,12 +74,12 @@ func (h *handler) list(ctx context.Context, v *visit) (*list, error) {
 		scopes.Options = append(scopes.Options, s.Name)
 	}
 	l := &list{
-		Page: page, Path: v.URL.Path, Form: v.Form, Held: q.Held, Quick: !q.ByTime && page.Totals == nil && page.Next == "",
+		Page: page, Path: v.URL.Path, Form: v.Form, Held: q.NeedsAttention, Quick: !q.ByTime && page.Totals == nil && page.Next == "",
 		Narrow: relink("", v.Form, "after", "", "sort", "", "by_time", "") != "",
-		Menus:  []menu{scopes, {"why", "Why", lock.Reasons()}, {"doubt", "May have taken effect", []string{"yes", "no", "answered"}}, {"sort", "Sort by", admin.Sorts()}},
+		Menus:  []menu{scopes, {"cause", "Cause", lock.Reasons()}, {"may_have_effect", "May have taken effect", []string{"yes", "no", "responded"}}, {"sort", "Sort by", admin.Sorts()}},
 	}
-	if !q.Held {
-		l.Menus = append(l.Menus, menu{"state", "State", admin.States()})
+	if !q.NeedsAttention {
+		l.Menus = append(l.Menus, menu{"status", "Status", admin.Statuses()})
 	}
 	return l, err
 }
@@ -90,13 +90,13 @@ func (h *handler) waiting(ctx context.Context, v *visit) (*view, error) {
 		return nil, err
 	}
 	if l.Totals == nil {
-		return nil, fmt.Errorf("the filter is %w: what is done waits for nobody, and results are for Search", admin.ErrQuery)
+		return nil, fmt.Errorf("the filter is %w: use Search to find finished events or to filter by result", admin.ErrQuery)
 	}
 	title := display.Headline(&l.Totals.Sum)
 	if l.Narrow && l.Totals.Count == 0 {
-		title = "Nothing of this kind waits"
+		title = "No matching events need attention"
 	}
-	return &view{Template: "waiting", Title: title, Live: true, Revision: revision(l.Claims...), Data: l}, nil
+	return &view{Template: "waiting", Title: title, Live: true, Revision: revision(l.Events...), Data: l}, nil
 }
 
 func (h *handler) search(ctx context.Context, v *visit) (*view, error) {
@@ -104,12 +104,12 @@ func (h *handler) search(ctx context.Context, v *visit) (*view, error) {
 	return &view{Template: "search", Title: "Search", Data: l}, err
 }
 
-// revision changes when other claims are shown, or the same ones stand otherwise.
-func revision(claims ...admin.Claim) string {
+// revision returns a hash that changes when the set of events or their status changes.
+func revision(events ...admin.Event) string {
 	sum := sha256.New()
-	for i := range claims {
-		c := &claims[i]
-		fmt.Fprintln(sum, c.Digest, c.State, c.Attempt, c.Reason, c.Allowed, c.Taken != nil)
+	for i := range events {
+		c := &events[i]
+		fmt.Fprintln(sum, c.Digest, c.Status, c.Attempt, c.Reason, c.Allowed, c.Assignee != nil)
 	}
 	return fmt.Sprintf("%.8x", sum.Sum(nil))
 }

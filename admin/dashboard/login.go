@@ -13,11 +13,11 @@ import (
 
 const cookieName = "oncegate_session"
 
-// admit reads a visit's session and form, and returns what is shown in the screen's place,
-// if anything is.
+// admit checks the session and parses the form. If the request is not allowed, it returns
+// the view to show instead.
 func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, storeErr error) {
 	limit := int64(4 << 10)
-	if a != anybody {
+	if a != public {
 		cookie, missing := v.Cookie(cookieName)
 		if missing == nil {
 			v.session, storeErr = h.sessions.Check(ctx, cookie.Value)
@@ -36,14 +36,14 @@ func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, store
 	v.Body = http.MaxBytesReader(v.w, v.Body, limit)
 	switch readable := v.ParseForm() == nil; {
 	case !readable:
-		return notice(http.StatusBadRequest, "That can't be read", "The form is too large, or not well formed."), nil
-	case a == anybody:
+		return notice(http.StatusBadRequest, "Invalid form", "The form is too large or malformed."), nil
+	case a == public:
 		return nil, nil
 	case v.Method == http.MethodPost && !hmac.Equal([]byte(v.PostForm.Get("csrf")), []byte(v.session.CSRF())):
-		return notice(http.StatusForbidden, "Nothing was changed", "The form is not of this session. Go back, reload, and try again."), nil
-	case a == deciding && v.session.Token.ReadOnly:
-		h.Log.Warn("an operator's token that may only look was used to decide", "token", v.session.Token.Name)
-		return notice(http.StatusForbidden, "Nothing was changed", "This token may look, and decide nothing."), nil
+		return notice(http.StatusForbidden, "Nothing was changed", "The form belongs to another session. Go back, reload the page and try again."), nil
+	case a == writeAccess && v.session.Token.ReadOnly:
+		h.Log.Warn("rejected a change from a read-only token", "token", v.session.Token.Name)
+		return notice(http.StatusForbidden, "Nothing was changed", "This token is read-only."), nil
 	case a == loggedIn:
 		return nil, nil
 	}
@@ -58,29 +58,31 @@ func (h *handler) loginForm(ctx context.Context, v *visit) (*view, error) {
 	if !v.Form.Has("ticket") {
 		return loginView("/", ""), nil
 	}
-	s, err := h.sessions.Redeem(ctx, v.Form.Get("ticket"), h.Service.Settings().AdminSession)
+	s, err := h.sessions.Redeem(ctx, v.Form.Get("ticket"), h.Service.Settings().DashboardSessionLifetime)
 	if errors.Is(err, session.ErrEnded) {
-		return loginView("/", "This link was used, or is too old. `oncegate page` makes another."), nil
+		return loginView("/", "This link has expired or was already used. Run `oncegate dashboard` to get a new one."), nil
 	}
 	return h.begin(v, s)
 }
 
 func (h *handler) login(_ context.Context, v *visit) (*view, error) {
-	token, ok := session.Whose(h.Tokens(), strings.TrimSpace(v.PostForm.Get("token")))
+	token, ok := session.Lookup(h.Tokens(), strings.TrimSpace(v.PostForm.Get("token")))
 	if !ok {
 		h.WrongToken(v.RemoteAddr)
-		return loginView(v.PostForm.Get("next"), "This replica knows no such token."), nil
+		return loginView(v.PostForm.Get("next"), "This replica does not recognize the token."), nil
 	}
-	return h.begin(v, session.New(token, v.PostForm.Get("name"), h.Service.Settings().AdminSession))
+	return h.begin(v, session.New(token, v.PostForm.Get("name"), h.Service.Settings().DashboardSessionLifetime))
 }
 
 func (h *handler) begin(v *visit, s *session.Session) (*view, error) {
-	// The cookie outlasts the session, so that its end can be told from no login.
+	// The cookie outlives the session, so that the login screen can report that the session
+	// ended.
 	h.setCookie(v, s.Cookie(), time.Until(s.Expires)+24*time.Hour)
 	return v.redirect(localPath(v.PostForm.Get("next")))
 }
 
-// localPath returns a target if no browser takes it for another site's, and else the root.
+// localPath prevents open redirects. It returns target if it is a path on this site, or else
+// "/".
 func localPath(target string) string {
 	odd := func(r rune) bool { return r <= ' ' || r > '~' || r == '\\' }
 	if !strings.HasPrefix(target, "/") || strings.HasPrefix(target, "//") || strings.ContainsFunc(target, odd) {
@@ -92,20 +94,20 @@ func localPath(target string) string {
 func (h *handler) logout(ctx context.Context, v *visit) (*view, error) {
 	message := "You are logged out."
 	if err := h.sessions.End(ctx, v.session); errors.Is(err, session.ErrTooMany) {
-		message += " A copy of this session would still be taken: " + err.Error() + "."
+		message += " A copy of the session cookie would still be accepted: " + err.Error() + "."
 	} else if err != nil && !errors.Is(err, session.ErrEnded) {
-		message += " The store is away, so other replicas would take a copy of this session until it expires."
+		message += " The store is unavailable, so other replicas will accept a copy of the session cookie until it expires."
 	}
 	v.session = nil
 	h.setCookie(v, "", -time.Second)
 	return loginView("/", message), nil
 }
 
-// setCookie sets it Lax, not Strict: an alert's link has to lead into the page.
-func (h *handler) setCookie(v *visit, value string, lasts time.Duration) {
+// setCookie sets the session cookie. It uses SameSite=Lax so that links from alerts work.
+func (h *handler) setCookie(v *visit, value string, ttl time.Duration) {
 	named := h.Service.Settings().AdminURL
 	http.SetCookie(v.w, &http.Cookie{
-		Name: cookieName, Value: value, Path: "/", MaxAge: int(lasts.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Name: cookieName, Value: value, Path: "/", MaxAge: int(ttl.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
 		Secure: v.Header.Get("X-Forwarded-Proto") == "https" || named != nil && named.Scheme == "https" && strings.EqualFold(named.Host, v.Host),
 	})
 }

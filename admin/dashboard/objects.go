@@ -11,11 +11,11 @@ import (
 )
 
 type objects struct {
-	Name     string
-	Objects  []admin.Object
-	Turns    []admin.Turn // the oldest
-	Taken    int          // how many there are
-	Unlisted bool         // Redis would go through all its keys for them
+	Name      string
+	Objects   []admin.Object
+	Locks     []admin.ObjectLock // the oldest locks
+	LockCount int                // the total number of locks
+	Unlisted  bool               // locks are not listed, because Redis would have to scan all keys
 }
 
 func (h *handler) objects(ctx context.Context, v *visit) (_ *view, err error) {
@@ -26,28 +26,29 @@ func (h *handler) objects(ctx context.Context, v *visit) (_ *view, err error) {
 	kind, key, _ := strings.Cut(o.Name, ":")
 	o.Unlisted = key == "" && h.Service.Settings().Store.Kind == "redis"
 	if !o.Unlisted {
-		o.Turns, err = h.turns(ctx, kind, key)
+		o.Locks, err = h.locks(ctx, kind, key)
 	}
-	o.Taken, o.Turns = len(o.Turns), o.Turns[:min(len(o.Turns), pageSize)]
+	o.LockCount, o.Locks = len(o.Locks), o.Locks[:min(len(o.Locks), pageSize)]
 	return &view{Template: "objects", Title: "Objects", Live: true, Data: o}, err
 }
 
-func (h *handler) turns(ctx context.Context, kind, key string) ([]admin.Turn, error) {
-	found, err := h.Service.Turns(ctx, key)
-	return slices.DeleteFunc(found.Turns, func(t admin.Turn) bool { return kind != "" && t.Of != kind }), err
+func (h *handler) locks(ctx context.Context, kind, key string) ([]admin.ObjectLock, error) {
+	found, err := h.Service.ObjectLocks(ctx, key)
+	return slices.DeleteFunc(found.Locks, func(t admin.ObjectLock) bool { return kind != "" && t.Kind != kind }), err
 }
 
-// freeTurn goes by the token of the holder that was shown: the version changes with each
-// renewal, and an event's next attempt has the same name.
-func (h *handler) freeTurn(ctx context.Context, v *visit) (*view, error) {
-	form, outcome := v.PostForm, admin.TurnOutcome{}
-	turns, err := h.turns(ctx, form.Get("of"), form.Get("key"))
-	if err == nil && len(turns) == 1 && fmt.Sprintf("%.8x", turns[0].Token) == form.Get("holder") {
-		t := &turns[0]
-		outcome, err = h.Service.FreeTurn(ctx, admin.TurnDecision{Of: t.Of, Key: t.Key, Version: t.Version, Who: v.who(), Reason: form.Get("reason")})
+// unlock releases an object lock if it still has the holder that the operator saw. It
+// compares tokens, because the version changes on every renewal and the holder's name is the
+// same for all attempts of an event.
+func (h *handler) unlock(ctx context.Context, v *visit) (*view, error) {
+	form, outcome := v.PostForm, admin.ObjectLockOutcome{}
+	locks, err := h.locks(ctx, form.Get("kind"), form.Get("key"))
+	if err == nil && len(locks) == 1 && fmt.Sprintf("%.8x", locks[0].Token) == form.Get("holder") {
+		t := &locks[0]
+		outcome, err = h.Service.ReleaseObjectLock(ctx, admin.ObjectLockDecision{Kind: t.Kind, Key: t.Key, Version: t.Version, Who: v.who(), Reason: form.Get("reason")})
 	}
-	if err != nil || !outcome.Freed {
-		return notice(http.StatusConflict, "Nothing was changed", "The turn has ended or changed since you looked."), err
+	if err != nil || !outcome.Released {
+		return notice(http.StatusConflict, "Nothing was changed", "The lock was released or changed after you loaded the page."), err
 	}
 	return v.redirect("/objects")
 }

@@ -19,7 +19,7 @@ import (
 const day = 24 * time.Hour
 
 func (h *handler) now(ctx context.Context, _ *visit) (*view, error) {
-	held, err := h.Service.Find(ctx, admin.Query{Held: true, Limit: 1})
+	held, err := h.Service.Find(ctx, admin.Query{NeedsAttention: true, Limit: 1})
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (h *handler) now(ctx context.Context, _ *visit) (*view, error) {
 	}{held.Totals, warnings, report, newChart(report.Routes...)}}, nil
 }
 
-// A warning is something that is amiss, although no event waits for it.
+// A warning is a problem that is not tied to a particular event.
 type warning struct{ Text, URL string }
 
 func (h *handler) warnings(ctx context.Context) ([]warning, error) {
@@ -47,16 +47,16 @@ func (h *handler) warnings(ctx context.Context) ([]warning, error) {
 	inboxes, inboxesErr := h.Service.Inboxes(ctx)
 	queues, queuesErr := h.Service.Queues(ctx)
 	all := statusWarnings(h.Service.Status(ctx))
-	for _, t := range display.Troubles(inboxes, queues) {
+	for _, t := range display.Problems(inboxes, queues) {
 		all = append(all, warning{t.Text, t.Screen})
 	}
 	for _, r := range routes {
 		if r.Off != nil {
-			all = append(all, warning{fmt.Sprintf("Route %s is switched off by %s, until %s", r.Name, r.Off.Who, display.UTC(r.Off.Until)), "/routes#" + r.Name})
+			all = append(all, warning{fmt.Sprintf("Route %s was switched off by %s until %s", r.Name, r.Off.Who, display.UTC(r.Off.Until)), "/routes#" + r.Name})
 		}
 	}
 	if h.Service.Settings().Claims.Paused {
-		all = append(all, warning{"No job begins: claims_paused is set", "/routes"})
+		all = append(all, warning{"Jobs cannot start because claims_paused is set", "/routes"})
 	}
 	return all, cmp.Or(routesErr, inboxesErr, queuesErr)
 }
@@ -77,7 +77,7 @@ func statusWarnings(s *admin.Status) (all []warning) {
 		all = append(all, warning{display.Count(missing, "replica", "replicas") + " went missing in the last hour", "/status"})
 	}
 	if pending > 0 {
-		all = append(all, warning{display.Count(pending, "write waits", "writes wait") + " for the store", "/status"})
+		all = append(all, warning{display.Count(pending, "write is waiting", "writes are waiting") + " for the store", "/status"})
 	}
 	return all
 }
@@ -117,7 +117,7 @@ func (h *handler) routes(ctx context.Context, _ *visit) (*view, error) {
 	}{routes, h.Service.JobScopes(), byName}}, nil
 }
 
-// switchRoute asks a second time before it switches a route off.
+// switchRoute switches a route on, or off after asking for confirmation.
 func (h *handler) switchRoute(ctx context.Context, v *visit) (*view, error) {
 	route := v.PostForm.Get("route")
 	seconds, err := strconv.ParseFloat(v.PostForm.Get("seconds"), 64)
@@ -137,35 +137,35 @@ func (h *handler) switchRoute(ctx context.Context, v *visit) (*view, error) {
 	return v.redirect("/routes")
 }
 
-func (h *handler) refused(ctx context.Context, v *visit) (*view, error) {
-	groups, err := h.Service.Refusals(ctx)
+func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
+	groups, err := h.Service.Rejections(ctx)
 	route := v.Form.Get("route")
-	groups = slices.DeleteFunc(groups, func(g admin.Refusal) bool { return route != "" && g.Route != route })
-	return &view{Template: "refused", Title: "Refused", Live: true, Data: struct {
-		Groups []admin.Refusal
+	groups = slices.DeleteFunc(groups, func(g admin.Rejection) bool { return route != "" && g.Route != route })
+	return &view{Template: "rejected", Title: "Rejected", Live: true, Data: struct {
+		Groups []admin.Rejection
 		Route  string
 		Routes []string
 	}{groups, route, h.Service.RouteNames()}}, err
 }
 
 func (h *handler) explain(ctx context.Context, v *visit) (*view, error) {
-	// Browsers send each line end of a text area as CRLF, and signed bodies have LF.
+	// Browsers submit a text area's line breaks as CRLF, but signed bodies use LF.
 	pasted := strings.ReplaceAll(v.PostForm.Get("request"), "\r\n", "\n")
 	explanation, err := h.Service.Explain(ctx, v.PostForm.Get("route"), []byte(pasted))
-	return &view{Template: "explain", Title: "What the route makes of it", Data: explanation}, err
+	return &view{Template: "explain", Title: "How the route would handle this request", Data: explanation}, err
 }
 
 func (h *handler) decisions(ctx context.Context, v *visit) (*view, error) {
 	limit := 100
 	if v.Form.Has("all") {
-		limit = admin.MostListed
+		limit = admin.MaxLimit
 	}
 	log, err := h.Service.Decisions(ctx, 0, limit)
 	return &view{Template: "decisions", Title: "Decisions", Live: true, Data: struct {
-		Log      []admin.LogEntry
-		More     bool
-		Evidence string
-	}{log, len(log) == limit && limit < admin.MostListed, h.Service.EvidencePlace()}}, err
+		Log         []admin.LogEntry
+		More        bool
+		DeliveryLog string
+	}{log, len(log) == limit && limit < admin.MaxLimit, h.Service.DeliveryLogLocation()}}, err
 }
 
 func (h *handler) report(ctx context.Context, v *visit) (*view, error) {

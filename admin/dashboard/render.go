@@ -24,17 +24,17 @@ import (
 //go:embed templates assets
 var files embed.FS
 
-// A view is what a template gets.
+// A view is the data passed to a template.
 type view struct {
 	Template, Title string
-	Status          int // 0: 200
-	// Live screens are kept fresh by the script. One whose Revision changes is not replaced
-	// under a finger: the script offers the new one.
+	Status          int // 0 means 200
+	// The script refreshes Live screens. If Revision has changed, it offers a reload
+	// instead, so that rows do not move just as the operator clicks.
 	Live     bool
 	Revision string
 	Data     any
 
-	// What follows is render's and the cache's.
+	// The remaining fields are set by render and the cache.
 	Namespace, Who, CSRF string
 	Screens              []string
 	MayDecide            bool
@@ -45,9 +45,10 @@ type view struct {
 
 const (
 	minRefresh = 5 * time.Second
-	// refreshFactor keeps what an open screen costs below a half per cent of one core.
+	// A screen refreshes after refreshFactor times its query time. That limits an open
+	// screen to 0.5% of one core.
 	refreshFactor = 200
-	// maxBody bounds what is shown of a body, in bytes.
+	// maxBody limits how much of a body is shown, in bytes.
 	maxBody = 64 << 10
 )
 
@@ -55,11 +56,11 @@ var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"advice": display.Advice, "byDeadline": display.ByDeadline, "capital": display.Capital, "cause": display.Cause,
 		"command": display.Command, "count": display.Count, "deadline": display.Deadline, "givenUp": display.GivenUp,
-		"headline": display.Headline, "lines": display.Lines, "noEvidence": display.NoEvidence, "outcome": display.Outcome,
+		"headline": display.Headline, "lines": display.Lines, "noDeliveryLog": display.NoDeliveryLog, "outcome": display.Outcome,
 		"outlook": display.Outlook, "period": display.Period, "relative": display.Relative, "remarks": display.Remarks,
 		"row": display.RowOf, "sections": display.Sections, "shortened": display.Shortened, "stakes": display.Stakes,
-		"doubt": display.Doubt, "kind": display.Kind, "timeline": display.Timeline, "verdict": display.Verdict,
-		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "inboxTroubles": display.InboxTroubles, "queueTroubles": display.QueueTroubles,
+		"effectNote": display.EffectNote, "kind": display.Kind, "timeline": display.Timeline, "verdict": display.Verdict,
+		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "inboxProblems": display.InboxProblems, "queueProblems": display.QueueProblems,
 
 		"asset": assetURL, "body": bodyText, "eventURL": eventURL, "link": link, "relink": relink, "ref": refOf,
 		"number": money.Grouped, "money": money.Sums.String, "join": strings.Join, "words": strings.Fields, "get": url.Values.Get,
@@ -79,7 +80,7 @@ func (h *handler) render(v *visit, shown *view) {
 		shown.Screens = h.screens()
 	}
 	shown.Now = time.Now()
-	if shown.AsOf.IsZero() { // waiting for a store that is away costs nothing
+	if shown.AsOf.IsZero() { // error screens are cheap, so refresh them often
 		shown.AsOf, shown.RefreshMillis = shown.Now, minRefresh.Milliseconds()
 	}
 	var main, whole bytes.Buffer
@@ -89,16 +90,16 @@ func (h *handler) render(v *visit, shown *view) {
 		err = templates().ExecuteTemplate(&whole, "layout.html", shown)
 	}
 	if err != nil {
-		h.Log.Error("a screen of the page can't be rendered", "error", err)
-		http.Error(v.w, "This screen can't be rendered; the log says why.", http.StatusInternalServerError)
+		h.Log.Error("cannot render dashboard screen", "error", err)
+		http.Error(v.w, "This screen could not be rendered. See oncegate's log for details.", http.StatusInternalServerError)
 		return
 	}
 	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	v.w.WriteHeader(cmp.Or(shown.Status, http.StatusOK))
-	_, _ = v.w.Write(bytes.Map(visible, whole.Bytes())) // who asked may be gone
+	_, _ = v.w.Write(bytes.Map(visible, whole.Bytes())) // the client may have disconnected
 }
 
-// visible replaces what would hide or turn the text around it.
+// visible replaces characters that could hide text or change its direction.
 func visible(r rune) rune {
 	if unicode.IsGraphic(r) || r == '\n' || r == '\r' || r == '\t' {
 		return r
@@ -106,8 +107,8 @@ func visible(r rune) rune {
 	return unicode.ReplacementChar
 }
 
-// bodyText is the beginning of a body; JSON is indented, unless it has so many brackets that
-// the indentation alone could fill the memory.
+// bodyText returns the start of a body for display. It indents JSON, unless deep nesting
+// could make the indentation use too much memory.
 func bodyText(body []byte) string {
 	var indented bytes.Buffer
 	brackets := bytes.Count(body, []byte("{")) + bytes.Count(body, []byte("["))
@@ -120,13 +121,13 @@ func bodyText(body []byte) string {
 	return string(body)
 }
 
-// WriteMail writes a report as an HTML document that mail programs show: it has its styles
-// inline, and loads nothing.
+// WriteMail writes a report as a self-contained HTML document for email.
 func WriteMail(w io.Writer, r *admin.Report) error {
 	return templates().ExecuteTemplate(w, "mail.html", r)
 }
 
-// assetURL changes with the file, so that browsers may keep it.
+// assetURL returns a URL that includes the file's hash, so that browsers can cache it
+// forever.
 func assetURL(name string) (string, error) {
 	content, err := files.ReadFile("assets/" + name)
 	sum := sha256.Sum256(content)
@@ -135,7 +136,8 @@ func assetURL(name string) (string, error) {
 
 func serveAsset(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
-	// During a rollout the replica that is asked may have another release's.
+	// During a rollout, the hash may belong to another release. Allow caching only if it
+	// matches.
 	if own, err := assetURL(name); err == nil && own == r.URL.RequestURI() {
 		w.Header().Set("Cache-Control", "max-age=31536000, immutable")
 	}

@@ -9,54 +9,58 @@ import (
 	"oncegate/admin"
 )
 
-// Headline says how many claims wait for a person, and what money.
+// Headline returns the number and total amount of the events that need attention.
 func Headline(s *admin.Sum) string {
 	if s.Count == 0 {
-		return "Nothing waits for you"
+		return "No events need attention"
 	}
-	return strings.TrimSuffix(Count(s.Count, "event waits", "events wait")+" for you: "+s.Money.String(), ": ")
+	return strings.TrimSuffix(Count(s.Count, "event needs", "events need")+" attention: "+s.Money.String(), ": ")
 }
 
-// Stakes says since when they wait, the next deadline, and what happens if nobody acts.
+// Stakes describes how long the events have waited, their next deadline, and what happens if
+// nobody acts.
 func Stakes(s *admin.Sum) string {
 	if s.Count == 0 {
 		return ""
 	}
-	text := "The first came " + both(*s.Since) + ". "
+	text := "The oldest arrived " + relativeAndUTC(*s.Since) + ". "
 	if s.GivenUp > 0 {
-		text += Count(s.GivenUp, "is", "are") + " no longer sent. "
+		text += Count(s.GivenUp, "is", "are") + " no longer retried by the sender. "
 	}
 	if s.InInbox > 0 {
-		text += Count(s.InInbox, "is", "are") + " kept in the inbox, and not sent again. "
+		text += Count(s.InInbox, "is", "are") + " stored in the inbox and will not be resent. "
 	}
 	if s.NextDeadline != nil {
-		text += "The next sender gives up " + both(*s.NextDeadline) + ". "
+		text += "The next sender stops retrying " + relativeAndUTC(*s.NextDeadline) + ". "
 	}
-	return text + "If nobody acts, nothing runs twice, and what has not taken effect never will."
+	return text + "Until you act, these events will not run again, so any that did not take effect remain unprocessed."
 }
 
-// Deadline says how long the senders of a group go on.
+// Deadline describes how long the senders of a group of events will keep retrying.
 func Deadline(s *admin.Sum) string {
 	switch {
 	case s.InInbox == s.Count:
-		return "kept in the inbox"
+		return "stored in the inbox"
 	case s.NextDeadline == nil:
-		return "no longer sent"
+		return "sender has stopped retrying"
 	case s.GivenUp > 0:
-		return fmt.Sprintf("%d no longer sent, the next given up %s", s.GivenUp, Relative(*s.NextDeadline))
+		return fmt.Sprintf("%d no longer retried, next deadline %s", s.GivenUp, Relative(*s.NextDeadline))
 	}
-	return "sender gives up " + Relative(*s.NextDeadline)
+	return "sender stops retrying " + Relative(*s.NextDeadline)
 }
 
-// Kind says what the claims of a group have in common.
+// Kind describes what the events in a group have in common.
 func Kind(g *admin.Group) string {
-	if g.Doubt != "" {
-		return "dead; " + Cause(g.State, g.Why) + ", and " + deadDoubt(g.Doubt == "yes")
+	switch {
+	case g.Status == admin.StatusDead:
+		return "dead; " + Cause(g.Status, g.Cause) + ", and " + effectPhrase(g.MayHaveEffect == "yes")
+	case g.MayHaveEffect == "no":
+		return Cause(g.Status, g.Cause) + ", and " + effectPhrase(false)
 	}
-	return Cause(g.State, g.Why)
+	return Cause(g.Status, g.Cause)
 }
 
-// ByDeadline returns groups, first those whose senders give up first.
+// ByDeadline returns a copy of groups, sorted by when their senders stop retrying.
 func ByDeadline(groups []admin.Group) []admin.Group {
 	deadline := func(g admin.Group) int64 {
 		if g.GivenUp > 0 || g.NextDeadline == nil {
@@ -69,16 +73,16 @@ func ByDeadline(groups []admin.Group) []admin.Group {
 	return groups
 }
 
-// Attention is the message that wakes somebody. Its first line will do for a subject. It
-// names no event, so that it may go to any chat. It is empty where nobody is needed.
-func Attention(t *admin.Totals, troubles []Trouble, pageURL string) string {
+// Attention returns an alert message, or "" if nothing needs attention. The first line can
+// serve as a subject. The message contains no event keys, so it is safe to post in a chat.
+func Attention(t *admin.Totals, problems []Problem, pageURL string) string {
 	var b strings.Builder
 	if t.Count > 0 {
 		b.WriteString(waiting(t, pageURL))
 	}
-	for _, trouble := range troubles {
-		if trouble.Urgent {
-			fmt.Fprintf(&b, "%s\n  %s. See %s%s\n", trouble.Text, trouble.Advice, pageURL, trouble.Screen)
+	for _, problem := range problems {
+		if problem.Urgent {
+			fmt.Fprintf(&b, "%s\n  %s. See %s%s\n", problem.Text, problem.Advice, pageURL, problem.Screen)
 		}
 	}
 	return b.String()
@@ -91,6 +95,6 @@ func waiting(t *admin.Totals, pageURL string) string {
 		count := strings.TrimSuffix(Count(g.Count, "event", "events")+", "+g.Money.String(), ", ")
 		fmt.Fprintf(&b, "  %s: %s; %s; %s\n", g.Scope, count, Kind(&g), Deadline(&g.Sum))
 	}
-	fmt.Fprintf(&b, "\nDecide at %s/waiting, or begin with: oncegate claims ls --held\n", pageURL)
+	fmt.Fprintf(&b, "\nOpen %s/waiting or run: oncegate events list --needs-attention\n", pageURL)
 	return b.String()
 }

@@ -12,7 +12,7 @@ import (
 	"oncegate/telemetry/money"
 )
 
-// Span writes a duration in its two largest units: 45s, 5m02s, 2d23h.
+// Span formats a duration with its two largest units, such as 45s, 5m02s or 2d23h.
 func Span(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -26,7 +26,7 @@ func Span(d time.Duration) string {
 	return fmt.Sprintf("%dd%02dh", d/day, d%day/time.Hour)
 }
 
-// Relative writes a moment as "in 5m02s" or "45s ago".
+// Relative formats a time as "in 5m02s" or "45s ago".
 func Relative(at time.Time) string {
 	if left := time.Until(at); left > 0 {
 		return "in " + Span(left)
@@ -34,12 +34,12 @@ func Relative(at time.Time) string {
 	return Span(time.Since(at)) + " ago"
 }
 
-// UTC writes a moment to the minute.
+// UTC formats a time in UTC, to the minute.
 func UTC(at time.Time) string { return at.UTC().Format("Jan 2 15:04 UTC") }
 
-func both(at time.Time) string { return Relative(at) + " (" + UTC(at) + ")" }
+func relativeAndUTC(at time.Time) string { return Relative(at) + " (" + UTC(at) + ")" }
 
-// Count writes a number with the words that go with it.
+// Count formats n followed by the singular or plural phrase.
 func Count(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -47,7 +47,7 @@ func Count(n int, one, many string) string {
 	return money.Grouped(int64(n)) + " " + many
 }
 
-// Capital begins one of this package's phrases with a capital letter.
+// Capital converts the first letter of s to upper case, if it is an ASCII letter.
 func Capital(s string) string {
 	if s == "" || s[0] < 'a' || s[0] > 'z' {
 		return s
@@ -55,7 +55,7 @@ func Capital(s string) string {
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// Shortened cuts a text to so many characters.
+// Shortened truncates s to limit characters, including an ellipsis.
 func Shortened(s string, limit int) string {
 	if runes := []rune(s); len(runes) > limit {
 		return string(runes[:limit-1]) + "…"
@@ -63,7 +63,7 @@ func Shortened(s string, limit int) string {
 	return s
 }
 
-// quoted is a text as one word of a POSIX shell.
+// quoted quotes s as a single word for a POSIX shell.
 func quoted(s string) string {
 	if s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/") == "" {
 		return s

@@ -6,39 +6,38 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/lock"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/money"
 )
 
-func nextInInbox(c *admin.Claim) string {
+func nextInInbox(c *admin.Event) string {
 	switch {
-	case c.State == lock.StateRunning.String():
-		return "The app's answer settles it; until a 2xx it stays in the inbox."
+	case c.Status == admin.StatusRunning:
+		return "The event stays in the inbox until the app responds with a 2xx."
 	case c.WaitingFor == admin.WaitsForObject:
-		return "An earlier event of " + Shortened(c.Object, 60) + " goes first."
+		return "An earlier event for " + Shortened(c.Object, 60) + " must finish first."
 	case c.WaitingFor == admin.WaitsForWitness:
-		return "Its policy is witness: the witness is asked whether the effect exists, and settles it."
+		return "The policy is witness: the witness will check whether the event took effect."
 	case c.WaitingFor == admin.WaitsForApp:
-		return "Its policy is retry: the inbox tries again after the app has ended, as a possible second run."
+		return "The policy is retry: once the app has finished, the inbox runs the event again, which may repeat its effect."
 	case c.DueAt != nil && time.Until(*c.DueAt) > 0:
-		return "The inbox tries it " + both(*c.DueAt) + "."
+		return "The next attempt is due " + relativeAndUTC(*c.DueAt) + "."
 	case c.DueAt != nil:
-		return "It became due " + both(*c.DueAt) + ", and goes when a worker is free, unless the inbox is paused or its breaker open."
-	case c.State == lock.StateUnknown.String():
-		return "Its policy is " + string(c.OnUnknown) + ", and it stays in the inbox until a person decides."
+		return "The event became due " + relativeAndUTC(*c.DueAt) + ". The next free worker delivers it, unless the inbox is paused or its circuit breaker is open."
+	case c.OutcomeUnknown:
+		return "The policy is " + string(c.OnUnknown) + ", and the event stays in the inbox until you act."
 	}
-	return "It stays in the inbox until a person decides."
+	return "The event stays in the inbox until you act."
 }
 
-func deadDoubt(mayHaveEffect bool) string {
+func effectPhrase(mayHaveEffect bool) string {
 	if mayHaveEffect {
 		return "an attempt may have taken effect"
 	}
 	return "no attempt took effect"
 }
 
-// InboxState says in a word how an inbox is.
+// InboxState summarizes an inbox's health in one word.
 func InboxState(in *admin.Inbox) string {
 	switch {
 	case in.Routes == nil:
@@ -57,20 +56,20 @@ func InboxState(in *admin.Inbox) string {
 	return "delivering"
 }
 
-// InboxLines returns an inbox's figures.
+// InboxLines returns an inbox's labelled counts.
 func InboxLines(in *admin.Inbox) []Line {
 	return []Line{
-		{Label: "Accepted", Count: money.Grouped(in.Accepted)}, {Label: "Running", Count: money.Grouped(in.Running)},
-		{Label: "Unknown", Count: money.Grouped(in.Unknown)}, {Label: "Dead", Count: money.Grouped(in.Dead)},
+		{Label: "Pending", Count: money.Grouped(in.Pending)}, {Label: "Running", Count: money.Grouped(in.Running)},
+		{Label: "Unknown or held", Count: money.Grouped(in.Unknown)}, {Label: "Dead", Count: money.Grouped(in.Dead)},
 		{Label: "Behind by", Count: Span(admin.Seconds(in.Overdue))}, {Label: "Full", Count: fmt.Sprint(in.Full, " %")},
 	}
 }
 
-// A Trouble is something amiss with an inbox or a queue. No sender notices it.
-type Trouble struct {
+// A Problem is an issue with an inbox or queue. Senders do not notice these.
+type Problem struct {
 	Text, Advice string
-	Screen       string // the page's
-	Urgent       bool   // somebody is to be woken
+	Screen       string // the dashboard path that shows the details
+	Urgent       bool   // someone should be alerted
 }
 
 const (
@@ -82,39 +81,39 @@ func by(n *fleet.Note) string {
 	return fmt.Sprintf("by %s, since %s: %s", n.Who, UTC(n.Since), n.Reason)
 }
 
-// InboxTroubles returns those of one.
-func InboxTroubles(in *admin.Inbox) (all []Trouble) {
+// InboxProblems returns the problems of one inbox.
+func InboxProblems(in *admin.Inbox) (all []Problem) {
 	add := func(urgent bool, text, advice string) {
-		all = append(all, Trouble{"The inbox of " + in.Scope + " " + text, advice, "/inbox", urgent})
+		all = append(all, Problem{"The inbox of " + in.Scope + " " + text, advice, "/inbox", urgent})
 	}
 	behind := admin.Seconds(in.Overdue)
 	switch {
 	case in.Routes == nil && in.Events > in.Dead:
-		add(true, "holds "+Count(int(in.Events-in.Dead), "event", "events")+" for which there is no route", "Give a route this scope again, or discard them")
+		add(true, "contains "+Count(int(in.Events-in.Dead), "event", "events")+" but has no route", "Add a route with this scope, or discard the events")
 	case in.Paused != nil:
-		add(behind > farBehind, "is paused "+by(in.Paused), "Nothing in it is delivered until somebody resumes it")
+		add(behind > farBehind, "is paused "+by(in.Paused), "No events are delivered until you resume the inbox")
 	case in.BreakerOpen != nil && in.Events > in.Dead:
-		add(true, "has an open breaker on "+strings.Join(in.BreakerOpen, ", "), "The app takes nothing; events wait, and go by themselves once it is well")
+		add(true, "has an open circuit breaker on "+strings.Join(in.BreakerOpen, ", "), "The app is failing; delivery resumes automatically when it recovers")
 	case admin.Seconds(in.Unreached) > farBehind:
-		add(true, "does not reach the app, and an event has waited for "+Span(admin.Seconds(in.Unreached)), "Start the app, or put upstream right")
+		add(true, "cannot reach the app, and an event has waited for "+Span(admin.Seconds(in.Unreached)), "Start the app, or fix the upstream setting")
 	case behind > farBehind && in.Replicas == 0:
-		add(true, "is "+Span(behind)+" behind, and no replica delivers it", "Start oncegate")
+		add(true, "is "+Span(behind)+" behind, and no replica is delivering its events", "Start oncegate")
 	case behind > farBehind:
-		add(true, "is "+Span(behind)+" behind", "Raise concurrency or rate, if the app can take more")
+		add(true, "is "+Span(behind)+" behind", "Increase concurrency or rate, if the app can handle more")
 	}
 	if in.Draining != nil {
-		add(false, "is set to drain "+by(in.Draining), "New events go straight to the app, or are refused under order: arrival, until somebody resumes it")
+		add(false, "is set to drain "+by(in.Draining), "Until you resume the inbox, new events go straight to the app, or are rejected if the route uses order: arrival")
 	}
 	if in.Full >= nearlyFull {
-		add(true, fmt.Sprintf("is %d %% full", in.Full), "At 100 % deliveries are refused; decide on dead events, which count, or raise backlog")
+		add(true, fmt.Sprintf("is %d %% full", in.Full), "A full inbox rejects deliveries; retry or discard dead events, or increase backlog")
 	}
 	return all
 }
 
-// QueueTroubles returns those of one.
-func QueueTroubles(q *admin.QueueStatus) (all []Trouble) {
+// QueueProblems returns the problems of one queue.
+func QueueProblems(q *admin.QueueStatus) (all []Problem) {
 	add := func(urgent bool, text, advice string) {
-		all = append(all, Trouble{"The queue " + q.Name + " " + text, advice, "/queues", urgent})
+		all = append(all, Problem{"The queue " + q.Name + " " + text, advice, "/queues", urgent})
 	}
 	hosts := map[string][]string{}
 	for _, c := range q.Consumers {
@@ -122,24 +121,24 @@ func QueueTroubles(q *admin.QueueStatus) (all []Trouble) {
 	}
 	switch {
 	case q.Paused != nil:
-		add(time.Since(q.Paused.Since) > farBehind, "is paused "+by(q.Paused), "Messages wait at the broker, for as long as that keeps them")
+		add(time.Since(q.Paused.Since) > farBehind, "is paused "+by(q.Paused), "Messages wait at the broker until its retention deletes them")
 	case len(q.Consumers) == 0:
 		add(true, "has no consumer", "Start oncegate")
 	case hosts[fleet.QueueDisconnected] != nil:
-		add(true, "is out of reach of "+strings.Join(hosts[fleet.QueueDisconnected], ", "), "Look at the broker")
+		add(true, "cannot be reached from "+strings.Join(hosts[fleet.QueueDisconnected], ", "), "Check the broker")
 	case hosts[fleet.QueueBreakerOpen] != nil:
-		add(true, "has an open breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "), "The app or the store fails; messages wait at the broker")
+		add(true, "has an open circuit breaker on "+strings.Join(hosts[fleet.QueueBreakerOpen], ", "), "The app or the store is failing, so messages wait at the broker")
 	}
 	return all
 }
 
-// Troubles returns those of all.
-func Troubles(inboxes []admin.Inbox, queues []admin.QueueStatus) (all []Trouble) {
+// Problems returns the problems of all given inboxes and queues.
+func Problems(inboxes []admin.Inbox, queues []admin.QueueStatus) (all []Problem) {
 	for i := range inboxes {
-		all = append(all, InboxTroubles(&inboxes[i])...)
+		all = append(all, InboxProblems(&inboxes[i])...)
 	}
 	for i := range queues {
-		all = append(all, QueueTroubles(&queues[i])...)
+		all = append(all, QueueProblems(&queues[i])...)
 	}
 	return all
 }

@@ -8,27 +8,28 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A Line is one figure of a report.
+// A Line is one labelled count in a report.
 type Line struct {
 	Label, Count, Money, Meaning string
 }
 
-// Lines returns the figures that a report shows; those of inbox and observing where there are any.
+// Lines returns the rows of a report. Rows about the inbox and observe mode are included
+// only if those were used.
 func Lines(f *admin.Figures) []Line {
 	line := func(label string, f admin.Figure, meaning string) Line {
 		return Line{label, money.Grouped(f.Count), f.Money.String(), meaning}
 	}
 	lines := []Line{
-		line("Deliveries", admin.Figure{Count: f.Deliveries}, "all that came"),
-		line("Duplicates stopped", f.Stopped, "got the stored answer"),
-		line("Second runs avoided", f.Avoided, "put off while an attempt ran or was in doubt"),
-		line("Possible second runs", f.Possible, "ran after an attempt in doubt"),
-		line("Late duplicates", admin.Figure{Count: f.Late}, "over five minutes after the first"),
-		line("Refused", admin.Figure{Count: f.Refused}, "unverified, unusable, or no store or room"),
+		line("Deliveries", admin.Figure{Count: f.Deliveries}, "all requests received"),
+		line("Duplicates stopped", f.Stopped, "answered without calling the app"),
+		line("Second runs avoided", f.Avoided, "postponed while an attempt was running or its outcome was unknown"),
+		line("Possible second runs", f.Possible, "ran after an attempt with an unknown outcome"),
+		line("Late duplicates", admin.Figure{Count: f.Late}, "arrived over five minutes after the first delivery"),
+		line("Rejected", admin.Figure{Count: f.Rejected}, "invalid request, store outage or overload"),
 	}
 	const superseded = string(outcome.Superseded)
 	if n := f.Results[superseded] + f.Attempts[superseded]; n > 0 {
-		lines = append(lines, line("Superseded", admin.Figure{Count: n}, "not sent: a later event stands for it"))
+		lines = append(lines, line("Superseded", admin.Figure{Count: n}, "skipped in favour of a later event"))
 	}
 	if f.Stored > 0 || len(f.Attempts) > 0 {
 		taken, all := f.Attempts[string(outcome.Fresh)], int64(0)
@@ -36,29 +37,30 @@ func Lines(f *admin.Figures) []Line {
 			all += n
 		}
 		lines = append(lines,
-			line("Stored in the inbox", admin.Figure{Count: f.Stored}, "acknowledged, which is not done"),
-			line("Done from the inbox", admin.Figure{Count: taken}, "the app answered 2xx"),
-			line("Failed inbox tries", admin.Figure{Count: all - taken - f.Attempts[superseded]}, "the event stayed there"))
+			line("Stored in the inbox", admin.Figure{Count: f.Stored}, "acknowledged for later delivery"),
+			line("Done from the inbox", admin.Figure{Count: taken}, "the app responded with a 2xx"),
+			line("Failed inbox attempts", admin.Figure{Count: all - taken - f.Attempts[superseded]}, "the event stayed in the inbox"))
 	}
-	var refused admin.Figure
-	for _, n := range f.WouldRefuse {
-		refused.Count += n
+	var rejected admin.Figure
+	for _, n := range f.WouldReject {
+		rejected.Count += n
 	}
-	if f.Results[string(outcome.Observed)] > 0 || refused.Count > 0 {
+	if f.Results[string(outcome.Observed)] > 0 || rejected.Count > 0 {
 		lines = append(lines,
-			line("Enforcing would have stopped", f.WouldStop, "reached the app again after its 2xx"),
-			line("Enforcing would have refused", refused, "reached the app unverified or unusable"))
+			line("Enforcing would have stopped", f.WouldStop, "duplicates of events that the app had already processed"),
+			line("Enforcing would have rejected", rejected, "unverified or invalid requests that reached the app"))
 	}
 	return lines
 }
 
-// A Section is the figures of one route, or of all.
+// A Section contains the rows for one route, or the totals.
 type Section struct {
 	Title string
 	Lines []Line
 }
 
-// Sections returns a report's parts: the total first, where there are several routes.
+// Sections returns one section per route, preceded by the totals unless there is only one
+// route.
 func Sections(r *admin.Report) (sections []Section) {
 	if len(r.Routes) != 1 {
 		sections = append(sections, Section{"All routes", Lines(&r.Total)})
@@ -69,7 +71,7 @@ func Sections(r *admin.Report) (sections []Section) {
 	return sections
 }
 
-// Period says what a report is about.
+// Period returns a report's title, with its namespace and time range.
 func Period(r *admin.Report) string {
-	return fmt.Sprintf("Webhooks of %s, %s to %s", r.Namespace, UTC(r.From), UTC(r.To))
+	return fmt.Sprintf("Webhooks for %s, %s to %s", r.Namespace, UTC(r.From), UTC(r.To))
 }

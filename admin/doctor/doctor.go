@@ -1,22 +1,12 @@
-// Package doctor looks at a configuration and at what stands around it, and says
-// what a person should put right before oncegate is trusted.
+// Package doctor checks the configuration and oncegate's dependencies, and suggests fixes.
 //
 //	report := doctor.Examine(ctx, doctor.Options{Config: c, Store: store})
 //	for _, f := range report { ... }
-//	if report.Faults() > 0 { ... }
+//	if report.Errors() > 0 { ... }
 //
-// # What it does not do
-//
-// It repairs nothing, sends no delivery to the app, and stays within bounds: each
-// question has its time, no redirect is followed, nothing is asked twice. Of the
-// store it asks for one record of its own (scope "oncegate-doctor"), which expires
-// within a second.
-//
-// # What a finding is
-//
-// One line about one thing. A Fault breaks a promise, now or when it matters; a
-// Warning may; Skipped says what was not looked at, so that nobody takes silence
-// for health. No finding holds a secret.
+// It is safe to run in production. It sends no events to the app, follows no redirects, and
+// puts a timeout on every request. Its only write is a test record in the scope
+// "oncegate-doctor", which expires after one second. Findings never contain secrets.
 package doctor
 
 import (
@@ -30,79 +20,78 @@ import (
 	"oncegate/lock/storecheck"
 )
 
-// A Verdict is what a finding comes to.
+// A Verdict is the severity of a finding.
 type Verdict string
 
-// The verdicts.
+// The verdicts. An Error breaks a guarantee, and a Warning may break one. Skipped marks a
+// check that did not run, so that it is not mistaken for a success.
 const (
 	OK      Verdict = "ok"
 	Warning Verdict = "warning"
-	Fault   Verdict = "fault"
+	Error   Verdict = "error"
 	Skipped Verdict = "skipped"
 )
 
-// A Finding is what was found about one thing.
+// A Finding is the result of one check.
 type Finding struct {
 	What    string  `json:"what"`  // config, secrets, store, clock, upstream, nginx, ...
 	Where   string  `json:"where"` // a route, a file, an address
 	Verdict Verdict `json:"verdict"`
 	Found   string  `json:"found"`
-	Advice  string  `json:"advice,omitempty"` // what to do about it
+	Advice  string  `json:"advice,omitempty"` // the suggested fix
 }
 
-// A Report is all that was found, in the order in which it was looked for.
+// A Report lists the findings in the order of the checks.
 type Report []Finding
 
-// Faults counts the faults.
-func (r Report) Faults() (n int) {
+// Errors returns the number of findings with the verdict Error.
+func (r Report) Errors() (n int) {
 	for _, f := range r {
-		if f.Verdict == Fault {
+		if f.Verdict == Error {
 			n++
 		}
 	}
 	return n
 }
 
-// lines makes one line of a library's many.
+// lines joins a multi-line error message into one line.
 var lines = strings.NewReplacer(":\n\t", ": ", "\n\t", "; ", "\n", "; ")
 
 func (r *Report) add(what, where string, v Verdict, found, advice string) {
 	*r = append(*r, Finding{what, where, v, lines.Replace(found), advice})
 }
 
-// Options say what Examine looks at.
+// Options configure Examine.
 type Options struct {
-	// Config is the configuration; required.
+	// Config is required.
 	Config *config.Config
-	// Store is the configuration's store, not yet examined. Nil: there is none
-	// yet, which only SQLite may say.
+	// Store is the configured store. It is nil if the SQLite file does not exist yet.
 	Store storecheck.Backend
-	// FPM are files of PHP-FPM's pools, and Nginx files of nginx's
-	// configuration: as far as they can be read, the app's limits are read there.
+	// FPM and Nginx are the PHP-FPM pool files and nginx configuration files to check.
 	FPM, Nginx []string
-	// Public is the address at which senders reach the routes, as far as the
-	// host: https://shop.example. Empty: routes are not probed.
+	// Public is the origin that senders use, such as https://shop.example. If it is empty,
+	// routes are not probed.
 	Public string
-	// Verbose asks for a finding for each spelling that is probed.
+	// Verbose adds a finding for every URL variant that is probed.
 	Verbose bool
-	// Laravel is the folder of an app whose queue is looked at, by oncegate's Artisan,
-	// with ClaimsToken where it needs one. Empty: none is.
+	// Laravel is the directory of an app whose queue settings to check, if any. Artisan is
+	// the path of oncegate's artisan wrapper, and ClaimsToken is the token that it uses.
 	Laravel, Artisan, ClaimsToken string
-	// Timeout bounds each question; 0 is 5s.
+	// Timeout limits each request. The default is five seconds.
 	Timeout time.Duration
 
-	// fileSystem names the network file system that a path lies on; the
-	// tests' own.
+	// Tests replace the functions below.
+	//
+	// fileSystem returns the type of network file system that contains path, or "".
 	fileSystem func(path string) (name string, known bool)
-	// inPod reports whether this is a Kubernetes pod, and mounts is its mountinfo; the
-	// tests' own.
+	// inPod reports whether the process runs in Kubernetes. mounts opens its mountinfo.
 	inPod  func() bool
 	mounts func() (io.ReadCloser, error)
-	// writable says why files can't be made in a folder; the tests' own.
+	// writable returns an error if files cannot be created in dir.
 	writable func(dir string) error
 }
 
-// Examine looks at everything, in one go.
+// Examine runs all checks.
 func Examine(ctx context.Context, o Options) Report {
 	if o.Timeout == 0 {
 		o.Timeout = 5 * time.Second
@@ -134,32 +123,31 @@ func Examine(ctx context.Context, o Options) Report {
 	return r
 }
 
-// configuration passes on what the configuration itself warns of, and says of
-// each route whether deliveries are verified.
+// configuration reports configuration warnings, and each route's mode and verification.
 func (r *Report) configuration(c *config.Config) {
 	for _, w := range c.Warnings {
 		r.add("config", "-", Warning, w, "")
 	}
 	if len(c.Warnings) == 0 {
-		r.add("config", "-", OK, "every field is right", "")
+		r.add("config", "-", OK, "the configuration is valid", "")
 	}
 	for _, route := range c.Routes {
 		switch {
 		case route.Mode == config.ModeOff:
-			r.add("route", route.Name, Warning, "mode is off: duplicates reach the app, as if there were no route", "set mode: enforce, when you are ready")
+			r.add("route", route.Name, Warning, "mode is off, so duplicates reach the app", "set mode: enforce when you are ready")
 		case route.WhenVerified:
-			r.add("route", route.Name, Warning, "mode is when-verified: what has no signature reaches the app, each time", "set mode: enforce, when nothing is unclaimed any more")
+			r.add("route", route.Name, Warning, "mode is when-verified, so unsigned deliveries always reach the app", "set mode: enforce once no deliveries are reported as unclaimed")
 		case route.Mode == config.ModeObserve:
-			r.add("route", route.Name, Warning, "mode is observe: duplicates are counted, and reach the app", "set mode: enforce, when the counts are what you expect")
+			r.add("route", route.Name, Warning, "mode is observe, so duplicates are counted but still reach the app", "set mode: enforce once the counts look right")
 		case route.Inbox.On:
-			r.add("route", route.Name, OK, "an inbox at "+route.Path+": its 2xx says stored, not done", "")
+			r.add("route", route.Name, OK, "inbox at "+route.Path+"; a 2xx means that the event is stored, not that it is done", "")
 		default:
 			r.add("route", route.Name, OK, "enforced at "+route.Path, "")
 		}
 		if route.Verifier == nil {
-			r.add("secrets", route.Name, Warning, "deliveries are not verified: anybody can claim an event's ID before its sender does", "verify them, if the sender signs at all")
+			r.add("secrets", route.Name, Warning, "deliveries are not verified, so anyone can block a real event by sending its ID first", "configure verification if the sender signs its requests")
 			continue
 		}
-		r.add("secrets", route.Name, OK, "present, and of the form that the scheme needs", "")
+		r.add("secrets", route.Name, OK, "present and in the expected format", "")
 	}
 }

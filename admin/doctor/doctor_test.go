@@ -21,17 +21,17 @@ import (
 	"oncegate/proxy/probe"
 )
 
-// find returns the finding about a thing, the gravest where there are several.
+// find returns the most severe finding of a check.
 func find(t *testing.T, r Report, what string) Finding {
 	t.Helper()
 	found := Finding{}
 	for _, f := range r {
-		if f.What == what && (found.What == "" || f.Verdict == Fault || f.Verdict == Warning && found.Verdict != Fault) {
+		if f.What == what && (found.What == "" || f.Verdict == Error || f.Verdict == Warning && found.Verdict != Error) {
 			found = f
 		}
 	}
 	if found.What == "" {
-		t.Fatalf("nothing is said of %s: %v", what, r)
+		t.Fatalf("no finding for %s: %v", what, r)
 	}
 	return found
 }
@@ -43,7 +43,7 @@ func want(t *testing.T, r Report, what string, v Verdict, text string) {
 	}
 }
 
-// load makes a configuration of top-level lines and a route's lines.
+// load builds a configuration from extra top-level lines and extra route lines.
 func load(t *testing.T, top, route string) *config.Config {
 	t.Helper()
 	dir := t.TempDir()
@@ -66,41 +66,40 @@ func load(t *testing.T, top, route string) *config.Config {
 	return c
 }
 
-// A folder that this user can't write to, or make, is found before serve finds it.
-func TestStateDirOfAnother(t *testing.T) {
+func TestUnwritableStateDir(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(dir+"/there", 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for at, text := range map[string]string{
-		"/there":        "can't be written to by this user: permission denied",
-		"/there/a/b":    "can't be made: " + dir + "/there: permission denied",
-		"/not/there/at": "can't be made: " + dir + ": permission denied",
+		"/there":        "is not writable by this user: permission denied",
+		"/there/a/b":    "cannot be created: " + dir + "/there: permission denied",
+		"/not/there/at": "cannot be created: " + dir + ": permission denied",
 	} {
 		var requested string
 		denied := func(dir string) error { requested = dir; return fs.ErrPermission }
 		o := Options{Config: load(t, "state_dir: "+dir+at+"\n", ""), writable: denied}
-		want(t, Examine(t.Context(), o), "state_dir", Fault, text)
+		want(t, Examine(t.Context(), o), "state_dir", Error, text)
 		if _, err := os.Stat(requested); err != nil {
-			t.Errorf("asked about a folder that is not there: %v", err)
+			t.Errorf("checked a directory that does not exist: %v", err)
 		}
 	}
 	if err := mayWrite(dir); err != nil {
-		t.Errorf("its own folder: %v", err)
+		t.Errorf("mayWrite(temp dir) = %v, want nil", err)
 	}
 	if err := mayWrite(dir + "/nowhere"); err == nil {
-		t.Error("a folder that is not there")
+		t.Error("mayWrite succeeded for a missing directory")
 	}
 }
 
-// A store is a memory store that says of itself what a test wants.
+// A store is an in-memory store with configurable failures.
 type store struct {
 	*memlock.Store
 	weak          []lock.Weakness
 	checks        error
-	refuses       bool
+	rejectsWrites bool
 	ahead         time.Duration
-	nothingIsKept bool
+	ignoresWrites bool
 }
 
 func newStore() *store { return &store{Store: memlock.New()} }
@@ -110,9 +109,9 @@ func (s *store) Check(context.Context) ([]lock.Weakness, error) { return s.weak,
 func (s *store) Now(context.Context) (time.Time, error) { return time.Now().Add(s.ahead), nil }
 
 func (s *store) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {
-	if s.refuses || s.nothingIsKept {
+	if s.rejectsWrites || s.ignoresWrites {
 		results := make([]lock.Result, len(batch))
-		if s.refuses {
+		if s.rejectsWrites {
 			results[0].Err = errors.New("permission denied")
 		}
 		return results, nil
@@ -127,17 +126,17 @@ func TestStore(t *testing.T) {
 		verdict Verdict
 		text    string
 	}{
-		"well":            {newStore(), "store", OK, "lets claims be written"},
-		"clock":           {newStore(), "clock", OK, "apart"},
-		"clock differs":   {&store{Store: memlock.New(), ahead: 10 * time.Second}, "clock", Warning, "10s apart"},
-		"clock is wrong":  {&store{Store: memlock.New(), ahead: -time.Hour}, "clock", Fault, "refused as out of time"},
-		"out of reach":    {&store{Store: memlock.New(), checks: fmt.Errorf("dial: %w", lock.ErrUnavailable)}, "store", Fault, "can't be asked"},
-		"unfit":           {&store{Store: memlock.New(), checks: fmt.Errorf("no table: %w", lock.ErrUnfit)}, "store", Fault, "no table"},
-		"weak":            {&store{Store: memlock.New(), weak: []lock.Weakness{{Name: "eviction", Detail: "it evicts"}}}, "store", Fault, "eviction: it evicts"},
-		"weak, not known": {&store{Store: memlock.New(), weak: []lock.Weakness{{Name: "eviction", Unknown: true}}}, "store", Warning, "eviction"},
-		"many lines":      {&store{Store: memlock.New(), checks: errors.New("failed to connect:\n\tone: refused\n\ttwo: refused")}, "store", Fault, "failed to connect: one: refused; two: refused"},
-		"no right":        {&store{Store: memlock.New(), refuses: true}, "store", Fault, "can't be written to: permission denied"},
-		"keeps nothing":   {&store{Store: memlock.New(), nothingIsKept: true}, "store", Fault, "not applied"},
+		"healthy":            {newStore(), "store", OK, "reachable and writable"},
+		"clock":              {newStore(), "clock", OK, "apart"},
+		"clock differs":      {&store{Store: memlock.New(), ahead: 10 * time.Second}, "clock", Warning, "10s apart"},
+		"clock is wrong":     {&store{Store: memlock.New(), ahead: -time.Hour}, "clock", Error, "rejected as expired"},
+		"unavailable":        {&store{Store: memlock.New(), checks: fmt.Errorf("dial: %w", lock.ErrUnavailable)}, "store", Error, "cannot be queried"},
+		"unusable":           {&store{Store: memlock.New(), checks: fmt.Errorf("no table: %w", lock.ErrUnusable)}, "store", Error, "no table"},
+		"unsafe setting":     {&store{Store: memlock.New(), weak: []lock.Weakness{{Name: "eviction", Detail: "it evicts"}}}, "store", Error, "eviction: it evicts"},
+		"unreadable setting": {&store{Store: memlock.New(), weak: []lock.Weakness{{Name: "eviction", Unknown: true}}}, "store", Warning, "eviction"},
+		"multi-line error":   {&store{Store: memlock.New(), checks: errors.New("failed to connect:\n\tone: refused\n\ttwo: refused")}, "store", Error, "failed to connect: one: refused; two: refused"},
+		"no permission":      {&store{Store: memlock.New(), rejectsWrites: true}, "store", Error, "cannot be written to: permission denied"},
+		"ignores writes":     {&store{Store: memlock.New(), ignoresWrites: true}, "store", Error, "not applied"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := Examine(t.Context(), Options{Config: load(t, "", ""), Store: c.store})
@@ -146,10 +145,10 @@ func TestStore(t *testing.T) {
 	}
 	t.Run("accepted", func(t *testing.T) {
 		s := &store{Store: memlock.New(), weak: []lock.Weakness{{Name: "eviction", Detail: "it evicts"}}}
-		c := load(t, "store: {url: sqlite, accept_weak: [eviction]}\n", "")
+		c := load(t, "store: {url: sqlite, accept_risks: [eviction]}\n", "")
 		want(t, Examine(t.Context(), Options{Config: c, Store: s}), "store", Warning, "accepted")
 	})
-	t.Run("what it writes is gone soon", func(t *testing.T) {
+	t.Run("test record expires", func(t *testing.T) {
 		s := newStore()
 		c := load(t, "", "")
 		Examine(t.Context(), Options{Config: c, Store: s})
@@ -167,7 +166,7 @@ func TestFileSystem(t *testing.T) {
 		known   bool
 		verdict Verdict
 	}{
-		"local": {"", true, OK}, "NFS": {"NFS", true, Fault}, "not known": {"", false, Warning},
+		"local": {"", true, OK}, "NFS": {"NFS", true, Error}, "not known": {"", false, Warning},
 	} {
 		t.Run(name, func(t *testing.T) {
 			requested := ""
@@ -177,7 +176,7 @@ func TestFileSystem(t *testing.T) {
 			}}
 			want(t, Examine(t.Context(), o), "file system", c.verdict, c.kind)
 			if want := filepath.Dir(o.Config.StateDir); requested != want {
-				t.Errorf("asked about %s; the nearest folder that is there is %s", requested, want)
+				t.Errorf("checked %s, want the nearest existing directory %s", requested, want)
 			}
 		})
 	}
@@ -203,34 +202,33 @@ func TestFiles(t *testing.T) {
 		what                  string
 		verdict               Verdict
 	}{
-		"tight":                     {0o644, 0o600, 0o700, "files", OK},
-		"the configuration by all":  {0o666, 0o600, 0o700, "files", Fault},
-		"a secret by the group":     {0o600, 0o640, 0o700, "files", OK},
-		"a secret read by all":      {0o600, 0o644, 0o700, "files", Warning},
-		"a secret written by group": {0o600, 0o660, 0o700, "files", Fault},
-		"state":                     {0o600, 0o600, 0o700, "state_dir", OK},
-		"state read by all":         {0o600, 0o600, 0o755, "state_dir", Warning},
-		"state written by all":      {0o600, 0o600, 0o777, "state_dir", Fault},
+		"private files":         {0o644, 0o600, 0o700, "files", OK},
+		"world-writable config": {0o666, 0o600, 0o700, "files", Error},
+		"group-readable secret": {0o600, 0o640, 0o700, "files", OK},
+		"world-readable secret": {0o600, 0o644, 0o700, "files", Warning},
+		"group-writable secret": {0o600, 0o660, 0o700, "files", Error},
+		"private state":         {0o600, 0o600, 0o700, "state_dir", OK},
+		"world-readable state":  {0o600, 0o600, 0o755, "state_dir", Warning},
+		"world-writable state":  {0o600, 0o600, 0o777, "state_dir", Error},
 	} {
 		t.Run(name, func(t *testing.T) { want(t, modes(t, c.config, c.secret, c.state), c.what, c.verdict, "") })
 	}
 }
 
-// TestReadableSecrets: secrets that stand in the configuration itself are nobody
-// else's to read.
+// A configuration file must not be world-readable if it contains a literal secret.
 func TestReadableSecrets(t *testing.T) {
 	for name, c := range map[string]struct {
 		secret, store string
 		mode          os.FileMode
 		verdict       Verdict
 	}{
-		"a secret, read by all":            {"whsec_literal_of_tests_9x", "", 0o644, Fault},
+		"a secret, read by all":            {"whsec_literal_of_tests_9x", "", 0o644, Error},
 		"a secret, read by the group":      {"whsec_literal_of_tests_9x", "", 0o640, OK},
-		"a password, read by all":          {"${S}", "namespace: shop\nstore: postgres://once:pa55word@db.example/once\n", 0o644, Fault},
+		"a password, read by all":          {"${S}", "namespace: shop\nstore: postgres://once:pa55word@db.example/once\n", 0o644, Error},
 		"a password's variable":            {"${S}", "namespace: shop\nstore: postgres://once:${P}@db.example/once\n", 0o644, OK},
 		"a secret's variable, read by all": {"${S}", "", 0o644, OK},
 	} {
-		t.Run("S16 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "oncegate.yaml")
 			text := fmt.Sprintf("version: 1\nupstream: http://127.0.0.1:1\nstate_dir: %s\n%sroutes:\n  stripe: {path: /s, provider: stripe, secrets: \"%s\"}\n", t.TempDir(), c.store, c.secret)
 			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -272,9 +270,9 @@ func TestStateDirInARelease(t *testing.T) {
 		top     string
 		verdict Verdict
 	}{
-		"a release":        {"state_dir: " + release + "\n", Fault},
-		"through a link":   {"state_dir: " + dir + "/current/storage\n", Fault},
-		"beside the root":  {"state_dir: /srv/shop/storage\nupstream: fcgi://127.0.0.1:1?root=/srv/shop/public\n", Fault},
+		"a release":        {"state_dir: " + release + "\n", Error},
+		"through a link":   {"state_dir: " + dir + "/current/storage\n", Error},
+		"beside the root":  {"state_dir: /srv/shop/storage\nupstream: fcgi://127.0.0.1:1?root=/srv/shop/public\n", Error},
 		"outside the app":  {"state_dir: " + dir + "/state\nupstream: fcgi://127.0.0.1:1?root=/srv/shop/public\n", OK},
 		"a similar prefix": {"state_dir: /srv/shop-state\nupstream: fcgi://127.0.0.1:1?root=/srv/shop/public\n", OK},
 	} {
@@ -291,14 +289,14 @@ func TestSenders(t *testing.T) {
 		verdict          Verdict
 		text             string
 	}{
-		"retention":                   {"", "", "retention", OK, "35d; the sender retries for 3d"},
-		"retention accepted":          {"store: {url: sqlite, accept_weak: [retention]}\n", "    retention: 1d\n", "retention", Warning, "accepted"},
-		"never retried":               {"", "    retry_window: 0s\n", "retention", OK, "never retries"},
-		"wait":                        {"", "", "wait", OK, "waits up to 8s"},
-		"how long is not known":       {"", "    sender_timeout: 0s\n", "wait", Warning, "not known"},
-		"a route that is only seen":   {"", "    mode: observe\n", "route", Warning, "observe"},
-		"a route that is off":         {"", "    mode: off\n", "route", Warning, "off"},
-		"a route that is not checked": {"", "  own: {path: /own, verify: none, key: {json: /id}}\n", "secrets", Warning, "not verified"},
+		"retention":              {"", "", "retention", OK, "35d; the sender retries for 3d"},
+		"retention accepted":     {"store: {url: sqlite, accept_risks: [retention]}\n", "    retention: 1d\n", "retention", Warning, "accepted"},
+		"never retried":          {"", "    retry_window: 0s\n", "retention", OK, "never retries"},
+		"wait":                   {"", "", "wait", OK, "waits up to 8s"},
+		"unknown sender timeout": {"", "    sender_timeout: 0s\n", "wait", Warning, "not known"},
+		"observed route":         {"", "    mode: observe\n", "route", Warning, "observe"},
+		"a route that is off":    {"", "    mode: off\n", "route", Warning, "off"},
+		"unverified route":       {"", "  own: {path: /own, verify: none, key: {json: /id}}\n", "secrets", Warning, "not verified"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			want(t, Examine(t.Context(), Options{Config: load(t, c.top, c.route)}), c.what, c.verdict, c.text)
@@ -321,13 +319,13 @@ func TestLimits(t *testing.T) {
 		text            string
 	}{
 		"three quarters":    {"", www + "request_terminate_timeout = 90s", "", OK, "ends a request after 1m30s"},
-		"a second more":     {"", www + "request_terminate_timeout = 91s", "", Fault, "may work for 2m2s"},
-		"the same":          {"", www + "request_terminate_timeout=2m ; two", "", Fault, "may work for 2m40s"},
+		"a second more":     {"", www + "request_terminate_timeout = 91s", "", Error, "may run for 2m2s"},
+		"the same":          {"", www + "request_terminate_timeout=2m ; two", "", Error, "may run for 2m40s"},
 		"without a unit":    {"", www + "request_terminate_timeout = 60", "", OK, "1m0s"},
 		"none":              {"", www, "", Warning, "no request_terminate_timeout"},
 		"commented out":     {"", www + ";request_terminate_timeout = 30", "", Warning, "no request_terminate_timeout"},
-		"longer":            {"", www + "request_terminate_timeout = 5m", "", Fault, "longer than app_limit"},
-		"app_limit is 0":    {"app_limit: 0s\n", www + "request_terminate_timeout = 60", "", Fault, "app_limit is 0"},
+		"longer":            {"", www + "request_terminate_timeout = 5m", "", Error, "longer than app_limit"},
+		"app_limit is 0":    {"app_limit: 0s\n", www + "request_terminate_timeout = 60", "", Error, "app_limit is 0"},
 		"another pool's":    {"upstream: fcgi+unix:/run/other.sock?root=/x\n", www, "", Skipped, "no PHP-FPM pool"},
 		"its own of two":    {"upstream: fcgi+unix:/run/b.sock?root=/x\n", www + "request_terminate_timeout=1d\n[b]\nlisten=/run/$pool.sock\nrequest_terminate_timeout = 60", "", OK, "1m0s"},
 		"one of two":        {"", www + "request_terminate_timeout=60\n[b]\nlisten=9000\nrequest_terminate_timeout = 1h", "", Warning, "longer than app_limit"},
@@ -375,8 +373,8 @@ func TestDisplayErrors(t *testing.T) {
 	}
 }
 
-// TestFilesOfAPool: PHP-FPM takes the last time of a pool's, but its first display_errors.
-func TestFilesOfAPool(t *testing.T) {
+// If a pool repeats a setting, PHP-FPM uses the last timeout but the first display_errors.
+func TestPoolSettingPrecedence(t *testing.T) {
 	const www, zz, other = "8.2/pool.d/www.conf", "8.2/pool.d/zz.conf", "8.3/pool.d/zz.conf"
 	const ini, more = "8.2/php.ini", "8.2/conf.d/99.ini"
 	const longer, on, off = "request_terminate_timeout = 600\n", "php_admin_flag[display_errors] = on\n", "php_admin_flag[display_errors] = off\n"
@@ -385,17 +383,17 @@ func TestFilesOfAPool(t *testing.T) {
 		limit    Verdict
 		displays bool
 	}{
-		"a later file":         {map[string]string{zz: "[www]\n" + longer + on}, Fault, true},
-		"in another case":      {map[string]string{zz: "[WWW]\n" + longer}, Fault, false},
-		"an earlier file":      {map[string]string{"8.2/pool.d/a.conf": "[www]\n" + longer}, OK, false},
-		"another folder":       {map[string]string{other: "[www]\n" + longer + on}, OK, false},
-		"turned off too late":  {map[string]string{www: on, zz: "[www]\n" + off}, OK, true},
-		"turned on too late":   {map[string]string{www: off, zz: "[www]\n" + on}, OK, false},
-		"php.ini":              {map[string]string{ini: "[PHP]\ndisplay_errors = On ; for now"}, OK, true},
-		"php.ini says nothing": {map[string]string{ini: "; display_errors = Off"}, OK, true},
-		"php.ini says no":      {map[string]string{ini: "display_errors = Off\n[PATH=/srv/x]\ndisplay_errors = On"}, OK, false},
-		"conf.d overrules it":  {map[string]string{ini: "display_errors = Off", more: "display_errors='1'"}, OK, true},
-		"the pool overrules":   {map[string]string{ini: "display_errors = On", www: off}, OK, false},
+		"a later file":        {map[string]string{zz: "[www]\n" + longer + on}, Error, true},
+		"in another case":     {map[string]string{zz: "[WWW]\n" + longer}, Error, false},
+		"an earlier file":     {map[string]string{"8.2/pool.d/a.conf": "[www]\n" + longer}, OK, false},
+		"another folder":      {map[string]string{other: "[www]\n" + longer + on}, OK, false},
+		"turned off too late": {map[string]string{www: on, zz: "[www]\n" + off}, OK, true},
+		"turned on too late":  {map[string]string{www: off, zz: "[www]\n" + on}, OK, false},
+		"php.ini":             {map[string]string{ini: "[PHP]\ndisplay_errors = On ; for now"}, OK, true},
+		"unset in php.ini":    {map[string]string{ini: "; display_errors = Off"}, OK, true},
+		"off in php.ini":      {map[string]string{ini: "display_errors = Off\n[PATH=/srv/x]\ndisplay_errors = On"}, OK, false},
+		"conf.d overrules it": {map[string]string{ini: "display_errors = Off", more: "display_errors='1'"}, OK, true},
+		"the pool overrules":  {map[string]string{ini: "display_errors = On", www: off}, OK, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, files := t.TempDir(), fstest.MapFS{}
@@ -420,7 +418,7 @@ func TestFilesOfAPool(t *testing.T) {
 	}
 }
 
-func TestNginxPast(t *testing.T) {
+func TestNginxBypass(t *testing.T) {
 	for text, warned := range map[string]bool{
 		"upstream o {\n server 127.0.0.1:8080 max_fails=0;\n server 127.0.0.1:8081 backup;\n}": true,
 		"upstream o { server unix:/run/o.sock; server 127.0.0.1:8081 backup max_fails=1; }":    true,
@@ -432,7 +430,7 @@ func TestNginxPast(t *testing.T) {
 		"error_page 404 /index.php;":                               false,
 		"server_name backup.example;":                              false,
 	} {
-		t.Run("S04 "+text, func(t *testing.T) {
+		t.Run(text, func(t *testing.T) {
 			name := filepath.Join(t.TempDir(), "nginx.conf")
 			if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
@@ -452,7 +450,7 @@ func TestNginxPast(t *testing.T) {
 func TestUpstream(t *testing.T) {
 	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.RequestURI, "webhook") {
-			t.Errorf("a handler that takes any method ran for %s %s", r.Method, r.URL)
+			t.Errorf("doctor called the webhook handler with %s %s", r.Method, r.URL)
 		}
 	}))
 	defer app.Close()
@@ -479,15 +477,15 @@ func TestUpstream(t *testing.T) {
 		verdict Verdict
 		text    string
 	}{
-		"there":        {"upstream: " + app.URL + "\n", OK, "accepts connections"},
-		"not there":    {"upstream: http://127.0.0.1:1\n", Fault, "connection refused"},
-		"no socket":    {"upstream: http+unix:/nowhere.sock\n", Fault, "no such file"},
-		"no front":     {"upstream: fcgi://" + port + "?root=" + root() + "\n", Warning, "index.php can't be looked at"},
-		"a front":      {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/other.php") + "\n", OK, "index.php is there"},
-		"a script":     {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/webhook.php") + "\n", Warning, "stripe/webhook.php never runs"},
-		"a folder":     {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/webhook/index.php") + "\n", Warning, "webhook/index.php never runs"},
-		"leads back":   {"public_url: https://shop.example\nupstream: " + gate.URL + "\n", Fault, "leads back to oncegate"},
-		"no TLS there": {"upstream: https://" + port + "\n", Fault, "can't be reached"},
+		"reachable":         {"upstream: " + app.URL + "\n", OK, "accepts connections"},
+		"unreachable":       {"upstream: http://127.0.0.1:1\n", Error, "connection refused"},
+		"no socket":         {"upstream: http+unix:/nowhere.sock\n", Error, "no such file"},
+		"index.php missing": {"upstream: fcgi://" + port + "?root=" + root() + "\n", Warning, "index.php cannot be accessed"},
+		"index.php present": {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/other.php") + "\n", OK, "index.php exists"},
+		"a script":          {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/webhook.php") + "\n", Warning, "stripe/webhook.php never runs"},
+		"a folder":          {"upstream: fcgi://" + port + "?root=" + root("index.php", "stripe/webhook/index.php") + "\n", Warning, "webhook/index.php never runs"},
+		"leads back":        {"public_url: https://shop.example\nupstream: " + gate.URL + "\n", Error, "leads back to oncegate"},
+		"no TLS":            {"upstream: https://" + port + "\n", Error, "cannot be reached"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			want(t, Examine(t.Context(), Options{Config: load(t, c.top, ""), Timeout: time.Minute}), "upstream", c.verdict, c.text)
@@ -505,7 +503,7 @@ func TestParsePublic(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 		}
 		if err != nil && strings.Contains(err.Error(), "secret") {
-			t.Error("the error quotes what was given")
+			t.Error("the error contains the password")
 		}
 	}
 }
@@ -528,7 +526,7 @@ func TestLocalRules(t *testing.T) {
 		"a comment":                  {"# allow 127.0.0.1;\n  proxy_pass http://127.0.0.1:8080; # allow 127.0.0.1;\n", ""},
 		"other addresses":            {"allow 10.0.0.0/8;\nserver 127.0.0.1:8081 backup;\nlisten 127.0.0.1:8081;\n", ""},
 	} {
-		t.Run("S10 "+name, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "site")
 			if err := os.WriteFile(file, []byte(c.nginx), 0o600); err != nil {
 				t.Fatal(err)
@@ -549,8 +547,8 @@ func TestLocalRules(t *testing.T) {
 			}
 		})
 	}
-	t.Run("S10 nobody in front is believed", func(t *testing.T) {
-		want(t, Examine(t.Context(), Options{Config: load(t, "", "")}), "client", Warning, "names nobody")
+	t.Run("no trusted proxy", func(t *testing.T) {
+		want(t, Examine(t.Context(), Options{Config: load(t, "", "")}), "client", Warning, "is empty")
 		for _, top := range []string{"trusted_proxies: 127.0.0.1\n", "listen: 0.0.0.0:8080\n"} {
 			for _, f := range Examine(t.Context(), Options{Config: load(t, top, "")}) {
 				if f.What == "client" {
@@ -561,7 +559,7 @@ func TestLocalRules(t *testing.T) {
 	})
 }
 
-// Whatever a file of nginx's holds, doctor comes to an end with it.
+// No nginx file may cause a hang, a panic or a multi-line finding.
 func FuzzNginx(f *testing.F) {
 	f.Add([]byte("allow 127.0.0.1;\nfastcgi_read_timeout 60s;\n"))
 	f.Add([]byte("\x00allow\xff ::1;proxy_read_timeout 99999999999999999999ms;"))
@@ -584,14 +582,14 @@ func FuzzNginx(f *testing.F) {
 	})
 }
 
-// Whatever files of settings hold, they are read to an end.
+// No pool file may cause a hang, a panic or a negative limit.
 func FuzzPools(f *testing.F) {
 	f.Add([]byte("[www]\nlisten = x\nrequest_terminate_timeout = 10m\n"))
 	f.Add([]byte("[\n=\n[]"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, p := range fpmconf.Append(nil, "www.conf", data) {
 			if p.Limit < 0 {
-				t.Errorf("a limit of %v", p.Limit)
+				t.Errorf("limit = %v, want at least 0", p.Limit)
 			}
 		}
 	})

@@ -11,29 +11,28 @@ import (
 	"oncegate/config"
 )
 
-// files looks at who can read and change what oncegate reads, and at where it
-// keeps what must outlive a deploy.
+// files checks the permissions of the configuration files and the state directory.
 func (r *Report) files(o Options) {
 	for _, name := range o.Config.Files() {
-		r.file(name, o.Config.Literal())
+		r.file(name, o.Config.HasInlineSecrets())
 	}
 	r.stateDir(o)
 }
 
-// file judges one file of the configuration. Each may hold a secret, or say
-// where one is; literal says that the configuration file does.
+// file checks the permissions of a configuration or secret file. literal is true if the
+// configuration contains secrets directly.
 func (r *Report) file(name string, literal bool) {
 	info, err := os.Stat(name)
 	if err != nil {
-		r.add("files", name, Fault, "can't be looked at: "+reason(err), "run doctor as the user that serves, or as root")
+		r.add("files", name, Error, "cannot be accessed: "+reason(err), "run doctor as the service's user or as root")
 		return
 	}
 	mode := info.Mode().Perm()
 	switch {
 	case mode&0o022 != 0:
-		r.add("files", name, Fault, fmt.Sprintf("others can change it (mode %04o)", mode), "chmod go-w "+name)
+		r.add("files", name, Error, fmt.Sprintf("writable by other users (mode %04o)", mode), "chmod go-w "+name)
 	case mode&0o004 != 0 && isYAML(name) && literal:
-		r.add("files", name, Fault, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode), "chmod o-r "+name+", or keep them in variables: secrets: ${NAME}")
+		r.add("files", name, Error, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode), "chmod o-r "+name+", or move the secrets to environment variables: secrets: ${NAME}")
 	case mode&0o004 != 0 && !isYAML(name):
 		r.add("files", name, Warning, fmt.Sprintf("every user of this machine can read the secrets in it (mode %04o)", mode), "chmod o-r "+name)
 	default:
@@ -41,7 +40,7 @@ func (r *Report) file(name string, literal bool) {
 	}
 }
 
-// isYAML tells a configuration file, in which no secret need stand.
+// isYAML distinguishes configuration files from files that contain only secrets.
 func isYAML(name string) bool {
 	ext := filepath.Ext(name)
 	return ext == ".yaml" || ext == ".yml"
@@ -53,34 +52,34 @@ func (r *Report) stateDir(o Options) {
 		dir = real
 	}
 	if inRelease(dir, c) {
-		r.add("state_dir", c.StateDir, Fault, "lies in a folder that a deploy replaces: all claims would be gone with it", "move it out, to /var/lib/oncegate say")
+		r.add("state_dir", c.StateDir, Error, "is inside a directory that deployments replace, which would delete all claims", "move it to a permanent location such as /var/lib/oncegate")
 		return
 	}
 	info, err := os.Stat(dir)
-	shared := err == nil && !isPodsOwn(o, dir, info.Mode())
+	shared := err == nil && !isPodVolume(o, dir, info.Mode())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err := o.writable(existing(dir)); err != nil {
-			r.add("state_dir", c.StateDir, Fault, "is not there, and can't be made: "+existing(dir)+": "+reason(err), "make it, as root, for the user that serves: install -d -m 700 -o USER "+dir)
+			r.add("state_dir", c.StateDir, Error, "does not exist and cannot be created: "+existing(dir)+": "+reason(err), "create it as root for the service's user: install -d -m 700 -o USER "+dir)
 			return
 		}
-		r.add("state_dir", c.StateDir, OK, "is not there yet; serve makes it", "")
+		r.add("state_dir", c.StateDir, OK, "does not exist yet; serve will create it", "")
 	case err != nil:
-		r.add("state_dir", c.StateDir, Fault, "can't be looked at: "+reason(err), "run doctor as the user that serves, or as root")
+		r.add("state_dir", c.StateDir, Error, "cannot be accessed: "+reason(err), "run doctor as the service's user or as root")
 	case !info.IsDir():
-		r.add("state_dir", c.StateDir, Fault, "is no folder", "name another, or move that file away")
+		r.add("state_dir", c.StateDir, Error, "is not a directory", "choose another path, or move the file")
 	case shared && info.Mode().Perm()&0o022 != 0:
-		r.add("state_dir", c.StateDir, Fault, fmt.Sprintf("others can change claims (mode %04o)", info.Mode().Perm()), "chmod 700 "+dir)
+		r.add("state_dir", c.StateDir, Error, fmt.Sprintf("other users can change claims (mode %04o)", info.Mode().Perm()), "chmod 700 "+dir)
 	case shared && info.Mode().Perm()&0o055 != 0:
-		r.add("state_dir", c.StateDir, Warning, fmt.Sprintf("others can read stored answers (mode %04o)", info.Mode().Perm()), "chmod 700 "+dir)
+		r.add("state_dir", c.StateDir, Warning, fmt.Sprintf("other users can read stored responses (mode %04o)", info.Mode().Perm()), "chmod 700 "+dir)
 	case o.writable(dir) != nil:
-		r.add("state_dir", c.StateDir, Fault, "can't be written to by this user: "+reason(o.writable(dir)), "run doctor as the user that serves; if that is this one, give it the folder: chown -R USER "+dir)
+		r.add("state_dir", c.StateDir, Error, "is not writable by this user: "+reason(o.writable(dir)), "run doctor as the service's user, or change the owner: chown -R USER "+dir)
 	default:
-		r.add("state_dir", c.StateDir, OK, fmt.Sprintf("mode %04o, and no deploy replaces it", info.Mode().Perm()), "")
+		r.add("state_dir", c.StateDir, OK, fmt.Sprintf("mode %04o, outside the app's release directories", info.Mode().Perm()), "")
 	}
 }
 
-// existing is the part of a path that is there.
+// existing returns path or its nearest ancestor that exists.
 func existing(path string) string {
 	for path != "/" && path != "." {
 		if _, err := os.Stat(path); err == nil {
@@ -91,8 +90,9 @@ func existing(path string) string {
 	return path
 }
 
-// inRelease reports whether dir goes with a release: it has a part "releases", as
-// the folders of zero-downtime deploys do, or lies within an app's own folder.
+// inRelease reports whether a deployment would replace dir. That is assumed for the app's
+// own directory, and for anything under "releases", which zero-downtime deployment tools
+// use.
 func inRelease(dir string, c *config.Config) bool {
 	parts := strings.Split(dir, "/")
 	for _, part := range parts[:len(parts)-1] {
@@ -111,7 +111,7 @@ func inRelease(dir string, c *config.Config) bool {
 		if real, err := filepath.EvalSymlinks(root); err == nil {
 			root = real
 		}
-		// The app's folder is the one that holds the document root.
+		// The app's directory is the parent of the document root.
 		if app := filepath.Dir(root); app != "/" && (dir == app || strings.HasPrefix(dir, app+"/")) {
 			return true
 		}
@@ -119,7 +119,7 @@ func inRelease(dir string, c *config.Config) bool {
 	return false
 }
 
-// reason is what the system said of a file, without its name.
+// reason returns a file error's message without the path.
 func reason(err error) string {
 	if e, ok := errors.AsType[*fs.PathError](err); ok {
 		return e.Err.Error()

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// journal looks at what becomes of the journal where pods come and go: what the store
-// did not take when one ended must not go with it.
+// journal checks that, in Kubernetes, the journal is on a volume that outlives the pod.
+// Otherwise writes that are waiting for the store are lost with the pod.
 func (r *Report) journal(o Options) {
 	dir := o.Config.JournalDir
 	if !o.inPod() {
@@ -17,28 +17,28 @@ func (r *Report) journal(o Options) {
 	}
 	mounts, err := o.mounts()
 	if err != nil {
-		r.add("journal_dir", dir, Warning, "what it lies on can't be found out: "+reason(err), "see that it outlives the pod")
+		r.add("journal_dir", dir, Warning, "cannot determine its volume: "+reason(err), "make sure that the directory outlives the pod")
 		return
 	}
 	defer mounts.Close()
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = real
 	}
-	what := goesWithPod(mounts, dir)
+	what := ephemeralMount(mounts, dir)
 	if what == "" {
-		r.add("journal_dir", o.Config.JournalDir, OK, "lies on a volume that outlives the pod", "")
+		r.add("journal_dir", o.Config.JournalDir, OK, "is on a volume that outlives the pod", "")
 		return
 	}
 	r.add("journal_dir", o.Config.JournalDir, Warning,
-		"lies on "+what+", and goes with the pod: what the store did not take when the pod ends is lost, and those events are found lapsed",
-		"put it on a volume: the component deploy/k8s/journal does")
+		"is on "+what+"; if the pod is deleted during a store outage, unsaved results are lost and their events become unknown",
+		"use a persistent volume, as in the component deploy/k8s/journal")
 }
 
 const emptyDir = "an emptyDir"
 
-// isPodsOwn reports whether a folder is a volume whose mode kubelet has set: an emptyDir,
-// or one that it gave to the pod's fsGroup. Only containers that mount it reach it.
-func isPodsOwn(o Options, dir string, mode fs.FileMode) bool {
+// isPodVolume reports whether dir is an emptyDir or a volume owned by the pod's fsGroup. The
+// kubelet gives these a permissive mode, but only containers that mount them have access.
+func isPodVolume(o Options, dir string, mode fs.FileMode) bool {
 	if !o.inPod() {
 		return false
 	}
@@ -50,12 +50,12 @@ func isPodsOwn(o Options, dir string, mode fs.FileMode) bool {
 		return false
 	}
 	defer mounts.Close()
-	return goesWithPod(mounts, dir) == emptyDir
+	return ephemeralMount(mounts, dir) == emptyDir
 }
 
-// goesWithPod says on what a path lies, where that ends with the pod; see mountinfo in
-// proc(5).
-func goesWithPod(mountinfo io.Reader, path string) (what string) {
+// ephemeralMount describes the mount that contains path if it is deleted with the pod.
+// Otherwise it returns "". See proc(5) for the mountinfo format.
+func ephemeralMount(mountinfo io.Reader, path string) (what string) {
 	longest := -1
 	lines := bufio.NewScanner(mountinfo)
 	for lines.Scan() {
@@ -69,7 +69,7 @@ func goesWithPod(mountinfo io.Reader, path string) (what string) {
 		if !within || len(at) < longest {
 			continue
 		}
-		longest = len(at) // of two at one place the later one hides the other
+		longest = len(at) // a later mount at the same path hides the earlier one
 		switch {
 		case strings.Contains(root, "/kubernetes.io~empty-dir/"):
 			what = emptyDir

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// What a pod's mountinfo says of a volume, as the kubelet mounts them.
+// podMounts is the mountinfo of a typical pod.
 const podMounts = `1022 877 0:98 / / rw,relatime master:323 - overlay overlay rw,lowerdir=/a,upperdir=/b,workdir=/c
 1036 1022 8:1 /var/lib/kubelet/pods/6a1c/volumes/kubernetes.io~empty-dir/oncegate-state /var/lib/oncegate rw,relatime - ext4 /dev/sda1 rw
 1037 1022 0:61 / /memory rw,relatime - tmpfs tmpfs rw,size=1048576k
@@ -25,7 +25,7 @@ func TestJournal(t *testing.T) {
 		"/memory":                   "tmpfs",
 		"/srv/oncegate":             "the container's own file system",
 	} {
-		t.Run("C15 "+dir, func(t *testing.T) {
+		t.Run(dir, func(t *testing.T) {
 			c := load(t, "", "")
 			c.JournalDir = dir
 			var r Report
@@ -40,7 +40,7 @@ func TestJournal(t *testing.T) {
 			}
 		})
 	}
-	t.Run("C15 elsewhere there is nothing to say", func(t *testing.T) {
+	t.Run("no finding outside Kubernetes", func(t *testing.T) {
 		var r Report
 		r.journal(Options{Config: load(t, "", ""), inPod: func() bool { return false }})
 		if len(r) != 0 {
@@ -49,7 +49,7 @@ func TestJournal(t *testing.T) {
 	})
 }
 
-// The mode of a pod's volume is kubelet's choice, and lets in none who don't mount it.
+// A permissive mode is safe on a pod's own volume, because only its containers can mount it.
 func TestStateDirOfAPod(t *testing.T) {
 	const emptyDir = "/pods/6a1c/volumes/kubernetes.io~empty-dir/oncegate-state"
 	for name, volume := range map[string]struct {
@@ -60,8 +60,8 @@ func TestStateDirOfAPod(t *testing.T) {
 	}{
 		"an emptyDir":              {emptyDir, 0o777, true, OK},
 		"a volume with an fsGroup": {"/", 0o775 | fs.ModeSetgid, true, OK},
-		"a folder of the node":     {"/srv/claims", 0o777 | fs.ModeSetgid, true, Fault},
-		"no pod":                   {"/", 0o775 | fs.ModeSetgid, false, Fault},
+		"a folder of the node":     {"/srv/claims", 0o777 | fs.ModeSetgid, true, Error},
+		"no pod":                   {"/", 0o775 | fs.ModeSetgid, false, Error},
 	} {
 		c := load(t, "", "")
 		c.StateDir = t.TempDir()

@@ -16,24 +16,24 @@ import (
 	"oncegate/internal/fpmconf"
 )
 
-// maxSettings bounds a file of settings that is read, and maxFiles their number.
+// Limits on the size and number of the PHP-FPM and nginx files that are read.
 const (
 	maxSettings = 1 << 20
 	maxFiles    = 200
 )
 
-// limits holds app_limit against what PHP-FPM and nginx say.
+// limits compares app_limit with the timeouts of PHP-FPM and nginx.
 func (r *Report) limits(o Options) {
 	var pools []fpmconf.Pool
 	for _, name := range bounded(slices.Sorted(slices.Values(o.FPM))) {
 		data, err := readSettings(name)
 		if err != nil {
-			r.add("app_limit", name, Skipped, "can't be read: "+reason(err), "")
+			r.add("app_limit", name, Skipped, "cannot be read: "+reason(err), "")
 			continue
 		}
 		pools = fpmconf.Append(pools, name, data)
 	}
-	for _, up := range limited(o.Config) {
+	for _, up := range activeApps(o.Config) {
 		r.poolLimits(up, pools)
 	}
 	for _, name := range bounded(o.Nginx) {
@@ -43,15 +43,15 @@ func (r *Report) limits(o Options) {
 
 func bounded(names []string) []string { return names[:min(len(names), maxFiles)] }
 
-// An app is one upstream with the limits that hold for it.
+// An app is an upstream with its time limit.
 type app struct {
 	where    string
 	upstream config.Upstream
 	limit    time.Duration // the shortest app_limit of its routes
 }
 
-// limited lists the apps of routes that claim.
-func limited(c *config.Config) (apps []app) {
+// activeApps returns the upstreams of all routes that are not off.
+func activeApps(c *config.Config) (apps []app) {
 next:
 	for _, route := range c.RoutesAndQueues() {
 		if route.Mode == config.ModeOff {
@@ -68,8 +68,8 @@ next:
 	return apps
 }
 
-// poolLimits judges the pools that may serve an app: the one at its socket, or
-// all, where a web server stands between.
+// poolLimits checks the PHP-FPM pool at the app's socket. If the upstream is a web server,
+// the pool is unknown, so it checks all of them.
 func (r *Report) poolLimits(a app, pools []fpmconf.Pool) {
 	var serving []fpmconf.Pool
 	for _, p := range pools {
@@ -78,80 +78,81 @@ func (r *Report) poolLimits(a app, pools []fpmconf.Pool) {
 		}
 	}
 	if len(serving) == 0 {
-		r.add("app_limit", a.where, Skipped, fmt.Sprintf("app_limit is %s; no PHP-FPM pool was found to hold it against", text(a.limit)),
-			"name its file: --php-fpm FILE")
+		r.add("app_limit", a.where, Skipped, fmt.Sprintf("app_limit is %s, but no PHP-FPM pool was found to compare it with", formatDuration(a.limit)),
+			"pass the pool's file with --php-fpm FILE")
 		return
 	}
 	for _, p := range serving {
 		where := "pool " + p.Name
 		if p.DisplaysErrors(readSettings) {
-			r.add("php", where, Warning, "display_errors is on: PHP answers a fatal error with 200, and the event counts as done",
-				"set php_admin_flag[display_errors] = off in the pool, before any other line about it")
+			r.add("php", where, Warning, "display_errors is on, so PHP responds to a fatal error with 200 and the event counts as done",
+				"set php_admin_flag[display_errors] = off in the pool, above any other display_errors line")
 		}
-		grave := Fault
+		severity := Error
 		if len(serving) > 1 {
-			grave = Warning // it may be another app's
+			severity = Warning // the pool may belong to another app
 		}
 		switch ends := fpmconf.EndsWithin(p.Limit); {
 		case a.limit == 0:
-			r.add("app_limit", where, grave, "app_limit is 0, but PHP-FPM goes on when the connection is gone", "set app_limit to the pool's request_terminate_timeout and a third")
+			r.add("app_limit", where, severity, "app_limit is 0, but PHP-FPM keeps running a request after its connection closes", "set app_limit to 4/3 of the pool's request_terminate_timeout")
 		case p.Limit == 0:
-			r.add("app_limit", where, Warning, fmt.Sprintf("the pool has no request_terminate_timeout: a request may work for longer than app_limit (%s), and be run again beside itself", text(a.limit)),
+			r.add("app_limit", where, Warning, fmt.Sprintf("the pool has no request_terminate_timeout, so a request may still be running when it is retried after app_limit (%s)", formatDuration(a.limit)),
 				fmt.Sprintf("set request_terminate_timeout = %d in the pool", int(fpmconf.LimitFor(a.limit).Seconds())))
 		case ends > a.limit:
-			r.add("app_limit", where, grave, fmt.Sprintf("request_terminate_timeout is %s, so a request may work for %s, longer than app_limit (%s): an event could be run again while it runs", text(p.Limit), text(ends), text(a.limit)),
-				"set app_limit: "+text(ends)+"; PHP-FPM ends a request up to a third late")
+			r.add("app_limit", where, severity, fmt.Sprintf("request_terminate_timeout is %s, so a request may run for %s; that is "+
+				"longer than app_limit (%s), so a retry could overlap it", formatDuration(p.Limit), formatDuration(ends), formatDuration(a.limit)),
+				"set app_limit: "+formatDuration(ends)+"; PHP-FPM can exceed its timeout by a third")
 		default:
-			r.add("app_limit", where, OK, fmt.Sprintf("%s; the pool ends a request after %s", text(a.limit), text(p.Limit)), "")
+			r.add("app_limit", where, OK, fmt.Sprintf("%s; the pool ends a request after %s", formatDuration(a.limit), formatDuration(p.Limit)), "")
 		}
 	}
 }
 
-// nginxTime is a directive of nginx's with a time that matters here.
+// nginxTime matches nginx's upstream read timeouts.
 var nginxTime = regexp.MustCompile(`(?m)^[^#\n]*?\b((?:fastcgi|proxy)_read_timeout)\s+([0-9]+)(ms|s|m|h|d)?\s*;`)
 
-// nginxLimits judges how long nginx waits for an answer, on either side of
-// oncegate.
+// nginxLimits checks that nginx waits at least app_limit for a response.
 func (r *Report) nginxLimits(name string, c *config.Config) {
 	data, err := readSettings(name)
 	if err != nil {
-		r.add("app_limit", name, Skipped, "can't be read: "+reason(err), "")
+		r.add("app_limit", name, Skipped, "cannot be read: "+reason(err), "")
 		return
 	}
-	r.nginxPast(name, data)
+	r.nginxBypass(name, data)
 	longest := time.Duration(0)
-	for _, a := range limited(c) {
+	for _, a := range activeApps(c) {
 		longest = max(longest, a.limit)
 	}
 	found := nginxTime.FindAllSubmatch(data, maxFiles)
 	if len(found) == 0 {
-		r.add("app_limit", name, Skipped, "says neither fastcgi_read_timeout nor proxy_read_timeout; nginx's own value is 60s", "")
+		r.add("app_limit", name, Skipped, "sets neither fastcgi_read_timeout nor proxy_read_timeout; nginx's default is 60s", "")
 	}
 	for _, m := range found {
 		limit := timeOf(string(m[2]), string(m[3]))
 		directive := string(m[1])
 		if limit < longest {
-			r.add("app_limit", name, Warning, fmt.Sprintf("%s is %s, shorter than app_limit (%s): an answer that takes longer is lost, and the event counts as unknown", directive, text(limit), text(longest)),
+			r.add("app_limit", name, Warning, fmt.Sprintf("%s is %s, which is shorter than app_limit (%s); a slower response is lost and its event becomes unknown", directive, formatDuration(limit), formatDuration(longest)),
 				fmt.Sprintf("set %s to %ds", directive, int(longest.Seconds())))
 			continue
 		}
-		r.add("app_limit", name, OK, fmt.Sprintf("%s is %s", directive, text(limit)), "")
+		r.add("app_limit", name, OK, fmt.Sprintf("%s is %s", directive, formatDuration(limit)), "")
 	}
 }
 
-// nginxOther is what has nginx try another server where one gave it no answer.
-var nginxOther = regexp.MustCompile(`(?m)^[^#\n]*?\b(server\s[^;#\n]*\bbackup\b|error_page\s[^;#\n]*\b50[0-4]\b[^;#\n]*\s(?:@|/\S*\.php))[^;\n]*;`)
+// nginxFallback matches directives that send a failed request to another server.
+var nginxFallback = regexp.MustCompile(`(?m)^[^#\n]*?\b(server\s[^;#\n]*\bbackup\b|error_page\s[^;#\n]*\b50[0-4]\b[^;#\n]*\s(?:@|/\S*\.php))[^;\n]*;`)
 
-// nginxPast warns of ways past oncegate that a sender can have nginx take: by a
-// request that is cut off, or while all places are taken.
-func (r *Report) nginxPast(name string, data []byte) {
-	if m := nginxOther.FindSubmatch(data); m != nil {
+// nginxBypass warns about fallbacks that bypass oncegate. An attacker can trigger them by
+// cutting off a request or by using up all connections.
+func (r *Report) nginxBypass(name string, data []byte) {
+	if m := nginxFallback.FindSubmatch(data); m != nil {
 		directive, _, _ := strings.Cut(string(m[1]), " ")
 		if directive == "server" {
 			directive = "backup"
 		}
-		r.add("nginx", name, Warning, directive+" takes another way when oncegate gives no answer, which a sender can bring about: its request reaches the app without having been verified",
-			"take it out, unless that way leads to another oncegate; docs/guides/manual-setup.md says how to lead nginx past it by hand")
+		r.add("nginx", name, Warning, directive+" sends requests elsewhere when oncegate does not respond; an attacker can "+
+			"trigger this to reach the app without verification",
+			"remove it, unless it points to another oncegate; see docs/guides/manual-setup.md for how to bypass oncegate manually")
 	}
 }
 
@@ -165,7 +166,7 @@ func timeOf(number, unit string) time.Duration {
 	}[unit]
 }
 
-var errTooLong = errors.New("is too large to be a file of settings")
+var errTooLong = errors.New("file is too large")
 
 func readSettings(name string) ([]byte, error) {
 	f, err := os.Open(filepath.Clean(name))
@@ -174,7 +175,7 @@ func readSettings(name string) ([]byte, error) {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-		return nil, errors.Join(err, errors.New("is no regular file"))
+		return nil, errors.Join(err, errors.New("not a regular file"))
 	}
 	data, err := io.ReadAll(io.LimitReader(f, maxSettings+1))
 	if err == nil && len(data) > maxSettings {

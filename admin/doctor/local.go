@@ -11,42 +11,43 @@ import (
 	"oncegate/config"
 )
 
-// localRules looks for rules of nginx's that let this machine alone in. What
-// comes through oncegate comes from this machine.
+// localRules finds nginx rules that allow only localhost. Requests that pass through
+// oncegate come from localhost, so such a rule would allow everyone.
 func (r *Report) localRules(o Options) {
 	r.clientAddress(o.Config)
 	if !behindHTTP(o.Config) {
-		return // over FastCGI the app sees the peer itself
+		return // FastCGI passes the client's address to the app
 	}
 	for _, name := range bounded(o.Nginx) {
 		data, err := readSettings(name)
 		if err != nil {
-			continue // said already
+			continue // already reported by limits
 		}
 		lines := localLines(data)
 		switch {
 		case len(lines) == 0:
 		case knowsClient(data):
-			r.add("local", name, OK, "lets this machine alone in somewhere, and knows the client's address of what comes through oncegate", "")
+			r.add("local", name, OK, "has localhost-only rules, and restores the client's address for requests from oncegate", "")
 		default:
 			for _, line := range lines {
-				r.add("local", fmt.Sprintf("%s:%d", name, line), Warning, "lets this machine in by its address, which everything has that comes through oncegate",
-					"set_real_ip_from 127.0.0.1; and real_ip_header X-Real-IP; in that server, with the server in front setting it; or ask for a password there")
+				r.add("local", fmt.Sprintf("%s:%d", name, line), Warning, "this rule allows localhost, which includes every request that passes through oncegate",
+					"add `set_real_ip_from 127.0.0.1; real_ip_header X-Real-IP;` to this server block and "+
+						"set that header in the front server, or require a password")
 			}
 		}
 	}
 }
 
-// clientAddress says where nobody in front is believed, though somebody must be
-// there.
+// clientAddress warns if oncegate listens on loopback, and so must be behind a proxy, but
+// trusts no proxy.
 func (r *Report) clientAddress(c *config.Config) {
 	host, _, err := net.SplitHostPort(c.Listen)
 	addr, addrErr := netip.ParseAddr(host)
 	if err != nil || len(c.TrustedProxies) > 0 || !(host == "localhost" || addrErr == nil && addr.IsLoopback()) {
 		return
 	}
-	r.add("client", c.Listen, Warning, "trusted_proxies names nobody: for what the web server in front sends, the app is told that server's address in X-Forwarded-For",
-		"trusted_proxies: 127.0.0.1, and let that server set X-Forwarded-For and X-Forwarded-Proto")
+	r.add("client", c.Listen, Warning, "trusted_proxies is empty, so the app sees the front web server's address in X-Forwarded-For instead of the client's",
+		"set trusted_proxies: 127.0.0.1, and make that server send X-Forwarded-For and X-Forwarded-Proto")
 }
 
 func behindHTTP(c *config.Config) bool {
@@ -59,7 +60,8 @@ func behindHTTP(c *config.Config) bool {
 }
 
 var (
-	// nginx's allow, and comparisons with $remote_addr, geo and map included.
+	// These match loopback addresses in allow directives, comparisons, and geo or map
+	// blocks.
 	allowsLocal = regexp.MustCompile(`(?:^|[\s;{])allow\s+["']?(?:127\.[0-9.]+(?:/[0-9]+)?|::1(?:/128)?|localhost)["']?\s*;`)
 	asksLocal   = regexp.MustCompile(`\$(?:remote_addr|realip_remote_addr|binary_remote_addr)\b[^;{]*(?:127\.0\.0|127\\\.0|::1)`)
 	geoLocal    = regexp.MustCompile(`^\s*["']?(?:127\.0\.0\.[0-9]+|127\.0\.0\.0/8|::1)["']?\s+[^\s;]+\s*;`)
@@ -67,7 +69,7 @@ var (
 	realFrom    = regexp.MustCompile(`(?m)^[^#\n]*\bset_real_ip_from\s+(?:127\.|::1|unix:|localhost)`)
 )
 
-// localLines returns the lines that let this machine in, at most a few.
+// localLines returns the numbers of the first ten lines that allow localhost.
 func localLines(data []byte) (lines []int) {
 	for n, line := range bytes.Split(data, []byte("\n")) {
 		text, _, _ := strings.Cut(string(line), "#")

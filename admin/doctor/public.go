@@ -9,7 +9,7 @@ import (
 	"oncegate/proxy/probe"
 )
 
-var errPublic = errors.New("must be http:// or https:// and a host, and nothing after it: https://shop.example")
+var errPublic = errors.New("must be an http:// or https:// URL without a path, such as https://shop.example")
 
 // ParsePublic checks the address for Options.Public.
 func ParsePublic(text string) error {
@@ -19,15 +19,15 @@ func ParsePublic(text string) error {
 	return nil
 }
 
-// public probes every route in every spelling of its path, by the way that senders take.
+// public probes every URL variant of every route through the public address.
 func (r *Report) public(ctx context.Context, o Options) {
 	c := o.Config
 	if c.PublicURL == nil || c.ProbeInterval == 0 {
-		r.add("probe", "-", Skipped, "a running oncegate won't notice when the web server stops sending it the webhooks", "set public_url, and leave probe_interval above 0")
+		r.add("probe", "-", Skipped, "periodic probes are off, so oncegate will not notice if webhooks start to bypass it", "set public_url, and keep probe_interval above 0")
 	}
 	public, ok := config.ParseOrigin(o.Public)
 	if !ok {
-		r.add("public", "-", Skipped, "whether senders reach oncegate was not tried", "--public https://shop.example tries it")
+		r.add("public", "-", Skipped, "not checked whether senders can reach oncegate", "run with --public https://shop.example")
 		return
 	}
 	for _, route := range c.Routes {
@@ -42,17 +42,17 @@ func (r *Report) public(ctx context.Context, o Options) {
 	}
 }
 
-// Probed judges a survey of one route. Spellings that are well are summed up by who
-// answered them, unless each is asked for.
+// Probed converts one route's probe results to findings. Successful probes with the same
+// response share one finding, unless each is true.
 func Probed(route *config.Route, at probe.Origin, results []probe.Result, each bool) (r Report) {
 	if len(results) == 0 {
-		r.add("public", route.Name, Skipped, fmt.Sprintf("not probed at %s: its match leaves out OPTIONS, and the app may take another probe for an event", at), "add OPTIONS to the methods of its match")
+		r.add("public", route.Name, Skipped, fmt.Sprintf("not probed at %s: the route does not match OPTIONS, and the app could mistake another method for an event", at), "add OPTIONS to the route's match.method")
 		return r
 	}
 	var replies []string
 	alike := map[string]int{}
 	for i, result := range results {
-		verdict, advice := judgeProbe(at, result, i == 0)
+		verdict, advice := probeVerdict(at, result, i == 0)
 		if verdict != OK || each {
 			r.add("public", at.String()+result.Target, verdict, result.String(), advice)
 		} else {
@@ -63,28 +63,31 @@ func Probed(route *config.Route, at probe.Origin, results []probe.Result, each b
 		}
 	}
 	for _, reply := range replies {
-		r.add("public", route.Name, OK, fmt.Sprintf("%s, %d of %d spellings: %s", at, alike[reply], len(results), reply), "")
+		r.add("public", route.Name, OK, fmt.Sprintf("%s, %d of %d URL variants: %s", at, alike[reply], len(results), reply), "")
 	}
 	if own := results[0]; own.By == probe.Oncegate && own.Mode != route.Mode {
-		r.add("public", route.Name, Fault, fmt.Sprintf("the oncegate at %s runs with mode %s, and this configuration says %s", at, own.Mode, route.Mode), "reload it; its log says why a reload failed")
+		r.add("public", route.Name, Error, fmt.Sprintf("the oncegate at %s runs with mode %s, but this configuration sets %s", at, own.Mode, route.Mode), "reload it, and check its log if the reload fails")
 	}
 	return r
 }
 
-func judgeProbe(at probe.Origin, r probe.Result, own bool) (v Verdict, advice string) {
+func probeVerdict(at probe.Origin, r probe.Result, own bool) (v Verdict, advice string) {
 	switch {
 	case r.By == probe.Oncegate, r.By == probe.Nobody, r.By == probe.None && !at.Public:
 		return OK, ""
 	case r.By == probe.None && own:
-		return Fault, "see that the address is the one that senders were told, and that oncegate runs"
+		return Error, "check that senders use this address and that oncegate is running"
 	case r.By == probe.None:
-		return Warning, "a firewall may drop this spelling; try again"
+		return Warning, "a firewall may be dropping this URL variant; try again"
 	case r.By == probe.Unsure:
-		return Warning, "see in the app's log whether the route's handler answered; if so, let the web server send this spelling to oncegate"
-	case r.Sure:
-		return Fault, "let the web server send the path to oncegate, in every server block and spelling; docs/guides/manual-setup.md has nginx's lines for it"
-	case r.Ours:
-		return Fault, "if the app runs the route's handler for it, send it to oncegate, which knows it; docs/reference/url-matching.md has the frameworks that do"
+		return Warning, "check in the app's log whether the webhook handler ran; if so, make the web server send this URL variant to oncegate"
+	case r.Common:
+		return Error, "make the web server send every variant of this path to oncegate, in every " +
+			"server block; see docs/guides/manual-setup.md for nginx"
+	case r.Matched:
+		return Error, "if the app runs the webhook handler for this URL, make the web server send " +
+			"it to oncegate; see docs/reference/url-matching.md"
 	}
-	return Warning, "if the app runs the route's handler for it, say path_ignore_case: true for another case, path_prefix in the place of path for further segments; docs/reference/url-matching.md has the frameworks that do"
+	return Warning, "if the app runs the webhook handler for this URL, set path_ignore_case: true, or use " +
+		"path_prefix instead of path; see docs/reference/url-matching.md"
 }

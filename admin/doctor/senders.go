@@ -8,7 +8,7 @@ import (
 	"oncegate/config"
 )
 
-// senders holds each route's times against what its sender does.
+// senders compares each route's retention and wait with its sender's behaviour.
 func (r *Report) senders(c *config.Config) {
 	for _, route := range c.Routes {
 		if route.Mode == config.ModeOff {
@@ -20,35 +20,35 @@ func (r *Report) senders(c *config.Config) {
 }
 
 func (r *Report) retention(c *config.Config, route *config.Route) {
-	kept := "claims are kept for " + text(route.Retention)
+	kept := "claims are kept for " + formatDuration(route.Retention)
 	switch {
 	case route.NeverRetries:
 		r.add("retention", route.Name, OK, kept+"; the sender never retries", "")
 	case route.RetriesFor == 0:
-		r.add("retention", route.Name, Warning, kept+"; how long the sender retries is not known", "say it: retry_window")
+		r.add("retention", route.Name, Warning, kept+"; the sender's retry period is not known", "set retry_window")
 	case route.Retention > route.RetriesFor:
-		r.add("retention", route.Name, OK, fmt.Sprintf("%s; the sender retries for %s", kept, text(route.RetriesFor)), "")
-	case slices.Contains(c.Store.AcceptWeak, "retention"):
-		r.add("retention", route.Name, Warning, fmt.Sprintf("%s, and the sender retries for %s (accepted)", kept, text(route.RetriesFor)), "")
+		r.add("retention", route.Name, OK, fmt.Sprintf("%s; the sender retries for %s", kept, formatDuration(route.RetriesFor)), "")
+	case slices.Contains(c.Store.AcceptRisks, "retention"):
+		r.add("retention", route.Name, Warning, fmt.Sprintf("%s, and the sender retries for %s (accepted)", kept, formatDuration(route.RetriesFor)), "")
 	default:
-		r.add("retention", route.Name, Fault, fmt.Sprintf("%s, and the sender retries for %s: a late retry runs again", kept, text(route.RetriesFor)), "raise retention")
+		r.add("retention", route.Name, Error, fmt.Sprintf("%s, but the sender retries for %s, so a late retry would run the event again", kept, formatDuration(route.RetriesFor)), "increase retention")
 	}
 }
 
 func (r *Report) wait(route *config.Route) {
-	waits := "a duplicate waits up to " + text(route.Wait)
+	waits := "a duplicate waits up to " + formatDuration(route.Wait)
 	switch {
 	case route.SenderTimeout == 0:
-		r.add("wait", route.Name, Warning, waits+"; how long the sender waits is not known", "say it: sender_timeout")
+		r.add("wait", route.Name, Warning, waits+"; the sender's timeout is not known", "set sender_timeout")
 	case route.Wait > route.SenderTimeout:
-		r.add("wait", route.Name, Fault, fmt.Sprintf("%s, and the sender gives up after %s", waits, text(route.SenderTimeout)), "lower wait")
+		r.add("wait", route.Name, Error, fmt.Sprintf("%s, but the sender times out after %s", waits, formatDuration(route.SenderTimeout)), "reduce wait")
 	default:
-		r.add("wait", route.Name, OK, fmt.Sprintf("%s; the sender waits for %s", waits, text(route.SenderTimeout)), "")
+		r.add("wait", route.Name, OK, fmt.Sprintf("%s; the sender waits for %s", waits, formatDuration(route.SenderTimeout)), "")
 	}
 }
 
-// text writes a duration as configurations do.
-func text(d time.Duration) string {
+// formatDuration formats a duration in the syntax of the configuration file.
+func formatDuration(d time.Duration) string {
 	if d >= 24*time.Hour && d%(24*time.Hour) == 0 {
 		return fmt.Sprintf("%dd", d/(24*time.Hour))
 	}

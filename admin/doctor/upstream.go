@@ -18,9 +18,9 @@ import (
 	"oncegate/transport/routing"
 )
 
-// upstreams sees whether the apps can be reached, and don't lead back here.
+// upstreams checks that each app is reachable and does not forward back to oncegate.
 func (r *Report) upstreams(ctx context.Context, o Options) {
-	seen := map[config.Upstream]bool{{}: true} // none at the top level
+	seen := map[config.Upstream]bool{{}: true} // skip an unset default upstream
 	for _, up := range append([]config.Upstream{o.Config.Upstream}, upstreamsOf(o.Config)...) {
 		if !seen[up] {
 			seen[up] = true
@@ -42,29 +42,30 @@ func (r *Report) upstream(ctx context.Context, o Options, up config.Upstream) {
 	defer cancel()
 	conn, err := dialUpstream(ctx, up)
 	if err != nil {
-		r.add("upstream", where, Fault, "can't be reached: "+dialReason(err), "start the app, or put upstream right")
+		r.add("upstream", where, Error, "cannot be reached: "+dialReason(err), "start the app, or fix the upstream setting")
 		return
 	}
 	conn.Close()
 	if up.Scheme == "fcgi" {
 		script := filepath.Join(up.Root, "index.php")
 		if _, err := os.Stat(script); err != nil {
-			r.add("upstream", where, Warning, "accepts connections, but "+script+" can't be looked at: "+reason(err),
-				"PHP-FPM must find it there; see whether root is the folder that holds index.php")
+			r.add("upstream", where, Warning, "accepts connections, but "+script+" cannot be accessed: "+reason(err),
+				"check that root is the directory in which PHP-FPM finds index.php")
 			return
 		}
-		r.add("upstream", where, OK, "accepts connections, and index.php is there", "")
+		r.add("upstream", where, OK, "accepts connections, and index.php exists", "")
 		r.scripts(o.Config, up)
 		return
 	}
 	if leadsBack(ctx, o, up) {
-		r.add("upstream", where, Fault, "leads back to oncegate: each delivery would go round for ever", "name the address at which the app alone answers")
+		r.add("upstream", where, Error, "leads back to oncegate, so deliveries would loop", "use an address that reaches the app directly")
 		return
 	}
 	r.add("upstream", where, OK, "accepts connections", "")
 }
 
-// scripts warns of those that a web server would run for a route's path, and FastCGI does not.
+// scripts warns about PHP scripts at a route's path. A web server would run them, but
+// oncegate's FastCGI client always runs index.php.
 func (r *Report) scripts(c *config.Config, up config.Upstream) {
 	for _, route := range c.RoutesAndQueues() {
 		p, _, _ := strings.Cut(route.Path, "?")
@@ -73,9 +74,9 @@ func (r *Report) scripts(c *config.Config, up config.Upstream) {
 		}
 		at := filepath.Join(up.Root, p)
 		for _, pattern := range []string{at + ".php", at + "/*.php"} {
-			if found, _ := filepath.Glob(pattern); len(found) > 0 { // a bad pattern finds none
-				r.add("upstream", "route "+route.Name, Warning, found[0]+" never runs: over fcgi root's index.php answers in its place, and its 200 makes an event done",
-					"if that is the handler, make the app's web server the upstream")
+			if found, _ := filepath.Glob(pattern); len(found) > 0 { // an invalid pattern matches nothing
+				r.add("upstream", "route "+route.Name, Warning, found[0]+" never runs: with FastCGI, index.php responds instead, and its 200 marks the event as done",
+					"if this script is the webhook handler, use the app's web server as the upstream")
 			}
 		}
 	}
@@ -93,7 +94,8 @@ func dialUpstream(ctx context.Context, up config.Upstream) (net.Conn, error) {
 	return (&net.Dialer{}).DialContext(ctx, network, up.Address)
 }
 
-// leadsBack pings the upstream. It asks for no route: a handler may take any method.
+// leadsBack reports whether oncegate responds at the upstream's address. It avoids the
+// routes' paths, because a webhook handler may run for any method.
 func leadsBack(ctx context.Context, o Options, up config.Upstream) bool {
 	var routes routing.Table[bool]
 	for _, route := range o.Config.Routes {
@@ -110,7 +112,7 @@ func leadsBack(ctx context.Context, o Options, up config.Upstream) bool {
 	return probe.Ping(ctx, client, "http://"+cmp.Or(publicHost(o), up.Host, "localhost"))
 }
 
-// publicHost is the host that the sender was told, if that is known.
+// publicHost returns the host that senders use, or "".
 func publicHost(o Options) string {
 	if u, err := url.Parse(o.Public); err == nil && u.Host != "" {
 		return u.Host
@@ -121,11 +123,11 @@ func publicHost(o Options) string {
 	return ""
 }
 
-// dialReason says why there was no connection, without the addresses.
+// dialReason returns a connection error's message without the addresses.
 func dialReason(err error) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), os.IsTimeout(err):
-		return "no answer in time"
+		return "timed out"
 	case errors.Is(err, io.EOF):
 		return "the connection was closed"
 	}

@@ -2,5 +2,5 @@
 
 package doctor
 
-// mayWrite finds nothing out here; serve will.
+// mayWrite does not check permissions on this platform.
 func mayWrite(string) error { return nil }

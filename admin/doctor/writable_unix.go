@@ -4,5 +4,5 @@ package doctor
 
 import "golang.org/x/sys/unix"
 
-// mayWrite says why this user can't make files in a folder, if that is so.
+// mayWrite returns an error if the current user cannot create files in dir.
 func mayWrite(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }

@@ -11,22 +11,23 @@ import (
 	"oncegate/verify"
 )
 
-// A coverage is the schemes by which a delivery was signed. What they sign is read
-// from their text here, and not asked of package verify, which is to be held to it.
+// A coverage lists the schemes that signed a delivery. It works out which fields they sign
+// independently of package verify, so that it can detect mistakes there.
 type coverage []verify.Spec
 
-// coverage returns the route's schemes, and of alternatives the first that holds.
+// coverage returns the route's schemes. Among alternatives, it picks the first that verifies
+// d.
 func (t *Trial) coverage(ctx context.Context, d *delivery.Delivery) coverage {
 	if t.Route.Verifier == nil {
 		return nil
 	}
 	specs, options := t.Route.Verifier.Source()
-	holds := func(s verify.Spec) bool {
+	matches := func(s verify.Spec) bool {
 		v, err := verify.Compile([]verify.Spec{s}, options)
 		return err == nil && v.Verify(ctx, d) == nil
 	}
 	for i, s := range specs {
-		if first := slices.IndexFunc(s.Any, holds); first >= 0 {
+		if first := slices.IndexFunc(s.Any, matches); first >= 0 {
 			specs[i] = s.Any[first]
 		}
 	}
@@ -37,29 +38,30 @@ func (t *Trial) coverage(ctx context.Context, d *delivery.Delivery) coverage {
 func (c coverage) body() bool {
 	return slices.ContainsFunc(c, func(s verify.Spec) bool {
 		overText := s.HMAC+s.ECDSA+s.RSA != "" || s.Ed25519
-		return overText && s.Signed == "" || names(&s, "body", "crc32", "sha256") || s.BodyHash != nil || s.Claims != nil && s.Claims.BodySHA256 != ""
+		return overText && s.Signed == "" || hasPlaceholder(&s, "body", "crc32", "sha256") || s.BodyHash != nil || s.Claims != nil && s.Claims.BodySHA256 != ""
 	})
 }
 
 // breaks reports whether an edit of a field must make the signature fail.
 func (c coverage) breaks(f fields.Field, edit fields.Edit) bool {
-	if f.Part.Header+f.Part.Query == "" && c.body() {
+	if f.Selector.Header+f.Selector.Query == "" && c.body() {
 		return true
 	}
 	return slices.ContainsFunc(c, func(s verify.Spec) bool {
-		at := relative(&s, f.Part)
-		if carries(&s, at) { // beside a right signature a wrong one may stand
+		at := relative(&s, f.Selector)
+		// An extra, invalid signature is allowed next to a valid one.
+		if carries(&s, at) {
 			return edit == fields.Dropped || edit == fields.Altered && !strings.Contains(s.Format, "{any}")
 		}
-		// What is absent may be signed as what is empty.
+		// A missing field may be signed in the same way as an empty one.
 		return signs(&s, at) && (edit != fields.Dropped || f.Value != "")
 	})
 }
 
-// relative returns a place as a scheme names it: from its form field and its item on.
-func relative(s *verify.Spec, at keyextract.Part) keyextract.Part {
+// relative makes a selector relative to the scheme's JSON form field and batch item.
+func relative(s *verify.Spec, at keyextract.Selector) keyextract.Selector {
 	switch {
-	case at.Form != s.Within:
+	case at.Form != s.JSONInForm:
 		at.JSON = ""
 	case at.JSON != "":
 		at.Form = ""
@@ -70,8 +72,8 @@ func relative(s *verify.Spec, at keyextract.Part) keyextract.Part {
 	return at
 }
 
-// carries reports whether a scheme's signature stands at a place.
-func carries(s *verify.Spec, at keyextract.Part) bool {
+// carries reports whether the selected field contains the scheme's signature.
+func carries(s *verify.Spec, at keyextract.Selector) bool {
 	if at.Header == "" {
 		return at.XML == "" && at.JSON == s.JSON && at.Form == s.Form && at.Query == s.Query && s.JSON+s.Form+s.Query != ""
 	}
@@ -80,10 +82,10 @@ func carries(s *verify.Spec, at keyextract.Part) bool {
 	})
 }
 
-// signs reports whether what stands at a place goes into a scheme's signed text.
-func signs(s *verify.Spec, at keyextract.Part) bool {
-	if t := s.Time; t != nil && names(s, "time") {
-		stamp := fields.Name(keyextract.Part{Header: t.Header, Query: t.Query, Form: t.Form, JSON: t.JSON})
+// signs reports whether the selected field is part of the scheme's signed text.
+func signs(s *verify.Spec, at keyextract.Selector) bool {
+	if t := s.Time; t != nil && hasPlaceholder(s, "time") {
+		stamp := fields.Name(keyextract.Selector{Header: t.Header, Query: t.Query, Form: t.Form, JSON: t.JSON})
 		if stamp != "" && strings.EqualFold(stamp, fields.Name(at)) {
 			return true
 		}
@@ -92,17 +94,17 @@ func signs(s *verify.Spec, at keyextract.Part) bool {
 	case at.Header != "" && s.Headers != nil:
 		return slices.ContainsFunc(s.Headers.Covered, func(name string) bool { return strings.EqualFold(name, at.Header) })
 	case at.Header != "":
-		return names(s, "header:"+at.Header, "listed:"+at.Header)
+		return hasPlaceholder(s, "header:"+at.Header, "listed:"+at.Header)
 	case at.Query != "":
-		return names(s, "query:"+at.Query, "query_lower:"+at.Query, "url", "target")
+		return hasPlaceholder(s, "query:"+at.Query, "query_lower:"+at.Query, "url", "target")
 	case at.Form != "":
-		return names(s, "form:"+at.Form) || names(s, "fields") && (s.Fields == nil || !slices.Contains(s.Fields.Except, at.Form))
+		return hasPlaceholder(s, "form:"+at.Form) || hasPlaceholder(s, "fields") && (s.Fields == nil || !slices.Contains(s.Fields.Except, at.Form))
 	}
-	return names(s, "json:"+at.JSON, "sorted_json") || strings.Contains(s.Signed, "{amount:"+at.JSON+",")
+	return hasPlaceholder(s, "json:"+at.JSON, "sorted_json") || strings.Contains(s.Signed, "{amount:"+at.JSON+",")
 }
 
-// names reports whether a scheme's template holds one of the placeholders.
-func names(s *verify.Spec, placeholders ...string) bool {
+// hasPlaceholder reports whether the scheme's template contains any of the placeholders.
+func hasPlaceholder(s *verify.Spec, placeholders ...string) bool {
 	text := strings.ToLower(strings.ReplaceAll(s.Signed, "?}", "}"))
 	return slices.ContainsFunc(placeholders, func(p string) bool { return strings.Contains(text, "{"+strings.ToLower(p)+"}") })
 }

@@ -17,15 +17,15 @@ import (
 	"oncegate/keyextract/fields"
 )
 
-// A Mutant is a genuine delivery that somebody without the secret has changed.
+// A Mutant is a genuine delivery that was modified without knowing the secret.
 type Mutant struct {
 	*delivery.Delivery
-	// Field says what was changed, and Edit how: "json /id", "dropped".
+	// Field and Edit describe the change, such as "json /id" and "dropped".
 	Field, Edit string
-	// Signed: something that is signed was changed, so it must be refused.
+	// Signed is true if signed data was changed, so the mutant must be rejected.
 	Signed bool
-	// Rekeys: the preset admits that its key is not signed, and something was changed
-	// that the key is read from. Any other mutant must be refused or be the same event.
+	// Rekeys is true if the change affects a key that the preset declares as unsigned. Every
+	// other mutant must be rejected or keep its event key.
 	Rekeys bool
 }
 
@@ -45,7 +45,7 @@ func (t *Trial) Mutants(ctx context.Context, d *delivery.Delivery) iter.Seq[Muta
 		}
 		for _, m := range encodings(d) {
 			m.Signed = signed.body() && !bytes.Equal(m.Body, d.Body)
-			m.Rekeys = t.rekeys(keyextract.Part{Digest: "body"})
+			m.Rekeys = t.rekeys(keyextract.Selector{Digest: "body"})
 			if !yield(m) {
 				return
 			}
@@ -54,32 +54,32 @@ func (t *Trial) Mutants(ctx context.Context, d *delivery.Delivery) iter.Seq[Muta
 }
 
 func (t *Trial) ofField(d *delivery.Delivery, f fields.Field, signed coverage) (all []Mutant) {
-	rekeys := t.rekeys(f.Part)
-	for _, edit := range []fields.Edit{fields.Altered, fields.Dropped, fields.DoubledLast, fields.DoubledHead} {
+	rekeys := t.rekeys(f.Selector)
+	for _, edit := range []fields.Edit{fields.Altered, fields.Dropped, fields.DoubledLast, fields.DoubledFirst} {
 		if edited := f.Edited(edit); edited != nil {
-			all = append(all, Mutant{edited, fields.Name(f.Part), string(edit), signed.breaks(f, edit), rekeys})
+			all = append(all, Mutant{edited, fields.Name(f.Selector), string(edit), signed.breaks(f, edit), rekeys})
 		}
 	}
-	if name := f.Part.Header; strings.Contains(name, "-") {
+	if name := f.Selector.Header; strings.Contains(name, "-") {
 		twin := fields.Clone(d)
 		twin.Header.Set(strings.ReplaceAll(name, "-", "_"), fields.Other(f.Value))
-		all = append(all, Mutant{twin, fields.Name(f.Part), "doubled, under a name that is the same to PHP", signed.breaks(f, fields.DoubledLast), false})
+		all = append(all, Mutant{twin, fields.Name(f.Selector), "duplicated under a name that PHP treats as the same", signed.breaks(f, fields.DoubledLast), false})
 	}
 	return all
 }
 
-// rekeys reports whether the preset admits that a change at a place makes another event.
-func (t *Trial) rekeys(at keyextract.Part) bool {
+// rekeys reports whether the preset allows a change to this field to produce a new event.
+func (t *Trial) rekeys(at keyextract.Selector) bool {
 	byBody := t.Route.OnMismatch == config.MismatchRun && at.Header+at.Query == ""
 	return !t.Route.KeySigned && (byBody || reads(t.Route.Preset.Key, at))
 }
 
-// reads reports whether one of a key's parts depends on what stands at a place. A
-// pointer into an item of a batch is the end of the place's.
-func reads(key []keyextract.Part, at keyextract.Part) bool {
-	return slices.ContainsFunc(key, func(p keyextract.Part) bool {
+// reads reports whether any of the key's selectors depends on the field at. Pointers are
+// compared by suffix, because the key's are relative to a batch item.
+func reads(key []keyextract.Selector, at keyextract.Selector) bool {
+	return slices.ContainsFunc(key, func(p keyextract.Selector) bool {
 		switch {
-		case p.When != nil && reads(placesOf(*p.When), at):
+		case p.When != nil && reads(selectorsOf(*p.When), at):
 			return true
 		case len(p.First) > 0:
 			return reads(p.First, at)
@@ -94,16 +94,16 @@ func reads(key []keyextract.Part, at keyextract.Part) bool {
 	})
 }
 
-// placesOf returns what a condition looks at.
-func placesOf(c keyextract.Condition) []keyextract.Part {
-	places := []keyextract.Part{{JSON: c.JSON, Header: c.Header, Query: c.Query, Form: c.Form, XML: c.XML}}
+// selectorsOf returns the fields that a condition reads.
+func selectorsOf(c keyextract.Condition) []keyextract.Selector {
+	selectors := []keyextract.Selector{{JSON: c.JSON, Header: c.Header, Query: c.Query, Form: c.Form, XML: c.XML}}
 	for _, inner := range c.All {
-		places = append(places, placesOf(inner)...)
+		selectors = append(selectors, selectorsOf(inner)...)
 	}
-	return places
+	return selectors
 }
 
-// encodings returns the delivery with its body written, or declared, in other ways.
+// encodings returns copies of d with different body encodings and content headers.
 func encodings(d *delivery.Delivery) (all []Mutant) {
 	add := func(edit, body string, header ...string) {
 		c := fields.WithBody(d, body)
@@ -113,13 +113,13 @@ func encodings(d *delivery.Delivery) (all []Mutant) {
 		all = append(all, Mutant{Delivery: c, Field: "body", Edit: edit})
 	}
 	body := string(d.Body)
-	add("behind a byte order mark", "\ufeff"+body)
-	add("behind a blank", " "+body)
-	add("with a line end", body+"\r\n")
+	add("with a byte order mark", "\ufeff"+body)
+	add("with a leading space", " "+body)
+	add("with a trailing newline", body+"\r\n")
 	add("twice", body+body)
 	add("cut off", body[:len(body)/2])
 	add("in UTF-16", strings.Join(strings.Split(body, ""), "\x00")+"\x00")
-	add("with JSON's escapes", strings.ReplaceAll(body, "i", `\u0069`))
+	add("with JSON escapes", strings.ReplaceAll(body, "i", `\u0069`))
 	add("with percent escapes", strings.ReplaceAll(body, "i", "%69"))
 	add("compressed", compressed(d.Body), "Content-Encoding", "gzip")
 	for _, coding := range []string{"gzip", "br", "identity"} {
@@ -134,23 +134,23 @@ func encodings(d *delivery.Delivery) (all []Mutant) {
 func compressed(body []byte) string {
 	var b strings.Builder
 	w := gzip.NewWriter(&b)
-	_, _ = w.Write(body) // a Builder takes everything
+	_, _ = w.Write(body) // writing to a Builder cannot fail
 	_ = w.Close()
 	return b.String()
 }
 
-// mutated tries the mutants of a sample.
-func (c *checker) mutated(ctx context.Context, s Sample, d *delivery.Delivery) {
+// checkMutants checks that no modified copy of a sample is wrongly accepted.
+func (c *checker) checkMutants(ctx context.Context, s Sample, d *delivery.Delivery) {
 	if c.Route.Verifier == nil {
 		return
 	}
 	key, keyErr := c.key(d)
 	var forged, rekeyed, admitted, unsigned []string
-	all, refused := 0, 0
+	all, rejected := 0, 0
 	for m := range c.Mutants(ctx, d) {
 		all++
 		if !c.verifies(ctx, m.Delivery) {
-			refused++
+			rejected++
 			continue
 		}
 		got, err := c.key(m.Delivery)
@@ -161,7 +161,7 @@ func (c *checker) mutated(ctx context.Context, s Sample, d *delivery.Delivery) {
 		case c.handshake(m.Delivery) != "" && c.handshake(d) == "":
 			rekeyed = append(rekeyed, m.String())
 		case keyErr != nil || err != nil && !unclaimed:
-			refused++
+			rejected++
 		case got != key && m.Rekeys:
 			admitted = append(admitted, m.Field)
 		case got != key:
@@ -170,25 +170,25 @@ func (c *checker) mutated(ctx context.Context, s Sample, d *delivery.Delivery) {
 			unsigned = append(unsigned, m.Field)
 		}
 	}
-	c.list(Fault, s.Name, "is accepted although something signed was changed", forged)
-	c.list(Fault, "key_signed", "a changed "+s.Name+" is accepted under another key, or under none", rekeyed)
+	c.list(Error, s.Name, "is accepted although signed data was changed", forged)
+	c.list(Error, "key_signed", "a changed "+s.Name+" is accepted with a different key or without one", rekeyed)
 	if forged == nil && rekeyed == nil {
-		c.add(OK, s.Name, "mutated %d times: %d refused, in the others nothing signed was changed", all, refused)
+		c.add(OK, s.Name, "tested %d modifications: %d were rejected, and the others changed no signed data", all, rejected)
 	}
 	if s.Name == "sample" {
-		c.list(Warning, "verify", "whoever holds a delivery can change what is not signed", unsigned)
-		if !c.Route.HasGuard {
-			c.list(Warning, "key", "whoever holds a delivery can make another event of it (a guard may help), by", admitted)
+		c.list(Warning, "verify", "anyone who has a delivery can change these unsigned fields", unsigned)
+		if !c.Route.HasSecondaryKey {
+			c.list(Warning, "key", "anyone who has a delivery can turn it into a new event (secondary_key may help) by changing", admitted)
 		}
 	}
 }
 
-// list adds a finding that names the first of some items, if there are any.
+// list adds a finding with the first few items. It does nothing if there are none.
 func (c *checker) list(level Level, field, text string, items []string) {
-	const most = 4
+	const limit = 4
 	items = slices.Compact(items)
-	if len(items) > most {
-		items = append(items[:most], fmt.Sprintf("and %d more", len(items)-most))
+	if len(items) > limit {
+		items = append(items[:limit], fmt.Sprintf("and %d more", len(items)-limit))
 	}
 	if len(items) > 0 {
 		c.add(level, field, "%s: %s", text, strings.Join(items, "; "))

@@ -13,11 +13,11 @@ import (
 	"oncegate/provider"
 )
 
-// file is a provider file, field by field.
+// A file maps the fields of a provider file to their YAML values.
 type file map[string]string
 
-// sound has GitHub's published example for its vector.
-var sound = file{
+// validFile uses GitHub's published example as its test vector.
+var validFile = file{
 	"verify":  `{hmac: sha256, header: X-Sig}`,
 	"key":     `{json: /id}`,
 	"retries": `{for: 1d}`,
@@ -26,10 +26,10 @@ var sound = file{
 	"vectors": `{secret: "It's a Secret to Everybody", body: "Hello, World!", header: {X-T: "1767225600", X-Sig: 757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17}}`,
 }
 
-// preset reads the sound file with these fields in the place of its own.
+// preset loads validFile with f's fields replacing its own.
 func (f file) preset(t *testing.T) *provider.Preset {
 	t.Helper()
-	all, text := maps.Clone(sound), ""
+	all, text := maps.Clone(validFile), ""
 	maps.Copy(all, f)
 	for field, value := range all {
 		text += field + ": " + value + "\n"
@@ -46,32 +46,32 @@ func (f file) preset(t *testing.T) *provider.Preset {
 }
 
 func TestCheck(t *testing.T) {
-	if report, err := Check(t.Context(), sound.preset(t)); err != nil || report.Count(OK) != len(report) {
+	if report, err := Check(t.Context(), validFile.preset(t)); err != nil || report.Count(OK) != len(report) {
 		t.Fatal(report, err)
 	}
 	for finding, f := range map[string]file{
-		"FAULT sample is missing":                       {"sample": "{}"},
-		"FAULT sample can't be signed":                  {"verify": "{hmac: sha256, query: sig}"},
-		"FAULT sample is not what the scheme needs":     {"verify": `{hmac: sha256, header: X-Sig, signed: "{header:X-No}{body}"}`},
-		"FAULT sample would not be claimed":             {"key": "{json: /ID}"},
-		"FAULT sample is taken for the handshake":       {"handshakes": "{name: ping, when: {json: /shop, present: true}}"},
-		"FAULT sample is accepted whatever the route's": {"verify": "{hmac: sha256, header: X-Sig, secrets: 5d41402abc4b2a76b9719d911017c592}"},
-		"FAULT sample.key says":                         {"sample": `{body: '{"id":"e1"}', key: e2}`},
-		"FAULT key is the same for sample and probe":    {"key": "{json: /shop}"},
-		`FAULT key is "#1" for the sample and "#2"`:     {"key": "{json: /try}"},
-		`FAULT key is "a" for the sample and "b"`:       {"key": "{header: X-Id}", "sample": "{body: x, header: {X-Id: a}, retry_header: {x-id: b}}"},
-		"FAULT key_signed a changed sample is accepted": {"key": "{header: X-Id}", "key_signed": "true"},
-		"or under none: header X-Id dropped":            {"handshakes": "{name: ping, when: {header: X-Id, present: false}}"},
-		"FAULT on_mismatch the retry has another body":  {"key": "{header: X-Id}"},
-		"FAULT statuses the provider gives up after":    {"retries": `{final: "4xx but 429"}`},
-		"FAULT retries.final what is refused never":     {"retries": "{final: any answer}"},
-		"FAULT vectors[0] signature mismatch":           {"verify": `{hmac: sha256, header: X-Sig, signed: "v0:{body}"}`},
-		"FAULT vectors[0] it was signed in the year 19": {"verify": "{hmac: sha256, header: X-Sig, time: {header: X-T, unit: ms}}"},
-		"warning key whoever holds a delivery can make": {"key": "{header: X-Id}"},
-		"what is not signed: json /try; json /shop":     {"verify": `{hmac: sha256, header: X-Sig, signed: "{json:/id}"}`},
-		"warning vectors there is none":                 {"vectors": "[]"},
+		"ERROR sample is missing":                          {"sample": "{}"},
+		"ERROR sample cannot be signed":                    {"verify": "{hmac: sha256, query: sig}"},
+		"ERROR sample does not fit the signature scheme":   {"verify": `{hmac: sha256, header: X-Sig, signed: "{header:X-No}{body}"}`},
+		"ERROR sample would not be claimed":                {"key": "{json: /ID}"},
+		"ERROR sample matches the handshake":               {"handshakes": "{name: ping, when: {json: /shop, present: true}}"},
+		"ERROR sample is accepted regardless":              {"verify": "{hmac: sha256, header: X-Sig, secrets: 5d41402abc4b2a76b9719d911017c592}"},
+		"ERROR sample.key is":                              {"sample": `{body: '{"id":"e1"}', key: e2}`},
+		"ERROR key is the same for sample and probe":       {"key": "{json: /shop}"},
+		`ERROR key is "#1" for the sample and "#2"`:        {"key": "{json: /try}"},
+		`ERROR key is "a" for the sample and "b"`:          {"key": "{header: X-Id}", "sample": "{body: x, header: {X-Id: a}, retry_header: {x-id: b}}"},
+		"ERROR key_signed a changed sample is accepted":    {"key": "{header: X-Id}", "key_signed": "true"},
+		"or without one: header X-Id dropped":              {"handshakes": "{name: ping, when: {header: X-Id, present: false}}"},
+		"ERROR on_mismatch the retry has a different body": {"key": "{header: X-Id}"},
+		"ERROR statuses the provider gives up after":       {"retries": `{final: "4xx but 429"}`},
+		"ERROR retries.final the provider never retries":   {"retries": "{final: any response}"},
+		"ERROR vectors[0] signature mismatch":              {"verify": `{hmac: sha256, header: X-Sig, signed: "v0:{body}"}`},
+		"ERROR vectors[0] it was signed in the year 19":    {"verify": "{hmac: sha256, header: X-Sig, time: {header: X-T, unit: ms}}"},
+		"warning key anyone who has a delivery can turn":   {"key": "{header: X-Id}"},
+		"unsigned fields: json /try; json /shop":           {"verify": `{hmac: sha256, header: X-Sig, signed: "{json:/id}"}`},
+		"warning vectors none given":                       {"vectors": "[]"},
 	} {
-		t.Run("P10 "+finding, func(t *testing.T) {
+		t.Run(finding, func(t *testing.T) {
 			if report, err := Check(t.Context(), f.preset(t)); !strings.Contains(fmt.Sprint(report), finding) {
 				t.Error(report, err)
 			}
@@ -79,7 +79,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestMutantsKnowWhatIsSigned: else a verifier that overlooks a field would pass.
+// If Mutant.Signed were wrong, a verifier that ignores a field would pass the checks.
 func TestMutantsKnowWhatIsSigned(t *testing.T) {
 	trial, err := NewTrial(file{"verify": `{hmac: sha256, header: X-Sig, signed: "{header:x-id}.{time}.{json:/id}", time: {header: X-T}}`}.preset(t))
 	if err != nil {

@@ -10,38 +10,40 @@ import (
 	"oncegate/provider"
 )
 
-// usualStatus is what a refusal is answered unless statuses says otherwise.
-func usualStatus(word string) int {
+// defaultStatus returns the default HTTP status for a rejection.
+func defaultStatus(word string) int {
 	return cmp.Or(map[string]int{"malformed": 400, "unverified": 401, "mismatch": 409, "unkeyed": 422, "unreached": 502, "unknown": 504}[word], 503)
 }
 
-// statuses looks for refusals that the provider takes for the end, although they can
-// be mended: a secret that is being changed, a clock, a store.
+// statuses checks that the provider retries after every kind of rejection. The cause may be
+// temporary, such as a secret rotation or a store outage.
 func (c *checker) statuses() {
 	p := c.preset
 	if p.Mode == "observe" || p.Retries.Never {
 		return
 	}
 	for _, final := range p.Retries.Final {
-		if final == "any answer" {
+		if final == "any response" {
 			if config.Fallback(p.OnStoreOutage) != config.FallbackForward || config.Fallback(p.OnOverload) != config.FallbackForward {
-				c.add(Fault, "retries.final", "what is refused never comes again; say on_store_outage: forward and on_overload: forward")
+				c.add(Error, "retries.final", "the provider never retries a rejected delivery; set on_store_outage: forward and on_overload: forward")
 			}
 			continue
 		}
 		ends := finalStatuses(final)
 		if ends == nil {
-			c.add(Fault, "retries.final", `%q names no status; write "410", "4xx", "4xx but 429", "all but 5xx" or "any answer"`, final)
+			c.add(Error, "retries.final", `%q is not a status pattern; use a value such as "410", "4xx", "4xx but 429", "all but 5xx" or "any response"`, final)
 			continue
 		}
-		lost := slices.DeleteFunc(provider.StatusWords(), func(word string) bool { return !ends(cmp.Or(p.Statuses[word], usualStatus(word))) })
+		lost := slices.DeleteFunc(provider.ConfigurableResults(), func(word string) bool { return !ends(cmp.Or(p.Statuses[word], defaultStatus(word))) })
 		if len(lost) > 0 {
-			c.add(Fault, "statuses", "the provider gives up after %s, so a refusal would lose the event; name a status that it retries, as in statuses: {%s: 503}", final, strings.Join(lost, ": 503, "))
+			c.add(Error, "statuses", "the provider gives up after %s, so a rejection would lose the event; use a "+
+				"status that it retries, such as statuses: {%s: 503}", final, strings.Join(lost, ": 503, "))
 		}
 	}
 }
 
-// finalStatuses returns the set that an item of retries.final describes; nil: none.
+// finalStatuses parses an item of retries.final into a predicate. It returns nil if the item
+// is invalid.
 func finalStatuses(final string) func(status int) bool {
 	class, _, _ := strings.Cut(final, " ")
 	_, but, _ := strings.Cut(final, " but ")

@@ -16,21 +16,22 @@ import (
 	"oncegate/verify/signing"
 )
 
-// A Trial is a preset on a route of its own, with keys that were made for it.
+// A Trial is a test route for a preset, with newly generated secrets.
 type Trial struct {
 	Route *config.Route
-	// Secret is the route's, where it needs one; TestKey stands for the keys that it
-	// would fetch, and is empty where it fetches none.
+	// Secret is the route's secret. TestKey replaces the keys that the route would download,
+	// and is empty if there are none.
 	Secret, TestKey string
 
 	warnings []string
 }
 
-// NewTrial compiles the preset as serve would. Its route asks nobody for anything.
+// NewTrial compiles a preset as serve would, except that the route makes no network
+// requests.
 func NewTrial(p *provider.Preset) (*Trial, error) {
 	secret, err := signing.NewSecret(p.Verify)
 	if errors.Is(err, signing.ErrCannotSign) {
-		secret, err = rand.Text(), nil // for the API that keys are fetched from, if at all
+		secret, err = rand.Text(), nil // only used, if at all, to authenticate key downloads
 	}
 	t := &Trial{Secret: secret}
 	if _, fetches := verify.WithTestKey(p.Verify, ""); fetches && err == nil {
@@ -46,28 +47,28 @@ func NewTrial(p *provider.Preset) (*Trial, error) {
 	return t, err
 }
 
-// A Sample is one of a preset's deliveries, under the name of its field.
+// A Sample is an example delivery, named after its field in the provider file.
 type Sample struct {
 	Name string
 	provider.Sample
 }
 
-// Samples returns those of the sample, its retry and the probe that the preset has.
+// Samples returns the preset's sample, retry and probe, omitting any that it lacks.
 func (t *Trial) Samples() (all []Sample) {
 	s := t.Route.Sample
 	if !s.Empty() {
 		all = append(all, Sample{"sample", s})
 	}
 	if s.Retry != "" || s.RetryHeader != nil {
-		all = append(all, Sample{"sample.retry", s.Again()})
+		all = append(all, Sample{"sample.retry", s.Retried()})
 	}
-	if probe := t.Route.Probe.Over(s); !probe.Empty() {
+	if probe := t.Route.Probe.AsSample(s); !probe.Empty() {
 		all = append(all, Sample{"probe", probe})
 	}
 	return all
 }
 
-// Sign returns a sample as the provider would send it to the route at that moment.
+// Sign returns the sample as the provider would send it at the given time.
 func (t *Trial) Sign(s provider.Sample, at time.Time) (*delivery.Delivery, error) {
 	d := s.Delivery("")
 	d.Target, d.Arrived = strings.TrimSuffix(t.Route.Path+"?"+d.RawQuery(), "?"), at
@@ -81,7 +82,8 @@ func (t *Trial) verifies(ctx context.Context, d *delivery.Delivery) bool {
 	return t.Route.Verifier == nil || t.Route.Verifier.Verify(ctx, d) == nil
 }
 
-// key returns the delivery's event keys as one text; empty where the route reads none.
+// key returns the delivery's event keys joined by spaces, or "" if the route has no key
+// rule.
 func (t *Trial) key(d *delivery.Delivery) (string, error) {
 	if t.Route.Rules == nil {
 		return "", nil
@@ -90,10 +92,10 @@ func (t *Trial) key(d *delivery.Delivery) (string, error) {
 	return strings.Join(values.Keys, " "), err
 }
 
-// handshake returns the name of the handshake whose shape a delivery has; empty: none.
+// handshake returns the name of the handshake that d matches, or "".
 func (t *Trial) handshake(d *delivery.Delivery) string {
 	for _, h := range t.Route.Handshakes {
-		if holds, err := h.When.Holds(keyextract.Parse(d)); err == nil && holds && slices.Contains(h.Methods, d.Method) {
+		if matches, err := h.When.Matches(keyextract.Parse(d)); err == nil && matches && slices.Contains(h.Methods, d.Method) {
 			return h.Name
 		}
 	}

@@ -15,14 +15,14 @@ import (
 
 func (c *checker) vectors(ctx context.Context) {
 	if len(c.preset.Vectors) == 0 && c.Route.Verifier != nil {
-		c.add(Warning, "vectors", "there is none, so only oncegate's own signatures were tried; add a delivery that the provider signed")
+		c.add(Warning, "vectors", "none given, so only oncegate's own signatures were tested; add a delivery that the provider signed")
 	}
 	for i, v := range c.preset.Vectors {
 		field := fmt.Sprintf("vectors[%d]", i)
 		if err := c.vector(ctx, v); err != nil {
-			c.add(Fault, field, "%v", err)
+			c.add(Error, field, "%v", err)
 		} else {
-			c.add(OK, field, "somebody else's signature verifies")
+			c.add(OK, field, "the independently signed delivery verifies")
 		}
 	}
 }
@@ -30,14 +30,14 @@ func (c *checker) vectors(ctx context.Context) {
 func (c *checker) vector(ctx context.Context, v provider.Vector) error {
 	to, err := url.Parse(cmp.Or(v.URL, provider.ExampleURL))
 	if err != nil || to.Host == "" {
-		return errors.New("its url must be the whole address, as in https://shop.example/hook")
+		return errors.New("url must be absolute, such as https://shop.example/hook")
 	}
 	verifier, err := c.verifierOf(v, to)
 	if err != nil {
-		return fmt.Errorf("its secret or params don't suit the scheme: %w", err)
+		return fmt.Errorf("the secret or params do not fit the scheme: %w", err)
 	}
 	d := provider.Sample{Method: v.Method, Header: v.Header, Body: v.Body}.WithDefaults(c.preset.Methods).Delivery(to.RequestURI())
-	// It is held against the time that it bears itself.
+	// Verify the vector as of its own timestamp.
 	var signed time.Time
 	d.Arrived = c.now
 	err = verifier.Watch(ctx, d, func(seen verify.Comparison) { signed = cmp.Or(signed, seen.At) })
@@ -45,15 +45,16 @@ func (c *checker) vector(ctx context.Context, v provider.Vector) error {
 		d.Arrived = signed
 		err = verifier.Verify(ctx, d)
 	}
-	// Of a token the time is not reported; stale says that its signature fits.
+	// Watch does not report a token's time. A Stale error still means that the signature is
+	// valid.
 	if e, ok := errors.AsType[*verify.Error](err); ok && e.Kind != verify.Stale {
-		return fmt.Errorf("%w; compare signed, format and encoding with the documentation, and the body byte by byte", err)
+		return fmt.Errorf("%w; compare signed, format and encoding with the provider's documentation, and check that the body is exact", err)
 	}
 	if year := d.Arrived.Year(); year < 2000 || year > 2200 {
-		return fmt.Errorf("it was signed in the year %d: is time.unit right?", year)
+		return fmt.Errorf("it was signed in the year %d; check time.unit", year)
 	}
 	if key, err := c.key(d); v.Key != "" && (err != nil || key != v.Key) {
-		return fmt.Errorf("its key is to be %q, and the key rule finds %q", v.Key, key)
+		return fmt.Errorf("the expected key is %q, but the key rule finds %q", v.Key, key)
 	}
 	return nil
 }

@@ -1,9 +1,9 @@
-// Package session says who an operator is: by a token, or by a login that a token began.
+// Package session authenticates operators by token or dashboard session.
 //
-// A session is a signed text, and its key is the token's secret. So every replica that
-// knows the token knows the session, with a store or without; it ends when its time is
-// over or the token is changed; and whoever can write to the store can't make one. Only
-// that a session was ended early is kept in the store.
+// A session is a cookie that is signed with the token's secret. Any replica that has the
+// token can verify it without the store, and write access to the store is not enough to
+// forge one. A session ends when it expires or the token changes. The store records only
+// logouts and used login links.
 package session
 
 import (
@@ -24,15 +24,15 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// A Token lets its holder ask, and decide where it is not read-only.
+// A Token authenticates an operator.
 type Token struct {
-	// Name says who the holder is.
+	// Name identifies the token in the audit log.
 	Name     string
 	Secret   string
 	ReadOnly bool
 }
 
-// Who is what stands beside the decisions of a person who holds the token.
+// Who returns the name under which a person who uses this token appears in the audit log.
 func (t Token) Who(person string) string {
 	if person == "" || person == t.Name {
 		return t.Name
@@ -40,9 +40,9 @@ func (t Token) Who(person string) string {
 	return t.Name + " for " + person
 }
 
-// Whose returns the token with this secret. It compares with all of them, each
-// in constant time, by digests of one length.
-func Whose(tokens []Token, secret string) (who Token, ok bool) {
+// Lookup returns the token with the given secret. To avoid timing leaks, it compares
+// fixed-length digests of all tokens in constant time.
+func Lookup(tokens []Token, secret string) (who Token, ok bool) {
 	given := sha256.Sum256([]byte(secret))
 	for _, t := range tokens {
 		own := sha256.Sum256([]byte(t.Secret))
@@ -57,50 +57,50 @@ func Whose(tokens []Token, secret string) (who Token, ok bool) {
 type Session struct {
 	Token   Token     `json:"-"`
 	ID      string    `json:"id"`
-	Person  string    `json:"person,omitempty"` // as they call themselves
+	Person  string    `json:"person,omitempty"` // a self-reported name
 	Expires time.Time `json:"expires"`
 }
 
-// ErrEnded says that a text is no session, or no longer.
+// ErrEnded means that a session is invalid, expired or logged out.
 var ErrEnded = errors.New("the session has ended")
 
-// ErrTooMany says that a token has ended more sessions than people do.
-var ErrTooMany = errors.New("too many sessions of this token were ended; changing it ends all")
+// ErrTooMany means that a token has reached its limit of recorded logouts.
+var ErrTooMany = errors.New("too many sessions of this token have logged out; change the token to end all of its sessions")
 
 const (
 	// TicketTime is how long a ticket may be redeemed.
-	TicketTime = 2 * time.Minute
-	storeTime  = 10 * time.Second
-	maxPerson  = 40
-	maxEnded   = 512 // of one token
-	maxID      = 64
-	maxSkew    = time.Hour // between replicas' clocks
+	TicketTime   = 2 * time.Minute
+	storeTimeout = 10 * time.Second
+	maxPerson    = 40
+	maxEnded     = 512 // per token
+	maxID        = 64
+	maxSkew      = time.Hour // between replicas' clocks
 )
 
-// What a text is signed as; one never passes for another.
+// These prefixes keep a signature for one purpose from being valid for another.
 const (
 	asCookie = "oncegate cookie "
 	asTicket = "oncegate ticket "
 	asCSRF   = "oncegate form "
 )
 
-// New begins a session.
-func New(t Token, person string, lasts time.Duration) *Session {
+// New creates a session that expires after the given duration.
+func New(t Token, person string, ttl time.Duration) *Session {
 	runes := []rune(strings.TrimSpace(person))
-	return &Session{Token: t, ID: rand.Text(), Person: string(runes[:min(len(runes), maxPerson)]), Expires: time.Now().Add(lasts)}
+	return &Session{Token: t, ID: rand.Text(), Person: string(runes[:min(len(runes), maxPerson)]), Expires: time.Now().Add(ttl)}
 }
 
-// Ticket returns a text for a link, by which one login can be had, once.
+// Ticket returns a single-use value for a login link.
 func Ticket(t Token, person string) string { return New(t, person, TicketTime).signed(asTicket) }
 
-// Cookie returns the text that Check takes.
+// Cookie returns the signed session, which Manager.Check verifies.
 func (s *Session) Cookie() string { return s.signed(asCookie) }
 
-// CSRF returns what this session's forms carry.
+// CSRF returns the CSRF token for the session's forms.
 func (s *Session) CSRF() string { return mac(s.Token, asCSRF+s.ID) }
 
 func (s *Session) signed(as string) string {
-	text, _ := json.Marshal(s) // strings and a time of our era always marshal
+	text, _ := json.Marshal(s) // cannot fail for these fields
 	payload := base64.RawURLEncoding.EncodeToString(text)
 	return payload + "." + mac(s.Token, as+payload)
 }
@@ -113,14 +113,16 @@ func mac(t Token, text string) string {
 
 // A Manager checks and ends sessions. Its methods may be called concurrently.
 type Manager struct {
-	// Tokens returns the tokens that stand now.
+	// Tokens returns the currently valid tokens.
 	Tokens func() []Token
 	Shared fleet.Registry
-	// Longest returns how long a session lasts.
+	// Longest returns the maximum lifetime of a session.
 	Longest func() time.Duration
 
-	mu    sync.Mutex                      // guards ended
-	ended map[string]map[string]time.Time // by token and ID, what this replica ended until it expires: the store may be away
+	mu sync.Mutex // guards ended
+	// Sessions that ended on this replica, with their expiry times, by token name and
+	// session ID. This makes logout work while the store is down.
+	ended map[string]map[string]time.Time
 }
 
 func (m *Manager) open(as, signed string) (*Session, error) {
@@ -138,21 +140,22 @@ func (m *Manager) open(as, signed string) (*Session, error) {
 	return nil, ErrEnded
 }
 
-// valid holds a session to what New makes: whoever has a token, a read-only one too, can
-// sign any, and its end is written to the store.
+// valid checks that New could have created the session. Any token holder, even a read-only
+// one, can sign a session of any size and lifetime, and logging out writes its ID to the
+// store.
 func (m *Manager) valid(s *Session) bool {
 	left := time.Until(s.Expires)
 	return left > 0 && left <= m.Longest()+maxSkew && len(s.ID) <= maxID && utf8.RuneCountInString(s.Person) <= maxPerson
 }
 
-// Check returns a cookie's session, or ErrEnded. Where the store can't say whether another
-// replica has ended it, Check returns both the session and the store's error.
+// Check returns a cookie's session, or ErrEnded. If it cannot ask the store whether the
+// session was logged out elsewhere, it returns both the session and the store's error.
 func (m *Manager) Check(ctx context.Context, cookie string) (*Session, error) {
 	s, err := m.open(asCookie, cookie)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, storeTime)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	revoked, err := m.Shared.Revoked(ctx, s.ID)
 	m.mu.Lock()
@@ -163,14 +166,15 @@ func (m *Manager) Check(ctx context.Context, cookie string) (*Session, error) {
 	return s, err
 }
 
-// End ends a session on all replicas; with the store's error, on this one alone. ErrEnded
-// says that it had ended before, ErrTooMany that it goes on.
+// End ends a session on all replicas. If it returns a store error, the session has ended
+// only on this replica. It returns ErrEnded if the session had already ended, and ErrTooMany
+// if the session remains valid.
 func (m *Manager) End(ctx context.Context, s *Session) error {
-	here, room := m.endHere(s)
-	if !room {
+	here, recorded := m.endHere(s)
+	if !recorded {
 		return ErrTooMany
 	}
-	ctx, cancel := context.WithTimeout(ctx, storeTime)
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	before, err := m.Shared.Revoke(ctx, s.ID, time.Until(s.Expires)+maxSkew)
 	if here || before {
@@ -179,7 +183,7 @@ func (m *Manager) End(ctx context.Context, s *Session) error {
 	return err
 }
 
-func (m *Manager) endHere(s *Session) (before, room bool) {
+func (m *Manager) endHere(s *Session) (before, recorded bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ended == nil {
@@ -191,16 +195,16 @@ func (m *Manager) endHere(s *Session) (before, room bool) {
 	ended, now := m.ended[s.Token.Name], time.Now()
 	maps.DeleteFunc(ended, func(_ string, expires time.Time) bool { return now.After(expires) })
 	_, before = ended[s.ID]
-	room = before || len(ended) < maxEnded
-	if room {
+	recorded = before || len(ended) < maxEnded
+	if recorded {
 		ended[s.ID] = s.Expires
 	}
-	return before, room
+	return before, recorded
 }
 
-// Redeem begins a session for a ticket, or returns ErrEnded. While the store is away, which
-// is when the page is wanted, a ticket is good once on each replica.
-func (m *Manager) Redeem(ctx context.Context, ticket string, lasts time.Duration) (*Session, error) {
+// Redeem exchanges a ticket for a session, or returns ErrEnded. Operators need the dashboard
+// during a store outage, so a ticket then works once per replica.
+func (m *Manager) Redeem(ctx context.Context, ticket string, ttl time.Duration) (*Session, error) {
 	s, err := m.open(asTicket, ticket)
 	if err == nil {
 		err = m.End(ctx, s)
@@ -208,5 +212,5 @@ func (m *Manager) Redeem(ctx context.Context, ticket string, lasts time.Duration
 	if errors.Is(err, ErrEnded) || errors.Is(err, ErrTooMany) {
 		return nil, ErrEnded
 	}
-	return New(s.Token, s.Person, lasts), nil
+	return New(s.Token, s.Person, ttl), nil
 }

@@ -26,7 +26,7 @@ services:
     # Allow for drain_timeout plus store_timeout plus 10s.
     stop_grace_period: 40s
     environment:
-      ONCEGATE_KILLED_AFTER: 40s
+      ONCEGATE_TERMINATION_GRACE_PERIOD: 40s
   app:
     image: registry.example/shop:42
     stop_grace_period: 60s

@@ -5,6 +5,6 @@ routes:
     path: /stripe/webhook
     provider: stripe
     secrets: file:/run/secrets/stripe
-    record: full     # keep the requests of done events for retries; they may contain personal data
+    store_requests: full     # keep the requests of done events for retries; they may contain personal data
     tags: {order: {json: /data/object/metadata/order_id}}     # search with: oncegate events list --tag order=4471
     on_unknown: hold     # if an outcome is unknown, wait for an operator's decision

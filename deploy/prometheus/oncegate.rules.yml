@@ -1,27 +1,22 @@
-# Alerts for oncegate. Each one's runbook_url leads to what it means and what to
-# do: docs/guides/runbook.md. `severity: page` is for what can't wait until the morning:
-# events are being refused, lost, or possibly run twice.
+# Prometheus alerts for oncegate. Load this file with rule_files in prometheus.yml.
 #
-# The links lead to the Debian package's copy of the runbook. To lead them to a copy
-# on the web, name its folder in prometheus.yml:
+# Alerts with `severity: page` need immediate attention, because events are being rejected,
+# delayed or lost. Alerts with `severity: ticket` can wait.
 #
-#   global: {external_labels: {oncegate_docs: https://git.example/oncegate/blob/main/docs}}
+# Each alert has a runbook_url and a dashboard_url. By default, they point to the Debian
+# package's copy of docs/guides/runbook.md and to 127.0.0.1:9181. To change them, set the
+# external labels oncegate_docs (the URL of the docs folder) and oncegate_dashboard (your
+# admin_url) in prometheus.yml.
 #
-# Each one's page_url leads to its screen of oncegate's page (docs/guides/dashboard.md), through a
-# tunnel to 127.0.0.1:9181, or at the external label oncegate_page: your admin_url.
+# The `instance` label identifies a replica. The `job` and `namespace` labels identify an
+# app. Only the leader replica reports claim counts.
 #
-# Load it with rule_files in prometheus.yml. A replica is told apart by
-# `instance`, an app's oncegates from another's by `job` and, in Kubernetes,
-# `namespace`; figures of the store (claims, unfinished, oldest) come from the one
-# replica that takes them.
-#
-# Where a single event is to be told, what a process has counted since its start
-# is looked at beside the increase: Prometheus sees none in a counter of a new
-# replica that stands at one when it is first scraped.
+# Some rules also check a counter's absolute value shortly after startup, because increase()
+# misses a counter that is already 1 at the first scrape.
 groups:
   - name: oncegate
     rules:
-      - alert: OncegateGone
+      - alert: OncegateDown
         expr: |
           (group by (job, namespace) (last_over_time(oncegate_build_info[1d]))
               unless group by (job, namespace) (oncegate_build_info))
@@ -29,32 +24,32 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "No oncegate{{ with $labels.job }} of {{ . }}{{ end }} is scraped any more."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegategone'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          summary: "Prometheus cannot scrape any oncegate replica{{ with $labels.job }} of {{ . }}{{ end }}."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatedown'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateBypassed
         expr: max by (job, namespace, route) (oncegate_probes{responder="other"}) > 0
         labels: {severity: page}
         annotations:
-          summary: "Requests for {{ $labels.route }} go round oncegate: duplicates reach the app."
+          summary: "Requests for {{ $labels.route }} can bypass oncegate, so duplicates can reach the app."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatebypassed'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
-      - alert: OncegateProbeUnanswered
+      - alert: OncegateProbeFailing
         expr: min by (job, namespace, route) (oncegate_probes{responder="none"}) > 0
         for: 20m
         labels: {severity: ticket}
         annotations:
-          summary: "The public address of {{ $labels.route }} does not answer oncegate's probes: a way round would not be noticed."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateprobeunanswered'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
+          summary: "The public URL of {{ $labels.route }} does not respond to probes, so a bypass would go unnoticed."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateprobefailing'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
-      - alert: OncegateStoreOut
-        # The last part is for a store that takes some writes, and has no room for new claims.
+      - alert: OncegateStoreUnavailable
+        # The last condition detects a full store that accepts some writes but no new claims.
         expr: |
           min by (job, namespace, instance) (oncegate_store_up) == 0
-            or min by (job, namespace, instance) (oncegate_store_fit) == 0
+            or min by (job, namespace, instance) (oncegate_store_usable) == 0
             or (sum by (job, namespace, instance) (increase(oncegate_deliveries_total{result=~"unavailable|unclaimed"}[2m]))
                 > sum by (job, namespace, instance) (increase(oncegate_deliveries_total{result=~"fresh|accepted"}[2m]))
               and sum by (job, namespace, instance) (increase(oncegate_store_errors_total[2m])) > 0
@@ -62,29 +57,29 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} can't reach its store, can't write to it, or must not use it: webhooks are refused, or forwarded without a claim."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatestoreout'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          summary: "{{ $labels.instance }} cannot use its store. Webhooks are being rejected or forwarded without a claim."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatestoreunavailable'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
-      - alert: OncegateUnknownOld
+      - alert: OncegateUnknownTooLong
         expr: |
           max by (job, namespace, scope) (oncegate_unknown_oldest_seconds) > 1800
             or max by (job, namespace, scope) (min_over_time(oncegate_claims{scope="_OTHER",state="unknown"}[30m])) > 0
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "An event of {{ $labels.scope }} has been unknown for half an hour or longer: it may have had its effect, or not."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunknownold'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/search?state=unknown&sort=deadline&scope={{ $labels.scope | urlquery }}'
+          summary: "An event in {{ $labels.scope }} has had an unknown outcome for over 30 minutes. Check whether it took effect."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunknowntoolong'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/search?status=unknown,held&sort=deadline&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateUnfinished
         expr: max by (job, namespace, scope) (oncegate_unfinished_claims) > 0
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} events of {{ $labels.scope }} are not done, and their sender has given up: nobody will send them again."
+          summary: "{{ $value }} events in {{ $labels.scope }} are not done, and their sender has stopped retrying."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunfinished'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/waiting?scope={{ $labels.scope | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/waiting?scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegatePossibleSecondRun
         expr: |
@@ -92,9 +87,9 @@ groups:
             or sum by (job, namespace, scope) (oncegate_possible_second_runs_total and on (job, instance) time() - process_start_time_seconds < 900) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "An event of {{ $labels.scope }} was tried again after an attempt whose outcome is not known: look whether it took effect twice."
+          summary: "An event in {{ $labels.scope }} was retried after an unknown outcome. Check whether it took effect twice."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatepossiblesecondrun'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/report?within=24h'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/report?within=24h'
 
       - alert: OncegateAppFailing
         expr: |
@@ -103,9 +98,9 @@ groups:
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "More than a fifth of the attempts on {{ $labels.route }} fail in the app, or don't reach it."
+          summary: "Over 20% of the attempts on {{ $labels.route }} fail or do not reach the app."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateappfailing'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/search?state=unknown,released&route={{ $labels.route | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/search?status=unknown,held,failed&route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnverified
         expr: |
@@ -117,18 +112,18 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "Most deliveries on {{ $labels.route }} have a signature that does not hold: the secret may have been changed."
+          summary: "Most deliveries on {{ $labels.route }} have an invalid signature. The secret may have changed."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunverified'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnkeyed
         expr: sum by (job, namespace, route) (increase(oncegate_deliveries_total{result=~"unkeyed|malformed"}[30m])) > 5
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "Verified deliveries on {{ $labels.route }} have no usable event key: the provider may have changed its format."
+          summary: "Deliveries on {{ $labels.route }} are malformed or have no event key. The provider may have changed its format."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunkeyed'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateMismatch
         expr: |
@@ -136,36 +131,36 @@ groups:
             or sum by (job, namespace, route) (oncegate_payload_mismatches_total and on (job, instance) time() - process_start_time_seconds < 3600) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "Deliveries on {{ $labels.route }} had a known event key and another payload: is it the event's ID? They were refused, or answered with the earlier event's answer."
+          summary: "Deliveries on {{ $labels.route }} reused an event key with a different payload. Check that the key is a unique event ID."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatemismatch'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateOlderHeld
         expr: sum by (job, namespace, route) (increase(oncegate_order_exceptions_total{result="older_held"}[1h])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "An event on {{ $labels.route }} is older than one that took effect, and waits for a person."
+          summary: "An event on {{ $labels.route }} is held because a newer event for the same object has already taken effect."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateolderheld'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/waiting?route={{ $labels.route | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/waiting?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateOverload
         expr: sum by (job, namespace, route) (increase(oncegate_deliveries_total{result="overload"}[5m])) > 0
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "Deliveries on {{ $labels.route }} are refused, since too much is in flight."
+          summary: "Deliveries on {{ $labels.route }} are being rejected because too many are in progress."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateoverload'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
-      # Anybody can cause this one, so it wakes nobody.
+      # Any unauthenticated client can trigger this alert, so it does not page.
       - alert: OncegateUnread
         expr: sum by (job, namespace, route) (increase(oncegate_deliveries_total{result="unread"}[5m])) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "Deliveries on {{ $labels.route }} are refused unread, since more comes than can be verified."
+          summary: "Deliveries on {{ $labels.route }} are being rejected because they arrive faster than oncegate can verify them."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunread'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/refused?route={{ $labels.route | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/rejected?route={{ $labels.route | urlquery }}'
 
       - alert: OncegateUnclaimed
         expr: |
@@ -173,20 +168,20 @@ groups:
             or sum by (job, namespace, route) (oncegate_deliveries_total{result="unclaimed"} and on (job, instance) time() - process_start_time_seconds < 900) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "Deliveries on {{ $labels.route }} were forwarded without a claim: they may have run twice."
+          summary: "Deliveries on {{ $labels.route }} were forwarded without a claim and may have run twice."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateunclaimed'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
-      - alert: OncegateSilence
+      - alert: OncegateNoDeliveries
         expr: |
           sum by (job, namespace, route) (increase(oncegate_deliveries_total{by="",result!~"unverified|malformed"}[1d])) == 0
             and sum by (job, namespace, route) (increase(oncegate_deliveries_total{by="",result!~"unverified|malformed"}[7d] offset 1d)) > 100
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "No delivery of the provider's has come on {{ $labels.route }} for a day: the provider may have switched the endpoint off."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatesilence'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
+          summary: "{{ $labels.route }} has received no valid deliveries for a day. The provider may have disabled the endpoint."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatenodeliveries'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateLateDuplicates
         expr: |
@@ -194,17 +189,17 @@ groups:
             - sum by (job, namespace, route) (increase(oncegate_duplicate_age_seconds_bucket{le=~"86400([.]0)?"}[1d])) > 20
         labels: {severity: ticket}
         annotations:
-          summary: "Events on {{ $labels.route }} come again more than a day after they first came."
+          summary: "Duplicates on {{ $labels.route }} are arriving more than a day after the first delivery."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatelateduplicates'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateSlowApp
-        expr: sum by (job, namespace, route) (increase(oncegate_slow_answers_total[30m])) > 5
+        expr: sum by (job, namespace, route) (increase(oncegate_slow_responses_total[30m])) > 5
         labels: {severity: ticket}
         annotations:
-          summary: "The app answers on {{ $labels.route }} when the sender has stopped waiting: that makes duplicates."
+          summary: "The app responds on {{ $labels.route }} after the sender has timed out, which causes duplicates."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateslowapp'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
       - alert: OncegateInboxFilling
         expr: |
@@ -213,27 +208,27 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "The inbox of {{ $labels.scope }} is {{ $value | humanizePercentage }} full; then new events are refused."
+          summary: "The inbox of {{ $labels.scope }} is {{ $value | humanizePercentage }} full. A full inbox rejects new events."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxfilling'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateInboxMostlyDead
         expr: max by (job, namespace, scope) (oncegate_inbox_events{state="dead"} / ignoring (state) oncegate_inbox_events_limit) > 0.5
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "Dead events take more than half of the inbox of {{ $labels.scope }}, and don't go by themselves."
+          summary: "Dead events fill over half of the inbox of {{ $labels.scope }}. Retry or discard them."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxmostlydead'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/waiting?state=dead&scope={{ $labels.scope | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/waiting?status=dead&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateInboxDead
         expr: max by (job, namespace, scope) (oncegate_inbox_events{state="dead"}) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} events of {{ $labels.scope }} were given up, and their sender takes them for delivered."
+          summary: "The inbox has stopped retrying {{ $value }} events in {{ $labels.scope }}, and their sender will not resend them."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxdead'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/waiting?state=dead&scope={{ $labels.scope | urlquery }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/waiting?status=dead&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateInboxBehind
         expr: |
@@ -242,9 +237,9 @@ groups:
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "An event of {{ $labels.scope }} has waited for a worker for {{ $value | humanizeDuration }}."
+          summary: "An event in {{ $labels.scope }} has been waiting for a worker for {{ $value | humanizeDuration }}."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxbehind'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateInboxBreakerOpen
         expr: |
@@ -254,54 +249,54 @@ groups:
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "The app takes no event of {{ $labels.scope }}; they wait in the inbox."
+          summary: "The app is failing for all events in {{ $labels.scope }}. They are waiting in the inbox."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxbreakeropen'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateInboxPaused
         expr: max by (job, namespace, scope) (oncegate_inbox_paused + oncegate_inbox_draining) > 0
         for: 1h
         labels: {severity: page}
         annotations:
-          summary: "The inbox of {{ $labels.scope }} has been paused, or set to drain, for an hour."
+          summary: "The inbox of {{ $labels.scope }} has been paused or draining for an hour."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxpaused'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateInboxUnrouted
         expr: min by (job, namespace) (oncegate_inbox_unrouted) > 0
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} acknowledged events are in a scope that no route has: nothing delivers them."
+          summary: "{{ $value }} inbox events cannot be delivered because no route uses their scope."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateinboxunrouted'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/inbox'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/inbox'
 
       - alert: OncegateOutOfOrder
         expr: |
           sum by (job, namespace, scope) (increase(oncegate_inbox_out_of_order_total[30m])) > 0
-            or sum by (job, namespace, object) (increase(oncegate_turns_total{holder="delivery",result=~"overtook|lost"}[30m])) > 0
+            or sum by (job, namespace, object) (increase(oncegate_object_locks_total{holder="delivery",result=~"bypassed|lost"}[30m])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "Events of {{ or $labels.scope $labels.object }} ran before or beside an earlier one of their object."
+          summary: "Events in {{ or $labels.scope $labels.object }} ran out of order, or concurrently for the same object."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateoutoforder'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/objects'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/objects'
 
       - alert: OncegateOrderUnreadable
         expr: sum by (job, namespace, route, result) (increase(oncegate_order_exceptions_total{result=~"unstamped|too_many_objects"}[30m])) > 5
         labels: {severity: ticket}
         annotations:
-          summary: "The rules about order don't fit deliveries on {{ $labels.route }}: {{ $labels.result }}."
+          summary: "The ordering rules cannot be applied to some deliveries on {{ $labels.route }}: {{ $labels.result }}."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateorderunreadable'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/routes#{{ $labels.route }}'
 
-      - alert: OncegateJournalDeep
+      - alert: OncegatePendingWrites
         expr: max by (job, namespace, instance) (oncegate_journal_depth) > 0
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} pending writes: keep its state folder."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatejournaldeep'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          summary: "{{ $labels.instance }} has {{ $value }} writes waiting for the store. Do not delete its state directory."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatependingwrites'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateJournalBroken
         expr: |
@@ -310,20 +305,20 @@ groups:
             or sum by (job, namespace, instance) (oncegate_journal_errors_total and on (job, instance) min_over_time(oncegate_journal_depth[10m]) > 0) > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} can't keep its pending writes on disk: it must not be stopped."
+          summary: "{{ $labels.instance }} cannot save its pending writes to disk. Do not stop it."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatejournalbroken'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
-      - alert: OncegateLapses
+      - alert: OncegateLeasesExpired
         expr: |
-          sum by (job, namespace, scope) (increase(oncegate_lapses_total[30m])) > 0
+          sum by (job, namespace, scope) (increase(oncegate_expired_leases_total[30m])) > 0
             or sum by (job, namespace, scope) (increase(oncegate_fenced_writes_total[30m])) > 0
-            or sum by (job, namespace, scope) (oncegate_lapses_total and on (job, instance) time() - process_start_time_seconds < 1800) > 0
+            or sum by (job, namespace, scope) (oncegate_expired_leases_total and on (job, instance) time() - process_start_time_seconds < 1800) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "Attempts on {{ $labels.scope }} lost their lease: a process died, stood still, or lost the store."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatelapses'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/search?state=unknown&why=lapsed'
+          summary: "Leases in {{ $labels.scope }} expired because a process crashed, stalled or lost its store connection."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateleasesexpired'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/search?status=unknown,held&cause=expired'
 
       - alert: OncegateStoreSlow
         expr: |
@@ -331,57 +326,57 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "One in a hundred round trips to the store ({{ $labels.op }}) takes more than half a second."
+          summary: "Over 1% of the store's {{ $labels.op }} requests take more than half a second."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatestoreslow'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateBackgroundFailing
         expr: sum by (job, namespace, instance) (increase(oncegate_background_errors_total[15m])) > 3
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} can't sweep, purge or count: lapsed attempts stay running, and the store grows."
+          summary: "Background maintenance is failing on {{ $labels.instance }}, so expired leases and records are not cleaned up."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatebackgroundfailing'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegatePurgeStalled
         expr: |
           time() - max by (job, namespace) (oncegate_purge_last_success_timestamp_seconds) > 3600
-            or time() - max by (job, namespace, instance) (oncegate_evidence_purge_last_success_timestamp_seconds) > 3600
+            or time() - max by (job, namespace, instance) (oncegate_delivery_log_purge_last_success_timestamp_seconds) > 3600
             or (max by (job, namespace) (oncegate_records_past_retention) > 10000
               and max by (job, namespace) (oncegate_records_past_retention) > 0.2 * sum by (job, namespace) (oncegate_claims))
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.job }} does not remove what is past its retention, or not as fast as it comes: its store grows."
+          summary: "{{ $labels.job }} is not deleting expired records fast enough, so its store is growing."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatepurgestalled'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
-      - alert: OncegateWitnessSilent
+      - alert: OncegateWitnessInconclusive
         expr: |
-          sum by (job, namespace, scope) (increase(oncegate_witness_answers_total{result="nothing"}[15m])) > 5
+          sum by (job, namespace, scope) (increase(oncegate_witness_results_total{result="inconclusive"}[15m])) > 5
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "The witness of {{ $labels.scope }} gives no answer: unknown events wait for it."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatewitnesssilent'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/search?state=unknown&sort=deadline&scope={{ $labels.scope | urlquery }}'
+          summary: "The witness for {{ $labels.scope }} is failing or inconclusive, so unknown events are not being resolved."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatewitnessinconclusive'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/search?status=unknown,held&sort=deadline&scope={{ $labels.scope | urlquery }}'
 
       - alert: OncegateReloadFailed
         expr: sum by (job, namespace, instance) (increase(oncegate_config_reloads_total{result="failed"}[15m])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} did not take over a new configuration, and runs by the one before."
+          summary: "{{ $labels.instance }} could not reload its configuration and is still using the previous one."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatereloadfailed'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
-      - alert: OncegateEvidenceDropped
-        expr: sum by (job, namespace, instance) (increase(oncegate_evidence_dropped_total[15m])) > 0
+      - alert: OncegateDeliveryLogDropped
+        expr: sum by (job, namespace, instance) (increase(oncegate_delivery_log_dropped_total[15m])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} did not write the evidence of {{ $value }} deliveries."
-          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegateevidencedropped'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/status'
+          summary: "{{ $labels.instance }} could not write {{ $value }} deliveries to the delivery log."
+          runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatedeliverylogdropped'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/status'
 
       - alert: OncegateQueueStalled
         expr: |
@@ -392,9 +387,9 @@ groups:
         for: 15m
         labels: {severity: page}
         annotations:
-          summary: "Queue {{ $labels.queue }} is not consumed, or not by every replica."
+          summary: "At least one replica has stopped consuming queue {{ $labels.queue }}."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatequeuestalled'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/queues'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/queues'
 
       - alert: OncegateQueueBehind
         expr: |
@@ -403,16 +398,16 @@ groups:
         for: 30m
         labels: {severity: ticket}
         annotations:
-          summary: "Queue {{ $labels.queue }} has {{ $value }} messages waiting, more than it finishes in half an hour."
+          summary: "Queue {{ $labels.queue }} has {{ $value }} messages waiting, which is more than 30 minutes of work."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatequeuebehind'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/queues'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/queues'
 
       - alert: OncegateQueueDeadLetters
         expr: |
-          sum by (job, namespace, queue) (increase(oncegate_queue_messages_total{ending="dead"}[15m])) > 0
-            or sum by (job, namespace, queue) (oncegate_queue_messages_total{ending="dead"} and on (job, instance) time() - process_start_time_seconds < 900) > 0
+          sum by (job, namespace, queue) (increase(oncegate_queue_messages_total{outcome="dead"}[15m])) > 0
+            or sum by (job, namespace, queue) (oncegate_queue_messages_total{outcome="dead"} and on (job, instance) time() - process_start_time_seconds < 900) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "Messages of queue {{ $labels.queue }} have gone to its dead letters."
+          summary: "Messages from queue {{ $labels.queue }} were sent to its dead-letter queue."
           runbook_url: '{{ or $externalLabels.oncegate_docs "file:///usr/share/doc/oncegate/docs" }}/guides/runbook.md#oncegatequeuedeadletters'
-          page_url: '{{ or $externalLabels.oncegate_page "http://127.0.0.1:9181" }}/queues'
+          dashboard_url: '{{ or $externalLabels.oncegate_dashboard "http://127.0.0.1:9181" }}/queues'

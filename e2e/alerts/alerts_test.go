@@ -26,7 +26,7 @@ import (
 
 const root = "../.."
 
-// An expression and where it stands.
+// An expression is a PromQL query, with the alert or panel that uses it.
 type expression struct{ where, text string }
 
 func alertRules(t *testing.T) *rulefmt.RuleGroups {
@@ -73,11 +73,10 @@ func expressions(t *testing.T) (all []expression) {
 	return all
 }
 
-// Labels that Prometheus adds to what it scrapes, the namespace in Kubernetes.
+// scraped lists the labels that Prometheus adds itself.
 var scraped = []string{"instance", "job", "namespace", "__name__"}
 
-// Every metric in every expression is one that a busy oncegate shows, with all
-// labels by which it is selected or grouped.
+// Every metric and label that an alert or panel uses must exist in a running oncegate.
 func TestExpressions(t *testing.T) {
 	shown := allSeries(t)
 	p := parser.NewParser(parser.Options{})
@@ -107,8 +106,8 @@ func TestExpressions(t *testing.T) {
 				}
 			}
 			results := resultWords(t)
-			if s.Name == "oncegate_witness_answers_total" {
-				results = "`nothing` `yes` `no` `retry` `hold`"
+			if s.Name == "oncegate_witness_results_total" {
+				results = "`inconclusive` `yes` `no` `retry` `hold`"
 			}
 			if s.Name == "oncegate_order_exceptions_total" {
 				results = "`unnamed` `too_many_objects` `unstamped` `older_forwarded` `older_held` `older_discarded` `merged`"
@@ -123,8 +122,8 @@ func TestExpressions(t *testing.T) {
 	}
 }
 
-// grouping returns the labels by which what is above a selector groups it. On the
-// right of an `and` a selector gives no labels but those of its `on`.
+// grouping returns the labels by which the enclosing expressions group a selector. On the
+// right side of `and`, only the labels in `on` matter.
 func grouping(n parser.Node, path []parser.Node) (names []string) {
 	below := n
 	for _, above := range slices.Backward(path) {
@@ -143,14 +142,14 @@ func grouping(n parser.Node, path []parser.Node) (names []string) {
 
 func resultWords(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(root, "README.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs/reference/responses.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(text)
 }
 
-// Every alert leads to a section of the runbook, and every section to an alert.
+// Every alert has a runbook section, and every section has an alert.
 func TestRunbook(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "docs/guides/runbook.md"))
 	if err != nil {
@@ -170,7 +169,7 @@ func TestRunbook(t *testing.T) {
 				t.Errorf("%s has the severity %q", r.Alert, s)
 			}
 			if r.Annotations["summary"] == "" {
-				t.Errorf("%s says nothing", r.Alert)
+				t.Errorf("%s has no summary", r.Alert)
 			}
 		}
 	}
@@ -179,7 +178,7 @@ func TestRunbook(t *testing.T) {
 	}
 }
 
-// allSeries builds the command, and returns the labels of each series that it shows, by name.
+// allSeries builds and runs oncegate, and returns the label names of each metric.
 func allSeries(t *testing.T) map[string][]string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "oncegate")
@@ -195,7 +194,7 @@ func allSeries(t *testing.T) map[string][]string {
 	return shown
 }
 
-// scrapeDemo returns those of the demo.
+// scrapeDemo returns the label names of each metric that `oncegate demo` exposes.
 func scrapeDemo(t *testing.T, binary string) map[string][]string {
 	t.Helper()
 	demo := exec.Command(binary, "demo")
@@ -208,7 +207,7 @@ func scrapeDemo(t *testing.T, binary string) map[string][]string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = demo.Process.Signal(syscall.SIGINT) // it may have ended
+		_ = demo.Process.Signal(syscall.SIGINT) // the demo may have exited already
 		if err := demo.Wait(); err != nil {
 			t.Errorf("demo: %v", err)
 		}
@@ -220,7 +219,7 @@ func scrapeDemo(t *testing.T, binary string) map[string][]string {
 			return series(t, url)
 		}
 	}
-	t.Fatal("the demo does not say where its metrics are")
+	t.Fatal("the demo did not print its metrics URL")
 	return nil
 }
 
@@ -229,14 +228,14 @@ func series(t *testing.T, url string) map[string][]string {
 	var last error
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		shown, err := scrape(url)
-		_, figures := shown["oncegate_claims"]
-		_, evidence := shown["oncegate_evidence_purge_last_success_timestamp_seconds"]
-		if figures && evidence {
+		_, counted := shown["oncegate_claims"]
+		_, purged := shown["oncegate_delivery_log_purge_last_success_timestamp_seconds"]
+		if counted && purged {
 			return shown
 		}
 		last = err
 	}
-	t.Fatalf("what the background finds out never came: %v", last)
+	t.Fatalf("timed out waiting for the metrics of background tasks: %v", last)
 	return nil
 }
 

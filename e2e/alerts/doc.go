@@ -1,5 +1,4 @@
-// Package alerts holds what is shipped for Prometheus and Grafana to the program:
-// every expression is one that Prometheus takes, every metric and label in it is
-// one that the built command shows, and every alert has its section in
-// docs/guides/runbook.md.
+// Package alerts tests the Prometheus rules and the Grafana dashboard. It checks that their
+// queries are valid and use real metrics, that alerts fire when they should, and that each
+// alert has a section in docs/guides/runbook.md.
 package alerts

@@ -18,31 +18,32 @@ import (
 	"github.com/prometheus/prometheus/rules"
 )
 
-// A story is what Prometheus sees of oncegate, minute by minute.
-type story struct {
+// A scenario is a set of time series and the alert that they should cause.
+type scenario struct {
 	name string
-	// series are in the notation of Prometheus's own tests, without the load.
+	// series uses the promqltest notation, without the load line.
 	series string
-	// until is when it ends, every how often the rule is looked at.
+	// until is the scenario's length. every is the evaluation interval, one minute by
+	// default.
 	until, every time.Duration
-	// fires is the alert with its labels where it fires in the end; empty where it
-	// never fires at all.
+	// fires is the label set of the alert that must be firing at the end. If it is empty,
+	// the alert must never fire.
 	fires string
 }
 
-// Each alert fires when it should, after its time and not before, and not when all
-// is well.
+// Each alert fires in its failure scenarios, only after its `for` duration, and never in
+// healthy ones.
 func TestAlertsFire(t *testing.T) {
-	stories := maps.Clone(stories)
-	maps.Copy(stories, inboxStories)
-	maps.Copy(stories, queueStories)
+	scenarios := maps.Clone(scenarios)
+	maps.Copy(scenarios, inboxScenarios)
+	maps.Copy(scenarios, queueScenarios)
 	reported := map[string]bool{}
 	for _, g := range alertRules(t).Groups {
 		for i := range g.Rules {
 			r := &g.Rules[i]
 			fires, quiet := 0, 0
-			for _, s := range stories[r.Alert] {
-				t.Run(r.Alert+": "+s.name, func(t *testing.T) { s.tell(t, r) })
+			for _, s := range scenarios[r.Alert] {
+				t.Run(r.Alert+": "+s.name, func(t *testing.T) { s.run(t, r) })
 				if s.fires == "" {
 					quiet++
 				} else {
@@ -50,20 +51,20 @@ func TestAlertsFire(t *testing.T) {
 				}
 			}
 			if fires == 0 || quiet == 0 {
-				t.Errorf("%s: %d stories in which it fires, %d in which it doesn't", r.Alert, fires, quiet)
+				t.Errorf("%s has %d firing and %d quiet scenarios, want at least one of each", r.Alert, fires, quiet)
 			}
 			reported[r.Alert] = true
 		}
 	}
-	for alert := range stories {
+	for alert := range scenarios {
 		if !reported[alert] {
 			t.Errorf("there is no alert %s", alert)
 		}
 	}
 }
 
-// tell evaluates the rule over the whole story, as Prometheus would.
-func (s *story) tell(t *testing.T, r *rulefmt.Rule) {
+// run evaluates the rule over the whole scenario, as Prometheus would.
+func (s *scenario) run(t *testing.T, r *rulefmt.Rule) {
 	every := s.every
 	if every == 0 {
 		every = time.Minute
@@ -94,20 +95,20 @@ func (s *story) tell(t *testing.T, r *rulefmt.Rule) {
 		}
 		last = rule.ActiveAlerts()
 		if firing(last) && (s.fires == "" || at-began < time.Duration(r.For)) {
-			t.Fatalf("it fires after %s, which is %s after it began: %v", at, at-began, last[0].Labels)
+			t.Fatalf("fired unexpectedly at %s, after being pending for %s: %v", at, at-began, last[0].Labels)
 		}
 	}
 	if s.fires == "" {
 		return
 	}
 	if len(last) != 1 || !firing(last) {
-		t.Fatalf("in the end it does not fire, or not alone: %+v", last)
+		t.Fatalf("alerts at the end = %+v, want exactly one firing", last)
 	}
 	if got := withoutName(last[0].Labels, r.Labels); got != s.fires {
-		t.Errorf("it fires for %s, want %s", got, s.fires)
+		t.Errorf("alert labels = %s, want %s", got, s.fires)
 	}
 	if summary := last[0].Annotations.Get("summary"); summary == "" || strings.Contains(summary, "error expanding") || strings.Contains(summary, "<no value>") {
-		t.Errorf("it says %q", summary)
+		t.Errorf("invalid summary %q", summary)
 	}
 }
 
@@ -115,7 +116,7 @@ func firing(alerts []*rules.Alert) bool {
 	return slices.ContainsFunc(alerts, func(a *rules.Alert) bool { return a.State == rules.StateFiring })
 }
 
-// withoutName are an alert's labels but for those that the rule gives it.
+// withoutName formats an alert's labels, omitting its name and the rule's own labels.
 func withoutName(l labels.Labels, given map[string]string) string {
 	b := labels.NewBuilder(l).Del(labels.AlertName)
 	for name := range given {

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/prometheus/rules"
 )
 
-// U14: as Prometheus expands it, each alert's link is absolute.
+// Each alert's links must be absolute URLs after template expansion.
 func TestLinksAreAbsolute(t *testing.T) {
 	query := rules.EngineQueryFunc(promqltest.NewTestEngine(t, false, 0, 10), promqltest.LoadedStorage(t, "load 1m\n  up 1"))
 	always, err := parser.NewParser(parser.Options{}).ParseExpr("up")
@@ -31,24 +31,24 @@ func TestLinksAreAbsolute(t *testing.T) {
 				if _, err := rule.Eval(t.Context(), 0, time.Unix(0, 0), query, &url.URL{}, 0); err != nil {
 					t.Fatal(err)
 				}
-				if got := rule.ActiveAlerts()[0].Annotations.Get("page_url"); !strings.HasPrefix(got, "http://127.0.0.1:9181/") {
-					t.Errorf("%s leads to no screen of the page: %q", r.Alert, got)
+				if got := rule.ActiveAlerts()[0].Annotations.Get("dashboard_url"); !strings.HasPrefix(got, "http://127.0.0.1:9181/") {
+					t.Errorf("%s: dashboard_url = %q, want a link to the dashboard", r.Alert, got)
 				}
 				if got, want := rule.ActiveAlerts()[0].Annotations.Get("runbook_url"), base+"/guides/runbook.md#"+strings.ToLower(r.Alert); got != want {
-					t.Errorf("%s leads to %s, want %s", r.Alert, got, want)
+					t.Errorf("%s: runbook_url = %s, want %s", r.Alert, got, want)
 				}
 			}
 		}
 	}
 }
 
-// ofTheStore are figures that one replica takes for all: choosing another must not hide them.
-var ofTheStore = []string{
+// leaderMetrics come only from the leader, so panels must not filter them by instance.
+var leaderMetrics = []string{
 	"oncegate_claims", "oncegate_unknown_oldest_seconds", "oncegate_unfinished_claims",
 	"oncegate_records_past_retention", "oncegate_purge_last_success_timestamp_seconds",
 }
 
-// U14: no panel sums up apps that were not chosen.
+// Every panel must filter by the selected job, namespace and instance.
 func TestPanelsFollowVariables(t *testing.T) {
 	for _, e := range expressions(t) {
 		if !strings.HasPrefix(e.where, "panel ") {
@@ -63,7 +63,7 @@ func TestPanelsFollowVariables(t *testing.T) {
 			for _, m := range selector {
 				has[m.Name] = m.Value
 			}
-			if has["job"] != "$job" || has["namespace"] != "$namespace" || (has["instance"] == "$instance") == slices.Contains(ofTheStore, has["__name__"]) {
+			if has["job"] != "$job" || has["namespace"] != "$namespace" || (has["instance"] == "$instance") == slices.Contains(leaderMetrics, has["__name__"]) {
 				t.Errorf("%s selects %v", e.where, selector)
 			}
 		}

@@ -11,8 +11,7 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
 )
 
-// U14: the dashboard fits the types that Grafana makes of its schema, and has the
-// variables that its panels name.
+// The dashboard must match Grafana's schema and define the variables that its panels use.
 func TestDashboardSchema(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "deploy/grafana/oncegate.json"))
 	if err != nil {
@@ -23,7 +22,7 @@ func TestDashboardSchema(t *testing.T) {
 	if err := errors.Join(json.Unmarshal(text, &d), json.Unmarshal(text, &parts)); err != nil {
 		t.Fatal(err)
 	}
-	// The strict decoders return an empty list of errors for none.
+	// On success, the strict decoders return a non-nil error with an empty message.
 	if err := whole.UnmarshalJSONStrict(text); err != nil && err.Error() != "" {
 		t.Error(err)
 	}
@@ -40,12 +39,12 @@ func TestDashboardSchema(t *testing.T) {
 		names = append(names, v.Name)
 	}
 	if !slices.Equal(names, []string{"datasource", "job", "namespace", "instance", "route"}) {
-		t.Errorf("its variables are %v", names)
+		t.Errorf("dashboard variables = %v", names)
 	}
 }
 
-// Over a range, a stat would show the last figure of an oncegate that has died as today's.
-func TestStatsAreOfNow(t *testing.T) {
+// With a range query, a stat panel would show a dead replica's last value as current.
+func TestStatPanelsUseInstantQueries(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "deploy/grafana/oncegate.json"))
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +61,7 @@ func TestStatsAreOfNow(t *testing.T) {
 	for _, p := range d.Panels {
 		for _, target := range p.Targets {
 			if p.Type == "stat" && (!target.Instant || target.Range) {
-				t.Errorf("%s asks for a range", p.Title)
+				t.Errorf("%s uses a range query", p.Title)
 			}
 		}
 	}

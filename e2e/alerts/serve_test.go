@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// scrapeServe is scrapeDemo for testdata/oncegate.yaml. It sends events until a worker has
-// delivered one, and one has waited for its turn.
+// scrapeServe is like scrapeDemo, but serves testdata/oncegate.yaml. It sends events until
+// the inbox has delivered one and another has waited for an object lock.
 func scrapeServe(t *testing.T, binary string) map[string][]string {
 	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(50 * time.Millisecond) }))
 	defer app.Close()
@@ -41,17 +41,17 @@ func scrapeServe(t *testing.T, binary string) map[string][]string {
 		if at == nil {
 			continue
 		}
-		sendAtOnce(t, "http://"+at[1], "/inbox", "/turns", "/turns")
-		shown, _ := scrape("http://" + at[2] + "/metrics") // or the next time
-		if slices.Contains(shown["oncegate_deliveries_total"], "by") && shown["oncegate_turn_wait_duration_seconds_bucket"] != nil {
+		sendAtOnce(t, "http://"+at[1], "/inbox", "/locks", "/locks")
+		shown, _ := scrape("http://" + at[2] + "/metrics") // the loop retries after an error
+		if slices.Contains(shown["oncegate_deliveries_total"], "by") && shown["oncegate_object_lock_wait_duration_seconds_bucket"] != nil {
 			return shown
 		}
 	}
-	t.Fatalf("the metrics never came:\n%.3000s", output)
+	t.Fatalf("timed out waiting for metrics:\n%.3000s", output)
 	return nil
 }
 
-// sendAtOnce sends a new event of one order to each path.
+// sendAtOnce concurrently sends a new event for the same order to each path.
 func sendAtOnce(t *testing.T, origin string, paths ...string) {
 	var senders sync.WaitGroup
 	defer senders.Wait()

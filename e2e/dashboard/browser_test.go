@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	_ "embed"
@@ -20,7 +20,7 @@ import (
 	"oncegate/internal/testenv"
 )
 
-var screenshots = flag.String("screenshots", "", "a folder for pictures of the screens")
+var screenshots = flag.String("screenshots", "", "save screenshots in this directory")
 
 //go:embed testdata/audit.js
 var audit string
@@ -35,7 +35,7 @@ var axeSource = sync.OnceValues(func() ([]byte, error) {
 	return os.ReadFile(file)
 })
 
-// newBrowser starts a Chromium that can reach nothing but loopback.
+// newBrowser starts Chromium with network access limited to loopback.
 func newBrowser(t *testing.T) *rod.Browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
@@ -54,23 +54,24 @@ func newBrowser(t *testing.T) *rod.Browser {
 	}
 	testenv.Run(t, testenv.Command{Name: "chromium", Path: path, Args: args, Dir: dir})
 	var control string
-	eventually(t, "Chromium's start", func() bool {
+	eventually(t, "Chromium to start", func() bool {
 		control, err = launcher.ResolveURL(port)
 		return err == nil
 	})
 	return rod.New().ControlURL(control).NoDefaultDevice().MustConnect()
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
+func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
 
-// A tab is one person's: it has cookies of its own. It begins as a phone at night in Tokyo.
+// A tab is a browser tab with its own cookies. It starts with a phone's screen size, dark
+// mode and Tokyo's time zone.
 type tab struct {
 	t    *testing.T
 	page *rod.Page
@@ -100,39 +101,39 @@ func (b *tab) window(width, height int, scheme string) {
 	b.call(proto.EmulationSetEmulatedMedia{Features: []*proto.EmulationMediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 }
 
-// leave does what leads to another screen, and waits for that.
-func (b *tab) leave(do func()) {
+// navigate calls do and waits for the next page to load.
+func (b *tab) navigate(do func()) {
 	loaded := b.page.WaitEvent(&proto.PageLoadEventFired{})
 	do()
 	loaded()
 }
 
-func (b *tab) open(path string) { b.leave(func() { b.page.MustNavigate(b.base + path) }) }
+func (b *tab) open(path string) { b.navigate(func() { b.page.MustNavigate(b.base + path) }) }
 
 func (b *tab) eval(js string, args ...any) string { return b.page.MustEval(js, args...).String() }
 
-// tap clicks, with the mouse, on the first control that has these words. It fails where
-// something else lies over it.
+// tap clicks the first control that contains the given text. It fails if the control is
+// covered.
 func (b *tab) tap(words string) {
 	b.t.Helper()
 	at := b.page.MustEval(`(words) => {
 		const control = [...document.querySelectorAll("a, button, label, summary"), ...document.querySelectorAll("input")]
 			.find((e) => e.checkVisibility() && (e.ariaLabel ?? e.innerText).includes(words));
 		if (!control) return null;
-		control.focus(); // or a live update may replace it between the look and the click
+		control.focus(); // prevent a live update from replacing it before the click
 		control.scrollIntoView({block: "center"});
 		const box = control.getClientRects()[0], x = box.x + 10, y = box.y + 10;
 		return control.contains(document.elementFromPoint(x, y)) ? {x, y} : null;
 	}`, words)
 	if at.Nil() {
-		b.t.Fatalf("nothing to tap says %q:\n%.2000s", words, b.text())
+		b.t.Fatalf("no clickable control contains %q:\n%.2000s", words, b.text())
 	}
 	b.page.Mouse.MustMoveTo(at.Get("x").Num(), at.Get("y").Num()).MustClick(proto.InputMouseButtonLeft)
 }
 
 func (b *tab) follow(words string) {
 	b.t.Helper()
-	b.leave(func() { b.tap(words) })
+	b.navigate(func() { b.tap(words) })
 }
 
 func (b *tab) fill(label, text string) {
@@ -141,9 +142,9 @@ func (b *tab) fill(label, text string) {
 	b.page.MustInsertText(text)
 }
 
-func (b *tab) enter() { b.leave(func() { b.page.Keyboard.MustType(input.Enter) }) }
+func (b *tab) enter() { b.navigate(func() { b.page.Keyboard.MustType(input.Enter) }) }
 
-// tabTo presses Tab until a control with these words has the focus, and shows it.
+// tabTo presses Tab until a control with the given text has a visible focus outline.
 func (b *tab) tabTo(words string) {
 	b.t.Helper()
 	for range 60 {
@@ -155,7 +156,7 @@ func (b *tab) tabTo(words string) {
 			return
 		}
 	}
-	b.t.Fatalf("Tab does not lead to %q", words)
+	b.t.Fatalf("cannot reach %q with the Tab key", words)
 }
 
 func (b *tab) login(name, token string) {
@@ -189,9 +190,9 @@ func (b *tab) shows(phrases ...string) {
 	}
 }
 
-// comesToShow waits for a live update. A busy machine's screens ask rarely, so it lets the
-// tab come back into view, at which they ask at once.
-func (b *tab) comesToShow(phrase string) {
+// waitFor waits until a live update shows the phrase. Updates are rare on a busy machine, so
+// it triggers them with visibilitychange events.
+func (b *tab) waitFor(phrase string) {
 	b.t.Helper()
 	var last time.Time
 	eventually(b.t, phrase, func() bool {
@@ -205,13 +206,13 @@ func (b *tab) comesToShow(phrase string) {
 
 func (b *tab) checkLayout() {
 	b.t.Helper()
-	if faults := b.eval(audit[strings.Index(audit, "async"):]); faults != "" {
-		b.t.Errorf("%s: %s", b.eval(`() => location.href`), faults)
+	if problems := b.eval(audit[strings.Index(audit, "async"):]); problems != "" {
+		b.t.Errorf("%s: %s", b.eval(`() => location.href`), problems)
 	}
 }
 
-// check holds the screen to WCAG 2.2 AA and axe's best practices, dark on a phone and light
-// on a desktop.
+// check tests the screen against WCAG 2.2 AA and axe's best practices, in dark mode on a
+// phone and in light mode on a desktop.
 func (b *tab) check() {
 	b.t.Helper()
 	b.checkLayout()
@@ -224,15 +225,15 @@ func (b *tab) check() {
 	}
 	for _, window := range []func(){b.desktop, b.phone} {
 		window()
-		if faults := b.eval(`async () => {
-			getSelection().selectAllChildren(document.querySelector(".brand")); // holds live updates back
+		if problems := b.eval(`async () => {
+			getSelection().selectAllChildren(document.querySelector(".brand")); // a selection pauses live updates
 			const alike = "tbody tr:nth-child(n+4), .rows > :nth-child(n+7)";
 			const {violations, passes} = await axe.run({exclude: alike}, {preload: false, resultTypes: ["violations"], rules: {"target-size": {enabled: true}}});
 			getSelection().empty();
 			if (!passes.some((rule) => rule.id === "color-contrast")) return "no contrast was measured";
 			return violations.map((v) => v.id + ": " + v.nodes[0].html + " " + v.nodes[0].failureSummary).join("\n");
-		}`); faults != "" {
-			b.t.Errorf("%s: %s", b.eval(`() => location.href + " at " + innerWidth`), faults)
+		}`); problems != "" {
+			b.t.Errorf("%s: %s", b.eval(`() => location.href + " at " + innerWidth`), problems)
 		}
 	}
 }

@@ -1,7 +1,7 @@
-// Package page tests the operators' page in Chromium, in front of oncegate's own binary: by
-// real clicks and keys, with axe-core for accessibility.
+// Package dashboard tests the dashboard of the built program in Chromium, using real clicks
+// and key presses. It checks accessibility with axe-core.
 //
-//	go test . -run TestNight -screenshots ../../docs/page
+// To take new screenshots for docs/images, run:
 //
-// takes the pictures of docs/guides/dashboard.md anew.
-package page
+//	go test . -run 'TestIncident|TestInbox' -screenshots DIR
+package dashboard

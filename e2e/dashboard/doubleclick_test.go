@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	"os"
@@ -7,7 +7,7 @@ import (
 	"oncegate/e2e/harness"
 )
 
-// What a form is on the wire is the browser's choice, so a real one submits it.
+// This test uses a real browser, because the browser decides how a form is encoded.
 func TestDoubleClickInChromium(t *testing.T) {
 	shop := harness.NewShop(t, harness.ShopOptions{Overlay: "../doublesubmit", Children: 3})
 	g := binary.Serve(t, harness.Config{
@@ -22,14 +22,14 @@ func TestDoubleClickInChromium(t *testing.T) {
 		window.clicks = [...window.clicks ?? [], fetch(form.action, {method: "POST", body: new FormData(form)})];
 	}`
 	b.page.MustEval(click)
-	eventually(t, "the first click at the bank", func() bool { return shop.Payments(t) == 1 })
+	eventually(t, "the first payment to start", func() bool { return shop.Payments(t) == 1 })
 	b.page.MustEval(click)
 	eventually(t, "the second click", func() bool { return g.Metric(t, "oncegate_in_flight") == 2 })
 	if err := os.WriteFile(shop.Root+"/storage/bank-has-answered", nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	ends := b.page.MustEval(`async () => (await Promise.all(window.clicks)).map(answer => new URL(answer.url).pathname).join()`).Str()
+	ends := b.page.MustEval(`async () => (await Promise.all(window.clicks)).map(response => new URL(response.url).pathname).join()`).Str()
 	if shop.Payments(t) != 1 || ends != "/orders/1,/orders/1" {
-		t.Errorf("%d orders; the clicks end at %s", shop.Payments(t), ends)
+		t.Errorf("got %d orders, and the clicks led to %s; want one order", shop.Payments(t), ends)
 	}
 }

@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	"bytes"
@@ -16,22 +16,22 @@ import (
 	"oncegate/lock/sqlitelock"
 )
 
-// An inboxRig is an inbox in order and a queue, before an app that turns everything down
-// while it is broken, and throws at order 4406.
-type inboxRig struct {
+// An inboxFixture has an ordered inbox and a queue. While broken is set, its app returns 500
+// for order 4406 and 422 for all others.
+type inboxFixture struct {
 	*gate
 	b      *tab
 	redis  *testenv.RedisServer
 	broken atomic.Bool
 
-	mu   sync.Mutex
-	took []byte // the bodies that the app answered 200
+	mu        sync.Mutex
+	processed []byte // the bodies that the app processed
 }
 
 const hostileOrder = "<textarea>"
 
-func newInboxRig(t *testing.T) *inboxRig {
-	r := &inboxRig{redis: servers.Redis(t)}
+func newInboxFixture(t *testing.T) *inboxFixture {
+	r := &inboxFixture{redis: servers.Redis(t)}
 	app := harness.NewApp(t, testenv.Port(t), func(req *harness.Request) harness.Reply {
 		if r.broken.Load() && bytes.Contains(req.Body, []byte("4406")) {
 			return harness.Reply{Status: 500, Body: []byte("Mailer is down")}
@@ -40,78 +40,78 @@ func newInboxRig(t *testing.T) *inboxRig {
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.took = append(r.took, req.Body...)
+		r.processed = append(r.processed, req.Body...)
 		return harness.Reply{Status: 200}
 	})
 	r.gate = serve(t, app.URL, fmt.Sprintf("objects: {order: {}}\nqueues: {enrol: {redis: {url: %q, stream: paid, group: shop}, path: /enrol}}", r.redis.URL),
-		"mode: inbox", "order: arrival", "turn: {of: order, key: {json: /data/object/metadata/order}}", "on_unknown: retry", "gives_up_after: {tries: 1}",
+		"mode: inbox", "order: arrival", "lock: {object: order, key: {json: /data/object/metadata/order}}", "on_unknown: retry", "give_up_after: {tries: 1}",
 		"delay: [{when: {json: /id, in: [evt_late]}, for: 1h}]")
 	r.b = r.tab(newBrowser(t), "alice", "/")
 	return r
 }
 
-func (r *inboxRig) effects(text string) int {
+func (r *inboxFixture) effects(text string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return bytes.Count(r.took, []byte(text))
+	return bytes.Count(r.processed, []byte(text))
 }
 
 func TestInboxObjectsAndQueues(t *testing.T) {
 	t.Parallel()
-	r := newInboxRig(t)
+	r := newInboxFixture(t)
 	r.deadLetters()
 	r.pauseAndDrain()
 	r.queue()
-	r.turn()
+	r.unlock()
 	r.b.follow("Decisions")
-	r.b.shows("pause enrol ops for alice: deploy", "drain stripe", "try stripe", "free order:4500", "discard evt_second")
+	r.b.shows("pause enrol ops for alice: deploy", "drain stripe", "probe stripe", "unlock order:4500", "discard evt_second")
 }
 
-func (r *inboxRig) deadLetters() {
+func (r *inboxFixture) deadLetters() {
 	b := r.b
 	r.broken.Store(true)
 	for number := 4401; number <= 4406; number++ {
 		r.deliver(order(number), "accepted")
 	}
-	b.comesToShow("6 events wait for you: 294.00 EUR")
-	b.comesToShow("Stored in the inbox 6 Done from the inbox 0 Failed inbox tries 6")
-	b.shows("Deliveries 6", "6 are kept in the inbox")
+	b.waitFor("6 events need attention: 294.00 EUR")
+	b.waitFor("Stored in the inbox 6 Done from the inbox 0 Failed inbox attempts 6")
+	b.shows("Deliveries 6", "6 are stored in the inbox")
 	b.picture("now-inbox")
-	if text := r.cli("attention"); !strings.Contains(text, "5 events, 245.00 EUR; dead; the app answered with an error, and no attempt took effect") {
+	if text := r.cli("status", "--quiet"); !strings.Contains(text, "5 events, 245.00 EUR; dead; the app responded with an error, and no attempt took effect") {
 		r.t.Error(text)
 	}
 	r.broken.Store(false)
-	r.deliver(payment("evt_late", "4407"), "accepted") // a breaker shows while something waits
+	r.deliver(payment("evt_late", "4407"), "accepted") // an open circuit breaker is reported only if an event is waiting
 	b.follow("Inbox")
-	b.comesToShow("stripe failing")
+	b.waitFor("stripe failing")
 	b.check()
 	b.picture("inbox")
-	b.follow("Try stripe now")
+	b.follow("Probe stripe now")
 	b.follow("Dead events")
-	b.follow("Decide on all 6")
-	b.shows("1 dead: the app answered with an error, and an attempt may have taken effect", "These ended in different ways")
-	for _, decision := range [][2]string{{"no attempt took effect", "deliver it again"}, {"may have taken effect", "It took effect"}} {
+	b.follow("Resolve all 6")
+	b.shows("1 dead: the app responded with an error, and an attempt may have taken effect", "These events ended in different ways")
+	for _, decision := range [][2]string{{"no attempt took effect", "It did not: retry"}, {"may have taken effect", "It took effect"}} {
 		b.follow("Now")
 		b.follow(decision[0])
-		b.follow("Decide on all")
+		b.follow("Resolve all")
 		b.tap(decision[1])
 		b.confirm("looked it up")
 	}
-	b.open("/search?state=accepted&q=evt_late")
+	b.open("/search?status=pending&q=evt_late")
 	b.follow("evt_late")
-	b.follow("Try it now")
+	b.follow("It did not: retry")
 	b.confirm("its order is saved")
-	b.shows("now due in the inbox, and not done yet")
-	b.follow("What else waits")
-	b.comesToShow("Done from the inbox 6")
-	b.shows("Nothing waits for you")
+	b.shows("now due in the inbox, waiting for a worker")
+	b.follow("Back to the overview")
+	b.waitFor("Done from the inbox 6")
+	b.shows("No events need attention")
 	if r.effects("evt_") != 6 || r.effects("4406") != 0 {
 		r.t.Errorf("%d events took effect", r.effects("evt_"))
 	}
-	r.evidenced(7)
+	r.waitForLog(7)
 }
 
-func (r *inboxRig) pause(screen, name string) {
+func (r *inboxFixture) pause(screen, name string) {
 	r.b.follow(screen)
 	r.b.tap("Pause " + name)
 	r.b.fill("Reason for the pause", "deploy")
@@ -119,7 +119,7 @@ func (r *inboxRig) pause(screen, name string) {
 	r.b.shows(name + " is paused by ops for alice")
 }
 
-func (r *inboxRig) pauseAndDrain() {
+func (r *inboxFixture) pauseAndDrain() {
 	b := r.b
 	r.pause("Inbox", "stripe")
 	eventually(r.t, "the pause", func() bool { return r.Metric(r.t, "oncegate_inbox_paused") == 1 })
@@ -127,68 +127,68 @@ func (r *inboxRig) pauseAndDrain() {
 		r.deliver(payment(id, hostileOrder), "accepted")
 	}
 	b.follow("Objects")
-	b.shows("order:"+hostileOrder+": 3 events in order evt_first accepted", "evt_second accepted evt_third accepted")
+	b.shows("order:"+hostileOrder+": 3 events in order evt_first pending", "evt_second pending evt_third pending")
 	b.check()
 	b.picture("objects")
 	b.follow("evt_second")
-	b.shows("Stored in the inbox, and not done", "An earlier event of order:"+hostileOrder+" goes first")
+	b.shows("Pending; stored in the inbox", "An earlier event for order:"+hostileOrder+" must finish first")
 	b.picture("event-inbox")
-	b.follow("discard it")
+	b.follow("not needed: discard")
 	b.confirm("cancelled")
 	b.follow("Inbox")
-	b.shows("Accepted 2")
+	b.shows("Pending 2")
 	b.tap("Drain stripe")
 	b.fill("Reason for draining", "downgrade")
 	b.follow("Drain it")
-	b.comesToShow("stripe drained")
+	b.waitFor("stripe drained")
 	if r.effects(hostileOrder) != 2 || r.effects("evt_second") != 0 {
 		r.t.Errorf("%d of the object's events took effect", r.effects(hostileOrder))
 	}
 	b.follow("Resume stripe")
 	b.follow("Now")
-	b.comesToShow("Stored in the inbox 10 Done from the inbox 8")
+	b.waitFor("Stored in the inbox 10 Done from the inbox 8")
 	all, tries := r.Metric(r.t, "oncegate_deliveries_total"), r.Metric(r.t, "oncegate_deliveries_total", "by=inbox")
 	b.shows("Deliveries 11 Duplicates stopped 1")
 	if all-tries != 11 || tries != 8+6 {
-		r.t.Errorf("the metrics count %v, of which %v by the inbox", all, tries)
+		r.t.Errorf("the metrics count %v deliveries, including %v inbox attempts", all, tries)
 	}
 }
 
-func (r *inboxRig) queue() {
+func (r *inboxFixture) queue() {
 	b := r.b
 	r.pause("Queues", "enrol")
-	b.comesToShow("paused redis")
+	b.waitFor("paused redis")
 	b.check()
 	b.picture("queues")
 	b.follow("Resume enrol")
-	b.comesToShow("consuming redis")
+	b.waitFor("consuming redis")
 	if out, err := exec.Command("redis-cli", "-u", r.redis.URL, "XADD", "paid", "*", "order", "1").CombinedOutput(); err != nil {
 		r.t.Fatalf("%v: %s", err, out)
 	}
-	b.comesToShow("1 done")
+	b.waitFor("1 done")
 }
 
-// turn frees one whose holder is gone, but not one that another has taken meanwhile.
-func (r *inboxRig) turn() {
+// unlock checks that an operator can release an object lock, unless its holder has changed.
+func (r *inboxFixture) unlock() {
 	store := sqlitelock.Open(r.StateDir+"/oncegate.db", sqlitelock.Options{})
 	defer store.Close()
-	turn := lock.Record{Key: lock.KeyOf("shop", lock.TurnScope+"order", "4500"), Text: "4500", Role: lock.RoleTurn, Retain: time.Hour}
+	record := lock.Record{Key: lock.KeyOf("shop", lock.ObjectLockScope+"order", "4500"), Text: "4500", Role: lock.RoleObject, Retain: time.Hour}
 	take := func(holder lock.Token) {
-		before := turn.Version
-		turn.Reason, turn.Token, turn.Version = "delivery: evt_one", holder, lock.NewVersion()
-		if _, err := store.Apply(r.t.Context(), []lock.Change{{Expect: before, Next: turn}}); err != nil {
+		before := record.Version
+		record.Reason, record.Token, record.Version = "delivery: evt_one", holder, lock.NewVersion()
+		if _, err := store.Apply(r.t.Context(), []lock.Change{{Expect: before, Next: record}}); err != nil {
 			r.t.Fatal(err)
 		}
 	}
 	take(lock.NewToken())
 	retry := lock.NewToken()
-	for _, want := range []string{"Nothing was changed", "0 turns are taken"} {
+	for _, want := range []string{"Nothing was changed", "0 objects are locked"} {
 		r.b.follow("Objects")
-		r.b.tap("Free 4500")
+		r.b.tap("Unlock 4500")
 		r.b.fill("Reason", "php-fpm was restarted")
-		r.b.picture("turn")
+		r.b.picture("unlock")
 		take(retry)
-		r.b.follow("End the turn")
+		r.b.follow("Release the lock")
 		r.b.shows(want)
 	}
 }

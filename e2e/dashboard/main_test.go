@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	"encoding/json"
@@ -31,7 +31,8 @@ type gate struct {
 	t *testing.T
 }
 
-// serve starts one with more settings: at the top, and on the route stripe.
+// serve starts oncegate with extra top-level settings and extra settings for the stripe
+// route.
 func serve(t *testing.T, upstream, more string, route ...string) *gate {
 	return &gate{t: t, Gate: binary.Serve(t, harness.Config{
 		Upstream: upstream,
@@ -45,7 +46,7 @@ func serve(t *testing.T, upstream, more string, route ...string) *gate {
 	})}
 }
 
-// failingApp answers 500, with what it was sent.
+// failingApp starts an app that echoes the request body with status 500.
 func failingApp(t *testing.T) string {
 	return harness.NewApp(t, testenv.Port(t), func(r *harness.Request) harness.Reply {
 		return harness.Reply{Status: 500, Header: []string{"Content-Type: text/html"}, Body: r.Body}
@@ -59,7 +60,8 @@ func (g *gate) tab(browser *rod.Browser, person, path string) *tab {
 	return b
 }
 
-// payment is an event of 49 EUR. Its texts are put into JSON as they are.
+// payment returns an event for 49 EUR. The arguments are inserted into JSON without
+// escaping.
 func payment(id, order string) harness.Delivery {
 	return harness.Event{Body: fmt.Appendf(nil,
 		`{"id":"%s","type":"payment_intent.succeeded","data":{"object":{"amount":4900,"currency":"eur","metadata":{"order":"%s"}}}}`, id, order)}.Delivery()
@@ -80,18 +82,18 @@ func (g *gate) deliver(d harness.Delivery, want string) {
 
 func (g *gate) deliverTo(path string, d harness.Delivery, want string) {
 	g.t.Helper()
-	if answer := g.send(path, d); answer.Err != nil || want != "" && answer.Result() != want {
-		g.t.Errorf("answered %v, want %s", answer, want)
+	if response := g.send(path, d); response.Err != nil || want != "" && response.Result() != want {
+		g.t.Errorf("got %v, want %s", response, want)
 	}
 }
 
-func (g *gate) send(path string, d harness.Delivery) harness.Answer {
+func (g *gate) send(path string, d harness.Delivery) harness.Response {
 	sender := harness.NewSender()
 	defer sender.Close()
 	return sender.Send(g.t.Context(), g.URL+path, d)
 }
 
-// cli returns what a command prints, whatever it ends with.
+// cli runs a command and returns its output, ignoring the exit status.
 func (g *gate) cli(args ...string) string {
 	cmd := exec.Command(binary.Path(g.t), append(args, "--admin", g.Admin)...)
 	cmd.Env = append(os.Environ(), "ONCEGATE_ADMIN_TOKEN="+token)
@@ -102,12 +104,12 @@ func (g *gate) cli(args ...string) string {
 	return string(out)
 }
 
-// evidenced waits until evidence has so many deliveries.
-func (g *gate) evidenced(want int) {
+// waitForLog waits until the delivery log contains the given number of deliveries.
+func (g *gate) waitForLog(want int) {
 	g.t.Helper()
-	eventually(g.t, "evidence", func() bool {
+	eventually(g.t, "the delivery log", func() bool {
 		var stats struct{ Routes []struct{ Deliveries int } }
-		err, sum := json.Unmarshal([]byte(g.cli("stats", "--json")), &stats), 0
+		err, sum := json.Unmarshal([]byte(g.cli("status", "--json")), &stats), 0
 		for _, r := range stats.Routes {
 			sum += r.Deliveries
 		}

@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	"fmt"
@@ -9,7 +9,8 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// Replicas share a PostgreSQL, and nginx hands each request for the page to another.
+// The replicas share a PostgreSQL store, and nginx alternates dashboard requests between
+// them.
 func TestReplicasBehindOneAddress(t *testing.T) {
 	t.Parallel()
 	postgres, app := testenv.Postgres(t), failingApp(t)
@@ -24,33 +25,33 @@ func TestReplicasBehindOneAddress(t *testing.T) {
 	}
 	doomed.deliverTo("/connect", forged(), "")
 	b := newTab(t, newBrowser(t), balancer.URL)
-	b.open("/refused")
+	b.open("/rejected")
 	b.login("alice", token)
-	b.comesToShow("3 unverified on stripe")
-	b.comesToShow("1 unverified on connect These reached the app; enforcing would have refused them.")
-	eventually(t, "its counts, which follow its refusals", func() bool { return strings.Contains(one.cli("report"), "Enforcing would have refused") })
+	b.waitFor("3 unverified on stripe")
+	b.waitFor("1 unverified on connect These deliveries reached the app, but enforce mode would have rejected them.")
+	eventually(t, "the third replica to publish its counts", func() bool { return strings.Contains(one.cli("status", "--report"), "Enforcing would have rejected") })
 	doomed.Kill(t)
-	b.shows("Last from 127.0.0.1, answered 500") // which only the dead one has seen
+	b.shows("Last from 127.0.0.1, status 500") // only the killed replica saw this delivery
 	testExplain(b)
 	testSwitch(b, one, two)
 
 	b.follow("Status")
-	b.comesToShow("It went silent without stopping")
+	b.waitFor("This replica crashed")
 	b.check()
 	b.follow("Now")
 	b.shows("went missing in the last hour")
 
 	postgres.Stop(t)
-	b.comesToShow("The store is away")
-	b.follow("This replica's state")
-	b.shows("The store can't be used", "answers you")
+	b.waitFor("The store is unavailable")
+	b.follow("This replica's status")
+	b.shows("The store cannot be used", "this replica")
 	b.follow("Waiting")
 	b.check()
 	postgres.Start(t)
-	b.comesToShow("Nothing waits for you")
+	b.waitFor("No events need attention")
 
 	balancer.Kill(t)
-	b.comesToShow("oncegate does not answer")
+	b.waitFor("oncegate is not responding")
 }
 
 func testExplain(b *tab) {
@@ -59,27 +60,27 @@ func testExplain(b *tab) {
 	d := harness.NewEvent(7).Delivery() // of several lines
 	b.fill("Raw HTTP", fmt.Sprintf("POST /stripe/webhook HTTP/1.1\nHost: shop\nStripe-Signature: %s\n\n%s", d.Header.Get("Stripe-Signature"), d.Body))
 	b.follow("Explain it")
-	b.shows("It would be accepted and claimed", "evt_000007")
+	b.shows("The request would be accepted and claimed", "evt_000007")
 }
 
 func testSwitch(b *tab, replicas ...*gate) {
-	allAnswer := func(status int) {
+	waitForStatus := func(status int) {
 		for _, g := range replicas {
 			eventually(b.t, fmt.Sprint(status, " to a forgery"), func() bool { return g.send(harness.WebhookPath, forged()).Status == status })
 		}
 	}
 	b.follow("Routes")
-	b.shows("Enforcing would have refused 1")
+	b.shows("Enforcing would have rejected 1")
 	b.tap("Switch stripe off")
 	b.check()
 	b.fill("Reason", "the secret is lost")
 	b.follow("Switch off")
 	b.check()
-	allAnswer(401)
+	waitForStatus(401)
 	b.fill("to confirm", "stripe")
 	b.follow("Switch it off")
 	b.shows("Switched off by ops for alice: the secret is lost")
-	allAnswer(500) // the app's
+	waitForStatus(500) // the app's response
 	b.follow("Switch stripe on now")
-	allAnswer(401)
+	waitForStatus(401)
 }

@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"oncegate/lock/sqlitelock"
 )
 
-// hold puts claims that wait for a person into a running oncegate's store.
+// hold writes held events directly to a running oncegate's store.
 func (g *gate) hold(from, to int) {
 	store := sqlitelock.Open(g.StateDir+"/oncegate.db", sqlitelock.Options{})
 	defer store.Close()
@@ -29,7 +29,8 @@ func (g *gate) hold(from, to int) {
 	}
 }
 
-// It runs alone: beside the other browsers a busy machine may not list 100,000 claims in time.
+// This test is not parallel, because listing 100,000 events could time out on a busy
+// machine.
 func TestEachScreenAtEachSize(t *testing.T) {
 	g := serve(t, failingApp(t), "")
 	b, before := g.tab(newBrowser(t), "alice", "/"), 0
@@ -38,27 +39,27 @@ func TestEachScreenAtEachSize(t *testing.T) {
 		claims          int
 		headline, event string
 	}{
-		{0, "Nothing waits for you", "No such event"},
-		{1, "1 event waits for you: 1.00 EUR", "may have taken effect"},
-		{50, "50 events wait for you: 50.00 EUR", "may have taken effect"},
-		{100_000, "100,000 events wait for you: 100,000.00 EUR", "may have taken effect"},
+		{0, "No events need attention", "No such event"},
+		{1, "1 event needs attention: 1.00 EUR", "may have taken effect"},
+		{50, "50 events need attention: 50.00 EUR", "may have taken effect"},
+		{100_000, "100,000 events need attention: 100,000.00 EUR", "may have taken effect"},
 	} {
 		g.hold(before, size.claims)
 		before = size.claims
 		for _, screen := range [][2]string{
 			{"/", size.headline}, {"/waiting", size.headline}, {"/search", "Search back in time"},
 			{"/event?scope=stripe&digest=" + lock.KeyOf("", "", "evt_0").Digest.String(), size.event},
-			{"/routes", "on_unknown: hold"}, {"/refused", "No replica has refused"}, {"/decisions", "Nobody has decided"},
-			{"/status", "The store answers"}, {"/report", "Duplicates stopped"},
-			{"/inbox", "nothing is stored"}, {"/objects", "No event waits"}, {"/queues", "No queue"},
+			{"/routes", "on_unknown: hold"}, {"/rejected", "No deliveries were rejected"}, {"/decisions", "No decisions have been made"},
+			{"/status", "The store is healthy"}, {"/report", "Duplicates stopped"},
+			{"/inbox", "no events are stored"}, {"/objects", "No inbox events are queued"}, {"/queues", "No queue"},
 		} {
 			b.open(screen[0])
 			if size.claims > 50 {
-				t.Log(screen[0], " was answered in ", b.eval(`() => Math.round(performance.getEntriesByType("navigation")[0].responseStart) + " ms"`))
+				t.Log(screen[0], " responded in ", b.eval(`() => Math.round(performance.getEntriesByType("navigation")[0].responseStart) + " ms"`))
 			}
 			b.shows(screen[1])
 			b.checkLayout()
-			if rows := b.count("[type=checkbox][name=claim]"); (screen[0] == "/waiting" || screen[0] == "/search") && rows != min(size.claims, 50) {
+			if rows := b.count("[type=checkbox][name=event]"); (screen[0] == "/waiting" || screen[0] == "/search") && rows != min(size.claims, 50) {
 				t.Errorf("%s has %d rows of %d claims", screen[0], rows, size.claims)
 			}
 		}

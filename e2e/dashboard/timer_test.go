@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	"os"
@@ -8,7 +8,7 @@ import (
 	"oncegate/e2e/vps"
 )
 
-// U03 The package's units, under a real systemd: somebody hears of a held event.
+// The packaged systemd timer sends a notification about a held event.
 func TestAttentionTimer(t *testing.T) {
 	t.Parallel()
 	m := vps.Boot(t)
@@ -33,11 +33,11 @@ func TestAttentionTimer(t *testing.T) {
 		systemctl enable --now oncegate-attention.timer; systemctl stop oncegate-attention.timer
 		systemctl start oncegate-attention; test ! -e /run/mailed`)
 	mailed := m.Run(t, "! oncegate send --route stripe; ! systemctl start oncegate-attention; cat /run/mailed")
-	if !strings.Contains(mailed, "-s|1 event waits for you|root|") || !strings.Contains(mailed, "stripe: 1 event; the app answered with an error; sender gives up in 2d23h") {
+	if !strings.Contains(mailed, "-s|1 event needs attention|root|") || !strings.Contains(mailed, "stripe: 1 event; the app responded with an error; sender stops retrying in 2d23h") {
 		t.Errorf("mailed: %s", mailed)
 	}
 	m.Write(t, "/etc/oncegate/attention", `NOTIFY='printf %s "$JSON" >/run/posted'`+"\n")
-	if posted := m.Run(t, "! systemctl start oncegate-attention; cat /run/posted"); !strings.Contains(posted, `{"text":"1 event waits`) {
+	if posted := m.Run(t, "! systemctl start oncegate-attention; cat /run/posted"); !strings.Contains(posted, `{"text":"1 event needs`) {
 		t.Errorf("posted: %s", posted)
 	}
 }

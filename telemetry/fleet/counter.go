@@ -8,18 +8,18 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// A Counter counts deliveries until a Member takes the counts to the store. The zero value
-// is ready for use, and safe for concurrent use.
+// A Counter counts deliveries in memory until a Member saves the counts. The zero value is
+// ready to use. It is safe for concurrent use.
 type Counter struct {
-	mu    sync.Mutex // guards cells and what they hold
+	mu    sync.Mutex // guards cells and their contents
 	cells map[cellKey]*cell
 }
 
-// There are as many keys as routes times words; senders choose none of it.
+// Senders control none of these fields, so the number of keys is bounded.
 type cellKey struct {
-	route           string
-	result, refusal outcome.Result
-	fromInbox       bool
+	route             string
+	result, rejection outcome.Result
+	fromInbox         bool
 }
 
 type cell struct {
@@ -33,10 +33,10 @@ type moneyKey struct {
 	currency [3]byte
 }
 
-// Count takes in an outcome. But for the first of its kind in some seconds it allocates
-// nothing.
+// Count adds an outcome. It allocates only for the first outcome of each kind since the
+// counts were last saved.
 func (c *Counter) Count(o *outcome.Outcome) {
-	key := cellKey{o.Route, o.Result, o.Refusal, o.FromInbox}
+	key := cellKey{o.Route, o.Result, o.Rejection, o.FromInbox}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	in := c.cells[key]
@@ -78,7 +78,7 @@ func effectOf(o *outcome.Outcome) (Effect, bool) {
 	return WouldStop, o.WouldReplay
 }
 
-// take returns what was counted, by route, and begins anew.
+// take returns the counts by route and resets the counter.
 func (c *Counter) take() map[string]Counts {
 	c.mu.Lock()
 	cells := c.cells
@@ -96,8 +96,8 @@ func (c *Counter) take() map[string]Counts {
 		if key.result == outcome.Accepted && !key.fromInbox {
 			counts.Stored += in.deliveries - in.duplicates
 		}
-		if key.refusal != "" {
-			add(&counts.WouldRefuse, string(key.refusal), in.deliveries)
+		if key.rejection != "" {
+			add(&counts.WouldReject, string(key.rejection), in.deliveries)
 		}
 		for at, thousandths := range in.money {
 			counts.Money[at.effect].Add(money.Amount{Currency: at.currency}.Code(), thousandths)

@@ -1,25 +1,20 @@
-// Package fleet is what the replicas of one namespace tell each other for the sake of
-// operators, so that any of them can answer for all: who is there, what was delivered in
-// each hour, what was refused, and what operators have noted.
+// Package fleet shares status between the replicas of a namespace, so that any replica can
+// report on all of them. It covers heartbeats, hourly delivery counts, samples of rejected
+// deliveries, and operators' notes.
 //
 //	shared := fleet.Registry{Store: store, Namespace: "shop"}
 //	member := fleet.NewMember(shared, fleet.MemberOptions{Counter: counter, ...})
-//	counter.Count(&outcome)      // from the one sink of all outcomes
 //	go member.Run(ctx)
+//	counter.Count(&outcome) // for each delivery
 //	hours, err := shared.Hours(ctx, from, to)
 //
-// # Through the store
+// Replicas cannot connect to each other, so they exchange JSON documents through the store.
+// Documents are updated by compare-and-set, encrypted like stored responses, and expire
+// automatically. The claim protocol does not depend on them.
 //
-// Replicas can't reach one another: their admin listeners are on loopback. What they share
-// is the store, so all this is a few JSON documents there, beside the leader lease. Each is
-// found by its name, changed by compare-and-set, encrypted as answers are, and removed by
-// retention. No claim depends on any of them.
-//
-// # Cost
-//
-// A delivery adds to a counter in memory. Every five seconds a replica reads its switches
-// and writes two documents or three, however much is delivered or refused. One that is
-// killed loses those seconds' counts.
+// A delivery only increments counters in memory. Every five seconds, each replica reads the
+// route switches and writes two or three documents, regardless of traffic. A crash loses the
+// counts since the last write.
 package fleet
 
 import (
@@ -32,37 +27,37 @@ import (
 	"oncegate/lock"
 )
 
-// A Registry reads and writes the documents of a namespace. Its methods may be called
-// concurrently; their errors are the store's.
+// A Registry reads and writes a namespace's shared documents. It is safe for concurrent use.
+// All errors come from the store.
 type Registry struct {
 	Store     lock.Store
 	Namespace string
 }
 
-// maxTries bounds how often a document is read anew because others changed it.
+// maxTries limits how often update retries after a conflicting write.
 const maxTries = 16
 
 func (r Registry) key(name string) lock.Key { return lock.KeyOf(r.Namespace, lock.LeaderScope, name) }
 
-// A document is a value as it was read.
+// A document is a decoded value with its metadata.
 type document[T any] struct {
 	value     T
 	exists    bool
-	sealed    bool          // a flag that could not be read
-	age, left time.Duration // since its last write and until its removal, by the store's clock
+	sealed    bool          // the value is a flag that could not be decrypted
+	age, left time.Duration // time since the last write and until expiry, by the store's clock
 }
 
-// A flag is a document that says something by being there.
+// A flag is a document whose existence matters even if it cannot be decrypted.
 type flag interface {
-	// raise makes it what is known of one that can't be read.
+	// raise sets the value to use when the document cannot be decrypted.
 	raise()
 }
 
-// decode takes what can't be read, for lack of its encryption key, for not being there, unless
-// it is a flag.
+// decode decodes a record. An unreadable document is treated as missing, unless it is a
+// flag.
 func decode[T any](record *lock.Record) document[T] {
 	d := document[T]{exists: true, age: record.Written, left: record.Retain}
-	text, err := lock.Unseal(record.AnswerBody)
+	text, err := lock.Unseal(record.ResponseBody)
 	if f, is := any(&d.value).(flag); is && err != nil {
 		f.raise()
 		d.sealed = true
@@ -74,7 +69,7 @@ func decode[T any](record *lock.Record) document[T] {
 	return d
 }
 
-// read returns the documents of one kind, in the order of their names.
+// read returns one document for each name, in order.
 func read[T any](ctx context.Context, r Registry, kind string, names ...string) (documents []document[T], err error) {
 	for some := range slices.Chunk(names, 256) {
 		keys := make([]lock.Key, len(some))
@@ -92,17 +87,17 @@ func read[T any](ctx context.Context, r Registry, kind string, names ...string) 
 	return documents, nil
 }
 
-// update lets change work on a document, which is zero where there is none, and writes it
-// unless change returns false. Where another wrote first, change is called again.
+// update reads a document, calls change, and writes the result if change returns true. A
+// missing document starts as the zero value. After a conflict, change is called again.
 func update[T any](ctx context.Context, r Registry, name string, retain time.Duration, change func(*T) bool) error {
 	key := r.key(name)
 	records, err := r.Store.Read(ctx, []lock.Key{key})
 	if err != nil {
 		return err
 	}
-	standing := records[0]
+	current := records[0]
 	for range maxTries {
-		d := decode[T](&standing)
+		d := decode[T](&current)
 		if !change(&d.value) {
 			return nil
 		}
@@ -110,12 +105,14 @@ func update[T any](ctx context.Context, r Registry, name string, retain time.Dur
 		if err != nil {
 			return err
 		}
-		write := lock.Change{Expect: standing.Version, Next: lock.Record{
+		write := lock.Change{Expect: current.Version, Next: lock.Record{
 			Key: key, Text: name, Role: lock.RoleLeader, State: lock.StateDone, Version: lock.NewVersion(),
 			Retain: retain,
 		}}
-		if string(text) != "null" { // that nothing is there must be plain without a key
-			write.Next.AnswerBody = lock.Seal(text)
+		// Store no body for a cleared flag. A replica that lacks the encryption key would
+		// treat any body as a set flag.
+		if string(text) != "null" {
+			write.Next.ResponseBody = lock.Seal(text)
 		}
 		results, err := r.Store.Apply(ctx, []lock.Change{write})
 		if err != nil {
@@ -124,12 +121,12 @@ func update[T any](ctx context.Context, r Registry, name string, retain time.Dur
 		if results[0].Err != nil || results[0].Applied(write) {
 			return results[0].Err
 		}
-		standing = results[0].Standing
+		current = results[0].Current
 	}
-	return fmt.Errorf("%w: others keep changing %s", lock.ErrUnavailable, name)
+	return fmt.Errorf("%w: too many concurrent updates to %s", lock.ErrUnavailable, name)
 }
 
-// put writes a document over whatever stands.
+// put overwrites a document.
 func put[T any](ctx context.Context, r Registry, name string, retain time.Duration, value T) error {
 	return update(ctx, r, name, retain, func(d *T) bool { *d = value; return true })
 }

@@ -30,8 +30,8 @@ func start(t *testing.T, store lock.Store, host string) *replica {
 	r.Member = fleet.NewMember(fleet.Registry{Store: store, Namespace: "shop"}, fleet.MemberOptions{
 		Host: host, Counter: &r.counter, Log: slog.New(slog.DiscardHandler),
 		Load: func() fleet.Load { return fleet.Load{} },
-		Refused: func() []deliverylog.RefusalSample {
-			return slices.Repeat([]deliverylog.RefusalSample{{At: time.Now(), Detail: host}}, 9)
+		Rejected: func() []deliverylog.RejectionSample {
+			return slices.Repeat([]deliverylog.RejectionSample{{At: time.Now(), Detail: host}}, 9)
 		},
 		Routes:   func() []string { return []string{"stripe"} },
 		Switched: func(off []string) { r.off.Store(len(off) > 0) },
@@ -47,10 +47,10 @@ func start(t *testing.T, store lock.Store, host string) *replica {
 
 var replay = outcome.Outcome{Route: "stripe", Result: outcome.Replay, Duplicate: true, Age: time.Hour, Tags: []string{"amount=0.10", "currency=EUR"}}
 
-// Whether a write is lost, late, or made and its reply lost: each delivery counts once.
+// Each delivery counts once, even if writes are lost or delayed, or their replies are lost.
 func TestCountsAreExact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(55 * time.Minute) // so that the hour turns
+		time.Sleep(55 * time.Minute) // make the test cross an hour boundary
 		store, began := memlock.New(), time.Now()
 		var replicas []*replica
 		for seed := range uint64(3) {
@@ -103,7 +103,7 @@ func TestReplicas(t *testing.T) {
 			t.Fatal(replicas, err)
 		}
 		for _, r := range replicas {
-			if r.State != r.Host || len(r.Refused) != 1 || r.Refused[0].Detail != r.Host {
+			if r.State != r.Host || len(r.Rejected) != 1 || r.Rejected[0].Detail != r.Host {
 				t.Errorf("%+v", r)
 			}
 		}
@@ -123,16 +123,16 @@ func TestSwitch(t *testing.T) {
 		time.Sleep(2 * fleet.Interval)
 		restarted := start(t, store, "b")
 		if !running.off.Load() || !restarted.off.Load() {
-			t.Errorf("off without its store: %v, after a start: %v", running.off.Load(), restarted.off.Load())
+			t.Errorf("route off during a store outage: %v, after a restart: %v; want both true", running.off.Load(), restarted.off.Load())
 		}
 		time.Sleep(time.Minute)
 		if running.off.Load() || restarted.off.Load() {
-			t.Errorf("still off without its store: %v, with it: %v", running.off.Load(), restarted.off.Load())
+			t.Errorf("route off after expiry without the store: %v, with the store: %v; want both false", running.off.Load(), restarted.off.Load())
 		}
 	})
 }
 
-// A slowStore takes its time for each call, and counts those that are given up meanwhile.
+// A slowStore delays each call, and counts the calls that time out.
 type slowStore struct {
 	lock.Store
 	latency, cut atomic.Int64
@@ -161,7 +161,8 @@ func (s *slowStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Resu
 	return s.Store.Apply(ctx, batch)
 }
 
-// A store hangs for a day, and is slow then: the day's counts come, and the replica is heard of meanwhile.
+// After a one-day outage, the buffered counts reach a slow store without delaying the
+// heartbeat.
 func TestSlowStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, began := &slowStore{Store: memlock.New()}, time.Now()
@@ -187,7 +188,7 @@ func TestSlowStore(t *testing.T) {
 			sum.Add(new(h.Routes["stripe"]))
 		}
 		if err != nil || sum.Results["replay"] != 24 || store.cut.Load() != 0 {
-			t.Errorf("%d deliveries are shared, %d calls were cut: %v", sum.Results["replay"], store.cut.Load(), err)
+			t.Errorf("%d deliveries were published and %d calls timed out, want 24 and 0: %v", sum.Results["replay"], store.cut.Load(), err)
 		}
 	})
 }

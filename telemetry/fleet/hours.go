@@ -7,32 +7,34 @@ import (
 	"oncegate/telemetry/money"
 )
 
-// Retention is how long an hour's counts are kept. They hold nothing personal.
+// Retention is how long hourly counts are kept. They contain no personal data.
 const Retention = 35 * 24 * time.Hour
 
-// Counts are figures of a route's deliveries. A batch is one delivery, as in the metrics.
+// Counts are a route's delivery counts. As in the metrics, a batch counts as one delivery.
 type Counts struct {
 	Results     map[string]int64 `json:"results,omitempty"`
-	WouldRefuse map[string]int64 `json:"would_refuse,omitempty"`
+	WouldReject map[string]int64 `json:"would_reject,omitempty"`
 	Duplicates  int64            `json:"duplicates,omitempty"`
 	Late        int64            `json:"late,omitempty"`
-	// Stored are the deliveries that were new to the inbox, and Attempts its own, by result.
+	// Stored counts deliveries that added an event to the inbox. Attempts counts the inbox's
+	// attempts by result.
 	Stored   int64            `json:"stored,omitempty"`
 	Attempts map[string]int64 `json:"attempts,omitempty"`
-	// Effects are by Effect, and so are the amounts of the same deliveries.
+	// Effects and Money are indexed by Effect.
 	Effects [effects]int64      `json:"effects"`
 	Money   [effects]money.Sums `json:"money"`
 }
 
-// An Effect is what oncegate did about a second run of an event. The numbers are stored.
+// An Effect classifies how a duplicate was handled. The numeric values are stored, so do not
+// reorder them.
 type Effect int
 
 // The effects.
 const (
-	Stopped   Effect = iota // the event was done or in the inbox, and the delivery was answered without the app
-	Avoided                 // an attempt was running or may have taken effect, and the delivery was put off
-	SecondRun               // it ran after an attempt that may have taken effect
-	WouldStop               // it was only observed, and enforcing would have stopped it
+	Stopped   Effect = iota // not forwarded, because the event was done or in the inbox
+	Avoided                 // postponed, because an attempt was running or may have taken effect
+	SecondRun               // forwarded after an attempt that may have taken effect
+	WouldStop               // forwarded in observe mode, but enforce mode would have stopped it
 	effects
 )
 
@@ -41,8 +43,8 @@ func (c *Counts) Add(other *Counts) {
 	for word, n := range other.Results {
 		add(&c.Results, word, n)
 	}
-	for word, n := range other.WouldRefuse {
-		add(&c.WouldRefuse, word, n)
+	for word, n := range other.WouldReject {
+		add(&c.WouldReject, word, n)
 	}
 	for word, n := range other.Attempts {
 		add(&c.Attempts, word, n)
@@ -63,12 +65,12 @@ func add(to *map[string]int64, word string, n int64) {
 	(*to)[word] += n
 }
 
-// An Hour is what all replicas counted in one hour.
+// An Hour contains the counts of all replicas for one hour.
 type Hour struct {
 	Start  time.Time         `json:"-"`
 	Routes map[string]Counts `json:"routes"`
-	// Added is, by replica, the number of its last addition: one whose reply was lost is
-	// sent again, and counts once.
+	// Added is the sequence number of each replica's last addition. It prevents double
+	// counting when a write is repeated after a lost reply.
 	Added map[string]uint64 `json:"added"`
 }
 
@@ -76,7 +78,7 @@ const hourKind = "hour/"
 
 func hourName(at time.Time) string { return at.UTC().Format("2006-01-02T15") }
 
-// Hours returns each hour from the one that holds from to the one that holds to.
+// Hours returns every hour that overlaps the given time range.
 func (r Registry) Hours(ctx context.Context, from, to time.Time) ([]Hour, error) {
 	from = from.UTC().Truncate(time.Hour)
 	var names []string
@@ -102,7 +104,7 @@ func (h *Hour) add(routes map[string]Counts) {
 	}
 }
 
-// addHour adds a replica's counts, unless those of that number were added before.
+// addHour adds a replica's counts, unless that sequence number was already added.
 func (r Registry) addHour(ctx context.Context, replica string, number uint64, counted *Hour) error {
 	return update(ctx, r, hourKind+hourName(counted.Start), Retention+time.Hour, func(h *Hour) bool {
 		if h.Added[replica] >= number {

@@ -15,40 +15,41 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// MemberOptions say what a replica shares, and what it follows. All are required.
+// MemberOptions configure a Member. All fields are required.
 type MemberOptions struct {
 	Host, Version string
 	Counter       *Counter
 	Load          func() Load
-	// Refused returns samples, the newest first.
-	Refused func() []deliverylog.RefusalSample
-	// Routes returns the names of the routes there are.
+	// Rejected returns samples of rejected deliveries, newest first.
+	Rejected func() []deliverylog.RejectionSample
+	// Routes returns the names of the configured routes.
 	Routes func() []string
-	// Switched is told which of them are off, whenever that changes; one call at a time.
+	// Switched is called whenever the set of switched-off routes changes. Calls do not
+	// overlap.
 	Switched func(off []string)
 	Log      *slog.Logger
 }
 
 const (
-	// Interval is how far what replicas share may be behind.
+	// Interval is how often a replica publishes its status and reads the route switches.
 	Interval   = 5 * time.Second
 	enrolEvery = time.Minute
-	// maxUnsent bounds the hours that are held while the store is away.
+	// maxUnsent limits how many hours of counts are buffered during a store outage.
 	maxUnsent = 72
 )
 
-// A Member is this replica's part in the fleet. Run is called once, and Leave after it has
-// returned; the other methods may be called at any time.
+// A Member publishes this replica's status. Call Run once, and Leave after Run returns. The
+// other methods are safe for concurrent use.
 type Member struct {
 	registry Registry
-	timed    Registry // the same, with a timeout for each round trip
+	timed    Registry // registry, with a timeout for each round trip
 	o        MemberOptions
 
-	enrolled time.Time // belongs to Run, and then to Leave
+	enrolled time.Time // used only by Run and Leave
 
-	counting sync.Mutex // guards what follows
-	unsent   []Hour     // the first is added under the number added+1
-	sent     bool       // it may have been, and must stay as it is
+	counting sync.Mutex // guards unsent, sent and added
+	unsent   []Hour     // unsent[0] gets the sequence number added+1
+	sent     bool       // unsent[0] may already be in the store, so it must not change
 	added    uint64
 
 	mu   sync.Mutex // guards self.Reloads
@@ -65,16 +66,16 @@ func NewMember(r Registry, o MemberOptions) *Member {
 	}}
 }
 
-// Self describes this replica as it is now, store or no store.
+// Self returns this replica's current status, without using the store.
 func (m *Member) Self() Replica {
 	m.mu.Lock()
 	self := m.self
 	m.mu.Unlock()
-	self.LastSeen, self.Load, self.Refused = time.Now().UTC(), m.o.Load(), sample(m.o.Refused())
+	self.LastSeen, self.Load, self.Rejected = time.Now().UTC(), m.o.Load(), sample(m.o.Rejected())
 	return self
 }
 
-// Reloaded notes that a new configuration was taken over.
+// Reloaded records a configuration reload.
 func (m *Member) Reloaded() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -82,7 +83,7 @@ func (m *Member) Reloaded() {
 	m.self.Reloads = append([]time.Time{time.Now().UTC()}, before[:min(len(before), maxReloads-1)]...)
 }
 
-// Run shares and follows until ctx is over.
+// Run publishes the status and polls the route switches until ctx is done.
 func (m *Member) Run(ctx context.Context) {
 	for {
 		m.gather()
@@ -90,25 +91,25 @@ func (m *Member) Run(ctx context.Context) {
 		if err == nil {
 			err = m.share(ctx, ReplicaUp)
 		}
-		if err != nil && ctx.Err() == nil { // a store that is away has louder voices
-			m.o.Log.Debug("this replica's counts and state are shared later", "error", err)
+		if err != nil && ctx.Err() == nil { // store outages are reported elsewhere
+			m.o.Log.Debug("cannot publish replica status; will retry", "error", err)
 		}
 		select {
-		case <-time.After(Interval - mathrand.N(Interval/5)): // so that replicas don't meet each time
+		case <-time.After(Interval - mathrand.N(Interval/5)): // jitter reduces write conflicts
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// Leave shares the last counts, and says that this replica has stopped.
+// Leave publishes the final counts and marks this replica as stopped.
 func (m *Member) Leave(ctx context.Context) error {
 	m.gather()
 	return m.share(ctx, ReplicaStopped)
 }
 
-// Follow reads which routes are switched off. While the store is away, those that are off
-// come back at their time all the same.
+// Follow reads which routes are switched off. Switches expire on time even if the store is
+// down.
 func (m *Member) Follow(ctx context.Context) error {
 	m.following.Lock()
 	defer m.following.Unlock()
@@ -124,7 +125,7 @@ func (m *Member) Follow(ctx context.Context) error {
 	return err
 }
 
-// gather takes the counter's counts for this hour's.
+// gather moves the counter's counts into unsent, under the current hour.
 func (m *Member) gather() {
 	m.counting.Lock()
 	defer m.counting.Unlock()
@@ -143,7 +144,7 @@ func (m *Member) gather() {
 func (m *Member) share(ctx context.Context, state string) error {
 	self := m.Self()
 	self.State = state
-	if err := put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Refused}); err != nil {
+	if err := put(ctx, m.timed, replicaKind+self.ID, replicaRetention, heartbeat{self, self.Rejected}); err != nil {
 		return err
 	}
 	if time.Since(m.enrolled) > enrolEvery {
@@ -157,7 +158,7 @@ func (m *Member) share(ctx context.Context, state string) error {
 	began := time.Now()
 	for range len(m.unsent) {
 		if state == ReplicaUp && time.Since(began) > Interval {
-			break // switches and heartbeat don't wait for the hours of a long outage
+			break // do not let the backlog from a long outage delay the heartbeat
 		}
 		first, number := m.unsent[0], m.added+1
 		m.sent = true
@@ -172,7 +173,7 @@ func (m *Member) share(ctx context.Context, state string) error {
 	return nil
 }
 
-// Hours is Registry.Hours with what this replica has not shared yet.
+// Hours is like Registry.Hours, but includes this replica's unpublished counts.
 func (m *Member) Hours(ctx context.Context, from, to time.Time) ([]Hour, error) {
 	m.gather()
 	m.counting.Lock()
@@ -193,8 +194,8 @@ func (m *Member) Hours(ctx context.Context, from, to time.Time) ([]Hour, error) 
 	return hours, err
 }
 
-// A timedStore gives each round trip an Interval. Under one timeout for all of a round's, the
-// last would never be made in a store that is slow, and count as its failure.
+// A timedStore limits each round trip to Interval. With one timeout for a whole update, the
+// last round trip to a slow store would always time out and count as a store failure.
 type timedStore struct{ lock.Store }
 
 func (s timedStore) Apply(ctx context.Context, batch []lock.Change) ([]lock.Result, error) {

@@ -5,40 +5,42 @@ import (
 	"time"
 )
 
-// A Note is something that an operator has said, and that ends by itself.
+// A Note is a temporary marker that an operator has set, such as a pause or an assignment.
 type Note struct {
 	Who    string    `json:"who"`              // the operator
-	Reason string    `json:"reason,omitempty"` // the reason that they gave
-	Since  time.Time `json:"since"`            // when they said it
-	Until  time.Time `json:"until"`            // when it ends
+	Reason string    `json:"reason,omitempty"` // the operator's reason
+	Since  time.Time `json:"since"`            // when the note was set
+	Until  time.Time `json:"until"`            // when the note expires
 }
 
-func (n *Note) raise() { n.Who, n.Reason = "an operator", "sealed: its encryption key is missing here" }
+func (n *Note) raise() {
+	n.Who, n.Reason = "an operator", "cannot be decrypted: this replica lacks the encryption key"
+}
 
-// A NoteKind says what a Note means.
+// A NoteKind identifies the meaning of a Note.
 type NoteKind string
 
 // The kinds of notes.
 const (
-	Off   NoteKind = "off/"   // a route is switched off
-	Taken NoteKind = "taken/" // somebody is looking into an event
+	Off      NoteKind = "off/"   // a route is switched off
+	Assigned NoteKind = "taken/" // an operator is investigating an event
 )
 
-// SetNote says something about a subject, for a time. A time of 0 takes it back.
-func (r Registry) SetNote(ctx context.Context, kind NoteKind, subject, who, reason string, lasts time.Duration) error {
-	if lasts <= 0 {
+// SetNote sets a note on a subject for the given duration. A duration of 0 clears it.
+func (r Registry) SetNote(ctx context.Context, kind NoteKind, subject, who, reason string, ttl time.Duration) error {
+	if ttl <= 0 {
 		return put[*Note](ctx, r, string(kind)+subject, time.Second, nil)
 	}
-	return put(ctx, r, string(kind)+subject, lasts, Note{Who: who, Reason: reason})
+	return put(ctx, r, string(kind)+subject, ttl, Note{Who: who, Reason: reason})
 }
 
-// Notes returns the notes that stand, by subject. The store's clock ends them; their
-// moments are counted from this host's.
+// Notes returns the active notes by subject. Notes expire by the store's clock, and their
+// times are converted to this host's clock.
 func (r Registry) Notes(ctx context.Context, kind NoteKind, subjects []string) (map[string]*Note, error) {
 	documents, err := read[Note](ctx, r, string(kind), subjects...)
 	notes, now := map[string]*Note{}, time.Now()
 	for i, d := range documents {
-		if d.sealed && kind == Off { // what can't be read lets nothing unverified through
+		if d.sealed && kind == Off { // an unreadable note must not turn off verification
 			continue
 		}
 		if d.value.Who != "" {
@@ -55,16 +57,17 @@ type revocation bool
 
 func (r *revocation) raise() { *r = true }
 
-// Revoke makes an ID void on all replicas for a time, and reports whether it was already.
-func (r Registry) Revoke(ctx context.Context, id string, lasts time.Duration) (before bool, err error) {
-	err = update(ctx, r, revokedKind+id, lasts, func(revoked *revocation) bool {
+// Revoke revokes an ID on all replicas for the given duration. It reports whether the ID was
+// already revoked.
+func (r Registry) Revoke(ctx context.Context, id string, ttl time.Duration) (before bool, err error) {
+	err = update(ctx, r, revokedKind+id, ttl, func(revoked *revocation) bool {
 		before, *revoked = bool(*revoked), true
 		return !before
 	})
 	return before, err
 }
 
-// Revoked reports whether an ID is void.
+// Revoked reports whether an ID has been revoked.
 func (r Registry) Revoked(ctx context.Context, id string) (bool, error) {
 	documents, err := read[revocation](ctx, r, revokedKind, id)
 	return err == nil && bool(documents[0].value), err

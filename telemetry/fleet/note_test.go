@@ -10,8 +10,8 @@ import (
 	"oncegate/telemetry/fleet"
 )
 
-// strangers returns two replicas of one store, neither of which has the other's key.
-func strangers(t *testing.T) (a, b fleet.Registry) {
+// withDifferentKeys returns two registries that share a store but not an encryption key.
+func withDifferentKeys(t *testing.T) (a, b fleet.Registry) {
 	store := sqlitelock.Open(filepath.Join(t.TempDir(), "claims.db"), sqlitelock.Options{})
 	t.Cleanup(func() { store.Close() })
 	with := func(id string) fleet.Registry {
@@ -24,26 +24,26 @@ func strangers(t *testing.T) (a, b fleet.Registry) {
 	return with("a"), with("b")
 }
 
-func TestSealedNoteStands(t *testing.T) {
-	a, b := strangers(t)
+func TestUndecryptableNoteStaysActive(t *testing.T) {
+	a, b := withDifferentKeys(t)
 	for i, step := range []struct {
-		by    fleet.Registry
-		lasts time.Duration
+		by  fleet.Registry
+		ttl time.Duration
 	}{{a, time.Hour}, {a, 0}, {a, time.Hour}, {b, 0}} {
-		if err := step.by.SetNote(t.Context(), "inbox/", "pause", "alice", "r", step.lasts); err != nil {
+		if err := step.by.SetNote(t.Context(), "inbox/", "pause", "alice", "r", step.ttl); err != nil {
 			t.Fatal(err)
 		}
 		for name, r := range map[string]fleet.Registry{"a": a, "b": b} {
 			notes, err := r.Notes(t.Context(), "inbox/", []string{"pause"})
-			if n := notes["pause"]; err != nil || (n != nil) != (step.lasts > 0) || n != nil && time.Until(n.Until) < step.lasts/2 {
+			if n := notes["pause"]; err != nil || (n != nil) != (step.ttl > 0) || n != nil && time.Until(n.Until) < step.ttl/2 {
 				t.Errorf("after step %d, %s reads %+v, %v", i, name, n, err)
 			}
 		}
 	}
 }
 
-func TestSealedNoteSwitchesNoRouteOff(t *testing.T) {
-	a, b := strangers(t)
+func TestUndecryptableNoteKeepsRouteOn(t *testing.T) {
+	a, b := withDifferentKeys(t)
 	if err := a.SetNote(t.Context(), fleet.Off, "stripe", "alice", "r", time.Hour); err != nil {
 		t.Fatal(err)
 	}
@@ -52,8 +52,8 @@ func TestSealedNoteSwitchesNoRouteOff(t *testing.T) {
 	}
 }
 
-func TestSealedRevocationStands(t *testing.T) {
-	a, b := strangers(t)
+func TestUndecryptableRevocationStaysActive(t *testing.T) {
+	a, b := withDifferentKeys(t)
 	if before, err := a.Revoke(t.Context(), "id", time.Hour); before || err != nil {
 		t.Fatal(before, err)
 	}

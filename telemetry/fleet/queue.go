@@ -1,22 +1,23 @@
 package fleet
 
-// A Queue is one replica's consumer of one queue. Its counts begin with the consumer's start.
+// A Queue is the status of one queue's consumer on one replica. Counts are totals since the
+// consumer started.
 type Queue struct {
-	Name     string  `json:"name"`            // as a route's: evidence and reports have its deliveries under it
+	Name     string  `json:"name"`            // the queue's name, which reports list like a route
 	Source   string  `json:"source"`          // kafka, sqs, redis or rabbitmq
-	Scope    string  `json:"scope"`           // what its claims are kept under, and its parked messages
-	State    string  `json:"state"`           // consuming; paused; breaker_open: app or store fail; disconnected: from the broker
-	Error    string  `json:"error,omitempty"` // what went wrong in the last minute
-	Lag      int64   `json:"lag"`             // messages that wait at the broker, for all replicas together; -1: not known
-	InFlight int64   `json:"in_flight"`       // messages that are received and not finished
-	Oldest   float64 `json:"oldest"`          // how many seconds ago the oldest of these was received
+	Scope    string  `json:"scope"`           // the scope of the queue's events
+	State    string  `json:"state"`           // consuming, paused, breaker_open (the app or store is failing) or disconnected
+	Error    string  `json:"error,omitempty"` // the latest error within the last minute
+	Lag      int64   `json:"lag"`             // messages waiting at the broker, or -1 if unknown
+	InFlight int64   `json:"in_flight"`       // messages received but not finished
+	Oldest   float64 `json:"oldest"`          // seconds since the oldest unfinished message was received
 
-	Done         int64 `json:"done"`         // messages that the app answered 2xx
-	Duplicates   int64 `json:"duplicates"`   // messages whose event was done or parked before
+	Done         int64 `json:"done"`         // messages for which the app returned a 2xx
+	Duplicates   int64 `json:"duplicates"`   // messages whose event was already done or in the inbox
 	Parked       int64 `json:"parked"`       // messages that were moved to the inbox
-	Dead         int64 `json:"dead"`         // messages that went to the broker's dead letters
-	Skipped      int64 `json:"skipped"`      // tombstones that were left out
-	Redeliveries int64 `json:"redeliveries"` // tries after a message's first, by the broker or in the process
+	Dead         int64 `json:"dead"`         // messages sent to the broker's dead-letter queue
+	Skipped      int64 `json:"skipped"`      // tombstone messages that were ignored
+	Redeliveries int64 `json:"redeliveries"` // retries by the broker or by the consumer
 }
 
 // The states of a queue's consumer.

@@ -8,35 +8,35 @@ import (
 	"oncegate/telemetry/deliverylog"
 )
 
-// A Replica is one process, as it last described itself.
+// A Replica is the last published status of one process.
 type Replica struct {
-	ID       string    `json:"id"`        // random, and new with each start
-	Host     string    `json:"host"`      // its host's name, or its pod's
-	Version  string    `json:"version"`   // oncegate's
-	State    string    `json:"state"`     // up; stopped, in good order; or missing: silent for 30 s without having stopped
-	Started  time.Time `json:"started"`   // when it started
-	LastSeen time.Time `json:"last_seen"` // when it last wrote this
+	ID       string    `json:"id"`        // a random ID that changes on every start
+	Host     string    `json:"host"`      // the host or pod name
+	Version  string    `json:"version"`   // the oncegate version
+	State    string    `json:"state"`     // up, stopped (cleanly) or missing (no heartbeat for 30 seconds)
+	Started  time.Time `json:"started"`   // when the process started
+	LastSeen time.Time `json:"last_seen"` // the time of the last heartbeat
 	Load
-	Reloads []time.Time `json:"reloads,omitempty"` // when it took over a new configuration: the last eight times
+	Reloads []time.Time `json:"reloads,omitempty"` // the times of the last eight configuration reloads
 
-	// Refused are its last samples of each kind; see sample.
-	Refused []deliverylog.RefusalSample `json:"-"`
+	// Rejected contains the latest sample of each kind of rejected delivery.
+	Rejected []deliverylog.RejectionSample `json:"-"`
 }
 
-// Load is what a replica is working on.
+// Load describes a replica's current work.
 type Load struct {
-	InFlight        int64 `json:"in_flight"`        // deliveries that it is handling
-	PendingWrites   int64 `json:"pending_writes"`   // writes that the store has not taken yet
-	EvidenceDropped int64 `json:"evidence_dropped"` // deliveries whose evidence it could not write
+	InFlight           int64 `json:"in_flight"`            // deliveries in progress
+	PendingWrites      int64 `json:"pending_writes"`       // writes that are waiting for the store
+	DeliveryLogDropped int64 `json:"delivery_log_dropped"` // deliveries that could not be written to the delivery log
 
-	Queues  []Queue            `json:"queues,omitempty"`  // those that it consumes
-	Workers map[string]Workers `json:"workers,omitempty"` // those of its inboxes, by scope
+	Queues  []Queue            `json:"queues,omitempty"`  // the queues that the replica consumes
+	Workers map[string]Workers `json:"workers,omitempty"` // the inbox workers, by scope
 }
 
-// Workers are one replica's, of one inbox.
+// Workers is the status of one inbox's workers on one replica.
 type Workers struct {
-	Busy        int64 `json:"busy"`         // how many are at work
-	BreakerOpen bool  `json:"breaker_open"` // everything fails, so they try one event at a time
+	Busy        int64 `json:"busy"`         // the number of busy workers
+	BreakerOpen bool  `json:"breaker_open"` // the app is failing, so only one event is tried at a time
 }
 
 // The states of a replica.
@@ -46,10 +46,10 @@ const (
 	ReplicaMissing = "missing"
 )
 
-// A heartbeat is a replica's document.
+// A heartbeat is the document that each replica publishes.
 type heartbeat struct {
-	Replica Replica                     `json:"replica"`
-	Refused []deliverylog.RefusalSample `json:"refused,omitempty"`
+	Replica  Replica                       `json:"replica"`
+	Rejected []deliverylog.RejectionSample `json:"rejected,omitempty"`
 }
 
 const (
@@ -57,15 +57,15 @@ const (
 	replicaKind = "replica/"
 
 	missingAfter = 30 * time.Second
-	// replicaRetention covers the days in which senders retry, so that a deploy can be
-	// seen beside the event that it broke.
+	// replicaRetention covers a typical retry window, so that an event's timeline can show
+	// the deployment that interrupted it.
 	replicaRetention = 3 * 24 * time.Hour
 	maxReplicas      = 512
 	maxReloads       = 8
 	maxSamples       = 24
 )
 
-// Replicas returns those that were seen in the last three days, the youngest first.
+// Replicas returns the replicas seen in the last three days, most recently started first.
 func (r Registry) Replicas(ctx context.Context) ([]Replica, error) {
 	roster, err := read[[]string](ctx, r, "", rosterName)
 	if err != nil {
@@ -78,7 +78,7 @@ func (r Registry) Replicas(ctx context.Context) ([]Replica, error) {
 			continue
 		}
 		replica := d.value.Replica
-		replica.LastSeen, replica.Refused = now.Add(-d.age), d.value.Refused
+		replica.LastSeen, replica.Rejected = now.Add(-d.age), d.value.Rejected
 		if replica.State == ReplicaUp && d.age > missingAfter {
 			replica.State = ReplicaMissing
 		}
@@ -88,8 +88,8 @@ func (r Registry) Replicas(ctx context.Context) ([]Replica, error) {
 	return replicas, err
 }
 
-// enrol puts a replica at the head of the roster. Those that live do so again and again,
-// so that it is the dead who drop off its end.
+// enrol moves a replica to the front of the roster. Live replicas do this regularly, so only
+// stopped ones drop off the end.
 func (r Registry) enrol(ctx context.Context, id string) error {
 	return update(ctx, r, rosterName, replicaRetention, func(ids *[]string) bool {
 		others := slices.DeleteFunc(*ids, func(other string) bool { return other == id })
@@ -98,11 +98,11 @@ func (r Registry) enrol(ctx context.Context, id string) error {
 	})
 }
 
-// sample keeps, of the last day's samples, the newest of each kind.
-func sample(newestFirst []deliverylog.RefusalSample) (kept []deliverylog.RefusalSample) {
+// sample returns the newest sample of each kind from the last 24 hours.
+func sample(newestFirst []deliverylog.RejectionSample) (kept []deliverylog.RejectionSample) {
 	for _, s := range newestFirst {
-		same := func(k deliverylog.RefusalSample) bool {
-			return k.Route == s.Route && k.Result == s.Result && k.Refusal == s.Refusal && k.Detail == s.Detail
+		same := func(k deliverylog.RejectionSample) bool {
+			return k.Route == s.Route && k.Result == s.Result && k.Rejection == s.Rejection && k.Detail == s.Detail
 		}
 		if len(kept) < maxSamples && time.Since(s.At) < 24*time.Hour && !slices.ContainsFunc(kept, same) {
 			kept = append(kept, s)

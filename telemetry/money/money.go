@@ -1,5 +1,4 @@
-// Package money reads the amount that an event's tags name, and adds amounts up without
-// rounding and without mixing currencies.
+// Package money parses the amounts in event tags and sums them exactly, per currency.
 package money
 
 import (
@@ -13,14 +12,15 @@ import (
 	"oncegate/telemetry/outcome"
 )
 
-// An Amount is a sum of one currency.
+// An Amount is an amount of money in one currency.
 type Amount struct {
-	Currency    [3]byte // ISO 4217; zero where no tag names one
-	Thousandths int64   // of the major unit, which no currency divides further
+	Currency    [3]byte // the ISO 4217 code, or zero if unknown
+	Thousandths int64   // in thousandths of the major unit
 }
 
-// Of returns the amount in the tags amount or amount_minor, and currency. What is no
-// plain decimal number, or in no currency of three letters, is none. It does not allocate.
+// Of parses the currency tag and the amount or amount_minor tag. It returns false if the
+// amount is not a plain decimal number or the currency is not three letters. The currency
+// may be missing. Of does not allocate.
 func Of(tags []string) (a Amount, ok bool) {
 	text, minor := outcome.Tag(tags, outcome.TagAmount), false
 	if text == "" {
@@ -45,7 +45,7 @@ func Of(tags []string) (a Amount, ok bool) {
 	return a, true
 }
 
-// parse reads a decimal number of at most fifteen digits before its point.
+// parse parses a decimal number with at most 15 integer digits and 3 decimals.
 func parse(text string) (thousandths int64, ok bool) {
 	text, negative := strings.CutPrefix(text, "-")
 	whole, fraction, _ := strings.Cut(text, ".")
@@ -67,7 +67,7 @@ func parse(text string) (thousandths int64, ok bool) {
 	return thousandths, true
 }
 
-// decimals is the exponent of a currency's minor unit, by ISO 4217.
+// decimals returns a currency's number of decimal places according to ISO 4217.
 func decimals(code string) int {
 	switch code {
 	case "BIF", "CLP", "DJF", "GNF", "ISK", "JPY", "KMF", "KRW", "PYG", "RWF", "UGX", "VND", "VUV", "XAF", "XOF", "XPF":
@@ -78,7 +78,7 @@ func decimals(code string) int {
 	return 2
 }
 
-// Code returns the currency's code; empty where there is none.
+// Code returns the currency code, or "" if it is unknown.
 func (a Amount) Code() string { return strings.TrimRight(string(a.Currency[:]), "\x00") }
 
 // String returns the amount as in "1,019.99 EUR".
@@ -94,7 +94,7 @@ func format(code string, thousandths int64) string {
 	return strings.TrimSpace(sign + strings.TrimSuffix(Grouped(thousandths/1000)+"."+fraction, ".") + " " + code)
 }
 
-// Grouped writes a number that is not negative with commas between its thousands.
+// Grouped formats a non-negative number with thousands separators.
 func Grouped(n int64) string {
 	if n < 1000 {
 		return strconv.FormatInt(n, 10)
@@ -102,10 +102,10 @@ func Grouped(n int64) string {
 	return fmt.Sprintf("%s,%03d", Grouped(n/1000), n%1000)
 }
 
-// Sums are thousandths by the currency's code. The zero value is ready for use.
+// Sums maps currency codes to totals in thousandths. The zero value is ready to use.
 type Sums map[string]int64
 
-// MaxCurrencies bounds Sums, for senders choose the codes. ISO 4217 has fewer.
+// MaxCurrencies limits the size of Sums, because senders control the currency codes.
 const MaxCurrencies = 200
 
 // Add adds thousandths of a currency.
@@ -125,10 +125,11 @@ func (s *Sums) Merge(other Sums) {
 	}
 }
 
-// Plus is a+b, which stops short of overflowing.
+// Plus returns a+b, clamped to half the range of int64 so that further additions cannot
+// overflow.
 func Plus(a, b int64) int64 { return max(-math.MaxInt64/2, min(a+b, math.MaxInt64/2)) }
 
-// String returns the sums as in "19.99 EUR + 500 JPY"; empty where there are none.
+// String formats the sums like "19.99 EUR + 500 JPY". It returns "" if there are none.
 func (s Sums) String() string {
 	var parts []string
 	for _, code := range slices.Sorted(maps.Keys(s)) {

@@ -18,7 +18,7 @@ func TestOf(t *testing.T) {
 	}
 }
 
-// What is printed reads as the same amount, and no sum of it turns its sign.
+// A formatted amount parses to the same value, and sums never overflow.
 func FuzzOf(f *testing.F) {
 	f.Add("999999999999999.999", "eur")
 	f.Add("-0.01", "JPY")
@@ -29,14 +29,14 @@ func FuzzOf(f *testing.F) {
 		}
 		number, code, _ := strings.Cut(strings.ReplaceAll(a.String(), ",", ""), " ")
 		if again, _ := Of([]string{"amount=" + number, "currency=" + code}); again != a {
-			t.Errorf("%v reads as %v", a, again)
+			t.Errorf("%v parsed back as %v", a, again)
 		}
 		var sums Sums
 		for range 10 {
 			sums.Add(code, a.Thousandths)
 		}
 		if sums[code] < 0 != (a.Thousandths < 0) {
-			t.Errorf("ten times %v are %v", a, sums)
+			t.Errorf("10 × %v overflowed to %v", a, sums)
 		}
 	})
 }

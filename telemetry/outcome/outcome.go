@@ -1,6 +1,5 @@
-// Package outcome holds how a delivery ended: the result words, and the one value
-// that says all about it. Telemetry, evidence and operators speak of deliveries by
-// it; it imports none of them.
+// Package outcome defines the result of a delivery, for use by logs, metrics, traces and the
+// delivery log.
 package outcome
 
 import (
@@ -12,97 +11,90 @@ import (
 	"oncegate/lock"
 )
 
-// An Outcome says all about one delivery on a route: what it was, what was
-// decided, what was answered. It is a plain value; fields that do not apply are
+// An Outcome describes one delivery and how it was handled. Fields that do not apply are
 // zero.
 type Outcome struct {
 	Route, Provider string
-	// Scope is what the claim was made under; empty: the route's name.
+	// Scope is the claim's scope. It defaults to Route.
 	Scope string
-	// Key is the event key, empty where none was extracted. In the log it is
-	// cut at 256 bytes.
+	// Key is the event key, if one was extracted.
 	Key string
-	// MoreKeys are those of a batch's other events. Only evidence has them.
+	// MoreKeys are the keys of the other events in a batch. Only the delivery log records
+	// them.
 	MoreKeys []string
-	// Tags are the delivery's, as name=value. Neither log nor metrics have them.
+	// Tags are name=value pairs. They never appear in logs or metrics.
 	Tags   []string
 	Result Result
-	// Status is what the sender was answered; 0 where nobody was left to answer.
+	// Status is the HTTP status returned to the sender, or 0 if the sender had disconnected.
 	Status int
-	// Attempt numbers the attempt that this delivery made, or whose answer it got.
+	// Attempt is the number of the attempt that this delivery started or whose response it
+	// received.
 	Attempt int
-	// Attempts are the numbers by event key, where a batch was forwarded: Attempt is the
-	// highest of them. An event that is not among them was done before. Only evidence has
-	// them.
+	// Attempts maps the event keys of a forwarded batch to their attempt numbers, of which
+	// Attempt is the highest. It omits events that were already done.
 	Attempts map[string]int
-	// AppStatus is what the app answered to it; 0 where it was not asked, or gave
-	// no answer.
+	// AppStatus is the app's HTTP status, or 0 if there was no response.
 	AppStatus int
-	// AppAnswer is what of that answer may be kept, AppSize how many bytes of its
-	// body came, or were read where it was too large to keep. Only evidence has
-	// them.
-	AppAnswer *lock.Answer
-	AppSize   int
-	// At is when the delivery arrived, Remote its sender's address (behind
-	// trusted proxies), Retry what its headers say of which try it is, Payload
-	// the digest of its body. Only evidence has them.
+	// AppResponse is the part of the app's response that may be stored. AppSize is the
+	// number of body bytes that were read. Only the delivery log records them.
+	AppResponse *lock.Response
+	AppSize     int
+	// At is the arrival time, Remote is the client's address, Retry is the provider's retry
+	// header, and Payload is the body's digest. Only the delivery log records them.
 	At      time.Time
 	Remote  netip.Addr
 	Retry   string
 	Payload lock.Digest
-	// SecondRun says that this delivery made an attempt after one that ended
-	// unknown. It is counted by the claim protocol's event, not from here, so
-	// that an attempt which dies on the way is counted too.
+	// SecondRun is true if the attempt followed one with an unknown outcome. The metric is
+	// counted when the attempt starts instead, so that it includes interrupted attempts.
 	SecondRun bool
-	// Duplicate says that the event had been seen before; Age is how long ago
-	// for the first time, zero where that is not known.
+	// Duplicate is true if the event was seen before. Age is the time since its first
+	// delivery, or zero if that is unknown.
 	Duplicate bool
 	Age       time.Duration
-	// Differs says that the payload is another than the one that the claim was
-	// begun with.
+	// Differs is true if the payload differs from the one recorded in the claim.
 	Differs bool
-	// Mismatch says that it was refused for that, or that nobody has said that
-	// payloads under one key may differ: then the key may be no event's ID.
+	// Mismatch is true if the payload differs and the route does not expect that. It
+	// suggests that the key is not a unique event ID.
 	Mismatch bool
-	// Repeats is how many events of a batch were done and reached the app again,
-	// beside new ones; LeftOut is how many did not, since the route splits batches.
+	// Repeats counts the events in a batch that were already done but reached the app again.
+	// LeftOut counts those that were removed because the route splits batches.
 	Repeats, LeftOut int
-	// Verified says that its signature was found right. It is told where a delivery
-	// is forwarded without a claim.
+	// Verified is true if the signature was valid. It is reported only for deliveries that
+	// are forwarded without a claim.
 	Verified bool
-	// Unproven says that nothing shows who sent it: its route checks no signature,
-	// and only observes.
-	Unproven bool
-	// Refusal is the result word that enforcing would have refused an observed
-	// delivery with; empty: none.
-	Refusal Result
-	// WouldReplay says that the app had answered an observed event 2xx before: enforcing
-	// would have kept this delivery from it.
+	// Unauthenticated is true if the route is in observe mode and checks no signature.
+	Unauthenticated bool
+	// Rejection is the result with which enforce mode would have rejected an observed
+	// delivery, if any.
+	Rejection Result
+	// WouldReplay is true if enforce mode would have stopped an observed delivery, because
+	// the app had already returned a 2xx for the event.
 	WouldReplay bool
-	// Slow says that the attempt's answer came when its sender had stopped waiting
-	// for it, so that a duplicate is to be expected.
+	// Slow is true if the app responded after the sender's timeout, so a duplicate is
+	// likely.
 	Slow bool
 	// State is the claim's state after an unsuccessful attempt, and otherwise StateNone.
 	State lock.State
-	// FromInbox says that it is a worker's attempt at a stored event, and no sender's delivery.
+	// FromInbox is true for an attempt by an inbox worker.
 	FromInbox bool
-	// Stub says that the replayed answer had lost its body.
+	// Stub is true if a response was replayed without its body.
 	Stub bool
-	// How long the delivery waited for another's attempt, and how long the
-	// claim, the app and the settle took. Zero: it did not come to that.
+	// The time spent waiting for another attempt, claiming, calling the app and settling. A
+	// step that did not run has zero.
 	Waited, Claim, Upstream, Settle time.Duration
-	// Total is the time from the request's head to the answer's end.
+	// Total is the time from receiving the headers to the end of the response.
 	Total time.Duration
 	Error ErrorClass
-	// Detail is the text of one of oncegate's own errors. It must hold nothing
-	// out of the request but names. It is cut at 256 bytes.
+	// Detail is an error message from oncegate. It may contain field names from the request,
+	// but never their values.
 	Detail string
 }
 
-// maxText bounds a text in a log line or a span, in bytes.
+// maxText limits the length of a value in a log line or span, in bytes.
 const maxText = 256
 
-// Cut bounds a text to 256 bytes, and says how long it was.
+// Cut truncates s if it exceeds 256 bytes, and appends its original length.
 func Cut(s string) string {
 	if len(s) <= maxText {
 		return s

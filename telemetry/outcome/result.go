@@ -1,35 +1,35 @@
 package outcome
 
-// A Result is the one word that says how a delivery ended. It is the same word
-// in the Oncegate-Result header, the log, the metrics and the spans.
+// A Result describes how a delivery ended. The same value appears in the Oncegate-Result
+// header, logs, metrics and spans.
 type Result string
 
-// The result words.
+// Values of Result.
 const (
-	Fresh       Result = "fresh"       // the app answered 2xx, and that is stored
+	Fresh       Result = "fresh"       // the app returned a 2xx
 	Accepted    Result = "accepted"    // stored in the inbox, and not yet done
-	Failed      Result = "failed"      // the app answered anything else
-	Replay      Result = "replay"      // the claim was done: the stored answer
-	Waited      Result = "waited"      // a running attempt became done: its answer
-	Superseded  Result = "superseded"  // done without the app: a later event of its object stands for it
-	Busy        Result = "busy"        // a running attempt was not done within the wait
-	Settling    Result = "settling"    // unknown, and will resolve itself
-	Held        Result = "held"        // unknown, and an operator must decide
+	Failed      Result = "failed"      // the app returned another status
+	Replay      Result = "replay"      // the event was already done, so the stored response was returned
+	Waited      Result = "waited"      // the delivery waited for a running attempt and got its response
+	Superseded  Result = "superseded"  // skipped in favour of a later event for the same object
+	Busy        Result = "busy"        // a running attempt did not finish in time
+	Settling    Result = "settling"    // the last outcome is unknown and will be resolved automatically
+	Held        Result = "held"        // the event waits for an operator
 	Unreached   Result = "unreached"   // nothing was sent to the app
-	Unknown     Result = "unknown"     // sent, and no complete answer
-	Unverified  Result = "unverified"  // signature missing, wrong or out of time
-	Unkeyed     Result = "unkeyed"     // no usable event key: refused
+	Unknown     Result = "unknown"     // the request was sent, but no complete response arrived
+	Unverified  Result = "unverified"  // the signature is missing, wrong or expired
+	Unkeyed     Result = "unkeyed"     // rejected because no event key was found
 	Unclaimed   Result = "unclaimed"   // forwarded without a claim
-	Malformed   Result = "malformed"   // not a whole, well-formed delivery
-	Mismatch    Result = "mismatch"    // same key, other payload, and the route minds
-	Unavailable Result = "unavailable" // the store is out of reach
-	Overload    Result = "overload"    // too much in flight
-	Unread      Result = "unread"      // no room to read and verify it: refused, whoever sent it
+	Malformed   Result = "malformed"   // the request is incomplete or invalid
+	Mismatch    Result = "mismatch"    // rejected because a known key came with a different payload
+	Unavailable Result = "unavailable" // the store is unavailable
+	Overload    Result = "overload"    // too many deliveries are in progress
+	Unread      Result = "unread"      // rejected before verification, for lack of capacity
 	Handshake   Result = "handshake"   // a provider's handshake, forwarded
-	Observed    Result = "observed"    // forwarded and only watched
+	Observed    Result = "observed"    // forwarded in observe mode
 )
 
-// Results returns all result words.
+// Results returns all results.
 func Results() []Result {
 	return []Result{
 		Fresh, Accepted, Failed, Replay, Waited, Superseded, Busy,
@@ -40,7 +40,7 @@ func Results() []Result {
 	}
 }
 
-// ReachedUnclaimed reports whether a delivery that ended so reached the app without a
+// ReachedUnclaimed reports whether a delivery with this result was forwarded without a
 // claim.
 func (r Result) ReachedUnclaimed() bool {
 	switch r {
@@ -50,8 +50,8 @@ func (r Result) ReachedUnclaimed() bool {
 	return false
 }
 
-// An ErrorClass says of what kind a failure was. The set is closed, so that it
-// can be a label.
+// An ErrorClass is a category of failure. The set is fixed, so that it can be a metric
+// label.
 type ErrorClass string
 
 // The classes of errors.
@@ -61,9 +61,9 @@ const (
 	ErrorDNS      ErrorClass = "dns"      // the app's name did not resolve
 	ErrorTLS      ErrorClass = "tls"      // no TLS connection to the app
 	ErrorTimeout  ErrorClass = "timeout"  // a deadline passed
-	ErrorBroken   ErrorClass = "broken"   // the connection broke, or the answer was not HTTP
-	ErrorUpgraded ErrorClass = "upgraded" // the app answered 101 on a route
+	ErrorBroken   ErrorClass = "broken"   // the connection broke, or the response was not HTTP
+	ErrorUpgraded ErrorClass = "upgraded" // the app responded with 101 on a route
 	ErrorCanceled ErrorClass = "canceled" // the sender hung up, or oncegate is stopping
-	ErrorStore    ErrorClass = "store"    // the store did not answer
-	ErrorRequest  ErrorClass = "request"  // the fault lies in the request
+	ErrorStore    ErrorClass = "store"    // the store did not respond
+	ErrorRequest  ErrorClass = "request"  // the request was invalid
 )

@@ -1,14 +1,14 @@
 package outcome
 
-// Tags that mean something to operators' views, where a route makes them.
+// Tags that the dashboard and reports interpret.
 const (
-	TagOrder       = "order"        // what the app calls the thing that was bought
+	TagOrder       = "order"        // the app's order number
 	TagAmount      = "amount"       // in the currency's major unit: 19.99
 	TagAmountMinor = "amount_minor" // in its minor unit: 1999
-	TagCurrency    = "currency"     // ISO 4217, in any case
+	TagCurrency    = "currency"     // an ISO 4217 code, in upper or lower case
 )
 
-// Tag returns the value of the tag with this name; empty where there is none.
+// Tag returns the value of the named tag, or "".
 func Tag(tags []string, name string) string {
 	for _, tag := range tags {
 		if len(tag) > len(name) && tag[len(name)] == '=' && tag[:len(name)] == name {

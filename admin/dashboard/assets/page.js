@@ -1,13 +1,13 @@
-// The page works without this. It adds local times, live updates, ticking all, and copying.
+// This optional script adds local times, live updates, "select all" and copy buttons.
 
 const main = document.querySelector("main");
 const all = (selector) => [...main.querySelectorAll(selector)];
 const two = (n) => String(Math.floor(n)).padStart(2, "0");
 
-// Relative times go by the server's clock: a phone's may be off.
+// Relative times use the server's clock, because the device's clock may be wrong.
 const skew = Date.parse(main.dataset.now) - Date.now();
 
-// span is wording.Span.
+// span formats a duration like display.Span in Go.
 function span(seconds) {
   const units = [[86400, "d", 3600, "h"], [3600, "h", 60, "m"], [60, "m", 1, "s"]];
   const [large, name, small, smallName] = units.find(([size]) => seconds >= size) ?? [];
@@ -25,38 +25,38 @@ function showRelativeTimes() {
 function showLocalTimes() {
   for (const time of all("time[data-local]")) {
     const at = new Date(time.dateTime);
-    const [, month, day, , clock, zone] = at.toString().split(" "); // a form that ECMAScript fixes
+    const [, month, day, , clock, zone] = at.toString().split(" "); // ECMAScript specifies this format
     time.textContent = `${month} ${Number(day)} ${clock} ${zone.slice(3, 6)}:${zone.slice(6)}`;
   }
 }
 
-function showTicked() {
-  const boxes = all("[type=checkbox][name=claim]");
-  const ticked = boxes.filter((box) => box.checked).length;
-  for (const button of all("[data-ticked]")) {
-    button.textContent = `Decide on ${ticked} ticked…`;
-    button.disabled = ticked === 0;
+function showSelected() {
+  const boxes = all("[type=checkbox][name=event]");
+  const selected = boxes.filter((box) => box.checked).length;
+  for (const button of all("[data-selected]")) {
+    button.textContent = `Resolve ${selected} selected…`;
+    button.disabled = selected === 0;
   }
-  for (const box of all("[data-tick-all]")) {
-    box.checked = ticked === boxes.length;
-    box.indeterminate = ticked > 0 && !box.checked;
+  for (const box of all("[data-select-all]")) {
+    box.checked = selected === boxes.length;
+    box.indeterminate = selected > 0 && !box.checked;
   }
 }
 
 function enhance() {
   showLocalTimes();
-  showTicked();
+  showSelected();
 }
 
-// toast lies over the page, so that nothing moves. It is a link that reloads.
+// toast shows a reload link in an overlay, so that the content does not move.
 function toast(text) {
   const place = document.getElementById("toast");
-  if (place.textContent === text) return; // or a screen reader says it again
+  if (place.textContent === text) return; // avoid repeating it in screen readers
   const link = Object.assign(document.createElement("a"), { href: location.pathname + location.search, textContent: text });
   place.replaceChildren(...(text ? [link] : []));
 }
 
-// inUse reports whether replacing the screen would take something from its reader.
+// inUse reports whether a refresh would lose the user's focus, selection or scroll position.
 function inUse() {
   return main.querySelector(":focus, :active, input:checked, details[open]") || !getSelection().isCollapsed ||
     all("pre").some((pre) => pre.scrollTop > 0);
@@ -74,7 +74,7 @@ async function refresh() {
   document.title = fresh.title;
   main.dataset.refresh = next.dataset.refresh;
   if ((changed && main.dataset.revision) || inUse()) {
-    return toast(changed || retitled ? (response.ok ? "This has changed. Reload" : "The store is away. Reload") : "");
+    return toast(changed || retitled ? (response.ok ? "This has changed. Reload" : "The store is unavailable. Reload") : "");
   }
   shownTitle = fresh.title;
   main.dataset.revision = next.dataset.revision;
@@ -84,7 +84,7 @@ async function refresh() {
   toast("");
 }
 
-// pause lasts as long as the server said, or until the tab is hidden or shown.
+// pause waits for the refresh interval, or until the tab's visibility changes.
 function pause() {
   return new Promise((resume) => {
     setTimeout(resume, Number(main.dataset.refresh));
@@ -92,17 +92,17 @@ function pause() {
   });
 }
 
-async function stayFresh() {
+async function refreshLoop() {
   for (;;) {
     await pause();
     if (document.hidden) continue;
-    await refresh().catch(() => toast(`oncegate does not answer. This is as of ${document.getElementById("as-of").textContent}`));
+    await refresh().catch(() => toast(`oncegate is not responding. Last updated ${document.getElementById("as-of").textContent}`));
   }
 }
 
 main.addEventListener("change", ({ target }) => {
-  if (target.matches("[data-tick-all]")) all("[name=claim]").forEach((box) => (box.checked = target.checked));
-  showTicked();
+  if (target.matches("[data-select-all]")) all("[name=event]").forEach((box) => (box.checked = target.checked));
+  showSelected();
 });
 
 main.addEventListener("click", async ({ target }) => {
@@ -112,11 +112,11 @@ main.addEventListener("click", async ({ target }) => {
     await navigator.clipboard.writeText(command.textContent);
     target.textContent = "Copied";
   } catch {
-    getSelection().selectAllChildren(command); // plain HTTP has no clipboard, but on localhost
+    getSelection().selectAllChildren(command); // the clipboard API needs HTTPS or localhost
   }
 });
 
-// A second tap would cut the first one's rerun short.
+// Disable the button, because a second click would cancel a retry that is in progress.
 main.addEventListener("submit", ({ submitter }) => {
   if (submitter?.dataset.busy) Object.assign(submitter, { disabled: true, textContent: submitter.dataset.busy });
 });
@@ -124,6 +124,6 @@ main.addEventListener("submit", ({ submitter }) => {
 let shownTitle = document.title;
 let lastSeen = document.getElementById("as-of")?.dateTime;
 enhance();
-addEventListener("pageshow", showTicked); // going back restores ticks
+addEventListener("pageshow", showSelected); // the Back button restores checkboxes
 setInterval(showRelativeTimes, 1000);
-if (main.dataset.refresh) stayFresh();
+if (main.dataset.refresh) refreshLoop();

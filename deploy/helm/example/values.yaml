@@ -12,4 +12,4 @@ oncegate:
         provider: stripe
         secrets: file:/run/secrets/oncegate/stripe
         on_unknown: hold
-        record: full     # keep the requests of done events for retries; they may contain personal data
+        store_requests: full     # keep the requests of done events for retries; they may contain personal data

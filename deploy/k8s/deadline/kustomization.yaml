@@ -7,5 +7,5 @@ replacements:
   targets:
   - select: {kind: Deployment, labelSelector: oncegate=sidecar}
     fieldPaths:
-    - spec.template.spec.initContainers.[name=oncegate].env.[name=ONCEGATE_KILLED_AFTER].value
+    - spec.template.spec.initContainers.[name=oncegate].env.[name=ONCEGATE_TERMINATION_GRACE_PERIOD].value
     options: {delimiter: s}

@@ -1,10 +1,10 @@
-# What has metrics that the demo lacks.
+# This configuration produces the inbox, object lock and queue metrics, which the demo lacks.
 version: 1
 listen: 127.0.0.1:0
 health: 127.0.0.1:0
 admin: 127.0.0.1:0
 routes:
   inbox: {path: /inbox, verify: none, key: {json: /id}, mode: inbox}
-  turns: {path: /turns, verify: none, key: {json: /id}, turn: {key: {json: /order}}}
+  locks: {path: /locks, verify: none, key: {json: /id}, lock: {key: {json: /order}}}
 queues:
   enrol: {path: /enrol, redis: {url: "redis://127.0.0.1:1", stream: payments, group: enrol}}

@@ -1,5 +1,5 @@
 <?php
-// A handler that charges on every run. X-Fault says how an event's first attempt goes wrong.
+// This handler charges the order on every run. X-Fault selects how the first attempt fails.
 
 $event = json_decode(file_get_contents('php://input'), true);
 $fault = ($_SERVER['HTTP_ONCEGATE_ATTEMPT'] ?? '') === '1' ? $_SERVER['HTTP_X_FAULT'] ?? '' : '';

@@ -24,9 +24,9 @@ spec:
         - name: ONCEGATE_STORE
           valueFrom: {secretKeyRef: {name: oncegate, key: store}}
         # Reject a SQLite store, which pods cannot share.
-        - {name: ONCEGATE_SEVERAL_HOSTS, value: "true"}
+        - {name: ONCEGATE_MULTI_HOST, value: "true"}
         # The default grace period. The `deadline` component copies a custom one.
-        - {name: ONCEGATE_KILLED_AFTER, value: 30s}
+        - {name: ONCEGATE_TERMINATION_GRACE_PERIOD, value: 30s}
         # A native sidecar receives SIGTERM after the app has exited.
         - {name: ONCEGATE_DRAIN_TIMEOUT, value: 18s}
         # The app's containers start after this probe succeeds.

@@ -21,9 +21,9 @@ spec:
         - name: ONCEGATE_STORE
           valueFrom: {secretKeyRef: {name: oncegate, key: store}}
         # Reject a SQLite store, which pods cannot share.
-        - {name: ONCEGATE_SEVERAL_HOSTS, value: "true"}
+        - {name: ONCEGATE_MULTI_HOST, value: "true"}
         # Change this if the pod sets terminationGracePeriodSeconds.
-        - {name: ONCEGATE_KILLED_AFTER, value: 30s}
+        - {name: ONCEGATE_TERMINATION_GRACE_PERIOD, value: 30s}
         # Keep accepting connections after SIGTERM, until all nodes have stopped routing
         # traffic to this pod.
         - {name: ONCEGATE_DRAIN_DELAY, value: 5s}

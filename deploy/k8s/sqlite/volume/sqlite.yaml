@@ -12,7 +12,7 @@ spec:
       - name: oncegate
         env:
         - {name: ONCEGATE_STORE, value: sqlite, valueFrom: null}
-        - {name: ONCEGATE_SEVERAL_HOSTS, value: "false"}
+        - {name: ONCEGATE_MULTI_HOST, value: "false"}
       volumes:
       - name: oncegate-state
         emptyDir: null

@@ -2,36 +2,36 @@ package alerts
 
 import "time"
 
-// inboxStories are the stories of the alerts about inbox and order.
-var inboxStories = map[string][]story{
+// inboxScenarios covers the inbox and ordering alerts.
+var inboxScenarios = map[string][]scenario{
 	"OncegateInboxFilling": {
-		{name: "by its events, of all states", series: `
+		{name: "event limit counts all states", series: `
 			oncegate_inbox_events{scope="stripe",state="accepted"} 50x10
 			oncegate_inbox_events{scope="stripe",state="dead"} 30x10
 			oncegate_inbox_events_limit{scope="stripe"} 100x10`, until: 10 * time.Minute, fires: `{scope="stripe"}`},
-		{name: "by its bytes", series: `
+		{name: "size limit", series: `
 			oncegate_inbox_events{scope="stripe",state="accepted"} 1x10
 			oncegate_inbox_events_limit{scope="stripe"} 100x10
 			oncegate_inbox_size_bytes{scope="stripe"} 900x10
 			oncegate_inbox_size_limit_bytes{scope="stripe"} 1000x10`, until: 10 * time.Minute, fires: `{scope="stripe"}`},
-		{name: "two replicas tell of the same half", series: `
+		{name: "two replicas report the same half-full inbox", series: `
 			oncegate_inbox_events{scope="stripe",state="accepted",instance="a"} 50x10
 			oncegate_inbox_events_limit{scope="stripe",instance="a"} 100x10
 			oncegate_inbox_events{scope="stripe",state="accepted",instance="b"} 50x10
 			oncegate_inbox_events_limit{scope="stripe",instance="b"} 100x10`, until: 10 * time.Minute},
 	},
 	"OncegateInboxMostlyDead": {
-		{name: "more than half of the room", series: `
+		{name: "over half of the capacity", series: `
 			oncegate_inbox_events{scope="stripe",state="dead"} 51x10
 			oncegate_inbox_events_limit{scope="stripe"} 100x10`, until: 10 * time.Minute, fires: `{scope="stripe"}`},
-		{name: "most of it will be delivered", series: `
+		{name: "mostly pending events", series: `
 			oncegate_inbox_events{scope="stripe",state="dead"} 5x10
 			oncegate_inbox_events{scope="stripe",state="accepted"} 70x10
 			oncegate_inbox_events_limit{scope="stripe"} 100x10`, until: 10 * time.Minute},
 	},
 	"OncegateInboxDead": {
-		{name: "one", series: `oncegate_inbox_events{scope="stripe",state="dead"} 0x5 1x10`, until: 15 * time.Minute, fires: `{scope="stripe"}`},
-		{name: "all wait", series: `
+		{name: "one occurrence", series: `oncegate_inbox_events{scope="stripe",state="dead"} 0x5 1x10`, until: 15 * time.Minute, fires: `{scope="stripe"}`},
+		{name: "only pending events", series: `
 			oncegate_inbox_events{scope="stripe",state="dead"} 0x15
 			oncegate_inbox_events{scope="stripe",state="accepted"} 9x15`, until: 15 * time.Minute},
 	},
@@ -40,11 +40,11 @@ var inboxStories = map[string][]story{
 			oncegate_inbox_overdue_seconds{scope="stripe"} 0+60x30
 			oncegate_inbox_paused{scope="stripe"} 0x30
 			oncegate_inbox_breaker_open{scope="stripe"} 0x30`, until: 30 * time.Minute, fires: `{scope="stripe"}`},
-		{name: "paused, and worked off after that", series: `
+		{name: "catches up after a pause", series: `
 			oncegate_inbox_overdue_seconds{scope="stripe"} 0+60x45 0x5
 			oncegate_inbox_paused{scope="stripe"} 1x40 0x10
 			oncegate_inbox_breaker_open{scope="stripe"} 0x50`, until: 50 * time.Minute},
-		{name: "the breaker has an alert of its own", series: `
+		{name: "an open circuit breaker has its own alert", series: `
 			oncegate_inbox_overdue_seconds{scope="stripe"} 0+60x30
 			oncegate_inbox_paused{scope="stripe"} 0x30
 			oncegate_inbox_breaker_open{scope="stripe"} 1x30`, until: 30 * time.Minute},
@@ -58,17 +58,17 @@ var inboxStories = map[string][]story{
 		{name: "a deploy", series: `
 			oncegate_inbox_breaker_open{scope="stripe"} 1x5 0x15
 			oncegate_inbox_events{scope="stripe",state="accepted"} 9x20`, until: 20 * time.Minute},
-		{name: "nothing is left that could close it", series: `
+		{name: "only dead events remain", series: `
 			oncegate_inbox_breaker_open{scope="stripe"} 1x15
 			oncegate_inbox_events{scope="stripe",state="accepted"} 0x15
 			oncegate_inbox_events{scope="stripe",state="dead"} 5x15`, until: 15 * time.Minute},
-		{name: "somebody has paused it", series: `
+		{name: "the inbox is paused", series: `
 			oncegate_inbox_breaker_open{scope="stripe"} 1x15
 			oncegate_inbox_events{scope="stripe",state="accepted"} 9x15
 			oncegate_inbox_paused{scope="stripe"} 1x15`, until: 15 * time.Minute},
 	},
 	"OncegateInboxPaused": {
-		{name: "forgotten, while one replica takes another's place", series: `
+		{name: "a long pause across a replica change", series: `
 			oncegate_inbox_paused{scope="stripe",instance="a"} 1x30
 			oncegate_inbox_draining{scope="stripe",instance="a"} 0x30
 			oncegate_inbox_paused{scope="stripe",instance="b"} _x30 1x35
@@ -76,7 +76,7 @@ var inboxStories = map[string][]story{
 		{name: "a drain is forgotten", series: `
 			oncegate_inbox_paused{scope="stripe"} 0x65
 			oncegate_inbox_draining{scope="stripe"} 1x65`, until: 65 * time.Minute, fires: `{scope="stripe"}`},
-		{name: "half an hour's work", series: `
+		{name: "a 30-minute pause", series: `
 			oncegate_inbox_paused{scope="stripe"} 1x30 0x40
 			oncegate_inbox_draining{scope="stripe"} 0x70`, until: 70 * time.Minute},
 	},
@@ -88,13 +88,13 @@ var inboxStories = map[string][]story{
 	},
 	"OncegateOutOfOrder": {
 		{name: "a stuck event is overtaken", series: `oncegate_inbox_out_of_order_total{scope="stripe"} 0x5 1x5`, until: 10 * time.Minute, fires: `{scope="stripe"}`},
-		{name: "a turn is lost", series: `oncegate_turns_total{object="order",holder="delivery",result="lost"} 0x5 1x5`, until: 10 * time.Minute, fires: `{object="order"}`},
-		{name: "deliveries wait, and strangers' pages don't", series: `
-			oncegate_turns_total{object="order",holder="delivery",result="waited"} 0+9x10
-			oncegate_turns_total{object="order",holder="page",result="overtook"} 0+9x10`, until: 10 * time.Minute},
+		{name: "an object lock is lost", series: `oncegate_object_locks_total{object="order",holder="delivery",result="lost"} 0x5 1x5`, until: 10 * time.Minute, fires: `{object="order"}`},
+		{name: "only page requests bypass the lock", series: `
+			oncegate_object_locks_total{object="order",holder="delivery",result="waited"} 0+9x10
+			oncegate_object_locks_total{object="order",holder="page",result="bypassed"} 0+9x10`, until: 10 * time.Minute},
 	},
 	"OncegateOrderUnreadable": {
-		{name: "the time has another name now", series: `oncegate_order_exceptions_total{route="stripe",result="unstamped"} 0+1x10`, until: 10 * time.Minute, fires: `{result="unstamped", route="stripe"}`},
+		{name: "the timestamp field was renamed", series: `oncegate_order_exceptions_total{route="stripe",result="unstamped"} 0+1x10`, until: 10 * time.Minute, fires: `{result="unstamped", route="stripe"}`},
 		{name: "some types have no object", series: `oncegate_order_exceptions_total{route="stripe",result="unnamed"} 0+9x10`, until: 10 * time.Minute},
 	},
 }

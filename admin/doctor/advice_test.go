@@ -13,7 +13,7 @@ import (
 )
 
 func TestPoolBehindALink(t *testing.T) {
-	t.Run("U13 Debian's php-fpm.sock leads to the version's", func(t *testing.T) {
+	t.Run("Debian's php-fpm.sock links to a versioned socket", func(t *testing.T) {
 		dir := t.TempDir()
 		socket, link := filepath.Join(dir, "php8.2-fpm.sock"), filepath.Join(dir, "php-fpm.sock")
 		if err := os.WriteFile(socket, nil, 0o600); err != nil {
@@ -32,7 +32,7 @@ func TestPoolBehindALink(t *testing.T) {
 }
 
 func TestNewerTables(t *testing.T) {
-	t.Run("U13 tables that another release made are no matter of address and password", func(t *testing.T) {
+	t.Run("advice mentions the newer release instead of credentials", func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "oncegate.db")
 		made := sqlitelock.Open(path, sqlitelock.Options{})
 		if err := made.Migrate(t.Context()); err != nil {
@@ -54,13 +54,13 @@ func TestNewerTables(t *testing.T) {
 		store := sqlitelock.Open(path, sqlitelock.Options{NoMigrate: true})
 		defer store.Close()
 		for _, f := range Examine(t.Context(), Options{Config: load(t, "", ""), Store: store}) {
-			if f.What == "store" && f.Verdict == Fault {
+			if f.What == "store" && f.Verdict == Error {
 				if !strings.Contains(f.Advice, "newer") || strings.Contains(f.Advice, "password") {
 					t.Errorf("%s; %s", f.Found, f.Advice)
 				}
 				return
 			}
 		}
-		t.Error("no fault was found")
+		t.Error("no error was reported")
 	})
 }

@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	"os/exec"
@@ -12,7 +12,7 @@ import (
 
 const eventLink = "evt_3Q8xLk4471"
 
-func TestPeople(t *testing.T) {
+func TestInteractions(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	for name, test := range map[string]func(*gate, *rod.Browser){
@@ -33,13 +33,13 @@ func testHostile(g *gate, browser *rod.Browser) {
 	d.Header.Set("X-Note", markup)
 	d.Header.Set("Authorization", "Bearer HIDDEN-CREDENTIAL")
 	g.deliver(d, "failed")
-	g.evidenced(2)
+	g.waitForLog(2)
 	b := g.tab(browser, "<img src=x>", "/waiting")
 	harmless := func() {
 		g.t.Helper()
 		b.checkLayout()
 		if text := b.text(); b.count("img, body script") > 0 || strings.ContainsRune(text, '\u202e') || strings.Contains(text, "HIDDEN") {
-			g.t.Errorf("the screen has what a sender put there: %s", text)
+			g.t.Errorf("the screen contains injected markup or a secret: %s", text)
 		}
 	}
 	harmless()
@@ -47,13 +47,13 @@ func testHostile(g *gate, browser *rod.Browser) {
 	b.shows("X-Note: " + markup)
 	harmless()
 	command := b.eval(`() => document.querySelector("[data-copy]").previousElementSibling.textContent`)
-	shell := exec.Command("sh", "-c", `oncegate() { shift 2; "$0" claims show --admin `+g.Admin+` "$@"; }; `+command, binary.Path(g.t))
+	shell := exec.Command("sh", "-c", `oncegate() { shift 2; "$0" events show --admin `+g.Admin+` "$@"; }; `+command, binary.Path(g.t))
 	shell.Env = []string{"ONCEGATE_ADMIN_TOKEN=" + token}
 	if out, err := shell.CombinedOutput(); err != nil {
 		g.t.Errorf("%s: %v: %s", command, err, out)
 	}
 	b.tap("Copy")
-	b.comesToShow("Copied")
+	b.waitFor("Copied")
 	b.follow("It took effect")
 	harmless()
 	b.confirm(markup)
@@ -68,18 +68,19 @@ func testWithoutScript(g *gate, browser *rod.Browser) {
 	b.call(proto.EmulationSetScriptExecutionDisabled{Value: true})
 	b.open("/waiting")
 	b.login("alice", token)
-	b.tap("Tick evt_")
-	b.follow("Decide on ticked") // which the script would have changed
-	b.tap("wait for the sender")
+	b.tap("Select evt_")
+	b.follow("Resolve selected") // the script would have added a count to this label
+	b.tap("It did not: retry")
+	b.tap("wait for the next delivery")
 	b.confirm("no charge")
-	b.shows("now released")
+	b.shows("the next delivery will reach the app")
 	b.follow("Search")
-	b.fill("Order, event key", "4471")
+	b.fill("Order number, event key", "4471")
 	b.enter()
 	b.follow(eventLink)
-	b.follow("Forget it")
+	b.follow("Forget the event")
 	b.confirm("the customer wants it")
-	b.shows("now tombstone")
+	b.shows("now forgotten")
 }
 
 func testKeyboard(g *gate, browser *rod.Browser) {
@@ -91,9 +92,9 @@ func testKeyboard(g *gate, browser *rod.Browser) {
 	b.enter()
 	b.tabTo("1 event")
 	b.enter()
-	b.tabTo("Tick all")
+	b.tabTo("Select all")
 	b.page.Keyboard.MustType(input.Space)
-	b.tabTo("Decide on 1 ticked")
+	b.tabTo("Resolve 1 selected")
 	b.enter()
 	b.tabTo("It took effect")
 	b.page.Keyboard.MustType(input.Space)
@@ -105,17 +106,17 @@ func testKeyboard(g *gate, browser *rod.Browser) {
 
 func testTwoAtOnce(g *gate, browser *rod.Browser) {
 	alice, bob := g.tab(browser, "alice", "/waiting"), g.tab(browser, "bob", "/waiting")
-	bob.tap("Tick evt_")
+	bob.tap("Select evt_")
 	alice.follow(eventLink)
-	alice.follow("I'm on it")
-	bob.comesToShow("This has changed")
-	bob.follow("Decide on 1 ticked") // the update has left his tick alone
-	bob.shows("is taken by ops for alice")
-	bob.tap("run it now")
+	alice.follow("Assign to me")
+	bob.waitFor("This has changed")
+	bob.follow("Resolve 1 selected") // the live update kept the selection
+	bob.shows("is assigned to ops for alice")
+	bob.tap("It did not: retry")
 	alice.follow("It took effect")
 	alice.confirm("it is paid")
 	bob.confirm("it is not paid")
-	bob.shows("Nothing was decided", "Decided by ops for alice: it is paid")
+	bob.shows("Nothing was changed", "Changed by ops for alice: it is paid")
 	g.deliver(order(4471), "replay")
 }
 
@@ -140,14 +141,14 @@ func testReadOnly(g *gate, browser *rod.Browser) {
 
 func testSessionEnds(g *gate, browser *rod.Browser) {
 	b := newTab(g.t, browser, "")
-	b.open(strings.TrimSpace(g.cli("page", "--as", "alice")))
+	b.open(strings.TrimSpace(g.cli("dashboard", "--as", "alice")))
 	b.shows("ops for alice")
 	b.follow("Log out")
 	b.open(g.Admin + "/waiting")
 	b.shows("Log in")
 
-	b = serve(g.t, failingApp(g.t), "admin_session: 10s").tab(browser, "alice", "/waiting")
-	b.comesToShow("Your session has ended")
+	b = serve(g.t, failingApp(g.t), "dashboard_session_lifetime: 10s").tab(browser, "alice", "/waiting")
+	b.waitFor("Your session has ended")
 	b.open("/waiting")
 	b.shows("Your session has ended", "Token")
 }

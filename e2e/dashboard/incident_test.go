@@ -1,4 +1,4 @@
-package page
+package dashboard
 
 import (
 	"encoding/json"
@@ -15,15 +15,16 @@ import (
 	"oncegate/internal/testenv"
 )
 
-// A nightRig is thirty 500s, two timeouts and a killed worker, behind nginx and PHP-FPM.
-type nightRig struct {
+// An incident is a PHP-FPM app behind nginx that has had 30 errors, two timeouts and a
+// killed worker.
+type incident struct {
 	*gate
 	dir string
 }
 
 const firstOrder, hangsBefore, hangsAfter, killed, lastOrder = 4400, 4430, 4431, 4432, 4479
 
-func newNightRig(t *testing.T) *nightRig {
+func newIncident(t *testing.T) *incident {
 	dir := testenv.Dir(t)
 	if err := errors.Join(os.CopyFS(dir, os.DirFS("testdata")), testenv.Own(dir)); err != nil {
 		t.Fatal(err)
@@ -34,7 +35,7 @@ func newNightRig(t *testing.T) *nightRig {
 		return fmt.Sprintf("server { listen %s; location / { fastcgi_pass unix:%s; include /etc/nginx/fastcgi_params; fastcgi_param SCRIPT_FILENAME %s/shop.php; } }",
 			listen, fpm.Socket, dir)
 	})
-	n := &nightRig{serve(t, nginx.URL, "app_limit: 10s\nwait: 1s"), dir}
+	n := &incident{serve(t, nginx.URL, "app_limit: 10s\nwait: 1s"), dir}
 	faulty := func(number int, fault, want string) {
 		d := order(number)
 		d.Header.Set("X-Fault", fault)
@@ -53,12 +54,12 @@ func newNightRig(t *testing.T) *nightRig {
 	}
 	n.deliver(forged(), "unverified")
 	hanging.Wait()
-	n.evidenced(2*33 + 47)
+	n.waitForLog(2*33 + 47)
 	return n
 }
 
-// charges is what the operator looks up in the shop.
-func (n *nightRig) charges(number int) int {
+// charges returns how often the app charged an order.
+func (n *incident) charges(number int) int {
 	text, err := os.ReadFile(n.dir + "/charges")
 	if err != nil {
 		n.t.Fatal(err)
@@ -66,66 +67,67 @@ func (n *nightRig) charges(number int) int {
 	return strings.Count(string(text), fmt.Sprintln(number))
 }
 
-// The steps are those of docs/guides/runbook.md, on a phone. The command line only compares.
-func TestNight(t *testing.T) {
+// An operator resolves the incident from a phone, following docs/guides/runbook.md. The
+// command line is used only to compare its output with the dashboard.
+func TestIncident(t *testing.T) {
 	t.Parallel()
-	n := newNightRig(t)
+	n := newIncident(t)
 	b := n.tab(newBrowser(t), "alice", "/")
-	b.comesToShow("Deliveries 114")
-	headline, _, _ := strings.Cut(n.cli("attention"), "\n")
-	b.shows(headline, "33 events wait for you: 1,617.00 EUR", "30 events: the app answered with an error",
-		"2 events: the app did not answer in time", "1 event: the app broke off, as a killed worker does")
+	b.waitFor("Deliveries 114")
+	headline, _, _ := strings.Cut(n.cli("status", "--quiet"), "\n")
+	b.shows(headline, "33 events need attention: 1,617.00 EUR", "30 events: the app responded with an error",
+		"2 events: the app did not respond in time", "1 event: the connection to the app broke")
 	b.check()
 	b.picture("now")
 
-	n.rerunThe500s(b)
-	n.lookUpAndDecide(b, "killed worker", killed)
+	n.retryServerErrors(b)
+	n.lookUpAndDecide(b, "app broke", killed)
 	n.lookUpAndDecide(b, "in time", hangsAfter)
 	n.lookUpAndDecide(b, "in time", hangsBefore)
-	b.shows("Nothing waits for you")
+	b.shows("No events need attention")
 	for number := firstOrder; number <= lastOrder; number++ {
 		n.deliver(order(number), "replay")
 		if n.charges(number) != 1 {
 			t.Errorf("order %d was charged %d times", number, n.charges(number))
 		}
 	}
-	n.compareFigures(b)
+	n.compareCounts(b)
 	b.follow("Routes")
 	b.desktop()
 	b.picture("routes")
 	b.follow("Decisions")
 	b.shows("ops for alice: database was down")
 	if b.count("main li") != 33 {
-		t.Errorf("%d decisions", b.count("main li"))
+		t.Errorf("the audit log shows %d decisions, want 33", b.count("main li"))
 	}
 	b.check()
 }
 
-func (n *nightRig) rerunThe500s(b *tab) {
+func (n *incident) retryServerErrors(b *tab) {
 	b.follow("30 events")
-	b.shows("answered 500 SQLSTATE[HY000] [2002] Connection refused")
+	b.shows("responded 500 SQLSTATE[HY000] [2002] Connection refused")
 	b.check()
 	b.desktop()
 	b.picture("waiting-wide")
 	b.phone()
-	b.follow("Decide on all 30")
-	b.shows("Decide on 30 events: 1,470.00 EUR", "30 × 500 SQLSTATE")
-	b.tap("It did not: run it now")
+	b.follow("Resolve all 30")
+	b.shows("Resolve 30 events: 1,470.00 EUR", "30 × 500 SQLSTATE")
+	b.tap("It did not: retry")
 	b.check()
 	b.picture("preview")
 	b.confirm("database was down")
-	b.shows("Rerun: 30 of 30 succeeded")
+	b.shows("Retry: 30 of 30 succeeded")
 	b.check()
-	b.follow("What else waits")
+	b.follow("Back to the overview")
 }
 
-func (n *nightRig) lookUpAndDecide(b *tab, group string, number int) {
+func (n *incident) lookUpAndDecide(b *tab, group string, number int) {
 	key := fmt.Sprint("evt_3Q8xLk", number)
-	eventually(n.t, "the app's limit", func() bool { return !strings.Contains(n.cli("claims", "show", key), "--now") })
+	eventually(n.t, "app_limit to pass", func() bool { return !strings.Contains(n.cli("events", "show", key), "--force") })
 	b.follow(group)
 	b.follow(key)
-	b.shows(slices.Concat(strings.Split(n.cli("claims", "show", key), "\n")[1:3],
-		[]string{fmt.Sprint("order ", number), "No release: the claim is unknown", "+09:00", "Stripe-Signature: [redacted]", "started oncegate"})...)
+	b.shows(slices.Concat(strings.Split(n.cli("events", "show", key), "\n")[1:3],
+		[]string{fmt.Sprint("order ", number), "Cannot abandon: the event is held", "+09:00", "Stripe-Signature: [redacted]", "started oncegate"})...)
 	if number == killed {
 		b.shows("502 Bad Gateway nginx")
 		b.check()
@@ -134,17 +136,18 @@ func (n *nightRig) lookUpAndDecide(b *tab, group string, number int) {
 	if n.charges(number) > 0 {
 		b.follow("It took effect")
 	} else {
-		b.follow("It did not: run it now")
+		b.follow("It did not: retry")
 	}
 	b.confirm("looked the order up")
 	b.shows("1 of 1 succeeded")
-	b.follow("What else waits")
+	b.follow("Back to the overview")
 }
 
-// compareFigures holds page, report and metrics to what was sent, and so to each other.
-func (n *nightRig) compareFigures(b *tab) {
-	b.comesToShow("Deliveries 225")
-	b.shows("Duplicates stopped 80 3,920.00 EUR", "Second runs avoided 33 1,617.00 EUR", "Possible second runs 31 1,519.00 EUR", "Refused 1")
+// compareCounts checks that the dashboard, the report and the metrics match the deliveries
+// sent.
+func (n *incident) compareCounts(b *tab) {
+	b.waitFor("Deliveries 225")
+	b.shows("Duplicates stopped 80 3,920.00 EUR", "Second runs avoided 33 1,617.00 EUR", "Possible second runs 31 1,519.00 EUR", "Rejected 1")
 	var report struct {
 		Total struct {
 			Deliveries, Duplicates float64
@@ -152,12 +155,12 @@ func (n *nightRig) compareFigures(b *tab) {
 			Possible               struct{ Count float64 } `json:"possible_second_runs"`
 		}
 	}
-	if err := json.Unmarshal([]byte(n.cli("report", "--json")), &report); err != nil || report.Total.Deliveries != 225 {
+	if err := json.Unmarshal([]byte(n.cli("status", "--report", "--json")), &report); err != nil || report.Total.Deliveries != 225 {
 		n.t.Fatal(report, err)
 	}
 	agree := func(reported float64, metric string, labels ...string) {
 		if counted := n.Metric(n.t, metric, labels...); counted != reported {
-			n.t.Errorf("%s%v is %v, and the report says %v", metric, labels, counted, reported)
+			n.t.Errorf("%s%v = %v, but the report has %v", metric, labels, counted, reported)
 		}
 	}
 	agree(report.Total.Deliveries, "oncegate_deliveries_total")

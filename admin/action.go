@@ -1,0 +1,144 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/lock/decision"
+)
+
+// An Action is something that an operator can do to an event.
+type Action string
+
+// The available actions.
+const (
+	ActionRetry    Action = "retry"     // run the event again; see RetryMethod
+	ActionMarkDone Action = "mark-done" // record that the event took effect
+	ActionDiscard  Action = "discard"   // remove the event from the inbox without delivering it
+	ActionAbandon  Action = "abandon"   // stop waiting for a running attempt, whose outcome becomes unknown
+	ActionErase    Action = "erase"     // delete the stored request and response bodies
+	ActionForget   Action = "forget"    // delete all of the event's data, so that it can run as a new event
+)
+
+// Actions returns all actions.
+func Actions() []Action {
+	return []Action{ActionRetry, ActionMarkDone, ActionDiscard, ActionAbandon, ActionErase, ActionForget}
+}
+
+// actionRules gives each action's change to the claim, and describes the events that allow
+// it. For a retry, retryVerb may choose a different change.
+var actionRules = map[Action]struct {
+	verb      decision.Verb
+	appliesTo string
+}{
+	ActionRetry:    {decision.Reopen, "events that are not running or forgotten"},
+	ActionMarkDone: {decision.Done, "pending, failed, unknown, held and dead events"},
+	ActionDiscard:  {decision.Discard, "events that are waiting in the inbox"},
+	ActionAbandon:  {decision.Release, "running events"},
+	ActionErase:    {decision.Erase, "events that are not running, forgotten or in the inbox"},
+	ActionForget:   {decision.Forget, "events that are done, discarded or known to have failed"},
+}
+
+// A RetryMethod is the way in which a retry runs an event again.
+type RetryMethod string
+
+// The retry methods.
+const (
+	RetrySend         RetryMethod = "send"          // send the stored request to the app now
+	RetrySchedule     RetryMethod = "schedule"      // make an inbox event due, so that a worker delivers it
+	RetryNextDelivery RetryMethod = "next-delivery" // let the sender's next delivery reach the app
+)
+
+// retryMethod returns the method that a retry of r uses by default.
+func (svc *Service) retryMethod(r *lock.Record) RetryMethod {
+	dropsBody := func(route *config.Route) bool { return route.StoreRequests == config.RecordHeaders }
+	switch {
+	case r.Acknowledged():
+		return RetrySchedule
+	case r.Request == nil, r.State == lock.StateDone && slices.ContainsFunc(svc.routesOf(r.Scope), dropsBody):
+		return RetryNextDelivery
+	}
+	return RetrySend
+}
+
+// retryVerb returns the change to the claim that retries r.
+func (svc *Service) retryVerb(r *lock.Record, req *Decision) decision.Verb {
+	scope := svc.scope(r.Scope)
+	automatic := r.Scheduled() && scope.OnUnknown == lock.RetryUnknown && scope.status(r) == StatusUnknown
+	switch {
+	case r.State == lock.StateAccepted, automatic && !req.Force:
+		// The inbox will retry this event anyway, so only skip its delay. The worker still
+		// waits until the app cannot be running the last attempt.
+		return decision.Due
+	case svc.retryMethod(r) == RetrySend && !req.NextDelivery:
+		return decision.Rerun
+	}
+	return decision.Reopen
+}
+
+// planRetries chooses the verb of each decision. If an event changes after it is read here,
+// the decision fails its version check, so an outdated choice is never applied.
+func (svc *Service) planRetries(ctx context.Context, req *Decision, decisions []decision.Decision) error {
+	for chunk := range slices.Chunk(decisions, 64) {
+		keys := make([]lock.Key, len(chunk))
+		for i := range chunk {
+			keys[i] = chunk[i].Key
+		}
+		records, err := svc.Store.Read(ctx, keys)
+		if err != nil {
+			return err
+		}
+		for i := range chunk {
+			chunk[i].Verb = svc.retryVerb(&records[i], req)
+			if chunk[i].Verb == decision.Rerun && svc.Resend == nil {
+				return ErrNoForwarding
+			}
+		}
+	}
+	return nil
+}
+
+// checkAction returns an error that explains why req cannot be applied to r, or nil if it
+// can. Package decision makes the rules; this function words them in terms of statuses.
+func (svc *Service) checkAction(r *lock.Record, req *Decision) error {
+	rule, scope := actionRules[req.Action], svc.scope(r.Scope)
+	if req.Action == ActionRetry {
+		rule.verb = svc.retryVerb(r, req)
+	}
+	switch {
+	case !r.Exists():
+		return errors.New("the event has no claim")
+	case r.Newer(), r.Role != lock.RoleEvent:
+		return rule.verb.Check(r, req.Force)
+	case rule.verb.Check(r, true) != nil:
+		return fmt.Errorf("the event is %s, and %s applies only to %s", scope.status(r), req.Action, rule.appliesTo)
+	case rule.verb.Check(r, req.Force) != nil:
+		return fmt.Errorf("the app may still be running the last attempt for another %s; "+
+			"wait, or use --force (force in the API) if you know that it has stopped", r.RunsUntil.Round(time.Second))
+	}
+	return nil
+}
+
+// addActions records in e which actions are possible, and what a retry would do.
+func (svc *Service) addActions(e *Event, r *lock.Record) {
+	e.Allowed, e.NotAllowed = []Action{}, map[Action]string{}
+	for _, action := range Actions() {
+		switch err := svc.checkAction(r, &Decision{Action: action, Force: true}); {
+		case err != nil:
+			e.NotAllowed[action] = err.Error()
+		case svc.checkAction(r, &Decision{Action: action}) != nil:
+			e.AllowedWithForce = append(e.AllowedWithForce, action)
+		default:
+			e.Allowed = append(e.Allowed, action)
+		}
+	}
+	if e.NotAllowed[ActionRetry] == "" {
+		e.RetryMethod = svc.retryMethod(r)
+		e.RetryMayDuplicate = r.State == lock.StateDone || mayHaveEffect(r)
+	}
+}

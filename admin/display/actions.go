@@ -1,0 +1,67 @@
+package display
+
+import (
+	"cmp"
+	"strings"
+
+	"oncegate/admin"
+)
+
+// A ActionLabel is an action with the text that offers it to an operator.
+type ActionLabel struct {
+	Name          admin.Action
+	Label, Effect string
+}
+
+// ActionLabels returns the actions to offer for events inside or outside the inbox.
+func ActionLabels(inInbox bool) []ActionLabel {
+	abandon := ActionLabel{admin.ActionAbandon, "Abandon the attempt", "The outcome becomes unknown. This does not stop the app."}
+	if inInbox {
+		return []ActionLabel{
+			{admin.ActionMarkDone, "It took effect: mark as done", "The event leaves the inbox and is not sent to the app again."},
+			{admin.ActionRetry, "It did not: retry", "The event becomes due now. A pause or an earlier event for the same object still delays it."},
+			{admin.ActionDiscard, "It is not needed: discard", "The only copy of the event is deleted and is not sent to the app."},
+			abandon,
+		}
+	}
+	return []ActionLabel{
+		{admin.ActionMarkDone, "It took effect: mark as done", "Later deliveries receive a 200 and do not reach the app."},
+		{admin.ActionRetry, "It did not: retry", "Sends the stored request to the app. If there is none, allows the next delivery."},
+		abandon,
+		{admin.ActionErase, "Erase stored bodies", "Permanently deletes the request and responses. Duplicates are still recognized."},
+		{admin.ActionForget, "Forget the event", "Permanently deletes the key, tags, response and log entries. A later delivery runs as a new event."},
+	}
+}
+
+// subcommand returns the arguments of `oncegate events` that perform an action.
+func subcommand(action admin.Action) string {
+	if action == admin.ActionForget {
+		return "erase --forget"
+	}
+	return string(action)
+}
+
+// AvailableActions returns a sentence that lists the commands available for an event.
+func AvailableActions(c *admin.Event) string {
+	var commands []string
+	for _, action := range c.Allowed {
+		commands = append(commands, subcommand(action))
+	}
+	for _, action := range c.AllowedWithForce {
+		commands = append(commands, subcommand(action)+" --force")
+	}
+	return "Available actions: " + cmp.Or(strings.Join(commands, ", "), "none") + "."
+}
+
+// Command returns the shell command that applies an action to an event, or that displays it
+// if action is "show". The reason is left empty, so pasting the command changes nothing.
+func Command(c *admin.Event, action admin.Action) string {
+	line := "oncegate events " + subcommand(action) + " --scope=" + quoted(c.Scope)
+	if action != "show" {
+		line += " --reason ''"
+	}
+	if strings.HasPrefix(c.Key, "-") {
+		line += " --"
+	}
+	return line + " " + quoted(c.Key)
+}

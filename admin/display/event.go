@@ -1,0 +1,256 @@
+package display
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/telemetry/outcome"
+)
+
+// Verdict returns an event's status with a short explanation.
+func Verdict(c *admin.Event) string {
+	switch c.Status {
+	case admin.StatusAbsent:
+		return "no claim: the event was only observed, or its claim has expired"
+	case admin.StatusAlias:
+		return "a secondary key of the event with digest " + c.AliasOf
+	case admin.StatusRunning:
+		return fmt.Sprintf("attempt %d is running", c.Attempt)
+	case admin.StatusDiscarded:
+		return "discarded; later deliveries will not reach the app"
+	case admin.StatusDone:
+		return "done; later deliveries receive the stored response"
+	case admin.StatusPending:
+		return "pending; stored in the inbox and acknowledged to the sender"
+	case admin.StatusDead:
+		return "dead; the inbox has stopped retrying, and the sender will not resend it"
+	case admin.StatusFailed:
+		return "failed; the next delivery will be forwarded"
+	case admin.StatusUnknown, admin.StatusHeld:
+		if !c.OutcomeUnknown {
+			return "held; the event will not run without your help"
+		}
+		return fmt.Sprintf("%s; attempt %d may have taken effect", c.Status, c.Attempt)
+	case admin.StatusForgotten:
+		return "forgotten; the next delivery will be treated as a new event"
+	}
+	return "written by a newer release of oncegate; this release will not run or change it"
+}
+
+// Cause explains the reason code behind an event's status.
+func Cause(status admin.EventStatus, why string) string {
+	switch why {
+	case lock.ReasonResponded:
+		if status == admin.StatusDone {
+			return "the app processed the event"
+		}
+		return "the app responded with an error"
+	case lock.ReasonStored:
+		return "no attempt has been made yet"
+	case lock.ReasonUnreadable:
+		return "the stored request cannot be decrypted or no longer fits its route"
+	case lock.ReasonOversized:
+		return "the app processed the event, but its response was too large to store"
+	case lock.ReasonUnsent, lock.ReasonUndone, lock.ReasonYielded:
+		return "nothing reached the app"
+	case lock.ReasonBroken:
+		return "the connection to the app broke"
+	case lock.ReasonTimeout:
+		return "the app did not respond in time"
+	case lock.ReasonExpired:
+		return "oncegate crashed or lost the store during the attempt"
+	case lock.ReasonShutdown:
+		return "oncegate was stopped during the attempt"
+	case lock.ReasonUpgraded:
+		return "the app switched protocols"
+	case lock.ReasonWaiting:
+		return "the event is waiting for an object lock or a configured delay"
+	case lock.ReasonOlder:
+		return "skipped because a newer event for the same object has taken effect"
+	case lock.ReasonMerged:
+		return "skipped because another event replaces it"
+	case lock.ReasonWitness:
+		return "the witness determined the outcome"
+	case lock.ReasonOperator, lock.ReasonAborted:
+		return "an operator changed the status"
+	}
+	return why
+}
+
+// Advice suggests what an operator should do about an event, or returns "".
+func Advice(status admin.EventStatus, why string, mayHaveEffect bool) string {
+	switch {
+	case why == lock.ReasonOlder && status != admin.StatusDone:
+		return "The app has not seen this event. Retry it to send it, flagged as older, or mark it as done to skip it."
+	case status == admin.StatusFailed, status == admin.StatusHeld && !mayHaveEffect:
+		return "The last attempt had no effect. You can retry the event once the app is healthy."
+	case why == lock.ReasonUnreadable:
+		return "See the log for the cause. Restore the encryption key or the route's earlier settings. For a rejected queue message, fix the key rule."
+	case status == admin.StatusDead:
+		return "You can retry the event once the app is healthy. If an attempt may have taken effect, check in the app first."
+	case status != admin.StatusUnknown && status != admin.StatusHeld:
+		return ""
+	case why == lock.ReasonResponded:
+		return "Check the app's response or log to see whether it failed before or after saving its changes."
+	}
+	return "The app may have finished processing the event. Check in the app before you retry."
+}
+
+// Outlook returns sentences that explain how an event reached its status, what will happen
+// next, and how long the sender will keep retrying.
+func Outlook(c *admin.Event) (sentences []string) {
+	switch {
+	case c.Operator != "":
+		sentences = append(sentences, fmt.Sprintf("Changed by %s: %s.", c.Operator, strings.TrimSuffix(c.OperatorReason, ".")))
+	case c.Cause != "" && c.AppStatus != 0:
+		sentences = append(sentences, fmt.Sprintf("%s (status %d).", Capital(Cause(c.Status, c.Cause)), c.AppStatus))
+	case c.Cause != "":
+		sentences = append(sentences, Capital(Cause(c.Status, c.Cause))+".")
+	}
+	if note := EffectNote(c); note != "" {
+		sentences = append(sentences, Capital(note)+".")
+	}
+	if next := next(c); next != "" {
+		sentences = append(sentences, next)
+	}
+	if left := MayRunFor(c); left > 0 {
+		sentences = append(sentences, "The app may still be running the attempt for another "+Span(left)+".")
+	}
+	switch {
+	case GivenUp(c):
+		sentences = append(sentences, "The sender stopped retrying "+relativeAndUTC(*c.GivesUpAt)+".")
+	case c.GivesUpAt != nil:
+		sentences = append(sentences, "The sender stops retrying "+relativeAndUTC(*c.GivesUpAt)+".")
+	}
+	return sentences
+}
+
+func next(c *admin.Event) string {
+	policy := "The policy is " + string(c.OnUnknown) + ": "
+	held := c.WaitingFor == admin.WaitsForOperator
+	switch {
+	case c.WaitingFor == "":
+		return ""
+	case c.WaitingFor == admin.WaitsForExpiry:
+		return "The lease has expired, so the outcome is about to become unknown."
+	case c.InInbox && c.OnUnknown != "":
+		return nextInInbox(c)
+	case c.Status == admin.StatusRunning:
+		return "Duplicates wait for the app's response."
+	case c.OnUnknown == "":
+		return "No route uses this scope any more, so nothing happens until you act."
+	case !c.OutcomeUnknown && held:
+		return "Nothing happens until you act."
+	case !c.OutcomeUnknown:
+		return "The event will run when the sender retries."
+	case c.OnUnknown == config.UnknownHold:
+		return policy + "all deliveries are rejected until you retry the event or mark it as done."
+	case c.OnUnknown == config.UnknownWitness && held:
+		return policy + "the witness has not determined the outcome, so you need to."
+	case c.OnUnknown == config.UnknownWitness:
+		return policy + "the witness will check whether the event took effect."
+	case held && GivenUp(c):
+		return policy + "another delivery would run the event again, but none is expected, so you need to act."
+	case held:
+		return policy + "the attempt limit is reached, so all deliveries are rejected until you act."
+	}
+	return policy + "once the app has finished, the next delivery runs the event again, which may repeat its effect."
+}
+
+// EarlierEffectPossible reports whether an earlier attempt may have taken effect, although the last
+// attempt got a response or had no effect. Such an event looks safer to retry than it is.
+func EarlierEffectPossible(c *admin.Event) bool {
+	switch {
+	case c.OutcomeUnknown:
+		return c.Cause == lock.ReasonResponded && c.Unanswered > 0
+	case c.Status == admin.StatusPending, c.Status == admin.StatusDead:
+		return c.MayHaveEffect
+	case c.Status == admin.StatusFailed, c.Status == admin.StatusHeld:
+		return c.MayHaveEffect && c.Cause != lock.ReasonOperator && c.Cause != lock.ReasonWitness
+	}
+	return false
+}
+
+// EffectNote describes whether an attempt may have taken effect. It returns "" if there is
+// nothing to add to the event's status.
+func EffectNote(c *admin.Event) string {
+	switch {
+	case c.Status == admin.StatusDead, c.Status == admin.StatusHeld && !c.MayHaveEffect:
+		return effectPhrase(c.MayHaveEffect)
+	case EarlierEffectPossible(c):
+		return "an earlier attempt may have taken effect"
+	}
+	return ""
+}
+
+// GivenUp reports whether the sender of an unfinished event has stopped retrying.
+func GivenUp(c *admin.Event) bool { return c.GivesUpAt != nil && time.Until(*c.GivesUpAt) <= 0 }
+
+// MayRunFor returns how much longer the app may be running the last attempt, or 0.
+func MayRunFor(c *admin.Event) time.Duration {
+	if c.MayRunFor == nil {
+		return 0
+	}
+	return max(0, admin.Seconds(*c.MayRunFor))
+}
+
+// A Row contains the table cells for one event. An empty cell contains a dash.
+type Row struct {
+	Key, Order, Amount, Cause, WaitsFor, SenderTries, MayRunFor, Response, Request string
+}
+
+// RowOf returns an event's table cells.
+func RowOf(c *admin.Event) Row {
+	dash := func(s string) string { return cmp.Or(s, "-") }
+	row := Row{
+		Key: dash(Shortened(c.Key, 60)), Order: dash(Shortened(c.Order, 40)), Amount: dash(c.Amount), Cause: dash(c.Cause),
+		SenderTries: "-", MayRunFor: "-", Response: "-", Request: "-",
+		WaitsFor: dash(map[string]string{
+			admin.WaitsForOperator: "you", admin.WaitsForApp: "the app", admin.WaitsForDelivery: "a delivery",
+			admin.WaitsForWitness: "the witness", admin.WaitsForExpiry: "lease expiry", admin.WaitsForWorker: "the inbox",
+			admin.WaitsForObject: "an earlier event",
+		}[c.WaitingFor]),
+	}
+	if c.InInbox {
+		row.SenderTries = "acknowledged"
+	} else if GivenUp(c) {
+		row.SenderTries = "stopped"
+	} else if c.GivesUpAt != nil {
+		row.SenderTries = Span(time.Until(*c.GivesUpAt)) + " more"
+	}
+	if left := MayRunFor(c); left > 0 {
+		row.MayRunFor = Span(left)
+	}
+	if status := cmp.Or(c.ResponseStatus, c.AppStatus); status != 0 {
+		row.Response = fmt.Sprint(status)
+	}
+	if c.RequestStored {
+		row.Request = "stored"
+	}
+	return row
+}
+
+// Outcome describes the result of a decision for one event.
+func Outcome(o *admin.Outcome) string {
+	text := "now " + string(o.Status)
+	switch {
+	case o.Run != nil && o.Run.Result == string(outcome.Fresh):
+		text = fmt.Sprintf("now done: sent the stored request, and the app responded with %d (attempt %d)", o.Run.Status, o.Run.Attempt)
+	case o.Run != nil:
+		text = fmt.Sprintf("retried the stored request: attempt %d ended as %s, status %d", o.Run.Attempt, o.Run.Result, o.Run.Status)
+	case o.Code != "":
+		return cmp.Or(o.Error, o.Code)
+	case o.Action == admin.ActionErase:
+		text = "stored bodies erased; the event is still " + string(o.Status)
+	case o.RetryMethod == admin.RetrySchedule:
+		text = "now due in the inbox, waiting for a worker"
+	case o.RetryMethod == admin.RetryNextDelivery:
+		text = "nothing was sent; the next delivery will reach the app"
+	}
+	return strings.TrimSuffix(text+": "+o.Error, ": ")
+}

@@ -1,0 +1,222 @@
+package admin
+
+import (
+	"fmt"
+	"time"
+
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/lock/decision"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/fleet"
+	"oncegate/telemetry/money"
+	"oncegate/telemetry/outcome"
+)
+
+// A Ref identifies one version of an event.
+type Ref struct {
+	Scope   string       `json:"scope"`   // the event's scope
+	Digest  lock.Digest  `json:"digest"`  // the SHA-256 of the event key
+	Version lock.Version `json:"version"` // the version that the operator saw
+}
+
+// An Event is the operator's view of a claim.
+type Event struct {
+	Namespace string       `json:"namespace"` // the store namespace
+	Scope     string       `json:"scope"`     // the route's scope, which defaults to its name
+	Key       string       `json:"key"`       // the event key; empty if the event was forgotten
+	Digest    lock.Digest  `json:"digest"`    // the SHA-256 of the event key
+	Version   lock.Version `json:"version"`   // changes on every write; required by decisions
+
+	Status         EventStatus `json:"status"`                    // the event's status
+	Cause          string      `json:"cause,omitempty"`           // the cause of the status, such as timeout
+	Reason         string      `json:"reason,omitempty"`          // the full reason that is stored in the claim
+	Operator       string      `json:"operator,omitempty"`        // the operator who set the status
+	OperatorReason string      `json:"operator_reason,omitempty"` // the operator's reason
+	Marks          []string    `json:"marks,omitempty"`           // the claim's flags: late, operator, witness, acknowledged or uncertain
+	Attempt        int         `json:"attempt"`                   // the number of the last attempt
+	Unanswered     int         `json:"unanswered,omitempty"`      // how many attempts got no response from the app
+	Deliveries     int         `json:"deliveries"`                // how many deliveries arrived; without a delivery log, only those that started an attempt
+	AliasOf        string      `json:"alias_of,omitempty"`        // for an alias, the digest of the event that it refers to
+
+	MayHaveEffect  bool       `json:"may_have_effect"`           // the event is not done, but an attempt may have taken effect
+	OutcomeUnknown bool       `json:"outcome_unknown,omitempty"` // the event is unknown or held because its last attempt's outcome is unknown
+	InInbox        bool       `json:"in_inbox,omitempty"`        // the sender received a 2xx, so the inbox has the only copy
+	Failures       int        `json:"failures,omitempty"`        // how many inbox attempts have failed
+	DueAt          *time.Time `json:"due_at,omitempty"`          // when the inbox will make the next attempt
+	Object         string     `json:"object,omitempty"`          // the object that orders this event in the inbox, as kind:key
+
+	FirstSeen time.Time `json:"first_seen"`            // the time of the first delivery
+	LastSeen  time.Time `json:"last_seen"`             // the time of the last delivery that changed the claim
+	Changed   time.Time `json:"changed"`               // the time of the last change
+	LeaseLeft *float64  `json:"lease_left,omitempty"`  // seconds until the lease expires; negative if it has expired
+	MayRunFor *float64  `json:"may_run_for,omitempty"` // seconds for which the app may still be running the attempt; negative afterwards
+	ExpiresIn *float64  `json:"expires_in,omitempty"`  // seconds until the claim is deleted
+
+	ResponseStatus int      `json:"response_status,omitempty"` // the HTTP status of the stored response
+	AppStatus      int      `json:"app_status,omitempty"`      // the HTTP status of the last attempt, from the delivery log
+	AppResponse    string   `json:"app_response,omitempty"`    // the first 300 characters of the app's last response, if bodies were requested
+	Witness        string   `json:"witness,omitempty"`         // the witness's last result, from the delivery log
+	RequestStored  bool     `json:"request_stored"`            // whether the request is stored
+	Payload        string   `json:"payload,omitempty"`         // the SHA-256 of the request body
+	Tags           []string `json:"tags,omitempty"`            // tags, as name=value
+	Order          string   `json:"order,omitempty"`           // the value of the order tag
+	Amount         string   `json:"amount,omitempty"`          // the amount from the tags, such as 19.99 EUR
+	ProviderURL    string   `json:"provider_url,omitempty"`    // a link to the event on the provider's website
+
+	Provider   string               `json:"provider,omitempty"`    // the route's provider
+	OnUnknown  config.UnknownPolicy `json:"on_unknown,omitempty"`  // retry, hold or witness; omitted if the scope is no longer configured
+	WaitingFor string               `json:"waiting_for,omitempty"` // what the event is waiting for; omitted if it is finished
+	GivesUpAt  *time.Time           `json:"gives_up_at,omitempty"` // when the sender will stop retrying
+	Assignee   *fleet.Note          `json:"assignee,omitempty"`    // the operator who is investigating the event
+
+	Allowed           []Action          `json:"allowed"`                       // the actions that are possible now
+	AllowedWithForce  []Action          `json:"allowed_with_force,omitempty"`  // the actions that need force, because the app may still be running
+	NotAllowed        map[Action]string `json:"not_allowed,omitempty"`         // for each other action, why it is not possible
+	RetryMethod       RetryMethod       `json:"retry_method,omitempty"`        // what a retry would do; omitted if a retry is not possible
+	RetryMayDuplicate bool              `json:"retry_may_duplicate,omitempty"` // the event may already have taken effect, so ask for confirmation before a retry
+}
+
+// Ref returns a reference to this version of the event.
+func (c *Event) Ref() Ref { return Ref{c.Scope, c.Digest, c.Version} }
+
+// event converts a record to an Event, including the fields that depend on the
+// configuration.
+func (svc *Service) event(r *lock.Record, now time.Time) Event {
+	c, s := eventOf(r, now), svc.scope(r.Scope)
+	c.Status, c.OnUnknown, c.WaitingFor = s.status(r), s.policy(), s.waitingFor(r)
+	if s.hasDeadline(r) {
+		c.GivesUpAt = new(c.FirstSeen.Add(s.RetryWindow))
+	}
+	if c.WaitingFor == WaitsForWorker {
+		c.DueAt = new(timeAgo(now, -r.Due))
+	}
+	if routes := svc.routesOf(r.Scope); len(routes) > 0 {
+		c.Provider, c.ProviderURL = routes[0].Provider, providerURL(routes[0].DashboardURL, &c)
+	}
+	svc.addActions(&c, r)
+	return c
+}
+
+func eventOf(r *lock.Record, now time.Time) Event {
+	c := Event{
+		Namespace: r.Namespace, Scope: r.Scope, Key: r.Text, Digest: r.Digest, Version: r.Version,
+		Reason: r.Reason, Cause: r.ReasonCode(), Marks: marks(r.Mark),
+		Attempt: r.Attempt, Unanswered: r.NoResponses, Deliveries: r.Deliveries,
+		FirstSeen: timeAgo(now, r.FirstSeen), LastSeen: timeAgo(now, r.LastSeen), Changed: timeAgo(now, r.Written),
+		ResponseStatus: r.ResponseStatus, RequestStored: r.Request != nil, Tags: r.Tags, Order: outcome.Tag(r.Tags, outcome.TagOrder),
+	}
+	c.MayHaveEffect, c.OutcomeUnknown = mayHaveEffect(r), r.State == lock.StateUnknown
+	c.InInbox = r.Acknowledged()
+	if c.InInbox {
+		c.Failures, c.Object = r.Tries, r.Group
+	}
+	c.Operator, c.OperatorReason = decision.Author(r)
+	if amount, ok := money.Of(r.Tags); ok {
+		c.Amount = amount.String()
+	}
+	if r.Role == lock.RoleAlias {
+		c.AliasOf = r.AliasOf.String()
+	}
+	if r.Payload != (lock.Digest{}) {
+		c.Payload = r.Payload.String()
+	}
+	switch r.State {
+	case lock.StateRunning:
+		c.LeaseLeft, c.MayRunFor = seconds(r.Lease), seconds(r.RunsUntil)
+	case lock.StateUnknown, lock.StateDead:
+		c.MayRunFor = seconds(r.RunsUntil)
+	}
+	if r.Expires() {
+		c.ExpiresIn = seconds(r.Retain)
+	}
+	return c
+}
+
+func mayHaveEffect(r *lock.Record) bool {
+	return r.State == lock.StateUnknown || r.State != lock.StateDone && r.Mark&lock.MarkUncertain != 0
+}
+
+// effectFilterValue returns the value of Query.MayHaveEffect that selects r.
+func effectFilterValue(r *lock.Record) string {
+	if mayHaveEffect(r) {
+		return "yes"
+	}
+	return "no"
+}
+
+// absent builds a placeholder record, without a version, for an event that appears only in
+// the delivery log.
+func absent(key lock.Key, entries []deliverylog.Entry) lock.Record {
+	r := lock.Record{Key: key}
+	for i := range entries {
+		e := &entries[i]
+		r.FirstSeen = max(r.FirstSeen, time.Since(e.First))
+		if age := time.Since(e.Last); i == 0 || age < r.LastSeen {
+			r.LastSeen, r.Written = age, age
+		}
+		if e.Text != "" {
+			r.Text = e.Text
+		}
+	}
+	return r
+}
+
+func timeAgo(now time.Time, age time.Duration) time.Time {
+	return now.Add(-age).UTC().Truncate(time.Millisecond)
+}
+
+func seconds(d time.Duration) *float64 {
+	s := d.Round(time.Millisecond).Seconds()
+	return &s
+}
+
+// marks returns the names of the flags that are set in m.
+func marks(m lock.Mark) (names []string) {
+	for _, mark := range []struct {
+		bit  lock.Mark
+		name string
+	}{
+		{lock.MarkLate, "late"}, {lock.MarkOperator, "operator"}, {lock.MarkWitness, "witness"},
+		{lock.MarkInbox, "acknowledged"}, {lock.MarkUncertain, "uncertain"},
+	} {
+		if m&mark.bit != 0 {
+			names = append(names, mark.name)
+		}
+	}
+	return names
+}
+
+// A Response is the stored response that duplicates receive.
+type Response struct {
+	Status int         `json:"status"`         // the HTTP status
+	Header []HeaderRow `json:"header"`         // the headers that are replayed
+	Size   int         `json:"size"`           // the size of the body in bytes
+	Body   []byte      `json:"body,omitempty"` // the body, if bodies were requested
+	Stub   bool        `json:"stub,omitempty"` // the body was too large to store, or was erased
+}
+
+// A HeaderRow is one header line.
+type HeaderRow struct {
+	Name  string `json:"name"`  // the header's name
+	Value string `json:"value"` // the header's value
+}
+
+// responseOf returns the record's stored response, or nil if it has none.
+func responseOf(r *lock.Record, body bool) (*Response, error) {
+	if r.ResponseStatus == 0 {
+		return nil, nil
+	}
+	stored, err := r.StoredResponse()
+	if err != nil {
+		return nil, fmt.Errorf("%w; check that encryption_keys still contains the key that encrypted it", err)
+	}
+	a := &Response{Status: stored.Status, Header: []HeaderRow{}, Size: len(stored.Body), Stub: stored.Stub}
+	for _, l := range stored.Header {
+		a.Header = append(a.Header, HeaderRow(l))
+	}
+	if body {
+		a.Body = stored.Body
+	}
+	return a, nil
+}

@@ -1,0 +1,82 @@
+package admin
+
+import (
+	"oncegate/lock"
+	"oncegate/lock/decision"
+)
+
+// An EventStatus is the status of an event as users see it. It is derived from the claim's
+// state and the scope's policy, and is not stored.
+type EventStatus string
+
+// The statuses in an event's normal life cycle.
+const (
+	StatusPending   EventStatus = "pending"   // in the inbox, waiting for an attempt
+	StatusRunning   EventStatus = "running"   // an attempt is in progress
+	StatusDone      EventStatus = "done"      // took effect
+	StatusFailed    EventStatus = "failed"    // the last attempt had no effect, and the next delivery will run
+	StatusUnknown   EventStatus = "unknown"   // may have taken effect; a retry or the witness will resolve it
+	StatusHeld      EventStatus = "held"      // failed or unknown, and only an operator can resolve it
+	StatusDead      EventStatus = "dead"      // the inbox has stopped retrying
+	StatusDiscarded EventStatus = "discarded" // an operator removed it from the inbox
+)
+
+// Statuses for special records.
+const (
+	StatusForgotten EventStatus = "forgotten" // an operator deleted the event's data
+	StatusNewer     EventStatus = "newer"     // written by a newer release that this one cannot interpret
+	StatusAlias     EventStatus = "alias"     // a second key that refers to another event
+	StatusAbsent    EventStatus = "absent"    // no claim: the event was only observed, or its claim expired
+)
+
+// statusStates lists the claim states that an event with each status can have. The first
+// row that starts with a state gives that state's default status.
+var statusStates = []struct {
+	status EventStatus
+	states []lock.State
+}{
+	{StatusPending, []lock.State{lock.StateAccepted}},
+	{StatusRunning, []lock.State{lock.StateRunning}},
+	{StatusDone, []lock.State{lock.StateDone}},
+	{StatusFailed, []lock.State{lock.StateReleased}},
+	{StatusUnknown, []lock.State{lock.StateUnknown}},
+	{StatusHeld, []lock.State{lock.StateUnknown, lock.StateReleased}},
+	{StatusDead, []lock.State{lock.StateDead}},
+	{StatusDiscarded, []lock.State{lock.StateDone}},
+	{StatusForgotten, []lock.State{lock.StateTombstone}},
+	{StatusNewer, []lock.State{lock.StateNewer}},
+}
+
+// Statuses returns the values that Query.Status accepts.
+func Statuses() (names []string) {
+	for _, row := range statusStates {
+		names = append(names, string(row.status))
+	}
+	return names
+}
+
+// defaultStatus returns the status of an event that is neither held nor discarded.
+func defaultStatus(state lock.State) EventStatus {
+	for _, row := range statusStates {
+		if row.states[0] == state {
+			return row.status
+		}
+	}
+	return StatusAbsent
+}
+
+func (s *Scope) status(r *lock.Record) EventStatus {
+	switch {
+	case !r.Exists():
+		return StatusAbsent
+	case r.Newer():
+		return StatusNewer
+	case r.Role == lock.RoleAlias:
+		return StatusAlias
+	case decision.Discarded(r):
+		return StatusDiscarded
+	case (r.State == lock.StateUnknown || r.State == lock.StateReleased) && s.waitingFor(r) == WaitsForOperator:
+		return StatusHeld
+	}
+	return defaultStatus(r.State)
+}

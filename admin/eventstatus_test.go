@@ -1,0 +1,36 @@
+package admin_test
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/lock"
+)
+
+func TestStatusFilterMatchesShownStatus(t *testing.T) {
+	svc, _, put := newService(t)
+	svc.Scopes = func() []admin.Scope { return []admin.Scope{{Name: "stripe", Retention: time.Hour, Attempts: 2}} }
+	// Each event's key is its expected status.
+	put("stripe", "pending", lock.StateAccepted, acknowledged)
+	put("stripe", "running", lock.StateRunning)
+	put("stripe", "done", lock.StateDone)
+	put("stripe", "failed", lock.StateReleased)
+	put("stripe", "unknown", lock.StateUnknown)
+	put("stripe", "held", lock.StateUnknown, func(r *lock.Record) { r.NoResponses = 2 })
+	put("stripe", "dead", lock.StateDead, acknowledged)
+	put("stripe", "discarded", lock.StateDead, acknowledged)
+	act(t, svc, admin.ActionDiscard, "discarded")
+
+	for _, status := range []string{"pending", "running", "done", "failed", "unknown", "held", "dead", "discarded"} {
+		events := find(t, svc, admin.Query{Status: status, Limit: 9}).Events
+		if len(events) != 1 || events[0].Key != status || string(events[0].Status) != status {
+			t.Errorf("filter %s returned %+v", status, events)
+		}
+	}
+	want := map[admin.EventStatus]int{"pending": 1, "running": 1, "done": 2, "failed": 1, "unknown": 1, "held": 1, "dead": 1}
+	if stats, err := svc.Stats(t.Context(), 0); err != nil || !maps.Equal(stats.Events["stripe"], want) {
+		t.Errorf("Stats = %+v, %v; want events %v", stats, err, want)
+	}
+}

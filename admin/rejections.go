@@ -1,0 +1,142 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"oncegate/delivery/requestdump"
+	"oncegate/proxy"
+	"oncegate/telemetry/deliverylog"
+	"oncegate/telemetry/outcome"
+	"oncegate/verify/explain"
+)
+
+// A Rejection summarizes the deliveries that a route rejected with the same result in the
+// last 24 hours, across all replicas.
+type Rejection struct {
+	Route    string                        `json:"route"`              // the route's name
+	Result   string                        `json:"result"`             // the Oncegate-Result value
+	Observed bool                          `json:"observed,omitempty"` // the deliveries reached the app, but enforce mode would have rejected them
+	Count    int64                         `json:"count"`              // the number of deliveries
+	Advice   string                        `json:"advice"`             // what the result means and what to check
+	Samples  []deliverylog.RejectionSample `json:"samples,omitempty"`  // the latest example of each distinct error, newest first
+}
+
+// advice explains a result. It returns "" if the result is not a rejection.
+func advice(word string) string {
+	switch outcome.Result(word) {
+	case outcome.Unverified:
+		return "The signature is missing, wrong or expired. If the requests come from the provider, check " +
+			"whether the secret was rotated and whether this host's clock is correct."
+	case outcome.Unkeyed:
+		return "The sender is genuine, but the route's key rule found no event ID. A new type of " +
+			"event may need a handshake rule or a different key rule."
+	case outcome.Malformed:
+		return "The request used the wrong method, or its body was incomplete, larger than max_body, or ambiguous."
+	case outcome.Mismatch:
+		return "A known event key arrived with a different payload. Check that the key rule " +
+			"selects a unique event ID, or the app will miss events."
+	case outcome.Unavailable:
+		return "The store was unavailable. Senders that retry will deliver these events again."
+	case outcome.Overload:
+		return "Too many deliveries were in progress (max_in_flight). Check whether the app is " +
+			"hanging. Senders that retry will deliver these events again."
+	case outcome.Unread:
+		return "Requests arrived faster than oncegate could read and verify them. If this is " +
+			"an attack, block its addresses in front of oncegate."
+	}
+	return ""
+}
+
+// IsRejection reports whether a result means that oncegate rejected the delivery. Results
+// that only postpone a duplicate, such as busy and held, do not count.
+func IsRejection(word string) bool { return advice(word) != "" }
+
+// maxSamples limits Rejection.Samples.
+const maxSamples = 8
+
+// Rejections returns the rejections of the last 24 hours, most frequent first. It includes
+// deliveries that enforce mode would have rejected. Errors come from the store.
+func (svc *Service) Rejections(ctx context.Context) ([]Rejection, error) {
+	report, err := svc.Report(ctx, 24*time.Hour, 0)
+	if err != nil {
+		return nil, err
+	}
+	var samples []deliverylog.RejectionSample
+	for _, r := range svc.Status(ctx).Replicas {
+		samples = append(samples, r.Rejected...)
+	}
+	slices.SortStableFunc(samples, func(a, b deliverylog.RejectionSample) int { return b.At.Compare(a.At) })
+	groups := []Rejection{}
+	for _, r := range report.Routes {
+		for _, result := range outcome.Results() {
+			word := string(result)
+			for _, g := range []Rejection{{Count: r.Results[word]}, {Count: r.WouldReject[word], Observed: true}} {
+				g.Route, g.Result, g.Advice = r.Route, word, advice(word)
+				if g.Count > 0 && g.Advice != "" {
+					g.pick(samples)
+					groups = append(groups, g)
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(groups, func(a, b Rejection) int { return cmp.Compare(b.Count, a.Count) })
+	return groups, nil
+}
+
+func (g *Rejection) pick(samples []deliverylog.RejectionSample) {
+	for _, s := range samples {
+		ours := s.Route == g.Route && cmp.Or(s.Rejection, s.Result) == g.Result && (s.Rejection != "") == g.Observed
+		known := slices.ContainsFunc(g.Samples, func(k deliverylog.RejectionSample) bool { return k.Detail == s.Detail })
+		if ours && !known && len(g.Samples) < maxSamples {
+			g.Samples = append(g.Samples, s)
+		}
+	}
+}
+
+// An Explanation describes how a route would handle a request. Unlike `oncegate explain`, it
+// reveals nothing about the correct signature, because the caller may not know the secret.
+type Explanation struct {
+	Verdict string   `json:"verdict"`         // a one-sentence summary
+	Keys    []string `json:"keys,omitempty"`  // the event keys found in the request
+	Hints   []string `json:"hints,omitempty"` // likely reasons why the signature did not match
+}
+
+// Explain checks a captured request against a route without using the store or the network.
+// The request is raw HTTP, a curl command, or the first entry of a HAR file. Explain returns
+// ErrQuery for invalid input.
+func (svc *Service) Explain(ctx context.Context, route string, captured []byte) (*Explanation, error) {
+	configured, err := svc.route(route)
+	if err != nil {
+		return nil, err
+	}
+	requests, err := requestdump.Read(captured, requestdump.Options{})
+	if err != nil || len(requests) == 0 {
+		return nil, malformed("the request", "%v", cmp.Or(err, requestdump.ErrFormat))
+	}
+	r, delivery := *configured, requests[0].Delivery
+	if r.Verifier, err = r.Verifier.Offline(); err != nil {
+		return nil, err
+	}
+	delivery.Arrived = time.Now()
+	run := proxy.Explain(ctx, &r, delivery)
+	e := &Explanation{Keys: run.Values.Keys[:min(len(run.Values.Keys), proxy.MaxExplained)]}
+	switch {
+	case run.Passes:
+		e.Verdict = "The request is not a webhook for this route and would be passed through."
+	case run.Err != nil:
+		e.Verdict = "The request would not be claimed: " + run.Err.Error()
+		if run.Trace != nil && run.Trace.Err != nil {
+			e.Hints = slices.Concat(explain.Hints(ctx, r.Verifier, delivery), requests[0].Warnings)
+		}
+	case run.Handshake != "":
+		e.Verdict = "The request matches the handshake " + run.Handshake + " and would be forwarded without a claim."
+	case run.VerifySkipped:
+		e.Verdict = "The request would be claimed if the provider confirms it. The provider was not contacted."
+	default:
+		e.Verdict = "The request would be accepted and claimed."
+	}
+	return e, nil
+}

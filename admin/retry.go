@@ -1,0 +1,195 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"oncegate/lock"
+	"oncegate/lock/decision"
+	"oncegate/telemetry/outcome"
+)
+
+// MaxFailures is the number of failed requests after which a bulk retry stops sending. If
+// the app is still broken, each further attempt would risk another unknown outcome.
+const MaxFailures = 3
+
+// retry first applies all retries that send nothing, in one batch. It then sends the stored
+// requests of the other events.
+func (svc *Service) retry(ctx context.Context, req *Decision, decisions []decision.Decision) ([]Outcome, error) {
+	if err := svc.planRetries(ctx, req, decisions); err != nil {
+		return nil, err
+	}
+	var toSend, toApply []decision.Decision
+	for _, d := range decisions {
+		if d.Verb == decision.Rerun {
+			toSend = append(toSend, d)
+		} else {
+			toApply = append(toApply, d)
+		}
+	}
+	applied, err := svc.apply(ctx, req, toApply)
+	if err != nil {
+		return nil, err
+	}
+	sent := svc.resendEach(ctx, req, toSend)
+	outcomes := make([]Outcome, len(decisions))
+	for i, d := range decisions {
+		if d.Verb == decision.Rerun {
+			outcomes[i], sent = sent[0], sent[1:]
+		} else {
+			outcomes[i], applied = applied[0], applied[1:]
+		}
+	}
+	return outcomes, nil
+}
+
+// resendEach reopens events and sends their stored requests one at a time, so that the
+// remaining events are unchanged if it stops early. Events from the same batch request are
+// reopened together. Otherwise the batch would be sent once per event, or be blocked by its
+// other events.
+func (svc *Service) resendEach(ctx context.Context, req *Decision, decisions []decision.Decision) []Outcome {
+	outcomes := make([]Outcome, len(decisions))
+	left := make(map[lock.Key]int, len(decisions)) // indexes of the events not yet handled
+	for i := range decisions {
+		left[decisions[i].Key] = i
+	}
+	failures, next := 0, time.Now()
+	for i := range decisions {
+		one, o := &decisions[i], &outcomes[i]
+		if _, ok := left[one.Key]; !ok {
+			continue
+		}
+		delete(left, one.Key)
+		*o = awaitResend(ctx, one, failures, next)
+		if o.Code != "" {
+			continue
+		}
+		request, events, err := svc.storedRequest(ctx, one)
+		if err != nil {
+			o.Code, o.Error = codeOf(err), err.Error()
+			continue
+		}
+		batch, batchOutcomes := []decision.Decision{*one}, []*Outcome{o}
+		for _, key := range events {
+			if at, ok := left[key]; ok {
+				batch, batchOutcomes = append(batch, decisions[at]), append(batchOutcomes, &outcomes[at])
+				delete(left, key)
+			}
+		}
+		if req.Rate > 0 {
+			next = time.Now().Add(Seconds(1 / req.Rate))
+		}
+		svc.resend(ctx, req, request, batch, batchOutcomes)
+		if slices.ContainsFunc(batchOutcomes, (*Outcome).Failed) {
+			failures++
+		}
+	}
+	return outcomes
+}
+
+// awaitResend waits until next. If the event must be skipped, it sets the outcome's Code.
+func awaitResend(ctx context.Context, w *decision.Decision, failures int, next time.Time) Outcome {
+	o := Outcome{Scope: w.Key.Scope, Digest: w.Key.Digest}
+	if failures == MaxFailures {
+		o.Code, o.Error = "skipped", "skipped because three earlier retries failed"
+		return o
+	}
+	select {
+	case <-time.After(time.Until(next)):
+	case <-ctx.Done():
+	}
+	if ctx.Err() != nil {
+		o.Code, o.Error = "skipped", "skipped because the request timed out or was canceled"
+	}
+	return o
+}
+
+// storedRequest returns an event's stored request and the keys of all events in it. It
+// returns an error if the request cannot be sent. A missing request or a stale version is
+// left for decision.Decide to report.
+func (svc *Service) storedRequest(ctx context.Context, w *decision.Decision) (request []byte, events []lock.Key, _ error) {
+	records, err := svc.Store.Read(ctx, []lock.Key{w.Key})
+	if err != nil || records[0].Request == nil || records[0].Version != w.Version {
+		return nil, nil, err
+	}
+	if request, err = lock.Unseal(records[0].Request); err == nil {
+		if events, err = svc.Forwardable(w.Key, request); err != nil {
+			err = fmt.Errorf("%w: %w; use --next-delivery (next_delivery in the API) to wait for the sender instead", decision.ErrRejected, err)
+		}
+	}
+	return request, events, err
+}
+
+// resend reopens the events of one request and sends the request once. The attempt continues
+// if the operator disconnects, and is limited by the route's upstream_timeout.
+func (svc *Service) resend(ctx context.Context, req *Decision, request []byte, decisions []decision.Decision, outcomes []*Outcome) {
+	forward := sync.OnceValues(func() (Run, error) {
+		return svc.Resend(context.WithoutCancel(ctx), decisions[0].Key.Scope, request)
+	})
+	for i, result := range decision.Decide(ctx, svc.Store, decisions) {
+		o := outcomes[i]
+		*o = svc.outcomeOf(req, &decisions[i], &result)
+		if !o.Applied() {
+			continue
+		}
+		if run, err := forward(); err != nil {
+			o.Code, o.Error = "failed", "the next delivery is allowed, but the stored request could not be sent: "+err.Error()
+		} else {
+			o.Run = &run
+		}
+		o.Status = svc.currentStatus(ctx, decisions[i].Key)
+		svc.followUp(ctx, req, &decisions[i], o)
+	}
+}
+
+// currentStatus reads an event's status. It returns "" if the store is unavailable.
+func (svc *Service) currentStatus(ctx context.Context, key lock.Key) EventStatus {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	records, err := svc.Store.Read(ctx, []lock.Key{key})
+	if err != nil {
+		return ""
+	}
+	scope := svc.scope(key.Scope)
+	return scope.status(&records[0])
+}
+
+// Succeeded reports whether the decision was applied and, if a request was sent, the event
+// is now done.
+func (o *Outcome) Succeeded() bool {
+	done := []outcome.Result{outcome.Fresh, outcome.Replay, outcome.Waited, outcome.Superseded}
+	return o.Applied() && (o.Run == nil || slices.Contains(done, outcome.Result(o.Run.Result)))
+}
+
+// Failed reports whether a retry was attempted and failed. A request counts once towards
+// MaxFailures, however many events it contains.
+func (o *Outcome) Failed() bool { return o.Code == "failed" || o.Run != nil && !o.Succeeded() }
+
+// Events returns the current state of the given events, in order, so that an operator can
+// review them before a decision. It returns ErrQuery or a store error.
+func (svc *Service) Events(ctx context.Context, refs []Ref) ([]Event, error) {
+	if len(refs) > MaxDecisionEvents {
+		return nil, malformed("the decision", "it must list 1 to %d events", MaxDecisionEvents)
+	}
+	var events []Event
+	for chunk := range slices.Chunk(refs, 64) {
+		keys := make([]lock.Key, len(chunk))
+		for i, ref := range chunk {
+			keys[i] = lock.Key{Namespace: svc.Namespace, Scope: ref.Scope, Digest: ref.Digest}
+		}
+		records, err := svc.read(ctx, keys)
+		if err != nil {
+			return nil, err
+		}
+		for i := range records {
+			records[i].Key = keys[i] // a missing record has no key
+			events = append(events, svc.event(&records[i], time.Now()))
+		}
+	}
+	// Operators must be able to decide even if the delivery log is unavailable.
+	_ = svc.addDeliveryLog(ctx, events, true)
+	return events, svc.addAssignees(ctx, events)
+}

@@ -1,0 +1,156 @@
+package admin_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"oncegate/admin"
+	"oncegate/config"
+	"oncegate/lock"
+	"oncegate/lock/memlock"
+	"oncegate/telemetry/deliverylog"
+)
+
+// A recordingLog is a delivery log whose writes fail once their context is done.
+type recordingLog struct {
+	deliverylog.Store
+	entries []deliverylog.Entry
+}
+
+func (f *recordingLog) Write(ctx context.Context, entries []deliverylog.Entry) error {
+	f.entries = append(f.entries, entries...)
+	return ctx.Err()
+}
+
+// A retry reaches the audit log no matter how long the app takes.
+func TestSlowRetry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, kept := memlock.New(), &recordingLog{}
+		r := lock.Record{
+			Key: lock.KeyOf("shop", "stripe", "evt_1"), Text: "evt_1", State: lock.StateUnknown, Attempt: 1,
+			Version: lock.NewVersion(), Token: lock.NewToken(), Request: lock.Seal([]byte("POST")),
+		}
+		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
+			t.Fatal(err)
+		}
+		d := &admin.Service{
+			Store: store, Catalog: store, DeliveryLog: kept, Namespace: "shop", Scopes: func() []admin.Scope { return nil },
+			Forwardable: func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil },
+			Resend: func(ctx context.Context, _ string, _ []byte) (admin.Run, error) {
+				time.Sleep(time.Minute)
+				return admin.Run{Result: "fresh", Attempt: 2, Status: 200}, ctx.Err()
+			},
+		}
+		ref := admin.Ref{Scope: "stripe", Digest: r.Digest, Version: r.Version}
+		outcomes, err := d.Decide(t.Context(), admin.Decision{Action: "retry", Who: "alice", Reason: "looked", Events: []admin.Ref{ref}})
+		if err != nil || outcomes[0].Code != "" || outcomes[0].Error != "" || outcomes[0].Run.Result != "fresh" || len(kept.entries) != 1 {
+			t.Errorf("%+v, %v; %d entries", outcomes, err, len(kept.entries))
+		}
+	})
+}
+
+// A stalledCatalog blocks until the context is done.
+type stalledCatalog struct{ lock.Catalog }
+
+func (stalledCatalog) List(ctx context.Context, _ lock.Filter, _ lock.Cursor, _ int) ([]lock.Record, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+// If the search for aliases hangs, forget still succeeds and reports the problem.
+func TestForgetWhileStalled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memlock.New()
+		r := lock.Record{
+			Key: lock.KeyOf("shop", "stripe", "evt_1"), Text: "evt_1", State: lock.StateDone, Attempt: 1,
+			Version: lock.NewVersion(), Token: lock.NewToken(), Retain: time.Hour,
+		}
+		if _, err := store.Apply(t.Context(), []lock.Change{{Next: r, Seen: true}}); err != nil {
+			t.Fatal(err)
+		}
+		d := &admin.Service{Store: store, Catalog: stalledCatalog{store}, Namespace: "shop", Scopes: func() []admin.Scope {
+			return []admin.Scope{{Name: "stripe", Retention: time.Hour, Guarded: true}}
+		}}
+		ref := admin.Ref{Scope: "stripe", Digest: r.Digest, Version: r.Version}
+		outcomes, err := d.Decide(t.Context(), admin.Decision{Action: "forget", Who: "alice", Reason: "asked to", Events: []admin.Ref{ref}})
+		if err != nil || !outcomes[0].Applied() || !strings.Contains(outcomes[0].Error, "its secondary key could not be removed") {
+			t.Errorf("%+v, %v", outcomes, err)
+		}
+	})
+}
+
+// An event announces what a retry will do, and the retry then does exactly that.
+func TestRetryMethods(t *testing.T) {
+	request := lock.Seal([]byte("POST"))
+	inbox := func(state lock.State, mark lock.Mark) lock.Record {
+		return lock.Record{State: state, Mark: lock.MarkAcknowledged | mark, Request: request, Due: time.Hour}
+	}
+	for _, test := range []struct {
+		name         string
+		record       lock.Record
+		method       admin.RetryMethod
+		mayDuplicate bool
+	}{
+		{"failed", lock.Record{State: lock.StateReleased, Request: request}, admin.RetrySend, false},
+		{"failed after an unknown outcome", lock.Record{State: lock.StateReleased, Mark: lock.MarkUncertain}, admin.RetryNextDelivery, true},
+		{"unknown", lock.Record{State: lock.StateUnknown, Request: request}, admin.RetrySend, true},
+		{"done with only headers stored", lock.Record{State: lock.StateDone, Request: request}, admin.RetryNextDelivery, true},
+		{"pending", inbox(lock.StateAccepted, 0), admin.RetrySchedule, false},
+		{"unknown in the inbox", inbox(lock.StateUnknown, 0), admin.RetrySchedule, true},
+		{"dead", inbox(lock.StateDead, 0), admin.RetrySchedule, false},
+		{"dead after an unknown outcome", inbox(lock.StateDead, lock.MarkUncertain), admin.RetrySchedule, true},
+		{"running", lock.Record{State: lock.StateRunning, Request: request}, "", false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				svc, sent := newRetryService(t, &test.record)
+				event := find(t, svc, admin.Query{Key: "evt_1", Limit: 1}).Events[0]
+				if event.RetryMethod != test.method || event.RetryMayDuplicate != test.mayDuplicate {
+					t.Errorf("RetryMethod, RetryMayDuplicate = %q, %v; want %q, %v", event.RetryMethod, event.RetryMayDuplicate, test.method, test.mayDuplicate)
+				}
+				o, _ := act(t, svc, admin.ActionRetry, "evt_1")
+				if o.RetryMethod != test.method || o.Applied() != (test.method != "") || *sent != (test.method == admin.RetrySend) {
+					t.Errorf("outcome = %+v, sent = %v; want method %q", o, *sent, test.method)
+				}
+			})
+		})
+	}
+}
+
+func TestRetryNeedsForceWhileAppMayBeRunning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		svc, sent := newRetryService(t, &lock.Record{State: lock.StateUnknown, RunsUntil: time.Hour, Request: lock.Seal([]byte("POST"))})
+		o, event := act(t, svc, admin.ActionRetry, "evt_1")
+		if o.Code != "rejected" || *sent {
+			t.Fatalf("without force: outcome = %+v, sent = %v; want rejected", o, *sent)
+		}
+		outcomes, err := svc.Decide(t.Context(), admin.Decision{
+			Action: admin.ActionRetry, Force: true, NextDelivery: true, Who: "alice", Reason: "r", Events: []admin.Ref{event.Ref()},
+		})
+		if err != nil || outcomes[0].RetryMethod != admin.RetryNextDelivery || *sent {
+			t.Errorf("with force: outcomes = %+v, sent = %v, err = %v; want the next delivery to be allowed", outcomes, *sent, err)
+		}
+	})
+}
+
+// newRetryService returns a service with one event, evt_1, and a flag that Resend sets.
+func newRetryService(t *testing.T, record *lock.Record) (svc *admin.Service, sent *bool) {
+	svc, _, put := newService(t)
+	sent = new(false)
+	svc.Config = func() *config.Config {
+		return &config.Config{Routes: []*config.Route{{Scope: "stripe", StoreRequests: config.RecordHeaders}}}
+	}
+	svc.Forwardable = func(lock.Key, []byte) ([]lock.Key, error) { return nil, nil }
+	svc.Resend = func(context.Context, string, []byte) (admin.Run, error) {
+		*sent = true
+		return admin.Run{Result: "fresh"}, nil
+	}
+	put("stripe", "evt_1", record.State, func(r *lock.Record) {
+		r.Mark, r.Request, r.Due, r.RunsUntil = record.Mark, record.Request, record.Due, record.RunsUntil
+		r.Normalize()
+	})
+	return svc, sent
+}
