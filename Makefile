@@ -104,7 +104,7 @@ model: test-servers ## Check the full protocol model (20 minutes, 8 GB of memory
 	$(GO_TEST) -count=1 -v -timeout 3h ./docs/model -whole
 
 mutations: ## Remove one safeguard at a time and check that a test fails (1 hour)
-	$(GO) test -count=1 -v -tags mutation -timeout 2h -run '^Test(Protections|Mends)$$' ./internal/mutation
+	$(GO) test -count=1 -v -tags mutation -timeout 2h -run '^Test(Protections|Regressions)$$' ./internal/mutation
 
 mutants: ## Send every altered form of every provider's sample delivery
 	cd e2e && $(GO_TEST) -count=1 -parallel 8 -v -run '^TestMutants$$' . -mutants.every=1 | grep -v -e '^=== ' -e '--- PASS'
@@ -120,12 +120,12 @@ faults: test-servers ## Deliver events while injecting faults (FAULTS_FOR=1h)
 	@cd e2e && $(GO_TEST) -count=1 -timeout 0 -parallel 4 ./faults -run '^TestHistories$$' \
 		-for $(FAULTS_FOR) -first $(FAULTS_FIRST) -events 150 -report $(CURDIR)/bin/faults.md
 	@cat bin/faults.md
-	@cd e2e && $(GO_TEST) -count=1 -timeout 0 -parallel 4 ./faults -run '^TestWorkerHistories$$' -worlds 4 -first $(FAULTS_FIRST) -events 150
+	@cd e2e && $(GO_TEST) -count=1 -timeout 0 -parallel 4 ./faults -run '^TestWorkerHistories$$' -scenarios 4 -first $(FAULTS_FIRST) -events 150
 
 inbox-faults: test-servers ## Deliver 10,000 events through an inbox while injecting faults
 	@mkdir -p bin
 	@cd e2e && $(GO_TEST) -count=1 -timeout 0 -parallel 4 ./faults -run '^TestInboxHistories$$' \
-		-worlds 6 -first $(FAULTS_FIRST) -events 150 -report $(CURDIR)/bin/inbox-faults.md
+		-scenarios 6 -first $(FAULTS_FIRST) -events 150 -report $(CURDIR)/bin/inbox-faults.md
 	@cat bin/inbox-faults.md
 
 OUTAGE_FOR ?= 10m
@@ -137,7 +137,7 @@ FLOODED_WORLDS ?= 20
 floods: test-servers ## Inject faults while unauthenticated clients flood the proxy (30 minutes)
 	@mkdir -p bin
 	@cd e2e && $(GO_TEST) -count=1 -timeout 0 -parallel 4 ./faults -run '^TestHistories$$' \
-		-worlds $(FLOODED_WORLDS) -first $(FAULTS_FIRST) -events 150 -flood -report $(CURDIR)/bin/floods.md
+		-scenarios $(FLOODED_WORLDS) -first $(FAULTS_FIRST) -events 150 -flood -report $(CURDIR)/bin/floods.md
 	@cat bin/floods.md
 
 FLOOD_FOR ?= 3m
@@ -145,13 +145,13 @@ FLOOD_STORE ?= sqlite
 flood: test-servers ## Attack a proxy that has a container memory limit (FLOOD_FOR=3m)
 	@mkdir -p bin
 	@cd e2e && $(GO_TEST) -count=1 -timeout 0 ./flood -run '^TestFlood$$' \
-		-for $(FLOOD_FOR) -rate 200 -calm 1 -store $(FLOOD_STORE) -report $(CURDIR)/bin/flood.md
+		-for $(FLOOD_FOR) -rate 200 -slowdown 1 -store $(FLOOD_STORE) -report $(CURDIR)/bin/flood.md
 	@cat bin/flood.md
 
 STORM := 1000000
 storm: ## Send a million duplicates, and lock 100,000 objects
 	$(GO_TEST) -count=1 -v -timeout 1h -run '^TestStorm$$' ./bench -bench.storm=$(STORM)
-	$(GO_TEST) -count=1 -run '^TestMany(Turns|Pages)$$' ./lock -turns=100000
+	$(GO_TEST) -count=1 -run '^TestMany(Locks|Pages)$$' ./lock -locks=100000
 	$(GO_TEST) -count=1 -run '^TestManyPages$$' ./proxy -pages=20000
 	$(GO_TEST) -count=1 -timeout 1h -run '^TestManyEvents$$' ./queue/inbox -events=100000
 
@@ -166,7 +166,7 @@ rollouts: ## Simulate ten Kubernetes rollouts with realistic timing
 	cd e2e && $(GO_TEST) -count=1 -timeout 30m -parallel 1 -v -run '^TestPodRollout$$' . -pod.real -pod.rollouts=10 -pod.rate=100
 
 story: test-servers ## Run webhooks, jobs and consumers while killing processes at random
-	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^Test(Story|Consume)$$' -kills 400 -rounds 100
+	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^Test(Pipeline|Consume)$$' -kills 400 -rounds 100
 	cd e2e && $(GO_TEST) -count=1 -timeout 30m -v ./queue -run '^TestConsume$$/rabbitmq' -quorum
 
 KUBERNETES := bin/kubernetes
@@ -210,7 +210,7 @@ bench-scale: test-servers ## Measure each store with ten million claims (30 GB o
 	@mkdir -p bin
 	@$(AWAKE) $(GO_TEST) -count=1 -timeout 24h -run '^TestScale$$' ./bench -bench.scale=$(SCALE) -bench.scale.stores=$(STORE) -bench.scale.sample=10000 -bench.scale.limit=30s -bench.scale.out=$(CURDIR)/bin/scale.md
 	@cat bin/scale.md
-	@$(AWAKE) $(GO_TEST) -count=1 -timeout 1h -v -run '^Test(FirstScreen|Backlog)$$' ./bench -bench.scale=1000000 -bench.scale.sample=3000 -bench.scale.stores=$(STORE)
+	@$(AWAKE) $(GO_TEST) -count=1 -timeout 1h -v -run '^Test(DashboardLatency|Backlog)$$' ./bench -bench.scale=1000000 -bench.scale.sample=3000 -bench.scale.stores=$(STORE)
 	@cd e2e/queue && $(GO_TEST) -count=1 -timeout 2h -v -run '^TestBacklog$$' -backlog 1000000
 
 ##@ Releases

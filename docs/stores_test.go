@@ -22,7 +22,7 @@ func TestStoreRisksAreListed(t *testing.T) {
 			}
 		}
 		slices.Sort(listed)
-		if want := config.Weaknesses(kind); !slices.Equal(listed, want) {
+		if want := config.Risks(kind); !slices.Equal(listed, want) {
 			t.Errorf("stores.md lists %v for %s, want %v", listed, title, want)
 		}
 	}

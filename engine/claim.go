@@ -20,14 +20,14 @@ import (
 func (j *job) decide(ask func(*lock.Request) lock.Decision) (*lock.Attempt, Result) {
 	req := j.Route.claimRequest(j.Delivery, j.Values)
 	if j.Order != nil {
-		req.ObjectLocks, req.Delay = j.Order.Turns(), j.Order.Delay
+		req.ObjectLocks, req.Delay = j.Order.Locks(), j.Order.Delay
 	}
 	j.claimRequest = req
 
 	start := time.Now()
 	d := ask(req)
 	if d.Record.Text != "" && len(j.Values.Keys) == 1 {
-		j.Values.Keys[0] = d.Record.Text // the guard is a second key, which may belong to an earlier event
+		j.Values.Keys[0] = d.Record.Text // the secondary key may belong to an earlier event
 	}
 	j.noteDecision(&d, time.Since(start))
 
@@ -77,7 +77,7 @@ func (r *Route) remainingWait(d *delivery.Delivery) time.Duration {
 	return max(0, r.Wait-time.Since(d.Arrived))
 }
 
-// guardPrefix separates guards from event keys, which never contain a space.
+// guardPrefix separates secondary keys from event keys, which never contain a space.
 const guardPrefix = " guard "
 
 // maxStoredBatch limits the bytes stored for one batch. Each of its events stores a
@@ -98,7 +98,7 @@ func (r *Route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 		Wait:    r.remainingWait(d),
 		// A claim that becomes unknown stores its request, so that it can be run again.
 		Request: func() []byte { return storedrequest.Marshal(d) },
-		NoStore: tooLargeToStore(d, len(v.Keys)) || r.KeepsNoRequest(),
+		NoStore: tooLargeToStore(d, len(v.Keys)) || r.NeverStoresRequests(),
 	}
 	for i, key := range v.Keys {
 		item := lock.Item{Key: r.ClaimKey(key), Text: key}
@@ -107,8 +107,8 @@ func (r *Route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 		}
 		req.Items = append(req.Items, item)
 	}
-	if v.Guard != "" {
-		req.Alias = lock.Item{Key: r.ClaimKey(guardPrefix + v.Guard), Text: v.Guard}
+	if v.SecondaryKey != "" {
+		req.Alias = lock.Item{Key: r.ClaimKey(guardPrefix + v.SecondaryKey), Text: v.SecondaryKey}
 	}
 	return req
 }
@@ -119,7 +119,7 @@ func (r *Route) claimRequest(d *delivery.Delivery, v keyextract.Values) *lock.Re
 // digest also covers the method and target, and leaves out the boundary of a multipart
 // form, which changes with every try.
 func (r *Route) PayloadDigest(d *delivery.Delivery) (sum lock.Digest) {
-	if r.DoubleSubmit != nil && !r.KeyHandmade {
+	if r.DoubleSubmit != nil && !r.CustomKey {
 		// The key already covers the form, and an unkeyed digest would allow guessing a password.
 		return sum
 	}

@@ -87,7 +87,7 @@ func (due Due) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 func (due Due) begin(ctx context.Context, j *job, req *lock.Request) lock.Decision {
 	req.Due, req.Policy, req.Wait, req.Delay = due.Event, j.Route.WorkerPolicy, 0, 0
 	d := j.engine.gate.Begin(ctx, req)
-	d.Response = j.Route.Inbox.Accept
+	d.Response = j.Route.Inbox.Response
 	return d
 }
 
@@ -141,7 +141,7 @@ func (j *job) store(ctx context.Context, req *lock.Request, draining bool) lock.
 		}
 	}
 	d := j.engine.accept(ctx, req, o)
-	d.Response = j.Route.Inbox.Accept
+	d.Response = j.Route.Inbox.Response
 	if o.Full && d.Verdict == lock.Unavailable {
 		d.RetryAfter = retryWhenFull
 	}

@@ -62,7 +62,7 @@ func (j *job) runLatest(ctx context.Context) Result {
 func (j *job) series() string {
 	d := j.Delivery
 	series := fmt.Sprintf("%s %q %q %q", d.Method, d.Host, d.Target, j.Order.Type)
-	if !j.Route.Ordering.State {
+	if !j.Route.Ordering.FullState {
 		series += fmt.Sprintf(" %x", sha256.Sum256(d.Body))
 	}
 	if j.Route.Verifier == nil {
@@ -75,7 +75,7 @@ func (j *job) series() string {
 
 func (j *job) notification(series string) *lock.Notification {
 	r := j.Route
-	return &lock.Notification{Series: r.seriesKey(j.Order, series), Scope: r.Scope, ObjectLocks: j.Order.Turns(), Policy: r.Policy}
+	return &lock.Notification{Series: r.seriesKey(j.Order, series), Scope: r.Scope, ObjectLocks: j.Order.Locks(), Policy: r.Policy}
 }
 
 // sendNotification returns the Result for the notification's own sender, and an outcome with

@@ -89,7 +89,7 @@ func (j *job) checkOrder(a *lock.Attempt) (*lock.Outcome, error) {
 // doneWithoutApp returns an outcome that marks an event done, with the response that the
 // provider treats as a success.
 func (r *Route) doneWithoutApp(reason string) *lock.Outcome {
-	return &lock.Outcome{State: lock.StateDone, Reason: reason, Response: r.Inbox.Accept}
+	return &lock.Outcome{State: lock.StateDone, Reason: reason, Response: r.Inbox.Response}
 }
 
 // seriesKey identifies a series of events of the delivery's first object. It includes the
@@ -104,7 +104,7 @@ func (j *job) countMissingLocks() {
 	switch {
 	case j.Order.TooMany:
 		j.engine.tel.Ordered(j.Route.Name, telemetry.OrderTooMany)
-	case len(j.Order.Objects) == 0 && j.Route.Ordering.Turn != nil:
+	case len(j.Order.Objects) == 0 && j.Route.Ordering.Lock != nil:
 		j.engine.tel.Ordered(j.Route.Name, telemetry.OrderUnnamed)
 	}
 }

@@ -36,7 +36,7 @@ func (p Park) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 		return nil, rejectFinal(problem.DecisionError(&d, req))
 	}
 	j.Report.Key, j.Report.Tags, j.Report.Payload = j.Values.Keys[0], j.Values.Tags, req.Payload
-	return nil, Result{Outcome: outcome.Accepted, Stored: j.Route.Inbox.Accept, Replayed: d.Stored == 0}
+	return nil, Result{Outcome: outcome.Accepted, Stored: j.Route.Inbox.Response, Replayed: d.Stored == 0}
 }
 
 const placeholderPrefix = "rejected-"
@@ -85,7 +85,7 @@ func (k Rekey) claim(ctx context.Context, j *job) (*lock.Attempt, Result) {
 		return nil, Result{Outcome: outcome.Held, Err: err}
 	}
 	placeholder.Attempt.Settle(settleAs)
-	return nil, Replay(outcome.Superseded, r.Inbox.Accept)
+	return nil, Replay(outcome.Superseded, r.Inbox.Response)
 }
 
 // storeRekeyed stores a message under its real key, and returns the outcome for its

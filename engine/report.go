@@ -99,7 +99,7 @@ func (j *job) noteReply(rep *reply) {
 	j.Report.AppStatus, j.Report.AppSize = rep.Status, len(rep.Body)
 	if r.DoubleSubmit != nil {
 		// A visitor's page must not be kept beyond the double-submit window.
-		j.Report.AppAnswer = &lock.Response{Status: rep.Status}
+		j.Report.AppResponse = &lock.Response{Status: rep.Status}
 		return
 	}
 	stored := rep.succeeded() && rep.Rest == nil
@@ -118,5 +118,5 @@ func (j *job) noteReply(rep *reply) {
 		a.Body = storedrequest.Conceal(rep.Body[:min(len(rep.Body), maxLoggedBytes+storedrequest.MaxSecret)], secrets)
 		a.Body = bytes.Clone(a.Body[:min(len(a.Body), maxLoggedBytes)])
 	}
-	j.Report.AppAnswer = a
+	j.Report.AppResponse = a
 }

@@ -67,7 +67,7 @@ func (e *Engine) CanResend(key lock.Key, stored []byte) ([]lock.Key, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w; credentials and headers listed in redact are removed once an event is done", storedrequest.ErrUnsendable, err)
 	}
-	if values.Guard != "" { // the guard may have matched another event's key
+	if values.SecondaryKey != "" { // the secondary key may have matched another event's key
 		return []lock.Key{key}, nil
 	}
 	var events []lock.Key

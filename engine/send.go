@@ -101,7 +101,7 @@ const smallResponse = 8 << 10
 // be buffered. length is negative if it is unknown. The app has already run, so without
 // capacity the response is treated as too large to store, and not as an error.
 func (j *job) reserveResponse(length int64) int64 {
-	limit := j.Route.MaxAnswer
+	limit := j.Route.MaxStoredResponse
 	size := limit
 	if length >= 0 {
 		size = min(size, length)

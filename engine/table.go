@@ -123,9 +123,9 @@ func (e *Engine) addRoute(t *Table, configured *config.Route) (*Route, error) {
 // policyOf translates a route's settings for the Gate.
 func policyOf(r *config.Route, w lock.Witness) *lock.Policy {
 	p := &lock.Policy{
-		Lease: r.Lease, AppLimit: r.AppLimit, Retention: r.Retention, Attempts: r.Attempts,
-		RejectMismatch: r.OnMismatch == config.MismatchReject, RejectUnfinishedMismatch: r.RefuseUndone,
-		KeepRequest: r.Record == config.RecordUnsettled || r.Record == config.RecordFull,
+		Lease: r.Lease, AppLimit: r.AppLimit, Retention: r.Retention, Attempts: r.MaxUnknownAttempts,
+		RejectMismatch: r.OnMismatch == config.MismatchReject, RejectUnfinishedMismatch: r.RejectUnfinishedMismatch,
+		KeepRequest: r.StoreRequests == config.RecordUntilDone || r.StoreRequests == config.RecordFull,
 		KeepDone:    storedrequest.KeepDone(r),
 	}
 	switch r.OnUnknown {

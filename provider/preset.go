@@ -16,24 +16,24 @@ type Preset struct {
 	Name string `yaml:"name"`
 	// The display name. Default: the value of `name`. Example: `title: Acme Parcels`.
 	Title string `yaml:"title"`
-	// The URL of the provider's webhook documentation. Optional. Example: `docs:
+	// The URL of the provider's webhook documentation. Default: none. Example: `docs:
 	// https://acme.example/webhooks`.
 	Docs string `yaml:"docs"`
 	// Whether the provider moves money, so that running an event twice may be costly.
 	// Default: `false`. Example: `payments: true`.
 	Payments bool `yaml:"payments"`
-	// How reliable the facts in this file are. Optional. Example: `confidence: high`.
+	// How reliable the facts in this file are. Default: none. Example: `confidence: high`.
 	//   - `high`: the main facts are well supported.
 	//   - `medium`: some facts are uncertain.
 	//   - `low`: check the preset against real deliveries first.
 	Confidence string `yaml:"confidence"`
-	// The documents and code that this file is based on. Optional. Example: `sources:
+	// The documents and code that this file is based on. Default: none. Example: `sources:
 	// [https://acme.example/webhooks]`.
 	Sources []string `yaml:"sources"`
-	// Facts that could not be confirmed. Optional. Example: `unconfirmed: [the response
+	// Facts that could not be confirmed. Default: none. Example: `unconfirmed: [the response
 	// timeout]`.
 	Unconfirmed []string `yaml:"unconfirmed"`
-	// When the sources were last checked, and for which facts. Optional. Example: `checked:
+	// When the sources were last checked, and for which facts. Default: none. Example: `checked:
 	// {date: 2026-12-24, read: [signature]}`.
 	Checked Review `yaml:"checked"`
 	// The SDK or published signature that the signature scheme was tested against. Omit it
@@ -58,10 +58,10 @@ type Preset struct {
 	// The signature schemes, all of which must pass. Required. Example: `verify: {hmac:
 	// sha256, header: X-Signature}`.
 	Verify []verify.Spec `yaml:"verify"`
-	// Tells users which secret to configure. Optional. Example: `secret: {what: the signing
+	// Tells users which secret to configure. Default: none. Example: `secret: {what: the signing
 	// secret, where: Settings > Webhooks}`.
 	Secret Secret `yaml:"secret"`
-	// Instructions for setting up the webhook at the provider. Optional. Example: `setup:
+	// Instructions for setting up the webhook at the provider. Default: none. Example: `setup:
 	// [Choose the JSON format.]`.
 	Setup []string `yaml:"setup"`
 
@@ -72,10 +72,10 @@ type Preset struct {
 	// Example: `each: /events`.
 	Each string `yaml:"each"`
 	// With `each: "#"`, also accepts a single object instead of an array. Default: `false`.
-	// Example: `single: true`.
+	// Example: `allow_single_event: true`.
 	Single bool `yaml:"allow_single_event"`
 	// A second key that detects a captured delivery resent under a new ID. Use it if the
-	// event key is not signed. Default: none. Example: `{digest: body}`.
+	// event key is not signed. Default: none. Example: `secondary_key: {digest: body}`.
 	SecondaryKey []keyextract.Selector `yaml:"secondary_key"`
 	// Named values that operators can search for. Default: none. Example: `tags: {order:
 	// {json: /order_id}}`.
@@ -107,7 +107,7 @@ type Preset struct {
 	// Whether routes must set `caller`. Default: `false`. Example: `caller_required: true`.
 	CallerRequired bool `yaml:"caller_required"`
 	// Marks deliveries as submissions of the app's own forms, and sets how long an identical
-	// submission counts as a duplicate. Default: off. Example: `10s`.
+	// submission counts as a duplicate. Default: off. Example: `window: 10s`.
 	Window time.Duration `yaml:"window"`
 	// Set to `true` to include the method and URL when comparing the payloads of two
 	// deliveries. Default: `false`.
@@ -122,40 +122,40 @@ type Preset struct {
 	// How the provider retries a failed delivery. Default: unknown. Example: `retries: {for:
 	// 3d}`.
 	Retries Retries `yaml:"retries"`
-	// The statuses that the provider treats as success. Optional. Example: `success: [2xx]`.
+	// The statuses that the provider treats as success. Default: none. Example: `success: [2xx]`.
 	Success []string `yaml:"success"`
 	// Overrides the HTTP status of oncegate's rejections, by `Oncegate-Result` value. Use it
 	// if the usual status would stop the provider's retries. Default: none. Example:
 	// `statuses: {malformed: 503}`.
 	Statuses map[string]int `yaml:"statuses"`
-	// A default for the route setting of the same name. Optional. Example: `on_missing_key:
+	// A default for the route setting of the same name. Default: none. Example: `on_missing_key:
 	// forward`.
 	OnMissingKey string `yaml:"on_missing_key"`
-	// A default for the route setting of the same name. Optional. Example: `on_mismatch:
+	// A default for the route setting of the same name. Default: none. Example: `on_mismatch:
 	// run`.
 	OnMismatch string `yaml:"on_mismatch"`
-	// A default for the route setting of the same name. Optional. Example: `on_store_outage:
+	// A default for the route setting of the same name. Default: none. Example: `on_store_outage:
 	// forward`.
 	OnStoreOutage string `yaml:"on_store_outage"`
-	// A default for the route setting of the same name. Optional. Example: `on_overload:
+	// A default for the route setting of the same name. Default: none. Example: `on_overload:
 	// forward`.
 	OnOverload string `yaml:"on_overload"`
-	// A default for the route setting of the same name. Optional. Example: `on_unknown:
+	// A default for the route setting of the same name. Default: none. Example: `on_unknown:
 	// hold`.
 	OnUnknown string `yaml:"on_unknown"`
-	// A default for the route setting of the same name. Optional. Example: `max_body:
+	// A default for the route setting of the same name. Default: none. Example: `max_body:
 	// 25MiB`.
 	MaxBody strictyaml.Size `yaml:"max_body"`
 	// Additional response headers to store and replay, because the provider requires them.
 	// Default: none. Example: `replay_headers: [X-AdobeSign-ClientId]`.
 	ReplayHeaders []string `yaml:"replay_headers"`
 	// The app's response statuses that mean an unknown outcome. A default for the route
-	// setting of the same name. Optional. Example: `unknown_statuses: ["202", "500"]`.
+	// setting of the same name. Default: none. Example: `unknown_statuses: ["202", "500"]`.
 	UnknownStatuses []string `yaml:"unknown_statuses"`
-	// Describes what changes between two deliveries of the same event. Optional. Example:
+	// Describes what changes between two deliveries of the same event. Default: none. Example:
 	// `changes_on_retry: [the attempt field]`.
 	ChangesOnRetry []string `yaml:"changes_on_retry"`
-	// Describes how the provider uses the app's response. Optional. Example: `response:
+	// Describes how the provider uses the app's response. Default: none. Example: `response:
 	// ignored`.
 	Response string `yaml:"response"`
 	// Whether the provider acts on the content of the app's response, so that an inbox
@@ -165,22 +165,23 @@ type Preset struct {
 	// reject a delayed event. Default: `false`. Example: `time_in_body: true`.
 	TimeInBody bool `yaml:"time_in_body"`
 	// The response that an inbox sends after storing an event. Default: status 200 with an
-	// empty body. Example: `{body: "[accepted]"}`.
+	// empty body. Example: `inbox_response: {body: "[accepted]"}`.
 	InboxResponse *InboxResponse `yaml:"inbox_response"`
 	// Set to `true` to send rejections without a body, for a provider that allows none.
 	// Default: `false`.
 	EmptyErrorBody bool `yaml:"empty_error_body"`
-	// Common problems, with the most frequent first. Optional. Example: `notes: [The sandbox
+	// Common problems, with the most frequent first. Default: none. Example: `notes: [The sandbox
 	// has its own secret.]`.
 	Notes []string `yaml:"notes"`
 	// A realistic unsigned delivery, which an app would treat as a real event. Required by
 	// `oncegate providers check`. Example: `sample: {body: '{"id":"evt_8Hc4m1"}'}`.
 	Sample Sample `yaml:"sample"`
-	// A harmless delivery that apps ignore. `oncegate send` sends it by default. Optional.
+	// A harmless delivery that apps ignore. `oncegate send` sends it by default. Default: none.
 	// Example: `probe: {body: '{"id":"evt_9000001","type":"oncegate.test"}'}`.
 	Probe Probe `yaml:"probe"`
 	// Test vectors: deliveries signed by the provider, which `oncegate providers check`
-	// verifies. Default: none.
+	// verifies. Default: none. Example: `vectors: [{secret: test, header: {X-Signature:
+	// 5f3a...}, body: "{}"}]`.
 	Vectors []Vector `yaml:"vectors"`
 
 	// File is the path of a custom preset's file. It is empty for built-in presets.
@@ -198,7 +199,7 @@ type Vector struct {
 	// The URL of the delivery. Needed only if the URL is signed. Example: `url:
 	// https://example.com/hook`.
 	URL string `yaml:"url"`
-	// The HTTP method. Optional. Example: `method: POST`.
+	// The HTTP method. Default: none. Example: `method: POST`.
 	Method string `yaml:"method"`
 	// The request headers, including the signature. Example: `header: {X-Signature:
 	// 5f3a...}`.
@@ -211,7 +212,7 @@ type Vector struct {
 
 // A Review records the last check of a preset against its sources.
 type Review struct {
-	// The day or month of the check. Optional. Example: `date: 2026-12-24`.
+	// The day or month of the check. Default: none. Example: `date: 2026-12-24`.
 	Date string `yaml:"date"`
 	// The facts that the sources confirmed. All others are assumed. Default: none. Example:
 	// `read: [signature, key]`.
@@ -227,16 +228,16 @@ type Review struct {
 
 // A Secret tells users which secret verifies a provider's deliveries.
 type Secret struct {
-	// Which of the provider's credentials to use. Optional. Example: `what: the endpoint's
+	// Which of the provider's credentials to use. Default: none. Example: `what: the endpoint's
 	// signing secret`.
 	What string `yaml:"what"`
-	// Where to find or set the secret. Optional. Example: `where: Settings > Webhooks`.
+	// Where to find or set the secret. Default: none. Example: `where: Settings > Webhooks`.
 	Where string `yaml:"where"`
 }
 
 // A Param declares a value that a route supplies to the provider's signature scheme.
 type Param struct {
-	// What the value is and where to find it. Optional. Example: `description: the webhook
+	// What the value is and where to find it. Default: none. Example: `description: the webhook
 	// ID shown in the dashboard`.
 	Description string `yaml:"description"`
 	// The type of the value. Default: `text`. Example: `type: url`.
@@ -251,7 +252,7 @@ type Param struct {
 	// Whether a route must set the value if there is no `default`. Default: `false`.
 	// Example: `required: true`.
 	Required bool `yaml:"required"`
-	// The value to use if the route sets none. Optional. Example: `default: Production`.
+	// The value to use if the route sets none. Default: none. Example: `default: Production`.
 	Default string `yaml:"default"`
 	// The value used to sign samples. Required unless `default` is set. Example: `example:
 	// acct_1`.
@@ -271,7 +272,7 @@ type Retries struct {
 	// The delay before the first retry. Set it only if it exceeds one minute. Example:
 	// `first: 5m`.
 	First time.Duration `yaml:"first"`
-	// A description of the retry schedule. Optional. Example: `schedule: every hour for 3
+	// A description of the retry schedule. Default: none. Example: `schedule: every hour for 3
 	// days`.
 	Schedule string `yaml:"schedule"`
 	// The statuses after which the provider stops retrying, in the form `410`, `4xx`, `4xx
@@ -341,7 +342,7 @@ type Sample struct {
 	// Headers that change on a retry. Default: none. Example: `retry_header: {X-Attempt:
 	// "2"}`.
 	RetryHeader map[string]string `yaml:"retry_header"`
-	// The expected event key of the sample and its retry. Optional. Example: `key:
+	// The expected event key of the sample and its retry. Default: none. Example: `key:
 	// evt_8Hc4m1`.
 	Key string `yaml:"key"`
 	// The text to replace to create a new event. Default: the last value of the event key.

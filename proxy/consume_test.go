@@ -41,7 +41,7 @@ func TestMessageVerdicts(t *testing.T) {
 	r.consumes(`{"id":"a"}`, consume.Done) // the webhook's claim is in a different scope
 	r.consumes(`{"id":"a"}`, consume.Duplicate)
 	for _, body := range []string{`{"id":"a","other":1}`, `{}`, `{"id":`, `{"id":"large"}` + strings.Repeat(" ", 100)} {
-		r.consumes(body, consume.Refused)
+		r.consumes(body, consume.Invalid)
 	}
 	r.wantHits(2)
 	r.app.handle(func(w http.ResponseWriter, _ *http.Request) {
@@ -54,7 +54,7 @@ func TestMessageVerdicts(t *testing.T) {
 	r.app.reply(503, "")
 	r.consumes(`{"id":"b"}`, consume.Deferred)
 	r.app.reply(500, "")
-	r.consumes(`{"id":"b"}`, consume.InDoubt)
+	r.consumes(`{"id":"b"}`, consume.Unknown)
 	r.consumes(`{"id":"b"}`, consume.Held)
 	for _, want := range []bool{true, false} {
 		if stored, err := r.messages.Park(t.Context(), messageOf(`{"id":"b"}`), false); stored != want || err != nil {
@@ -99,7 +99,7 @@ func TestMessageIsSentInItsSlot(t *testing.T) {
 func TestMessageThatIsParkedIsFoundAmongMany(t *testing.T) {
 	r, m := newQueueFixture(t, newMem(), "20s", jsonID+", on_unknown: hold"), messageOf(`{"id":"a"}`)
 	r.app.reply(500, "")
-	r.consumes(`{"id":"a"}`, consume.InDoubt)
+	r.consumes(`{"id":"a"}`, consume.Unknown)
 	m.Object = "parked"
 	if _, err := r.messages.Park(t.Context(), m, false); err != nil {
 		t.Fatal(err)
@@ -141,7 +141,7 @@ func TestMessageThatNeverFitsIsRejected(t *testing.T) {
 	release()
 	<-first
 	r.consumes(costlyXML("b", 1000), consume.Done)
-	if got := r.messages.Consume(t.Context(), messageOf(costlyXML("c", 2000))); got.Verdict != consume.Refused || !strings.Contains(got.Reason, "max_in_flight_bytes") {
+	if got := r.messages.Consume(t.Context(), messageOf(costlyXML("c", 2000))); got.Verdict != consume.Invalid || !strings.Contains(got.Reason, "max_in_flight_bytes") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -205,7 +205,7 @@ func TestMessageWithSameIDAndNewPayloadRuns(t *testing.T) {
 }
 
 func TestGeneratedIDIsNotUsedAsKey(t *testing.T) {
-	newQueueFixture(t, newMem(), "20s", "key: {header: ce-id}").consumes("{}", consume.Refused)
+	newQueueFixture(t, newMem(), "20s", "key: {header: ce-id}").consumes("{}", consume.Invalid)
 }
 
 func TestMessageIsRunAgainByAnOperator(t *testing.T) {

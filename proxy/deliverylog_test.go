@@ -127,7 +127,7 @@ func TestDeliveryLog(t *testing.T) {
 		if rejected := r.deliveryLog.r.Rejections(); len(rejected) != 1 || rejected[0].Result != "unverified" || rejected[0].Remote != "127.0.0.1" {
 			t.Errorf("rejections = %+v", rejected)
 		}
-		if n := r.metric(`oncegate_slow_answers_total{route="acme"}`); n != "1" {
+		if n := r.metric(`oncegate_slow_responses_total{route="acme"}`); n != "1" {
 			t.Errorf("counted %s slow responses, want 1", n)
 		}
 	})
@@ -364,7 +364,7 @@ func BenchmarkReplay(b *testing.B) {
 			o := telemetry.Options{Log: log}
 			if with {
 				k := &logStore{rows: map[deliverylog.ID]deliverylog.Entry{}}
-				o.Evidence = k.recorder(b, log).Record
+				o.OnOutcome = k.recorder(b, log).Record
 			}
 			c := (&fixture{t: b, url: app.URL}).load("namespace: shop\n" + stripeRoute)
 			h, stop := handlerOf(b, c, o)

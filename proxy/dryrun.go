@@ -64,7 +64,7 @@ func Explain(ctx context.Context, r *config.Route, d *delivery.Delivery) (run Dr
 	case run.Handshake != "":
 		run.Result = outcome.Handshake
 	case r.Inbox.On:
-		run.Result, run.Status = outcome.Accepted, r.Inbox.Accept.Status
+		run.Result, run.Status = outcome.Accepted, r.Inbox.Response.Status
 	}
 	return run
 }

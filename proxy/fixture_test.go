@@ -68,7 +68,7 @@ func startFixture(t testing.TB, url string, s store, yaml string) *fixture {
 	c := r.load(yaml)
 	logger := slog.New(slog.NewJSONHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	var err error
-	if r.tel, err = telemetry.New(t.Context(), telemetry.Options{Log: logger, Evidence: r.deliveryLog.recorder(t, logger).Record}); err != nil {
+	if r.tel, err = telemetry.New(t.Context(), telemetry.Options{Log: logger, OnOutcome: r.deliveryLog.recorder(t, logger).Record}); err != nil {
 		t.Fatal(err)
 	}
 	r.gate = lock.NewGate(batcher.New(s, c.StoreTimeout), lock.Options{StoreTimeout: c.StoreTimeout, Observe: r.tel.Claim})

@@ -32,7 +32,7 @@ func TestHTTP10(t *testing.T) {
 			}
 		}
 	})
-	t.Run("1xx answers are left out for HTTP/1.0", func(t *testing.T) {
+	t.Run("1xx responses are left out for HTTP/1.0", func(t *testing.T) {
 		a := newRawApp(t, always("HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"))
 		r := startFixture(t, a.url, newMem(), "namespace: shop\n"+acmeRoute(jsonID+"\nmode: observe"))
 		for _, path := range []string{"/x", "/hooks/acme"} {

@@ -207,7 +207,7 @@ func TestInboxReadsTheAppsResponse(t *testing.T) {
 	if got := r.becomes("acme", "later", lock.StateAccepted); got.Due.Round(10*time.Minute) != time.Hour {
 		t.Errorf("due in %s", got.Due)
 	}
-	testenv.Eventually(t, "the dead letter is logged", func() bool { return strings.Contains(r.log.String(), "is given up") })
+	testenv.Eventually(t, "the dead letter is logged", func() bool { return strings.Contains(r.log.String(), "became a dead letter") })
 }
 
 func TestInboxSetsOutOfOrderHeader(t *testing.T) {

@@ -180,7 +180,7 @@ func checkHopHeaders(ctx context.Context, r *config.Route, d *delivery.Delivery,
 	if err != nil {
 		return hopHeaderError(err)
 	}
-	if !slices.Equal(again.Keys, values.Keys) || again.Guard != values.Guard {
+	if !slices.Equal(again.Keys, values.Keys) || again.SecondaryKey != values.SecondaryKey {
 		return problem.ErrHopNamed
 	}
 	return nil

@@ -100,7 +100,7 @@ func (x *exchange) inspectObserved(ctx context.Context, body []byte) {
 		return // a handshake, or the route has no key
 	}
 	out.Key, out.MoreKeys = in.values.Keys[0], in.values.Keys[1:]
-	out.Payload, out.Unproven = r.PayloadDigest(d), r.Verifier == nil
+	out.Payload, out.Unauthenticated = r.PayloadDigest(d), r.Verifier == nil
 	h.sightings.compare(out, r, in.values)
 }
 
@@ -142,7 +142,7 @@ func noteRejection(out *outcome.Outcome, r *engine.Route, err error) {
 	}
 	row := problem.Of(err)
 	if !row.ForwardsOn(r.Route) {
-		out.Refusal = row.Outcome
+		out.Rejection = row.Outcome
 	}
 	if out.Error == outcome.ErrorNone {
 		out.Error = row.Class

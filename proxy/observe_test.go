@@ -89,11 +89,11 @@ func testEverythingIsForwarded(t *testing.T, observed func(more string) string) 
 		return r.metric(`oncegate_deliveries_total{result="observed",route="acme"}`) == "9" && r.metric(`oncegate_duplicates_total{route="acme"}`) == "1"
 	})
 	for result, want := range map[string]string{"unverified": "2", "unkeyed": "2", "malformed": "2"} {
-		if got := r.metric(fmt.Sprintf(`oncegate_observed_refusals_total{result=%q,route="acme"}`, result)); got != want {
+		if got := r.metric(fmt.Sprintf(`oncegate_observed_rejections_total{result=%q,route="acme"}`, result)); got != want {
 			t.Errorf("%s deliveries would be rejected as %s, want %s", got, result, want)
 		}
 	}
-	for _, want := range []string{`"key":"evt_1"`, `"key":"evt_2"`, `"duplicate":true`, `"refusal":"unverified"`, "no usable value", "signature"} {
+	for _, want := range []string{`"key":"evt_1"`, `"key":"evt_2"`, `"duplicate":true`, `"would_reject":"unverified"`, "no usable value", "signature"} {
 		if !strings.Contains(r.log.String(), want) {
 			t.Errorf("the log lacks %s", want)
 		}
@@ -203,9 +203,9 @@ func testObserveMatchesEnforce(t *testing.T) {
 		eventually(t, func() bool { line += watches.log.take(); return strings.Contains(line, `"result":"observed"`) })
 		want := ""
 		if enforced.status != 200 {
-			want = fmt.Sprintf(`"refusal":%q`, enforced.result)
+			want = fmt.Sprintf(`"would_reject":%q`, enforced.result)
 		}
-		if (want == "") == strings.Contains(line, `"refusal"`) || !strings.Contains(line, want) {
+		if (want == "") == strings.Contains(line, `"would_reject"`) || !strings.Contains(line, want) {
 			t.Errorf("%s: enforce mode returned %d %q, but observe mode logged %s", name, enforced.status, enforced.result, line)
 		}
 	}

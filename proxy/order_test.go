@@ -99,7 +99,7 @@ func TestStripeCheckout(t *testing.T) {
 		wantSerialized(t, one, one.checkout("evt_1", "completed", "cs_1"), other, other.checkout("evt_2", "expired", "cs_1"))
 		wantSerialized(t, one, one.checkout("evt_3", "completed", "cs_2"), other, other.visit("/checkout/success?session_id=cs_2"))
 		wantSerialized(t, one, one.visit("/index.php/checkout/success/?session_id=cs_3"), other, other.checkout("evt_4", "completed", "cs_3"))
-		if n := other.sum(`oncegate_turns_total{holder="delivery",object="checkout",result="waited"`); n != 2 {
+		if n := other.sum(`oncegate_object_locks_total{holder="delivery",object="checkout",result="waited"`); n != 2 {
 			t.Errorf("%d deliveries are counted to have waited, want 2", n)
 		}
 		one.expect(one.checkout("evt_5", "of_no_rule", "cs_1"), 200, "fresh")
@@ -254,6 +254,6 @@ func TestOlderIsHeldUntilResend(t *testing.T) {
 	decided := decision.Decide(t.Context(), r.store, []decision.Decision{{Verb: decision.Rerun, Key: held.Key, Version: held.Version, Who: "root", Why: "wanted"}})[0]
 	out, err := r.engine.Resend(t.Context(), "shopify", unsealed(t, decided.Record.Request))
 	if decided.Err != nil || err != nil || out.Result != "fresh" || r.app.last(t).header.Get("Oncegate-Older") != "true" {
-		t.Errorf("rerun: %v, %v, %s", decided.Err, err, out.Result)
+		t.Errorf("resend: %v, %v, %s", decided.Err, err, out.Result)
 	}
 }

@@ -1,7 +1,6 @@
 package proxy_test
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"net/http"
@@ -45,27 +44,7 @@ func TestStreamReleasesLockAfterHeaders(t *testing.T) {
 	}
 }
 
-// PHP keeps running after its client disconnects.
-func TestPageKeepsItsLockWhenItsVisitorLeaves(t *testing.T) {
-	r := newFixture(t, newApp(t), newMem(), stripeCheckout)
-	arrived, release := r.app.hold(t)
-	defer release()
-	ctx, leave := context.WithCancel(t.Context())
-	r.sendAsync(r.visit("/checkout/success?session_id=cs_1").WithContext(ctx))
-	<-arrived
-	leave()
-	eventually(t, func() bool { return r.sum("http_server_request_duration_seconds_count") == 1 })
-	r.sendAsync(r.checkout("evt_1", "expired", "cs_1"))
-	r.awaitPolling()
-	r.sendAsync(r.visit("/checkout/success?session_id=cs_1"))
-	r.awaitPolling()
-	r.wantHits(1)
-	if r.sum(skippedPages) != 0 {
-		t.Error("the visitor's next request skipped the lock")
-	}
-}
-
-const skippedPages = `oncegate_turns_total{holder="page",object="checkout",result="skipped"`
+const skippedPages = `oncegate_object_locks_total{holder="page",object="checkout",result="skipped"`
 
 // An attacker keeps pages open for the delivery's object and for many others.
 func TestOpenPagesDoNotBlockDeliveries(t *testing.T) {

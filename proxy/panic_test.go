@@ -31,7 +31,7 @@ func TestPanicIsLoggedWithoutItsValue(t *testing.T) {
 		handler.ServeHTTP(new(panickingWriter), httptest.NewRequest("POST", "/stripe/webhook", strings.NewReader("{}")))
 	}()
 	text := logged.String()
-	if !strings.Contains(text, `"level":"ERROR","msg":"panic while serving a request`) || !strings.Contains(text, "crash_test.go") {
+	if !strings.Contains(text, `"level":"ERROR","msg":"panic while serving a request`) || !strings.Contains(text, "panic_test.go") {
 		t.Errorf("logged:\n%s", text)
 	}
 	if strings.Contains(text, "whsec_in_a_message") {

@@ -31,7 +31,7 @@ func TestRedisFlushDuringAttempt(t *testing.T) {
 		if err := c.FlushDB(t.Context()).Err(); err != nil {
 			t.Fatal(err)
 		}
-		for end := time.Now().Add(30 * time.Second); r.metric("oncegate_forgotten_records_total") != "1"; time.Sleep(20 * time.Millisecond) {
+		for end := time.Now().Add(30 * time.Second); r.metric("oncegate_lost_records_total") != "1"; time.Sleep(20 * time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatal("the lost record was not counted")
 			}

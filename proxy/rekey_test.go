@@ -44,7 +44,7 @@ func TestRetriedMessageRunsOnceUnderItsOwnKey(t *testing.T) {
 	r := newQueueFixture(t, newMem(), "20s", jsonID+", on_unknown: hold")
 	r.consumes(`{"id":"done"}`, consume.Done)
 	r.app.reply(500, "")
-	r.consumes(`{"id":"held"}`, consume.InDoubt)
+	r.consumes(`{"id":"held"}`, consume.Unknown)
 	r.app.reply(200, "")
 	for _, key := range r.retryRejected(`{"id":"done"}`, `{"id":"held"}`, `{"id":"rejected-7"}`, `{"id":"rejected-7"}`) {
 		if c := r.becomes("enrol", key, lock.StateDone); c.Reason != lock.ReasonMerged {

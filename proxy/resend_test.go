@@ -45,7 +45,7 @@ func (r *fixture) retryAll(n int) []admin.Outcome {
 	if err != nil || len(records) != n {
 		r.t.Fatalf("%d claims, %v", len(records), err)
 	}
-	all := admin.Decision{Action: "rerun", Who: "alice", Reason: "the app was in maintenance"}
+	all := admin.Decision{Action: admin.ActionRetry, Who: "alice", Reason: "the app was in maintenance"}
 	for _, c := range records {
 		all.Events = append(all.Events, admin.Ref{Scope: c.Scope, Digest: c.Digest, Version: c.Version})
 	}

@@ -54,7 +54,7 @@ func (x *exchange) writeRejection(result engine.Result) {
 	if errors.Is(result.Err, problem.ErrMethod) {
 		x.w.Header().Set("Allow", strings.Join(r.Methods, ", "))
 	}
-	row.Write(x.w, row.StatusOn(r.Route), result.RetryAfter, r.Bare)
+	row.Write(x.w, row.StatusOn(r.Route), result.RetryAfter, r.EmptyErrorBody)
 }
 
 // writeAppResponse relays the app's response. It returns an error if that response

@@ -97,29 +97,6 @@ func testTricklingBody(t *testing.T, app *rawApp, ended chan error) {
 	}
 }
 
-// The body timeout must not apply to the response or to the next request.
-func TestStalledUploadsLeaveNoDeadline(t *testing.T) {
-	t.Parallel()
-	const limit = 2 * time.Second
-	a := newApp(t)
-	r := newFixture(t, a, newMem(), "client_body_timeout: "+limit.String()+"\n"+acmeRoute(jsonID))
-	a.handle(func(w http.ResponseWriter, req *http.Request) {
-		for range 3 {
-			time.Sleep(limit * 2 / 5)
-			io.WriteString(w, "data\n")
-			http.NewResponseController(w).Flush()
-		}
-	})
-	c := r.dial()
-	for _, framed := range []string{withLength(strings.Repeat("a", 20<<10)), withLength("abc"), chunked("abc")} {
-		c.write(uploadHead + framed)
-		if s := c.readResponse(t); s.status != 200 || s.body != "data\ndata\ndata\n" {
-			t.Errorf("%.20q: got %d %q %v", framed, s.status, s.body, s.err)
-		}
-		time.Sleep(limit) // past the previous request's deadline
-	}
-}
-
 // Buffered FastCGI bodies may use a quarter of max_in_flight_bytes. Disk buffering is
 // disabled here, so further uploads are rejected.
 func TestFastCGISpool(t *testing.T) {

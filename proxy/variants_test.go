@@ -80,7 +80,7 @@ func TestPresetOptions(t *testing.T) {
 	t.Parallel()
 	t.Run("PayPal's simulator is accepted with a warning", func(t *testing.T) {
 		const more = "params: {webhook_id: WEBHOOK_ID}"
-		if c := hookFixture(t, "paypal", more).load(hookRoute("paypal", more)); !strings.Contains(fmt.Sprint(c.Warnings), "anybody can have events signed") {
+		if c := hookFixture(t, "paypal", more).load(hookRoute("paypal", more)); !strings.Contains(fmt.Sprint(c.Warnings), "anyone can send signed events") {
 			t.Error(c.Warnings)
 		}
 	})

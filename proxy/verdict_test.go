@@ -64,7 +64,7 @@ func FuzzVerdict(f *testing.F) {
 		if string(dry.Result) != want {
 			t.Errorf("dry run: %q, enforce mode: %q: %v", dry.Result, want, dry.Err)
 		}
-		rejection, _ := observed["refusal"].(string)
+		rejection, _ := observed["would_reject"].(string)
 		if want == string(outcome.Handshake) || want == string(outcome.Unclaimed) {
 			want = "" // these are not rejections
 		}

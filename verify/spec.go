@@ -277,7 +277,7 @@ type Keys struct {
 	Suffix string `yaml:"suffix"`
 	// Trusted root certificates, for a JWT that includes its certificate chain (`x5c`). Each
 	// is a PEM certificate, or the hexadecimal SHA-256 fingerprint of a root in the chain.
-	// Revocation is not checked. For an example, see the `apple-app-store-v2` preset.
+	// Revocation is not checked. Example: `roots: [63343abfb89a...]`.
 	Roots []string `yaml:"roots"`
 	// An extension that the signing certificate must have. Set it if the root also issues
 	// certificates to other parties. Default: none. Example: `leaf_oid:

@@ -32,7 +32,7 @@ func secretHeader(r *config.Route, name string) bool {
 // returns nil if the route keeps nothing after that point.
 func KeepDone(r *config.Route) func([]byte) []byte {
 	var whole bool
-	switch r.Record {
+	switch r.StoreRequests {
 	case config.RecordFull:
 		whole = true
 	case config.RecordHeaders:

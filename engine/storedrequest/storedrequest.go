@@ -115,7 +115,7 @@ func Parse(stored []byte) (*delivery.Delivery, error) {
 	case k.Method == "" || k.Target == "":
 		return nil, fmt.Errorf("%w: it cannot be decoded", ErrUnsendable)
 	case k.Partial:
-		return nil, fmt.Errorf("%w: its body was not stored (record: headers)", ErrUnsendable)
+		return nil, fmt.Errorf("%w: its body was not stored (store_requests: headers)", ErrUnsendable)
 	}
 	if k.Header == nil {
 		k.Header = http.Header{}

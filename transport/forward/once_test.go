@@ -69,7 +69,7 @@ func testAppClosesIdleConnections(t *testing.T) {
 	app := startRaw(t, func(c *rawConn) {
 		if _, more := c.request(); more {
 			c.send(ok)
-			c.Close() // after a keep-alive answer, as on an idle timeout
+			c.Close() // after a keep-alive response, as on an idle timeout
 			closed <- true
 		}
 	})

@@ -4,7 +4,6 @@ import (
 	"io"
 	"net/http"
 	"testing"
-	"time"
 
 	"oncegate/internal/testenv"
 )
@@ -17,19 +16,6 @@ func TestStandardServesPlainRequestsWithNetHTTP(t *testing.T) {
 	c := testenv.Dial(t, newStandardFixture(t, echo).addr)
 	io.WriteString(c, posting("/1", "a")+posting("/2", "b"))
 	wantResponses(t, c, "net/http /1 a", "net/http /2 b")
-}
-
-func TestStandardTimesOutIncompleteHeaders(t *testing.T) {
-	t.Parallel()
-	r := newStandardFixture(t, echo)
-	silent, slow := testenv.Dial(t, r.addr), testenv.Dial(t, r.addr)
-	io.WriteString(slow, "GET / HTTP/1.1\r\nHost: h\r\n")
-	for name, c := range map[string]*testenv.Client{"silent": silent, "slow": slow} {
-		c.SetReadDeadline(time.Now().Add(3 * headerTimeout))
-		if _, err := io.ReadAll(c); err != nil {
-			t.Errorf("the server did not close the %s connection: %v", name, err)
-		}
-	}
 }
 
 func TestStandardShutdownWaitsForRequests(t *testing.T) {

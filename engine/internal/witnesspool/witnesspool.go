@@ -110,7 +110,7 @@ func singleEvent(d *delivery.Delivery, doc *keyextract.Document, rules *keyextra
 	return keyextract.Parse(d.WithBody(left.Body)), nil
 }
 
-var witnessResults = map[witness.Answer]lock.WitnessResult{
+var witnessResults = map[witness.Result]lock.WitnessResult{
 	witness.Unknown: lock.WitnessInconclusive,
 	witness.Yes:     lock.WitnessYes,
 	witness.No:      lock.WitnessNo,

@@ -37,7 +37,7 @@ func (p *PageLocks) Await(req *http.Request, c *config.Config) *PageLock {
 	if err != nil || len(v.Objects) == 0 {
 		return nil
 	}
-	locks := v.Turns()
+	locks := v.Locks()
 	visit := visit{locks[0].Kind, locks[0].Object, d.Remote}
 	if !p.visits.enter(visit, c.PagesInFlight) {
 		p.Telemetry.Claim(lock.Event{Kind: lock.EventPageLock, Scope: visit.kind, ObjectLockResult: lock.ObjectLockSkipped})

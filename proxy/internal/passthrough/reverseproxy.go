@@ -63,7 +63,7 @@ func (p *ReverseProxy) CloseTunnels() { p.closeTunnels() }
 // Pace returns the limits on the size and speed of request bodies.
 func (p *ReverseProxy) Pace(c *config.Config) clientconn.Pace {
 	pace := clientconn.Pace{Timeout: c.ClientBodyTimeout, MinRate: c.ClientBodyMinRate, MaxBytes: c.ClientMaxBodySize}
-	if pace.MaxBytes == config.Unsaid {
+	if pace.MaxBytes == config.Unset {
 		pace.MaxBytes = p.options.MaxBody
 	}
 	return pace

@@ -19,7 +19,7 @@ type configFlags struct {
 func (f *configFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVarP(&f.path, "config", "c", "", "the configuration `file` (default $ONCEGATE_CONFIG, ./"+config.DefaultPath+", "+config.SystemDir+"/"+config.DefaultPath+")")
-	flags.StringVar(&f.envFile, "env-file", "a `file` of environment variables, such as Laravel's .env (default ", "/env, if the configuration is in that folder)"+config.SystemDir+"/env beside the configuration there)")
+	flags.StringVar(&f.envFile, "env-file", "", "a `file` of environment variables, such as Laravel's .env (default "+config.SystemDir+"/env, if the configuration is in that folder)")
 	flags.StringVar(&f.stateDir, "state-dir", "", "the `folder` for the SQLite file, the journal and the admin token")
 }
 

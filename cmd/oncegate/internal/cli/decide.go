@@ -208,7 +208,7 @@ func (r *decisionRun) kindOf(e *admin.Event) string {
 func effectFilterHint(e *admin.Event) string {
 	switch {
 	case e.OutcomeUnknown:
-		return "answered excludes these"
+		return "responded excludes these"
 	case e.Status != admin.StatusDead && e.MayHaveEffect:
 		return "no excludes these"
 	case e.MayHaveEffect:

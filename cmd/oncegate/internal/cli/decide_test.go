@@ -67,7 +67,7 @@ func TestBulkRetrySeparatesEventsWithEarlierTimeout(t *testing.T) {
 		harmless lock.Record
 		effect   string // the --may-have-effect value that matches only the harmless event
 	}{
-		{lock.Record{State: lock.StateUnknown, Mark: lock.MarkUncertain}, "answered"},
+		{lock.Record{State: lock.StateUnknown, Mark: lock.MarkUncertain}, "responded"},
 		{lock.Record{State: lock.StateReleased, Retain: time.Hour}, "no"},
 	} {
 		store, timedOut := memlock.New(), c.harmless

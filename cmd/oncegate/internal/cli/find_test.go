@@ -43,7 +43,7 @@ func TestConfigSearchOrder(t *testing.T) {
 
 	t.Run("error lists the searched locations", func(t *testing.T) {
 		_, errOut := checkInstalled(t, system, 3, nil)
-		for _, want := range []string{"oncegate.yaml: can't be read", "/etc/oncegate/oncegate.yaml", "--config", "ONCEGATE_CONFIG"} {
+		for _, want := range []string{"oncegate.yaml: cannot be read", "/etc/oncegate/oncegate.yaml", "--config", "ONCEGATE_CONFIG"} {
 			if !strings.Contains(errOut, want) {
 				t.Errorf("%q is not in %q", want, errOut)
 			}
@@ -73,7 +73,7 @@ func TestConfigSearchOrder(t *testing.T) {
 		wantLoaded("3", "", env, "--config", "oncegate.yaml") // the flag overrides the variable
 	})
 	t.Run("named file must exist", func(t *testing.T) {
-		if _, errOut := checkInstalled(t, system, 3, []string{secret, "ONCEGATE_CONFIG=gone.yaml"}); !strings.Contains(errOut, "gone.yaml: can't be read") {
+		if _, errOut := checkInstalled(t, system, 3, []string{secret, "ONCEGATE_CONFIG=gone.yaml"}); !strings.Contains(errOut, "gone.yaml: cannot be read") {
 			t.Errorf("stderr = %q, want an error about gone.yaml", errOut)
 		}
 	})

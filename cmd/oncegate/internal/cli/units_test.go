@@ -47,7 +47,7 @@ func TestHealthAddress(t *testing.T) {
 
 func TestRunReportsConfigErrors(t *testing.T) {
 	code, stdout, stderr := runInProcess(t, nil, "check", "--config", t.TempDir()+"/none.yaml")
-	if code != exitConfig || stdout != "" || !strings.Contains(stderr, "none.yaml: can't be read") {
+	if code != exitConfig || stdout != "" || !strings.Contains(stderr, "none.yaml: cannot be read") {
 		t.Errorf("exit code %d\nstdout: %s\nstderr: %s", code, stdout, stderr)
 	}
 }
