@@ -7,8 +7,11 @@ import "oncegate/delivery"
 // redirect plain HTTP. Call AsPublic before signing the delivery.
 func (c *Config) AsPublic(d *delivery.Delivery, r *Route) {
 	if c.PublicURL != nil {
-		d.Host = c.PublicURL.Host
+		d.Host = r.Origin(c.PublicURL).Host
 		d.Header.Set("X-Forwarded-Proto", c.PublicURL.Scheme)
+	}
+	if !r.Pattern.ServesHost(d.Host) {
+		d.Host = r.Pattern.Hosts[0]
 	}
 	for name, value := range r.Pattern.Header() {
 		if d.Header.Get(name) == "" {

@@ -433,6 +433,13 @@ type routeSpec struct {
 	PathPrefix *string `yaml:"path_prefix"`
 	// Matches the path regardless of case. Set it if the app's router ignores case.
 	PathIgnoreCase bool `yaml:"path_ignore_case"`
+	// The host names that the route serves, if several sites share the app. Routes with
+	// different hosts can share a path, and each has its own secrets and scope. A request
+	// for a protected path is rejected if no route serves its host.
+	//
+	// Default: every host for which no other route matches
+	// Example: [shop.example, www.shop.example]
+	Host []string `yaml:"host"`
 	// Conditions on the query, a header or the method that a request must also meet. A
 	// request that fails any condition passes through to the app. Routes can share a path if
 	// no request can meet the conditions of both.

@@ -27,6 +27,7 @@ func (l *loader) pattern(field string, spec routeSpec) routing.Pattern {
 	case !isCanonicalPath(p.Path):
 		l.errorf(field+".path", "must start with /, and must not contain a query, %%, //, dot segments, a leading /index.php or a trailing slash")
 	}
+	p.Hosts = l.hosts(field+".host", spec.Host)
 	p.Match = l.match(field+".match", spec.Match)
 	return p
 }
@@ -76,6 +77,10 @@ func (l *loader) match(field string, specs []matchSpec) (all []routing.Condition
 			l.errorf(at+".query", "must be the name of a query parameter, such as wc-api")
 		case spec.Header != nil && !headerName.MatchString(c.Header):
 			l.errorf(at+".header", "must be a valid header name")
+		case strings.EqualFold(c.Header, "Host"):
+			l.errorf(at+".header", "cannot match Host; use the route's host setting, such as host: shop.example")
+		case strings.EqualFold(c.Header, "Transfer-Encoding"), strings.EqualFold(c.Header, "Trailer"):
+			l.errorf(at+".header", "cannot be matched, because the HTTP server removes this header; remove the condition")
 		case spec.Equals != nil && spec.In != nil:
 			l.errorf(at+".in", "cannot be combined with equals")
 		case spec.Method != nil && (spec.Equals != nil || spec.In != nil):
@@ -91,12 +96,32 @@ func (l *loader) match(field string, specs []matchSpec) (all []routing.Condition
 				l.errorf(item(at+".method", n), "must be an uppercase HTTP method, such as POST")
 			}
 		}
-		if c.Query != "" && slices.Contains(c.In, "") {
-			l.errorf(at, "cannot match an empty value; omit equals to match any value")
-		}
+		l.checkSatisfiable(at, c, all)
 		all = append(all, c)
 	}
 	return all
+}
+
+// checkSatisfiable rejects a condition that no request can meet together with the earlier
+// ones. Every request would bypass the route.
+func (l *loader) checkSatisfiable(field string, c routing.Condition, earlier []routing.Condition) {
+	invalid := func(v string) bool { return v != strings.TrimSpace(v) || strings.ContainsAny(v, "\r\n\x00") }
+	switch {
+	case c.Query != "" && slices.Contains(c.In, ""):
+		l.errorf(field, "cannot match an empty value; omit equals to match any value")
+	case c.Header != "" && slices.ContainsFunc(c.In, invalid):
+		l.errorf(field, "has a value with a line break or surrounding spaces, so no request would match; remove them")
+	case !l.hasError(field) && routing.Exclusive(earlier, []routing.Condition{c}):
+		l.errorf(field, "contradicts an earlier condition, and a request must meet all of them; list the alternatives in one condition")
+	}
+}
+
+// checkMatchedMethods rejects a method condition that excludes every delivery.
+func (l *loader) checkMatchedMethods(r *Route) {
+	field := "routes." + r.Name + ".match"
+	if !l.hasError(field) && routing.Exclusive(r.Pattern.Match, []routing.Condition{{Methods: r.Methods}}) {
+		l.errorf(field, "matches none of the route's methods (%s); change the condition or set methods", strings.Join(r.Methods, ", "))
+	}
 }
 
 func queryName(s string) bool {
@@ -116,18 +141,19 @@ func (l *loader) checkPaths(routes []*Route) {
 			key = strings.ToLower(key)
 		}
 		for _, other := range at[key] {
-			if r.Pattern.Prefix != other.Pattern.Prefix || routing.Exclusive(r.Pattern.Match, other.Pattern.Match) {
+			if r.Pattern.Prefix != other.Pattern.Prefix || !shareHost(r.Pattern, other.Pattern) || routing.Exclusive(r.Pattern.Match, other.Pattern.Match) {
 				continue
 			}
 			field := ".path"
 			if r.Pattern.Prefix {
 				field = ".path_prefix"
 			}
-			l.errorf("routes."+r.Name+field, "is also used by route %s; routes can share a path only if their match conditions exclude each "+
+			l.errorf("routes."+r.Name+field, "is also used by route %s; routes can share a path only if their hosts or match conditions exclude each "+
 				"other, for example by requiring different values of a query parameter", other.Name)
 			break
 		}
 		at[key] = append(at[key], r)
+		l.checkMatchedMethods(r)
 		l.checkBypasses(r)
 	}
 }

@@ -49,7 +49,7 @@ func (l *loader) compileVerifier(c *Config, field string, spec routeSpec, preset
 	}
 	options := verify.Options{Keys: l.options.Keys, Route: r.Name, Secrets: func() ([]string, error) { return secrets, nil }, Params: params}
 	if c.PublicURL != nil {
-		options.PublicURL = c.PublicURL.String()
+		options.PublicURL = r.Origin(c.PublicURL).String()
 	}
 	verifier, err := verify.Compile(specs, options)
 	if err != nil {

@@ -89,7 +89,7 @@ func (t *Table) parseForResend(scope string, stored []byte) (*delivery.Delivery,
 	r := t.AddressMessage(scope, d)
 	if r == nil {
 		var ok bool
-		r, ok = t.Routes.Find(routing.Request{Method: d.Method, Target: d.Target, Header: d.Header})
+		r, ok = t.Routes.Find(routing.Request{Method: d.Method, Host: d.Host, Target: d.Target, Header: d.Header})
 		if !ok || r.Scope != scope || r.Mode != config.ModeEnforce {
 			return nil, nil, fmt.Errorf("%w: its path no longer matches an enforced route in scope %s", storedrequest.ErrUnsendable, scope)
 		}

@@ -13,17 +13,17 @@ import (
 
 // A requestMeta is what is known about a request before its body is read.
 type requestMeta struct {
-	method, target string
-	header         http.Header
-	length         int64 // of the body, or -1 if unknown
+	method, host, target string
+	header               http.Header
+	length               int64 // of the body, or -1 if unknown
 }
 
 func metaOf(req *http.Request) requestMeta {
-	return requestMeta{req.Method, req.RequestURI, req.Header, req.ContentLength}
+	return requestMeta{req.Method, req.Host, req.RequestURI, req.Header, req.ContentLength}
 }
 
 func metaOfDelivery(d *delivery.Delivery) requestMeta {
-	return requestMeta{d.Method, d.Target, d.Header, int64(len(d.Body))}
+	return requestMeta{d.Method, d.Host, d.Target, d.Header, int64(len(d.Body))}
 }
 
 // checkMeta rejects a request that cannot be a valid delivery, so that its body need not be read.
@@ -33,6 +33,8 @@ func checkMeta(r *config.Route, h requestMeta) error {
 		return problem.ErrTarget
 	case !slices.Contains(r.Methods, h.method):
 		return problem.ErrMethod
+	case !servesHost(r, h):
+		return problem.ErrHost
 	case h.length > r.MaxBody:
 		return problem.ErrTooLarge
 	case r.Verifier == nil:
@@ -47,6 +49,12 @@ func checkMeta(r *config.Route, h requestMeta) error {
 		return nil
 	}
 	return err
+}
+
+// servesHost reports whether the route serves every host that the request names.
+func servesHost(r *config.Route, h requestMeta) bool {
+	foreign := func(host string) bool { return !r.Pattern.ServesHost(host) }
+	return len(r.Pattern.Hosts) == 0 || !foreign(h.host) && !slices.ContainsFunc(routing.ForwardedHosts(h.header), foreign)
 }
 
 // anyDisallowed reports whether a method override names a method that the route does not

@@ -23,7 +23,7 @@ import (
 // isSubmission reports whether a request on the path of one of the app's own forms can be
 // claimed. Such a route verifies nothing, so other requests pass through to the app.
 func isSubmission(r *config.Route, h requestMeta) bool {
-	if !slices.Contains(r.Methods, h.method) || h.length > r.MaxBody {
+	if !slices.Contains(r.Methods, h.method) || h.length > r.MaxBody || !servesHost(r, h) {
 		return false
 	}
 	caller := r.DoubleSubmit.Caller

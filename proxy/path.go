@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"oncegate/engine"
@@ -44,9 +45,27 @@ func (t *table) routeOf(req *http.Request) (r *engine.Route, ok bool, err error)
 
 // ambiguous reports whether a request that matches r might run another route's handler.
 func (t *table) ambiguous(r *engine.Route, req *http.Request, target string) bool {
+	if t.forwardedToOther(r, req, target) {
+		return true
+	}
 	verifies := func(r *engine.Route) bool { return requiresSignature(r, req) }
 	open := isOpen(r, req)
 	return t.Routes.Ambiguous(routingRequest(req, target)) || open && t.Routes.MayReachOther(routingRequest(req, target), verifies)
+}
+
+// maxForwardedHosts limits the number of lookups for one request. Each proxy adds one host.
+const maxForwardedHosts = 16
+
+// forwardedToOther reports whether a forwarding header names a host on which the target
+// belongs to an enforced route other than r.
+func (t *table) forwardedToOther(r *engine.Route, req *http.Request, target string) bool {
+	hosts := routing.ForwardedHosts(req.Header)
+	return len(hosts) > maxForwardedHosts || slices.ContainsFunc(hosts, func(host string) bool {
+		forwarded := routingRequest(req, target)
+		forwarded.Host = host
+		other, ok := t.Routes.Find(forwarded)
+		return ok && other != r && enforced(other)
+	})
 }
 
 // mayBeMounted reports whether a request may stay on r although its path matches other once
@@ -69,5 +88,5 @@ func (t *table) selectsOtherRoute(own *engine.Route, req *http.Request, form []b
 }
 
 func routingRequest(req *http.Request, target string) routing.Request {
-	return routing.Request{Method: req.Method, Target: target, Header: req.Header}
+	return routing.Request{Method: req.Method, Host: req.Host, Target: target, Header: req.Header}
 }

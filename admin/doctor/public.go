@@ -36,7 +36,7 @@ func (r *Report) public(ctx context.Context, o Options) {
 			continue
 		}
 		p := probe.Prober{Client: probe.NewClient(2 * o.Timeout), Namespace: c.Namespace, Route: route}
-		for _, at := range probe.Origins(public, c.ProbeURLs) {
+		for _, at := range probe.Origins(route.Origin(public), c.ProbeURLs) {
 			*r = append(*r, Probed(route, at, p.Survey(ctx, at), o.Verbose)...)
 		}
 	}

@@ -19,6 +19,8 @@ var (
 	ErrHopNamed = errors.New("the Connection header would remove a header that the signature or event key needs")
 	// ErrTarget means that the request target is invalid or ambiguous.
 	ErrTarget = errors.New("the request URL is invalid or ambiguous")
+	// ErrHost means that the path belongs to a route for another host.
+	ErrHost = errors.New("no route serves this host on this path; if the provider uses the host, add it to a route's host setting")
 	// ErrUnsigned means that a delivery on a when-verified route has no signature.
 	ErrUnsigned = errors.New("the delivery has no signature")
 )

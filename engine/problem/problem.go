@@ -66,6 +66,9 @@ func Of(err error) Row {
 		return Row{outcome.Malformed, 408, false, request, "The request body arrived too slowly.", nil}
 	case errors.Is(err, ErrIncomplete), errors.Is(err, ErrHopNamed), errors.Is(err, ErrTarget), errors.Is(err, forward.ErrRequestBody):
 		return Row{outcome.Malformed, 400, false, request, "The request is malformed or incomplete.", nil}
+	case errors.Is(err, ErrHost):
+		// The provider must retry, because the operator can fix the configuration.
+		return Row{outcome.Malformed, 503, true, request, "No route's host setting lists this host for this path.", nil}
 	case errors.Is(err, inflight.ErrUnread):
 		return Row{outcome.Unread, 503, true, "", "The server is too busy to read and verify this delivery.", nil}
 	case errors.Is(err, inflight.ErrOverload), errors.Is(err, keyextract.ErrNoCapacity):

@@ -75,7 +75,7 @@ func (m *Monitor) round(ctx context.Context, c *config.Config) (counts tally, he
 		if route.Mode == config.ModeOff || c.ProbeInterval == 0 {
 			continue
 		}
-		for _, at := range Origins(c.PublicURL, c.ProbeURLs) {
+		for _, at := range Origins(route.Origin(c.PublicURL), c.ProbeURLs) {
 			for _, r := range (Prober{m.Client, c.Namespace, route}).survey(ctx, at, common) {
 				if r.By == None && !at.Public {
 					r.By = Nobody // a closed port is not a bypass

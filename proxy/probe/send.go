@@ -106,6 +106,7 @@ func (p Prober) send(ctx context.Context, method string, origin *url.URL, target
 	if err != nil {
 		return Reply{By: None, Err: errors.Unwrap(err)}
 	}
+	req.Host = p.Route.Origin(origin).Host
 	for name, value := range p.Route.Pattern.Header() {
 		req.Header.Set(name, value)
 	}

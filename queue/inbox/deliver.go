@@ -112,11 +112,11 @@ func (v *deliverer) routeOf(d *delivery.Delivery) (*engine.Route, error) {
 		targets = append(targets, routing.TargetsInHeader(name, values, d.Target)...)
 	}
 	for _, target := range targets {
-		if r, ok := v.table.Routes.Find(routing.Request{Method: d.Method, Target: target, Header: d.Header}); ok && r.Scope == first.Scope {
+		if r, ok := v.table.Routes.Find(routing.Request{Method: d.Method, Host: d.Host, Target: target, Header: d.Header}); ok && r.Scope == first.Scope {
 			return r, nil
 		}
 	}
-	req := routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}
+	req := routing.Request{Method: d.Method, Host: d.Host, Target: d.Target, Header: d.Header}
 	if path, _, _ := strings.Cut(d.Target, "?"); !first.Pattern.Prefix {
 		req.Target = first.Pattern.Path + d.Target[len(path):]
 	}

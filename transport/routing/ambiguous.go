@@ -23,7 +23,8 @@ func (t *Table[R]) Ambiguous(r Request) bool {
 		return true
 	}
 	// WordPress and similar apps give the query precedence over the path.
-	e := bestMatch(&lookup{Request: r, path: "/", query: q.query}, t.siteWide)
+	atRoot := lookup{Request: r, path: "/", query: q.query}
+	e := t.nearest(&atRoot, func() *entry[R] { return bestMatch(&atRoot, t.siteWide) })
 	return other(e) && slices.ContainsFunc(e.Match, func(c Condition) bool { return slices.Contains(pathFields, c.Query) })
 }
 
@@ -40,7 +41,7 @@ func (t *Table[R]) MayReachOther(r Request, protected func(R) bool) bool {
 	byPath.byPath = true
 	found := t.find(&first)
 	rival := func(e *entry[R]) bool {
-		return found != nil && e != nil && e.number != found.number && protected(e.route)
+		return found != nil && e != nil && e.number != found.number && protected(e.route) && e.ServesHost(r.Host)
 	}
 	if found != nil && t.rivalByPath(q, found, rival) {
 		return true

@@ -36,6 +36,7 @@ type lookup struct {
 	byPath      bool        // ignore paths inside the query
 	only        *Pattern    // if not nil, ignore all other patterns
 	stripped    bool        // the path came from strippedPaths
+	reach       distance    // ignore patterns that are further from the host
 
 	// These caches avoid repeating work for each path in the query.
 	known     map[*Condition]int // results of inRequest; nil disables the cache
@@ -43,7 +44,7 @@ type lookup struct {
 }
 
 func (q *lookup) skips(p *Pattern) bool {
-	return q.only != nil && q.only != p || q.stripped && p.NoBaseStripping
+	return q.only != nil && q.only != p || q.stripped && p.NoBaseStripping || p.distanceTo(q.Host) > q.reach
 }
 
 // score returns the lowest score of the conditions.

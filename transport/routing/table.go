@@ -19,6 +19,11 @@ type Pattern struct {
 	NoBaseStripping bool
 	// Match lists further conditions, all of which must be met.
 	Match []Condition
+	// Hosts lists the route's hosts in the form that Hostname returns. If it is empty, the
+	// route serves every host for which no other route matches.
+	Hosts []string
+	// Enforced gives the pattern precedence for requests whose host no route serves.
+	Enforced bool
 
 	folder string // the app's directory, in patterns returned by queryEquivalents
 }
@@ -31,8 +36,8 @@ func (p *Pattern) siteWide() bool {
 
 // A Request contains the parts of an HTTP request that are used for routing.
 type Request struct {
-	Method, Target string
-	Header         http.Header
+	Method, Host, Target string
+	Header               http.Header
 }
 
 // A Table finds the route of a request. It is safe for concurrent use once all routes have
@@ -49,6 +54,7 @@ type Table[R any] struct {
 	single        bool                   // some path has only one segment
 	impliedFields []string               // the pathFields that conditions use
 	usesQuery     bool                   // some condition refers to the query
+	usesHost      bool                   // some pattern lists hosts
 }
 
 type entry[R any] struct {
@@ -63,6 +69,7 @@ func (t *Table[R]) Add(p Pattern, route R) {
 		t.exact, t.byAlias, t.folded = map[string][]*entry[R]{}, map[string][]*entry[R]{}, map[string][]*entry[R]{}
 	}
 	t.routes = append(t.routes, route)
+	t.usesHost = t.usesHost || len(p.Hosts) > 0
 	for _, p := range append([]Pattern{p}, queryEquivalents(p)...) {
 		t.add(&entry[R]{p, route, len(t.routes)})
 	}
@@ -127,7 +134,8 @@ func aliases(p string) (also []string) {
 // All returns the routes in the order in which they were added.
 func (t *Table[R]) All() []R { return t.routes }
 
-// Find returns the route that matches r.
+// Find returns the route that matches r. If no route for r.Host matches, it may return a
+// route for another host. See [Pattern.ServesHost].
 func (t *Table[R]) Find(r Request) (route R, ok bool) {
 	q := lookup{Request: r}
 	q.path, q.query = cutTarget(r.Target)
@@ -138,6 +146,10 @@ func (t *Table[R]) Find(r Request) (route R, ok bool) {
 }
 
 func (t *Table[R]) find(q *lookup) *entry[R] {
+	return t.nearest(q, func() *entry[R] { return t.findTarget(q) })
+}
+
+func (t *Table[R]) findTarget(q *lookup) *entry[R] {
 	one, isPlain := plain(q.path)
 	var all []string
 	if !isPlain {

@@ -159,7 +159,7 @@ func choose(c *config.Config, flags *explainFlags, requests []requestdump.Reques
 }
 
 func routingRequest(d *delivery.Delivery) routing.Request {
-	return routing.Request{Method: d.Method, Target: d.Target, Header: d.Header}
+	return routing.Request{Method: d.Method, Host: d.Host, Target: d.Target, Header: d.Header}
 }
 
 func routeFor(c *config.Config, name string, d *delivery.Delivery) (*config.Route, error) {

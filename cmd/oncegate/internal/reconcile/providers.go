@@ -53,7 +53,7 @@ func (r *Reconciler) isRouteEndpoint(id, address string) bool {
 		return id == r.Endpoint
 	}
 	u, err := url.Parse(address)
-	if err != nil || r.Config.PublicURL == nil || !strings.EqualFold(u.Host, r.Config.PublicURL.Host) {
+	if err != nil || r.Config.PublicURL == nil || !strings.EqualFold(u.Host, r.Route.Origin(r.Config.PublicURL).Host) {
 		return false
 	}
 	d := &delivery.Delivery{Header: http.Header{}}

@@ -134,7 +134,7 @@ func (p *Plan) Probe(ctx context.Context) (report doctor.Report) {
 				continue
 			}
 			prober := probe.Prober{Client: probe.NewClient(10 * time.Second), Namespace: c.Namespace, Route: route}
-			for _, at := range probe.Origins(c.PublicURL, c.ProbeURLs) {
+			for _, at := range probe.Origins(route.Origin(c.PublicURL), c.ProbeURLs) {
 				report = append(report, doctor.Probed(route, at, prober.Survey(ctx, at), false)...)
 			}
 		}

@@ -1,0 +1,32 @@
+package config
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/txtar"
+)
+
+// describeRoutes returns the errors for the given routes, or their settings and warnings.
+func describeRoutes(t *testing.T, routes string) string {
+	const top = "-- oncegate.yaml --\nversion: 1\nupstream: http://127.0.0.1:8000\nstate_dir: $DIR\nroutes:\n  "
+	return runScript(t, txtar.Parse([]byte(top+routes+"\n")))
+}
+
+func TestRoutesThatCanNeverMatchAreRejected(t *testing.T) {
+	for settings, want := range map[string]string{
+		"match: {header: host, equals: a.example}":              "use the route's host setting",
+		"match: {header: Transfer-Encoding}":                    "cannot be matched",
+		`match: {header: X-Shop, equals: "a "}`:                 "no request would match",
+		"match: {method: PUT}":                                  "none of the route's methods",
+		"match: [{query: a, equals: b}, {query: a, equals: c}]": "contradicts",
+		"host: https://a.example":                               "without a scheme",
+		"host: [a.example, b.example]":                          "is also used by route other",
+	} {
+		got := describeRoutes(t, "other: {path: /a, host: B.example, verify: none, mode: off}\n"+
+			"  hook: {path: /a, verify: none, key: {json: /id}, "+settings+"}")
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %.300q, want an error with %q", settings, got, want)
+		}
+	}
+}

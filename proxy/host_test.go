@@ -1,0 +1,45 @@
+package proxy_test
+
+import "testing"
+
+func shopRoute(name, more string) string {
+	return "  " + name + ": {path: /wc-api/wc_stripe, provider: stripe, secrets: " + secret + name + ", " + more + "}\n"
+}
+
+// sendToShop sends one event, signed with the secret of the given shopRoute.
+func (r *fixture) sendToShop(name, host, target string, status int, result string, header ...string) {
+	r.t.Helper()
+	const body = `{"id":"evt_1"}`
+	req := r.post(target, body, append(header, "Stripe-Signature", stripeSignature(secret+name, body, now()))...)
+	req.Host = host
+	r.expect(req, status, result)
+}
+
+func TestEachHostRunsAnEventOnce(t *testing.T) {
+	for _, target := range []string{"/?wc-api=wc_stripe", "/wc-api/wc_stripe/"} {
+		r := newFixture(t, newApp(t), newMem(), "routes:\n"+shopRoute("rest", "")+
+			shopRoute("a", "host: [a.example, www.a.example]")+shopRoute("b", "host: B.example"))
+		r.sendToShop("a", "b.example", target, 401, "unverified")
+		r.sendToShop("rest", "b.example", target, 401, "unverified")
+		r.sendToShop("a", "a.example", target, 200, "fresh")
+		r.sendToShop("b", "b.example", target, 200, "fresh", "X-Forwarded-Host", "b.example:443")
+		r.sendToShop("rest", "c.example", target, 200, "fresh")
+		r.sendToShop("a", "WWW.A.example.:443", target, 200, "replay")
+		r.wantHits(3)
+	}
+}
+
+func TestOtherHostsCannotBypassARoute(t *testing.T) {
+	r := newFixture(t, newApp(t), newMem(), "routes:\n"+
+		shopRoute("a", "host: a.example, mode: observe")+shopRoute("b", "host: b.example"))
+	for _, target := range []string{"/?wc-api=wc_stripe", "/wc-api/wc_stripe", "/index.php//wc-api/wc_stripe"} {
+		r.sendToShop("b", "www.b.example", target, 503, "malformed")
+		r.sendToShop("forger", "127.0.0.1", target, 503, "malformed")
+		r.sendToShop("forger", "a.example", target, 400, "malformed", "X-Forwarded-Host", "a.example, b.example")
+		r.sendToShop("forger", "a.example", target, 400, "malformed", "Forwarded", `for=x;Host="b.example"`)
+		r.sendToShop("b", "b.example", target, 503, "malformed", "X-Forwarded-Host", "c.example")
+	}
+	r.wantHits(0)
+	r.sendToShop("a", "a.example", "/?wc-api=wc_stripe", 200, "observed")
+	r.sendToShop("a", "c.example", "/checkout", 200, "")
+}

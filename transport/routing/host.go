@@ -1,0 +1,76 @@
+package routing
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"oncegate/delivery/phpvars"
+)
+
+// A distance ranks a pattern by how well it fits a request's host. Lower is better.
+//
+// A pattern for another host still matches as a last resort, because web servers send
+// unknown hosts to a default site. Its route must then reject the request.
+type distance int
+
+const (
+	sameHost distance = iota - 1
+	anyHost
+	otherHostEnforced
+	otherHost
+)
+
+func (p *Pattern) distanceTo(host string) distance {
+	switch {
+	case len(p.Hosts) == 0:
+		return anyHost
+	case slices.Contains(p.Hosts, Hostname(host)):
+		return sameHost
+	case p.Enforced:
+		return otherHostEnforced
+	}
+	return otherHost
+}
+
+// nearest calls search with more and more distant patterns, until it finds an entry.
+func (t *Table[R]) nearest(q *lookup, search func() *entry[R]) *entry[R] {
+	if !t.usesHost {
+		return search()
+	}
+	for q.reach = sameHost; q.reach <= otherHost; q.reach++ {
+		q.implied = nil
+		if e := search(); e != nil {
+			return e
+		}
+	}
+	return nil
+}
+
+// ServesHost reports whether the pattern allows the value of a Host header.
+func (p *Pattern) ServesHost(host string) bool { return p.distanceTo(host) <= anyHost }
+
+// Hostname returns the value of a Host header in lower case, without a port or a final dot.
+func Hostname(host string) string {
+	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
+		host = host[:i]
+	}
+	return strings.ToLower(strings.TrimSuffix(host, "."))
+}
+
+// ForwardedHosts returns the hosts that an app behind a proxy may use instead of the Host
+// header.
+func ForwardedHosts(h http.Header) (hosts []string) {
+	separator := func(r rune) bool { return r == ',' || r == ';' || r == ' ' || r == '\t' }
+	for _, line := range phpvars.HeaderLines(h, "X-Forwarded-Host") {
+		hosts = append(hosts, strings.FieldsFunc(line, separator)...)
+	}
+	for _, line := range h["Forwarded"] {
+		for pair := range strings.FieldsFuncSeq(line, separator) {
+			if name, value, _ := strings.Cut(pair, "="); strings.EqualFold(name, "host") {
+				hosts = append(hosts, strings.Trim(value, `"`))
+			}
+		}
+	}
+	return hosts
+}
