@@ -123,7 +123,7 @@ func TestFailover(t *testing.T) {
 				wg.Go(func() { s.Read(t.Context(), []lock.Key{locktest.Begin("first").Next.Key}) })
 			}
 			wg.Wait()
-			_, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("refused")})
+			_, err := s.Apply(t.Context(), []lock.Change{locktest.Begin("rejected")})
 			if !errors.Is(err, lock.ErrUnusable) {
 				t.Fatalf("on a server that stays read-only: %v", err)
 			}

@@ -89,9 +89,9 @@ func TestResponseMemoryIsLimited(t *testing.T) {
 		large := claims.SettleRequest{Handle: c.begin(b, claims.Run).Handle, Outcome: claims.OutcomeDone, Response: strings.Repeat("x", claims.MaxResponse)}
 		expect(t, c.Settle, large, claims.Saved)
 		replies, err := c.BeginAll(t.Context(), slices.Repeat([]claims.BeginRequest{b}, claims.MaxItems))
-		answered := slices.DeleteFunc(replies, func(r claims.Reply) bool { return r.Result == claims.Overload })
-		if err != nil || len(answered) != largeResponses/claims.MaxResponse {
-			t.Errorf("got %d replies other than Overload, which does not match the memory limit (error: %v)", len(answered), err)
+		served := slices.DeleteFunc(replies, func(r claims.Reply) bool { return r.Result == claims.Overload })
+		if err != nil || len(served) != largeResponses/claims.MaxResponse {
+			t.Errorf("got %d replies other than Overload, which does not match the memory limit (error: %v)", len(served), err)
 		}
 		c.begin(b, claims.Done)
 	})

@@ -59,7 +59,8 @@ func (s *source) stall(id int32, at int64, next string) {
 	if p == nil { // the partition was reassigned during the fetch
 		return
 	}
-	p.stalled = fmt.Errorf("partition %d is stalled at offset %d, because the batch there decompresses to more than %d MiB or has too many records or headers; "+"handle its records manually, wait until all earlier records are committed, stop the consumers, and set the group's offset to %s", id, at, maxBatch>>20, next)
+	p.stalled = fmt.Errorf("partition %d is stalled at offset %d, because the batch there decompresses to more than %d MiB or has too many records or headers; "+
+		"handle its records manually, wait until all earlier records are committed, stop the consumers, and set the group's offset to %s", id, at, maxBatch>>20, next)
 }
 
 // A stallLog detects oversized batches from the client's log. The error is also returned by

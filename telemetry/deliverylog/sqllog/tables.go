@@ -51,7 +51,7 @@ func (s *Store) findOrMake(ctx context.Context, allowed bool) error {
 	// Check first, so that a user without the CREATE privilege can use existing tables.
 	if err := cmp.Or(s.probe(ctx, "digest_prefix FROM @"), s.probe(ctx, "hash FROM #")); err != nil {
 		if !allowed {
-			return wrapError("find tables (run `oncegate migrate` to create them)", err)
+			return wrapError("find tables (run `oncegate store migrate` to create them)", err)
 		}
 		if err := s.createTables(ctx); err != nil {
 			return wrapError("create tables", err)
