@@ -202,7 +202,7 @@ func simultaneous(a, b *benchmark) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.NumCPU() + 2)) // each load's pacer blocks one thread
 		var other sync.WaitGroup
 		defer other.Wait()
-		other.Go(func() { t.Run("beside", func(t *testing.T) { kept = second(t, 5*d) }) })
+		other.Go(func() { t.Run("concurrent", func(t *testing.T) { kept = second(t, 5*d) }) })
 		return first(t, 5*d)
 	}
 	b.workload = func(*testing.T, time.Duration) sample { return kept }

@@ -160,7 +160,7 @@ func testReloadDuringAttempt(t *testing.T, respondWith func(text string) func(*h
 		return harness.Reply{Body: []byte("old")}
 	})
 	t.Cleanup(letGo) // must run before the app's cleanup, which waits for the handler
-	newer := harness.NewApp(t, testenv.Port(t), respondWith("young"))
+	newer := harness.NewApp(t, testenv.Port(t), respondWith("new"))
 	d := deploy(t, old.URL, "")
 	url := d.URL + harness.WebhookPath
 	responses := make(chan harness.Response, 1)
@@ -168,7 +168,7 @@ func testReloadDuringAttempt(t *testing.T, respondWith func(text string) func(*h
 	<-began
 	d.release(t, 2, strings.Replace(d.conf, upstreamMark, newer.URL, 1)+"    mode: observe\n", harness.Secret)
 	d.reloads(t, "done", 1)
-	if a := sender.Send(t.Context(), url, harness.NewEvent(2).Delivery()); a.Result() != "observed" || string(a.Body) != "young" {
+	if a := sender.Send(t.Context(), url, harness.NewEvent(2).Delivery()); a.Result() != "observed" || string(a.Body) != "new" {
 		t.Errorf("after the reload: %v", a)
 	}
 	letGo()
