@@ -87,7 +87,6 @@ func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
 func runScripts(t *testing.T, dir string) {
 	testscript.Run(t, testscript.Params{
 		Dir: dir,
-		ContinueOnError: true,
 		Setup: func(env *testscript.Env) error {
 			app := httptest.NewServer(demoshop.New("whsec_of_these_tests_only", 0))
 			env.Defer(app.Close)

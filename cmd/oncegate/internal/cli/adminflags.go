@@ -59,9 +59,9 @@ var errAskRunning = errors.New("to query a running oncegate instead, pass --admi
 
 // withAdmin calls do with a time limit and the adminAPI that the flags select.
 func (p *program) withAdmin(ctx context.Context, f *adminFlags, do func(context.Context, adminAPI) error) error {
-	limit := commandTime
+	limit := commandTimeout
 	if f.admin != "" {
-		limit = apiTime
+		limit = apiTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -107,8 +107,8 @@ func (p *program) loadForAdmin(f *configFlags) (*config.Config, error) {
 
 // Time limits for direct store access and for API calls, which may have to wait for the app.
 const (
-	commandTime = 30 * time.Second
-	apiTime     = 10 * time.Minute
+	commandTimeout = 30 * time.Second
+	apiTimeout     = 10 * time.Minute
 )
 
 // client returns a client for the admin API at --admin.

@@ -34,7 +34,7 @@ To reach a remote oncegate, first forward its admin port with one of these:
 			if err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), commandTime)
+			ctx, cancel := context.WithTimeout(cmd.Context(), commandTimeout)
 			defer cancel()
 			link, err := client.Login(ctx, operatorName(as))
 			if err != nil {

@@ -107,7 +107,7 @@ func TestExitCodes(t *testing.T) {
 		{errors.New("any"), exitFailed},
 		{server.ErrForcedStop, exitFailed},
 		{&usageError{errors.New("flag")}, exitUsage},
-		{strictyaml.Errors{{Msg: "fault"}}, exitConfig},
+		{strictyaml.Errors{{Msg: "invalid"}}, exitConfig},
 		{lock.ErrUnavailable, exitUnavailable},
 		{lock.ErrUnusable, exitUnsafeStore},
 		{errNotFound, exitNotFound},

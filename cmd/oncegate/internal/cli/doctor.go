@@ -84,7 +84,7 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 	}
 	o := doctor.Options{Config: c, FPM: fpm, Nginx: nginx, Public: flags.public, Verbose: flags.verbose}
 	o.Laravel, o.Artisan, o.ClaimsToken = flags.laravel, flags.artisan, p.getenv("ONCEGATE_CLAIMS_TOKEN")
-	ctx, cancel := context.WithTimeout(ctx, doctorTime)
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
 	if c.Store.Kind == "sqlite" {
 		if _, err := os.Stat(c.Store.Path); errors.Is(err, os.ErrNotExist) {
@@ -105,8 +105,8 @@ func (p *program) doctor(ctx context.Context, flags *doctorFlags) error {
 	return p.printReport(report, flags.asJSON)
 }
 
-// doctorTime is the time limit for all checks together.
-const doctorTime = 5 * time.Minute
+// doctorTimeout is the time limit for all checks together.
+const doctorTimeout = 5 * time.Minute
 
 // reportOf converts configuration errors to a report. No other check can run without a valid
 // configuration.

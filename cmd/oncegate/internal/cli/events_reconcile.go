@@ -136,7 +136,7 @@ func (p *program) reconciler(f *reconcileFlags, name string) (r *reconcile.Recon
 }
 
 func compareWithClaims(ctx context.Context, r *reconcile.Reconciler, events []reconcile.Event) (items []reconcile.Item, err error) {
-	ctx, cancel := context.WithTimeout(ctx, apiTime)
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
 	err = stores.WithExisting(ctx, r.Config, func(ctx context.Context, store stores.Backend) error {
 		deliveryLog, err := stores.OpenExistingDeliveryLog(ctx, r.Config)

@@ -47,8 +47,10 @@ func (p *program) showKey(ctx context.Context, flags *showFlags, key string) err
 	flags.needSecrets = flags.request
 	return p.withAdmin(ctx, &flags.adminFlags, func(ctx context.Context, d adminAPI) error {
 		histories, err := d.ShowKey(ctx, flags.scope, key, flags.body)
-		if err != nil {
+		if errors.Is(err, admin.ErrNotFound) {
 			return fmt.Errorf("event %s: %w; to search for part of a key, use `oncegate events list --search TEXT`", printable(key), adminError(err))
+		} else if err != nil {
+			return fmt.Errorf("event %s: %w", printable(key), adminError(err))
 		}
 		for i, history := range histories {
 			if i > 0 && !flags.asJSON {
@@ -139,6 +141,9 @@ func lastChange(e *admin.Event) string {
 		return "written"
 	case admin.StatusRunning:
 		return fmt.Sprintf("attempt %d started or renewed its lease", e.Attempt)
+	}
+	if e.Attempt == 0 {
+		return string(e.Status)
 	}
 	return fmt.Sprintf("attempt %d: %s", e.Attempt, e.Status)
 }

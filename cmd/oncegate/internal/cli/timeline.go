@@ -50,11 +50,11 @@ func printResponse(w io.Writer, a *admin.Response) error {
 	if a == nil {
 		return nil
 	}
-	kept := fmt.Sprintf("%d bytes", a.Size)
+	size := fmt.Sprintf("%d bytes", a.Size)
 	if a.Stub {
-		kept = "body not stored"
+		size = "body not stored"
 	}
-	fmt.Fprintf(w, "\n  stored response: %d, %s\n", a.Status, kept)
+	fmt.Fprintf(w, "\n  stored response: %d, %s\n", a.Status, size)
 	for _, l := range a.Header {
 		fmt.Fprintf(w, "    %s: %s\n", printable(l.Name), printable(l.Value))
 	}

@@ -44,7 +44,7 @@ func (p *program) undo(ctx context.Context, force bool) error {
 	// check the inbox itself after the configuration is gone.
 	marker, checked := p.systemDir+"/inbox-left", false
 	flags := configFlags{path: filepath.Join(p.systemDir, config.DefaultPath)}
-	storeCtx, cancel := context.WithTimeout(ctx, commandTime)
+	storeCtx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	err := p.withLocalAdmin(storeCtx, &flags, func(storeCtx context.Context, d *admin.Service) error {
 		inboxes, err := d.Inboxes(storeCtx)

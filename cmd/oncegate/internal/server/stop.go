@@ -77,27 +77,27 @@ const maxLoggedWrites = 1000
 
 // logUnsaved logs the writes that never reached the store, so that an operator can repair
 // the events if the journal is deleted along with the pod.
-func (s *service) logUnsaved(left []lock.UnsavedWrite) {
-	if len(left) == 0 {
+func (s *service) logUnsaved(unsaved []lock.UnsavedWrite) {
+	if len(unsaved) == 0 {
 		return
 	}
-	s.logWrites("write was not saved before shutdown", left)
-	kept, done := 0, 0
-	for _, l := range left {
+	s.logWrites("write was not saved before shutdown", unsaved)
+	journaled, done := 0, 0
+	for _, l := range unsaved {
 		if l.Journaled {
-			kept++
+			journaled++
 		}
 		if l.State == lock.StateDone {
 			done++
 		}
 	}
 	s.log.Error("stopped with unsaved writes; their events will become unknown unless another process recovers this journal",
-		"unsaved", len(left), "would_be_done", done, "in_journal", kept, "not_listed", max(0, len(left)-maxLoggedWrites), "journal_dir", s.current.Load().JournalDir)
+		"unsaved", len(unsaved), "would_be_done", done, "in_journal", journaled, "not_listed", max(0, len(unsaved)-maxLoggedWrites), "journal_dir", s.current.Load().JournalDir)
 }
 
 // logWrites logs a line for each write.
-func (s *service) logWrites(message string, left []lock.UnsavedWrite) {
-	for _, l := range left[:min(len(left), maxLoggedWrites)] {
+func (s *service) logWrites(message string, unsaved []lock.UnsavedWrite) {
+	for _, l := range unsaved[:min(len(unsaved), maxLoggedWrites)] {
 		would := l.State.String()
 		if l.State == lock.StateNone {
 			would = "as before" // undoes a claim whose write timed out
