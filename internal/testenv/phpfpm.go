@@ -29,6 +29,9 @@ type Pool struct {
 	// Directives are further lines for the pool's section, such as
 	// "request_terminate_timeout = 5s".
 	Directives []string
+	// Global are further lines for the global section, such as
+	// "process_control_timeout = 10s".
+	Global []string
 }
 
 // PHPFPM starts PHP-FPM for one test.
@@ -47,6 +50,7 @@ func newPHPFPM(dir string, pool Pool) (*PHPFPMServer, error) {
 		"[global]",
 		"daemonize = no",
 		"error_log = " + dir + "/fpm.log",
+		strings.Join(pool.Global, "\n"),
 		"[www]",
 		"listen = " + f.Socket,
 		"listen.mode = 0666",
