@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -141,7 +140,7 @@ func (p *program) printReport(report doctor.Report, asJSON bool) error {
 
 // writeReport writes a table with one row per finding, followed by its suggested fix.
 func writeReport(w io.Writer, report doctor.Report) error {
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	table := newProseTable(w)
 	fmt.Fprintln(table, "RESULT\tCHECK\tWHERE\tDETAILS")
 	warnings := 0
 	for _, f := range report {

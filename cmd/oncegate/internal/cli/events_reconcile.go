@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -157,7 +156,7 @@ func compareWithClaims(ctx context.Context, r *reconcile.Reconciler, events []re
 // errReported if any event is neither done nor in progress.
 func (p *program) printItems(items []reconcile.Item, f *reconcileFlags) (err error) {
 	counts := map[reconcile.Status]int{}
-	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+	table := newProseTable(p.stdout)
 	for _, item := range items {
 		counts[item.Status]++
 		if f.asJSON {

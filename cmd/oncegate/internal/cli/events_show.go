@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -94,7 +93,7 @@ func (p *program) printHistory(history *admin.History) error {
 	for _, sentence := range append(display.Outlook(e), display.AvailableActions(e), "") {
 		fmt.Fprintln(p.stdout, printable(sentence))
 	}
-	table := tabwriter.NewWriter(p.stdout, 2, 0, 2, ' ', 0)
+	table := newProseTable(p.stdout)
 	fmt.Fprintf(table, "  %s\tfirst delivery\n", since(e.FirstSeen))
 	if e.LastSeen.After(e.FirstSeen) {
 		fmt.Fprintf(table, "  %s\tlast delivery that changed the claim\n", since(e.LastSeen))

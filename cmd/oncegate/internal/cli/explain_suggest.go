@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"oncegate/delivery"
 	"oncegate/delivery/requestdump"
@@ -27,7 +26,7 @@ func (p *program) suggestKey(paths []string) error {
 		return &usageError{errors.New("--suggest needs at least two deliveries; for a good result, provide several events and a retry")}
 	}
 	proposal := suggest.Propose(captures)
-	out := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+	out := newProseTable(p.stdout)
 	fmt.Fprintf(out, "%s of %s\n", countDeliveries(len(captures)), count(len(proposal.Events), "event"))
 	for i, names := range proposal.Events {
 		fmt.Fprintf(out, "  event %d: %s\n", i+1, printable(strings.Join(names, ", ")))

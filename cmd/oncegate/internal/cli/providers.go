@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -69,7 +68,7 @@ func (p *program) showProvider(catalog provider.Catalog, name string) error {
 	if err != nil {
 		return err
 	}
-	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+	table := newProseTable(p.stdout)
 	lines := preset.Describe()
 	for i, line := range lines {
 		if i > 0 && line.Label == lines[i-1].Label {
@@ -126,7 +125,7 @@ func (p *program) checkProvider(ctx context.Context, flags *configFlags, file st
 	if err != nil {
 		return err
 	}
-	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+	table := newProseTable(p.stdout)
 	for _, f := range report {
 		fmt.Fprintf(table, "%s\t%s\t%s\n", f.Level, f.Field, printable(f.Text))
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"oncegate/admin"
@@ -23,7 +22,7 @@ func printTimeline(w io.Writer, history *admin.History) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	table := tabwriter.NewWriter(w, 2, 0, 2, ' ', 0)
+	table := newProseTable(w)
 	fmt.Fprintln(table, "  TIME (UTC)\tCOUNT\tRESULT\tSTATUS\tATTEMPT\tTOOK\tFROM\tDETAILS")
 	for _, m := range display.Timeline(history) {
 		at, remarks := m.At.UTC().Format("2006-01-02 15:04:05.000"), orDash(printable(display.Remarks(&m)))
