@@ -133,11 +133,11 @@ OUTAGE_STORE ?= SQLite
 inbox-outage: test-servers ## Stop Laravel under load, then check that the inbox drains (OUTAGE_FOR=10m)
 	cd e2e && $(AWAKE) $(GO_TEST) -count=1 -timeout 0 -v -run '^TestInboxOutage$$' . -outage.for=$(OUTAGE_FOR) -outage.store=$(OUTAGE_STORE)
 
-FLOODED_WORLDS ?= 20
+FLOOD_SCENARIOS ?= 20
 floods: test-servers ## Inject faults while unauthenticated clients flood the proxy (30 minutes)
 	@mkdir -p bin
 	@cd e2e && $(GO_TEST) -count=1 -timeout 0 -parallel 4 ./faults -run '^TestHistories$$' \
-		-scenarios $(FLOODED_WORLDS) -first $(FAULTS_FIRST) -events 150 -flood -report $(CURDIR)/bin/floods.md
+		-scenarios $(FLOOD_SCENARIOS) -first $(FAULTS_FIRST) -events 150 -flood -report $(CURDIR)/bin/floods.md
 	@cat bin/floods.md
 
 FLOOD_FOR ?= 3m

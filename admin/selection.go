@@ -146,8 +146,8 @@ func (s *selection) position(r *lock.Record) position {
 		p.Rank = clock - r.FirstSeen
 	case p.Sort == SortDeadline && scope.hasDeadline(r):
 		p.Rank = clock - r.FirstSeen + scope.RetryWindow
-		// Events without a deadline come last, newest first.
 	case p.Sort == SortDeadline:
+		// Events without a deadline come last, newest first.
 		p.Rank = math.MaxInt64/4*3 + r.Written - clock
 	}
 	return p

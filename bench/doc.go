@@ -6,7 +6,7 @@
 // compares oncegate on each store with nginx and a bare httputil.ReverseProxy, in front of
 // an app that responds immediately. Related benchmarks run in alternating rounds, so that
 // background load affects them equally. Their ratios are therefore more reliable than the
-// absolute numbers. results/latest.md contains a recorded run.
+// absolute numbers. results/latest.md contains a run of an earlier build.
 //
 //	make bench-scale
 //

@@ -29,8 +29,8 @@ func signs(s verify.Spec, p keyextract.Selector) bool {
 		return !slices.ContainsFunc(p.First, func(one keyextract.Selector) bool { return !signs(s, one) })
 	case p.Const != "":
 		return true
-		// The sender chooses the alternative, so all of them must sign the value.
 	case len(s.Any) > 0:
+		// The sender chooses the alternative, so all of them must sign the value.
 		return !slices.ContainsFunc(s.Any, func(one verify.Spec) bool { return !signs(one, p) })
 	case s.HTTP != "": // we cannot know what an external verifier checks
 		return false

@@ -93,8 +93,8 @@ func decide(r *Record, p *Policy) (meaning, time.Duration) {
 	switch r.State {
 	case StateNone, StateReleased, StateTombstone:
 		return meansBegin, 0
-		// A dead event is never due itself, but it runs with a batch that is.
 	case StateAccepted, StateDead:
+		// A dead event is never due itself, but it runs with a batch that is.
 		if r.RunsUntil > 0 {
 			return meansSettling, r.RunsUntil
 		}

@@ -106,9 +106,9 @@ func (f *flight) act(lead *member, d Decision) {
 		}
 	case Mismatch:
 		f.reply(lead, d)
+	case Closing:
 		// A route may forward without a claim on Closing, so only one member gets that
 		// verdict.
-	case Closing:
 		f.reply(lead, d)
 		f.replyAll(Decision{Verdict: Busy, RetryAfter: d.RetryAfter})
 	default:

@@ -157,8 +157,8 @@ func (g *Gate) renewPending(ctx context.Context, writes []*pendingWrite) error {
 		case r.Applied(batch[i]):
 			d.change.Expect, d.renewed = r.Current.Version, sent
 			g.observe(Event{Kind: EventRenewed, Scope: d.key.Scope})
-			// We still hold the claim at another version. The next flush handles all other cases.
 		case heldBy(&r.Current, d.token) && r.Current.Version != d.change.Next.Version:
+			// We still hold the claim at another version. The next flush handles all other cases.
 			d.change.Expect, again = r.Current.Version, append(again, d)
 		}
 	}

@@ -161,8 +161,10 @@ func classify(e Event, r *lock.Record) Item {
 		return Item{e, Running, ""}
 	case r.Acknowledged() && (r.State == lock.StateAccepted || r.State == lock.StateUnknown && r.Scheduled()):
 		return Item{e, Pending, ""}
+	case r.State == lock.StateDead:
+		return Item{e, Held, "the event is a dead letter in the inbox; see `oncegate events show`"}
 	case r.Acknowledged():
-		return Item{e, Held, "the event is " + r.State.String() + " in the inbox; see `oncegate events show`"}
+		return Item{e, Held, "the outcome of the inbox's last attempt is unknown; see `oncegate events show`"}
 	case e.differs != "":
 		return Item{e, Differs, e.differs}
 	case r.State == lock.StateTombstone:
@@ -172,7 +174,7 @@ func classify(e Event, r *lock.Record) Item {
 	case r.State == lock.StateReleased:
 		return Item{e, Unfinished, "the last attempt failed"}
 	case r.Exists():
-		return Item{e, Unfinished, "the event's status is " + r.State.String()}
+		return Item{e, Unfinished, "the outcome of the last attempt is unknown"}
 	case e.unclear != "":
 		return Item{e, Uncertain, e.unclear}
 	}
