@@ -1,11 +1,14 @@
 package runonce
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"os/exec"
+	"strconv"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -70,12 +73,7 @@ func (g *group) startWatchdog() (err error) {
 // signal sends s once to each process. It ignores errors, because the processes may have
 // exited.
 func (g *group) signal(s syscall.Signal) {
-	if g.id != 0 {
-		_ = syscall.Kill(-g.id, s)
-	}
-	if g.cmd == nil {
-		return
-	}
+	_ = syscall.Kill(-g.id, s)
 	pid := g.cmd.Process.Pid
 	if pid != g.id {
 		_ = syscall.Kill(-pid, s)
@@ -91,12 +89,46 @@ func (g *group) wait() {
 	}
 }
 
-// close kills the remaining processes and reaps the command, which sets its ProcessState.
-func (g *group) close() {
-	g.signal(syscall.SIGKILL)
-	for _, cmd := range []*exec.Cmd{g.watchdog, g.cmd} {
-		if cmd != nil {
-			_ = cmd.Wait()
+// inBackground reports whether the command has exited while other processes of the group are
+// still running. Signal 0 cannot tell, because it also reaches the watchdog and zombies.
+func (g *group) inBackground() bool {
+	own := g.cmd.Process.Pid
+	if running(own) {
+		return false
+	}
+	// A process can fork and exit during a scan, so scan until no new process appears.
+	seen := map[int]bool{g.id: true}
+	for known := 0; known < len(seen); {
+		known = len(seen)
+		entries, _ := os.ReadDir("/proc") // without /proc, background tasks continue unobserved
+		for _, entry := range entries {
+			pid, err := strconv.Atoi(entry.Name())
+			if err != nil || seen[pid] {
+				continue
+			}
+			seen[pid] = true
+			if in, _ := syscall.Getpgid(pid); (in == g.id || in == own) && running(pid) {
+				return true
+			}
 		}
+	}
+	return false
+}
+
+// running reports whether a process exists and is not a zombie. See proc_pid_stat(5).
+func running(pid int) bool {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
+	return err == nil && !bytes.HasPrefix(afterName, []byte(" Z"))
+}
+
+// close stops the watchdog and reaps the command, which sets its ProcessState.
+func (g *group) close() {
+	if g.watchdog != nil {
+		_ = g.watchdog.Process.Kill()
+		_ = g.watchdog.Wait()
+	}
+	if g.cmd != nil {
+		_ = g.cmd.Wait()
 	}
 }

@@ -19,4 +19,6 @@ func (g *group) signal(s syscall.Signal) { _ = g.cmd.Process.Signal(s) } // the 
 
 func (g *group) wait() { _ = g.cmd.Wait() } // the caller reads ProcessState
 
+func (g *group) inBackground() bool { return false }
+
 func (g *group) close() {}

@@ -3,6 +3,7 @@ package runonce
 import (
 	"io"
 	"os"
+	"os/exec"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,19 +31,23 @@ func (o *output) relay(w io.Writer) (pipe *os.File, drain func(), err error) {
 	}
 	var reading sync.Mutex // guards from, so that the tail is in order
 	from, rest := io.TeeReader(r, &o.tail), make(chan []byte, 1)
+	inherited := false // a daemon still has the pipe open; set before rest is sent
 	o.forwarding.Go(func() {
+		defer r.Close()
 		for b := make([]byte, 32<<10); ; {
 			reading.Lock()
 			n, err := from.Read(b)
 			reading.Unlock()
 			if err != nil {
 				_, _ = w.Write(<-rest) // the command has exited, so an error cannot affect it
+				if inherited {
+					handOver(r, w)
+				}
 				return
 			}
 			if _, err := w.Write(b[:n]); err != nil {
 				o.writeFailed.Store(true)
-				r.Close() // the command's next write fails with a broken pipe
-				return
+				return // the command's next write fails with a broken pipe
 			}
 		}
 	})
@@ -51,11 +56,25 @@ func (o *output) relay(w io.Writer) (pipe *os.File, drain func(), err error) {
 		_ = r.SetReadDeadline(time.Now()) // interrupt the read; r may already be closed
 		reading.Lock()
 		defer reading.Unlock()
-		defer r.Close()
 		_ = r.SetReadDeadline(time.Now().Add(time.Second))
-		b, _ := io.ReadAll(io.LimitReader(from, pipeSize))
+		b, err := io.ReadAll(io.LimitReader(from, pipeSize))
+		inherited = err != nil || len(b) == pipeSize
 		rest <- b
 	}, nil
+}
+
+// handOver leaves a cat process behind to copy a daemon's output. Without a reader, the
+// daemon's next write would kill it with SIGPIPE.
+func handOver(r *os.File, w io.Writer) {
+	file, ok := w.(*os.File)
+	if !ok {
+		return
+	}
+	cat := exec.Command("cat")
+	cat.Stdin, cat.Stdout = r, file
+	if cat.Start() == nil {
+		_ = cat.Process.Release()
+	}
 }
 
 // tailSize is how much of a command's output is stored, in bytes.

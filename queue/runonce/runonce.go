@@ -111,7 +111,8 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 	running, kill := context.WithCancelCause(limited)
 	defer kill(nil)
 	stopRenewing := j.renew(ctx, claim, kill)
-	status, err = execute(running, cmd, &out)
+	result, err := execute(running, cmd, &out)
+	status = result.status
 	killed := context.Cause(running)
 	stopRenewing()
 
@@ -124,6 +125,8 @@ func (j *Job) attempt(ctx context.Context, claim *claims.Reply) (status int, err
 		end.Outcome, end.Response = claims.OutcomeDone, end.Detail+"\n"+out.tail.String()
 	case killed != nil:
 		end.Outcome, end.Detail, stopped = claims.OutcomeUnknown, "killed: "+killed.Error(), true
+	case result.interrupted:
+		end.Outcome, end.Detail, stopped = claims.OutcomeUnknown, "a signal interrupted the command's background tasks", true
 	case out.writeFailed.Load(): // a broken pipe may have stopped the command at any point
 		end.Outcome, end.Detail, stopped = claims.OutcomeUnknown, end.Detail+", after its output could not be forwarded", true
 	case slices.Contains(j.UnknownExits, status):

@@ -39,10 +39,13 @@ If the command does not run, the exit status is:
   1  an earlier run may have taken effect
   4  oncegate is unreachable
 
-SIGTERM, SIGINT, SIGHUP and SIGQUIT are forwarded. The command's process group is
-killed at the app limit, when the claim is lost, and when once exits. Processes in
-other groups survive, such as daemons or timeout(1) inside a script. Use
-"exec timeout" or "timeout --foreground" there. The command cannot read a terminal.
+On Linux, once also waits for background tasks in the command's process group. If
+they are interrupted, the outcome is unknown.
+
+SIGTERM, SIGINT, SIGHUP and SIGQUIT are forwarded. The process group is killed at
+the app limit, when the claim is lost, and when once is killed. Processes in other
+groups survive, such as daemons or timeout(1) inside a script. Use "exec timeout" or
+"timeout --foreground" there. The command cannot read a terminal.
 
 If the claims API needs a token, set ONCEGATE_CLAIMS_TOKEN.`,
 		Example: `  oncegate once --scope cron --key invoices-2026-11-30 --app-limit 10m -- php artisan invoices:send`,
