@@ -218,6 +218,10 @@ func (s *selection) filter(state lock.State) listing {
 		Namespace: s.service.Namespace, Scope: q.Scope, State: state, TextContains: q.KeyContains, Tag: q.Tag, Reason: q.Cause,
 		SeenWithin: q.SeenWithin, NotSeenFor: q.NotSeenFor, Recent: q.Quick,
 	}
+	if state == lock.StateDone && !slices.Contains(strings.Split(q.Status, ","), string(StatusDone)) {
+		// Only discarded events are wanted, so let the store skip the many ordinary done ones.
+		f.Reason = lock.ReasonOperator
+	}
 	if state == lock.StateNewer {
 		f.State, f.Newer = lock.StateNone, true
 	}

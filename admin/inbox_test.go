@@ -140,7 +140,7 @@ func (endlessBacklog) List(_ context.Context, f lock.Filter, after lock.Cursor, 
 	if f.Newest || after != (lock.Cursor{}) {
 		return nil, errors.New("tried to read the whole inbox")
 	}
-	return slices.Repeat([]lock.Record{{Key: lock.KeyOf("shop", "stripe", "evt"), State: f.State}}, limit), nil
+	return slices.Repeat([]lock.Record{{Key: lock.KeyOf("shop", "stripe", "evt"), State: f.State, Version: lock.NewVersion()}}, limit), nil
 }
 
 func TestLongBacklogIsNotRead(t *testing.T) {

@@ -145,11 +145,11 @@ func (q *Query) matches(r *lock.Record, s *Scope) bool {
 	return true
 }
 
-func matchesEffectFilter(r *lock.Record, filter string) bool {
-	if filter == "responded" {
+func matchesEffectFilter(r *lock.Record, value string) bool {
+	if value == "responded" {
 		return r.State == lock.StateUnknown && r.ReasonCode() == lock.ReasonResponded && r.NoResponses == 0
 	}
-	return effectFilterValue(r) == filter
+	return effectFilterValue(r) == value
 }
 
 // hasKey reports whether r has the given event key. It compares digests, because a forgotten

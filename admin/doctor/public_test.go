@@ -86,7 +86,7 @@ func TestPublicExplainsFailures(t *testing.T) {
 	}
 	defer silent.Close()
 	want(t, examine(site(t, load(t, "mode: observe\n", ""), "-"), 0), "public", Error, "runs with mode observe")
-	want(t, examine(redirect.URL, 0), "public", Error, "answered 307")
+	want(t, examine(redirect.URL, 0), "public", Error, "status 307")
 	want(t, examine("http://127.0.0.1:1", 0), "public", Error, "connection refused")
 	want(t, examine("http://"+silent.Addr().String(), 5*time.Millisecond), "public", Error, "timed out")
 	want(t, examine("", 0), "public", Skipped, "not checked")
