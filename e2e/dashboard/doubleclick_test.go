@@ -25,7 +25,7 @@ func TestDoubleClickInChromium(t *testing.T) {
 	eventually(t, "the first payment to start", func() bool { return shop.Payments(t) == 1 })
 	b.page.MustEval(click)
 	eventually(t, "the second click", func() bool { return g.Metric(t, "oncegate_in_flight") == 2 })
-	if err := os.WriteFile(shop.Root+"/storage/bank-has-answered", nil, 0o644); err != nil {
+	if err := os.WriteFile(shop.Root+"/storage/payment-confirmed", nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	ends := b.page.MustEval(`async () => (await Promise.all(window.clicks)).map(response => new URL(response.url).pathname).join()`).Str()
