@@ -196,7 +196,7 @@ type Status struct {
 type Scope struct {
 	AppLimit          Seconds  `json:"app_limit"`
 	Wait              Seconds  `json:"wait"`
-	Value             string   `json:"value,omitzero"`
+	Value             []string `json:"value,omitzero"`
 	For               Seconds  `json:"for,omitzero"`
 	UnknownExceptions []string `json:"unknown_exceptions,omitzero"`
 }

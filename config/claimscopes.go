@@ -64,11 +64,13 @@ type scopeSpec struct {
 	//
 	// Example: [Illuminate\Http\Client\ConnectionException]
 	UnknownExceptions []string `yaml:"unknown_exceptions"`
-	// For Laravel, in a scope named `jobs/CLASS`: the job property to use as the key instead
-	// of the job's UUID.
+	// For Laravel, in a scope named `jobs/CLASS`: the values that together form the key,
+	// instead of the job's UUID. Each is the path of a job property, or `payload:` followed by
+	// the path of a field in the queue payload. If tenants can have the same IDs, include the
+	// tenant.
 	//
-	// Example: payment.id
-	UniqueBy *string `yaml:"unique_by"`
+	// Example: [payment.id, "payload:tenant_id"]
+	UniqueBy []string `yaml:"unique_by"`
 	// How long further jobs with the same `unique_by` value are skipped, even if they were
 	// dispatched on purpose. It is required with `unique_by` and replaces `retention`. After
 	// this time, even a redelivery of the original job runs again.
@@ -87,7 +89,7 @@ type Scope struct {
 	Witness   *RouteWitness
 	Wait      time.Duration
 	// UniqueBy, UniqueFor and UnknownExceptions are sent to the Laravel worker.
-	UniqueBy          string
+	UniqueBy          []string
 	UniqueFor         time.Duration
 	UnknownExceptions []string
 }
@@ -148,8 +150,8 @@ func (l *loader) checkScope(name string, spec scopeSpec, routes []*Route) {
 	between(l, field+".app_limit", spec.AppLimit, time.Second, day)
 	between(l, field+".unique_for", spec.UniqueFor, time.Second, 3650*day)
 	switch {
-	case spec.UniqueBy != nil && (*spec.UniqueBy == "" || !strings.HasPrefix(name, jobsScope+"/")):
-		l.errorf(field+".unique_by", `must be a property path in the scope of a job class, such as jobs/App\Jobs\Enrol: {unique_by: payment.id, unique_for: 1h}`)
+	case spec.UniqueBy != nil && (len(spec.UniqueBy) == 0 || slices.Contains(spec.UniqueBy, "") || !strings.HasPrefix(name, jobsScope+"/")):
+		l.errorf(field+".unique_by", `must be one or more property paths in the scope of a job class, such as jobs/App\Jobs\Enrol: {unique_by: payment.id, unique_for: 1h}`)
 	case spec.UniqueBy != nil && spec.UniqueFor == nil:
 		l.errorf(field+".unique_for", "is required with unique_by; set how long jobs with the same value are skipped, such as unique_for: 1h")
 	case spec.UniqueFor != nil && (spec.UniqueBy == nil || spec.Retention != nil):
@@ -160,7 +162,7 @@ func (l *loader) checkScope(name string, spec scopeSpec, routes []*Route) {
 func (l *loader) compileScope(name string, spec scopeSpec, c *Config) Scope {
 	field := "scopes." + name
 	s := Scope{
-		Name: name, Wait: or(spec.Wait, scopeWait), UniqueBy: value(spec.UniqueBy), UniqueFor: value(spec.UniqueFor), UnknownExceptions: spec.UnknownExceptions,
+		Name: name, Wait: or(spec.Wait, scopeWait), UniqueBy: spec.UniqueBy, UniqueFor: value(spec.UniqueFor), UnknownExceptions: spec.UnknownExceptions,
 		Policy: lock.Policy{
 			Lease: value(spec.Lease), AppLimit: value(spec.AppLimit), Attempts: value(spec.MaxUnknownAttempts),
 			Retention: or(spec.UniqueFor, value(spec.Retention)), RejectMismatch: true, RejectUnfinishedMismatch: true,

@@ -7,7 +7,7 @@ namespace Oncegate\Laravel;
 /** Makes the next job in a chain run once, even if it is dispatched more than once. */
 final class Chain
 {
-    /** @var array{string, string}|null The serialized job that is being dispatched, and its key. */
+    /** @var array{string|object, string}|null The next job, which is serialized until it is first seen, and its key. */
     private static ?array $next = null;
 
     /** Dispatches the next job with a key derived from its parent's, because each dispatch gets a new UUID. */
@@ -35,11 +35,13 @@ final class Chain
         if (!is_object($job)) {
             return [];
         }
-        [$serialized, $key] = self::$next;
-        if (!str_starts_with($serialized, sprintf('O:%d:"%s"', strlen($job::class), $job::class))) {
+        [$next, $key] = self::$next;
+        $header = sprintf('O:%d:"%s"', strlen($job::class), $job::class);
+        if (is_object($next) ? $next !== $job : !str_starts_with($next, $header)) {
             return [];
         }
-        self::$next = null;
+        // Remember the object, because a failover connection creates a payload for each queue that it tries.
+        self::$next = [$job, $key];
 
         return ['oncegate' => $key];
     }
@@ -47,29 +49,5 @@ final class Chain
     public static function of(object $command): array
     {
         return method_exists($command, 'dispatchNextJobInChain') ? $command->chained ?? [] : [];
-    }
-
-    /**
-     * Returns the response to store in the claim. If handle() changed the chain, for example with
-     * prependToChain(), this is the new chain. It is encrypted because its jobs may require that.
-     */
-    public static function save(object $command, array $before, ?string $id): string
-    {
-        return self::of($command) === $before ? '' : "chain of $id: " . encrypt(self::of($command));
-    }
-
-    /** Restores the changes that the successful run made to the chain. */
-    public static function restore(object $command, array $claim, ?string $id): void
-    {
-        if ($claim['response_dropped'] ?? false) {
-            throw new \RuntimeException(
-                'The job is done, but its modified chain was too large for oncegate to store. '
-                . 'Check whether the remaining jobs in the chain have run.'
-            );
-        }
-        $prefix = "chain of $id: ";
-        if (str_starts_with($claim['response'] ?? '', $prefix)) {
-            $command->chained = decrypt(substr($claim['response'], strlen($prefix)));
-        }
     }
 }

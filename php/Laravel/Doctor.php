@@ -14,6 +14,10 @@ final class Doctor
     /** The default --timeout of queue:work, in seconds. */
     private const DEFAULT_TIMEOUT = 60;
 
+    /** Matches a timeout or tries setting, as a property or an attribute. It captures the name and the value. */
+    private const SETTING = '/(?|public +(?:\??int +)?\$(timeout|tries) *='
+        . '|(?:^|#\[|,)\s*(?:\w*\\\\)*(Timeout|Tries)\((?:\w+:(?!:))?)(?!\s*(?i:null)\b)([^;,)]+)/';
+
     private array $findings = [];
 
     public function __construct(private Application $app)
@@ -25,6 +29,12 @@ final class Doctor
         $scopes = $this->checkApi();
         $limit = $scopes[Gate::JOBS]['app_limit'] ?? null;
         $timeout = max(self::DEFAULT_TIMEOUT, $this->scanSources());
+        foreach (Horizon::timeouts() as $setting => $seconds) {
+            if ($limit !== null && $seconds > $limit) {
+                $found = "$setting is {$seconds}s, but app_limit is {$limit}s, so Horizon cannot start";
+                $this->add('config/horizon.php', 'error', $found, 'raise scopes.jobs.app_limit');
+            }
+        }
         $name = (string) config('queue.default');
         $queue = config("queue.connections.$name");
         if (in_array($queue['driver'] ?? '', ['sync', 'deferred', 'background'], true)) {
@@ -90,8 +100,8 @@ final class Doctor
                     $advice = 'queue the job if it must not run twice';
                     $this->add($where, 'warning', "$found[1] runs a job without a claim of its own", $advice);
                 }
-                $setting = '/(?:public +(?:\??int +)?\$|#\[)(timeout|tries)(?: *= *|\()(?!\s*null\b)([^;,)]+)/i';
-                if (preg_match($setting, $line, $found)) {
+                preg_match_all(self::SETTING, $line, $settings, PREG_SET_ORDER);
+                foreach ($settings as $found) {
                     $longest = max($longest, $this->checkSetting($where, strtolower($found[1]), trim($found[2])));
                 }
             }

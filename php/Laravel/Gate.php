@@ -22,8 +22,8 @@ final class Gate
     /** Seconds to wait for oncegate between jobs. */
     private const IDLE_TIMEOUT = 3;
 
-    /** The worker's --timeout. */
-    public int $timeout = 0;
+    /** @var array<string, int> Worker timeouts that must fit in app_limit, by a description of the setting. */
+    public array $timeouts = [];
 
     /** The job that the worker reserved most recently. */
     public ?Job $currentJob = null;
@@ -36,6 +36,9 @@ final class Gate
     private array $unsent = [];
 
     private bool $waiting = false;
+
+    /** The seconds that were left on the alarm of runWithinAppLimit(), or 0 if it set none. */
+    private int $remaining = 0;
 
     public function __construct()
     {
@@ -109,8 +112,24 @@ final class Gate
             $work();
         } finally {
             if ($alarm) {
-                pcntl_alarm(0);
+                $this->remaining = max(1, pcntl_alarm(0));
             }
+        }
+    }
+
+    /** Restarts the alarm of runWithinAppLimit(), for work that continues under the same claim. */
+    public function resumeAppLimit(): void
+    {
+        if ($this->remaining > 0) {
+            pcntl_alarm(pcntl_alarm(0) ?: $this->remaining);
+        }
+    }
+
+    public function endAppLimit(): void
+    {
+        if ($this->remaining > 0) {
+            pcntl_alarm(0);
+            $this->remaining = 0;
         }
     }
 
@@ -163,11 +182,13 @@ final class Gate
             );
         }
         $limit = $this->scopes[self::JOBS]['app_limit'];
-        if ($this->timeout > $limit) {
-            Log::fatal(
-                "--timeout is $this->timeout seconds, but scopes.jobs.app_limit is $limit; "
-                . "raise app_limit in oncegate's configuration"
-            );
+        foreach ($this->timeouts as $setting => $seconds) {
+            if ($seconds > $limit) {
+                Log::fatal(
+                    "$setting is $seconds seconds, but scopes.jobs.app_limit is $limit; "
+                    . "raise app_limit in oncegate's configuration"
+                );
+            }
         }
 
         return $ready;
@@ -201,7 +222,7 @@ final class Gate
     private function requeue(): bool
     {
         $job = $this->currentJob;
-        if ($job?->attempts() !== 1 || !isset($job->payload()['uuid'], $job->payload()['data']['command'])) {
+        if ($job?->attempts() !== 1 || Subject::uuid($job) === null || !isset($job->payload()['data']['command'])) {
             return false;
         }
 

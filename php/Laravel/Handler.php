@@ -4,7 +4,9 @@ declare(strict_types=1);
 
 namespace Oncegate\Laravel;
 
+use Illuminate\Bus\DebounceLock;
 use Illuminate\Contracts\Queue\Job;
+use Illuminate\Contracts\Queue\ShouldBeUniqueUntilProcessing;
 use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Jobs\SyncJob;
 use Throwable;
@@ -18,6 +20,8 @@ final class Handler extends CallQueuedHandler
     private Job $queued;
 
     private ?Subject $subject = null;
+
+    private bool $uniqueLockReleased = false;
 
     /** Returns the scope and key of a job without running it. */
     public function subjectOf(Job $job): ?Subject
@@ -33,7 +37,7 @@ final class Handler extends CallQueuedHandler
         $this->queued = $job;
         $this->subject = Subject::of($job, fn () => $command, $this->gate());
         if (!$this->subject) {
-            $this->gate()->unclaimed("the payload of {$job->resolveName()} has no uuid");
+            $this->gate()->unclaimed("the payload of {$job->resolveName()} has no stable UUID");
 
             return parent::dispatchThroughMiddleware($job, $command);
         }
@@ -43,9 +47,13 @@ final class Handler extends CallQueuedHandler
         $claim = $this->gate()->begin($this->subject);
         if ($claim['result'] === 'run') {
             $this->run($job, $command, $claim);
-        } elseif ($claim['result'] === 'done') {
+
+            return;
+        }
+        $this->releaseDispatchLocks($job, $command);
+        if ($claim['result'] === 'done') {
             Log::line("$this->subject is already done; skipping the job");
-            Chain::restore($command, $claim, $this->subject->id);
+            (new Changes($job, $command, $this->subject))->apply($claim);
         } elseif ($claim['result'] !== 'held') {
             $this->postpone($this->subject, $claim, $claim['retry_after'] ?? 1);
         } elseif (isset($claim['may_run_for'])) {
@@ -61,12 +69,12 @@ final class Handler extends CallQueuedHandler
 
     private function run(Job $job, object $command, array $claim): void
     {
-        $chain = Chain::of($command);
+        $changes = new Changes($job, $command, $this->subject);
         $bus = new Bus($this->dispatcher, $job);
         $this->dispatcher = $bus;
         try {
             $this->container['queue.worker']->checkDeferredAttempts($job, $claim['attempt'] - 1);
-            $this->gate()->runWithinAppLimit($claim, fn () => parent::dispatchThroughMiddleware($job, $command));
+            $this->gate()->runWithinAppLimit($claim, fn () => $this->execute($job, $command));
         } catch (Throwable $e) {
             $bus->thrown[] = $e;
             $this->settleFailure($claim, $bus, get_debug_type($e));
@@ -87,9 +95,27 @@ final class Handler extends CallQueuedHandler
             return;
         }
         try {
-            $response = Chain::save($command, $chain, $this->subject->id);
+            $response = $changes->encode();
         } finally {
-            $this->gate()->settle($claim, 'done', $response ?? '');
+            $later = !isset($response) || $changes->incomplete || $this->completion()->hasDeferredWork();
+            $this->completion()->done($claim, $response ?? '', $later);
+        }
+    }
+
+    /** Runs the middleware and handle(). It throws if they leave a transaction open. */
+    private function execute(Job $job, object $command): void
+    {
+        $enclosing = Transactions::open();
+        try {
+            parent::dispatchThroughMiddleware($job, $command);
+        } finally {
+            $rolledBack = Transactions::rollBack(except: $enclosing);
+        }
+        if ($rolledBack) {
+            throw new \LogicException(
+                'The job left a database transaction open, so oncegate rolled it back. '
+                . 'Commit or roll back the transaction before the job returns.'
+            );
         }
     }
 
@@ -113,6 +139,31 @@ final class Handler extends CallQueuedHandler
         $this->gate()->settle($claim, 'released', detail: $detail);
     }
 
+    /**
+     * Releases the locks that Laravel releases just before handle(), for a job that will not get that far.
+     * Before version 11.40, Laravel has already released the unique lock.
+     */
+    private function releaseDispatchLocks(Job $job, object $command): void
+    {
+        $untilProcessing = method_exists($this, 'commandShouldBeUniqueUntilProcessing')
+            ? $this->commandShouldBeUniqueUntilProcessing($command)
+            : $command instanceof ShouldBeUniqueUntilProcessing;
+        $ownsLock = !method_exists($this, 'uniqueJobLockShouldBeReleased')
+            || $this->uniqueJobLockShouldBeReleased($job, $command);
+        if ($untilProcessing && $ownsLock && !$this->uniqueLockReleased) {
+            $this->ensureUniqueJobLockIsReleased($command);
+        }
+        if (!empty($command->debounceOwner) && method_exists(DebounceLock::class, 'releaseMaxWait')) {
+            $this->container->make(DebounceLock::class)->releaseMaxWait($command);
+        }
+    }
+
+    protected function ensureUniqueJobLockIsReleased($command)
+    {
+        parent::ensureUniqueJobLockIsReleased($command);
+        $this->uniqueLockReleased = true;
+    }
+
     protected function ensureNextJobInChainIsDispatched($command)
     {
         $push = fn () => parent::ensureNextJobInChainIsDispatched($command);
@@ -134,10 +185,12 @@ final class Handler extends CallQueuedHandler
         if ($claim['result'] === 'run') {
             try {
                 parent::ensureSuccessfulBatchJobIsRecorded($command);
-                $outcome = 'done';
-            } finally {
-                $this->gate()->settle($claim, $outcome ?? 'unknown');
+            } catch (Throwable $e) {
+                $this->gate()->settle($claim, 'unknown');
+
+                throw $e;
             }
+            $this->completion()->done($claim);
         } elseif ($claim['result'] !== 'done') {
             // Postpone even a held claim, because failing the job would cancel its batch.
             $this->postpone($counter, $claim, $claim['retry_after'] ?? 1);
@@ -156,6 +209,11 @@ final class Handler extends CallQueuedHandler
             Waits::add($this->queued);
         }
         $this->queued->release($seconds);
+    }
+
+    private function completion(): Completion
+    {
+        return $this->container->make(Completion::class);
     }
 
     private function gate(): Gate

@@ -10,6 +10,7 @@ use Illuminate\Queue\Events\Looping;
 use Illuminate\Queue\Queue;
 use Illuminate\Queue\Worker as LaravelWorker;
 use ReflectionClass;
+use Symfony\Component\Console\Input\InputInterface;
 
 /**
  * Replaces Laravel's job handler and worker with ours. If that is not possible, it exits, so that jobs never
@@ -25,12 +26,14 @@ final class Setup
         CallQueuedHandler::class => [
             'getCommand' => 1,
             'dispatchThroughMiddleware' => 2,
+            'ensureUniqueJobLockIsReleased' => 1,
             'ensureNextJobInChainIsDispatched' => 1,
             'ensureSuccessfulBatchJobIsRecorded' => 1,
         ],
         LaravelWorker::class => [
             'daemon' => 3,
             'runNextJob' => 3,
+            'process' => 3,
             'markJobAsFailedIfAlreadyExceedsMaxAttempts' => 3,
             'markJobAsFailedIfWillExceedMaxAttempts' => 4,
         ],
@@ -60,6 +63,7 @@ final class Setup
     {
         self::checkMethods();
         $gate = $app->instance(Gate::class, new Gate());
+        $app->instance(Completion::class, new Completion($gate));
         $app->bind(CallQueuedHandler::class, Handler::class);
         $app->extend(
             'queue.worker',
@@ -70,8 +74,9 @@ final class Setup
     }
 
     /** Finishes the setup. Call it after the service providers, which may have replaced our classes. */
-    public static function complete(Application $app, string $command): void
+    public static function complete(Application $app, InputInterface $input): void
     {
+        $command = (string) $input->getFirstArgument();
         foreach ([CallQueuedHandler::class => Handler::class, 'queue.worker' => Worker::class] as $name => $ours) {
             $bound = $app->make($name);
             if (!$bound instanceof $ours) {
@@ -83,7 +88,15 @@ final class Setup
         }
         Queue::createPayloadUsing([Chain::class, 'payload']);
         if (str_starts_with($command, 'horizon')) {
-            self::configureHorizon();
+            Horizon::useWrapper();
+        }
+        if ($command === 'horizon') {
+            // Check the timeouts now, because Horizon reports no problem when its workers keep exiting.
+            $gate = $app->make(Gate::class);
+            $gate->timeouts = Horizon::timeouts($input->getParameterOption('--environment', null));
+            while (!$gate->ready()) {
+                sleep(1);
+            }
         }
         if (in_array($command, ['queue:work', 'queue:listen', 'horizon'], true) && !getenv(self::LISTENER)) {
             Log::line(
@@ -110,21 +123,6 @@ final class Setup
                     );
                 }
             }
-        }
-    }
-
-    /** Makes Horizon start its supervisors and workers with our artisan script instead of the app's. */
-    private static function configureHorizon(): void
-    {
-        foreach (['Laravel\Horizon\SupervisorCommandString', 'Laravel\Horizon\WorkerCommandString'] as $class) {
-            if (!class_exists($class) || !str_contains($class::$command ?? '', ' artisan horizon:')) {
-                Log::fatal(
-                    "$class::\$command is missing or does not run artisan, so Horizon's workers "
-                    . 'would not claim jobs; use queue:work instead'
-                );
-            }
-            $artisan = escapeshellarg(ARTISAN_BINARY);
-            $class::$command = str_replace(' artisan horizon:', " $artisan horizon:", $class::$command);
         }
     }
 }

@@ -5,8 +5,6 @@ declare(strict_types=1);
 namespace Oncegate\Laravel;
 
 use Illuminate\Contracts\Queue\Job;
-use Illuminate\Database\Eloquent\Model;
-use Illuminate\Events\CallQueuedListener;
 
 /** The scope and key under which a job is claimed. */
 final class Subject
@@ -19,7 +17,7 @@ final class Subject
         public string $key,
         public ?string $id,
         public string $name,
-        public int|string|null $value = null,
+        public int|string|array|null $value = null,
     ) {
     }
 
@@ -39,23 +37,30 @@ final class Subject
                 $scope = $own;
             }
         }
-        $path = $gate->scope($scope)['value'] ?? null;
-        $value = $path === null ? null : self::valueAt($path, $command());
-        if ($path !== null && $value === null) {
-            Log::once("a job in $scope has no integer, string or model at $path, so it is claimed by its UUID");
-        }
+        $selectors = $gate->scope($scope)['value'] ?? [];
+        $unique = $selectors ? new UniqueBy($command(), $payload) : null;
+        $values = $unique?->values($selectors, $scope) ?? [];
         if ($found = self::retentionWarning($gate->scope($scope), $job->getConnectionName())) {
             Log::once("scopes.$scope.$found; increase unique_for");
         }
-        $id = self::key($payload['oncegate'] ?? self::firstTry($payload) ?? $payload['uuid'] ?? null);
-        $key = self::key($value) ?? $id;
+        $id = self::key($payload['oncegate'] ?? self::firstTry($payload) ?? self::uuid($job));
+        $key = $values ? self::key(...$values, ...$unique->target()) : $id;
+        $value = count($values) > 1 ? $values : $values[0] ?? null;
         $name = substr(preg_replace('/[^ -~]/', '?', (string) $job->resolveName()), 0, 256);
 
         if ($key === null) {
             return null;
         }
 
-        return new self($scope, $key, $id, $name, strlen((string) $value) > 2048 ? null : $value);
+        return new self($scope, $key, $id, $name, strlen(implode($values)) > 2048 ? null : $value);
+    }
+
+    /** Returns the job's UUID, or null if it has none or its queue driver invents one on each read. */
+    public static function uuid(Job $job): mixed
+    {
+        $uuid = $job->payload()['uuid'] ?? null;
+
+        return $uuid === ($job->payload()['uuid'] ?? null) ? $uuid : null;
     }
 
     /** Returns a warning if claims expire before the queue would redeliver a finished job, or else null. */
@@ -106,48 +111,18 @@ final class Subject
         return $id;
     }
 
-    /** Encodes a value as a unique key in visible ASCII. Returns null if the value is empty or unsupported. */
-    private static function key(mixed $value): ?string
+    /** Encodes values as a unique key in visible ASCII. Returns null if a value is empty or unsupported. */
+    private static function key(mixed ...$values): ?string
     {
-        if (!is_int($value) && !is_string($value) || $value === '') {
-            return null;
+        $parts = [];
+        foreach ($values as $value) {
+            if (!is_int($value) && !is_string($value) || $value === '') {
+                return null;
+            }
+            $parts[] = str_replace('%2F', '/', rawurlencode((string) $value));
         }
-        $key = str_replace('%2F', '/', rawurlencode((string) $value));
+        $key = implode(',', $parts);
 
         return strlen($key) > 512 ? 'sha256=' . hash('sha256', $key) : $key;
-    }
-
-    private static function valueAt(string $path, object $command): int|string|null
-    {
-        $value = $command instanceof CallQueuedListener ? $command->data[0] ?? null : $command;
-        foreach (explode('.', $path) as $name) {
-            $value = match (true) {
-                $value instanceof Model => $value->getAttribute($name),
-                is_array($value) => $value[$name] ?? null,
-                is_object($value) => self::property($value, $name),
-                default => null,
-            };
-        }
-        $value = $value instanceof Model ? $value->getKey() : $value;
-
-        return match (true) {
-            $value === '' => null,
-            is_int($value), is_string($value) => $value,
-            $value instanceof \BackedEnum => $value->value,
-            $value instanceof \Stringable => (string) $value,
-            default => null,
-        };
-    }
-
-    /** Reads a property regardless of its visibility, including private properties of parent classes. */
-    private static function property(object $object, string $name): mixed
-    {
-        foreach (array_reverse(get_mangled_object_vars($object), true) as $mangled => $value) {
-            if (str_ends_with("\0$mangled", "\0$name")) {
-                return $value;
-            }
-        }
-
-        return null;
     }
 }

@@ -29,7 +29,7 @@ final class Worker extends LaravelWorker
 
     public function daemon($connectionName, $queue, WorkerOptions $options)
     {
-        $this->gate->timeout = (int) $options->timeout;
+        $this->gate->timeouts = ['--timeout' => (int) $options->timeout];
 
         return parent::daemon($connectionName, $queue, $options);
     }
@@ -48,6 +48,11 @@ final class Worker extends LaravelWorker
         return parent::runNextJob($connectionName, $queue, $options);
     }
 
+    public function process($connectionName, $job, WorkerOptions $options)
+    {
+        app(Completion::class)->around(fn () => parent::process($connectionName, $job, $options));
+    }
+
     protected function markJobAsFailedIfAlreadyExceedsMaxAttempts($connectionName, $job, $maxTries)
     {
         $this->gate->currentJob = $job;
@@ -61,6 +66,9 @@ final class Worker extends LaravelWorker
             // job.
             $subject = rescue(fn () => app(Handler::class)->subjectOf($job), null, false);
             $claim = $subject ? $this->gate->peek($subject) : null;
+            if ($claim && !$subject->byValue()) {
+                $this->reportChangedUuid($job, $claim);
+            }
         }
         if ($claim === null || $claim['result'] === 'free') {
             $this->checkAttempts($job, $connectionName, $maxTries, $claim['attempt'] ?? 0);
@@ -88,6 +96,23 @@ final class Worker extends LaravelWorker
         [$deferred, $connectionName, $maxTries] = $this->deferred;
         if ($deferred === $job) {
             $this->checkAttempts($job, $connectionName, $maxTries, $runs);
+        }
+    }
+
+    /**
+     * Reports a redelivered job that was never claimed. Laravel's own drivers keep a job's UUID, so with them
+     * this only means that a worker died before it got the claim.
+     */
+    private function reportChangedUuid(Job $job, array $claim): void
+    {
+        if ($job->attempts() <= 1 || $claim['result'] !== 'free' || isset($claim['attempt'])) {
+            return;
+        }
+        $classes = [$job::class, $this->manager->connection($job->getConnectionName())::class];
+        if (preg_grep('/^(Illuminate|Laravel)\\\\[^@]+$/', $classes, PREG_GREP_INVERT)) {
+            $this->gate->unclaimed(
+                "the earlier tries of {$job->resolveName()} have no claim; check that its queue driver keeps the UUID"
+            );
         }
     }
 

@@ -60,8 +60,8 @@ func describeScopes(w io.Writer, api *config.Claims) {
 	}
 	for _, s := range api.Scopes {
 		fmt.Fprintf(w, "scope %s: app_limit %s, on_unknown %s", s.Name, s.Policy.AppLimit, s.OnUnknown)
-		if s.UniqueBy != "" {
-			fmt.Fprintf(w, "; jobs with the same %s run once in %s", s.UniqueBy, s.Policy.Retention)
+		if len(s.UniqueBy) > 0 {
+			fmt.Fprintf(w, "; jobs with the same %s run once in %s", strings.Join(s.UniqueBy, " and "), s.Policy.Retention)
 		}
 		fmt.Fprintln(w)
 	}

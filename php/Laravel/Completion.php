@@ -1,0 +1,96 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oncegate\Laravel;
+
+use Closure;
+use Illuminate\Support\ServiceProvider;
+use ReflectionFunction;
+
+/**
+ * Decides when a successful job is settled as done. Usually that is as soon as it returns. If some of its work
+ * would still be lost in a crash, the claim stays open until Laravel has finished processing the job.
+ */
+final class Completion
+{
+    /** The class that stores the callbacks of defer(). It moved during Laravel 11. */
+    private const DEFERRED = [
+        'Illuminate\Support\Defer\DeferredCallbackCollection',
+        'Illuminate\Foundation\Defer\DeferredCallbackCollection',
+    ];
+
+    /** @var list<object{claim: array, response: string, uncommitted: int}> */
+    private array $waiting = [];
+
+    /** The number of terminating callbacks that existed before the current job. */
+    private int $terminating = 0;
+
+    public function __construct(private Gate $gate)
+    {
+    }
+
+    /** Runs Laravel's processing of one job, including its listeners, and then settles the waiting claims. */
+    public function around(callable $process): void
+    {
+        $this->terminating = count(self::terminatingCallbacks());
+        $returned = false;
+        try {
+            $process();
+            $returned = true;
+        } finally {
+            // The following jobs would otherwise run inside the transaction, and be lost with it.
+            $rolledBack = Transactions::rollBack();
+            foreach (array_splice($this->waiting, 0) as $work) {
+                if ($returned && !$rolledBack && $work->uncommitted === 0) {
+                    $this->gate->settle($work->claim, 'done', $work->response);
+                } else {
+                    $detail = $returned ? 'the transaction was not committed' : 'an error followed handle()';
+                    $this->gate->settle($work->claim, 'unknown', detail: $detail);
+                }
+            }
+            $this->gate->endAppLimit();
+        }
+    }
+
+    /** Settles a claim as done. If $later is true or a transaction is open, around() settles it instead. */
+    public function done(array $claim, string $response = '', bool $later = false): void
+    {
+        $open = Transactions::open();
+        if (!$later && !$open) {
+            $this->gate->settle($claim, 'done', $response);
+
+            return;
+        }
+        $work = (object) ['claim' => $claim, 'response' => $response, 'uncommitted' => count($open)];
+        $this->waiting[] = $work;
+        foreach ($open as $connection) {
+            $connection->afterCommit(fn () => $work->uncommitted--);
+        }
+        $this->gate->resumeAppLimit();
+    }
+
+    /** Returns whether the job has left work for later, as defer() and dispatchAfterResponse() do. */
+    public function hasDeferredWork(): bool
+    {
+        foreach (self::DEFERRED as $class) {
+            if (app()->bound($class) && isset(app($class)[0])) {
+                return true;
+            }
+        }
+        foreach (array_slice(self::terminatingCallbacks(), $this->terminating) as $callback) {
+            // Service providers register their own cleanup when a job first uses a service, such as views.
+            $owner = $callback instanceof Closure ? (new ReflectionFunction($callback))->getClosureScopeClass() : null;
+            if (!$owner?->isSubclassOf(ServiceProvider::class)) {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static function terminatingCallbacks(): array
+    {
+        return (fn () => $this->terminatingCallbacks)->call(app());
+    }
+}
