@@ -108,13 +108,36 @@ func (l Laravel) Settings(ctx context.Context) (Settings, error) {
 	if s.Timeout == 0 {
 		s.Timeout, s.TimeoutOf = 60, "queue:work without --timeout"
 	}
-	timeout := regexp.MustCompile(`public\s+(?:\??int\s+)?\$timeout\s*=\s*(\d+)\s*;`)
 	err := eachSource(filepath.Join(l.Dir, "app"), func(name, text string) {
-		if m := timeout.FindStringSubmatch(text); m != nil && strings.Contains(text, "ShouldQueue") {
-			if seconds, err := strconv.Atoi(m[1]); err == nil && seconds > s.Timeout {
-				s.Timeout, s.TimeoutOf = seconds, "app/"+name
-			}
+		if seconds := longestTimeout(text); seconds > s.Timeout {
+			s.Timeout, s.TimeoutOf = seconds, "app/"+name
 		}
 	})
 	return s, err
+}
+
+// These capture a job's timeout if it is a number or a product of numbers.
+var (
+	timeoutProperty  = regexp.MustCompile(`public\s+(?:\??int\s+)?\$timeout\s*=([\d_*\s]+);`)
+	timeoutAttribute = regexp.MustCompile(`(?:#\[|,)\s*(?:\w*\\)*Timeout\(\s*(?:\w+:)?([\d_*\s]+)\)`)
+)
+
+// longestTimeout returns the longest job timeout in PHP source code, in seconds, or 0.
+func longestTimeout(source string) (longest int) {
+	matches := timeoutAttribute.FindAllStringSubmatch(source, -1)
+	if strings.Contains(source, "ShouldQueue") {
+		matches = append(matches, timeoutProperty.FindAllStringSubmatch(source, -1)...)
+	}
+	for _, match := range matches {
+		seconds := 1
+		for factor := range strings.SplitSeq(match[1], "*") {
+			n, err := strconv.Atoi(strings.ReplaceAll(strings.TrimSpace(factor), "_", ""))
+			if err != nil {
+				n = 0
+			}
+			seconds *= n
+		}
+		longest = max(longest, seconds)
+	}
+	return longest
 }

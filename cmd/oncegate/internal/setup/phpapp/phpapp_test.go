@@ -108,3 +108,25 @@ func TestComposerLockMustBeRegularFile(t *testing.T) {
 		t.Errorf("got error %v, want a device file to be rejected", err)
 	}
 }
+
+func TestSettingsFindLongestJobTimeout(t *testing.T) {
+	for code, want := range map[string]int{
+		`class A implements ShouldQueue { public $timeout = 120; }`:         120,
+		`class A implements ShouldQueue { public int $timeout = 60 * 15; }`: 900,
+		`class HttpClient { public $timeout = 120; }`:                       60,
+
+		`#[Timeout(120)] class A extends BaseJob {}`:                120,
+		`#[Tries(3), Timeout(timeout: 1_200)] class A {}`:           1200,
+		`#[\Illuminate\Queue\Attributes\Timeout(120)] class A {}`:   120,
+		`#[Timeout(90)] class A {} #[Timeout(120)] class B {}`:      120,
+		`#[Tries(3)] class A { function f() { setTimeout(120); } }`: 60,
+	} {
+		app := Laravel{
+			Dir: folder(t, map[string]string{"app/Jobs/A.php": code}),
+			PHP: func(context.Context, string, ...string) ([]byte, error) { return []byte("{}"), nil },
+		}
+		if s, err := app.Settings(t.Context()); err != nil || s.Timeout != want {
+			t.Errorf("%s: got %d, %v; want %d", code, s.Timeout, err, want)
+		}
+	}
+}

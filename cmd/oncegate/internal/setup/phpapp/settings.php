@@ -30,7 +30,9 @@ foreach ((fn () => $this->middleware)->call($kernel) as $class) {
 }
 
 $queue = (string) config('queue.default');
-$supervisors = array_replace_recursive(config('horizon.defaults', []), config('horizon.environments.'.$app->environment(), []));
+$environment = config('horizon.env') ?? $app->environment();
+$plan = collect(config('horizon.environments'))->first(fn ($_, $pattern) => Illuminate\Support\Str::is($pattern, $environment));
+$supervisors = array_replace_recursive(config('horizon.defaults', []), $plan ?? []);
 $supervisors = array_filter($supervisors, fn ($s) => ($s['connection'] ?? $queue) === $queue);
 
 echo "\n", json_encode([
