@@ -100,6 +100,17 @@ test/%:
 
 ##@ Long tests
 
+# This is not part of "make test", because Debian's testing suite cannot be pinned to a version.
+# Every user must be able to read LARAVEL_DIR. Delete it to download newer versions.
+LARAVEL_DIR ?= /var/tmp/oncegate-laravel-$(shell id -u)
+LARAVEL_WEBHOOK_TESTS := Test(Laravel.*|Once|OnceUnderKill|ShopRepeatsEffectsWithoutOncegate|ChunkedToPHP|URLVariants.*|MethodOverrides|CrashWindow.*|DoubleClick|Order)
+LARAVEL_WORKER_FILES := e2e/queue/{completion,crash,differential,middleware,start,unique,worker}_test.go
+test-laravel: test-servers ## Run the webhook and worker tests on current PHP and Laravel (needs the network)
+	scripts/current-laravel $(LARAVEL_DIR)
+	workers=$$(grep -ho '^func Test\w*' $(LARAVEL_WORKER_FILES) | cut -d' ' -f2 | paste -sd'|'); \
+	cd e2e && PATH="$(abspath $(LARAVEL_DIR))/path:$$PATH" TESTENV_LARAVEL=current \
+		$(TEST) -count=1 -run "^($(LARAVEL_WEBHOOK_TESTS)|$$workers)\$$" . ./queue
+
 model: test-servers ## Check the full protocol model (20 minutes, 8 GB of memory)
 	$(GO_TEST) -count=1 -v -timeout 3h ./docs/model -whole
 

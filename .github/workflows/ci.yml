@@ -38,4 +38,4 @@ jobs:
       - run: docker build --tag oncegate-dev --file .devcontainer/Dockerfile scripts
       - run: >-
           docker run --rm --init --privileged --shm-size 6g --volume /tmp
-          --volume "$PWD:/src" --workdir /src oncegate-dev make test
+          --volume "$PWD:/src" --workdir /src oncegate-dev sh -c 'apt-get update && make test test-laravel'

@@ -36,7 +36,7 @@ type ShopOptions struct {
 	Children int
 }
 
-// A Shop is a Laravel 8 app whose webhook handler is not idempotent: it records a new
+// A Shop is a Laravel app whose webhook handler is not idempotent: it records a new
 // payment for every delivery.
 type Shop struct {
 	*testenv.NginxServer
@@ -59,7 +59,7 @@ func NewShop(t testing.TB, o ShopOptions) *Shop {
 		o.Children = 8
 	}
 	s := &Shop{Root: testenv.Dir(t) + "/shop"}
-	install(t, s.Root, o.Overlay)
+	InstallApp(t, s.Root, o.Overlay)
 	if o.Database.driver == "" {
 		o.Database = onSQLite(s.Root + "/storage/shop.sqlite")
 	}
@@ -118,14 +118,33 @@ func (s *Shop) FastCGI() string {
 	return "fcgi+unix:" + s.FPM.Socket + "?root=" + s.Root + "/public"
 }
 
-// install copies the app and the overlay to root, and makes PHP's user their owner.
-func install(t testing.TB, root, overlay string) {
+// CurrentLaravel reports whether the tests run on a current Laravel release instead of
+// Laravel 8. "make test-laravel" sets the variable and puts the matching PHP on the PATH.
+func CurrentLaravel() bool { return os.Getenv("TESTENV_LARAVEL") == "current" }
+
+// useCurrentSkeleton replaces the Laravel 8 skeleton of the app in root.
+func useCurrentSkeleton(t testing.TB, root string) {
+	t.Helper()
+	for _, name := range []string{"Console/Kernel", "Exceptions/Handler", "Http/Kernel", "Providers/RouteServiceProvider"} {
+		if err := os.Remove(filepath.Join(root, "app", name+".php")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	copyOverlay(t, root, filepath.Join(appDir(t), "../skeleton"))
+}
+
+// InstallApp copies the Laravel app and an optional overlay to root, and makes PHP's user
+// their owner.
+func InstallApp(t testing.TB, root, overlay string) {
 	t.Helper()
 	if err := os.CopyFS(root, os.DirFS(appDir(t))); err != nil {
 		t.Fatal(err)
 	}
 	if overlay != "" {
 		copyOverlay(t, root, overlay)
+	}
+	if CurrentLaravel() {
+		useCurrentSkeleton(t, root)
 	}
 	for _, dir := range []string{"bootstrap/cache", "storage/logs", "storage/framework/cache", "storage/framework/sessions", "storage/framework/views"} {
 		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {

@@ -4,11 +4,11 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
 )
 
@@ -27,12 +27,8 @@ func phpFile(t *testing.T, name string) string {
 
 func newLaravelFixture(t *testing.T, driver string) *laravelFixture {
 	r := &laravelFixture{host: newHost(t), artisan: phpFile(t, "artisan")}
-	check(t, exec.Command("cp", "-R", "../app/.", "testdata/overlay/.", r.dir).Run())
+	harness.InstallApp(t, r.dir, "testdata/overlay")
 	r.write("vendor/autoload.php", "<?php require_once 'Illuminate/autoload.php';\n")
-	for _, dir := range []string{"bootstrap/cache", "storage/framework/views"} {
-		r.write(dir+"/.keep", "")
-		check(t, testenv.Own(filepath.Join(r.dir, dir)))
-	}
 	// Creating a schema is faster than creating a database.
 	postgres, name := servers.Postgres(t), "app_"+strings.ToLower(rand.Text())
 	tables, err := os.ReadFile("testdata/schema.sql")
@@ -45,6 +41,12 @@ func newLaravelFixture(t *testing.T, driver string) *laravelFixture {
 	r.env = append(r.env, "QUEUE_CONNECTION="+driver, "APP_KEY="+strings.Repeat("k", 32),
 		"APP_PREFIX="+name, "DATABASE_URL="+url, "REDIS_URL="+servers.Redis(t).URL)
 	return r
+}
+
+func needsCurrentLaravel(t *testing.T) {
+	if !harness.CurrentLaravel() {
+		t.Skip(`Laravel 8 does not have this feature; "make test-laravel" runs this test`)
+	}
 }
 
 // onEachDriver runs a test with each of Laravel's queue drivers.
@@ -63,10 +65,15 @@ func servedLaravelFixture(t *testing.T, driver, top string) *laravelFixture {
 	return r
 }
 
+const prelude = `<?php namespace App\Jobs; use App\Ledger; use Illuminate\Support\Facades\{Bus, DB, Event, Mail, Notification, Queue};` + "\n"
+
+// onBoot sets PHP code that the app's service provider runs in every process.
+func (r *laravelFixture) onBoot(code string) { r.write("boot.php", prelude+code) }
+
 // run executes PHP code in the app, without oncegate's wrapper.
 func (r *laravelFixture) run(code string) {
 	r.t.Helper()
-	r.write("run.php", `<?php namespace App\Jobs; use App\Ledger; use Illuminate\Support\Facades\{Bus, Event, Mail, Notification, Queue};`+"\n"+code)
+	r.write("run.php", prelude+code)
 	r.wantExit(r.start("php", "artisan", "run", "run.php"), 0)
 }
 

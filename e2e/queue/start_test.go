@@ -44,7 +44,7 @@ const fakeHorizon = `
 namespace Laravel\Horizon {
 	class SupervisorCommandString { public static $command = 'exec @php artisan horizon:supervisor'; }
 	class WorkerCommandString { public static $command = 'exec @php artisan horizon:work'; }
-	app()->booted(fn () => \Illuminate\Support\Facades\Artisan::command('horizon', function () {
+	app()->booted(fn () => \Illuminate\Support\Facades\Artisan::command('horizon {--environment=}', function () {
 		echo SupervisorCommandString::$command, WorkerCommandString::$command;
 	}));
 	app()->instance(Contracts\JobRepository::class, new class {
@@ -95,4 +95,26 @@ scopes:
   jobs/App\Jobs\Enrol: {unique_by: name, unique_for: 1s}`)
 	check(t, os.Chmod(r.dir+"/claims.sock", 0o666))
 	r.wantExit(r.doctor(), 1, "for is 1s, but retry_after is 1s")
+}
+
+func TestHorizonTimeoutAboveAppLimit(t *testing.T) {
+	r := servedLaravelFixture(t, "database", jobs)
+	r.extend(fakeHorizon)
+	r.write("config/horizon.php", `<?php return [
+		'defaults' => ['reports' => ['timeout' => 900]],
+		'environments' => ['local' => ['reports' => ['timeout' => 300]], 'idle' => ['reports' => ['maxProcesses' => 0]], '*' => []],
+	];`)
+	check(t, os.Chmod(r.dir+"/claims.sock", 0o666))
+	const message = "the timeout of Horizon's supervisor reports is 900"
+	r.wantExit(r.start("php", r.artisan, "horizon"), 1, message)
+	r.wantExit(r.doctor(), 1, message)
+	r.wantExit(r.start("php", r.artisan, "horizon", "--environment=local"), 0)
+	r.wantExit(r.start("php", r.artisan, "horizon", "--environment=idle"), 0)
+}
+
+func TestDoctorReadsAttributes(t *testing.T) {
+	r := servedLaravelFixture(t, "database", jobs)
+	r.write("app/Slow.php", "<?php #[Tries(5), Timeout(timeout: 900)] class Slow {}\n#[\nAttributes\\Timeout(700)\n] class Other {}")
+	check(t, os.Chmod(r.dir+"/claims.sock", 0o666))
+	r.wantExit(r.doctor(), 0, "tries is 5", "timeout is 900", "timeout is 700")
 }

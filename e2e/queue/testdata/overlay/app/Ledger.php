@@ -7,9 +7,12 @@ use Illuminate\Support\Facades\DB;
 /** Records effects independently of oncegate. */
 class Ledger
 {
+    /** Starts each line. The differential test sets it to the name of a feature. */
+    public static string $prefix = '';
+
     public static function write(string $line): void
     {
-        DB::table('ledger')->insert(compact('line'));
+        DB::table('ledger')->insert(['line' => self::$prefix.$line]);
     }
 
     /** Marks a point at which a test can kill, hang or pause the worker by creating a file. */

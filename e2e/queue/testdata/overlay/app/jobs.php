@@ -10,12 +10,14 @@ use Illuminate\Bus\Batchable;
 use Illuminate\Bus\Queueable;
 use Illuminate\Contracts\Queue\ShouldBeEncrypted;
 use Illuminate\Contracts\Queue\ShouldBeUnique;
+use Illuminate\Contracts\Queue\ShouldBeUniqueUntilProcessing;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Mail\Mailable;
 use Illuminate\Notifications\Notification;
 use Illuminate\Queue\InteractsWithQueue;
 use Illuminate\Queue\Middleware\ThrottlesExceptions;
 use Illuminate\Queue\SerializesModels;
+use Illuminate\Support\Facades\Context;
 use Illuminate\Support\Facades\DB;
 
 class Job implements ShouldQueue
@@ -69,6 +71,69 @@ class Unique extends Job implements ShouldBeUnique
 {
 }
 
+class UniqueUntilProcessing extends Job implements ShouldBeUniqueUntilProcessing
+{
+}
+
+#[\Illuminate\Queue\Attributes\DebounceFor(1)]
+class Debounced extends Job
+{
+}
+
+/** Runs PHP code before its effect. */
+class Runs extends Job
+{
+    public $tries;
+
+    public $backoff;
+
+    public $maxExceptions;
+
+    public $retryUntil;
+
+    public function __construct(string $name, private string $code = '')
+    {
+        parent::__construct($name);
+    }
+
+    public function with(string $setting, mixed $value): static
+    {
+        $this->$setting = $value;
+
+        return $this;
+    }
+
+    public function handle()
+    {
+        eval('namespace App\Jobs; use App\Ledger; use Illuminate\Support\Facades\{Context, DB};'."$this->code;");
+        parent::handle();
+    }
+}
+
+class ReadsContext extends Job
+{
+    protected function then()
+    {
+        Ledger::write('context='.substr(Context::get('shown').Context::getHidden('hidden'), 0, 10));
+    }
+}
+
+class NeedsPayment implements ShouldQueue
+{
+    use SerializesModels;
+
+    public $deleteWhenMissingModels = true;
+
+    public function __construct(public Payment $payment)
+    {
+    }
+
+    public function handle()
+    {
+        Ledger::write('payment');
+    }
+}
+
 class Releases extends Job
 {
     protected function then()
@@ -100,6 +165,14 @@ class Throttled extends Throws
     public function middleware()
     {
         return [new ThrottlesExceptions];
+    }
+}
+
+class FailsOnException extends Throws
+{
+    public function middleware()
+    {
+        return [new \Illuminate\Queue\Middleware\FailOnException([\DomainException::class])];
     }
 }
 
@@ -189,6 +262,10 @@ class Paid
     }
 }
 
+class Refunded extends Paid
+{
+}
+
 class Listener implements ShouldQueue
 {
     public function handle(Paid $event)
@@ -199,6 +276,8 @@ class Listener implements ShouldQueue
 
 class Receipt extends Mailable
 {
+    public $order = 7;
+
     public function build()
     {
         Ledger::write('mail');
@@ -220,5 +299,21 @@ class Welcome extends Notification implements ShouldQueue
     public function send()
     {
         Ledger::write('notification');
+    }
+}
+
+/** A notification with two channels. */
+class Shipped extends Welcome
+{
+    public $order = ['id' => 7];
+
+    public function via()
+    {
+        return [Welcome::class, self::class];
+    }
+
+    public function send()
+    {
+        Ledger::write('shipped');
     }
 }

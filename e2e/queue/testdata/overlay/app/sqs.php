@@ -17,6 +17,13 @@ class SqsClient
         return collect(['MessageId' => $sent->id]);
     }
 
+    public function sendMessageBatch(array $call)
+    {
+        $send = fn ($entry) => ['Id' => $entry['Id'], 'MessageId' => $this->sendMessage($entry)['MessageId']];
+
+        return collect(['Successful' => array_map($send, $call['Entries']), 'Failed' => []]);
+    }
+
     public function receiveMessage(array $call)
     {
         $row = DB::selectOne("UPDATE sqs SET receives = receives + 1, visible_at = now() + interval '1s'
@@ -42,6 +49,10 @@ class SqsClient
     /** Counts hidden messages too, so that workers wait for them. */
     public function getQueueAttributes(array $call)
     {
-        return collect(['Attributes' => ['ApproximateNumberOfMessages' => DB::table('sqs')->count()]]);
+        return collect(['Attributes' => [
+            'ApproximateNumberOfMessages' => DB::table('sqs')->count(),
+            'ApproximateNumberOfMessagesDelayed' => 0,
+            'ApproximateNumberOfMessagesNotVisible' => 0,
+        ]]);
     }
 }

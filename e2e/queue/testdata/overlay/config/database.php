@@ -1,7 +1,9 @@
 <?php
 
+$postgres = ['driver' => 'pgsql', 'url' => env('DATABASE_URL'), 'schema' => env('APP_PREFIX')];
+
 return [
     'default' => 'pgsql',
-    'connections' => ['pgsql' => ['driver' => 'pgsql', 'url' => env('DATABASE_URL'), 'schema' => env('APP_PREFIX')]],
+    'connections' => ['pgsql' => $postgres, 'second' => $postgres],
     'redis' => ['client' => 'phpredis', 'default' => ['url' => env('REDIS_URL')]],
 ];

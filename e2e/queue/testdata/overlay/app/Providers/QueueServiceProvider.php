@@ -25,5 +25,8 @@ class QueueServiceProvider extends ServiceProvider
         Artisan::command('run {file}', function (string $file) {
             require $file;
         });
+        if (is_file(base_path('boot.php'))) {
+            require base_path('boot.php');
+        }
     }
 }

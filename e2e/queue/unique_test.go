@@ -1,0 +1,104 @@
+package queue
+
+import "testing"
+
+func TestUniqueByKeepsRecipientsChannelsAndEventsApart(t *testing.T) {
+	r := servedLaravelFixture(t, "database", `
+scopes:
+  jobs: {app_limit: 5m}
+  jobs/App\Jobs\Shipped: {unique_by: notification.order.id, unique_for: 1h}
+  jobs/App\Jobs\Receipt: {unique_by: mailable.order, unique_for: 1h}
+  jobs/App\Jobs\Listener: {unique_by: payment, unique_for: 1h}`)
+	r.run(`
+		Event::listen([Paid::class, Refunded::class], Listener::class);
+		$models = [\App\Models\Payment::create(), \App\Models\Payment::create()];
+		foreach (['original', 'duplicate'] as $_) {
+			Notification::send($models, new Shipped);
+			foreach (['a@shop.example', 'b@shop.example'] as $address) {
+				Notification::route('mail', $address)->notify(new Shipped);
+				Mail::to($address)->queue(new Receipt);
+			}
+			event(new Paid($models[0]));
+			event(new Refunded($models[0]));
+		}`)
+	r.wantExit(r.worker(), 0)
+	r.want(ledger, "listener listener mail mail notification notification notification notification shipped shipped shipped shipped")
+}
+
+func TestUniqueBySeveralValues(t *testing.T) {
+	r := servedLaravelFixture(t, "database", `
+scopes:
+  jobs: {app_limit: 5m}
+  jobs/App\Jobs\Enrol: {unique_by: [name, "payload:tenant_id"], unique_for: 1h}`)
+	r.run(`
+		\Illuminate\Queue\Queue::createPayloadUsing(fn () => ['tenant_id' => config('tenant')]);
+		foreach ([['7', 1], ['7', 2], ['7', 2], ['8,a', 'b'], ['8', 'a,b'], ['9', null], ['9', null]] as [$payment, $tenant]) {
+			config(['tenant' => $tenant]);
+			dispatch(new Enrol($payment));
+		}`)
+	r.wantExit(r.worker(), 0)
+	r.want(ledger, "7 7 8 8,a 9 9")
+}
+
+const uniqueUntilProcessing = `
+scopes:
+  jobs: {app_limit: 1s, wait: 0s, on_unknown: hold}
+  jobs/App\Jobs\UniqueUntilProcessing: {unique_by: name, unique_for: 1h}`
+
+func TestJobThatDoesNotRunReleasesItsUniqueLock(t *testing.T) {
+	t.Parallel()
+	for step, want := range map[string]string{"a settled": "a b", "a written": "a a:failed a:failed b"} {
+		t.Run(step, func(t *testing.T) {
+			r := servedLaravelFixture(t, "database", uniqueUntilProcessing)
+			r.run(`dispatch(new UniqueUntilProcessing('a'));`)
+			r.killAt(step, noTimeout)
+			for _, name := range []string{"a", "b"} {
+				r.run(`dispatch(new UniqueUntilProcessing('` + name + `'));`)
+				r.wantExit(r.worker(noTimeout), 0)
+			}
+			r.want(ledger, want)
+		})
+	}
+}
+
+// A second release could remove the lock of a job that was dispatched in the meantime.
+func TestSkippedJobReleasesItsUniqueLockOnce(t *testing.T) {
+	r := servedLaravelFixture(t, "database", jobs)
+	r.onBoot(`
+		class CountsReleases extends UniqueUntilProcessing {
+			public function uniqueVia() {
+				if ($this->job) Ledger::write('release');
+				return app('cache.store');
+			}
+		}`)
+	r.run(`dispatch(new CountsReleases('a'));` + twice)
+	r.wantExit(r.worker(), 0)
+	r.want(ledger, "a release release")
+}
+
+// Drivers for messages from other systems often build a Laravel payload with a random UUID.
+func TestChangingUUIDIsReportedAsUnclaimed(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		uuid string
+		want float64
+	}{
+		"on each read":     {`uniqid()`, 2},
+		"on each delivery": {`'try-'.$this->attempts()`, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := servedLaravelFixture(t, "database", jobs)
+			r.onBoot(`
+				class Foreign extends \Illuminate\Queue\Jobs\DatabaseJob {
+					public function payload() { return ['uuid' => ` + c.uuid + `] + parent::payload(); }
+				}
+				\Illuminate\Queue\Worker::popUsing('default', fn ($pop) => ($job = $pop('default'))
+					? new Foreign(app(), Queue::connection(), $job->getJobRecord(), 'database', 'default') : null);`)
+			r.run(`dispatch(new Job('a'));`)
+			r.killAt("a settled")
+			r.wantExit(r.worker("--tries=2"), 0, "UUID")
+			r.want(ledger, "a a")
+			r.wantCount("jobs", "unclaimed", c.want)
+		})
+	}
+}

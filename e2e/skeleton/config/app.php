@@ -1,0 +1,3 @@
+<?php
+
+return ['name' => 'Shop', 'url' => 'https://shop.example'];
