@@ -104,7 +104,8 @@ func (svc *Service) planRetries(ctx context.Context, req *Decision, decisions []
 }
 
 // checkAction returns an error that explains why req cannot be applied to r, or nil if it
-// can. Package decision makes the rules; this function words them in terms of statuses.
+// can. The rules are in package lock/decision. This function rewrites their errors to use
+// the event statuses that operators see.
 func (svc *Service) checkAction(r *lock.Record, req *Decision) error {
 	rule, scope := actionRules[req.Action], svc.scope(r.Scope)
 	if req.Action == ActionRetry {

@@ -86,7 +86,7 @@ func (svc *Service) newSelection(q Query) (s *selection, err error) {
 	case q.ByTime && !q.Totals:
 		s.q.Sort = sortByTime
 	case !s.paged && (q.After != "" || q.Totals):
-		return nil, malformed("the query", "key, result and quick support neither totals nor paging, and by_time does not support totals")
+		return nil, malformed("the query", "the key, result and quick parameters support neither totals nor paging, and by_time does not support totals")
 	case !s.paged:
 		s.q.Sort = cmp.Or(q.Sort, SortNewest)
 	case q.NeedsAttention:
@@ -101,7 +101,7 @@ func (svc *Service) newSelection(q Query) (s *selection, err error) {
 		s.after = &position{}
 		text, err := base64.RawURLEncoding.DecodeString(q.After)
 		if err != nil || json.Unmarshal(text, s.after) != nil || s.after.Scope == "" || !plainText(s.after.Scope) || s.after.Sort != s.q.Sort {
-			return nil, malformed("after", "it must be the next value from an earlier page with the same sort order")
+			return nil, malformed("after", "it must be the 'next' cursor of an earlier page with the same sort order")
 		}
 	}
 	return s, nil

@@ -36,8 +36,9 @@ type surveyResult struct {
 	took   time.Duration
 }
 
-// survey starts a survey if one is due and collects the result if it is ready. It waits
-// briefly, so that the result for a small store is available immediately.
+// survey starts counting all records in the background, if a count is due, and saves a
+// finished count in s. It waits up to s.wait, so that the count of a small store is
+// available immediately.
 func (b *Background) survey(ctx context.Context, s *surveyor) error {
 	if !s.running {
 		if time.Now().Before(s.next) {

@@ -64,8 +64,9 @@ func (g *Gate) Begin(ctx context.Context, req *Request) Decision {
 	return <-m.reply
 }
 
-// join adds m to the flight for its events. If there is none, it creates one and sets first,
-// and the caller must call acquireAlone. It returns nil if the Gate is closing.
+// join adds the delivery m to a flight, the group of concurrent deliveries of the same
+// events. If there is no such flight, join creates one and reports that m is first; the
+// caller must then call acquireAlone. It returns nil if the Gate is closing.
 func (g *Gate) join(m *member) (f *flight, first bool) {
 	items := m.req.inOrder()
 	id := setID(items)

@@ -117,7 +117,9 @@ func (f *flight) act(lead *member, d Decision) {
 	f.interim = nil
 }
 
-// lead dismisses departing members and returns the member that would make the next attempt.
+// lead replies to the deliveries that should stop waiting, and returns the delivery that
+// would make the next attempt.
+//
 // It prefers the first member without Request.Follow, and returns nil if no members remain.
 func (f *flight) lead() *member {
 	f.dismiss()
@@ -148,7 +150,8 @@ func (f *flight) end() bool {
 	return true
 }
 
-// await waits until a is settled, and dismisses departing members in the meantime.
+// await waits until the attempt is settled. In the meantime, it replies to the deliveries
+// that should stop waiting.
 func (f *flight) await(a *Attempt) {
 	f.interim = &Decision{Verdict: Busy, Record: f.interim.Record, RetryAfter: a.req.Policy.Lease}
 	defer func() { f.interim = nil }()

@@ -32,7 +32,8 @@ func newFixture(t *testing.T) *fixture {
 	return r
 }
 
-// gate returns a new process's Gate. It uses through, if given, instead of the shared store.
+// gate returns a Gate that simulates another oncegate process. If a store is passed, the
+// Gate uses it instead of the fixture's shared store.
 func (r *fixture) gate(through ...lock.Store) *lock.Gate {
 	var store lock.Store = r.store.Sibling()
 	if len(through) > 0 {

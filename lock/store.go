@@ -221,7 +221,8 @@ type Filter struct {
 	Newer bool
 	// AppFinished selects records whose RunsUntil has passed.
 	AppFinished bool
-	// SeenWithin and NotSeenFor bound the age of the last delivery.
+	// SeenWithin is the maximum, and NotSeenFor the minimum, time since a delivery last
+	// changed the record.
 	SeenWithin, NotSeenFor time.Duration
 	// Reason selects records with this Record.ReasonCode.
 	Reason string

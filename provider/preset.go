@@ -74,8 +74,9 @@ type Preset struct {
 	// With `each: "#"`, also accepts a single object instead of an array. Default: `false`.
 	// Example: `allow_single_event: true`.
 	Single bool `yaml:"allow_single_event"`
-	// A second key that detects a captured delivery resent under a new ID. Use it if the
-	// event key is not signed. Default: none. Example: `secondary_key: {digest: body}`.
+	// A second key that detects a delivery that an attacker copied and resent with a new ID.
+	// Use it if the event key is not signed. Default: none. Example: `secondary_key:
+	// {digest: body}`.
 	SecondaryKey []keyextract.Selector `yaml:"secondary_key"`
 	// Named values that operators can search for. Default: none. Example: `tags: {order:
 	// {json: /order_id}}`.

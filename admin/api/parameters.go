@@ -67,7 +67,7 @@ func (in *input) listParameters() []parameter {
 		{"tag", &in.Tag, "Only events with this tag, given as name=value."},
 		{"text", &in.Text, "Only events whose key contains this text or that have a tag with this value."},
 		{"result", &in.Result, "Only events that have a delivery with this result in the delivery log."},
-		{"seen_within", &in.SeenWithin, "Only events that a delivery changed within this period, such as 2h."},
+		{"seen_within", &in.SeenWithin, "Only events that were modified by a delivery within this period, such as 2h."},
 		{"not_seen_for", &in.NotSeenFor, "Only events that no delivery has changed within this period."},
 		{"changed_within", &in.ChangedWithin, "Only events that changed for any reason within this period."},
 		{"from", timestamp{&in.SeenWithin}, "Like seen_within, but as a timestamp."},
@@ -77,9 +77,10 @@ func (in *input) listParameters() []parameter {
 		{"quick", &in.Quick, "Use indexes only. This covers running, failed, unknown, held and dead events, the " +
 			"last 300 log entries, and events whose key or tag equals text."},
 		{"by_time", &in.ByTime, "Scan the delivery log backwards, up to 20,000 entries per page. An empty page may still have a next page."},
-		{"sort", &in.Sort, "One of deadline, newest or oldest. The default is by scope and digest, or by deadline with needs_attention."},
+		{"sort", &in.Sort, "One of deadline (when the sender stops retrying), newest or oldest. " +
+			"If needs_attention is set, the default is deadline. Otherwise events are sorted by scope and key hash."},
 		{"totals", &in.Totals, "Include totals, even if that requires reading the whole store."},
-		{"after", &in.After, "The next value from the previous page."},
+		{"after", &in.After, "The cursor that the previous page returned in its 'next' field."},
 		in.limitParameter(), in.bodyParameter(),
 	}
 }

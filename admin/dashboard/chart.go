@@ -34,7 +34,7 @@ type part struct {
 
 const (
 	seriesCount = 6
-	// These coordinates must match the SVG in parts.html.
+	// These coordinates must match the SVG in partials.html.
 	baseline, plotHeight = 124, 100
 	minHeight            = 3 // keeps one failure among thousands visible
 )

@@ -151,7 +151,7 @@ func next(c *admin.Event) string {
 	case c.OnUnknown == config.UnknownHold:
 		return policy + "all deliveries are rejected until you retry the event or mark it as done."
 	case c.OnUnknown == config.UnknownWitness && held:
-		return policy + "the witness has not determined the outcome, so you need to."
+		return policy + "the witness has not determined the outcome, so you need to check the app and decide."
 	case c.OnUnknown == config.UnknownWitness:
 		return policy + "the witness will check whether the event took effect."
 	case held && GivenUp(c):

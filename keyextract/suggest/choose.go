@@ -96,7 +96,7 @@ func warnings(key []*Field, events, observations int, guessed bool) (all []strin
 		all = append(all, "all captures belong to one event; capture other events to check that their keys differ")
 	}
 	if events == observations {
-		all = append(all, "no capture is a retry; to check that the key stays the same, respond to a delivery with 500 and capture the retry")
+		all = append(all, "the captured requests include no retry; to check that the key stays the same, respond to a delivery with 500 and capture the retry")
 	}
 	for _, f := range key {
 		switch f.role {

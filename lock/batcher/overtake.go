@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// maxOvertaking is the number of write round trips that may run in parallel with the
-// leader's.
+// maxOvertaking is the number of writes that may be sent to the store while a batch is in
+// progress.
 const maxOvertaking = 2
 
 // mayOvertake records a new call and reports whether it should run in parallel with the
-// leader's round trip. When most calls find the queue idle, waiting adds latency and rarely
+// batch in progress. When most calls find the queue idle, waiting adds latency and rarely
 // saves a commit. Under more load, batching is faster. The caller must hold l.mu.
 func (l *batchQueue[Q, A]) mayOvertake() bool {
 	l.idleShare -= l.idleShare / averageWindow
@@ -21,7 +21,8 @@ func (l *batchQueue[Q, A]) mayOvertake() bool {
 	return l.overtakers > 0 && l.idleShare > 0.5 && len(l.waiting) == 0
 }
 
-// overtake runs a parallel round trip. It unlocks l.mu for the duration.
+// overtake sends the requested items to the store now, without waiting for the batch in
+// progress. The caller must hold l.mu, which is unlocked during the store call.
 func (l *batchQueue[Q, A]) overtake(requested []Q, until time.Time) (r reply[A]) {
 	l.overtakers--
 	l.mu.Unlock()

@@ -77,7 +77,7 @@ func (l *batchQueue[Q, A]) do(ctx context.Context, requested []Q) (results []A, 
 	return results, nil
 }
 
-// join makes a round trip, or takes part in one.
+// join sends the items to the store, either alone or in a batch with other calls.
 func (l *batchQueue[Q, A]) join(ctx context.Context, requested []Q, bytes int) reply[A] {
 	if err := ctx.Err(); err != nil {
 		return reply[A]{err: err}

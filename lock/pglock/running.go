@@ -16,9 +16,10 @@ import (
 const (
 	// keysPerQuery limits the number of row keys in one statement.
 	keysPerQuery = 500
-	// opened_at is the start of a transaction, but the row only becomes visible at commit.
-	// If the commit takes less than promptCommit, the next refresh finds the row. If it
-	// takes less than slowCommit, a refresh finds the row once it is that old.
+	// A row's opened_at is set when its transaction starts, but the row is invisible until
+	// the commit, so a search for new rows can miss it. Each search in refreshRunning
+	// therefore overlaps the previous one by promptCommit. To catch slower commits, it also
+	// searches each period a second time, after slowCommit has passed.
 	promptCommit, slowCommit = 5 * time.Second, time.Minute
 	// rescanInterval is the time between full scans, which find any rows that were missed.
 	rescanInterval = time.Hour

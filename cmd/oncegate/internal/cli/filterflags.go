@@ -32,8 +32,8 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	text(&f.query.Cause, "cause", "filter by the `cause` of the status: "+strings.Join(lock.Reasons(), ", "))
 	text(&f.query.MayHaveEffect, "may-have-effect", "filter by whether an attempt may have taken effect; the `value` is yes, no, "+
 		"or responded (the outcome is unknown, but the app responded to every attempt)")
-	text(&f.since, "since", "match events that a delivery last changed after this `time`: 14:05, 2026-01-31, an RFC 3339 time, or an age such as 2h")
-	text(&f.until, "until", "match events that a delivery last changed before this `time`")
+	text(&f.since, "since", "select events last modified by a delivery after this `time`: 14:05, 2026-01-31, an RFC 3339 time, or an age such as 2h")
+	text(&f.until, "until", "select events last modified by a delivery before this `time`")
 	flags.BoolVar(&f.query.NeedsAttention, "needs-attention", false, "match held and dead events, which wait for a person")
 	flags.BoolVar(&f.query.Unfinished, "unfinished", false, "match events that are not done and that the provider no longer retries")
 

@@ -182,7 +182,7 @@ func (p *program) inboxDrainCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
 		Use:   "drain NAME",
-		Short: "Empty an inbox, and keep it empty",
+		Short: "Stop storing new events in an inbox, and wait until it is empty",
 		Long: `Stop storing new events for the named route, and wait until its inbox is empty.
 Do this before you downgrade oncegate or change the store.
 

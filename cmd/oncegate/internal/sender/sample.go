@@ -223,5 +223,6 @@ func SampleOf(route *config.Route, kind string) (provider.Sample, error) {
 	case route.Sample.Empty():
 		return sample, fmt.Errorf("route %s has no sample; pass a request body with --body", route.Name)
 	}
-	return sample, fmt.Errorf("route %s has no harmless test sample; add a probe setting, or pass --sample business", route.Name)
+	return sample, fmt.Errorf("route %s has no harmless test sample; define one in the route's probe setting, "+
+		"or pass --sample business to send an event that the app may act on", route.Name)
 }
