@@ -75,6 +75,10 @@ func readServerInfo(ctx context.Context, c *redis.Client) (serverInfo, error) {
 			f[name] = value
 		}
 	}
+	if f["loading"] == "1" {
+		// Until loading ends, INFO reports that the append-only file is disabled.
+		return nil, fmt.Errorf("%w: the server is still loading its data", lock.ErrUnavailable)
+	}
 	for _, name := range []string{"appendfsync", "no-appendfsync-on-rewrite", "save", "proto-max-bulk-len"} {
 		values, err := c.ConfigGet(ctx, name).Result()
 		if err != nil {

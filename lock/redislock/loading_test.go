@@ -1,0 +1,42 @@
+//go:build integration
+
+package redislock_test
+
+import (
+	"errors"
+	"os/exec"
+	"strconv"
+	"strings"
+	"testing"
+
+	"oncegate/internal/testenv"
+	"oncegate/lock"
+	"oncegate/lock/redislock"
+)
+
+// While Redis loads its append-only file, INFO reports that the file is disabled.
+func TestLoadingServerIsUnavailable(t *testing.T) {
+	dir, port := testenv.Dir(t), strconv.Itoa(testenv.Port(t))
+	start := func() (stop func()) {
+		// key-load-delay makes each command in the file take a millisecond to load.
+		server := exec.Command("redis-server", "--bind", "127.0.0.1", "--port", port, "--dir", dir,
+			"--appendonly", "yes", "--appendfsync", "always", "--key-load-delay", "1000")
+		if err := server.Start(); err != nil {
+			t.Fatal(err)
+		}
+		stop = func() { _, _ = server.Process.Kill(), server.Wait() }
+		t.Cleanup(stop)
+		return stop
+	}
+	stop, client := start(), raw(t, "127.0.0.1:"+port)
+	await(t, func() bool { return client.Ping(t.Context()).Err() == nil })
+	do(t, client, "EVAL", "for i = 1, 120000 do redis.call('INCR', 'n') end return 1", 0)
+	stop()
+	start()
+	await(t, func() bool { return strings.Contains(client.Info(t.Context()).Val(), "\nloading:1") })
+
+	found, err := openWithCleanup(t, redislock.Options{URL: "redis://127.0.0.1:" + port}).Check(t.Context())
+	if !errors.Is(err, lock.ErrUnavailable) {
+		t.Errorf("Check() = %v, %v; want ErrUnavailable", found, err)
+	}
+}
