@@ -38,6 +38,7 @@ type Gate struct {
 	observe  func(Event)
 	pending  *pendingWrites
 	inFlight atomic.Int64
+	observed atomic.Int64 // events that RecordObserved is saving
 	aliases  singleflight.Group
 	accepts  singleflight.Group
 	queues   queueLocks

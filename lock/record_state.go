@@ -16,7 +16,7 @@ const (
 	RoleAlias
 	// RoleObject is the lock, queue or series of an object that several events change.
 	RoleObject
-	// RoleLeader is a leader lease or a secret that the replicas share.
+	// RoleLeader is a leader lease or other data that the replicas share.
 	RoleLeader
 )
 
@@ -173,6 +173,8 @@ const (
 	ReasonOversized = "oversized" // done, but the response body was too large to store
 	ReasonUpgraded  = "upgraded"  // the app responded with 101
 	ReasonAborted   = "aborted"   // an operator aborted a hung attempt
+	ReasonObserved  = "observed"  // the app processed the event in observe mode
+	ReasonRestored  = "restored"  // the event may have run after the backup from which the store was restored
 	ReasonLeader    = "leader"    // the record is a leader lease
 
 	ReasonStored     = "stored"     // in the inbox and not tried yet
@@ -193,7 +195,7 @@ func (r *Record) ReasonCode() string {
 func Reasons() []string {
 	return []string{
 		ReasonResponded, ReasonUnsent, ReasonBroken, ReasonTimeout, ReasonExpired, ReasonShutdown, ReasonUndone, ReasonYielded,
-		ReasonWitness, ReasonOperator, ReasonOversized, ReasonUpgraded, ReasonAborted,
+		ReasonWitness, ReasonOperator, ReasonOversized, ReasonUpgraded, ReasonAborted, ReasonObserved, ReasonRestored,
 		ReasonStored, ReasonUnreadable,
 		ReasonWaiting, ReasonOlder, ReasonMerged,
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // observe passes a delivery through as if there were no route, and reports what enforcing
-// would have done.
+// would have done. It records verified successes in the background.
 func (x *exchange) observe(ctx context.Context) {
 	h, out := x.h, &x.report
 	if !h.unauthenticated.Enter(ctx) {
@@ -36,6 +36,7 @@ func (x *exchange) observe(ctx context.Context) {
 	if x.req.ContentLength == 0 {
 		body = http.NoBody
 	}
+	responded := false
 	defer func() { // also runs if a broken response aborts the handler
 		whole, ok := seen.end()
 		err := checkMeta(x.route.Route, metaOf(x.req))
@@ -46,13 +47,14 @@ func (x *exchange) observe(ctx context.Context) {
 		case err != nil:
 			noteRejection(out, x.route, err)
 		case ok:
-			x.inspectObserved(ctx, whole)
+			x.inspectObserved(ctx, whole, responded)
 		default:
 			out.Detail = "not inspected: the body was incomplete or could not be buffered"
 		}
 		seen.release()
 	}()
 	x.forwardAsIs(ctx, body)
+	responded = out.Result == outcome.Observed && out.Error == outcome.ErrorNone
 }
 
 // forwardAsIs streams the delivery to the app like any pass-through request.
@@ -77,8 +79,9 @@ func (x *exchange) forwardAsIs(ctx context.Context, body io.ReadCloser) {
 	to.Serve(w, req, x.table.Config, paced)
 }
 
-// inspectObserved inspects a delivery after it has been forwarded.
-func (x *exchange) inspectObserved(ctx context.Context, body []byte) {
+// inspectObserved inspects a delivery after it has been forwarded. responded is true if the
+// app's response was received completely.
+func (x *exchange) inspectObserved(ctx context.Context, body []byte, responded bool) {
 	h, r, out := x.h, x.route, &x.report
 	d := delivery.Of(x.req, body, x.arrived, x.remote)
 	var taken int64
@@ -102,6 +105,9 @@ func (x *exchange) inspectObserved(ctx context.Context, body []byte) {
 	out.Key, out.MoreKeys = in.values.Keys[0], in.values.Keys[1:]
 	out.Payload, out.Unauthenticated = r.PayloadDigest(d), r.Verifier == nil
 	h.sightings.compare(out, r, in.values)
+	if responded && out.Verified && r.Succeeds(out.Status) {
+		h.engine.RecordObserved(r, d, in.values)
+	}
 }
 
 // compare reports whether the delivery is a duplicate, and whether one of its events came

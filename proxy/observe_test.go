@@ -41,9 +41,7 @@ func TestObserve(t *testing.T) {
 		if strings.Contains(text, "evt_3") || strings.Count(text, `"Duplicate":true`) != 1 || len(r.deliveryLog.r.Rejections()) != 2 {
 			t.Errorf("delivery log: %s", text)
 		}
-		if r.records() != 0 {
-			t.Error("something was claimed")
-		}
+		eventually(t, func() bool { return r.records() == 2 }) // evt_1 and evt_2
 	})
 	t.Run("streaming and failures behave like pass-through traffic", func(t *testing.T) { testAsIfThereWereNoRoute(t, observed) })
 	t.Run("a large body is not buffered", func(t *testing.T) { testLargeBodyLeavesMemoryFlat(t, observed) })
@@ -79,9 +77,7 @@ func testEverythingIsForwarded(t *testing.T, observed func(more string) string) 
 	put := r.acme("{}")
 	put.Method = "PUT"
 	r.expect(put, 200, "observed")
-	if r.records() != 0 {
-		t.Error("something was stored")
-	}
+	eventually(t, func() bool { return r.records() == 2 }) // evt_1 and evt_2
 	if got := r.app.last(t).header; got["Oncegate-Event"] != nil || got["Oncegate-Attempt"] != nil {
 		t.Errorf("the app got %v", got)
 	}

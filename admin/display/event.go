@@ -74,6 +74,10 @@ func Cause(status admin.EventStatus, why string) string {
 		return "skipped because a newer event for the same object has taken effect"
 	case lock.ReasonMerged:
 		return "skipped because another event replaces it"
+	case lock.ReasonObserved:
+		return "the app processed the event in observe mode"
+	case lock.ReasonRestored:
+		return "the store was restored from a backup, and the event may have run since that backup"
 	case lock.ReasonWitness:
 		return "the witness determined the outcome"
 	case lock.ReasonOperator, lock.ReasonAborted:
